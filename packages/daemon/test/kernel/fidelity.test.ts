@@ -1,5 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
+import { existsSync } from 'node:fs';
 import {
   type ExpectationFields,
   ExpectationRecord,
@@ -91,7 +92,9 @@ const replied = 0xe;
 const FIXED_TIMEOUT = 0x400;
 
 const Protocol = { icmp: 1, tcp: 6, udp: 17, gre: 47, icmpv6: 58, sctp: 132, udpLite: 136 };
-const withPorts = new Set([6, 17, 132, 136]);
+/** A kernel without UDP-Lite, such as 7.3, tracks it as any protocol that it does not know: without ports. */
+const hasUdpLite = existsSync('/proc/net/udplite');
+const withPorts = new Set([6, 17, 132, ...(hasUdpLite ? [Protocol.udpLite] : [])]);
 
 let keys = 0;
 

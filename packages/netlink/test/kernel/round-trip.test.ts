@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import {
   CommandBatch,
   CommandChannel,
@@ -36,6 +37,9 @@ afterAll(async () => {
 const A = ConntrackAttribute;
 const BASE = A.reply | A.status | A.timeout | A.mark;
 const REPLIED = ConntrackStatus.seenReply | ConntrackStatus.assured | ConntrackStatus.confirmed;
+
+/** A kernel without UDP-Lite, such as 7.3, tracks it as any protocol that it does not know: without ports. */
+const hasUdpLite = existsSync('/proc/net/udplite');
 
 type Tuple = readonly [string, string, number];
 
@@ -161,7 +165,7 @@ describe('a flow made by a message', () => {
 
   it.each([
     ['SCTP', Protocol.sctp, ports, reversed, A.sctp],
-    ['UDP-Lite', Protocol.udpLite, ports, reversed, 0],
+    ['UDP-Lite', Protocol.udpLite, hasUdpLite ? ports : 0, hasUdpLite ? reversed : 0, 0],
     ['GRE', Protocol.gre, l4(0x1111, 0x2222), l4(0x2222, 0x1111), 0],
     ['OSPF, which has no ports', 89, 0, 0, 0],
   ])('%s goes through the kernel unchanged', async (_, protocol, original, reply, extra) => {
