@@ -49,6 +49,14 @@ export class Lane {
     else outbound.write(frame.parts, frame.bytes);
   }
 
+  /** The peer is back: a wait that has grown while it was away is the shortest one again. */
+  hurry(): void {
+    if (this.#outbound !== null || this.#isClosed || this.#failures < 2) return;
+    this.#failures = 0;
+    this.#clearTimer();
+    this.#dialLater();
+  }
+
   /** Pings the peer, or gives the connection up when it has been silent for too long. */
   checkAlive(): void {
     this.#outbound?.checkAlive();
@@ -93,6 +101,10 @@ export class Lane {
     if (this.#isClosed) return;
     // What is refused now will be refused in a moment too.
     if (error instanceof PeerRefusedError) this.#failures = Number.POSITIVE_INFINITY;
+    this.#dialLater();
+  }
+
+  #dialLater(): void {
     const delayMs = redialDelayMs(this.#context, this.#failures);
     this.#failures = Number.isFinite(this.#failures) ? this.#failures + 1 : 0;
     this.#timer = setTimeout(() => this.#dial(), delayMs);

@@ -70,6 +70,12 @@ export class PeerLink {
     });
   }
 
+  /** The peer has dialled this member, so it listens as well. */
+  hurry(): void {
+    this.#control.hurry();
+    this.#bulk.hurry();
+  }
+
   checkAlive(): void {
     this.#control.checkAlive();
     this.#bulk.checkAlive();

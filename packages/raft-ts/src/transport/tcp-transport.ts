@@ -255,6 +255,7 @@ export class TcpTransport implements Transport {
       if (isOld) other.destroy();
     }
     this.#noteStranger(accepted);
+    if (accepted.peer !== null) this.#links.get(accepted.peer)?.hurry();
   }
 
   /** The peer has become a member, anew perhaps, or is none any more: it says again which data directory stands behind its id. */
