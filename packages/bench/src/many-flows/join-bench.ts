@@ -1,4 +1,4 @@
-import { admit, changeMembers, type Firewall } from '@raftwall/lab';
+import { changeMembers, type Firewall, memberAddress } from '@raftwall/lab';
 import { repliedFlows } from '../load/flow-set.ts';
 import { FlowTraffic } from '../load/flow-traffic.ts';
 import { reportFigures } from '../report/figures.ts';
@@ -74,11 +74,13 @@ async function joinUnderLoad(
   // It is ended in the midst of it.
   const running = load.create({ flowsPerSecond, flows, isClosing: true }).catch(() => undefined);
   try {
-    const admitted = admit(crowd.cluster, newcomer);
-    const ms = await readyMs(newcomer, timeoutMs);
+    newcomer.startRaftwall(true);
+    const added = changeMembers(crowd.cluster, 'add', newcomer.id, memberAddress(newcomer));
+    const [ms] = await Promise.all([readyMs(newcomer, timeoutMs), added]);
     await load.end();
     const atReady = await compare(crowd, newcomer);
-    await Promise.all([admitted, running]);
+    // Not before: each refusal costs the start of a command line, which together take a core.
+    await Promise.all([changeMembers(crowd.cluster, 'promote', newcomer.id), running]);
     await crowd.waitWhole(newcomer, timeoutMs).catch(() => undefined);
     const afterwards = await compare(crowd, newcomer);
     return { seconds: ms / 1000, missingAtReady: atReady.missing, ...afterwards };

@@ -75,7 +75,7 @@ async function grow(
       const load = { flowsPerSecond, flows: measuredFlows, living };
       const costs: Cost[] = [];
       for (let run = 0; run < runs; run += 1) {
-        costs.push(costOf(await cluster.measure(load, false)));
+        costs.push(costOf(await cluster.measure(load, 'cpu')));
       }
       points.push({ members, flows, indexPlaces, ...mediansOf(costs), runs: costs });
     }

@@ -4,6 +4,7 @@ import type { LatencySummary } from '../load/latency.ts';
 import { Load } from './load.ts';
 import { openMember, type PipelineMember, raiseFlowLimit } from './member-parts.ts';
 import type {
+  Focus,
   PipelineAnswer,
   PipelineRequest,
   PipelineSetting,
@@ -25,20 +26,20 @@ function processUs(): number {
   return user + system;
 }
 
-/** Each look wakes the process: a finer one would cost more than what it looks at. What it sees is longer by up to this. */
-const delayResolutionMs = 5;
+/** The loop's delay is seen longer by up to this. Each look wakes the process: fine ones would add to the CPU that is measured. */
+const delayResolutionMs: Readonly<Record<Focus, number>> = { cpu: 5, stages: 5, delay: 1 };
 
 /** Measures what this process uses. */
 class Meter {
-  readonly #delay = monitorEventLoopDelay({ resolution: delayResolutionMs });
+  #delay = monitorEventLoopDelay();
   #profile: StageProfile | null = null;
   #mainUs = 0;
   #cpuUs = 0;
 
-  async begin(isProfiled: boolean): Promise<void> {
-    this.#profile = isProfiled ? new StageProfile() : null;
+  async begin(focus: Focus): Promise<void> {
+    this.#profile = focus === 'stages' ? new StageProfile() : null;
     await this.#profile?.start();
-    this.#delay.reset();
+    this.#delay = monitorEventLoopDelay({ resolution: delayResolutionMs[focus] });
     this.#delay.enable();
     this.#mainUs = threadUs();
     this.#cpuUs = processUs();
@@ -104,7 +105,7 @@ async function answer(request: PipelineRequest): Promise<PipelineAnswer> {
     case 'turn-over':
       return { kind: 'turn-over', commit: await turnOver(request.load) };
     case 'begin':
-      await meter.begin(request.isProfiled);
+      await meter.begin(request.focus);
       return { kind: 'begin' };
     case 'end':
       return { kind: 'end', ...(await meter.end()) };

@@ -24,7 +24,7 @@ export type PipelineRequest =
   | { readonly kind: 'standing' }
   | { readonly kind: 'raise-limit' }
   | { readonly kind: 'turn-over'; readonly load: TurnOver }
-  | { readonly kind: 'begin'; readonly isProfiled: boolean }
+  | { readonly kind: 'begin'; readonly focus: Focus }
   | { readonly kind: 'end' };
 
 /** Where a member stands. */
@@ -58,3 +58,6 @@ export type PipelineAnswer =
   | { readonly kind: 'begin' }
   | ({ readonly kind: 'end' } & Usage)
   | { readonly kind: 'failed'; readonly message: string };
+
+/** What a measurement is for: the profiler of `stages` and the fine looks of `delay` spoil the others. */
+export type Focus = 'cpu' | 'stages' | 'delay';

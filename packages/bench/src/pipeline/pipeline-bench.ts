@@ -43,15 +43,16 @@ export async function benchPipeline(args: readonly string[]): Promise<void> {
   const living = parseLiving(args);
   const machine = machineFacts(tmpdir());
   const load = { flowsPerSecond, flows: measuredFlows, living };
-  const measured = await withCluster(members, async (cluster) => {
+  const measured: LoadCost[] = [];
+  const timed: LoadCost[] = [];
+  await withCluster(members, async (cluster) => {
     await cluster.turnOver({ flowsPerSecond: fillFlowsPerSecond, flows: living, living });
     await cluster.turnOver(load);
-    const costs: LoadCost[] = [];
-    for (let run = 0; run < runs; run += 1) costs.push(await cluster.measure(load, true));
-    return costs;
+    for (let run = 0; run < runs; run += 1) timed.push(await cluster.measure(load, 'delay'));
+    for (let run = 0; run < runs; run += 1) measured.push(await cluster.measure(load, 'stages'));
   });
   const latency = (what: string, of: (cost: LoadCost) => number): FigureRow => {
-    return { what, unit: 'ms', values: measured.map(of) };
+    return { what, unit: 'ms', values: timed.map(of) };
   };
   reportFigures({
     name: 'pipeline',
@@ -74,6 +75,7 @@ export async function benchPipeline(args: readonly string[]): Promise<void> {
     notes: [
       `${members} members, which share one machine, with kernels that are made up; ${Math.round(flowsPerSecond).toLocaleString('en')} flows/s, each born, answered and ended.`,
       'Each stage is a part of the program, and its time that of the main thread.',
+      'Latencies are of runs without the profiler. Loop delay is the time between two looks that are due every millisecond.',
     ],
   });
 }

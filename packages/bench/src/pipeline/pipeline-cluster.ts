@@ -6,6 +6,7 @@ import { endProcess } from '../load/end-process.ts';
 import { freeAddress } from '../load/free-address.ts';
 import type { LatencySummary } from '../load/latency.ts';
 import type {
+  Focus,
   PipelineAnswer,
   PipelineRequest,
   PipelineSetting,
@@ -96,10 +97,10 @@ export class PipelineCluster {
   }
 
   /** The same, and what it has cost. */
-  async measure(load: TurnOver, isProfiled: boolean): Promise<LoadCost> {
+  async measure(load: TurnOver, focus: Focus): Promise<LoadCost> {
     const standbys = this.#processes.filter((one) => one !== this.#active);
     const ordered = [this.#active, ...standbys];
-    await Promise.all(ordered.map((one) => one.ask({ kind: 'begin', isProfiled })));
+    await Promise.all(ordered.map((one) => one.ask({ kind: 'begin', focus })));
     const startMs = performance.now();
     const commit = await this.turnOver(load);
     const seconds = (performance.now() - startMs) / 1000;
