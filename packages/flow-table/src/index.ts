@@ -8,6 +8,7 @@ export {
 export type { CheckpointPosition } from './checkpoint/checkpoint-position.ts';
 export { packFlowTable, unpackFlowTable } from './checkpoint/flow-snapshot.ts';
 export { invertL4 } from './codec/flow-payload.ts';
+export { OperationCells } from './codec/operation-cells.ts';
 export {
   OPERATION_BYTES_MAX,
   OPERATION_FORMAT_VERSION,
@@ -63,6 +64,7 @@ export {
   ExpectationTable,
   expectationKey,
 } from './table/expectation-table.ts';
+export { FlowKeyProbe, PROBE_WORDS_MAX } from './table/flow-key-probe.ts';
 export {
   type ApplyCounts,
   type FlowChange,

@@ -224,6 +224,7 @@ export class Replicator implements AppliedListener, AdministeredNode {
 
   onMembers(): void {
     this.#publishAddresses();
+    for (const group of this.groups) group.onMembers();
   }
 
   onDigest(command: DigestCommand, index: number): void {
@@ -236,7 +237,7 @@ export class Replicator implements AppliedListener, AdministeredNode {
 
   onRollCall(command: RollCallCommand, index: number): void {
     this.#parts?.rollCall.onApplied(command.node, index);
-    this.#parts?.announcer.onRollCall();
+    this.#parts?.announcer.repeat();
   }
 
   onSurvey(command: SurveyCommand, index: number): void {
@@ -368,6 +369,8 @@ export class Replicator implements AppliedListener, AdministeredNode {
     if (this.#livingAfterIndex !== Number.POSITIVE_INFINITY) return;
     this.parts.announcer.once('living', async () => {
       this.#livingAfterIndex = await this.parts.consensus.readIndex();
+      // The active nodes answer with a sign of life, which is what this node waits for now.
+      this.parts.announcer.repeat();
     });
   }
 }

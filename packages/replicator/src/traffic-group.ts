@@ -269,6 +269,11 @@ export class TrafficGroup {
     if (outcome.kind === 'accepted' && command.node !== this.#options.node) this.#hearActive(index);
   }
 
+  /** A member may have started, and follows only an active node that it has heard since (rule K9). */
+  onMembers(): void {
+    this.#parts?.signOfLife.hurry();
+  }
+
   onHandover(command: HandoverCommand, index: number): void {
     if (index <= this.#livingAfterIndex) return;
     const isTarget = command.target === this.#options.node;

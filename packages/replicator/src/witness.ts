@@ -208,7 +208,7 @@ export class Witness implements AppliedListener, AdministeredNode {
 
   /** Whoever calls waits for everybody in contact, a witness too. */
   onRollCall(_command: RollCallCommand): void {
-    this.#parts?.announcer.onRollCall();
+    this.#parts?.announcer.repeat();
   }
 
   onPrepared(command: PreparedCommand, index: number): void {

@@ -3,7 +3,8 @@ import { readdir, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { Level } from 'level';
-import { readUint32, writeUint32 } from '../codec/byte-order.ts';
+import { readUint32 } from '../codec/byte-order.ts';
+import { readSeptets, SeptetWriter } from '../codec/septets.ts';
 import {
   CheckpointDamagedError,
   CheckpointOpenError,
@@ -14,14 +15,14 @@ import {
 } from '../errors.ts';
 import type { CheckpointMetrics } from '../metrics.ts';
 import { type CheckpointOptions, resolveCheckpointOptions } from '../options.ts';
-import { FlowRecord } from '../record/flow-record.ts';
 import type { FlowTable } from '../table/flow-table.ts';
 import { type CheckpointPosition, packPosition, unpackPosition } from './checkpoint-position.ts';
 import { CheckpointRanges } from './checkpoint-ranges.ts';
 import { KeySpace, keyOfSpace, rangeOfSpace } from './key-space.ts';
 import { StoredFlow } from './stored-flow.ts';
 
-const FORMAT_VERSION = 1;
+const FORMAT_VERSION = 2;
+const PACKED_VERSION = Uint8Array.of(0, 0, 0, FORMAT_VERSION);
 /** Entries fetched at once at load, and how much LevelDB reads ahead: its default of 16 KiB would double the time. */
 const LOAD_ENTRIES = 1000;
 const LOAD_READ_AHEAD_BYTES = 1024 * 1024;
@@ -70,13 +71,13 @@ export class Checkpoint {
   readonly #dependencies: CheckpointDependencies;
   #database: Database;
   readonly #flow = new StoredFlow();
-  readonly #fields = new FlowRecord();
+  readonly #keys = new SeptetWriter([KeySpace.flow]);
+  readonly #values = new SeptetWriter();
   #table: FlowTable | null = null;
   #ranges = new CheckpointRanges();
   #writing: Promise<CheckpointRound> | null = null;
   #failure: CheckpointWriteError | null = null;
   #closed = false;
-  #fresh = true;
 
   private constructor(
     directory: string,
@@ -122,6 +123,7 @@ export class Checkpoint {
    * @returns the position, or null if the checkpoint is new.
    * @throws {CheckpointDamagedError} If what is there is not what was written.
    * @throws {CheckpointVersionError} If a newer release wrote it.
+   * @throws {CheckpointWriteError} If it has an older format and cannot be written.
    */
   async load(table: FlowTable): Promise<LoadedCheckpoint | null> {
     this.#refuseUnless(!this.#closed, 'load', 'it is closed');
@@ -184,7 +186,6 @@ export class Checkpoint {
       throw this.#failure;
     }
     this.#ranges = new CheckpointRanges();
-    this.#fresh = true;
   }
 
   /** Waits for a round that is being written, then closes. */
@@ -205,9 +206,9 @@ export class Checkpoint {
     const isRanged = ranges !== undefined && this.#ranges.unpack(ranges);
     if (isRanged) table.reserve(this.#ranges.count);
     const found = new CheckpointRanges();
+    if (version) await this.#convertBinaryFlows();
     await this.#loadFlows(table, found);
     if (!version && !ranges && !position && found.count === 0) return null;
-    this.#fresh = false;
     if (!version) throw this.#damaged('its version is gone');
     if (!isRanged) throw this.#damaged('its ranges are unreadable');
     const range = this.#ranges.firstDifference(found);
@@ -241,21 +242,40 @@ export class Checkpoint {
     return { appliedIndex: index, appliedTerm: term, meta };
   }
 
+  /** Brings the flows of format 1 into this one. Their hashes stay, so that it may end behind any batch and go on at the next start. */
+  async #convertBinaryFlows(): Promise<void> {
+    for await (const entries of this.#entries<Uint8Array>(KeySpace.binaryFlow, 'buffer')) {
+      const batch = newBatch(this.#database);
+      for (const [key, value] of entries) {
+        batch.del(key);
+        batch.put(this.#keys.write(key, 1, key.length), this.#values.write(value, 0, value.length));
+      }
+      await this.#sync(batch).catch((cause) => {
+        throw new CheckpointWriteError(this.directory, { cause });
+      });
+    }
+  }
+
   async #loadFlows(table: FlowTable, found: CheckpointRanges): Promise<void> {
-    const iterator = this.#database.iterator({
-      ...rangeOfSpace(KeySpace.flow),
+    for await (const entries of this.#entries<string>(KeySpace.flow, 'utf8')) {
+      this.#restore(table, found, entries);
+    }
+  }
+
+  /** LevelDB reads the next entries on its own thread while the caller works on these. */
+  async *#entries<T>(space: number, encoding: 'buffer' | 'utf8'): AsyncGenerator<[T, T][]> {
+    const iterator = this.#database.iterator<T | string, T>({
+      ...rangeOfSpace(space),
       highWaterMarkBytes: LOAD_READ_AHEAD_BYTES,
       fillCache: false,
-      // What LevelDB's binding makes itself; it would be wrapped once more for a `view`.
-      keyEncoding: 'buffer',
-      valueEncoding: 'buffer',
+      keyEncoding: encoding,
+      valueEncoding: encoding,
     });
-    // LevelDB reads the next entries on its own thread while these are put into the table.
     let next = iterator.nextv(LOAD_ENTRIES);
     try {
       for (let entries = await next; entries.length > 0; entries = await next) {
         next = iterator.nextv(LOAD_ENTRIES);
-        for (const [key, value] of entries) this.#restore(table, found, key, value);
+        yield entries as [T, T][];
       }
     } finally {
       await next.catch(() => undefined);
@@ -263,11 +283,26 @@ export class Checkpoint {
     }
   }
 
-  #restore(table: FlowTable, found: CheckpointRanges, key: Uint8Array, value: Uint8Array): void {
+  #restore(table: FlowTable, found: CheckpointRanges, entries: readonly [string, string][]): void {
     const flow = this.#flow;
-    flow.unpack(key, value, this.#fields);
-    found.fold(flow.range, flow.writtenHash, 1);
-    table.restore(this.#fields, flow.localIndex, flow.writtenHash);
+    const nowMs = Math.floor(table.nowMs());
+    for (const [key, value] of entries) {
+      flow.value = readSeptets(key, 1, flow.bytes, flow.key);
+      flow.end = readSeptets(value, 0, flow.bytes, flow.value);
+      const slot = flow.restore(table, nowMs);
+      this.#count(found, table, slot);
+      table.changes.unmark(slot);
+    }
+  }
+
+  /** Notes in ranges and table that the disk has the slot's flow as `#flow` is, instead of what it had. */
+  #count(ranges: CheckpointRanges, table: FlowTable, slot: number): void {
+    const range = this.#flow.hashKey();
+    const writtenHash = this.#flow.hashValue();
+    const before = table.writtenHash(slot);
+    if (before >= 0) ranges.fold(range, before, -1);
+    ranges.fold(range, writtenHash, 1);
+    table.setWritten(slot, writtenHash);
   }
 
   async #writeRound(table: FlowTable, position: CheckpointPosition): Promise<CheckpointRound> {
@@ -283,11 +318,6 @@ export class Checkpoint {
         batch.put(keyOfSpace(KeySpace.position), packPosition(position, this.#ranges.batch));
       }
       batch.put(keyOfSpace(KeySpace.ranges), this.#ranges.pack());
-      if (this.#fresh) {
-        const version = new Uint8Array(4);
-        writeUint32(version, 0, FORMAT_VERSION);
-        batch.put(keyOfSpace(KeySpace.version), version);
-      }
       await this.#sync(batch);
       round.batches += 1;
     }
@@ -328,13 +358,14 @@ export class Checkpoint {
       const slice = Math.min(room, flowsPerSliceMax);
       const buried = table.changes.takeTombstones(slice, (buffer, offset, length, hash) => {
         this.#flow.setKey(buffer, offset, length);
-        this.#ranges.fold(this.#flow.range, hash, -1);
-        batch.del(this.#flow.key);
+        this.#ranges.fold(this.#flow.hashKey(), hash, -1);
+        batch.del(this.#keys.write(buffer, offset, offset + length));
       });
       let taken = 0;
       if (buried < slice) {
+        const nowMs = table.nowMs();
         cursor = table.changes.takeSlots(cursor, slice - buried, (slot) => {
-          this.#put(batch, table, slot);
+          this.#put(batch, table, slot, nowMs);
           taken += 1;
         });
       }
@@ -345,27 +376,25 @@ export class Checkpoint {
     return cursor;
   }
 
-  #put(batch: Batch, table: FlowTable, slot: number): void {
-    const flow = this.#flow;
-    flow.pack(table, slot, this.#fields);
-    const before = table.writtenHash(slot);
-    if (before >= 0) this.#ranges.fold(flow.range, before, -1);
-    this.#ranges.fold(flow.range, flow.writtenHash, 1);
-    table.setWritten(slot, flow.writtenHash);
-    batch.put(flow.key, flow.value);
+  #put(batch: Batch, table: FlowTable, slot: number, nowMs: number): void {
+    this.#flow.pack(table, slot, nowMs);
+    this.#count(this.#ranges, table, slot);
+    const { bytes, key, value, end } = this.#flow;
+    batch.put(this.#keys.write(bytes, key, value), this.#values.write(bytes, value, end));
   }
 
   async #sync(batch: Batch): Promise<void> {
     const { metrics, beforeWrite } = this.#dependencies;
     const startMs = performance.now();
+    batch.put(keyOfSpace(KeySpace.version), PACKED_VERSION);
     await beforeWrite?.(batch.length);
     await batch.write({ sync: true });
-    this.#fresh = false;
     metrics?.batchesTotal.inc(1);
     metrics?.batchSeconds.observe((performance.now() - startMs) / 1000);
   }
 
   #loadError(error: unknown): unknown {
+    if (error instanceof CheckpointWriteError) return error;
     if (error instanceof FlowCodecError) return this.#damaged(error.message, error);
     return levelCode(error) ? this.#damaged('LevelDB cannot read it', error) : error;
   }

@@ -1,13 +1,11 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { readUint16, readUint32, writeUint16, writeUint32 } from '../codec/byte-order.ts';
 import { ByteStream } from '../codec/byte-stream.ts';
-import { FLOW_PAYLOAD_BYTES_MAX } from '../codec/flow-payload.ts';
 import { FlowCodecError, FlowSnapshotDamagedError, FlowSnapshotVersionError } from '../errors.ts';
-import { FLOW_KEY_BYTES_MAX } from '../record/flow-key.ts';
-import { FlowRecord } from '../record/flow-record.ts';
 import type { FlowTable } from '../table/flow-table.ts';
 import { type CheckpointPosition, packPosition, unpackPosition } from './checkpoint-position.ts';
-import { StoredFlow } from './stored-flow.ts';
+import { KeySpace } from './key-space.ts';
+import { STORED_FLOW_BYTES_MAX, StoredFlow } from './stored-flow.ts';
 
 const FORMAT_VERSION = 1;
 const MAGIC = 0x52574654;
@@ -16,7 +14,9 @@ const POSITION_BYTES_MAX = 16 * 1024 * 1024;
 const PAGE_HEADER_BYTES = 8;
 /** Slots looked at without letting other work run: about a millisecond. */
 const PAGE_SLOTS = 1000;
-const FLOW_BYTES_MAX = 3 + 1 + FLOW_KEY_BYTES_MAX + 6 + FLOW_PAYLOAD_BYTES_MAX;
+/** Two lengths, and the byte of the key space, which counts as the key's first. */
+const FLOW_HEADER_BYTES = 4;
+const FLOW_BYTES_MAX = FLOW_HEADER_BYTES + STORED_FLOW_BYTES_MAX;
 const PAGE_BYTES_MAX = PAGE_SLOTS * FLOW_BYTES_MAX;
 
 /**
@@ -77,7 +77,8 @@ async function* pages(table: FlowTable, header: Uint8Array): AsyncGenerator<Uint
   const page = new PageWriter(table);
   let flows = 0;
   for (let cursor = 0; cursor >= 0; ) {
-    cursor = table.forEachPage(cursor, PAGE_SLOTS, (slot) => page.add(slot));
+    const nowMs = table.nowMs();
+    cursor = table.forEachPage(cursor, PAGE_SLOTS, (slot) => page.add(slot, nowMs));
     flows += page.flows;
     if (page.flows > 0) yield page.take();
     await nextTurn();
@@ -91,22 +92,22 @@ async function* pages(table: FlowTable, header: Uint8Array): AsyncGenerator<Uint
 class PageWriter {
   flows = 0;
   readonly #table: FlowTable;
-  readonly #fields = new FlowRecord();
-  readonly #stored = new StoredFlow();
   readonly #buffer = new Uint8Array(PAGE_HEADER_BYTES + PAGE_BYTES_MAX);
+  readonly #stored = new StoredFlow(this.#buffer);
   #end = PAGE_HEADER_BYTES;
 
   constructor(table: FlowTable) {
     this.#table = table;
   }
 
-  add(slot: number): void {
-    const { key, value } = this.#pack(slot);
-    this.#buffer[this.#end] = key.length;
-    const at = writeUint16(this.#buffer, this.#end + 1, value.length);
-    this.#buffer.set(key, at);
-    this.#buffer.set(value, at + key.length);
-    this.#end = at + key.length + value.length;
+  add(slot: number, nowMs: number): void {
+    const stored = this.#stored;
+    stored.key = this.#end + FLOW_HEADER_BYTES;
+    stored.pack(this.#table, slot, nowMs);
+    this.#buffer[this.#end] = 1 + stored.value - stored.key;
+    writeUint16(this.#buffer, this.#end + 1, stored.end - stored.value);
+    this.#buffer[stored.key - 1] = KeySpace.binaryFlow;
+    this.#end = stored.end;
     this.flows += 1;
   }
 
@@ -118,11 +119,6 @@ class PageWriter {
     this.#end = PAGE_HEADER_BYTES;
     this.flows = 0;
     return page;
-  }
-
-  #pack(slot: number): StoredFlow {
-    this.#stored.pack(this.#table, slot, this.#fields);
-    return this.#stored;
   }
 }
 
@@ -138,8 +134,6 @@ async function readHeader(stream: ByteStream): Promise<CheckpointPosition> {
 }
 
 async function readPages(stream: ByteStream, table: FlowTable): Promise<void> {
-  const fields = new FlowRecord();
-  const stored = new StoredFlow();
   for (let read = 0; ; ) {
     const header = await stream.read(PAGE_HEADER_BYTES);
     const flows = readUint32(header, 0);
@@ -150,7 +144,7 @@ async function readPages(stream: ByteStream, table: FlowTable): Promise<void> {
     }
     if (bytes > PAGE_BYTES_MAX) damaged(stream, `a page of ${bytes} bytes`);
     const page = await stream.read(bytes);
-    if (readPage(page, flows, stored, fields, table) !== bytes) {
+    if (readPage(page, flows, table) !== bytes) {
       damaged(stream, 'a page is not as long as its flows');
     }
     read += flows;
@@ -159,23 +153,18 @@ async function readPages(stream: ByteStream, table: FlowTable): Promise<void> {
 }
 
 /** Puts the flows of a page into the table; returns where the last one ended, or -1 if they do not fit into the page. */
-function readPage(
-  page: Uint8Array,
-  flows: number,
-  stored: StoredFlow,
-  fields: FlowRecord,
-  table: FlowTable,
-): number {
+function readPage(page: Uint8Array, flows: number, table: FlowTable): number {
+  const stored = new StoredFlow(page);
+  const nowMs = Math.floor(table.nowMs());
   let at = 0;
   for (let flow = 0; flow < flows; flow += 1) {
-    if (at + 3 > page.length) return -1;
-    const key = at + 3;
-    const value = key + page[at]!;
-    const end = value + readUint16(page, at + 1);
-    if (end > page.length) return -1;
-    stored.unpack(page.subarray(key, value), page.subarray(value, end), fields);
-    table.restore(fields, stored.localIndex);
-    at = end;
+    stored.key = at + FLOW_HEADER_BYTES;
+    if (stored.key > page.length) return -1;
+    stored.value = stored.key - 1 + page[at]!;
+    stored.end = stored.value + readUint16(page, at + 1);
+    if (stored.end > page.length) return -1;
+    stored.restore(table, nowMs);
+    at = stored.end;
   }
   return at;
 }

@@ -53,23 +53,7 @@ export function copyBytes(
   return toOffset + length;
 }
 
-/** Reads whole 32-bit words of a run of bytes in network order; returns how many, the last one to three bytes are left. */
-export function bytesToWords(
-  buffer: Uint8Array,
-  offset: number,
-  length: number,
-  words: Uint32Array,
-): number {
-  const whole = length >>> 2;
-  for (let word = 0; word < whole; word += 1) words[word] = readUint32(buffer, offset + 4 * word);
-  return whole;
-}
-
-/** The last `length % 4` bytes of a run as the top of a 24-bit number, and how many they are in bits 24 and 25. */
-export function tailOfBytes(buffer: Uint8Array, offset: number, length: number): number {
-  let tail = (length & 3) << 24;
-  for (let at = length & ~3, shift = 16; at < length; at += 1, shift -= 8) {
-    tail |= buffer[offset + at]! << shift;
-  }
-  return tail;
+/** The same memory, for those who read or write many words of it: a view does in one step what takes four by bytes. */
+export function viewOf({ buffer, byteOffset, byteLength }: Uint8Array): DataView {
+  return new DataView(buffer, byteOffset, byteLength);
 }

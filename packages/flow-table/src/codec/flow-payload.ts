@@ -12,7 +12,7 @@ const FLOW_ATTRIBUTES_ALL = 0x3fff;
 const HELPER_LENGTH_MAX = 15;
 
 /** Which parts of the reply tuple are written out; the others are those of the plain inverse of the original tuple. */
-const ReplyPart = { source: 1, destination: 2, l4: 4 } as const;
+export const ReplyPart = { source: 1, destination: 2, l4: 4 } as const;
 
 const PROTOCOL_ICMP = 1;
 const PROTOCOL_ICMPV6 = 58;
@@ -75,7 +75,7 @@ export function writePayload(fields: FlowFields, buffer: Uint8Array, offset: num
     buffer[end + 4] = fields.tcpFlagsReply;
     end += 5;
   }
-  return set > FlowAttribute.tcp ? writeRare(fields, buffer, end) : end;
+  return set >= FlowAttribute.sctp ? writeRare(fields, buffer, end) : end;
 }
 
 function writeRare(fields: FlowFields, buffer: Uint8Array, offset: number): number {
@@ -139,7 +139,7 @@ export function readPayload(buffer: Uint8Array, offset: number, fields: FlowFiel
     fields.tcpFlagsReply = buffer[end + 4]!;
     end += 5;
   }
-  return set > FlowAttribute.tcp ? readRare(buffer, end, fields) : end;
+  return set >= FlowAttribute.sctp ? readRare(buffer, end, fields) : end;
 }
 
 function readRare(buffer: Uint8Array, offset: number, fields: FlowFields): number {
@@ -221,6 +221,11 @@ function replyLength(buffer: Uint8Array, offset: number, end: number, address: n
   const parts = buffer[offset]!;
   if (parts > 7)
     throw new FlowCodecError(offset, `reply parts 0x${parts.toString(16)} are unknown`);
+  return replyBytes(parts, address);
+}
+
+/** Bytes of a packed reply tuple that begins with these parts, where an address has so many. */
+export function replyBytes(parts: number, address: number): number {
   const addresses = (parts & ReplyPart.source) + ((parts & ReplyPart.destination) >> 1);
   return 1 + addresses * address + (parts & ReplyPart.l4);
 }

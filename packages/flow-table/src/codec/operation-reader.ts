@@ -1,6 +1,6 @@
 import { FlowCodecError, FlowCodecVersionError } from '../errors.ts';
 import { ExpectationRecord } from '../record/expectation-record.ts';
-import { FlowAttribute } from '../record/flow-fields.ts';
+import { FlowAttribute, type FlowFields } from '../record/flow-fields.ts';
 import { flowKeyLength, readFlowKey } from '../record/flow-key.ts';
 import { FlowRecord } from '../record/flow-record.ts';
 import { readUint32 } from './byte-order.ts';
@@ -106,7 +106,8 @@ export class OperationReader {
    * `timeout` alone, of a delete empty, and so of operations on expectations, whose key is the master's. The same cell every time.
    */
   get fields(): FlowRecord {
-    if (!this.#decoded) this.#decode();
+    if (!this.#decoded) readOperation(this.#blob, this.keyOffset - 2, this.#fields);
+    this.#decoded = true;
     return this.#fields;
   }
 
@@ -145,18 +146,17 @@ export class OperationReader {
     if (kind === OperationKind.expect) checkExpectation(this.#blob, payload, end, family);
     else checkExpectedTuple(payload, end, family);
   }
+}
 
-  #decode(): void {
-    const fields = this.#fields;
-    readFlowKey(this.#blob, this.keyOffset, fields);
-    const payload = this.keyOffset + this.keyLength;
-    if (this.kind === OperationKind.touch) {
-      fields.attributes = FlowAttribute.timeout;
-      fields.timeoutSeconds = readUint32(this.#blob, payload);
-    } else if (this.kind >= OperationKind.delete) fields.attributes = 0;
-    else readPayload(this.#blob, payload, fields);
-    this.#decoded = true;
-  }
+/** Decodes the well-formed operation that begins at `start`. */
+export function readOperation(bytes: Uint8Array, start: number, into: FlowFields): void {
+  const kind = bytes[start + 1]!;
+  const payload = start + 2 + readFlowKey(bytes, start + 2, into);
+  if (kind === OperationKind.touch) {
+    into.attributes = FlowAttribute.timeout;
+    into.timeoutSeconds = readUint32(bytes, payload);
+  } else if (kind >= OperationKind.delete) into.attributes = 0;
+  else readPayload(bytes, payload, into);
 }
 
 /**

@@ -3,7 +3,7 @@ import { type OperationWriterOptions, resolveOperationWriterOptions } from '../o
 import type { ExpectationFields } from '../record/expectation-record.ts';
 import type { FlowFields, FlowKeyFields } from '../record/flow-fields.ts';
 import { writeFlowKey } from '../record/flow-key.ts';
-import { writeUint32 } from './byte-order.ts';
+import { viewOf, writeUint32 } from './byte-order.ts';
 import { writeExpectation, writeExpectedTuple } from './expectation-payload.ts';
 import { writePayload } from './flow-payload.ts';
 import {
@@ -18,6 +18,7 @@ import {
 export class OperationWriter {
   readonly #byteLengthMax: number;
   #buffer = new Uint8Array(4096);
+  #words = viewOf(this.#buffer);
   #end = OPERATION_HEADER_BYTES;
   #count = 0;
   #version: number = OPERATION_FORMAT_VERSION;
@@ -64,6 +65,19 @@ export class OperationWriter {
     this.#close(OperationKind.delete, this.#key(fields));
   }
 
+  /** An operation on a flow that is packed already, at `start`. @throws {OperationLimitError} and leaves the blob as it was. */
+  copy(from: DataView, start: number): void {
+    this.#makeRoom();
+    const to = this.#words;
+    const end = this.#end;
+    const length = from.getUint8(start);
+    // The last word may overlap the one before.
+    const last = length - 4;
+    for (let at = 0; at < last; at += 4) to.setInt32(end + at, from.getInt32(start + at));
+    to.setInt32(end + last, from.getInt32(start + last));
+    this.#close(from.getUint8(start + 1) as OperationKind, end + length);
+  }
+
   /** An expectation of its master. @throws as `create`. */
   expect(fields: ExpectationFields): void {
     const start = this.#key(fields.master);
@@ -97,9 +111,13 @@ export class OperationWriter {
     this.#version = OPERATION_FORMAT_VERSION;
   }
 
-  #key(fields: FlowKeyFields): number {
+  #makeRoom(): void {
     const room = this.#end + OPERATION_BYTES_MAX;
     if (room > this.#buffer.length) this.#grow(room);
+  }
+
+  #key(fields: FlowKeyFields): number {
+    this.#makeRoom();
     const start = this.#end + 2;
     return start + writeFlowKey(fields, this.#buffer, start);
   }
@@ -117,5 +135,6 @@ export class OperationWriter {
     const grown = new Uint8Array(Math.max(room, Math.min(limit, 2 * this.#buffer.length)));
     grown.set(this.#buffer.subarray(0, this.#end));
     this.#buffer = grown;
+    this.#words = viewOf(grown);
   }
 }

@@ -14,8 +14,6 @@ import { DigestHash } from './digest-hash.ts';
 export const DIGEST_RANGES = 256;
 /** Words of one range: flows, records low and high, identities low and high. */
 const RANGE_WORDS = 5;
-/** Key's hash, reply tuple, mark, zones, master. */
-const IDENTITY_WORDS_MAX = 2 + 9 + 2 + 9;
 
 /**
  * A digest at one moment. `records` covers whole records without times, `identities` what a kernel and a table must
@@ -34,18 +32,14 @@ export interface DigestSummary {
 
 /** Keeps the two digests of a set of flows while flows come and go. */
 export class FlowDigest {
-  readonly #ranges = new Uint32Array(DIGEST_RANGES * RANGE_WORDS);
+  readonly #ranges = new Int32Array(DIGEST_RANGES * RANGE_WORDS);
   readonly #hash = new DigestHash();
   readonly #scratch = new Uint32Array(64);
   /** A flow that is not a table's, in the layout of one. */
   readonly #slot = new Uint32Array(SLOT_WORDS_IPV6);
   readonly #extras = new Uint32Array(EXTRAS_WORDS);
-  /** Of the flow that was hashed last: its range, its key's hash, and the words and the hash of its identity. */
+  /** Of the flow that was identified last: its range, and the hash of its identity. */
   #at = 0;
-  #keyLow = 0;
-  #keyHigh = 0;
-  readonly #identityWords = new Uint32Array(IDENTITY_WORDS_MAX);
-  #identityEnd = 0;
   #identityLow = 0;
   #identityHigh = 0;
 
@@ -67,18 +61,11 @@ export class FlowDigest {
     extrasBase: number,
     sign: 1 | -1,
   ): void {
-    this.#hashKey(words, base);
-    this.#keyLow = this.#hash.low;
-    this.#keyHigh = this.#hash.high;
-    this.#at = (this.#keyLow >>> 24) * RANGE_WORDS;
-    this.#identityEnd = 0;
+    this.#identify(words, base, extras, extrasBase);
     this.#fold(words, base, extras, extrasBase, sign);
   }
 
-  /**
-   * Adds the flow of a slot that `slot` has just taken out, after a change that left its key alone: what has not changed is
-   * not hashed again.
-   */
+  /** Adds the flow of a slot that `slot` has just taken out, after a change that left its identity alone, which is not hashed again. */
   slotAgain(
     words: Uint32Array,
     base: number,
@@ -106,9 +93,10 @@ export class FlowDigest {
   }
 
   summary(): DigestSummary {
+    const ranges = Uint32Array.from(this.#ranges);
     const total = [0, 0, 0, 0, 0];
-    for (let at = 0; at < this.#ranges.length; at += 1) {
-      total[at % RANGE_WORDS] = (total[at % RANGE_WORDS]! + this.#ranges[at]!) % 0x1_0000_0000;
+    for (let at = 0; at < ranges.length; at += 1) {
+      total[at % RANGE_WORDS] = (total[at % RANGE_WORDS]! + ranges[at]!) % 0x1_0000_0000;
     }
     const hex = (low: number, high: number) =>
       high.toString(16).padStart(8, '0') + low.toString(16).padStart(8, '0');
@@ -116,7 +104,7 @@ export class FlowDigest {
       count: total[0]!,
       records: hex(total[1]!, total[2]!),
       identities: hex(total[3]!, total[4]!),
-      ranges: this.#ranges.slice(),
+      ranges,
     };
   }
 
@@ -131,31 +119,30 @@ export class FlowDigest {
     const scratch = this.#scratch;
     const hash = this.#hash;
     const at = this.#at;
-    this.#hashIdentity(this.#identity(words, base, extras, extrasBase));
     ranges[at]! += sign;
-    ranges[at + 3]! += sign * this.#identityLow;
-    ranges[at + 4]! += sign * this.#identityHigh;
+    ranges[at + 3]! += Math.imul(sign, this.#identityLow);
+    ranges[at + 4]! += Math.imul(sign, this.#identityHigh);
     scratch[0] = this.#identityLow;
     scratch[1] = this.#identityHigh;
     hash.words(scratch, 0, this.#rest(words, base, extras, extrasBase));
-    ranges[at + 1]! += sign * hash.low;
-    ranges[at + 2]! += sign * hash.high;
+    ranges[at + 1]! += Math.imul(sign, hash.low);
+    ranges[at + 2]! += Math.imul(sign, hash.high);
   }
 
-  /** Hashes the words of the identity up to `end`, unless they are those that were hashed last. */
-  #hashIdentity(end: number): void {
+  #identify(
+    words: Uint32Array,
+    base: number,
+    extras: Uint32Array | null,
+    extrasBase: number,
+  ): void {
     const scratch = this.#scratch;
-    const known = this.#identityWords;
-    let isSame = end === this.#identityEnd;
-    for (let word = 2; isSame && word < end; word += 1) isSame = scratch[word] === known[word];
-    if (isSame) return;
-    for (let word = 2; word < end; word += 1) known[word] = scratch[word]!;
-    this.#identityEnd = end;
-    scratch[0] = this.#keyLow;
-    scratch[1] = this.#keyHigh;
-    this.#hash.words(scratch, 0, end);
-    this.#identityLow = this.#hash.low;
-    this.#identityHigh = this.#hash.high;
+    const hash = this.#hash;
+    this.#hashKey(words, base);
+    this.#at = (hash.low >>> 24) * RANGE_WORDS;
+    scratch[0] = hash.low;
+    scratch[1] = hash.high;
+    this.#identityLow = hash.words(scratch, 0, this.#identity(words, base, extras, extrasBase));
+    this.#identityHigh = hash.high;
   }
 
   #hashKey(words: Uint32Array, base: number): void {

@@ -1,7 +1,6 @@
 import { readUint32, writeUint32 } from '../codec/byte-order.ts';
 import { FlowAttribute, type FlowFields, type FlowKeyFields } from '../record/flow-fields.ts';
 import { FAMILY_IPV4 } from '../record/flow-key.ts';
-import type { WordHash } from './word-hash.ts';
 
 /**
  * The words of a flow's slot: first what all flows have, then the packed key and the reply tuple, which are short in a flow
@@ -23,7 +22,7 @@ export const SlotWord = {
   localIndex: 8,
   /** Cell of the rare attributes + 1, or 0. */
   extras: 10,
-  /** Hash of the reply tuple, then of the key, under the index's seed; beside the key, which a lookup reads next. */
+  /** Hash of the reply tuple, then of the key, under the index's seed; the latter and the key are a stored `FlowKeyProbe`. */
   replyHash: 11,
   hash: 12,
   /** Packed key: family, protocol and zone (zero in a free slot), source, destination, L4. The reply tuple is behind it. */
@@ -56,15 +55,18 @@ export function packAddress(address: Uint8Array, words: Uint32Array, at: number)
 }
 
 export function unpackAddress(words: Uint32Array, at: number, address: Uint8Array): void {
-  for (let word = 0; word < 4; word += 1) writeUint32(address, 4 * word, words[at + word]!);
+  for (let word = 0; word < 4; word += 1) writeUint32(address, 4 * word, words[at + word]! | 0);
 }
 
 /** Words of a tuple (source, destination, L4) of the family that a header word names. */
 export const tupleWords = (header: number): number => (header >>> 24 === FAMILY_IPV4 ? 3 : 9);
 
+/** Words of a packed key that begins with this header word. */
+export const keyWords = (header: number): number => (header >>> 24 === FAMILY_IPV4 ? 4 : 10);
+
 /** Where the reply tuple of the slot at `base` begins. */
 export const replyAt = (words: Uint32Array, base: number): number =>
-  base + SlotWord.key + 1 + tupleWords(words[base + SlotWord.key]!);
+  base + SlotWord.key + keyWords(words[base + SlotWord.key]!);
 
 /** Packs a tuple of `length` words. */
 export function packTuple(
@@ -94,8 +96,10 @@ function unpackTuple(
   destination: Uint8Array,
 ): number {
   if (length === 3) {
-    unpackAddressIpv4(words[at]!, source);
-    unpackAddressIpv4(words[at + 1]!, destination);
+    writeUint32(source, 0, words[at]! | 0);
+    writeUint32(destination, 0, words[at + 1]! | 0);
+    clearBehindIpv4(source);
+    clearBehindIpv4(destination);
   } else {
     unpackAddress(words, at, source);
     unpackAddress(words, at + 4, destination);
@@ -103,8 +107,10 @@ function unpackTuple(
   return words[at + length - 1]!;
 }
 
-function unpackAddressIpv4(word: number, address: Uint8Array): void {
-  for (let at = writeUint32(address, 0, word); at < 16; at += 1) address[at] = 0;
+function clearBehindIpv4(address: Uint8Array): void {
+  writeUint32(address, 4, 0);
+  writeUint32(address, 8, 0);
+  writeUint32(address, 12, 0);
 }
 
 /** Packs the key fields: four words, or ten. */
@@ -116,7 +122,7 @@ export function packKey(fields: FlowKeyFields, words: Uint32Array, at: number): 
 }
 
 /** Reads packed words into the key fields. */
-export function unpackKey(words: Uint32Array, at: number, into: FlowFields): void {
+export function unpackKey(words: Uint32Array, at: number, into: FlowKeyFields): void {
   const header = words[at]!;
   into.family = header >>> 24;
   into.protocol = (header >>> 16) & 0xff;
@@ -135,7 +141,7 @@ export function writeKeyWords(
 ): number {
   const last = at + tupleWords(words[at]!);
   let end = offset;
-  for (let word = at; word <= last; word += 1) end = writeUint32(buffer, end, words[word]!);
+  for (let word = at; word <= last; word += 1) end = writeUint32(buffer, end, words[word]! | 0);
   return end - offset;
 }
 
@@ -151,16 +157,6 @@ export function sameWords(
     if (left[leftAt + word] !== right[rightAt + word]) return false;
   }
   return true;
-}
-
-const tupleScratch = new Uint32Array(10);
-
-/** Hashes a header word and the tuple at `at`, as the bytes of a packed key; returns the low 32 bits. */
-export function hashTuple(hash: WordHash, header: number, words: Uint32Array, at: number): number {
-  const length = tupleWords(header);
-  tupleScratch[0] = header;
-  for (let word = 0; word < length; word += 1) tupleScratch[1 + word] = words[at + word]!;
-  return hash.words(tupleScratch, 0, 1 + length);
 }
 
 /** Merges the set attributes that live in the slot itself; the others are in the extras cell, the deadline is the table's. */

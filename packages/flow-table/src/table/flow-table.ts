@@ -1,6 +1,6 @@
-import { randomBytes } from 'node:crypto';
-import { bytesToWords, readUint32 } from '../codec/byte-order.ts';
-import { OperationKind } from '../codec/operation-codec.ts';
+import { viewOf } from '../codec/byte-order.ts';
+import { readPayload } from '../codec/flow-payload.ts';
+import { OPERATION_HEADER_BYTES, OperationKind } from '../codec/operation-codec.ts';
 import { OperationReader } from '../codec/operation-reader.ts';
 import { type DigestSummary, FlowDigest } from '../digest/flow-digest.ts';
 import { type FlowTableOptions, resolveFlowTableOptions } from '../options.ts';
@@ -13,10 +13,10 @@ import {
 } from '../record/flow-extras.ts';
 import { FlowAttribute, type FlowFields, type FlowKeyFields } from '../record/flow-fields.ts';
 import { FAMILY_IPV4, FLOW_KEY_BYTES_MAX, flowKeyLength } from '../record/flow-key.ts';
+import { FlowRecord } from '../record/flow-record.ts';
 import { ChangeSet } from './change-set.ts';
+import { FlowKeyProbe } from './flow-key-probe.ts';
 import {
-  hashTuple,
-  packAttributes,
   packKey,
   packTuple,
   readPair,
@@ -34,7 +34,8 @@ import {
 } from './flow-slot.ts';
 import { SlotArena } from './slot-arena.ts';
 import { SlotIndex } from './slot-index.ts';
-import { WordHash } from './word-hash.ts';
+import { mergePayload } from './slot-payload.ts';
+import type { WordHash } from './word-hash.ts';
 
 /** 8192 flows a segment: 640 KiB of IPv4, 1 MiB of IPv6. */
 const FLOW_SEGMENT_SHIFT = 13;
@@ -78,13 +79,8 @@ export interface FlowTableUsage {
 export interface FlowTableDependencies {
   /** Local monotonic clock in milliseconds; deadlines live on it. */
   nowMs: () => number;
-  /** Hash of the index; default one with a random key. Injected only to provoke collisions in tests. */
+  /** Hash of the index; default that of every `FlowKeyProbe`. Injected only to provoke collisions in tests. */
   hash?: WordHash;
-}
-
-function newRandomHash(): WordHash {
-  const seed = randomBytes(8);
-  return new WordHash(readUint32(seed, 0), readUint32(seed, 4));
 }
 
 /**
@@ -96,37 +92,37 @@ function newRandomHash(): WordHash {
 export class FlowTable {
   /** What the checkpoint has yet to write. */
   readonly changes = new ChangeSet();
-  readonly #nowMs: () => number;
-  readonly #hash: WordHash;
+  /** The clock of its deadlines. */
+  readonly nowMs: () => number;
   readonly #arena = new SlotArena(FLOW_SEGMENT_SHIFT, [SLOT_WORDS_IPV4, SLOT_WORDS_IPV6]);
   readonly #extras = new SlotArena(EXTRAS_SEGMENT_SHIFT, [EXTRAS_WORDS]);
   readonly #digest = new FlowDigest();
   readonly #reader = new OperationReader();
-  /** A key or a reply tuple behind a header, packed: what is looked for. */
-  readonly #wanted = new Uint32Array(10);
+  /** What is looked for: a key, and a reply tuple behind its header. */
+  readonly #key: FlowKeyProbe;
+  readonly #reply: FlowKeyProbe;
+  /** For rare attributes. */
+  readonly #fields = new FlowRecord();
   readonly #keys: SlotIndex;
   readonly #replies: SlotIndex;
   readonly #keyScratch = new Uint8Array(FLOW_KEY_BYTES_MAX);
 
   constructor(options: Partial<FlowTableOptions>, dependencies: FlowTableDependencies) {
     const { flowsExpected } = resolveFlowTableOptions(options);
-    this.#nowMs = dependencies.nowMs;
-    this.#hash = dependencies.hash ?? newRandomHash();
-    const wanted = this.#wanted;
+    this.nowMs = dependencies.nowMs;
+    this.#key = new FlowKeyProbe(dependencies.hash);
+    this.#reply = new FlowKeyProbe(dependencies.hash);
     const arena = this.#arena;
     const place = { arena, slotsExpected: flowsExpected };
     this.#keys = new SlotIndex({
       ...place,
       hashWord: SlotWord.hash,
-      matches: (slot) => {
-        const length = 1 + tupleWords(wanted[0]!);
-        return sameWords(arena.words(slot), arena.base(slot) + SlotWord.key, wanted, 0, length);
-      },
+      matches: (slot, key) => key.isStored(arena.words(slot), arena.base(slot) + SlotWord.hash),
     });
     this.#replies = new SlotIndex({
       ...place,
       hashWord: SlotWord.replyHash,
-      matches: (slot) => {
+      matches: (slot, { words: wanted }) => {
         if (this.#replyHeader(slot) !== wanted[0]) return false;
         const words = arena.words(slot);
         return sameWords(words, replyAt(words, arena.base(slot)), wanted, 1, tupleWords(wanted[0]));
@@ -153,36 +149,34 @@ export class FlowTable {
   apply(blob: Uint8Array, observer: FlowObserver | null = null): ApplyCounts {
     const reader = this.#reader.reset(blob);
     while (reader.next());
-    reader.reset(blob);
     const counts = { created: 0, replaced: 0, updated: 0, touched: 0, deleted: 0, ignored: 0 };
-    const nowMs = Math.floor(this.#nowMs());
-    while (reader.next()) {
-      if (reader.kind >= OperationKind.expect) continue;
-      const slot = this.findKey(blob, reader.keyOffset, reader.keyLength);
-      if (reader.kind === OperationKind.create) {
-        const change = slot < 0 ? 'created' : 'replaced';
-        const target = slot < 0 ? this.#insert() : slot;
-        if (slot < 0) this.#fill(target, reader.fields, nowMs);
-        else this.#replace(target, reader.fields, nowMs);
-        counts[change] += 1;
-        observer?.(target, change);
-      } else if (slot < 0) counts.ignored += 1;
-      else this.#change(slot, reader, nowMs, counts, observer);
+    const nowMs = Math.floor(this.nowMs());
+    const view = viewOf(blob);
+    for (let at = OPERATION_HEADER_BYTES; at < blob.length; at += view.getUint8(at)) {
+      this.#applyOperation(view, at, nowMs, counts, observer);
     }
     return counts;
   }
 
   /** The slot of the flow with the key of `fields`, or -1. */
   find(fields: FlowKeyFields): number {
-    packKey(fields, this.#wanted, 0);
-    return this.#find();
+    return this.#keys.find(this.#key.set(fields));
+  }
+
+  /** The same of a key that is packed and hashed already. */
+  findProbe(key: FlowKeyProbe): number {
+    return this.#keys.find(key);
   }
 
   /** The slot of the flow with the packed key at `offset`, or -1, also if the bytes are not a key of that length. */
   findKey(buffer: Uint8Array, offset: number, length: number): number {
     if (length === 0 || flowKeyLength(buffer[offset] ?? 0) !== length) return -1;
-    bytesToWords(buffer, offset, length, this.#wanted);
-    return this.#find();
+    return this.#keys.find(this.#key.read(viewOf(buffer), offset));
+  }
+
+  /** A flow that runs the other way: its reply tuple is this key. -1 if there is none. */
+  findOpposite(key: FlowKeyProbe): number {
+    return this.#replies.find(key);
   }
 
   /**
@@ -190,23 +184,28 @@ export class FlowTable {
    * two may have it; then either is returned.
    */
   findByReply(fields: FlowFields): number {
-    packKey(fields, this.#wanted, 0);
+    const { words } = this.#reply;
     const { replySource, replyDestination, replyL4 } = fields;
-    const length = tupleWords(this.#wanted[0]!);
-    packTuple(replySource, replyDestination, replyL4, this.#wanted, 1, length);
+    packKey(fields, words, 0);
+    packTuple(replySource, replyDestination, replyL4, words, 1, tupleWords(words[0]!));
     if (fields.attributes & FlowAttribute.zoneDirection) {
-      this.#wanted[0] = replyHeader(this.#wanted[0]!, fields.zoneDirection, fields.replyZone);
+      words[0] = replyHeader(words[0]!, fields.zoneDirection, fields.replyZone);
     }
-    return this.#replies.find(hashTuple(this.#hash, this.#wanted[0]!, this.#wanted, 1));
+    return this.#replies.find(this.#reply.seal());
   }
 
-  /** Reads a flow whole: key, attribute set and attributes; `timeoutSeconds` is what remains now, rounded up. */
-  read(slot: number, into: FlowFields): void {
+  /**
+   * Reads a flow whole: key, attribute set and attributes; `timeoutSeconds` is what remains, rounded up.
+   *
+   * @param nowMs Whoever reads many flows looks at the clock once: that costs as much as a flow.
+   */
+  read(slot: number, into: FlowFields, nowMs: number = this.nowMs()): void {
     const words = this.#arena.words(slot);
     const base = this.#arena.base(slot);
     unpackKey(words, base + SlotWord.key, into);
     unpackAttributes(words, base, into);
-    if (into.attributes & FlowAttribute.timeout) into.timeoutSeconds = this.remainingSeconds(slot);
+    if (into.attributes & FlowAttribute.timeout)
+      into.timeoutSeconds = this.remainingSeconds(slot, nowMs);
     const cell = words[base + SlotWord.extras]! - 1;
     if (cell >= 0) unpackExtras(this.#extras.words(cell), this.#extras.base(cell), into);
   }
@@ -214,6 +213,11 @@ export class FlowTable {
   /** Reads the key fields alone; the others stay. */
   readKey(slot: number, into: FlowFields): void {
     unpackKey(this.#arena.words(slot), this.#at(slot, SlotWord.key), into);
+  }
+
+  /** Reads the key with its hash. */
+  readProbe(slot: number, into: FlowKeyProbe): FlowKeyProbe {
+    return into.load(this.#arena.words(slot), this.#at(slot, SlotWord.hash));
   }
 
   /** Writes the packed key at `offset`; returns its length, 16 or 40. */
@@ -241,9 +245,9 @@ export class FlowTable {
   }
 
   /** Seconds until the flow ends, rounded up, 0 if it should have; 0 also if it has no timeout. */
-  remainingSeconds(slot: number): number {
+  remainingSeconds(slot: number, nowMs: number = this.nowMs()): number {
     const deadline = readPair(this.#arena.words(slot), this.#at(slot, SlotWord.deadline));
-    return Math.max(0, Math.ceil((deadline - this.#nowMs()) / 1000));
+    return Math.max(0, Math.ceil((deadline - nowMs) / 1000));
   }
 
   /** The owner's 32 bits of a flow: neither replicated nor in a digest, zero in a new flow, kept by `create` over an old one. */
@@ -327,20 +331,17 @@ export class FlowTable {
   }
 
   /**
-   * Puts in a flow as it was packed, in the place of one with its key. `writtenHash`: of the form in which the checkpoint has
-   * it, unchanged; -1 if it has not.
+   * Puts in a flow as it was packed, in the place of one with its key. The caller has checked the bytes.
+   *
+   * @param key where its packed key begins. @param payload where its attribute set does.
+   * @param nowMs from which its timeout counts, a whole number.
+   * @returns its slot.
    */
-  restore(fields: FlowFields, localIndex: number, writtenHash = -1): void {
-    const known = this.find(fields);
-    const slot = known < 0 ? this.#insert() : known;
-    const nowMs = Math.floor(this.#nowMs());
-    if (known < 0) this.#fill(slot, fields, nowMs);
-    else this.#replace(slot, fields, nowMs);
-    this.setLocalIndex(slot, localIndex);
-    if (writtenHash >= 0) {
-      this.setWritten(slot, writtenHash);
-      this.changes.unmark(slot);
-    }
+  restore(view: DataView, key: number, payload: number, nowMs: number): number {
+    const known = this.#keys.find(this.#key.read(view, key));
+    if (known < 0) return this.#create(view, payload, nowMs);
+    this.#replace(known, view, payload, nowMs);
+    return known;
   }
 
   /** The hash of the form in which the checkpoint has the flow, or -1 if it has not. */
@@ -364,52 +365,57 @@ export class FlowTable {
     return this.#arena.base(slot) + word;
   }
 
-  /** Looks up `#wanted`, whose hash stays in `#hash`. */
-  #find(): number {
-    return this.#keys.find(hashTuple(this.#hash, this.#wanted[0]!, this.#wanted, 1));
-  }
-
-  #change(
-    slot: number,
-    reader: OperationReader,
+  #applyOperation(
+    view: DataView,
+    at: number,
     nowMs: number,
     counts: ApplyCounts,
     observer: FlowObserver | null,
   ): void {
-    if (reader.kind === OperationKind.delete) {
+    const kind = view.getUint8(at + 1);
+    if (kind >= OperationKind.expect) return;
+    const key = this.#key.read(view, at + 2);
+    const payload = at + 2 + 4 * key.length;
+    const slot = this.#keys.find(key);
+    if (slot < 0 && kind === OperationKind.create) {
+      const created = this.#create(view, payload, nowMs);
+      counts.created += 1;
+      observer?.(created, 'created');
+    } else if (slot < 0) {
+      counts.ignored += 1;
+    } else if (kind === OperationKind.update) {
+      this.#update(slot, view, payload, nowMs);
+      counts.updated += 1;
+      observer?.(slot, 'updated');
+    } else if (kind === OperationKind.delete) {
       counts.deleted += 1;
       observer?.(slot, 'deleted');
       this.#delete(slot);
-      return;
+    } else if (kind === OperationKind.touch) {
+      this.#touch(slot, nowMs + 1000 * view.getUint32(payload));
+      counts.touched += 1;
+      observer?.(slot, 'touched');
+    } else {
+      this.#replace(slot, view, payload, nowMs);
+      counts.replaced += 1;
+      observer?.(slot, 'replaced');
     }
-    const change = reader.kind === OperationKind.touch ? 'touched' : 'updated';
-    if (reader.kind === OperationKind.touch) this.#touch(slot, reader.fields, nowMs);
-    else this.#update(slot, reader.fields, nowMs);
-    counts[change] += 1;
-    observer?.(slot, change);
   }
 
-  /** Takes a slot for the key in `#wanted`, which was looked up last. */
-  #insert(): number {
-    const wanted = this.#wanted;
-    const slot = this.#arena.allocate(wanted[0]! >>> 24 === FAMILY_IPV4 ? 0 : 1);
-    const words = this.#arena.words(slot);
-    const base = this.#arena.base(slot);
-    const length = 1 + tupleWords(wanted[0]!);
-    for (let word = 0; word < length; word += 1) words[base + SlotWord.key + word] = wanted[word]!;
-    words[base + SlotWord.hash] = this.#hash.low;
-    this.#keys.insert(this.#hash.low, slot);
+  /** Takes a slot for the key that was looked up last. */
+  #create(view: DataView, payload: number, nowMs: number): number {
+    const key = this.#key;
+    const slot = this.#arena.allocate(key.words[0]! >>> 24 === FAMILY_IPV4 ? 0 : 1);
+    key.store(this.#arena.words(slot), this.#at(slot, SlotWord.hash));
+    this.#keys.insert(key.hash, slot);
+    this.#merge(slot, view, payload, nowMs);
+    this.#indexReply(slot, false);
+    this.#fold(slot, 1);
     return slot;
   }
 
-  /** Makes `fields` the record of a new slot. */
-  #fill(slot: number, fields: FlowFields, nowMs: number): void {
-    this.#merge(slot, fields, nowMs);
-    this.#fold(slot, 1);
-  }
-
-  /** Makes `fields` the whole record; what the owner and the checkpoint noted stays. */
-  #replace(slot: number, fields: FlowFields, nowMs: number): void {
+  /** Makes the payload the whole record; what the owner and the checkpoint noted stays. */
+  #replace(slot: number, view: DataView, payload: number, nowMs: number): void {
     this.#fold(slot, -1);
     this.#releaseExtras(slot);
     const words = this.#arena.words(slot);
@@ -423,38 +429,45 @@ export class FlowTable {
     const end = reply + tupleWords(words[base + SlotWord.key]!);
     for (let at = reply; at < end; at += 1) words[at] = 0;
     words[base + SlotWord.tcp] = flags;
-    this.#merge(slot, fields, nowMs, indexed);
-    this.#foldAgain(slot);
+    this.#merge(slot, view, payload, nowMs);
+    this.#indexReply(slot, indexed);
+    this.#fold(slot, 1);
   }
 
-  #update(slot: number, fields: FlowFields, nowMs: number): void {
+  /** Every event repeats the reply tuple, which hardly ever changes: then it is hashed neither for its index nor for the digest. */
+  #update(slot: number, view: DataView, payload: number, nowMs: number): void {
+    const indexed = this.#isIndexed(slot);
     this.#fold(slot, -1);
-    this.#merge(slot, fields, nowMs, this.#isIndexed(slot));
-    this.#foldAgain(slot);
+    const isAnother = this.#merge(slot, view, payload, nowMs);
+    if (isAnother || !indexed) this.#indexReply(slot, indexed);
+    if (isAnother) this.#fold(slot, 1);
+    else this.#foldAgain(slot);
   }
 
   /** Neither digest counts time. */
-  #touch(slot: number, fields: FlowFields, nowMs: number): void {
+  #touch(slot: number, deadlineMs: number): void {
+    const words = this.#arena.words(slot);
     this.changes.mark(slot);
-    this.#arena.words(slot)[this.#at(slot, SlotWord.attributes)]! |= FlowAttribute.timeout << 16;
-    this.#setDeadline(slot, nowMs + 1000 * fields.timeoutSeconds);
+    words[this.#at(slot, SlotWord.attributes)]! |= FlowAttribute.timeout << 16;
+    writePair(words, this.#at(slot, SlotWord.deadline), deadlineMs);
   }
 
-  #setDeadline(slot: number, deadlineMs: number): void {
-    writePair(this.#arena.words(slot), this.#at(slot, SlotWord.deadline), deadlineMs);
+  /** Sets the payload's attributes in a flow that the digest does not count. @returns whether its identity may have changed. */
+  #merge(slot: number, view: DataView, payload: number, nowMs: number): boolean {
+    const arena = this.#arena;
+    const isAnother = mergePayload(view, payload, arena.words(slot), arena.base(slot), nowMs);
+    const hasRare = (view.getUint16(payload) & RARE_ATTRIBUTES) !== 0;
+    if (hasRare) this.#mergeExtras(slot, view, payload);
+    this.changes.mark(slot);
+    return isAnother || hasRare;
   }
 
-  /** Sets the attributes that `fields` names in a flow that the digest does not count. `indexed`: by its former reply tuple. */
-  #merge(slot: number, fields: FlowFields, nowMs: number, indexed = false): void {
-    const set = fields.attributes;
-    if (set & FlowAttribute.timeout) this.#setDeadline(slot, nowMs + 1000 * fields.timeoutSeconds);
-    packAttributes(fields, this.#arena.words(slot), this.#arena.base(slot));
-    if (set & RARE_ATTRIBUTES) {
-      const cell = this.#extrasOf(slot);
-      packExtras(fields, this.#extras.words(cell), this.#extras.base(cell));
-    }
-    if (indexed || set & FlowAttribute.reply) this.#indexReply(slot, indexed);
-    this.changes.mark(slot);
+  #mergeExtras(slot: number, view: DataView, payload: number): void {
+    const fields = this.#fields;
+    this.readKey(slot, fields);
+    readPayload(new Uint8Array(view.buffer, view.byteOffset, view.byteLength), payload, fields);
+    const cell = this.#extrasOf(slot);
+    packExtras(fields, this.#extras.words(cell), this.#extras.base(cell));
   }
 
   #delete(slot: number): void {
@@ -465,8 +478,10 @@ export class FlowTable {
     }
     this.changes.unmark(slot);
     this.#fold(slot, -1);
-    if (this.#isIndexed(slot)) this.#replies.remove(this.#word(slot, SlotWord.replyHash), slot);
-    this.#keys.remove(this.#word(slot, SlotWord.hash), slot);
+    const words = this.#arena.words(slot);
+    const base = this.#arena.base(slot);
+    if (this.#isIndexed(slot)) this.#replies.remove(words[base + SlotWord.replyHash]! | 0, slot);
+    this.#keys.remove(words[base + SlotWord.hash]! | 0, slot);
     this.#releaseExtras(slot);
     this.#arena.release(slot);
   }
@@ -519,16 +534,26 @@ export class FlowTable {
   #indexReply(slot: number, indexed: boolean): void {
     const words = this.#arena.words(slot);
     const at = this.#at(slot, SlotWord.replyHash);
+    const before = words[at]! | 0;
     if (!this.#isIndexed(slot)) {
-      this.#replies.remove(words[at]!, slot);
+      if (indexed) this.#replies.remove(before, slot);
       return;
     }
-    const reply = replyAt(words, this.#arena.base(slot));
-    const hash = hashTuple(this.#hash, this.#replyHeader(slot), words, reply);
-    if (indexed && words[at] === hash) return;
-    if (indexed) this.#replies.remove(words[at]!, slot);
+    const hash = this.#hashReply(slot);
+    if (indexed && before === hash) return;
+    if (indexed) this.#replies.remove(before, slot);
     words[at] = hash;
     this.#replies.insert(hash, slot);
+  }
+
+  #hashReply(slot: number): number {
+    const words = this.#arena.words(slot);
+    const reply = replyAt(words, this.#arena.base(slot));
+    const header = this.#replyHeader(slot);
+    const into = this.#reply.words;
+    into[0] = header;
+    for (let word = tupleWords(header); word > 0; word -= 1) into[word] = words[reply + word - 1]!;
+    return this.#reply.seal().hash;
   }
 }
 

@@ -101,7 +101,7 @@ export class SlotArena {
     const words = this.#segments[segment]!;
     const size = this.#sizeOf[segment]!;
     const base = this.base(slot);
-    words.fill(0, base, base + size.words);
+    for (let at = base + size.words - 1; at >= base; at -= 1) words[at] = 0;
     words[base + 1] = this.#free[segment]!;
     this.#free[segment] = (slot & this.#mask) + 1;
     this.#live[segment]! -= 1;

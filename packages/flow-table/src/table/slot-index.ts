@@ -1,3 +1,4 @@
+import type { FlowKeyProbe } from './flow-key-probe.ts';
 import type { SlotArena } from './slot-arena.ts';
 
 const CAPACITY_MIN = 1024;
@@ -6,7 +7,7 @@ const LOAD_MIN = 0.15;
 /** Places moved per change while the index is being resized: enough that the old table is empty long before the next resize. */
 const STEP_PLACES = 16;
 /** Bits of an entry above the slot number + 1, which has the lower 28: the same bits of its hash. */
-const TAG = 0xf0000000;
+const TAG = 0xf << 28;
 const SLOT = ~TAG;
 
 /** Where an index finds its slots. */
@@ -16,8 +17,8 @@ export interface SlotIndexOptions {
   readonly hashWord: number;
   /** How many slots it has room for before it grows. */
   readonly slotsExpected: number;
-  /** Whether a slot with the right hash is the one looked for. */
-  readonly matches: (slot: number) => boolean;
+  /** Whether a slot whose tag is right is the one looked for. */
+  readonly matches: (slot: number, wanted: FlowKeyProbe) => boolean;
 }
 
 /**
@@ -29,11 +30,11 @@ export interface SlotIndexOptions {
 export class SlotIndex {
   readonly #arena: SlotArena;
   readonly #hashWord: number;
-  readonly #matches: (slot: number) => boolean;
+  readonly #matches: (slot: number, wanted: FlowKeyProbe) => boolean;
   readonly #capacityMin: number;
-  #table: Uint32Array;
+  #table: Int32Array;
   #mask: number;
-  #old: Uint32Array | null = null;
+  #old: Int32Array | null = null;
   #oldMask = 0;
   /** Next place of the old table to move, and how many are left. */
   #oldPlace = 0;
@@ -45,7 +46,7 @@ export class SlotIndex {
     this.#hashWord = hashWord;
     this.#matches = matches;
     this.#capacityMin = capacityFor(slotsExpected, CAPACITY_MIN);
-    this.#table = new Uint32Array(this.#capacityMin);
+    this.#table = new Int32Array(this.#capacityMin);
     this.#mask = this.#capacityMin - 1;
   }
 
@@ -61,15 +62,15 @@ export class SlotIndex {
   /** Makes room for so many slots at once; the index must be empty. */
   reserve(slots: number): void {
     const capacity = capacityFor(slots, this.#capacityMin);
-    this.#table = new Uint32Array(capacity);
+    this.#table = new Int32Array(capacity);
     this.#mask = capacity - 1;
   }
 
   /** The first slot with the hash that the owner says matches, or -1. */
-  find(hash: number): number {
-    const slot = this.#probe(this.#table, this.#mask, hash);
+  find(wanted: FlowKeyProbe): number {
+    const slot = this.#probe(this.#table, this.#mask, wanted);
     if (slot >= 0 || !this.#old) return slot;
-    return this.#probe(this.#old, this.#oldMask, hash);
+    return this.#probe(this.#old, this.#oldMask, wanted);
   }
 
   insert(hash: number, slot: number): void {
@@ -93,29 +94,30 @@ export class SlotIndex {
   }
 
   clear(): void {
-    this.#table = new Uint32Array(this.#capacityMin);
+    this.#table = new Int32Array(this.#capacityMin);
     this.#mask = this.#capacityMin - 1;
     this.#old = null;
     this.#size = 0;
   }
 
-  #probe(table: Uint32Array, mask: number, hash: number): number {
+  #probe(table: Int32Array, mask: number, wanted: FlowKeyProbe): number {
+    const { hash } = wanted;
     for (let at = hash & mask; ; at = (at + 1) & mask) {
       const entry = table[at]!;
       if (entry === 0) return -1;
       if ((entry ^ hash) & TAG) continue;
       const slot = (entry & SLOT) - 1;
-      if (this.#hashOf(entry) === hash && this.#matches(slot)) return slot;
+      if (this.#matches(slot, wanted)) return slot;
     }
   }
 
-  /** The hash of an entry's slot, unsigned. */
+  /** The hash of an entry's slot. */
   #hashOf(entry: number): number {
     const slot = (entry & SLOT) - 1;
-    return this.#arena.words(slot)[this.#arena.base(slot) + this.#hashWord]!;
+    return this.#arena.words(slot)[this.#arena.base(slot) + this.#hashWord]! | 0;
   }
 
-  #delete(table: Uint32Array, mask: number, hash: number, slot: number): boolean {
+  #delete(table: Int32Array, mask: number, hash: number, slot: number): boolean {
     let hole = hash & mask;
     const entry = entryOf(hash, slot);
     for (; table[hole] !== entry; hole = (hole + 1) & mask) if (table[hole] === 0) return false;
@@ -136,7 +138,7 @@ export class SlotIndex {
     this.#oldMask = this.#mask;
     this.#oldPlace = this.#old.indexOf(0);
     this.#oldLeft = this.#old.length;
-    this.#table = new Uint32Array(capacity);
+    this.#table = new Int32Array(capacity);
     this.#mask = capacity - 1;
   }
 
@@ -164,10 +166,10 @@ function capacityFor(slots: number, capacityMin: number): number {
 }
 
 function entryOf(hash: number, slot: number): number {
-  return ((hash & TAG) | (slot + 1)) >>> 0;
+  return (hash & TAG) | (slot + 1);
 }
 
-function place(table: Uint32Array, mask: number, hash: number, entry: number): void {
+function place(table: Int32Array, mask: number, hash: number, entry: number): void {
   let at = hash & mask;
   while (table[at] !== 0) at = (at + 1) & mask;
   table[at] = entry;

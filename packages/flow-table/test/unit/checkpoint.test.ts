@@ -12,6 +12,7 @@ import { join } from 'node:path';
 import fc from 'fast-check';
 import { Level } from 'level';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { readSeptets, SeptetWriter } from '../../src/codec/septets.ts';
 import {
   Checkpoint,
   CheckpointDamagedError,
@@ -219,7 +220,8 @@ describe('Checkpoint', () => {
       {},
       { metrics: null, beforeWrite },
     );
-    expect(batches).toEqual([4003, 5, 2]);
+    // Each with version, ranges and position.
+    expect(batches).toEqual([4003, 6, 3]);
   });
 
   it('refuses use out of order, a second opener, and bad options', async () => {
@@ -270,12 +272,12 @@ describe('Checkpoint', () => {
     const directory = newDirectory();
     await writeRounds(directory, [blobOf(creates(0, 3))]);
     await withDatabase(directory, (database) =>
-      database.put(Uint8Array.of(1), Uint8Array.of(0, 0, 0, 2)),
+      database.put(Uint8Array.of(1), Uint8Array.of(0, 0, 0, 3)),
     );
     const error = await reload(directory).catch((it: unknown) => it);
     expect(error).toBeInstanceOf(CheckpointVersionError);
     expect(String(error)).toContain(
-      `checkpoint in ${directory} has format version 2, this release reads version 1`,
+      `checkpoint in ${directory} has format version 3, this release reads version 2`,
     );
   });
 });
@@ -421,12 +423,49 @@ describe('T2 keys and tombstones', () => {
     const table = await writeRounds(directory, [
       blobOf([...creates(0, 4), ...deletes(0, 2), ...creates(8, 9)]),
     ]);
-    const keys = [...(await entriesOf(directory)).keys()].filter((key) => key.startsWith('10'));
+    const keys = [...(await entriesOf(directory)).keys()].filter((key) => key.startsWith('11'));
     const expected: string[] = [];
     table.forEachPage(0, table.slotEnd, (slot) => {
-      expected.push(`10${Buffer.from(table.keyBytes(slot)).toString('hex')}`);
+      const key = table.keyBytes(slot);
+      expected.push(
+        `11${Buffer.from(new SeptetWriter().write(key, 0, key.length)).toString('hex')}`,
+      );
     });
     expect(keys).toEqual(expected.sort());
+  });
+});
+
+describe('format 1', () => {
+  function bytesOf(septets: Uint8Array): Uint8Array {
+    const bytes = new Uint8Array(256);
+    return bytes.subarray(0, readSeptets(Buffer.from(septets).toString(), 0, bytes, 0));
+  }
+
+  /** Writes the flows again as they were before septets. */
+  const makeOlder = (directory: string) =>
+    withDatabase(directory, async (database) => {
+      const batch = database.batch().put(Uint8Array.of(1), Uint8Array.of(0, 0, 0, 1));
+      for await (const [key, value] of database.iterator({ gte: Uint8Array.of(0x11) })) {
+        batch.del(key).put(Uint8Array.of(0x10, ...bytesOf(key.subarray(1))), bytesOf(value));
+      }
+      await batch.write();
+    });
+
+  it('is converted as it is loaded, also after a disk that failed half-way', async () => {
+    const directory = newDirectory();
+    const table = await writeRounds(directory, [blobOf(creates(0, 2500))]);
+    const written = await entriesOf(directory);
+    await makeOlder(directory);
+    const beforeWrite = vi
+      .fn()
+      .mockResolvedValueOnce(undefined)
+      .mockRejectedValue(Object.assign(new Error('full'), { code: 'LEVEL_IO_ERROR' }));
+    const load = (checkpoint: Checkpoint) => checkpoint.load(newTable());
+    await expect(
+      withCheckpoint(directory, load, {}, { metrics: null, beforeWrite }),
+    ).rejects.toThrow(CheckpointWriteError);
+    expect(contents((await reload(directory)).table)).toEqual(contents(table));
+    expect(await entriesOf(directory)).toEqual(written);
   });
 });
 
@@ -484,10 +523,10 @@ describe('T4 damage', () => {
 
   it('T4 a flow too many, or under another key, is reported', async () => {
     const { directory } = await newVictim();
-    const flows = [...(await entriesOf(directory))].filter(([key]) => key.startsWith('10'));
+    const flows = [...(await entriesOf(directory))].filter(([key]) => key.startsWith('11'));
     const [key, value] = flows[0]!;
     const other = Buffer.from(key, 'hex');
-    other[other.length - 1]! ^= 1;
+    other[other.length - 2]! ^= 1;
     const copy = newDirectory();
     cpSync(directory, copy, { recursive: true });
     await withDatabase(copy, (database) => database.put(other, value));

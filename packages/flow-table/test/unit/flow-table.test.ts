@@ -33,10 +33,8 @@ class BadHash extends WordHash {
     this.#mask = mask;
   }
 
-  override words(words: Uint32Array, start: number, end: number, tail = 0): number {
-    super.words(words, start, end, tail);
-    this.low = (this.low & this.#mask) >>> 0;
-    return this.low;
+  override words(words: Uint32Array, start: number, end: number): number {
+    return super.words(words, start, end) & this.#mask;
   }
 }
 

@@ -37,12 +37,15 @@ export class CommandQueue {
   /** Most bytes of one batch; also of its answers. */
   readonly bytesMax: number;
   readonly #control: Int32Array;
-  readonly #placeBytes: number;
+  readonly #places: readonly CommandPlace[];
 
   constructor(shape: CommandQueueShape) {
     this.shape = shape;
     this.bytesMax = shape.messagesMax * MESSAGE_BYTES;
-    this.#placeBytes = placeBytes(shape.messagesMax);
+    this.#places = Array.from({ length: shape.places }, (_, place) => {
+      const at = CONTROL_BYTES + place * placeBytes(shape.messagesMax);
+      return new CommandPlace(shape, at, this.bytesMax);
+    });
     this.#control = new Int32Array(shape.memory, 0, CONTROL_BYTES / 4);
   }
 
@@ -53,8 +56,7 @@ export class CommandQueue {
 
   /** The place of a running number. */
   place(position: number): CommandPlace {
-    const at = CONTROL_BYTES + (position & (this.shape.places - 1)) * this.#placeBytes;
-    return new CommandPlace(this.shape, at, this.bytesMax);
+    return this.#places[position & (this.shape.places - 1)]!;
   }
 
   submitted(): number {

@@ -52,31 +52,22 @@ export class MessageWriter {
   }
 
   attributeU8(type: number, value: number): void {
-    this.#header(type, 5);
-    this.#view.setUint32(this.length, value & 0xff, true);
-    this.length += 4;
+    this.#word(type, 5, value << 24);
   }
 
   /** Two bytes in an attribute of their own order, as TCP's flags and mask. */
   attributePair(type: number, first: number, second: number): void {
-    this.#header(type, 6);
-    this.#view.setUint32(this.length, (first & 0xff) | ((second & 0xff) << 8), true);
-    this.length += 4;
+    this.#word(type, 6, (first << 24) | ((second & 0xff) << 16));
   }
 
   /** Network byte order. */
   attributeU16(type: number, value: number): void {
-    this.#header(type, 6);
-    this.#view.setUint16(this.length, value);
-    this.#view.setUint16(this.length + 2, 0);
-    this.length += 4;
+    this.#word(type, 6, value << 16);
   }
 
   /** Network byte order. */
   attributeU32(type: number, value: number): void {
-    this.#header(type, 8);
-    this.#view.setUint32(this.length, value);
-    this.length += 4;
+    this.#word(type, 8, value | 0);
   }
 
   /** Network byte order, as two words. */
@@ -89,6 +80,10 @@ export class MessageWriter {
 
   /** The first `count` of the bytes. */
   attributeBytes(type: number, bytes: Uint8Array, count: number): void {
+    if (count === 4) {
+      this.#word(type, 8, (bytes[0]! << 24) | (bytes[1]! << 16) | (bytes[2]! << 8) | bytes[3]!);
+      return;
+    }
     this.#header(type, 4 + count);
     for (let index = 0; index < count; index++) {
       this.bytes[this.length + index] = bytes[index] ?? 0;
@@ -117,9 +112,16 @@ export class MessageWriter {
     this.#view.setUint16(at, this.length - at, true);
   }
 
+  /** An attribute that is one word with its padding, as nearly all are; the word in network order. */
+  #word(type: number, length: number, word: number): void {
+    const at = this.length;
+    this.#view.setInt32(at, (type << 16) | length, true);
+    this.#view.setInt32(at + 4, word);
+    this.length = at + 8;
+  }
+
   #header(type: number, length: number): void {
-    this.#view.setUint16(this.length, length, true);
-    this.#view.setUint16(this.length + 2, type, true);
+    this.#view.setInt32(this.length, (type << 16) | length, true);
     this.length += 4;
   }
 

@@ -30,7 +30,7 @@ export class Announcer {
   readonly #options: AnnouncerOptions;
   readonly #dependencies: AnnouncerDependencies;
   readonly #running = new Set<string>();
-  /** A roll call is not answered yet. */
+  /** It is to be said again. */
   #isAsked = false;
 
   constructor(options: AnnouncerOptions, dependencies: AnnouncerDependencies) {
@@ -43,8 +43,8 @@ export class Announcer {
     this.#announce();
   }
 
-  /** This node's kernel is to be named anew (rule K9). */
-  onRollCall(): void {
+  /** This node's kernel is to be named anew, changed or not (rule K9). */
+  repeat(): void {
     this.#isAsked = true;
     this.#announce();
   }

@@ -37,6 +37,11 @@ export class SignOfLife {
     if (epoch > 0 && sinceMs >= this.#intervalMs) this.give(epoch);
   }
 
+  /** Somebody waits for it: it is due at the next look. */
+  hurry(): void {
+    this.#lastMs = Number.NEGATIVE_INFINITY;
+  }
+
   /** Says it at once. */
   give(epoch: number): void {
     this.note();

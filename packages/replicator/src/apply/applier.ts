@@ -1,12 +1,10 @@
 import {
   type ExpectationFields,
-  FLOW_KEY_BYTES_MAX,
   FlowAttribute,
   type FlowFields,
-  FlowRecord,
+  FlowKeyProbe,
 } from '@raftwall/flow-table';
 import type { Domain } from '../flows/domain.ts';
-import { FlowKeyProbe } from '../flows/flow-key-probe.ts';
 import { SlotFlag } from '../flows/local-flag.ts';
 import { countBy, type ReplicatorCounters } from '../metrics.ts';
 import type { ApplierOptions } from '../options.ts';
@@ -21,6 +19,8 @@ import type { Room } from './room.ts';
 /** What the applier needs of the replicated table. */
 interface AppliedTable extends InjectedTable {
   readonly size: number;
+  attributes(slot: number): number;
+  readProbe(slot: number, into: FlowKeyProbe): FlowKeyProbe;
 }
 
 export interface ApplierDependencies {
@@ -37,6 +37,13 @@ export interface ApplierDependencies {
   /** Something could not be queued or done: compare kernel and table. */
   readonly onRepairNeeded: (reason: string) => void;
 }
+
+/** What a queue's keys are in a batch. */
+type Add = (injector: Injector, key: FlowKeyProbe) => void;
+const addExcuse: Add = (injector, key) => injector.addExcuse(key);
+const addDelete: Add = (injector, key) => injector.addDelete(key);
+const addUpsert: Add = (injector, key) => injector.addUpsert(key);
+const addRearm: Add = (injector, key) => injector.addRearm(key);
 
 /**
  * Brings committed changes into this node's kernel. It keeps keys, not messages (rule K11): what to send for a flow is
@@ -55,9 +62,7 @@ export class Applier {
   readonly #excuses: KeyQueue;
   /** Flows that the log has ended while this kernel could not follow it. */
   readonly #ended: KeyQueue;
-  readonly #key = new Uint8Array(FLOW_KEY_BYTES_MAX);
   readonly #probe = new FlowKeyProbe();
-  readonly #flow = new FlowRecord();
   /** One for each batch that may be on its way. */
   readonly #injectors: readonly Injector[];
   #mode: ApplierMode = 'blocked';
@@ -155,30 +160,29 @@ export class Applier {
 
   /** A row is another flow now, of the same key. */
   replaced(slot: number): void {
-    this.#dependencies.table.setLocalFlags(slot, 0);
-    this.deleteKernelEntry(this.#readSlot(slot));
+    const { table } = this.#dependencies;
+    table.setLocalFlags(slot, 0);
+    this.#delete(table.readProbe(slot, this.#probe));
   }
 
   /** A row is about to leave the table; what is outside of the domain stays in this kernel (rule K1). */
   removed(flow: FlowFields): void {
-    if (!this.#dependencies.domain.contains(flow)) return;
+    if (this.#mode === 'active' || !this.#dependencies.domain.contains(flow)) return;
     if (this.#mode === 'standby') this.deleteKernelEntry(flow);
     else if (this.#mode === 'blocked') this.#noteEnded(flow);
   }
 
   /** What a node has missed ends here as soon as it follows: else it would be the truth again at the next promotion. */
   #noteEnded(flow: FlowFields): void {
-    this.#probe.set(flow);
     // Without room it is left to the comparisons.
-    if (this.#options.writesKernel) this.#ended.push(this.#probe.bytes, this.#probe.length);
+    if (this.#options.writesKernel) this.#ended.push(this.#probe.set(flow));
   }
 
   #deleteEnded(): void {
     const { table } = this.#dependencies;
-    for (let length = this.#ended.shift(this.#key); length > 0; ) {
+    while (this.#ended.shift(this.#probe)) {
       // A tuple that is in the table again is another flow, which the next comparison looks at.
-      if (table.findKey(this.#key, 0, length) < 0) this.#deletes.push(this.#key, length);
-      length = this.#ended.shift(this.#key);
+      if (table.findProbe(this.#probe) < 0) this.#deletes.push(this.#probe);
     }
   }
 
@@ -204,7 +208,7 @@ export class Applier {
 
   /** Ends the hold of a flow whose packets this node sees (rule K14). */
   rearm(flow: FlowFields): void {
-    if (this.#push(this.#rearms, flow)) this.#run();
+    if (this.#push(this.#rearms, this.#probe.set(flow))) this.#run();
   }
 
   /**
@@ -212,16 +216,17 @@ export class Applier {
    * windows that it has seen stand still while others forward the packets (rule K10).
    */
   excuseWindows(flow: FlowFields): void {
-    if (this.#options.excusesWindows && this.#push(this.#excuses, flow)) this.#run();
+    if (this.#options.excusesWindows && this.#push(this.#excuses, this.#probe.set(flow)))
+      this.#run();
   }
 
   #enqueue(slot: number): void {
-    const flags = this.#dependencies.table.localFlags(slot);
+    const { table } = this.#dependencies;
+    const flags = table.localFlags(slot);
     if (flags & SlotFlag.queued) return;
-    const flow = this.#readSlot(slot);
-    const queue = flow.attributes & FlowAttribute.master ? this.#related : this.#upserts;
-    if (!this.#push(queue, flow)) return;
-    this.#dependencies.table.setLocalFlags(slot, flags | SlotFlag.queued);
+    const queue = table.attributes(slot) & FlowAttribute.master ? this.#related : this.#upserts;
+    if (!this.#push(queue, table.readProbe(slot, this.#probe))) return;
+    table.setLocalFlags(slot, flags | SlotFlag.queued);
     this.#run();
   }
 
@@ -233,8 +238,7 @@ export class Applier {
 
   /** Takes an entry out of the kernel, whatever the table says of its key by then. */
   deleteKernelEntry(flow: FlowFields): void {
-    if (this.#mode !== 'standby') return;
-    if (this.#push(this.#deletes, flow)) this.#run();
+    this.#delete(this.#probe.set(flow));
   }
 
   /** Everything up to `index` is applied to the table, and its changes are queued. */
@@ -250,16 +254,14 @@ export class Applier {
     return new Promise((resolve) => this.#waiters.push({ pass, resolve }));
   }
 
-  #readSlot(slot: number): FlowRecord {
-    this.#dependencies.table.read(slot, this.#flow);
-    return this.#flow;
+  #delete(key: FlowKeyProbe): void {
+    if (this.#mode === 'standby' && this.#push(this.#deletes, key)) this.#run();
   }
 
   /** The only way of a flow into a queue, so that a kernel which is not to be written is not. */
-  #push(queue: KeyQueue, flow: FlowFields): boolean {
+  #push(queue: KeyQueue, key: FlowKeyProbe): boolean {
     if (!this.#options.writesKernel) return false;
-    this.#probe.set(flow);
-    if (queue.push(this.#probe.bytes, this.#probe.length)) return true;
+    if (queue.push(key)) return true;
     this.#dependencies.counters.applierDropped += 1;
     this.#dependencies.onRepairNeeded('applier queue full');
     return false;
@@ -274,8 +276,8 @@ export class Applier {
   }
 
   #unqueue(queue: KeyQueue): void {
-    for (let length = queue.shift(this.#key); length > 0; length = queue.shift(this.#key)) {
-      const slot = this.#dependencies.table.findKey(this.#key, 0, length);
+    while (queue.shift(this.#probe)) {
+      const slot = this.#dependencies.table.findProbe(this.#probe);
       if (slot >= 0) this.#unmarkQueued(slot);
     }
   }
@@ -331,16 +333,12 @@ export class Applier {
     const excuses = this.#excuses.count;
     const expectations = this.expectations.take();
     // First: packets that come meanwhile are dropped.
-    await this.#drainQueue(this.#excuses, excuses, (injector, length) =>
-      injector.addExcuse(this.#key, length),
-    );
-    await this.#drainDeletes();
-    await this.#drainUpserts(this.#upserts, upserts);
+    if (excuses > 0) await this.#drainQueue(this.#excuses, excuses, addExcuse);
+    await this.#drainQueue(this.#deletes, this.#deletes.count, addDelete);
+    await this.#drainQueue(this.#upserts, upserts, addUpsert);
     await this.expectations.send(expectations);
-    await this.#drainUpserts(this.#related, related);
-    await this.#drainQueue(this.#rearms, rearms, (injector, length) =>
-      injector.addRearm(this.#key, length),
-    );
+    if (related > 0) await this.#drainQueue(this.#related, related, addUpsert);
+    if (rearms > 0) await this.#drainQueue(this.#rearms, rearms, addRearm);
     if (!this.#isBehind && target > this.#kernelIndex) this.#kernelIndex = target;
     this.#wake(this.#pass);
     this.#dependencies.onProgress();
@@ -352,24 +350,8 @@ export class Applier {
     for (const { resolve } of woken) resolve();
   }
 
-  async #drainDeletes(): Promise<void> {
-    await this.#drainQueue(this.#deletes, this.#deletes.count, (injector, length) =>
-      injector.addDelete(this.#key, length),
-    );
-  }
-
-  async #drainUpserts(queue: KeyQueue, count: number): Promise<void> {
-    await this.#drainQueue(queue, count, (injector, length) =>
-      injector.addUpsert(this.#key, length),
-    );
-  }
-
   /** Fills batches while the kernel works on those before; no flow is in two of them. Resolves when all are answered. */
-  async #drainQueue(
-    queue: KeyQueue,
-    count: number,
-    add: (injector: Injector, keyLength: number) => void,
-  ): Promise<void> {
+  async #drainQueue(queue: KeyQueue, count: number, add: Add): Promise<void> {
     const inFlight: Promise<void>[] = [];
     try {
       for (let left = count, batch = 0; left > 0; batch += 1) {
@@ -377,7 +359,7 @@ export class Applier {
         const injector = this.#injectors[batch % this.#injectors.length]!;
         injector.begin();
         for (; left > 0 && injector.count < this.#options.batchMessagesMax; left -= 1) {
-          add(injector, queue.shift(this.#key));
+          if (queue.shift(this.#probe)) add(injector, this.#probe);
         }
         const sent = injector.send();
         // It may fail before its turn to be awaited, which tells of it.

@@ -1,4 +1,10 @@
-import { FlowAttribute, type FlowFields, FlowRecord, readFlowKey } from '@raftwall/flow-table';
+import {
+  FlowAttribute,
+  type FlowFields,
+  FlowKeyProbe,
+  FlowRecord,
+  PROBE_WORDS_MAX,
+} from '@raftwall/flow-table';
 import type { Domain } from '../flows/domain.ts';
 import { SlotFlag } from '../flows/local-flag.ts';
 import { countBy, type ReplicatorCounters } from '../metrics.ts';
@@ -17,11 +23,12 @@ import type { Room } from './room.ts';
 
 /** Rows by key, and the local flags beside each row. */
 export interface InjectedTable {
-  findKey(bytes: Uint8Array, offset: number, length: number): number;
+  findProbe(key: FlowKeyProbe): number;
   find(flow: FlowFields): number;
-  /** A flow with this reply tuple, or -1. */
-  findByReply(flow: FlowFields): number;
-  read(slot: number, into: FlowFields): void;
+  /** A flow whose reply tuple is this key, or -1. */
+  findOpposite(key: FlowKeyProbe): number;
+  nowMs(): number;
+  read(slot: number, into: FlowFields, nowMs?: number): void;
   localFlags(slot: number): number;
   setLocalFlags(slot: number, flags: number): void;
   /** Log index of the last change of the row. */
@@ -54,15 +61,22 @@ const Verb = { create: 1, update: 2, delete: 3, rearm: 4, excuse: 5 } as const;
 export class Injector {
   readonly #dependencies: InjectorDependencies;
   readonly #collisions: Collisions;
-  /** The flows of the batch in flight, by position, to find their rows again when the results are in. */
-  readonly #sent: FlowRecord[] = [];
+  readonly #flow = new FlowRecord();
+  readonly #probe = new FlowKeyProbe();
+  /** Of each message in flight, by position: the key, to find its row again when the results are in, and what was sent of it. */
+  readonly #keys: Uint32Array;
+  readonly #attributes: Uint16Array;
   readonly #verbs: Uint8Array;
   readonly #batch: KernelBatch;
   /** Creates of the batch, each with a place in the kernel taken for it. */
   #creates = 0;
+  /** When the batch was begun, by the table's clock. */
+  #begunMs = 0;
 
   constructor(options: { readonly batchMessagesMax: number }, dependencies: InjectorDependencies) {
     this.#dependencies = dependencies;
+    this.#keys = new Uint32Array(options.batchMessagesMax * PROBE_WORDS_MAX);
+    this.#attributes = new Uint16Array(options.batchMessagesMax);
     this.#verbs = new Uint8Array(options.batchMessagesMax);
     this.#batch = dependencies.kernel.newBatch();
     this.#collisions = new Collisions({
@@ -81,41 +95,36 @@ export class Injector {
   /** Starts an empty batch. */
   begin(): void {
     this.#batch.reset();
+    this.#begunMs = this.#dependencies.table.nowMs();
     // Of a batch that was never sent.
     this.#releaseRoom();
     this.#dependencies.room.beginBatch();
   }
 
-  addDelete(key: Uint8Array, length: number): void {
-    if (length === 0 || this.#dependencies.mode() !== 'standby') return;
-    const sent = this.#cell(this.#batch.count);
-    readFlowKey(key, 0, sent);
-    sent.attributes = 0;
-    if (this.#isOtherWay(sent)) return;
-    this.#verbs[this.#batch.count] = Verb.delete;
-    this.#batch.delete(sent);
+  addDelete(key: FlowKeyProbe): void {
+    if (this.#dependencies.mode() !== 'standby' || this.#isOtherWay(key)) return;
+    key.unpack(this.#flow);
+    this.#flow.attributes = 0;
+    this.#note(Verb.delete, key);
+    this.#batch.delete(this.#flow);
   }
 
   /** The kernel looks among the tuples of both directions: it would delete the flow that has come back the other way. */
-  #isOtherWay(ended: FlowRecord): boolean {
+  #isOtherWay(ended: FlowKeyProbe): boolean {
     const { table } = this.#dependencies;
-    ended.replySource.set(ended.originalSource);
-    ended.replyDestination.set(ended.originalDestination);
-    ended.replyL4 = ended.originalL4;
-    const slot = table.findByReply(ended);
+    const slot = table.findOpposite(ended);
     return slot >= 0 && (table.localFlags(slot) & SlotFlag.inKernel) !== 0;
   }
 
-  addUpsert(key: Uint8Array, length: number): void {
+  addUpsert(key: FlowKeyProbe): void {
     const { table, domain, hold, mode } = this.#dependencies;
-    const slot = length === 0 ? -1 : table.findKey(key, 0, length);
+    const slot = table.findProbe(key);
     if (slot < 0) return;
     const flags = table.localFlags(slot);
     table.setLocalFlags(slot, flags & ~(SlotFlag.queued | SlotFlag.restored));
     const exists = (flags & SlotFlag.inKernel) !== 0;
     if (!mayUpsert(mode(), flags)) return;
-    const sent = this.#cell(this.#batch.count);
-    table.read(slot, sent);
+    const sent = this.#read(slot);
     if (!domain.contains(sent)) return;
     if (!isInjectable(sent)) {
       this.#dependencies.counters.incomplete += 1;
@@ -127,7 +136,7 @@ export class Injector {
       timeoutSeconds: mode() === 'active' ? hold.rearmedSeconds(sent) : hold.timeoutSeconds(sent),
       withStatus: (flags & SlotFlag.statusRefused) === 0,
     };
-    this.#verbs[this.#batch.count] = exists ? Verb.update : Verb.create;
+    this.#note(exists ? Verb.update : Verb.create, key);
     if (exists) this.#batch.update(withMark(sent), inject);
     else this.#batch.create(sent, inject);
   }
@@ -144,61 +153,67 @@ export class Injector {
   }
 
   /** Ends the hold of a flow whose packets this node sees (rule K14). */
-  addRearm(key: Uint8Array, length: number): void {
+  addRearm(key: FlowKeyProbe): void {
     const { table, hold, mode } = this.#dependencies;
-    const slot = length === 0 ? -1 : table.findKey(key, 0, length);
+    const slot = table.findProbe(key);
     if (slot < 0 || (mode() !== 'active' && mode() !== 'addOnly')) return;
-    const sent = this.#cell(this.#batch.count);
-    table.read(slot, sent);
-    this.#verbs[this.#batch.count] = Verb.rearm;
+    const sent = this.#read(slot);
+    this.#note(Verb.rearm, key);
     this.#batch.touch(sent, hold.rearmedSeconds(sent));
   }
 
   /** Excuses an entry of this kernel's own from the TCP window check: rule K10 lets it, for nothing else of it changes. */
-  addExcuse(key: Uint8Array, length: number): void {
+  addExcuse(key: FlowKeyProbe): void {
     const { table, domain, mode } = this.#dependencies;
-    const slot = length === 0 ? -1 : table.findKey(key, 0, length);
+    const slot = table.findProbe(key);
     if (slot < 0 || (mode() !== 'standby' && mode() !== 'addOnly')) return;
-    const sent = this.#cell(this.#batch.count);
-    table.read(slot, sent);
+    const sent = this.#read(slot);
     if (!domain.contains(sent)) return;
-    this.#verbs[this.#batch.count] = Verb.excuse;
+    this.#note(Verb.excuse, key);
     this.#batch.excuseWindows(sent);
   }
 
   async send(): Promise<void> {
     const batch = this.#batch;
     if (batch.count === 0) return;
-    const { kernel } = this.#dependencies;
+    const { kernel, table } = this.#dependencies;
     const results = await kernel.execute(batch).finally(() => this.#releaseRoom());
     const collided: FlowRecord[] = [];
     for (let position = 0; position < batch.count; position += 1) {
-      const flow = this.#sent[position]!;
-      if (this.#onResult(this.#verbs[position]!, flow, results[position]!)) {
-        const copy = new FlowRecord();
-        copy.copyFrom(flow);
-        collided.push(copy);
-      }
+      const slot = table.findProbe(this.#probe.load(this.#keys, position * PROBE_WORDS_MAX));
+      // Nothing is to be made room for where the row has gone meanwhile.
+      if (!this.#onResult(position, slot, results[position]!) || slot < 0) continue;
+      const flow = new FlowRecord();
+      table.read(slot, flow);
+      collided.push(flow);
     }
     if (collided.length > 0) await this.#collisions.resolve(collided);
   }
 
-  #cell(position: number): FlowRecord {
-    const cell = this.#sent[position] ?? new FlowRecord();
-    this.#sent[position] = cell;
-    return cell;
+  #read(slot: number): FlowRecord {
+    this.#dependencies.table.read(slot, this.#flow, this.#begunMs);
+    return this.#flow;
+  }
+
+  /** Before the message of `#flow` is added. */
+  #note(verb: number, key: FlowKeyProbe): void {
+    const position = this.#batch.count;
+    this.#verbs[position] = verb;
+    this.#attributes[position] = this.#flow.attributes;
+    key.store(this.#keys, position * PROBE_WORDS_MAX);
   }
 
   /** Whether the create found something in its way. */
-  #onResult(verb: number, flow: FlowRecord, errno: number): boolean {
-    const { table, counters, errnoName } = this.#dependencies;
-    const slot = table.find(flow);
+  #onResult(position: number, slot: number, errno: number): boolean {
+    const { counters, errnoName } = this.#dependencies;
+    const verb = this.#verbs[position]!;
+    const attributes = this.#attributes[position]!;
     if (errno === Errno.none) this.#onDone(verb, slot);
     else if (verb === Verb.create && errno === Errno.eexist) return true;
     else if (verb >= Verb.rearm && errno === Errno.enoent) return false;
     else if (verb === Verb.delete && errno === Errno.enoent) {
       if (slot >= 0) this.#markInKernel(slot, false);
-    } else if (slot < 0 || verb > Verb.update || !this.#sendsAgain(verb, slot, errno, flow)) {
+    } else if (slot < 0 || verb > Verb.update || !this.#sendsAgain(verb, slot, errno, attributes)) {
       countBy(counters.kernelFailures, errnoName(errno));
     }
     return false;
@@ -223,20 +238,22 @@ export class Injector {
   }
 
   /** Whether a create or update that failed is worth sending otherwise. */
-  #sendsAgain(verb: number, slot: number, errno: number, flow: FlowFields): boolean {
+  #sendsAgain(verb: number, slot: number, errno: number, attributes: number): boolean {
     if (verb === Verb.update && errno === Errno.enoent) {
       this.#markInKernel(slot, false);
       this.#dependencies.enqueue(slot);
       return true;
     }
     const isBusy = verb === Verb.update && errno === Errno.ebusy;
-    return (isBusy && this.#retryWithoutStatus(slot)) || this.#retryWithout(slot, flow, errno);
+    return (
+      (isBusy && this.#retryWithoutStatus(slot)) || this.#retryWithout(slot, attributes, errno)
+    );
   }
 
   /** Rule K13: better a flow without its helper, master or labels than no flow. */
-  #retryWithout(slot: number, flow: FlowFields, errno: number): boolean {
+  #retryWithout(slot: number, attributes: number, errno: number): boolean {
     const { table, counters, enqueue } = this.#dependencies;
-    const refused = refusedAttributes(errno, flow.attributes);
+    const refused = refusedAttributes(errno, attributes);
     if (refused === 0) return false;
     for (const name of namesOfRefused(refused)) countBy(counters.attributesRefused, name);
     table.setLocalFlags(slot, table.localFlags(slot) | refusedFlags(refused));

@@ -1,5 +1,9 @@
-import { type FlowFields, type FlowKeyFields, OperationWriter } from '@raftwall/flow-table';
-import { FlowKeyProbe } from '../flows/flow-key-probe.ts';
+import {
+  type FlowFields,
+  type FlowKeyFields,
+  FlowKeyProbe,
+  OperationWriter,
+} from '@raftwall/flow-table';
 import type { ReplicatorCounters } from '../metrics.ts';
 import type { CaptureOptions } from '../options.ts';
 import type { Clock, Consensus } from '../ports.ts';
@@ -11,7 +15,7 @@ import { PendingFlows, PendingKind } from './pending-flows.ts';
 export interface CapturedTable {
   readonly size: number;
   /** Slot of the flow with that packed key, or -1. */
-  findKey(bytes: Uint8Array, offset: number, length: number): number;
+  findProbe(key: FlowKeyProbe): number;
 }
 
 export type CaptureWindowOptions = Pick<
@@ -143,7 +147,7 @@ export class CaptureWindow {
   /** Takes over the attributes that `flow` carries and keeps what else is pending. */
   merge(probe: FlowKeyProbe, flow: FlowFields): void {
     if (this.#kindHere(probe) === PendingKind.cancelled) this.put(probe, PendingKind.update, flow);
-    else this.#flows.merge(this.#flows.find(probe), flow);
+    else this.#flows.merge(this.#flows.find(probe), probe, flow);
   }
 
   end(probe: FlowKeyProbe, flow: FlowFields): void {
@@ -156,9 +160,7 @@ export class CaptureWindow {
   /** The flow's values are these and nothing of what was pending before. */
   put(probe: FlowKeyProbe, kind: number, flow: FlowFields): void {
     if (this.#isEmpty) this.#sinceMs = this.#dependencies.clock.nowMs();
-    const cell = this.#flows.find(probe);
-    if (cell >= 0) this.#flows.replace(cell, kind, flow);
-    else this.#flows.add(probe, kind, flow);
+    this.#flows.put(probe, kind, flow);
     const outbox = this.#outbox;
     if (outbox === null) return;
     // A batch is applied in one go, so it must not hold anybody's loop for long.
@@ -222,7 +224,7 @@ export class CaptureWindow {
   #isKnownOutside(probe: FlowKeyProbe): boolean {
     const kind = this.#outbox?.lastKind(probe) ?? -1;
     if (kind >= 0) return kind !== PendingKind.delete;
-    return this.#dependencies.table.findKey(probe.bytes, 0, probe.length) >= 0;
+    return this.#dependencies.table.findProbe(probe) >= 0;
   }
 
   #flushLater(delayMs: number): void {

@@ -3,10 +3,10 @@ import {
   FlowAttribute,
   type FlowFields,
   type FlowKeyFields,
+  FlowKeyProbe,
   FlowRecord,
 } from '@raftwall/flow-table';
 import type { Domain } from '../flows/domain.ts';
-import { FlowKeyProbe } from '../flows/flow-key-probe.ts';
 import { KeyMemory } from '../flows/key-memory.ts';
 import { SlotFlag } from '../flows/local-flag.ts';
 import type { ReplicatorCounters } from '../metrics.ts';
@@ -318,7 +318,7 @@ export class Capture {
   /** Rule K16: what a person deletes is meant, unless the configuration says otherwise. */
   #isRestored(probe: FlowKeyProbe, portId: number): boolean {
     const { table, foreignDeletes, restore } = this.#dependencies;
-    const slot = table.findKey(probe.bytes, 0, probe.length);
+    const slot = table.findProbe(probe);
     const isWanted = this.#options.foreignDeletes === 'restore';
     const isRestored = isWanted && slot >= 0 && this.#window.pendingKind(probe) < 0;
     foreignDeletes.note(portId, isRestored ? 'restored' : 'replicated');
@@ -343,7 +343,7 @@ export class Capture {
   /** Notes of a flow that the table has what became of it in this kernel. */
   #mark(probe: FlowKeyProbe, flag: number): void {
     const { table } = this.#dependencies;
-    const slot = table.findKey(probe.bytes, 0, probe.length);
+    const slot = table.findProbe(probe);
     if (slot >= 0) table.setLocalFlags(slot, table.localFlags(slot) | flag);
   }
 

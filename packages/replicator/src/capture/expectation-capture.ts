@@ -3,9 +3,9 @@ import {
   ExpectationRecord,
   expectationKey,
   type FlowKeyFields,
+  FlowKeyProbe,
   type OperationWriter,
 } from '@raftwall/flow-table';
-import { FlowKeyProbe } from '../flows/flow-key-probe.ts';
 import type { ReplicatorCounters } from '../metrics.ts';
 
 export interface ExpectationCaptureDependencies {

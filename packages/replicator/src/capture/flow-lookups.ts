@@ -1,5 +1,4 @@
-import { type FlowFields, FlowRecord } from '@raftwall/flow-table';
-import type { FlowKeyProbe } from '../flows/flow-key-probe.ts';
+import { type FlowFields, type FlowKeyProbe, FlowRecord } from '@raftwall/flow-table';
 import type { ReplicatorCounters } from '../metrics.ts';
 import type { Clock, Kernel } from '../ports.ts';
 

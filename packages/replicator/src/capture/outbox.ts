@@ -1,5 +1,5 @@
+import type { FlowKeyProbe } from '@raftwall/flow-table';
 import { CommandKind, encodeCommand } from '../command/command.ts';
-import type { FlowKeyProbe } from '../flows/flow-key-probe.ts';
 import type { Clock, Consensus } from '../ports.ts';
 import { type Outcome, refused } from '../state/cluster-state.ts';
 import { PendingFlows, PendingKind } from './pending-flows.ts';

@@ -1,11 +1,13 @@
 import {
-  FLOW_KEY_BYTES_MAX,
   FlowAttribute,
   type FlowFields,
+  type FlowKeyProbe,
   FlowRecord,
+  OperationCells,
+  OperationKind,
   type OperationWriter,
+  PROBE_WORDS_MAX,
 } from '@raftwall/flow-table';
-import type { FlowKeyProbe } from '../flows/flow-key-probe.ts';
 import { mergeFlow } from '../flows/merge-flow.ts';
 
 /** What a window knows of a flow. `replace` is a delete and a create of the same tuple: two flows, nothing merged (K2). */
@@ -18,16 +20,27 @@ export const PendingKind = {
   touch: 5,
 } as const;
 
+/** What is packed for each kind; the delete of a `replace` is added when it is written. */
+const operationOf: Readonly<Record<number, OperationKind>> = {
+  [PendingKind.create]: OperationKind.create,
+  [PendingKind.update]: OperationKind.update,
+  [PendingKind.delete]: OperationKind.delete,
+  [PendingKind.replace]: OperationKind.create,
+  [PendingKind.touch]: OperationKind.touch,
+};
+
+const unpacked = new FlowRecord();
+
 /**
  * Flows of one capture window, coalesced: one cell per flow, in the order in which they first changed. Cells are passed on
  * from window to window, so that a window makes no garbage.
  */
 export class PendingFlows {
-  #cells: FlowRecord[] = [];
+  #cells = new OperationCells();
   #kinds = new Uint8Array(64);
-  #hashes = new Uint32Array(64);
-  #keys = new Uint8Array(64 * FLOW_KEY_BYTES_MAX);
-  #keyLengths = new Uint8Array(64);
+  /** Those that each cell's operation carries. */
+  #attributes = new Uint16Array(64);
+  #keys = new Uint32Array(64 * PROBE_WORDS_MAX);
   /** Open addressing: cell number + 1, 0 for a free place; at most half full. */
   #index = new Uint32Array(128);
   #size = 0;
@@ -49,7 +62,7 @@ export class PendingFlows {
     for (let place = probe.hash & mask; ; place = (place + 1) & mask) {
       const cell = this.#index[place]! - 1;
       if (cell < 0) return -1;
-      if (this.#hashes[cell] === probe.hash && this.#hasKey(cell, probe)) return cell;
+      if (probe.isStored(this.#keys, cell * PROBE_WORDS_MAX)) return cell;
     }
   }
 
@@ -57,27 +70,21 @@ export class PendingFlows {
     return this.#kinds[cell]!;
   }
 
-  /** Adds a flow that the window does not know yet. */
-  add(probe: FlowKeyProbe, kind: number, flow: FlowFields): void {
-    const cell = this.#claim(probe);
-    this.#kinds[cell] = kind;
-    this.#fill(cell, flow);
-    if (kind !== PendingKind.cancelled) this.#live += 1;
-  }
-
   /** The flow's values are these and nothing of what was known before. */
-  replace(cell: number, kind: number, flow: FlowFields): void {
-    this.#setKind(cell, kind);
-    this.#fill(cell, flow);
+  put(probe: FlowKeyProbe, kind: number, flow: FlowFields): void {
+    const known = this.find(probe);
+    this.#fill(known < 0 ? this.#claim(probe) : known, kind, probe, flow);
   }
 
-  /** Takes over the attributes that `flow` carries and keeps the others. */
-  merge(cell: number, flow: FlowFields): void {
-    if (this.#kinds[cell] === PendingKind.touch) {
-      this.#kinds[cell] = PendingKind.update;
-      this.#cells[cell]!.attributes &= FlowAttribute.timeout;
+  /** Takes over the attributes that `flow` carries and keeps the others; most events say all that those before did. */
+  merge(cell: number, probe: FlowKeyProbe, flow: FlowFields): void {
+    const kind = this.#kinds[cell] === PendingKind.touch ? PendingKind.update : this.#kinds[cell]!;
+    const isWhole = (this.#attributes[cell]! & ~flow.attributes) === 0;
+    if (!isWhole) {
+      this.#cells.read(cell, unpacked);
+      mergeFlow(unpacked, flow);
     }
-    mergeFlow(this.#cells[cell]!, flow);
+    this.#fill(cell, kind, probe, isWhole ? flow : unpacked);
   }
 
   cancel(cell: number): void {
@@ -87,35 +94,18 @@ export class PendingFlows {
   /** Writes every live flow as operations, in order. */
   writeTo(writer: OperationWriter): void {
     for (let cell = 0; cell < this.#size; cell += 1) {
-      const flow = this.#cells[cell]!;
-      switch (this.#kinds[cell]) {
-        case PendingKind.create:
-          writer.create(flow);
-          break;
-        case PendingKind.update:
-          writer.update(flow);
-          break;
-        case PendingKind.touch:
-          writer.touch(flow);
-          break;
-        case PendingKind.delete:
-          writer.delete(flow);
-          break;
-        case PendingKind.replace:
-          writer.delete(flow);
-          writer.create(flow);
-          break;
+      const kind = this.#kinds[cell];
+      if (kind === PendingKind.replace) {
+        this.#cells.read(cell, unpacked);
+        writer.delete(unpacked);
       }
+      if (kind !== PendingKind.cancelled) this.#cells.writeTo(cell, writer);
     }
   }
 
-  /**
-   * Takes the cells of a window that is written and of which only keys and kinds are asked any more: each is a kilobyte, and
-   * batches that wait for the log would hold as many as they have flows.
-   */
+  /** Takes the cells of a window that is written: of a batch that waits for the log only keys and kinds are asked any more. */
   takeCells(written: PendingFlows): void {
-    this.#cells = written.#cells;
-    written.#cells = [];
+    [this.#cells, written.#cells] = [written.#cells, this.#cells];
   }
 
   clear(): void {
@@ -124,14 +114,10 @@ export class PendingFlows {
     this.#index.fill(0);
   }
 
-  /** Copies what the flow carries, a third of a record: nobody reads the rest. */
-  #fill(cell: number, flow: FlowFields): void {
-    const target = this.#cells[cell]!;
-    target.copyKeyFrom(flow);
-    target.attributes = 0;
-    // A touch is written with it, whatever the attributes say.
-    target.timeoutSeconds = flow.timeoutSeconds;
-    mergeFlow(target, flow);
+  #fill(cell: number, kind: number, probe: FlowKeyProbe, flow: FlowFields): void {
+    this.#cells.set(cell, operationOf[kind]!, probe, flow);
+    this.#attributes[cell] = kind === PendingKind.touch ? FlowAttribute.timeout : flow.attributes;
+    this.#setKind(cell, kind);
   }
 
   #setKind(cell: number, kind: number): void {
@@ -140,31 +126,20 @@ export class PendingFlows {
     this.#kinds[cell] = kind;
   }
 
-  #hasKey(cell: number, probe: FlowKeyProbe): boolean {
-    if (this.#keyLengths[cell] !== probe.length) return false;
-    const start = cell * FLOW_KEY_BYTES_MAX;
-    for (let i = 0; i < probe.length; i += 1) {
-      if (this.#keys[start + i] !== probe.bytes[i]) return false;
-    }
-    return true;
-  }
-
   #claim(probe: FlowKeyProbe): number {
     if (this.#size === this.#kinds.length) this.#grow();
     const cell = this.#size;
     this.#size += 1;
-    if (cell === this.#cells.length) this.#cells.push(new FlowRecord());
-    this.#hashes[cell] = probe.hash;
-    this.#keyLengths[cell] = probe.length;
-    const start = cell * FLOW_KEY_BYTES_MAX;
-    for (let i = 0; i < probe.length; i += 1) this.#keys[start + i] = probe.bytes[i]!;
+    this.#kinds[cell] = PendingKind.cancelled;
+    probe.store(this.#keys, cell * PROBE_WORDS_MAX);
     this.#place(cell);
     return cell;
   }
 
   #place(cell: number): void {
     const mask = this.#index.length - 1;
-    let place = this.#hashes[cell]! & mask;
+    // A stored probe begins with its hash.
+    let place = this.#keys[cell * PROBE_WORDS_MAX]! & mask;
     while (this.#index[place] !== 0) place = (place + 1) & mask;
     this.#index[place] = cell + 1;
   }
@@ -172,15 +147,14 @@ export class PendingFlows {
   #grow(): void {
     const capacity = this.#kinds.length * 2;
     this.#kinds = grown(this.#kinds, new Uint8Array(capacity));
-    this.#hashes = grown(this.#hashes, new Uint32Array(capacity));
-    this.#keyLengths = grown(this.#keyLengths, new Uint8Array(capacity));
-    this.#keys = grown(this.#keys, new Uint8Array(capacity * FLOW_KEY_BYTES_MAX));
+    this.#attributes = grown(this.#attributes, new Uint16Array(capacity));
+    this.#keys = grown(this.#keys, new Uint32Array(capacity * PROBE_WORDS_MAX));
     this.#index = new Uint32Array(capacity * 2);
     for (let cell = 0; cell < this.#size; cell += 1) this.#place(cell);
   }
 }
 
-function grown<T extends Uint8Array | Uint32Array>(from: T, to: T): T {
+function grown<T extends Uint8Array | Uint16Array | Uint32Array>(from: T, to: T): T {
   to.set(from);
   return to;
 }

@@ -1,4 +1,4 @@
-import type { FlowKeyProbe } from '../flows/flow-key-probe.ts';
+import type { FlowKeyProbe } from '@raftwall/flow-table';
 import { KeyMemory } from '../flows/key-memory.ts';
 import type { Clock } from '../ports.ts';
 

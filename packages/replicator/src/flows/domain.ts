@@ -9,6 +9,7 @@ import {
   sameAddress,
 } from './address.ts';
 import { isInZone, touches } from './flow-place.ts';
+import { Ipv4Set, ipv4Word } from './ipv4-set.ts';
 
 /**
  * The flows that replication may touch at all (rule K1): those that pass the filter and have no end, in either tuple, at
@@ -19,13 +20,15 @@ export class Domain {
   readonly #options: DomainOptions;
   readonly #isInGroup: (flow: FlowFields) => boolean;
   readonly #protocols: Uint8Array;
-  readonly #ignoredIpv4: readonly Ipv4Prefix[];
+  readonly #ignoredIpv4: readonly Prefix[];
   readonly #ignoredIpv6: readonly Prefix[];
   /** Null: every address will do. */
   readonly #wanted: readonly Prefix[] | null;
   /** Null: every zone will do. */
   readonly #zones: ReadonlySet<number> | null;
   #excludedIpv4: ReadonlySet<number> = new Set();
+  /** Ignored and excluded ones together. */
+  #outsideIpv4 = new Ipv4Set([]);
   #excludedIpv6: readonly Uint8Array[] = [];
 
   /** @param isInGroup Whether the flow belongs to the traffic group whose domain this is (rule A6). */
@@ -35,7 +38,7 @@ export class Domain {
     this.#protocols = new Uint8Array(256);
     for (const protocol of options.protocols) this.#protocols[protocol] = 1;
     const ignored = options.ignorePrefixes.map(parsePrefix);
-    this.#ignoredIpv4 = ignored.filter(isIpv4).map(ipv4Prefix);
+    this.#ignoredIpv4 = ignored.filter(isIpv4);
     this.#ignoredIpv6 = ignored.filter((prefix) => !isIpv4(prefix));
     const { onlyPrefixes, zones } = options;
     this.#wanted = onlyPrefixes.length === 0 ? null : onlyPrefixes.map(parsePrefix);
@@ -49,6 +52,8 @@ export class Domain {
     const own = [...addresses].filter((address) => !virtual.has(address));
     const excluded = [...this.#options.peerAddresses, ...own].map(parseAddress);
     this.#excludedIpv4 = new Set(excluded.filter(isIpv4).map(({ bytes }) => ipv4Word(bytes)));
+    const hosts = excluded.filter(isIpv4).map((address) => ({ ...address, bits: 32 }));
+    this.#outsideIpv4 = new Ipv4Set([...this.#ignoredIpv4, ...hosts]);
     this.#excludedIpv6 = excluded.filter((it) => !isIpv4(it)).map(({ bytes }) => bytes);
   }
 
@@ -79,22 +84,26 @@ export class Domain {
     if (this.#zones !== null && !isInZone(flow, this.#zones)) return false;
     if (this.#wanted !== null && !touches(flow, this.#wanted)) return false;
     return isIpv4(flow)
-      ? this.#isForeignIpv4(ipv4Word(flow.originalSource)) &&
-          this.#isForeignIpv4(ipv4Word(flow.originalDestination)) &&
-          this.#isForeignIpv4(ipv4Word(flow.replySource)) &&
-          this.#isForeignIpv4(ipv4Word(flow.replyDestination))
+      ? this.#hasForeignEndsIpv4(flow)
       : this.#isForeignIpv6(flow.originalSource) &&
           this.#isForeignIpv6(flow.originalDestination) &&
           this.#isForeignIpv6(flow.replySource) &&
           this.#isForeignIpv6(flow.replyDestination);
   }
 
-  #isForeignIpv4(word: number): boolean {
-    if (this.#excludedIpv4.has(word)) return false;
-    for (const { network, mask } of this.#ignoredIpv4) {
-      if ((word & mask) === network) return false;
-    }
-    return true;
+  /** The reply has the same ends, unless they are translated. */
+  #hasForeignEndsIpv4(flow: FlowFields): boolean {
+    const outside = this.#outsideIpv4;
+    const source = ipv4Word(flow.originalSource);
+    const destination = ipv4Word(flow.originalDestination);
+    const replySource = ipv4Word(flow.replySource);
+    const replyDestination = ipv4Word(flow.replyDestination);
+    return (
+      !outside.has(source) &&
+      !outside.has(destination) &&
+      (replySource === destination || !outside.has(replySource)) &&
+      (replyDestination === source || !outside.has(replyDestination))
+    );
   }
 
   #isForeignIpv6(bytes: Uint8Array): boolean {
@@ -108,21 +117,6 @@ export class Domain {
   }
 }
 
-interface Ipv4Prefix {
-  readonly network: number;
-  readonly mask: number;
-}
-
 function isIpv4({ family }: { readonly family: number }): boolean {
   return family === AddressFamily.ipv4;
-}
-
-function ipv4Prefix({ bytes, bits }: Prefix): Ipv4Prefix {
-  const mask = bits === 0 ? 0 : -1 << (32 - bits);
-  return { network: ipv4Word(bytes) & mask, mask };
-}
-
-/** Signed, so that it compares with what bit operations give. */
-function ipv4Word(bytes: Uint8Array): number {
-  return (bytes[0]! << 24) | (bytes[1]! << 16) | (bytes[2]! << 8) | bytes[3]!;
 }

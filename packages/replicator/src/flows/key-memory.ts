@@ -1,4 +1,4 @@
-import type { FlowKeyProbe } from './flow-key-probe.ts';
+import type { FlowKeyProbe } from '@raftwall/flow-table';
 
 /**
  * Remembers one of three notes (1 to 3) for each of many flow keys, by their hashes: two generations of fixed size. When
@@ -7,15 +7,15 @@ import type { FlowKeyProbe } from './flow-key-probe.ts';
  */
 export class KeyMemory {
   readonly #mask: number;
-  #young: Uint32Array;
-  #old: Uint32Array;
+  #young: Int32Array;
+  #old: Int32Array;
   #count = 0;
 
   /** @param capacity Keys remembered in one generation, a power of two. */
   constructor(capacity: number) {
     this.#mask = capacity * 2 - 1;
-    this.#young = new Uint32Array(capacity * 2);
-    this.#old = new Uint32Array(capacity * 2);
+    this.#young = new Int32Array(capacity * 2);
+    this.#old = new Int32Array(capacity * 2);
   }
 
   remember(probe: FlowKeyProbe, note: number): void {
@@ -45,10 +45,10 @@ export class KeyMemory {
 
 // The two low bits of a stored word are the note, the others the key's hash; 0 is a free place.
 function noted(probe: FlowKeyProbe, note: number): number {
-  return ((probe.hash & ~3) | note) >>> 0;
+  return (probe.hash & ~3) | note;
 }
 
-function put(words: Uint32Array, mask: number, word: number): number {
+function put(words: Int32Array, mask: number, word: number): number {
   let place = (word >>> 2) & mask;
   while (words[place] !== 0) {
     if (((words[place]! ^ word) & ~3) === 0) {
@@ -61,7 +61,7 @@ function put(words: Uint32Array, mask: number, word: number): number {
   return 1;
 }
 
-function get(words: Uint32Array, mask: number, probe: FlowKeyProbe): number {
+function get(words: Int32Array, mask: number, probe: FlowKeyProbe): number {
   let place = (probe.hash >>> 2) & mask;
   for (; words[place] !== 0; place = (place + 1) & mask) {
     if (((words[place]! ^ probe.hash) & ~3) === 0) return words[place]! & 3;

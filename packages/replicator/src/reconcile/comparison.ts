@@ -3,6 +3,7 @@ import {
   FlowAttribute,
   FlowDigest,
   type FlowFields,
+  FlowKeyProbe,
   FlowRecord,
 } from '@raftwall/flow-table';
 import type { Applier } from '../apply/applier.ts';
@@ -10,7 +11,6 @@ import { sameReply } from '../apply/collisions.ts';
 import { isEstablishedTcp } from '../apply/hold.ts';
 import type { Capture } from '../capture/capture.ts';
 import type { Domain } from '../flows/domain.ts';
-import { FlowKeyProbe } from '../flows/flow-key-probe.ts';
 import { SlotFlag } from '../flows/local-flag.ts';
 import { isOffloaded } from '../flows/offload.ts';
 import type { ReconcilerOptions } from '../options.ts';
@@ -26,7 +26,10 @@ import { TimeSlice } from './time-slice.ts';
 export interface ComparedTable {
   readonly size: number;
   find(flow: FlowFields): number;
-  read(slot: number, into: FlowFields): void;
+  findProbe(key: FlowKeyProbe): number;
+  readProbe(slot: number, into: FlowKeyProbe): FlowKeyProbe;
+  nowMs(): number;
+  read(slot: number, into: FlowFields, nowMs: number): void;
   localFlags(slot: number): number;
   setLocalFlags(slot: number, flags: number): void;
   /** Log index of the last change of the row. */
@@ -102,7 +105,10 @@ export class Comparison {
   readonly #gone: FlowKeyList;
   /** Of the entries that the table should have. */
   readonly #digest = new FlowDigest();
+  #isDigestWhole = true;
   readonly #slice: TimeSlice;
+  /** When the present page of dump or table was begun, by the table's clock. */
+  #pageMs = 0;
   /** Only then does it say what the kernel lacks. */
   #isDumpWhole = false;
   /** Entries of the dump and rows of the table looked at so far. */
@@ -148,11 +154,17 @@ export class Comparison {
    * that says nothing: something was found or has changed meanwhile, or this kernel is the truth.
    */
   get isIdentical(): boolean | null {
-    const { appliedIndex, touched, table } = this.#dependencies;
+    if (!this.#isDigestTelling) return null;
+    return this.#digest.summary().identities === this.#dependencies.table.digest().identities;
+  }
+
+  /** Once it is not, it stays so, and the rest of the dump is not hashed. */
+  get #isDigestTelling(): boolean {
+    const { appliedIndex, touched } = this.#dependencies;
     const { truth, startIndex } = this.#plan;
     const isQuiet = touched.size === 0 && appliedIndex() === startIndex && this.#passedOver === 0;
-    if (truth === 'kernel' || !isQuiet || this.#differences + this.#extras.count > 0) return null;
-    return this.#digest.summary().identities === table.digest().identities;
+    const isClean = this.#differences + this.#extras.count === 0;
+    return this.#isDigestWhole && truth !== 'kernel' && isQuiet && isClean;
   }
 
   /** Whether the next round has something to mend already. One that cannot go on does not say so again and again. */
@@ -171,8 +183,10 @@ export class Comparison {
   }
 
   #onPage(page: KernelEntryCursor): void | Promise<void> {
-    const { domain, capture, isOver } = this.#dependencies;
+    const { table, domain, capture, isOver } = this.#dependencies;
     if (isOver()) return;
+    this.#pageMs = table.nowMs();
+    this.#isDigestWhole = this.#isDigestTelling;
     while (page.next()) {
       this.entries += 1;
       if (domain.contains(page.entry)) this.#onEntry(page.entry);
@@ -184,8 +198,8 @@ export class Comparison {
 
   #onEntry(entry: FlowFields): void {
     const { table } = this.#dependencies;
-    const slot = table.find(entry);
-    if (slot >= 0 && this.#plan.truth !== 'kernel') this.#digest.add(entry);
+    const slot = table.findProbe(this.#probe.set(entry));
+    if (slot >= 0 && this.#isDigestWhole) this.#digest.add(entry);
     if (slot < 0) this.#onUnknownEntry(entry);
     else {
       const found = SlotFlag.dumped | SlotFlag.inKernel | SlotFlag.seenInKernel;
@@ -195,7 +209,7 @@ export class Comparison {
       if (this.#followsOthers && !isExcused && checksWindows(entry)) {
         this.#dependencies.applier.excuseWindows(entry);
       }
-      if (!this.#isFresh(slot, entry)) this.#compare(slot, entry);
+      if (!this.#isFresh(slot)) this.#compare(slot, entry);
     }
   }
 
@@ -207,7 +221,7 @@ export class Comparison {
 
   #onUnknownEntry(entry: FlowFields): void {
     const { touched } = this.#dependencies;
-    if (touched.has(this.#probe.set(entry).hash)) return;
+    if (touched.has(this.#probe.hash)) return;
     if (this.#plan.truth === 'kernel') {
       if (!this.#isAdmitted(entry)) return;
       this.created += 1;
@@ -232,7 +246,7 @@ export class Comparison {
   #compare(slot: number, entry: FlowFields): void {
     const { table, capture, applier } = this.#dependencies;
     const { truth } = this.#plan;
-    table.read(slot, this.#flow);
+    table.read(slot, this.#flow, this.#pageMs);
     const isSameFlow = sameReply(this.#flow, entry);
     const differs = isSameFlow ? flowDifference(truth, this.#flow, entry) : FlowAttribute.reply;
     if (this.#plan.holds !== 'none') this.#endHold(entry);
@@ -270,17 +284,18 @@ export class Comparison {
   }
 
   /** Whether something newer than the dump is known of the row. */
-  #isFresh(slot: number, flow: FlowFields): boolean {
+  #isFresh(slot: number): boolean {
     const { table, touched } = this.#dependencies;
     if (table.localIndex(slot) > this.#plan.startIndex) return true;
     if (table.localFlags(slot) & (SlotFlag.queued | SlotFlag.injectedSince)) return true;
-    return touched.size > 0 && touched.has(this.#probe.set(flow).hash);
+    return touched.size > 0 && touched.has(table.readProbe(slot, this.#probe).hash);
   }
 
   async #walkTable(): Promise<void> {
     const { table, capture } = this.#dependencies;
     for (let cursor = 0; cursor >= 0; ) {
       const { deleted } = this;
+      this.#pageMs = table.nowMs();
       cursor = table.forEachPage(cursor, pageRows, (slot) => this.#onRow(slot));
       if (this.deleted > deleted) {
         capture.flush();
@@ -296,12 +311,12 @@ export class Comparison {
     const flags = table.localFlags(slot);
     table.setLocalFlags(slot, flags & ~(SlotFlag.dumped | SlotFlag.injectedSince));
     if (flags & SlotFlag.dumped || !this.#isDumpWhole || isOver()) return;
-    table.read(slot, this.#flow);
+    table.read(slot, this.#flow, this.#pageMs);
     if (!domain.contains(this.#flow)) {
       if (this.#plan.truth === 'kernel') this.#onOutsider();
       return;
     }
-    const isNewer = (flags & SlotFlag.injectedSince) !== 0 || this.#isFresh(slot, this.#flow);
+    const isNewer = (flags & SlotFlag.injectedSince) !== 0 || this.#isFresh(slot);
     if (isNewer) this.#passedOver += 1;
     else if (this.#plan.truth === 'kernel') this.#onGoneFromKernel(slot, flags);
     else this.#onMissingInKernel(slot, flags);

@@ -1,4 +1,4 @@
-import type { FlowKeyProbe } from '../flows/flow-key-probe.ts';
+import type { FlowKeyProbe } from '@raftwall/flow-table';
 
 /** Less than this may come from rounding, and from pages of a dump that waited for the loop. */
 const movedSecondsMin = 3;
@@ -10,13 +10,13 @@ const movedSecondsMin = 3;
  */
 export class DeadlineMemory {
   readonly #mask: number;
-  readonly #hashes: Uint32Array;
+  readonly #hashes: Int32Array;
   readonly #deadlines: Float64Array;
 
   /** @param capacity Places, a power of two. */
   constructor(capacity: number) {
     this.#mask = capacity - 1;
-    this.#hashes = new Uint32Array(capacity);
+    this.#hashes = new Int32Array(capacity);
     this.#deadlines = new Float64Array(capacity);
   }
 

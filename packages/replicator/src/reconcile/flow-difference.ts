@@ -7,9 +7,8 @@ const protocolTcp = 6;
 
 type Same = (left: FlowFields, right: FlowFields) => boolean;
 
-/** Attributes that both sides may have in different values; translation and times are compared elsewhere. */
+/** Rare attributes that both sides may have in different values; translation and times are compared elsewhere. */
 const comparisons: readonly (readonly [number, Same])[] = [
-  [FlowAttribute.tcp, (a, b) => a.tcpState === b.tcpState],
   [FlowAttribute.sctp, sameSctp],
   [FlowAttribute.dccp, (a, b) => a.dccpState === b.dccpState && a.dccpRole === b.dccpRole],
   [FlowAttribute.labels, (a, b) => a.labels.every((byte, at) => byte === b.labels[at])],
@@ -23,6 +22,8 @@ const comparisons: readonly (readonly [number, Same])[] = [
   ],
   [FlowAttribute.synproxy, sameSynproxy],
 ];
+
+const rare = comparisons.reduce((all, [attribute]) => all | attribute, 0);
 
 /** What only the kernel that saw the flow's packets can know: a row without it has missed something. */
 const learnt =
@@ -50,10 +51,17 @@ export function flowDifference(
   if (isMissing || (truth === 'kernel' && hasMovedPath(row, entry))) set |= FlowAttribute.status;
   if (markOf(row) !== markOf(entry)) set |= FlowAttribute.mark;
   const both = row.attributes & entry.attributes;
+  if (both & FlowAttribute.tcp && row.tcpState !== entry.tcpState) set |= FlowAttribute.tcp;
+  if (both & rare) set |= rareDifference(both, row, entry);
+  if (truth === 'kernel') set |= entry.attributes & ~row.attributes & learnt;
+  return set;
+}
+
+function rareDifference(both: number, row: FlowFields, entry: FlowFields): number {
+  let set = 0;
   for (const [attribute, isSame] of comparisons) {
     if (both & attribute && !isSame(row, entry)) set |= attribute;
   }
-  if (truth === 'kernel') set |= entry.attributes & ~row.attributes & learnt;
   return set;
 }
 

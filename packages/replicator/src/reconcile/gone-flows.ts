@@ -1,6 +1,5 @@
-import { type FlowFields, FlowRecord } from '@raftwall/flow-table';
+import { type FlowFields, FlowKeyProbe, FlowRecord } from '@raftwall/flow-table';
 import type { Capture } from '../capture/capture.ts';
-import { FlowKeyProbe } from '../flows/flow-key-probe.ts';
 import type { Kernel } from '../ports.ts';
 import type { FlowKeyList } from './flow-key-list.ts';
 import type { TimeSlice } from './time-slice.ts';

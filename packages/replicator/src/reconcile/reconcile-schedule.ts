@@ -51,6 +51,8 @@ export class ReconcileSchedule {
   #quorumSeenMs: number | null = null;
   /** No round has begun since the quorum was regained. */
   #isRegained = false;
+  /** Rounds whose repairs are on their way into the kernel. */
+  #repairing = 0;
   #stopped = false;
 
   constructor(options: ReconcileScheduleOptions, dependencies: ReconcileScheduleDependencies) {
@@ -84,7 +86,9 @@ export class ReconcileSchedule {
     if (result.truth !== 'none') await expectations.run(result.truth);
     // A sign of MASTER cuts a standby's round short.
     if (result.truth !== 'table' || applier.mode === 'standby') promotion.noteCompared(losses);
+    this.#repairing += 1;
     await applier.drained();
+    this.#repairing -= 1;
     room.endRound();
     if (result.truth === 'table' && applier.mode === 'standby') applier.confirmLevel();
     this.#lastMs = clock.nowMs();
@@ -99,6 +103,8 @@ export class ReconcileSchedule {
     this.#noteQuorum();
     if (reconciler.running) return;
     this.#endHolds();
+    // Another round would find the same, and take the time of those repairs.
+    if (this.#repairing > 0) return;
     const sinceMs = clock.nowMs() - this.#lastMs;
     if (sinceMs >= this.#intervalMs) this.request(background);
     else if (this.#isRegained && sinceMs >= this.#pauseMs) this.request('quorum regained');

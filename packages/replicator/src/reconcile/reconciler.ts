@@ -1,8 +1,7 @@
-import type { FlowFields } from '@raftwall/flow-table';
+import { type FlowFields, FlowKeyProbe } from '@raftwall/flow-table';
 import type { Applier } from '../apply/applier.ts';
 import type { Capture } from '../capture/capture.ts';
 import type { Domain } from '../flows/domain.ts';
-import { FlowKeyProbe } from '../flows/flow-key-probe.ts';
 import type { ReplicatorCounters } from '../metrics.ts';
 import type { ReconcilerOptions } from '../options.ts';
 import type { Clock, Kernel, Logger } from '../ports.ts';

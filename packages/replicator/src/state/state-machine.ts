@@ -107,6 +107,8 @@ export class ReplicatedStateMachine implements StateMachine<Outcome> {
   #appliedBytes = 0;
   #index = 0;
   #source = '';
+  /** When the entry that is being applied was begun, by the table's clock. */
+  #begunMs = 0;
 
   constructor(applied: { index: number; term: number }, dependencies: StateMachineDependencies) {
     this.#appliedIndex = applied.index;
@@ -195,6 +197,7 @@ export class ReplicatedStateMachine implements StateMachine<Outcome> {
     }
     if (entry.type !== EntryType.normal) return accepted;
     this.#index = entry.index;
+    this.#begunMs = this.#dependencies.table.nowMs();
     return this.#applyCommand(decodeCommand(entry.data), entry.index);
   }
 
@@ -330,7 +333,7 @@ export class ReplicatedStateMachine implements StateMachine<Outcome> {
   #onFlow(slot: number, change: FlowChange): void {
     const { table, listener } = this.#dependencies;
     if (change === 'deleted') {
-      table.read(slot, this.#flow);
+      table.read(slot, this.#flow, this.#begunMs);
       listener.onFlowRemoved(this.#flow);
       return;
     }

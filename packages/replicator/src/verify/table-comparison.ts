@@ -2,11 +2,11 @@ import {
   FlowAttribute,
   FlowDigest,
   type FlowFields,
+  FlowKeyProbe,
   FlowRecord,
   OperationReader,
   OperationWriter,
 } from '@raftwall/flow-table';
-import { FlowKeyProbe } from '../flows/flow-key-probe.ts';
 import type { KeyRanges } from '../flows/key-ranges.ts';
 import { DifferenceKind, DifferenceList } from './difference-list.ts';
 

@@ -4,9 +4,9 @@ import {
   expectationKey,
   FlowAttribute,
   type FlowFields,
+  FlowKeyProbe,
   FlowRecord,
 } from '@raftwall/flow-table';
-import { FlowKeyProbe } from '../../src/flows/flow-key-probe.ts';
 import { mergeFlow } from '../../src/flows/merge-flow.ts';
 import { applierDefaults } from '../../src/options.ts';
 import {

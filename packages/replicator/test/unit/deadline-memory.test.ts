@@ -1,5 +1,5 @@
+import { FlowKeyProbe } from '@raftwall/flow-table';
 import { describe, expect, it } from 'vitest';
-import { FlowKeyProbe } from '../../src/flows/flow-key-probe.ts';
 import { DeadlineMemory } from '../../src/reconcile/deadline-memory.ts';
 import { flowOf } from '../support/flows.ts';
 

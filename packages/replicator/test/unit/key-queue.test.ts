@@ -1,14 +1,16 @@
+import { FlowKeyProbe, FlowRecord } from '@raftwall/flow-table';
 import { expect, it } from 'vitest';
 import { KeyQueue } from '../../src/apply/key-queue.ts';
 
 const MEBIBYTE = 1024 * 1024;
 
 function fill(queue: KeyQueue, flows: number): void {
-  const key = new Uint8Array(16);
-  const words = new Uint32Array(key.buffer);
+  const key = new FlowKeyProbe();
+  const record = new FlowRecord();
   for (let flow = 0; flow < flows; flow += 1) {
-    words[0] = flow;
-    expect(queue.push(key, key.length)).toBe(true);
+    record.originalL4 = flow;
+    record.family = flow % 3 === 0 ? 10 : 2;
+    expect(queue.push(key.set(record))).toBe(true);
   }
 }
 
@@ -19,10 +21,9 @@ it('a queue that held a whole table gives the keys back in order, and then its m
   fill(queue, flows);
   expect(queue.byteLength).toBeGreaterThan(2 * MEBIBYTE);
 
-  const into = new Uint8Array(40);
-  const first = new Uint32Array(into.buffer, 0, 1);
+  const into = new FlowKeyProbe();
   let inOrder = 0;
-  while (queue.shift(into) > 0) if (first[0] === inOrder) inOrder += 1;
+  while (queue.shift(into)) if (into.words[into.length - 1] === inOrder) inOrder += 1;
 
   expect(inOrder).toBe(flows);
   expect(queue.byteLength).toBe(atRest);

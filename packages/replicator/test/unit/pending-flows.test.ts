@@ -1,12 +1,17 @@
-import { OperationKind, OperationReader, OperationWriter } from '@raftwall/flow-table';
+import {
+  FlowAttribute,
+  FlowKeyProbe,
+  OperationKind,
+  OperationReader,
+  OperationWriter,
+} from '@raftwall/flow-table';
 import { expect, it } from 'vitest';
 import { PendingFlows, PendingKind } from '../../src/capture/pending-flows.ts';
-import { FlowKeyProbe } from '../../src/flows/flow-key-probe.ts';
 import { flowOf } from '../support/flows.ts';
 
 function addTo(window: PendingFlows, sport: number, kind: number, mark: number): void {
   const flow = flowOf({ sport, mark });
-  window.add(new FlowKeyProbe().set(flow), kind, flow);
+  window.put(new FlowKeyProbe().set(flow), kind, flow);
 }
 
 function written(window: PendingFlows): readonly (readonly [number, number, number])[] {
@@ -39,4 +44,29 @@ it('a window that is written keeps what it did with each flow; the next one has 
   addTo(first, 9, PendingKind.create, 7);
   expect(written(first)).toEqual([[OperationKind.create, 9, 7]]);
   expect(written(next)).toHaveLength(150);
+});
+
+it.each([
+  ['a create keeps', PendingKind.create, [[OperationKind.create, 9, 7]]],
+  [
+    'a replace keeps',
+    PendingKind.replace,
+    [
+      [OperationKind.delete, 9, 0],
+      [OperationKind.create, 9, 7],
+    ],
+  ],
+  [
+    'a touch, which carries a time alone, has not',
+    PendingKind.touch,
+    [[OperationKind.update, 9, 0]],
+  ],
+])('K5 %s the mark that a later event lacks', (_, kind, operations) => {
+  const window = new PendingFlows();
+  addTo(window, 9, kind, 7);
+  const later = flowOf({ sport: 9 });
+  later.attributes = FlowAttribute.status;
+  const probe = new FlowKeyProbe().set(later);
+  window.merge(window.find(probe), probe, later);
+  expect(written(window)).toEqual(operations);
 });

@@ -1,0 +1,41 @@
+import { expect, it } from 'vitest';
+import { activityDefaults, reconcilerDefaults } from '../../src/options.ts';
+import { activeCluster } from '../support/fake-cluster.ts';
+import { flowOf } from '../support/flows.ts';
+
+it.each([
+  ['ready', false],
+  ['not ready', true],
+])(
+  'K9 a standby that was last known as %s waits for no sign of life to become due',
+  async (_, isDrained) => {
+    const cluster = await activeCluster();
+    const fw2 = cluster.node('fw2');
+    fw2.replicator.first.setDrained(isDrained);
+    await cluster.clock.advance(1_000);
+    cluster.node('fw1').kernel.born(flowOf({ sport: 1 }));
+    await cluster.clock.advance(10);
+    fw2.kill();
+    await fw2.start();
+    await cluster.clock.advance(activityDefaults.aliveIntervalMs / 4);
+    expect(fw2.replicator.first.parts.readiness.reason).toBeNull();
+  },
+);
+
+it('a kernel that takes long to be filled is not compared again meanwhile', async () => {
+  const cluster = await activeCluster();
+  const fw2 = cluster.node('fw2');
+  const flow = flowOf({ sport: 1 });
+  cluster.node('fw1').kernel.born(flow);
+  await cluster.clock.advance(100);
+  fw2.losePower();
+  fw2.kernel.pause();
+  const before = fw2.kernel.dumps;
+  await fw2.start();
+  await cluster.clock.advance(2 * reconcilerDefaults.intervalMs);
+  expect(fw2.kernel.dumps).toBe(before + 1);
+  fw2.kernel.resume();
+  await cluster.clock.advance(reconcilerDefaults.intervalMs + 1_000);
+  expect(fw2.kernel.has(flow)).toBe(true);
+  expect(fw2.kernel.dumps).toBe(before + 2);
+});
