@@ -13,8 +13,10 @@ export interface FlowTableOptions {
 export interface CheckpointOptions {
   /** Flows (records and tombstones) in one atomic batch; default 4000, 1 to 100000. */
   flowsPerBatchMax: number;
-  /** Flows put into a batch without letting other work run; default 1000, 1 to 100000. */
+  /** Flows put into a batch without letting other work run; default 100, a third of a millisecond; 1 to 100000. */
   flowsPerSliceMax: number;
+  /** Pause between two slices of a round that nobody waits for; default 1, 1 to 1000. */
+  slicePauseMs: number;
   /** LevelDB's write buffer in bytes; default 4 MiB, 64 KiB to 256 MiB. A bigger one makes random puts slower. */
   writeBufferBytes: number;
   /** LevelDB's own files MANIFEST and LOG begin anew when one of them is larger; default 8 MiB, 4 KiB to 1 GiB. */
@@ -27,7 +29,8 @@ const flowTableDefaults: FlowTableOptions = { flowsExpected: 1024 };
 
 const checkpointDefaults: CheckpointOptions = {
   flowsPerBatchMax: 4000,
-  flowsPerSliceMax: 1000,
+  flowsPerSliceMax: 100,
+  slicePauseMs: 1,
   writeBufferBytes: 4 * 1024 * 1024,
   journalBytesMax: 8 * 1024 * 1024,
 };
@@ -63,6 +66,7 @@ export function resolveCheckpointOptions(
   const resolved = { ...checkpointDefaults, ...options };
   checkInteger('flowsPerBatchMax', resolved.flowsPerBatchMax, 1, 100_000);
   checkInteger('flowsPerSliceMax', resolved.flowsPerSliceMax, 1, 100_000);
+  checkInteger('slicePauseMs', resolved.slicePauseMs, 1, 1000);
   checkInteger('writeBufferBytes', resolved.writeBufferBytes, 65_536, 256 * 1024 * 1024);
   checkInteger('journalBytesMax', resolved.journalBytesMax, 4096, 1024 * 1024 * 1024);
   return Object.freeze(resolved);

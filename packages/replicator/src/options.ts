@@ -94,7 +94,7 @@ export const applierDefaults: ApplierOptions = {
   writesKernel: true,
   batchMessagesMax: 250,
   batchesInFlightMax: 4,
-  queueBytesMax: 64 * 1024 * 1024,
+  queueBytesMax: 80 * 1024 * 1024,
   holdSeconds: 600,
   tcpEstablishedSeconds: 432_000,
   udpStreamSeconds: 120,

@@ -1,10 +1,13 @@
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
+import { setPriority } from 'node:os';
 import { join } from 'node:path';
 import { Cluster, type Firewall, waitFor } from '@raftwall/lab';
 import { type FlowSet, repliedFlows } from '../load/flow-set.ts';
 import type { Side, SideNode } from './side.ts';
 
 const settleMs = 15_000;
+/** As in `raftwalld.service`. conntrackd gives itself real-time priority. */
+const nice = -10;
 
 /** raftwall on three firewalls with keepalived, in mode `follow`. */
 export class RaftwallSide implements Side {
@@ -23,6 +26,7 @@ export class RaftwallSide implements Side {
     const cluster = await Cluster.create({ environment: () => environment });
     try {
       await cluster.start();
+      for (const { raftwall } of cluster.firewalls) prefer(raftwall.pid);
       return new RaftwallSide(cluster, await cluster.waitActive());
     } catch (error) {
       cluster.remove();
@@ -81,6 +85,11 @@ export class RaftwallSide implements Side {
     const isLevel = all.every(({ ready, kernelIndex }) => ready && kernelIndex >= commitIndex);
     return isLevel && all.length === this.#others.length ? true : null;
   }
+}
+
+/** On Linux each thread has a priority of its own. */
+function prefer(pid: number): void {
+  for (const thread of readdirSync(`/proc/${pid}/task`)) setPriority(Number(thread), nice);
 }
 
 /** A `node` before all others that profiles: NODE_OPTIONS does not take --cpu-prof. */

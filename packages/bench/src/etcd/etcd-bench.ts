@@ -14,8 +14,8 @@ import { EtcdCluster } from './etcd-cluster.ts';
 const pairs = 5;
 const connections = 4;
 const times = { warmUpMs: 1000, measuredMs: 2000 };
-/** A load at a pace of its own, for raft-ts alone. */
-const paced = { operationsPerSecond: 50_000, windowMs: 2, ...times };
+/** A load at a pace of its own, for raft-ts alone; its warm-up fills the table. */
+const paced = { operationsPerSecond: 50_000, windowMs: 2, warmUpMs: 6000, measuredMs: 4000 };
 /** Key and value together are as long as the mean packed flow operation of `sample-flows.ts`. */
 const keyBytes = 16;
 const valueBytes = 44;
@@ -101,13 +101,14 @@ async function measureRaft(directory: string): Promise<Omit<Pair, 'etcd'>> {
   const cluster = await RaftCluster.start(directory);
   const { leader } = cluster;
   try {
+    // First: behind the batches it would meet the checkpoints and new segments of ten times its rate.
+    const { latency } = await leader.ask({ kind: 'paced', load: paced });
     const results: Measured[] = [];
     for (const shape of shapes) {
       const run = async (load: ClosedLoop, onEdge: OnEdge) =>
         (await leader.ask({ kind: 'closed-loop', load }, onEdge)).result;
       results.push(await measure(cluster.pids, shape, run));
     }
-    const { latency } = await leader.ask({ kind: 'paced', load: paced });
     await cluster.assertEqual();
     return { raft: results, paced: latency };
   } finally {
@@ -191,7 +192,7 @@ function pacedRow(
 
 function notesOf(version: string): readonly string[] {
   return [
-    `The load with a pace comes in windows of ${paced.windowMs} ms; raft-ts alone has it, and its goals are in milliseconds.`,
+    `The load with a pace comes in windows of ${paced.windowMs} ms; raft-ts alone has it, and its goals are in milliseconds. It runs between two rounds of the checkpoint: \`upkeep\` has what those do to it.`,
     `${version}, three members with its defaults but for larger transactions (--max-txn-ops), driven over gRPC from one Node.js process with ${connections} connections, which takes up to a core of its own: its single operations are held down by that client.`,
     'raft-ts has its load inside of the leader, as raftwall has: its events come from the kernel. Three processes, log and checkpoint of the flow table on disk, a quorum synced before an operation counts.',
     'Both clusters have the same disk and the same two cores, one after the other. etcd keeps a history of each key, raft-ts keeps none.',

@@ -1,4 +1,3 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { LatencyHistogram, type LatencySummary } from './latency.ts';
 
 /** A load that comes at its own pace, whatever the answers do. */
@@ -12,7 +11,7 @@ export interface Paced {
 
 /**
  * Runs `request` once a window. Latency counts from the moment at which the window should have ended: a generator that is held up
- * does not hide the delay. It sleeps in between, as a daemon does: turning the loop until then would take a core from the members.
+ * does not hide the delay.
  */
 export async function runPaced(
   load: Paced,
@@ -24,16 +23,18 @@ export async function runPaced(
   const operations = Math.round((load.operationsPerSecond * load.windowMs) / 1000);
   const answers: Promise<void>[] = [];
   for (let dueMs = startMs + load.windowMs; dueMs < endMs; dueMs += load.windowMs) {
-    // Timers count whole milliseconds: a request may leave a little early, and counts from then.
-    const waitMs = Math.floor(dueMs - performance.now());
-    if (waitMs > 0) await sleep(waitMs);
-    const sinceMs = Math.min(dueMs, performance.now());
+    await until(dueMs);
     const isMeasured = dueMs >= startMs + load.warmUpMs;
     const answer = request(operations).then(() => {
-      if (isMeasured) latency.add(performance.now() - sinceMs);
+      if (isMeasured) latency.add(performance.now() - dueMs);
     });
     answers.push(answer);
   }
   await Promise.all(answers);
   return latency.summary();
+}
+
+/** Turns of the loop until then: timers are a millisecond too coarse. */
+async function until(dueMs: number): Promise<void> {
+  while (performance.now() < dueMs) await new Promise((resolve) => setImmediate(resolve));
 }

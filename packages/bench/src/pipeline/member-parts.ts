@@ -40,6 +40,8 @@ const noCheckpoints: CheckpointerOptions = {
   ...{ lookIntervalMs: neverMs, intervalMsMax: neverMs },
   logBytesMax: Number.POSITIVE_INFINITY,
 };
+/** More often than the daemon's: loads of a few seconds are to meet them. */
+const frequentCheckpoints: CheckpointerOptions = { ...checkpointerDefaults, intervalMsMax: 10_000 };
 
 /** All of a node but its kernel, its API and its VRRP. */
 export interface PipelineMember {
@@ -112,7 +114,7 @@ export async function openMember(
   const kernel = new SyntheticKernel();
   const checkpoint = await Checkpoint.open(join(directory, 'table'));
   await checkpoint.load(table);
-  const rounds = isCheckpointed ? checkpointerDefaults : noCheckpoints;
+  const rounds = isCheckpointed ? frequentCheckpoints : noCheckpoints;
   const checkpointer = new Checkpointer(rounds, 0, {
     ...{ store: checkpoint, clock, logger: silent, onFailure },
   });

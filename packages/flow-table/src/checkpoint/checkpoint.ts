@@ -1,7 +1,7 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { readdir, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import { Level } from 'level';
 import { readUint32 } from '../codec/byte-order.ts';
 import { readSeptets, SeptetWriter } from '../codec/septets.ts';
@@ -31,6 +31,7 @@ type Database = Level<Uint8Array, Uint8Array>;
 type Batch = ReturnType<typeof newBatch>;
 
 const newBatch = (database: Database) => database.batch();
+const never = (): boolean => false;
 
 /** What {@link Checkpoint.load} found: the position to replay the log from, and the caller's state at it. */
 export interface LoadedCheckpoint {
@@ -78,6 +79,8 @@ export class Checkpoint {
   #writing: Promise<CheckpointRound> | null = null;
   #failure: CheckpointWriteError | null = null;
   #closed = false;
+  /** Of the round that is being written. */
+  #mayPause: () => boolean = never;
 
   private constructor(
     directory: string,
@@ -146,16 +149,18 @@ export class Checkpoint {
    * changes are one atomic synced batch; more are several, of which only the last moves the position, while flows may be
    * newer than it (T1). Apply may go on meanwhile.
    *
+   * @param mayPause Asked between two slices: while nobody waits for the round, it leaves most of the time to commits.
    * @throws {CheckpointWriteError} If a batch cannot be written; every later call says the same.
    * @throws {CheckpointStateError} If a round is being written, or nothing was loaded yet, or it is closed.
    */
-  async write(position: CheckpointPosition): Promise<CheckpointRound> {
+  async write(position: CheckpointPosition, mayPause = never): Promise<CheckpointRound> {
     this.#refuseUnless(!this.#closed, 'write', 'it is closed');
     this.#refuseUnless(this.#writing === null, 'write', 'a round is being written');
     const table = this.#table;
     if (!table) throw new CheckpointStateError('write', 'it is not loaded');
     if (this.#failure !== null) throw this.#failure;
     const meta = Uint8Array.from(position.meta);
+    this.#mayPause = mayPause;
     this.#writing = this.#writeRound(table, { ...position, meta });
     try {
       return await this.#writing;
@@ -351,10 +356,10 @@ export class Checkpoint {
     start: number,
     round: CheckpointRound,
   ): Promise<number> {
-    const { flowsPerBatchMax, flowsPerSliceMax } = this.#options;
+    const { flowsPerBatchMax, flowsPerSliceMax, slicePauseMs } = this.#options;
     let cursor = start;
     for (let room = flowsPerBatchMax; cursor >= 0 && room > 0; ) {
-      if (room < flowsPerBatchMax) await nextTurn();
+      if (room < flowsPerBatchMax) await (this.#mayPause() ? sleep(slicePauseMs) : nextTurn());
       const slice = Math.min(room, flowsPerSliceMax);
       const buried = table.changes.takeTombstones(slice, (buffer, offset, length, hash) => {
         this.#flow.setKey(buffer, offset, length);

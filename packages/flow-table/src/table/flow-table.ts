@@ -171,6 +171,7 @@ export class FlowTable {
   /** The slot of the flow with the packed key at `offset`, or -1, also if the bytes are not a key of that length. */
   findKey(buffer: Uint8Array, offset: number, length: number): number {
     if (length === 0 || flowKeyLength(buffer[offset] ?? 0) !== length) return -1;
+    if (offset + length > buffer.length) return -1;
     return this.#keys.find(this.#key.read(viewOf(buffer), offset));
   }
 

@@ -224,6 +224,22 @@ describe('Checkpoint', () => {
     expect(batches).toEqual([4003, 6, 3]);
   });
 
+  it('pauses between two slices for as long as it may', async () => {
+    const table = newTable();
+    const mayPause = vi.fn(() => false).mockReturnValueOnce(true);
+    const write = async (checkpoint: Checkpoint) => {
+      await checkpoint.load(table);
+      table.apply(blobOf(creates(0, 200)));
+      return await checkpoint.write({ index: 1, term: 1, meta: meta(1) }, mayPause);
+    };
+    const { seconds } = await withCheckpoint(newDirectory(), write, {
+      flowsPerSliceMax: 1,
+      slicePauseMs: 500,
+    });
+    expect(seconds).toBeGreaterThan(0.49);
+    expect(seconds).toBeLessThan(50);
+  });
+
   it('refuses use out of order, a second opener, and bad options', async () => {
     const directory = newDirectory();
     const position = { index: 1, term: 1, meta: meta(1) };

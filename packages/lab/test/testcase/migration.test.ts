@@ -43,6 +43,8 @@ const hasSessions = (firewall: Firewall) =>
 async function startInShadow({ firewalls }: Cluster): Promise<void> {
   const [first, ...others] = firewalls;
   for (const firewall of firewalls) firewall.startRaftwall();
+  // As systemd has it: else VRRP prefers whichever daemon gives the first sign of life.
+  for (const { id, raftwall } of firewalls) await waitFor(`${id} answers`, () => raftwall.status());
   first!.startKeepalived();
   await first!.keepalived.waitForState('MASTER');
   for (const firewall of others) firewall.startKeepalived();

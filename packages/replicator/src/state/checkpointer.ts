@@ -3,7 +3,8 @@ import type { Clock, Logger } from '../ports.ts';
 
 /** Where the table's durable form is written; `Checkpoint` of `@raftwall/flow-table`. */
 export interface CheckpointStore {
-  write(position: CheckpointPosition): Promise<unknown>;
+  /** @param mayPause Whether the round may take its time now. */
+  write(position: CheckpointPosition, mayPause: () => boolean): Promise<unknown>;
   /** Forgets what is on disk: the table is about to be another one. */
   restart(): Promise<void>;
 }
@@ -18,11 +19,11 @@ export interface CheckpointerOptions {
   readonly intervalMsMax: number;
 }
 
-/** 64 MiB are about a million operations, and a second of replay. */
+/** 64 MiB are about a million operations, and a second of replay. Writing a flow costs ten times as much as replaying it. */
 export const checkpointerDefaults: CheckpointerOptions = {
   lookIntervalMs: 500,
   logBytesMax: 64 * 1024 * 1024,
-  intervalMsMax: 10_000,
+  intervalMsMax: 30_000,
 };
 
 export interface CheckpointerDependencies {
@@ -54,6 +55,8 @@ export class Checkpointer {
   #round: Promise<void> = Promise.resolve();
   #stopped = false;
   #failed = false;
+  /** Another table waits for the end of the present round. */
+  #isReplacementDue = false;
 
   /** @param writtenIndex Log index of the checkpoint that is on disk, 0 for none. */
   constructor(
@@ -90,6 +93,7 @@ export class Checkpointer {
    * @throws {Error} What kept the disk from forgetting or `fill` from filling; nothing is written any more then.
    */
   async replace(fill: () => Promise<void>): Promise<void> {
+    this.#isReplacementDue = true;
     const replaced = this.#round.then(() => this.#replace(fill));
     this.#round = replaced.then(
       () => this.#schedule(),
@@ -105,6 +109,7 @@ export class Checkpointer {
 
   async #replace(fill: () => Promise<void>): Promise<void> {
     this.#cancel?.();
+    this.#isReplacementDue = false;
     // Half a table must never be taken for a whole one.
     this.#failed = true;
     await this.#dependencies.store.restart();
@@ -140,7 +145,7 @@ export class Checkpointer {
     this.#writtenBytes = this.#source.appliedBytes();
     this.#writtenAtMs = this.#dependencies.clock.nowMs();
     try {
-      await store.write(position);
+      await store.write(position, () => !this.#stopped && !this.#isReplacementDue);
       this.#writtenIndex = index;
       await this.#source.compact(index);
     } catch (error) {

@@ -49,6 +49,22 @@ describe('Checkpointer', () => {
     expect(done).toEqual([]);
   });
 
+  it.each([
+    ['the end of the daemon', (checkpointer: Checkpointer) => checkpointer.stop()],
+    ['a snapshot', (checkpointer: Checkpointer) => checkpointer.replace(async () => {})],
+  ])('a round takes its time until %s waits for it', async (_, wait) => {
+    const { clock, grow, store, checkpointer } = parts();
+    const rounds: (() => boolean)[] = [];
+    const write = (_position: unknown, mayPause: () => boolean) =>
+      new Promise(() => rounds.push(mayPause));
+    Object.assign(store, { write });
+    grow(1);
+    await clock.advance(100);
+    expect(rounds[0]!()).toBe(true);
+    void wait(checkpointer);
+    expect(rounds[0]!()).toBe(false);
+  });
+
   it('writes nothing while nothing is applied', async () => {
     const { clock, done } = parts();
     await clock.advance(60_000);
