@@ -13,9 +13,9 @@ export interface FlowTableOptions {
 export interface CheckpointOptions {
   /** Flows (records and tombstones) in one atomic batch; default 4000, 1 to 100000. */
   flowsPerBatchMax: number;
-  /** Flows put into a batch without letting other work run; default 100, a third of a millisecond; 1 to 100000. */
+  /** Flows put into a batch without letting other work run; default 1000, 1 to 100000. */
   flowsPerSliceMax: number;
-  /** Pause between two slices of a round that nobody waits for; default 1, 1 to 1000. */
+  /** Pause between two slices of a round that nobody waits for, whose slices are a tenth as long; default 1, 1 to 1000. */
   slicePauseMs: number;
   /** LevelDB's write buffer in bytes; default 4 MiB, 64 KiB to 256 MiB. A bigger one makes random puts slower. */
   writeBufferBytes: number;
@@ -29,7 +29,7 @@ const flowTableDefaults: FlowTableOptions = { flowsExpected: 1024 };
 
 const checkpointDefaults: CheckpointOptions = {
   flowsPerBatchMax: 4000,
-  flowsPerSliceMax: 100,
+  flowsPerSliceMax: 1000,
   slicePauseMs: 1,
   writeBufferBytes: 4 * 1024 * 1024,
   journalBytesMax: 8 * 1024 * 1024,

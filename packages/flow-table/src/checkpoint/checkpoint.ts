@@ -149,7 +149,7 @@ export class Checkpoint {
    * changes are one atomic synced batch; more are several, of which only the last moves the position, while flows may be
    * newer than it (T1). Apply may go on meanwhile.
    *
-   * @param mayPause Asked between two slices: while nobody waits for the round, it leaves most of the time to commits.
+   * @param mayPause Asked before each slice: while nobody waits for the round, it leaves most of the time to commits.
    * @throws {CheckpointWriteError} If a batch cannot be written; every later call says the same.
    * @throws {CheckpointStateError} If a round is being written, or nothing was loaded yet, or it is closed.
    */
@@ -359,8 +359,9 @@ export class Checkpoint {
     const { flowsPerBatchMax, flowsPerSliceMax, slicePauseMs } = this.#options;
     let cursor = start;
     for (let room = flowsPerBatchMax; cursor >= 0 && room > 0; ) {
-      if (room < flowsPerBatchMax) await (this.#mayPause() ? sleep(slicePauseMs) : nextTurn());
-      const slice = Math.min(room, flowsPerSliceMax);
+      const mayPause = this.#mayPause();
+      if (room < flowsPerBatchMax) await (mayPause ? sleep(slicePauseMs) : nextTurn());
+      const slice = Math.min(room, mayPause ? Math.ceil(flowsPerSliceMax / 10) : flowsPerSliceMax);
       const buried = table.changes.takeTombstones(slice, (buffer, offset, length, hash) => {
         this.#flow.setKey(buffer, offset, length);
         this.#ranges.fold(this.#flow.hashKey(), hash, -1);

@@ -226,7 +226,7 @@ describe('Checkpoint', () => {
 
   it('pauses between two slices for as long as it may', async () => {
     const table = newTable();
-    const mayPause = vi.fn(() => false).mockReturnValueOnce(true);
+    const mayPause = () => table.changes.size === 199;
     const write = async (checkpoint: Checkpoint) => {
       await checkpoint.load(table);
       table.apply(blobOf(creates(0, 200)));

@@ -541,3 +541,7 @@ describe('T6 digests', () => {
     expect(digest.summary()).toEqual(new FlowDigest().summary());
   });
 });
+
+it('finds nothing by a key that is cut short', () => {
+  expect(newTable().findKey(Uint8Array.of(2, 6), 0, 16)).toBe(-1);
+});

@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { type Cluster, type Firewall, seedFlows, waitFor } from '../../src/index.ts';
@@ -54,24 +54,30 @@ it('T5 snapshot: a firewall that the log no longer reaches gets the table, then 
   });
 });
 
-it('T4 checkpoint: one that is damaged is made good by a snapshot where the log was cut', async () => {
-  await withCluster({ node }, async (cluster) => {
-    const standby = cluster.firewalls.find((firewall) => firewall !== cluster.holder)!;
-    const sessions = await Sessions.open(cluster, { sessions: 50 });
-    await outgrowLog(cluster);
-    await tablesAgree(cluster);
-    expect(await standby.stopDaemon()).toBe(0);
-    damage(dataOf(cluster, standby, 'table'));
+it.each([
+  ['damaged', damage],
+  ['removed', (directory: string) => rmSync(directory, { recursive: true })],
+])(
+  'T4 checkpoint: one that is %s is made good by a snapshot where the log was cut',
+  async (_, spoil) => {
+    await withCluster({ node }, async (cluster) => {
+      const standby = cluster.firewalls.find((firewall) => firewall !== cluster.holder)!;
+      const sessions = await Sessions.open(cluster, { sessions: 50 });
+      await outgrowLog(cluster);
+      await tablesAgree(cluster);
+      expect(await standby.stopDaemon()).toBe(0);
+      spoil(dataOf(cluster, standby, 'table'));
 
-    standby.startRaftwall();
-    await cluster.waitReady();
-    expect(readdirSync(dataOf(cluster, standby, 'snapshots'))).toContain('current');
-    await tablesAgree(cluster);
-    await crash(cluster, cluster.holder!, sessions);
-    await sessions.expectAllSurvive();
-    await sessions.close();
-  });
-});
+      standby.startRaftwall();
+      await cluster.waitReady();
+      expect(readdirSync(dataOf(cluster, standby, 'snapshots'))).toContain('current');
+      await tablesAgree(cluster);
+      await crash(cluster, cluster.holder!, sessions);
+      await sessions.expectAllSurvive();
+      await sessions.close();
+    });
+  },
+);
 
 /** Flips a bit in every sector of every file that holds flows: one alone may hit what was overwritten since. */
 function damage(directory: string): void {

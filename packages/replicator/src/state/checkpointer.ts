@@ -19,7 +19,7 @@ export interface CheckpointerOptions {
   readonly intervalMsMax: number;
 }
 
-/** 64 MiB are about a million operations, and a second of replay. Writing a flow costs ten times as much as replaying it. */
+/** 64 MiB are about a million operations, and a second of replay. Writing a flow costs several times as much as replaying it. */
 export const checkpointerDefaults: CheckpointerOptions = {
   lookIntervalMs: 500,
   logBytesMax: 64 * 1024 * 1024,
@@ -123,17 +123,24 @@ export class Checkpointer {
     if (this.#stopped || this.#source === null) return;
     this.#cancel?.();
     this.#cancel = this.#dependencies.clock.setTimer(this.#options.lookIntervalMs, () => {
-      if (this.#isDue(this.#source!)) this.#round = this.#write().then(() => this.#schedule());
+      if (this.#isDue) this.#round = this.#write().then(() => this.#schedule());
       else this.#schedule();
     });
   }
 
-  #isDue({ appliedBytes }: CheckpointSource): boolean {
-    const { logBytesMax, intervalMsMax } = this.#options;
-    return (
-      appliedBytes() - this.#writtenBytes >= logBytesMax ||
-      this.#dependencies.clock.nowMs() - this.#writtenAtMs >= intervalMsMax
-    );
+  get #isDue(): boolean {
+    const sinceMs = this.#dependencies.clock.nowMs() - this.#writtenAtMs;
+    return this.#hasLogGrown || sinceMs >= this.#options.intervalMsMax;
+  }
+
+  /** By all that it may, since the last round began. */
+  get #hasLogGrown(): boolean {
+    return this.#source!.appliedBytes() - this.#writtenBytes >= this.#options.logBytesMax;
+  }
+
+  /** Nobody waits for the present round, nor does the log, which is cut behind it. */
+  get #mayPause(): boolean {
+    return !this.#stopped && !this.#isReplacementDue && !this.#hasLogGrown;
   }
 
   async #write(): Promise<void> {
@@ -145,7 +152,7 @@ export class Checkpointer {
     this.#writtenBytes = this.#source.appliedBytes();
     this.#writtenAtMs = this.#dependencies.clock.nowMs();
     try {
-      await store.write(position, () => !this.#stopped && !this.#isReplacementDue);
+      await store.write(position, () => this.#mayPause);
       this.#writtenIndex = index;
       await this.#source.compact(index);
     } catch (error) {

@@ -32,6 +32,8 @@ function parts() {
   return { clock, done, failures, checkpointer, store, grow };
 }
 
+type Parts = ReturnType<typeof parts>;
+
 describe('Checkpointer', () => {
   it('writes what the log brought behind the checkpoint soon after a start', async () => {
     const { clock, done, grow } = parts();
@@ -50,10 +52,12 @@ describe('Checkpointer', () => {
   });
 
   it.each([
-    ['the end of the daemon', (checkpointer: Checkpointer) => checkpointer.stop()],
-    ['a snapshot', (checkpointer: Checkpointer) => checkpointer.replace(async () => {})],
+    ['the end of the daemon', ({ checkpointer }: Parts) => checkpointer.stop()],
+    ['a snapshot', ({ checkpointer }: Parts) => checkpointer.replace(async () => {})],
+    ['a log that has grown', ({ grow }: Parts) => grow(options.logBytesMax)],
   ])('a round takes its time until %s waits for it', async (_, wait) => {
-    const { clock, grow, store, checkpointer } = parts();
+    const all = parts();
+    const { clock, grow, store } = all;
     const rounds: (() => boolean)[] = [];
     const write = (_position: unknown, mayPause: () => boolean) =>
       new Promise(() => rounds.push(mayPause));
@@ -61,7 +65,7 @@ describe('Checkpointer', () => {
     grow(1);
     await clock.advance(100);
     expect(rounds[0]!()).toBe(true);
-    void wait(checkpointer);
+    void wait(all);
     expect(rounds[0]!()).toBe(false);
   });
 
