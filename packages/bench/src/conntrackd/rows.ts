@@ -141,8 +141,6 @@ export function notesOf(rounds: readonly Round[]): readonly string[] {
     rounds.map(({ sides }) => Math.round(of(sides[name]!)).toLocaleString('en')).join(', ');
   const each = (of: (side: SideResult) => number): string =>
     names.map((name) => `${sideTitles[name]}: ${list(name, of)}`).join('; ');
-  const lost = names.map((name) => median(rounds.map(({ sides }) => sides[name]!.lostAtCrash)));
-  const isReached = lost[0]! <= Math.min(...lost.slice(1));
   return [
     ...rates.map(
       (rate, index) =>
@@ -152,12 +150,23 @@ export function notesOf(rounds: readonly Round[]): readonly string[] {
       (rate, index) =>
         `Flows a second that were created when ${rate.toLocaleString('en')} were asked for: ${each((side) => side.rates[index]!.achievedPerSecond)}.`,
     ),
-    `Replied flows lost when the active node is killed under ${crashRate.toLocaleString('en')} flows/s, run by run: ${each((side) => side.lostAtCrash)}. Goal, no more than conntrackd: ${isReached ? 'reached' : '**not reached**'}.`,
+    `Replied flows lost when the active node is killed under ${crashRate.toLocaleString('en')} flows/s, run by run: ${each((side) => side.lostAtCrash)}. Goal, no more than conntrackd: ${crashVerdict(rounds)}.`,
     `Flows a second that were created until then: ${each((side) => side.crashAchievedPerSecond)}.`,
     `Milliseconds until ${standingFlows.toLocaleString('en')} flows are in the kernel of the node that takes over: ${each((side) => side.takeOverMs)}. Where it is 0, they are there all the time.`,
     `Standing flows that the worst standby lacked before that: ${each((side) => side.missingAtTakeOver)}.`,
     `The rounds were measured by ${[...new Set(rounds.map(originOf))].join(' and ')}.`,
   ];
+}
+
+/** A load that falls behind comes in bursts, between which nothing is there to be lost. */
+function crashVerdict(rounds: readonly Round[]): string {
+  const lostBy = (name: SideName): number =>
+    median(rounds.map(({ sides }) => sides[name]!.lostAtCrash));
+  if (lostBy('raftwall') > Math.min(...othersIn(rounds).map(lostBy))) return '**not reached**';
+  const shares = rounds.map(
+    ({ sides, load }) => sides.raftwall.crashAchievedPerSecond / load.crashRate,
+  );
+  return median(shares) >= 0.95 ? 'reached' : '**not shown**, since the load fell behind its rate';
 }
 
 function originOf({ machine: { command, commit, date } }: Round): string {

@@ -154,7 +154,11 @@ describe('the comparison with conntrackd', () => {
   });
 
   it('says whether more flows are lost at a crash than by conntrackd', () => {
-    const notes = (lost: number) => notesOf([round(1, 1, lost)]).join('\n');
+    const notes = (lost: number, crashRate = 17_000) => {
+      const one = round(1, 1, lost);
+      return notesOf([{ ...one, load: { ...one.load, crashRate } }]).join('\n');
+    };
+    expect(notes(10, 20_000)).toContain('no more than conntrackd: **not shown**');
     expect(notes(10)).toContain('no more than conntrackd: reached');
     expect(notes(11)).toContain('no more than conntrackd: **not reached**');
   });
