@@ -12,8 +12,9 @@ const MAGIC = 0x52574654;
 const HEADER_BYTES = 12;
 const POSITION_BYTES_MAX = 16 * 1024 * 1024;
 const PAGE_HEADER_BYTES = 8;
-/** Slots looked at without letting other work run: about a millisecond. */
 const PAGE_SLOTS = 1000;
+/** Slots looked at without letting other work run: a commit waits for them in each of its turns of the loop. */
+const SLICE_SLOTS = 250;
 /** Two lengths, and the byte of the key space, which counts as the key's first. */
 const FLOW_HEADER_BYTES = 4;
 const FLOW_BYTES_MAX = FLOW_HEADER_BYTES + STORED_FLOW_BYTES_MAX;
@@ -77,11 +78,13 @@ async function* pages(table: FlowTable, header: Uint8Array): AsyncGenerator<Uint
   const page = new PageWriter(table);
   let flows = 0;
   for (let cursor = 0; cursor >= 0; ) {
-    const nowMs = table.nowMs();
-    cursor = table.forEachPage(cursor, PAGE_SLOTS, (slot) => page.add(slot, nowMs));
+    for (let slots = 0; slots < PAGE_SLOTS && cursor >= 0; slots += SLICE_SLOTS) {
+      const nowMs = table.nowMs();
+      cursor = table.forEachPage(cursor, SLICE_SLOTS, (slot) => page.add(slot, nowMs));
+      await nextTurn();
+    }
     flows += page.flows;
     if (page.flows > 0) yield page.take();
-    await nextTurn();
   }
   const end = new Uint8Array(PAGE_HEADER_BYTES);
   writeUint32(end, 4, flows);

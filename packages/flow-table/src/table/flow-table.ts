@@ -417,6 +417,11 @@ export class FlowTable {
 
   /** Makes the payload the whole record; what the owner and the checkpoint noted stays. */
   #replace(slot: number, view: DataView, payload: number, nowMs: number): void {
+    // Nothing of the old record would be left, as where the log is replayed over a checkpoint.
+    if ((this.attributes(slot) & ~view.getUint16(payload)) === 0) {
+      this.#update(slot, view, payload, nowMs);
+      return;
+    }
     this.#fold(slot, -1);
     this.#releaseExtras(slot);
     const words = this.#arena.words(slot);
