@@ -7,7 +7,10 @@ import { handLeadershipOver } from './heirs.ts';
 import type { Preparation } from './preparation.ts';
 
 export interface DepartureOptions
-  extends Pick<ActivityOptions, 'leaveMs' | 'settleMs' | 'handoverGraceMs'> {
+  extends Pick<
+    ActivityOptions,
+    'leaveMs' | 'prepareMs' | 'retryMs' | 'settleMs' | 'handoverGraceMs'
+  > {
   readonly node: string;
   readonly vrrpMode: VrrpMode | null;
 }
@@ -110,16 +113,27 @@ export class Departure {
    * @returns whether any of them is prepared for everything that this node carries
    */
   async #prepareSuccessors(): Promise<boolean> {
-    const { groups, preparation, logger } = this.#dependencies;
+    const { groups, logger } = this.#dependencies;
     let isPrepared = this.#hasSuccessor();
     for (const { name, isActive } of groups) {
       if (!isActive || !isPrepared) continue;
-      const prepared = await preparation.run(name, this.#successors()).catch(() => []);
-      isPrepared = prepared.length > 0;
+      isPrepared = await this.#prepare(name);
       if (!isPrepared)
         logger.warn({ group: name }, 'no other member could prepare to take over in time');
     }
     return isPrepared;
+  }
+
+  /** The question may be lost with a leader. @returns whether any successor is prepared for the group */
+  async #prepare(group: string): Promise<boolean> {
+    const { preparation, clock } = this.#dependencies;
+    const deadlineMs = clock.nowMs() + this.#options.prepareMs;
+    while (this.#hasSuccessor() && clock.nowMs() < deadlineMs) {
+      const prepared = await preparation.run(group, this.#successors()).catch(() => null);
+      if (prepared !== null) return prepared.length > 0;
+      await pause(clock, this.#options.retryMs);
+    }
+    return false;
   }
 
   /** The new leader is to be eligible before the old one is not (rule V8). */
@@ -177,8 +191,12 @@ export class Departure {
     await this.#untilSeenTwice(({ groups }) => !groups.some(carries), this.#options.leaveMs);
   }
 
+  /** Whether there is a leader does not count: there is none whenever leadership moves, as it does soon after each activation (rule A5). */
   #hasSuccessor(): boolean {
-    return this.#dependencies.consensus.status().quorum && this.#successors().length > 0;
+    const { quorum, members } = this.#dependencies.consensus.status();
+    const voters = members.filter(({ role }) => role !== 'learner');
+    const canElect = 2 * voters.filter(({ reachable }) => reachable).length > voters.length;
+    return (quorum || canElect) && this.#successors().length > 0;
   }
 
   /** Other members that are ready and in contact, if VRRP can be made to choose one. */

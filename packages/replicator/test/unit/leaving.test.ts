@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { CommandKind } from '../../src/command/command.ts';
 import { activeCluster, FakeCluster, type FakeNode } from '../support/fake-cluster.ts';
 import { flowOf } from '../support/flows.ts';
@@ -129,6 +129,51 @@ describe('V4 leaving', () => {
     await left;
     expect(cluster.clock.nowMs() - started).toBeLessThan(100);
     expect(cluster.node('fw1').state.group('default').released).toBe(true);
+  });
+
+  it.each([0, 200])(
+    'V4 leaving: an election that begins after %i ms is not taken for a cluster without a successor',
+    async (afterMs) => {
+      const cluster = await activeCluster();
+      const [fw1, fw2] = [cluster.node('fw1'), cluster.node('fw2')];
+      if (afterMs === 0) cluster.elect('');
+      const left = fw1.replicator.leave().then(() => fw1.replicator.stop());
+      await cluster.clock.advance(afterMs);
+      cluster.elect('');
+      await cluster.clock.advance(100);
+      cluster.elect('fw1');
+      await cluster.clock.advance(100);
+      fw1.kernel.born(flowOf());
+      await cluster.clock.advance(100);
+      fw2.setVrrp('MASTER');
+      fw1.setVrrp('BACKUP');
+      await cluster.clock.advance(200);
+      await left;
+      expect(fw2.kernel.has(flowOf())).toBe(true);
+    },
+  );
+
+  it('V4 leaving: a preparation that is lost with a leader is asked for again, before the address is given up', async () => {
+    const cluster = await activeCluster();
+    const fw1 = cluster.node('fw1');
+    cluster.drops = ({ kind }) => kind === CommandKind.prepare;
+    void fw1.replicator.leave();
+    await cluster.clock.advance(300);
+    expect(fw1.trackFile).toBe(1);
+    cluster.drops = () => false;
+    await cluster.clock.advance(300);
+    expect(cluster.commands().some(({ kind }) => kind === CommandKind.prepared)).toBe(true);
+    expect(fw1.trackFile).toBe(0);
+  });
+
+  it('V4 leaving: an election without an end holds nobody for ever', async () => {
+    const cluster = await activeCluster();
+    cluster.elect('');
+    cluster.drops = () => true;
+    const left = vi.fn();
+    void cluster.node('fw1').replicator.leave().then(left);
+    await cluster.clock.advance(10_000);
+    expect(left).toHaveBeenCalled();
   });
 
   it('V4 leaving: what was captured in the last window is in the log before the release', async () => {
