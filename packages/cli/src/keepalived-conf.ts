@@ -54,6 +54,8 @@ export interface VrrpInstance extends Tracked {
   readonly priority: number;
   readonly advertIntervalMs: number;
   readonly nopreempt: boolean;
+  /** `higher_prio_send_advert`, its own or that of `global_defs`: as MASTER it answers the advert that it yields to. */
+  readonly answersHigherPriority: boolean;
   readonly version: number | null;
   /** Canonical addresses, without length, of both kinds of virtual addresses. */
   readonly addresses: readonly string[];
@@ -91,7 +93,7 @@ export function parseKeepalived(text: string): KeepalivedConf {
     trackFiles: [...all(top, 'track_file'), ...all(top, 'vrrp_track_file')].map(definedTrackFile),
     scripts: all(top, 'vrrp_script').map(vrrpScript),
     groups: all(top, 'vrrp_sync_group').map(syncGroup),
-    instances: all(top, 'vrrp_instance').map(vrrpInstance),
+    instances: all(top, 'vrrp_instance').map((block) => vrrpInstance(block, globals)),
     remarks,
   };
 }
@@ -213,7 +215,13 @@ function syncGroup(block: Block): SyncGroup {
   };
 }
 
-function vrrpInstance(block: Block): VrrpInstance {
+/** A switch that stands without a value is on; null: it is not there. */
+function isOn(blocks: readonly Block[], keyword: string): boolean | null {
+  const found = all(blocks, keyword).at(-1);
+  return found === undefined ? null : /^(true|on|yes)$/.test(found.words[0] ?? 'true');
+}
+
+function vrrpInstance(block: Block, globals: readonly Block[]): VrrpInstance {
   const { body, words, line } = block;
   const lists = ['virtual_ipaddress', 'virtual_ipaddress_excluded'];
   const addresses = lists.flatMap((list) => all(body ?? [], list)).flatMap((it) => it.body ?? []);
@@ -229,6 +237,10 @@ function vrrpInstance(block: Block): VrrpInstance {
       1000 * Number(firstWord(block, 'advert_int') ?? advertSecondsDefault),
     ),
     nopreempt: all(body ?? [], 'nopreempt').length > 0,
+    answersHigherPriority:
+      isOn(body ?? [], 'higher_prio_send_advert') ??
+      isOn(globals, 'vrrp_higher_prio_send_advert') ??
+      false,
     version: version === undefined ? null : Number(version),
     addresses: addresses.flatMap(({ keyword }) => {
       const host = keyword.split('/')[0] ?? '';

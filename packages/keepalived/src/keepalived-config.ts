@@ -80,6 +80,8 @@ export function keepalivedConfig(options: KeepalivedConfigOptions): string {
   const lines = [
     ...block('global_defs', [
       'vrrp_version 3',
+      // Of two that become MASTER at once the loser may be the last to send gratuitous ARP: this has the winner send it again.
+      'vrrp_higher_prio_send_advert true',
       // Before the FIFO: at a reload keepalived 2.2 would look for its default user there, and drop FIFO and scripts without one.
       'script_user root',
       'enable_script_security',

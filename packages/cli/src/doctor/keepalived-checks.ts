@@ -35,6 +35,20 @@ export function keepalivedChecks(conf: KeepalivedConf, config: DaemonConfig): Fi
     fifoCheck(conf, vrrp),
     ...vrrp.groups.flatMap((group) => groupChecks(conf, vrrp, group)),
     ...timerChecks(conf, config, vrrp),
+    ...arpChecks(conf),
+  ];
+}
+
+function arpChecks({ instances }: KeepalivedConf): Finding[] {
+  const silent = instances.filter((it) => !it.answersHigherPriority).map(({ name }) => name);
+  if (silent.length === 0) return [];
+  return [
+    warning('keepalived.gratuitous-arp', {
+      found: `higher_prio_send_advert is off in ${silent.join(', ')}`,
+      meaning:
+        'when two firewalls were MASTER at once, hosts may go on sending to the one that lost',
+      remedy: 'vrrp_higher_prio_send_advert true in global_defs',
+    }),
   ];
 }
 

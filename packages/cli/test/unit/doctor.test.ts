@@ -247,6 +247,16 @@ describe('doctor', () => {
       ['warning keepalived.advert-interval', 'warning keepalived.advert-interval'],
     ],
     [
+      'a MASTER that yields without a word',
+      keepalived('vrrp_higher_prio_send_advert true', ''),
+      ['warning keepalived.gratuitous-arp'],
+    ],
+    [
+      'one instance that does',
+      keepalived('state BACKUP', 'higher_prio_send_advert off'),
+      ['warning keepalived.gratuitous-arp'],
+    ],
+    [
       'VRRP 2',
       keepalived(/ *vrrp_version 3\n/, ''),
       ['error keepalived.advert-interval', 'error keepalived.advert-interval'],

@@ -1,0 +1,41 @@
+import { expect, it } from 'vitest';
+import { type Cluster, type Firewall, plan } from '../../src/index.ts';
+import { withCluster } from '../support/with-cluster.ts';
+
+/** Hears no advert; and once it does, its own go out only from then on, so that it is the first to learn of the other MASTER. */
+const CUT_OFF = `table ip race {
+  set heard { type ipv4_addr; flags dynamic; }
+  chain deaf { type filter hook input priority -1; ip protocol 112 drop; }
+  chain hear { type filter hook input priority 0; ip protocol 112 add @heard { ip daddr }; }
+  chain mute { type filter hook output priority 0; ip protocol 112 ip daddr != @heard drop; }
+}
+`;
+const LOWER_PRIORITY = 50;
+/** keepalived announces the addresses once more by itself, 5 s after it became MASTER (`garp_master_delay`). */
+const SOON = { timeout: 2000 };
+
+async function hardwareAddress({ namespace }: Firewall): Promise<string> {
+  return (await namespace.exec('cat', ['/sys/class/net/eth1/address'])).trim();
+}
+
+function gatewayOfA({ topology }: Cluster): Promise<string> {
+  return topology.hostA.exec('ip', ['neighbour', 'show', plan.virtualLeft]);
+}
+
+it('hosts turn back to the holder when a second MASTER, which announced the addresses last, yields', async () => {
+  await withCluster({ replication: false, firewalls: 2 }, async (cluster) => {
+    const [winner, loser] = cluster.firewalls as [Firewall, Firewall];
+    // A host takes gratuitous ARP only for a neighbour that it knows.
+    await cluster.topology.hostA.exec('bash', ['-c', `echo >/dev/udp/${plan.virtualLeft}/9`]);
+    await loser.keepalived.stop();
+    await loser.namespace.exec('nft', [CUT_OFF]);
+    loser.startKeepalived(LOWER_PRIORITY);
+    await loser.keepalived.waitForState('MASTER');
+    await expect
+      .poll(() => gatewayOfA(cluster), { timeout: 10_000 })
+      .toContain(await hardwareAddress(loser));
+    await loser.namespace.exec('nft', ['flush chain ip race deaf']);
+    await loser.keepalived.waitForState('BACKUP');
+    await expect.poll(() => gatewayOfA(cluster), SOON).toContain(await hardwareAddress(winner));
+  });
+});
