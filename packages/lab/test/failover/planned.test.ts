@@ -1,5 +1,12 @@
 import { expect, it } from 'vitest';
-import { type Cluster, type Firewall, seedFlows, type VrrpMode } from '../../src/index.ts';
+import {
+  type Cluster,
+  type Firewall,
+  plan,
+  seedFlows,
+  Traffic,
+  type VrrpMode,
+} from '../../src/index.ts';
 import { SEEDED_SOURCE, successorWithAll } from '../support/flows.ts';
 import { Sessions } from '../support/sessions.ts';
 import { tablesAgree } from '../support/tables.ts';
@@ -12,6 +19,14 @@ const FLOWS = 10_000;
 /** Short sessions that begin and end while the daemon leaves. */
 const VISITS_PER_SECOND = 100;
 const SERVED_SHARE_MIN = 0.97;
+const VISIT_PORT = plan.echoPort + 1;
+/**
+ * A short session whose handshake the move cuts in two is in no other kernel, and what it sends again is INVALID there. Those count against
+ * the share that is served; they are dropped before rule 5 instead of behind it, so that it counts for the established sessions alone.
+ */
+const CUT_VISITS = ['sport', 'dport'].map(
+  (port) => `-I FORWARD -p tcp --${port} ${VISIT_PORT} -m state --state INVALID -j DROP`,
+);
 /** Nobody waits for a master-down interval. */
 const GAP_MS_MAX = 900;
 /** Where leadership moves first. A busy machine may need more than one try. */
@@ -63,18 +78,21 @@ it.each<VrrpMode>(['follow', 'lead', 'strict'])(
 it.each<VrrpMode>(['follow', 'lead', 'strict'])(
   'V4 %s: a clean stop of the active raftwalld under load loses no flow',
   async (mode) => {
-    await withCluster({ mode }, async (cluster) => {
+    await withCluster({ mode, rules: { extra: CUT_VISITS } }, async (cluster) => {
       const holder = await cluster.waitActive();
+      const { hostA: a, hostB: b } = cluster.topology;
+      const visitors = await Traffic.open({ a, b }, { sessions: 0, echoPort: VISIT_PORT });
       const sessions = await Sessions.open(cluster, { sessions: SESSIONS });
       await tablesAgree(cluster, { timeoutMs: 20_000 });
       const { directory } = cluster;
       // Most of them are not even captured when the daemon is asked to leave.
       await seedFlows(holder.namespace, { count: FLOWS, directory });
-      await sessions.traffic.visit(VISITS_PER_SECOND);
+      await visitors.visit(VISITS_PER_SECOND);
       await sessions.mark();
       expect(await holder.stopDaemon()).toBe(0);
       const successor = await successorWithAll(cluster, holder, FLOWS);
-      const { made, served } = await sessions.traffic.leave();
+      const { made, served } = await visitors.leave();
+      await visitors.close();
       process.stdout.write(`stop in ${mode}: ${served} of ${made} short sessions were served\n`);
       // All of them on a machine that has time; else the very youngest may be in no other kernel yet.
       expect(served).toBeGreaterThanOrEqual(made * SERVED_SHARE_MIN);
