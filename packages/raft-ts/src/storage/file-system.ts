@@ -1,5 +1,5 @@
 import fs from 'node:fs';
-import { open, readdir, rename, rm } from 'node:fs/promises';
+import { type FileHandle, open, readdir, rename, rm } from 'node:fs/promises';
 import path from 'node:path';
 import type { Done } from '../ports.ts';
 
@@ -48,7 +48,7 @@ export interface FileSystem {
   truncate(file: number, sizeBytes: number): Promise<void>;
   /** Atomic; durable only after `syncDirectory`. */
   rename(from: string, to: string): Promise<void>;
-  /** Removes the name; durable only after `syncDirectory`. */
+  /** Removes the name; durable only after `syncDirectory`. With its last name the content may go, also for who has the file open. */
   remove(file: string): Promise<void>;
   /** fsync(2) of the directory: what was made, renamed and removed in it is durable. */
   syncDirectory(directory: string): Promise<void>;
@@ -147,6 +147,31 @@ function truncateFile(file: number, sizeBytes: number): Promise<void> {
   });
 }
 
+/** Of a file that is removed, so much is freed at once: a disk that discards the blocks of a whole segment holds a sync of the log for 30 ms. */
+const freeStepBytes = 1024 * 1024;
+
+async function removeFile(file: string): Promise<void> {
+  const handle = await open(file, 'r+').catch(() => null);
+  try {
+    await rm(file);
+    if (handle !== null) await freeInSteps(handle, path.dirname(file));
+  } finally {
+    await handle?.close();
+  }
+}
+
+async function freeInSteps(handle: FileHandle, directory: string): Promise<void> {
+  const { size, nlink } = await handle.stat();
+  // Another name may be somebody's backup.
+  if (size <= freeStepBytes || nlink > 0) return;
+  // No power cut may bring the name back with a part of the content.
+  await syncDirectory(directory);
+  for (let bytes = size - freeStepBytes; bytes > 0; bytes -= freeStepBytes) {
+    // A full disk may refuse it; closing frees what is left.
+    await handle.truncate(bytes).catch(() => undefined);
+  }
+}
+
 /** The disk itself. */
 export const nodeFileSystem: FileSystem = Object.freeze({
   makeDirectory,
@@ -160,7 +185,7 @@ export const nodeFileSystem: FileSystem = Object.freeze({
   dataSync,
   truncate: truncateFile,
   rename,
-  remove: (file: string) => rm(file),
+  remove: removeFile,
   syncDirectory,
 });
 

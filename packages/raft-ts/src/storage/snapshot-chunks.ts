@@ -15,7 +15,7 @@ const at = { crc: 0, length: 4, offset: 8 };
 const strideBytes = chunkHeaderBytes + snapshotChunkBytes;
 
 /** What was written is synced at least this often, so that no sync of the log waits behind a whole snapshot. */
-const syncBytes = 8 * 1024 * 1024;
+const syncBytes = 1024 * 1024;
 
 /** An open snapshot file. */
 export interface SnapshotFile {
