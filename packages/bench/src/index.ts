@@ -2,6 +2,7 @@ import { benchApi } from './api-bench.ts';
 import { benchCheckpoint } from './checkpoint-bench.ts';
 import { benchCodec } from './codec-bench.ts';
 import { benchConntrackd } from './conntrackd/conntrackd-bench.ts';
+import { benchTakeover } from './conntrackd/takeover-bench.ts';
 import { benchEtcd } from './etcd/etcd-bench.ts';
 import { benchJoin } from './many-flows/join-bench.ts';
 import { benchMemory } from './many-flows/memory-bench.ts';
@@ -29,6 +30,7 @@ const benches: Record<string, (options: readonly string[]) => void | Promise<voi
   raft: benchRaft,
   restart: benchRestart,
   table: benchTable,
+  takeover: benchTakeover,
   upkeep: benchUpkeep,
 };
 const args = process.argv.slice(2);

@@ -60,7 +60,6 @@ function memoryRows(table: FlowTable, before: NodeJS.MemoryUsage): readonly Figu
     return { what: `memory: ${what}`, unit: 'B/flow', values: [value / table.size] };
   };
   return [
-    row('resident', after.rss - before.rss),
     row('array buffers', after.arrayBuffers - before.arrayBuffers),
     row('heap', after.heapUsed - before.heapUsed),
     row('slots', slotBytes),
@@ -72,6 +71,16 @@ function memoryRows(table: FlowTable, before: NodeJS.MemoryUsage): readonly Figu
 /** Memory of 1,000,000 flows and the speed of each operation on a table that has them, in blobs of 1000. */
 export function benchTable(): void {
   const machine = machineFacts(tmpdir());
+  const runs = Array.from({ length: RUNS }, measure);
+  reportFigures({
+    ...{ name: 'table', title: `The table with ${FLOWS.toLocaleString('en')} flows`, machine },
+    rows: runs[0]!.map((row, at) => ({ ...row, values: runs.flatMap((rows) => rows[at]!.values) })),
+    notes: [loopNote()],
+  });
+}
+
+/** The life of one table. */
+function measure(): readonly FigureRow[] {
   let creates = blobs('create', 0, FLOWS);
   collect();
   const before = process.memoryUsage();
@@ -87,7 +96,7 @@ export function benchTable(): void {
   const repeated = (what: string, list: readonly Uint8Array[]): FigureRow =>
     row(
       what,
-      timesNs(RUNS, list.length * BATCH, () => {
+      timesNs(1, list.length * BATCH, () => {
         for (const blob of list) table.apply(blob);
       }),
     );
@@ -97,21 +106,17 @@ export function benchTable(): void {
     repeated('touch', blobs('touch', 0, 200_000)),
   ];
   const shrunk = applyAll(table, blobs('delete', 0, FLOWS));
-  reportFigures({
-    ...{ name: 'table', title: `The table with ${FLOWS.toLocaleString('en')} flows`, machine },
-    rows: [
-      row('create, from none to all', [grown.ns]),
-      ...changes,
-      row('delete, from all to none', [shrunk.ns]),
-      { what: `slowest blob of ${BATCH} creates`, unit: 'ms', values: [grown.slowestMs] },
-      { what: 'full collection with the table', unit: 'ms', values: [collectNs! / 1e6] },
-      ...memory,
-      {
-        what: 'memory left when all are gone',
-        unit: 'MiB',
-        values: [table.usage().bytes / 2 ** 20],
-      },
-    ],
-    notes: [loopNote()],
-  });
+  return [
+    row('create, from none to all', [grown.ns]),
+    ...changes,
+    row('delete, from all to none', [shrunk.ns]),
+    { what: `slowest blob of ${BATCH} creates`, unit: 'ms', values: [grown.slowestMs] },
+    { what: 'full collection with the table', unit: 'ms', values: [collectNs! / 1e6] },
+    ...memory,
+    {
+      what: 'memory left when all are gone',
+      unit: 'MiB',
+      values: [table.usage().bytes / 2 ** 20],
+    },
+  ];
 }

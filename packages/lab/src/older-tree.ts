@@ -7,18 +7,22 @@ const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
 const BUILD_MS = 240_000;
 
 /**
- * Builds raftwalld and raftwall as they were at a commit; what they depend on is what is installed here, so that no network is needed.
+ * Builds packages, by default raftwalld and raftwall, as they were at a commit; what they depend on is what is installed here, so that no network is needed.
  * @param directory an empty one, to be removed by the caller
  * @throws {CommandFailedError} If the commit is not in this repository, or does not build.
  */
-export async function buildOlderTree(commit: string, directory: string): Promise<void> {
+export async function buildOlderTree(
+  commit: string,
+  directory: string,
+  packages: readonly string[] = ['daemon', 'cli'],
+): Promise<void> {
   const archive = join(directory, 'tree.tar');
   const parts = ['packages', 'package.json', 'tsconfig.json', 'tsconfig.base.json'];
   await run('git', ['-C', ROOT, 'archive', '--output', archive, commit, ...parts]);
   await run('tar', ['-x', '-f', archive, '-C', directory]);
   linkModules(join(ROOT, 'node_modules'), join(directory, 'node_modules'));
   const compiler = join(ROOT, 'node_modules/typescript/bin/tsc');
-  const projects = ['daemon', 'cli'].map((name) => join(directory, 'packages', name));
+  const projects = packages.map((name) => join(directory, 'packages', name));
   await run(process.execPath, [compiler, '-b', ...projects], { timeoutMs: BUILD_MS });
 }
 

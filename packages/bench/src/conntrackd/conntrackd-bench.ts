@@ -8,40 +8,14 @@ import { busiestThreads, threadCpuUs } from '../load/thread-cpu.ts';
 import { report } from '../report/comparison.ts';
 import { KeptRounds } from '../report/kept-rounds.ts';
 import { machineFacts } from '../report/machine.ts';
-import { ConntrackdSide } from './conntrackd-side.ts';
-import {
-  type MeasuredLoad,
-  measureRate,
-  measureSide,
-  type SideResult,
-  warmUp,
-} from './measured-side.ts';
+import { type MeasuredLoad, measureRate, measureSide, warmUp } from './measured-side.ts';
 import { RaftwallSide } from './raftwall-side.ts';
-import {
-  notesOf,
-  type Round,
-  reportName,
-  rowsOf,
-  type SideName,
-  sideTitles,
-  standingFlowsDefault,
-} from './rows.ts';
-import type { Side } from './side.ts';
+import { notesOf, type Round, rowsOf } from './rows.ts';
+import { firewallsMax, measureRound, type SideName, sideTitles } from './sides.ts';
 
-const starts: Readonly<Record<SideName, () => Promise<Side>>> = {
-  raftwall: () => RaftwallSide.start(),
-  ftfw: () => ConntrackdSide.start({ mode: 'ftfw', disableExternalCache: false, firewalls: 2 }),
-  ftfwInKernel: () =>
-    ConntrackdSide.start({ mode: 'ftfw', disableExternalCache: true, firewalls: 2 }),
-  notrack: () =>
-    ConntrackdSide.start({ mode: 'notrack', disableExternalCache: true, firewalls: 3 }),
-};
+const name = 'conntrackd';
 const threadsShown = 6;
-/** More than the others have. */
-const raftwallNodes = 3;
-const sideNames = Object.keys(starts) as SideName[];
-/** Without NOTRACK, which loses flows by design. */
-const compared: readonly SideName[] = ['raftwall', 'ftfw', 'ftfwInKernel'];
+const sideNames = Object.keys(sideTitles) as SideName[];
 
 interface Request {
   readonly pairs: number;
@@ -52,7 +26,7 @@ interface Request {
 }
 
 const usage = `npm run bench -w bench -- conntrackd [--pairs 5] [--rates 5000,10000,15000] [--warm-up 30] [--crash-rate 20000] [--standing 100000] [--side NAME]... [--continue] [--profile DIRECTORY]
-Sides: ${sideNames.join(', ')}; by default ${compared.join(', ')}. Rounds of raftwall and others are kept, and --continue adds to them; with --pairs 0 it writes their report anew. With NOTRACK or another --standing they have files of their own.
+Sides: ${sideNames.join(', ')}; by default all. Rounds of raftwall and others are kept, and --continue adds to them; with --pairs 0 it writes their report anew.
 --warm-up is in seconds. --profile runs raftwall alone under these rates, and its daemons leave CPU profiles there.`;
 
 /** @throws {Error} If the arguments are not understood. */
@@ -64,7 +38,7 @@ function parseRequest(args: readonly string[]): Request {
       rates: { type: 'string', default: '5000,10000,15000' },
       'warm-up': { type: 'string', default: '30' },
       'crash-rate': { type: 'string', default: '20000' },
-      standing: { type: 'string', default: String(standingFlowsDefault) },
+      standing: { type: 'string', default: '100000' },
       continue: { type: 'boolean', default: false },
       side: { type: 'string', multiple: true, default: [] },
       profile: { type: 'string' },
@@ -78,9 +52,9 @@ function parseRequest(args: readonly string[]): Request {
     [...numbers, ...rates].every(Number.isInteger) &&
     pairs >= 0 &&
     [crashRate, warmUpSeconds, standingFlows, ...rates].every((number) => number > 0);
-  const chosen = values.side.filter((name): name is SideName => name in starts);
+  const chosen = values.side.filter((side): side is SideName => side in sideTitles);
   if (!isSound || chosen.length < values.side.length) throw new Error(`usage: ${usage}`);
-  const sides = chosen.length > 0 ? chosen : compared;
+  const sides = chosen.length > 0 ? chosen : sideNames;
   const load = { rates, standingFlows, crashRate, warmUpMs: 1000 * warmUpSeconds };
   const profileDirectory = values.profile === undefined ? null : resolve(values.profile);
   return { pairs, load, sides, profileDirectory, isContinued: values.continue };
@@ -93,19 +67,20 @@ export async function benchConntrackd(args: readonly string[]): Promise<void> {
     await profileRaftwall(load, profileDirectory);
     return;
   }
-  const name = reportName(sides, load);
   const kept = new KeptRounds<Round>(name, isContinued);
   if (kept.rounds.some(({ machine }) => machine === undefined)) {
     throw new Error(
       `the rounds of ${name} are of an older program: begin anew, without --continue`,
     );
   }
-  const restoreKernel = raiseKernelCapacity(load.standingFlows, raftwallNodes);
+  const restoreKernel = raiseKernelCapacity(load.standingFlows, firewallsMax);
   const machine = machineFacts(tmpdir());
   try {
     for (let pair = 0; pair < pairs; pair += 1) {
       console.error(`round ${pair + 1} of ${pairs}`);
-      const { raftwall, ...others } = await measureRound(sides, load, pair);
+      const { raftwall, ...others } = await measureRound(sides, pair, (side) =>
+        measureSide(side, load),
+      );
       const isCompared = raftwall !== undefined && sides.length > 1;
       if (isCompared) kept.add({ machine, load, sides: { raftwall, ...others } });
     }
@@ -150,27 +125,6 @@ async function profileRaftwall(
     await traffic.end();
     side.remove();
   }
-}
-
-/** In another order each time: none is always first. */
-async function measureRound(
-  names: readonly SideName[],
-  load: MeasuredLoad,
-  number: number,
-): Promise<Partial<Record<SideName, SideResult>>> {
-  const results: Partial<Record<SideName, SideResult>> = {};
-  for (let turn = 0; turn < names.length; turn += 1) {
-    const name = names[(turn + number) % names.length]!;
-    console.error(`  ${sideTitles[name]}`);
-    const side = await starts[name]();
-    try {
-      results[name] = await measureSide(side, load);
-      console.error(`    ${JSON.stringify({ ...results[name], rates: undefined })}`);
-    } finally {
-      side.remove();
-    }
-  }
-  return results;
 }
 
 const conditions = [

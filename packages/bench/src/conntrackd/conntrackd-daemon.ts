@@ -1,21 +1,22 @@
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ManagedProcess, type Namespace, waitFor } from '@raftwall/lab';
 import { type ConntrackdSetting, conntrackdConfig } from './conntrackd-config.ts';
-import { type NetworkStatistics, parseCommitMs, parseStatistics } from './conntrackd-output.ts';
+import { type NetworkStatistics, parseStatistics } from './conntrackd-output.ts';
+
+/** It lists or commits a million flows in that time. */
+const commandMsMax = 120_000;
 
 /** The real conntrackd, in the foreground inside a firewall. */
 export class ConntrackdDaemon {
   readonly #namespace: Namespace;
   readonly #configFile: string;
-  readonly #logFile: string;
   readonly #process: ManagedProcess;
 
   constructor(namespace: Namespace, setting: ConntrackdSetting) {
     mkdirSync(setting.directory, { recursive: true });
     this.#namespace = namespace;
     this.#configFile = join(setting.directory, 'conntrackd.conf');
-    this.#logFile = join(setting.directory, 'conntrackd.log');
     writeFileSync(this.#configFile, conntrackdConfig(setting));
     const stdio = ['ignore', 'pipe', 'pipe'] as ['ignore', 'pipe', 'pipe'];
     const child = namespace.spawn('conntrackd', ['-C', this.#configFile], { stdio });
@@ -37,7 +38,9 @@ export class ConntrackdDaemon {
 
   /** Runs `conntrackd` as a client of this one. @returns its standard output */
   command(args: readonly string[]): Promise<string> {
-    return this.#namespace.exec('conntrackd', ['-C', this.#configFile, ...args]);
+    return this.#namespace.exec('conntrackd', ['-C', this.#configFile, ...args], {
+      timeoutMs: commandMsMax,
+    });
   }
 
   async statistics(): Promise<NetworkStatistics> {
@@ -45,11 +48,5 @@ export class ConntrackdDaemon {
       await this.command(['-s', 'network']),
       await this.command(['-s', 'runtime']),
     );
-  }
-
-  /** Brings its external cache into the kernel. @returns milliseconds, by its own log; null if that says none */
-  async commit(): Promise<number | null> {
-    await this.command(['-c', 'ct']);
-    return parseCommitMs(readFileSync(this.#logFile, 'utf8'));
   }
 }

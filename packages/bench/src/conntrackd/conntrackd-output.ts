@@ -33,10 +33,3 @@ export function parseCache(text: string): FlowSet {
   }
   return found;
 }
-
-/** Milliseconds of a commit, from conntrackd's own log: `commit has taken S.uuuuuu seconds`; null if none is logged. */
-export function parseCommitMs(log: string): number | null {
-  const all = [...log.matchAll(/commit has taken (\d+\.\d+) seconds/g)];
-  const last = all.at(-1)?.[1];
-  return last === undefined ? null : 1000 * Number(last);
-}

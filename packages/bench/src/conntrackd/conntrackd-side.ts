@@ -77,16 +77,14 @@ export class ConntrackdSide implements Side {
     return parseCache(await this.#daemonOf(standby).command(['-e', 'ct']));
   }
 
-  async fail(): Promise<readonly FlowSet[]> {
+  /** No keepalived runs: the addresses count as moved at once. */
+  async fail(): Promise<SideNode> {
     await this.#cluster.firewalls[0]!.powerLoss();
-    await this.takeOver();
-    return Promise.all(this.standbys.map(({ namespace }) => repliedFlows(namespace)));
+    return this.#nodes[1]!;
   }
 
-  async takeOver(): Promise<number> {
-    if (this.isKernelFollowing) return 0;
-    const times = await Promise.all(this.#nodes.slice(1).map(({ daemon }) => daemon.commit()));
-    return Math.max(...times.map((ms) => ms ?? Number.NaN));
+  async takeOver(): Promise<void> {
+    if (!this.isKernelFollowing) await this.#nodes[1]!.daemon.command(['-c', 'ct']);
   }
 
   async remarks(): Promise<readonly string[]> {

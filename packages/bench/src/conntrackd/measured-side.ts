@@ -12,7 +12,7 @@ export interface MeasuredLoad {
   readonly rates: readonly number[];
   /** Under the highest rate, once a side: a daemon that runs for months has long compiled what it runs. */
   readonly warmUpMs: number;
-  /** Flows that are open while memory and take-over are measured. */
+  /** Flows that are open while memory is measured. */
   readonly standingFlows: number;
   /** Flows a second when the active firewall fails. */
   readonly crashRate: number;
@@ -40,9 +40,6 @@ export interface SideResult {
   /** What resident memory has grown by since the daemon was started and empty: buffers that have filled once are in it. */
   readonly activeBytesPerFlow: number;
   readonly standbyBytesPerFlow: number;
-  /** Standing flows that the worst standby lacked before it took over. */
-  readonly missingAtTakeOver: number;
-  readonly takeOverMs: number;
   /** Replied flows of the dead firewall's kernel that the worst kernel left lacks. */
   readonly lostAtCrash: number;
   /** Flows a second that were created until then: less than asked for where the machine has no time left. */
@@ -67,7 +64,7 @@ export async function measureSide(side: Side, load: MeasuredLoad): Promise<SideR
     const rates: RateResult[] = [];
     for (const flowsPerSecond of load.rates) {
       rates.push(await measureRate(side, traffic, flowsPerSecond));
-      console.error(`    ${JSON.stringify(rates.at(-1))}`);
+      console.error(`    ${flowsPerSecond} flows/s done`);
     }
     const standing = await measureStanding(side, traffic, load.standingFlows, grown);
     const remarks = await side.remarks();
@@ -141,14 +138,18 @@ function ended(side: Side): Promise<number> {
 }
 
 /** Looks until nothing is wrong anywhere, or the time is over. @returns the worst count of the last look */
-async function worstOf(side: Side, wrongIn: (found: FlowSet) => number): Promise<number> {
+export async function worstOf(
+  side: Side,
+  wrongIn: (found: FlowSet) => number,
+  timeoutMs = settleMs,
+): Promise<number> {
   let worst = 0;
   const look = async (): Promise<true | null> => {
     const counts = side.standbys.map(async (one) => wrongIn(await side.replicated(one)));
     worst = Math.max(...(await Promise.all(counts)));
     return worst === 0 ? true : null;
   };
-  await waitFor('no difference', look, { timeoutMs: settleMs }).catch(() => null);
+  await waitFor('no difference', look, { timeoutMs }).catch(() => null);
   return worst;
 }
 
@@ -159,15 +160,11 @@ async function measureStanding(
   grown: () => readonly number[],
 ): Promise<Omit<SideResult, 'rates' | 'remarks' | keyof Crash>> {
   await traffic.create({ flowsPerSecond: 20_000, flows, isClosing: false });
-  const missingAtTakeOver = await missingFlows(side);
+  await missingFlows(side);
   const [active, ...standbys] = grown().map((bytes) => bytes / flows);
-  const takeOverMs = await side.takeOver();
   await traffic.clear();
   await ended(side);
-  return {
-    ...{ missingAtTakeOver, takeOverMs },
-    ...{ activeBytesPerFlow: active!, standbyBytesPerFlow: Math.max(...standbys) },
-  };
+  return { activeBytesPerFlow: active!, standbyBytesPerFlow: Math.max(...standbys) };
 }
 
 /** @returns what has come to each process' memory since */
@@ -189,7 +186,9 @@ async function crash(side: Side, traffic: FlowTraffic, flowsPerSecond: number): 
   process.kill(traffic.pid, 'SIGKILL');
   await running;
   const expected = await repliedFlows(side.active.namespace);
-  const kernels = await side.fail();
+  await side.fail();
+  await side.takeOver();
+  const kernels = await Promise.all(side.standbys.map(({ namespace }) => repliedFlows(namespace)));
   return {
     lostAtCrash: Math.max(...kernels.map((found) => expected.missingIn(found))),
     // Nobody is left to say how many there were, but they are numbered.

@@ -5,7 +5,7 @@ import { Cluster, type Firewall, waitFor } from '@raftwall/lab';
 import { type FlowSet, repliedFlows } from '../load/flow-set.ts';
 import type { Side, SideNode } from './side.ts';
 
-const settleMs = 15_000;
+const settleMs = 60_000;
 /** As in `raftwalld.service`. conntrackd gives itself real-time priority. */
 const nice = -10;
 
@@ -46,18 +46,18 @@ export class RaftwallSide implements Side {
     return repliedFlows(standby.namespace);
   }
 
-  async fail(): Promise<readonly FlowSet[]> {
+  async fail(): Promise<SideNode> {
     await this.#active.powerLoss();
+    return nodeOf(
+      await waitFor('a successor has the addresses', () => this.#cluster.holder, { intervalMs: 1 }),
+    );
+  }
+
+  async takeOver(): Promise<void> {
     await this.#cluster.waitActive();
     await waitFor('the firewalls that are left are level', () => this.#levelOrNull(), {
       timeoutMs: settleMs,
     });
-    return Promise.all(this.standbys.map(({ namespace }) => repliedFlows(namespace)));
-  }
-
-  /** Nothing: every standby's kernel has them all the time. */
-  takeOver(): Promise<number> {
-    return Promise.resolve(0);
   }
 
   async remarks(): Promise<readonly string[]> {

@@ -2,16 +2,7 @@ import type { ComparedRow } from '../report/comparison.ts';
 import type { MachineFacts } from '../report/machine.ts';
 import { median } from '../report/statistics.ts';
 import type { MeasuredLoad, RateResult, SideResult } from './measured-side.ts';
-
-/** What is compared, and the titles of the sides. */
-export const sideTitles = Object.freeze({
-  raftwall: 'raftwall, 3 nodes',
-  ftfw: 'conntrackd FT-FW, 2 nodes, external cache',
-  ftfwInKernel: 'conntrackd FT-FW, 2 nodes, DisableExternalCache',
-  notrack: 'conntrackd NOTRACK by multicast, 3 nodes, DisableExternalCache',
-});
-
-export type SideName = keyof typeof sideTitles;
+import { type SideName, sideTitles } from './sides.ts';
 
 type OtherName = Exclude<SideName, 'raftwall'>;
 
@@ -23,22 +14,6 @@ export interface Round {
   readonly sides: { readonly raftwall: SideResult } & Readonly<
     Partial<Record<OtherName, SideResult>>
   >;
-}
-
-/** Standing flows of the main report. */
-export const standingFlowsDefault = 100_000;
-
-/**
- * Name of the report's files. NOTRACK has a report of its own, since a report compares only what all of its rounds have, and so has
- * another number of standing flows.
- */
-export function reportName(
-  sides: readonly SideName[],
-  { standingFlows }: Pick<MeasuredLoad, 'standingFlows'>,
-): string {
-  const notrack = sides.includes('notrack') ? '-notrack' : '';
-  const standing = standingFlows === standingFlowsDefault ? '' : `-standing-${standingFlows}`;
-  return `conntrackd${notrack}${standing}`;
 }
 
 /** Goals of the ratio raftwall / conntrackd, where there are any. */
@@ -135,7 +110,7 @@ function against(
 
 /** What is counted and not compared by ratio, since the best figure is none at all. */
 export function notesOf(rounds: readonly Round[]): readonly string[] {
-  const { rates, standingFlows, crashRate } = rounds[0]!.load;
+  const { rates, crashRate } = rounds[0]!.load;
   const names: readonly SideName[] = ['raftwall', ...othersIn(rounds)];
   const list = (name: SideName, of: (side: SideResult) => number): string =>
     rounds.map(({ sides }) => Math.round(of(sides[name]!)).toLocaleString('en')).join(', ');
@@ -152,8 +127,6 @@ export function notesOf(rounds: readonly Round[]): readonly string[] {
     ),
     `Replied flows lost when the active node is killed under ${crashRate.toLocaleString('en')} flows/s, run by run: ${each((side) => side.lostAtCrash)}. Goal, no more than conntrackd: ${crashVerdict(rounds)}.`,
     `Flows a second that were created until then: ${each((side) => side.crashAchievedPerSecond)}.`,
-    `Milliseconds until ${standingFlows.toLocaleString('en')} flows are in the kernel of the node that takes over: ${each((side) => side.takeOverMs)}. Where it is 0, they are there all the time.`,
-    `Standing flows that the worst standby lacked before that: ${each((side) => side.missingAtTakeOver)}.`,
     `The rounds were measured by ${[...new Set(rounds.map(originOf))].join(' and ')}.`,
   ];
 }

@@ -16,13 +16,10 @@ export interface Side {
   readonly isKernelFollowing: boolean;
   /** The replied flows that a standby holds, be it in its kernel or in a cache. */
   replicated(standby: SideNode): Promise<FlowSet>;
-  /**
-   * The active firewall is gone without a word; the daemon must have been killed.
-   * @returns the flows that are in the kernel of each firewall that is left, once one of them has taken over
-   */
-  fail(): Promise<readonly FlowSet[]>;
-  /** What must be done for a standby's kernel to have all flows. @returns milliseconds */
-  takeOver(): Promise<number>;
+  /** The active firewall loses power. @returns the one that gets the addresses, as soon as it has them */
+  fail(): Promise<SideNode>;
+  /** Behind `fail`: resolves when the successor's daemon has done what it does as MASTER, and no flow is on its way any more. */
+  takeOver(): Promise<void>;
   /** Remarks of the side itself, such as counters of lost messages. */
   remarks(): Promise<readonly string[]>;
   remove(): void;

@@ -1,8 +1,10 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { withNamespace } from '@raftwall/netlink';
 
 const paths = {
   entries: '/proc/sys/net/netfilter/nf_conntrack_max',
   buckets: '/proc/sys/net/netfilter/nf_conntrack_buckets',
+  count: '/proc/sys/net/netfilter/nf_conntrack_count',
 } as const;
 
 /**
@@ -25,6 +27,11 @@ export function raiseKernelCapacity(entriesPerNode: number, nodes: number): () =
 /** Buckets of the conntrack table: figures of many flows depend on it. null: this kernel has none. */
 export function kernelBuckets(): number | null {
   return existsSync(paths.buckets) ? read(paths.buckets) : null;
+}
+
+/** Entries that the kernel counts in the network namespace of that path: at once, where a dump takes seconds. */
+export function kernelEntries(namespace: string): number {
+  return withNamespace(namespace, () => read(paths.count));
 }
 
 function read(path: string): number {

@@ -3,13 +3,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { conntrackdConfig } from '../../src/conntrackd/conntrackd-config.ts';
-import {
-  parseCache,
-  parseCommitMs,
-  parseStatistics,
-} from '../../src/conntrackd/conntrackd-output.ts';
+import { parseCache, parseStatistics } from '../../src/conntrackd/conntrackd-output.ts';
 import type { RateResult, SideResult } from '../../src/conntrackd/measured-side.ts';
-import { notesOf, type Round, reportName, rowsOf } from '../../src/conntrackd/rows.ts';
+import { notesOf, type Round, rowsOf } from '../../src/conntrackd/rows.ts';
 import { KeptRounds } from '../../src/report/kept-rounds.ts';
 import { someMachine } from '../support/some-machine.ts';
 
@@ -73,14 +69,6 @@ describe('what conntrackd prints', () => {
     expect(found.size).toBe(1);
     expect(found.has(32_768 + 5)).toBe(true);
   });
-
-  it('says how long the last commit has taken', () => {
-    const log = `[Wed Nov 25 21:00:00 2026] (pid=7) [notice] commit has taken 9.000001 seconds
-[Wed Nov 25 21:01:00 2026] (pid=7) [notice] Committed 100000 new entries
-[Wed Nov 25 21:01:00 2026] (pid=7) [notice] commit has taken 0.574300 seconds\n`;
-    expect(parseCommitMs(log)).toBeCloseTo(574.3);
-    expect(parseCommitMs('')).toBeNull();
-  });
 });
 
 function sideResult(cpuUs: number, lostAtCrash: number): SideResult {
@@ -96,7 +84,7 @@ function sideResult(cpuUs: number, lostAtCrash: number): SideResult {
   };
   return {
     rates: [rate],
-    ...{ activeBytesPerFlow: 100, standbyBytesPerFlow: 100, missingAtTakeOver: 3, takeOverMs: 0 },
+    ...{ activeBytesPerFlow: 100, standbyBytesPerFlow: 100 },
     ...{ lostAtCrash, crashAchievedPerSecond: 17_000 },
     remarks: [],
   };
@@ -137,20 +125,10 @@ describe('the comparison with conntrackd', () => {
     ]);
   });
 
-  it('says what was missing at takeover, how fast flows came before the crash, and what measured it', () => {
+  it('says how fast flows came before the crash, and what measured it', () => {
     const notes = notesOf([round(1, 1), round(1, 1)]).join('\n');
-    expect(notes).toContain('lacked before that: raftwall, 3 nodes: 3, 3;');
     expect(notes).toContain('created until then: raftwall, 3 nodes: 17,000, 17,000;');
     expect(notes).toMatch(/measured by `npm run bench -w bench -- some --runs 3` \([^`]*\)\.$/m);
-  });
-
-  it('has files of its own with NOTRACK and with another number of standing flows', () => {
-    const load = { standingFlows: 100_000 };
-    expect(reportName(['raftwall', 'ftfw'], load)).toBe('conntrackd');
-    expect(reportName(['raftwall', 'notrack'], load)).toBe('conntrackd-notrack');
-    expect(reportName(['raftwall'], { standingFlows: 1_000_000 })).toBe(
-      'conntrackd-standing-1000000',
-    );
   });
 
   it('says whether more flows are lost at a crash than by conntrackd', () => {
