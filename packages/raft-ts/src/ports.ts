@@ -76,7 +76,7 @@ export interface LogStore extends LogReader {
   close(): Promise<void>;
 }
 
-/** A snapshot's bytes in order, in pieces of any length. Read once, from the beginning. */
+/** A snapshot's bytes in order, in pieces of any length. Read once, from the beginning. Of those that a state machine gives, each may be overwritten when the next is asked for. */
 export type SnapshotContent = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
 
 /** A complete snapshot that is being read. It is pinned: it stays readable until `close`, whatever becomes current meanwhile. */

@@ -31,6 +31,8 @@ const PAGE_BYTES_MAX = PAGE_SLOTS * FLOW_BYTES_MAX;
  * than the position, or gone already, and replay of the log behind the position makes it right, as behind a checkpoint (rule T1).
  * One that ends in a slot that was packed, and returns in a slot that was not, is in the stream twice. Its end and its return
  * are both in that log, so that either life would do for the replay; the later one is the flow that there is.
+ *
+ * A page is overwritten when the next one is asked for: copies would cost a full collection for every snapshot of a large table.
  */
 export function packFlowTable(
   table: FlowTable,
@@ -114,11 +116,11 @@ class PageWriter {
     this.flows += 1;
   }
 
-  /** The page as an array of its own; the next one is begun. */
+  /** The page, until the next `add`; the next one is begun. */
   take(): Uint8Array {
     writeUint32(this.#buffer, 0, this.flows);
     writeUint32(this.#buffer, 4, this.#end - PAGE_HEADER_BYTES);
-    const page = this.#buffer.slice(0, this.#end);
+    const page = this.#buffer.subarray(0, this.#end);
     this.#end = PAGE_HEADER_BYTES;
     this.flows = 0;
     return page;

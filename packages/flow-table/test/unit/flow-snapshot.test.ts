@@ -42,7 +42,7 @@ const creates = (from: number, to: number, seed = 1): Step[] =>
 
 async function bytesOf(stream: AsyncIterable<Uint8Array>): Promise<Buffer> {
   const chunks: Uint8Array[] = [];
-  for await (const chunk of stream) chunks.push(chunk);
+  for await (const chunk of stream) chunks.push(chunk.slice());
   return Buffer.concat(chunks);
 }
 
@@ -89,7 +89,7 @@ describe('snapshot of a flow table', () => {
         let index = position.index;
         // Slots of several pages: each blob lands between two of them.
         for await (const chunk of packFlowTable(table, position)) {
-          chunks.push(chunk);
+          chunks.push(chunk.slice());
           const blob = blobs[index - position.index];
           if (blob !== undefined) apply(table, blob, ++index);
         }
@@ -118,7 +118,7 @@ describe('snapshot of a flow table', () => {
     ];
     const chunks: Uint8Array[] = [];
     for await (const chunk of packFlowTable(table, position)) {
-      chunks.push(chunk);
+      chunks.push(chunk.slice());
       // The header comes first, then a page of 1,000 slots.
       if (chunks.length !== 2) continue;
       for (const [at, blob] of blobs.entries()) apply(table, blob, position.index + 1 + at);

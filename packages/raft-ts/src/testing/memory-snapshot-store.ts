@@ -61,7 +61,7 @@ export class MemorySnapshotStore implements SnapshotStore {
       this.#later(() => answer(error instanceof Error ? error : new Error(String(error))));
     };
     try {
-      if (Symbol.iterator in content) keep([...content]);
+      if (Symbol.iterator in content) keep(Array.from(content, (piece) => new Uint8Array(piece)));
       else collect(content).then(keep, fail);
     } catch (error) {
       fail(error);
@@ -226,6 +226,6 @@ function digestOf(bytes: Uint8Array): string {
 
 async function collect(content: AsyncIterable<Uint8Array>): Promise<Uint8Array[]> {
   const chunks: Uint8Array[] = [];
-  for await (const chunk of content) chunks.push(chunk);
+  for await (const chunk of content) chunks.push(new Uint8Array(chunk));
   return chunks;
 }

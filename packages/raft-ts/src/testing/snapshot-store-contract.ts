@@ -171,6 +171,16 @@ const creating: Readonly<Record<string, Check>> = {
       }
     }),
 
+  'a piece may be overwritten by the next one': (storage) =>
+    withStore(storage, async (store) => {
+      function* inOneBuffer(): Iterable<Uint8Array> {
+        const piece = new Uint8Array(1);
+        for (const byte of [1, 2, 3]) yield piece.fill(byte);
+      }
+      await createSnapshot(store, snapshotPosition(2, 1), inOneBuffer());
+      await expectCurrent(store, 2, Uint8Array.of(1, 2, 3));
+    }),
+
   'content that fails leaves what was current': async (storage) => {
     await withStore(storage, async (store) => {
       await createSnapshot(store, snapshotPosition(5, 1), [content]);
