@@ -74,8 +74,9 @@ export class Departure {
    * @throws {RefusalError} If nobody could take over, or nobody did; then nothing has changed.
    */
   async drain(): Promise<void> {
-    const { groups } = this.#dependencies;
-    if (groups.some(({ isActive }) => isActive) && !this.#hasSuccessor()) {
+    const { groups, consensus } = this.#dependencies;
+    const carries = groups.some(({ isActive }) => isActive);
+    if (carries && !(consensus.status().quorum && this.#hasSuccessor())) {
       throw new RefusalError('not-ready', 'no other member in contact is ready to take over');
     }
     const undrains = this.#undrains;

@@ -176,6 +176,14 @@ describe('V4 leaving', () => {
     expect(left).toHaveBeenCalled();
   });
 
+  it('V4 a drain, which can be asked for again, is refused without a leader', async () => {
+    const cluster = await activeCluster();
+    const fw1 = cluster.node('fw1');
+    cluster.elect('');
+    await expect(fw1.replicator.drain()).rejects.toMatchObject({ code: 'not-ready' });
+    expect(fw1.trackFile).toBe(1);
+  });
+
   it('V4 leaving: what was captured in the last window is in the log before the release', async () => {
     const cluster = await activeCluster();
     const fw1 = cluster.node('fw1');
