@@ -54,7 +54,7 @@ export interface VrrpInstance extends Tracked {
   readonly priority: number;
   readonly advertIntervalMs: number;
   readonly nopreempt: boolean;
-  /** `higher_prio_send_advert`, its own or that of `global_defs`: as MASTER it answers the advert that it yields to. */
+  /** `higher_prio_send_advert`, unless keepalived's strict mode forbids it: as MASTER it answers the advert that it yields to. */
   readonly answersHigherPriority: boolean;
   readonly version: number | null;
   /** Canonical addresses, without length, of both kinds of virtual addresses. */
@@ -226,6 +226,8 @@ function vrrpInstance(block: Block, globals: readonly Block[]): VrrpInstance {
   const lists = ['virtual_ipaddress', 'virtual_ipaddress_excluded'];
   const addresses = lists.flatMap((list) => all(body ?? [], list)).flatMap((it) => it.body ?? []);
   const version = firstWord(block, 'version');
+  const has = (own: string, global: string): boolean =>
+    isOn(body ?? [], own) ?? isOn(globals, global) ?? false;
   return {
     name: words[0] ?? '',
     line,
@@ -238,9 +240,8 @@ function vrrpInstance(block: Block, globals: readonly Block[]): VrrpInstance {
     ),
     nopreempt: all(body ?? [], 'nopreempt').length > 0,
     answersHigherPriority:
-      isOn(body ?? [], 'higher_prio_send_advert') ??
-      isOn(globals, 'vrrp_higher_prio_send_advert') ??
-      false,
+      has('higher_prio_send_advert', 'vrrp_higher_prio_send_advert') &&
+      !has('strict_mode', 'vrrp_strict'),
     version: version === undefined ? null : Number(version),
     addresses: addresses.flatMap(({ keyword }) => {
       const host = keyword.split('/')[0] ?? '';

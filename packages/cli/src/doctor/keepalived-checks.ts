@@ -47,7 +47,7 @@ function arpChecks({ instances }: KeepalivedConf): Finding[] {
       found: `higher_prio_send_advert is off in ${silent.join(', ')}`,
       meaning:
         'when two firewalls were MASTER at once, hosts may go on sending to the one that lost',
-      remedy: 'vrrp_higher_prio_send_advert true in global_defs',
+      remedy: 'vrrp_higher_prio_send_advert true in global_defs, and no vrrp_strict',
     }),
   ];
 }

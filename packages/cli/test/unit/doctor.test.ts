@@ -257,6 +257,11 @@ describe('doctor', () => {
       ['warning keepalived.gratuitous-arp'],
     ],
     [
+      'vrrp_strict, with which all do',
+      keepalived('enable_script_security', 'vrrp_strict'),
+      ['warning keepalived.gratuitous-arp'],
+    ],
+    [
       'VRRP 2',
       keepalived(/ *vrrp_version 3\n/, ''),
       ['error keepalived.advert-interval', 'error keepalived.advert-interval'],
