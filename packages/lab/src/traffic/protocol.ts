@@ -36,7 +36,7 @@ export interface TrafficReport {
 /** Short sessions that came and went. */
 export interface VisitsReport {
   readonly made: number;
-  /** Those that got their answer. */
+  /** Those that got their answer, and were closed in order. */
   readonly served: number;
 }
 

@@ -34,8 +34,9 @@ export class Visits {
       const socket = connect(this.#address, () => socket.write('1\n'));
       const timer = setTimeout(() => socket.destroy(), VISIT_TIMEOUT_MS);
       socket.once('data', () => {
-        this.#served += 1;
-        socket.end();
+        socket.end().once('end', () => {
+          this.#served += 1;
+        });
       });
       socket.on('error', () => socket.destroy());
       socket.on('close', () => {

@@ -21,7 +21,7 @@ const VISITS_PER_SECOND = 100;
 const SERVED_SHARE_MIN = 0.97;
 const VISIT_PORT = plan.echoPort + 1;
 /**
- * A short session whose handshake the move cuts in two is in no other kernel, and what it sends again is INVALID there. Those count against
+ * A short session that began in the last milliseconds before the move is in no other kernel, and what it sends again is INVALID there. Those count against
  * the share that is served; they are dropped before rule 5 instead of behind it, so that it counts for the established sessions alone.
  */
 const CUT_VISITS = ['sport', 'dport'].map(
