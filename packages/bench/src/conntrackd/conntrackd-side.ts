@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { Cluster, firewallAddresses } from '@raftwall/lab';
 import { type FlowSet, repliedFlows } from '../load/flow-set.ts';
 import type { ConntrackdMode } from './conntrackd-config.ts';
@@ -13,6 +14,9 @@ export interface ConntrackdSideOptions {
   /** 2, or more in mode `notrack`, which then speaks by multicast. */
   readonly firewalls: number;
 }
+
+/** Three adverts of the lab's keepalived. */
+const masterDownMs = 900;
 
 interface ConntrackdNode extends SideNode {
   readonly daemon: ConntrackdDaemon;
@@ -77,9 +81,10 @@ export class ConntrackdSide implements Side {
     return parseCache(await this.#daemonOf(standby).command(['-e', 'ct']));
   }
 
-  /** No keepalived runs: the addresses count as moved at once. */
+  /** No keepalived runs: the addresses count as moved when it would have moved them. */
   async fail(): Promise<SideNode> {
     await this.#cluster.firewalls[0]!.powerLoss();
+    await sleep(masterDownMs);
     return this.#nodes[1]!;
   }
 

@@ -160,8 +160,8 @@ async function measureStanding(
   grown: () => readonly number[],
 ): Promise<Omit<SideResult, 'rates' | 'remarks' | keyof Crash>> {
   await traffic.create({ flowsPerSecond: 20_000, flows, isClosing: false });
-  await missingFlows(side);
-  const [active, ...standbys] = grown().map((bytes) => bytes / flows);
+  const missing = await missingFlows(side);
+  const [active, ...standbys] = grown().map((bytes) => bytes / (flows - missing));
   await traffic.clear();
   await ended(side);
   return { activeBytesPerFlow: active!, standbyBytesPerFlow: Math.max(...standbys) };

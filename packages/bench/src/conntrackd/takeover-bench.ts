@@ -98,6 +98,7 @@ function rowsOf(
 
 const notes = [
   `In turns: ${sideTitles.raftwall}; ${sideTitles.ftfw}. With DisableExternalCache conntrackd has nothing to commit either.`,
+  'No flows come when the power goes, and the standbys have caught up: `conntrackd` has a crash under load.',
   "Delay: from the arrival of the addresses until the kernel counts as many entries as there are flows. That count has a few of the firewall's own in it; in the end the flows are compared one by one.",
-  'Done: raftwall has a leader and an active node again, and both firewalls are ready; `conntrackd -c` has returned. No keepalived runs beside conntrackd: the commit is ordered as the power goes.',
+  'Done: raftwall has a leader and an active node again, and both firewalls are ready; `conntrackd -c` has returned. No keepalived runs beside conntrackd: the commit is ordered a master-down interval after the power has gone.',
 ];

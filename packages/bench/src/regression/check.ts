@@ -1,4 +1,4 @@
-import { fork } from 'node:child_process';
+import { fork, spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -58,16 +58,13 @@ export async function checkRegressions(): Promise<void> {
 
 /** A checkout without history has the committed ratios alone. */
 async function measureOf({ commit, ratios }: KeptBaseline, directory: string): Promise<Measure> {
-  console.error(`building ${commit}`);
-  try {
-    await buildOlderTree(commit, directory, ['bench']);
-    return (name) => ratioIn(directory, name);
-  } catch (error) {
-    console.error(
-      `${error}\nComparing with the committed ratios, which may be of another machine.`,
-    );
+  if (spawnSync('git', ['cat-file', '-e', commit], { cwd: thisTree }).status !== 0) {
+    console.error(`${commit} is not in this checkout: its ratios may be of another machine`);
     return async (name) => ratios[name]!;
   }
+  console.error(`building ${commit}`);
+  await buildOlderTree(commit, directory, ['bench']);
+  return (name) => ratioIn(directory, name);
 }
 
 async function compare(baseline: Baseline, measureBaseline: Measure): Promise<readonly Verdict[]> {
