@@ -34,6 +34,9 @@ const proposalTimeoutMs = 1_500;
 /** The same for the question up to where the log is committed, which may go to a leader that is not connected yet. */
 const readTimeoutMs = 1_500;
 
+/** About one full window of capture: the first burst meets code that is not compiled yet, and heartbeats must get in between (rule V8). */
+const applyBytesMax = 32 * 1024;
+
 /** In a given time the clock of one member counts at most this fraction more than that of another. */
 const clockDriftMax = 0.1;
 
@@ -53,6 +56,7 @@ export function raftOptions(config: DaemonConfig): RaftNodeOptions {
     timing: { heartbeatMs, electionTimeoutMsMin, electionTimeoutMsMax },
     proposalTimeoutMs,
     readTimeoutMs,
+    limits: { applyBytesMax },
     compactionTrailingEntries: config.node.raftLog.trailingEntries,
     // Members keep the promise on which a lease rests only where one is needed.
     leaseDriftMax: config.vrrp?.mode === 'strict' ? clockDriftMax : null,

@@ -29,7 +29,7 @@ export interface EventListenerOptions extends Pace {
   readonly zones: readonly number[];
   /** Datagrams between worker and main loop; a power of two, 16 to 65536. One takes 1104 bytes. */
   readonly ringSlots: number;
-  /** Most datagrams handed over in one turn of the main loop; 1 to 65536. */
+  /** Most datagrams handed over at once; batches follow each other for 3 ms of a turn of the main loop. 1 to 65536. */
   readonly batchEventsMax: number;
 }
 
@@ -44,7 +44,7 @@ export const eventListenerDefaults: EventListenerOptions = Object.freeze({
   paceMsMin: 2,
   paceMsMax: 20,
   paceEvents: 500,
-  batchEventsMax: 1024,
+  batchEventsMax: 128,
 });
 
 export interface CommandChannelOptions {

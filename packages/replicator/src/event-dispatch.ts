@@ -14,6 +14,7 @@ export interface EventDispatchDependencies {
 /** Gives each event of the one kernel to the traffic group of its flow (rule A6). */
 export class EventDispatch implements KernelHandlers {
   readonly #dependencies: EventDispatchDependencies;
+  #isFlushDue = false;
 
   constructor(dependencies: EventDispatchDependencies) {
     this.#dependencies = dependencies;
@@ -28,7 +29,14 @@ export class EventDispatch implements KernelHandlers {
       if (group === undefined) counters.outsideGroups += 1;
       else group.parts.kernelEvents.handle(kind, entry, portId);
     }
-    for (const { parts } of groups) parts.kernelEvents.flush();
+    if (!this.#isFlushDue) queueMicrotask(this.#flush);
+    this.#isFlushDue = true;
+  };
+
+  /** Behind all batches of a turn, which make one round of the log. */
+  readonly #flush = (): void => {
+    this.#isFlushDue = false;
+    for (const { parts } of this.#dependencies.groups) parts.kernelEvents.flush();
   };
 
   readonly onExpectation = (kind: number, expectation: ExpectationFields): void => {

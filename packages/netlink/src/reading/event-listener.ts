@@ -16,6 +16,8 @@ import { eventFilter } from './socket-filter.ts';
 
 /** Longest event; one with every attribute there is takes about 700 bytes. */
 const EVENT_BYTES_MAX = 1024;
+/** Of a turn of the main loop; by time, since the first events take twenty times as long as those that meet compiled code. */
+const SLICE_MS = 3;
 const RECEIVE_TIMEOUT_MS = 100;
 /** With two milliseconds each they last for five seconds under load, and longer without. */
 const HURRIED_PAUSES = 2_500;
@@ -81,7 +83,7 @@ export class EventListener {
         slots: options.ringSlots,
         slotBytes: EVENT_BYTES_MAX,
         batchMax: options.batchEventsMax,
-        sliceMs: 0,
+        sliceMs: SLICE_MS,
       },
       {
         socket: this.#socket,

@@ -35,9 +35,21 @@ it('a full window does not wait', async () => {
   await cluster.clock.advance(1_000);
   const before = counters.batchesProposed;
   kernel.born(flowOf({ sport: 1 }));
+  await cluster.clock.advance(0);
   for (let i = 0; i < captureDefaults.windowOperationsMax; i += 1) {
     kernel.born(flowOf({ sport: 2 + i }));
   }
   await cluster.clock.advance(0);
   expect(counters.batchesProposed).toBe(before + 2);
+});
+
+it('batches of events that come in one turn make one round of the log', async () => {
+  const cluster = await activeCluster();
+  const { kernel, counters } = cluster.node('fw1');
+  await cluster.clock.advance(1_000);
+  const before = counters.batchesProposed;
+  for (const sport of [1, 2, 3]) kernel.born(flowOf({ sport }));
+  await cluster.clock.advance(2 * windowMsMin);
+  expect(counters.batchesProposed).toBe(before + 1);
+  expect(cluster.node('fw2').table.size).toBe(3);
 });
