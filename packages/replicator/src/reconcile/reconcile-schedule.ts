@@ -51,7 +51,7 @@ export class ReconcileSchedule {
   #quorumSeenMs: number | null = null;
   /** No round has begun since the quorum was regained. */
   #isRegained = false;
-  /** Rounds whose repairs are on their way into the kernel. */
+  /** Rounds that have compared the flows, and are at the expectations or wait for their repairs. */
   #repairing = 0;
   #stopped = false;
 
@@ -83,12 +83,15 @@ export class ReconcileSchedule {
     room.beginRound();
     const result = await reconciler.run(reason, 'repair');
     if (result === null) return false;
-    if (result.truth !== 'none') await expectations.run(result.truth);
-    // A sign of MASTER cuts a standby's round short.
-    if (result.truth !== 'table' || applier.mode === 'standby') promotion.noteCompared(losses);
     this.#repairing += 1;
-    await applier.drained();
-    this.#repairing -= 1;
+    try {
+      if (result.truth !== 'none') await expectations.run(result.truth);
+      // A sign of MASTER cuts a standby's round short.
+      if (result.truth !== 'table' || applier.mode === 'standby') promotion.noteCompared(losses);
+      await applier.drained();
+    } finally {
+      this.#repairing -= 1;
+    }
     room.endRound();
     if (result.truth === 'table' && applier.mode === 'standby') applier.confirmLevel();
     this.#lastMs = clock.nowMs();
