@@ -5,6 +5,7 @@ import { benchConntrackd } from './conntrackd/conntrackd-bench.ts';
 import { benchTakeover } from './conntrackd/takeover-bench.ts';
 import { benchEtcd } from './etcd/etcd-bench.ts';
 import { benchJoin } from './many-flows/join-bench.ts';
+import { benchKernelGrowth } from './many-flows/kernel-growth-bench.ts';
 import { benchMemory } from './many-flows/memory-bench.ts';
 import { benchRestart } from './many-flows/restart-bench.ts';
 import { benchGrowth } from './pipeline/growth-bench.ts';
@@ -24,6 +25,7 @@ const benches: Record<string, (options: readonly string[]) => void | Promise<voi
   conntrackd: benchConntrackd,
   etcd: benchEtcd,
   join: benchJoin,
+  'kernel-growth': benchKernelGrowth,
   memory: benchMemory,
   growth: benchGrowth,
   pipeline: benchPipeline,

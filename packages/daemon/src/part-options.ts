@@ -5,6 +5,7 @@ import {
   type AdminOptions,
   activityDefaults,
   applierDefaults,
+  applyBytesMax,
   type CheckpointerOptions,
   captureDefaults,
   checkpointerDefaults,
@@ -33,9 +34,6 @@ import type { NetlinkKernelOptions } from './netlink-kernel.ts';
 const proposalTimeoutMs = 1_500;
 /** The same for the question up to where the log is committed, which may go to a leader that is not connected yet. */
 const readTimeoutMs = 1_500;
-
-/** About one full window of capture: the first burst meets code that is not compiled yet, and heartbeats must get in between (rule V8). */
-const applyBytesMax = 32 * 1024;
 
 /** In a given time the clock of one member counts at most this fraction more than that of another. */
 const clockDriftMax = 0.1;

@@ -1,6 +1,7 @@
 import { tmpdir } from 'node:os';
 import { resolve } from 'node:path';
-import { parseArgs } from 'node:util';
+import { isDeepStrictEqual, parseArgs } from 'node:util';
+import { costedMs } from '../load/flow-cost.ts';
 import { eventsPerFlow } from '../load/flow-plan.ts';
 import { FlowTraffic } from '../load/flow-traffic.ts';
 import { raiseKernelCapacity } from '../load/kernel-capacity.ts';
@@ -25,7 +26,7 @@ interface Request {
   readonly profileDirectory: string | null;
 }
 
-const usage = `npm run bench -w bench -- conntrackd [--pairs 5] [--rates 5000,10000,15000] [--warm-up 30] [--crash-rate 20000] [--standing 100000] [--side NAME]... [--continue] [--profile DIRECTORY]
+const usage = `npm run bench -w bench -- conntrackd [--pairs 5] [--rates 5000,10000] [--warm-up 10] [--crash-rate 20000] [--standing 100000] [--side NAME]... [--continue] [--profile DIRECTORY]
 Sides: ${sideNames.join(', ')}; by default all. Rounds of raftwall and others are kept, and --continue adds to them; with --pairs 0 it writes their report anew.
 --warm-up is in seconds. --profile runs raftwall alone under these rates, and its daemons leave CPU profiles there.`;
 
@@ -35,8 +36,8 @@ function parseRequest(args: readonly string[]): Request {
     args: [...args],
     options: {
       pairs: { type: 'string', default: '5' },
-      rates: { type: 'string', default: '5000,10000,15000' },
-      'warm-up': { type: 'string', default: '30' },
+      rates: { type: 'string', default: '5000,10000' },
+      'warm-up': { type: 'string', default: '10' },
       'crash-rate': { type: 'string', default: '20000' },
       standing: { type: 'string', default: '100000' },
       continue: { type: 'boolean', default: false },
@@ -68,10 +69,10 @@ export async function benchConntrackd(args: readonly string[]): Promise<void> {
     return;
   }
   const kept = new KeptRounds<Round>(name, isContinued);
-  if (kept.rounds.some(({ machine }) => machine === undefined)) {
-    throw new Error(
-      `the rounds of ${name} are of an older program: begin anew, without --continue`,
-    );
+  const isAlike = (round: Round): boolean =>
+    isDeepStrictEqual(round.load, load) && sides.every((side) => side in round.sides);
+  if (!kept.rounds.every(isAlike)) {
+    throw new Error('the kept rounds had another load or other sides: leave --continue out');
   }
   const restoreKernel = raiseKernelCapacity(load.standingFlows, firewallsMax);
   const machine = machineFacts(tmpdir());
@@ -130,8 +131,8 @@ async function profileRaftwall(
 const conditions = [
   'Both run as installed: conntrackd with real-time priority (SCHED_RR), raftwalld with nice -10. On a full machine that slows the load down, as the rates that were created show.',
   `The load: half TCP connections, half UDP queries, half of both translated; each is created, answered, open for a second and closed, ${eventsPerFlow} kernel events on average. It is made by ctnetlink in the active kernel, at an even pace, by a process that is not counted.`,
-  'CPU of a node is user and system time of its daemon from the first flow of a load until the end of the last one has arrived everywhere, after a warm-up with the same load; of several standbys the mean.',
-  'Kernel to kernel: from the call that makes a flow in the active kernel to the event of that flow in the first standby, one flow at a time in the midst of the load.',
+  `CPU of a node is user and system time of its daemon from the first flow of a load of ${costedMs / 1000} s until the end of the last one has arrived everywhere, after a warm-up with the same load; of several standbys the mean.`,
+  'Kernel to kernel: from the call that makes a flow in the active kernel to the event of that flow in the first standby, one flow at a time in the midst of the load; one that does not come counts as a second.',
   'Memory of a flow: what the resident memory of the daemon has grown by since it was started and empty, by standing flow; what the loads before have left in its buffers is in it.',
   "raftwall commits every flow on the disks of a quorum of three; conntrackd writes nothing to a disk and has one peer. Its buffers are larger than in Debian's example, so that it does not lose for want of them.",
 ];

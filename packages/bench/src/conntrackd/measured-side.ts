@@ -1,14 +1,15 @@
 import { waitFor } from '@raftwall/lab';
+import { costedMs, type FlowCost, meterFlowCost } from '../load/flow-cost.ts';
 import { type FlowSet, repliedFlows } from '../load/flow-set.ts';
 import { FlowTraffic, probeLatency } from '../load/flow-traffic.ts';
 import type { LatencySummary } from '../load/latency.ts';
-import { cpuUsOfAll } from '../load/process-cpu.ts';
 import { residentBytes } from '../load/process-memory.ts';
+import type { TrafficResult } from '../load/traffic-messages.ts';
 import type { Side, SideNode } from './side.ts';
 
 /** What is measured on each side. */
 export interface MeasuredLoad {
-  /** Flows a second; each is a stage of its own. */
+  /** Flows a second at which cost and latency are measured. */
   readonly rates: readonly number[];
   /** Under the highest rate, once a side: a daemon that runs for months has long compiled what it runs. */
   readonly warmUpMs: number;
@@ -19,24 +20,25 @@ export interface MeasuredLoad {
 }
 
 /** What one rate brought about. */
-export interface RateResult {
+export interface RateResult extends FlowCost, TrafficResult {
   readonly flowsPerSecond: number;
-  /** Microseconds of the active daemon, from the first flow's creation until the last one's end has arrived everywhere. */
-  readonly activeCpuUsPerFlow: number;
-  /** The same of one standby, on average. */
-  readonly standbyCpuUsPerFlow: number;
-  /** Replied flows that the worst standby lacked when the load paused. */
-  readonly missing: number;
   /** Flows that the worst standby had too many when all had ended. */
   readonly left: number;
   readonly latency: LatencySummary | null;
-  readonly refused: number;
-  readonly achievedPerSecond: number;
+}
+
+/** One of the rising rates. */
+export interface RampStep extends TrafficResult {
+  readonly flowsPerSecond: number;
+  /** Replied flows that the worst standby lacked when the load paused. */
+  readonly missing: number;
 }
 
 /** What one side showed in one run. */
 export interface SideResult {
   readonly rates: readonly RateResult[];
+  /** Ends with the first rate that was not kept. */
+  readonly ramp: readonly RampStep[];
   /** What resident memory has grown by since the daemon was started and empty: buffers that have filled once are in it. */
   readonly activeBytesPerFlow: number;
   readonly standbyBytesPerFlow: number;
@@ -47,10 +49,10 @@ export interface SideResult {
   readonly remarks: readonly string[];
 }
 
-/** Before each rate. */
-const warmUpMs = 1000;
-const measuredMs = 4000;
-const probes = 150;
+const rampFlowsPerSecond = 5_000;
+const rampStepMs = 3_000;
+/** The probe's process takes a while to start, and is to end before the load. */
+const probedMs = costedMs - 2_000;
 const settleMs = 10_000;
 /** The load runs so long before the active firewall fails. */
 const beforeCrashMs = 2500;
@@ -67,33 +69,45 @@ export async function measureSide(side: Side, load: MeasuredLoad): Promise<SideR
       console.error(`    ${flowsPerSecond} flows/s done`);
     }
     const standing = await measureStanding(side, traffic, load.standingFlows, grown);
+    const ramp = await rampUp(side, traffic);
     const remarks = await side.remarks();
-    return { rates, ...standing, remarks, ...(await crash(side, traffic, load.crashRate)) };
+    return { rates, ramp, ...standing, remarks, ...(await crash(side, traffic, load.crashRate)) };
   } finally {
     await traffic.end();
   }
 }
 
-/** A warm-up with timed flows in it, then the load whose CPU time counts. */
+/** A load with timed flows in it, and its cost until the end of its last flow has arrived everywhere. */
 export async function measureRate(
   side: Side,
   traffic: FlowTraffic,
   flowsPerSecond: number,
 ): Promise<RateResult> {
-  await warmUp(side, traffic, flowsPerSecond, warmUpMs);
-  const before = cpuOf(side);
-  const flows = flowsIn(flowsPerSecond, measuredMs);
+  const costOf = meterFlowCost(side.active, side.standbys);
+  const flows = flowsIn(flowsPerSecond, costedMs);
   const load = traffic.create({ flowsPerSecond, flows, isClosing: true });
   const [result, latency] = await Promise.all([load, probed(side)]);
-  const missing = await missingFlows(side);
   await traffic.finish();
   const left = await ended(side);
-  const after = cpuOf(side);
-  return {
-    ...{ flowsPerSecond, missing, left, latency, ...result },
-    activeCpuUsPerFlow: (after.active - before.active) / flows,
-    standbyCpuUsPerFlow: (after.standby - before.standby) / flows,
-  };
+  return { flowsPerSecond, left, latency, ...result, ...costOf(flows) };
+}
+
+/** Whether a load came as fast as it was asked to. */
+export function isKept(achievedPerSecond: number, flowsPerSecond: number): boolean {
+  return achievedPerSecond >= 0.95 * flowsPerSecond;
+}
+
+/** Apart from the loads whose cost counts: a look into its cache is work for conntrackd. */
+async function rampUp(side: Side, traffic: FlowTraffic): Promise<readonly RampStep[]> {
+  const steps: RampStep[] = [];
+  for (let flowsPerSecond = rampFlowsPerSecond; ; flowsPerSecond += rampFlowsPerSecond) {
+    const flows = flowsIn(flowsPerSecond, rampStepMs);
+    const result = await traffic.create({ flowsPerSecond, flows, isClosing: true });
+    steps.push({ flowsPerSecond, ...result, missing: await missingFlows(side) });
+    await traffic.finish();
+    await ended(side);
+    if (!isKept(result.achievedPerSecond, flowsPerSecond)) return steps;
+  }
 }
 
 /** A load that nobody looks at, until its last flow has ended everywhere. */
@@ -117,13 +131,7 @@ function flowsIn(flowsPerSecond: number, ms: number): number {
 async function probed(side: Side): Promise<LatencySummary | null> {
   if (!side.isKernelFollowing) return null;
   const paths = { active: side.active.namespace, standby: side.standbys[0]!.namespace };
-  return (await probeLatency(paths, probes)).latency;
-}
-
-/** Microseconds: of the active daemon, and of a standby on average. */
-function cpuOf({ active, standbys }: Side): { readonly active: number; readonly standby: number } {
-  const pids = standbys.map(({ pid }) => pid);
-  return { active: cpuUsOfAll([active.pid]), standby: cpuUsOfAll(pids) / pids.length };
+  return probeLatency(paths, probedMs);
 }
 
 /** Replied flows that the worst standby lacks, once it has nothing more on its way. */
@@ -137,9 +145,14 @@ function ended(side: Side): Promise<number> {
   return worstOf(side, (found) => found.size);
 }
 
-/** Looks until nothing is wrong anywhere, or the time is over. @returns the worst count of the last look */
+/**
+ * Looks until nothing is wrong anywhere, or the time is over.
+ *
+ * @returns the worst count of the last look
+ * @throws {TimedOutError} If no look succeeded.
+ */
 export async function worstOf(
-  side: Side,
+  side: Pick<Side, 'standbys' | 'replicated'>,
   wrongIn: (found: FlowSet) => number,
   timeoutMs = settleMs,
 ): Promise<number> {
@@ -149,7 +162,9 @@ export async function worstOf(
     worst = Math.max(...(await Promise.all(counts)));
     return worst === 0 ? true : null;
   };
-  await waitFor('no difference', look, { timeoutMs }).catch(() => null);
+  await waitFor('no difference', look, { timeoutMs }).catch((error) => {
+    if (worst === 0) throw error;
+  });
   return worst;
 }
 
@@ -158,7 +173,7 @@ async function measureStanding(
   traffic: FlowTraffic,
   flows: number,
   grown: () => readonly number[],
-): Promise<Omit<SideResult, 'rates' | 'remarks' | keyof Crash>> {
+): Promise<Omit<SideResult, 'rates' | 'ramp' | 'remarks' | keyof Crash>> {
   await traffic.create({ flowsPerSecond: 20_000, flows, isClosing: false });
   const missing = await missingFlows(side);
   const [active, ...standbys] = grown().map((bytes) => bytes / (flows - missing));

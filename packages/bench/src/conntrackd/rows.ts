@@ -1,7 +1,13 @@
 import type { ComparedRow } from '../report/comparison.ts';
 import type { MachineFacts } from '../report/machine.ts';
 import { median } from '../report/statistics.ts';
-import type { MeasuredLoad, RateResult, SideResult } from './measured-side.ts';
+import {
+  isKept,
+  type MeasuredLoad,
+  type RampStep,
+  type RateResult,
+  type SideResult,
+} from './measured-side.ts';
 import { type SideName, sideTitles } from './sides.ts';
 
 type OtherName = Exclude<SideName, 'raftwall'>;
@@ -19,6 +25,7 @@ export interface Round {
 /** Goals of the ratio raftwall / conntrackd, where there are any. */
 const activeGoal = '<= 0.5';
 const standbyGoal = '<= 0.6';
+const notShown = '**not shown**, since the load fell behind its rate';
 
 /** The ratios: raftwall against each of the others in turn. All rounds must have had the same load. */
 export function rowsOf(rounds: readonly Round[]): readonly ComparedRow[] {
@@ -117,10 +124,10 @@ export function notesOf(rounds: readonly Round[]): readonly string[] {
   const each = (of: (side: SideResult) => number): string =>
     names.map((name) => `${sideTitles[name]}: ${list(name, of)}`).join('; ');
   return [
-    ...rates.map(
-      (rate, index) =>
-        `Replied flows that the worst standby lacked after ${rate.toLocaleString('en')} flows/s, run by run: ${each((side) => side.rates[index]!.missing)}.`,
-    ),
+    `Highest of the rising rates that was kept, run by run: ${each((side) => keptSteps(side).at(-1)?.flowsPerSecond ?? 0)}.`,
+    `Replied flows that the worst standby lacked up to that rate: ${each(missingOf)}. Goal, none: ${missingVerdict(rounds)}.`,
+    `The same at the rate above it: ${each((side) => side.ramp.at(-1)!.missing)}.`,
+    `Flows that a standby kept beyond their end: ${each((side) => Math.max(...side.rates.map(({ left }) => left)))}.`,
     ...rates.map(
       (rate, index) =>
         `Flows a second that were created when ${rate.toLocaleString('en')} were asked for: ${each((side) => side.rates[index]!.achievedPerSecond)}.`,
@@ -131,15 +138,27 @@ export function notesOf(rounds: readonly Round[]): readonly string[] {
   ];
 }
 
-/** A load that falls behind comes in bursts, between which nothing is there to be lost. */
+function keptSteps({ ramp }: SideResult): readonly RampStep[] {
+  return ramp.slice(0, -1);
+}
+
+function missingOf(side: SideResult): number {
+  return keptSteps(side).reduce((sum, { missing }) => sum + missing, 0);
+}
+
+function missingVerdict(rounds: readonly Round[]): string {
+  const ours = rounds.map(({ sides }) => sides.raftwall);
+  if (ours.some((side) => missingOf(side) > 0)) return '**not reached**';
+  return ours.every((side) => keptSteps(side).length > 0) ? 'reached' : notShown;
+}
+
+/** A slower load has less to lose. */
 function crashVerdict(rounds: readonly Round[]): string {
   const lostBy = (name: SideName): number =>
     median(rounds.map(({ sides }) => sides[name]!.lostAtCrash));
   if (lostBy('raftwall') > Math.min(...othersIn(rounds).map(lostBy))) return '**not reached**';
-  const shares = rounds.map(
-    ({ sides, load }) => sides.raftwall.crashAchievedPerSecond / load.crashRate,
-  );
-  return median(shares) >= 0.95 ? 'reached' : '**not shown**, since the load fell behind its rate';
+  const achieved = median(rounds.map(({ sides }) => sides.raftwall.crashAchievedPerSecond));
+  return isKept(achieved, rounds[0]!.load.crashRate) ? 'reached' : notShown;
 }
 
 function originOf({ machine: { command, commit, date } }: Round): string {

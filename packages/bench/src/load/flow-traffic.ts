@@ -54,17 +54,17 @@ export class FlowTraffic {
   }
 }
 
-/** How long single flows took from the active kernel into that of a standby. */
+/** How long single flows took from the active kernel into that of a standby; one that did not come counts as a second. */
 export async function probeLatency(
   paths: { readonly active: string; readonly standby: string },
-  probes: number,
-): Promise<{ readonly latency: LatencySummary; readonly lost: number }> {
+  durationMs: number,
+): Promise<LatencySummary> {
   const process = new AskedProcess<ProbeRequest, ProbeAnswer>('probe-process.js', [
     paths.active,
     paths.standby,
   ]);
   try {
-    return await process.ask<'probe'>({ kind: 'probe', probes });
+    return (await process.ask<'probe'>({ kind: 'probe', durationMs })).latency;
   } finally {
     await process.end();
   }

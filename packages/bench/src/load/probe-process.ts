@@ -17,7 +17,7 @@ import type { ProbeAnswer, ProbeRequest } from './traffic-messages.ts';
  * Process of its own that measures how long a flow takes from one kernel into another: it makes a flow in the first one and
  * sleeps in the second one's event socket. Arguments: paths of both network namespaces.
  */
-const pauseMs = 7;
+const pauseMs = 50;
 const probeTimeoutMs = 1000;
 const [activePath, standbyPath] = process.argv.slice(2) as [string, string];
 /** The load's own sources: they never reach the socket. */
@@ -47,8 +47,8 @@ function fillProbe(number: number): void {
   entry.tcpState = 3;
 }
 
-/** Milliseconds until the flow is in the other kernel; null if it is not in time. */
-function probe(): number | null {
+/** Milliseconds until the flow is in the other kernel; the timeout at most. */
+function probe(): number {
   const number = next;
   next += 1;
   fillProbe(number);
@@ -59,7 +59,7 @@ function probe(): number | null {
   fillProbe(number);
   writer.delete(entry);
   writer.flush();
-  return arrivedMs === null ? null : arrivedMs - startMs;
+  return arrivedMs === null ? probeTimeoutMs : arrivedMs - startMs;
 }
 
 function awaitFlow(originalL4: number, untilMs: number): number | null {
@@ -72,21 +72,19 @@ function awaitFlow(originalL4: number, untilMs: number): number | null {
   return null;
 }
 
-async function run(probes: number): Promise<ProbeAnswer> {
+async function run(durationMs: number): Promise<ProbeAnswer> {
   const latency = new LatencyHistogram();
-  let lost = 0;
-  for (let done = 0; done < probes; done += 1) {
-    const ms = probe();
-    if (ms === null) lost += 1;
-    else latency.add(ms);
+  const untilMs = performance.now() + durationMs;
+  while (performance.now() < untilMs) {
+    latency.add(probe());
     // Of varying length, so that it does not fall into step with anybody's timer.
     await new Promise((resolve) => setTimeout(resolve, pauseMs * (0.5 + Math.random())));
   }
-  return { kind: 'probe', latency: latency.summary(), lost };
+  return { kind: 'probe', latency: latency.summary() };
 }
 
-process.on('message', ({ probes }: ProbeRequest) => {
-  void run(probes)
+process.on('message', ({ durationMs }: ProbeRequest) => {
+  void run(durationMs)
     .catch((error): ProbeAnswer => ({ kind: 'failed', message: String(error) }))
     .then((answer) => process.send!(answer));
 });

@@ -24,8 +24,8 @@ export interface TrafficResult {
 /** What the latency probe is asked for, and answers. */
 export interface ProbeRequest {
   readonly kind: 'probe';
-  readonly probes: number;
+  readonly durationMs: number;
 }
 export type ProbeAnswer =
-  | { readonly kind: 'probe'; readonly latency: LatencySummary; readonly lost: number }
+  | { readonly kind: 'probe'; readonly latency: LatencySummary }
   | { readonly kind: 'failed'; readonly message: string };

@@ -1,3 +1,4 @@
+import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import { ConntrackEntry } from '@raftwall/netlink';
 import { fillFlow, type Step } from './flow-plan.ts';
 import { type FlowPace, FlowSchedule } from './flow-schedule.ts';
@@ -6,6 +7,8 @@ import type { TrafficAnswer, TrafficRequest, TrafficResult } from './traffic-mes
 
 /** Process of its own that plays the flows of a load into one kernel. Argument: path of the network namespace. */
 const tickMs = 5;
+/** Of the schedule in one go: a load that is behind is slower, where it would else come in ever longer runs of one step. */
+const strideMsMax = 2 * tickMs;
 
 class TrafficSource {
   readonly #writer: KernelWriter;
@@ -26,8 +29,9 @@ class TrafficSource {
     this.#schedule = schedule;
     this.#elapsedMs = 0;
     const refusedBefore = this.#writer.refused;
+    const startMs = performance.now();
     await this.#play(() => (pace.isClosing ? schedule.isCreated : schedule.isDone));
-    const achievedPerSecond = (1000 * pace.flows) / this.#elapsedMs;
+    const achievedPerSecond = (1000 * pace.flows) / (performance.now() - startMs);
     return { achievedPerSecond, refused: this.#writer.refused - refusedBefore };
   }
 
@@ -46,18 +50,18 @@ class TrafficSource {
         this.#writer.delete(this.#entry);
       }
       this.#writer.flush();
-      await pause();
+      await sleep(tickMs);
     }
   }
 
   async #play(isOver: () => boolean): Promise<void> {
     const startMs = performance.now() - this.#elapsedMs;
     while (!isOver()) {
-      this.#schedule!.advance(performance.now() - startMs, this.#take);
+      const dueMs = performance.now() - startMs;
+      this.#elapsedMs = Math.min(dueMs, this.#elapsedMs + strideMsMax);
+      this.#schedule!.advance(this.#elapsedMs, this.#take);
       this.#writer.flush();
-      // What it took to get there counts: a generator that is behind says so.
-      this.#elapsedMs = performance.now() - startMs;
-      await pause();
+      await (this.#elapsedMs < dueMs ? nextTurn() : sleep(tickMs));
     }
   }
 
@@ -70,10 +74,6 @@ class TrafficSource {
     else if (kind === 'update') this.#writer.update(entry);
     else this.#writer.delete(entry);
   };
-}
-
-function pause(): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, tickMs));
 }
 
 const source = new TrafficSource(process.argv[2]!);

@@ -1,18 +1,20 @@
 import { changeMembers, type Firewall, memberAddress } from '@raftwall/lab';
-import { repliedFlows } from '../load/flow-set.ts';
+import { type FlowSet, repliedFlows } from '../load/flow-set.ts';
 import { FlowTraffic } from '../load/flow-traffic.ts';
 import { reportFigures } from '../report/figures.ts';
 import { CrowdedCluster, namespaceOf, readyMs } from './crowded-cluster.ts';
-import { parseManyFlows } from './options.ts';
+import { goalLoad, parseManyFlows } from './options.ts';
 
 const secondsMax = 10;
-const timeoutMs = 180_000;
+const timeoutMs = 240_000;
 /** More than any load before it has made. */
 const firstFlowStep = 5_000_000;
 
 /** What one member that joined showed. */
 interface Joined {
   readonly seconds: number;
+  /** Flows a second that were created meanwhile. */
+  readonly achievedPerSecond: number;
   /** Replied flows of the active kernel when the load had stopped. */
   readonly expected: number;
   /** Those that its own kernel lacked as it said ready. */
@@ -36,12 +38,18 @@ export async function benchJoin(args: readonly string[]): Promise<void> {
   } finally {
     await crowd.remove();
   }
+  const isGoalLoad = flows >= goalLoad.flows && flowsPerSecond >= goalLoad.flowsPerSecond;
   reportFigures({
     ...{ name: 'join', title: `Join with ${flows.toLocaleString('en')} flows`, machine },
     rows: [
       {
-        ...{ what: 'started with nothing, ready', unit: 's', max: secondsMax },
+        ...{ what: 'started with nothing, ready', unit: 's' },
+        ...(isGoalLoad ? { max: secondsMax } : {}),
         values: joined.map(({ seconds }) => seconds),
+      },
+      {
+        ...{ what: 'created meanwhile', unit: 'flows/s' },
+        values: joined.map(({ achievedPerSecond }) => achievedPerSecond),
       },
       {
         ...{ what: 'flows that its kernel is to have', unit: 'flows' },
@@ -82,8 +90,12 @@ async function joinUnderLoad(
     // Not before: each refusal costs the start of a command line, which together take a core.
     await Promise.all([changeMembers(crowd.cluster, 'promote', newcomer.id), running]);
     await crowd.waitWhole(newcomer, timeoutMs).catch(() => undefined);
-    const afterwards = await compare(crowd, newcomer);
-    return { seconds: ms / 1000, missingAtReady: atReady.missing, ...afterwards };
+    const { expected, missing } = await compare(crowd, newcomer);
+    const seconds = ms / 1000;
+    return {
+      ...{ seconds, missing, missingAtReady: atReady.missing, expected: expected.size },
+      achievedPerSecond: Math.max(0, expected.last + 1 - firstFlow) / seconds,
+    };
   } finally {
     await load.end();
     await dismiss(crowd, newcomer);
@@ -94,10 +106,10 @@ async function joinUnderLoad(
 async function compare(
   { active }: CrowdedCluster,
   newcomer: Firewall,
-): Promise<Pick<Joined, 'expected' | 'missing'>> {
+): Promise<{ readonly expected: FlowSet; readonly missing: number }> {
   const found = await repliedFlows(namespaceOf(newcomer));
   const expected = await repliedFlows(namespaceOf(active));
-  return { expected: expected.size, missing: expected.missingIn(found) };
+  return { expected, missing: expected.missingIn(found) };
 }
 
 /** Its kernel is emptied as well: the conntrack table of the machine is shared. */

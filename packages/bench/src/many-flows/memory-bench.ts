@@ -2,11 +2,11 @@ import { residentBytes } from '../load/process-memory.ts';
 import { reportFigures } from '../report/figures.ts';
 import type { MachineFacts } from '../report/machine.ts';
 import { CrowdedCluster } from './crowded-cluster.ts';
-import { parseManyFlows } from './options.ts';
+import { goalLoad, parseManyFlows } from './options.ts';
 
 const mebibyte = 1024 ** 2;
 const bytesPerFlowMax = 150;
-const residentMebibytesMax = 350;
+const residentMebibytesMax = 350e6 / mebibyte;
 /** The flows come as fast as the machine takes them: what that burst needed is given back by then. */
 const restMs = 20_000;
 
@@ -22,7 +22,7 @@ export async function benchMemory(args: readonly string[]): Promise<void> {
   const { machine } = measured[0]!;
   const active = measured.map(({ nodes }) => nodes[0]!);
   const standby = measured.flatMap(({ nodes }) => nodes.slice(1));
-  const million = flows === 1_000_000 ? { max: residentMebibytesMax } : {};
+  const million = flows === goalLoad.flows ? { max: residentMebibytesMax } : {};
   const rowsOf = (name: string, samples: readonly Sample[]) => [
     {
       ...{ what: `${name}: growth`, unit: 'B/flow', max: bytesPerFlowMax },

@@ -1,5 +1,8 @@
 import { parseArgs } from 'node:util';
 
+/** What the goals are stated for. */
+export const goalLoad = { flows: 1_000_000, flowsPerSecond: 20_000 } as const;
+
 /** What the benchmarks with many flows are told. */
 export interface ManyFlowsOptions {
   readonly runs: number;
@@ -14,8 +17,8 @@ export function parseManyFlows(name: string, args: readonly string[]): ManyFlows
     args: [...args],
     options: {
       runs: { type: 'string', default: '5' },
-      flows: { type: 'string', default: '1000000' },
-      rate: { type: 'string', default: '20000' },
+      flows: { type: 'string', default: String(goalLoad.flows) },
+      rate: { type: 'string', default: String(goalLoad.flowsPerSecond) },
     },
   });
   const numbers = [values.runs, values.flows, values.rate].map(Number);

@@ -1,9 +1,11 @@
 import { reportFigures } from '../report/figures.ts';
 import { CrowdedCluster, readyMs } from './crowded-cluster.ts';
-import { parseManyFlows } from './options.ts';
+import { goalLoad, parseManyFlows } from './options.ts';
 
 const secondsMax = 5;
 const timeoutMs = 60_000;
+/** Leaves a daemon that is killed something to replay. */
+const lastLoad = { flowsPerSecond: 10_000, flows: 50_000, isClosing: true };
 
 /** Time until the daemon of a standby is ready again when its kernel has kept all flows. */
 export async function benchRestart(args: readonly string[]): Promise<void> {
@@ -19,6 +21,8 @@ export async function benchRestart(args: readonly string[]): Promise<void> {
       await standby.stopDaemon();
       standby.startRaftwall();
       stopped.push((await readyMs(standby, timeoutMs)) / 1000);
+      await crowd.traffic.create(lastLoad);
+      await crowd.traffic.finish();
       await standby.killDaemon();
       standby.startRaftwall();
       killed.push((await readyMs(standby, timeoutMs)) / 1000);
@@ -28,7 +32,7 @@ export async function benchRestart(args: readonly string[]): Promise<void> {
   } finally {
     await crowd.remove();
   }
-  const goal = { unit: 's', max: secondsMax };
+  const goal = { unit: 's', ...(flows === goalLoad.flows ? { max: secondsMax } : {}) };
   reportFigures({
     ...{ name: 'restart', title: `Restart with ${flows.toLocaleString('en')} flows`, machine },
     rows: [
@@ -37,6 +41,7 @@ export async function benchRestart(args: readonly string[]): Promise<void> {
     ],
     notes: [
       'From the start of the process until its status says ready. Its kernel has kept the flows.',
+      `It is killed when ${lastLoad.flows.toLocaleString('en')} more have just come and gone.`,
     ],
   });
 }

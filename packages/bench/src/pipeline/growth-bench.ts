@@ -14,7 +14,7 @@ const fillFlowsPerSecond = 50_000;
 const slowFillFlowsPerSecond = 10_000;
 const runs = 5;
 /** Steps of one cluster that grows, and sizes of clusters that have the flows of the second step. */
-const flowSteps = [10_000, 100_000, 1_000_000, 1_500_000];
+export const flowSteps = [10_000, 100_000, 1_000_000, 1_500_000];
 const memberSteps = [3, 5, 7];
 /** Of a table's flows: one whose key has the hash of one that has just ended is looked up, in vain where the kernel is made up. */
 const missingShareMax = 0.001;

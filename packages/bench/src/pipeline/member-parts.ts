@@ -5,6 +5,7 @@ import {
   Admin,
   activityDefaults,
   applierDefaults,
+  applyBytesMax,
   Checkpointer,
   type CheckpointerOptions,
   ClusterState,
@@ -158,7 +159,7 @@ export async function openMember(
   );
   const snapshots = new FileSnapshotStore({ directory: join(directory, 'snapshots'), clusterId });
   const parts = { store, snapshots, transport, stateMachine };
-  const raft = await RaftNode.open<Outcome>({ id, members }, parts);
+  const raft = await RaftNode.open<Outcome>({ id, members, limits: { applyBytesMax } }, parts);
   activity = new LeaderActivity(raft);
   raft.on('applied', (index) => replicator.onApplied(index));
   raft.on('storageFailed', onFailure);

@@ -14,13 +14,14 @@ const fillFlowsPerSecond = 40_000;
 const flowsPerSecond = 50_000 / 3;
 const measuredFlows = 83_333;
 const runs = 5;
+const loopDelayMsMax = 10;
 
 /** @returns flows in the table all the time @throws {Error} If the arguments are not understood. */
 function parseLiving(args: readonly string[]): number {
-  const options = { flows: { type: 'string', default: '100000' } } as const;
+  const options = { flows: { type: 'string', default: '1000000' } } as const;
   const flows = Number(parseArgs({ args: [...args], options }).values.flows);
   if (Number.isInteger(flows) && flows > 0) return flows;
-  throw new Error('usage: npm run bench -w bench -- pipeline [--flows 100000]');
+  throw new Error('usage: npm run bench -w bench -- pipeline [--flows 1000000]');
 }
 
 /** Runs `work` with a cluster of its own on the disk of the temporary directory. */
@@ -54,6 +55,10 @@ export async function benchPipeline(args: readonly string[]): Promise<void> {
   const latency = (what: string, of: (cost: LoadCost) => number): FigureRow => {
     return { what, unit: 'ms', values: timed.map(of) };
   };
+  const loopDelay = (node: string, of: (cost: LoadCost) => Usage): FigureRow => {
+    const row = latency(`loop delay of ${node}: p99.9`, (cost) => of(cost).loopDelay.p999Ms);
+    return { ...row, max: loopDelayMsMax };
+  };
   reportFigures({
     name: 'pipeline',
     title: `Where the time of a flow goes, with ${living.toLocaleString('en')} in the table`,
@@ -69,8 +74,12 @@ export async function benchPipeline(args: readonly string[]): Promise<void> {
       ),
       latency('commit, proposal to applied: p50', ({ commit }) => commit.p50Ms),
       latency('commit, proposal to applied: p99', ({ commit }) => commit.p99Ms),
-      latency('loop delay of the active node: p99.9', ({ active }) => active.loopDelay.p999Ms),
-      latency('loop delay of a standby: p99.9', ({ standbys }) => standbys[0]!.loopDelay.p999Ms),
+      loopDelay('the active node', ({ active }) => active),
+      loopDelay('a standby', ({ standbys }) => standbys[0]!),
+      {
+        ...{ what: 'rate that was kept', unit: 'flows/s' },
+        values: timed.map(({ seconds }) => measuredFlows / seconds),
+      },
     ],
     notes: [
       `${members} members, which share one machine, with kernels that are made up; ${Math.round(flowsPerSecond).toLocaleString('en')} flows/s, each born, answered and ended.`,

@@ -1,4 +1,5 @@
 import { type ChildProcess, fork } from 'node:child_process';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
@@ -16,6 +17,12 @@ import type {
 } from './messages.ts';
 
 const memberProcess = fileURLToPath(new URL('member-process.js', import.meta.url));
+const daemonScript = readFileSync(
+  new URL('../../../daemon/bin/raftwalld', import.meta.url),
+  'utf8',
+);
+/** What the daemon's first line tells V8. */
+const execArgv = daemonScript.split('\n')[0]!.match(/--\S+/g) ?? [];
 const timeoutMs = 60_000;
 const askEveryMs = 20;
 
@@ -26,7 +33,10 @@ class PipelineProcess {
   readonly child: ChildProcess;
 
   constructor(setting: PipelineSetting) {
-    this.child = fork(memberProcess, [JSON.stringify(setting)], { serialization: 'advanced' });
+    this.child = fork(memberProcess, [JSON.stringify(setting)], {
+      execArgv,
+      serialization: 'advanced',
+    });
   }
 
   /** @throws {Error} If the member fails or ends before it answers. */

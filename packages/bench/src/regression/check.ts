@@ -6,8 +6,7 @@ import { fileURLToPath } from 'node:url';
 import { buildOlderTree } from '@raftwall/lab';
 import { benchmarksDirectory } from '../report/comparison.ts';
 import { commitOf } from '../report/machine.ts';
-import { median } from '../report/statistics.ts';
-import { type Baseline, judge, type Verdict } from './judgement.ts';
+import { type Baseline, judgeInPairs, type Measure, type Verdict } from './judgement.ts';
 import { workloads } from './workloads.ts';
 
 /** What is committed: the ratios are those of one machine, the commit has them on any. */
@@ -15,14 +14,9 @@ interface KeptBaseline extends Baseline {
   readonly commit: string;
 }
 
-/** The ratio of a workload, by its name. */
-type Measure = (name: string) => Promise<number>;
-
 const file = join(benchmarksDirectory, 'regression.json');
 const thisTree = fileURLToPath(new URL('../../../..', import.meta.url));
 const tolerance = 0.3;
-/** Of a workload that seems to have regressed. */
-const suspectPairs = 5;
 
 /** Writes what the program costs now as the baseline. @throws {Error} If the program is not that of a commit. */
 export async function writeBaseline(): Promise<void> {
@@ -42,7 +36,11 @@ export async function checkRegressions(): Promise<void> {
   const baseline = JSON.parse(readFileSync(file, 'utf8')) as KeptBaseline;
   const directory = mkdtempSync(join(tmpdir(), 'raftwall-bench-'));
   try {
-    const verdicts = await compare(baseline, await measureOf(baseline, directory));
+    const verdicts = await judgeInPairs(baseline, workloads.keys(), {
+      before: await measureOf(baseline, directory),
+      now: (name) => ratioIn(thisTree, name),
+      onBegin: console.error,
+    });
     console.log(
       `\nCPU time in steps of a reference, at ${baseline.commit} and now (tolerance ${100 * baseline.tolerance} %)`,
     );
@@ -67,29 +65,11 @@ async function measureOf({ commit, ratios }: KeptBaseline, directory: string): P
   return (name) => ratioIn(directory, name);
 }
 
-async function compare(baseline: Baseline, measureBaseline: Measure): Promise<readonly Verdict[]> {
-  const ratios = { ...baseline.ratios };
-  const measured: Record<string, number> = {};
-  const measure = async (name: string, pairs: number): Promise<void> => {
-    console.error(name);
-    const before: number[] = [];
-    const now: number[] = [];
-    for (let pair = 0; pair < pairs; pair += 1) {
-      if (name in ratios) before.push(await measureBaseline(name));
-      now.push(await ratioIn(thisTree, name));
-    }
-    if (name in ratios) ratios[name] = median(before);
-    measured[name] = median(now);
-  };
-  const verdicts = () => judge({ ...baseline, ratios }, measured);
-  for (const name of workloads.keys()) await measure(name, 1);
-  for (const { name } of verdicts().filter(isRegressed)) await measure(name, suspectPairs);
-  return verdicts();
-}
-
 /** In a process of its own. @throws {Error} If it fails. */
 function ratioIn(tree: string, name: string): Promise<number> {
-  const child = fork(join(tree, 'packages/bench/dist/regression/workload-process.js'), [name]);
+  const program = join(tree, 'packages/bench/dist/regression/workload-process.js');
+  // What a compiler makes of the code beside it depends on when it gets a core.
+  const child = fork(program, [name], { execArgv: ['--single-threaded'] });
   return new Promise((resolve, reject) => {
     child.once('message', (ratio) => resolve(ratio as number));
     child.once('exit', (code) => reject(new Error(`'${name}' ended with status ${code}`)));

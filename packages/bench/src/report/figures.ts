@@ -10,7 +10,7 @@ export interface FigureRow {
   readonly what: string;
   readonly unit: string;
   readonly values: readonly number[];
-  /** Most that the median may be; absent where there is no goal. */
+  /** Most that the median may be, 0: that any run may have; absent where there is no goal. */
   readonly max?: number;
 }
 
@@ -52,7 +52,8 @@ function plot({ title, rows }: Figures): string {
 export function figuresText({ name, title, notes, machine, rows }: Figures): string {
   const lines = rows.map(({ what, unit, values, max }) => {
     const middle = median(values);
-    const verdict = max !== undefined && middle <= max ? 'reached' : '**not reached**';
+    const judged = max === 0 ? Math.max(...values) : middle;
+    const verdict = max !== undefined && judged <= max ? 'reached' : '**not reached**';
     const goal = max === undefined ? '' : `<= ${figure(max)} ${verdict}`;
     const range = [Math.min(...values), Math.max(...values)];
     const cells = [what, unit, ...[middle, ...range].map(figure), values.length, goal];

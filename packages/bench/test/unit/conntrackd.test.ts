@@ -4,7 +4,12 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { conntrackdConfig } from '../../src/conntrackd/conntrackd-config.ts';
 import { parseCache, parseStatistics } from '../../src/conntrackd/conntrackd-output.ts';
-import type { RateResult, SideResult } from '../../src/conntrackd/measured-side.ts';
+import {
+  type RampStep,
+  type RateResult,
+  type SideResult,
+  worstOf,
+} from '../../src/conntrackd/measured-side.ts';
 import { notesOf, type Round, rowsOf } from '../../src/conntrackd/rows.ts';
 import { KeptRounds } from '../../src/report/kept-rounds.ts';
 import { someMachine } from '../support/some-machine.ts';
@@ -71,12 +76,18 @@ describe('what conntrackd prints', () => {
   });
 });
 
+function rampOf(missingByStep: readonly number[]): readonly RampStep[] {
+  return missingByStep.map((missing, step) => {
+    const achievedPerSecond = 5000 * Math.min(step + 1, missingByStep.length - 1);
+    return { flowsPerSecond: 5000 * (step + 1), achievedPerSecond, missing, refused: 0 };
+  });
+}
+
 function sideResult(cpuUs: number, lostAtCrash: number): SideResult {
   const rate: RateResult = {
     flowsPerSecond: 5000,
     activeCpuUsPerFlow: cpuUs,
     standbyCpuUsPerFlow: 2 * cpuUs,
-    missing: 0,
     left: 0,
     latency: { p50Ms: cpuUs / 10, p99Ms: cpuUs, maxMs: cpuUs },
     refused: 0,
@@ -84,6 +95,7 @@ function sideResult(cpuUs: number, lostAtCrash: number): SideResult {
   };
   return {
     rates: [rate],
+    ramp: rampOf([0, 0]),
     ...{ activeBytesPerFlow: 100, standbyBytesPerFlow: 100 },
     ...{ lostAtCrash, crashAchievedPerSecond: 17_000 },
     remarks: [],
@@ -129,6 +141,23 @@ describe('the comparison with conntrackd', () => {
     const notes = notesOf([round(1, 1), round(1, 1)]).join('\n');
     expect(notes).toContain('created until then: raftwall, 3 nodes: 17,000, 17,000;');
     expect(notes).toMatch(/measured by `npm run bench -w bench -- some --runs 3` \([^`]*\)\.$/m);
+  });
+
+  it.each([
+    [[0, 0, 9], 'reached'],
+    [[0, 1, 0], '**not reached**'],
+    [[0], '**not shown**'],
+  ])('with %j flows missing at rising rates, the last not kept: %s', (missing, verdict) => {
+    const one = round(1, 1);
+    const raftwall = { ...one.sides.raftwall, ramp: rampOf(missing) };
+    const notes = notesOf([one, one, { ...one, sides: { ...one.sides, raftwall } }]);
+    expect(notes.join('\n')).toContain(`Goal, none: ${verdict}`);
+  });
+
+  it('does not take a standby that cannot be read for one that lacks nothing', async () => {
+    const replicated = () => Promise.reject(new Error('no dump'));
+    const side = { standbys: [{ namespace: '', pid: 0 }], replicated };
+    await expect(worstOf(side, () => 0, 0)).rejects.toThrow('no dump');
   });
 
   it('says whether more flows are lost at a crash than by conntrackd', () => {

@@ -25,6 +25,11 @@ describe('figures of raftwall alone', () => {
     expect(text).toContain('| free | MiB | 100 | 100 | 100 | 1 |  |');
   });
 
+  it('reach a goal of none at all only in every run', () => {
+    const rows = [{ what: 'lost', unit: 'flows', values: [0, 7, 0], max: 0 }];
+    expect(figuresText({ ...figures, rows })).toContain('**not reached**');
+  });
+
   it('name the command with its arguments, the program and the machine', () => {
     const text = figuresText(figures);
     expect(text).toContain('Written by `npm run bench -w bench -- some --runs 3`.');

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { judge } from '../../src/regression/judgement.ts';
+import { judge, judgeInPairs } from '../../src/regression/judgement.ts';
 
 const baseline = { tolerance: 0.25, ratios: { encode: 4, decode: 8 } };
 
@@ -17,4 +17,16 @@ it('what the baseline does not know is new, what is not measured any more is an 
     ...{ name: 'walk', baseline: null, measured: 1, outcome: 'new' },
   });
   expect(() => judge(baseline, { encode: 4 })).toThrow('not measured any more: decode');
+});
+
+it.each([
+  ['of the baseline hide no regression', [17, 17, 10, 10, 10], [15, 15, 15, 15, 15], 'regressed'],
+  ['of the program are no regression', [10, 10, 10, 10, 10], [17, 17, 10, 10, 10], 'level'],
+])('slow runs %s, whatever the committed ratio', async (_, before, now, outcome) => {
+  const verdicts = await judgeInPairs({ ...baseline, ratios: { encode: 4 } }, ['encode'], {
+    before: async () => before.shift()!,
+    now: async () => now.shift()!,
+    onBegin: () => undefined,
+  });
+  expect(verdicts).toMatchObject([{ baseline: 10, outcome }]);
 });
