@@ -73,6 +73,12 @@ export class CrowdedCluster {
     );
   }
 
+  /** @throws {Error} If the addresses have moved: the load goes into a standby then, and what is measured means nothing. */
+  async assertActiveStayed(): Promise<void> {
+    const { id } = await this.cluster.waitActive();
+    if (id !== this.active.id) throw new Error(`${id} has taken over from ${this.active.id}`);
+  }
+
   async remove(): Promise<void> {
     await this.traffic.end();
     this.cluster.remove();

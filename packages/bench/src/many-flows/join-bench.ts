@@ -91,10 +91,8 @@ async function joinUnderLoad(
     await Promise.all([changeMembers(crowd.cluster, 'promote', newcomer.id), running]);
     await crowd.waitWhole(newcomer, timeoutMs).catch(() => undefined);
     const { expected, missing } = await compare(crowd, newcomer);
-    const { id } = await crowd.cluster.waitActive();
-    if (id !== crowd.active.id || expected.last < firstFlow) {
-      throw new Error(`the load on ${crowd.active.id} did not last; ${id} is the active node`);
-    }
+    await crowd.assertActiveStayed();
+    if (expected.last < firstFlow) throw new Error('the load did not last');
     const seconds = ms / 1000;
     return {
       ...{ seconds, missing, missingAtReady: atReady.missing, expected: expected.size },

@@ -20,6 +20,7 @@ export async function benchKernelGrowth(): Promise<void> {
       await crowd.fill(flows - (flowSteps[step - 1] ?? 0));
       const measured: Run[] = [];
       for (let run = 0; run < runs; run += 1) measured.push(await measure(crowd));
+      await crowd.assertActiveStayed();
       rows.push(...rowsOf(flows, measured));
     }
   } finally {
