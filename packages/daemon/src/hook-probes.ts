@@ -1,42 +1,49 @@
-import { AF_INET, AF_INET6, NetlinkError, natChains, TrackingProbe } from '@raftwall/netlink';
+import {
+  AF_INET,
+  AF_INET6,
+  type CommandChannel,
+  NatProbe,
+  NetlinkError,
+  TrackingProbe,
+} from '@raftwall/netlink';
 import type { KernelHooks } from '@raftwall/replicator';
 
 /** Looks whether the kernel tracks and translates packets, by address family (rule K15). */
 export class HookProbes {
-  readonly #namespace: string | undefined;
+  readonly #nat: NatProbe;
   readonly #ipv4: TrackingProbe | null;
   readonly #ipv6: TrackingProbe | null;
 
-  constructor(options: { readonly namespace?: string }) {
-    this.#namespace = options.namespace;
-    this.#ipv4 = openProbe(AF_INET, this.#namespace);
-    this.#ipv6 = openProbe(AF_INET6, this.#namespace);
-  }
-
-  /** Port ids whose events are the probes' own doing. */
-  get portIds(): readonly number[] {
-    return [this.#ipv4, this.#ipv6].flatMap((probe) => probe?.portId ?? []);
+  constructor(options: { readonly namespace?: string }, commands: CommandChannel) {
+    this.#nat = new NatProbe(options);
+    this.#ipv4 = openProbe(AF_INET, commands, options.namespace);
+    this.#ipv6 = openProbe(AF_INET6, commands, options.namespace);
   }
 
   /** @throws {NetlinkError} If the kernel does not answer. */
-  look(): KernelHooks {
-    const chains = natChains({ namespace: this.#namespace });
+  async look(): Promise<KernelHooks> {
+    const chains = this.#nat.probe();
     return {
-      ipv4: { tracks: this.#ipv4?.probe() ?? null, translates: chains.ipv4 },
-      ipv6: { tracks: this.#ipv6?.probe() ?? null, translates: chains.ipv6 },
+      ipv4: { tracks: (await this.#ipv4?.probe()) ?? null, translates: chains.ipv4 },
+      ipv6: { tracks: (await this.#ipv6?.probe()) ?? null, translates: chains.ipv6 },
     };
   }
 
   close(): void {
+    this.#nat.close();
     this.#ipv4?.close();
     this.#ipv6?.close();
   }
 }
 
 /** null where the family is switched off. */
-function openProbe(family: number, namespace: string | undefined): TrackingProbe | null {
+function openProbe(
+  family: number,
+  commands: CommandChannel,
+  namespace: string | undefined,
+): TrackingProbe | null {
   try {
-    return new TrackingProbe(family, { namespace });
+    return new TrackingProbe(family, commands, { namespace });
   } catch (error) {
     if (error instanceof NetlinkError) return null;
     throw error;

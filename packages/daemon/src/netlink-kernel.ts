@@ -95,7 +95,7 @@ export class NetlinkKernel implements Kernel {
       onMalformed: this.#onMalformed,
       metrics: null,
     });
-    this.#probes = new HookProbes(this.#place);
+    this.#probes = new HookProbes(this.#place, this.#commands);
   }
 
   get #place(): { namespace?: string } {
@@ -110,7 +110,7 @@ export class NetlinkKernel implements Kernel {
     this.#listener = new EventListener(
       {
         ...this.#place,
-        ignorePortIds: [this.#commands.portId, ...this.#probes.portIds],
+        ignorePortIds: [this.#commands.portId],
         protocols: this.#options.protocols,
         receiveBufferBytes: this.#options.eventBufferBytes,
         ignorePrefixes: this.#options.ignorePrefixes,
@@ -245,7 +245,7 @@ export class NetlinkKernel implements Kernel {
     return readKernelTimeouts(this.#sysctls);
   }
 
-  hooks(): KernelHooks {
+  hooks(): Promise<KernelHooks> {
     return this.#probes.look();
   }
 

@@ -35,7 +35,7 @@ export {
   type InterfaceAddress,
 } from './host/address-monitor.ts';
 export { kernelIncarnation } from './host/kernel-incarnation.ts';
-export { type NatChains, natChains } from './host/nat-chains.ts';
+export { type NatChains, NatProbe } from './host/nat-probe.ts';
 export type { AddressScope } from './host/route-message.ts';
 export { type ConntrackSetting, ConntrackSysctls } from './host/sysctl.ts';
 export { TrackingProbe } from './host/tracking-probe.ts';

@@ -92,8 +92,8 @@ export interface Kernel {
   countMax(): number;
   /** Its own timeouts, as its settings say now. */
   timeouts(): FlowTimeouts;
-  /** Looks whether this kernel tracks and translates, by address family (rule K15). */
-  hooks(): KernelHooks;
+  /** Looks whether this kernel tracks and translates, by address family (rule K15); one look at a time. */
+  hooks(): Promise<KernelHooks>;
   close(): Promise<void>;
 }
 

@@ -121,7 +121,7 @@ export class SyntheticKernel implements Kernel {
     return applierDefaults;
   }
 
-  hooks(): KernelHooks {
+  async hooks(): Promise<KernelHooks> {
     const hooks = { tracks: true, translates: true };
     return { ipv4: hooks, ipv6: hooks };
   }

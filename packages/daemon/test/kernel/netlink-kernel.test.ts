@@ -1,5 +1,6 @@
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
 import { FlowAttribute, FlowRecord } from '@raftwall/flow-table';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { NetlinkKernel } from '../../src/netlink-kernel.ts';
@@ -24,6 +25,21 @@ function flow(sport: number): FlowRecord {
   return record;
 }
 
+async function fill(kernel: NetlinkKernel, flows: number): Promise<void> {
+  const batch = kernel.newBatch();
+  const record = flow(1);
+  for (let number = 1; number <= flows; number += 1) {
+    const server = [10, number >> 16, number >> 8, number];
+    record.originalDestination.set(server);
+    record.replySource.set(server);
+    batch.create(record, inject);
+    if (batch.count < 100 && number < flows) continue;
+    await kernel.execute(batch);
+    batch.reset();
+  }
+  expect(kernel.count()).toBe(flows);
+}
+
 describe('NetlinkKernel', () => {
   let namespace: string;
   let kernel: NetlinkKernel;
@@ -32,6 +48,7 @@ describe('NetlinkKernel', () => {
   beforeEach(async () => {
     namespace = `rwd${randomBytes(3).toString('hex')}`;
     ip('netns', 'add', namespace);
+    ip('-n', namespace, 'link', 'set', 'lo', 'up');
     kernel = new NetlinkKernel(
       {
         namespace: `/run/netns/${namespace}`,
@@ -83,6 +100,21 @@ describe('NetlinkKernel', () => {
       kernel.dump(count),
     ]);
     expect(flows).toBe(2);
+  });
+
+  it('V3 liveness: a look at the hooks does not hold the loop while another program flushes the table', async () => {
+    const inside = ['netns', 'exec', namespace];
+    ip(...inside, 'iptables', '-A', 'FORWARD', '-m', 'conntrack', '--ctstate', 'ESTABLISHED');
+    const flows = 200_000;
+    await fill(kernel, flows);
+    const flushed = once(spawn('ip', [...inside, 'conntrack', '-F']), 'exit');
+    await expect.poll(() => kernel.count(), { interval: 1 }).toBeLessThan(flows);
+    const hooks = kernel.hooks();
+    const left = kernel.count();
+    const [{ ipv4 }] = await Promise.all([hooks, flushed]);
+    // The probes have entries of their own.
+    expect(left).toBeGreaterThan(2);
+    expect(ipv4.tracks).toBe(true);
   });
 
   it('has room for everybody who asks at once', async () => {

@@ -44,11 +44,7 @@ vi.mock('@raftwall/netlink', async (original) => {
     },
   };
 });
-vi.mock('../../src/hook-probes.ts', () => ({
-  HookProbes: class {
-    readonly portIds = [];
-  },
-}));
+vi.mock('../../src/hook-probes.ts', () => ({ HookProbes: class {} }));
 
 const warn = vi.fn();
 

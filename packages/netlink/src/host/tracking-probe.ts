@@ -1,85 +1,70 @@
 import { CommandBatch } from '../commands/command-batch.ts';
+import type { CommandChannel } from '../commands/command-channel.ts';
 import { ConntrackEntry } from '../conntrack/conntrack-entry.ts';
 import { Protocol } from '../conntrack/ctnetlink-protocol.ts';
-import { NetlinkError } from '../errors.ts';
+import { ChannelClosedError, NetlinkError } from '../errors.ts';
 import { LoopbackSocket } from '../socket/loopback-socket.ts';
 import { withNamespace } from '../socket/namespace.ts';
-import {
-  AF_INET,
-  MESSAGE_HEADER_BYTES,
-  NETLINK_NETFILTER,
-  NLMSG_ERROR,
-} from '../socket/netlink-protocol.ts';
-import { NetlinkSocket } from '../socket/netlink-socket.ts';
+import { AF_INET } from '../socket/netlink-protocol.ts';
 
-const RECEIVE_TIMEOUT_MS = 200;
-const ANSWER_BYTES = 1024;
 const ENOENT = 2;
 
 /**
  * Finds out whether the kernel tracks connections of an address family: a datagram over loopback must leave an entry,
  * which is deleted at once. Tracking ends without an event when the last rule that needs it goes (`nft flush ruleset`),
- * while entries stay. The listener's owner ignores events of `portId`.
+ * while entries stay.
+ *
+ * The delete is left to the command thread: ctnetlink has one lock for all namespaces (`nfnl_lock` of nfnetlink.c), which a
+ * `conntrack -F` holds for seconds.
  */
 export class TrackingProbe {
-  readonly portId: number;
-  readonly #commands: NetlinkSocket;
+  readonly #commands: CommandChannel;
   readonly #sender: LoopbackSocket;
   readonly #receiver: LoopbackSocket;
   readonly #batch = new CommandBatch();
   readonly #entry = new ConntrackEntry();
-  readonly #answer = new Uint8Array(new ArrayBuffer(ANSWER_BYTES));
+  #closed = false;
 
   /**
    * @param family 2 (AF_INET) or 10 (AF_INET6).
    * @throws {NetlinkError} If the family is not there (IPv6 switched off) or a socket is refused.
    */
-  constructor(family: number, options: { namespace?: string | undefined } = {}) {
-    const sockets = withNamespace(options.namespace, () => openPair(family));
-    [this.#sender, this.#receiver] = sockets;
-    try {
-      this.#commands = new NetlinkSocket({
-        protocol: NETLINK_NETFILTER,
-        namespace: options.namespace,
-        receiveTimeoutMs: RECEIVE_TIMEOUT_MS,
-      });
-    } catch (error) {
-      for (const socket of sockets) socket.close();
-      throw error;
-    }
-    this.portId = this.#commands.portId;
+  constructor(
+    family: number,
+    commands: CommandChannel,
+    options: { namespace?: string | undefined } = {},
+  ) {
+    [this.#sender, this.#receiver] = withNamespace(options.namespace, () => openPair(family));
+    this.#commands = commands;
     this.#fill(family);
   }
 
-  /** Whether a datagram sent now is tracked; takes some 30 microseconds. @throws {NetlinkError} If it cannot be sent. */
-  probe(): boolean {
+  /**
+   * Whether a datagram sent now is tracked; one call at a time.
+   *
+   * @throws {NetlinkError} If it cannot be sent. @throws {ChannelClosedError} If the probe or its channel is closed.
+   */
+  async probe(): Promise<boolean> {
+    // A flush may have taken the first entry.
+    return (await this.#leavesEntry()) || (await this.#leavesEntry());
+  }
+
+  close(): void {
+    this.#closed = true;
+    this.#sender.close();
+    this.#receiver.close();
+  }
+
+  async #leavesEntry(): Promise<boolean> {
+    while (this.#commands.freePlaces === 0) await this.#commands.room();
+    if (this.#closed) throw new ChannelClosedError('tracking probe is closed');
     this.#sender.send();
     this.#receiver.drain();
     this.#batch.reset();
     this.#batch.delete(this.#entry);
-    this.#batch.acknowledgeLast();
-    this.#commands.send(this.#batch.bytes, this.#batch.length);
-    const errno = this.#receiveErrno();
+    const errno = (await this.#commands.execute(this.#batch)).errnos[0]!;
     if (errno !== 0 && errno !== ENOENT) throw new NetlinkError('delete of the probe', errno);
     return errno === 0;
-  }
-
-  close(): void {
-    this.#sender.close();
-    this.#receiver.close();
-    this.#commands.close();
-  }
-
-  #receiveErrno(): number {
-    for (;;) {
-      const length = this.#commands.receive(this.#answer);
-      if (length === 0) throw new NetlinkError('answer to the probe', ENOENT);
-      const view = new DataView(this.#answer.buffer, 0, length);
-      const isOurs = view.getUint32(8, true) === this.#batch.firstSequence;
-      if (isOurs && view.getUint16(4, true) === NLMSG_ERROR) {
-        return -view.getInt32(MESSAGE_HEADER_BYTES, true);
-      }
-    }
   }
 
   #fill(family: number): void {

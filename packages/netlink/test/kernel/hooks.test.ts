@@ -1,5 +1,12 @@
-import { AF_INET, AF_INET6, natChains, TrackingProbe } from '@raftwall/netlink';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import {
+  AF_INET,
+  AF_INET6,
+  CommandChannel,
+  NatProbe,
+  NetlinkSocket,
+  TrackingProbe,
+} from '@raftwall/netlink';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { TestNamespace } from '../support/namespace.ts';
 
 let place: TestNamespace;
@@ -9,6 +16,7 @@ beforeEach(() => {
 });
 
 afterEach(() => {
+  vi.restoreAllMocks();
   place.dispose();
 });
 
@@ -21,31 +29,82 @@ const natInet = `table inet n {
 }`;
 
 describe('TrackingProbe', () => {
-  it('K15 room and hooks: says whether a family is tracked, also after a flush that leaves the entries', () => {
-    const probes = [AF_INET, AF_INET6].map(
-      (family) => new TrackingProbe(family, { namespace: place.path }),
+  let commands: CommandChannel;
+  const open = (family: number): TrackingProbe =>
+    new TrackingProbe(family, commands, { namespace: place.path });
+
+  beforeEach(() => {
+    commands = new CommandChannel(
+      { namespace: place.path },
+      { onFailure: (error) => expect.fail(error.message), metrics: null },
     );
-    const tracked = (): boolean[] => probes.map((probe) => probe.probe());
-    expect(tracked()).toEqual([false, false]);
-    place.nft(trackIpv4);
-    expect(tracked()).toEqual([true, false]);
+  });
+
+  afterEach(() => commands.stop());
+
+  it('K15 room and hooks: a flush between the datagram and the look at its entry is no end of tracking', async () => {
     place.track();
-    expect(tracked()).toEqual([true, true]);
-    expect(tracked()).toEqual([true, true]);
+    vi.spyOn(commands, 'execute').mockImplementationOnce((batch) => {
+      place.run('conntrack -F');
+      return commands.execute(batch);
+    });
+    const probe = open(AF_INET);
+    expect(await probe.probe()).toBe(true);
+    probe.close();
+  });
+
+  it('sends nothing on descriptors that were closed meanwhile', async () => {
+    const probe = open(AF_INET);
+    const tracked = probe.probe();
+    probe.close();
+    await expect(tracked).rejects.toThrow('tracking probe is closed');
+  });
+
+  it('K15 room and hooks: says whether a family is tracked, also after a flush that leaves the entries', async () => {
+    const probes = [AF_INET, AF_INET6].map(open);
+    const tracked = (): Promise<boolean[]> => Promise.all(probes.map((probe) => probe.probe()));
+    expect(await tracked()).toEqual([false, false]);
+    place.nft(trackIpv4);
+    expect(await tracked()).toEqual([true, false]);
+    place.track();
+    expect(await tracked()).toEqual([true, true]);
+    expect(await tracked()).toEqual([true, true]);
     expect(place.conntrackRows()).toEqual([]);
     place.run(
       'conntrack -I -p udp -s 10.0.0.1 -d 10.0.0.2 --sport 1 --dport 2 --timeout 100 -u SEEN_REPLY',
     );
     place.run('nft flush ruleset');
-    expect(tracked()).toEqual([false, false]);
+    expect(await tracked()).toEqual([false, false]);
     expect(place.conntrackRows()).toHaveLength(1);
     for (const probe of probes) probe.close();
   });
 });
 
-describe('natChains', () => {
+describe('NatProbe', () => {
+  let probe: NatProbe;
+  const chains = (): unknown => probe.probe();
+
+  beforeEach(() => {
+    probe = new NatProbe({ namespace: place.path });
+  });
+
+  afterEach(() => probe.close());
+
+  it('V3 liveness: closes no socket, which would wait for a ruleset that is being loaded', () => {
+    const close = vi.spyOn(NetlinkSocket.prototype, 'close');
+    chains();
+    chains();
+    expect(close).not.toHaveBeenCalled();
+  });
+
+  it('does not take the rest of a dump that failed for the next one', () => {
+    vi.spyOn(NetlinkSocket.prototype, 'receive').mockReturnValueOnce(0);
+    expect(chains).toThrow('dump of the chains');
+    place.nft(natInet);
+    expect(chains()).toEqual({ ipv4: true, ipv6: true });
+  });
+
   it('K15 room and hooks: lists the families that have a NAT chain', () => {
-    const chains = (): unknown => natChains({ namespace: place.path });
     expect(chains()).toEqual({ ipv4: false, ipv6: false });
     place.run('iptables -t nat -A POSTROUTING -o lo -j SNAT --to 10.0.0.1');
     expect(chains()).toEqual({ ipv4: true, ipv6: false });

@@ -45,39 +45,50 @@ export class HooksWatch {
   readonly #examples = [AddressFamily.ipv4, AddressFamily.ipv6].flatMap(examplesOf);
   #cursor = 0;
   #lookedAtMs = Number.NEGATIVE_INFINITY;
+  /** null: no look has succeeded. */
   #hooks: KernelHooks | null = null;
+  #isLooking = false;
+  #hasLooked = false;
 
   constructor(options: HooksOptions, dependencies: HooksWatchDependencies) {
     this.#options = options;
     this.#dependencies = dependencies;
   }
 
-  /** Looks if it is time. */
+  /** Looks if it is time; what was seen last holds until the kernel answers. */
   check(): void {
-    const { kernel, clock, logger, counters } = this.#dependencies;
-    if (clock.nowMs() - this.#lookedAtMs < this.#options.intervalMs) return;
-    this.#lookedAtMs = clock.nowMs();
-    const before = this.lack;
-    try {
-      this.#hooks = kernel.hooks();
-    } catch (error) {
-      countBy(counters.retries, 'hooks');
-      logger.warn({ err: error }, 'it cannot be seen whether the kernel tracks connections');
-      return;
-    }
-    this.#findExamples();
-    const now = this.lack;
-    if (now !== null && now !== before) logger.warn({}, now);
+    const nowMs = this.#dependencies.clock.nowMs();
+    if (this.#isLooking || nowMs - this.#lookedAtMs < this.#options.intervalMs) return;
+    this.#lookedAtMs = nowMs;
+    void this.#look();
   }
 
   /** What the kernel lacks for the flows of the table, in words, or null. */
   get lack(): string | null {
+    if (!this.#hasLooked) return 'the kernel has not said yet whether it tracks connections';
     const hooks = this.#hooks;
     if (hooks === null) return null;
     const lacking = this.#examples.find((it) => it.slot >= 0 && it.isServed(hooks) !== true);
     return lacking === undefined
       ? null
       : `the table has ${lacking.name} flows and ${lacking.lack}; is the ruleset loaded?`;
+  }
+
+  async #look(): Promise<void> {
+    const { kernel, logger, counters } = this.#dependencies;
+    const before = this.lack;
+    this.#isLooking = true;
+    try {
+      this.#hooks = await kernel.hooks();
+      this.#findExamples();
+    } catch (error) {
+      countBy(counters.retries, 'hooks');
+      logger.warn({ err: error }, 'it cannot be seen whether the kernel tracks connections');
+    }
+    this.#isLooking = false;
+    this.#hasLooked = true;
+    const now = this.lack;
+    if (now !== null && now !== before) logger.warn({}, now);
   }
 
   #findExamples(): void {

@@ -159,7 +159,7 @@ export class FakeKernel implements Kernel {
     return this.flowTimeouts;
   }
 
-  hooks(): KernelHooks {
+  async hooks(): Promise<KernelHooks> {
     return this.hooked;
   }
 

@@ -183,6 +183,27 @@ describe('K15 hooks', () => {
     expect(fw2.trackFile).toBe(1);
   });
 
+  it('K15 room and hooks: a kernel that does not answer is asked once, and keeps only a starting node from being ready', async () => {
+    const cluster = await activeCluster();
+    const fw2 = cluster.node('fw2');
+    let answer = (): void => undefined;
+    const hooks = vi.spyOn(fw2.kernel, 'hooks').mockReturnValue(
+      new Promise((resolve) => {
+        answer = () => resolve(fw2.kernel.hooked);
+      }),
+    );
+    await cluster.clock.advance(10_000);
+    expect(hooks).toHaveBeenCalledOnce();
+    expect(reasonOf(fw2)).toBeNull();
+    fw2.kill();
+    await fw2.start();
+    await cluster.clock.advance(10_000);
+    expect(reasonOf(fw2)).toMatch(/has not said yet/);
+    answer();
+    await cluster.clock.advance(1_000);
+    expect(reasonOf(fw2)).toBeNull();
+  });
+
   it('K15 room and hooks: a NAT chain is asked for only while the table has translated flows of the family', async () => {
     const cluster = await activeCluster();
     const [fw1, fw2] = [cluster.node('fw1'), cluster.node('fw2')];

@@ -24,6 +24,7 @@ const NFPROTO_INET = 1;
 const RECEIVE_TIMEOUT_MS = 500;
 const PAGE_BYTES = 64 * 1024;
 const ENODATA = 61;
+const EBADMSG = 74;
 
 /** For which address families this namespace has a NAT chain: without one no packet is translated. */
 export interface NatChains {
@@ -34,27 +35,48 @@ export interface NatChains {
 /**
  * Lists the NAT chains of nftables (which iptables-nft uses too) and the tables of legacy iptables. Without root the latter
  * cannot be seen: while the kernel has legacy iptables at all, they count as there.
- *
- * @throws {NetlinkError} If the kernel refuses the dump.
  */
-export function natChains(options: { namespace?: string | undefined } = {}): NatChains {
-  const families = new Set<number>();
-  const socket = new NetlinkSocket({
-    protocol: NETLINK_NETFILTER,
-    namespace: options.namespace,
-    receiveTimeoutMs: RECEIVE_TIMEOUT_MS,
-  });
-  try {
-    request(socket);
-    for (let more = true; more; ) more = readPage(socket, families);
-  } finally {
-    socket.close();
+export class NatProbe {
+  readonly #namespace: string | undefined;
+  /** Kept open: closing waits while a ruleset is loaded, seconds with large sets (`nft_rcv_nl_event` of nf_tables_api.c). */
+  #socket: NetlinkSocket | null = null;
+
+  constructor(options: { namespace?: string | undefined } = {}) {
+    this.#namespace = options.namespace;
   }
-  const has = (family: number): boolean => families.has(family) || families.has(NFPROTO_INET);
-  return {
-    ipv4: has(AF_INET) || hasLegacyTable(options.namespace, 'ip_tables_names'),
-    ipv6: has(AF_INET6) || hasLegacyTable(options.namespace, 'ip6_tables_names'),
-  };
+
+  /** @throws {NetlinkError} If the kernel refuses the dump. */
+  probe(): NatChains {
+    const families = this.#dumpFamilies();
+    const has = (family: number): boolean => families.has(family) || families.has(NFPROTO_INET);
+    return {
+      ipv4: has(AF_INET) || hasLegacyTable(this.#namespace, 'ip_tables_names'),
+      ipv6: has(AF_INET6) || hasLegacyTable(this.#namespace, 'ip6_tables_names'),
+    };
+  }
+
+  close(): void {
+    this.#socket?.close();
+    this.#socket = null;
+  }
+
+  #dumpFamilies(): ReadonlySet<number> {
+    const families = new Set<number>();
+    this.#socket ??= new NetlinkSocket({
+      protocol: NETLINK_NETFILTER,
+      namespace: this.#namespace,
+      receiveTimeoutMs: RECEIVE_TIMEOUT_MS,
+    });
+    try {
+      request(this.#socket);
+      for (let more = true; more; ) more = readPage(this.#socket, families);
+    } catch (error) {
+      // What is left of this dump would be taken for the next one.
+      this.close();
+      throw error;
+    }
+    return families;
+  }
 }
 
 function request(socket: NetlinkSocket): void {
@@ -74,7 +96,9 @@ function readPage(socket: NetlinkSocket, families: Set<number>): boolean {
   const view = new DataView(page.buffer, 0, length);
   for (let at = 0; at + MESSAGE_HEADER_BYTES <= length; ) {
     const messageLength = view.getUint32(at, true);
-    if (messageLength < MESSAGE_HEADER_BYTES || at + messageLength > length) return false;
+    if (messageLength < MESSAGE_HEADER_BYTES || at + messageLength > length) {
+      throw new NetlinkError('dump of the chains', EBADMSG);
+    }
     const type = view.getUint16(at + 4, true);
     if (type === NLMSG_DONE) return false;
     if (type === NLMSG_ERROR) {
