@@ -105,7 +105,7 @@ describe('NetlinkKernel', () => {
   it('V3 liveness: a look at the hooks does not hold the loop while another program flushes the table', async () => {
     const inside = ['netns', 'exec', namespace];
     ip(...inside, 'iptables', '-A', 'FORWARD', '-m', 'conntrack', '--ctstate', 'ESTABLISHED');
-    const flows = 200_000;
+    const flows = Math.min(200_000, kernel.countMax() - 100);
     await fill(kernel, flows);
     const flushed = once(spawn('ip', [...inside, 'conntrack', '-F']), 'exit');
     await expect.poll(() => kernel.count(), { interval: 1 }).toBeLessThan(flows);
