@@ -53,6 +53,13 @@ describe('TrackingProbe', () => {
     probe.close();
   });
 
+  it('waits for a place in the queue of commands', async () => {
+    place.track();
+    const probes = Array.from({ length: commands.freePlaces + 2 }, () => open(AF_INET));
+    expect(await Promise.all(probes.map((probe) => probe.probe()))).not.toContain(false);
+    for (const probe of probes) probe.close();
+  });
+
   it('sends nothing on descriptors that were closed meanwhile', async () => {
     const probe = open(AF_INET);
     const tracked = probe.probe();
@@ -95,6 +102,18 @@ describe('NatProbe', () => {
     chains();
     chains();
     expect(close).not.toHaveBeenCalled();
+  });
+
+  it('asks by one socket, however often', () => {
+    const send = vi.spyOn(NetlinkSocket.prototype, 'send');
+    chains();
+    chains();
+    expect(new Set(send.mock.contexts).size).toBe(1);
+  });
+
+  it('does not take a page of zeros for a ruleset without chains', () => {
+    vi.spyOn(NetlinkSocket.prototype, 'receive').mockReturnValueOnce(64);
+    expect(chains).toThrow('dump of the chains');
   });
 
   it('does not take the rest of a dump that failed for the next one', () => {

@@ -204,6 +204,20 @@ describe('K15 hooks', () => {
     expect(reasonOf(fw2)).toBeNull();
   });
 
+  it('K15 room and hooks: looks that fail keep no node from being ready, and are repeated', async () => {
+    const cluster = await activeCluster();
+    const fw2 = cluster.node('fw2');
+    fw2.kill();
+    const hooks = vi.spyOn(fw2.kernel, 'hooks').mockRejectedValue(new Error('no answer'));
+    await fw2.start();
+    cluster.node('fw1').kernel.born(flowOf());
+    await cluster.clock.advance(10_000);
+    expect(reasonOf(fw2)).toBeNull();
+    hooks.mockResolvedValue({ ipv4: off, ipv6: off });
+    await cluster.clock.advance(2_000);
+    expect(reasonOf(fw2)).toMatch(/tracks no IPv4 connections/);
+  });
+
   it('K15 room and hooks: a NAT chain is asked for only while the table has translated flows of the family', async () => {
     const cluster = await activeCluster();
     const [fw1, fw2] = [cluster.node('fw1'), cluster.node('fw2')];
