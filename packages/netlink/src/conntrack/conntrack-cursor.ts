@@ -70,6 +70,8 @@ export class ConntrackCursor {
   interrupted = false;
   /** Skips messages that answer another request than this one; null shows all. */
   wantedSequence: number | null = null;
+  /** Skips entries that are not in this zone, in either direction; null shows all. */
+  wantedZone: number | null = null;
 
   #source: DatagramSource;
   readonly #handlers: CursorHandlers;
@@ -152,6 +154,8 @@ export class ConntrackCursor {
       this.#skip();
       return false;
     }
+    const zone = this.wantedZone;
+    if (zone !== null && this.entry.zone !== zone && this.entry.replyZone !== zone) return false;
     this.sequence = view.getUint32(at + 8, true);
     this.portId = view.getUint32(at + 12, true);
     this.kind = kindOf(message, flags);

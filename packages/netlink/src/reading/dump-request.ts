@@ -7,7 +7,7 @@ import {
 import type { MessageWriter } from '../socket/message-writer.ts';
 import { NLM_F_DUMP, NLM_F_REQUEST } from '../socket/netlink-protocol.ts';
 
-/** Which entries the kernel puts into a dump; it does so itself, for nothing. */
+/** Selects the entries of a dump. */
 export interface DumpFilter {
   /** 2 (AF_INET) or 10 (AF_INET6); default both. */
   readonly family?: number;

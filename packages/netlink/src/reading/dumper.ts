@@ -113,7 +113,7 @@ export class Dumper {
       return Promise.reject(new NetlinkOptionError('zone', '1 to 65535', zone));
     }
     const write = (sequence: number): void => writeDumpRequest(this.#writer, sequence, filter);
-    return this.#start(write, { onEntries, onExpectation: () => undefined });
+    return this.#start(write, { onEntries, onExpectation: () => undefined }, zone);
   }
 
   /**
@@ -131,12 +131,15 @@ export class Dumper {
   #start(
     write: (sequence: number) => void,
     handlers: Pick<RunningDump, 'onEntries' | 'onExpectation'>,
+    zone: number | null = null,
   ): Promise<DumpResult> {
     if (this.#closed !== null) return Promise.reject(this.#closed);
     if (this.#running !== null) return Promise.reject(new DumpBusyError('a dump is running'));
     this.#sequence = (this.#sequence % 0xffffffff) + 1;
     // Pages of a dump that failed half-way may still come; they are skipped.
     this.#cursor.wantedSequence = this.#sequence;
+    // Older kernels, such as 6.1, ignore the zone of a request.
+    this.#cursor.wantedZone = zone;
     this.#cursor.interrupted = false;
     return new Promise((resolve, reject) => {
       this.#running = {

@@ -1,6 +1,6 @@
 import { ConntrackCursor, type ExpectationHandler } from '../conntrack/conntrack-cursor.ts';
 import { CtGroup, ExpectationGroup } from '../conntrack/ctnetlink-protocol.ts';
-import { ChannelClosedError } from '../errors.ts';
+import { ChannelClosedError, NetlinkError } from '../errors.ts';
 import type { NetlinkMetrics } from '../metrics.ts';
 import { type EventListenerOptions, eventListenerOptions } from '../options.ts';
 import { MessageWriter } from '../socket/message-writer.ts';
@@ -64,17 +64,10 @@ export class EventListener {
     const options = eventListenerOptions(given);
     const { paceMsMin, paceMsMax, paceEvents } = options;
     this.#dependencies = dependencies;
-    this.#socket = new NetlinkSocket({
-      protocol: NETLINK_NETFILTER,
-      namespace: options.namespace,
-      receiveBufferBytes: options.receiveBufferBytes,
-      receiveTimeoutMs: RECEIVE_TIMEOUT_MS,
-      filter: eventFilter(options),
-      groups: [
-        ...Object.values(CtGroup),
-        ...(dependencies.onExpectation ? Object.values(ExpectationGroup) : []),
-      ],
-    });
+    this.#socket = openSocket(options, [
+      ...Object.values(CtGroup),
+      ...(dependencies.onExpectation ? Object.values(ExpectationGroup) : []),
+    ]);
     this.portId = this.#socket.portId;
     this.#reader = new DatagramReader(
       {
@@ -179,5 +172,22 @@ export class EventListener {
     this.#shown = shown;
     this.#malformed = malformed;
     this.#fullWaits = fullWaits;
+  }
+}
+
+/** A filter that exceeds net.core.optmem_max (20 KiB on Linux 6.1) gets ENOMEM. It is tried again with half of its prefixes. */
+function openSocket(options: EventListenerOptions, groups: readonly number[]): NetlinkSocket {
+  const { namespace, receiveBufferBytes, ignorePrefixes } = options;
+  try {
+    return new NetlinkSocket({
+      ...{ protocol: NETLINK_NETFILTER, namespace, receiveBufferBytes, groups },
+      receiveTimeoutMs: RECEIVE_TIMEOUT_MS,
+      filter: eventFilter(options),
+    });
+  } catch (error) {
+    const isTooLarge = error instanceof NetlinkError && error.errnoName === 'ENOMEM';
+    if (!isTooLarge || ignorePrefixes.length === 0) throw error;
+    const half = ignorePrefixes.slice(0, ignorePrefixes.length >> 1);
+    return openSocket({ ...options, ignorePrefixes: half }, groups);
   }
 }

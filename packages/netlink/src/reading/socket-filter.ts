@@ -7,6 +7,8 @@ const Opcode = {
   loadHalf: 0x28,
   loadByte: 0x30,
   loadHalfAtX: 0x48,
+  loadScratch: 0x60,
+  storeScratch: 0x02,
   setA: 0x00,
   setX: 0x01,
   and: 0x54,
@@ -112,12 +114,30 @@ function prefixPart(prefixes: readonly FilterPrefix[]): Instruction[] {
   ] as const) {
     const block: Instruction[] = [];
     for (const prefix of prefixes.filter((it) => it.bytes.length === bytes)) {
-      const both = [layout.source, layout.destination].flatMap((at) => dropIfWithin(at, prefix));
+      const both = [0, bytes / 4].flatMap((scratch) => dropIfWithin(scratch, prefix));
       if (blocks.length + block.length + both.length < PREFIX_INSTRUCTIONS_MAX) block.push(...both);
     }
-    if (block.length > 0) blocks.push(...ofFamily(family, block));
+    if (block.length === 0) continue;
+    blocks.push(...ofFamily(family, [...storeAddresses(layout, bytes), ...block]));
   }
   return blocks;
+}
+
+/**
+ * Copies source and destination into the scratch words, from 0 on. A filter counts against net.core.optmem_max with the size of
+ * its translation to eBPF, where a load from the message takes about a dozen instructions and one from a scratch word takes one.
+ */
+function storeAddresses(
+  layout: { source: number; destination: number },
+  bytes: number,
+): Instruction[] {
+  const offsets = [layout.source, layout.destination].flatMap((start) =>
+    Array.from({ length: bytes / 4 }, (_, word) => start + 4 * word),
+  );
+  return offsets.flatMap((offset, scratch) => [
+    instruction(Opcode.loadWord, offset),
+    instruction(Opcode.storeScratch, scratch),
+  ]);
 }
 
 /** Runs the block for messages of that family alone. */
@@ -131,13 +151,13 @@ function ofFamily(family: number, block: readonly Instruction[]): Instruction[] 
   ];
 }
 
-/** Drops what has, at that offset, an address within the prefix; compared word by word. */
-function dropIfWithin(offset: number, { bytes, bits }: FilterPrefix): Instruction[] {
+/** Drops the message if the address that begins at this scratch word is within the prefix; compared word by word. */
+function dropIfWithin(scratch: number, { bytes, bits }: FilterPrefix): Instruction[] {
   const view = new DataView(bytes.buffer, bytes.byteOffset);
   const words: Instruction[][] = [];
   for (let left = bits, at = 0; left > 0; left -= 32, at += 4) {
     const mask = left >= 32 ? 0xffffffff : (-1 << (32 - left)) >>> 0;
-    const load = instruction(Opcode.loadWord, offset + at);
+    const load = instruction(Opcode.loadScratch, scratch + at / 4);
     const value = (view.getUint32(at) & mask) >>> 0;
     const isWhole = mask === 0xffffffff;
     words.push(isWhole ? [load] : [load, instruction(Opcode.and, mask)], [compare(value, 0, 0)]);

@@ -221,6 +221,20 @@ describe('the filter of addresses and zones', () => {
     expect(events.map(({ entry }) => entry.family)).toEqual([10, 10, 2, 2]);
   });
 
+  it('keeps the first prefixes of a list that is too long for net.core.optmem_max', async () => {
+    // The default of Linux 6.1, where the setting does not exist in a namespace.
+    net.router.run('sysctl -qew net.core.optmem_max=20480');
+    const many = Array.from({ length: 1024 }, (_, index) => prefix(`fd09::${index + 1}`, 128));
+    const { events } = listen({ ignorePrefixes: many });
+    await heard([
+      make('fd09::1', 'fd07::1'),
+      make('fd07::1', 'fd09::17'),
+      make('fd08::1', 'fd07::1'),
+    ]);
+    const seen = events.map(({ entry }) => formatAddress(entry.family, entry.originalSource));
+    expect(seen).toEqual(['fd08::1', 'fd08::1']);
+  });
+
   it('lets flows of the wanted zones through, and those that do not say', async () => {
     const { events } = listen({ zones: [3, 5] });
     await heard([3, 4, 5, 0].map((zone) => make('10.9.0.1', '10.9.0.2', zone)));
