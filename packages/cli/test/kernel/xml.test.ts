@@ -148,20 +148,42 @@ async function ownLines(line: (flow: ReturnType<typeof viewFlow>) => string): Pr
 it('flows as XML are those of conntrackd -i -x, for every protocol and attribute', async () => {
   const command = `conntrackd -C ${configuration} -i -x`;
   await vi.waitFor(() => expect(linesOf(command)).toHaveLength(flows.length), 10_000);
-  // The library takes SCTP's states for TCP's.
+  // The library takes the states of SCTP and DCCP for TCP's.
   const theirs = linesOf(command).map((line) =>
-    line.includes('"sctp"') ? line.replace('FIN_WAIT', 'ESTABLISHED') : line,
+    line.replace(/("sctp".*)FIN_WAIT/, '$1ESTABLISHED').replace(/("dccp".*)FIN_WAIT/, '$1OPEN'),
   );
   expect(await ownLines(flowXml)).toEqual(theirs);
 });
 
+/** Timeouts run down between two readings, so `own` is read between two runs of the command and its timeouts must lie between theirs. */
+async function expectLinesOf(command: string, timeout: RegExp, own: () => Promise<string[]>) {
+  const split = (lines: string[]) =>
+    lines
+      .map((line) => ({
+        text: line.replace(timeout, 'T'),
+        seconds: Number(timeout.exec(line)?.[0]),
+      }))
+      .sort((a, b) => (a.text < b.text ? -1 : 1));
+  const [before, ours, after] = [
+    split(linesOf(command)),
+    split(await own()),
+    split(linesOf(command)),
+  ];
+  expect(ours.map(({ text }) => text)).toEqual(before.map(({ text }) => text));
+  for (const [at, { text, seconds }] of ours.entries()) {
+    expect(seconds, text).toBeLessThanOrEqual(before[at]!.seconds);
+    expect(seconds, text).toBeGreaterThanOrEqual(after[at]!.seconds);
+  }
+}
+
 it('expectations as XML are those of conntrack -L expect', async () => {
-  const found = await kernel.dumpExpectations();
-  const own = found.map((it) => expectationXml(viewExpectation(it, null)));
-  expect(own).toHaveLength(1);
-  expect(own).toEqual(linesOf('conntrack -L expect -o xml'));
+  await expectLinesOf('conntrack -L expect -o xml', /(?<=<timeout>)\d+/, async () => {
+    const found = await kernel.dumpExpectations();
+    expect(found).toHaveLength(1);
+    return found.map((it) => expectationXml(viewExpectation(it, null)));
+  });
 });
 
 it('flows as lines are those of conntrack -L', async () => {
-  expect(await ownLines(flowLine)).toEqual(linesOf('conntrack -L'));
+  await expectLinesOf('conntrack -L', /(?<=^\w+ +\d+ )\d+/, () => ownLines(flowLine));
 });
