@@ -60,10 +60,9 @@ export class Topology {
       namespaces.create('a'),
       namespaces.create('b'),
     ]);
-    await wires.sysctl({
-      'net.bridge.bridge-nf-call-iptables': 0,
-      'net.bridge.bridge-nf-call-ip6tables': 0,
-    });
+    // These settings exist only while br_netfilter is loaded; without it, bridges do not filter.
+    const unfiltered = ['iptables', 'ip6tables'].map((it) => `net.bridge.bridge-nf-call-${it}=0`);
+    await wires.exec('sysctl', ['--quiet', '--ignore', '--write', ...unfiltered]);
     await wires.ip(
       BRIDGES.flatMap((bridge) => [
         `link add ${bridge} type bridge mcast_snooping 0 forward_delay 0`,
