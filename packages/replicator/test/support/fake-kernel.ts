@@ -32,13 +32,14 @@ type Message =
 const probe = new FlowKeyProbe();
 const originalKey = (flow: FlowFields): string => probe.set(flow).text();
 
-function replyKey(flow: FlowFields): string {
+/** The flow's reply tuple as an original one. */
+function inverseOf(flow: FlowFields): FlowRecord {
   const inverse = new FlowRecord();
   inverse.copyKeyFrom(flow);
   inverse.originalSource.set(flow.replySource);
   inverse.originalDestination.set(flow.replyDestination);
   inverse.originalL4 = flow.replyL4;
-  return probe.set(inverse).text();
+  return inverse;
 }
 
 function copyOf(flow: FlowFields): FlowRecord {
@@ -108,7 +109,7 @@ export class FakeKernel implements Kernel {
   ): Promise<void> {
     await Promise.resolve();
     flows.forEach((flow, position) => {
-      const entry = by === 'original' ? this.#byTuple(originalKey(flow)) : this.#byReply(flow);
+      const entry = by === 'original' ? this.#byTuple(flow) : this.#byReply(flow);
       if (entry !== undefined) found(position, copyOf(entry));
     });
   }
@@ -280,13 +281,16 @@ export class FakeKernel implements Kernel {
   }
 
   #byReply(flow: FlowFields): FlowRecord | undefined {
-    return this.#byTuple(replyKey(flow));
+    return this.#byTuple(inverseOf(flow));
   }
 
   /** The kernel finds a flow by either of its tuples, whichever it is asked for (nf_conntrack_find_get). */
-  #byTuple(wanted: string): FlowRecord | undefined {
-    const entry = this.entries.get(wanted);
-    return entry ?? [...this.entries.values()].find((it) => replyKey(it) === wanted);
+  #byTuple(tuple: FlowFields): FlowRecord | undefined {
+    const wanted = originalKey(tuple);
+    // Ports first: making the key of every entry is slow.
+    const isReply = (it: FlowRecord) =>
+      it.replyL4 === tuple.originalL4 && originalKey(inverseOf(it)) === wanted;
+    return this.entries.get(wanted) ?? [...this.entries.values()].find(isReply);
   }
 
   #execute(message: Message): number {
@@ -295,7 +299,7 @@ export class FakeKernel implements Kernel {
     }
     const { verb, flow } = message;
     const key = originalKey(flow);
-    const entry = this.#byTuple(key);
+    const entry = this.#byTuple(flow);
     this.log.push(`${verb} ${flow.originalL4 >>> 16}`);
     const refused = this.refuses(verb, flow);
     if (refused !== 0) return refused;
