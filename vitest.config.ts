@@ -1,4 +1,4 @@
-import { defineConfig } from 'vitest/config';
+import { defineConfig, type TestProjectConfiguration } from 'vitest/config';
 
 /** Against tests that hang: a busy machine must not end one that only takes its time. */
 const patient = {
@@ -11,22 +11,63 @@ const patient = {
 /** By itself vitest leaves a core to itself, of two. */
 const onAllCores = { maxWorkers: '100%' };
 
+/** Each file may use all cores. */
+const simulated = { fileParallelism: false, testTimeout: 900_000 };
+
+/** The tests that follow the Raft algorithm, and do not merely run through it. `core-alone` runs the built package. */
+const CORE = [
+  'packages/raft-ts/test/{paper,golden,bugs}/**/*.test.ts',
+  'packages/raft-ts/test/unit/core-!(alone).test.ts',
+];
+const LOAD = ['testcase/{churn,overload,standby-stopped,failover-100k}.test.ts'];
+const SOAK = ['failover/soak.test.ts'];
+const BROKEN_RULES = ['packages/raft-ts/test/sim/broken-rules.test.ts'];
+
+/** Tests with whole firewalls, one file at a time. The patterns are below `packages/lab/test`. */
+function lab(
+  name: string,
+  include: readonly string[],
+  exclude: readonly string[] = [],
+): TestProjectConfiguration {
+  const below = (pattern: string): string => `packages/lab/test/${pattern}`;
+  return {
+    test: {
+      name,
+      include: include.map(below),
+      exclude: exclude.map(below),
+      expect: patient.expect,
+      pool: 'forks',
+      fileParallelism: false,
+      testTimeout: 300_000,
+      hookTimeout: 300_000,
+    },
+  };
+}
+
 /** Tests of one package import its sources; other packages are seen as built, so `npm run build` comes first. */
 export default defineConfig({
   test: {
+    // For `--project core --coverage`.
+    coverage: {
+      provider: 'v8',
+      include: ['packages/raft-ts/src/core/**/*.ts'],
+      // Types alone, and exports.
+      exclude: ['packages/raft-ts/src/core/{index,message,ready}.ts'],
+      reporter: ['text'],
+      reportOnFailure: true,
+      thresholds: { branches: 97, statements: 97, functions: 97, lines: 97 },
+    },
     projects: [
       {
         test: {
           name: 'unit',
-          include: [
-            'packages/*/test/unit/**/*.test.ts',
-            'packages/raft-ts/test/{paper,golden,bugs}/**/*.test.ts',
-            'test/repository/**/*.test.ts',
-          ],
+          include: ['packages/*/test/unit/**/*.test.ts', 'test/repository/**/*.test.ts'],
+          exclude: CORE,
           ...patient,
           ...onAllCores,
         },
       },
+      { test: { name: 'core', include: CORE, ...patient, ...onAllCores } },
       {
         test: {
           name: 'contract',
@@ -53,11 +94,11 @@ export default defineConfig({
         test: {
           name: 'sim',
           include: ['packages/*/test/sim/**/*.test.ts'],
-          // Each file may use all cores.
-          fileParallelism: false,
-          testTimeout: 900_000,
+          exclude: BROKEN_RULES,
+          ...simulated,
         },
       },
+      { test: { name: 'broken-rules', include: BROKEN_RULES, ...simulated } },
       {
         test: {
           name: 'process',
@@ -76,19 +117,19 @@ export default defineConfig({
           ...patient,
           pool: 'forks',
           fileParallelism: false,
-          testTimeout: 120_000,
-        },
-      },
-      {
-        test: {
-          name: 'lab',
-          include: ['packages/lab/test/{testcase,deploy}/**/*.test.ts'],
-          pool: 'forks',
-          fileParallelism: false,
+          // They also run on an emulated CPU, where a daemon takes 20 s to start.
           testTimeout: 300_000,
-          hookTimeout: 120_000,
         },
       },
+      lab('cluster', ['gate/**/*.test.ts']),
+      lab('release', ['release/**/*.test.ts']),
+      lab('record-release', ['release/record.ts']),
+      lab('lab', ['{testcase,deploy}/**/*.test.ts'], LOAD),
+      lab('load', LOAD),
+      lab('failover', ['failover/**/*.test.ts'], SOAK),
+      lab('soak', SOAK),
+      lab('flowtable', ['platform/flowtable.test.ts']),
+      lab('walk', ['walk/**/*.test.ts']),
       {
         test: {
           name: 'package',
@@ -107,24 +148,6 @@ export default defineConfig({
             'packages/lab/test/dashboard/**/*.test.ts',
           ],
           ...patient,
-          pool: 'forks',
-          fileParallelism: false,
-          testTimeout: 300_000,
-          hookTimeout: 120_000,
-        },
-      },
-      {
-        test: {
-          name: 'walk',
-          include: ['packages/lab/test/walk/**/*.test.ts'],
-          pool: 'forks',
-          fileParallelism: false,
-        },
-      },
-      {
-        test: {
-          name: 'failover',
-          include: ['packages/lab/test/failover/**/*.test.ts'],
           pool: 'forks',
           fileParallelism: false,
           testTimeout: 300_000,

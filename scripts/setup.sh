@@ -4,14 +4,16 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-# command -> Debian package
-declare -A NEEDED=(
-  [ip]=iproute2 [sysctl]=procps [keepalived]=keepalived [conntrack]=conntrack [conntrackd]=conntrackd
-  [iptables]=iptables [nft]=nftables [sshd]=openssh-server [ssh]=openssh-client
-  [openssl]=openssl [perl]=perl [promtool]=prometheus [faketime]=faketime
-  [chromium]=chromium [prlimit]=util-linux [mount]=mount [tc]=iproute2
-  [systemd-analyze]=systemd [strace]=strace [lintian]=lintian [groff]=groff-base [mmdebstrap]=mmdebstrap [shellcheck]=shellcheck
-  [dpkg-deb]=dpkg [adduser]=adduser
+source scripts/apt.sh
+
+# COMMAND=PACKAGE
+NEEDED=(
+  ip=iproute2 sysctl=procps keepalived=keepalived conntrack=conntrack conntrackd=conntrackd
+  iptables=iptables nft=nftables sshd=openssh-server ssh=openssh-client
+  openssl=openssl perl=perl promtool=prometheus faketime=faketime
+  chromium=chromium prlimit=util-linux mount=mount tc=iproute2
+  systemd-analyze=systemd strace=strace lintian=lintian groff=groff-base mmdebstrap=mmdebstrap shellcheck=shellcheck
+  dpkg-deb=dpkg adduser=adduser
 )
 PATH="$PATH:/usr/sbin:/sbin"
 
@@ -26,36 +28,6 @@ check_node() {
   node -e 'const [a, b] = process.versions.node.split(".").map(Number);
     process.exit(a > 20 || (a === 20 && b >= 19) ? 0 : 1)' ||
     fail "Node.js $(node --version) is too old: 20.19 or newer is needed"
-}
-
-install_debian_packages() {
-  local command missing=()
-  for command in "${!NEEDED[@]}"; do
-    command -v "$command" >/dev/null || missing+=("${NEEDED[$command]}")
-  done
-  if ((${#missing[@]} == 0)); then
-    say 'Debian packages: all there'
-    return
-  fi
-  command -v apt-get >/dev/null ||
-    fail "these are missing, and there is no apt-get to install them: ${missing[*]}"
-  say "Debian packages: installing ${missing[*]}"
-  apt-get update -qq
-  # In a subshell: its exit takes the policy away, also after an error.
-  (
-    keep_services_stopped
-    DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends \
-      "${missing[@]}" >/dev/null
-  )
-}
-
-# The lab runs its own keepalived and sshd; those of the packages are not to start.
-keep_services_stopped() {
-  local policy=/usr/sbin/policy-rc.d
-  [[ -e $policy ]] && return
-  printf '#!/bin/sh\nexit 101\n' >"$policy"
-  chmod +x "$policy"
-  trap 'rm -f /usr/sbin/policy-rc.d' EXIT
 }
 
 install_npm_packages() {
@@ -107,7 +79,7 @@ attempt() {
 
 [[ $(id -u) -eq 0 ]] || fail 'root is needed: the lab makes network namespaces (run it with sudo)'
 check_node
-install_debian_packages
+install_packages "${NEEDED[@]}"
 install_npm_packages
 build
 check_kernel

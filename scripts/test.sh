@@ -1,75 +1,111 @@
 #!/usr/bin/env bash
-# Sets the machine up and runs all tests, part by part. It stops after the first part that fails.
-# The last line is "N passed, N failed"; the exit code is 0 only if nothing failed.
+# Sets the machine up and runs tests, part by part.
+#   npm test [PART...]            the gate; it stops after the first part that fails
+#   npm run test:long [PART...]   the long tests
+#   ... -- --list                 prints each part and its command
+# The last line is "N passed, N failed, N skipped". The exit status is 0 only if nothing failed.
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit 1
 
+VITEST='node node_modules/vitest/vitest.mjs run'
+
+# Each line is a name and a command. Together they must take less than 20 minutes on 2 cores.
+GATE=(
+  "unit       $VITEST --project unit --project contract"
+  "core       $VITEST --project core --coverage"
+  "sim        $VITEST --project sim"
+  "process    $VITEST --project process"
+  "kernel     $VITEST --project kernel"
+  "cluster    $VITEST --project cluster"
+  "release    $VITEST --project release"
+  "dashboard  $VITEST --project dashboard"
+  "package    $VITEST --project package"
+)
+
+# Each must take less than 25 minutes. RAFTWALL_TEST_LONG raises the numbers of seeds, kills and rounds.
+LONG=(
+  "sim            $VITEST --project sim --project broken-rules"
+  "process        $VITEST --project process"
+  "mutation       $VITEST --project guards --project mutants"
+  "lab            $VITEST --project lab"
+  "load           $VITEST --project load"
+  "failover       $VITEST --project failover"
+  "soak           $VITEST --project soak"
+  "upgrade        $VITEST --project release"
+  "walk           $VITEST --project walk"
+  "debian-kernel  scripts/platforms/debian-kernel.sh $VITEST --project kernel"
+  "flowtable      scripts/platforms/debian-kernel.sh $VITEST --project flowtable"
+  "node-22        scripts/platforms/node.sh 22 $VITEST --project cluster test-case"
+  "node-24        scripts/platforms/node.sh 24 $VITEST --project cluster test-case"
+)
+
 passed=0
 failed=0
+skipped=0
 summary=()
-results=$(mktemp -d)
-trap 'rm -rf "$results"' EXIT
 
-# Prints "PASSED FAILED" of a vitest JSON report. A file that could not even be loaded is a failure.
+# Prints "PASSED FAILED SKIPPED" of a vitest JSON report; zeros if there is none.
 count() {
-  node -e '
-    const { readFileSync } = require("node:fs");
-    let report;
-    try {
-      report = JSON.parse(readFileSync(process.argv[1], "utf8"));
-    } catch {
-      report = { numPassedTests: 0, numFailedTests: 0, testResults: [] };
-    }
-    const unloaded = report.testResults.filter(
-      (file) => file.status === "failed" &&
-        !file.assertionResults.some((test) => test.status === "failed"));
-    console.log(report.numPassedTests, report.numFailedTests + unloaded.length);
-  ' "$1"
+  node -p '
+    const { numPassedTests, numFailedTests, numPendingTests } = require(process.argv[1]);
+    [numPassedTests, numFailedTests, numPendingTests].join(" ")
+  ' "$1" 2>/dev/null || echo 0 0 0
 }
 
-# part NAME PROJECT...
-part() {
-  local name=$1 project options=() begin=$SECONDS code here_passed here_failed
-  shift
-  for project in "$@"; do options+=(--project "$project"); done
+run_part() {
+  local name command begin=$SECONDS code good bad left
+  read -r name command <<<"$1"
   printf '\n=== %s ===\n' "$name"
-  npx vitest run "${options[@]}" --reporter=default --reporter=json \
-    --outputFile.json="$results/$name.json"
+  local report=$RAFTWALL_TEST_REPORTS/$name.json
+  rm -f "$report"
+  $command --reporter=default --reporter=json --outputFile.json="$report"
   code=$?
-  read -r here_passed here_failed < <(count "$results/$name.json")
-  # Errors outside of any test.
-  if ((code != 0 && here_failed == 0)); then here_failed=1; fi
-  passed=$((passed + here_passed))
-  failed=$((failed + here_failed))
-  summary+=("$(printf '%-14s %5d passed %4d failed %6d s' "$name" "$here_passed" "$here_failed" $((SECONDS - begin)))")
-  ((here_failed == 0))
+  read -r good bad left < <(count "$report")
+  # An error outside of any test, or a part that ran no test.
+  if ((bad == 0 && (code != 0 || good == 0))); then bad=1; fi
+  ((passed += good, failed += bad, skipped += left))
+  summary+=("$(printf '%-14s %5d passed %4d failed %4d skipped %6d s' "$name" "$good" "$bad" "$left" $((SECONDS - begin)))")
 }
 
-finish() {
-  printf '\n=== summary ===\n'
-  ((${#summary[@]} == 0)) || printf '%s\n' "${summary[@]}"
-  printf '%d passed, %d failed\n' "$passed" "$failed"
-  ((failed == 0))
-  exit
+# Prints the line of the part with this name.
+find_part() {
+  local part
+  for part in "${parts[@]}"; do
+    if [[ ${part%% *} == "$1" ]]; then echo "$part" && return; fi
+  done
+  echo "There is no part \"$1\". The parts are: ${parts[*]%% *}" >&2
+  return 1
 }
 
-# It installs fresh Debians; nothing else here needs Debian's archive.
-walk() {
-  if mmdebstrap --quiet --simulate --variant=apt bookworm /dev/null >/dev/null 2>&1; then
-    part walk walk
-  else
-    summary+=("$(printf '%-14s left out: Debian'\''s archive cannot be reached' walk)")
-  fi
-}
-
-if ! bash scripts/setup.sh; then
-  failed=1
-  finish
+if [[ ${1:-} == --long ]]; then
+  shift
+  parts=("${LONG[@]}")
+  export RAFTWALL_TEST_LONG=1
+else
+  parts=("${GATE[@]}")
+  unset RAFTWALL_TEST_LONG
 fi
-# Takes two minutes and writes a document.
-mutants=()
-[ "${RAFTWALL_TEST_LONG:-}" != 1 ] || mutants=(mutants)
-part unit unit contract guards "${mutants[@]}" && part sim sim && part process process && part kernel kernel && part lab lab &&
-  part dashboard dashboard &&
-  part failover failover && part package package && walk
-finish
+if [[ ${1:-} == --list ]]; then
+  printf '%s\n' "${parts[@]}"
+  exit
+fi
+chosen=()
+for name in "$@"; do chosen+=("$(find_part "$name")") || exit 2; done
+(($# > 0)) || chosen=("${parts[@]}")
+
+# The JSON reports have the time of every test.
+export RAFTWALL_TEST_REPORTS=$PWD/test-reports
+mkdir -p "$RAFTWALL_TEST_REPORTS"
+if bash scripts/setup.sh; then
+  SECONDS=0
+  for part in "${chosen[@]}"; do
+    run_part "$part"
+    [[ $failed -eq 0 || -v RAFTWALL_TEST_LONG ]] || break
+  done
+  printf '\n=== summary: %d s after set-up ===\n' "$SECONDS"
+  printf '%s\n' "${summary[@]}"
+else
+  failed=1
+fi
+printf '%d passed, %d failed, %d skipped\n' "$passed" "$failed" "$skipped"
+((failed == 0))

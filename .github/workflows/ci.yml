@@ -12,7 +12,7 @@ concurrency:
 jobs:
   everything:
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    timeout-minutes: 30
     container:
       image: node:20-bookworm
       # Network namespaces, mounts, and connection tracking of its own.

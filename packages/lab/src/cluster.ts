@@ -4,7 +4,7 @@ import { ClusterAuthority } from './cluster-authority.ts';
 import { LabError } from './errors.ts';
 import { Firewall } from './firewall.ts';
 import { NamespaceSet } from './namespace.ts';
-import type { StatusView, VrrpMode } from './raftwall-daemon.ts';
+import type { RaftTiming, StatusView, VrrpMode } from './raftwall-daemon.ts';
 import type { RulesetOptions } from './ruleset.ts';
 import { Timeline } from './timeline.ts';
 import { Topology } from './topology.ts';
@@ -21,6 +21,8 @@ export interface ClusterOptions {
   readonly replication?: boolean;
   /** Default `follow`. */
   readonly mode?: VrrpMode;
+  /** `cluster.timing` of raftwalld's configuration. Default `default`. */
+  readonly timing?: RaftTiming;
   /** Whether the members prove by certificates who they are. Default false. */
   readonly tls?: boolean;
   /** What each raftwalld finds in its environment, by its firewall's directory. Default: nothing special. */
@@ -137,29 +139,30 @@ export class Cluster {
   /**
    * Starts all daemons so that one firewall holds the virtual addresses and all are ready: the first one, but in `strict` the one
    * that leads.
+   * @param readySeconds how long they may take to become ready
    */
-  async start(): Promise<void> {
+  async start(readySeconds = READY_SECONDS): Promise<void> {
     for (const firewall of this.firewalls) firewall.startRaftwall();
     this.witness?.start();
-    if (this.#options.mode === 'strict') await this.#startStrict();
-    else await this.#startFirst();
+    if (this.#options.mode === 'strict') await this.#startStrict(readySeconds);
+    else await this.#startFirst(readySeconds);
     const ready = this.#replication ? ', all members are ready' : '';
     this.timeline.note(`${this.firewalls.length} firewalls run${ready}`);
   }
 
-  async #startFirst(): Promise<void> {
+  async #startFirst(readySeconds: number): Promise<void> {
     const [first, ...others] = this.firewalls;
     first!.startKeepalived();
     await first!.keepalived.waitForState('MASTER');
-    await this.waitReady();
+    await this.waitReady(readySeconds);
     if (this.#options.mode === 'lead') await this.#waitCalm(first!);
     // The others only now: the first one that is ready has the higher priority and would take over.
     for (const firewall of others) firewall.startKeepalived();
     await Promise.all(others.map((firewall) => firewall.keepalived.waitForState('BACKUP')));
   }
 
-  async #startStrict(): Promise<void> {
-    await this.waitReady();
+  async #startStrict(readySeconds: number): Promise<void> {
+    await this.waitReady(readySeconds);
     for (const firewall of this.firewalls) firewall.startKeepalived();
     const holder = await this.waitActive();
     const others = this.firewalls.filter((firewall) => firewall !== holder);
@@ -231,10 +234,14 @@ export class Cluster {
     if (!keep) rmSync(this.directory, { recursive: true, force: true });
   }
 
-  #makeWitness(members: number, { rules, twoPairs = false }: ClusterOptions): Witness {
+  #makeWitness(members: number, options: ClusterOptions): Witness {
+    const { rules, twoPairs = false, timing = 'default' } = options;
     const directory = join(this.directory, `fw${members}`);
     const ipv6 = rules?.ipv6 ?? false;
-    return new Witness({ index: members, members, directory, ipv6, twoPairs }, this.topology);
+    return new Witness(
+      { index: members, members, directory, ipv6, twoPairs, timing },
+      this.topology,
+    );
   }
 
   #makeFirewall(index: number, isJoining: boolean): Firewall {
@@ -243,6 +250,7 @@ export class Cluster {
       {
         ...{ index, members: this.#founders, join: isJoining },
         mode: options.mode ?? 'follow',
+        timing: options.timing ?? 'default',
         tls: this.authority?.issue(`fw${index}`) ?? null,
         environment: options.environment ?? (() => ({})),
         directory: join(this.directory, `fw${index}`),

@@ -6,7 +6,7 @@ import { AddressWatch } from './address-watch.ts';
 import type { TlsFiles } from './cluster-authority.ts';
 import { KeepalivedDaemon } from './keepalived-daemon.ts';
 import { killNow, type Namespace } from './namespace.ts';
-import { RaftwallDaemon, type VrrpMode } from './raftwall-daemon.ts';
+import { type RaftTiming, RaftwallDaemon, type VrrpMode } from './raftwall-daemon.ts';
 import {
   applyRuleset,
   type InvalidCounters,
@@ -24,6 +24,7 @@ export interface FirewallOptions {
   /** It has no say before the others have added it. */
   readonly join: boolean;
   readonly mode: VrrpMode;
+  readonly timing: RaftTiming;
   /** null: the members trust their link. */
   readonly tls: TlsFiles | null;
   /** What its raftwalld finds in its environment, by its directory. */
@@ -79,7 +80,7 @@ export class Firewall extends EventEmitter<FirewallEvents> {
     this.directory = options.directory;
     this.#options = options;
     this.#topology = topology;
-    const { index, members, join: isJoining, mode, tls } = options;
+    const { index, members, join: isJoining, mode, timing, tls } = options;
     const runDirectory = join(options.directory, 'run');
     const stateDirectory = join(options.directory, 'keepalived');
     const { dataDirectory } = this;
@@ -94,7 +95,7 @@ export class Firewall extends EventEmitter<FirewallEvents> {
     });
     this.raftwall = new RaftwallDaemon({
       ...{ index, members, ipv6, twoPairs, capture: options.capture, kernel: options.kernel },
-      ...{ node: options.node, witness: false, join: isJoining, mode, tls },
+      ...{ node: options.node, witness: false, join: isJoining, mode, timing, tls },
       environment: options.environment(options.directory),
       ...{ runDirectory, dataDirectory, stateDirectory },
     });

@@ -15,7 +15,7 @@ export {
   RootNeededError,
   TimedOutError,
 } from './errors.ts';
-export { faults } from './faults/catalogue.ts';
+export { faultFamilies, faults } from './faults/catalogue.ts';
 export type { Fault, Mend, Scene, VictimRole } from './faults/fault.ts';
 export { frozenDaemon } from './faults/frozen-daemon.ts';
 export { breakableCluster, breakInside } from './faults/injected-faults-file.ts';
@@ -23,9 +23,15 @@ export { admit, changeMembers, memberAddress, readmit } from './faults/readmissi
 export { Firewall, type FirewallEvents, type FirewallOptions } from './firewall.ts';
 export { seedFlows } from './flow-seeder.ts';
 export { ManagedProcess, type ManagedProcessOptions } from './managed-process.ts';
-export { type CellOptions, type CellResult, measureCell, shortcomings } from './matrix/cell.ts';
+export {
+  type CellOptions,
+  type CellResult,
+  measureCell,
+  measureFault,
+  shortcomings,
+} from './matrix/cell.ts';
 export { Namespace, NamespaceSet, sweepOrphans } from './namespace.ts';
-export { buildOlderTree, newestRelease } from './older-tree.ts';
+export { buildOlderTree, hasCommit } from './older-tree.ts';
 export type { StatusView, VrrpMode } from './raftwall-daemon.ts';
 export { applyRuleset, type InvalidCounters, type RulesetOptions } from './ruleset.ts';
 export { schedule } from './soak/schedule.ts';

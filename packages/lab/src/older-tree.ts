@@ -23,17 +23,16 @@ export async function buildOlderTree(
   linkModules(join(ROOT, 'node_modules'), join(directory, 'node_modules'));
   const compiler = join(ROOT, 'node_modules/typescript/bin/tsc');
   const projects = packages.map((name) => join(directory, 'packages', name));
-  await run(process.execPath, [compiler, '-b', ...projects], { timeoutMs: BUILD_MS });
+  // Its types were checked when it was committed.
+  await run(process.execPath, [compiler, '-b', '--noCheck', ...projects], { timeoutMs: BUILD_MS });
 }
 
-/**
- * The newest tagged version that this tree comes from; without any tag the commit that is given; null if this is no checkout that has it.
- */
-export async function newestRelease(otherwise: string): Promise<string | null> {
-  const git = (...args: string[]) => run('git', ['-C', ROOT, ...args]).catch(() => '');
-  const tag = (await git('describe', '--tags', '--abbrev=0')).trim();
-  const found = await git('rev-parse', '--verify', `${tag || otherwise}^{commit}`);
-  return found.trim() || null;
+/** Whether this checkout has the commit; a shallow clone or an unpacked archive may not. */
+export function hasCommit(commit: string): Promise<boolean> {
+  return run('git', ['-C', ROOT, 'cat-file', '-e', `${commit}^{commit}`]).then(
+    () => true,
+    () => false,
+  );
 }
 
 /** Everything that is installed, but the packages of this repository: those are the older tree's own. */

@@ -22,6 +22,9 @@ const RETRY_EXIT_CODES: ReadonlySet<number | null> = new Set([3, 4]);
 /** Which of VRRP and Raft decides who carries the traffic. */
 export type VrrpMode = 'follow' | 'lead' | 'strict';
 
+/** Raft's timers. */
+export type RaftTiming = 'default' | 'fast' | 'slow';
+
 /** How one firewall's raftwalld is set up. */
 export interface RaftwallOptions {
   readonly index: number;
@@ -30,6 +33,7 @@ export interface RaftwallOptions {
   /** A member that has no say before the others have added it. */
   readonly join: boolean;
   readonly mode: VrrpMode;
+  readonly timing: RaftTiming;
   /** null: the members trust their link. */
   readonly tls: TlsFiles | null;
   /** What its process finds in its environment beside what everybody has. */
@@ -117,16 +121,23 @@ export class RaftwallDaemon {
     return join(this.#options.runDirectory, 'raftwall.sock');
   }
 
-  /** Writes the configuration and starts; ready is another matter, see {@link waitReady}.
-   * @param isJoining as a member that the others have added; by default as it is set up */
-  start(namespace: Namespace, isJoining = this.#options.join): void {
-    const { runDirectory, dataDirectory, stateDirectory, environment } = this.#options;
+  /** Makes its directories and writes its configuration. @returns the file */
+  configure(isJoining = this.#options.join): string {
+    const { runDirectory, dataDirectory, stateDirectory } = this.#options;
     for (const directory of [runDirectory, dataDirectory, stateDirectory]) {
       mkdirSync(directory, { recursive: true });
     }
     const configFile = join(runDirectory, 'raftwall.yaml');
     const options = { ...this.#options, join: isJoining };
     writeFileSync(configFile, stringify(raftwallConfig(options, this.socket)));
+    return configFile;
+  }
+
+  /** Writes the configuration and starts; ready is another matter, see {@link waitReady}.
+   * @param isJoining as a member that the others have added; by default as it is set up */
+  start(namespace: Namespace, isJoining = this.#options.join): void {
+    const { runDirectory, environment } = this.#options;
+    const configFile = this.configure(isJoining);
     const [file = '', ...args] = [
       ...(this.#options.witness ? WITHOUT_CAPABILITIES : []),
       ...[join(this.#tree, RAFTWALLD), '--config', configFile],
@@ -166,21 +177,24 @@ export class RaftwallDaemon {
     }
   }
 
+  /** Reads a path of the API from the socket. @throws {Error} If the answer is not 200, or there is none. */
+  async read(path: string): Promise<string> {
+    return (await readUnixHttp(this.socket, path)).body;
+  }
+
   /** Reads the status straight from the socket. @throws {Error} If there is no answer. */
   async status(): Promise<StatusView> {
-    const { body } = await readUnixHttp(this.socket, '/v1/status');
-    return JSON.parse(body) as StatusView;
+    return JSON.parse(await this.read('/v1/status')) as StatusView;
   }
 
   /** Reads who became active when, as this node has applied it. */
   async activations(): Promise<ActivationView[]> {
-    const { body } = await readUnixHttp(this.socket, '/v1/activations');
-    return JSON.parse(body) as ActivationView[];
+    return JSON.parse(await this.read('/v1/activations')) as ActivationView[];
   }
 
   /** Reads the metrics in Prometheus' text format. */
-  async metrics(): Promise<string> {
-    return (await readUnixHttp(this.socket, '/metrics')).body;
+  metrics(): Promise<string> {
+    return this.read('/metrics');
   }
 
   /** The daemon's own wall clock, as its answers are dated: to the second. */
@@ -234,7 +248,12 @@ function raftwallConfig(options: RaftwallOptions, socket: string): object {
     address: `${firewallAddresses(i + 1).members}:${plan.peerPort}`,
   }));
   return {
-    cluster: { name: 'lab', members, virtualAddresses: allVirtualAddresses(options) },
+    cluster: {
+      name: 'lab',
+      members,
+      timing: options.timing,
+      virtualAddresses: allVirtualAddresses(options),
+    },
     node: {
       id: `fw${options.index}`,
       dataDir: options.dataDirectory,

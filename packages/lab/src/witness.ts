@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Namespace } from './namespace.ts';
-import { RaftwallDaemon } from './raftwall-daemon.ts';
+import { type RaftTiming, RaftwallDaemon } from './raftwall-daemon.ts';
 import type { Topology } from './topology.ts';
 
 /** How the witness of the lab is set up. */
@@ -12,6 +12,7 @@ export interface WitnessOptions {
   readonly directory: string;
   readonly ipv6: boolean;
   readonly twoPairs: boolean;
+  readonly timing: RaftTiming;
 }
 
 /** A machine that only has a wire to the other members, and a raftwalld without any capability (rule V10). */

@@ -22,12 +22,16 @@ import { slowLink } from './slow-link.ts';
 import { synFlood } from './syn-flood.ts';
 import { wipedDisk } from './wiped-disk.ts';
 
-/** All faults, those that say most first. */
-export const faults: readonly Fault[] = [
-  ...[powerLoss, killedDaemon, frozenDaemon, frozenMachine, killedKeepalived],
-  ...[cutLeftLink, downedInterface, removedAddress, splitVrrp],
-  ...[cutMemberLink, cutPair, deafMember, muteMember, slowLink],
-  ...[failedSync, fullDisk, flippedBit, wipedDisk],
-  ...[exhaustedMemory, jumpedClock, expiredCertificate, flushedTable, flushedRuleset],
-  ...[earlyAddresses, eventOverrun, synFlood],
-];
+/** The faults, by the part of a firewall that fails. A soak's seed depends on their order. */
+export const faultFamilies: Readonly<Record<string, readonly Fault[]>> = {
+  process: [powerLoss, killedDaemon, frozenDaemon, frozenMachine, killedKeepalived],
+  vrrp: [cutLeftLink, downedInterface, removedAddress, splitVrrp],
+  'member link': [cutMemberLink, cutPair, deafMember, muteMember, slowLink],
+  storage: [failedSync, fullDisk, flippedBit, wipedDisk],
+  host: [exhaustedMemory, jumpedClock, expiredCertificate],
+  'kernel state': [flushedTable, flushedRuleset, earlyAddresses],
+  overload: [eventOverrun, synFlood],
+};
+
+/** All faults. */
+export const faults: readonly Fault[] = Object.values(faultFamilies).flat();

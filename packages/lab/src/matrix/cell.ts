@@ -68,18 +68,26 @@ export function shortcomings(result: CellResult): readonly string[] {
 export async function measureCell(options: CellOptions): Promise<CellResult> {
   const { fault, mode, timeline = new Timeline() } = options;
   const cluster = await Cluster.create({ ...fault.cluster, mode, timeline });
-  const writers = new WriterWatch(cluster);
   let isKept = true;
   try {
     await fault.prepare?.(cluster);
     await cluster.start();
-    const result = await new Measurement(cluster, writers, options).run();
+    const result = await measureFault(cluster, options);
     isKept = shortcomings(result).length > 0;
     return result;
   } finally {
-    await writers.stop();
     cluster.remove({ keep: isKept });
     if (isKept) timeline.note(`logs and data: ${cluster.directory}`, 'bad');
+  }
+}
+
+/** The same on a running cluster, which must have what the fault needs and no flows of an earlier measurement. */
+export async function measureFault(cluster: Cluster, options: CellOptions): Promise<CellResult> {
+  const writers = new WriterWatch(cluster);
+  try {
+    return await new Measurement(cluster, writers, options).run();
+  } finally {
+    await writers.stop();
   }
 }
 

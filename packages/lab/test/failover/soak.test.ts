@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { soak, Timeline } from '../../src/index.ts';
 
 const { RAFTWALL_SOAK_MINUTES, RAFTWALL_SOAK_SEED, RAFTWALL_TEST_LONG } = process.env;
-const MINUTES = Number(RAFTWALL_SOAK_MINUTES ?? (RAFTWALL_TEST_LONG === '1' ? 60 : 5));
+const MINUTES = Number(RAFTWALL_SOAK_MINUTES ?? (RAFTWALL_TEST_LONG === '1' ? 20 : 5));
 const SEED = Number(RAFTWALL_SOAK_SEED ?? 5);
 /** Behind the last round begun: it mends, becomes ready and agrees. */
 const LAST_ROUND_MINUTES = 4;

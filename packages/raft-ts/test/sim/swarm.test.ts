@@ -4,7 +4,8 @@ import { Swarm } from '../../src/testing/swarm.ts';
 import { describeCoverage, type SwarmTally } from '../../src/testing/swarm-tally.ts';
 import { CompiledSources } from './compiled-sources.ts';
 
-const seeds = Number(process.env['RAFT_SIM_SEEDS'] ?? 10_000);
+const isLong = process.env['RAFTWALL_TEST_LONG'] === '1';
+const seeds = Number(process.env['RAFT_SIM_SEEDS'] ?? (isLong ? 10_000 : 1_000));
 
 /** What must occur besides the faults, so that the runs are known to go where it hurts. */
 const events = [

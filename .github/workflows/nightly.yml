@@ -1,0 +1,52 @@
+# Runs each part of `npm run test:long` in a job of its own, and an hour of random faults with a new seed.
+name: nightly
+on:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
+permissions:
+  contents: read
+jobs:
+  long:
+    name: ${{ matrix.part }}
+    runs-on: ubuntu-24.04
+    # 25 minutes for the part, the rest for set-up.
+    timeout-minutes: 35
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - { part: sim, node: 20 }
+          - { part: process, node: 20 }
+          - { part: mutation, node: 20 }
+          - { part: lab, node: 20 }
+          - { part: load, node: 20 }
+          - { part: failover, node: 20 }
+          - { part: soak, node: 20 }
+          - { part: upgrade, node: 20 }
+          - { part: walk, node: 20 }
+          - { part: debian-kernel, node: 20 }
+          - { part: flowtable, node: 20 }
+          - { part: node-22, node: 22 }
+          - { part: node-24, node: 24 }
+    container:
+      image: node:${{ matrix.node }}-bookworm
+      # Network namespaces, mounts, and connection tracking of its own.
+      options: --privileged
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          # The rolling upgrade begins at an older version.
+          fetch-depth: 0
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - run: npm run test:long ${{ matrix.part }}
+  soak-hour:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 80
+    container:
+      image: node:20-bookworm
+      options: --privileged
+    steps:
+      - uses: actions/checkout@v4
+      - run: bash scripts/setup.sh
+      - run: npm run soak -- --minutes 60 --seed ${{ github.run_number }}

@@ -1,0 +1,16 @@
+import { join } from 'node:path';
+
+export interface Release {
+  readonly version: string;
+  readonly commit: string;
+}
+
+/** Every release, the oldest first. After adding one, run `npm run record-release` and commit its directory. */
+export const releases: readonly Release[] = [
+  { version: '0.1.0', commit: '630aeefe190698763750be6eedf9f2d916ba8bd4' },
+];
+
+/** The directory of a release's recorded names and data. */
+export function fixturesOf({ version }: Release): string {
+  return join(import.meta.dirname, version);
+}

@@ -1,0 +1,87 @@
+import { mkdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, it } from 'vitest';
+import {
+  buildOlderTree,
+  type Cluster,
+  type Firewall,
+  hasCommit,
+  waitFor,
+} from '../../src/index.ts';
+import { Sessions } from '../support/sessions.ts';
+import { tablesAgree } from '../support/tables.ts';
+import { withCluster } from '../support/with-cluster.ts';
+import { releases } from './releases.ts';
+
+/** The last version that knew none of the commands that came with feature level 1. */
+const BEFORE_LEVELS = '6faa90eb3302b3fc44d21a0ee2cdf5788ec29fd9';
+
+const starts = releases.map(({ version, commit }) => ({
+  name: `release ${version}`,
+  commit,
+  checksLiveness: true,
+}));
+// It writes no heartbeat into the track file, so a check of that would move the VIPs.
+if (process.env['RAFTWALL_TEST_LONG'] === '1')
+  starts.push({ name: 'feature level 0', commit: BEFORE_LEVELS, checksLiveness: false });
+
+async function levels(cluster: Cluster): Promise<(number | undefined)[]> {
+  return [...(await cluster.statuses()).values()].map(({ featureLevel }) => featureLevel);
+}
+
+/** As docs/operations/upgrade.md says it. Versions before `drain` hand over when they are stopped (rule V4). */
+async function upgrade(cluster: Cluster, firewall: Firewall): Promise<void> {
+  const canDrain = (await firewall.raftwall.command(['--help'])).includes('drain');
+  if (canDrain) await firewall.raftwall.command(['drain']);
+  expect(await firewall.stopDaemon()).toBe(0);
+  firewall.raftwall.install(null);
+  firewall.startRaftwall();
+  await cluster.waitReady();
+  await firewall.raftwall.command(['undrain']);
+  cluster.timeline.note(`${firewall.id} runs the new version`);
+}
+
+it.for(starts)(
+  'from $name, members are upgraded one after the other, the active one last, and no session is lost',
+  async ({ commit, checksLiveness }, { skip }) => {
+    skip(!(await hasCommit(commit)), `this checkout lacks commit ${commit}`);
+    const prepare = async (cluster: Cluster) => {
+      const older = join(cluster.directory, 'older');
+      mkdirSync(older);
+      await buildOlderTree(commit, older);
+      for (const firewall of cluster.firewalls) firewall.raftwall.install(older);
+    };
+    await withCluster(
+      { checksLiveness },
+      async (cluster) => {
+        const sessions = await Sessions.open(cluster);
+        await tablesAgree(cluster);
+        await sessions.mark();
+        const last = await cluster.waitActive();
+        const { featureLevel: olderLevel = 0 } = await last.raftwall.status();
+        const others = cluster.firewalls.filter((firewall) => firewall !== last);
+        for (const firewall of others) {
+          await upgrade(cluster, firewall);
+          await tablesAgree(cluster);
+          // Whoever is asked: what only the new ones know is not used while one is older.
+          expect((await firewall.raftwall.status()).featureLevel).toBe(olderLevel);
+          await firewall.raftwall.command(['verify']);
+          await sessions.mark();
+          await sessions.expectAllSurvive([await cluster.waitActive()]);
+        }
+        await upgrade(cluster, last);
+        await waitFor('all members have agreed on the new level', async () =>
+          (await levels(cluster)).every((level) => level === 1) ? true : null,
+        );
+        const active = await cluster.waitActive();
+        expect(active).not.toBe(last);
+        await sessions.expectAllSurvive([active]);
+        await tablesAgree(cluster);
+        await sessions.mark();
+        await sessions.expectAllSurvive([active]);
+        await sessions.close();
+      },
+      prepare,
+    );
+  },
+);

@@ -1,0 +1,91 @@
+import { execFileSync } from 'node:child_process';
+import { readFileSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { type Cluster, waitFor } from '../../src/index.ts';
+import { withMachines } from '../support/with-cluster.ts';
+import { fixturesOf, releases } from './releases.ts';
+import { readStoredState, type StoredState, waitApplied } from './stored/stored-state.ts';
+
+// keepalived does not run: an active node would empty the table, because these kernels have never had its flows.
+
+const ROOT = join(import.meta.dirname, '../../../..');
+
+function errorsInLogs({ firewalls }: Cluster): string[] {
+  return firewalls
+    .flatMap(({ directory }) =>
+      readFileSync(join(directory, 'run/raftwalld.log'), 'utf8').split('\n'),
+    )
+    .filter((line) => /"level":(50|60|"error"|"fatal")/.test(line));
+}
+
+/** Starts all daemons on their directories, and stops them when they have applied the log. @returns the state of each */
+async function open(cluster: Cluster): Promise<StoredState[]> {
+  const { firewalls } = cluster;
+  for (const firewall of firewalls) firewall.startRaftwall();
+  await waitApplied(cluster);
+  expect(await Promise.all(firewalls.map((firewall) => firewall.stopDaemon()))).toEqual([0, 0, 0]);
+  // A node replaces damaged files from other sources, and only its log shows that.
+  expect(errorsInLogs(cluster)).toEqual([]);
+  return await Promise.all(firewalls.map((it) => readStoredState(ROOT, it.dataDirectory)));
+}
+
+describe.each(releases)('data written by release $version', (release) => {
+  const withData = (
+    name: string,
+    scenario: (cluster: Cluster, expected: StoredState) => Promise<void>,
+  ) =>
+    withMachines({}, async (cluster) => {
+      const path = join(fixturesOf(release), name);
+      execFileSync('tar', ['-xzf', `${path}.tar.gz`, '-C', cluster.directory]);
+      await scenario(cluster, JSON.parse(readFileSync(`${path}.json`, 'utf8')));
+    });
+
+  it.each([
+    ['a checkpoint and the log after it', 'crashed', []],
+    ['the log alone', 'crashed', ['table', 'snapshots']],
+    ['a checkpoint and a log that was cut', 'stopped', ['snapshots']],
+    ['a snapshot and a log that was cut', 'stopped', ['table']],
+  ])('%s: every member has the whole state', async (_, name, removed) => {
+    await withData(name, async (cluster, { featureLevel, ...expected }) => {
+      for (const { dataDirectory } of cluster.firewalls) {
+        for (const part of removed)
+          rmSync(join(dataDirectory, part), { recursive: true, force: true });
+      }
+      for (const state of await open(cluster)) {
+        expect(state).toMatchObject(expected);
+        expect(state.featureLevel).toBeGreaterThanOrEqual(featureLevel);
+      }
+    });
+  });
+
+  it('a backup: every member that restores it has the whole state, in a new epoch', async () => {
+    await withData('stopped', async (cluster, expected) => {
+      for (const { raftwall, dataDirectory } of cluster.firewalls) {
+        rmSync(dataDirectory, { recursive: true });
+        const backup = join(cluster.directory, 'backup');
+        await raftwall.command(['snapshot', 'restore', backup, '--config', raftwall.configure()]);
+      }
+      const { flows, expectations, flowsMax, voters, activations, epochs } = expected;
+      for (const state of await open(cluster)) {
+        expect(state).toMatchObject({ flows, expectations, flowsMax, voters, activations });
+        for (const [group, epoch] of Object.entries(epochs))
+          expect(state.epochs[group]).toBe(epoch + 1);
+      }
+    });
+  });
+
+  it('the peers file: a member that has lost its data is still refused', async () => {
+    await withData('stopped', async ({ firewalls }) => {
+      const wiped = firewalls[2]!;
+      rmSync(wiped.dataDirectory, { recursive: true });
+      for (const firewall of firewalls) firewall.startRaftwall();
+      const log = () => readFileSync(join(firewalls[0]!.directory, 'run/raftwalld.log'), 'utf8');
+      await expect.poll(log).toMatch(/incarnation/);
+      expect(await waitFor('its status', () => wiped.raftwall.status())).toMatchObject({
+        flows: 0,
+        quorum: false,
+      });
+    });
+  });
+});

@@ -1,0 +1,149 @@
+import { execFileSync } from 'node:child_process';
+import { readdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { FlowAttribute } from '@raftwall/flow-table';
+import { CommandBatch, CommandChannel } from '@raftwall/netlink';
+import { expect } from 'vitest';
+import {
+  attributeCases,
+  expectationOf,
+  protocolCases,
+  rules,
+} from '../../../../daemon/test/support/sample-flows.ts';
+import {
+  type Cluster,
+  changeMembers,
+  type Firewall,
+  seedFlows,
+  waitFor,
+} from '../../../src/index.ts';
+import { SEEDED_SOURCE } from '../../support/flows.ts';
+import { withCluster } from '../../support/with-cluster.ts';
+import { readStoredState, waitApplied } from './stored-state.ts';
+
+const DAY_SECONDS = 86_400;
+/** Enough to fill several segments of the log. */
+const PASSING_FLOWS = 4000;
+
+const samples = [...protocolCases(), ...attributeCases()].map(({ flow }) => flow);
+const capture = { filter: { protocols: [...new Set(samples.map(({ protocol }) => protocol))] } };
+
+/**
+ * Runs two clusters of a release through the same history, and writes an archive and the expected state for each.
+ * - `crashed`: the whole log, and a checkpoint that is older than its end. The daemons are killed.
+ * - `stopped`: a log that has been cut, a snapshot and a current checkpoint. The daemons stop gracefully. A backup is included.
+ */
+export async function recordStoredData(tree: string, fixtures: string): Promise<void> {
+  for (const name of ['crashed', 'stopped']) {
+    const isStopped = name === 'stopped';
+    const raftLog = { segmentBytes: 65_536, trailingEntries: isStopped ? 0 : 100_000 };
+    const scenario = async (cluster: Cluster) => {
+      const { firewalls, directory } = cluster;
+      const { raftwall } = await makeHistory(cluster);
+      const members = firewalls.map(({ id }) => `${id}/data`);
+      const archive = (...paths: string[]) =>
+        execFileSync('tar', [
+          '-czf',
+          join(fixtures, `${name}.tar.gz`),
+          '--exclude=lock',
+          '-C',
+          directory,
+          ...paths,
+        ]);
+      if (isStopped) {
+        await raftwall.command(['snapshot', 'save', join(directory, 'backup')]);
+        for (const firewall of firewalls) await firewall.raftwall.command(['snapshot']);
+        await stopAll(cluster);
+        expect(readdirSync(join(firewalls[0]!.dataDirectory, 'log')).length).toBeLessThan(5);
+        archive(...members, 'backup');
+      } else {
+        await Promise.all(firewalls.map((firewall) => firewall.killDaemon()));
+        archive(...members);
+        // The expected state is the release's own reading of the files.
+        await Promise.all(firewalls.map((firewall) => firewall.keepalived.stop()));
+        for (const firewall of firewalls) firewall.startRaftwall();
+        await waitApplied(cluster);
+        await stopAll(cluster);
+      }
+      const state = await readStoredState(tree, firewalls[0]!.dataDirectory);
+      expect([state.flows.length, state.expectations.length]).toEqual([samples.length, 3]);
+      writeFileSync(
+        join(fixtures, `${name}.json`),
+        JSON.stringify(state).replaceAll('},{', '},\n{'),
+      );
+    };
+    await withCluster(
+      { capture, node: { raftLog }, checksLiveness: false },
+      scenario,
+      async ({ firewalls }) => {
+        for (const { raftwall, namespace } of firewalls) {
+          raftwall.install(tree);
+          await namespace.exec('nft', ['-f', '-'], {
+            input: rules.replaceAll(' nat {', ' sample_nat {'),
+          });
+        }
+      },
+    );
+  }
+}
+
+/** Puts changes of members, of the active node and of flows into the log. @returns the active firewall */
+async function makeHistory(cluster: Cluster): Promise<Firewall> {
+  const first = await cluster.waitActive();
+  const second = cluster.firewalls.find((firewall) => firewall !== first)!;
+  await changeMembers(cluster, 'add', 'fw9', '10.77.0.9:7650');
+  await changeMembers(cluster, 'remove', 'fw9');
+  await first.raftwall.command(['flows', 'limit', '123456']);
+  await seedFlows(first.namespace, { count: PASSING_FLOWS, directory: cluster.directory });
+  await waitForFlows(cluster, PASSING_FLOWS);
+  // LevelDB writes its first table file when it is opened again.
+  await second.stopDaemon();
+  second.startRaftwall();
+  await cluster.waitReady();
+  await first.raftwall.command(['transfer', second.id]);
+  await cluster.waitReady();
+  await second.raftwall.command(['flows', 'delete', '--src', SEEDED_SOURCE]);
+  await waitForFlows(cluster, 0);
+  await inject(second);
+  await waitForFlows(cluster, samples.length);
+  await second.raftwall.command(['flows', 'mark', '77', '--proto', 'udp']);
+  await second.raftwall.command(['-R']);
+  await second.raftwall.command(['verify']);
+  return second;
+}
+
+/** Creates flows of every protocol, kind of NAT and attribute, and an expectation for each helper. */
+async function inject({ namespace }: Firewall): Promise<void> {
+  const onFailure = (error: Error) => expect.unreachable(error.message);
+  const channel = new CommandChannel(
+    { namespace: `/run/netns/${namespace.name}` },
+    { onFailure, metrics: null },
+  );
+  const batch = new CommandBatch();
+  for (const flow of samples) {
+    batch.reset();
+    batch.create(Object.assign(flow, { timeoutSeconds: DAY_SECONDS }));
+    if (flow.attributes & FlowAttribute.helper) batch.expect(expectationOf(flow));
+    expect((await channel.execute(batch)).errnos.filter((errno) => errno !== 0)).toHaveLength(0);
+  }
+  await channel.stop();
+}
+
+async function waitForFlows(cluster: Cluster, count: number): Promise<void> {
+  await waitFor(`every table has ${count} flows`, async () => {
+    const all = [...(await cluster.statuses()).values()];
+    if (
+      all.filter(({ flows, quorum }) => quorum && flows === count).length ===
+      cluster.firewalls.length
+    )
+      return true;
+    throw new Error(`they have ${all.map(({ flows }) => flows)}`);
+  });
+}
+
+/** keepalived stops first, so that no node becomes active while the others stop. */
+async function stopAll({ firewalls, holder }: Cluster): Promise<void> {
+  const standbysFirst = firewalls.toSorted((a, b) => Number(a === holder) - Number(b === holder));
+  for (const { keepalived } of standbysFirst) await keepalived.stop();
+  expect(await Promise.all(firewalls.map((firewall) => firewall.stopDaemon()))).toEqual([0, 0, 0]);
+}

@@ -1,0 +1,89 @@
+#!/usr/bin/env bash
+# debian-kernel.sh COMMAND...: runs a command on Debian 12's own kernel (Linux 6.1) under qemu, and exits with its status.
+# The guest has no network. It sees this machine's files, and its changes are discarded, except in $RAFTWALL_TEST_REPORTS.
+# The CPU is emulated, so this also works on machines without KVM.
+set -euo pipefail
+here=$(dirname "$(realpath "$0")")
+# shellcheck source=../apt.sh
+source "$here/../apt.sh"
+PATH="$PATH:/usr/sbin:/sbin"
+CACHE=${XDG_CACHE_HOME:-$HOME/.cache}/raftwall-test
+# Ends a guest that hangs.
+LIMIT=40m
+
+fail() {
+  echo "[debian-kernel] $*" >&2
+  exit 1
+}
+
+kernel_package() {
+  apt-cache depends linux-image-amd64 2>/dev/null | awk '/Depends: linux-image-6\.1\./ { print $2 }'
+}
+
+# unpack PACKAGE DIRECTORY: downloads a package without installing it, unless DIRECTORY exists.
+unpack() {
+  [[ -d $2 ]] && return
+  echo "[debian-kernel] downloading $1"
+  apt-get update -qq
+  (cd "$work" && apt-get download -qq -o APT::Sandbox::User=root "$1")
+  mkdir -p "$CACHE"
+  rm -rf "$2.new"
+  dpkg-deb --extract "$work/$1"_*.deb "$2.new"
+  mv "$2.new" "$2"
+}
+
+# Writes busybox, the init script and the modules that mount the root file system.
+make_initramfs() {
+  local root=$work/initramfs module
+  mkdir -p "$root"/{bin,modules}
+  cp "$CACHE/busybox/bin/busybox" "$root/bin/"
+  install -m 755 "$here/guest-init.sh" "$root/init"
+  modprobe --dirname "$kernel" --set-version "$release" --show-depends --all \
+    virtio_pci 9pnet_virtio 9p overlay | awk '$1 == "insmod" && !seen[$2]++ { print $2 }' |
+    while read -r module; do
+      cp "$module" "$root/modules/"
+      basename "$module" >>"$root/modules/order"
+    done
+  (cd "$root" && find . | bin/busybox cpio -o -H newc 2>/dev/null) >"$work/initramfs.cpio"
+}
+
+# Writes the script that the guest runs: the command, in this directory, with the variables that tests read.
+make_job() {
+  local name
+  for name in PATH HOME "${!RAFT@}"; do printf 'export %s=%q\n' "$name" "${!name}"; done
+  printf 'mkdir -p /lib/modules/%q\n' "$release"
+  printf 'mount --bind %q /lib/modules/%q\n' "$kernel/lib/modules/$release" "$release"
+  printf 'mount -t 9p -o trans=virtio,version=9p2000.L reports %q\n' "$reports"
+  printf 'modprobe nf_conntrack\nip link set lo up\ncd %q\nuname -sr\n' "$PWD"
+  printf '%q ' "$@"
+  printf '\necho $? >%q\n' "$reports/guest-status"
+}
+
+(($# > 0)) || fail 'Usage: debian-kernel.sh COMMAND...'
+[[ $(uname -m) == x86_64 ]] || fail "This machine is $(uname -m). The guest needs its programs for x86_64."
+install_packages qemu-system-x86_64=qemu-system-x86 depmod=kmod
+[[ -n $(kernel_package) ]] || apt-get update -qq
+package=$(kernel_package)
+[[ -n $package ]] || fail 'apt has no package of Linux 6.1. Run this on Debian 12.'
+release=${package#linux-image-}
+kernel=$CACHE/$package
+
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+reports=${RAFTWALL_TEST_REPORTS:-$work}
+unpack "$package" "$kernel"
+unpack busybox-static "$CACHE/busybox"
+[[ -e $kernel/lib/modules/$release/modules.dep ]] || depmod --basedir "$kernel" "$release"
+make_initramfs
+make_job "$@" >"$work/job.sh"
+rm -f "$reports/guest-status"
+
+# With 4 GiB or less, nf_conntrack_max is 65,536: too few for the tests.
+timeout --foreground "$LIMIT" qemu-system-x86_64 -accel tcg,thread=multi,tb-size=1024 -cpu Nehalem -smp 2 -m 6G \
+  -nodefaults -nic none -display none -serial stdio -no-reboot \
+  -kernel "$kernel/boot/vmlinuz-$release" -initrd "$work/initramfs.cpio" \
+  -append "console=ttyS0 loglevel=3 panic=-1 mitigations=off JOB=$work/job.sh" \
+  -virtfs local,path=/,mount_tag=root,security_model=none,readonly=on,multidevs=remap \
+  -virtfs "local,path=$reports,mount_tag=reports,security_model=none" </dev/null
+[[ -s $reports/guest-status ]] || fail 'The guest stopped before the command had finished. See its output above.'
+exit "$(<"$reports/guest-status")"
