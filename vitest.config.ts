@@ -1,4 +1,5 @@
 import { defineConfig, type TestProjectConfiguration } from 'vitest/config';
+import { slowdown } from './packages/daemon/test/support/slowdown.ts';
 
 /** Against tests that hang: a busy machine must not end one that only takes its time. */
 const patient = {
@@ -19,6 +20,8 @@ const CORE = [
   'packages/raft-ts/test/{paper,golden,bugs}/**/*.test.ts',
   'packages/raft-ts/test/unit/core-!(alone).test.ts',
 ];
+/** The variants of the test case that run in the gate: they cover the most for their time. */
+const QUICK_LAB = ['testcase/{protocols,helpers,zones,witness}.test.ts', 'deploy/**/*.test.ts'];
 const LOAD = ['testcase/{churn,overload,standby-stopped,failover-100k}.test.ts'];
 const SOAK = ['failover/soak.test.ts'];
 const BROKEN_RULES = ['packages/raft-ts/test/sim/broken-rules.test.ts'];
@@ -39,7 +42,7 @@ function lab(
       pool: 'forks',
       fileParallelism: false,
       testTimeout: 300_000,
-      hookTimeout: 300_000,
+      hookTimeout: 120_000 * slowdown,
     },
   };
 }
@@ -117,14 +120,13 @@ export default defineConfig({
           ...patient,
           pool: 'forks',
           fileParallelism: false,
-          // They also run on an emulated CPU, where a daemon takes 20 s to start.
-          testTimeout: 300_000,
+          testTimeout: 120_000 * slowdown,
         },
       },
-      lab('cluster', ['gate/**/*.test.ts']),
+      lab('cluster', ['{gate,namespace}/**/*.test.ts', ...QUICK_LAB]),
       lab('release', ['release/**/*.test.ts']),
       lab('record-release', ['release/record.ts']),
-      lab('lab', ['{testcase,deploy}/**/*.test.ts'], LOAD),
+      lab('lab', ['testcase/**/*.test.ts'], [...QUICK_LAB, ...LOAD]),
       lab('load', LOAD),
       lab('failover', ['failover/**/*.test.ts'], SOAK),
       lab('soak', SOAK),

@@ -31,7 +31,7 @@ LONG=(
   "load           $VITEST --project load"
   "failover       $VITEST --project failover"
   "soak           $VITEST --project soak"
-  "upgrade        $VITEST --project release"
+  "release        $VITEST --project release"
   "walk           $VITEST --project walk"
   "debian-kernel  scripts/platforms/debian-kernel.sh $VITEST --project kernel"
   "flowtable      scripts/platforms/debian-kernel.sh $VITEST --project flowtable"
@@ -67,13 +67,19 @@ run_part() {
   summary+=("$(printf '%-14s %5d passed %4d failed %4d skipped %6d s' "$name" "$good" "$bad" "$left" $((SECONDS - begin)))")
 }
 
+usage() {
+  echo "npm test [PART...]           ${GATE[*]%% *}"
+  echo "npm run test:long [PART...]  ${LONG[*]%% *}"
+}
+
 # Prints the line of the part with this name.
 find_part() {
   local part
   for part in "${parts[@]}"; do
     if [[ ${part%% *} == "$1" ]]; then echo "$part" && return; fi
   done
-  echo "There is no part \"$1\". The parts are: ${parts[*]%% *}" >&2
+  echo "There is no part \"$1\" here." >&2
+  usage >&2
   return 1
 }
 
@@ -85,10 +91,10 @@ else
   parts=("${GATE[@]}")
   unset RAFTWALL_TEST_LONG
 fi
-if [[ ${1:-} == --list ]]; then
-  printf '%s\n' "${parts[@]}"
-  exit
-fi
+case ${1:-} in
+  --list) printf '%s\n' "${parts[@]}" && exit ;;
+  --help | -h) usage && exit ;;
+esac
 chosen=()
 for name in "$@"; do chosen+=("$(find_part "$name")") || exit 2; done
 (($# > 0)) || chosen=("${parts[@]}")

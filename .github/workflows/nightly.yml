@@ -23,7 +23,7 @@ jobs:
           - { part: load, node: 20 }
           - { part: failover, node: 20 }
           - { part: soak, node: 20 }
-          - { part: upgrade, node: 20 }
+          - { part: release, node: 20 }
           - { part: walk, node: 20 }
           - { part: debian-kernel, node: 20 }
           - { part: flowtable, node: 20 }
@@ -40,6 +40,14 @@ jobs:
           fetch-depth: 0
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: npm run test:long ${{ matrix.part }}
+      # A failed lab keeps its logs and data. They contain sockets, which an artifact cannot hold.
+      - if: failure()
+        run: tar -czf evidence.tar.gz --ignore-failed-read test-reports /var/tmp/raftwall-lab-*
+      - if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: ${{ matrix.part }}
+          path: evidence.tar.gz
   soak-hour:
     runs-on: ubuntu-24.04
     timeout-minutes: 80

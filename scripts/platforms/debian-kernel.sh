@@ -24,7 +24,6 @@ kernel_package() {
 unpack() {
   [[ -d $2 ]] && return
   echo "[debian-kernel] downloading $1"
-  apt-get update -qq
   (cd "$work" && apt-get download -qq -o APT::Sandbox::User=root "$1")
   mkdir -p "$CACHE"
   rm -rf "$2.new"
@@ -54,7 +53,9 @@ make_job() {
   printf 'mkdir -p /lib/modules/%q\n' "$release"
   printf 'mount --bind %q /lib/modules/%q\n' "$kernel/lib/modules/$release" "$release"
   printf 'mount -t 9p -o trans=virtio,version=9p2000.L reports %q\n' "$reports"
-  printf 'modprobe nf_conntrack\nip link set lo up\ncd %q\nuname -sr\n' "$PWD"
+  # The default depends on the memory, and is too low for the tests here.
+  printf 'modprobe nf_conntrack\nsysctl -qw net.netfilter.nf_conntrack_max=262144\n'
+  printf 'export RAFTWALL_TEST_SLOWDOWN=4\nip link set lo up\ncd %q\nuname -sr\n' "$PWD"
   printf '%q ' "$@"
   printf '\necho $? >%q\n' "$reports/guest-status"
 }
@@ -62,7 +63,8 @@ make_job() {
 (($# > 0)) || fail 'Usage: debian-kernel.sh COMMAND...'
 [[ $(uname -m) == x86_64 ]] || fail "This machine is $(uname -m). The guest needs its programs for x86_64."
 install_packages qemu-system-x86_64=qemu-system-x86 depmod=kmod
-[[ -n $(kernel_package) ]] || apt-get update -qq
+# An old package list may name a kernel that the archive no longer has.
+[[ -d $CACHE/$(kernel_package)/boot && -d $CACHE/busybox ]] || apt-get update -qq
 package=$(kernel_package)
 [[ -n $package ]] || fail 'apt has no package of Linux 6.1. Run this on Debian 12.'
 release=${package#linux-image-}
@@ -78,8 +80,7 @@ make_initramfs
 make_job "$@" >"$work/job.sh"
 rm -f "$reports/guest-status"
 
-# With 4 GiB or less, nf_conntrack_max is 65,536: too few for the tests.
-timeout --foreground "$LIMIT" qemu-system-x86_64 -accel tcg,thread=multi,tb-size=1024 -cpu Nehalem -smp 2 -m 6G \
+timeout --foreground "$LIMIT" qemu-system-x86_64 -accel tcg,thread=multi,tb-size=1024 -cpu Nehalem -smp 2 -m 3G \
   -nodefaults -nic none -display none -serial stdio -no-reboot \
   -kernel "$kernel/boot/vmlinuz-$release" -initrd "$work/initramfs.cpio" \
   -append "console=ttyS0 loglevel=3 panic=-1 mitigations=off JOB=$work/job.sh" \

@@ -2,7 +2,6 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { parse } from 'yaml';
 
 const ROOT = join(import.meta.dirname, '..', '..');
 const run = (file: string, ...args: string[]): string =>
@@ -31,14 +30,13 @@ describe('the parts of the tests', () => {
   });
 
   it('the nightly workflow runs every long part', () => {
-    const workflow = parse(readFileSync(join(ROOT, '.github/workflows/nightly.yml'), 'utf8'));
-    const jobs = workflow.jobs.long.strategy.matrix.include;
-    expect(jobs.map(({ part }) => part)).toEqual(namesIn(long));
+    const workflow = readFileSync(join(ROOT, '.github/workflows/nightly.yml'), 'utf8');
+    expect(workflow.match(/(?<=^ +- \{ part: )[\w-]+/gm)).toEqual(namesIn(long));
   });
 
   it('the manual describes every part', () => {
     const page = readFileSync(join(ROOT, 'docs/internals/testing.md'), 'utf8');
-    const rows = [...page.matchAll(/^\| `([\w-]+)` \|/gm)].map(([, name]) => name);
+    const rows = [...page.matchAll(/^\| `([a-z0-9-]+)` \|/gm)].map(([, name]) => name);
     expect(rows).toEqual([...namesIn(gate), ...namesIn(long)]);
   });
 
@@ -50,6 +48,7 @@ describe('the parts of the tests', () => {
       options,
     );
     expect({ status, stdout }).toEqual({ status: 2, stdout: '' });
-    expect(stderr).toBe(`There is no part "sok". The parts are: ${namesIn(long).join(' ')}\n`);
+    expect(stderr).toContain('There is no part "sok" here.');
+    for (const parts of [gate, long]) expect(stderr).toContain(namesIn(parts).join(' '));
   });
 });

@@ -27,12 +27,12 @@ export async function buildOlderTree(
   await run(process.execPath, [compiler, '-b', '--noCheck', ...projects], { timeoutMs: BUILD_MS });
 }
 
-/** Whether this checkout has the commit; a shallow clone or an unpacked archive may not. */
-export function hasCommit(commit: string): Promise<boolean> {
-  return run('git', ['-C', ROOT, 'cat-file', '-e', `${commit}^{commit}`]).then(
-    () => true,
-    () => false,
-  );
+/** Whether this checkout has the commit; a shallow clone may not. @throws {CommandFailedError} If git cannot read the checkout. */
+export async function hasCommit(commit: string): Promise<boolean> {
+  const type = await run('git', ['-C', ROOT, 'cat-file', '--batch-check=%(objecttype)'], {
+    input: `${commit}\n`,
+  });
+  return type.trim() === 'commit';
 }
 
 /** Everything that is installed, but the packages of this repository: those are the older tree's own. */

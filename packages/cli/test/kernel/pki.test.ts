@@ -6,11 +6,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, expect, it } from 'vitest';
+import { slowdown } from '../../../daemon/test/support/slowdown.ts';
 
 const RAFTWALL = fileURLToPath(new URL('../../bin/raftwall', import.meta.url));
 const RAFTWALLD = fileURLToPath(new URL('../../../daemon/bin/raftwalld', import.meta.url));
 const IDS = ['fw1', 'fw2', 'fw3'] as const;
-const wait = { timeout: 60_000, interval: 200 };
+const wait = { timeout: 60_000 * slowdown, interval: 200 };
 
 interface Member {
   readonly id: string;

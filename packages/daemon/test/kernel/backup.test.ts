@@ -14,11 +14,12 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { AdminClient, NodeTransport } from '@raftwall/admin-api/client';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { slowdown } from '../support/slowdown.ts';
 
 const bin = (path: string): string => fileURLToPath(new URL(`../../../${path}`, import.meta.url));
 const RAFTWALLD = bin('daemon/bin/raftwalld');
 const RAFTWALL = bin('cli/bin/raftwall');
-const waitMs = { timeout: 60_000, interval: 100 };
+const waitMs = { timeout: 60_000 * slowdown, interval: 100 };
 const ip = (...args: string[]): string =>
   execFileSync('ip', args, { encoding: 'utf8', stdio: 'pipe' });
 

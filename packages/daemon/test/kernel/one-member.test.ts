@@ -7,9 +7,10 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { AdminClient, NodeTransport } from '@raftwall/admin-api/client';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { slowdown } from '../support/slowdown.ts';
 
 const RAFTWALLD = fileURLToPath(new URL('../../bin/raftwalld', import.meta.url));
-const waitMs = { timeout: 40_000, interval: 100 };
+const waitMs = { timeout: 40_000 * slowdown, interval: 100 };
 const ip = (...args: string[]): string =>
   execFileSync('ip', args, { encoding: 'utf8', stdio: 'pipe' });
 

@@ -16,6 +16,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { NotifySocket } from '../support/notify-socket.ts';
+import { slowdown } from '../support/slowdown.ts';
 import { UnitFile } from '../support/unit-file.ts';
 
 const REPOSITORY = fileURLToPath(new URL('../../../..', import.meta.url));
@@ -28,7 +29,7 @@ const STATE = '/srv';
 /** nobody and nogroup. */
 const SOMEBODY = 65534;
 const EXPOSURE_TENTHS_MAX = 20;
-const wait = { timeout: 60_000, interval: 100 };
+const wait = { timeout: 60_000 * slowdown, interval: 100 };
 
 const unit = new UnitFile(UNIT);
 const run = (file: string, ...args: string[]): string =>

@@ -68,14 +68,16 @@ export function shortcomings(result: CellResult): readonly string[] {
 export async function measureCell(options: CellOptions): Promise<CellResult> {
   const { fault, mode, timeline = new Timeline() } = options;
   const cluster = await Cluster.create({ ...fault.cluster, mode, timeline });
+  const writers = new WriterWatch(cluster);
   let isKept = true;
   try {
     await fault.prepare?.(cluster);
     await cluster.start();
-    const result = await measureFault(cluster, options);
+    const result = await new Measurement(cluster, writers, options).run();
     isKept = shortcomings(result).length > 0;
     return result;
   } finally {
+    await writers.stop();
     cluster.remove({ keep: isKept });
     if (isKept) timeline.note(`logs and data: ${cluster.directory}`, 'bad');
   }

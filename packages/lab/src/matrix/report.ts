@@ -35,7 +35,7 @@ const ELSEWHERE = `
 |---|---|
 | a million flows at once; a SYN flood of 20 seconds in which the leader dies | \`packages/lab/test/testcase/overload.test.ts\` |
 | \`conntrack -F\` on the active firewall is what a person wants: all flows go, everywhere (rule K16) | \`testcase/operator.test.ts\` |
-| rolling upgrade, with older members | \`failover/rolling-upgrade.test.ts\` |
+| rolling upgrade, with older members | \`release/rolling-upgrade.test.ts\` |
 | all daemons dead, all machines without power | \`testcase/full-restart.test.ts\` |
 | flushed rules on the active firewall: packets pass untranslated, which no replication can help | - |
 

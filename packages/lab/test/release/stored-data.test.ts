@@ -44,8 +44,8 @@ describe.each(releases)('data written by release $version', (release) => {
   it.each([
     ['a checkpoint and the log after it', 'crashed', []],
     ['the log alone', 'crashed', ['table', 'snapshots']],
-    ['a checkpoint and a log that was cut', 'stopped', ['snapshots']],
-    ['a snapshot and a log that was cut', 'stopped', ['table']],
+    ['a checkpoint and a compacted log', 'stopped', ['snapshots']],
+    ['a snapshot and a compacted log', 'stopped', ['table']],
   ])('%s: every member has the whole state', async (_, name, removed) => {
     await withData(name, async (cluster, { featureLevel, ...expected }) => {
       for (const { dataDirectory } of cluster.firewalls) {

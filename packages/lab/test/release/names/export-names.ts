@@ -14,7 +14,7 @@ interface Manifest {
 
 /**
  * Executables, exported values and exported types of the published packages, read from their declaration files. Below each come its members
- * (`Type.member`), arguments (`function(1)`), results (`function()`) and the values of its unions (`Type=value`).
+ * (`Type.member`), arguments (`function(1)`), results (`function()`) and its fixed string values (`Type=value`).
  * @param wanted names to look for even where they lead through an exported type: a type may have got a name since the release
  */
 export function exportNames(tree: string, wanted: readonly string[]): string[] {
@@ -117,8 +117,11 @@ class Declarations {
       return;
     }
     for (const member of type.getProperties().filter(isOwnAndPublic)) {
-      yield `${path}.${member.name}`;
-      yield* this.#follow(checker.getTypeOfSymbol(member), `${path}.${member.name}`, depth);
+      const [name, value] = [`${path}.${member.name}`, checker.getTypeOfSymbol(member)];
+      yield name;
+      // A kind or an error code.
+      if (value.isStringLiteral()) yield `${name}=${value.value}`;
+      yield* this.#follow(value, name, depth);
     }
     for (const signature of [...type.getCallSignatures(), ...type.getConstructSignatures()]) {
       if (!isOwn(signature.declaration)) continue;

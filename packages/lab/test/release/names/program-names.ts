@@ -1,7 +1,9 @@
 import { join } from 'node:path';
-import type { Command } from 'commander';
 import { FakeNode } from '../../../../admin-api/test/fixtures/fake-node.ts';
+import type { createProgram } from '../../../../cli/src/program.ts';
 import type { Field } from '../../../../daemon/src/config/field.ts';
+
+type Command = ReturnType<typeof createProgram>;
 
 const load = (tree: string, file: string) => import(join(tree, 'packages', file));
 

@@ -31,7 +31,7 @@ const capture = { filter: { protocols: [...new Set(samples.map(({ protocol }) =>
 /**
  * Runs two clusters of a release through the same history, and writes an archive and the expected state for each.
  * - `crashed`: the whole log, and a checkpoint that is older than its end. The daemons are killed.
- * - `stopped`: a log that has been cut, a snapshot and a current checkpoint. The daemons stop gracefully. A backup is included.
+ * - `stopped`: a compacted log, a snapshot and a current checkpoint. The daemons stop gracefully. A backup is included.
  */
 export async function recordStoredData(tree: string, fixtures: string): Promise<void> {
   for (const name of ['crashed', 'stopped']) {
