@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
 import type { AdminApiOptions } from '@raftwall/admin-api';
+import { FILTER_VALUES_MAX } from '@raftwall/netlink';
 import {
   type ActivityOptions,
   type AdminOptions,
@@ -24,6 +25,7 @@ import type {
   SegmentLogSettings,
   TcpTransportOptions,
 } from 'raft-ts';
+import { replicatedProtocols } from './config/capture-options.ts';
 import { parsePrefix } from './config/ip.ts';
 import type { DaemonConfig } from './config/options.ts';
 import { ADVERT_INTERVAL_MS_DEFAULT, type GroupSelector } from './config/vrrp-options.ts';
@@ -97,11 +99,13 @@ export function transportOptions(config: DaemonConfig): TcpTransportOptions {
 export function kernelOptions(config: DaemonConfig): NetlinkKernelOptions {
   const { filter } = config.capture;
   const { apply, tcpWindowTracking, eventBufferBytes } = config.kernel;
+  const protocols = replicatedProtocols(filter);
   return {
     // Who only watches leaves the check of windows as it is.
     tcpWindowTracking: apply ? tcpWindowTracking : 'strict',
     eventBufferBytes,
-    protocols: filter.protocols,
+    // An empty list lets every event through, and the replicator filters them.
+    protocols: protocols.length > FILTER_VALUES_MAX ? [] : protocols,
     ignorePrefixes: filter.ignoreAddresses.flatMap((text) => parsePrefix(text) ?? []),
     zones: filter.zones,
   };
@@ -132,8 +136,9 @@ export function replicatorOptions(
     kernelIncarnation,
     vrrpMode: vrrp?.mode ?? null,
     domain: {
-      protocols: config.capture.filter.protocols,
+      protocols: replicatedProtocols(capture.filter),
       ignorePrefixes: capture.filter.ignoreAddresses,
+      ignoreEndpoints: capture.filter.ignoreEndpoints,
       onlyPrefixes: capture.filter.addresses,
       zones: capture.filter.zones,
       virtualAddresses: cluster.virtualAddresses,

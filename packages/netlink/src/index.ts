@@ -58,6 +58,7 @@ export { type Pace, pauseMs } from './reading/pace.ts';
 export {
   type EventFilterOptions,
   eventFilter,
+  FILTER_VALUES_MAX,
   type FilterPrefix,
 } from './reading/socket-filter.ts';
 export { formatAddress } from './socket/ip-address.ts';

@@ -4,6 +4,8 @@ export interface DomainOptions {
   readonly protocols: readonly number[];
   /** Flows with an end in one of these prefixes stay local. */
   readonly ignorePrefixes: readonly string[];
+  /** Flows whose original source or reply source is in one of these prefixes stay local. */
+  readonly ignoreEndpoints?: readonly string[];
   /** Only flows with an end in one of these prefixes are replicated; empty: all. */
   readonly onlyPrefixes: readonly string[];
   /** Only flows in one of these conntrack zones, in either direction, are replicated; empty: all. */

@@ -10,6 +10,8 @@ export const PROTOCOL_NUMBERS = Object.freeze({
   udp: 17,
   dccp: 33,
   gre: 47,
+  esp: 50,
+  ah: 51,
   icmpv6: 58,
   sctp: 132,
   udplite: 136,
@@ -27,8 +29,12 @@ export interface MarkMatch {
 export interface CaptureFilter {
   /** IP protocol numbers, 0 to 255. */
   readonly protocols: readonly number[];
+  /** IP protocol numbers that are not replicated although `protocols` has them. */
+  readonly ignoreProtocols: readonly number[];
   /** Flows that touch one of these prefixes in either tuple are left alone; canonical text. */
   readonly ignoreAddresses: readonly string[];
+  /** Flows whose original source or reply source is in one of these prefixes are not replicated; canonical text. */
+  readonly ignoreEndpoints: readonly string[];
   /** Only flows that touch one of these prefixes in either tuple; canonical text; empty: all. */
   readonly addresses: readonly string[];
   /** Only flows in one of these conntrack zones; empty: all. */
@@ -54,7 +60,7 @@ const protocolsMax = 200;
 const zonesMax = 200;
 const protocolNames = Object.keys(PROTOCOL_NUMBERS) as ProtocolName[];
 
-/** A protocol by its name, or by its number (ESP is 50). */
+/** A protocol by its name, or by its number. */
 const protocol: Reader<number> = {
   allowed: `${protocolNames.join(', ')} or a protocol number from 0 to 255`,
   read(value, at, faults) {
@@ -67,6 +73,24 @@ const protocol: Reader<number> = {
     return undefined;
   },
 };
+
+/** Every IP protocol number. */
+export const ALL_PROTOCOLS: readonly number[] = Array.from({ length: 256 }, (_, number) => number);
+
+const protocolList = list(protocol, { min: 1, max: protocolsMax });
+
+const protocolsOrAll: Reader<readonly number[]> = {
+  allowed: `all, or ${protocolList.allowed}`,
+  read(value, at, faults) {
+    const isAll = [value].flat().some((item) => String(item).toLowerCase() === 'all');
+    return isAll ? ALL_PROTOCOLS : protocolList.read(value, at, faults);
+  },
+};
+
+/** The numbers of the protocols that are replicated. */
+export function replicatedProtocols({ protocols, ignoreProtocols }: CaptureFilter): number[] {
+  return protocols.filter((number) => !ignoreProtocols.includes(number));
+}
 
 /** enum tcp_conntrack, by number, as the configuration spells it. */
 export const TCP_STATE_NAMES = [
@@ -110,7 +134,7 @@ const markPattern = /^(0x[0-9a-f]{1,8}|\d{1,10})(?:\/(0x[0-9a-f]{1,8}|\d{1,10}))
 
 /** What the filter is without a word in the file. */
 export const CAPTURE_FILTER_DEFAULTS = Object.freeze({
-  protocols: ['tcp', 'udp', 'icmp', 'icmpv6', 'sctp', 'dccp', 'gre'],
+  protocols: ['all'],
   ignoreAddresses: [
     '127.0.0.0/8',
     '::1/128',
@@ -126,13 +150,23 @@ export const CAPTURE_FILTER_DEFAULTS = Object.freeze({
 const filterFields = {
   protocols: defaulted(
     'Protocols that are replicated.',
-    list(protocol, { min: 1, max: protocolsMax }),
+    protocolsOrAll,
     CAPTURE_FILTER_DEFAULTS.protocols,
   ),
+  ignoreProtocols: defaulted(
+    'Protocols that are not replicated.',
+    list(protocol, { min: 0, max: protocolsMax }),
+    [],
+  ),
   ignoreAddresses: defaulted(
-    'Flows that touch one of these prefixes, in either tuple, are left alone.',
+    'A flow is not replicated if any of its addresses, NAT addresses included, is in one of these prefixes.',
     list(ipPrefix, { min: 0, max: 1024 }),
     CAPTURE_FILTER_DEFAULTS.ignoreAddresses,
+  ),
+  ignoreEndpoints: defaulted(
+    "A flow is not replicated if its client or its server is in one of these prefixes. NAT addresses do not count, as in conntrackd's `Address Ignore`.",
+    list(ipPrefix, { min: 0, max: 1024 }),
+    [],
   ),
   addresses: defaulted(
     'Only flows that touch one of these prefixes, in either tuple, are replicated; empty: all.',

@@ -1,4 +1,4 @@
-import { type CaptureFilter, PROTOCOL_NUMBERS, TCP_STATE_NAMES } from './capture-options.ts';
+import { ALL_PROTOCOLS, type CaptureFilter, PROTOCOL_NUMBERS, TCP_STATE_NAMES } from './capture-options.ts';
 import type { DaemonConfig, TrafficGroupOptions, VrrpOptions } from './options.ts';
 
 const protocolNames = new Map<number, string>(
@@ -38,9 +38,11 @@ function writtenGroup({ instance: { kind, name }, ...group }: TrafficGroupOption
 }
 
 function writtenFilter({ protocols, tcpStates, marks, ...filter }: CaptureFilter): object {
+  const named = (number: number): string | number => protocolNames.get(number) ?? number;
   return {
     ...filter,
-    protocols: protocols.map((number) => protocolNames.get(number) ?? number),
+    protocols: protocols.length === ALL_PROTOCOLS.length ? ['all'] : protocols.map(named),
+    ignoreProtocols: filter.ignoreProtocols.map(named),
     tcpStates: tcpStates.map((state) => TCP_STATE_NAMES[state]),
     marks: marks.map(({ value, mask }) => `0x${value.toString(16)}/0x${mask.toString(16)}`),
   };

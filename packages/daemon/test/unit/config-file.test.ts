@@ -128,7 +128,9 @@ peers: { insecure: true }
       capture: {
         admit: 'replied',
         filter: {
-          protocols: [6, 17, 1, 58, 132, 33, 47],
+          protocols: Array.from({ length: 256 }, (_, number) => number),
+          ignoreProtocols: [],
+          ignoreEndpoints: [],
           ignoreAddresses: [
             '127.0.0.0/8',
             '::1/128',
