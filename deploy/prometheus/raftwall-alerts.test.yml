@@ -85,6 +85,26 @@ tests:
       - { series: 'raftwall_active{group="default",instance="fw2"}', values: "0x40" }
     alert_rule_test:
       - { eval_time: 10m, alertname: RaftwallNoStandby, exp_alerts: [] }
+  - name: RaftwallCoverageLow fires
+    interval: 30s
+    input_series:
+      - { series: 'raftwall_coverage_ratio{instance="fw1"}', values: "1x4 0.8x36" }
+      - { series: 'raftwall_coverage_ratio{instance="fw2"}', values: "1x4 0.8x36" }
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: RaftwallCoverageLow
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: "Some flows would not survive a failover"
+              description: "Less than 99 % of the forwarded flows are on a ready standby. `raftwall doctor` names the others."
+              runbook: docs/operations/runbook.md#raftwallcoveragelow
+  - name: RaftwallCoverageLow is silent on a healthy cluster
+    interval: 30s
+    input_series:
+      - { series: 'raftwall_coverage_ratio{instance="fw1"}', values: "1x14 0 1x25" }
+    alert_rule_test:
+      - { eval_time: 10m, alertname: RaftwallCoverageLow, exp_alerts: [] }
   - name: RaftwallNotReady fires
     interval: 30s
     input_series:

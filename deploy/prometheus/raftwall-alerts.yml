@@ -34,6 +34,14 @@ groups:
           summary: "No standby could take over"
           description: "Only the active node is ready. If it fails, established connections break."
           runbook: docs/operations/runbook.md#raftwallnostandby
+      - alert: RaftwallCoverageLow
+        expr: max(raftwall_coverage_ratio) < 0.99
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Some flows would not survive a failover"
+          description: "Less than 99 % of the forwarded flows are on a ready standby. `raftwall doctor` names the others."
+          runbook: docs/operations/runbook.md#raftwallcoveragelow
       - alert: RaftwallNotReady
         expr: raftwall_ready == 0 and raftwall_witness == 0
         for: 2m

@@ -24,6 +24,7 @@ import { addDocumentationRoutes } from './routes/documentation.ts';
 import { addDrillRoutes } from './routes/drill.ts';
 import { addEventRoutes } from './routes/events.ts';
 import { addExpectationRoutes } from './routes/expectations.ts';
+import { addExplainRoutes } from './routes/explain.ts';
 import { addFlowEventRoutes } from './routes/flow-events.ts';
 import { addFlowRoutes } from './routes/flows.ts';
 import { addHealthRoutes } from './routes/health.ts';
@@ -79,6 +80,7 @@ export async function buildApp(dependencies: AppDependencies): Promise<App> {
   addFlowEventRoutes(app, dependencies);
   addActivationRoutes(app, dependencies);
   addVerifyRoutes(app, dependencies);
+  addExplainRoutes(app, dependencies);
   addExpectationRoutes(app, dependencies);
   addSurveyRoutes(app, dependencies);
   addConfigRoutes(app, dependencies);

@@ -11,6 +11,7 @@ import {
 import { doctor } from './commands/doctor.ts';
 import { drill } from './commands/drill.ts';
 import { expectations } from './commands/expectations.ts';
+import { explain } from './commands/explain.ts';
 import {
   deleteFlows,
   type FlowFilterOptions,
@@ -263,9 +264,13 @@ function addMembers(add: Add, choose: Choose): void {
   }
 }
 
-/** `flows`, and below it what changes them. */
+/** `flows` with the commands below it, and `explain`, which has the same filters. */
 function addFlows(add: Add, choose: Choose): void {
-  const listing = addFlowList(add).action((options: FlowFilterOptions, command: Command) =>
+  const list = add(
+    'flows',
+    'the replicated flows, in the style of conntrack -L; --json gives NDJSON',
+  );
+  const listing = addFilters(list).action((options: FlowFilterOptions, command: Command) =>
     choose(flows(onlyFilters(options)), command),
   );
   addGlobalOptions(listing.command('delete').allowExcessArguments(false))
@@ -292,10 +297,18 @@ function addFlows(add: Add, choose: Choose): void {
     .action((mark: string, { all }: { all?: true }, command: Command) =>
       choose(markFlows(mark, onlyFilters(command.optsWithGlobals()), all === true), command),
     );
+  addFilters(
+    add(
+      'explain',
+      "show whether matching flows in the active node's kernel would survive a failover, which members have them, and if not, why; 20 flows unless --limit is given, at most 250",
+    ),
+  ).action((options: FlowFilterOptions, command: Command) =>
+    choose(explain(onlyFilters(options)), command),
+  );
 }
 
-function addFlowList(add: Add): Command {
-  return add('flows', 'the replicated flows, in the style of conntrack -L; --json gives NDJSON')
+function addFilters(command: Command): Command {
+  return command
     .option('--key <key>', 'the one flow with this key, which --json shows')
     .option('--proto <name>', 'protocol: a name such as tcp, or a number')
     .option('--src <prefix>', 'original source: address or prefix')

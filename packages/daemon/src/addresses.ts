@@ -1,4 +1,11 @@
+import type { AddressSource } from '@raftwall/keepalived';
 import { AddressMonitor } from '@raftwall/netlink';
+
+/** A virtual IP, and its interface if the configuration names one. */
+interface PlacedVip {
+  readonly address: string;
+  readonly device: string | null;
+}
 
 /** The addresses of this node that others could mean: not those of loopback and link scope. */
 export class LocalAddresses {
@@ -22,6 +29,26 @@ export class LocalAddresses {
       .current()
       .filter(({ scope }) => scope === 'global')
       .map(({ address }) => address);
+  }
+
+  /**
+   * Those of a traffic group's virtual IPs whose presence shows that this node is MASTER, of any scope.
+   * - A link-local one counts only on its own interface, or on keepalived's virtual MAC interface above it.
+   * - One on a loopback or dummy interface may be a NAT address that all firewalls have. It counts only together with all the others.
+   */
+  virtual(vips: readonly PlacedVip[]): AddressSource {
+    const current = (): readonly string[] => {
+      const found = this.#monitor.current().flatMap(({ address, scope, ...link }) => {
+        const { hasNeighbors, parent } = this.#monitor.linkOf(link.interfaceIndex);
+        const isPlace = (device: string | null): boolean =>
+          scope !== 'link' || [null, link.interfaceName, parent].includes(device);
+        const isVip = vips.some((vip) => vip.address === address && isPlace(vip.device));
+        return isVip ? { address, hasNeighbors } : [];
+      });
+      const hasAll = vips.every((vip) => found.some(({ address }) => address === vip.address));
+      return found.filter(({ hasNeighbors }) => hasNeighbors || hasAll).map((it) => it.address);
+    };
+    return { current, onChange: (listener) => this.onChange(listener) };
   }
 
   /** Returns the way to stop listening. */

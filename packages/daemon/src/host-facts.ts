@@ -26,7 +26,7 @@ const toolPath = `${process.env['PATH'] ?? ''}:/usr/sbin:/sbin`;
  * How this firewall is set up, as far as all members should be alike (rule K15). It needs no more than CAP_NET_ADMIN; what cannot be
  * read is left out, and the others have it.
  *
- * @param addresses This node's own, virtual ones perhaps among them.
+ * @param addresses This node's fixed addresses. Rules that name one of them count as equal to rules that name another member's.
  */
 export async function readFirewallFacts(
   config: DaemonConfig,

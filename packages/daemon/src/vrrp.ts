@@ -58,8 +58,12 @@ function joinGroup(
 ): JoinedGroup {
   const { virtualAddresses } = group;
   const { fifo: lines, addresses, logger } = host;
+  const vips = virtualAddresses.map((address) => ({ address, device: null }));
   const instance = vrrpName(group, groups.length === 1);
-  const follower = new VrrpFollower({ instance, virtualAddresses }, { lines, addresses });
+  const follower = new VrrpFollower(
+    { instance, virtualAddresses },
+    { lines, addresses: addresses.virtual(vips) },
+  );
   const trackFile = new TrackFile({ path: group.trackFile });
   follower.start();
   // In `strict` only a lease counts, which nobody has who has just started (rule V8).

@@ -201,7 +201,7 @@ class WiredNode implements RunningNode {
       kernelIncarnation(),
       VERSION,
     );
-    return new Replicator(options, storage.applied.index, {
+    const replicator: Replicator = new Replicator(options, storage.applied.index, {
       kernel: this.#seams.kernel(host.kernel),
       addresses: host.addresses,
       portsOf: (group) => host.vrrp.portsOf(group),
@@ -210,10 +210,11 @@ class WiredNode implements RunningNode {
       counters: new ReplicatorCounters(),
       errnoName,
       programOf,
-      hostFacts: () => readFirewallFacts(this.#config, host.addresses.current()),
+      hostFacts: () => readFirewallFacts(this.#config, replicator.fixedAddresses),
       state: storage.state,
       table: storage.table,
     });
+    return replicator;
   }
 
   async #joinCluster(

@@ -1,15 +1,19 @@
-import { type FlowKeyFields, FlowRecord } from '@raftwall/flow-table';
+import { type FlowFields, type FlowKeyFields, FlowRecord } from '@raftwall/flow-table';
 import { Activation } from './activity/activation.ts';
+import type { ActiveWatch } from './activity/active-watch.ts';
 import { HolderWatch } from './activity/holder-watch.ts';
 import { LastResort } from './activity/last-resort.ts';
 import type { Promotion } from './activity/promotion.ts';
 import { Readiness } from './activity/readiness.ts';
+import { Rescue } from './activity/rescue.ts';
 import { SignOfLife } from './activity/sign-of-life.ts';
 import type { Applier } from './apply/applier.ts';
 import type { Room } from './apply/room.ts';
 import { Capture } from './capture/capture.ts';
+import { CaptureGap } from './capture/capture-gap.ts';
 import { KernelEvents } from './capture/kernel-events.ts';
 import { settle } from './capture/settle.ts';
+import { GroupCensus } from './coverage/group-census.ts';
 import type { Domain } from './flows/domain.ts';
 import type { NodeContext } from './node-context.ts';
 import type { ReplicatorOptions } from './options.ts';
@@ -29,6 +33,9 @@ import type { GroupSelectors } from './state/group-selectors.ts';
 export interface GroupParts {
   readonly consensus: Consensus;
   readonly capture: Capture;
+  readonly gap: CaptureGap;
+  readonly census: GroupCensus;
+  readonly rescue: Rescue;
   readonly reconciler: Reconciler;
   readonly schedule: ReconcileSchedule;
   readonly kernelEvents: KernelEvents;
@@ -45,6 +52,7 @@ export interface GroupContext extends NodeContext, GroupPorts {
   readonly applier: Applier;
   readonly room: Room;
   readonly promotion: Promotion;
+  readonly activeWatch: ActiveWatch;
   readonly group: string;
   readonly selectors: GroupSelectors;
   readonly rounds: Turns;
@@ -65,8 +73,37 @@ export function makeGroupParts(options: ReplicatorOptions, context: GroupContext
   const { group } = context;
   const capture = makeCapture(options, context, () => activation.restart());
   const activation = makeActivation(options, context, capture);
+  const { node, activity } = options;
+  const gap: CaptureGap = new CaptureGap({
+    ...context,
+    settle: () => settle(capture, context, activity.settleMs),
+    onChange: () => signOfLife.give(),
+  });
+  const census: GroupCensus = new GroupCensus({
+    ...{ node, capture, gap, domain: context.domain },
+    groupOf: (flow) => groupOf(flow, options, context),
+    onCounts: () => signOfLife.give(),
+  });
+  const signOfLife = new SignOfLife(
+    { ...activity, node, group },
+    {
+      ...{ ...context, capture, gap },
+      activeEpoch: () => (activation.state === 'active' ? activation.epoch : 0),
+      coverage: () => census.json,
+    },
+  );
+  const rescue = new Rescue(
+    {
+      node,
+      group,
+      flowsMax: options.reconciler.deletesMax,
+      writesKernel: options.applier.writesKernel,
+    },
+    { ...context, capture },
+  );
   const readiness = new Readiness(options.readiness, {
     ...context,
+    askActive: () => context.announcer.repeat(),
     lack: () => context.hooksWatch.lack,
     shortage: () => context.room.shortage,
     kernelIndex: () => context.applier.kernelIndex,
@@ -76,12 +113,15 @@ export function makeGroupParts(options: ReplicatorOptions, context: GroupContext
     ...context,
     capture,
     isWhole: context.selectors.isWhole,
+    observe: (truth) => {
+      if (truth === 'table') return rescue.observer();
+      return capture.running ? census.observer(truth) : null;
+    },
   });
   const expectations = makeComparison(context, capture);
-  const { node, activity } = options;
   return {
     consensus: context.consensus,
-    capture,
+    ...{ capture, gap, census, rescue, signOfLife },
     activation,
     readiness,
     reconciler,
@@ -91,6 +131,7 @@ export function makeGroupParts(options: ReplicatorOptions, context: GroupContext
         ...context,
         reconciler,
         readiness,
+        gap,
         expectations,
         onRound: (round) => tellRound(context, round),
       },
@@ -111,14 +152,20 @@ export function makeGroupParts(options: ReplicatorOptions, context: GroupContext
       },
       context,
     ),
-    signOfLife: new SignOfLife(
-      { ...activity, node, group },
-      {
-        ...context,
-        activeEpoch: () => (activation.state === 'active' ? activation.epoch : 0),
-      },
-    ),
   };
+}
+
+/** Flows of no group belong to the first group that is active on this node, so that each is counted once. */
+function groupOf(
+  flow: FlowFields,
+  { groups, node }: ReplicatorOptions,
+  { selectors, state, group }: GroupContext,
+): 'own' | 'none' | 'other' {
+  const selected = groups[selectors.indexOf(flow)];
+  if (selected !== undefined) return selected.name === group ? 'own' : 'other';
+  const isActive = (name: string): boolean =>
+    state.group(name).node === node && !state.group(name).released;
+  return groups.find(({ name }) => isActive(name))?.name === group ? 'none' : 'other';
 }
 
 function tellRound({ events, group }: GroupContext, round: ReconcileResult): void {

@@ -2,8 +2,15 @@ export { heirs } from './activity/heirs.ts';
 export { Admin, type AdminOptions } from './admin/admin.ts';
 export type * from './admin/admin-port.ts';
 export type { FlowProbe } from './admin/drill.ts';
+export { explainLimits } from './admin/explainer.ts';
 export { compileQuery, protocolNames, viewFlow } from './admin/flow-view.ts';
 export type * from './admin/status.ts';
+export {
+  type LossReason,
+  type UnreplicatedReason,
+  unreplicatedReasons,
+} from './coverage/reasons.ts';
+export type * from './coverage/views.ts';
 export * from './errors.ts';
 export { ReplicatorCounters } from './metrics.ts';
 export * from './options.ts';

@@ -2,6 +2,7 @@ import type { FlowFields } from '@raftwall/flow-table';
 import { Announcer } from './activity/announcer.ts';
 import { Departure } from './activity/departure.ts';
 import { HolderFirst } from './activity/holder-first.ts';
+import type { OwnAddresses } from './activity/own-addresses.ts';
 import { Preparation } from './activity/preparation.ts';
 import { RollCall } from './activity/roll-call.ts';
 import { UnfitLeader } from './activity/unfit-leader.ts';
@@ -10,6 +11,7 @@ import { JoinProgress } from './admin/join-progress.ts';
 import { LeadershipWatch } from './admin/leadership-watch.ts';
 import { HooksWatch } from './apply/hooks-watch.ts';
 import { ForeignDeletes } from './capture/foreign-deletes.ts';
+import { serveExplain } from './coverage/explain-answers.ts';
 import type { NodeContext } from './node-context.ts';
 import type { ReplicatorOptions } from './options.ts';
 import type { Consensus } from './ports.ts';
@@ -18,6 +20,7 @@ import { FeatureAgreement } from './state/feature-agreement.ts';
 import type { TrafficGroup } from './traffic-group.ts';
 import { DifferenceList } from './verify/difference-list.ts';
 import { DigestWatch } from './verify/digest-watch.ts';
+import { Questions } from './verify/questions.ts';
 import { Survey } from './verify/survey.ts';
 import { Verification, type VerificationDependencies } from './verify/verification.ts';
 import type { TableRepair } from './verify/verification-answers.ts';
@@ -30,6 +33,7 @@ export interface NodeParts {
   readonly digestWatch: DigestWatch;
   readonly verification: Verification;
   readonly survey: Survey;
+  readonly questions: Questions;
   readonly announcer: Announcer;
   readonly rollCall: RollCall;
   readonly holderFirst: HolderFirst;
@@ -50,6 +54,7 @@ export interface NodePartsContext extends ReplicatorDependencies {
   readonly replayedUntil: NodeContext['replayedUntil'];
   readonly appliedIndex: NodeContext['appliedIndex'];
   readonly groups: readonly TrafficGroup[];
+  readonly ownAddresses: OwnAddresses;
 }
 
 /** Makes the parts and tells each what it needs. */
@@ -61,8 +66,19 @@ export function makeNodeParts(options: ReplicatorOptions, context: NodePartsCont
     groups.some(({ parts }) => parts.readiness.ready) &&
     groups.every((group) => group.parts.readiness.ready || group.isNobodys);
   const preparation = new Preparation({ ...options.activity, node }, context);
+  const questions = new Questions({ ...checks, node }, context);
+  const active = () => groups.map(({ parts }) => parts).filter(({ capture }) => capture.running);
+  const activeGroups = () => active().map(({ census }) => census.dependencies);
+  serveExplain({ ...context, questions, activeGroups });
+  // Whoever asks for a survey reads the coverage next.
+  const hostFacts = async (): ReturnType<NodeContext['hostFacts']> => {
+    const counted = active().map(({ reconciler }) => reconciler.run('survey', 'inspect'));
+    const [facts] = await Promise.all([context.hostFacts(), Promise.allSettled(counted)]);
+    return facts;
+  };
   return {
     consensus: context.consensus,
+    questions,
     preparation,
     featureAgreement: new FeatureAgreement({ node }, context),
     joinProgress: new JoinProgress(context),
@@ -91,7 +107,7 @@ export function makeNodeParts(options: ReplicatorOptions, context: NodePartsCont
       { node, kernelIncarnation, answerMs: options.activity.rollCallMs },
       context,
     ),
-    survey: new Survey({ ...checks, node }, context),
+    survey: new Survey({ ...checks, node }, { ...context, hostFacts }),
     verification: new Verification(
       { ...checks, node },
       {
@@ -108,10 +124,7 @@ export function makeNodeParts(options: ReplicatorOptions, context: NodePartsCont
       { node, intervalMs: checks.digestIntervalMs },
       { ...context, isActive: () => groups[0]?.parts.activation.state === 'active' },
     ),
-    announcer: new Announcer(
-      { node, kernelIncarnation, virtualAddresses: options.domain.virtualAddresses },
-      { ...context, isReady, isLevel },
-    ),
+    announcer: new Announcer({ node, kernelIncarnation }, { ...context, isReady, isLevel }),
   };
 }
 

@@ -1,4 +1,5 @@
 import type { ExpectationFields, FlowFields, FlowKeyFields } from '@raftwall/flow-table';
+import { OwnAddresses } from './activity/own-addresses.ts';
 import type { AdministeredNode, KernelSide } from './admin/administered-node.ts';
 import { EventLog } from './admin/event-log.ts';
 import { FlowFeed } from './admin/flow-feed.ts';
@@ -7,19 +8,23 @@ import { kernelSideOf } from './admin/kernel-side.ts';
 import type {
   ActivateCommand,
   AliveCommand,
+  AnswerCommand,
   BatchCommand,
   DigestCommand,
   HandoverCommand,
   PrepareCommand,
   PreparedCommand,
   ProgressCommand,
+  QuestionCommand,
   ReleaseCommand,
   RollCallCommand,
   SurveyCommand,
   SurveyedCommand,
   VerificationCommand,
 } from './command/command.ts';
+import { CoverageBoard } from './coverage/coverage-board.ts';
 import { EventDispatch } from './event-dispatch.ts';
+import { addressRoles } from './flows/address-roles.ts';
 import { makeNodeParts, type NodeParts } from './node-parts.ts';
 import type { ReplicatorOptions } from './options.ts';
 import type { Consensus } from './ports.ts';
@@ -46,6 +51,7 @@ export class Replicator implements AppliedListener, AdministeredNode {
   readonly selectors: GroupSelectors;
   readonly events = new EventLog();
   readonly flowFeed: FlowFeed;
+  readonly coverage: CoverageBoard;
   /** In the order of the configuration. */
   readonly groups: readonly TrafficGroup[];
   #parts: NodeParts | null = null;
@@ -53,6 +59,9 @@ export class Replicator implements AppliedListener, AdministeredNode {
   /** Entries behind this index were proposed after this node started: their proposers live (rule K9). */
   #livingAfterIndex = Number.POSITIVE_INFINITY;
   #addresses: ReadonlySet<string>;
+  readonly #ownAddresses: OwnAddresses;
+  /** What the address roles were last made from, apart from the other members' announcements. */
+  #rolesMadeFrom: readonly unknown[] = [];
   #cancelTick: (() => void) | null = null;
   #stopped = false;
 
@@ -82,6 +91,20 @@ export class Replicator implements AppliedListener, AdministeredNode {
         }),
     );
     for (const { applier } of this.groups) applier.setAppliedIndex(appliedIndex);
+    this.coverage = new CoverageBoard(dependencies.state);
+    this.#ownAddresses = new OwnAddresses(
+      { node: options.node, virtualAddresses: options.domain.virtualAddresses },
+      {
+        ...dependencies,
+        isMastering: () => this.groups.some(({ activity }) => activity.mastering),
+      },
+    );
+  }
+
+  /** This firewall's addresses that are neither virtual IPs nor presumed to be. */
+  get fixedAddresses(): readonly string[] {
+    const { addresses, floating } = this.#ownAddresses.current;
+    return addresses.filter((address) => !floating.includes(address));
   }
 
   /** The group whose active node leads, and speaks for the others (rule A5). */
@@ -108,7 +131,11 @@ export class Replicator implements AppliedListener, AdministeredNode {
       replayedUntil: () => this.#livingAfterIndex,
       appliedIndex: () => this.#appliedIndex,
     };
-    const parts = makeNodeParts(this.options, { ...shared, groups: this.groups });
+    const parts = makeNodeParts(this.options, {
+      ...shared,
+      groups: this.groups,
+      ownAddresses: this.#ownAddresses,
+    });
     this.#parts = parts;
     for (const group of this.groups) group.join({ ...shared, ...parts });
     this.#publishAddresses();
@@ -206,6 +233,7 @@ export class Replicator implements AppliedListener, AdministeredNode {
   }
 
   onAlive(command: AliveCommand, outcome: Outcome, index: number): void {
+    if (outcome.kind === 'accepted') this.coverage.note(command);
     this.#group(command.group)?.onAlive(command, outcome, index);
   }
 
@@ -252,6 +280,10 @@ export class Replicator implements AppliedListener, AdministeredNode {
     this.#parts?.joinProgress.onApplied(command);
   }
 
+  onQuestion(command: QuestionCommand | AnswerCommand, index: number): void {
+    this.#parts?.questions.onApplied(command, index);
+  }
+
   onFlowTouched(slot: number): void {
     this.#groupOfRow(slot)?.changes.flowTouched(slot);
   }
@@ -268,7 +300,7 @@ export class Replicator implements AppliedListener, AdministeredNode {
   onFlowRemoved(flow: FlowFields): void {
     this.flowFeed.noteRemoved(flow);
     this.#parts?.verification.noteRemoved(flow);
-    this.#groupOfFlow(flow)?.changes.flowRemoved(flow);
+    this.#groupOfFlow(flow)?.onFlowRemoved(flow);
   }
 
   onExpectation(expectation: ExpectationFields, change: 'expected' | 'gone', source: string): void {
@@ -333,10 +365,20 @@ export class Replicator implements AppliedListener, AdministeredNode {
   }
 
   #publishAddresses(): void {
-    const { state, addresses } = this.dependencies;
-    const all = new Set(addresses.current());
-    for (const member of state.members()) for (const address of member.addresses) all.add(address);
-    for (const { domain } of this.groups) domain.setMemberAddresses(all);
+    this.#rolesMadeFrom = [];
+    this.#checkAddresses();
+  }
+
+  #checkAddresses(): void {
+    this.#ownAddresses.check();
+    const own = this.#ownAddresses.current;
+    const inputs = [own, ...this.groups.map(({ hasTakenOver }) => hasTakenOver)];
+    if (inputs.every((input, at) => input === this.#rolesMadeFrom[at])) return;
+    this.#rolesMadeFrom = inputs;
+    const others = this.dependencies.state.members().filter(({ id }) => id !== this.options.node);
+    for (const group of this.groups) {
+      group.setAddressRoles(addressRoles(own, others, group.hasTakenOver));
+    }
   }
 
   #scheduleTick(): void {
@@ -353,6 +395,7 @@ export class Replicator implements AppliedListener, AdministeredNode {
       this.parts;
     leadershipWatch.check();
     this.#seekLiving();
+    this.#checkAddresses();
     announcer.check();
     this.parts.featureAgreement.check();
     this.parts.joinProgress.check();

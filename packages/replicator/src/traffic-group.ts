@@ -1,3 +1,5 @@
+import type { FlowFields } from '@raftwall/flow-table';
+import { ActiveWatch } from './activity/active-watch.ts';
 import { claimOf } from './activity/claim.ts';
 import { Promotion } from './activity/promotion.ts';
 import { VrrpReport } from './activity/vrrp-report.ts';
@@ -7,10 +9,12 @@ import { Room } from './apply/room.ts';
 import { excuseWindows } from './apply/window-excuses.ts';
 import type {
   ActivateCommand,
+  AliveCommand,
   BatchCommand,
   HandoverCommand,
   ReleaseCommand,
 } from './command/command.ts';
+import type { AddressRoles } from './flows/address-roles.ts';
 import { Domain } from './flows/domain.ts';
 import { type GroupParts, makeGroupParts } from './group-parts.ts';
 import type { NodeContext } from './node-context.ts';
@@ -49,6 +53,8 @@ export class TrafficGroup {
   #heardActive = false;
   readonly #promotion: Promotion;
   readonly #report: VrrpReport;
+  readonly #activeWatch: ActiveWatch;
+  #roles: AddressRoles = { all: [], exclusive: [], local: [] };
   #backupSinceMs: number;
   #readySinceMs = Number.POSITIVE_INFINITY;
   /** Since when nothing but room is missing. */
@@ -99,6 +105,11 @@ export class TrafficGroup {
       isReplaying: () => (this.#node?.appliedIndex() ?? 0) < this.#livingAfterIndex,
       fill: () => this.#promotion.fill(),
     });
+    const activationMs = options.activity.rollCallMs + options.activity.holderLostMs;
+    this.#activeWatch = new ActiveWatch(
+      { ...options, ...options.readiness, group: group.name, activationMs },
+      { ...dependencies, activity: ports.activity },
+    );
     this.#report = new VrrpReport(
       { ...options.activity, ...options.readiness, mode: options.vrrpMode },
       { sink: ports.readinessSink, clock, logger, counters },
@@ -130,6 +141,7 @@ export class TrafficGroup {
       applier: this.applier,
       room: this.room,
       promotion: this.#promotion,
+      activeWatch: this.#activeWatch,
       rounds,
       selectors,
       group: this.name,
@@ -144,6 +156,7 @@ export class TrafficGroup {
       onReadiness: (ready) => this.#onReadiness(ready),
     });
     ports.activity.onChange(() => this.#onVrrp());
+    if (ports.activity.state === 'MASTER') this.parts.rescue.onMaster();
     const claim = claimOf(this.#options.vrrpMode, this.#options.activity, node);
     this.#report.start(ports.activity.state === 'MASTER', claim);
   }
@@ -201,6 +214,7 @@ export class TrafficGroup {
     this.#report.stop();
     this.#parts?.activation.stop();
     this.#parts?.capture.stop();
+    this.#parts?.gap.reset();
     this.#parts?.schedule.stop();
     this.applier.setMode('blocked');
   }
@@ -216,6 +230,9 @@ export class TrafficGroup {
     const { signOfLife, readiness, activation, holderWatch, lastResort, schedule } = this.parts;
     this.#followMastering();
     if (this.#heardActive && !activation.isPromotionDue) this.changes.catchUp();
+    this.#activeWatch.noteQuorum(this.parts.consensus.status().quorum);
+    if (activation.state === 'active') this.parts.gap.check();
+    this.parts.rescue.check();
     signOfLife.check();
     readiness.check();
     readiness.warnIfOverdue();
@@ -237,6 +254,7 @@ export class TrafficGroup {
     before: GroupState,
   ): void {
     if (outcome.kind !== 'accepted') return;
+    this.#activeWatch.onActivation(command.node, before);
     if (command.node === this.#options.node) this.#promotion.noteActivation(before);
     else {
       this.#hearActive(index);
@@ -257,7 +275,7 @@ export class TrafficGroup {
   }
 
   onBatch(command: BatchCommand, outcome: Outcome, index: number): void {
-    if (outcome.kind === 'accepted') this.#parts?.signOfLife.note();
+    if (outcome.kind === 'accepted') this.#activeWatch.onWritten(command.node, index);
     if (command.node !== this.#options.node) {
       if (outcome.kind === 'accepted') this.#hearActive(index);
     } else if (this.#parts?.activation.epoch === command.epoch) {
@@ -265,13 +283,22 @@ export class TrafficGroup {
     }
   }
 
-  onAlive(command: { readonly node: string }, outcome: Outcome, index: number): void {
-    if (outcome.kind === 'accepted' && command.node !== this.#options.node) this.#hearActive(index);
+  onAlive({ node, capture }: AliveCommand, outcome: Outcome, index: number): void {
+    if (outcome.kind !== 'accepted') return;
+    this.#activeWatch.onWritten(node, index, capture);
+    if (node === this.#options.node) return;
+    this.#hearActive(index);
+    this.#parts?.readiness.check();
   }
 
   /** A member may have started, and follows only an active node that it has heard since (rule K9). */
   onMembers(): void {
     this.#parts?.signOfLife.hurry();
+  }
+
+  onFlowRemoved(flow: FlowFields): void {
+    this.#parts?.rescue.onFlowRemoved(flow);
+    this.changes.flowRemoved(flow);
   }
 
   onHandover(command: HandoverCommand, index: number): void {
@@ -297,6 +324,7 @@ export class TrafficGroup {
     this.changes.tableReplaced();
     this.#promotion.forget();
     this.#parts?.readiness.reset();
+    this.#parts?.rescue.onRestoring();
   }
 
   /** As after a restart: nothing is known of this kernel, and a living active node has yet to be heard (rules T5, K9). */
@@ -316,7 +344,28 @@ export class TrafficGroup {
   onOverrun(): void {
     // What a standby's kernel has lost unheard is not to be taken for ended at a promotion (rule K8).
     if (this.applier.mode === 'standby') this.#promotion.forget();
+    if (this.applier.mode === 'active') this.parts.gap.open();
     this.parts.schedule.request('overrun');
+  }
+
+  /** Whether this node has been active for so long that keepalived has added every virtual IP. */
+  get hasTakenOver(): boolean {
+    return (this.#parts?.activation.activeForMs ?? 0) >= this.#options.activity.handoverMs;
+  }
+
+  /** The active node resyncs when it has missed flows with NAT to an address of its own, or has copies of flows that are stranded now. */
+  setAddressRoles(roles: AddressRoles): void {
+    const [before, now] = [new Set(this.#roles.exclusive), new Set(roles.exclusive)];
+    const known = new Set(this.#roles.all);
+    const isWider = roles.local.some((address) => before.has(address) && !now.has(address));
+    const isNarrower = roles.exclusive.some(
+      (address) => known.has(address) && !before.has(address),
+    );
+    this.#roles = roles;
+    this.domain.setAddressRoles(roles);
+    if (this.applier.mode !== 'active') return;
+    if (isWider) this.parts.gap.open();
+    if (isWider || isNarrower) this.parts.schedule.request('addresses');
   }
 
   get #livingAfterIndex(): number {
@@ -332,14 +381,16 @@ export class TrafficGroup {
     this.#heardActive = true;
     this.applier.setMode('active');
     this.parts.capture.start(this.name, epoch);
-    // Says at once that the promotion is complete, not only that this node lives.
-    this.parts.signOfLife.give(epoch);
+    this.parts.census.json = '';
+    // The heartbeat that reports the gap also shows that the promotion is complete.
+    this.parts.gap.open();
     this.parts.schedule.request('activation');
     this.parts.readiness.check();
   }
 
   #onInactive(yielded: boolean): void {
     this.parts.capture.stop();
+    this.parts.gap.reset();
     // Also without the state: MASTER may have come back while the epoch was kept for the last events (rule K8).
     if (yielded || this.activity.mastering) this.applier.setMode('addOnly');
     else this.#becomeStandby('demotion');
@@ -349,6 +400,7 @@ export class TrafficGroup {
   #onVrrp(): void {
     const { state } = this.activity;
     this.#node?.events.add('vrrp', `VRRP says ${state}`, { state, group: this.name });
+    if (state === 'MASTER') this.parts.rescue.onMaster();
     this.#followMastering();
   }
 

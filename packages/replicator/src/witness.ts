@@ -11,16 +11,19 @@ import { LeadershipWatch } from './admin/leadership-watch.ts';
 import type {
   ActivateCommand,
   AliveCommand,
+  AnswerCommand,
   BatchCommand,
   DigestCommand,
   PreparedCommand,
   ProgressCommand,
+  QuestionCommand,
   ReleaseCommand,
   RollCallCommand,
   SurveyCommand,
   SurveyedCommand,
   VerificationCommand,
 } from './command/command.ts';
+import { CoverageBoard } from './coverage/coverage-board.ts';
 import { RefusalError } from './errors.ts';
 import type { ReplicatorCounters } from './metrics.ts';
 import type { ActivityOptions, ChecksOptions, GroupOptions } from './options.ts';
@@ -30,6 +33,7 @@ import { FeatureAgreement } from './state/feature-agreement.ts';
 import { GroupSelectors } from './state/group-selectors.ts';
 import type { AppliedListener } from './state/state-machine.ts';
 import { DigestWatch } from './verify/digest-watch.ts';
+import { Questions } from './verify/questions.ts';
 import { Survey } from './verify/survey.ts';
 import { Verification } from './verify/verification.ts';
 
@@ -62,6 +66,7 @@ interface Parts {
   readonly digestWatch: DigestWatch;
   readonly verification: Verification;
   readonly survey: Survey;
+  readonly questions: Questions;
   readonly preparation: Preparation;
   readonly featureAgreement: FeatureAgreement;
   readonly joinProgress: JoinProgress;
@@ -78,6 +83,7 @@ export class Witness implements AppliedListener, AdministeredNode {
   readonly selectors: GroupSelectors;
   readonly events = new EventLog();
   readonly flowFeed: FlowFeed;
+  readonly coverage: CoverageBoard;
   readonly #holderWatches = new Map<string, HolderWatch>();
   #parts: Parts | null = null;
   #appliedIndex: number;
@@ -94,6 +100,7 @@ export class Witness implements AppliedListener, AdministeredNode {
     this.#appliedIndex = appliedIndex;
     this.selectors = new GroupSelectors(options.groups);
     this.flowFeed = new FlowFeed(this);
+    this.coverage = new CoverageBoard(dependencies.state);
   }
 
   /** The parts that need the log; valid from `start` on. */
@@ -202,6 +209,10 @@ export class Witness implements AppliedListener, AdministeredNode {
     this.#parts?.survey.onSurveyed(command);
   }
 
+  onQuestion(command: QuestionCommand | AnswerCommand, index: number): void {
+    this.#parts?.questions.onApplied(command, index);
+  }
+
   onProgress(command: ProgressCommand): void {
     this.#parts?.joinProgress.onApplied(command);
   }
@@ -241,6 +252,7 @@ export class Witness implements AppliedListener, AdministeredNode {
   }
 
   onAlive(command: AliveCommand, outcome: Outcome): void {
+    if (outcome.kind === 'accepted') this.coverage.note(command);
     this.#onWritten(command.group, outcome);
   }
 
@@ -265,10 +277,10 @@ export class Witness implements AppliedListener, AdministeredNode {
     return {
       consensus,
       announcer: new Announcer(
-        { node, kernelIncarnation: noKernel, virtualAddresses: [] },
+        { node, kernelIncarnation: noKernel },
         {
           ...context,
-          addresses: { current: () => [], onChange: () => undefined },
+          ownAddresses: { current: { addresses: [], floating: [] } },
           isReady: () => false,
           isLevel: () => false,
         },
@@ -278,6 +290,7 @@ export class Witness implements AppliedListener, AdministeredNode {
         { ...context, isActive: () => false },
       ),
       survey: new Survey({ ...checks, node }, context),
+      questions: new Questions({ ...checks, node }, context),
       preparation: new Preparation(
         { ...activity, node },
         { ...context, groups: [], kernel: { caughtUp: () => Promise.resolve() } },

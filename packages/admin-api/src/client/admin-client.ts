@@ -4,6 +4,7 @@ import type {
   DrillReport,
   DrillRequest,
   ExpectationView,
+  Explanation,
   FlowEvent,
   FlowQuery,
   FlowView,
@@ -105,6 +106,13 @@ export class AdminClient {
   async verify({ repair = false }: { readonly repair?: boolean } = {}): Promise<VerifyReport> {
     const method = repair ? 'POST' : 'GET';
     return (await this.#object({ method, path: '/v1/verify' })) as unknown as VerifyReport;
+  }
+
+  /** Whether the matching flows of the active kernel would survive a failover. It takes a dump of that kernel. */
+  async explain(query: FlowQuery = {}): Promise<Explanation> {
+    const parameters = new URLSearchParams();
+    for (const [name, value] of Object.entries(query)) parameters.set(name, String(value));
+    return (await this.#object({ path: `/v1/explain?${parameters}` })) as unknown as Explanation;
   }
 
   /** Resolves when every member has said how it is set up, or does not answer. */

@@ -4,6 +4,7 @@ import { registerNodeMetrics } from '../node-metrics.ts';
 import { registerReplicatorMetrics } from '../replicator-metrics.ts';
 import { apiMetrics } from './api-metrics.ts';
 import { CERTIFICATE_METRICS } from './certificate-metrics.ts';
+import { registerCoverageMetrics } from './coverage-metrics.ts';
 import { type MetricsOf, register } from './described-metrics.ts';
 import { RAFT_METRICS } from './raft-metrics.ts';
 import { CHECKPOINT_METRICS, LOG_METRICS, SNAPSHOT_METRICS } from './storage-metrics.ts';
@@ -56,6 +57,7 @@ export class NodeRegistry {
   /** Adds what is read from the node; once. */
   observe({ node, counters, tableUsage }: Observed): void {
     registerNodeMetrics(this.registry, node);
+    registerCoverageMetrics(this.registry, node);
     new TakeoverMetrics(this.registry, node);
     if (counters !== null) registerReplicatorMetrics(this.registry, counters);
     if (tableUsage !== null) registerTableMetrics(this.registry, tableUsage);

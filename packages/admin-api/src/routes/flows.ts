@@ -26,7 +26,7 @@ export const TupleSchema = Type.Object({
   ),
 });
 
-const KeySchema = Type.String({
+export const KeySchema = Type.String({
   pattern: '^([0-9a-f]{32}|[0-9a-f]{80})$',
   description: 'Names the flow on every member for its whole life.',
 });

@@ -1,5 +1,6 @@
 import type { MemberStatus, NodeStatus } from '@raftwall/replicator';
 import { Type } from '@sinclair/typebox';
+import { CoverageField } from './coverage-schema.ts';
 import { schemaOf } from './schema-check.ts';
 
 const RoleSchema = Type.Union(
@@ -74,6 +75,11 @@ export const MemberSchema = schemaOf<MemberStatus>()(
         description: 'It said last that it may take the virtual address over.',
       }),
       witness: Type.Boolean({ description: 'The member has no kernel (rule V10).' }),
+      addresses: Type.Optional(
+        Type.Array(Type.String(), {
+          description: 'Of its interfaces, without the configured virtual IPs.',
+        }),
+      ),
       featureLevel: Type.Number({
         description: 'What it said that it understands in the log; 0 for older programs.',
       }),
@@ -152,6 +158,7 @@ export const StatusSchema = schemaOf<NodeStatus>()(
       notReadyReason: Nullable(Type.String()),
       quorum: Type.Boolean(),
       featureLevel: Type.Number({ description: 'What all members understand in the log.' }),
+      coverage: CoverageField,
       vrrp: Type.Union([VrrpSchema, Type.Null()]),
       capture: CaptureSchema,
       groups: Type.Array(GroupSchema),

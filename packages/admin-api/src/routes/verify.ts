@@ -1,6 +1,7 @@
 import type { VerifyReport } from '@raftwall/replicator';
 import { Type } from '@sinclair/typebox';
 import type { App } from '../type-provider.ts';
+import { CoverageField } from './coverage-schema.ts';
 import { FlowSchema } from './flows.ts';
 import type { RouteContext } from './route-context.ts';
 import { schemaOf } from './schema-check.ts';
@@ -39,6 +40,7 @@ const VerifySchema = schemaOf<VerifyReport>()(
         description: 'Key ranges compared flow by flow; those beyond a bound are counted only.',
       }),
       nodes: Type.Array(NodeSchema),
+      coverage: CoverageField,
     },
     { $id: 'VerifyReport' },
   ),

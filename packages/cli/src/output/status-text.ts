@@ -1,5 +1,6 @@
 import type { MemberStatus, NodeStatus } from '@raftwall/admin-api/client';
 import { type Style, styled, type Terminal } from '../terminal.ts';
+import { coverageText } from './coverage-text.ts';
 import { pairs, table } from './table.ts';
 
 /** A node's status for people: what matters first, then the members. */
@@ -14,6 +15,7 @@ export function statusText(status: NodeStatus, terminal: Pick<Terminal, 'isInter
     ['quorum', status.quorum ? paint('good', 'yes') : paint('bad', 'no')],
     ['leader', `${status.leader ?? paint('warn', 'none')} (term ${status.term})`],
     ['active', `${status.active ?? paint('warn', 'none')} (epoch ${status.epoch})`],
+    ...coverageEntry(status, paint),
     ...(status.witness ? tableSide(status) : kernelSide(status, paint)),
   ];
   return `${pairs(entries)}\n${groupsText(status)}${membersText(status.members)}`;
@@ -21,6 +23,17 @@ export function statusText(status: NodeStatus, terminal: Pick<Terminal, 'isInter
 
 function nodeText({ node, role, witness, cluster, version }: NodeStatus): string {
   return `${node} (${witness ? 'witness, ' : ''}${role}, cluster ${cluster}, version ${version})`;
+}
+
+function coverageEntry(
+  { coverage }: NodeStatus,
+  paint: (style: Style, text: string) => string,
+): [string, string][] {
+  if (!coverage) return [];
+  const hint = coverage.classes.length === 0 ? '' : '; `raftwall doctor` names the others';
+  return [
+    ['coverage', paint(coverage.share === 1 ? 'good' : 'warn', coverageText(coverage)) + hint],
+  ];
 }
 
 /** A witness has log and table. */

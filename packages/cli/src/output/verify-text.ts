@@ -1,4 +1,5 @@
 import type { VerifyReport } from '@raftwall/admin-api/client';
+import { coverageLines } from './coverage-text.ts';
 import { flowLine } from './flow-line.ts';
 import { table } from './table.ts';
 
@@ -7,11 +8,12 @@ type Difference = NodeReport['differences'][number];
 
 const HEADING = ['NODE', 'KERNEL:', 'MISSING', 'EXTRA', 'DIFFERENT', 'TABLE:', 'RANGES'];
 
-/** The counts of each member, then its differences flow by flow, then the verdict. */
+/** The counts of each member, then its differences flow by flow, then the coverage, then the verdict. */
 export function verifyText(report: VerifyReport): string {
   const rows = report.nodes.map((it) => [it.node, '', ...countsOf(it)]);
   const heading = [...HEADING, 'MISSING', 'EXTRA', 'DIFFERENT', ''];
   const lines = report.nodes.flatMap((it) => differenceLines(it));
+  if (report.coverage) lines.push(...coverageLines(report.coverage));
   return `${[table(heading, rows).trimEnd(), ...lines, verdict(report)].join('\n')}\n`;
 }
 

@@ -1,4 +1,6 @@
+import { CAPTURE_FILTER_DEFAULTS } from './capture-options.ts';
 import type { TimingProfile } from './cluster-options.ts';
+import { overlap, parsePrefix } from './ip.ts';
 import type { DaemonConfig } from './options.ts';
 import { ADVERT_INTERVAL_MS_DEFAULT } from './vrrp-options.ts';
 
@@ -8,6 +10,7 @@ export function warningsOf(config: DaemonConfig): string[] {
     ...voterWarnings(config),
     ...witnessWarnings(config),
     ...groupWarnings(config),
+    ...filterWarnings(config),
     ...timerWarnings(config),
     ...shadowWarnings(config),
     ...fileWarnings(config),
@@ -39,6 +42,26 @@ function witnessWarnings({ cluster, node, vrrp }: DaemonConfig): string[] {
     warnings.push('vrrp is not followed here: a witness carries no traffic (rule V10)');
   }
   return warnings;
+}
+
+/** The entry of `capture.filter.ignoreAddresses` that contains the address, or null. */
+export function ignoringPrefix({ capture }: DaemonConfig, address: string): string | null {
+  const host = parsePrefix(address);
+  const contains = (text: string): boolean => {
+    const prefix = parsePrefix(text);
+    return host !== null && prefix !== null && overlap(prefix, host);
+  };
+  return capture.filter.ignoreAddresses.find(contains) ?? null;
+}
+
+/** Link-local virtual IPs are only next hops, and are in the default list. */
+function filterWarnings(config: DaemonConfig): string[] {
+  const defaults: readonly string[] = CAPTURE_FILTER_DEFAULTS.ignoreAddresses;
+  return config.cluster.virtualAddresses.flatMap((address) => {
+    const prefix = ignoringPrefix(config, address);
+    if (prefix === null || defaults.includes(prefix)) return [];
+    return `capture.filter.ignoreAddresses has ${prefix}, which contains the virtual IP ${address}: flows with NAT to it are not replicated; to ignore only clients and servers, use capture.filter.ignoreEndpoints`;
+  });
 }
 
 function shadowWarnings({ kernel, node }: DaemonConfig): string[] {

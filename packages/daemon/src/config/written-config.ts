@@ -1,4 +1,9 @@
-import { ALL_PROTOCOLS, type CaptureFilter, PROTOCOL_NUMBERS, TCP_STATE_NAMES } from './capture-options.ts';
+import {
+  ALL_PROTOCOLS,
+  type CaptureFilter,
+  PROTOCOL_NUMBERS,
+  TCP_STATE_NAMES,
+} from './capture-options.ts';
 import type { DaemonConfig, TrafficGroupOptions, VrrpOptions } from './options.ts';
 
 const protocolNames = new Map<number, string>(

@@ -1,5 +1,5 @@
 import type { NodeStatus } from '@raftwall/admin-api/client';
-import { compactText, countText, durationText } from './format.ts';
+import { compactText, countText, durationText, percentText } from './format.ts';
 import type { Tone } from './tone.ts';
 
 /** One number or word that is worth a big letter, with what stands below it. */
@@ -38,6 +38,7 @@ export function factsOf(status: NodeStatus): Fact[] {
       note: kernelText(status),
       tone: 'plain',
     },
+    ...coverageFact(status),
     {
       name: 'Kernel behind',
       value: countText(Math.max(0, status.commitIndex - status.kernelIndex)),
@@ -63,6 +64,14 @@ function kernelText({ kernel: { entriesInKernel, entriesMax } }: NodeStatus): st
   if (entriesInKernel === null) return 'in the table';
   const room = entriesMax === null ? '' : ` of ${compactText(entriesMax)}`;
   return `kernel ${compactText(entriesInKernel)}${room}`;
+}
+
+function coverageFact({ coverage }: NodeStatus): Fact[] {
+  if (!coverage) return [];
+  const { share, forwarded, hasStandby } = coverage;
+  const note = hasStandby ? `of ${compactText(forwarded)} forwarded flows` : 'no standby is ready';
+  const tone = share === 1 ? 'good' : share === 0 ? 'bad' : 'warning';
+  return [{ name: 'Would survive', value: percentText(share), note, tone }];
 }
 
 function vrrpFact({ vrrp }: NodeStatus): Fact[] {

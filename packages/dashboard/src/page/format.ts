@@ -9,6 +9,9 @@ export const countText = (count: number): string => counts.format(count);
 /** 1234567 is `1.2M`. */
 export const compactText = (count: number): string => compact.format(count);
 
+/** 0.9996 is `99.9 %`: rounded down, so that `100 %` means all. */
+export const percentText = (share: number): string => `${Math.floor(share * 1000 + 1e-9) / 10} %`;
+
 /** `1 flow`, `2 flows`. */
 export function pluralText(count: number, noun: string): string {
   return `${countText(count)} ${noun}${count === 1 ? '' : 's'}`;

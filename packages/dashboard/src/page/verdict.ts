@@ -1,5 +1,5 @@
 import type { MemberStatus, NodeStatus } from '@raftwall/admin-api/client';
-import { listText } from './format.ts';
+import { listText, pluralText } from './format.ts';
 
 /** How the cluster is, in sentences. */
 export interface Verdict {
@@ -19,7 +19,12 @@ const mild = (text: string): Finding => ({ isGrave: false, text });
 
 /** What one node's status says of the cluster. */
 export function verdictOf(status: NodeStatus): Verdict {
-  const findings = [...clusterFindings(status), ...memberFindings(status), ...ownFindings(status)];
+  const findings = [
+    ...clusterFindings(status),
+    ...memberFindings(status),
+    ...ownFindings(status),
+    ...coverageFindings(status),
+  ];
   const reasons = [
     ...findings.filter(({ isGrave }) => isGrave),
     ...findings.filter(({ isGrave }) => !isGrave),
@@ -76,6 +81,12 @@ function memberFindings({ members, active, node }: NodeStatus): Finding[] {
     ...lost.map(({ id }) => mild(`${id} cannot be reached`)),
     ...late.map(({ id }) => mild(`${id} is not ready`)),
   ];
+}
+
+function coverageFindings({ coverage }: NodeStatus): Finding[] {
+  return (coverage?.classes ?? [])
+    .slice(0, 1)
+    .map(({ flows, cause }) => mild(`${pluralText(flows, 'flow')} would not survive. ${cause}`));
 }
 
 function ownFindings({ node, ready, notReadyReason, witness, groups }: NodeStatus): Finding[] {

@@ -121,13 +121,16 @@ export function writeChanges(
   writeMutable(writer, entry, attributes, liberal);
 }
 
-/** The one bit of each direction that excuses it from the window check; neither state nor scale is named, so they stay. */
+/**
+ * Sets `be_liberal` in both directions, and clears the mark of unacknowledged data: an out-of-window ACK never clears it, and it limits the
+ * timeout to five minutes. Neither state nor scale is named, so they stay.
+ */
 export function writeExcusedWindows(writer: MessageWriter): void {
-  const { beLiberal } = ConntrackTcpFlag;
+  const { beLiberal, dataUnacknowledged } = ConntrackTcpFlag;
   const at = writer.openNest(Cta.protoInfo);
   const tcp = writer.openNest(CtaProtoInfo.tcp);
-  writer.attributePair(CtaTcp.flagsOriginal, beLiberal, beLiberal);
-  writer.attributePair(CtaTcp.flagsReply, beLiberal, beLiberal);
+  writer.attributePair(CtaTcp.flagsOriginal, beLiberal, beLiberal | dataUnacknowledged);
+  writer.attributePair(CtaTcp.flagsReply, beLiberal, beLiberal | dataUnacknowledged);
   writer.closeNest(tcp);
   writer.closeNest(at);
 }

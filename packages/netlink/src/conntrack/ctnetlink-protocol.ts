@@ -120,6 +120,7 @@ export const ConntrackTcpFlag = {
   sackPermitted: 0x02,
   closeInit: 0x04,
   beLiberal: 0x08,
+  dataUnacknowledged: 0x10,
 } as const;
 
 /** Highest enum tcp_conntrack value that the kernel accepts. */

@@ -50,10 +50,7 @@ export interface AddressMonitorDependencies {
   readonly onFailure: (error: Error) => void;
 }
 
-interface Link {
-  readonly name: string;
-  readonly up: boolean;
-}
+type Link = Extract<RouteMessage, { kind: 'link' }>;
 
 /** Follows the addresses and the carrier of a namespace's interfaces by rtnetlink. */
 export class AddressMonitor {
@@ -121,6 +118,15 @@ export class AddressMonitor {
     return false;
   }
 
+  /** Whether the interface uses ARP or neighbor discovery, and the name of the interface that it is a macvlan or VLAN on. */
+  linkOf(interfaceIndex: number): {
+    readonly hasNeighbors: boolean;
+    readonly parent: string | null;
+  } {
+    const { hasNeighbors = true, parentIndex = 0 } = this.#links.get(interfaceIndex) ?? {};
+    return { hasNeighbors, parent: this.#links.get(parentIndex)?.name ?? null };
+  }
+
   /** Messages that did not parse. */
   get malformed(): number {
     return this.#walk.malformed;
@@ -134,8 +140,7 @@ export class AddressMonitor {
 
   #apply(message: RouteMessage): void {
     if (message.kind === 'link') {
-      const { index, name, up, removed } = message;
-      this.#setLink(index, removed ? null : { name, up }, name);
+      this.#setLink(message.index, message.removed ? null : message, message.name);
     } else if (message.kind === 'address') {
       const address = withName(message, this.#links);
       if (message.removed) this.#remove(keyOf(address));
@@ -187,7 +192,7 @@ export class AddressMonitor {
       const links = new Map<number, Link>();
       for (const message of list(socket, RTM_GETLINK)) {
         if (message.kind !== 'link') continue;
-        links.set(message.index, { name: message.name, up: message.up });
+        links.set(message.index, message);
       }
       const addresses = new Map<string, InterfaceAddress>();
       for (const message of list(socket, RTM_GETADDR)) {

@@ -23,9 +23,13 @@ const RTM_DELADDR = 21;
 export const RouteGroup = { link: 1, ipv4Address: 5, ipv6Address: 9 } as const;
 
 const IFLA_IFNAME = 3;
+const IFLA_LINK = 5;
+const IFLA_LINK_NETNSID = 37;
 const IFA_ADDRESS = 1;
 const IFA_LOCAL = 2;
 const IFF_UP = 0x1;
+const IFF_LOOPBACK = 0x8;
+const IFF_NOARP = 0x80;
 const IFF_LOWER_UP = 0x10000;
 const LINK_HEADER_BYTES = 16;
 const ADDRESS_HEADER_BYTES = 8;
@@ -47,6 +51,10 @@ export type RouteMessage =
       readonly name: string;
       /** Administratively up and with a carrier. */
       readonly up: boolean;
+      /** False for loopback, dummy and tunnel interfaces. */
+      readonly hasNeighbors: boolean;
+      /** The interface that a macvlan or VLAN is on; 0 for none. */
+      readonly parentIndex: number;
     }
   | {
       readonly kind: 'address';
@@ -128,12 +136,17 @@ function decodeLink(
   const name = attribute(view, at + LINK_HEADER_BYTES, end, IFLA_IFNAME);
   if (name === null) return null;
   const flags = view.getUint32(at + 8, true);
+  const isParentHere = attribute(view, at + LINK_HEADER_BYTES, end, IFLA_LINK_NETNSID) === null;
+  const parent = isParentHere ? attribute(view, at + LINK_HEADER_BYTES, end, IFLA_LINK) : null;
   return {
     kind: 'link',
     removed,
     index: view.getInt32(at + 4, true),
     name: text(name),
     up: (flags & IFF_UP) !== 0 && (flags & IFF_LOWER_UP) !== 0,
+    hasNeighbors: (flags & (IFF_LOOPBACK | IFF_NOARP)) === 0,
+    parentIndex:
+      parent?.length === 4 ? view.getInt32(parent.byteOffset - view.byteOffset, true) : 0,
   };
 }
 

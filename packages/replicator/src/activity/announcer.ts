@@ -1,19 +1,19 @@
 import { CommandKind, encodeCommand, type MemberCommand } from '../command/command.ts';
 import { ownFeatureLevel } from '../command/feature-level.ts';
+import type { FirewallAddresses } from '../flows/address-roles.ts';
 import { countBy, type ReplicatorCounters } from '../metrics.ts';
-import type { AddressSource, Consensus } from '../ports.ts';
+import type { Consensus } from '../ports.ts';
 import type { ClusterState } from '../state/cluster-state.ts';
 
 export interface AnnouncerOptions {
   readonly node: string;
   readonly kernelIncarnation: string;
-  readonly virtualAddresses: readonly string[];
 }
 
 export interface AnnouncerDependencies {
   readonly consensus: Consensus;
   readonly state: ClusterState;
-  readonly addresses: AddressSource;
+  readonly ownAddresses: { readonly current: Required<FirewallAddresses> };
   readonly counters: ReplicatorCounters;
   /** It may take over what anybody carries. */
   readonly isReady: () => boolean;
@@ -59,21 +59,22 @@ export class Announcer {
   }
 
   #announce(): void {
-    const { state, addresses, consensus, isReady, isLevel } = this.#dependencies;
+    const { state, ownAddresses, consensus, isReady, isLevel } = this.#dependencies;
     const { node, kernelIncarnation } = this.#options;
     if (!consensus.status().quorum) return;
     const known = state.member(node);
-    const own = this.#ownAddresses(addresses.current());
+    const own = ownAddresses.current;
     const ready = isReady();
     const isNew =
       known?.kernelIncarnation !== kernelIncarnation ||
       known.ready !== ready ||
       known.featureLevel !== ownFeatureLevel ||
-      !sameTexts(known.addresses, own);
+      !sameTexts(known.addresses, own.addresses) ||
+      !sameTexts(known.floating, own.floating);
     if (isNew || this.#isAsked) {
       this.once('member', async () => {
         this.#isAsked = false;
-        const said = { addresses: own, kernelIncarnation, ready, featureLevel: ownFeatureLevel };
+        const said = { ...own, kernelIncarnation, ready, featureLevel: ownFeatureLevel };
         const command: MemberCommand = { kind: CommandKind.member, node, ...said };
         await consensus.propose(encodeCommand(command)).catch((error) => {
           this.#isAsked = true;
@@ -83,12 +84,6 @@ export class Announcer {
     } else if (!known.level && isLevel()) {
       this.#propose('level', { kind: CommandKind.level, node, kernelIncarnation });
     }
-  }
-
-  /** Virtual addresses are nobody's own. */
-  #ownAddresses(addresses: readonly string[]): readonly string[] {
-    const virtual = new Set(this.#options.virtualAddresses);
-    return addresses.filter((address) => !virtual.has(address)).sort();
   }
 
   #propose(name: string, command: Parameters<typeof encodeCommand>[0]): void {

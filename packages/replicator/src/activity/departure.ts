@@ -27,6 +27,7 @@ interface DepartingGroup {
     };
     /** 0: everything that was captured is applied, or where nothing can be applied any more, in the leader's log. */
     readonly capture: { readonly oldestUncommittedMs: number };
+    readonly gap: { readonly isRecent: boolean };
   };
   leave(hasSuccessor: () => boolean): Promise<void>;
   setDrained(isDrained: boolean): void;
@@ -63,6 +64,7 @@ export class Departure {
     const { groups, consensus } = this.#dependencies;
     this.#beginDeparting();
     if (consensus.isGuest) return this.#leaveAsGuest();
+    await this.#untilGapsClosed();
     await this.#strictLeadershipFirst(await this.#prepareSuccessors());
     await Promise.all(groups.map((group) => group.leave(() => this.#hasSuccessor())));
     await handLeadershipOver(this.#options.node, this.#dependencies);
@@ -75,11 +77,12 @@ export class Departure {
    */
   async drain(): Promise<void> {
     const { groups, consensus } = this.#dependencies;
+    const undrains = this.#undrains;
+    await this.#untilGapsClosed();
     const carries = groups.some(({ isActive }) => isActive);
     if (carries && !(consensus.status().quorum && this.#hasSuccessor())) {
       throw new RefusalError('not-ready', 'no other member in contact is ready to take over');
     }
-    const undrains = this.#undrains;
     this.#beginDeparting();
     await this.#strictLeadershipFirst(await this.#prepareSuccessors());
     if (undrains !== this.#undrains) {
@@ -99,6 +102,22 @@ export class Departure {
   undrain(): void {
     this.#undrains += 1;
     for (const group of this.#dependencies.groups) group.setDrained(false);
+  }
+
+  /** No standby is ready while this node's kernel is still being written to the log, but one will be soon. */
+  async #untilGapsClosed(): Promise<void> {
+    const { groups, clock, consensus } = this.#dependencies;
+    const isWorthWaiting = (): boolean =>
+      groups.some(({ isActive, parts }) => isActive && parts.gap.isRecent) &&
+      consensus.status().quorum &&
+      consensus.status().members.some(({ id, reachable }) => reachable && this.#isStandby(id)) &&
+      !this.#hasSuccessor();
+    await until(clock, () => !isWorthWaiting(), { timeoutMs: this.#options.leaveMs });
+  }
+
+  #isStandby(id: string): boolean {
+    const { node, vrrpMode } = this.#options;
+    return vrrpMode !== null && id !== node && this.#dependencies.state.member(id)?.level === true;
   }
 
   /** From the first step on nothing that VRRP says ends capture, before another node is active. */

@@ -23,7 +23,7 @@ export interface PreparedGroup {
   readonly name: string;
   readonly isActive: boolean;
   readonly applier: { readonly kernelIndex: number };
-  readonly parts: { readonly capture: Settling };
+  readonly parts: { readonly capture: Settling; readonly gap: { readonly isOpen: boolean } };
   /** Says to VRRP that this node is not to get the addresses that are being moved. */
   stepBack(): void;
 }
@@ -99,6 +99,7 @@ export class Preparation {
     const { clock } = this.#dependencies;
     const { request } = command;
     if (group.isActive) {
+      if (!(await until(clock, () => !group.parts.gap.isOpen, { timeoutMs: prepareMs }))) return;
       if (!(await settle(group.parts.capture, this.#dependencies, prepareMs))) return;
     } else if (command.targets.includes(node)) {
       const isLevel = (): boolean =>

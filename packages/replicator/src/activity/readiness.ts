@@ -1,5 +1,6 @@
 import type { ReadinessOptions } from '../options.ts';
 import type { Clock, Consensus, Logger } from '../ports.ts';
+import type { ActiveWatch } from './active-watch.ts';
 
 export interface ReadinessDependencies {
   readonly consensus: Consensus;
@@ -14,13 +15,16 @@ export interface ReadinessDependencies {
   readonly lack: () => string | null;
   /** Why the kernel does not have all flows, in words, or null (rule K15). */
   readonly shortage: () => string | null;
+  readonly activeWatch: Pick<ActiveWatch, 'gap' | 'awaited' | 'completeAfter'>;
+  /** Makes the active node send a heartbeat. */
+  readonly askActive: () => void;
   readonly onChange: (ready: boolean) => void;
 }
 
 /**
- * Whether this node may take the virtual address. Rule V1: ready means that the kernel has reached a commit index that
- * the leader, confirmed by a quorum, named after this node asked; the node's own commit index proves nothing. Rule V2: it is
- * sticky, and what ends it is named here.
+ * Whether this node may take the virtual address. Rule V1: the node asks the leader for a commit index that a quorum has confirmed, waits
+ * for the active node to report after that index that its kernel is in the log, and is ready when its own kernel has reached that report.
+ * Rule V2: readiness is sticky, and what ends it is named here.
  */
 export class Readiness {
   readonly #options: ReadinessOptions;
@@ -28,6 +32,8 @@ export class Readiness {
   #ready = false;
   #failure: string | null = null;
   #targetIndex: number | null = null;
+  /** The log up to the target has all flows of the active node. */
+  #isTargetComplete = false;
   #asking = false;
   #askedAtMs = Number.NEGATIVE_INFINITY;
   #quorumSeenMs: number;
@@ -56,6 +62,7 @@ export class Readiness {
     if (obstacle !== null) return obstacle;
     if (this.#targetIndex === null)
       return 'no leader confirmed by a quorum has named a commit index yet';
+    if (!this.#isTargetComplete) return this.#dependencies.activeWatch.awaited;
     const kernelIndex = this.#dependencies.kernelIndex();
     return `the kernel is level with index ${kernelIndex} of ${this.#targetIndex}`;
   }
@@ -97,7 +104,8 @@ export class Readiness {
     if (this.#failure !== null || this.#isDrained) return;
     // What the leader named before this node was cut off says nothing any more.
     if (this.#ready ? this.#isSpoilt() : this.#isCutOff()) this.#forget();
-    if (!this.#ready) this.#seek();
+    if (this.#dependencies.activeWatch.gap !== null) this.#forget();
+    else if (!this.#ready) this.#seek();
   }
 
   #isSpoilt(): boolean {
@@ -131,11 +139,13 @@ export class Readiness {
 
   #forget(): void {
     this.#targetIndex = null;
+    this.#isTargetComplete = false;
     this.#set(false);
   }
 
   #obstacle(): string | null {
-    return this.#dependencies.obstacle() ?? this.#impairment;
+    const { obstacle, activeWatch } = this.#dependencies;
+    return obstacle() ?? this.#impairment ?? activeWatch.gap;
   }
 
   /** What makes this node unfit to carry traffic even if it was ready. */
@@ -144,8 +154,14 @@ export class Readiness {
   }
 
   #seek(): void {
-    const { kernelIndex, clock } = this.#dependencies;
+    const { kernelIndex, clock, activeWatch } = this.#dependencies;
     if (this.#targetIndex !== null) {
+      if (!this.#isTargetComplete) {
+        const completeIndex = activeWatch.completeAfter(this.#targetIndex);
+        if (completeIndex === null) return;
+        this.#targetIndex = completeIndex;
+        this.#isTargetComplete = true;
+      }
       if (this.#obstacle() === null && kernelIndex() >= this.#targetIndex) this.#set(true);
       return;
     }
@@ -158,6 +174,7 @@ export class Readiness {
     this.#askedAtMs = this.#dependencies.clock.nowMs();
     try {
       this.#targetIndex = await this.#dependencies.consensus.readIndex();
+      this.#dependencies.askActive();
     } catch {
       // No leader, or it lost its quorum meanwhile: asked again at the next check.
     }

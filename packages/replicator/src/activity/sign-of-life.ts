@@ -1,4 +1,5 @@
-import { CommandKind, encodeCommand } from '../command/command.ts';
+import type { CaptureGap } from '../capture/capture-gap.ts';
+import { CaptureState, CommandKind, encodeCommand } from '../command/command.ts';
 import { countBy, type ReplicatorCounters } from '../metrics.ts';
 import type { Clock, Consensus } from '../ports.ts';
 
@@ -14,16 +15,22 @@ export interface SignOfLifeDependencies {
   readonly consensus: Consensus;
   readonly clock: Clock;
   readonly counters: ReplicatorCounters;
+  readonly capture: { readonly oldestUncommittedMs: number };
+  readonly gap: Pick<CaptureGap, 'isOpen'>;
   /** The epoch that this node holds as active node, or 0. */
   readonly activeEpoch: () => number;
+  /** The newest `FlowCounts` of this epoch as JSON, or the empty text. */
+  readonly coverage: () => string;
 }
 
-/** Rule K9: an active node that has nothing else to commit says that it lives. */
+/** The active node's heartbeat in the log (rule K9). It also reports whether the log has the flows of its kernel (rule V1). */
 export class SignOfLife {
   readonly #options: SignOfLifeOptions;
   readonly #dependencies: SignOfLifeDependencies;
   #lastMs = 0;
-  #proposing = false;
+  /** A heartbeat is due as soon as the flows captured before this time are committed; null: none is due. */
+  #dueSinceMs: number | null = null;
+  #proposing = 0;
 
   constructor(options: SignOfLifeOptions, dependencies: SignOfLifeDependencies) {
     this.#options = options;
@@ -32,42 +39,56 @@ export class SignOfLife {
 
   /** Looks once whether it is time. */
   check(): void {
-    const epoch = this.#dependencies.activeEpoch();
-    const sinceMs = this.#dependencies.clock.nowMs() - this.#lastMs;
-    if (epoch > 0 && sinceMs >= this.#intervalMs) this.give(epoch);
+    const { activeEpoch, clock, consensus } = this.#dependencies;
+    if (activeEpoch() === 0 || this.#proposing > 0) return;
+    const nowMs = clock.nowMs();
+    if (nowMs - this.#lastMs >= this.#intervalMs) this.#dueSinceMs ??= nowMs;
+    if (this.#dueSinceMs === null) return;
+    const hasNews = this.#state !== CaptureState.unknown && consensus.status().quorum;
+    if (hasNews || consensus.isGuest) this.give();
   }
 
-  /** Somebody waits for it: it is due at the next look. */
+  /** A member waits for a heartbeat. */
   hurry(): void {
-    this.#lastMs = Number.NEGATIVE_INFINITY;
+    this.#dueSinceMs = this.#dependencies.clock.nowMs();
+    this.check();
   }
 
-  /** Says it at once. */
-  give(epoch: number): void {
-    this.note();
-    if (this.#proposing) return;
-    this.#proposing = true;
-    const { consensus, counters } = this.#dependencies;
+  /** Proposes a heartbeat at once, if this node is active. */
+  give(): void {
+    const { consensus, counters, clock, activeEpoch, coverage } = this.#dependencies;
+    const [epoch, capture, nowMs] = [activeEpoch(), this.#state, clock.nowMs()];
+    if (epoch === 0) return;
+    this.#lastMs = nowMs;
+    const isPostponed = capture === CaptureState.unknown && !consensus.isGuest;
+    this.#dueSinceMs = isPostponed ? (this.#dueSinceMs ?? nowMs) : null;
     const { group, node } = this.#options;
-    const command = encodeCommand({ kind: CommandKind.alive, group, epoch, node });
+    const kind = CommandKind.alive;
+    const command = encodeCommand({ kind, group, epoch, node, capture, coverage: coverage() });
     const given: Promise<unknown> = consensus.isGuest
       ? consensus.submit(command)
       : consensus.propose(command);
+    this.#proposing += 1;
     void given
-      .catch(() => countBy(counters.retries, 'alive'))
+      .catch(() => {
+        countBy(counters.retries, 'alive');
+        this.#dueSinceMs ??= nowMs;
+      })
       .finally(() => {
-        this.#proposing = false;
+        this.#proposing -= 1;
       });
+  }
+
+  get #state(): number {
+    const { gap, capture, clock } = this.#dependencies;
+    if (gap.isOpen) return CaptureState.gap;
+    const waitedMs = this.#dueSinceMs === null ? 0 : clock.nowMs() - this.#dueSinceMs;
+    return capture.oldestUncommittedMs <= waitedMs ? CaptureState.complete : CaptureState.unknown;
   }
 
   /** Without storage it answers no heartbeat, and nothing else tells the leader that it still writes (rule V4). */
   get #intervalMs(): number {
     const { aliveIntervalMs, holderLostMs } = this.#options;
     return this.#dependencies.consensus.isGuest ? holderLostMs / 3 : aliveIntervalMs;
-  }
-
-  /** A batch says it as well. */
-  note(): void {
-    this.#lastMs = this.#dependencies.clock.nowMs();
   }
 }

@@ -1,42 +1,9 @@
+import type { Coverage, Explanation } from '../coverage/views.ts';
+import type { FlowView, TupleView } from '../flows/flow-views.ts';
 import type { Backup, BackupInfo, MemberChange } from '../ports.ts';
 import type { NodeStatus } from './status.ts';
 
-/** One direction of a flow as people read it. `sport`/`dport` are absent for protocols without ports; GRE has its keys there. */
-export interface TupleView {
-  readonly src: string;
-  readonly dst: string;
-  readonly sport?: number;
-  readonly dport?: number;
-  readonly icmpType?: number;
-  readonly icmpCode?: number;
-  readonly icmpId?: number;
-  /** Zone of this direction alone; absent where both have the flow's. */
-  readonly zone?: number;
-}
-
-/** One flow as the API shows it (contract: `raftwall flows --json`). */
-export interface FlowView {
-  /** Names the flow on every member for its whole life: its packed key in hex digits, 32 for IPv4 and 80 for IPv6. */
-  readonly key: string;
-  readonly family: 'ipv4' | 'ipv6';
-  /** Lower-case name (`tcp`, `udp`, `icmp`, ...) or the number as text. */
-  readonly protocol: string;
-  readonly zone: number;
-  readonly original: TupleView;
-  readonly reply: TupleView;
-  /** TCP, SCTP or DCCP state in the kernel's spelling (`ESTABLISHED`), null for other protocols. */
-  readonly state: string | null;
-  /** Names of the status bits in the kernel's order, e.g. `SEEN_REPLY`, `ASSURED`, `CONFIRMED`, `SRC_NAT`. */
-  readonly status: readonly string[];
-  readonly timeoutSeconds: number;
-  readonly mark: number;
-  /** Name of the connection-tracking helper, such as `ftp`; absent without one. */
-  readonly helper?: string;
-  /** Bits of the connection label, from 0 to 127; absent without any. */
-  readonly labels?: readonly number[];
-  /** The node whose kernel is the truth for the flow. */
-  readonly node: string | null;
-}
+export type { FlowView, TupleView };
 
 /** What a helper expects of a flow's peers: a connection that will belong to the flow. */
 export interface ExpectationView {
@@ -133,6 +100,8 @@ export interface VerifyReport {
   /** Key ranges that were compared flow by flow; those beyond a bound are only counted. */
   readonly rangesCompared: number;
   readonly nodes: readonly VerifyNodeReport[];
+  /** `equal` is about replicated flows only; this has the others. */
+  readonly coverage?: Coverage | null;
 }
 
 /** What a member said of its machine. */
@@ -246,6 +215,8 @@ export interface AdminPort {
   openBackup(): Backup | null;
   /** Compares kernel and table of every member, and the tables; `repair` mends the kernels first. Rejects with an `RefusalError`. */
   verify(repair: boolean): Promise<VerifyReport>;
+  /** Whether the flows of the active kernel that match would survive a failover. Rejects with a `RefusalError`. */
+  explain(query: FlowQuery): Promise<Explanation>;
   /** Asks every member how its machine is set up. Rejects with an `RefusalError`. */
   survey(): Promise<SurveyReport>;
   /** Runs a full reconcile of the kernel and resolves when it is done. */

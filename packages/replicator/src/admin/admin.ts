@@ -1,5 +1,6 @@
 import { RaftError } from 'raft-ts';
 import { CommandKind, encodeCommand } from '../command/command.ts';
+import type { Explanation } from '../coverage/views.ts';
 import { RefusalError } from '../errors.ts';
 import type { Backup, BackupInfo, ConsensusMember, MemberChange } from '../ports.ts';
 import { isWitness } from '../state/cluster-state.ts';
@@ -21,6 +22,7 @@ import type {
 import type { AdministeredNode, KernelSide } from './administered-node.ts';
 import { Drill, type FlowProbe, noProbe } from './drill.ts';
 import { viewExpectation } from './expectation-view.ts';
+import { Explainer } from './explainer.ts';
 import { FlowListing } from './flow-listing.ts';
 import { behindOf } from './join-progress.ts';
 import { MemberChanges } from './member-changes.ts';
@@ -41,12 +43,14 @@ export class Admin implements AdminPort {
   readonly #listing: FlowListing;
   readonly #switchover: Switchover;
   readonly #drill: Drill;
+  readonly #explainer: Explainer;
   readonly #memberChanges: MemberChanges;
 
   constructor(options: AdminOptions, node: AdministeredNode, probe: FlowProbe = noProbe) {
     this.#options = options;
     this.#node = node;
     this.#listing = new FlowListing(node);
+    this.#explainer = new Explainer(node);
     this.#switchover = new Switchover(options, node);
     this.#memberChanges = new MemberChanges(options, node);
     this.#drill = new Drill(node.options, {
@@ -60,7 +64,8 @@ export class Admin implements AdminPort {
 
   status(): NodeStatus {
     const { options, appliedIndex, dependencies, parts } = this.#node;
-    const { role, leader, term, commitIndex, quorum, members } = parts.consensus.status();
+    const consensus = parts.consensus.status();
+    const { role, leader, term, commitIndex, quorum, members } = consensus;
     const group = dependencies.state.group(options.groups[0]!.name);
     const { locals, ...kernelSide } = this.#node.kernelSide(this.#options.vrrpMode);
     return {
@@ -79,6 +84,7 @@ export class Admin implements AdminPort {
       epoch: group.epoch,
       quorum,
       featureLevel: dependencies.state.featureLevel,
+      coverage: this.#node.coverage.current(consensus),
       groups: this.#groups(locals),
       members: members.map((member) => this.#memberStatus(member, commitIndex)),
       verifying: parts.verification.progress,
@@ -167,7 +173,13 @@ export class Admin implements AdminPort {
 
   async verify(repair: boolean): Promise<VerifyReport> {
     await requireQuorum(this.#node, 'the members cannot be asked without a quorum');
-    return throughLog(this.#node.parts.verification.run(repair));
+    const { verification, consensus } = this.#node.parts;
+    const report = await throughLog(verification.run(repair));
+    return { ...report, coverage: this.#node.coverage.current(consensus.status()) };
+  }
+
+  explain(query: FlowQuery): Promise<Explanation> {
+    return throughLog(this.#explainer.run(query));
   }
 
   async survey(): Promise<SurveyReport> {
@@ -240,6 +252,7 @@ export class Admin implements AdminPort {
       level: known?.level ?? false,
       ready: known?.ready ?? false,
       witness: isWitness(known),
+      addresses: known?.addresses ?? [],
       featureLevel: known?.featureLevel ?? 0,
     };
   }

@@ -1,7 +1,9 @@
 import type { FlowFields } from '@raftwall/flow-table';
 import type { Preparation } from '../activity/preparation.ts';
+import type { CoverageBoard } from '../coverage/coverage-board.ts';
 import type { Consensus } from '../ports.ts';
 import type { DigestWatch } from '../verify/digest-watch.ts';
+import type { Questions } from '../verify/questions.ts';
 import type { Survey } from '../verify/survey.ts';
 import type { Verification } from '../verify/verification.ts';
 import type { EventLog } from './event-log.ts';
@@ -24,11 +26,13 @@ export interface KernelSide
 export interface AdministeredNode extends TableNode {
   readonly events: EventLog;
   readonly flowFeed: FlowFeed;
+  readonly coverage: CoverageBoard;
   readonly appliedIndex: number;
   readonly parts: {
     readonly consensus: Consensus;
     readonly verification: Verification;
     readonly survey: Survey;
+    readonly questions: Questions;
     readonly preparation: Preparation;
     readonly digestWatch: DigestWatch;
     readonly joinProgress: JoinProgress;

@@ -1,3 +1,5 @@
+import type { Coverage } from '../coverage/views.ts';
+
 /** What one node knows of itself and its cluster: the one read model behind API, CLI, metrics and dashboard. */
 export interface NodeStatus {
   readonly cluster: string;
@@ -30,6 +32,8 @@ export interface NodeStatus {
   readonly quorum: boolean;
   /** What all members understand in the log (ADR 5). */
   readonly featureLevel: number;
+  /** null while no active node has reported it, such as one of release 0.1.0. */
+  readonly coverage?: Coverage | null;
   readonly vrrp: VrrpStatus | null;
   readonly capture: CaptureStatus;
   readonly groups: readonly GroupStatus[];
@@ -100,6 +104,8 @@ export interface MemberStatus {
   /** Whether it said last that it may take the virtual address over. */
   readonly ready: boolean;
   readonly witness: boolean;
+  /** The addresses of its interfaces, without those of `cluster.virtualAddresses`. */
+  readonly addresses?: readonly string[];
   /** What it said that it understands in the log (ADR 5). */
   readonly featureLevel: number;
 }

@@ -167,7 +167,8 @@ export class Applier {
 
   /** A row is about to leave the table; what is outside of the domain stays in this kernel (rule K1). */
   removed(flow: FlowFields): void {
-    if (this.#mode === 'active' || !this.#dependencies.domain.contains(flow)) return;
+    const { domain } = this.#dependencies;
+    if (this.#mode === 'active' || !(domain.contains(flow) || domain.isStranded(flow))) return;
     if (this.#mode === 'standby') this.deleteKernelEntry(flow);
     else if (this.#mode === 'blocked') this.#noteEnded(flow);
   }
@@ -218,6 +219,16 @@ export class Applier {
   excuseWindows(flow: FlowFields): void {
     if (this.#options.excusesWindows && this.#push(this.#excuses, this.#probe.set(flow)))
       this.#run();
+  }
+
+  /**
+   * Replaces a standby's entry by a new one. Its windows, its count of retransmissions and its last advertised window are stale, would
+   * shorten its timeout after a failback, and cannot be changed by an update (docs/internals/windows.md).
+   */
+  recreate(slot: number): void {
+    const { table } = this.#dependencies;
+    table.setLocalFlags(slot, table.localFlags(slot) | SlotFlag.frozen);
+    this.enqueue(slot);
   }
 
   #enqueue(slot: number): void {

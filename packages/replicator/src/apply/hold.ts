@@ -1,5 +1,6 @@
 import { FlowAttribute, type FlowFields } from '@raftwall/flow-table';
 import { isOffloaded } from '../flows/offload.ts';
+import { hasUnacknowledgedData } from '../flows/tcp-tracking.ts';
 import type { ApplierOptions } from '../options.ts';
 import type { FlowTimeouts } from '../ports.ts';
 
@@ -12,8 +13,6 @@ const protocolUdp = 17;
 // IPS_ASSURED and IPS_FIXED_TIMEOUT of nf_conntrack_common.h.
 const assured = 1 << 2;
 const fixedTimeout = 1 << 10;
-// IP_CT_TCP_FLAG_DATA_UNACKNOWLEDGED of nf_conntrack_tcp.h: the kernel itself gives such a connection five minutes.
-const dataUnacknowledged = 1 << 4;
 
 /** Longest pause between two packets of a connection that lives: keepalives come every two hours (RFC 9293, section 3.8.4), with some to spare. */
 const quietSecondsMax = 10_800;
@@ -63,7 +62,7 @@ export class Hold {
    */
   isWorn(row: FlowFields, entry: FlowFields): boolean {
     if (!isEstablishedTcp(row) || !isEstablishedTcp(entry) || !isTimed(entry)) return false;
-    if ((entry.tcpFlagsOriginal | entry.tcpFlagsReply) & dataUnacknowledged) return false;
+    if (hasUnacknowledgedData(entry)) return false;
     const whole = this.#timeouts.tcpEstablishedSeconds - movedSecondsMin;
     return !this.isFixed(entry) && entry.timeoutSeconds < Math.min(whole, quietSecondsMax);
   }

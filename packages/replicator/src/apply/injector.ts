@@ -75,9 +75,11 @@ export class Injector {
 
   constructor(options: { readonly batchMessagesMax: number }, dependencies: InjectorDependencies) {
     this.#dependencies = dependencies;
-    this.#keys = new Uint32Array(options.batchMessagesMax * PROBE_WORDS_MAX);
-    this.#attributes = new Uint16Array(options.batchMessagesMax);
-    this.#verbs = new Uint8Array(options.batchMessagesMax);
+    // The last flow of a batch may take two messages.
+    const messagesMax = options.batchMessagesMax + 1;
+    this.#keys = new Uint32Array(messagesMax * PROBE_WORDS_MAX);
+    this.#attributes = new Uint16Array(messagesMax);
+    this.#verbs = new Uint8Array(messagesMax);
     this.#batch = dependencies.kernel.newBatch();
     this.#collisions = new Collisions({
       ...dependencies,
@@ -121,7 +123,7 @@ export class Injector {
     const slot = table.findProbe(key);
     if (slot < 0) return;
     const flags = table.localFlags(slot);
-    table.setLocalFlags(slot, flags & ~(SlotFlag.queued | SlotFlag.restored));
+    table.setLocalFlags(slot, flags & ~(SlotFlag.queued | SlotFlag.restored | SlotFlag.frozen));
     const exists = (flags & SlotFlag.inKernel) !== 0;
     if (!mayUpsert(mode(), flags)) return;
     const sent = this.#read(slot);
@@ -136,8 +138,15 @@ export class Injector {
       timeoutSeconds: mode() === 'active' ? hold.rearmedSeconds(sent) : hold.timeoutSeconds(sent),
       withStatus: (flags & SlotFlag.statusRefused) === 0,
     };
-    this.#note(exists ? Verb.update : Verb.create, key);
-    if (exists) this.#batch.update(withMark(sent), inject);
+    const isReplaced = exists && (flags & SlotFlag.frozen) !== 0 && mode() === 'standby';
+    if (isReplaced) {
+      // In one send with the create, so that the kernel is never without the flow for longer than a message takes.
+      this.#note(Verb.delete, key);
+      this.#batch.delete(sent);
+    }
+    const isUpdate = exists && !isReplaced;
+    this.#note(isUpdate ? Verb.update : Verb.create, key);
+    if (isUpdate) this.#batch.update(withMark(sent), inject);
     else this.#batch.create(sent, inject);
   }
 
@@ -166,7 +175,7 @@ export class Injector {
   addExcuse(key: FlowKeyProbe): void {
     const { table, domain, mode } = this.#dependencies;
     const slot = table.findProbe(key);
-    if (slot < 0 || (mode() !== 'standby' && mode() !== 'addOnly')) return;
+    if (slot < 0 || mode() === 'blocked') return;
     const sent = this.#read(slot);
     if (!domain.contains(sent)) return;
     this.#note(Verb.excuse, key);

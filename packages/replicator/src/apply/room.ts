@@ -38,6 +38,12 @@ export class Room {
     return Math.min(this.#kernel.countMax() || Number.POSITIVE_INFINITY, entriesMax ?? Infinity);
   }
 
+  /** How many more flows may be created now. */
+  get capacity(): number {
+    const limit = Math.floor(this.entriesMax * this.#options.createShare);
+    return Math.max(0, limit - this.#kernel.count());
+  }
+
   /** A batch begins: its first create looks how full the kernel is. */
   beginBatch(): void {
     this.#isMeasured = false;
@@ -83,8 +89,7 @@ export class Room {
 
   /** Flows were left out, and some of them would have room now. */
   get hasRoomAgain(): boolean {
-    if (!this.#isShort) return false;
-    return this.#kernel.count() < Math.floor(this.entriesMax * this.#options.createShare);
+    return this.#isShort && this.capacity > 0;
   }
 
   /** What is wrong, in words, or null. */

@@ -206,6 +206,11 @@ export class Capture {
     return this.#window.hasRoom;
   }
 
+  /** Whether the table has reached its limit (rule T3). */
+  get isFull(): boolean {
+    return this.#limit.isFull(this.#window.uncommitted);
+  }
+
   /** Resolves when there is room. */
   roomForMore(): Promise<void> {
     return this.#window.roomForMore();
@@ -310,7 +315,7 @@ export class Capture {
 
   /** Rule K3: a flow that was worth replicating and is unknown has perhaps ended before its own NEW. */
   #onStrangerDestroyed(probe: FlowKeyProbe, flow: FlowFields): void {
-    if (!this.admission.isAdmitted(flow) || this.#isFull) return;
+    if (!this.admission.isAdmitted(flow) || this.isFull) return;
     this.#tombstones.add(probe);
     this.#lookups.add(probe, flow);
   }
@@ -355,12 +360,8 @@ export class Capture {
   }
 
   #create(probe: FlowKeyProbe, flow: FlowFields): void {
-    if (this.#isFull) this.#limit.refuse();
+    if (this.isFull) this.#limit.refuse();
     else this.#window.create(probe, flow);
-  }
-
-  get #isFull(): boolean {
-    return this.#limit.isFull(this.#window.uncommitted);
   }
 
   #onLookedUp(entry: FlowFields): void {

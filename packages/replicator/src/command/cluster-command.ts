@@ -34,8 +34,33 @@ export interface ProgressCommand {
   readonly commitIndex: number;
 }
 
+/** A request to other members that changes no replicated state; see `Questions`. */
+export interface QuestionCommand {
+  readonly kind: typeof CommandKind.question;
+  /** Random; the answers carry it. */
+  readonly request: string;
+  readonly topic: string;
+  /** The members that are asked. */
+  readonly nodes: readonly string[];
+  readonly body: Uint8Array;
+}
+
+/** A member's answer to a `QuestionCommand`. */
+export interface AnswerCommand {
+  readonly kind: typeof CommandKind.answer;
+  readonly request: string;
+  readonly node: string;
+  readonly body: Uint8Array;
+}
+
 /** What members say to one another about their cluster. */
-export type ClusterCommand = SurveyCommand | SurveyedCommand | FeatureCommand | ProgressCommand;
+export type ClusterCommand =
+  | SurveyCommand
+  | SurveyedCommand
+  | FeatureCommand
+  | ProgressCommand
+  | QuestionCommand
+  | AnswerCommand;
 
 /** The fields of the command's array, behind version and kind. */
 export function clusterFieldsOf(command: ClusterCommand): readonly unknown[] {
@@ -53,6 +78,10 @@ export function clusterFieldsOf(command: ClusterCommand): readonly unknown[] {
       return [command.level];
     case CommandKind.progress:
       return [command.node, command.matchIndex, command.commitIndex];
+    case CommandKind.question:
+      return [command.request, command.topic, command.nodes, command.body];
+    case CommandKind.answer:
+      return [command.request, command.node, command.body];
   }
 }
 
@@ -81,6 +110,21 @@ export function clusterCommandOf(kind: number, read: FieldReader): ClusterComman
         node: read.text('node'),
         matchIndex: read.integer('matchIndex'),
         commitIndex: read.integer('commitIndex'),
+      };
+    case CommandKind.question:
+      return {
+        kind,
+        request: read.text('request'),
+        topic: read.text('topic'),
+        nodes: read.texts('nodes'),
+        body: read.bytes('body'),
+      };
+    case CommandKind.answer:
+      return {
+        kind,
+        request: read.text('request'),
+        node: read.text('node'),
+        body: read.bytes('body'),
       };
     default:
       return null;

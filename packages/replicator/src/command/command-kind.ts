@@ -21,4 +21,6 @@ export const CommandKind = {
   progress: 19,
   prepare: 20,
   prepared: 21,
+  question: 22,
+  answer: 23,
 } as const;

@@ -63,6 +63,8 @@ export interface MemberCommand {
   readonly ready: boolean;
   /** What it understands in the log (`ownFeatureLevel`); 0 for programs that do not say. */
   readonly featureLevel: number;
+  /** Those of `addresses` that it has had only as MASTER. */
+  readonly floating?: readonly string[];
 }
 
 /** The kernel of that incarnation is level with the table (rule K9). */
@@ -72,12 +74,19 @@ export interface LevelCommand {
   readonly kernelIncarnation: string;
 }
 
-/** Sign of life of an active node without flow operations to commit (rule K9). */
+/** Whether the log has the flows of the active node's kernel. The numbers are durable. */
+export const CaptureState = { unknown: 0, complete: 1, gap: 2 } as const;
+
+/** Heartbeat of an active node (rule K9). Programs below feature level 2 neither write nor read the optional fields. */
 export interface AliveCommand {
   readonly kind: typeof CommandKind.alive;
   readonly group: string;
   readonly epoch: number;
   readonly node: string;
+  /** A `CaptureState`. */
+  readonly capture?: number;
+  /** The newest `FlowCounts` of this epoch as JSON; empty before the first. */
+  readonly coverage?: string;
 }
 
 /** The number of flows that capture may let into the table; agreed on in the log so that apply need not refuse (rule T3). */
@@ -148,11 +157,18 @@ function fieldsOf(command: Command): readonly unknown[] {
         command.kernelIncarnation,
         command.ready ? 1 : 0,
         command.featureLevel,
+        command.floating ?? [],
       ];
     case CommandKind.level:
       return [command.node, command.kernelIncarnation];
     case CommandKind.alive:
-      return [command.group, command.epoch, command.node];
+      return [
+        command.group,
+        command.epoch,
+        command.node,
+        command.capture ?? CaptureState.unknown,
+        command.coverage ?? '',
+      ];
     case CommandKind.handover:
     case CommandKind.prepare:
     case CommandKind.prepared:
@@ -167,6 +183,8 @@ function fieldsOf(command: Command): readonly unknown[] {
     case CommandKind.surveyed:
     case CommandKind.feature:
     case CommandKind.progress:
+    case CommandKind.question:
+    case CommandKind.answer:
       return clusterFieldsOf(command);
     default:
       return verificationFieldsOf(command);
@@ -238,6 +256,7 @@ function commandOf(read: FieldReader): Command {
         kernelIncarnation: read.text('kernelIncarnation'),
         ready: read.integer('ready', 0) === 1,
         featureLevel: read.integer('featureLevel', 0),
+        floating: read.texts('floating', []),
       };
     case CommandKind.level:
       return { kind, node: read.text('node'), kernelIncarnation: read.text('kernelIncarnation') };
@@ -247,6 +266,8 @@ function commandOf(read: FieldReader): Command {
         group: read.text('group'),
         epoch: read.integer('epoch'),
         node: read.text('node'),
+        capture: read.integer('capture', CaptureState.unknown),
+        coverage: read.text('coverage', ''),
       };
     case CommandKind.limit:
       return { kind, flowsMax: read.integer('flowsMax') };

@@ -4,15 +4,15 @@ import { CommandKind } from './command-kind.ts';
 
 /**
  * What this program understands in the log. 0: kinds up to `rollCall`. 1: surveys, comparison flow by flow, progress of members that
- * join, preparation of planned moves, and members that are removed are forgotten. A program reads every level up to its own (ADR 5).
+ * join, preparation of planned moves, and members that are removed are forgotten. 2: questions and answers, and the active node
+ * reports whether its kernel is in the log. A program reads every level up to its own (ADR 5).
  */
-export const ownFeatureLevel = 1;
-
-const firstKindOfLevel1 = CommandKind.survey;
+export const ownFeatureLevel = 2;
 
 /** The level from which on a kind of command may stand in the log. */
 export function featureLevelOf(kind: number): number {
-  return kind >= firstKindOfLevel1 ? 1 : 0;
+  if (kind >= CommandKind.question) return 2;
+  return kind >= CommandKind.survey ? 1 : 0;
 }
 
 /** Whether every member can read a command of this kind. */

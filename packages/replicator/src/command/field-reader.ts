@@ -16,14 +16,14 @@ export class FieldReader {
     throw new CommandFormatError(`field ${name} is not a number`);
   }
 
-  text(name: string): string {
-    const value = this.#fields[this.#position++];
+  text(name: string, missing?: string): string {
+    const value = this.#fields[this.#position++] ?? missing;
     if (typeof value === 'string') return value;
     throw new CommandFormatError(`field ${name} is not a text`);
   }
 
-  texts(name: string): readonly string[] {
-    const value = this.#fields[this.#position++];
+  texts(name: string, missing?: readonly string[]): readonly string[] {
+    const value = this.#fields[this.#position++] ?? missing;
     if (Array.isArray(value) && value.every((item) => typeof item === 'string')) return value;
     throw new CommandFormatError(`field ${name} is not a list of texts`);
   }

@@ -1,35 +1,44 @@
 import type { FlowFields } from '@raftwall/flow-table';
 import type { DomainOptions } from '../options.ts';
-import {
-  AddressFamily,
-  type Prefix,
-  parseAddress,
-  parsePrefix,
-  prefixContains,
-  sameAddress,
-} from './address.ts';
+import { type Prefix, parsePrefix } from './address.ts';
+import type { AddressRoles } from './address-roles.ts';
 import { isInZone, touches } from './flow-place.ts';
-import { Ipv4Set, ipv4Word } from './ipv4-set.ts';
+import { PrefixSet } from './prefix-set.ts';
+
+/** Why the replication filter leaves a flow out. */
+export type FilterReason =
+  | 'ends-on-firewall'
+  | 'nat-to-firewall'
+  | 'protocol'
+  | 'ignored-address'
+  | 'ignored-endpoint'
+  | 'address-not-selected'
+  | 'zone-not-selected';
+
+/** A router forwards no flow that has such an endpoint. */
+const neverForwarded = [
+  ...['0.0.0.0', '127.0.0.0/8', '224.0.0.0/4', '255.255.255.255'],
+  ...['::/127', 'fe80::/10', 'ff00::/8'],
+];
 
 /**
- * The flows that replication may touch at all (rule K1): those that pass the filter and have no end, in either tuple, at
- * a member's own address. Everything else in the kernel belongs to the node itself: its ssh sessions, its routing
- * protocols, the members' own links.
+ * The replication filter (rule K1): the flows that replication may create, change, report or delete. A flow's endpoints are its original
+ * source and its reply source; its other two addresses differ from those only by NAT.
  */
 export class Domain {
   readonly #options: DomainOptions;
   readonly #isInGroup: (flow: FlowFields) => boolean;
   readonly #protocols: Uint8Array;
-  readonly #ignoredIpv4: readonly Prefix[];
-  readonly #ignoredIpv6: readonly Prefix[];
+  readonly #ignored: PrefixSet;
+  readonly #ignoredEndpoints: PrefixSet;
   /** Null: every address will do. */
   readonly #wanted: readonly Prefix[] | null;
   /** Null: every zone will do. */
   readonly #zones: ReadonlySet<number> | null;
-  #excludedIpv4: ReadonlySet<number> = new Set();
-  /** Ignored and excluded ones together. */
-  #outsideIpv4 = new Ipv4Set([]);
-  #excludedIpv6: readonly Uint8Array[] = [];
+  #firewalls = new PrefixSet();
+  #exclusive = new PrefixSet();
+  #exclusiveElsewhere = new PrefixSet();
+  #local = new PrefixSet();
 
   /** @param isInGroup Whether the flow belongs to the traffic group whose domain this is (rule A6). */
   constructor(options: DomainOptions, isInGroup: (flow: FlowFields) => boolean = () => true) {
@@ -37,29 +46,51 @@ export class Domain {
     this.#isInGroup = isInGroup;
     this.#protocols = new Uint8Array(256);
     for (const protocol of options.protocols) this.#protocols[protocol] = 1;
-    const ignored = options.ignorePrefixes.map(parsePrefix);
-    this.#ignoredIpv4 = ignored.filter(isIpv4);
-    this.#ignoredIpv6 = ignored.filter((prefix) => !isIpv4(prefix));
+    this.#ignored = new PrefixSet(options.ignorePrefixes);
+    this.#ignoredEndpoints = new PrefixSet(options.ignoreEndpoints);
     const { onlyPrefixes, zones } = options;
     this.#wanted = onlyPrefixes.length === 0 ? null : onlyPrefixes.map(parsePrefix);
     this.#zones = zones.length === 0 ? null : new Set(zones);
     this.setMemberAddresses([]);
   }
 
-  /** The addresses that all members have published; virtual ones are nobody's own, peers' are always out. */
+  /** Each of these addresses belongs to one firewall alone. */
   setMemberAddresses(addresses: Iterable<string>): void {
-    const virtual = new Set(this.#options.virtualAddresses);
-    const own = [...addresses].filter((address) => !virtual.has(address));
-    const excluded = [...this.#options.peerAddresses, ...own].map(parseAddress);
-    this.#excludedIpv4 = new Set(excluded.filter(isIpv4).map(({ bytes }) => ipv4Word(bytes)));
-    const hosts = excluded.filter(isIpv4).map((address) => ({ ...address, bits: 32 }));
-    this.#outsideIpv4 = new Ipv4Set([...this.#ignoredIpv4, ...hosts]);
-    this.#excludedIpv6 = excluded.filter((it) => !isIpv4(it)).map(({ bytes }) => bytes);
+    const all = [...addresses];
+    this.setAddressRoles({ all, exclusive: all, local: all });
+  }
+
+  /** Virtual IPs belong to no firewall, and the members' listen addresses always do. */
+  setAddressRoles({ all, exclusive, local }: AddressRoles): void {
+    const { virtualAddresses, peerAddresses } = this.#options;
+    const without = (addresses: readonly string[], left: readonly string[]): string[] => {
+      const leftOut = new Set(left);
+      return addresses.filter((address) => !leftOut.has(address));
+    };
+    const fixed = without(exclusive, virtualAddresses);
+    this.#firewalls = new PrefixSet([...peerAddresses, ...without(all, virtualAddresses)]);
+    this.#exclusive = new PrefixSet([...peerAddresses, ...fixed]);
+    this.#exclusiveElsewhere = new PrefixSet(without(fixed, local));
+    this.#local = new PrefixSet([...neverForwarded, ...virtualAddresses, ...local]);
   }
 
   /** Whether replication may create, change, report or delete this flow. */
   contains(flow: FlowFields): boolean {
-    return this.#passes(flow) && this.#isInGroup(flow);
+    return this.reasonAgainst(flow) === null && this.#isInGroup(flow);
+  }
+
+  /** Why the filter leaves the flow out, whatever its group; null if it passes. */
+  reasonAgainst(flow: FlowFields): FilterReason | null {
+    if (hasEndpoint(flow, this.#firewalls)) return 'ends-on-firewall';
+    if (hasDestination(flow, this.#exclusive)) return 'nat-to-firewall';
+    if (this.#protocols[flow.protocol] !== 1) return 'protocol';
+    if (hasEndpoint(flow, this.#ignored) || hasDestination(flow, this.#ignored)) {
+      return 'ignored-address';
+    }
+    if (hasEndpoint(flow, this.#ignoredEndpoints)) return 'ignored-endpoint';
+    if (this.#wanted !== null && !touches(flow, this.#wanted)) return 'address-not-selected';
+    if (this.#zones !== null && !isInZone(flow, this.#zones)) return 'zone-not-selected';
+    return null;
   }
 
   /**
@@ -67,56 +98,29 @@ export class Domain {
    * group's.
    */
   exclusion(flow: FlowFields): 'filter' | 'address' | null {
-    if (!this.#isInGroup(flow) || this.#passes(flow)) return null;
-    return this.#endsAtMember(flow) ? 'address' : 'filter';
+    const reason = this.#isInGroup(flow) ? this.reasonAgainst(flow) : null;
+    if (reason === null) return null;
+    return reason === 'ends-on-firewall' || reason === 'nat-to-firewall' ? 'address' : 'filter';
   }
 
-  #endsAtMember(flow: FlowFields): boolean {
-    const { originalSource, originalDestination, replySource, replyDestination } = flow;
-    const ends = [originalSource, originalDestination, replySource, replyDestination];
-    return isIpv4(flow)
-      ? ends.some((end) => this.#excludedIpv4.has(ipv4Word(end)))
-      : ends.some((end) => this.#excludedIpv6.some((excluded) => sameAddress(excluded, end)));
+  /** Whether the flow passes through this firewall, and neither starts nor ends on it. */
+  isForwarded(flow: FlowFields): boolean {
+    return !hasEndpoint(flow, this.#local);
   }
 
-  #passes(flow: FlowFields): boolean {
-    if (this.#protocols[flow.protocol] !== 1) return false;
-    if (this.#zones !== null && !isInZone(flow, this.#zones)) return false;
-    if (this.#wanted !== null && !touches(flow, this.#wanted)) return false;
-    return isIpv4(flow)
-      ? this.#hasForeignEndsIpv4(flow)
-      : this.#isForeignIpv6(flow.originalSource) &&
-          this.#isForeignIpv6(flow.originalDestination) &&
-          this.#isForeignIpv6(flow.replySource) &&
-          this.#isForeignIpv6(flow.replyDestination);
-  }
-
-  /** The reply has the same ends, unless they are translated. */
-  #hasForeignEndsIpv4(flow: FlowFields): boolean {
-    const outside = this.#outsideIpv4;
-    const source = ipv4Word(flow.originalSource);
-    const destination = ipv4Word(flow.originalDestination);
-    const replySource = ipv4Word(flow.replySource);
-    const replyDestination = ipv4Word(flow.replyDestination);
-    return (
-      !outside.has(source) &&
-      !outside.has(destination) &&
-      (replySource === destination || !outside.has(replySource)) &&
-      (replyDestination === source || !outside.has(replyDestination))
-    );
-  }
-
-  #isForeignIpv6(bytes: Uint8Array): boolean {
-    for (const excluded of this.#excludedIpv6) {
-      if (sameAddress(excluded, bytes)) return false;
-    }
-    for (const prefix of this.#ignoredIpv6) {
-      if (prefixContains(prefix, bytes)) return false;
-    }
-    return true;
+  /** Whether the flow is of this group and has NAT to an address that stays on another firewall. Its replies cannot come here. */
+  isStranded(flow: FlowFields): boolean {
+    if (hasEndpoint(flow, this.#firewalls)) return false;
+    return hasDestination(flow, this.#exclusiveElsewhere) && this.#isInGroup(flow);
   }
 }
 
-function isIpv4({ family }: { readonly family: number }): boolean {
-  return family === AddressFamily.ipv4;
+function hasEndpoint(flow: FlowFields, set: PrefixSet): boolean {
+  return set.has(flow.family, flow.originalSource) || set.has(flow.family, flow.replySource);
+}
+
+/** For a flow without an endpoint in the set, this means that one of its NAT addresses is in it. */
+function hasDestination(flow: FlowFields, set: PrefixSet): boolean {
+  const { family } = flow;
+  return set.has(family, flow.originalDestination) || set.has(family, flow.replyDestination);
 }

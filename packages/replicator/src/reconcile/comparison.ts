@@ -13,13 +13,14 @@ import type { Capture } from '../capture/capture.ts';
 import type { Domain } from '../flows/domain.ts';
 import { SlotFlag } from '../flows/local-flag.ts';
 import { isOffloaded } from '../flows/offload.ts';
+import { checksWindows, hasTrackedPackets, hasUnacknowledgedData } from '../flows/tcp-tracking.ts';
 import type { ReconcilerOptions } from '../options.ts';
 import type { Clock, Kernel, KernelEntryCursor } from '../ports.ts';
 import { DifferenceKind, type DifferenceList } from '../verify/difference-list.ts';
 import type { DeadlineMemory } from './deadline-memory.ts';
 import { flowDifference } from './flow-difference.ts';
 import { FlowKeyList } from './flow-key-list.ts';
-import { proposeGone } from './gone-flows.ts';
+import { deleteStranded, proposeGone } from './gone-flows.ts';
 import { TimeSlice } from './time-slice.ts';
 
 /** What a comparison needs of the replicated table. */
@@ -53,6 +54,14 @@ export type Truth = 'kernel' | 'table' | 'none';
  */
 export type Holds = 'all' | 'rest' | 'none';
 
+/** Sees every entry of the dump that a comparison reads. */
+export interface DumpObserver {
+  /** @param isInTable Whether the flow is of the comparison's group, passes the filter, and has a row. */
+  onEntry(entry: FlowFields, isInTable: boolean): void;
+  /** Called only if the comparison has seen the whole kernel. */
+  onEnd(): void;
+}
+
 export interface ComparisonPlan {
   readonly truth: Truth;
   /** Those that this comparison ends. */
@@ -61,6 +70,7 @@ export interface ComparisonPlan {
   readonly startIndex: number;
   /** Where what is found is named one by one, if anybody wants to know. */
   readonly found: DifferenceList | null;
+  readonly observer: DumpObserver | null;
 }
 
 export type ComparisonOptions = Pick<ReconcilerOptions, 'deletesMax' | 'sliceMs'>;
@@ -85,9 +95,6 @@ export interface ComparisonDependencies {
 /** Rows looked at between two looks at the clock. */
 const pageRows = 256;
 const seenReply = 1 << 1;
-const tcp = 6;
-/** IP_CT_TCP_FLAG_BE_LIBERAL of one direction: its packets are not checked against the window. */
-const beLiberal = 1 << 3;
 /** Protocols whose first packets come in pairs anyway: an unanswered repetition says nothing (TCP, DCCP, SCTP). */
 const handshakes = new Set([6, 33, 132]);
 
@@ -103,6 +110,8 @@ export class Comparison {
   /** Entries that the table lacks, and rows that the kernel has lost. */
   readonly #extras: FlowKeyList;
   readonly #gone: FlowKeyList;
+  /** Rows with NAT to an address that did not move here. */
+  readonly #stranded: FlowKeyList;
   /** Of the entries that the table should have. */
   readonly #digest = new FlowDigest();
   #isDigestWhole = true;
@@ -133,6 +142,7 @@ export class Comparison {
     this.#slice = new TimeSlice(options.sliceMs, dependencies.clock);
     this.#extras = new FlowKeyList(options.deletesMax);
     this.#gone = new FlowKeyList(options.deletesMax);
+    this.#stranded = new FlowKeyList(options.deletesMax);
   }
 
   async run(): Promise<void> {
@@ -145,8 +155,10 @@ export class Comparison {
     }
     if (this.#dependencies.isOver()) return;
     const dependencies = { ...this.#dependencies, slice: this.#slice };
-    if (this.#plan.truth !== 'kernel') await this.#cleanKernel();
-    else this.deleted += await proposeGone(this.#gone, dependencies);
+    this.#plan.observer?.onEnd();
+    if (this.#plan.truth !== 'kernel') return this.#cleanKernel();
+    this.deleted += await proposeGone(this.#gone, dependencies);
+    this.deleted += await deleteStranded(this.#stranded, dependencies);
   }
 
   /**
@@ -189,28 +201,39 @@ export class Comparison {
     this.#isDigestWhole = this.#isDigestTelling;
     while (page.next()) {
       this.entries += 1;
-      if (domain.contains(page.entry)) this.#onEntry(page.entry);
+      const isInTable = domain.contains(page.entry) && this.#onEntry(page.entry);
+      this.#plan.observer?.onEntry(page.entry, isInTable);
     }
     if (this.#plan.truth !== 'kernel') return;
     capture.flush();
     if (!capture.hasRoom) return capture.roomForMore();
   }
 
-  #onEntry(entry: FlowFields): void {
-    const { table } = this.#dependencies;
+  /** @returns whether the table has the flow */
+  #onEntry(entry: FlowFields): boolean {
+    const { table, applier } = this.#dependencies;
     const slot = table.findProbe(this.#probe.set(entry));
-    if (slot >= 0 && this.#isDigestWhole) this.#digest.add(entry);
-    if (slot < 0) this.#onUnknownEntry(entry);
-    else {
-      const found = SlotFlag.dumped | SlotFlag.inKernel | SlotFlag.seenInKernel;
-      const flags = table.localFlags(slot) & ~(SlotFlag.missedOnce | SlotFlag.destroyedHere);
-      table.setLocalFlags(slot, flags | found);
-      const isExcused = (flags & SlotFlag.windowsExcused) !== 0;
-      if (this.#followsOthers && !isExcused && checksWindows(entry)) {
-        this.#dependencies.applier.excuseWindows(entry);
-      }
-      if (!this.#isFresh(slot)) this.#compare(slot, entry);
+    if (slot < 0) {
+      this.#onUnknownEntry(entry);
+      return false;
     }
+    if (this.#isDigestWhole) this.#digest.add(entry);
+    const found = SlotFlag.dumped | SlotFlag.inKernel | SlotFlag.seenInKernel;
+    const flags = table.localFlags(slot) & ~(SlotFlag.missedOnce | SlotFlag.destroyedHere);
+    table.setLocalFlags(slot, flags | found);
+    const isExcused = (flags & SlotFlag.windowsExcused) !== 0;
+    if (this.#followsOthers && !isExcused && checksWindows(entry)) applier.excuseWindows(entry);
+    if (!this.#isFresh(slot)) this.#compare(slot, entry);
+    if (this.#plan.truth === 'table' && hasTrackedPackets(entry)) applier.recreate(slot);
+    else if (this.#plan.holds === 'all') this.#thaw(entry);
+    return true;
+  }
+
+  /** The VIPs may have come back before the entry was created again. Then its mark of unacknowledged data would never clear. */
+  #thaw(entry: FlowFields): void {
+    if (!isEstablishedTcp(entry) || checksWindows(entry) || !hasUnacknowledgedData(entry)) return;
+    this.#dependencies.applier.excuseWindows(entry);
+    this.#dependencies.applier.rearm(entry);
   }
 
   /** Others forward the packets, or may: this kernel's own windows stand still (rule K10). */
@@ -333,7 +356,8 @@ export class Comparison {
     if (exclusion === 'filter') {
       capture.reportGone(this.#flow);
       this.deleted += 1;
-    } else if (exclusion === 'address' && this.#isOverdue) this.#gone.add(this.#flow);
+    } else if (domain.isStranded(this.#flow)) this.#stranded.add(this.#flow);
+    else if (exclusion === 'address' && this.#isOverdue) this.#gone.add(this.#flow);
   }
 
   get #isOverdue(): boolean {
@@ -397,14 +421,4 @@ export class Comparison {
     this.deleted += 1;
     applier.deleteKernelEntry(extra);
   }
-}
-
-function checksWindows({
-  protocol,
-  attributes,
-  tcpFlagsOriginal,
-  tcpFlagsReply,
-}: FlowFields): boolean {
-  if (protocol !== tcp || (attributes & FlowAttribute.tcp) === 0) return false;
-  return (tcpFlagsOriginal & tcpFlagsReply & beLiberal) === 0;
 }

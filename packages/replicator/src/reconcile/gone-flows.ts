@@ -6,6 +6,8 @@ import type { TimeSlice } from './time-slice.ts';
 
 /** Flows looked up in one go before the kernel's answers are proposed. */
 const pageFlows = 1_000;
+/** Flows deleted with one send. */
+const deletePageFlows = 250;
 
 export interface GoneFlowsDependencies {
   readonly kernel: Kernel;
@@ -30,7 +32,7 @@ export async function proposeGone(
   const page: FlowRecord[] = [];
   const alive = new Set<number>();
   let ended = 0;
-  while (takePage(gone, page) > 0 && !isOver()) {
+  while (takePage(gone, page, pageFlows) > 0 && !isOver()) {
     alive.clear();
     await kernel.lookup(page, 'original', (position, entry) => {
       // The kernel looks among the tuples of both directions: this may be the other way of another flow.
@@ -51,9 +53,32 @@ export async function proposeGone(
   return ended;
 }
 
+/**
+ * Deletes flows from the active node's kernel and from the table. Their next packets create new entries, with a NAT address that works here.
+ *
+ * @returns how many
+ */
+export async function deleteStranded(
+  stranded: FlowKeyList,
+  { kernel, capture, isOver }: GoneFlowsDependencies,
+): Promise<number> {
+  const page: FlowRecord[] = [];
+  let deleted = 0;
+  while (takePage(stranded, page, deletePageFlows) > 0 && !isOver()) {
+    const batch = kernel.newBatch();
+    for (const flow of page) batch.delete(flow);
+    await kernel.execute(batch);
+    for (const flow of page) capture.deleted(flow);
+    deleted += page.length;
+    capture.flush();
+    await capture.roomForMore();
+  }
+  return deleted;
+}
+
 /** Fills `page` with the next flows. @returns how many */
-function takePage(gone: FlowKeyList, page: FlowRecord[]): number {
-  const count = Math.min(gone.count, pageFlows);
+function takePage(gone: FlowKeyList, page: FlowRecord[], flowsMax: number): number {
+  const count = Math.min(gone.count, flowsMax);
   page.length = Math.min(page.length, count);
   for (let position = 0; position < count; position += 1) {
     page[position] ??= new FlowRecord();

@@ -15,6 +15,7 @@ export interface ReconcileScheduleDependencies {
   readonly consensus: Consensus;
   readonly promotion: Promotion;
   readonly readiness: Readiness;
+  readonly gap: { readonly isOpen: boolean };
   readonly clock: Clock;
   readonly logger: Logger;
   /** Whether what the table lacks may leave this kernel (rule K10). */
@@ -85,6 +86,8 @@ export class ReconcileSchedule {
     if (result === null) return false;
     this.#repairing += 1;
     try {
+      // A flow that is created again has lost its expectations.
+      if (result.truth === 'table') await applier.drained();
       if (result.truth !== 'none') await expectations.run(result.truth);
       // A sign of MASTER cuts a standby's round short.
       if (result.truth !== 'table' || applier.mode === 'standby') promotion.noteCompared(losses);
@@ -157,9 +160,10 @@ export class ReconcileSchedule {
   /** Often enough on the active node to see timeouts renewed, and as seldom as that allows where a round takes long. */
   get #intervalMs(): number {
     const { intervalMs, activeIntervalMs, unfinishedIntervalMs } = this.#options;
-    const { applier, reconciler } = this.#dependencies;
+    const { applier, reconciler, gap } = this.#dependencies;
     const { last } = reconciler;
-    if (last?.isUnfinished) return Math.max(unfinishedIntervalMs, last.durationMs);
+    if (last?.isUnfinished || gap.isOpen)
+      return Math.max(unfinishedIntervalMs, last?.durationMs ?? 0);
     if (applier.mode !== 'active') return intervalMs;
     // Longer, and a flow of which no packet tells would run out between two looks at it (rule K4).
     return Math.max(activeIntervalMs, Math.min(this.#pauseMs, activePausesMax * activeIntervalMs));

@@ -6,7 +6,13 @@ import type { ReplicatorCounters } from '../metrics.ts';
 import type { ReconcilerOptions } from '../options.ts';
 import type { Clock, Kernel, Logger } from '../ports.ts';
 import { DifferenceList } from '../verify/difference-list.ts';
-import { type ComparedTable, Comparison, type Holds, type Truth } from './comparison.ts';
+import {
+  type ComparedTable,
+  Comparison,
+  type DumpObserver,
+  type Holds,
+  type Truth,
+} from './comparison.ts';
 import { DeadlineMemory } from './deadline-memory.ts';
 import type { Turns } from './turns.ts';
 
@@ -55,6 +61,8 @@ export interface ReconcilerDependencies {
   readonly truth: () => 'kernel' | 'table' | null;
   /** Whether what the table lacks may leave this kernel (rule K10). */
   readonly mayClean: () => boolean;
+  /** Called when a round begins. */
+  readonly observe: (truth: Truth) => DumpObserver | null;
 }
 
 /**
@@ -167,7 +175,8 @@ export class Reconciler {
 
   #compare(truth: Truth, holds: Holds, found: DifferenceList | null): Comparison {
     const startIndex = this.#dependencies.appliedIndex();
-    return new Comparison({ truth, holds, startIndex, found }, this.#options, {
+    const observer = this.#dependencies.observe(truth);
+    return new Comparison({ truth, holds, startIndex, found, observer }, this.#options, {
       ...this.#dependencies,
       touched: this.#touched,
       deadlines: this.#deadlines,

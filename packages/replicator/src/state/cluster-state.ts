@@ -39,6 +39,8 @@ export interface GroupState {
 export interface MemberState {
   readonly id: string;
   readonly addresses: readonly string[];
+  /** Those of `addresses` that it has had only as MASTER. */
+  readonly floating: readonly string[];
   /** Empty for a witness, which has none (rule V10). */
   readonly kernelIncarnation: string;
   /** That kernel was level with the table at least once. */
@@ -224,6 +226,7 @@ export class ClusterState {
     this.#members.set(command.node, {
       id: command.node,
       addresses: command.addresses,
+      floating: command.floating ?? [],
       kernelIncarnation: command.kernelIncarnation,
       level: sameKernel && known.level,
       ready: command.ready,
@@ -282,7 +285,13 @@ export class ClusterState {
   }
 
   #markLevel(node: string, kernelIncarnation: string): void {
-    const unknown = { addresses: [], announcedIndex: 0, ready: false, featureLevel: 0 };
+    const unknown = {
+      addresses: [],
+      floating: [],
+      announcedIndex: 0,
+      ready: false,
+      featureLevel: 0,
+    };
     const known = { ...unknown, ...this.#members.get(node) };
     this.#members.set(node, { ...known, id: node, kernelIncarnation, level: true });
   }
@@ -322,6 +331,7 @@ export class ClusterState {
       m.announcedIndex,
       m.ready,
       m.featureLevel,
+      m.floating,
     ]);
     const hasExpectations = this.expectations.size > 0;
     return new Packr({ useRecords: false }).pack([
@@ -384,8 +394,9 @@ export class ClusterState {
         announcedIndex = 0,
         ready = false,
         saidLevel = 0,
+        floating = [],
       ] of members) {
-        const said = { addresses, kernelIncarnation, announcedIndex, ready };
+        const said = { addresses, floating, kernelIncarnation, announcedIndex, ready };
         state.#members.set(id, { id, ...said, level, featureLevel: saidLevel });
       }
     } catch (cause) {

@@ -25,6 +25,7 @@ import {
 import {
   type ActivateCommand,
   type AliveCommand,
+  type AnswerCommand,
   type BatchCommand,
   type Command,
   CommandKind,
@@ -34,6 +35,7 @@ import {
   type PrepareCommand,
   type PreparedCommand,
   type ProgressCommand,
+  type QuestionCommand,
   type ReleaseCommand,
   type RollCallCommand,
   type SurveyCommand,
@@ -60,6 +62,7 @@ export interface AppliedListener {
   onSurvey(command: SurveyCommand, index: number): void;
   onSurveyed(command: SurveyedCommand): void;
   onProgress(command: ProgressCommand): void;
+  onQuestion?(command: QuestionCommand | AnswerCommand, index: number): void;
   /** A row was created, replaced (another life of the tuple) or changed, by a batch of that node. */
   onFlowChanged(
     slot: number,
@@ -259,6 +262,10 @@ export class ReplicatedStateMachine implements StateMachine<Outcome> {
         return state.raiseFeatureLevel(command);
       case CommandKind.progress:
         listener.onProgress(command);
+        return accepted;
+      case CommandKind.question:
+      case CommandKind.answer:
+        listener.onQuestion?.(command, index);
         return accepted;
     }
   }

@@ -1,0 +1,64 @@
+import { type Explanation, explainLimits, type LossReason } from '@raftwall/replicator';
+import { Type } from '@sinclair/typebox';
+import type { App } from '../type-provider.ts';
+import { checkPrefixes, conditions, FlowSchema, KeySchema } from './flows.ts';
+import type { RouteContext } from './route-context.ts';
+import { schemaOf } from './schema-check.ts';
+
+const textOrNull = Type.Union([Type.String(), Type.Null()], {
+  description: 'null if the flow survives.',
+});
+
+const ExplanationSchema = schemaOf<Explanation>()(
+  Type.Object(
+    {
+      matched: Type.Number({ description: "Matching flows in the active nodes' kernels." }),
+      flows: Type.Array(
+        Type.Object({
+          flow: FlowSchema,
+          survives: Type.Boolean({
+            description: 'It is replicated, and in the kernel of every ready standby.',
+          }),
+          members: Type.Array(Type.String(), { description: 'Whose kernels have the flow.' }),
+          reason: Type.Unsafe<LossReason | null>(textOrNull),
+          cause: textOrNull,
+          remedy: textOrNull,
+        }),
+        { description: 'At most `limit` of them; forwarded flows that are not replicated first.' },
+      ),
+      unanswered: Type.Array(Type.String(), {
+        description: 'Firewalls that are unreachable or did not answer in time.',
+      }),
+    },
+    { $id: 'Explanation' },
+  ),
+);
+
+const QuerySchema = Type.Object(
+  {
+    ...conditions,
+    key: Type.Optional(KeySchema),
+    limit: Type.Optional(
+      Type.Integer({ minimum: 1, maximum: explainLimits.max, default: explainLimits.default }),
+    ),
+  },
+  { additionalProperties: false },
+);
+
+/** `GET /v1/explain`. */
+export function addExplainRoutes(app: App, { node }: RouteContext): void {
+  app.get(
+    '/v1/explain',
+    {
+      schema: {
+        summary: 'Whether the matching flows of the active kernel would survive a failover',
+        querystring: QuerySchema,
+        response: { 200: ExplanationSchema },
+      },
+    },
+    async ({ query }, reply) => {
+      checkPrefixes(query);
+      return reply.send(await node.explain(query));
+    },
+  );
+}

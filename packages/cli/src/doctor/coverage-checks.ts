@@ -1,0 +1,39 @@
+import type { Coverage, NodeStatus } from '@raftwall/admin-api/client';
+import { classText, coverageText } from '../output/coverage-text.ts';
+import { flowLine } from '../output/flow-line.ts';
+import { error, type Finding, orOk, warning } from './finding.ts';
+
+/** Nobody chooses these. The other reasons come from the filter, which may be meant. */
+const errors: ReadonlySet<Coverage['classes'][number]['reason']> = new Set([
+  'nat-to-firewall',
+  'no-group',
+  'table-full',
+]);
+
+/** The forwarded flows of the active kernels that would not survive a failover. */
+export function coverageChecks({ coverage, active, members }: NodeStatus): Finding[] {
+  if (!coverage) {
+    const trouble = {
+      found: active === null ? 'no node is active' : `${active} has not reported its coverage`,
+      meaning: 'it is not known which flows would survive a failover',
+      remedy: 'run doctor again when a node of this version is active',
+    };
+    return [warning('coverage.flows', trouble)];
+  }
+  const troubles = coverage.classes.map((it) =>
+    (errors.has(it.reason) ? error : warning)('coverage.flows', {
+      found: `${classText(it)}, for example: ${flowLine(it.example)}`,
+      meaning: `${it.cause} A failover loses these flows.`,
+      remedy: it.remedy,
+    }),
+  );
+  if (!coverage.hasStandby && members.length > 1) {
+    const trouble = {
+      found: 'no standby is reachable and ready',
+      meaning: 'a failover now may lose every flow',
+      remedy: 'run `raftwall status` on the other firewalls for the reason',
+    };
+    troubles.push(warning('coverage.standby', trouble));
+  }
+  return orOk('coverage.flows', troubles, coverageText(coverage));
+}

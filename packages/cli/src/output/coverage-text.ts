@@ -1,0 +1,49 @@
+import type { Coverage, Explanation, FlowExplanation } from '@raftwall/admin-api/client';
+import { flowLine } from './flow-line.ts';
+
+type FlowClass = Coverage['classes'][number];
+
+/** Rounded down, so that 100 % means every flow. */
+export function coverageText({ share, forwarded, replicated, hasStandby }: Coverage): string {
+  const percent = `${Math.floor(share * 1000 + 1e-9) / 10} % of flows would survive a failover`;
+  const counts = `${replicated} of ${forwarded} forwarded flows are replicated`;
+  return `${percent} (${hasStandby ? '' : 'no standby is ready; '}${counts})`;
+}
+
+export function classText({ flows, example }: FlowClass): string {
+  const protocol = /^\d/.test(example.protocol) ? `protocol ${example.protocol}` : example.protocol;
+  return `${flows} ${protocol} ${flows === 1 ? 'flow is' : 'flows are'} not replicated`;
+}
+
+/** The share, then each large class of unreplicated flows with its cause, an example and the remedy. */
+export function coverageLines(coverage: Coverage): string[] {
+  return [
+    coverageText(coverage),
+    ...coverage.classes.flatMap((it) => [
+      `${classText(it)}. ${it.cause}`,
+      `  example: ${flowLine(it.example)}`,
+      `  remedy:  ${it.remedy}`,
+    ]),
+  ];
+}
+
+export function explanationText({ matched, flows, unanswered }: Explanation): string {
+  const lines = [
+    ...flows.flatMap(explanationLines),
+    ...(matched === 0 ? ["No flow in the active node's kernel matches."] : []),
+    ...(matched > flows.length
+      ? [`${flows.length} of ${matched} matching flows are shown. Add filters, or raise --limit.`]
+      : []),
+    ...(unanswered.length > 0 ? [`No answer from ${unanswered.join(', ')}.`] : []),
+  ];
+  return `${lines.join('\n')}\n`;
+}
+
+function explanationLines({ flow, survives, members, cause, remedy }: FlowExplanation): string[] {
+  return [
+    flowLine(flow),
+    `  survives:  ${survives ? 'yes' : `no. ${cause}`}`,
+    `  in kernel: ${members.join(', ') || 'none'}`,
+    ...(survives ? [] : [`  remedy:    ${remedy}`]),
+  ];
+}

@@ -1,0 +1,120 @@
+import { pack, unpack } from 'msgpackr';
+import { CommandKind } from '../command/command.ts';
+import { requireAgreed } from '../command/feature-level.ts';
+import { standbysOf } from '../coverage/coverage-board.ts';
+import { ExplainTopic, type Matches } from '../coverage/explain-answers.ts';
+import { adviceOn, type LossReason } from '../coverage/reasons.ts';
+import type { Explanation, FlowExplanation } from '../coverage/views.ts';
+import { RefusalError } from '../errors.ts';
+import { packFlows, unpackFlows } from '../flows/packed-flows.ts';
+import { Turns } from '../reconcile/turns.ts';
+import { isWitness } from '../state/cluster-state.ts';
+import type { FlowQuery, FlowView } from './admin-port.ts';
+import type { AdministeredNode } from './administered-node.ts';
+import { compileQuery, viewFlow } from './flow-view.ts';
+import { requireQuorum } from './quorum.ts';
+
+/** How many flows one request explains. */
+export const explainLimits = { default: 20, max: 250 } as const;
+
+/** Each request costs a dump of the active kernel, so they run one at a time. */
+const requestsMax = 4;
+
+/** Asks the active nodes for the flows that match, and then all firewalls whether they have them. */
+export class Explainer {
+  readonly #node: AdministeredNode;
+  readonly #turns = new Turns();
+  #requests = 0;
+
+  constructor(node: AdministeredNode) {
+    this.#node = node;
+  }
+
+  /** @throws {RefusalError | AddressFormatError} */
+  async run(query: FlowQuery): Promise<Explanation> {
+    // Reports a malformed address here, and not on the active node.
+    compileQuery(query);
+    if (this.#requests >= requestsMax) {
+      throw new RefusalError(
+        'busy',
+        `${requestsMax} explain requests are waiting; try again later`,
+      );
+    }
+    const limit = Math.min(query.limit ?? explainLimits.default, explainLimits.max);
+    this.#requests += 1;
+    return await this.#turns
+      .take(() => this.#explain({ ...query, limit }))
+      .finally(() => {
+        this.#requests -= 1;
+      });
+  }
+
+  async #explain(query: FlowQuery & { readonly limit: number }): Promise<Explanation> {
+    const { consensus, questions } = this.#node.parts;
+    const { state } = this.#node.dependencies;
+    await requireQuorum(this.#node, 'the members cannot be asked without a quorum');
+    const { members } = consensus.status();
+    requireAgreed(
+      state,
+      CommandKind.question,
+      'explain',
+      members.map(({ id }) => id),
+    );
+    const matches = await this.#match(query);
+    const listed = matches
+      .flatMap(({ active, flows, reasons }) =>
+        unpackFlows(flows).map((flow, at) => ({ active, flow, reason: reasons[at] ?? null })),
+      )
+      .slice(0, query.limit);
+    const firewalls = members.filter(({ id }) => !isWitness(state.member(id)));
+    const asked = firewalls.filter(({ reachable }) => reachable).map(({ id }) => id);
+    const has = await questions.ask(
+      asked,
+      ExplainTopic.has,
+      packFlows(listed.map((it) => it.flow)),
+    );
+    const status = consensus.status();
+    const flows = listed.map(({ active, flow, reason }, at) => {
+      const holders = asked.filter((id) => has.get(id)?.[at] === 1);
+      const standbys = standbysOf(active, status, state);
+      return explained(viewFlow(flow, active), holders, reason ?? shortfall(standbys, holders));
+    });
+    return {
+      matched: matches.reduce((sum, { count }) => sum + count, 0),
+      flows,
+      unanswered: firewalls.map(({ id }) => id).filter((id) => !has.has(id)),
+    };
+  }
+
+  async #match(query: FlowQuery): Promise<readonly (Matches & { readonly active: string })[]> {
+    const groups = this.#node.dependencies.state.groups();
+    const actives = new Set(groups.flatMap(({ node, released }) => (released ? [] : (node ?? []))));
+    if (actives.size === 0) {
+      throw new RefusalError('not-active', 'no node is active, so no flow is being replicated');
+    }
+    const answers = await this.#node.parts.questions.ask(
+      [...actives],
+      ExplainTopic.match,
+      pack(query),
+    );
+    return [...actives].map((active) => {
+      const answer = answers.get(active);
+      if (answer !== undefined) return { ...(unpack(answer) as Matches), active };
+      throw new RefusalError('not-ready', `the active node ${active} did not answer in time`);
+    });
+  }
+}
+
+function shortfall(standbys: readonly string[], holders: readonly string[]): LossReason | null {
+  if (standbys.length === 0) return 'no-standby';
+  return standbys.every((id) => holders.includes(id)) ? null : 'not-on-standby';
+}
+
+function explained(
+  flow: FlowView,
+  members: readonly string[],
+  reason: LossReason | null,
+): FlowExplanation {
+  const advice = reason === null ? { cause: null, remedy: null } : adviceOn(reason, flow);
+  return { flow, survives: reason === null, members, reason, ...advice };
+}

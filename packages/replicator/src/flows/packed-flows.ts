@@ -1,0 +1,29 @@
+import {
+  type FlowFields,
+  FlowRecord,
+  OperationReader,
+  OperationWriter,
+} from '@raftwall/flow-table';
+
+/** A flow that stays valid when the cell that it came in is used again. */
+export function copyOfFlow(flow: FlowFields): FlowRecord {
+  const copy = new FlowRecord();
+  copy.copyFrom(flow);
+  return copy;
+}
+
+/** Whole flows as bytes, for a question or an answer; at most a thousand. */
+export function packFlows(flows: readonly FlowFields[]): Uint8Array {
+  const writer = new OperationWriter();
+  for (const flow of flows) writer.create(flow);
+  return writer.finish();
+}
+
+/** @throws {FlowCodecError} If the bytes are not from `packFlows`. */
+export function unpackFlows(bytes: Uint8Array): FlowRecord[] {
+  const flows: FlowRecord[] = [];
+  for (const reader = new OperationReader(bytes); reader.next(); ) {
+    flows.push(copyOfFlow(reader.fields));
+  }
+  return flows;
+}

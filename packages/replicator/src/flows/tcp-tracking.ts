@@ -1,0 +1,35 @@
+import { FlowAttribute, type FlowFields } from '@raftwall/flow-table';
+
+// IP_CT_TCP_FLAG_* of nf_conntrack_tcp.h.
+const beLiberal = 1 << 3;
+const dataUnacknowledged = 1 << 4;
+const maxAckSet = 1 << 5;
+// TIME_WAIT and CLOSE of enum tcp_conntrack.
+const closedStates: ReadonlySet<number> = new Set([7, 8]);
+
+function hasTcpState({ attributes }: FlowFields): boolean {
+  return (attributes & FlowAttribute.tcp) !== 0;
+}
+
+export function isClosedTcp(flow: FlowFields): boolean {
+  return hasTcpState(flow) && closedStates.has(flow.tcpState);
+}
+
+/** Whether the kernel drops packets of this entry that are outside the windows it has seen. */
+export function checksWindows(entry: FlowFields): boolean {
+  return hasTcpState(entry) && (entry.tcpFlagsOriginal & entry.tcpFlagsReply & beLiberal) === 0;
+}
+
+/** Whether the kernel gives this entry `nf_conntrack_tcp_timeout_unacknowledged` instead of the established timeout. */
+export function hasUnacknowledgedData(entry: FlowFields): boolean {
+  const flags = entry.tcpFlagsOriginal | entry.tcpFlagsReply;
+  return hasTcpState(entry) && (flags & dataUnacknowledged) !== 0;
+}
+
+/** Whether this kernel has tracked packets of an open connection. Only packets set these flags; an injected entry has neither. */
+export function hasTrackedPackets(entry: FlowFields): boolean {
+  const flags = entry.tcpFlagsOriginal | entry.tcpFlagsReply;
+  return (
+    hasTcpState(entry) && (flags & (maxAckSet | dataUnacknowledged)) !== 0 && !isClosedTcp(entry)
+  );
+}
