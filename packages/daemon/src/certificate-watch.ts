@@ -7,6 +7,8 @@ export interface CertificateSet {
   /** What they are for, as people call it. */
   readonly name: string;
   readonly files: readonly string[];
+  /** The `signatureOf` the files just before they were first read. Default: at the start of the watch. */
+  readonly readAs?: string;
   /** Takes what the files hold now; throws, or rejects, and keeps what it had if that is no good. */
   readonly reload: () => void | Promise<void>;
 }
@@ -44,9 +46,8 @@ export class CertificateWatch {
     this.#dependencies = dependencies;
   }
 
-  /** From here on changes count. */
   async start(): Promise<void> {
-    for (const set of this.#sets) this.#seen.set(set, await signatureOf(set.files));
+    for (const set of this.#sets) this.#seen.set(set, set.readAs ?? (await signatureOf(set.files)));
     if (this.#sets.length > 0) this.#schedule();
   }
 
@@ -96,7 +97,8 @@ export class CertificateWatch {
   }
 }
 
-async function signatureOf(files: readonly string[]): Promise<string> {
+/** A text that differs when one of the files has changed. */
+export async function signatureOf(files: readonly string[]): Promise<string> {
   const parts = files.map(async (file) => {
     const found = await stat(file, { bigint: true }).catch(() => null);
     return found === null ? 'missing' : `${found.ino} ${found.size} ${found.ctimeNs}`;

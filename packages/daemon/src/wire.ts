@@ -15,7 +15,7 @@ import {
 } from '@raftwall/replicator';
 import { FileSnapshotStore, RaftNode, SegmentLogStore, SystemClock, TcpTransport } from 'raft-ts';
 import { LocalAddresses } from './addresses.ts';
-import { type CertificateSet, CertificateWatch } from './certificate-watch.ts';
+import { type CertificateSet, CertificateWatch, signatureOf } from './certificate-watch.ts';
 import { openCheckpoint } from './checkpoint-opening.ts';
 import { certificateFiles, earliestEndSeconds } from './config/certificate-terms.ts';
 import { checkOwner } from './config/named-files.ts';
@@ -227,21 +227,19 @@ class WiredNode implements RunningNode {
       fileSystem,
       metrics: metrics.log,
     });
+    const { tls } = this.#config.peers;
+    if (tls !== null) {
+      await this.#addCertificates('the members', [tls.ca, tls.cert, tls.key], async () => {
+        await checkOwner(tls.cert, this.#config.node.id);
+        tcp.reloadTls();
+      });
+    }
     const tcp = new TcpTransport(transportOptions(this.#config), {
       incarnation: () => store.incarnation,
       metrics: metrics.transport,
       onPeerRefused: (err) => this.#logger.warn({ err }, 'a peer was refused'),
       onError: (err) => this.#logger.error({ err }, 'the transport is impaired'),
     });
-    const { tls } = this.#config.peers;
-    if (tls !== null) {
-      const files = [tls.ca, tls.cert, tls.key];
-      const reload = async () => {
-        await checkOwner(tls.cert, this.#config.node.id);
-        tcp.reloadTls();
-      };
-      this.#certificates.push({ name: 'the members', files, reload });
-    }
     const transport = this.#seams.transport(tcp);
     const snapshots = new FileSnapshotStore(snapshotOptions(this.#config), {
       fileSystem,
@@ -284,7 +282,12 @@ class WiredNode implements RunningNode {
     const node = new Admin(adminOptions(this.#config), member, probe);
     const { counters, table } = member.dependencies;
     this.#metrics.observe({ node, counters, tableUsage: () => table.usage() });
-    const api = new AdminApi(adminApiOptions(this.#config, dashboardFiles), {
+    const { tls } = this.#config.api;
+    if (tls !== null) {
+      const files = [tls.cert, tls.key, ...(tls.ca === null ? [] : [tls.ca])];
+      await this.#addCertificates('the API', files, () => api.reloadTls());
+    }
+    const api: AdminApi = new AdminApi(adminApiOptions(this.#config, dashboardFiles), {
       node,
       config: writtenConfig(this.#config),
       registry: this.#metrics.registry,
@@ -294,10 +297,15 @@ class WiredNode implements RunningNode {
     });
     await api.start();
     this.#stops.push(() => api.stop());
-    const { tls } = this.#config.api;
-    if (tls === null) return;
-    const files = [tls.cert, tls.key, ...(tls.ca === null ? [] : [tls.ca])];
-    this.#certificates.push({ name: 'the API', files, reload: () => api.reloadTls() });
+  }
+
+  /** Call it before the files are first read, so that a renewal during the start is not missed. */
+  async #addCertificates(
+    name: string,
+    files: readonly string[],
+    reload: CertificateSet['reload'],
+  ): Promise<void> {
+    this.#certificates.push({ name, files, reload, readAs: await signatureOf(files) });
   }
 
   async #watchCertificates(): Promise<void> {

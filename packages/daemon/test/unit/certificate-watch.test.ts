@@ -12,7 +12,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { SystemClock, TcpTransport } from 'raft-ts';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { CertificateWatch } from '../../src/certificate-watch.ts';
+import { CertificateWatch, signatureOf } from '../../src/certificate-watch.ts';
 
 vi.setConfig({ testTimeout: 60_000, hookTimeout: 60_000 });
 
@@ -36,7 +36,7 @@ function replace(name: string, content: string): void {
 }
 
 /** A watch over two files whose looks the test decides about. */
-async function watched(reload: () => void) {
+async function watched(reload: () => void, beforeStart = () => {}) {
   const due: (() => void)[] = [];
   const clock = { nowMs: () => 0, setTimer: (_: number, look: () => void) => remember(look) };
   const remember = (look: () => void) => {
@@ -49,7 +49,9 @@ async function watched(reload: () => void) {
     error: (_: object, message: string) => void said.push(message),
   };
   for (const name of ['cert', 'key']) writeFileSync(file(name), 'first');
-  const sets = [{ name: 'the members', files: [file('cert'), file('key')], reload }];
+  const files = [file('cert'), file('key')];
+  const sets = [{ name: 'the members', files, reload, readAs: await signatureOf(files) }];
+  beforeStart();
   const watch = new CertificateWatch({ intervalMs: 1 }, sets, { clock, logger } as never);
   await watch.start();
   undo.push(() => watch.stop());
@@ -61,6 +63,13 @@ async function watched(reload: () => void) {
 }
 
 describe('certificates', () => {
+  it('are read again when one was renewed while the daemon started', async () => {
+    const reload = vi.fn();
+    const { look } = await watched(reload, () => replace('cert', 'renewed'));
+    await look();
+    expect(reload).toHaveBeenCalledTimes(1);
+  });
+
   it('are read again when only the rights of a file have changed: a tool may set them last', async () => {
     const reload = vi.fn();
     const { look } = await watched(reload);
