@@ -1,12 +1,8 @@
 import { randomBytes } from 'node:crypto';
 import { type Settling, settle } from '../capture/settle.ts';
-import {
-  CommandKind,
-  encodeCommand,
-  type PrepareCommand,
-  type PreparedCommand,
-} from '../command/command.ts';
+import { CommandKind, type PrepareCommand, type PreparedCommand } from '../command/command.ts';
 import { isAgreed } from '../command/feature-level.ts';
+import { proposeRequest } from '../command/propose-request.ts';
 import { countBy, type ReplicatorCounters } from '../metrics.ts';
 import type { ActivityOptions } from '../options.ts';
 import type { Clock, Consensus, Kernel } from '../ports.ts';
@@ -64,13 +60,13 @@ export class Preparation {
    * @throws {Error} If the log does not take the question.
    */
   async run(group: string, targets: readonly string[]): Promise<readonly string[]> {
-    const { consensus, state, clock } = this.#dependencies;
+    const { state, clock } = this.#dependencies;
     if (!isAgreed(state, CommandKind.prepare)) return targets;
     const request = randomBytes(8).toString('hex');
     const prepared = new Set<string>();
     this.#asked = { request, prepared };
     const command: PrepareCommand = { kind: CommandKind.prepare, request, group, targets };
-    await consensus.propose(encodeCommand(command));
+    await proposeRequest(command, this.#dependencies);
     await until(clock, () => this.#rivals(group).every((id) => prepared.has(id)), {
       timeoutMs: this.#options.prepareMs,
     });

@@ -1,5 +1,6 @@
 import { RaftError } from 'raft-ts';
-import { CommandKind, encodeCommand } from '../command/command.ts';
+import { CommandKind } from '../command/command.ts';
+import { proposeRequest } from '../command/propose-request.ts';
 import type { Explanation } from '../coverage/views.ts';
 import { RefusalError } from '../errors.ts';
 import type { Backup, BackupInfo, ConsensusMember, MemberChange } from '../ports.ts';
@@ -109,12 +110,9 @@ export class Admin implements AdminPort {
   }
 
   async limitFlows(flowsMax: number): Promise<void> {
-    const { consensus } = this.#node.parts;
-    if (!consensus.status().quorum) {
-      throw new RefusalError('no-quorum', 'the members cannot agree on a limit without a quorum');
-    }
-    const command = encodeCommand({ kind: CommandKind.limit, flowsMax });
-    await consensus.propose(command).catch((cause: Error) => {
+    await requireQuorum(this.#node, 'the members cannot agree on a limit without a quorum');
+    const log = { ...this.#node.dependencies, ...this.#node.parts };
+    await proposeRequest({ kind: CommandKind.limit, flowsMax }, log).catch((cause: Error) => {
       const message = `the limit may be set or not (${cause.message}); the status tells`;
       throw new RefusalError('no-quorum', message);
     });

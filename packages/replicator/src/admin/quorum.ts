@@ -1,9 +1,7 @@
+import { electionMs } from '../command/propose-request.ts';
 import { RefusalError } from '../errors.ts';
 import { until } from '../until.ts';
 import type { AdministeredNode } from './administered-node.ts';
-
-/** A quorum that is missing for so long is not missing because leadership moves, or a busy machine was late. */
-const electionMs = 2_000;
 
 /**
  * While leadership moves there is no quorum for a moment, of which nobody who asks for something need hear.

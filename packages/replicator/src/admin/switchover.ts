@@ -1,4 +1,5 @@
-import { CommandKind, encodeCommand } from '../command/command.ts';
+import { CommandKind } from '../command/command.ts';
+import { proposeRequest } from '../command/propose-request.ts';
 import { RefusalError } from '../errors.ts';
 import { isWitness } from '../state/cluster-state.ts';
 import { pause, until } from '../until.ts';
@@ -126,8 +127,8 @@ export class Switchover {
       const message = `the kernel of ${target} did not become level with the table in time; nothing was moved`;
       throw new RefusalError('not-ready', message);
     }
-    const command = encodeCommand({ kind: CommandKind.handover, group, target });
-    await consensus.propose(command);
+    const { clock } = this.#node.dependencies;
+    await proposeRequest({ kind: CommandKind.handover, group, target }, { consensus, clock });
   }
 
   #untilActive(group: string, target: string): Promise<void> {

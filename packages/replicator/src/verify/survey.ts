@@ -1,12 +1,8 @@
 import { randomBytes } from 'node:crypto';
 import type { SurveyNodeReport, SurveyReport } from '../admin/admin-port.ts';
-import {
-  CommandKind,
-  encodeCommand,
-  type SurveyCommand,
-  type SurveyedCommand,
-} from '../command/command.ts';
+import { CommandKind, type SurveyCommand, type SurveyedCommand } from '../command/command.ts';
 import { isAgreed, requireAgreed } from '../command/feature-level.ts';
+import { proposeRequest } from '../command/propose-request.ts';
 import { countBy, type ReplicatorCounters } from '../metrics.ts';
 import type { Clock, Consensus, HostFacts } from '../ports.ts';
 import type { ClusterState } from '../state/cluster-state.ts';
@@ -93,7 +89,7 @@ export class Survey {
     this.#asked = asked;
     const { request } = asked;
     const startMs = clock.nowMs();
-    await consensus.propose(encodeCommand({ kind: CommandKind.survey, request }));
+    await proposeRequest({ kind: CommandKind.survey, request }, this.#dependencies);
     await until(clock, () => asked.answers.size >= members.length, {
       timeoutMs: this.#options.surveyMs,
     });

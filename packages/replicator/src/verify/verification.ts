@@ -5,11 +5,11 @@ import type { NodeStatus } from '../admin/status.ts';
 import {
   CommandKind,
   type ComparedCommand,
-  encodeCommand,
   type VerificationCommand,
   type VerifiedCommand,
 } from '../command/command.ts';
 import { isAgreed } from '../command/feature-level.ts';
+import { proposeRequest } from '../command/propose-request.ts';
 import { KeyRanges } from '../flows/key-ranges.ts';
 import type { ClusterState } from '../state/cluster-state.ts';
 import { LateAnswer, type LateAnswerDependencies } from './late-answer.ts';
@@ -131,7 +131,7 @@ export class Verification {
     const request = randomBytes(8).toString('hex');
     const asked: Asked = { request, verified: new Map(), compared: new Map() };
     this.#asked = asked;
-    await consensus.propose(encodeCommand({ kind: CommandKind.verify, request, repair }));
+    await proposeRequest({ kind: CommandKind.verify, request, repair }, this.#dependencies);
     await this.#wait('kernels', () => asked.verified.size, members.length);
     const active = activeNow();
     const reference = active !== null && asked.verified.has(active) ? active : this.#options.node;
@@ -153,7 +153,7 @@ export class Verification {
     const some = different.within(this.#options.listedFlowsMax, own);
     const kind = CommandKind.compare;
     const question = { kind, request, reference, ranges: some.bytes, repair };
-    await this.#dependencies.consensus.propose(encodeCommand(question));
+    await proposeRequest(question, this.#dependencies);
     await this.#wait('tables', () => compared.size, verified.size - 1);
     return some;
   }

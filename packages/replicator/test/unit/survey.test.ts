@@ -111,7 +111,9 @@ describe('K15 survey', () => {
       cluster.drops = ({ kind }) => kind === CommandKind[question];
       const { replicator } = cluster.node('fw1');
       const admin = new Admin({ vrrpMode: 'follow', transferTimeoutMs: 1_000 }, replicator);
-      await expect(admin[question](false)).rejects.toMatchObject({
+      const refusal = admin[question](false).catch((error) => error);
+      await cluster.clock.advance(3_000);
+      expect(await refusal).toMatchObject({
         code: 'no-quorum',
         message: expect.stringMatching(/^the log did not take it in time/),
       });

@@ -46,7 +46,9 @@ describe('T3 table limit', () => {
     const cluster = await activeCluster();
     cluster.node('fw2').connected = false;
     const admin = adminOf(cluster, 'fw2');
-    await expect(admin.limitFlows(2)).rejects.toMatchObject({ code: 'no-quorum' });
+    const refusal = admin.limitFlows(2).catch((error) => error);
+    await cluster.clock.advance(3_000);
+    expect(await refusal).toMatchObject({ code: 'no-quorum' });
     expect(admin.status().flowsMax).toBe(1_048_576);
   });
 });

@@ -1,0 +1,29 @@
+import { NotLeaderError, ProposalDroppedError } from 'raft-ts';
+import type { Clock, Consensus } from '../ports.ts';
+import { pause } from '../until.ts';
+import { type Command, encodeCommand } from './command.ts';
+
+/** An election or a transfer of leadership takes less. */
+export const electionMs = 2_000;
+const retryMs = 50;
+
+/**
+ * Proposes an operator's request. The log refuses proposals while leadership moves, as it does a few seconds after each activation, so a
+ * request that is surely not in the log is proposed again.
+ *
+ * @throws {Error} If it is still refused after an election's time, or its outcome is unknown.
+ */
+export async function proposeRequest(
+  command: Command,
+  { consensus, clock }: { readonly consensus: Consensus; readonly clock: Clock },
+): Promise<void> {
+  for (const deadlineMs = clock.nowMs() + electionMs; ; await pause(clock, retryMs)) {
+    try {
+      await consensus.propose(encodeCommand(command));
+      return;
+    } catch (error) {
+      const isRefused = error instanceof NotLeaderError || error instanceof ProposalDroppedError;
+      if (!isRefused || clock.nowMs() >= deadlineMs) throw error;
+    }
+  }
+}
