@@ -87,7 +87,9 @@ export function makeGroupParts(options: ReplicatorOptions, context: GroupContext
   const signOfLife = new SignOfLife(
     { ...activity, node, group },
     {
-      ...{ ...context, capture, gap },
+      ...context,
+      capture,
+      hasGap: () => gap.isOpen || (activation.isCutOff && !context.consensus.isGuest),
       activeEpoch: () => (activation.state === 'active' ? activation.epoch : 0),
       coverage: () => census.json,
     },

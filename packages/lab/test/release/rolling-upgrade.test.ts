@@ -1,6 +1,7 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
+import { ownFeatureLevel } from '../../../replicator/src/command/feature-level.ts';
 import {
   buildOlderTree,
   type Cluster,
@@ -71,7 +72,7 @@ it.for(starts)(
         }
         await upgrade(cluster, last);
         await waitFor('all members have agreed on the new level', async () =>
-          (await levels(cluster)).every((level) => level === 1) ? true : null,
+          (await levels(cluster)).every((level) => level === ownFeatureLevel) ? true : null,
         );
         const active = await cluster.waitActive();
         expect(active).not.toBe(last);

@@ -106,6 +106,11 @@ export class Activation {
     return this.#state === 'activating' || this.#state === 'promoting';
   }
 
+  /** The quorum has been away for so long that this node will activate again when it is back. */
+  get isCutOff(): boolean {
+    return this.#dependencies.clock.nowMs() - this.#quorumSeenMs >= this.#options.quorumLostMs;
+  }
+
   /** Whether the epoch is kept although VRRP may say otherwise. */
   get keepsEpoch(): boolean {
     return this.#departing || this.#lingeringEpoch > 0;

@@ -23,6 +23,7 @@ interface DepartingGroup {
     readonly activation: {
       /** VRRP says MASTER. */
       readonly isMaster: boolean;
+      readonly isPromotionDue: boolean;
       setDeparting(isDeparting: boolean): void;
     };
     /** 0: everything that was captured is applied, or where nothing can be applied any more, in the leader's log. */
@@ -64,9 +65,10 @@ export class Departure {
     const { groups, consensus } = this.#dependencies;
     this.#beginDeparting();
     if (consensus.isGuest) return this.#leaveAsGuest();
-    await this.#untilGapsClosed();
+    if (this.#isSuccessorComing) await this.#untilSuccessor();
     await this.#strictLeadershipFirst(await this.#prepareSuccessors());
-    await Promise.all(groups.map((group) => group.leave(() => this.#hasSuccessor())));
+    const isWaitedFor = (): boolean => this.#hasSuccessor() || this.#isSuccessorComing;
+    await Promise.all(groups.map((group) => group.leave(isWaitedFor)));
     await handLeadershipOver(this.#options.node, this.#dependencies);
   }
 
@@ -78,7 +80,7 @@ export class Departure {
   async drain(): Promise<void> {
     const { groups, consensus } = this.#dependencies;
     const undrains = this.#undrains;
-    await this.#untilGapsClosed();
+    if (this.#isSuccessorComing) await this.#untilSuccessor();
     const carries = groups.some(({ isActive }) => isActive);
     if (carries && !(consensus.status().quorum && this.#hasSuccessor())) {
       throw new RefusalError('not-ready', 'no other member in contact is ready to take over');
@@ -104,15 +106,18 @@ export class Departure {
     for (const group of this.#dependencies.groups) group.setDrained(false);
   }
 
-  /** No standby is ready while this node's kernel is still being written to the log, but one will be soon. */
-  async #untilGapsClosed(): Promise<void> {
-    const { groups, clock, consensus } = this.#dependencies;
-    const isWorthWaiting = (): boolean =>
-      groups.some(({ isActive, parts }) => isActive && parts.gap.isRecent) &&
-      consensus.status().quorum &&
-      consensus.status().members.some(({ id, reachable }) => reachable && this.#isStandby(id)) &&
-      !this.#hasSuccessor();
-    await until(clock, () => !isWorthWaiting(), { timeoutMs: this.#options.leaveMs });
+  /** No standby is ready while this node's kernel is being written to the log, but one will be soon. */
+  get #isSuccessorComing(): boolean {
+    const { quorum, members } = this.#dependencies.consensus.status();
+    const hasGap = ({ isActive, parts }: DepartingGroup): boolean =>
+      isActive && (parts.gap.isRecent || parts.activation.isPromotionDue);
+    const hasStandby = members.some(({ id, reachable }) => reachable && this.#isStandby(id));
+    return quorum && hasStandby && this.#dependencies.groups.some(hasGap) && !this.#hasSuccessor();
+  }
+
+  async #untilSuccessor(): Promise<void> {
+    const timeoutMs = this.#options.leaveMs;
+    await until(this.#dependencies.clock, () => !this.#isSuccessorComing, { timeoutMs });
   }
 
   #isStandby(id: string): boolean {

@@ -1,4 +1,3 @@
-import type { CaptureGap } from '../capture/capture-gap.ts';
 import { CaptureState, CommandKind, encodeCommand } from '../command/command.ts';
 import { countBy, type ReplicatorCounters } from '../metrics.ts';
 import type { Clock, Consensus } from '../ports.ts';
@@ -16,7 +15,8 @@ export interface SignOfLifeDependencies {
   readonly clock: Clock;
   readonly counters: ReplicatorCounters;
   readonly capture: { readonly oldestUncommittedMs: number };
-  readonly gap: Pick<CaptureGap, 'isOpen'>;
+  /** Whether the kernel may have flows that capture has missed. */
+  readonly hasGap: () => boolean;
   /** The epoch that this node holds as active node, or 0. */
   readonly activeEpoch: () => number;
   /** The newest `FlowCounts` of this epoch as JSON, or the empty text. */
@@ -80,8 +80,8 @@ export class SignOfLife {
   }
 
   get #state(): number {
-    const { gap, capture, clock } = this.#dependencies;
-    if (gap.isOpen) return CaptureState.gap;
+    const { hasGap, capture, clock } = this.#dependencies;
+    if (hasGap()) return CaptureState.gap;
     const waitedMs = this.#dueSinceMs === null ? 0 : clock.nowMs() - this.#dueSinceMs;
     return capture.oldestUncommittedMs <= waitedMs ? CaptureState.complete : CaptureState.unknown;
   }

@@ -1,10 +1,6 @@
 import { randomBytes } from 'node:crypto';
-import {
-  type AnswerCommand,
-  CommandKind,
-  encodeCommand,
-  type QuestionCommand,
-} from '../command/command.ts';
+import { type AnswerCommand, CommandKind, type QuestionCommand } from '../command/command.ts';
+import { proposeRequest } from '../command/propose-request.ts';
 import { countBy } from '../metrics.ts';
 import { until } from '../until.ts';
 import { type AnswerDependencies, giveAnswer } from './answer.ts';
@@ -50,13 +46,13 @@ export class Questions {
     topic: string,
     body: Uint8Array,
   ): Promise<ReadonlyMap<string, Uint8Array>> {
-    const { consensus, clock } = this.#dependencies;
+    const { clock } = this.#dependencies;
     const request = randomBytes(8).toString('hex');
     const answers = new Map<string, Uint8Array>();
     this.#answers.set(request, answers);
     try {
       const kind = CommandKind.question;
-      await consensus.propose(encodeCommand({ kind, request, topic, nodes, body }));
+      await proposeRequest({ kind, request, topic, nodes, body }, this.#dependencies);
       const timeoutMs = this.#options.surveyMs;
       await until(clock, () => answers.size >= nodes.length, { timeoutMs, lookMs: 5 });
       return answers;

@@ -305,14 +305,19 @@ export class FakeKernel implements Kernel {
     if (refused !== 0) return refused;
     if (verb === 'create') {
       if (entry !== undefined || this.#byReply(flow) !== undefined) return 17;
+      // Flags that only packets set are not injected.
+      flow.tcpFlagsOriginal &= 0x0f;
+      flow.tcpFlagsReply &= 0x0f;
       this.entries.set(key, excused(flow));
       return 0;
     }
     if (entry === undefined) return 2;
     if (verb === 'delete') this.entries.delete(originalKey(entry));
     else if (verb === 'touch') entry.timeoutSeconds = flow.timeoutSeconds;
-    else if (verb === 'excuse') excused(entry);
-    else mergeFlow(entry, excused(flow));
+    else if (verb === 'excuse') {
+      excused(entry).tcpFlagsOriginal &= ~0x10;
+      entry.tcpFlagsReply &= ~0x10;
+    } else mergeFlow(entry, excused(flow));
     return 0;
   }
 }

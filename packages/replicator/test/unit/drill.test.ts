@@ -96,8 +96,9 @@ describe('a failover drill', () => {
       node: 'fw1',
       released: false,
     });
-    expect(probe.addresses).toEqual(['192.168.0.100', '192.168.0.100']);
-    expect(probe.stopped).toBe(2);
+    // The way back is refused once: this node is not ready until the new active node's kernel is in the log.
+    expect(probe.addresses).toEqual(['192.168.0.100', '192.168.0.100', '192.168.0.100']);
+    expect(probe.stopped).toBe(3);
   });
 
   it('stays where it went if that is wanted, and goes to whom it is told', async () => {

@@ -29,21 +29,22 @@ const newerKinds = (cluster: FakeCluster) =>
 describe('feature levels', () => {
   it('every kind of command that came later than the first release has one that this program knows', () => {
     const levels = Object.values(CommandKind).map((kind) => [kind, featureLevelOf(kind)]);
-    for (const [kind = 0, level] of levels) expect(level).toBe(kind > CommandKind.rollCall ? 1 : 0);
-    expect(ownFeatureLevel).toBe(1);
+    for (const [kind = 0, level] of levels)
+      expect(level).toBe(Number(kind > CommandKind.rollCall) + Number(kind > CommandKind.prepared));
+    expect(ownFeatureLevel).toBe(2);
   });
 
   it('the leader raises the level once, when every member has said that it knows it', async () => {
     const cluster = await clusterWithOlder();
-    expect(levelsOf(cluster)).toEqual([1, 1, 1]);
+    expect(levelsOf(cluster)).toEqual([2, 2, 2]);
     expect(newerKinds(cluster)).toEqual([CommandKind.feature]);
     cluster.elect('fw2');
     await cluster.clock.advance(10_000);
     expect(newerKinds(cluster)).toEqual([CommandKind.feature]);
     expect(kindsOf(cluster)).not.toContain(CommandKind.rollCall);
     const status = adminOf(cluster.node('fw3')).status();
-    expect(status.featureLevel).toBe(1);
-    expect(status.members.map(({ featureLevel }) => featureLevel)).toEqual([1, 1, 1]);
+    expect(status.featureLevel).toBe(2);
+    expect(status.members.map(({ featureLevel }) => featureLevel)).toEqual([2, 2, 2]);
   });
 
   it('while one member is older, nothing that it cannot read comes into the log', async () => {
@@ -74,7 +75,7 @@ describe('feature levels', () => {
     older.isOlder = false;
     await older.start();
     await cluster.clock.advance(1_000);
-    expect(levelsOf(cluster)).toEqual([1, 1, 1]);
+    expect(levelsOf(cluster)).toEqual([2, 2, 2]);
     const survey = adminOf(cluster.node('fw2')).survey();
     await cluster.clock.advance(1_000);
     expect((await survey).nodes.map(({ answered }) => answered)).toEqual([true, true, true]);
@@ -90,7 +91,7 @@ describe('feature levels', () => {
     await leader.start();
     expect(leader.state.member('fw2')?.featureLevel).toBe(0);
     await cluster.clock.advance(4_000);
-    expect(levelsOf(cluster)).toEqual([1, 1, 1]);
+    expect(levelsOf(cluster)).toEqual([2, 2, 2]);
     const since = kindsOf(cluster).slice(before);
     expect(since.filter((kind) => kind === CommandKind.rollCall)).toHaveLength(1);
   });

@@ -256,7 +256,9 @@ describe('K10, K11, K12', () => {
     await cluster.clock.advance(5_000);
     expect(fw1.kernel.count()).toBe(2);
     await cluster.clock.advance(60_000);
-    expect(fw1.kernel.count()).toBe(0);
+    // The flow that ended is cleaned. The one that only this node had was handed over.
+    expect(fw1.kernel.has(flowOf({ sport: 1 }))).toBe(false);
+    expect(cluster.nodes.map(({ kernel }) => kernel.count())).toEqual([1, 1, 1]);
   });
 
   it('K11 one command queue: in one commit deletes go before creates, masters before related flows', async () => {

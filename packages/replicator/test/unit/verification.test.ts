@@ -50,6 +50,7 @@ describe('verify', () => {
         reference: 'fw1',
         rangesCompared: 0,
         nodes: ['fw1', 'fw2', 'fw3'].map((node) => ({ node, ...same })),
+        coverage: expect.objectContaining({ share: 1, forwarded: 20 }),
       });
     }
   });
