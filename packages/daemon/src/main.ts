@@ -1,4 +1,3 @@
-import { networkInterfaces } from 'node:os';
 import { resolve } from 'node:path';
 import { KeepalivedConfigError } from '@raftwall/keepalived';
 import { CommanderError } from 'commander';
@@ -9,6 +8,7 @@ import { checkNamedFiles } from './config/named-files.ts';
 import type { DaemonConfig } from './config/options.ts';
 import { EXIT, type ExitCode } from './exit-codes.ts';
 import { keepalivedFile } from './keepalived-file.ts';
+import { deviceInterfaces, fifoUser } from './keepalived-host.ts';
 import { createLogger, type Logger } from './logger.ts';
 import type { OfflineCommand } from './offline/command.ts';
 import { takeProcessName } from './process-name.ts';
@@ -69,7 +69,8 @@ function offlineCommandOf({ restore, alone, recover }: Arguments): OfflineComman
 
 function printKeepalivedConfig({ config }: LoadedConfig): ExitCode {
   try {
-    process.stdout.write(keepalivedFile(config, networkInterfaces()));
+    const user = config.vrrp === null ? null : fifoUser(config.vrrp.fifo);
+    process.stdout.write(keepalivedFile(config, deviceInterfaces(), user));
     return EXIT.ok;
   } catch (error) {
     if (!(error instanceof KeepalivedConfigError)) throw error;

@@ -1,4 +1,5 @@
 /** Follows the VRRP state of keepalived and tells keepalived whether this node is ready. */
+export { type KeepalivedTextKind, keepalivedTextRule } from './config-text.ts';
 export {
   KeepalivedError,
   type KeepalivedErrorCode,

@@ -1,4 +1,5 @@
 import { isIP } from 'node:net';
+import { isPlainWord, type KeepalivedTextKind, keepalivedTextRule } from './config-text.ts';
 
 /** `vrrp.mode` of raftwalld. */
 export type KeepalivedMode = 'follow' | 'lead' | 'strict';
@@ -28,6 +29,8 @@ export interface KeepalivedConfigOptions {
   readonly groups: readonly KeepalivedGroup[];
   /** Absolute path; null: keepalived tells nothing, and the addresses alone show what it does. */
   readonly fifo: string | null;
+  /** The owner of the FIFO, unless that is root. It must exist, or keepalived ignores the FIFO. */
+  readonly fifoUser?: string | null;
   /** Time between two adverts, in milliseconds. */
   readonly advertIntervalMs: number;
   /** Number of this node among the members, from 1: in `strict` it decides the priority. */
@@ -63,9 +66,10 @@ const signOfLifeSeconds = 3;
 const routerIdMax = 255;
 
 /**
- * keepalived's configuration for a node, one statement a line: keepalived 2.2 ignores what follows a brace.
+ * keepalived's configuration for a node.
  *
- * @throws {KeepalivedConfigError} If a group has no addresses or cannot be one instance, or there are too many instances.
+ * @throws {KeepalivedConfigError} If a group has no addresses or cannot be one instance, if there are too many instances, or if a
+ * name or path cannot be written in keepalived's syntax.
  */
 export function keepalivedConfig(options: KeepalivedConfigOptions): string {
   let routerId = options.firstRouterId;
@@ -85,13 +89,19 @@ export function keepalivedConfig(options: KeepalivedConfigOptions): string {
       // Before the FIFO: at a reload keepalived 2.2 would look for its default user there, and drop FIFO and scripts without one.
       'script_user root',
       'enable_script_security',
-      ...(options.fifo === null ? [] : [`vrrp_notify_fifo ${options.fifo}`]),
+      ...fifoLines(options),
     ]),
     ...groups.flatMap(({ group, instances }, i) =>
       groupLines(options, group, instances, `ready${i === 0 ? '' : i + 1}`),
     ),
   ];
   return `${lines.join('\n')}\n`;
+}
+
+/** keepalived 2.4 uses an existing FIFO only if root or the named user owns it. */
+function fifoLines({ fifo, fifoUser }: KeepalivedConfigOptions): readonly string[] {
+  if (fifo === null) return [];
+  return [`vrrp_notify_fifo ${word(fifo)}${fifoUser ? ` ${word(fifoUser)}` : ''}`];
 }
 
 /** One instance for each device and address family, in the order of the addresses; or the one that the group is. */
@@ -141,7 +151,7 @@ function groupLines(
   return [
     '',
     ...block(`track_file ${track}`, [
-      `file "${group.trackFile}"`,
+      `file "${checked(group.trackFile, 'word')}"`,
       isStrict ? 'weight 0 reverse' : `weight ${weight}`,
     ]),
     ...(checksLiveness ? ['', ...scriptLines(group, track, isStrict)] : []),
@@ -159,8 +169,10 @@ function scriptLines(
   isStrict: boolean,
 ): readonly string[] {
   const isFresh = `-newermt -${signOfLifeSeconds}seconds ! -newermt +${signOfLifeSeconds}seconds`;
+  // keepalived turns \042 into a double quote for the shell. After \" it would take braces in the path for its own.
+  const file = isPlainWord(trackFile) ? trackFile : `\\042${checked(trackFile, 'shell')}\\042`;
   return block(`vrrp_script alive_${track}`, [
-    `script "/bin/sh -c 'find ${trackFile} ${isFresh} | grep -q .'"`,
+    `script "/bin/sh -c 'find ${file} ${isFresh} | grep -q .'"`,
     'interval 1',
     'fall 3',
     ...(isStrict ? [] : [`weight ${weight}`]),
@@ -173,10 +185,10 @@ function syncGroupLines(
   tracking: readonly string[],
   isStrict: boolean,
 ): readonly string[] {
-  return block(`vrrp_sync_group ${group.name}`, [
+  return block(`vrrp_sync_group ${word(group.name)}`, [
     ...block(
       'group',
-      instances.map(({ name }) => name),
+      instances.map(({ name }) => word(name)),
     ),
     ...(isStrict ? [] : ['sync_group_tracking_weight']),
     ...tracking,
@@ -192,9 +204,9 @@ function instanceLines(
   const isStrict = mode === 'strict';
   const priority = group.priority ?? (isStrict ? strictPriorityMax - index : basePriority);
   const preempts = group.preempts ?? !isStrict;
-  return block(`vrrp_instance ${instance.name}`, [
+  return block(`vrrp_instance ${word(instance.name)}`, [
     'state BACKUP',
-    `interface ${instance.device}`,
+    `interface ${word(instance.device)}`,
     `virtual_router_id ${instance.routerId}`,
     `priority ${priority}`,
     ...(preempts ? [] : ['nopreempt']),
@@ -203,9 +215,22 @@ function instanceLines(
     ...tracking,
     ...block(
       'virtual_ipaddress',
-      instance.addresses.map((it) => `${it.address}/${it.prefixLength} dev ${it.device}`),
+      instance.addresses.map((it) => `${it.address}/${it.prefixLength} dev ${word(it.device)}`),
     ),
   ]);
+}
+
+/** `text` as one word of keepalived.conf. */
+function word(text: string): string {
+  return isPlainWord(text) ? text : `"${checked(text, 'word')}"`;
+}
+
+function checked(text: string, kind: KeepalivedTextKind): string {
+  const rule = keepalivedTextRule(text, kind);
+  if (rule === null) return text;
+  throw new KeepalivedConfigError(
+    `${JSON.stringify(text)} cannot be written into keepalived.conf; allowed: ${rule}`,
+  );
 }
 
 function block(head: string, body: readonly string[]): readonly string[] {

@@ -1,5 +1,7 @@
+import { type KeepalivedTextKind, keepalivedTextRule } from '@raftwall/keepalived';
 import type { DraftConfig, DraftVrrp } from './draft.ts';
 import type { Faults, Path } from './fault.ts';
+import { describe } from './field.ts';
 import { overlap, parsePrefix } from './ip.ts';
 import { reportRepeats } from './repeats.ts';
 import { DEFAULT_TRACK_FILE } from './vrrp-options.ts';
@@ -10,6 +12,7 @@ type DraftGroup = NonNullable<DraftVrrp['groups']>[number];
 /** Reports what is wrong between the keys of `vrrp`. */
 export function checkVrrp({ vrrp, cluster }: DraftConfig, faults: Faults): void {
   if (vrrp === undefined || vrrp === null) return;
+  checkText(vrrp.fifo, 'word', { at: ['vrrp', 'fifo'], faults });
   if (vrrp.groups === null) checkOnlyGroup(vrrp, faults);
   else if (vrrp.groups !== undefined) {
     checkMode(vrrp.mode, vrrp.groups.length, faults);
@@ -28,7 +31,20 @@ function checkOnlyGroup(vrrp: DraftVrrp, faults: Faults): void {
   }
   if (vrrp.instance) checkInstance(vrrp.instance, ['vrrp', 'instance'], faults);
   const trackFile = vrrp.trackFile === null ? DEFAULT_TRACK_FILE : vrrp.trackFile;
-  reportFifoAsTrackFile(vrrp.fifo, trackFile, { at: ['vrrp', 'trackFile'], faults });
+  const place = { at: ['vrrp', 'trackFile'], faults };
+  checkText(trackFile, 'shell', place);
+  reportFifoAsTrackFile(vrrp.fifo, trackFile, place);
+}
+
+/** Names and paths also appear in keepalived.conf, which cannot express every text. */
+function checkText(
+  text: string | null | undefined,
+  kind: KeepalivedTextKind,
+  { at, faults }: { at: Path; faults: Faults },
+): void {
+  const rule = typeof text === 'string' ? keepalivedTextRule(text, kind) : null;
+  if (rule === null) return;
+  faults.add(at, `is ${describe(text)}, which cannot be written into keepalived.conf`, rule);
 }
 
 /** Where VRRP follows the one leader, the addresses of all groups would go where it is. */
@@ -51,6 +67,7 @@ function checkGroups(vrrp: DraftVrrp, groups: readonly DraftGroup[], faults: Fau
   groups.forEach((group, index) => {
     if (group.instance) checkInstance(group.instance, path('instance')(index), faults);
     const place = { at: path('trackFile')(index), faults };
+    checkText(group.trackFile, 'shell', place);
     reportFifoAsTrackFile(vrrp.fifo, group.trackFile, place);
     checkSelector(groups, index, faults);
   });
@@ -58,6 +75,8 @@ function checkGroups(vrrp: DraftVrrp, groups: readonly DraftGroup[], faults: Fau
 
 function checkInstance(instance: DraftInstance, at: Path, faults: Faults): void {
   const { group, instance: single } = instance;
+  checkText(group, 'word', { at: [...at, 'group'], faults });
+  checkText(single, 'word', { at: [...at, 'instance'], faults });
   if (group === undefined || single === undefined) return;
   if ((group === null) !== (single === null)) return;
   const problem = group === null ? 'names neither a group nor an instance' : 'names both';

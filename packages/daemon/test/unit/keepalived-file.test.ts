@@ -1,5 +1,6 @@
 import type { NetworkInterfaceInfo } from 'node:os';
 import { expect, it } from 'vitest';
+import { type Placement, placeAddresses } from '../../src/address-placement.ts';
 import { parseConfig } from '../../src/config/config-file.ts';
 import { keepalivedFile } from '../../src/keepalived-file.ts';
 
@@ -78,4 +79,59 @@ it('says which address has no network here, and that there is no vrrp', () => {
   const foreign = text('vrrp: { instance: { group: G1 } }', '"172.16.0.1"');
   expect(() => fileOf(foreign)).toThrow(/no interface of this machine has a network with 172/);
   expect(() => fileOf(text(''))).toThrow(/no section vrrp/);
+});
+
+it('names the device of an address with a label, and the user of the FIFO', () => {
+  const { config } = parseConfig(text('vrrp: { instance: { group: G1 } }', '"192.168.0.100"'));
+  const file = keepalivedFile(config, { 'eth1:0': interfaces.eth1 }, 'raftwall');
+  expect(file).toMatch(/interface eth1\n/);
+  expect(file).toMatch(/vrrp_notify_fifo \S+ raftwall\n/);
+});
+
+it('puts a link-local VIP on each named device, and does not guess among several', () => {
+  const links = { eth0: [info('fe80::a', 64)], eth1: [info('fe80::b', 64)] };
+  const on = (device: string | null): Placement => ({
+    address: 'fe80::1',
+    prefixLength: null,
+    device,
+  });
+  const placed = ['eth0', 'eth1'].map((device) => ({ ...on(device), prefixLength: 64 }));
+  expect(placeAddresses([on('eth0'), on('eth1')], links)).toEqual(placed);
+  expect(placeAddresses([on(null)], { eth0: links.eth0 })).toEqual(placed.slice(0, 1));
+  expect(() => placeAddresses([on(null)], links)).toThrow(/fe80::1%eth0, fe80::1%eth1$/);
+});
+
+it.each([
+  [25, null, 25, 'eth1'],
+  [null, 'eth1', 24, 'eth1'],
+  [null, 'eth0', 32, 'eth0'],
+])(
+  'keeps the prefix length %s and the device %s of a VIP',
+  (given, named, prefixLength, device) => {
+    const address = '192.168.0.100';
+    expect(placeAddresses([{ address, prefixLength: given, device: named }], interfaces)).toEqual([
+      { address, prefixLength, device },
+    ]);
+  },
+);
+
+it.each([
+  ['fifo', { fifo: '/a\nvrrp_strict' }],
+  ['fifo', { fifo: '/a"b' }],
+  ['fifo', { fifo: '/a\\' }],
+  ['fifo', { fifo: '/$_PWD b' }],
+  ['fifo', { fifo: `/${'ü'.repeat(400)}` }],
+  ['trackFile', { trackFile: '/a$(id)' }],
+  ['trackFile', { trackFile: '/a`id`' }],
+  ['trackFile', { trackFile: "/a'b" }],
+  ['instance.group', { instance: { group: '}' } }],
+  ['instance.instance', { instance: { instance: 'a\0' } }],
+  [
+    'groups[0].trackFile',
+    { instance: undefined, groups: [{ name: 'a', instance: { group: 'A' }, trackFile: '/a"' }] },
+  ],
+])('refuses a vrrp.%s that keepalived.conf cannot express (%#)', (key, keys) => {
+  const yaml = text(`vrrp: ${JSON.stringify({ instance: { group: 'G1' }, ...keys })}`);
+  expect(() => parseConfig(yaml)).toThrow(`vrrp.${key}: is `);
+  expect(() => parseConfig(yaml)).toThrow('cannot be written into keepalived.conf');
 });

@@ -1,3 +1,4 @@
+import { spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -84,7 +85,10 @@ describe('what deploy/ offers', () => {
       writeFileSync(file, RAFTWALL_YAML(mode));
       const text = await machine.exec(RAFTWALL, ['keepalived-config', '--config', file]);
       const offered = readFileSync(join(DEPLOY, 'keepalived', `${mode}.conf`), 'utf8');
-      expect(statements(text)).toEqual(statements(offered));
+      // The files are for the package, whose user this machine may lack.
+      const hasUser = spawnSync('id', ['raftwall']).status === 0;
+      const expected = hasUser ? offered : offered.replace('/fifo raftwall', '/fifo');
+      expect(statements(text)).toEqual(statements(expected));
       rmSync(directory, { recursive: true });
     },
   );
