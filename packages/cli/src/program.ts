@@ -179,21 +179,42 @@ function addHost(add: Add, choose: Choose): void {
   )
     .option('--config <file>', 'the configuration of raftwalld', CONFIG_DEFAULT)
     .option('--keepalived <file>', 'the configuration of keepalived', KEEPALIVED_DEFAULT)
-    .action(({ config, keepalived }: { config: string; keepalived: string }, command: Command) =>
-      choose(doctor({ configFile: config, keepalivedFile: keepalived }), command),
+    .option(...keepalivedIdOption)
+    .action(
+      (
+        {
+          config,
+          keepalived,
+          keepalivedId,
+        }: { config: string; keepalived: string; keepalivedId?: string },
+        command: Command,
+      ) =>
+        choose(doctor({ configFile: config, keepalivedFile: keepalived, keepalivedId }), command),
     );
   add(
     'import <file>',
     'the configuration that does what a conntrackd.conf did, and what became of each statement; where something is to be filled in, it says so',
   )
-    .option('--keepalived <file>', 'take virtual addresses and group from this keepalived.conf')
-    .action((file: string, { keepalived }: { keepalived?: string }, command: Command) =>
-      choose(importConfig(file, keepalived), command),
+    .option(
+      '--keepalived <file>',
+      'take the VIPs, the sync group and advert_int from this keepalived.conf',
+    )
+    .option(...keepalivedIdOption)
+    .action(
+      (
+        file: string,
+        { keepalived, keepalivedId }: { keepalived?: string; keepalivedId?: string },
+        command: Command,
+      ) => choose(importConfig(file, keepalived, keepalivedId), command),
     );
 }
 
 const CONFIG_DEFAULT = '/etc/raftwall/raftwall.yaml';
 const KEEPALIVED_DEFAULT = '/etc/keepalived/keepalived.conf';
+const keepalivedIdOption = [
+  '--keepalived-id <id>',
+  "keepalived's --config-id, for @ conditionals; unless given, the short host name",
+] as const;
 
 const AFTER_HELP = `
 conntrackd's verbs -i -e -x -c -f -F -R -B -n -t -s -k work too; see raftwall -s --help.

@@ -5,11 +5,13 @@ import {
   UnreachableError,
 } from '@raftwall/admin-api/client';
 import { ConfigError, formatFault, type LoadedConfig, parseConfig } from '@raftwall/daemon/config';
-import { parseKeepalived } from '../keepalived-conf.ts';
+import { readKeepalivedConf } from '../keepalived/conf.ts';
+import { KeepalivedConfError } from '../keepalived/remarks.ts';
 import { certificateChecks } from './certificate-checks.ts';
 import { error, type Finding, ok, warning } from './finding.ts';
 import type { Host } from './host.ts';
 import { keepalivedChecks } from './keepalived-checks.ts';
+import { keepalivedUserChecks } from './keepalived-user-checks.ts';
 import { kernelChecks } from './kernel-checks.ts';
 import { statusChecks, surveyChecks } from './member-checks.ts';
 import { rulesetChecks } from './ruleset-checks.ts';
@@ -17,6 +19,8 @@ import { rulesetChecks } from './ruleset-checks.ts';
 export interface DiagnosisOptions {
   readonly configFile: string;
   readonly keepalivedFile: string;
+  /** keepalived's `--config-id`, if it is not the short host name. */
+  readonly keepalivedId?: string | undefined;
 }
 
 export interface DiagnosisDependencies {
@@ -86,32 +90,38 @@ function configWarning(text: string): Finding {
 }
 
 async function machineChecks(
-  { keepalivedFile }: DiagnosisOptions,
+  options: DiagnosisOptions,
   host: Host,
   config: LoadedConfig['config'] | null,
 ): Promise<Finding[]> {
   return [
     ...(await kernelChecks(host, config)),
     ...(await rulesetChecks(host, config?.cluster.virtualAddresses ?? null)),
-    ...(config === null || config.vrrp === null
-      ? []
-      : await vrrpChecks(keepalivedFile, host, config)),
+    ...(config === null ? [] : await vrrpChecks(options, host, config)),
   ];
 }
 
 async function vrrpChecks(
-  file: string,
+  { keepalivedFile, keepalivedId }: DiagnosisOptions,
   host: Host,
   config: LoadedConfig['config'],
 ): Promise<Finding[]> {
-  const text = await host.read(file);
-  if (text !== null) return keepalivedChecks(parseKeepalived(text), config);
-  const trouble = {
-    found: `${file} cannot be read, but vrrp is configured`,
-    meaning: 'whether keepalived and raftwalld fit together is not known',
-    remedy: 'name the file with --keepalived; run doctor as root',
-  };
-  return [error('keepalived.file', trouble)];
+  if (config.vrrp === null) return [];
+  try {
+    const conf = readKeepalivedConf(keepalivedFile, keepalivedId);
+    return [
+      ...keepalivedChecks(conf, config),
+      ...(await keepalivedUserChecks(conf, config.vrrp, host)),
+    ];
+  } catch (cause) {
+    if (!(cause instanceof KeepalivedConfError)) throw cause;
+    const trouble = {
+      found: cause.message,
+      meaning: 'whether keepalived and raftwalld fit together is not known',
+      remedy: 'fix the file, or name another with --keepalived; run doctor as root',
+    };
+    return [error('keepalived.file', trouble)];
+  }
 }
 
 async function daemonChecks(client: AdminClient): Promise<Finding[]> {

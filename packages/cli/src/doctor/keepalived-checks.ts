@@ -1,11 +1,11 @@
-import {
-  ADVERT_INTERVAL_MS_DEFAULT,
-  type DaemonConfig,
-  timingMisfit,
-  type VrrpOptions,
-} from '@raftwall/daemon/config';
-import type { KeepalivedConf, SyncGroup, TrackFile, VrrpInstance } from '../keepalived-conf.ts';
+import type { DaemonConfig, VrrpOptions } from '@raftwall/daemon/config';
+import type { KeepalivedConf, SyncGroup } from '../keepalived/conf.ts';
+import type { VrrpInstance } from '../keepalived/instance.ts';
+import { placeText } from '../keepalived/remarks.ts';
+import type { Tracker, TrackFile } from '../keepalived/tracking.ts';
 import { error, type Finding, ok, orOk, warning } from './finding.ts';
+import { timerChecks } from './keepalived-timer-checks.ts';
+import { scriptsReading } from './keepalived-user-checks.ts';
 
 type Group = VrrpOptions['groups'][number];
 
@@ -15,25 +15,24 @@ const priorityMax = 254;
 const priorityUsual = 100;
 /** keepalived's examples stay within this, but for one firewall that shall always be first. */
 const priorityFar = 50;
-/** VRRP version 2 counts adverts in whole seconds. */
-const version2AdvertMsMin = 1_000;
 
 /** keepalived's configuration against raftwall's. Nothing is wrong with one that raftwall does not follow. */
 export function keepalivedChecks(conf: KeepalivedConf, config: DaemonConfig): Finding[] {
   const { vrrp } = config;
   if (vrrp === null) return [];
-  const remarks = conf.remarks.map((remark) =>
-    warning('keepalived.syntax', {
-      found: remark,
-      meaning: 'keepalived and this check may read the file differently from what was meant',
-      remedy: 'write one statement a line; keepalived --config-test names faults',
+  const remarks = conf.remarks.map(({ severity, text }) =>
+    (severity === 'error' ? error : warning)('keepalived.syntax', {
+      found: text,
+      meaning: 'keepalived may not do what the file was meant to say',
+      remedy: 'fix the line, and run keepalived --config-test',
     }),
   );
   return [
     ...orOk('keepalived.syntax', remarks, 'keepalived.conf could be read'),
-    ...addressChecks(conf, config),
+    ...addressChecks(conf, config, vrrp),
     fifoCheck(conf, vrrp),
     ...vrrp.groups.flatMap((group) => groupChecks(conf, vrrp, group)),
+    ...strayChecks(conf, vrrp),
     ...timerChecks(conf, config, vrrp),
     ...arpChecks(conf),
   ];
@@ -52,9 +51,13 @@ function arpChecks({ instances }: KeepalivedConf): Finding[] {
   ];
 }
 
-/** Rule K1: a virtual address that is not named counts as the firewall's own, and its flows stay local. */
-function addressChecks({ instances }: KeepalivedConf, { cluster }: DaemonConfig): Finding[] {
-  const moved = new Set(instances.flatMap(({ addresses }) => addresses));
+/** Every listed VIP must exist. Unlisted ones are harmless as long as each group has a listed one. */
+function addressChecks(
+  conf: KeepalivedConf,
+  { cluster }: DaemonConfig,
+  vrrp: VrrpOptions,
+): Finding[] {
+  const moved = new Set(addressesOf(conf.instances));
   const named = new Set(cluster.virtualAddresses);
   const check = 'keepalived.virtual-addresses';
   const unmoved = [...named].filter((address) => !moved.has(address));
@@ -67,28 +70,50 @@ function addressChecks({ instances }: KeepalivedConf, { cluster }: DaemonConfig)
         remedy: `add ${address} to virtual_ipaddress of an instance, or take it out of cluster.virtualAddresses`,
       }),
     ),
-    ...unnamed.map((address) =>
-      error(check, {
-        found: `keepalived moves ${address}, but cluster.virtualAddresses lacks it`,
-        meaning:
-          "raftwall takes it for the firewall's own: flows that begin, end or are translated there are not replicated (rule K1)",
-        remedy: `add ${address} to cluster.virtualAddresses on all members`,
-      }),
-    ),
+    ...vrrp.groups.flatMap((group) => {
+      const own = addressesOf(unitOf(conf, group).instances);
+      if (own.length === 0 || own.some((address) => named.has(address))) return [];
+      return error(check, {
+        found: `cluster.virtualAddresses has no VIP of ${group.instance.name}: ${own.join(', ')}`,
+        meaning: 'raftwalld cannot see from the VIPs which firewall is MASTER',
+        remedy: `add ${own[0]} to cluster.virtualAddresses on all members`,
+      });
+    }),
   ];
+  const more =
+    unnamed.length === 0 ? '' : `; it also moves ${unnamed.join(', ')}, which need no entry`;
   return orOk(
     check,
     troubles,
-    `keepalived moves what cluster.virtualAddresses names: ${[...named].join(', ')}`,
+    `keepalived moves the VIPs of cluster.virtualAddresses: ${[...named].join(', ')}${more}`,
   );
 }
 
+function addressesOf(instances: readonly VrrpInstance[]): readonly string[] {
+  return instances.flatMap(({ addresses }) => addresses.map(({ address }) => address));
+}
+
+/** What moves together with a traffic group. An instance brings its sync group along. */
+interface Unit {
+  readonly syncGroup: SyncGroup | undefined;
+  readonly instances: readonly VrrpInstance[];
+}
+
+function unitOf({ groups, instances }: KeepalivedConf, { instance: { kind, name } }: Group): Unit {
+  const syncGroup = groups.find((it) =>
+    kind === 'GROUP' ? it.name === name : it.members.includes(name),
+  );
+  const members = new Set(syncGroup?.members ?? (kind === 'GROUP' ? [] : [name]));
+  return { syncGroup, instances: instances.filter((it) => members.has(it.name)) };
+}
+
 function fifoCheck({ fifos }: KeepalivedConf, { fifo }: VrrpOptions): Finding {
-  if (fifos.includes(fifo)) return ok('keepalived.fifo', `keepalived tells its states to ${fifo}`);
+  const paths = fifos.map(({ path }) => path);
+  if (paths.includes(fifo)) return ok('keepalived.fifo', `keepalived tells its states to ${fifo}`);
   return error('keepalived.fifo', {
-    found: `vrrp_notify_fifo is ${fifos.join(', ') || 'missing'}, vrrp.fifo ${fifo}`,
+    found: `vrrp_notify_fifo is ${paths.join(', ') || 'missing'}, vrrp.fifo ${fifo}`,
     meaning: 'raftwalld does not hear who is MASTER: no firewall becomes active',
-    remedy: `vrrp_notify_fifo ${fifo} in global_defs`,
+    remedy: `vrrp_notify_fifo ${fifo} USER in global_defs, as raftwall keepalived-config prints it`,
   });
 }
 
@@ -107,59 +132,62 @@ function groupChecks(conf: KeepalivedConf, vrrp: VrrpOptions, group: Group): Fin
     };
     return [error('keepalived.instance', trouble)];
   }
-  const members = 'members' in found ? found.members : [found.name];
-  const instances = conf.instances.filter((it) => members.includes(it.name));
+  const unit = unitOf(conf, group);
   return [
     ok('keepalived.instance', `${word} ${name} is there`),
-    ...strayCheck(conf, vrrp, found),
-    ...trackChecks(conf, vrrp, group, found, instances),
-    ...instances.flatMap((instance) => instanceChecks(instance, vrrp)),
+    ...ghostChecks(unit),
+    ...trackChecks(conf, vrrp, group, unit),
+    ...unit.instances.flatMap((instance) => instanceChecks(instance, vrrp)),
   ];
 }
 
-/** An instance outside of the group moves by itself. */
-function strayCheck(
-  conf: KeepalivedConf,
-  vrrp: VrrpOptions,
-  found: SyncGroup | VrrpInstance,
-): Finding[] {
-  if (vrrp.groups.length > 1 || !('members' in found)) return [];
-  const stray = conf.instances.filter(({ name }) => !found.members.includes(name));
-  const ghosts = found.members.filter((name) => !conf.instances.some((it) => it.name === name));
-  return [
-    ...stray.map(({ name, line }) =>
-      warning('keepalived.sync-group', {
-        found: `vrrp_instance ${name} (line ${line}) is not in vrrp_sync_group ${found.name}`,
-        meaning: 'its addresses may be on another firewall than the flows',
-        remedy: `name ${name} in the group`,
-      }),
-    ),
-    ...ghosts.map((name) =>
+function ghostChecks({ syncGroup, instances }: Unit): Finding[] {
+  if (syncGroup === undefined) return [];
+  const known = new Set(instances.map(({ name }) => name));
+  return syncGroup.members
+    .filter((name) => !known.has(name))
+    .map((name) =>
       error('keepalived.sync-group', {
-        found: `vrrp_sync_group ${found.name} names ${name}, which is no vrrp_instance`,
+        found: `vrrp_sync_group ${syncGroup.name} names ${name}, which is no vrrp_instance`,
         meaning: 'keepalived refuses or ignores the group',
         remedy: `add vrrp_instance ${name}, or take it out of the group`,
       }),
-    ),
-  ];
+    );
+}
+
+/** An instance outside of all traffic groups moves by itself. */
+function strayChecks(conf: KeepalivedConf, { groups }: VrrpOptions): Finding[] {
+  const units = groups.map((group) => unitOf(conf, group));
+  // A group that does not exist has its own finding.
+  if (units.some(({ instances }) => instances.length === 0)) return [];
+  const followed = new Set(units.flatMap(({ instances }) => instances));
+  const names = groups.map(({ instance }) => instance.name).join(' or ');
+  return conf.instances
+    .filter((it) => !followed.has(it))
+    .map(({ name, place }) =>
+      warning('keepalived.sync-group', {
+        found: `vrrp_instance ${name} (${placeText(place)}) does not move with ${names}`,
+        meaning: 'its addresses may be on another firewall than the flows',
+        remedy: `put ${name} into one vrrp_sync_group with the other instances`,
+      }),
+    );
 }
 
 function trackChecks(
   conf: KeepalivedConf,
   { mode }: VrrpOptions,
   group: Group,
-  owner: SyncGroup | VrrpInstance,
-  instances: readonly VrrpInstance[],
+  { syncGroup, instances }: Unit,
 ): Finding[] {
   const check = 'keepalived.track-file';
   const defined = conf.trackFiles.find(({ file }) => file === group.trackFile);
-  const trackers = [owner, ...instances].flatMap((it) => it.trackFiles.map((use) => ({ it, use })));
-  const tracker = trackers.find(({ use }) => use.name === defined?.name);
-  if (defined === undefined || tracker === undefined) {
+  const trackers = syncGroup === undefined ? instances : [syncGroup, ...instances];
+  const use = trackers.flatMap((it) => it.trackFiles).find(({ name }) => name === defined?.name);
+  if (defined === undefined || use === undefined) {
     const what =
       defined === undefined
         ? `no track_file has the file ${group.trackFile}`
-        : `track_file ${defined.name} is defined, but ${owner.name} does not track it`;
+        : `track_file ${defined.name} is defined, but ${group.instance.name} does not track it`;
     const trouble = {
       found: what,
       meaning:
@@ -168,37 +196,35 @@ function trackChecks(
     };
     return [error(check, trouble)];
   }
-  const weight = tracker.use.weight ?? defined.weight ?? 0;
-  const reverse = tracker.use.reverse || defined.reverse;
+  const { weight, reverse } = use;
   const troubles = weightTroubles({ mode, weight, reverse, defined });
-  const onGroup = tracker.it === owner && 'members' in owner ? owner : null;
-  if (weight !== 0 && onGroup?.isWeighted === false) {
+  if (weight !== 0 && syncGroup?.isWeighted === false) {
     troubles.push(
       error(check, {
-        found: `vrrp_sync_group ${owner.name} tracks with a weight, without sync_group_tracking_weight`,
+        found: `vrrp_sync_group ${syncGroup.name} tracks with a weight, without sync_group_tracking_weight`,
         meaning: 'keepalived does not take a weight on a group without it: readiness moves nothing',
-        remedy: `sync_group_tracking_weight in vrrp_sync_group ${owner.name}`,
+        remedy: `sync_group_tracking_weight in vrrp_sync_group ${syncGroup.name}`,
       }),
     );
   }
   return [
     ...orOk(check, troubles, `keepalived tracks ${group.trackFile}`),
-    livenessCheck(conf, { mode, weight, group }, [owner, ...instances]),
+    livenessCheck(conf, { mode, weight, group }, trackers),
     ...priorityChecks(instances, mode, weight),
   ];
 }
 
 /** Rule V3: the file goes on saying what a daemon wrote before it froze or was killed; only its age tells. */
 function livenessCheck(
-  { scripts }: KeepalivedConf,
+  conf: KeepalivedConf,
   { mode, weight, group }: { mode: VrrpOptions['mode']; weight: number; group: Group },
-  trackers: readonly (SyncGroup | VrrpInstance)[],
+  trackers: readonly Tracker[],
 ): Finding {
   const check = 'keepalived.liveness';
   const { trackFile, instance } = group;
   const uses = trackers.flatMap(({ trackScripts }) => trackScripts);
-  const looking = scripts.filter(({ command }) => command.split(/[\s'"]+/).includes(trackFile));
-  const script = looking.find(({ name }) => uses.some((use) => use.name === name));
+  const reading = scriptsReading(conf, trackFile);
+  const script = uses.find((use) => reading.some(({ name }) => name === use.name));
   if (script === undefined) {
     return warning(check, {
       found: `no track_script of ${instance.name} looks at the age of ${trackFile}`,
@@ -207,8 +233,7 @@ function livenessCheck(
       remedy: `vrrp_script alive_ready and its track_script, as in deploy/keepalived/${mode}.conf`,
     });
   }
-  const { name } = script;
-  const own = uses.find((use) => use.name === name)?.weight ?? script.weight;
+  const { name, weight: own } = script;
   const meaning = scriptTrouble(mode, own, weight);
   if (meaning === null) return ok(check, `a track_script looks at the age of ${trackFile}`);
   return warning(check, {
@@ -298,7 +323,7 @@ function farPriority(name: string, priority: number, weight: number): Finding {
 }
 
 function instanceChecks(instance: VrrpInstance, { mode }: VrrpOptions): Finding[] {
-  const { name, nopreempt, state } = instance;
+  const { name, nopreempt, preemptDelayMs, state } = instance;
   const findings: Finding[] = [];
   if (nopreempt && mode !== 'strict') {
     findings.push(
@@ -306,6 +331,16 @@ function instanceChecks(instance: VrrpInstance, { mode }: VrrpOptions): Finding[
         found: `vrrp_instance ${name} has nopreempt, vrrp.mode is ${mode}`,
         meaning: 'a change of weight then never moves the address: readiness has no effect',
         remedy: `take nopreempt out of ${name}`,
+      }),
+    );
+  }
+  if (preemptDelayMs > 0 && mode !== 'strict') {
+    findings.push(
+      warning('keepalived.preempt', {
+        found: `vrrp_instance ${name} has preempt_delay ${preemptDelayMs / 1000}`,
+        meaning:
+          'a MASTER that is not ready can keep the VIPs that long, and raftwall transfer can time out',
+        remedy: `remove preempt_delay from ${name}: the track file already holds back a firewall until it is ready`,
       }),
     );
   }
@@ -324,77 +359,6 @@ function instanceChecks(instance: VrrpInstance, { mode }: VrrpOptions): Finding[
         found: `vrrp_instance ${name} begins as MASTER`,
         meaning: 'it takes the address when it starts, before the flows are there',
         remedy: `state BACKUP in ${name}, on all firewalls`,
-      }),
-    );
-  }
-  return findings;
-}
-
-/** Rules V7 and K6. */
-function timerChecks(conf: KeepalivedConf, config: DaemonConfig, vrrp: VrrpOptions): Finding[] {
-  const adverts = [...new Set(conf.instances.map(({ advertIntervalMs }) => advertIntervalMs))];
-  const findings = adverts.flatMap((ms) => advertChecks(ms, config, vrrp));
-  if (adverts.length > 1) {
-    findings.push(
-      warning('keepalived.advert-interval', {
-        found: `the instances have several advert_int: ${adverts.map((ms) => `${ms} ms`).join(', ')}`,
-        meaning: 'parts of what moves as one notice a failure at different times',
-        remedy: 'the same advert_int in all of them',
-      }),
-    );
-  }
-  for (const { name, advertIntervalMs, version } of conf.instances) {
-    if ((version ?? conf.version) > 2 || advertIntervalMs >= version2AdvertMsMin) continue;
-    findings.push(
-      error('keepalived.advert-interval', {
-        found: `vrrp_instance ${name} adverts every ${advertIntervalMs} ms, with VRRP version 2`,
-        meaning: 'version 2 knows whole seconds only',
-        remedy: 'vrrp_version 3 in global_defs',
-      }),
-    );
-  }
-  return orOk(
-    'keepalived.timers',
-    findings,
-    `adverts every ${adverts.join(', ')} ms fit cluster.timing ${config.cluster.timing.name}`,
-  );
-}
-
-function advertChecks(
-  ms: number,
-  { cluster, capture }: DaemonConfig,
-  vrrp: VrrpOptions,
-): Finding[] {
-  const findings: Finding[] = [];
-  const misfit = timingMisfit(cluster.timing, ms);
-  if (misfit !== null) {
-    findings.push(
-      warning('keepalived.timers', {
-        found: misfit,
-        meaning: 'after a crash the address may arrive before the log has a leader again',
-        remedy: 'change one of the two, on all firewalls',
-      }),
-    );
-  }
-  const { advertIntervalMs } = vrrp;
-  const isWrong =
-    advertIntervalMs === null ? ms > ADVERT_INTERVAL_MS_DEFAULT : ms !== advertIntervalMs;
-  if (isWrong) {
-    findings.push(
-      warning('keepalived.advert-interval', {
-        found: `vrrp.advertIntervalMs is ${advertIntervalMs ?? 'not set'}, advert_int ${ms} ms`,
-        meaning:
-          'raftwalld checks its timers against a wrong number, and may give a planned move up too soon',
-        remedy: `vrrp.advertIntervalMs: ${ms}`,
-      }),
-    );
-  }
-  if (capture.destroyHoldMs < 3 * ms) {
-    findings.push(
-      warning('keepalived.destroy-hold', {
-        found: `capture.destroyHoldMs is ${capture.destroyHoldMs}, less than three adverts (${3 * ms} ms)`,
-        meaning: 'deletes that a lost address causes may be replicated (rule K6)',
-        remedy: `capture.destroyHoldMs: ${3 * ms}, or a shorter advert_int`,
       }),
     );
   }

@@ -1,10 +1,11 @@
 import { convertFilter } from './filter.ts';
+import type { KeepalivedImport } from './keepalived.ts';
 import type { Note, TakeNote } from './note.ts';
 import { modeNotes, withoutEquivalent } from './notes.ts';
 import type { Statement } from './parser.ts';
 
 /** What keepalived knows and conntrackd.conf does not. */
-export interface VrrpHints {
+export interface VrrpHints extends Partial<KeepalivedImport> {
   readonly virtualAddresses: readonly string[];
   /** The name of the only sync group or, without any, of the only instance; null: there are several, or none. */
   readonly instance: { readonly kind: 'group' | 'instance'; readonly name: string } | null;
@@ -41,7 +42,10 @@ export function convert(file: readonly Statement[], hints: VrrpHints): Conversio
   };
   for (const section of file) explain(section, note);
   notes.sort((left, right) => left.line - right.line || left.column - right.column);
-  const capture = Object.keys(filter).length === 0 ? {} : { filter };
+  const capture = {
+    ...(Object.keys(filter).length === 0 ? {} : { filter }),
+    ...(hints.destroyHoldMs ? { destroyHoldMs: hints.destroyHoldMs } : {}),
+  };
   return { memberAddresses, capture, kernel, notes };
 }
 

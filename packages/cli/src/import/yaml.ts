@@ -1,4 +1,5 @@
 import type { Conversion, VrrpHints } from './convert.ts';
+import { timingLine, vrrpLines } from './keepalived.ts';
 import type { Note } from './note.ts';
 
 /** Stands where a person has to write something; `raftwalld --check` refuses it. */
@@ -14,15 +15,15 @@ export function configText(conversion: Conversion, hints: VrrpHints): string {
 cluster:
   name: ${FILL_IN}  # equal on all members
   members:  # at least three, of which one may be a witness; one address each on the link among them
-${[0, 1, 2].map((i) => memberLine(i, memberAddresses[i])).join('')}  virtualAddresses: ${list(hints.virtualAddresses)}  # those of keepalived.conf
-node:
+${[0, 1, 2].map((i) => memberLine(i, memberAddresses[i])).join('')}  virtualAddresses: ${list(hints.addressEntries ?? hints.virtualAddresses)}  # those of keepalived.conf
+${timingLine(hints)}node:
   id: fw1  # on each member its own
 peers:  # tls: { ca: FILE, cert: FILE, key: FILE } for each member, or insecure: true on a closed link
   tls: { ca: ${FILL_IN}, cert: ${FILL_IN}, key: ${FILL_IN} }
 vrrp:
   mode: follow
   instance: ${instanceText(hints)}  # ${hints.instance === null ? `the vrrp_sync_group, ${missing}` : 'as in keepalived.conf'}
-${section('capture', capture)}${section('kernel', kernel)}${noteText(notes)}`;
+${vrrpLines(hints)}${section('capture', capture)}${section('kernel', kernel)}${noteText(notes)}`;
 }
 
 function memberLine(index: number, host: string | undefined): string {

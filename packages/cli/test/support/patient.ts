@@ -1,10 +1,12 @@
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import type { AdminClient, SurveyReport } from '@raftwall/admin-api/client';
 import { sampleStatus } from '../../../admin-api/test/fixtures/fake-node.ts';
 import { diagnose } from '../../src/doctor/diagnosis.ts';
 import type { Finding } from '../../src/doctor/finding.ts';
 import type { Host } from '../../src/doctor/host.ts';
+import { directoryWith } from './keepalived-files.ts';
 
 const deployed = (mode: string): string =>
   readFileSync(new URL(`../../../../deploy/keepalived/${mode}.conf`, import.meta.url), 'utf8');
@@ -77,11 +79,10 @@ const sysctlsOf = (changed: Patient['sysctls'] = {}): Readonly<Record<string, nu
 });
 
 function hostOf(patient: Patient): Host {
-  const { mode = 'follow', config = String, keepalived = String } = patient;
+  const { mode = 'follow', config = String } = patient;
   const sysctls = sysctlsOf(patient.sysctls);
   const files: Readonly<Record<string, string | null>> = {
     '/config': config(goodConfig.replace('MODE', mode)),
-    '/keepalived': keepalived(deployed(mode)),
     '/a': certificate,
     '/b': certificate,
     ...Object.fromEntries(
@@ -95,6 +96,9 @@ function hostOf(patient: Patient): Host {
     nft: patient.nft === undefined ? '' : patient.nft,
     'iptables-save': patient.iptables === undefined ? goodRules : patient.iptables,
     'ip6tables-save': patient.nft === null ? null : '',
+    stat: '900 raftwall\n',
+    getent: 'raftwall:x:900:900::/:/usr/sbin/nologin\n',
+    setpriv: 'yes\n',
     ...patient.tools,
   };
   return {
@@ -121,6 +125,9 @@ function clientOf({ status = {}, survey = {} }: Patient): AdminClient {
 
 /** What doctor finds. */
 export async function examine(patient: Patient): Promise<readonly Finding[]> {
-  const files = { configFile: '/config', keepalivedFile: '/keepalived' };
+  const { mode = 'follow', keepalived = String } = patient;
+  const main = keepalived(deployed(mode));
+  const keepalivedFile = join(directoryWith(main === null ? {} : { main }), 'main');
+  const files = { configFile: '/config', keepalivedFile };
   return diagnose(files, { host: hostOf(patient), clientFor: () => clientOf(patient) });
 }

@@ -112,7 +112,58 @@ describe('doctor', () => {
     [
       'an address that raftwall lacks',
       { config: edit(', "192.168.1.100"', '') },
-      ['error keepalived.virtual-addresses', 'warning ruleset.snat-own'],
+      ['warning ruleset.snat-own'],
+    ],
+    [
+      'nothing about one more VIP in keepalived.conf',
+      keepalived('192.168.0.100/24 dev eth1', '192.168.0.100/24\n192.168.0.101/24'),
+      [],
+    ],
+    [
+      'a group without any listed VIP',
+      {
+        keepalived: (text) =>
+          `${text.replaceAll('.100/', '.101/')}vrrp_instance X { advert_int 0.3\nvirtual_ipaddress { 192.168.0.100\n192.168.1.100 } }`,
+      },
+      ['error keepalived.virtual-addresses', 'warning keepalived.sync-group'],
+      /has no VIP of G1/,
+    ],
+    [
+      'a second instance beside the followed one',
+      { config: edit('group: G1', 'instance: G1_eth1'), ...keepalived(/^ {4}G1_eth0\n/m, '') },
+      ['warning keepalived.sync-group'],
+      /G1_eth0 .* does not move with G1_eth1/,
+    ],
+    ['nothing about blocks on one line', keepalived(/\{\n +(\S+)\n +\}/g, '{ $1 }'), []],
+    [
+      'a byte-order mark',
+      keepalived(/^.*?global_defs/s, '\ufeffglobal_defs'),
+      ['error keepalived.syntax'],
+    ],
+    ['an include loop', keepalived(/^/, 'include main\n'), ['error keepalived.file'], /main:1: /],
+    [
+      'preempt_delay',
+      keepalived('priority 100', 'preempt_delay 300'),
+      ['warning keepalived.preempt'],
+      /preempt_delay 300/,
+    ],
+    ['nothing about a track file without a weight', keepalived('  weight 20\n', ''), []],
+    [
+      'a track file that is defined after its use',
+      keepalived(/(track_file ready \{.*?\})(.*)/s, '$2$1'),
+      ['error keepalived.track-file', 'warning keepalived.syntax'],
+    ],
+    [
+      'a FIFO without its user',
+      keepalived('/fifo raftwall', '/fifo'),
+      ['warning keepalived.fifo-user'],
+      /belongs to raftwall/,
+    ],
+    [
+      'a script user who cannot reach the track file',
+      { ...keepalived('script_user root', 'script_user nobody'), tools: { setpriv: 'no\n' } },
+      ['error keepalived.script-user'],
+      /runs as nobody, who cannot enter/,
     ],
     ['another fifo', keepalived('/fifo', '/pipe'), ['error keepalived.fifo']],
     [
@@ -272,7 +323,7 @@ describe('doctor', () => {
       ['warning config.warning', 'warning keepalived.destroy-hold'],
     ],
     [
-      'a statement behind a brace',
+      'an unknown keyword',
       keepalived('global_defs {', 'global_defs { x'),
       ['warning keepalived.syntax'],
     ],

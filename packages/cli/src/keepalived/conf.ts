@@ -1,0 +1,144 @@
+import { hostname } from 'node:os';
+import { expand } from './expansion.ts';
+import { instanceOf, type VrrpInstance } from './instance.ts';
+import { type Remark, Remarks } from './remarks.ts';
+import { all, type Statement, statementsOf } from './statements.ts';
+import { type Tracker, type TrackFile, Tracking, type VrrpScript } from './tracking.ts';
+import { Values } from './values.ts';
+
+export interface SyncGroup extends Tracker {
+  readonly members: readonly string[];
+  /** `sync_group_tracking_weight`: without it keepalived ignores weights on the group and on its members. */
+  readonly isWeighted: boolean;
+}
+
+/** A `vrrp_notify_fifo` or `notify_fifo`. */
+interface NotifyFifo {
+  readonly path: string;
+  /** The user named after the path. */
+  readonly user: string | null;
+}
+
+/** The VRRP settings of a keepalived.conf that raftwall depends on. */
+export interface KeepalivedConf {
+  readonly fifos: readonly NotifyFifo[];
+  readonly trackFiles: readonly TrackFile[];
+  readonly scripts: readonly VrrpScript[];
+  readonly groups: readonly SyncGroup[];
+  readonly instances: readonly VrrpInstance[];
+  readonly remarks: readonly Remark[];
+}
+
+/**
+ * Reads a keepalived.conf and the files that it includes, as keepalived 2.2.7 does.
+ *
+ * @param configId keepalived's `--config-id`, for `@` conditionals. The default is keepalived's: the short host name.
+ * @throws {KeepalivedConfError} If a file cannot be read, or a limit is exceeded.
+ */
+export function readKeepalivedConf(file: string, configId?: string): KeepalivedConf {
+  const remarks = new Remarks();
+  const id = configId ?? hostname().replace(/\..*/, '');
+  const { lines, conditionals } = expand(file, id, remarks);
+  const [firstConditional] = conditionals.values();
+  if (configId === undefined && firstConditional !== undefined && !conditionals.has(id)) {
+    const problem = `no @ conditional names this host, ${id}`;
+    remarks.add(firstConditional, `${problem}: give keepalived's config id with --keepalived-id`);
+  }
+  const top = statementsOf(lines, remarks);
+  const values = new Values(remarks);
+  const globals = all(top, 'global_defs').flatMap(({ body }) => body);
+  const fifos = fifosOf(globals, values, remarks);
+  return { fifos, ...definitionsOf(top, globals, values), remarks: remarks.list() };
+}
+
+function fifosOf(
+  globals: readonly Statement[],
+  values: Values,
+  remarks: Remarks,
+): readonly NotifyFifo[] {
+  const [scriptUser] = all(globals, 'script_user');
+  return ['vrrp_notify_fifo', 'notify_fifo'].flatMap((keyword) => {
+    const [fifo, ...more] = all(globals, keyword);
+    for (const it of more) values.ignore(it, `a second ${keyword}`);
+    const path = values.word(fifo);
+    if (fifo === undefined || path === null) return [];
+    const user = fifo.words[1] ?? null;
+    // keepalived 2.2.7 starts with this, but at a reload it needs the FIFO's default user before it has read script_user.
+    if (user === null && scriptUser && globals.indexOf(scriptUser) > globals.indexOf(fifo)) {
+      const problem = `script_user follows ${keyword}, so keepalived 2.2 drops the FIFO and all scripts at its next reload`;
+      remarks.add(scriptUser, problem);
+    }
+    return [{ path, user }];
+  });
+}
+
+function definitionsOf(
+  top: readonly Statement[],
+  globals: readonly Statement[],
+  values: Values,
+): Omit<KeepalivedConf, 'fifos' | 'remarks'> {
+  const defaults = {
+    version: values.number('version', all(globals, 'vrrp_version').at(-1)) ?? 2,
+    isStrict: all(globals, 'vrrp_strict').length > 0,
+    answersHigherPriority:
+      values.switch(all(globals, 'vrrp_higher_prio_send_advert').at(-1)) ?? false,
+  };
+  const tracking = new Tracking(values);
+  const groups = new Map<string, SyncGroup>();
+  const instances = new Map<string, VrrpInstance>();
+  let scriptUser: readonly string[] = [];
+  for (const block of top) {
+    const { keyword, body } = block;
+    const define = (known: ReadonlyMap<string, unknown>, add: (name: string) => void): void => {
+      const name = block.words.length === 1 ? values.word(block) : null;
+      if (name === null) values.ignore(block, `${block.text}, which must have exactly one name`);
+      else if (known.has(name)) values.ignore(block, `a second ${keyword} ${name}`);
+      else add(name);
+    };
+    if (keyword === 'global_defs') {
+      scriptUser = all(body, 'script_user').at(-1)?.words ?? scriptUser;
+    } else if (keyword.endsWith('track_file')) {
+      define(tracking.files, (name) => tracking.defineFile(name, block));
+    } else if (keyword === 'vrrp_script') {
+      define(tracking.scripts, (name) => tracking.defineScript(name, block, scriptUser));
+    } else if (keyword === 'vrrp_sync_group') {
+      define(groups, (name) =>
+        groups.set(name, groupOf(tracking.tracker(name, block), body, values)),
+      );
+    } else if (keyword === 'vrrp_instance') {
+      define(instances, (name) =>
+        instances.set(name, instanceOf(tracking.tracker(name, block), body, defaults, values)),
+      );
+    }
+  }
+  return {
+    trackFiles: [...tracking.files.values()],
+    scripts: [...tracking.scripts.values()],
+    groups: withoutSharedMembers(groups.values(), values),
+    instances: [...instances.values()],
+  };
+}
+
+function groupOf(tracker: Tracker, body: readonly Statement[], values: Values): SyncGroup {
+  const [list, ...more] = all(body, 'group');
+  for (const it of more) values.ignore(it, 'a second group');
+  return {
+    ...tracker,
+    members: (list?.body ?? []).flatMap(({ keyword, words }) => [keyword, ...words]),
+    isWeighted: all(body, 'sync_group_tracking_weight', 'global_tracking').length > 0,
+  };
+}
+
+/** An instance belongs to the first group that names it. */
+function withoutSharedMembers(groups: Iterable<SyncGroup>, values: Values): readonly SyncGroup[] {
+  const taken = new Set<string>();
+  return Array.from(groups, (group) => {
+    const members = group.members.filter((name) => {
+      const isFree = !taken.has(name);
+      if (!isFree) values.ignore(group.place, `${name} in ${group.name}: it is already in a group`);
+      taken.add(name);
+      return isFree;
+    });
+    return { ...group, members };
+  });
+}
