@@ -460,6 +460,8 @@ export class RaftNode<R> extends Emitter<RaftEvents> {
       for (const { id } of this.#core.members()) {
         if (id !== this.id && !this.#transport.isReachable(id)) this.#core.reportUnreachable(id);
       }
+      // A sole voter confirms its rounds of heartbeats without a message, so no `#run` follows to renew the lease.
+      this.#requests.onSending();
       this.#requests.onTick();
       this.#meter?.onTick(this.#requests.waiting);
       this.#snapshots?.onTick();

@@ -47,6 +47,20 @@ describe('B27 a lease survives a transfer or a pause', () => {
     expect(await leaseRead(cluster, leader)).toBe(commitIndex);
   });
 
+  it.each([[[]], [['b']]])(
+    'a sole voter renews its lease while idle; learners: %j',
+    async (learners) => {
+      const cluster = new ClockedCluster(['a'], options);
+      const leader = await cluster.elect();
+      for (const id of learners) void leader.node.addLearner(id, `${id}:1`);
+      for (let step = 0; step < 20; step++) {
+        await cluster.run(100);
+        expect(leader.node.quorumAgeMs).toBeLessThan(100);
+      }
+      expect(leader.node.status().members).toHaveLength(1 + learners.length);
+    },
+  );
+
   it('the age of the last word of a quorum grows from when it was asked for, on the leader alone', async () => {
     const cluster = new ClockedCluster(ids, options);
     const leader = await cluster.elect();
