@@ -1,7 +1,7 @@
 import type { MessageWriter } from '../socket/message-writer.ts';
 import type { ExpectationFields } from './conntrack-expectation.ts';
 import { writeAddresses, writeL4 } from './conntrack-tuple-encoder.ts';
-import { CtaExpect, CtaExpectNat } from './ctnetlink-protocol.ts';
+import { CtaExpect, CtaExpectNat, Protocol } from './ctnetlink-protocol.ts';
 
 /** What names an expectation in a DELETE: its tuple and the zone of its master. */
 export function writeExpectationKey(writer: MessageWriter, expectation: ExpectationFields): void {
@@ -30,11 +30,24 @@ export function writeNewExpectation(writer: MessageWriter, expectation: Expectat
   writer.attributeU32(CtaExpect.timeout, expectation.timeoutSeconds);
   writer.attributeU32(CtaExpect.flags, expectation.flags);
   writer.attributeU32(CtaExpect.policy, expectation.policy);
-  if (expectation.helper !== '') writer.attributeText(CtaExpect.helper, expectation.helper);
+  if (needsHelperName(expectation)) writer.attributeText(CtaExpect.helper, expectation.helper);
   if (expectation.nextHelper !== '') {
     writer.attributeText(CtaExpect.nextHelper, expectation.nextHelper);
   }
   if (expectation.natDirection >= 0) writeNat(writer, expectation);
+}
+
+/**
+ * The kernel reports the helper of the *master* with each expectation. In a request, recent kernels ignore the name. Older ones
+ * (`ctnetlink_alloc_expect` in Linux 6.12 and before) assign that helper to the *expected* flow, and ignore the class without it.
+ * So the name is sent only where the expected flow has the master's helper anyway, or where the class would be lost. In class 0,
+ * the RTP and RTCP expectations of a SIP call would evict each other.
+ */
+function needsHelperName({ helper, policy, protocol }: ExpectationFields): boolean {
+  if (helper === '') return false;
+  const isSignalling =
+    /^sip(-\d+)?$/.test(helper) || (helper === 'RAS' && protocol === Protocol.udp);
+  return isSignalling || policy !== 0;
 }
 
 function writeNat(writer: MessageWriter, expectation: ExpectationFields): void {

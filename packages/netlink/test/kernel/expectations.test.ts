@@ -118,6 +118,18 @@ describe('an expectation', () => {
     expect(await kernel.dumpExpectations()).toEqual([]);
   });
 
+  it('keeps its class, so that those of RTP and RTCP do not evict each other', async () => {
+    const [, master] = cases[2];
+    await kernel.run((batch) => {
+      batch.create(master);
+      for (const port of [5004, 5005]) {
+        batch.expect({ ...expectationOf(master, Protocol.udp), policy: 1, l4: l4(0, port) });
+      }
+    });
+    expect((await kernel.dumpExpectations()).map(({ policy }) => policy)).toEqual([1, 1]);
+    await kernel.run((batch) => batch.delete(master));
+  });
+
   it('needs a master with a helper', async () => {
     const master = session('ftp', Protocol.tcp, 21, '10.1.0.2', '10.2.0.2');
     await kernel.run((batch) => batch.create(master, master.attributes & ~A.helper));
