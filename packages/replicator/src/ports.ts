@@ -107,7 +107,7 @@ export interface FlowTimeouts {
 
 /** What the kernel does with the packets of one address family. */
 export interface FamilyHooks {
-  /** Packets get entries: a datagram over loopback did. null: the family is switched off on this node. */
+  /** Connection tracking is enabled. null: the family is switched off on this node. */
   readonly tracks: boolean | null;
   /** A NAT chain exists, without which entries translate nothing. */
   readonly translates: boolean;

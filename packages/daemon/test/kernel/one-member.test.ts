@@ -1,9 +1,11 @@
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { once } from 'node:events';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { request } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { AdminClient, NodeTransport } from '@raftwall/admin-api/client';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
@@ -100,6 +102,23 @@ api: { socket: ${socket} }
     await expect.poll(status, waitMs).toMatchObject({ flows: 0 });
   });
 
+  it('strict: keeps its lease, and so the track file at 1, while it is idle', async () => {
+    daemon.kill('SIGKILL');
+    await once(daemon, 'exit');
+    const file = join(directory, 'config.yaml');
+    const vrrp = `{ mode: strict, instance: { group: G1 }, fifo: ${directory}/fifo, trackFile: ${directory}/ready }`;
+    const config = readFileSync(file, 'utf8').replace(
+      'one,',
+      'one, virtualAddresses: [192.0.2.1],',
+    );
+    writeFileSync(file, `${config}vrrp: ${vrrp}\n`);
+    start();
+    await expect.poll(status, waitMs).toMatchObject({ ready: true });
+    // Several times the length of a lease.
+    await sleep(1000);
+    await expect.poll(() => readFileSync(`${directory}/ready`, 'utf8').trim()).toBe('1');
+  });
+
   it('leaves in order when the API is asked to end it', async () => {
     await expect.poll(status, waitMs).toMatchObject({ ready: true, active: 'a' });
     const left = new Promise((resolve) => daemon.once('exit', resolve));
@@ -175,6 +194,13 @@ api: { socket: ${socket} }
     ip('netns', 'exec', namespace, 'conntrack', ...add.split(' '));
     await expect.poll(status, waitMs).toMatchObject({ flows: 1 });
     ip('netns', 'exec', namespace, 'nft', 'flush', 'ruleset');
+    ip(
+      'netns',
+      'exec',
+      namespace,
+      'iptables',
+      ...'-w -t raw -A OUTPUT -o lo -j NOTRACK'.split(' '),
+    );
     await expect
       .poll(status, waitMs)
       .toMatchObject({ ready: false, notReadyReason: expect.stringMatching(/tracks no IPv4/) });

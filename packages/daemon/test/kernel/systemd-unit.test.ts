@@ -92,6 +92,8 @@ describe('raftwalld as the unit starts it', () => {
     run('ip', '-n', namespace, 'link', 'set', 'lo', 'up');
     inside('iptables', '-w', ...'-A FORWARD -m state --state ESTABLISHED -j ACCEPT'.split(' '));
     inside('iptables', '-w', ...'-t nat -A POSTROUTING -j SNAT --to 192.0.2.1'.split(' '));
+    // Loads the module of legacy iptables, as systemd does at boot.
+    inside('iptables-legacy', '-w', '-L');
     directory = mkdtempSync(join(tmpdir(), 'raftwall-unit-'));
     chmodSync(directory, 0o755);
     for (const name of ['state', 'run']) {
@@ -179,6 +181,15 @@ vrrp:
     await expect.poll(status, wait).toMatchObject({ flows: 1 });
     inside('conntrack', '-D', '-p', 'tcp');
     await expect.poll(status, wait).toMatchObject({ flows: 0 });
+    inside('conntrack', ...`${flow} --src-nat 192.0.2.1`.split(' '));
+    await expect.poll(status, wait).toMatchObject({ flows: 1, ready: true });
+    inside('nft', 'delete', 'table', 'ip', 'nat');
+    await expect
+      .poll(status, wait)
+      .toMatchObject({ ready: false, notReadyReason: expect.stringMatching(/no NAT chain/) });
+    expect(inside('cat', '/proc/net/ip_tables_names')).toBe('filter\n');
+    inside('iptables-legacy', '-w', ...'-t nat -A POSTROUTING -j SNAT --to 192.0.2.1'.split(' '));
+    await expect.poll(status, wait).toMatchObject({ ready: true });
     const watchdogs = (): number => notify.messages.filter((it) => it === 'WATCHDOG=1').length;
     await expect.poll(watchdogs, wait).toBeGreaterThan(2);
     process.kill(daemonPid(), 'SIGTERM');

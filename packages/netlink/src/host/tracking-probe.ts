@@ -1,3 +1,4 @@
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { CommandBatch } from '../commands/command-batch.ts';
 import type { CommandChannel } from '../commands/command-channel.ts';
 import { ConntrackEntry } from '../conntrack/conntrack-entry.ts';
@@ -6,60 +7,71 @@ import { ChannelClosedError, NetlinkError } from '../errors.ts';
 import { LoopbackSocket } from '../socket/loopback-socket.ts';
 import { withNamespace } from '../socket/namespace.ts';
 import { AF_INET } from '../socket/netlink-protocol.ts';
+import { TrackingRules } from './tracking-rules.ts';
 
 const ENOENT = 2;
+const IPV6_SETTINGS = '/proc/sys/net/ipv6/conf';
+
+type SocketPair = readonly [sender: LoopbackSocket, receiver: LoopbackSocket];
 
 /**
- * Finds out whether the kernel tracks connections of an address family: a datagram over loopback must leave an entry,
- * which is deleted at once. Tracking ends without an event when the last rule that needs it goes (`nft flush ruleset`),
- * while entries stay.
+ * Checks whether the kernel tracks connections of an address family. Tracking ends without an event when the last rule that needs
+ * it is deleted (`nft flush ruleset`), while the entries stay.
  *
- * The delete is left to the command thread: ctnetlink has one lock for all namespaces (`nfnl_lock` of nfnetlink.c), which a
+ * A datagram over loopback that leaves an entry proves tracking. One that leaves none proves nothing: loopback may be down,
+ * filtered, exempt by `notrack` or in another zone. Then the ruleset decides.
+ *
+ * The entry is deleted by the command thread: ctnetlink has one lock for all namespaces (`nfnl_lock` of nfnetlink.c), which a
  * `conntrack -F` holds for seconds.
  */
 export class TrackingProbe {
   readonly #commands: CommandChannel;
-  readonly #sender: LoopbackSocket;
-  readonly #receiver: LoopbackSocket;
+  readonly #rules: TrackingRules;
+  /** null if loopback has no address. */
+  readonly #sockets: SocketPair | null;
   readonly #batch = new CommandBatch();
   readonly #entry = new ConntrackEntry();
   #closed = false;
 
   /**
    * @param family 2 (AF_INET) or 10 (AF_INET6).
-   * @throws {NetlinkError} If the family is not there (IPv6 switched off) or a socket is refused.
+   * @throws {NetlinkError} If the family is disabled on all interfaces.
    */
   constructor(
     family: number,
     commands: CommandChannel,
     options: { namespace?: string | undefined } = {},
   ) {
-    [this.#sender, this.#receiver] = withNamespace(options.namespace, () => openPair(family));
+    this.#sockets = withNamespace(options.namespace, () => openPair(family));
     this.#commands = commands;
-    this.#fill(family);
+    this.#rules = new TrackingRules(family, options.namespace);
+    if (this.#sockets !== null) this.#fill(family, this.#sockets);
   }
 
   /**
-   * Whether a datagram sent now is tracked; one call at a time.
+   * Whether the kernel tracks connections now; one call at a time.
    *
-   * @throws {NetlinkError} If it cannot be sent. @throws {ChannelClosedError} If the probe or its channel is closed.
+   * @throws {NetlinkError} If the kernel refuses a request. @throws {ChannelClosedError} If the probe or its channel is closed.
    */
   async probe(): Promise<boolean> {
-    // A flush may have taken the first entry.
-    return (await this.#leavesEntry()) || (await this.#leavesEntry());
+    if (await this.#leavesEntry()) return true;
+    if (this.#closed) throw new ChannelClosedError('tracking probe is closed');
+    // A flush may have deleted the first entry, and tracking can be enabled without a rule, for example by Open vSwitch.
+    return (await this.#rules.exist()) || (await this.#leavesEntry());
   }
 
   close(): void {
     this.#closed = true;
-    this.#sender.close();
-    this.#receiver.close();
+    for (const socket of this.#sockets ?? []) socket.close();
+    this.#rules.close();
   }
 
   async #leavesEntry(): Promise<boolean> {
     while (this.#commands.freePlaces === 0) await this.#commands.room();
-    if (this.#closed) throw new ChannelClosedError('tracking probe is closed');
-    this.#sender.send();
-    this.#receiver.drain();
+    if (this.#closed || this.#sockets === null) return false;
+    const [sender, receiver] = this.#sockets;
+    if (!sender.send()) return false;
+    receiver.drain();
     this.#batch.reset();
     this.#batch.delete(this.#entry);
     const errno = (await this.#commands.execute(this.#batch)).errnos[0]!;
@@ -67,25 +79,36 @@ export class TrackingProbe {
     return errno === 0;
   }
 
-  #fill(family: number): void {
+  #fill(family: number, [sender, receiver]: SocketPair): void {
     const entry = this.#entry;
     entry.family = family;
     entry.protocol = Protocol.udp;
     const loopback = family === AF_INET ? [127, 0, 0, 1] : [...new Array<number>(15).fill(0), 1];
     entry.originalSource.set(loopback);
     entry.originalDestination.set(loopback);
-    entry.originalL4 = ((this.#sender.port << 16) | this.#receiver.port) >>> 0;
+    entry.originalL4 = ((sender.port << 16) | receiver.port) >>> 0;
   }
 }
 
-function openPair(family: number): [LoopbackSocket, LoopbackSocket] {
-  const receiver = new LoopbackSocket(family);
+function openPair(family: number): SocketPair | null {
+  let receiver: LoopbackSocket | undefined;
+  let sender: LoopbackSocket | undefined;
   try {
-    const sender = new LoopbackSocket(family);
+    receiver = new LoopbackSocket(family);
+    sender = new LoopbackSocket(family);
     sender.connect(receiver.port);
     return [sender, receiver];
   } catch (error) {
-    receiver.close();
+    receiver?.close();
+    sender?.close();
+    if (family === AF_INET || isIpv6Enabled()) return null;
     throw error;
   }
+}
+
+function isIpv6Enabled(): boolean {
+  if (!existsSync(IPV6_SETTINGS)) return false;
+  return readdirSync(IPV6_SETTINGS).some(
+    (name) => readFileSync(`${IPV6_SETTINGS}/${name}/disable_ipv6`, 'latin1').trim() === '0',
+  );
 }

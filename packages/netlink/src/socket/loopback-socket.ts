@@ -32,9 +32,9 @@ export class LoopbackSocket {
     checked('connect', libc.connect(this.#fd, address, address.length));
   }
 
-  /** Sends one byte; it has passed the output hooks when this returns. */
-  send(): void {
-    checked('send', libc.send(this.#fd, this.#datagram, 1, MSG_DONTWAIT));
+  /** Sends one byte; it has passed the output hooks when this returns. @returns false if a rule dropped it or there is no route. */
+  send(): boolean {
+    return libc.send(this.#fd, this.#datagram, 1, MSG_DONTWAIT) >= 0;
   }
 
   /** Throws away what has arrived. */

@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process';
 import {
   AF_INET,
   AF_INET6,
@@ -85,6 +86,65 @@ describe('TrackingProbe', () => {
     expect(place.conntrackRows()).toHaveLength(1);
     for (const probe of probes) probe.close();
   });
+
+  const nft = (rule: string): string[] => [
+    'nft add table inet raw',
+    'nft add chain inet raw out { type filter hook output priority raw ; }',
+    `nft add rule inet raw out ${rule}`,
+  ];
+  const both = (suffix: string, rule: string): string[] =>
+    ['iptables', 'ip6tables'].map((tool) => `${tool}${suffix} ${rule}`);
+
+  it.each([
+    ['notrack on lo', nft('oif lo notrack')],
+    ['NOTRACK for all UDP', both('-nft', '-t raw -A OUTPUT -p udp -j NOTRACK')],
+    ['legacy NOTRACK on lo', both('-legacy', '-t raw -A OUTPUT -o lo -j CT --notrack')],
+    ['loopback dropped', nft('oif lo drop')],
+    ['lo down', ['ip link set lo down']],
+  ])('%s: tracking is reported until the ruleset is flushed', async (_, commandLines) => {
+    const probes = [AF_INET, AF_INET6].map(open);
+    for (const line of commandLines) place.run(line);
+    probes.push(...[AF_INET, AF_INET6].map(open));
+    const expectTracked = async (ipv4: boolean, ipv6: boolean): Promise<void> => {
+      const tracked = await Promise.all(probes.map((probe) => probe.probe()));
+      expect(tracked).toEqual([ipv4, ipv6, ipv4, ipv6]);
+    };
+    await expectTracked(false, false);
+    place.nft(trackIpv4);
+    await expectTracked(true, false);
+    place.track();
+    await expectTracked(true, true);
+    place.run('nft flush ruleset');
+    await expectTracked(false, false);
+    for (const probe of probes) probe.close();
+  });
+
+  const stateRule = '-A FORWARD -p tcp --dport 22 -m conntrack --ctstate ESTABLISHED -j ACCEPT';
+
+  it.each([
+    [`iptables-nft ${stateRule}`, true, false],
+    [`iptables-legacy ${stateRule}`, true, false],
+    [`ip6tables-legacy ${stateRule}`, false, true],
+    ['ip6tables-nft -t nat -A POSTROUTING -j MASQUERADE', false, true],
+    ['iptables-legacy -t nat -A POSTROUTING -o eth0 -j SNAT --to 10.0.0.1', true, false],
+    ['nft add rule inet n post oifname eth0 snat ip to 10.0.0.1', true, false],
+    ['nft add rule inet n post oifname eth0 masquerade', true, true],
+    ['iptables-legacy -A FORWARD -m comment --comment state -j ACCEPT', false, false],
+  ])('the ruleset gives the same result as the datagram: %s', async (line, ipv4, ipv6) => {
+    place.nft(natInet);
+    place.run(line);
+    const probes = [AF_INET, AF_INET6].map(open);
+    const tracked = (): Promise<boolean[]> => Promise.all(probes.map((probe) => probe.probe()));
+    expect(await tracked()).toEqual([ipv4, ipv6]);
+    for (const exemption of nft('notrack')) place.run(exemption);
+    expect(await tracked()).toEqual([ipv4, ipv6]);
+    for (const probe of probes) probe.close();
+  });
+
+  it('cannot be opened for IPv6 where IPv6 is disabled', () => {
+    place.run('sysctl -qw net.ipv6.conf.all.disable_ipv6=1');
+    expect(() => open(AF_INET6)).toThrow('EADDRNOTAVAIL');
+  });
 });
 
 describe('NatProbe', () => {
@@ -121,6 +181,43 @@ describe('NatProbe', () => {
     expect(chains).toThrow('dump of the chains');
     place.nft(natInet);
     expect(chains()).toEqual({ ipv4: true, ipv6: true });
+  });
+
+  it('repeats a dump that a reload has interrupted', () => {
+    const filler = Array.from({ length: 1500 }, (_, i) => `chain c${i} {\n}`).join('\n');
+    place.nft(`table inet filler {\n${filler}\n}\n${natInet}`);
+    const { receive } = NetlinkSocket.prototype;
+    let isReloaded = false;
+    vi.spyOn(NetlinkSocket.prototype, 'receive').mockImplementation(function (
+      this: NetlinkSocket,
+      page,
+    ) {
+      const length = receive.call(this, page);
+      // The dump resumes by position, and so skips the NAT chain.
+      if (length > 1000 && !isReloaded) place.nft(`flush ruleset\n${natInet}`);
+      isReloaded ||= length > 1000;
+      return length;
+    });
+    expect(chains()).toEqual({ ipv4: true, ipv6: true });
+    expect(isReloaded).toBe(true);
+  });
+
+  it('checks legacy iptables with CAP_NET_ADMIN alone', () => {
+    const script = `const { NatProbe } = await import('@raftwall/netlink');
+      console.log(JSON.stringify(new NatProbe().probe()));`;
+    // Without CAP_DAC_OVERRIDE, root cannot read the lists either, but can still read the checkout.
+    place.run('iptables-legacy -A FORWARD -j ACCEPT');
+    place.run('ip6tables-legacy -t nat -A POSTROUTING -j MASQUERADE');
+    place.run('chmod 0 /proc/net/ip_tables_names /proc/net/ip6_tables_names');
+    const unprivileged = (): unknown => {
+      const command = ['netns', 'exec', place.name, 'setpriv', '--bounding-set', '-all,+net_admin'];
+      const node = [process.execPath, '--input-type=module', '--eval', script];
+      return JSON.parse(execFileSync('ip', [...command, ...node], { encoding: 'utf8' }));
+    };
+    expect(unprivileged()).toEqual({ ipv4: false, ipv6: true });
+    place.run('iptables-legacy -t nat -A POSTROUTING -j SNAT --to 10.0.0.1');
+    place.run('ip6tables-legacy -t nat -F');
+    expect(unprivileged()).toEqual({ ipv4: true, ipv6: false });
   });
 
   it('K15 room and hooks: lists the families that have a NAT chain', () => {

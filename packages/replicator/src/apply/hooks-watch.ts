@@ -124,7 +124,7 @@ function examplesOf(family: number): Example[] {
       name: label,
       matches: (flow) => flow.family === family,
       isServed: (hooks) => hooks[name].tracks,
-      lack: `the kernel tracks no ${label} connections, as a datagram over loopback shows (it must not be exempt by notrack)`,
+      lack: `the kernel tracks no ${label} connections`,
       slot: -1,
     },
     {

@@ -1,0 +1,107 @@
+import { readFileSync } from 'node:fs';
+import { constants } from 'node:os';
+import { checked, lastErrno, libc } from '../socket/libc.ts';
+import { withNamespace } from '../socket/namespace.ts';
+import { AF_INET } from '../socket/netlink-protocol.ts';
+
+// linux/netfilter_ipv4/ip_tables.h and linux/netfilter_ipv6/ip6_tables.h, on 64-bit machines.
+const IPV4 = { file: 'ip_tables_names', level: 0, nextOffsetAt: 90, entryBytes: 112 } as const;
+const IPV6 = { file: 'ip6_tables_names', level: 41, nextOffsetAt: 142, entryBytes: 168 } as const;
+const SO_GET_INFO = 64;
+const SO_GET_ENTRIES = 65;
+const INFO = { bytes: 84, sizeAt: 80 } as const;
+const ENTRIES = { headerBytes: 40, sizeAt: 32 } as const;
+const EXTENSION = { headerBytes: 32, nameAt: 2 } as const;
+const SOCK_DGRAM = 2;
+const SOCK_CLOEXEC = 0o2000000;
+
+const TABLES = ['filter', 'nat', 'mangle', 'raw', 'security'];
+
+/** The targets that set up NAT. */
+export const NAT_TARGETS: readonly string[] = ['DNAT', 'MASQUERADE', 'NETMAP', 'REDIRECT', 'SNAT'];
+
+/** Reads the tables of legacy iptables for one address family. It needs CAP_NET_ADMIN only, and loads no module. */
+export class LegacyIptables {
+  readonly #family: number;
+  readonly #layout: typeof IPV4 | typeof IPV6;
+  readonly #namespace: string | undefined;
+
+  constructor(family: number, namespace: string | undefined) {
+    this.#family = family;
+    this.#layout = family === AF_INET ? IPV4 : IPV6;
+    this.#namespace = namespace;
+  }
+
+  /** @throws {NetlinkError} If a table cannot be read. */
+  hasNat(): boolean {
+    return this.#tableNames()?.includes('nat') ?? this.#tableUses('nat', NAT_TARGETS);
+  }
+
+  /** Whether any rule has one of these matches or targets. @throws {NetlinkError} If a table cannot be read. */
+  uses(extensions: readonly string[]): boolean {
+    return (this.#tableNames() ?? TABLES).some((table) => this.#tableUses(table, extensions));
+  }
+
+  /**
+   * The list is preferred to asking for each table, because asking creates an empty table if its module is loaded.
+   *
+   * @returns null if the list is not readable: by default only root may read it.
+   */
+  #tableNames(): readonly string[] | null {
+    try {
+      const path = `/proc/thread-self/net/${this.#layout.file}`;
+      const names = withNamespace(this.#namespace, () => readFileSync(path, 'latin1'));
+      return names.split('\n').filter((name) => name !== '');
+    } catch (error) {
+      const { code } = error as NodeJS.ErrnoException;
+      // The file exists only while the module of legacy iptables is loaded.
+      if (code === 'ENOENT') return [];
+      if (code === 'EACCES') return null;
+      throw error;
+    }
+  }
+
+  #tableUses(table: string, extensions: readonly string[]): boolean {
+    const { nextOffsetAt, entryBytes } = this.#layout;
+    const entries = this.#entries(table);
+    for (let entry = 0; entry < entries.length; ) {
+      const end = entry + Math.max(entryBytes, entries.readUInt16LE(entry + nextOffsetAt));
+      for (let at = entry + entryBytes; at < end; ) {
+        const nameAt = at + EXTENSION.nameAt;
+        const name = entries.toString('latin1', nameAt, entries.indexOf(0, nameAt));
+        if (extensions.includes(name)) return true;
+        at += Math.max(EXTENSION.headerBytes, entries.readUInt16LE(at));
+      }
+      entry = end;
+    }
+    return false;
+  }
+
+  /** The rules of a table in the kernel's format; empty if there is no such table. */
+  #entries(table: string): Buffer {
+    const fd = withNamespace(this.#namespace, () =>
+      checked('socket', libc.socket(this.#family, SOCK_DGRAM | SOCK_CLOEXEC, 0)),
+    );
+    const get = (option: number, value: Buffer): number => {
+      const length = Buffer.alloc(4);
+      length.writeUInt32LE(value.length);
+      value.write(table, 'latin1');
+      return libc.getsockopt(fd, this.#layout.level, option, value, length);
+    };
+    try {
+      // SO_GET_INFO would load the table's module. SO_GET_ENTRIES does not, and fails with EAGAIN if only the size is wrong.
+      get(SO_GET_ENTRIES, Buffer.alloc(ENTRIES.headerBytes));
+      if (lastErrno() === constants.errno.ENOENT) return Buffer.alloc(0);
+      const operation = `read table ${table} of legacy iptables`;
+      const info = Buffer.alloc(INFO.bytes);
+      checked(operation, get(SO_GET_INFO, info));
+      const size = info.readUInt32LE(INFO.sizeAt);
+      const entries = Buffer.alloc(ENTRIES.headerBytes + size);
+      entries.writeUInt32LE(size, ENTRIES.sizeAt);
+      checked(operation, get(SO_GET_ENTRIES, entries));
+      return entries.subarray(ENTRIES.headerBytes);
+    } finally {
+      libc.close(fd);
+    }
+  }
+}

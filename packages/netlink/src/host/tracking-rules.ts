@@ -1,0 +1,91 @@
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { LegacyIptables, NAT_TARGETS } from './legacy-iptables.ts';
+import {
+  attribute,
+  attributes,
+  NFPROTO_BRIDGE,
+  NFPROTO_INET,
+  NftablesReader,
+  textAttribute,
+} from './nftables-reader.ts';
+
+// linux/netfilter/nf_tables.h and nf_tables_compat.h.
+const NFTA_RULE_EXPRESSIONS = 4;
+const NFTA_LIST_ELEM = 1;
+const NFTA_EXPR_NAME = 1;
+const NFTA_EXPR_DATA = 2;
+const NFTA_NAT_FAMILY = 2;
+/** NFTA_MATCH_NAME and NFTA_TARGET_NAME. */
+const NFTA_EXTENSION_NAME = 1;
+
+/** The nftables expressions and iptables extensions that enable connection tracking (callers of `nf_ct_netns_get`). */
+const EXPRESSIONS = ['connlimit', 'ct', 'flow_offload', 'masq', 'nat', 'redir', 'synproxy'];
+const EXTENSIONS = [
+  ...['connbytes', 'connlabel', 'connlimit', 'connmark', 'conntrack', 'helper', 'state'],
+  ...['CONNMARK', 'CONNSECMARK', 'SYNPROXY', ...NAT_TARGETS],
+];
+
+/** A result expires even within one generation: a table with `flags owner` is deleted without a transaction. */
+const RESULT_AGE_MS_MAX = 30_000;
+
+interface Result {
+  readonly generation: number;
+  readonly atMs: number;
+  readonly isFound: boolean;
+}
+
+/** Checks the ruleset for a rule that needs connection tracking. The kernel tracks an address family as long as there is one. */
+export class TrackingRules {
+  readonly #family: number;
+  readonly #rules: NftablesReader;
+  readonly #legacy: LegacyIptables;
+  #last: Result | null = null;
+
+  constructor(family: number, namespace: string | undefined) {
+    this.#family = family;
+    this.#rules = new NftablesReader('rules', namespace);
+    this.#legacy = new LegacyIptables(family, namespace);
+  }
+
+  /** One call at a time. @throws {NetlinkError} If the ruleset cannot be read. */
+  async exist(): Promise<boolean> {
+    return (await this.#existInNftables()) || this.#legacy.uses(EXTENSIONS);
+  }
+
+  close(): void {
+    this.#rules.close();
+  }
+
+  /** A large ruleset takes long to dump, so it is read one page per turn of the event loop, and only when it has changed. */
+  async #existInNftables(): Promise<boolean> {
+    const generation = this.#rules.generation();
+    const atMs = performance.now();
+    if (this.#last?.generation === generation && atMs - this.#last.atMs < RESULT_AGE_MS_MAX) {
+      return this.#last.isFound;
+    }
+    const search = this.#rules.search([(family, rule) => this.#enablesTracking(family, rule)]);
+    let step = search.next();
+    for (; !step.done; step = search.next()) await nextTurn();
+    this.#last = { generation, atMs, isFound: step.value.size > 0 };
+    return this.#last.isFound;
+  }
+
+  #enablesTracking(family: number, rule: Buffer): boolean {
+    if (!this.#isCoveredBy(family)) return false;
+    const expressions = attributes(attribute(rule, NFTA_RULE_EXPRESSIONS), NFTA_LIST_ELEM);
+    return [...expressions].some((expression) => {
+      const name = textAttribute(expression, NFTA_EXPR_NAME);
+      const data = attribute(expression, NFTA_EXPR_DATA);
+      if (name === 'match' || name === 'target') {
+        return EXTENSIONS.includes(textAttribute(data, NFTA_EXTENSION_NAME));
+      }
+      // In an inet table, `snat ip to` enables tracking for IPv4 only.
+      const own = name === 'nat' ? attribute(data, NFTA_NAT_FAMILY)?.readUInt32BE() : undefined;
+      return EXPRESSIONS.includes(name) && this.#isCoveredBy(own ?? family);
+    });
+  }
+
+  #isCoveredBy(family: number): boolean {
+    return family === this.#family || family === NFPROTO_INET || family === NFPROTO_BRIDGE;
+  }
+}
