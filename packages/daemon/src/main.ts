@@ -14,7 +14,7 @@ import type { OfflineCommand } from './offline/command.ts';
 import { takeProcessName } from './process-name.ts';
 import { createDaemonProgram } from './program.ts';
 import { run, type StartNode } from './run.ts';
-import { SystemdNotifier, sendBySystemdNotify } from './systemd-notify.ts';
+import { SystemdNotifier, sendDatagram } from './systemd-notify.ts';
 
 interface Arguments {
   readonly config: string;
@@ -89,7 +89,7 @@ async function runDaemon(
   for (const warning of warnings) logger.warn(warning);
   const notifier = new SystemdNotifier(process.env, {
     pid: process.pid,
-    sendDatagram: sendBySystemdNotify,
+    sendDatagram,
     onError: (err) => logger.warn({ err }, 'systemd could not be told'),
   });
   try {

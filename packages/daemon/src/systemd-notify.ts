@@ -1,5 +1,8 @@
-import { execFile } from 'node:child_process';
-import { promisify } from 'node:util';
+import { constants } from 'node:os';
+import { setTimeout as delay } from 'node:timers/promises';
+
+const SEND_ATTEMPTS_MAX = 100;
+const SEND_RETRY_MS = 50;
 
 /** Sends one datagram to a Unix socket; Node itself has no such sockets. */
 export type SendDatagram = (path: string, bytes: Uint8Array) => Promise<void>;
@@ -60,14 +63,19 @@ export class SystemdNotifier {
   }
 }
 
-/**
- * Sends by the program `systemd-notify`, which every systemd machine has. The unit needs `NotifyAccess=all`, since the
- * datagram then comes from a child. The bytes are assignments, one a line.
- */
-export const sendBySystemdNotify: SendDatagram = async (path, bytes) => {
-  const assignments = Buffer.from(bytes).toString().split('\n');
-  const env = { ...process.env, NOTIFY_SOCKET: path };
-  await promisify(execFile)('systemd-notify', assignments, { env, timeout: 5000 });
+/** Sends from this process, and retries while systemd's queue is full. A child process would block the event loop while it is forked. */
+export const sendDatagram: SendDatagram = async (path, bytes) => {
+  // Loaded late: `raftwalld --check` must work without native code.
+  const { NetlinkError, sendUnixDatagram } = await import('@raftwall/netlink');
+  for (let attempt = 1; ; attempt += 1) {
+    try {
+      return sendUnixDatagram(path, bytes);
+    } catch (error) {
+      const isFull = error instanceof NetlinkError && error.errno === constants.errno.EAGAIN;
+      if (!isFull || attempt === SEND_ATTEMPTS_MAX) throw error;
+    }
+    await delay(SEND_RETRY_MS);
+  }
 };
 
 function watchdogMs(environment: NotifyEnvironment, pid: number): number | null {

@@ -65,3 +65,4 @@ export { formatAddress } from './socket/ip-address.ts';
 export { withNamespace } from './socket/namespace.ts';
 export { AF_INET, AF_INET6, NETLINK_NETFILTER, NETLINK_ROUTE } from './socket/netlink-protocol.ts';
 export { NetlinkSocket, type NetlinkSocketOptions } from './socket/netlink-socket.ts';
+export { sendUnixDatagram } from './socket/unix-datagram.ts';

@@ -4,8 +4,7 @@ import { createInterface } from 'node:readline';
 
 /**
  * Takes systemd's part: a datagram socket that hears what a service says (sd_notify(3)). Perl holds it, since Node has no
- * datagram sockets of Unix. As `recv` does not take the descriptor that systemd-notify adds to its BARRIER=1, it is closed,
- * which is the answer that systemd-notify waits for.
+ * datagram sockets of Unix.
  */
 export class NotifySocket {
   readonly path: string;
@@ -18,17 +17,15 @@ export class NotifySocket {
     this.#perl = perl;
   }
 
-  /** Listens at `path`, for every user as systemd does. */
+  /** Listens at `path` or `@NAME`, for every user as systemd does. */
   static async open(path: string): Promise<NotifySocket> {
-    const script = `use Socket; socket(S, PF_UNIX, SOCK_DGRAM, 0); bind(S, sockaddr_un($ARGV[0])); chmod(0666, $ARGV[0]);
+    const script = `use Socket; socket(S, PF_UNIX, SOCK_DGRAM, 0); bind(S, sockaddr_un($ARGV[0] =~ s/^@/\\0/r)); chmod(0666, $ARGV[0]);
       $| = 1; print "bound\\n"; while (defined(recv(S, $b, 4096, 0))) { $b =~ s/\\n/;/g; print "$b\\n"; }`;
     const perl = spawn('perl', ['-e', script, path], { stdio: ['ignore', 'pipe', 'inherit'] });
     const socket = new NotifySocket(path, perl);
     const lines = createInterface(perl.stdout);
     await once(lines, 'line');
-    lines.on('line', (line) => {
-      if (!/^BARRIER=1;?$/.test(line)) socket.messages.push(line.replace(/;$/, ''));
-    });
+    lines.on('line', (line) => socket.messages.push(line));
     return socket;
   }
 

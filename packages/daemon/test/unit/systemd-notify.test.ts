@@ -1,9 +1,8 @@
-import { spawnSync } from 'node:child_process';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { SystemdNotifier, sendBySystemdNotify } from '../../src/systemd-notify.ts';
+import { SystemdNotifier, sendDatagram } from '../../src/systemd-notify.ts';
 import { NotifySocket } from '../support/notify-socket.ts';
 
 function recorder() {
@@ -22,7 +21,7 @@ function recorder() {
   };
 }
 
-afterEach(() => vi.useRealTimers());
+afterEach(() => vi.useRealTimers().unstubAllEnvs());
 
 describe('systemd notification', () => {
   it('says ready and stopping, each once', async () => {
@@ -75,17 +74,22 @@ describe('systemd notification', () => {
     expect(errors.map(String)).toEqual(['Error: no such socket']);
   });
 
-  it('reaches a real datagram socket by the program systemd-notify', async (context) => {
-    if (spawnSync('systemd-notify', ['--version']).error)
-      context.skip('systemd-notify is not here');
-    const directory = await mkdtemp(join(tmpdir(), 'raftwall-notify-'));
-    const socket = await NotifySocket.open(join(directory, 'notify'));
-    try {
-      await sendBySystemdNotify(socket.path, Buffer.from('READY=1\nSTATUS=up'));
-      await expect.poll(() => socket.messages).toEqual(['READY=1;STATUS=up']);
-    } finally {
-      await socket.close();
-      await rm(directory, { recursive: true });
-    }
-  });
+  it.each(['a file', 'an abstract name'])(
+    'reaches a socket at %s without another program',
+    async (kind) => {
+      const directory = await mkdtemp(join(tmpdir(), 'raftwall-notify-'));
+      const socket = await NotifySocket.open(`${kind === 'a file' ? '' : '@'}${directory}/notify`);
+      vi.stubEnv('PATH', directory);
+      try {
+        await sendDatagram(socket.path, Buffer.from('READY=1\nSTATUS=up'));
+        await expect.poll(() => socket.messages).toEqual(['READY=1;STATUS=up']);
+        await expect(
+          sendDatagram(`${socket.path}-missing`, Buffer.from('READY=1')),
+        ).rejects.toThrow(/connect .*-missing: (ENOENT|ECONNREFUSED)/);
+      } finally {
+        await socket.close();
+        await rm(directory, { recursive: true });
+      }
+    },
+  );
 });
