@@ -22,7 +22,7 @@ const CORE = [
 ];
 /** The variants of the test case that run in the gate: they cover the most for their time. */
 const QUICK_LAB = ['testcase/{protocols,helpers,zones,witness}.test.ts', 'deploy/**/*.test.ts'];
-const LOAD = ['testcase/{churn,overload,standby-stopped,failover-100k}.test.ts'];
+const LOAD = ['testcase/{api-load,churn,overload,standby-stopped,failover-100k}.test.ts'];
 const SOAK = ['failover/soak.test.ts'];
 const BROKEN_RULES = ['packages/raft-ts/test/sim/broken-rules.test.ts'];
 

@@ -1,14 +1,13 @@
 import { readFile, rm, stat } from 'node:fs/promises';
-import { createServer, type Server } from 'node:http';
-import { createServer as createTlsServer } from 'node:https';
 import { BlockList, isIPv6 } from 'node:net';
 import { Server as TlsServer } from 'node:tls';
 import type { AdminPort } from '@raftwall/replicator';
-import type { FastifyServerFactory } from 'fastify';
 import type { Registry } from 'prom-client';
 import { type Access, buildApp } from './app.ts';
 import { Tokens } from './auth.ts';
 import { UnprotectedListenError } from './errors.ts';
+import { LoopShare } from './load/loop-share.ts';
+import { createPacedServer } from './load/paced-server.ts';
 import type { ApiLogger } from './logger.ts';
 import {
   type AdminApiOptions,
@@ -28,6 +27,8 @@ export interface AdminApiDependencies {
   readonly logger: ApiLogger | null;
   /** Has the daemon leave in order; without it, nobody can ask for that here. */
   readonly shutDown?: () => void;
+  /** Give it if `node` waits for turns in it too. Default: a new one. */
+  readonly share?: LoopShare;
 }
 
 /** How long requests that run may go on when the API stops. */
@@ -38,6 +39,7 @@ export class AdminApi {
   readonly #options: AdminApiOptions;
   readonly #dependencies: AdminApiDependencies;
   readonly #limits: ApiLimits;
+  readonly #share: LoopShare;
   readonly #stopping = new AbortController();
   readonly #apps: App[] = [];
   #socketInode: bigint | null = null;
@@ -45,6 +47,7 @@ export class AdminApi {
   constructor(options: AdminApiOptions, dependencies: AdminApiDependencies) {
     this.#options = options;
     this.#dependencies = dependencies;
+    this.#share = dependencies.share ?? new LoopShare();
     this.#limits = { ...DEFAULT_LIMITS, ...options.limits };
   }
 
@@ -112,7 +115,11 @@ export class AdminApi {
 
   async #build(access: Access, tls: ApiTlsOptions | null): Promise<App> {
     const { node, logger, registry, config, shutDown = null } = this.#dependencies;
+    const share = this.#share;
+    const { connectionsMax } = this.#limits;
+    const server = { tls: tls === null ? null : await readTls(tls), connectionsMax };
     const app = await buildApp({
+      share,
       node,
       logger,
       access,
@@ -123,7 +130,7 @@ export class AdminApi {
       dashboardFiles: this.#options.dashboardFiles,
       stopping: this.#stopping.signal,
       nowMs: () => performance.now(),
-      serverFactory: await serverFactory(tls, this.#limits),
+      serverFactory: (handler) => createPacedServer(server, share, handler),
     });
     this.#apps.push(app);
     return app;
@@ -136,22 +143,6 @@ export class AdminApi {
     if (stats?.ino === this.#socketInode) await rm(this.#options.socket, { force: true });
     this.#socketInode = null;
   }
-}
-
-async function serverFactory(
-  tls: ApiTlsOptions | null,
-  limits: ApiLimits,
-): Promise<FastifyServerFactory> {
-  const files = tls === null ? null : await readTls(tls);
-  return (handler) => {
-    const server: Server =
-      files === null ? createServer(handler) : (createTlsServer(files, handler) as Server);
-    server.maxConnections = limits.connectionsMax;
-    server.headersTimeout = 10_000;
-    server.requestTimeout = 30_000;
-    server.keepAliveTimeout = 5000;
-    return server;
-  };
 }
 
 async function readTls({ cert, key, ca }: ApiTlsOptions) {

@@ -11,6 +11,7 @@ import {
 } from 'fastify';
 import type { Registry } from 'prom-client';
 import { includesRole, type Requester, type Role, type Tokens } from './auth.ts';
+import { LoopShare } from './load/loop-share.ts';
 import type { ApiLogger } from './logger.ts';
 import { apiMetrics } from './metrics/api-metrics.ts';
 import { type DocumentedRoute, openApiDocument } from './openapi.ts';
@@ -44,7 +45,9 @@ export type Access =
   | { readonly kind: 'tokens'; readonly tokens: Tokens }
   | { readonly kind: 'anonymous' };
 
-export interface AppDependencies extends RouteContext {
+export interface AppDependencies extends Omit<RouteContext, 'turn' | 'flowEventBudget'> {
+  /** Default: a new one. */
+  readonly share?: LoopShare;
   readonly access: Access;
   readonly logger: ApiLogger | null;
   readonly nowMs: () => number;
@@ -52,8 +55,10 @@ export interface AppDependencies extends RouteContext {
 }
 
 /** The API as one fastify instance that listens nowhere yet. */
-export async function buildApp(dependencies: AppDependencies): Promise<App> {
-  const { serverFactory, limits } = dependencies;
+export async function buildApp(given: AppDependencies): Promise<App> {
+  const { serverFactory, limits, access, share = new LoopShare() } = given;
+  const turn = (): Promise<void> => share.turn(`requests of ${access.kind}`);
+  const dependencies = { ...given, turn, flowEventBudget: share.flowEvents };
   const app = fastify({
     bodyLimit: limits.bodyBytesMax,
     forceCloseConnections: 'idle',
@@ -90,7 +95,7 @@ export async function buildApp(dependencies: AppDependencies): Promise<App> {
   addSnapshotRoutes(app, dependencies);
   addShutdownRoutes(app, dependencies);
   addEventRoutes(app, dependencies);
-  addDocumentationRoutes(app);
+  addDocumentationRoutes(app, dependencies);
   await addDashboardRoutes(app, dependencies);
   app.get('/openapi.json', { config: { role: 'open' }, schema: { hide: true } }, () =>
     openApiDocument(routes, '1'),
@@ -145,14 +150,30 @@ function audit(app: App, { access, logger }: AppDependencies): void {
   });
 }
 
-function guard(app: App, { access, limits, nowMs }: AppDependencies): void {
+/** Requests wait for their turn before they are refused, so that a flood of refused requests is paced too. */
+function guard(app: App, { access, limits, nowMs, turn }: AppDependencies & RouteContext): void {
   const rate = new RateLimit(limits, nowMs);
-  app.addHook('onRequest', async (request) => {
-    if (!rate.take(request.ip ?? 'local')) {
-      throw new ProblemError('rate-limited', `More than ${limits.requestsPerSecondMax} a second`);
+  app.addHook('onRequest', async (request, reply) => {
+    if (!isUrgent(request)) {
+      const isWithinRate = rate.take(request.ip ?? 'local');
+      await turn();
+      // The client has left. A stream that started now would never be closed.
+      if (request.socket.destroyed) return void reply.hijack();
+      if (!isWithinRate) {
+        throw new ProblemError('rate-limited', `More than ${limits.requestsPerSecondMax} a second`);
+      }
     }
     authorize(access, request);
   });
+  // Many requests may have waited for the same result.
+  app.addHook('preSerialization', async (request) => {
+    if (!isUrgent(request)) await turn();
+  });
+}
+
+function isUrgent({ routeOptions, ip }: FastifyRequest): boolean {
+  const { urgent } = routeOptions.config;
+  return urgent === 'always' || (urgent === 'on-socket' && ip === undefined);
 }
 
 /** Names of routes only: what was asked for is the requester's word, and of endless kinds. */

@@ -13,6 +13,7 @@ export interface ApiLimits {
   /** Requests for each remote address that may come at once. */
   readonly requestBurstMax: number;
   readonly bodyBytesMax: number;
+  /** At this limit, a new connection replaces the oldest one of the address that has the most. */
   readonly connectionsMax: number;
   /** Listings of flows that run at the same time. */
   readonly flowListingsMax: number;
@@ -30,7 +31,7 @@ export const DEFAULT_LIMITS: ApiLimits = Object.freeze({
   requestsPerSecondMax: 100,
   requestBurstMax: 200,
   bodyBytesMax: 64 * 1024,
-  connectionsMax: 256,
+  connectionsMax: 1024,
   flowListingsMax: 4,
   snapshotDownloadsMax: 2,
   eventStreamsMax: 64,

@@ -27,6 +27,8 @@ declare module 'fastify' {
   interface FastifyContextConfig {
     /** The least role that may ask; `open` needs no token at all. */
     readonly role?: 'open' | 'reader' | 'operator' | 'admin';
+    /** Cheap, and must answer under load: exempt from the rate limit and from the queue of requests. */
+    readonly urgent?: 'always' | 'on-socket';
     /** Media types of a good answer, for the OpenAPI document. */
     readonly produces?: readonly string[];
   }

@@ -44,6 +44,8 @@ export interface ClusterOptions {
   readonly sysctls?: Readonly<Record<string, number>>;
   /** More of section `node` of raftwalld's configuration. Default: nothing. */
   readonly node?: object;
+  /** More of section `api`. Default: nothing. */
+  readonly api?: object;
   /** Default: a new one, silent. */
   readonly timeline?: Timeline;
 }
@@ -263,6 +265,7 @@ export class Cluster {
         kernel: options.kernel?.(index) ?? {},
         sysctls: options.sysctls ?? {},
         node: options.node ?? {},
+        api: options.api ?? {},
         replication: this.#replication,
       },
       this.topology,

@@ -48,6 +48,8 @@ export interface FirewallOptions {
   readonly sysctls: Readonly<Record<string, number>>;
   /** More of its section `node`. */
   readonly node: object;
+  /** More of its section `api`. */
+  readonly api?: object;
   /** Without it the firewall keeps its flows to itself. */
   readonly replication: boolean;
 }
@@ -95,6 +97,7 @@ export class Firewall extends EventEmitter<FirewallEvents> {
     });
     this.raftwall = new RaftwallDaemon({
       ...{ index, members, ipv6, twoPairs, capture: options.capture, kernel: options.kernel },
+      api: options.api ?? {},
       ...{ node: options.node, witness: false, join: isJoining, mode, timing, tls },
       environment: options.environment(options.directory),
       ...{ runDirectory, dataDirectory, stateDirectory },

@@ -52,6 +52,8 @@ export interface RaftwallOptions {
   readonly kernel: object;
   /** What its section `node` has beside the id and the directory. */
   readonly node: object;
+  /** What its section `api` has beside the socket. */
+  readonly api?: object;
 }
 
 /** What the lab reads of `status --json`; the rest is in the API's own description. */
@@ -262,7 +264,7 @@ function raftwallConfig(options: RaftwallOptions, socket: string): object {
       ...options.node,
     },
     peers: options.tls === null ? { insecure: true } : { tls: options.tls },
-    api: { socket },
+    api: { socket, ...options.api },
     capture: options.capture,
     kernel: options.kernel,
     ...(options.witness && !options.twoPairs ? {} : { vrrp: vrrpConfig(options) }),

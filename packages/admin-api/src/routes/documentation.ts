@@ -1,7 +1,10 @@
-import { readFile } from 'node:fs/promises';
+import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { basename, extname } from 'node:path';
+import { Readable } from 'node:stream';
+import { inTurns } from '../load/loop-share.ts';
 import type { App } from '../type-provider.ts';
+import type { RouteContext } from './route-context.ts';
 
 const require = createRequire(import.meta.url);
 
@@ -10,6 +13,8 @@ const ASSETS = [
   require.resolve('@fastify/swagger-ui/static/swagger-ui-bundle.js'),
   require.resolve('@fastify/swagger-ui/static/swagger-ui.css'),
 ] as const;
+
+const CHUNK_BYTES = 64 * 1024;
 
 const PAGE = `<!doctype html>
 <html lang="en">
@@ -44,18 +49,25 @@ const HEADERS = {
  * `GET /docs`: Swagger UI over `/openapi.json`. As the dashboard it carries no data and is open; what a person tries out there wants the
  * same token as everywhere.
  */
-export function addDocumentationRoutes(app: App): void {
-  const serve = (path: string, type: string, read: () => string | Promise<Buffer>) =>
-    app.get(path, { config: { role: 'open' }, schema: { hide: true } }, async (_request, reply) =>
-      reply
-        .headers(HEADERS)
-        .type(type)
-        .send(await read()),
+export function addDocumentationRoutes(app: App, { turn }: RouteContext): void {
+  const serve = (path: string, type: string, read: () => string | Readable) =>
+    app.get(path, { config: { role: 'open' }, schema: { hide: true } }, (_request, reply) =>
+      reply.headers(HEADERS).type(type).send(read()),
     );
   serve('/docs', 'text/html; charset=utf-8', () => PAGE);
   serve('/docs/start.js', TYPES['.js'] ?? '', () => START);
   for (const file of ASSETS) {
-    // Two megabytes that hardly anybody asks for are not kept in memory.
-    serve(`/docs/${basename(file)}`, TYPES[extname(file)] ?? '', () => readFile(file));
+    // Two megabytes that are rarely needed: read at the first request, and shared by all responses.
+    let content: Buffer | undefined;
+    serve(`/docs/${basename(file)}`, TYPES[extname(file)] ?? '', () => {
+      content ??= readFileSync(file);
+      return Readable.from(inTurns(chunksOf(content), turn), { objectMode: false });
+    });
+  }
+}
+
+function* chunksOf(content: Buffer): Generator<Buffer> {
+  for (let at = 0; at < content.length; at += CHUNK_BYTES) {
+    yield content.subarray(at, at + CHUNK_BYTES);
   }
 }

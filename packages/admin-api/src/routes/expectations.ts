@@ -2,6 +2,7 @@ import type { ExpectationView } from '@raftwall/replicator';
 import { Type } from '@sinclair/typebox';
 import type { App } from '../type-provider.ts';
 import { consistency, settle } from './consistency.ts';
+import { sendInTurns } from './flow-listing.ts';
 import { TupleSchema } from './flows.ts';
 import type { RouteContext } from './route-context.ts';
 import { schemaOf } from './schema-check.ts';
@@ -28,7 +29,7 @@ const ExpectationSchema = schemaOf<ExpectationView>()(
 );
 
 /** `GET /v1/expectations`. */
-export function addExpectationRoutes(app: App, { node }: RouteContext): void {
+export function addExpectationRoutes(app: App, { node, turn }: RouteContext): void {
   app.get(
     '/v1/expectations',
     {
@@ -40,7 +41,8 @@ export function addExpectationRoutes(app: App, { node }: RouteContext): void {
     },
     async ({ query }, reply) => {
       await settle(node, query.consistency);
-      return reply.send(node.expectations());
+      await turn();
+      return sendInTurns(reply, node.expectations(), turn);
     },
   );
 }

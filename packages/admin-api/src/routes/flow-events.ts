@@ -1,5 +1,6 @@
 import type { FlowEvent } from '@raftwall/replicator';
 import { Type } from '@sinclair/typebox';
+import type { TimeBudget } from '../load/time-budget.ts';
 import { apiMetrics } from '../metrics/api-metrics.ts';
 import { ProblemError } from '../problem.ts';
 import type { App } from '../type-provider.ts';
@@ -45,28 +46,37 @@ export function addFlowEventRoutes(app: App, context: RouteContext): void {
   );
 }
 
-/** Leaves out what a slow reader has no room for, and tells it how much that was when it has caught up. */
+/** Drops events while the reader is behind or the time budget is used up, and reports their number afterwards. */
 class GapKeeper {
   readonly #stream: EventStream;
   readonly #metrics: ReturnType<typeof apiMetrics>;
+  readonly #budget: TimeBudget;
+  #gapTimer: NodeJS.Timeout | undefined;
   /** Since the last gap that was told; null: not known how many. */
   #missed: number | null = 0;
 
-  constructor(stream: EventStream, { registry }: Pick<RouteContext, 'registry'>) {
+  constructor(stream: EventStream, { registry, flowEventBudget }: RouteContext) {
+    this.#budget = flowEventBudget;
     this.#stream = stream;
     this.#metrics = apiMetrics(registry);
     stream.onDrain(() => this.#tellGap());
   }
 
   send(events: readonly FlowEvent[]): void {
+    const { waitMs } = this.#budget;
+    const startMs = performance.now();
     for (const event of events) {
       if (event.kind === 'gap') this.#metrics.flowEventsMissed.inc(event.missed ?? 0);
-      if (this.#stream.isBehind) this.#leaveOut(event);
+      if (waitMs > 0 || this.#stream.isBehind) this.#leaveOut(event);
       else {
         this.#tellGap();
         this.#stream.send(event);
       }
     }
+    this.#budget.charge(performance.now() - startMs);
+    clearTimeout(this.#gapTimer);
+    // No further event or drain may come to report this gap.
+    if (waitMs > 0) this.#gapTimer = setTimeout(() => this.#tellGap(), waitMs).unref();
   }
 
   #leaveOut(event: FlowEvent): void {

@@ -1,4 +1,7 @@
+import { Readable } from 'node:stream';
 import type { AdminPort, FlowQuery, FlowView } from '@raftwall/replicator';
+import type { FastifyReply } from 'fastify';
+import { inTurns, type Turn } from '../load/loop-share.ts';
 
 /**
  * Flows that are written in one turn of the loop: some tenths of a millisecond, and 16 KiB of text, what a stream takes before it
@@ -41,7 +44,7 @@ export async function* toNdjson(pages: AsyncIterable<readonly FlowView[]>) {
 }
 
 /** One JSON array, written page by page. */
-export async function* toJsonArray(pages: AsyncIterable<readonly FlowView[]>) {
+export async function* toJsonArray(pages: AsyncIterable<readonly object[]>) {
   let before = '[';
   for await (const page of pages) {
     if (page.length === 0) continue;
@@ -49,4 +52,17 @@ export async function* toJsonArray(pages: AsyncIterable<readonly FlowView[]>) {
     before = ',';
   }
   yield before === '[' ? '[]' : ']';
+}
+
+/** Sends a list that is too long to be serialized in one turn. */
+export function sendInTurns(
+  reply: FastifyReply,
+  items: readonly object[],
+  turn: Turn,
+): FastifyReply {
+  const pages = Array.from({ length: Math.ceil(items.length / PAGE_SIZE) }, (_, page) =>
+    items.slice(page * PAGE_SIZE, (page + 1) * PAGE_SIZE),
+  );
+  const text = Readable.from(toJsonArray(inTurns(pages, turn)), { objectMode: false });
+  return reply.type('application/json; charset=utf-8').send(text);
 }

@@ -3,11 +3,18 @@ import { Readable } from 'node:stream';
 import type { AdminPort, FlowPage, FlowQuery, FlowView } from '@raftwall/replicator';
 import { type Static, Type } from '@sinclair/typebox';
 import type { FastifyReply } from 'fastify';
+import { inTurns } from '../load/loop-share.ts';
 import { ProblemError } from '../problem.ts';
 import type { App } from '../type-provider.ts';
 import { consistency, settle } from './consistency.ts';
 import { cursorText, FIRST, parseCursor } from './flow-cursor.ts';
-import { type ListingQuery, listFlows, toJsonArray, toNdjson } from './flow-listing.ts';
+import {
+  type ListingQuery,
+  listFlows,
+  sendInTurns,
+  toJsonArray,
+  toNdjson,
+} from './flow-listing.ts';
 import type { RouteContext } from './route-context.ts';
 import { schemaOf } from './schema-check.ts';
 
@@ -115,7 +122,7 @@ const NDJSON = 'application/x-ndjson';
 
 /** `GET /v1/flows`: a JSON array, whole or by pages, or with `accept: application/x-ndjson` one flow a line; `DELETE /v1/flows`. */
 export function addFlowRoutes(app: App, context: RouteContext): void {
-  const { node } = context;
+  const { node, turn } = context;
   const streams = new FlowStreams(context);
   app.get(
     '/v1/flows',
@@ -132,7 +139,8 @@ export function addFlowRoutes(app: App, context: RouteContext): void {
       const { cursor, consistency: wanted, ...listing } = query;
       const from = cursor === undefined ? null : parseCursor(cursor);
       await settle(node, wanted);
-      if (from !== null) return sendPage(reply, streams, { listing, from });
+      if (from !== null)
+        return sendInTurns(reply, await findPage(reply, streams, { listing, from }), turn);
       const asLines = headers.accept?.includes(NDJSON) === true;
       const stream = streams.open(listing, asLines ? toNdjson : toJsonArray);
       return reply.type(asLines ? NDJSON : 'application/json').send(stream);
@@ -245,9 +253,9 @@ class FlowStreams {
     listing: ListingQuery,
     write: (pages: ReturnType<typeof listFlows>) => AsyncIterable<string>,
   ) {
-    const { node, stopping } = this.#context;
+    const { node, stopping, turn } = this.#context;
     const release = this.#begin();
-    const text = write(listFlows(node, listing));
+    const text = write(inTurns(listFlows(node, listing), turn));
     const stream = Readable.from(text, { objectMode: false, signal: stopping });
     // Whole listings end and then close, cut ones close only.
     stream.once('end', release).once('close', release);
@@ -262,14 +270,13 @@ class FlowStreams {
   ): Promise<FlowPage> {
     const release = this.#begin();
     const closed = new AbortController();
+    // The page counts until it is sent: it stays in memory that long.
+    closed.signal.addEventListener('abort', release);
     response.once('close', () => closed.abort());
     // While it waited for the log.
     if (response.closed) closed.abort();
-    try {
-      return await this.#context.node.flowPage(query, from, limit, closed.signal);
-    } finally {
-      release();
-    }
+    await this.#context.turn();
+    return await this.#context.node.flowPage(query, from, limit, closed.signal);
   }
 
   /** Counts one more. @returns what says, once or more often, that it is over */
@@ -291,7 +298,8 @@ interface PageRequest {
   readonly from: number;
 }
 
-async function sendPage(reply: FastifyReply, streams: FlowStreams, { listing, from }: PageRequest) {
+/** Finds the flows of a page, and sets the header that links to the next. */
+async function findPage(reply: FastifyReply, streams: FlowStreams, { listing, from }: PageRequest) {
   const { limit = PAGE_FLOWS, origin, ...query } = listing;
   if (limit < 1 || limit > PAGE_FLOWS_MAX || origin !== undefined) {
     const detail = `A page has 1 to ${PAGE_FLOWS_MAX} flows and knows no origin`;
@@ -303,7 +311,7 @@ async function sendPage(reply: FastifyReply, streams: FlowStreams, { listing, fr
     for (const [name, value] of Object.entries(query)) parameters.set(name, String(value));
     reply.header('link', `</v1/flows?${parameters}>; rel="next"`);
   }
-  return reply.send(flows);
+  return flows;
 }
 
 /** @throws {ProblemError} If one of them is no address or prefix. */

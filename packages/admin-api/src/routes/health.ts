@@ -12,7 +12,7 @@ export function addHealthRoutes(app: App, { node }: RouteContext): void {
     '/healthz',
     {
       exposeHeadRoute: true,
-      config: { role: 'open' },
+      config: { role: 'open', urgent: 'always' },
       schema: { summary: 'Whether the daemon answers at all', response: { 200: HealthSchema } },
     },
     () => ({ status: 'ok' as const }),
@@ -21,7 +21,7 @@ export function addHealthRoutes(app: App, { node }: RouteContext): void {
     '/readyz',
     {
       exposeHeadRoute: true,
-      config: { role: 'open' },
+      config: { role: 'open', urgent: 'always' },
       schema: {
         summary:
           "Whether the node's kernel is level, so that it may take over; 503 with the reason",

@@ -2,8 +2,9 @@ import { Type } from '@sinclair/typebox';
 import type { App } from '../type-provider.ts';
 import type { RouteContext } from './route-context.ts';
 
-/** `GET /metrics`. */
+/** `GET /metrics`. Requests that were waiting when a collection started share its result. */
 export function addMetricsRoutes(app: App, { registry }: RouteContext): void {
+  let newest: { readonly startMs: number; readonly text: Promise<string> } | null = null;
   app.get(
     '/metrics',
     {
@@ -13,6 +14,13 @@ export function addMetricsRoutes(app: App, { registry }: RouteContext): void {
         response: { 200: Type.String() },
       },
     },
-    async (_request, reply) => reply.type(registry.contentType).send(await registry.metrics()),
+    async (_request, reply) => {
+      const waitedMs = reply.elapsedTime;
+      const nowMs = performance.now();
+      if (newest === null || newest.startMs <= nowMs - waitedMs) {
+        newest = { startMs: nowMs, text: registry.metrics() };
+      }
+      return reply.type(registry.contentType).send(await newest.text);
+    },
   );
 }

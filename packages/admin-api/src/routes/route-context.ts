@@ -1,5 +1,7 @@
 import type { AdminPort } from '@raftwall/replicator';
 import type { Registry } from 'prom-client';
+import type { Turn } from '../load/loop-share.ts';
+import type { TimeBudget } from '../load/time-budget.ts';
 import type { ApiLimits } from '../options.ts';
 
 /** What the routes are made from. */
@@ -7,6 +9,9 @@ export interface RouteContext {
   readonly node: AdminPort;
   readonly registry: Registry;
   readonly limits: ApiLimits;
+  /** A handler starts in a turn. It waits for another one before each further piece of work. */
+  readonly turn: Turn;
+  readonly flowEventBudget: TimeBudget;
   /** The configuration in force, as `GET /v1/config` shows it. */
   readonly config: object;
   readonly dashboardFiles: Readonly<Record<string, string>>;

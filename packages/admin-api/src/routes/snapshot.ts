@@ -1,6 +1,7 @@
 import { Readable } from 'node:stream';
 import type { Backup, BackupInfo } from '@raftwall/replicator';
 import { Type } from '@sinclair/typebox';
+import { inTurns } from '../load/loop-share.ts';
 import { ProblemError } from '../problem.ts';
 import type { App } from '../type-provider.ts';
 import type { RouteContext } from './route-context.ts';
@@ -23,7 +24,7 @@ const BYTES = 'application/octet-stream';
 
 /** `POST /v1/snapshot` makes one of what is applied now, `GET /v1/snapshot` is the file of the newest: a backup. */
 export function addSnapshotRoutes(app: App, context: RouteContext): void {
-  const { node, limits, stopping } = context;
+  const { node, limits } = context;
   const config = { role: 'operator' } as const;
   app.post(
     '/v1/snapshot',
@@ -55,7 +56,7 @@ export function addSnapshotRoutes(app: App, context: RouteContext): void {
         throw new ProblemError('no-snapshot', 'There is none yet; POST /v1/snapshot makes one');
       }
       open += 1;
-      const stream = streamOf(backup, stopping).once('close', () => {
+      const stream = streamOf(backup, context).once('close', () => {
         open -= 1;
         backup.close();
       });
@@ -68,6 +69,6 @@ export function addSnapshotRoutes(app: App, context: RouteContext): void {
   );
 }
 
-function streamOf({ content }: Backup, signal: AbortSignal): Readable {
-  return Readable.from(content, { objectMode: false, signal });
+function streamOf({ content }: Backup, { turn, stopping }: RouteContext): Readable {
+  return Readable.from(inTurns(content, turn), { objectMode: false, signal: stopping });
 }

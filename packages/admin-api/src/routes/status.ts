@@ -8,6 +8,7 @@ export function addStatusRoutes(app: App, { node }: RouteContext): void {
   app.get(
     '/v1/status',
     {
+      config: { urgent: 'on-socket' },
       schema: {
         summary: 'What this node knows of itself and its cluster',
         response: { 200: StatusSchema },

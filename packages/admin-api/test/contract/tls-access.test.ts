@@ -148,6 +148,40 @@ describe('over a real TLS socket', () => {
     expect(stateOf(node)).toBe(before);
   });
 
+  it('the audit log has the remote address', async () => {
+    await ask('POST', '/v1/drain', null);
+    await expect.poll(() => logged.at(-1)).toContain('"ip":"127.0.0.1"');
+  });
+
+  it('with a CA, only a client with a certificate from it gets an answer', async () => {
+    const paths = { cert: file('cert.pem'), key: file('key.pem'), ca: file('cert.pem') };
+    const listen = { host: '127.0.0.1', port: 0 };
+    const strict = new AdminApi(
+      { socket: file('strict.sock'), listen, tls: paths, tokensFile: null, dashboardFiles: {} },
+      { node, registry: new Registry(), config: {}, logger: null },
+    );
+    await strict.start();
+    const probe = (identity: object): Promise<number | 'refused'> =>
+      new Promise((resolve) => {
+        const target = { ...listen, port: strict.port, path: '/healthz', agent: false };
+        httpsRequest({ ...target, ...identity, ca: readFileSync(paths.ca) }, (answer) =>
+          resolve(answer.resume().statusCode ?? 0),
+        )
+          .on('error', () => resolve('refused'))
+          .end();
+      });
+    const other = ['-keyout', '-', '-subj', '/CN=other'];
+    const foreign = execFileSync(
+      'openssl',
+      ['req', '-x509', '-newkey', 'ed25519', '-nodes', ...other],
+      { stdio: 'pipe' },
+    );
+    const own = { cert: readFileSync(paths.cert), key: readFileSync(paths.key) };
+    const results = await Promise.all([{}, { cert: foreign, key: foreign }, own].map(probe));
+    await strict.stop();
+    expect(results).toEqual(['refused', 'refused', 200]);
+  });
+
   it('plain HTTP gets no answer', async () => {
     const text = await new Promise<string>((resolve) => {
       const socket = connect({ host: '127.0.0.1', port: api.port ?? 0 });

@@ -431,11 +431,14 @@ describe('problems', () => {
     expect(log).toMatchObject([{ url: '/v1/verify', message: 'A request failed unexpectedly' }]);
   });
 
-  it('requests beyond the rate are refused', async () => {
+  it('requests beyond the rate are refused, but not probes', async () => {
     const app = await appOf({ limits: { requestBurstMax: 2 } });
     const codes = [];
-    for (let i = 0; i < 3; i += 1) codes.push((await app.inject('/healthz')).statusCode);
+    for (let i = 0; i < 3; i += 1) codes.push((await app.inject('/v1/status')).statusCode);
     expect(codes).toEqual([200, 200, 429]);
+    for (const probe of ['/healthz', '/readyz']) {
+      expect((await app.inject(probe)).statusCode).toBe(200);
+    }
   });
 });
 

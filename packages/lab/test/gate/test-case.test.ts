@@ -1,5 +1,6 @@
 import { expect } from 'vitest';
 import { type Cluster, conntrackView, plan, Traffic } from '../../src/index.ts';
+import { expectStableUnderLoad, requestOf } from '../support/api-load.ts';
 import { metricOf } from '../support/metric.ts';
 import { crash, Sessions } from '../support/sessions.ts';
 import { tablesAgree } from '../support/tables.ts';
@@ -54,6 +55,17 @@ step('every kernel gets every session, with its NAT', async (cluster) => {
     expect(count(ipv6, `dst=${plan.virtualRight6} `)).toBe(OTHER_SESSIONS);
   }
 });
+
+step('load on the API of the leader moves neither leadership nor the VIPs', (cluster) =>
+  expectStableUnderLoad(cluster, {
+    connections: 64,
+    requests: ['/metrics', '/metrics', '/v1/flows', '/v1/status'].map((it) =>
+      requestOf(`GET ${it}`),
+    ),
+    pipelined: 20,
+    seconds: 4,
+  }),
+);
 
 step('all sessions survive the power loss of the active firewall', async (cluster) => {
   await crash(cluster, await cluster.waitActive(), sessions);

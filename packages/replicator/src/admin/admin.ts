@@ -47,11 +47,16 @@ export class Admin implements AdminPort {
   readonly #explainer: Explainer;
   readonly #memberChanges: MemberChanges;
 
-  constructor(options: AdminOptions, node: AdministeredNode, probe: FlowProbe = noProbe) {
+  constructor(
+    options: AdminOptions,
+    node: AdministeredNode,
+    probe: FlowProbe = noProbe,
+    nextTurn?: () => Promise<void>,
+  ) {
     this.#options = options;
     this.#node = node;
-    this.#listing = new FlowListing(node);
     this.#explainer = new Explainer(node);
+    this.#listing = new FlowListing(node, nextTurn);
     this.#switchover = new Switchover(options, node);
     this.#memberChanges = new MemberChanges(options, node);
     this.#drill = new Drill(node.options, {

@@ -63,10 +63,14 @@ export class FlowFeed {
   }
 
   #note(kind: 'new' | 'update' | 'destroy', flow: FlowFields): void {
+    let event: FlowEvent | undefined;
     for (const watcher of this.#watchers) {
       if (!watcher.matches(flow)) continue;
       if (watcher.events.length >= eventsPerTurnMax) watcher.missed += 1;
-      else watcher.events.push({ kind, atMs: Date.now(), flow: this.#view(flow) });
+      else {
+        event ??= { kind, atMs: Date.now(), flow: this.#view(flow) };
+        watcher.events.push(event);
+      }
     }
   }
 

@@ -10,8 +10,11 @@ const sliceRows = 256;
 /** Walks the flow table for people, in turns of the loop that leave room for others. */
 export class FlowListing {
   readonly #node: TableNode;
+  readonly #nextTurn: () => Promise<void>;
 
-  constructor(node: TableNode) {
+  /** @param nextTurn Resolves when the next slice of the table may be read. */
+  constructor(node: TableNode, nextTurn: () => Promise<void> = nextIteration) {
+    this.#nextTurn = nextTurn;
     this.#node = node;
   }
 
@@ -29,7 +32,7 @@ export class FlowListing {
       });
       left -= page.length;
       if (page.length > 0) yield page;
-      await nextTurn();
+      await this.#nextTurn();
     }
   }
 
@@ -46,7 +49,7 @@ export class FlowListing {
     const flow = new FlowRecord();
     const flows: FlowView[] = [];
     let next: number | null = null;
-    for (let cursor = from; cursor >= 0 && next === null; await nextTurn()) {
+    for (let cursor = from; cursor >= 0 && next === null; await this.#nextTurn()) {
       if (signal?.aborted) return { flows, next: cursor };
       cursor = visitRows(table, query, { cursor, limit: sliceRows }, (slot) => {
         if (next !== null) return;
@@ -76,13 +79,13 @@ export class FlowListing {
         if (matches(flow)) flows.push(flow);
       });
       if (flows.length > 0) done += await carryOut(flows);
-      await nextTurn();
+      await this.#nextTurn();
     }
     return done;
   }
 }
 
-function nextTurn(): Promise<void> {
+function nextIteration(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
 }
 
