@@ -1,5 +1,6 @@
 import { execFile } from 'node:child_process';
 import { readdir, readFile } from 'node:fs/promises';
+import { setTimeout as delay } from 'node:timers/promises';
 import type { HostFacts } from '@raftwall/replicator';
 import type { DaemonConfig } from './config/options.ts';
 import { type RulesetTexts, rulesetDigests } from './ruleset-digest.ts';
@@ -17,6 +18,8 @@ const otherSysctls = [
   'net.ipv4.conf.all.arp_announce',
 ];
 
+/** Forking blocks the event loop, about 10 ms per 100 MiB of memory. The pause after each fork is so many times as long. */
+const pauseAfterFork = 4;
 const toolTimeoutMs = 10_000;
 const toolOutputBytesMax = 64 * 1024 * 1024;
 /** A service's PATH may lack where the tools are. */
@@ -31,6 +34,7 @@ const toolPath = `${process.env['PATH'] ?? ''}:/usr/sbin:/sbin`;
 export async function readFirewallFacts(
   config: DaemonConfig,
   addresses: readonly string[],
+  kernel: { readonly eventBufferBytes: number },
 ): Promise<HostFacts> {
   const virtual = new Set(config.cluster.virtualAddresses);
   const own = addresses.filter((address) => !virtual.has(address));
@@ -41,7 +45,14 @@ export async function readFirewallFacts(
   ]);
   return {
     wallClockMs: Date.now(),
-    facts: { ...configFacts(config), ...sysctls, ...helpers, ...rulesetDigests(texts, own) },
+    facts: {
+      ...configFacts(config),
+      ...sysctls,
+      ...helpers,
+      ...rulesetDigests(texts, own),
+      'eventBuffer configuredBytes': String(config.kernel.eventBufferBytes),
+      'eventBuffer grantedBytes': String(kernel.eventBufferBytes),
+    },
   };
 }
 
@@ -107,10 +118,16 @@ async function readHelpers(): Promise<Facts> {
 
 async function readRulesets(): Promise<RulesetTexts> {
   const tools = ['iptables', 'ip6tables', ...(await legacyTools())];
-  const [nft, ...saved] = await Promise.all([
-    outputOf('nft', ['--stateless', 'list', 'ruleset']),
-    ...tools.map((tool) => outputOf(`${tool}-save`, [])),
-  ]);
+  const outputs: Promise<string>[] = [];
+  for (const [file, ...args] of [
+    ['nft', '--stateless', 'list', 'ruleset'],
+    ...tools.map((tool) => [`${tool}-save`]),
+  ]) {
+    const startMs = performance.now();
+    outputs.push(outputOf(file!, args));
+    await delay(pauseAfterFork * (performance.now() - startMs));
+  }
+  const [nft = '', ...saved] = await Promise.all(outputs);
   return { nft, saved: Object.fromEntries(tools.map((tool, i) => [tool, saved[i] ?? ''])) };
 }
 

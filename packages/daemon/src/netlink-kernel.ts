@@ -127,6 +127,18 @@ export class NetlinkKernel implements Kernel {
         metrics: null,
       },
     );
+    if (this.eventBufferBytes >= this.#options.eventBufferBytes) return;
+    this.#logger.warn(
+      { configuredBytes: this.#options.eventBufferBytes, grantedBytes: this.eventBufferBytes },
+      'The event buffer is smaller than kernel.eventBufferBytes, so bursts of new flows will overrun it. In a user namespace, net.core.rmem_max limits it. Raise net.core.rmem_max on the host, then restart raftwalld.',
+    );
+  }
+
+  /** The size that the kernel granted, in the unit of `kernel.eventBufferBytes`: it reports twice the size that was set. */
+  get eventBufferBytes(): number {
+    const granted = (this.#listener?.receiveBufferBytes ?? Number.POSITIVE_INFINITY) / 2;
+    // The largest size that the kernel grants is 1 GiB less one byte.
+    return granted + 1 >= this.#options.eventBufferBytes ? this.#options.eventBufferBytes : granted;
   }
 
   hurry(): void {

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { AdminApi, NodeRegistry } from '@raftwall/admin-api';
+import { AdminApi, LoopShare, NodeRegistry } from '@raftwall/admin-api';
 import { dashboardFiles } from '@raftwall/dashboard';
 import { type Checkpoint, FlowTable } from '@raftwall/flow-table';
 import { errnoName, kernelIncarnation } from '@raftwall/netlink';
@@ -210,7 +210,7 @@ class WiredNode implements RunningNode {
       counters: new ReplicatorCounters(),
       errnoName,
       programOf,
-      hostFacts: () => readFirewallFacts(this.#config, replicator.fixedAddresses),
+      hostFacts: () => readFirewallFacts(this.#config, replicator.fixedAddresses, host.kernel),
       state: storage.state,
       table: storage.table,
     });
@@ -279,7 +279,8 @@ class WiredNode implements RunningNode {
   async #serve(member: Member): Promise<void> {
     const { virtualAddresses } = this.#config.cluster;
     const probe = new UdpProbe({ ...udpProbeDefaults, virtualAddresses });
-    const node = new Admin(adminOptions(this.#config), member, probe);
+    const share = new LoopShare();
+    const node = new Admin(adminOptions(this.#config), member, probe, () => share.turn('scans'));
     const { counters, table } = member.dependencies;
     this.#metrics.observe({ node, counters, tableUsage: () => table.usage() });
     const { tls } = this.#config.api;
@@ -289,6 +290,7 @@ class WiredNode implements RunningNode {
     }
     const api: AdminApi = new AdminApi(adminApiOptions(this.#config, dashboardFiles), {
       node,
+      share,
       config: writtenConfig(this.#config),
       registry: this.#metrics.registry,
       logger: this.#logger,

@@ -12,7 +12,7 @@ import { error, type Finding, ok, warning } from './finding.ts';
 import type { Host } from './host.ts';
 import { keepalivedChecks } from './keepalived-checks.ts';
 import { keepalivedUserChecks } from './keepalived-user-checks.ts';
-import { kernelChecks } from './kernel-checks.ts';
+import { grantedBufferChecks, kernelChecks } from './kernel-checks.ts';
 import { statusChecks, surveyChecks } from './member-checks.ts';
 import { rulesetChecks } from './ruleset-checks.ts';
 
@@ -145,7 +145,7 @@ async function daemonChecks(client: AdminClient): Promise<Finding[]> {
 }
 
 function surveyFindings(report: SurveyReport | null, witnesses: ReadonlySet<string>): Finding[] {
-  if (report !== null) return surveyChecks(report, witnesses);
+  if (report !== null) return [...surveyChecks(report, witnesses), ...grantedBufferChecks(report)];
   const trouble = {
     found: 'the members could not be asked how they are set up',
     meaning: 'they were not compared with one another',

@@ -1,8 +1,10 @@
 import { isIPv6 } from 'node:net';
+import type { SurveyReport } from '@raftwall/admin-api/client';
 import type { DaemonConfig } from '@raftwall/daemon/config';
 import { error, type Finding, ok, orOk, warning } from './finding.ts';
 import { type Host, sysctl } from './host.ts';
 
+const linuxMin = '5.14';
 /** Flows a bucket beyond which each look-up walks a long list. */
 const flowsPerBucketMax = 8;
 /** Rule K15: nothing is created on a standby beyond this part of the limit. */
@@ -87,12 +89,27 @@ export async function kernelChecks(host: Host, config: DaemonConfig | null): Pro
     }),
   );
   return [
+    ...(await versionChecks(host)),
     ...values.flat(),
     ...(await forwardingChecks(host, config)),
     ...(await roomChecks(host, max, config)),
-    ...(await bufferChecks(host, config)),
+    ...bufferChecks(config),
     await clockCheck(host),
   ];
+}
+
+async function versionChecks(host: Host): Promise<Finding[]> {
+  const release = (await host.read('/proc/sys/kernel/osrelease'))?.trim();
+  if (release === undefined) return [];
+  if (release.localeCompare(linuxMin, 'en', { numeric: true }) >= 0) {
+    return [ok('kernel.version', `Linux ${release}`)];
+  }
+  const trouble = {
+    found: `Linux ${release} is older than ${linuxMin}`,
+    meaning: 'raftwalld needs the socket option SO_NETNS_COOKIE and does not start without it',
+    remedy: `upgrade to Linux ${linuxMin} or newer`,
+  };
+  return [error('kernel.version', trouble)];
 }
 
 /** Of the families that have a virtual address; IPv4 if none is known. */
@@ -157,16 +174,11 @@ async function roomChecks(
   return orOk('kernel.room', troubles, found);
 }
 
-async function bufferChecks(host: Host, config: DaemonConfig | null): Promise<Finding[]> {
+function bufferChecks(config: DaemonConfig | null): Finding[] {
   if (config === null) return [];
   const bytes = config.kernel.eventBufferBytes;
-  const allowed = await sysctl(host, 'net.core.rmem_max');
-  const beyond =
-    allowed !== null && bytes > allowed
-      ? `; beyond net.core.rmem_max (${allowed}), which CAP_NET_ADMIN allows`
-      : '';
   if (bytes >= eventsMin * eventBytes) {
-    return [ok('kernel.event-buffer', `kernel.eventBufferBytes is ${bytes}${beyond}`)];
+    return [ok('kernel.event-buffer', `kernel.eventBufferBytes is ${bytes}`)];
   }
   const trouble = {
     found: `kernel.eventBufferBytes is ${bytes}, room for about ${Math.floor(bytes / eventBytes)} events`,
@@ -174,6 +186,21 @@ async function bufferChecks(host: Host, config: DaemonConfig | null): Promise<Fi
     remedy: 'leave kernel.eventBufferBytes out (64 MiB)',
   };
   return [warning('kernel.event-buffer', trouble)];
+}
+
+/** Members whose kernel granted a smaller event buffer than they have configured. */
+export function grantedBufferChecks({ nodes }: SurveyReport): Finding[] {
+  return nodes.flatMap(({ node, facts }) => {
+    const configured = Number(facts['eventBuffer configuredBytes'] ?? 0);
+    const granted = Number(facts['eventBuffer grantedBytes'] ?? 0);
+    if (granted >= configured) return [];
+    return warning('kernel.event-buffer', {
+      found: `${node} has an event buffer of ${granted} bytes, but kernel.eventBufferBytes is ${configured}`,
+      meaning:
+        'in a user namespace net.core.rmem_max limits the buffer; a burst of new flows overruns it, and they are replicated only by the next resync',
+      remedy: `sysctl -w net.core.rmem_max=${configured} on the host of ${node}, put it into /etc/sysctl.d, and restart raftwalld`,
+    });
+  });
 }
 
 /** Nothing depends on the clock but what people read. */

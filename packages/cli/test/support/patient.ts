@@ -54,7 +54,7 @@ export interface Patient {
   readonly mode?: 'follow' | 'lead' | 'strict';
   readonly config?: (text: string) => string | null;
   readonly keepalived?: (text: string) => string | null;
-  readonly sysctls?: Readonly<Record<string, number | null>>;
+  readonly sysctls?: Readonly<Record<string, number | string | null>>;
   readonly nft?: string | null;
   readonly iptables?: string | null;
   readonly tools?: Readonly<Record<string, string>>;
@@ -65,7 +65,8 @@ export interface Patient {
 /** Members as a leader sees them when all are there. */
 export const allReachable = sampleStatus().members.map((it) => ({ ...it, reachable: true }));
 
-const sysctlsOf = (changed: Patient['sysctls'] = {}): Readonly<Record<string, number | null>> => ({
+const sysctlsOf = (changed: Patient['sysctls'] = {}): NonNullable<Patient['sysctls']> => ({
+  'kernel.osrelease': '5.14.0-427.el9.x86_64',
   'net.netfilter.nf_conntrack_max': 262_144,
   'net.netfilter.nf_conntrack_buckets': 65_536,
   'net.netfilter.nf_conntrack_count': 12,

@@ -60,6 +60,26 @@ describe('doctor', () => {
       ['warning kernel.tcp-be-liberal'],
     ],
     ['windows checked', sysctl('tcp_be_liberal', 0), ['warning kernel.tcp-be-liberal'], /RST/],
+    ...['4.19.0-27-amd64', '5.4.0-200-generic', '5.13.19'].map(
+      (release): Case => [
+        `Linux ${release}`,
+        { sysctls: { 'kernel.osrelease': release } },
+        ['error kernel.version'],
+        /older than 5\.14/,
+      ],
+    ),
+    ['Linux 10.0', { sysctls: { 'kernel.osrelease': '10.0.1' } }, []],
+    [
+      'a buffer that was not granted',
+      survey([
+        member('fw1', {
+          'eventBuffer configuredBytes': '67108864',
+          'eventBuffer grantedBytes': '212992',
+        }),
+      ]),
+      ['warning kernel.event-buffer'],
+      /fw1 has an event buffer of 212992 bytes/,
+    ],
     [
       'small buffer',
       { config: edit('maxEntries: 100000', 'eventBufferBytes: 70000') },
