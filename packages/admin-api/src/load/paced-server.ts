@@ -5,7 +5,7 @@ import type { Duplex } from 'node:stream';
 import type { TlsOptions } from 'node:tls';
 import { ConnectionLimit } from './connection-limit.ts';
 import { HttpConnection } from './http-connection.ts';
-import type { LoopShare, Turn } from './loop-share.ts';
+import type { LoopShare } from './loop-share.ts';
 import { PacedSocket } from './paced-socket.ts';
 
 /** Holds a ClientHello. */
@@ -16,16 +16,13 @@ export interface PacedServerOptions {
   readonly connectionsMax: number;
 }
 
-/** An HTTP or HTTPS server that does TLS handshakes and parses requests only in turns, with one queue per remote address. */
+/** An HTTP or HTTPS server that does TLS handshakes and parses requests only in turns, with separate queues for each remote address. */
 export function createPacedServer(
   { tls, connectionsMax }: PacedServerOptions,
   share: LoopShare,
   handler: RequestListener,
 ): Server {
-  const turnOf =
-    (address: string | undefined): Turn =>
-    () =>
-      share.turn(`input from ${address}`);
+  const inputOf = (address: string | undefined): string => `input from ${address}`;
   const serve: RequestListener = (request, response) => {
     const connection = request.socket as Duplex as HttpConnection;
     connection.serve(response, () => handler(request, response));
@@ -33,13 +30,19 @@ export function createPacedServer(
   const server: Server = tls === null ? createServer(serve) : createTlsServer(tls, serve);
   wrapSockets(server, tls === null ? 'connection' : 'secureConnection', (socket) => {
     const address = tls === null ? socket.remoteAddress : addressBelowTls(socket);
-    return new HttpConnection(socket, address, turnOf(address));
+    return new HttpConnection(socket, address, () => share.turn(inputOf(address)));
   });
   if (tls !== null) {
     wrapSockets(server, 'connection', (socket) => {
-      const turn = turnOf(socket.remoteAddress);
+      const address = socket.remoteAddress;
+      // The first slice costs the most. Connections that are past it do not wait for the handshakes of others.
+      let queue = `handshakes of ${address}`;
+      const turn = async (): Promise<void> => {
+        await share.turn(queue);
+        queue = inputOf(address);
+      };
       const pacing = { sliceBytes: TLS_SLICE_BYTES, beforeSlice: turn, beforeEnd: turn };
-      return new PacedSocket(socket, socket.remoteAddress, pacing);
+      return new PacedSocket(socket, address, pacing);
     });
   }
   const limit = new ConnectionLimit(connectionsMax);
