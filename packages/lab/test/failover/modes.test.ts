@@ -1,5 +1,6 @@
-import { it } from 'vitest';
-import { type Firewall, type VrrpMode, waitFor } from '../../src/index.ts';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { expect, it } from 'vitest';
+import { type Firewall, firewallAddresses, plan, type VrrpMode, waitFor } from '../../src/index.ts';
 import { crash, Sessions } from '../support/sessions.ts';
 import { tablesAgree } from '../support/tables.ts';
 import { withCluster } from '../support/with-cluster.ts';
@@ -51,6 +52,34 @@ it.each<VrrpMode>(['lead', 'strict'])(
     });
   },
 );
+
+it('strict: a sole voter gets the VIPs after a recovery, and keeps them when a learner joins', async () => {
+  await withCluster({ mode: 'strict' }, async (cluster) => {
+    const holder = cluster.holder!;
+    const survivor = cluster.firewalls.find((firewall) => firewall !== holder)!;
+    await survivor.killDaemon();
+    await Promise.all(
+      cluster.firewalls.filter((it) => it !== survivor).map((it) => it.powerLoss()),
+    );
+    await survivor.raftwall.command([
+      'recover',
+      '--yes',
+      '--config',
+      survivor.raftwall.configure(),
+    ]);
+    survivor.startRaftwall();
+    expect(await cluster.waitActive()).toBe(survivor);
+    const { epoch } = await survivor.raftwall.status();
+    // Several times the length of a lease.
+    await sleep(1500);
+    const learner = await cluster.addFirewall();
+    const address = `${firewallAddresses(learner.index).members}:${plan.peerPort}`;
+    await survivor.raftwall.command(['members', 'add', learner.id, address]);
+    await sleep(1500);
+    expect(survivor.holdsVirtualAddress).toBe(true);
+    expect(await survivor.raftwall.status()).toMatchObject({ epoch, vrrp: { trackFileValue: 1 } });
+  });
+});
 
 it('V8 K9 strict: all daemons end, then all machines: the addresses come back by themselves', async () => {
   await withCluster({ mode: 'strict' }, async (cluster) => {

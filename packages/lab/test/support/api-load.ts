@@ -33,9 +33,12 @@ async function rolesOf(cluster: Cluster): Promise<unknown[]> {
 
 /** Loads the leader's API from another process. Probes and `raftwall status` must work meanwhile, and no role may change. */
 export async function expectStableUnderLoad(cluster: Cluster, load: ApiLoad): Promise<void> {
+  const { id, namespace, raftwall } = await cluster.waitActive();
+  // Leadership follows the active node after a few seconds, with or without load.
+  await expect
+    .poll(() => rolesOf(cluster))
+    .toMatchObject(cluster.firewalls.map(() => ({ leader: id })));
   const before = await rolesOf(cluster);
-  const { leader } = await cluster.firewalls[0]!.raftwall.status();
-  const { namespace, raftwall } = cluster.firewall(leader!);
   const target = load.tls ?? { path: raftwall.socket };
   const clients = new LineProcess(namespace, 'api-load', [JSON.stringify({ ...load, target })]);
   const probe = new LineProcess(namespace, 'api-probe', [JSON.stringify(target)]);

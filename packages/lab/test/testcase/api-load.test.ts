@@ -27,12 +27,17 @@ const refused = ['GET /metrics', 'POST /v1/drain', 'GET /nothing', 'GET /%'].map
   requestOf(it),
 );
 
+const resync = `${requestOf('POST /v1/reconcile').trimEnd()}\r\ncontent-type: application/json\r\ncontent-length: 2\r\n\r\n{}`;
+
 const LOADS: Readonly<Record<string, Omit<ApiLoad, 'seconds'>>> = {
   metrics: { connections: 32, requests: get('/metrics') },
   'pipelined probes': { connections: 200, requests: get('/healthz', '/readyz'), pipelined: 2000 },
   listings: { connections: 32, requests: listings },
   'table scans': { connections: 200, requests: [requestOf('DELETE /v1/flows?dport=1')] },
-  'requests to all members': { connections: 32, requests: get('/v1/survey', '/v1/verify') },
+  'requests to all members': {
+    connections: 32,
+    requests: [...get('/v1/survey', '/v1/verify'), resync],
+  },
   snapshots: {
     connections: 16,
     requests: [requestOf('POST /v1/snapshot'), ...get('/v1/snapshot')],
