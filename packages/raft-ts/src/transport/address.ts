@@ -25,3 +25,14 @@ export function formatAddress({ host, port }: Address): string {
 export function isUnspecified(host: string): boolean {
   return host === '0.0.0.0' || host === '::';
 }
+
+/** The zone of `fe80::1%eth0`; null if the host has none. */
+export function zoneOf(host: string): string | null {
+  return host.split('%')[1] ?? null;
+}
+
+/** The address with `zone` in place of its own, if it is link-local (`fe80::/10`) and there is a zone. */
+export function inZone(address: Address, zone: string | null): Address {
+  if (zone === null || !/^fe[89ab][\da-f]:/i.test(address.host)) return address;
+  return { host: `${address.host.split('%')[0]}%${zone}`, port: address.port };
+}

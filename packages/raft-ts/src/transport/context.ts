@@ -13,6 +13,8 @@ export interface TransportContext {
   /** As it is now: the generation may become known later. */
   readonly identity: Identity;
   readonly limits: TransportLimits;
+  /** The local interface that reaches this peer's link-local address; null: the zone in that address. */
+  readonly zoneOf: (peer: string) => string | null;
   readonly credentials: Credentials;
   readonly registry: PeerRegistry;
   readonly refusals: RefusalLog;

@@ -1,7 +1,7 @@
 import type { Message } from '../core/message.ts';
 import type { NodeId } from '../core/types.ts';
 import type { Done } from '../ports.ts';
-import { type Address, formatAddress } from './address.ts';
+import { type Address, formatAddress, inZone } from './address.ts';
 import type { TransportContext } from './context.ts';
 import { SnapshotNotSentError, type SnapshotSendFailure } from './errors.ts';
 import { snapshotFeatureLevel } from './handshake.ts';
@@ -29,9 +29,9 @@ export class PeerLink {
     this.address = formatAddress(address);
     this.#context = context;
     this.#peer = peer;
-    this.#dialled = address;
-    this.#control = new Lane(context, peer, address, 'control');
-    this.#bulk = new Lane(context, peer, address, 'bulk');
+    this.#dialled = inZone(address, context.zoneOf(peer));
+    this.#control = new Lane(context, peer, this.#dialled, 'control');
+    this.#bulk = new Lane(context, peer, this.#dialled, 'bulk');
   }
 
   /** Both lanes work: with one of them alone a leader could be elected that cannot replicate. */

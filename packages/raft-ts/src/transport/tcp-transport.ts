@@ -3,7 +3,7 @@ import type { Message, SnapshotMessage } from '../core/message.ts';
 import type { Index, NodeId } from '../core/types.ts';
 import { InvalidOptionError } from '../errors.ts';
 import type { Done, SnapshotOffered, SnapshotReader, Transport } from '../ports.ts';
-import { formatAddress, isUnspecified, parseAddress } from './address.ts';
+import { formatAddress, isUnspecified, parseAddress, zoneOf } from './address.ts';
 import { checksPerIdleTimeout } from './connection.ts';
 import type { TransportContext } from './context.ts';
 import { Credentials } from './credentials.ts';
@@ -27,6 +27,11 @@ import { TokenBucket } from './token-bucket.ts';
 export interface TcpTransportDependencies {
   /** Identity of the own data directory, 32 hex digits; asked for at start. */
   readonly incarnation: () => string;
+  /**
+   * The local interface through which a peer with a link-local address is dialled, since the zone in its address may be another
+   * machine's. Null keeps that zone. When absent, it is the zone of `listen`.
+   */
+  readonly zoneOf?: (peer: NodeId) => string | null;
   /** Once for each cause, and again when it returns after a connection succeeded. */
   readonly onPeerRefused?: (refusal: PeerRefusedError) => void;
   /** The file of known peers cannot be written. */
@@ -206,6 +211,7 @@ export class TcpTransport implements Transport {
         return { ...fixed, clusterGeneration: generation(), address };
       },
       limits: this.#options.limits,
+      zoneOf: this.#dependencies.zoneOf ?? (() => zoneOf(host)),
       credentials,
       registry: this.#registry,
       refusals,

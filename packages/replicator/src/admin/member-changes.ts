@@ -5,6 +5,7 @@ import { isWitness } from '../state/cluster-state.ts';
 import { pause } from '../until.ts';
 import type { AdministeredNode } from './administered-node.ts';
 import { behindOf } from './join-progress.ts';
+import { addressProblem, isSameEndpoint } from './member-address.ts';
 import { requireQuorum } from './quorum.ts';
 import type { SwitchoverOptions } from './switchover.ts';
 
@@ -50,7 +51,11 @@ export class MemberChanges {
       if (members.some(({ id }) => id === change.id)) return;
       throw new RefusalError('unknown-member', `${change.id} is no member`);
     }
-    const there = members.find(({ id, address }) => address === change.address && id !== change.id);
+    const problem = addressProblem(change.address);
+    if (problem !== null) throw new RefusalError('member-change-failed', problem);
+    const there = members.find(
+      ({ id, address }) => isSameEndpoint(address, change.address) && id !== change.id,
+    );
     if (there === undefined) return;
     const message = `${change.address} is the address of ${there.id}`;
     throw new RefusalError('member-change-failed', message);

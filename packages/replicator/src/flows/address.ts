@@ -1,4 +1,5 @@
 import { isIP } from 'node:net';
+import ipaddr from 'ipaddr.js';
 import { AddressFormatError } from '../errors.ts';
 
 /** AF_INET and AF_INET6 of Linux, as the kernel and `FlowFields.family` number them. */
@@ -18,49 +19,24 @@ export interface Prefix extends Address {
 /** @throws {AddressFormatError} If `text` is no IPv4 or IPv6 address. */
 export function parseAddress(text: string): Address {
   const bare = text.split('%')[0] ?? '';
-  switch (isIP(bare)) {
-    case 4:
-      return { family: AddressFamily.ipv4, bytes: ipv4Bytes(bare) };
-    case 6:
-      return { family: AddressFamily.ipv6, bytes: ipv6Bytes(bare) };
-    default:
-      throw new AddressFormatError(text);
-  }
+  // isIP is strict: ipaddr.js alone would take octal, hex and short IPv4 forms.
+  const version = isIP(bare);
+  if (version === 0) throw new AddressFormatError(text);
+  const bytes = new Uint8Array(16);
+  // Without the zero, ipaddr.js reads ::192.0.2.1 as ::ffff:192.0.2.1.
+  bytes.set(ipaddr.parse(bare.replace(/^::(?=\d+\.)/, '0::')).toByteArray());
+  return { family: version === 4 ? AddressFamily.ipv4 : AddressFamily.ipv6, bytes };
 }
 
 /** Parses `ADDRESS/BITS`; a plain address is a prefix of all its bits. @throws {AddressFormatError} */
 export function parsePrefix(text: string): Prefix {
-  const [addressText = '', bitsText] = text.split('/');
+  const [, addressText, bitsText] = /^([^/]+)(?:\/(\d{1,3}))?$/.exec(text) ?? [];
+  if (addressText === undefined) throw new AddressFormatError(text);
   const address = parseAddress(addressText);
   const bitsMax = address.family === AddressFamily.ipv4 ? 32 : 128;
   const bits = bitsText === undefined ? bitsMax : Number(bitsText);
-  if (!Number.isInteger(bits) || bits < 0 || bits > bitsMax) throw new AddressFormatError(text);
+  if (bits > bitsMax) throw new AddressFormatError(text);
   return { ...address, bits };
-}
-
-function ipv4Bytes(text: string): Uint8Array {
-  const bytes = new Uint8Array(16);
-  bytes.set(text.split('.').map(Number));
-  return bytes;
-}
-
-function ipv6Bytes(text: string): Uint8Array {
-  const [head = '', tail] = text.split('::');
-  const front = groupBytes(head);
-  const back = tail === undefined ? [] : groupBytes(tail);
-  const bytes = new Uint8Array(16);
-  bytes.set(front);
-  bytes.set(back, 16 - back.length);
-  return bytes;
-}
-
-function groupBytes(text: string): readonly number[] {
-  if (text === '') return [];
-  return text.split(':').flatMap((group) => {
-    if (group.includes('.')) return group.split('.').map(Number);
-    const word = Number.parseInt(group, 16);
-    return [word >> 8, word & 0xff];
-  });
 }
 
 /** Whether `bytes` (16, as in `Address`) lie in the prefix; the caller compares families. */
@@ -80,7 +56,7 @@ export function sameAddress(left: Uint8Array, right: Uint8Array): boolean {
   return true;
 }
 
-/** Text of an address as people write it; IPv6 in the compressed form of RFC 5952. */
+/** Text of an address as people write it; IPv6 in the compressed form of RFC 5952. A listing calls it four times a flow, so it avoids ipaddr.js. */
 export function formatAddress(family: number, bytes: Uint8Array): string {
   if (family !== AddressFamily.ipv4) return formatIpv6(bytes);
   return `${bytes[0]}.${bytes[1]}.${bytes[2]}.${bytes[3]}`;
@@ -90,6 +66,8 @@ function formatIpv6(bytes: Uint8Array): string {
   const groups: number[] = [];
   for (let i = 0; i < 16; i += 2) groups.push((bytes[i]! << 8) | bytes[i + 1]!);
   const { start, length } = longestZeroRun(groups);
+  const isMapped = start === 0 && length === 5 && groups[5] === 0xffff;
+  if (isMapped) return `::ffff:${bytes.subarray(12, 16).join('.')}`;
   const hex = groups.map((group) => group.toString(16));
   if (length < 2) return hex.join(':');
   return `${hex.slice(0, start).join(':')}::${hex.slice(start + length).join(':')}`;
