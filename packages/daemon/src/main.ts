@@ -4,6 +4,7 @@ import { CommanderError } from 'commander';
 import { certificateFiles, TERM_REMEDY, termTroubles } from './config/certificate-terms.ts';
 import { type LoadedConfig, readConfigFile } from './config/config-file.ts';
 import { ConfigError } from './config/fault.ts';
+import { listenWarnings } from './config/listen-address.ts';
 import { checkNamedFiles } from './config/named-files.ts';
 import type { DaemonConfig } from './config/options.ts';
 import { EXIT, type ExitCode } from './exit-codes.ts';
@@ -117,7 +118,11 @@ async function load(file: string, withNamedFiles: boolean): Promise<LoadedConfig
     const loaded = await readConfigFile(file);
     if (!withNamedFiles) return loaded;
     await checkNamedFiles(loaded.config);
-    const warnings = [...loaded.warnings, ...(await certificateWarnings(loaded.config))];
+    const warnings = [
+      ...loaded.warnings,
+      ...listenWarnings(loaded.config),
+      ...(await certificateWarnings(loaded.config)),
+    ];
     return { ...loaded, warnings };
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;

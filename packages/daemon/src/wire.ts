@@ -18,6 +18,7 @@ import { LocalAddresses } from './addresses.ts';
 import { type CertificateSet, CertificateWatch, signatureOf } from './certificate-watch.ts';
 import { openCheckpoint } from './checkpoint-opening.ts';
 import { certificateFiles, earliestEndSeconds } from './config/certificate-terms.ts';
+import { zoneOfPeer } from './config/listen-address.ts';
 import { checkOwner } from './config/named-files.ts';
 import type { DaemonConfig } from './config/options.ts';
 import { writtenConfig } from './config/written-config.ts';
@@ -236,6 +237,7 @@ class WiredNode implements RunningNode {
     }
     const tcp = new TcpTransport(transportOptions(this.#config), {
       incarnation: () => store.incarnation,
+      zoneOf: (peer) => zoneOfPeer(this.#config, peer),
       metrics: metrics.transport,
       onPeerRefused: (err) => this.#logger.warn({ err }, 'a peer was refused'),
       onError: (err) => this.#logger.error({ err }, 'the transport is impaired'),

@@ -37,8 +37,8 @@ export const apiFields = {
     '/run/raftwall/raftwall.sock',
   ),
   listen: optional(
-    'Also serves over TCP; beyond loopback only with `tls` and `tokensFile`.',
-    endpoint,
+    'Also serves over TCP; beyond loopback only with `tls` and `tokensFile`. The default port is 7680.',
+    endpoint(7680),
   ),
   tls: optional('Certificate of the API over TCP.', mapping(apiTlsFields)),
   tokensFile: optional(

@@ -1,8 +1,9 @@
-import { type ClusterOptions, TIMING_PROFILES } from './cluster-options.ts';
+import { TIMING_PROFILES } from './cluster-options.ts';
 import type { DraftConfig, DraftVrrp } from './draft.ts';
 import { groupOfAddress } from './group-addresses.ts';
-import { type Endpoint, endpointOf } from './net-fields.ts';
+import { peerListen } from './listen-address.ts';
 import type { DaemonConfig } from './options.ts';
+import { bareAddresses } from './virtual-address.ts';
 import {
   DEFAULT_TRACK_FILE,
   type TrafficGroupOptions,
@@ -21,20 +22,16 @@ type Complete<T> = T extends readonly (infer E)[]
 export function assemble(draft: DraftConfig): DaemonConfig {
   const { cluster, node, vrrp, ...rest } = draft as Complete<DraftConfig>;
   const timing = TIMING_PROFILES[cluster.timing];
-  const listen = node.listen ?? defaultListen(node.id, cluster.members);
+  const listen = peerListen(draft);
+  if (listen === undefined) throw new TypeError('A valid configuration has a first member');
+  const virtualAddressPlacements = cluster.virtualAddresses;
+  const virtualAddresses = bareAddresses(virtualAddressPlacements);
   return deepFreeze({
     ...rest,
-    cluster: { ...cluster, timing },
+    cluster: { ...cluster, timing, virtualAddresses, virtualAddressPlacements },
     node: { ...node, listen },
-    vrrp: vrrp === null ? null : assembleVrrp(vrrp, cluster.virtualAddresses),
+    vrrp: vrrp === null ? null : assembleVrrp(vrrp, virtualAddresses),
   });
-}
-
-function defaultListen(id: string, members: ClusterOptions['members']): Endpoint {
-  const own = members.find((member) => member.id === id);
-  const first = members[0]?.address;
-  if (first === undefined) throw new TypeError('A valid configuration has a first member');
-  return own?.address ?? endpointOf(first.host.includes(':') ? '::' : '0.0.0.0', first.port);
 }
 
 function assembleVrrp(vrrp: Complete<DraftVrrp>, addresses: readonly string[]): VrrpOptions {

@@ -1,7 +1,7 @@
-import { defaulted, describe, list, mapping, type Reader } from './field.ts';
+import { defaulted, describe, list, mapping, type Reader, textOf } from './field.ts';
 import { nearest } from './nearest.ts';
 import { ipPrefix } from './net-fields.ts';
-import { integer, oneOf } from './scalar-fields.ts';
+import { integer, numberOf, oneOf } from './scalar-fields.ts';
 
 /** IP protocol numbers of the names that the configuration knows. */
 export const PROTOCOL_NUMBERS = Object.freeze({
@@ -64,8 +64,9 @@ const protocolNames = Object.keys(PROTOCOL_NUMBERS) as ProtocolName[];
 const protocol: Reader<number> = {
   allowed: `${protocolNames.join(', ')} or a protocol number from 0 to 255`,
   read(value, at, faults) {
-    if (Number.isInteger(value) && Number(value) >= 0 && Number(value) <= 255) return Number(value);
-    const name = protocolNames.find((known) => known === value);
+    const number = numberOf(value);
+    if (Number.isInteger(number) && number >= 0 && number <= 255) return number;
+    const name = protocolNames.find((known) => known === textOf(value).toLowerCase());
     if (name !== undefined) return PROTOCOL_NUMBERS[name];
     const guess = typeof value === 'string' ? nearest(value, protocolNames) : null;
     const hint = guess === null ? '' : `, did you mean ${guess}?`;
@@ -120,8 +121,8 @@ const tcpState: Reader<number> = {
 const markMatch: Reader<MarkMatch> = {
   allowed: 'a mark such as 7, 0x10 or 0x10/0xf0, each number up to 0xffffffff',
   read(value, at, faults) {
-    const text = typeof value === 'number' ? String(value) : value;
-    const match = typeof text === 'string' ? markPattern.exec(text) : null;
+    const number = numberOf(value);
+    const match = markPattern.exec(Number.isNaN(number) ? textOf(value) : String(number));
     const [wanted, mask] = [Number(match?.[1]), Number(match?.[2] ?? 0xffffffff)];
     if (match !== null && wanted <= 0xffffffff && mask <= 0xffffffff)
       return { value: wanted, mask };

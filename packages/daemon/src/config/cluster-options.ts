@@ -1,6 +1,7 @@
 import { defaulted, list, mapping, required } from './field.ts';
-import { type Endpoint, endpoint, ipAddress } from './net-fields.ts';
+import { type Endpoint, endpoint } from './net-fields.ts';
 import { identifier, oneOf } from './scalar-fields.ts';
+import { type VirtualAddressPlacement, virtualAddress } from './virtual-address.ts';
 
 /** Names of the timing profiles (rule V7). */
 export type TimingName = 'default' | 'fast' | 'slow';
@@ -24,8 +25,10 @@ export interface ClusterOptions {
   readonly name: string;
   readonly members: readonly MemberOption[];
   readonly timing: TimingProfile;
-  /** Addresses that move with VRRP: nobody's own (rule K1). Canonical text, empty without `vrrp`. */
+  /** Addresses that move with VRRP: nobody's own (rule K1). Canonical text, each once, empty without `vrrp`. */
   readonly virtualAddresses: readonly string[];
+  /** The entries of `virtualAddresses` in the file, with the prefix length and interface that each names. */
+  readonly virtualAddressPlacements: readonly VirtualAddressPlacement[];
 }
 
 /** The profiles of rule V7: heartbeat, smallest and largest election timeout in milliseconds. */
@@ -55,7 +58,10 @@ const timingName = oneOf(['default', 'fast', 'slow']);
 /** Keys of `cluster.members[]`. */
 const memberFields = {
   id: required('Name of the member, for ever.', identifier),
-  address: required('Where the other members reach it.', endpoint),
+  address: required(
+    'Where the other members reach it. The default port is 7650. A link-local address needs a zone.',
+    endpoint(7650),
+  ),
 };
 
 /** Keys of `cluster`. */
@@ -75,7 +81,7 @@ export const clusterFields = {
   ),
   virtualAddresses: defaulted(
     "Addresses that move with VRRP; they are nobody's own. Needed with `vrrp`. In the same order on all members, new ones at the end: `raftwall keepalived-config` numbers VRRP's routers by it.",
-    list(ipAddress, { min: 0, max: 1024 }),
+    list(virtualAddress, { min: 0, max: 1024 }),
     [],
   ),
 };

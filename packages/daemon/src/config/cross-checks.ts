@@ -1,8 +1,11 @@
 import type { DraftConfig } from './draft.ts';
 import type { Faults, Path } from './fault.ts';
-import { isLoopback } from './ip.ts';
-import type { Endpoint } from './net-fields.ts';
+import { isLinkLocal, isLoopback, splitZone } from './ip.ts';
+import { collide, peerListen } from './listen-address.ts';
+import { type Endpoint, endpointOf } from './net-fields.ts';
+import { checkOwnPaths } from './own-paths.ts';
 import { reportRepeats } from './repeats.ts';
+import { bareAddresses, placementText } from './virtual-address.ts';
 import { checkVrrp } from './vrrp-checks.ts';
 
 /** Reports what is wrong between keys, as far as the keys themselves could be read. */
@@ -13,13 +16,16 @@ export function checkAcrossKeys(draft: DraftConfig, faults: Faults): void {
   checkApi(draft, faults);
   checkVirtualAddresses(draft, faults);
   checkVrrp(draft, faults);
+  checkOwnPaths(draft, faults);
 }
 
 function checkMembers({ cluster }: DraftConfig, faults: Faults): void {
   const members = cluster?.members ?? [];
   const at = ['cluster', 'members'];
   const ids = members.map((member) => member.id);
-  const addresses = members.map((member) => member.address?.text);
+  const addresses = members.map(
+    ({ address }) => address && endpointOf(splitZone(address.host).address, address.port).text,
+  );
   reportRepeats(ids, (index) => [...at, index, 'id'], faults);
   reportRepeats(addresses, (index) => [...at, index, 'address'], faults);
 }
@@ -45,11 +51,14 @@ function checkPeers({ peers }: DraftConfig, faults: Faults): void {
   }
 }
 
-function checkApi({ api, node }: DraftConfig, faults: Faults): void {
+function checkApi(draft: DraftConfig, faults: Faults): void {
+  const { api } = draft;
   const listen = api?.listen;
   if (listen === undefined || listen === null) return;
-  if (listen.text === node?.listen?.text) {
-    faults.add(['api', 'listen'], `is ${listen.text}, which is node.listen too`, 'another port');
+  const peers = peerListen(draft);
+  if (peers !== undefined && collide(listen, peers)) {
+    const problem = `is ${listen.text}, which is node.listen too (${peers.text})`;
+    faults.add(['api', 'listen'], problem, 'another port');
   }
   if (isLoopback(listen.host)) return;
   for (const key of ['tls', 'tokensFile'] as const) {
@@ -61,15 +70,20 @@ function checkApi({ api, node }: DraftConfig, faults: Faults): void {
 
 function checkVirtualAddresses(draft: DraftConfig, faults: Faults): void {
   const { cluster, vrrp, node, api } = draft;
-  const addresses = cluster?.virtualAddresses;
-  if (addresses === undefined) return;
+  const placements = cluster?.virtualAddresses;
+  if (placements === undefined) return;
+  const addresses = bareAddresses(placements);
   const at = ['cluster', 'virtualAddresses'];
   if (vrrp && addresses.length === 0) {
     faults.add(at, 'is missing, but vrrp is configured', 'the addresses that keepalived moves');
   }
-  reportRepeats(addresses, (index) => [...at, index], faults);
+  // Only a link-local address can be on several interfaces.
+  const entries = placements.map(({ address, device }) =>
+    isLinkLocal(address) ? placementText({ address, device, prefixLength: null }) : address,
+  );
+  reportRepeats(entries, (index) => [...at, index], faults);
   const reportIfVirtual = (key: Path, endpoint: Endpoint | null | undefined, allowed: string) => {
-    if (endpoint == null || !addresses.includes(endpoint.host)) return;
+    if (endpoint == null || !addresses.includes(splitZone(endpoint.host).address)) return;
     faults.add(key, `is ${endpoint.text}, a virtual address, which moves between nodes`, allowed);
   };
   cluster?.members?.forEach(({ address }, index) => {
@@ -78,6 +92,6 @@ function checkVirtualAddresses(draft: DraftConfig, faults: Faults): void {
   });
   // Only one firewall has it: the daemons of the others could not start.
   const own = 'an address of this node, or 0.0.0.0 for all of them';
-  reportIfVirtual(['node', 'listen'], node?.listen, own);
+  reportIfVirtual(['node', 'listen'], node?.listen && peerListen(draft), own);
   reportIfVirtual(['api', 'listen'], api?.listen, own);
 }

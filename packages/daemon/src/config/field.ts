@@ -63,7 +63,7 @@ export function optional<T>(summary: string, reader: Reader<T>): Field<T | null>
 /** What a mapping of fields reads to: faulty keys are missing. */
 export type Draft<F> = { [K in keyof F]?: F[K] extends Field<infer T> ? T : never };
 
-/** A mapping with exactly these keys; an unknown key is a fault that names the nearest known one. */
+/** A mapping with exactly these keys, in any letter case; an unknown key is a fault that names the nearest known one. */
 export function mapping<F extends Readonly<Record<string, Field<unknown>>>>(
   fields: F,
 ): Reader<Draft<F>> {
@@ -93,10 +93,12 @@ function readKeys<F extends Readonly<Record<string, Field<unknown>>>>(
   { at, faults }: Place,
 ): Draft<F> {
   const result: Record<string, unknown> = {};
+  const written = new Map(Object.entries(value).map(([key, it]) => [key.toLowerCase(), it]));
   for (const [key, field] of Object.entries(fields)) {
     const path = [...at, key];
-    if (Object.hasOwn(value, key) && !isEmptySection(value[key], field)) {
-      const read = field.read(value[key], path, faults);
+    const given = written.get(key.toLowerCase());
+    if (given !== undefined && !isEmptySection(given, field)) {
+      const read = readFilledIn(field, given, { at: path, faults });
       if (read !== undefined) result[key] = read;
     } else if (field.required) {
       faults.add(path, 'is missing', field.allowed);
@@ -105,6 +107,19 @@ function readKeys<F extends Readonly<Record<string, Field<unknown>>>>(
     }
   }
   return result as Draft<F>;
+}
+
+/** `raftwall import` writes FILL-IN where it does not know a value. No key accepts it. */
+function readFilledIn<T>(
+  reader: Pick<Reader<T>, 'allowed' | 'read'>,
+  value: unknown,
+  { at, faults }: Place,
+): T | undefined {
+  if (typeof value !== 'string' || !/\bFILL-IN\b/i.test(value)) {
+    return reader.read(value, at, faults);
+  }
+  faults.add(at, `is ${describe(value)}, a placeholder that must be replaced`, reader.allowed);
+  return undefined;
 }
 
 /** A section of which every line was taken out or made a comment: YAML reads null. */
@@ -119,7 +134,7 @@ function reportUnknown(
 ): void {
   const known = Object.keys(fields);
   for (const key of Object.keys(value)) {
-    if (Object.hasOwn(fields, key)) continue;
+    if (known.some((it) => it.toLowerCase() === key.toLowerCase())) continue;
     const guess = nearest(key, known);
     const hint = guess === null ? '' : `, did you mean ${guess}?`;
     faults.add([...at, key], `is not a known key${hint}`, known.join(', '));
@@ -138,20 +153,34 @@ export function list<T>(item: Reader<T>, { min, max }: ListBounds): Reader<reado
   return {
     allowed,
     ...(item.children === undefined ? {} : { children: item.children }),
-    read(value, at, faults) {
-      if (!Array.isArray(value)) {
-        faults.add(at, `is ${describe(value)}`, allowed);
+    read(written, at, faults) {
+      if (written === null) {
+        faults.add(at, 'is empty', allowed);
         return undefined;
       }
+      const value = entriesOf(written);
       if (value.length < min || value.length > max) {
         faults.add(at, `has ${value.length} entries`, `${min} to ${max} entries`);
         return undefined;
       }
-      const read = value.map((element, index) => item.read(element, [...at, index], faults));
+      const read = value.map((element, index) =>
+        readFilledIn(item, element, { at: [...at, index], faults }),
+      );
       const present = read.filter((element) => element !== undefined);
       return present.length === read.length ? present : undefined;
     },
   };
+}
+
+/** A list may be written without brackets: one value, or several with commas between them. */
+function entriesOf(value: unknown): readonly unknown[] {
+  if (Array.isArray(value)) return value;
+  return typeof value === 'string' ? value.split(',').map((it) => it.trim()) : [value];
+}
+
+/** A single value as it was typed, without spaces around it; empty for a list, a mapping or no value. */
+export function textOf(value: unknown): string {
+  return typeof value === 'object' || value === undefined ? '' : String(value).trim();
 }
 
 /** A value as a fault names it, short. */
@@ -163,6 +192,7 @@ export function describe(value: unknown): string {
   return text.length > 60 ? `${text.slice(0, 57)}...` : text;
 }
 
-function isMapping(value: unknown): value is Readonly<Record<string, unknown>> {
+/** Whether a value has keys. */
+export function isMapping(value: unknown): value is Readonly<Record<string, unknown>> {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }

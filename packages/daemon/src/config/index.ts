@@ -4,8 +4,16 @@ export { certificateFiles, TERM_REMEDY, termTroubles } from './certificate-terms
 export { TIMING_PROFILES } from './cluster-options.ts';
 export { type LoadedConfig, parseConfig, readConfigFile } from './config-file.ts';
 export { ConfigError, type Fault, formatFault } from './fault.ts';
-export { canonicalIp, canonicalPrefix } from './ip.ts';
+export {
+  canonicalIp,
+  canonicalPrefix,
+  isGroupAddress,
+  isLinkLocal,
+  isWildcard,
+  parsePrefix,
+} from './ip.ts';
 export * from './options.ts';
 export { configReference } from './reference.ts';
+export { readTextFile } from './text-file.ts';
 export { ADVERT_INTERVAL_MS_DEFAULT } from './vrrp-options.ts';
 export { timingMisfit } from './warnings.ts';

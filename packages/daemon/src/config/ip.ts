@@ -1,23 +1,17 @@
-import { isIPv4, isIPv6, SocketAddress } from 'node:net';
+import { isIP } from 'node:net';
+import ipaddr from 'ipaddr.js';
 
-/** @returns 4 or 16 bytes in network order, or null when `text` is no plain IP address. */
-function ipBytes(text: string): Uint8Array | null {
-  if (isIPv4(text)) return Uint8Array.from(text.split('.'), Number);
-  if (!isIPv6(text) || text.includes('%')) return null;
-  const dotted = /^(.*:)(\d+)\.(\d+)\.(\d+)\.(\d+)$/.exec(text);
-  const hex = dotted === null ? text : `${dotted[1]}${pair(dotted, 2)}:${pair(dotted, 4)}`;
-  const [head = '', tail] = hex.split('::');
-  const left = head === '' ? [] : head.split(':');
-  const right = tail === undefined || tail === '' ? [] : tail.split(':');
-  const groups = [...left, ...Array(8 - left.length - right.length).fill('0'), ...right];
-  return Uint8Array.from(groups.flatMap((group) => bytesOf(Number.parseInt(group, 16))));
+/** @returns Null unless `text` is an IP address without a zone. Octal, hex and short IPv4 forms are refused. */
+function parseIp(text: string): ipaddr.IPv4 | ipaddr.IPv6 | null {
+  if (isIP(text) === 0 || text.includes('%')) return null;
+  // Without the zero, ipaddr.js reads ::192.0.2.1 as ::ffff:192.0.2.1.
+  return ipaddr.parse(text.replace(/^::(?=\d+\.)/, '0::'));
 }
 
 /** @returns The one spelling that an address has (RFC 5952), or null when `text` is no plain IP address. */
 export function canonicalIp(text: string): string | null {
-  if (isIPv4(text)) return text;
-  if (!isIPv6(text) || text.includes('%')) return null;
-  return new SocketAddress({ address: text, family: 'ipv6' }).address;
+  const address = parseIp(text);
+  return address === null ? null : ipText(Uint8Array.from(address.toByteArray()));
 }
 
 /** An address with a prefix length. */
@@ -29,8 +23,9 @@ export interface Prefix {
 /** @returns Null when `text` is neither `ADDRESS/BITS` nor a bare address (then all bits count). */
 export function parsePrefix(text: string): Prefix | null {
   const match = /^([^/]+)(?:\/(\d{1,3}))?$/.exec(text);
-  const bytes = ipBytes(match?.[1] ?? '');
-  if (bytes === null) return null;
+  const address = parseIp(match?.[1] ?? '');
+  if (address === null) return null;
+  const bytes = Uint8Array.from(address.toByteArray());
   const bits = match?.[2] === undefined ? bytes.length * 8 : Number(match[2]);
   return bits <= bytes.length * 8 ? { bytes, bits } : null;
 }
@@ -52,31 +47,40 @@ export function canonicalPrefix(text: string): string | null {
 export function overlap(left: Prefix, right: Prefix): boolean {
   if (left.bytes.length !== right.bytes.length) return false;
   const bits = Math.min(left.bits, right.bits);
-  const [a, b] = [networkOf({ ...left, bits }), networkOf({ ...right, bits })];
-  return a.every((byte, index) => byte === b[index]);
+  return ipaddr.fromByteArray([...left.bytes]).match(ipaddr.fromByteArray([...right.bytes]), bits);
 }
 
 /** `127.0.0.0/8` and `::1`. */
 export function isLoopback(text: string): boolean {
-  const bytes = ipBytes(text);
-  if (bytes === null) return false;
-  if (bytes.length === 4) return bytes[0] === 127;
-  return bytes.every((byte, index) => byte === (index === 15 ? 1 : 0));
+  return parseIp(text)?.range() === 'loopback';
+}
+
+/** `fe80::/10`: such an address is unique only on its link. */
+export function isLinkLocal(text: string): boolean {
+  return text.includes(':') && parseIp(text)?.range() === 'linkLocal';
+}
+
+/** Multicast and broadcast addresses. */
+export function isGroupAddress(text: string): boolean {
+  const range = parseIp(text)?.range();
+  return range === 'multicast' || range === 'broadcast';
+}
+
+/** `0.0.0.0` and `::`. */
+export function isWildcard(text: string): boolean {
+  return parsePrefix(text)?.bytes.every((byte) => byte === 0) ?? false;
+}
+
+/** Splits `fe80::1%eth0` into the address and its zone. */
+export function splitZone(host: string): { address: string; zone: string | null } {
+  const at = host.indexOf('%');
+  if (at < 0) return { address: host, zone: null };
+  return { address: host.slice(0, at), zone: host.slice(at + 1) };
 }
 
 /** @returns The canonical text of 4 or 16 bytes. */
 export function ipText(bytes: Uint8Array): string {
-  if (bytes.length === 4) return bytes.join('.');
-  const groups = Array.from({ length: 8 }, (_, index) =>
-    (((bytes[index * 2] ?? 0) << 8) | (bytes[index * 2 + 1] ?? 0)).toString(16),
-  );
-  return new SocketAddress({ address: groups.join(':'), family: 'ipv6' }).address;
-}
-
-function bytesOf(group: number): [number, number] {
-  return [group >> 8, group & 0xff];
-}
-
-function pair(match: RegExpExecArray, index: number): string {
-  return ((Number(match[index]) << 8) | Number(match[index + 1])).toString(16);
+  const address = ipaddr.fromByteArray([...bytes]);
+  const isMapped = address instanceof ipaddr.IPv6 && address.isIPv4MappedAddress();
+  return isMapped ? `::ffff:${address.toIPv4Address()}` : address.toString();
 }

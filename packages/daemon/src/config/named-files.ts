@@ -4,13 +4,16 @@ import { createSecureContext } from 'node:tls';
 import { ConfigError, type Fault } from './fault.ts';
 import type { TlsFiles } from './node-options.ts';
 import type { ApiOptions, DaemonConfig } from './options.ts';
+import { occupiedPaths } from './own-paths.ts';
 
 /**
- * Looks into the certificates, keys and tokens that a configuration names: a daemon would end over them as soon as it starts.
+ * Looks into the paths, certificates, keys and tokens that a configuration names: a daemon would end over them as soon as it starts.
  * @throws {ConfigError} If one cannot be used; all of them are named.
  */
-export async function checkNamedFiles({ node, peers, api }: DaemonConfig): Promise<void> {
+export async function checkNamedFiles(config: DaemonConfig): Promise<void> {
+  const { node, peers, api } = config;
   const faults = [
+    ...(await occupiedPaths(config)),
     ...(await peerFaults(peers.tls, node.id)),
     // Without a port the API uses neither.
     ...(api.listen === null ? [] : await apiFaults(api)),

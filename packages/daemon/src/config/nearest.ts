@@ -4,6 +4,7 @@ export function nearest(word: string, known: readonly string[]): string | null {
   let best: string | null = null;
   let bestEdits = allowedEdits + 1;
   for (const candidate of known) {
+    if (word.length - candidate.length > allowedEdits) continue;
     const edits = editDistance(word.toLowerCase(), candidate.toLowerCase());
     if (edits < bestEdits) [best, bestEdits] = [candidate, edits];
   }

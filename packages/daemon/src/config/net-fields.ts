@@ -1,30 +1,29 @@
-import { describe, type Reader } from './field.ts';
-import { canonicalIp, ipText, networkOf, parsePrefix } from './ip.ts';
+import { isIPv6 } from 'node:net';
+import { describe, type Reader, textOf } from './field.ts';
+import {
+  canonicalIp,
+  ipText,
+  isGroupAddress,
+  isLinkLocal,
+  networkOf,
+  parsePrefix,
+  splitZone,
+} from './ip.ts';
 
 /** An IP address with a port; `text` is the form for people, `10.0.0.1:7650` or `[fd00::1]:7650`. */
 export interface Endpoint {
   readonly text: string;
+  /** A link-local address has its zone: `fe80::1%eth2`. */
   readonly host: string;
   /** 1 to 65535. */
   readonly port: number;
 }
 
-/** An IP address, in canonical spelling. */
-export const ipAddress: Reader<string> = {
-  allowed: 'an IPv4 or IPv6 address such as 192.168.0.100 or fd00::1',
-  read(value, at, faults) {
-    const address = typeof value === 'string' ? canonicalIp(value) : null;
-    if (address !== null) return address;
-    faults.add(at, `is ${describe(value)}`, ipAddress.allowed);
-    return undefined;
-  },
-};
-
 /** `ADDRESS/BITS` without host bits, or a bare address; in canonical spelling. */
 export const ipPrefix: Reader<string> = {
   allowed: 'an address with prefix length such as 10.0.0.0/8 or fe80::/10',
   read(value, at, faults) {
-    const prefix = typeof value === 'string' ? parsePrefix(value) : null;
+    const prefix = parsePrefix(textOf(value));
     if (prefix === null) {
       faults.add(at, `is ${describe(value)}`, ipPrefix.allowed);
       return undefined;
@@ -36,26 +35,51 @@ export const ipPrefix: Reader<string> = {
   },
 };
 
-/** `ADDRESS:PORT`; names are refused, since a firewall must not need a resolver to find its peers. */
-export const endpoint: Reader<Endpoint> = {
-  allowed: 'an IP address with port such as 10.77.0.1:7650 or [fd00::1]:7650',
-  read(value, at, faults) {
-    const found = typeof value === 'string' ? parseEndpoint(value) : null;
-    if (found !== null) return found;
-    faults.add(at, `is ${describe(value)}`, endpoint.allowed);
-    return undefined;
-  },
-};
+/**
+ * `ADDRESS:PORT` or `ADDRESS`; names are refused, since a firewall must not need a resolver to find its peers.
+ * @param defaultPort Null: the port is 0 when none is written, and the caller chooses one.
+ */
+export function endpoint(defaultPort: number | null): Reader<Endpoint> {
+  const port = defaultPort ?? 7650;
+  const allowed = `an IP address, with or without a port, such as 10.77.0.1:${port}, "[fd00::1]:${port}" or "[fe80::1%eth2]:${port}"`;
+  return {
+    allowed,
+    read(value, at, faults) {
+      // YAML reads an unquoted [fd00::1] as a list.
+      const isBracketed = Array.isArray(value) && value.length === 1;
+      const text = isBracketed ? `[${textOf(value[0])}]` : textOf(value);
+      const found = parseEndpoint(text, defaultPort ?? 0);
+      const problem = found === null ? '' : endpointProblem(text, found.host);
+      if (found !== null && problem === '') return found;
+      faults.add(at, `is ${describe(value)}${problem}`, allowed);
+      return undefined;
+    },
+  };
+}
 
-/** @returns Null when `text` is no IP address with a port from 1 to 65535. */
-function parseEndpoint(text: string): Endpoint | null {
-  const match = /^(?:\[([^\]]+)\]|([^:]+)):(\d{1,5})$/.exec(text);
-  const host = canonicalIp(match?.[1] ?? match?.[2] ?? '');
-  const port = Number(match?.[3]);
-  if (host === null || port < 1 || port > 65535) return null;
-  // Brackets belong to IPv6 alone.
-  if ((match?.[1] !== undefined) !== host.includes(':')) return null;
-  return endpointOf(host, port);
+/** @returns Null when `text` is no IP address, or has a port that is not from 1 to 65535. */
+function parseEndpoint(text: string, defaultPort: number): Endpoint | null {
+  const match = /^(?:\[([^\]]*:[^\]]*)\]|([^:]+))(?::(\d{1,5}))?$/.exec(text);
+  const { address, zone } = splitZone(match?.[1] ?? match?.[2] ?? text);
+  const ip = canonicalIp(address.replace(/^localhost$/i, '127.0.0.1'));
+  const port = match?.[3] === undefined ? null : Number(match[3]);
+  if (ip === null || port === 0 || (port ?? 0) > 65535) return null;
+  return endpointOf(zone === null ? ip : `${ip}%${zone}`, port ?? defaultPort);
+}
+
+/** Why no socket can use this address, as a clause; empty if one can. */
+function endpointProblem(text: string, host: string): string {
+  const { address, zone } = splitZone(host);
+  const beforePort = /^(.*):\d{4,5}$/.exec(text)?.[1] ?? '';
+  if (isIPv6(beforePort)) return ', which may end in a port: put the address in brackets';
+  if (isGroupAddress(address)) return ', a multicast or broadcast address';
+  if (!isLinkLocal(address)) return zone === null ? '' : ', but only fe80::/10 takes a zone';
+  if (zone === null) {
+    return `, a link-local address without a zone: add the interface, as in [${address}%eth2]`;
+  }
+  // Node.js takes neither an interface's index nor other characters.
+  if (/^(?!\d+$)[a-z\d.-]{1,15}$/i.test(zone)) return '';
+  return ', but a zone must be an interface name or altname of up to 15 letters, digits, "." and "-"';
 }
 
 /** @param host A canonical IP address. */

@@ -66,14 +66,15 @@ export const nodeFields = {
   id: required('Which of the members this node is.', identifier),
   dataDir: defaulted(
     'Directory of log, vote and table; nobody else writes there.',
-    absolutePath(),
+    // The files below it must fit into PATH_MAX too.
+    absolutePath(3900),
     '/var/lib/raftwall',
   ),
   witness: defaulted('Votes and keeps the log, but never touches a kernel.', flag, false),
   join: defaulted('Joins a running cluster as a learner.', flag, false),
   listen: optional(
-    'Where peers reach this node; by default its address in `cluster.members`, for a joining node that is not listed every address at the port of the first member.',
-    endpoint,
+    'Where peers reach this node; by default its address in `cluster.members`, for a joining node that is not listed every address at the port of the first member. Without a port it keeps that default port.',
+    endpoint(null),
   ),
   raftLog: defaulted('The replicated log on the disk of this node.', mapping(raftLogFields), {}),
 };

@@ -22,6 +22,7 @@ export type {
   PeersOptions,
   TlsFiles,
 } from './node-options.ts';
+export type { VirtualAddressPlacement } from './virtual-address.ts';
 export type {
   GroupSelector,
   TrafficGroupOptions,

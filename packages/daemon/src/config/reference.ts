@@ -1,10 +1,27 @@
+import { FILE_BYTES_MAX } from './config-file.ts';
 import { configFields } from './draft.ts';
 import type { Field } from './field.ts';
+import { ALIAS_VALUES_MAX } from './yaml-document.ts';
 
 const HEAD = `# Configuration of raftwalld
 
 One YAML file, by default \`/etc/raftwall/raftwall.yaml\`. \`raftwalld --check --config FILE\` validates it: each fault is one
 line on stderr with the key, what is wrong, what is allowed and the place in the file, and the exit code is 78. Unknown keys are faults.
+It also checks the files and paths that the configuration names, and warns of a listen address that this machine lacks.
+
+| value | accepted forms |
+|---|---|
+| keys and fixed words | any letter case. Ids, names and paths are case-sensitive. |
+| true or false | also \`yes\`, \`no\`, \`on\`, \`off\`, \`1\`, \`0\` |
+| numbers | with or without quotes; \`1_000_000\`, \`0x10\` |
+| milliseconds | \`3000\`, \`3000ms\`, \`3s\`, \`0.5 s\`, \`1min\` |
+| bytes | \`64MiB\` and \`64M\` are powers of 1024, \`64MB\` of 1000 |
+| ids and names | numbers too, as typed: \`01\` is not \`1\` |
+| lists | also one value, or values with commas and no brackets |
+| IPv4 addresses | four decimal numbers without leading zeros |
+
+The file is UTF-8 or UTF-16 with any line ends, and has at most ${FILE_BYTES_MAX} bytes. Its aliases may expand to ${ALIAS_VALUES_MAX} values.
+No key accepts \`FILL-IN\`, the placeholder of \`raftwall import\`.
 
 This page is generated from the code (\`npm run docs\` in \`packages/daemon\`).
 `;

@@ -17,7 +17,11 @@ export function checkVrrp({ vrrp, cluster }: DraftConfig, faults: Faults): void 
   else if (vrrp.groups !== undefined) {
     checkMode(vrrp.mode, vrrp.groups.length, faults);
     checkGroups(vrrp, vrrp.groups, faults);
-    checkAddresses(vrrp.groups, cluster?.virtualAddresses, faults);
+    checkAddresses(
+      vrrp.groups,
+      cluster?.virtualAddresses?.map((it) => it.address),
+      faults,
+    );
   }
 }
 

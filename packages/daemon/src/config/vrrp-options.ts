@@ -1,6 +1,7 @@
-import { defaulted, list, mapping, optional, required } from './field.ts';
-import { ipAddress, ipPrefix } from './net-fields.ts';
+import { defaulted, list, mapping, optional, type Reader, required } from './field.ts';
+import { ipPrefix } from './net-fields.ts';
 import { absolutePath, identifier, integer, oneOf, vrrpName } from './scalar-fields.ts';
+import { bareAddresses, virtualAddress } from './virtual-address.ts';
 
 /** Who decides where the virtual address is (design, section 7). */
 export type VrrpMode = 'follow' | 'lead' | 'strict';
@@ -63,6 +64,16 @@ const selectFields = {
   ),
 };
 
+const placements = list(virtualAddress, { min: 0, max: 1024 });
+
+const groupAddresses: Reader<readonly string[]> = {
+  allowed: placements.allowed,
+  read(value, at, faults) {
+    const read = placements.read(value, at, faults);
+    return read === undefined ? undefined : bareAddresses(read);
+  },
+};
+
 /** Keys of `vrrp.groups[]`. */
 const groupFields = {
   name: required('Name of the traffic group, equal on all members.', identifier),
@@ -74,7 +85,7 @@ const groupFields = {
   ),
   virtualAddresses: optional(
     'Which of `cluster.virtualAddresses` move with it; unless set those that its prefixes have.',
-    list(ipAddress, { min: 0, max: 1024 }),
+    groupAddresses,
   ),
 };
 

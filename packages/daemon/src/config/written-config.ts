@@ -5,6 +5,7 @@ import {
   TCP_STATE_NAMES,
 } from './capture-options.ts';
 import type { DaemonConfig, TrafficGroupOptions, VrrpOptions } from './options.ts';
+import { placementText } from './virtual-address.ts';
 
 const protocolNames = new Map<number, string>(
   Object.entries(PROTOCOL_NUMBERS).map(([name, number]) => [number, name]),
@@ -20,8 +21,10 @@ export function writtenConfig({
   ...rest
 }: DaemonConfig): object {
   const members = cluster.members.map(({ id, address }) => ({ id, address: address.text }));
+  const { virtualAddressPlacements, ...keys } = cluster;
+  const virtualAddresses = virtualAddressPlacements.map(placementText);
   return withoutNulls({
-    cluster: { ...cluster, members, timing: cluster.timing.name },
+    cluster: { ...keys, members, timing: cluster.timing.name, virtualAddresses },
     node: { ...node, listen: node.listen.text },
     api: { ...api, listen: api.listen?.text ?? null },
     vrrp: vrrp === null ? null : writtenVrrp(vrrp),

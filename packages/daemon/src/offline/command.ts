@@ -1,10 +1,10 @@
 import type { DaemonConfig } from '../config/options.ts';
+import { stateNames } from '../config/state-names.ts';
 import { EXIT, type ExitCode, exitCodeOf } from '../exit-codes.ts';
 import { OfflineError } from './errors.ts';
 import { giveToOwner } from './ownership.ts';
 import { recover } from './recover.ts';
 import { restore } from './restore.ts';
-import { stateNames } from './state-names.ts';
 
 /** What is to be done to the data directory of a daemon that does not run. */
 export type OfflineCommand =

@@ -8,9 +8,9 @@ import {
   unpackArchive,
 } from 'raft-ts';
 import type { DaemonConfig } from '../config/options.ts';
+import { stateNames } from '../config/state-names.ts';
 import { segmentLogOptions, snapshotOptions } from '../part-options.ts';
 import { OfflineError } from './errors.ts';
-import { stateNames } from './state-names.ts';
 import { allVoters, onlyThis } from './voters.ts';
 
 export interface RestoreOptions {

@@ -113,6 +113,7 @@ peers: { insecure: true }
           electionTimeoutMsMax: 600,
         },
         virtualAddresses: [],
+        virtualAddressPlacements: [],
       },
       node: {
         id: 'a',
@@ -309,10 +310,10 @@ capture:
     expect(lines.sort()).toEqual(
       [
         'cluster.name: is "my cluster"; allowed: 1 to 63 letters, digits, "-", "_" or ".", beginning with a letter or digit (line 2, column 3)',
-        'cluster.members[1].address: is "fw2.example:7650"; allowed: an IP address with port such as 10.77.0.1:7650 or [fd00::1]:7650 (line 5, column 18)',
+        'cluster.members[1].address: is "fw2.example:7650"; allowed: an IP address, with or without a port, such as 10.77.0.1:7650, "[fd00::1]:7650" or "[fe80::1%eth2]:7650" (line 5, column 18)',
         'cluster.timming: is not a known key, did you mean timing?; allowed: name, members, timing, virtualAddresses (line 6, column 3)',
         'cluster.virtualAddresses: is missing, but vrrp is configured; allowed: the addresses that keepalived moves (line 7, column 3)',
-        'node.dataDir: is "lib/raftwall"; allowed: an absolute path of at most 4095 bytes (line 10, column 3)',
+        'node.dataDir: is "lib/raftwall"; allowed: an absolute path of at most 3900 bytes (line 10, column 3)',
         'node.id: is "fw9", which is not among cluster.members; allowed: fw1, fw2; or node.join: true for a node that joins later (line 9, column 3)',
         'peers: says neither insecure: true nor tls; allowed: either insecure: true or tls: { ca: FILE, cert: FILE, key: FILE } (line 11, column 1)',
         'api.tokensFile: is missing, but api.listen is 0.0.0.0:7680, which others can reach; allowed: api.tokensFile, or api.listen on 127.0.0.1 or [::1] (line 12, column 1)',
@@ -533,9 +534,9 @@ capture:
     [
       'a limit that is no number',
       (it) => {
-        it.kernel['maxEntries'] = '1000000';
+        it.kernel['maxEntries'] = 'a million';
       },
-      'kernel.maxEntries: is "1000000"; allowed: a whole number',
+      'kernel.maxEntries: is "a million"; allowed: a whole number',
     ],
   ];
 

@@ -78,7 +78,7 @@ describe('raftwalld as a program', () => {
     const file = join(directory, 'faulty.yaml');
     await writeFile(
       file,
-      'cluster: { name: c, members: [] }\nnode: { id: a, datadir: /x }\npeers: {}\n',
+      'cluster: { name: c, members: [] }\nnode: { id: a, dataDri: /x }\npeers: {}\n',
     );
     for (const args of [
       ['--check', '--config', file],
@@ -88,7 +88,7 @@ describe('raftwalld as a program', () => {
       expect({ code, stdout }).toEqual({ code: 78, stdout: '' });
       expect(stderr.trimEnd().split('\n')).toEqual([
         expect.stringMatching(/^cluster\.members: has 0 entries; allowed: 1 to 64 entries/),
-        expect.stringMatching(/^node\.datadir: is not a known key, did you mean dataDir\?/),
+        expect.stringMatching(/^node\.dataDri: is not a known key, did you mean dataDir\?/),
         expect.stringMatching(/^peers: says neither/),
       ]);
     }
