@@ -1,10 +1,11 @@
 import { readFile } from 'node:fs/promises';
+import { readTextFile } from '@raftwall/daemon/config';
 import type { Run } from '../context.ts';
 import { CommandError } from '../errors.ts';
 import { EXIT } from '../exit-codes.ts';
 import { type Conversion, convert, type VrrpHints } from '../import/convert.ts';
 import { importKeepalived } from '../import/keepalived.ts';
-import { parseConntrackd } from '../import/parser.ts';
+import { FILE_BYTES_MAX, parseConntrackd } from '../import/parser.ts';
 import { SyntaxFault } from '../import/token.ts';
 import { configText } from '../import/yaml.ts';
 import { jsonText } from '../output/table.ts';
@@ -20,7 +21,7 @@ export function importConfig(
   return async ({ terminal, json }) => {
     const hints =
       keepalivedFile === undefined ? nothingKnown : importKeepalived(keepalivedFile, keepalivedId);
-    const conversion = conversionOf(file, await readText(file), hints);
+    const conversion = await conversionOf(file, hints);
     const config = configText(conversion, hints);
     for (const line of hints.warnings ?? []) terminal.err(`${line}\n`);
     await terminal.out(json ? jsonText({ config, notes: conversion.notes }) : config);
@@ -30,9 +31,17 @@ export function importConfig(
 
 const NEXT = 'Name a file that exists and that you may read.';
 
-function conversionOf(file: string, text: string, hints: VrrpHints): Conversion {
+async function conversionOf(file: string, hints: VrrpHints): Promise<Conversion> {
+  const text = await readTextFile(file, FILE_BYTES_MAX).catch((cause: Error) => {
+    throw new CommandError(`A file could not be read: ${cause.message}`, NEXT, { cause });
+  });
   try {
-    return convert(parseConntrackd(text), hints);
+    const statements = parseConntrackd(text);
+    if (statements.some(({ keyword }) => keyword === 'Sync')) return convert(statements, hints);
+    throw new CommandError(
+      `${file} has no Sync section, so it replicates nothing`,
+      'There is nothing to import. Name the file that has Sync, or write a new configuration.',
+    );
   } catch (cause) {
     if (!(cause instanceof SyntaxFault)) throw cause;
     const next = 'Mend the file there, and ask again.';

@@ -1,5 +1,6 @@
 import { convertFilter } from './filter.ts';
 import type { KeepalivedImport } from './keepalived.ts';
+import { type Members, membersOf } from './members.ts';
 import type { Note, TakeNote } from './note.ts';
 import { modeNotes, withoutEquivalent } from './notes.ts';
 import type { Statement } from './parser.ts';
@@ -13,8 +14,7 @@ export interface VrrpHints extends Partial<KeepalivedImport> {
 
 /** The sections of a raftwall configuration, as far as a conntrackd.conf tells. */
 export interface Conversion {
-  /** Own address on the link among the members, then those of others. */
-  readonly memberAddresses: readonly string[];
+  readonly members: Members;
   readonly capture: Readonly<Record<string, unknown>>;
   readonly kernel: Readonly<Record<string, unknown>>;
   readonly notes: readonly Note[];
@@ -30,12 +30,9 @@ export function convert(file: readonly Statement[], hints: VrrpHints): Conversio
     const { line, column } = at;
     notes.push({ line, column, statement: textOf(at), verdict, text });
   };
-  const memberAddresses = membersOf(file);
-  const filter = convertFilter(within(file, 'General', 'Filter'), {
-    note,
-    memberAddresses,
-    virtualAddresses: hints.virtualAddresses,
-  });
+  const members = membersOf(within(file, 'Sync'), note);
+  const filters = within(file, 'General').filter(({ keyword }) => keyword === 'Filter');
+  const filter = convertFilter(filters, hints.virtualAddresses, note);
   const kernel = {
     ...eventBuffer(within(file, 'General'), note),
     ...windowTracking(within(file, 'Sync', 'Options'), note),
@@ -46,7 +43,7 @@ export function convert(file: readonly Statement[], hints: VrrpHints): Conversio
     ...(Object.keys(filter).length === 0 ? {} : { filter }),
     ...(hints.destroyHoldMs ? { destroyHoldMs: hints.destroyHoldMs } : {}),
   };
-  return { memberAddresses, capture, kernel, notes };
+  return { members, capture, kernel, notes };
 }
 
 /** The statements inside all blocks of that path. */
@@ -57,25 +54,11 @@ function within(statements: readonly Statement[], ...path: readonly string[]): S
   return bodies.flatMap(({ body }) => within(body ?? [], ...rest));
 }
 
-/** Addresses of the dedicated links: own ones first. */
-function membersOf(file: readonly Statement[]): readonly string[] {
-  const links = within(file, 'Sync').filter(({ keyword }) => /^(Multicast|UDP|TCP)$/.test(keyword));
-  const valuesOf = (link: Statement, pattern: RegExp): readonly string[] =>
-    (link.body ?? []).flatMap((it) => (pattern.test(it.keyword) ? it.words : []));
-  const own = links.flatMap((link) => {
-    const isMulticast = link.keyword === 'Multicast';
-    return valuesOf(link, isMulticast ? /^IPv[46]_interface$/ : /^IPv[46]_address$/);
-  });
-  const others = links.flatMap((link) => valuesOf(link, /_Destination_Address$/));
-  // Of redundant links the first is enough: one address a member.
-  return [...own.slice(0, 1), ...others.slice(0, 1)];
-}
-
 const bufferKeywords = /^(Netlink|Socket)BufferSize(MaxGrow(n|th))?$/;
 
 function eventBuffer(general: readonly Statement[], note: TakeNote): object {
   const sizes = general.filter(({ keyword }) => bufferKeywords.test(keyword));
-  const bytes = Math.max(0, ...sizes.map(({ words }) => Number(words[0])));
+  const bytes = sizes.reduce((most, { words }) => Math.max(most, Number(words[0])), 0);
   const isTaken = bytes > eventBufferBytesDefault;
   for (const it of sizes) {
     const text = isTaken

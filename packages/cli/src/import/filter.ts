@@ -1,147 +1,121 @@
-import {
-  CAPTURE_FILTER_DEFAULTS,
-  canonicalPrefix,
-  PROTOCOL_NUMBERS,
-  TCP_STATE_NAMES,
-} from '@raftwall/daemon/config';
+import { canonicalPrefix, TCP_STATE_NAMES } from '@raftwall/daemon/config';
+import { addressOf } from './address.ts';
 import type { TakeNote } from './note.ts';
 import type { Statement } from './parser.ts';
+import { protocolLookup } from './protocols.ts';
 
-interface FilterContext {
-  readonly note: TakeNote;
-  readonly memberAddresses: readonly string[];
+/** All blocks of one kind. conntrackd keeps one list and one policy for them. */
+interface Selection {
+  readonly isAccept: boolean;
+  readonly items: readonly Statement[];
   readonly virtualAddresses: readonly string[];
 }
 
-/** raftwalld's defaults, from which what is ignored is taken, and to which it is added. */
-const { protocols: protocolsDefault, ignoreAddresses: ignoredDefault } = CAPTURE_FILTER_DEFAULTS;
+/** The key of `capture.filter` that a selection becomes. */
+interface Converted {
+  readonly key: string;
+  readonly values: readonly (string | number)[];
+  /** How raftwall's key differs from conntrackd's block. */
+  readonly remark?: string;
+}
 
-/** Names of /etc/protocols that raftwall takes by number, and the one that it calls otherwise. */
-const protocolNames: Readonly<Record<string, string | number>> = {
-  'ipv6-icmp': 'icmpv6',
-  igmp: 2,
-  ipencap: 4,
-  ipv6: 41,
-  esp: 50,
-  ah: 51,
-  ospf: 89,
-  ipip: 94,
-  pim: 103,
-  vrrp: 112,
-  l2tp: 115,
-  ...Object.fromEntries(Object.keys(PROTOCOL_NUMBERS).map((name) => [name, name])),
+const converters: Readonly<Record<string, (selection: Selection, note: TakeNote) => Converted>> = {
+  Protocol: protocols,
+  State: states,
+  Address: addresses,
 };
 
-const tcpStates: readonly string[] = TCP_STATE_NAMES.filter((state) => state !== 'none');
-
-/** @returns The keys of `capture.filter` that differ from their defaults. */
+/**
+ * @param filters All Filter statements of the file.
+ * @returns The keys of `capture.filter` that differ from their defaults.
+ */
 export function convertFilter(
-  statements: readonly Statement[],
-  context: FilterContext,
+  filters: readonly Statement[],
+  virtualAddresses: readonly string[],
+  note: TakeNote,
 ): Readonly<Record<string, unknown>> {
   const filter: Record<string, unknown> = {};
-  for (const it of statements) {
-    const isAccept = /^accept$/i.test(it.words[0] ?? '');
-    const items = it.body ?? [];
-    if (it.keyword === 'Protocol') takeProtocols(filter, { it, isAccept, items }, context.note);
-    else if (it.keyword === 'State') takeStates(filter, { it, isAccept, items }, context.note);
-    else if (isAccept) takeAddresses(filter, it, context.note);
-    else ignoreAddresses(filter, items, context);
+  const isInKernel = /^kernelspace$/i.test(filters.at(-1)?.words[1] ?? '');
+  for (const [keyword, convert] of Object.entries(converters)) {
+    const blocks = filters.flatMap(({ body }) => body ?? []).filter((it) => it.keyword === keyword);
+    const last = blocks.at(-1);
+    if (last === undefined) continue;
+    // The kernel's filter never changes back from Ignore to Accept.
+    const isAccept = isInKernel ? blocks.every(accepts) : accepts(last);
+    const items = blocks.flatMap(({ body }) => body ?? []);
+    const { key, values, remark = '' } = convert({ isAccept, items, virtualAddresses }, note);
+    if (values.length > 0) filter[key] = [...new Set(values)];
+    for (const block of blocks) {
+      if (accepts(block) !== isAccept) {
+        const policy = isAccept ? 'Accept' : 'Ignore';
+        note(
+          block,
+          'check',
+          `counts as ${policy}, as in conntrackd: all ${keyword} blocks share one list`,
+        );
+      } else if (values.length === 0) {
+        note(
+          block,
+          'check',
+          `leaves capture.filter.${key} empty, so raftwall does not filter by it`,
+        );
+      } else note(block, 'taken', `is in capture.filter.${key}${remark}`);
+    }
+    if (isInKernel && key === 'ignoreEndpoints' && values.length > 0)
+      note(last, 'check', dnatRemark);
   }
   return filter;
 }
 
-interface Choice {
-  readonly it: Statement;
-  readonly isAccept: boolean;
-  readonly items: readonly Statement[];
+const dnatRemark =
+  'with Filter From Kernelspace, conntrackd tests the destination before DNAT and raftwall the one after it. If flows are DNATed to one of these addresses, remove it from capture.filter.ignoreEndpoints';
+
+function accepts({ words }: Statement): boolean {
+  return /^accept$/i.test(words[0] ?? '');
 }
 
-function takeProtocols(
-  filter: Record<string, unknown>,
-  { it, isAccept, items }: Choice,
-  note: TakeNote,
-): void {
-  const named = items.flatMap((item) => {
-    const known = protocolNames[item.keyword.toLowerCase()];
-    if (known === undefined) {
-      note(item, 'check', 'put the number of this protocol into capture.filter.protocols');
-    }
-    return known ?? [];
+/** A spelling that conntrackd skips is resolved towards replicating the protocol. */
+function protocols({ isAccept, items }: Selection, note: TakeNote): Converted {
+  const lookUp = protocolLookup();
+  const key = isAccept ? 'protocols' : 'ignoreProtocols';
+  const values = items.flatMap((item) => {
+    const found = lookUp(item.keyword);
+    if (found?.isExact) return [found.value];
+    const isTaken = found !== null && isAccept;
+    const outcome = isTaken
+      ? `raftwall replicates it as ${found.value}`
+      : `to filter by it, add ${found?.value ?? 'its number'} to capture.filter.${key}`;
+    note(item, 'check', `is not in /etc/protocols, so conntrackd skips it; ${outcome}`);
+    return isTaken ? [found.value] : [];
   });
-  filter['protocols'] = isAccept
-    ? named
-    : protocolsDefault.filter((protocol) => !named.includes(protocol));
-  note(it, 'taken', 'is capture.filter.protocols');
+  return { key, values };
 }
 
-function takeStates(
-  filter: Record<string, unknown>,
-  { it, isAccept, items }: Choice,
-  note: TakeNote,
-): void {
-  const words = items.map(({ keyword }) => keyword.toLowerCase());
-  const named = words
-    .filter((text) => text !== 'for' && text !== 'tcp')
-    .map((text) => ({ closed: 'close', listen: 'syn_sent2' })[text] ?? text);
-  for (const [i, item] of items.entries()) {
-    const isKnown = tcpStates.includes(named[i] ?? '') || /^(for|tcp)$/i.test(item.keyword);
-    if (named[i] !== undefined && !isKnown) note(item, 'check', 'is no state of TCP');
-  }
-  const known = named.filter((text) => tcpStates.includes(text));
-  filter['tcpStates'] = isAccept ? known : tcpStates.filter((state) => !known.includes(state));
-  const text =
-    'is capture.filter.tcpStates: a flow is replicated from when it is in one of these states on';
-  note(it, 'taken', text);
+const tcpStates: readonly string[] = TCP_STATE_NAMES.filter((state) => state !== 'none');
+const stateAliases = new Map([
+  ['closed', 'close'],
+  ['listen', 'syn_sent2'],
+]);
+
+function states({ isAccept, items }: Selection, note: TakeNote): Converted {
+  const named = items.flatMap((item) => {
+    const word = item.keyword.toLowerCase();
+    const state = stateAliases.get(word) ?? word;
+    if (tcpStates.includes(state)) return [state];
+    if (word !== 'for' && word !== 'tcp') note(item, 'check', 'is left out: it is not a TCP state');
+    return [];
+  });
+  return {
+    key: 'tcpStates',
+    values: isAccept ? named : tcpStates.filter((state) => !named.includes(state)),
+    remark: ': a flow is replicated once it has reached one of these states',
+  };
 }
 
-function takeAddresses(filter: Record<string, unknown>, it: Statement, note: TakeNote): void {
-  const items = it.body ?? [];
-  filter['addresses'] = items.map(({ words }) => prefixOf(words[0] ?? ''));
-  note(it, 'taken', 'is capture.filter.addresses, which looks at both tuples, translated or not');
-}
-
-/**
- * conntrackd's users have to list their firewalls' own and virtual addresses; for raftwall a virtual address here would shut out every
- * flow that is translated to it, since it looks at both tuples.
- */
-function ignoreAddresses(
-  filter: Record<string, unknown>,
-  items: readonly Statement[],
-  { note, memberAddresses, virtualAddresses }: FilterContext,
-): void {
-  const ignored: string[] = [];
-  for (const item of items) {
-    const prefix = prefixOf(item.words[0] ?? '');
-    if (isDefault(prefix)) note(item, 'taken', 'is ignored by default');
-    else if (virtualAddresses.includes(hostOf(prefix))) {
-      note(item, 'none', 'a virtual address belongs into cluster.virtualAddresses alone');
-    } else if (memberAddresses.includes(hostOf(prefix))) {
-      note(item, 'none', "the members' own addresses are left alone always (rule K1)");
-    } else if (/\/(32|128)$/.test(prefix)) {
-      note(
-        item,
-        'check',
-        "left out: firewalls' own addresses need not be named (rule K1), and a virtual one would shut out every flow that is translated to it; if it is another machine's, add it to capture.filter.ignoreAddresses",
-      );
-    } else {
-      ignored.push(prefix);
-      note(item, 'taken', 'is in capture.filter.ignoreAddresses, which looks at both tuples');
-    }
-  }
-  if (ignored.length > 0) filter['ignoreAddresses'] = [...ignoredDefault, ...ignored];
-}
-
-function isDefault(prefix: string): boolean {
-  return prefix.startsWith('127.') || (ignoredDefault as readonly string[]).includes(prefix);
-}
-
-/** The address of a prefix that is one address alone; of others the prefix. */
-function hostOf(prefix: string): string {
-  return prefix.replace(/^([\d.]+)\/32$|^(.*)\/128$/, '$1$2');
-}
-
-/** Bits behind the prefix, which raftwalld refuses, conntrackd passes over. */
-function prefixOf(text: string): string {
-  return canonicalPrefix(text) ?? text;
+function addresses({ isAccept, items, virtualAddresses }: Selection, note: TakeNote): Converted {
+  const values = items.flatMap((item) => canonicalPrefix(addressOf(item, note) ?? '') ?? []);
+  if (isAccept) return { key: 'addresses', values, remark: ', which also matches NAT addresses' };
+  const hasVip = virtualAddresses.some((it) => values.includes(canonicalPrefix(it) ?? ''));
+  const remark = hasVip ? '; flows with NAT to a virtual IP in it are still replicated' : '';
+  return { key: 'ignoreEndpoints', values, remark };
 }

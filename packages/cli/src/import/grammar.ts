@@ -20,12 +20,14 @@ const word = (name: string, test: RegExp): WordRule => ({ name, test });
 const literal = (text: string): WordRule => word(text, new RegExp(`^${text}$`, 'i'));
 
 const number = word('a number', /^\d+$/);
-const signed = word('a number', /^-?\d+$/);
+const signed = word('a number', /^[+-]?\d+$/);
 const flag = word('on or off', /^(on|off|yes|no)$/i);
 const path = word('an absolute path', /^\/\S*$/);
 const name = word('a name', /^[a-z_][\w.:@-]*$/i);
-const ipv4 = word('an IPv4 address', /^\d{1,3}(\.\d{1,3}){3}(\/\d{1,2})?$/);
-const ipv6 = word('an IPv6 address', /^[0-9a-f:.]*:[0-9a-f:.]*(\/\d{1,3})?$/i);
+/** conntrackd takes anything of this shape, and skips an invalid address with a warning. */
+const addressShape = /^[0-9a-f:.]+(\/\d+)?$/i;
+const ipv4 = word('an IPv4 address', addressShape);
+const ipv6 = word('an IPv6 address', addressShape);
 const protocol = word('a protocol', /^[a-z][\w.+-]*$/i);
 const acceptOrIgnore = word('Accept or Ignore', /^(accept|ignore)$/i);
 
@@ -37,7 +39,7 @@ const statements = (rules: Readonly<Record<string, readonly Form[]>>): Body => (
 
 const log = {
   LogFile: [...one(flag), ...one(path)],
-  Syslog: [...one(flag), ...one(word('a facility', /^(daemon|local[0-7])$/i))],
+  Syslog: [...one(flag), ...one(word('a facility', name.test))],
 };
 
 const addresses = statements({ IPv4_address: one(ipv4), IPv6_address: one(ipv6) });
@@ -97,7 +99,7 @@ const multicast = statements({
   IPv4_address: one(ipv4),
   IPv6_address: one(ipv6),
   IPv4_interface: one(ipv4),
-  IPv6_interface: [...one(ipv6), ...one(ipv4)],
+  IPv6_interface: one(ipv6),
   Group: one(number),
 });
 
@@ -114,12 +116,12 @@ const link = (body: Body): readonly Form[] => [block(body, literal('Default')), 
 
 const sync = statements({
   Mode: [
-    block(statements({ ...queue, ...timers, ...caches }), literal('FTFW')),
+    block(statements({ ...queue, ...timers, ...caches }), word('FTFW', /^(ftfw|nack)$/i)),
     block(
       statements({ ...timers, ...caches, DisableInternalCache: one(flag) }),
       literal('NOTRACK'),
     ),
-    block(statements(alarm), literal('ALARM')),
+    block(statements(alarm), word('ALARM', /^(alarm|persistent)$/i)),
   ],
   ...alarm,
   Multicast: link(multicast),
@@ -135,23 +137,19 @@ const sync = statements({
   ],
 });
 
-const helper = statements({
-  Type: [
-    block(
-      statements({
-        QueueNum: one(number),
-        QueueLen: one(number),
-        Policy: [
-          block(statements({ ExpectMax: one(number), ExpectTimeout: one(number) }), name),
-          block(statements({ ExpectMax: one(number), ExpectTimeout: one(number) })),
-        ],
-      }),
-      name,
-      word('inet or inet6', /^inet6?$/i),
-      protocol,
-    ),
-  ],
-});
+const policy = statements({ ExpectMax: one(number), ExpectTimeout: one(number) });
+
+/** conntrackd takes these inside and outside of Type, and a Type inside of another. */
+const helperOptions: Record<string, readonly Form[]> = {
+  QueueNum: one(number),
+  QueueLen: one(number),
+  Policy: [block(policy, name), block(policy)],
+};
+const helperType = (body: Body): readonly Form[] => [
+  block(body, name, word('inet or inet6', /^inet6?$/i), protocol),
+];
+const inType = statements({ ...helperOptions, Type: helperType(statements(helperOptions)) });
+const helper = statements({ ...helperOptions, Setup: one(flag), Type: helperType(inType) });
 
 /** The whole of conntrackd.conf(5) of conntrack-tools 1.4.7, with the names of old that it still takes. */
 export const conntrackdGrammar: Body = statements({

@@ -45,9 +45,14 @@ export const withoutEquivalent: Readonly<Record<string, string>> = {
     'helpers in user space are no part of replication: keep a conntrackd with only this section for them. What helpers expect is replicated, wherever they run',
 };
 
-/** What the modes of conntrackd were, and what there is instead. */
+const ftfw = 'every change is in the log of a majority before it counts, for any number of members';
+const alarm = 'there is no mode of regular repetition: the log is always reliable';
+
+/** What the modes of conntrackd were, and what there is instead. `nack` and `persistent` are old names. */
 export const modeNotes: Readonly<Record<string, string>> = {
-  ftfw: 'every change is in the log of a majority before it counts, for any number of members',
+  ftfw,
+  nack: ftfw,
   notrack: 'there is no mode without acknowledgement: the log is always reliable',
-  alarm: 'there is no mode of regular repetition: the log is always reliable',
+  alarm,
+  persistent: alarm,
 };

@@ -10,8 +10,8 @@ export interface Statement extends Place {
   readonly body: readonly Statement[] | null;
 }
 
-/** Largest file in characters; real ones have a few thousand. */
-const TEXT_LENGTH_MAX = 1 << 20;
+/** Largest file in bytes; real ones have a few thousand. */
+export const FILE_BYTES_MAX = 1 << 20;
 
 /**
  * Reads a conntrackd.conf.
@@ -19,8 +19,8 @@ const TEXT_LENGTH_MAX = 1 << 20;
  * @throws {SyntaxFault} At the first word that does not fit.
  */
 export function parseConntrackd(text: string): readonly Statement[] {
-  if (text.length > TEXT_LENGTH_MAX) {
-    const problem = `the file is longer than ${TEXT_LENGTH_MAX} characters`;
+  if (text.length > FILE_BYTES_MAX) {
+    const problem = `the file is longer than ${FILE_BYTES_MAX} characters`;
     throw new SyntaxFault({ line: 1, column: 1 }, problem);
   }
   const parser = new Parser(tokensOf(text));

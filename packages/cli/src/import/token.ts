@@ -23,7 +23,22 @@ export class SyntaxFault extends Error {
   }
 }
 
-const pieces = /(?<blank>[ \t\r]+|#.*)|(?<brace>[{}])|"(?<quoted>[^"]*)"|(?<word>[^\s{}#"]+)/y;
+/** As in conntrackd, a word ends where its kind ends, with or without a blank after it. */
+const wordKinds = [
+  // A path may contain `#` and braces.
+  /\/(?:[^\s"{}]|\{[^\s"{}]*\})*/,
+  /[0-9a-f]{0,4}:[0-9a-f:.]*(?:\/\d+)?/,
+  /\d+(?:\.\d+){3}(?:\/\d+)?/,
+  /[+-]?\d+(?![\d.])/,
+  /[a-z_][\w.:@-]*/,
+  // Anything else, so that an error can name it.
+  /[^\s{}#"]+/,
+].map(({ source }) => source);
+
+const pieces = new RegExp(
+  `\\s+|#.*|(?<brace>[{}])|"(?<quoted>[^"]*)"|(?<word>${wordKinds.join('|')})`,
+  'isy',
+);
 
 /**
  * Splits the text of a conntrackd.conf: words are parted by blanks, line ends count for nothing but comments.

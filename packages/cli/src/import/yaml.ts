@@ -1,5 +1,6 @@
 import type { Conversion, VrrpHints } from './convert.ts';
 import { timingLine, vrrpLines } from './keepalived.ts';
+import type { Members } from './members.ts';
 import type { Note } from './note.ts';
 
 /** Stands where a person has to write something; `raftwalld --check` refuses it. */
@@ -9,15 +10,15 @@ const peerPort = 7650;
 
 /** The configuration with a comment wherever something is to be filled in, and what became of each statement behind it. */
 export function configText(conversion: Conversion, hints: VrrpHints): string {
-  const { memberAddresses, capture, kernel, notes } = conversion;
+  const { members, capture, kernel, notes } = conversion;
   const missing = 'which this file cannot tell';
   return `# Made from a conntrackd.conf. Replace every ${FILL_IN}, then: raftwalld --check --config FILE
 cluster:
   name: ${FILL_IN}  # equal on all members
-  members:  # at least three, of which one may be a witness; one address each on the link among them
-${[0, 1, 2].map((i) => memberLine(i, memberAddresses[i])).join('')}  virtualAddresses: ${list(hints.addressEntries ?? hints.virtualAddresses)}  # those of keepalived.conf
+  members:  # the same list on every member; at least three, of which one may be a witness; one address each on the link among them
+${memberLines(members)}  virtualAddresses: ${list(hints.addressEntries ?? hints.virtualAddresses)}  # those of keepalived.conf
 ${timingLine(hints)}node:
-  id: fw1  # on each member its own
+  id: ${members.ownId ?? FILL_IN}  # on each member its own
 peers:  # tls: { ca: FILE, cert: FILE, key: FILE } for each member, or insecure: true on a closed link
   tls: { ca: ${FILL_IN}, cert: ${FILL_IN}, key: ${FILL_IN} }
 vrrp:
@@ -26,9 +27,13 @@ vrrp:
 ${vrrpLines(hints)}${section('capture', capture)}${section('kernel', kernel)}${noteText(notes)}`;
 }
 
-function memberLine(index: number, host: string | undefined): string {
-  const address = host === undefined ? FILL_IN : endpoint(host);
-  return `    - { id: fw${index + 1}, address: ${JSON.stringify(address)} }\n`;
+function memberLines({ list: known }: Members): string {
+  const lines = Array.from({ length: Math.max(3, known.length) }, (_, index) => {
+    const member = known[index];
+    const address = member === undefined ? FILL_IN : endpoint(member.host);
+    return `    - { id: ${member?.id ?? `fw${index + 1}`}, address: ${JSON.stringify(address)} }\n`;
+  });
+  return lines.join('');
 }
 
 function endpoint(host: string): string {

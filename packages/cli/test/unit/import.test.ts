@@ -24,6 +24,7 @@ function filledIn(text: string): string {
   return text
     .replace(/^ {2}tls: .*$/m, '  insecure: true')
     .replaceAll('"FILL-IN"', () => `"10.77.0.1:${port++}"`)
+    .replace('  id: FILL-IN', '  id: fw3')
     .replaceAll('[FILL-IN]', '["192.168.0.100"]')
     .replaceAll('FILL-IN', 'edge');
 }
@@ -80,8 +81,8 @@ describe('grammar of conntrackd.conf', () => {
     ],
     ['Sync { Mode FTFW }', 'line 1, column 18: Mode wants {, found }'],
     [
-      'Sync { UDP { IPv4_address fd00::1 } }',
-      'line 1, column 27: IPv4_address wants an IPv4 address, found fd00::1',
+      'Sync { UDP { IPv4_address fw1.example } }',
+      'line 1, column 27: IPv4_address wants an IPv4 address, found fw1.example',
     ],
     [
       'General {',
@@ -123,8 +124,8 @@ describe('import', () => {
     expect(() => parseConfig(text)).toThrow(/cluster\.members\[2\]\.address: is "FILL-IN"/);
     const { config } = parseConfig(filledIn(text));
     expect(config.cluster.members.slice(0, 2).map(({ address }) => address.text)).toEqual([
-      '172.16.0.1:7650',
-      '172.16.0.2:7650',
+      '172.16.1.1:7650',
+      '172.16.1.2:7650',
     ]);
     expect(config.cluster.virtualAddresses).toEqual(hints.virtualAddresses);
     expect(config.vrrp?.groups[0]?.instance).toEqual({ kind: 'GROUP', name: 'G1' });
@@ -132,10 +133,10 @@ describe('import', () => {
       eventBufferBytes: 134_217_728,
       tcpWindowTracking: 'strict',
     });
-    const { protocols, tcpStates, ignoreAddresses } = config.capture.filter;
+    const { protocols, tcpStates, ignoreAddresses, ignoreEndpoints } = config.capture.filter;
     expect(protocols).toEqual([6, 132, 33, 17, 1, 58, 50]);
     expect(tcpStates).toEqual([3, 8, 7, 5]);
-    expect(ignoreAddresses.slice(-2)).toEqual(['10.9.0.0/16', 'fd00:1::/64']);
+    expect(ignoreEndpoints.slice(-2)).toEqual(['10.9.0.0/16', 'fd00:1::/64']);
     expect(ignoreAddresses).toContain('127.0.0.0/8');
   });
 
@@ -164,16 +165,14 @@ describe('import', () => {
     expect(saying(/^Helper/)[0]?.text).toMatch(/helpers in user space are no part/);
   });
 
-  it('does not shut out what is translated to a virtual address', () => {
-    const { capture, notes } = converted(full);
-    expect(JSON.stringify(capture)).not.toContain('192.168.0.100');
-    const of = (address: string) => notes.find(({ statement }) => statement.endsWith(address));
-    expect(of('192.168.0.100')).toMatchObject({ verdict: 'none' });
-    expect(of('172.16.0.1')).toBeDefined();
-    expect(of('198.51.100.7')).toMatchObject({
-      verdict: 'check',
-      text: /translated to it/ as never,
+  it('ignores endpoints, so that flows with NAT to a virtual IP are still replicated', () => {
+    const { capture, notes } = inFilter(
+      'Address Ignore { IPv4_address 192.168.1.96/28 IPv4_address 192.168.0.100 }',
+    );
+    expect(capture).toEqual({
+      filter: { ignoreEndpoints: ['192.168.1.96/28', '192.168.0.100/32'] },
     });
+    expect(notes).toMatchObject([{ text: expect.stringContaining('still replicated') }]);
   });
 
   it('turns what is ignored into what is left', () => {
@@ -182,7 +181,7 @@ describe('import', () => {
     );
     expect(capture).toEqual({
       filter: {
-        protocols: ['tcp', 'icmpv6', 'sctp', 'dccp', 'gre'],
+        ignoreProtocols: ['udp', 'icmp'],
         tcpStates: [
           ...[
             'syn_recv',
@@ -198,6 +197,79 @@ describe('import', () => {
     });
     const { capture: only } = inFilter('Address Accept { IPv4_address 10.1.2.3/8 }');
     expect(only).toEqual({ filter: { addresses: ['10.0.0.0/8'] } });
+  });
+
+  it.each([
+    ['Protocol Accept { TCP } Protocol Accept { UDP TCP }', { protocols: ['tcp', 'udp'] }],
+    ['Protocol Accept { TCP } } Filter { Protocol Accept { l2tp } ', { protocols: ['tcp', 115] }],
+    ['Protocol Accept { TCP } Protocol Ignore { UDP }', { ignoreProtocols: ['tcp', 'udp'] }],
+    ['Protocol Ignore { UDP Icmp }', { ignoreProtocols: ['udp'] }],
+    [
+      'State Accept { ESTABLISHED for TCP } State Accept { CLOSED for TCP LAST_ACK for TCP }',
+      { tcpStates: ['established', 'close', 'last_ack'] },
+    ],
+    [
+      'Address Ignore { IPv4_address 010.0.0.1 } Address Ignore { IPv6_address FD00::5/64 }',
+      { ignoreEndpoints: ['8.0.0.1/32', 'fd00::/64'] },
+    ],
+    ['Protocol Accept { } Address Ignore { IPv4_address 10.0.0.300 }', undefined],
+  ])('filters: %s', (text, filter) => {
+    expect(inFilter(text).capture['filter']).toEqual(filter);
+  });
+
+  it.each([
+    ['Protocol Accept { TCP } Protocol Ignore { UDP }', 'Protocol Accept { … }'],
+    ['Protocol Accept { }', 'Protocol Accept { … }'],
+    ['Protocol Ignore { UDP Icmp }', 'Icmp'],
+    ['State Accept { ESTABLISHED for TCP OPEN for TCP }', 'OPEN'],
+    ['Address Ignore { IPv4_address 10.0.0.1 IPv4_address ::1 }', 'IPv4_address ::1'],
+    ['Address Ignore { IPv4_address 010.0.0.1 }', 'IPv4_address 010.0.0.1'],
+    [
+      '} Filter From Kernelspace { Address Ignore { IPv4_address 10.0.0.1 }',
+      'Address Ignore { … }',
+    ],
+  ])('asks the operator to check: %s', (text, statement) => {
+    const checks = inFilter(text).notes.filter(({ verdict }) => verdict === 'check');
+    expect(checks.map((it) => it.statement)).toEqual([statement]);
+  });
+
+  const udp = (own: string, peer: string, more = ''): string => {
+    const family = own.includes(':') ? 'IPv6' : 'IPv4';
+    return `UDP ${more} { ${family}_address ${own} ${family}_Destination_Address ${peer} Interface eth2 }`;
+  };
+
+  it.each([
+    [udp('10.0.0.9', '10.0.0.10'), udp('10.0.0.10', '10.0.0.9'), ['10.0.0.9', '10.0.0.10']],
+    [udp('fe80::1', 'FE80::2'), udp('fe80:0::2', 'fe80::1'), ['fe80::1%eth2', 'fe80::2%eth2']],
+    [
+      udp('10.0.0.1', '10.0.0.2') + udp('10.1.0.1', '10.1.0.2'),
+      udp('10.1.0.2', '10.1.0.1') + udp('10.0.0.2', '10.0.0.1'),
+      ['10.0.0.1', '10.0.0.2'],
+    ],
+    [
+      udp('10.0.0.1', '10.0.0.2') + udp('10.1.0.1', '10.1.0.2', 'Default'),
+      udp('10.0.0.2', '10.0.0.1') + udp('10.1.0.2', '10.1.0.1', 'Default'),
+      ['10.1.0.1', '10.1.0.2'],
+    ],
+    [
+      udp('10.0.0.1', '10.0.0.3') + udp('10.0.0.1', '10.0.0.2'),
+      udp('10.0.0.2', '10.0.0.1') + udp('10.0.0.2', '10.0.0.3'),
+      ['10.0.0.1', '10.0.0.2', '10.0.0.3'],
+    ],
+  ])('gives two firewalls the same members and each its own id: %s', (first, second, hosts) => {
+    const list = hosts.map((host, index) => ({ id: `fw${index + 1}`, host }));
+    expect(converted(`Sync { ${first} }`).members).toEqual({ list, ownId: 'fw1' });
+    expect(converted(`Sync { ${second} }`).members).toEqual({ list, ownId: 'fw2' });
+  });
+
+  it('derives the id from the address where a file does not name the others', () => {
+    const { members } = converted(
+      'Sync { Multicast { IPv4_address 225.0.0.50 IPv4_interface 10.0.0.2 } }',
+    );
+    expect(members).toEqual({
+      list: [{ id: 'fw-10-0-0-2', host: '10.0.0.2' }],
+      ownId: 'fw-10-0-0-2',
+    });
   });
 
   it('says what it cannot know: a protocol without a name here', () => {
