@@ -16,7 +16,10 @@ export function createVerbProgram(): Command {
     .option('-f [cache]', 'changes nothing and says so: internal or external')
     .option('-t', 'changes nothing and says so')
     .option('-F [table]', 'end every flow, on the active node and with --yes; elsewhere as -c')
-    .option('-s [topic]', 'statistics: ct, network, cache, runtime, link, queue or expect')
+    .option(
+      '-s [topic]',
+      'statistics: ct, network, cache, runtime, link, queue, rsqueue, process or expect',
+    )
     .option('-k', 'have the daemon hand over and end; returns when it is gone')
     .option('--yes', 'with -F on the active node')
     .option('-C <file>', "conntrackd's configuration, which counts for nothing here")

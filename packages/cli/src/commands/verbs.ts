@@ -1,13 +1,15 @@
 import type { CommandContext, Run } from '../context.ts';
 import { CommandError } from '../errors.ts';
 import { EXIT } from '../exit-codes.ts';
+import { CONNTRACKD_TOPICS } from '../output/conntrackd-statistics.ts';
 import { flowLine } from '../output/flow-line.ts';
 import { expectationXml, flowXml } from '../output/flow-xml.ts';
-import { STATISTICS, statisticsText } from '../output/statistics.ts';
+import type { Statistics } from '../output/statistics.ts';
 import { jsonText } from '../output/table.ts';
 import { printExpectations } from './expectations.ts';
 import { printFlows } from './flows.ts';
 import { shutDown } from './shutdown.ts';
+import { showStatistics } from './statistics.ts';
 
 /** conntrackd's verbs as the command line gives them: `true` for one without its optional parameter. */
 export interface VerbOptions {
@@ -127,16 +129,13 @@ function flush(table: string, isSure: boolean): Run {
   };
 }
 
+/** As in conntrackd, a topic may be abbreviated, and `multicast` is the old name of `link`. */
 function statistics(parameter: string): Run {
-  // What sosreport asks of conntrackd has its counterpart in the queues.
-  const name = parameter === 'rsqueue' ? 'queue' : parameter === 'exp' ? 'expect' : parameter;
-  const topic = STATISTICS.find((known) => known === (name === '' ? 'ct' : name));
-  if (topic === undefined) throw unknownParameter('s', parameter, STATISTICS);
-  return async ({ client, terminal, json }) => {
-    const status = await client.status();
-    await terminal.out(json ? jsonText(status) : statisticsText(status, topic));
-    return EXIT.done;
-  };
+  const topics = Object.keys(CONNTRACKD_TOPICS) as Statistics[];
+  const name = parameter === 'multicast' ? 'link' : parameter || 'ct';
+  const topic = topics.find((known) => known.startsWith(name));
+  if (topic === undefined) throw unknownParameter('s', parameter, topics);
+  return showStatistics(topic);
 }
 
 function nothing(why: string): Run {

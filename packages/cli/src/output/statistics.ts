@@ -1,13 +1,12 @@
 import type { NodeStatus } from '@raftwall/admin-api/client';
+import type { CONNTRACKD_TOPICS } from './conntrackd-statistics.ts';
 
-/** What `-s` takes; `ct` is the default, as in conntrackd. */
-export const STATISTICS = ['ct', 'network', 'cache', 'runtime', 'link', 'queue', 'expect'] as const;
-
-export type Statistics = (typeof STATISTICS)[number];
+/** A topic of `-s`. */
+export type Statistics = keyof typeof CONNTRACKD_TOPICS;
 
 type Lines = readonly (readonly [string, string | number])[];
 
-/** Statistics in conntrackd's manner: a heading, then indented `name:` and value. */
+/** raftwall's own sections of a topic: a heading, then indented `name:` and value. */
 export function statisticsText(status: NodeStatus, topic: Statistics): string {
   const sections = SECTIONS[topic](status);
   return sections.map(([heading, lines]) => `${heading}:\n${linesText(lines)}\n`).join('');
@@ -56,6 +55,8 @@ const SECTIONS: Readonly<Record<Statistics, (status: NodeStatus) => Sections>> =
       ],
     ],
   ],
+  rsqueue: (status) => SECTIONS.queue(status),
+  process: () => [],
   expect: ({ expectations }) => [
     ['replicated table', [['current active expectations', expectations]]],
   ],

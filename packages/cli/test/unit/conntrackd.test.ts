@@ -55,8 +55,8 @@ function run(...args: string[]): Promise<Ended> {
   return start(WRAPPER, args);
 }
 
-function start(program: string, args: readonly string[]): Promise<Ended> {
-  const child = spawn(program, args, { cwd: '/', env: { ...process.env, RAFTWALL, RAFTWALLD } });
+function start(program: string, args: readonly string[], cwd = '/'): Promise<Ended> {
+  const child = spawn(program, args, { cwd, env: { ...process.env, RAFTWALL, RAFTWALLD } });
   let stdout = '';
   let stderr = '';
   child.stdout.on('data', (chunk) => {
@@ -185,6 +185,20 @@ describe('the command line', () => {
     ]) {
       expect({ topic, ...(await conntrackd('-s', topic)) }).toMatchObject({ topic, code: 0 });
     }
+  });
+
+  it('takes a relative path after -C, and an abbreviated topic', async () => {
+    for (const file of ['conntrackd.conf', './conntrackd.conf']) {
+      const { code, stdout } = await start(WRAPPER, ['-C', file, '-s', 'run'], directory);
+      expect(code).toBe(0);
+      expect(stdout).toMatch(/^daemon uptime: \d+ min\n/);
+    }
+  });
+
+  it('-s shows a reachable member as a connected link', async () => {
+    expect((await conntrackd('-s')).stdout).toMatch(
+      /^TCP traffic .* server=connected client=connected:$/m,
+    );
   });
 
   it('unknown parameters fail with 1, unknown options help and exit 0', async () => {

@@ -546,7 +546,7 @@ describe("conntrackd's verbs", () => {
   });
 
   it('-s prints statistics of every topic', async () => {
-    expect((await raftwall('-s')).stdout).toBe(
+    expect((await raftwall('-s')).stdout).toContain(
       `replicated table:
 	current active flows:        2
 	limit:                       1048576
