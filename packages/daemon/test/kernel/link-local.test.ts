@@ -45,7 +45,7 @@ function start(n: number, members: readonly string[], isJoining = false): AdminC
   writeFileSync(file, JSON.stringify(config));
   const args = ['netns', 'exec', namespace.name, RAFTWALLD, '--config', file];
   daemons.push(spawn('ip', args, { stdio: 'ignore' }));
-  return new AdminClient(new NodeTransport({ socket }));
+  return new AdminClient(new NodeTransport({ socketPath: socket }));
 }
 
 it('members with link-local addresses form a quorum and add a member, whatever their interfaces are called', async () => {
