@@ -30,6 +30,7 @@ LONG=(
   "lab            $VITEST --project lab"
   "load           $VITEST --project load"
   "failover       $VITEST --project failover"
+  "sites          $VITEST --project sites"
   "soak           $VITEST --project soak"
   "release        $VITEST --project release"
   "walk           $VITEST --project walk"

@@ -25,10 +25,7 @@ export function keepalivedFile(
   const { vrrp, cluster, node } = config;
   if (vrrp === null) throw new KeepalivedConfigError('the configuration has no section vrrp');
   const index = cluster.members.findIndex(({ id }) => id === node.id) + 1;
-  const placements = cluster.virtualAddresses.map((address) => {
-    return { address, prefixLength: null, device: null };
-  });
-  const placed = placeAddresses(placements, interfaces);
+  const placed = placeAddresses(cluster.virtualAddressPlacements, interfaces);
   const text = keepalivedConfig({
     ...{ mode: vrrp.mode, fifo: vrrp.fifo, fifoUser, firstRouterId },
     advertIntervalMs: vrrp.advertIntervalMs ?? advertIntervalMsDefault,

@@ -34,9 +34,8 @@ export async function joinVrrp(
   );
   fifo.on('error', (error) => logger.error({ err: error }, 'the notify FIFO is gone'));
   await fifo.start();
-  const groups = new Map(
-    vrrp.groups.map((group) => [group.name, joinGroup(group, vrrp, { fifo, addresses, logger })]),
-  );
+  const host = { fifo, addresses, logger, placements: config.cluster.virtualAddressPlacements };
+  const groups = new Map(vrrp.groups.map((group) => [group.name, joinGroup(group, vrrp, host)]));
   return {
     portsOf: (name) => {
       const group = groups.get(name);
@@ -54,11 +53,16 @@ export async function joinVrrp(
 function joinGroup(
   group: TrafficGroupOptions,
   { mode, groups }: VrrpOptions,
-  host: { readonly fifo: VrrpFifo; readonly addresses: LocalAddresses; readonly logger: Logger },
+  host: {
+    readonly fifo: VrrpFifo;
+    readonly addresses: LocalAddresses;
+    readonly placements: DaemonConfig['cluster']['virtualAddressPlacements'];
+    readonly logger: Logger;
+  },
 ): JoinedGroup {
   const { virtualAddresses } = group;
   const { fifo: lines, addresses, logger } = host;
-  const vips = virtualAddresses.map((address) => ({ address, device: null }));
+  const vips = host.placements.filter(({ address }) => virtualAddresses.includes(address));
   const instance = vrrpName(group, groups.length === 1);
   const follower = new VrrpFollower(
     { instance, virtualAddresses },

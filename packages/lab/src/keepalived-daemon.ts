@@ -24,6 +24,8 @@ export interface KeepalivedOptions {
   readonly notifies: boolean;
   /** Whether it looks for raftwalld's sign of life (rule V3). */
   readonly checksLiveness: boolean;
+  /** Gives the text of keepalived.conf. Default: that of the test case. */
+  readonly config?: () => string;
 }
 
 const ADVERT_INTERVAL_MS = 300;
@@ -38,6 +40,8 @@ export class KeepalivedDaemon {
   #process: ManagedProcess | null = null;
   #states = new Map<string, VrrpWord>();
   #reloads = 0;
+  /** Instances in its sync group. */
+  #instances = 0;
 
   constructor(options: KeepalivedOptions) {
     this.#options = options;
@@ -52,8 +56,7 @@ export class KeepalivedDaemon {
     const { runDirectory, stateDirectory } = this.#options;
     mkdirSync(runDirectory, { recursive: true });
     mkdirSync(stateDirectory, { recursive: true });
-    const configFile = join(runDirectory, 'keepalived.conf');
-    writeFileSync(configFile, configOf(this.#options, priority));
+    const configFile = this.configure(priority);
     this.#states = new Map();
     const pidFiles = ['keepalived.pid', 'vrrp.pid'].map((name) => join(runDirectory, name));
     // A machine that was without power has an empty /run; the numbers in old files may be anybody's by now.
@@ -72,6 +75,16 @@ export class KeepalivedDaemon {
     });
   }
 
+  /** Writes the configuration, for the next start or reload. @returns the file */
+  configure(priority?: number): string {
+    const { runDirectory, config, secondPriority } = this.#options;
+    const file = join(runDirectory, 'keepalived.conf');
+    const text = config?.() ?? configOf(this.#options, priority);
+    writeFileSync(file, text);
+    this.#instances = text.split(/^vrrp_instance /m).length - (secondPriority === null ? 1 : 2);
+    return file;
+  }
+
   /** What the instance with the second pair has said last. */
   get secondState(): VrrpWord | null {
     return this.#states.get(SECOND) ?? null;
@@ -79,7 +92,7 @@ export class KeepalivedDaemon {
 
   /** Waits until all instances of its sync group have said that they are in `state`. */
   async waitForState(state: VrrpWord): Promise<void> {
-    const count = this.#options.ipv6 ? 4 : 2;
+    const count = this.#instances;
     await waitFor(
       `keepalived in ${this.#options.runDirectory} becomes ${state}`,
       () => {

@@ -52,6 +52,8 @@ export interface RaftwallOptions {
   readonly kernel: object;
   /** What its section `node` has beside the id and the directory. */
   readonly node: object;
+  /** Keys that replace those of its section `cluster`. */
+  readonly cluster?: object;
   /** What its section `api` has beside the socket. */
   readonly api?: object;
 }
@@ -255,6 +257,7 @@ function raftwallConfig(options: RaftwallOptions, socket: string): object {
       members,
       timing: options.timing,
       virtualAddresses: allVirtualAddresses(options),
+      ...options.cluster,
     },
     node: {
       id: `fw${options.index}`,

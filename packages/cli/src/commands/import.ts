@@ -1,4 +1,3 @@
-import { readFile } from 'node:fs/promises';
 import { readTextFile } from '@raftwall/daemon/config';
 import type { Run } from '../context.ts';
 import { CommandError } from '../errors.ts';
@@ -46,16 +45,5 @@ async function conversionOf(file: string, hints: VrrpHints): Promise<Conversion>
     if (!(cause instanceof SyntaxFault)) throw cause;
     const next = 'Mend the file there, and ask again.';
     throw new CommandError(`${file}: ${cause.message}`, next, { cause });
-  }
-}
-
-async function readText(file: string): Promise<string> {
-  try {
-    return await readFile(file, 'utf8');
-  } catch (cause) {
-    const reason = cause instanceof Error ? cause.message : String(cause);
-    throw new CommandError(`A file could not be read: ${reason}`, NEXT, {
-      cause,
-    });
   }
 }

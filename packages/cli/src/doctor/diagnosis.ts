@@ -1,5 +1,6 @@
 import {
   type AdminClient,
+  type NodeStatus,
   RefusedError,
   type SurveyReport,
   UnreachableError,
@@ -8,6 +9,7 @@ import { ConfigError, formatFault, type LoadedConfig, parseConfig } from '@raftw
 import { readKeepalivedConf } from '../keepalived/conf.ts';
 import { KeepalivedConfError } from '../keepalived/remarks.ts';
 import { certificateChecks } from './certificate-checks.ts';
+import { coverageChecks } from './coverage-checks.ts';
 import { error, type Finding, ok, warning } from './finding.ts';
 import type { Host } from './host.ts';
 import { keepalivedChecks } from './keepalived-checks.ts';
@@ -40,11 +42,12 @@ export async function diagnose(
   const { loaded, findings } = await readConfig(options.configFile, host);
   const config = loaded?.config ?? null;
   const isWitness = config?.node.witness === true;
+  const daemon = await daemonChecks(clientFor(config));
   return [
     ...findings,
     ...(config === null ? [] : await certificateChecks(host, config)),
-    ...(isWitness ? [] : await machineChecks(options, host, config)),
-    ...(await daemonChecks(clientFor(config))),
+    ...(isWitness ? [] : await machineChecks(options, host, config, daemon.status)),
+    ...daemon.findings,
   ];
 }
 
@@ -93,11 +96,15 @@ async function machineChecks(
   options: DiagnosisOptions,
   host: Host,
   config: LoadedConfig['config'] | null,
+  status: NodeStatus | null,
 ): Promise<Finding[]> {
+  const vrrp = config === null ? null : await vrrpChecks(options, host, config);
+  const others = status?.members.filter(({ id }) => id !== status.node) ?? [];
+  const elsewhere = [...(vrrp?.vips ?? []), ...others.flatMap(({ addresses = [] }) => addresses)];
   return [
     ...(await kernelChecks(host, config)),
-    ...(await rulesetChecks(host, config?.cluster.virtualAddresses ?? null)),
-    ...(config === null ? [] : await vrrpChecks(options, host, config)),
+    ...(await rulesetChecks(host, config && { config, elsewhere })),
+    ...(vrrp?.findings ?? []),
   ];
 }
 
@@ -105,14 +112,16 @@ async function vrrpChecks(
   { keepalivedFile, keepalivedId }: DiagnosisOptions,
   host: Host,
   config: LoadedConfig['config'],
-): Promise<Finding[]> {
-  if (config.vrrp === null) return [];
+): Promise<{ readonly findings: readonly Finding[]; readonly vips: readonly string[] }> {
+  if (config.vrrp === null) return { findings: [], vips: [] };
   try {
     const conf = readKeepalivedConf(keepalivedFile, keepalivedId);
-    return [
+    const findings = [
       ...keepalivedChecks(conf, config),
       ...(await keepalivedUserChecks(conf, config.vrrp, host)),
     ];
+    const vips = conf.instances.flatMap(({ addresses }) => addresses.map(({ address }) => address));
+    return { findings, vips };
   } catch (cause) {
     if (!(cause instanceof KeepalivedConfError)) throw cause;
     const trouble = {
@@ -120,19 +129,25 @@ async function vrrpChecks(
       meaning: 'whether keepalived and raftwalld fit together is not known',
       remedy: 'fix the file, or name another with --keepalived; run doctor as root',
     };
-    return [error('keepalived.file', trouble)];
+    return { findings: [error('keepalived.file', trouble)], vips: [] };
   }
 }
 
-async function daemonChecks(client: AdminClient): Promise<Finding[]> {
+async function daemonChecks(
+  client: AdminClient,
+): Promise<{ readonly findings: readonly Finding[]; readonly status: NodeStatus | null }> {
   try {
+    // A survey makes the active nodes count their flows again, so the status is read after it.
+    const report = (await client.status()).quorum ? await survey(client) : null;
     const status = await client.status();
     const witnesses = new Set(status.members.filter((it) => it.witness).map(({ id }) => id));
-    return [
+    const findings = [
       ok('daemon.reachable', `raftwalld of ${status.node} answers (version ${status.version})`),
       ...statusChecks(status),
-      ...surveyFindings(status.quorum ? await survey(client) : null, witnesses),
+      ...coverageChecks(status),
+      ...surveyFindings(report, witnesses),
     ];
+    return { findings, status };
   } catch (cause) {
     if (!(cause instanceof UnreachableError)) throw cause;
     const trouble = {
@@ -140,7 +155,7 @@ async function daemonChecks(client: AdminClient): Promise<Finding[]> {
       meaning: 'raftwalld does not run or is not reached: only this machine was looked at',
       remedy: 'systemctl start raftwalld, or name its socket with --socket',
     };
-    return [error('daemon.reachable', trouble)];
+    return { findings: [error('daemon.reachable', trouble)], status: null };
   }
 }
 

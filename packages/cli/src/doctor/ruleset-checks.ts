@@ -1,6 +1,6 @@
-import { canonicalIp } from '@raftwall/daemon/config';
 import { error, type Finding, ok, orOk, warning } from './finding.ts';
 import type { Host } from './host.ts';
+import { type NatContext, natChecks } from './nat-checks.ts';
 
 /** A kind of rule that replication cannot follow. */
 interface Unmovable {
@@ -98,12 +98,9 @@ async function rulesetText(host: Host): Promise<string | null> {
 /**
  * The rules of this machine: whether they track at all, and what in them cannot be moved to another (the N list of the rules).
  *
- * @param virtualAddresses null: they are not known, and so it is not known which addresses stay.
+ * @param nat null: the configuration cannot be read, so it is not known which addresses move.
  */
-export async function rulesetChecks(
-  host: Host,
-  virtualAddresses: readonly string[] | null,
-): Promise<Finding[]> {
+export async function rulesetChecks(host: Host, nat: NatContext | null): Promise<Finding[]> {
   const text = await rulesetText(host);
   if (text === null) {
     const trouble = {
@@ -127,7 +124,7 @@ export async function rulesetChecks(
     trackingCheck(text),
     ...orOk(
       'ruleset.movable',
-      [...troubles, ...ownSources(text, host, virtualAddresses)],
+      [...troubles, ...(nat === null ? [] : natChecks(text, host, nat))],
       'nothing in the rules stays behind at a takeover',
     ),
     ...helperCheck(text),
@@ -143,33 +140,6 @@ function trackingCheck(text: string): Finding {
     meaning: 'the kernel of this network namespace tracks nothing, so there are no flows',
     remedy: 'load the rules (nft -f, iptables-restore); see deploy/firewall',
   });
-}
-
-/** Source translation to an address that stays here when the traffic moves. */
-function ownSources(
-  text: string,
-  host: Host,
-  virtualAddresses: readonly string[] | null,
-): Finding[] {
-  if (virtualAddresses === null) return [];
-  const own = new Set(host.addresses().map((address) => canonicalIp(address) ?? address));
-  for (const address of virtualAddresses) own.delete(address);
-  const targets = text.matchAll(/(?:-j SNAT --to-source |\bsnat (?:ip6? )?to )\[?([\da-f.:]+)/gi);
-  const found = new Set(
-    Array.from(targets, ([, address = '']) => {
-      const plain = canonicalIp(address) ?? canonicalIp(address.replace(/:\d+$/, ''));
-      return plain ?? address;
-    }),
-  );
-  return [...found]
-    .filter((address) => own.has(address))
-    .map((address) =>
-      warning('ruleset.snat-own', {
-        found: `flows are translated to ${address}, an address of this firewall alone`,
-        meaning: 'such flows stay on this firewall (rule K1) and break when the traffic moves',
-        remedy: 'translate to a virtual address, and name that in cluster.virtualAddresses',
-      }),
-    );
 }
 
 function helperCheck(text: string): Finding[] {

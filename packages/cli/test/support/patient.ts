@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { AdminClient, SurveyReport } from '@raftwall/admin-api/client';
-import { sampleStatus } from '../../../admin-api/test/fixtures/fake-node.ts';
+import { sampleCoverage, sampleStatus } from '../../../admin-api/test/fixtures/fake-node.ts';
 import { diagnose } from '../../src/doctor/diagnosis.ts';
 import type { Finding } from '../../src/doctor/finding.ts';
 import type { Host } from '../../src/doctor/host.ts';
@@ -114,7 +114,8 @@ function clientOf({ status = {}, survey = {} }: Patient): AdminClient {
   const client: Pick<AdminClient, 'status' | 'survey'> = {
     status: async () => {
       if (status instanceof Error) throw status;
-      return sampleStatus({ members: allReachable, ...status });
+      const coverage = sampleCoverage({ share: 1, replicated: 40, classes: [] });
+      return sampleStatus({ members: allReachable, coverage, ...status });
     },
     survey: async () => {
       if (survey instanceof Error) throw survey;

@@ -1,6 +1,6 @@
 import { RefusedError, type SurveyReport, UnreachableError } from '@raftwall/admin-api/client';
 import { describe, expect, it, vi } from 'vitest';
-import { sampleStatus } from '../../../admin-api/test/fixtures/fake-node.ts';
+import { sampleCoverage, sampleStatus } from '../../../admin-api/test/fixtures/fake-node.ts';
 import { findingsText } from '../../src/output/findings-text.ts';
 import { allReachable, examine, goodRules, member, type Patient } from '../support/patient.ts';
 
@@ -118,6 +118,41 @@ describe('doctor', () => {
       /translated to 192\.168\.1\.11,/,
     ],
     ['snat of nft', nft('\t\tsnat ip6 to fd00:0::11'), ['warning ruleset.snat-own']],
+    [
+      'nothing about SNAT to an address that another firewall has too',
+      {
+        ...rules('-A POSTROUTING -j SNAT --to-source 192.168.1.11'),
+        status: { members: allReachable.map((it) => ({ ...it, addresses: ['192.168.1.11'] })) },
+      },
+      [],
+    ],
+    [
+      'an ignored prefix that contains a VIP',
+      { config: edit('destroyHoldMs: 1000', 'filter: { ignoreAddresses: [192.168.1.96/28] }') },
+      ['warning config.warning', 'warning ruleset.nat-ignored'],
+      /192\.168\.1\.96\/28, which contains the virtual IP 192\.168\.1\.100/,
+    ],
+    [
+      'an ignored prefix that contains a DNAT address',
+      {
+        ...nft('ip daddr 203.0.113.8 tcp dport 80 dnat ip to 192.168.1.3'),
+        config: edit('destroyHoldMs: 1000', 'filter: { ignoreAddresses: [203.0.113.0/24] }'),
+      },
+      ['warning ruleset.nat-ignored'],
+      /NAT address 203\.0\.113\.8 /,
+    ],
+    [
+      'flows that are not replicated',
+      { status: { coverage: sampleCoverage() } },
+      ['error coverage.flows'],
+      /10 tcp flows are not replicated, for example: tcp .* sport=40000 /,
+    ],
+    [
+      'no ready standby',
+      { status: { coverage: sampleCoverage({ hasStandby: false, classes: [] }) } },
+      ['warning coverage.standby'],
+    ],
+    ['unknown coverage', { status: { coverage: null } }, ['warning coverage.flows']],
     ['no rules', { iptables: '' }, ['error ruleset.tracking']],
     ['no tools', { iptables: null, nft: null }, ['warning ruleset.read']],
 
@@ -130,9 +165,9 @@ describe('doctor', () => {
       /192\.168\.1\.100 is in cluster\.virtualAddresses/,
     ],
     [
-      'an address that raftwall lacks',
+      'nothing about SNAT to a VIP that only keepalived.conf lists',
       { config: edit(', "192.168.1.100"', '') },
-      ['warning ruleset.snat-own'],
+      [],
     ],
     [
       'nothing about one more VIP in keepalived.conf',

@@ -9,6 +9,7 @@ import { AdminApi, NodeRegistry } from '@raftwall/admin-api';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
 import {
   FakeNode,
+  sampleCoverage,
   sampleExpectation,
   sampleFlow,
   sampleStatus,
@@ -752,4 +753,61 @@ it('pki makes an authority and certificates without a daemon', async () => {
     stderr: expect.stringContaining('fw1.pem exists\nMove it away'),
   });
   expect(await raftwall('pki', 'issue', pki, 'fw2', '--days', 'x')).toMatchObject({ code: 2 });
+});
+
+describe('coverage', () => {
+  it('status gives the share, and verify the classes with an example and the remedy', async () => {
+    node.current = sampleStatus({ coverage: sampleCoverage() });
+    node.report = { ...node.report, coverage: sampleCoverage() };
+    const share =
+      '75 % of flows would survive a failover (30 of 40 forwarded flows are replicated)';
+    expect((await raftwall('status')).stdout).toContain(`coverage  ${share}`);
+    expect(JSON.parse((await raftwall('status', '--json')).stdout).coverage).toEqual(
+      sampleCoverage(),
+    );
+    expect((await raftwall('verify')).stdout).toContain(
+      [
+        share,
+        '10 tcp flows are not replicated. It has NAT to 192.168.1.11.',
+        `  example: ${flowLine(sampleFlow())}`,
+        '  remedy:  Use a virtual IP.',
+      ].join('\n'),
+    );
+  });
+
+  it('explain passes the filters of flows on, and prints the verdict on each flow', async () => {
+    const [flow, none] = [sampleFlow(), { reason: null, cause: null, remedy: null }];
+    const lost = { reason: 'protocol', cause: 'The cause.', remedy: 'The remedy.' } as const;
+    node.explained = {
+      ...{ matched: 3, unanswered: ['fw3'] },
+      flows: [
+        { flow, survives: false, members: ['fw1'], ...lost },
+        { flow, survives: true, members: ['fw1', 'fw2'], ...none },
+      ],
+    };
+    const { code, stdout } = await raftwall(
+      'explain',
+      '--proto',
+      'TCP',
+      '--dport',
+      '22',
+      '--limit',
+      '2',
+    );
+    expect(node.explainQueries).toEqual([{ proto: 'tcp', dport: 22, limit: 2 }]);
+    expect([code, ...stdout.trimEnd().split('\n')]).toEqual([
+      ...[
+        0,
+        flowLine(flow),
+        '  survives:  no. The cause.',
+        '  in kernel: fw1',
+        '  remedy:    The remedy.',
+      ],
+      ...[flowLine(flow), '  survives:  yes', '  in kernel: fw1, fw2'],
+      '2 of 3 matching flows are shown. Add filters, or raise --limit.',
+      'No answer from fw3.',
+    ]);
+    expect(JSON.parse((await raftwall('explain', '--json')).stdout)).toEqual(node.explained);
+    expect((await raftwall('explain', '--src', '10.0.0.0/33')).stderr).toContain('src');
+  });
 });

@@ -16,4 +16,4 @@ export * from './options.ts';
 export { configReference } from './reference.ts';
 export { readTextFile } from './text-file.ts';
 export { ADVERT_INTERVAL_MS_DEFAULT } from './vrrp-options.ts';
-export { timingMisfit } from './warnings.ts';
+export { ignoringPrefix, timingMisfit } from './warnings.ts';

@@ -1,6 +1,6 @@
 import type { MemberStatus, NodeStatus } from '@raftwall/admin-api/client';
 import { expect, it } from 'vitest';
-import { sampleStatus } from '../../../admin-api/test/fixtures/fake-node.ts';
+import { sampleCoverage, sampleStatus } from '../../../admin-api/test/fixtures/fake-node.ts';
 import { factsOf } from '../../src/page/facts.ts';
 import { kernelNotes } from '../../src/page/kernel-facts.ts';
 import { entriesBehind, memberState } from '../../src/page/member-state.ts';
@@ -141,4 +141,19 @@ it('changes that the stream does not tell are seen from two looks', () => {
   const without = { ...after, members: after.members.filter(({ id }) => id !== third!.id) };
   expect(messages(after, { ...without, quorum: false })).toEqual(['quorum: quorum lost']);
   expect(messages(without, after)).toEqual([]);
+});
+
+it('shows the share of flows that would survive, and the largest class that would not', () => {
+  const status = statusWith({}, { coverage: sampleCoverage() });
+  const fact = {
+    name: 'Would survive',
+    value: '75 %',
+    note: 'of 40 forwarded flows',
+    tone: 'warning',
+  };
+  expect(factsOf(status)).toContainEqual(fact);
+  expect(verdictOf(status)).toMatchObject({
+    tone: 'warning',
+    reasons: ['10 flows would not survive. It has NAT to 192.168.1.11.'],
+  });
 });

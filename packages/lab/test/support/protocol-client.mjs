@@ -1,5 +1,6 @@
 // Host A of the protocol matrix: one live flow for each entry of the JSON list in its argument. A line on its standard
-// input makes it answer with one line of JSON: what each flow has sent and got back so far.
+// input makes it answer with one line of JSON: what each flow has sent and got back so far. The lines `all`, `busy` and `none` also
+// choose which flows send from then on; `busy` leaves out those that are `quiet`.
 import { createSocket } from 'node:dgram';
 import { connect } from 'node:net';
 import { createInterface } from 'node:readline';
@@ -37,6 +38,30 @@ const kinds = {
     });
     socket.on('error', () => undefined);
     return (sequence) => socket.write(`${sequence}\n`);
+  },
+  /** Sends 256 KiB with each number. */
+  bulk({ source, destination, port }, echo) {
+    const socket = connect({ host: destination, port, localAddress: source });
+    const padding = Buffer.alloc(1 << 18, ' ');
+    createInterface(socket.on('error', () => undefined)).on('line', (line) => echo(Number(line)));
+    return (sequence) => {
+      if (!socket.writableNeedDrain) socket.write(Buffer.concat([padding, text(`${sequence}\n`)]));
+    };
+  },
+  /** Closes its direction at once; the server on the next port goes on sending. */
+  halfClosed({ source, destination, port }, echo) {
+    const socket = connect({ host: destination, port: port + 1, localAddress: source }).end();
+    let newest = 0;
+    socket.on('data', () => echo(newest)).on('error', () => undefined);
+    return (sequence) => {
+      newest = sequence;
+    };
+  },
+  esp({ source, destination }, echo) {
+    const raw = new RawSocket(source, 50, (bytes, from) => {
+      if (sameHost(from, destination)) echo(number(bytes));
+    });
+    return (sequence) => raw.send(destination, text(String(sequence).padStart(16)));
   },
   icmp({ source, destination, localPort }, echo) {
     const ipv4 = !source.includes(':');
@@ -122,16 +147,19 @@ const flows = JSON.parse(process.argv[2]).map((options) => {
   const send = kinds[options.kind](options, (sequence) => {
     flow.echoed = Math.max(flow.echoed, sequence);
   });
-  return { flow, send };
+  return { flow, send, quiet: options.quiet };
 });
+let senders = 'all';
 setInterval(() => {
-  for (const { flow, send } of flows) {
+  for (const { flow, send, quiet } of flows) {
+    if (senders === 'none' || (senders === 'busy' && quiet)) continue;
     flow.sent += 1;
     send(flow.sent);
   }
 }, INTERVAL_MS);
 
-for await (const _ of createInterface(process.stdin)) {
+for await (const line of createInterface(process.stdin)) {
+  if (line !== 'report') senders = line;
   console.log(JSON.stringify(flows.map(({ flow }) => flow)));
 }
 process.exit(0);

@@ -4,13 +4,26 @@ import { LineProcess } from './line-process.ts';
 /** A flow from host A; `localPort` is also the id of ICMP, and means nothing to protocols without ports. */
 export interface ProtocolFlow {
   readonly label: string;
-  readonly kind: 'tcp' | 'udp' | 'udplite' | 'icmp' | 'sctp' | 'gre' | 'other' | 'markedUdp';
+  readonly kind:
+    | 'tcp'
+    | 'udp'
+    | 'udplite'
+    | 'icmp'
+    | 'sctp'
+    | 'gre'
+    | 'other'
+    | 'markedUdp'
+    | 'esp'
+    | 'bulk'
+    | 'halfClosed';
   readonly source: string;
   readonly destination: string;
   readonly localPort: number;
   readonly port: number;
   /** Type of service of its packets, by which rules can tell flows of equal tuples apart; `other` and `markedUdp`. */
   readonly tos?: number;
+  /** It sends nothing while only the `busy` flows do. */
+  readonly quiet?: boolean;
 }
 
 interface Progress {
@@ -44,12 +57,19 @@ export class ProtocolFlows {
     return opened;
   }
 
-  /** Waits until a number that each flow sends from now on has come back. */
-  async goOn(): Promise<void> {
+  /** Chooses which flows send from now on. */
+  async send(senders: 'all' | 'busy' | 'none'): Promise<void> {
+    await this.#client.ask(senders);
+  }
+
+  /** Waits until a number that each flow sends from now on has come back, but for the flows with these labels. */
+  async goOn(except: readonly string[] = []): Promise<void> {
     const before = new Map((await this.#progress()).map(({ label, sent }) => [label, sent]));
     await waitFor('every flow is answered', async () => {
       const all = await this.#progress();
-      const silent = all.filter(({ label, echoed }) => echoed <= (before.get(label) ?? 0));
+      const silent = all.filter(
+        ({ label, echoed }) => echoed <= (before.get(label) ?? 0) && !except.includes(label),
+      );
       if (silent.length === 0) return true;
       throw new Error(`silent: ${silent.map(({ label }) => label).join(', ')}`);
     });

@@ -17,7 +17,7 @@ import {
 import { readUdpLite, UDP_LITE, udpLiteEcho } from './udp-lite.mjs';
 
 const [port, ...addresses] = process.argv.slice(2);
-const PORTLESS = [47, 253];
+const PORTLESS = [47, 50, 253];
 const SCTP = 132;
 
 function answerSctp(raw, bytes, from) {
@@ -55,6 +55,12 @@ for (const local of addresses) {
   udp.bind(Number(port), local);
   await once(udp, 'listening');
 }
+// For clients that close their direction at once.
+const pushing = createServer({ allowHalfOpen: true }, (socket) => {
+  const timer = setInterval(() => socket.write('.'), 100);
+  socket.resume().on('error', () => clearInterval(timer));
+});
+await once(pushing.listen(Number(port) + 1, '::'), 'listening');
 const tcp = createServer((socket) => {
   socket.on('error', () => socket.destroy());
   socket.pipe(socket);

@@ -1,0 +1,8 @@
+about: The SNAT and DNAT addresses are on lo of every firewall, and routed to the VIPs.
+firewall: ip address add 203.0.113.7/32 dev lo; ip address add 203.0.113.8/32 dev lo
+rules: |
+  chain dnat_in { type nat hook prerouting priority dstnat; ip daddr 203.0.113.8 dnat ip to 192.168.1.3; }
+  chain snat_out { type nat hook postrouting priority srcnat; oifname eth0 snat ip to 203.0.113.7; }
+traffic:
+  - { kind: tcp, count: 10 }
+  - { kind: tcp, count: 10, to: 203.0.113.8 }

@@ -1,0 +1,2 @@
+about: keepalived and raftwalld of the active firewall restart together.
+event: restart-daemons

@@ -1,0 +1,2 @@
+about: keepalived uses a virtual MAC address.
+instance: use_vmac

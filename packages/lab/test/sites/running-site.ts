@@ -1,0 +1,181 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect } from 'vitest';
+import { CommandFailedError, NamespaceSet, seedFlows, Topology, waitFor } from '../../src/index.ts';
+import { ProtocolFlows } from '../support/protocol-flows.ts';
+import { SERVER_PORT, type Session, type Site, sessionsOf } from './site.ts';
+import { SiteFirewall, type SiteState } from './site-firewall.ts';
+
+/** Flows that begin during an outage beside the sessions: their resync takes longer than VRRP needs to preempt. */
+const OUTAGE_FLOWS = 40_000;
+
+/** A site with its firewalls and sessions, and the steps that every site goes through. */
+export class RunningSite {
+  readonly firewalls: readonly SiteFirewall[];
+  readonly #state: SiteState;
+  readonly #sessions: readonly Session[];
+  #flows: ProtocolFlows | null = null;
+
+  private constructor(state: SiteState) {
+    this.#state = state;
+    this.#sessions = sessionsOf(state.site);
+    this.firewalls = state.site.priorities.map((_, at) => new SiteFirewall(at + 1, state));
+  }
+
+  /** If the scenario fails, the logs are kept and the error names their directory. */
+  static async run(site: Site, scenario: (running: RunningSite) => Promise<void>): Promise<void> {
+    const namespaces = new NamespaceSet();
+    const directory = mkdtempSync('/var/tmp/raftwall-lab-');
+    try {
+      const topology = await Topology.create(namespaces);
+      await topology.hostA.exec('sh', ['-e'], { input: site.hostA });
+      await topology.hostB.exec('sh', ['-e'], { input: site.hostB });
+      const state = { site, topology, directory, vips: site.vips, admitsNewFlows: true };
+      await scenario(new RunningSite(state));
+    } catch (cause) {
+      throw new Error(`${cause}\nlogs and data: ${directory}`, { cause });
+    } finally {
+      namespaces.remove();
+    }
+    rmSync(directory, { recursive: true });
+  }
+
+  /** Starts the daemons so that fw1 is active, and then the sessions. */
+  async start(): Promise<void> {
+    const { site } = this.#state;
+    const [first, ...others] = this.firewalls as [SiteFirewall, ...SiteFirewall[]];
+    await Promise.all(this.firewalls.map((firewall) => firewall.boot()));
+    for (const { raftwall, namespace } of others) raftwall.start(namespace);
+    first.startDaemons();
+    await this.settled();
+    for (const { keepalived, namespace } of others) keepalived.start(namespace);
+    await Promise.all(others.map(({ keepalived }) => keepalived.waitForState('BACKUP')));
+    if (site.reloadAdds.length > 0) await this.#addVips();
+    if (site.event === 'outage') return this.#openDuringOutage();
+    await this.#open();
+    if (site.event === 'restart-daemons') await this.#restartDaemons(first);
+  }
+
+  /** Waits until all firewalls with power are ready, and agree that the only MASTER is active. @returns that one */
+  settled(wanted?: SiteFirewall): Promise<SiteFirewall> {
+    return waitFor(`${wanted?.id ?? 'one firewall'} is active, and all are ready`, async () => {
+      const powered = this.firewalls.filter(({ powered }) => powered);
+      const all = await Promise.all(powered.map(({ raftwall }) => raftwall.status()));
+      const masters = powered.filter((_, at) => all[at]!.vrrp?.state === 'MASTER');
+      const [master] = masters;
+      const isAgreed = all.every(({ ready, active }) => ready && active === master?.id);
+      // Coverage is reported after the active node's first resync.
+      const isCounted = all.every((status) => (status as { coverage?: unknown }).coverage !== null);
+      if (masters.length === 1 && isAgreed && isCounted && master === (wanted ?? master))
+        return master!;
+      throw new Error(
+        all.map((it) => `${it.node} ${it.vrrp?.state} ${it.notReadyReason}`).join('; '),
+      );
+    });
+  }
+
+  /** Every session is answered, but for those that the site declares as lost. */
+  async expectSessions(): Promise<void> {
+    await this.#flows!.send('all');
+    await this.#flows!.goOn(this.#sessions.filter(({ lost }) => lost).map(({ label }) => label));
+    await this.#flows!.send('busy');
+  }
+
+  /** When the sessions go idle, each connection has the established timeout, and not one of the kernel's five-minute ones. */
+  async expectIdleTimeouts({ namespace }: SiteFirewall): Promise<void> {
+    await this.#flows!.send('none');
+    const short = async () => {
+      const filter = `-L -p tcp --state ESTABLISHED --dport ${SERVER_PORT}`.split(' ');
+      const lines = (await namespace.exec('conntrack', filter)).split('\n');
+      return lines.filter((line) => line !== '' && Number(line.split(/\s+/)[2]) <= 300);
+    };
+    await expect.poll(short, { timeout: 10_000 }).toEqual([]);
+  }
+
+  /** `doctor`, `verify` and `explain` name exactly the sessions that the site declares as lost, with its reasons. */
+  async expectChecksTellTheTruth(active: SiteFirewall): Promise<void> {
+    const lost = this.#sessions.filter((session) => session.lost);
+    const reasons = [...new Set(lost.map((session) => session.lost))].sort();
+    const files = ['raftwall.yaml', 'keepalived.conf'].map((it) => join(active.runDirectory, it));
+    const [doctor, verify, explain] = await Promise.all([
+      json(active, 'doctor', '--config', files[0]!, '--keepalived', files[1]!),
+      json(active, 'verify'),
+      json(active, 'explain', '--src', this.#sessions[0]!.source, '--limit', '250'),
+    ]);
+    const relevant =
+      /^(coverage|daemon|cluster)\.|^members\.(config|ruleset)|^ruleset\.(snat-own|nat-ignored)/;
+    const troubles = doctor.findings.filter(
+      ({ check, severity }) => severity !== 'ok' && (relevant.test(check) || severity === 'error'),
+    );
+    if (lost.length === 0) expect(troubles).toEqual([]);
+    else expect(troubles.map(({ check }) => check)).toContain('coverage.flows');
+    expect(verify).toMatchObject({ equal: true });
+    const { classes, forwarded, replicated } = verify.coverage;
+    expect([...new Set(classes.map(({ reason }) => reason))].sort()).toEqual(reasons);
+    expect(forwarded - replicated).toBe(lost.length);
+    const doomed = explain.flows.filter(({ survives }) => !survives);
+    expect(doomed.map(({ reason }) => reason).sort()).toEqual(lost.map((it) => it.lost).sort());
+  }
+
+  /** For the checks after the failovers, in which the lost sessions' entries are gone or stale. */
+  async expectVerified(active: SiteFirewall): Promise<void> {
+    await expect.poll(() => json(active, 'verify')).toMatchObject({ equal: true });
+  }
+
+  get losesSessions(): boolean {
+    return this.#sessions.some(({ lost }) => lost);
+  }
+
+  async #open(): Promise<void> {
+    const { topology, site } = this.#state;
+    const hosts = {
+      a: topology.hostA,
+      b: site.serverHost === 'A' ? topology.hostA : topology.hostB,
+    };
+    this.#flows = await ProtocolFlows.open(hosts, SERVER_PORT, this.#sessions, site.servers);
+    await this.#flows.send('busy');
+    this.#state.admitsNewFlows = false;
+    // With `flush ruleset`, as a reload of nftables does it.
+    await Promise.all(this.firewalls.filter((it) => it.powered).map((it) => it.loadRules()));
+  }
+
+  async #addVips(): Promise<void> {
+    this.#state.vips = [...this.#state.vips, ...this.#state.site.reloadAdds];
+    for (const { keepalived } of this.firewalls) {
+      keepalived.configure();
+      await keepalived.reload();
+    }
+  }
+
+  /** Only the last firewall has power while the sessions begin. Then the first one boots. */
+  async #openDuringOutage(): Promise<void> {
+    const survivor = this.firewalls.at(-1)!;
+    const others = this.firewalls.slice(0, -1);
+    await Promise.all(others.map((firewall) => firewall.powerLoss()));
+    await survivor.keepalived.waitForState('MASTER');
+    await this.#open();
+    await seedFlows(survivor.namespace, { count: OUTAGE_FLOWS, directory: this.#state.directory });
+    for (const firewall of others) {
+      await firewall.boot();
+      firewall.startDaemons();
+      await this.settled(others[0]);
+    }
+  }
+
+  async #restartDaemons({ keepalived, raftwall, namespace }: SiteFirewall): Promise<void> {
+    await this.expectVerified(await this.settled());
+    await Promise.all([keepalived.stop(), raftwall.stop()]);
+    raftwall.start(namespace);
+    keepalived.start(namespace);
+    await this.settled();
+  }
+}
+
+/** `doctor` and `verify` exit 1 when they find something, and print it all the same. */
+async function json({ raftwall }: SiteFirewall, ...args: string[]) {
+  const text = await raftwall.command([...args, '--json']).catch((error) => {
+    if (error instanceof CommandFailedError && error.stdout !== '') return error.stdout;
+    throw error;
+  });
+  return JSON.parse(text);
+}

@@ -1,0 +1,37 @@
+import { it } from 'vitest';
+import { RunningSite } from './running-site.ts';
+import { readSites } from './site.ts';
+
+it.for(readSites().map((site) => [site.name, site] as const))('site %s', async ([, site]) => {
+  await RunningSite.run(site, async (running) => {
+    await running.start();
+    const first = await running.settled();
+    const second = running.firewalls.find((firewall) => firewall !== first)!;
+    await running.expectSessions();
+    await running.expectChecksTellTheTruth(first);
+
+    await first.raftwall.command(['transfer', second.id]);
+    await running.expectSessions();
+    // A firewall with a higher priority takes the VIPs back by itself.
+    if (new Set(site.priorities).size === 1) {
+      await running.settled(second);
+      await second.raftwall.command(['transfer', first.id]);
+    }
+    await running.settled(first);
+    await running.expectSessions();
+    await running.expectIdleTimeouts(first);
+    await running.expectSessions();
+
+    await first.powerLoss();
+    await running.settled();
+    await running.expectSessions();
+
+    await first.boot();
+    first.startDaemons();
+    await (await running.settled()).raftwall.command(['transfer', first.id]);
+    await running.settled(first);
+    await running.expectSessions();
+    if (running.losesSessions) await running.expectVerified(first);
+    else await running.expectChecksTellTheTruth(first);
+  });
+});
