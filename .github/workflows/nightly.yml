@@ -27,6 +27,7 @@ jobs:
           - { part: release, node: 20 }
           - { part: walk, node: 20 }
           - { part: debian-kernel, node: 20 }
+          - { part: debian-daemon, node: 20 }
           - { part: flowtable, node: 20 }
           - { part: node-22, node: 22 }
           - { part: node-24, node: 24 }

@@ -28,7 +28,8 @@ const CoverageSchema = schemaOf<Coverage>()(
           Type.String({ description: 'A key of unreplicated.' }),
         ),
         flows: Type.Number(),
-        example: FlowSchema,
+        // Without its `$id`, which may occur only once in an answer's schema.
+        example: Type.Object(FlowSchema.properties),
         cause: Type.String(),
         remedy: Type.String(),
       }),

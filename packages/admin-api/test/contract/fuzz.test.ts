@@ -30,6 +30,7 @@ const ROUTES = [
   '/docs',
   '/v1/events/recent',
   '/v1/survey',
+  '/v1/explain',
   '/v1/snapshot',
   '/v1/flows/mark',
   '/v1/flows/02060000c0a80002c0a801029c400016',

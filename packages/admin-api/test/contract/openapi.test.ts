@@ -37,6 +37,7 @@ const GOOD: Readonly<
   'delete /v1/flows/{key}': { key: KEY },
   'post /v1/flows/{key}/mark': { key: KEY, payload: { mark: 7 } },
   'get /v1/survey': {},
+  'get /v1/explain': {},
   'get /v1/verify': {},
   'post /v1/verify': {},
   'post /v1/reconcile': { payload: { reason: 'test' } },

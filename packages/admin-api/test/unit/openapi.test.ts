@@ -52,6 +52,7 @@ it('the document names every route with its answers', async () => {
     'get /v1/events 200,default',
     'get /v1/events/recent 200,default',
     'get /v1/expectations 200,default',
+    'get /v1/explain 200,default',
     'get /v1/flows 200,default',
     'get /v1/flows/events 200,default',
     'get /v1/flows/{key} 200,default',

@@ -120,7 +120,7 @@ it.each([
   ['fifo', { fifo: '/a"b' }],
   ['fifo', { fifo: '/a\\' }],
   ['fifo', { fifo: '/$_PWD b' }],
-  ['fifo', { fifo: `/${'ü'.repeat(400)}` }],
+  ['fifo', { fifo: `/${'ü'.repeat(100)}`.repeat(4) }],
   ['trackFile', { trackFile: '/a$(id)' }],
   ['trackFile', { trackFile: '/a`id`' }],
   ['trackFile', { trackFile: "/a'b" }],
