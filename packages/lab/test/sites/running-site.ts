@@ -8,6 +8,7 @@ import { SiteFirewall, type SiteState } from './site-firewall.ts';
 
 /** Flows that begin during an outage beside the sessions: their resync takes longer than VRRP needs to preempt. */
 const OUTAGE_FLOWS = 40_000;
+const RAFTWALL = join(import.meta.dirname, '../../../cli/bin/raftwall');
 
 /** A site with its firewalls and sessions, and the steps that every site goes through. */
 export class RunningSite {
@@ -172,8 +173,9 @@ export class RunningSite {
 }
 
 /** `doctor` and `verify` exit 1 when they find something, and print it all the same. */
-async function json({ raftwall }: SiteFirewall, ...args: string[]) {
-  const text = await raftwall.command([...args, '--json']).catch((error) => {
+async function json({ raftwall, namespace }: SiteFirewall, ...args: string[]) {
+  const all = ['--socket', raftwall.socket, ...args, '--json'];
+  const text = await namespace.exec(RAFTWALL, all).catch((error) => {
     if (error instanceof CommandFailedError && error.stdout !== '') return error.stdout;
     throw error;
   });
