@@ -24,6 +24,8 @@ export function rulesetDigests(
     for (const [name, rules] of savedTables(text)) tables.set(`${tool} ${name}`, rules);
   }
   for (const [name, rules] of nftTables(texts.nft)) {
+    // keepalived fills its own table by its VRRP state.
+    if (name.endsWith(' keepalived')) continue;
     // The same rules again, without what nft does not know of iptables' matches.
     if (!tables.has(iptablesName(name))) tables.set(`nft ${name}`, rules);
   }
