@@ -1,0 +1,91 @@
+import type { FilterReason } from '../flows/domain.ts';
+import type { FlowView } from '../flows/flow-views.ts';
+
+/** Why the active node does not replicate a flow. */
+export type UnreplicatedReason = FilterReason | 'no-group' | 'table-full' | 'not-admitted';
+
+/** Why a flow would not survive a failover now. */
+export type LossReason = UnreplicatedReason | 'unreplied' | 'no-standby' | 'not-on-standby';
+
+/** One sentence each. */
+export interface Advice {
+  readonly cause: string;
+  readonly remedy: string;
+}
+
+const advice: Readonly<Record<LossReason, (flow: FlowView) => Advice>> = {
+  'ends-on-firewall': () => ({
+    cause: "The flow starts or ends at a firewall's own address.",
+    remedy: 'Use a virtual IP as the endpoint, and list it in cluster.virtualAddresses.',
+  }),
+  'nat-to-firewall': (flow) => ({
+    cause: `The flow has NAT to ${natAddresses(flow).join(' or ')}, an address that only one firewall has.`,
+    remedy:
+      'Use a virtual IP for NAT instead of MASQUERADE or a fixed address. If it is one, list it in cluster.virtualAddresses.',
+  }),
+  protocol: ({ protocol }) => ({
+    cause: `Protocol ${protocol} is not replicated.`,
+    remedy: 'Add it to capture.filter.protocols, or remove it from capture.filter.ignoreProtocols.',
+  }),
+  'ignored-address': () => ({
+    cause:
+      'An address of the flow is in capture.filter.ignoreAddresses, where NAT addresses count too.',
+    remedy: 'Narrow the prefix, or move it to capture.filter.ignoreEndpoints.',
+  }),
+  'ignored-endpoint': () => ({
+    cause: 'The client or the server is in capture.filter.ignoreEndpoints.',
+    remedy: 'Narrow or remove the prefix.',
+  }),
+  'address-not-selected': () => ({
+    cause: 'No address of the flow is in capture.filter.addresses.',
+    remedy: 'Add its prefix to that list.',
+  }),
+  'zone-not-selected': ({ zone }) => ({
+    cause: `Conntrack zone ${zone} is not in capture.filter.zones.`,
+    remedy: 'Add the zone to that list.',
+  }),
+  'no-group': () => ({
+    cause: 'No traffic group selects the flow.',
+    remedy: 'Add its zone or prefix to the select of one of vrrp.groups.',
+  }),
+  'table-full': () => ({
+    cause: 'The replicated table is full.',
+    remedy: 'Raise the limit with `raftwall flows limit`.',
+  }),
+  'not-admitted': () => ({
+    cause: 'The status, TCP state or mark of the flow does not qualify it for replication.',
+    remedy: 'Check capture.admit, capture.filter.tcpStates and capture.filter.marks.',
+  }),
+  unreplied: () => ({
+    cause: 'The flow has had no reply yet.',
+    remedy: 'None is needed: replication starts with the first reply.',
+  }),
+  'no-standby': () => ({
+    cause: 'No other firewall is reachable and ready.',
+    remedy: 'Run `raftwall status` on the other firewalls for the reason.',
+  }),
+  'not-on-standby': () => ({
+    cause: "A ready standby's kernel lacks the flow.",
+    remedy: 'Try again if the flow is new. Otherwise run `raftwall verify --repair`.',
+  }),
+};
+
+/** A member with a newer version may report a reason that this one does not know. */
+export function adviceOn(reason: LossReason, flow: FlowView): Advice {
+  if (Object.hasOwn(advice, reason)) return advice[reason](flow);
+  return { cause: `The reason is ${reason}.`, remedy: 'Ask the active node for details.' };
+}
+
+/** Every reason that coverage is counted by. */
+export const unreplicatedReasons: readonly UnreplicatedReason[] = [
+  ...(['ends-on-firewall', 'nat-to-firewall', 'protocol', 'ignored-address'] as const),
+  ...(['ignored-endpoint', 'address-not-selected', 'zone-not-selected'] as const),
+  ...(['no-group', 'table-full', 'not-admitted'] as const),
+];
+
+function natAddresses({ original, reply }: FlowView): readonly string[] {
+  return [
+    ...(reply.dst === original.src ? [] : [reply.dst]),
+    ...(original.dst === reply.src ? [] : [original.dst]),
+  ];
+}
