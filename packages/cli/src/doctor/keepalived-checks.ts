@@ -66,7 +66,8 @@ function addressChecks(
     ...unmoved.map((address) =>
       error(check, {
         found: `${address} is in cluster.virtualAddresses, but no virtual_ipaddress has it`,
-        meaning: 'nobody moves it: traffic to it ends with the firewall that has it',
+        meaning:
+          'keepalived does not move it; an address that all firewalls have need not be listed',
         remedy: `add ${address} to virtual_ipaddress of an instance, or take it out of cluster.virtualAddresses`,
       }),
     ),

@@ -55,6 +55,11 @@ describe('K15 rulesets by digest', () => {
     expect(saved(six('fd00::1'), ['fd00::1'])).toEqual(saved(six('fd00::2'), ['fd00::2']));
   });
 
+  it("leaves keepalived's own table out, which differs between MASTER and BACKUP", () => {
+    const table = `table ip keepalived {\n${chain('drop')}}\n`;
+    expect(rulesetDigests({ ...none, nft: table }, [])).toEqual({});
+  });
+
   it('tells no table of iptables twice, and none that says nothing', () => {
     const both = rulesetDigests(
       { nft: 'table ip filter {\n}\ntable ip6 own {\n}\n', saved: { iptables: save(0) } },

@@ -108,8 +108,10 @@ export class RunningSite {
     const troubles = doctor.findings.filter(
       ({ check, severity }) => severity !== 'ok' && (relevant.test(check) || severity === 'error'),
     );
-    if (lost.length === 0) expect(troubles).toEqual([]);
-    else expect(troubles.map(({ check }) => check)).toContain('coverage.flows');
+    const checks = [...new Set(troubles.map(({ check }) => check))];
+    if (lost.length === 0)
+      expect(checks, JSON.stringify(troubles)).toEqual(this.#state.site.doctorFinds);
+    else expect(checks).toContain('coverage.flows');
     expect(verify).toMatchObject({ equal: true });
     const { classes, forwarded, replicated } = verify.coverage;
     expect([...new Set(classes.map(({ reason }) => reason))].sort()).toEqual(reasons);

@@ -22,6 +22,7 @@ export interface Site {
   readonly reloadAdds: readonly string[];
   readonly event: 'outage' | 'restart-daemons' | null;
   readonly traffic: readonly Traffic[];
+  readonly doctorFinds: readonly string[];
 }
 
 interface Traffic {
@@ -53,6 +54,7 @@ const defaults: Omit<Site, 'name'> = {
   serverHost: 'B',
   reloadAdds: [],
   event: null,
+  doctorFinds: [],
   traffic: [
     { kind: 'tcp', count: 20 },
     { kind: 'udp', count: 5 },
