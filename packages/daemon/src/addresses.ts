@@ -37,15 +37,18 @@ export class LocalAddresses {
    * - One on a loopback or dummy interface may be a NAT address that all firewalls have. It counts only together with all the others.
    */
   virtual(vips: readonly PlacedVip[]): AddressSource {
+    const devices = new Map<string, (string | null)[]>();
+    for (const { address, device } of vips) {
+      devices.set(address, [...(devices.get(address) ?? []), device]);
+    }
     const current = (): readonly string[] => {
       const found = this.#monitor.current().flatMap(({ address, scope, ...link }) => {
         const { hasNeighbors, parent } = this.#monitor.linkOf(link.interfaceIndex);
         const isPlace = (device: string | null): boolean =>
           scope !== 'link' || [null, link.interfaceName, parent].includes(device);
-        const isVip = vips.some((vip) => vip.address === address && isPlace(vip.device));
-        return isVip ? { address, hasNeighbors } : [];
+        return devices.get(address)?.some(isPlace) ? { address, hasNeighbors } : [];
       });
-      const hasAll = vips.every((vip) => found.some(({ address }) => address === vip.address));
+      const hasAll = new Set(found.map(({ address }) => address)).size === devices.size;
       return found.filter(({ hasNeighbors }) => hasNeighbors || hasAll).map((it) => it.address);
     };
     return { current, onChange: (listener) => this.onChange(listener) };

@@ -354,7 +354,7 @@ export class Replicator implements AppliedListener, AdministeredNode {
     // The traffic may go to another node: what it did here must be in the log before that one's activation.
     if (lost.length > 0) this.dependencies.kernel.hurry();
     for (const group of this.groups) if (lost.some(this.#concerns(group))) group.onAddressLost();
-    this.#publishAddresses();
+    this.#checkAddresses();
   }
 
   /** Rule K6: whether a lost address is the group's, or no group's, such as an interface's own. */

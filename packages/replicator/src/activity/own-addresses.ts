@@ -54,9 +54,10 @@ export class OwnAddresses {
       this.#presumedFixed.delete(address);
       since.set(address, Number.POSITIVE_INFINITY);
     }
-    const nowMs = clock.nowMs();
+    const [nowMs, isMaster] = [clock.nowMs(), isMastering()];
+    if (!isMaster) this.#presumedFixed.clear();
     for (const [address, sinceMs] of since) {
-      if (isMastering() && present.has(address)) since.set(address, Number.POSITIVE_INFINITY);
+      if (isMaster && present.has(address)) since.set(address, Number.POSITIVE_INFINITY);
       else if (!present.has(address) || nowMs - sinceMs >= fixedAfterMs) since.delete(address);
       else since.set(address, Math.min(sinceMs, nowMs));
     }
@@ -69,9 +70,8 @@ export class OwnAddresses {
     if (this.#presumedFixed.size === 0) return [];
     const { state } = this.#dependencies;
     const floating = new Set(state.members().flatMap((member) => member.floating));
-    const announced = state.member(this.#options.node)?.addresses ?? [];
-    const isNew = (address: string): boolean =>
-      announced.length > 0 && !announced.includes(address);
+    const announced = new Set(state.member(this.#options.node)?.addresses);
+    const isNew = (address: string): boolean => announced.size > 0 && !announced.has(address);
     return [...this.#presumedFixed].filter((address) => floating.has(address) || isNew(address));
   }
 
