@@ -118,7 +118,7 @@ describe('over a real TLS socket', () => {
 
   const stateOf = (it: FakeNode): string => {
     const { queries: _queries, barriers: _barriers, listeners: _listeners, ...rest } = it;
-    return JSON.stringify(rest);
+    return JSON.stringify({ ...rest, explainQueries: [] });
   };
 
   it('no token, no data: every route that is not open answers 401 and says nothing', async () => {

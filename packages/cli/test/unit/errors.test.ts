@@ -114,7 +114,7 @@ describe('wrong usage', () => {
 describe('what cannot be done', () => {
   it.each([
     ['-x alone', ['-x'], '-x alone lists nothing', '-i or -e'],
-    ['another parameter', ['-s', 'bogus'], "unknown parameter `bogus'", 'Known are ct, network'],
+    ['another parameter', ['-s', 'bogus'], "unknown parameter `bogus'", 'Known are network, cache'],
     ['a token file', ['--url', 'http://x', '--token-file', '/none', 'status'], '/none', 'exists'],
     ['a file to import', ['import', '/none'], '/none', 'exists'],
     [
