@@ -76,8 +76,10 @@ it('A1 A3 the active raftwalld is frozen and deposed: what it sends when it wake
     await cluster.waitReady();
     expect(await oneWriter(cluster)).not.toBe(victim);
     await sameActivations(cluster);
+    // Its batches are refused, and it hands those flows to the new active node instead (rule K18).
+    for (const firewall of cluster.firewalls)
+      await expect.poll(() => seededCount(firewall)).toBe(BURST);
     await tablesAgree(cluster, { source: SEEDED_SOURCE });
-    expect(await seededCount(victim)).toBe(committed);
     const refused = await Promise.all(cluster.firewalls.map((it) => metricOf(it, REFUSED)));
     expect(new Set(refused).size, `refused: ${refused}`).toBe(1);
     // A busy machine may have been too slow for anything to be late.

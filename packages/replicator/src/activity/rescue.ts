@@ -78,7 +78,7 @@ export class Rescue {
   /** For a standby's resync: collects the flows that the table never had. null if there can be none. */
   observer(): DumpObserver | null {
     if (!this.#wasMaster) return null;
-    const { domain, capture } = this.#dependencies;
+    const { domain, capture, logger } = this.#dependencies;
     const found = new FlowKeyList(this.#options.flowsMax);
     return {
       onEntry: (entry, isInTable) => {
@@ -91,6 +91,8 @@ export class Rescue {
         this.#deleted.clear();
         this.#found = found;
         this.#attempts = 0;
+        const flows = found.count;
+        if (flows > 0) logger.info({ flows }, 'handing over flows that only this node has');
         this.check();
       },
     };
@@ -142,7 +144,7 @@ export class Rescue {
 
   /** On the active node. A flow that its kernel has already is newer there. @returns one byte: 1 if this node is active */
   async #adopt(body: Uint8Array): Promise<Uint8Array> {
-    const { kernel, table, domain, capture, logger } = this.#dependencies;
+    const { kernel, table, domain, capture } = this.#dependencies;
     if (!capture.running) return Uint8Array.of(0);
     const flows = unpackFlows(body).filter(
       (flow) => domain.contains(flow) && table.find(flow) < 0 && isInjectable(flow),
@@ -151,7 +153,6 @@ export class Rescue {
     // The kernel sends this node no events for its own changes.
     await kernel.lookup(created, 'original', (_, entry) => capture.report(entry, false));
     capture.flush();
-    logger.info({ flows: created.length }, 'took over flows that only the former MASTER had');
     return Uint8Array.of(1);
   }
 
