@@ -156,7 +156,7 @@ export class Cluster {
     const [first, ...others] = this.firewalls;
     first!.startKeepalived();
     await first!.keepalived.waitForState('MASTER');
-    await this.waitReady(readySeconds);
+    await this.#waitInSync(readySeconds);
     if (this.#options.mode === 'lead') await this.#waitCalm(first!);
     // The others only now: the first one that is ready has the higher priority and would take over.
     for (const firewall of others) firewall.startKeepalived();
@@ -167,8 +167,20 @@ export class Cluster {
     await this.waitReady(readySeconds);
     for (const firewall of this.firewalls) firewall.startKeepalived();
     const holder = await this.waitActive();
+    await this.#waitInSync(readySeconds);
     const others = this.firewalls.filter((firewall) => firewall !== holder);
     await Promise.all(others.map((firewall) => firewall.keepalived.waitForState('FAULT')));
+  }
+
+  /** Standbys may be ready before the first activation, and are not ready again until the active node's first resync has given a coverage. */
+  async #waitInSync(readySeconds: number): Promise<void> {
+    if (!this.#replication) return;
+    const isCounted = async (): Promise<true | null> => {
+      const all = await Promise.all(this.firewalls.map(({ raftwall }) => raftwall.status()));
+      return all.every(({ coverage }) => coverage !== null) || null;
+    };
+    await waitFor('every member has the coverage', isCounted, { timeoutMs: readySeconds * 1000 });
+    await this.waitReady(readySeconds);
   }
 
   /** Waits until it leads and says so to VRRP. */

@@ -84,6 +84,8 @@ export interface StatusView {
     readonly epoch: number;
     readonly local: { readonly ready: boolean } | null;
   }[];
+  /** Absent in release 0.1.0. */
+  readonly coverage?: object | null;
   /** Absent in versions before there were levels. */
   readonly featureLevel?: number;
   readonly members: readonly {

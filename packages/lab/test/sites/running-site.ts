@@ -66,7 +66,7 @@ export class RunningSite {
       const [master] = masters;
       const isAgreed = all.every(({ ready, active }) => ready && active === master?.id);
       // Coverage is reported after the active node's first resync.
-      const isCounted = all.every((status) => (status as { coverage?: unknown }).coverage !== null);
+      const isCounted = all.every(({ coverage }) => coverage !== null);
       if (masters.length === 1 && isAgreed && isCounted && master === (wanted ?? master))
         return master!;
       throw new Error(

@@ -48,9 +48,9 @@ const kinds = {
       if (!socket.writableNeedDrain) socket.write(Buffer.concat([padding, text(`${sequence}\n`)]));
     };
   },
-  /** Closes its direction at once; the server on the next port goes on sending. */
+  /** Closes its direction at once; the server, 1000 ports higher, goes on sending. */
   halfClosed({ source, destination, port }, echo) {
-    const socket = connect({ host: destination, port: port + 1, localAddress: source }).end();
+    const socket = connect({ host: destination, port: port + 1000, localAddress: source }).end();
     let newest = 0;
     socket.on('data', () => echo(newest)).on('error', () => undefined);
     return (sequence) => {

@@ -60,7 +60,7 @@ const pushing = createServer({ allowHalfOpen: true }, (socket) => {
   const timer = setInterval(() => socket.write('.'), 100);
   socket.resume().on('error', () => clearInterval(timer));
 });
-await once(pushing.listen(Number(port) + 1, '::'), 'listening');
+await once(pushing.listen(Number(port) + 1000, '::'), 'listening');
 const tcp = createServer((socket) => {
   socket.on('error', () => socket.destroy());
   socket.pipe(socket);
