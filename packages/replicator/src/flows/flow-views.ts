@@ -31,6 +31,6 @@ export interface FlowView {
   readonly helper?: string;
   /** Bits of the connection label, from 0 to 127; absent without any. */
   readonly labels?: readonly number[];
-  /** The node whose kernel is the truth for the flow. */
+  /** The active node of the flow's traffic group. */
   readonly node: string | null;
 }
