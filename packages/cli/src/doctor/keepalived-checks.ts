@@ -35,6 +35,19 @@ export function keepalivedChecks(conf: KeepalivedConf, config: DaemonConfig): Fi
     ...strayChecks(conf, vrrp),
     ...timerChecks(conf, config, vrrp),
     ...arpChecks(conf),
+    ...ipvsChecks(conf),
+  ];
+}
+
+function ipvsChecks({ hasUnsyncedIpvs }: KeepalivedConf): Finding[] {
+  if (!hasUnsyncedIpvs) return [];
+  return [
+    warning('keepalived.ipvs', {
+      found: 'keepalived.conf has a virtual_server, but no lvs_sync_daemon',
+      meaning:
+        'IPVS has its own connection table, which raftwall does not replicate. A failover loses the balanced connections',
+      remedy: 'add lvs_sync_daemon to global_defs on all firewalls',
+    }),
   ];
 }
 

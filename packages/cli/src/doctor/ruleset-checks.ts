@@ -30,6 +30,22 @@ const unmovable: readonly Unmovable[] = [
       'SNAT to a virtual address, at least for what is forwarded (iptables -j SNAT --to-source, nft snat to)',
   },
   {
+    check: 'ruleset.timeout-policy',
+    pattern: /\bct timeout set\b|-j CT\b.* --timeout /m,
+    name: 'a timeout policy',
+    meaning:
+      'the kernel cannot attach it to a replicated flow. After a failover its flows have the default timeouts, and quiet ones may expire',
+    remedy: 'set the timeout for the whole protocol, with the net.netfilter.nf_conntrack_* sysctls',
+  },
+  {
+    check: 'ruleset.proxy',
+    pattern:
+      /-j (?:TPROXY|REDIRECT)\b|(?<!type |chain |jump |goto )(?<!\S)(?:tproxy|redirect)(?= to | ip6? to |$)/m,
+    name: 'a redirect to a local service',
+    meaning: 'redirected TCP connections end on this firewall, and break at a failover',
+    remedy: 'run the service on another host and use DNAT, if its connections must survive',
+  },
+  {
     check: 'ruleset.connbytes',
     pattern: /-m connbytes\b|\bct (?:original |reply )?(?:bytes|packets|avgpkt)\b/m,
     name: 'matches on bytes or packets of a flow',

@@ -26,6 +26,8 @@ export interface KeepalivedConf {
   readonly scripts: readonly VrrpScript[];
   readonly groups: readonly SyncGroup[];
   readonly instances: readonly VrrpInstance[];
+  /** Whether it has a `virtual_server` but no IPVS sync daemon. */
+  readonly hasUnsyncedIpvs: boolean;
   readonly remarks: readonly Remark[];
 }
 
@@ -48,7 +50,15 @@ export function readKeepalivedConf(file: string, configId?: string): KeepalivedC
   const values = new Values(remarks);
   const globals = all(top, 'global_defs').flatMap(({ body }) => body);
   const fifos = fifosOf(globals, values, remarks);
-  return { fifos, ...definitionsOf(top, globals, values), remarks: remarks.list() };
+  const definitions = definitionsOf(top, globals, values);
+  const hasUnsyncedIpvs = all(top, 'virtual_server').length > 0 && !syncsIpvs(top, globals);
+  return { fifos, ...definitions, hasUnsyncedIpvs, remarks: remarks.list() };
+}
+
+function syncsIpvs(top: readonly Statement[], globals: readonly Statement[]): boolean {
+  const inInstances = all(top, 'vrrp_instance').flatMap(({ body }) => body);
+  const found = [all(globals, 'lvs_sync_daemon'), all(inInstances, 'lvs_sync_daemon_interface')];
+  return found.flat().length > 0;
 }
 
 function fifosOf(
@@ -76,7 +86,7 @@ function definitionsOf(
   top: readonly Statement[],
   globals: readonly Statement[],
   values: Values,
-): Omit<KeepalivedConf, 'fifos' | 'remarks'> {
+): Omit<KeepalivedConf, 'fifos' | 'hasUnsyncedIpvs' | 'remarks'> {
   const defaults = {
     version: values.number('version', all(globals, 'vrrp_version').at(-1)) ?? 2,
     isStrict: all(globals, 'vrrp_strict').length > 0,

@@ -104,6 +104,20 @@ describe('doctor', () => {
     ['offload', nft('\t\tip protocol tcp flow add @ft'), ['warning ruleset.flowtable']],
     ['masquerade', rules('-A POSTROUTING -j MASQUERADE'), ['warning ruleset.masquerade']],
     ['masquerade of nft', nft('\t\toifname "x" masquerade'), ['warning ruleset.masquerade']],
+    [
+      'timeout policy',
+      rules('-A PREROUTING -j CT --timeout voip'),
+      ['warning ruleset.timeout-policy'],
+    ],
+    ['timeout policy of nft', nft('\t\tct timeout set "voip"'), ['warning ruleset.timeout-policy']],
+    ['redirect', rules('-A PREROUTING -j REDIRECT --to-ports 3128'), ['warning ruleset.proxy']],
+    ['redirect of nft', nft('\t\ttcp dport 80 redirect'), ['warning ruleset.proxy']],
+    ['tproxy of nft', nft('\t\ttcp dport 80 tproxy ip to :3128'), ['warning ruleset.proxy']],
+    [
+      'nothing about ICMP redirects',
+      nft('\t\ticmp type redirect\n\t\ticmpv6 type nd-redirect'),
+      [],
+    ],
     ['connbytes', rules('-A FORWARD -m connbytes'), ['warning ruleset.connbytes']],
     ['connbytes of nft', nft('\t\tct original bytes > 5 drop'), ['warning ruleset.connbytes']],
     ['quota', nft('\t\tquota over 5 mbytes drop'), ['warning ruleset.quota']],
@@ -356,6 +370,16 @@ describe('doctor', () => {
       'a MASTER that yields without a word',
       keepalived('vrrp_higher_prio_send_advert true', ''),
       ['warning keepalived.gratuitous-arp'],
+    ],
+    [
+      'IPVS without its sync daemon',
+      keepalived(/$/, 'virtual_server 192.168.1.100 80 {\n  lb_kind NAT\n}\n'),
+      ['warning keepalived.ipvs'],
+    ],
+    [
+      'nothing about IPVS with its sync daemon',
+      keepalived(/$/, 'virtual_server fwmark 1 {\n}\nglobal_defs {\n  lvs_sync_daemon eth2\n}\n'),
+      [],
     ],
     [
       'one instance that does',

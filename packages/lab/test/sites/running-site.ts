@@ -95,6 +95,7 @@ export class RunningSite {
 
   /** `doctor`, `verify` and `explain` name exactly the sessions that the site declares as lost, with its reasons. */
   async expectChecksTellTheTruth(active: SiteFirewall): Promise<void> {
+    const { doctorFinds } = this.#state.site;
     const lost = this.#sessions.filter((session) => session.lost);
     const reasons = [...new Set(lost.map((session) => session.lost))].sort();
     const files = ['raftwall.yaml', 'keepalived.conf'].map((it) => join(active.runDirectory, it));
@@ -106,11 +107,12 @@ export class RunningSite {
     const relevant =
       /^(coverage|daemon|cluster)\.|^members\.(config|ruleset)|^ruleset\.(snat-own|nat-ignored)/;
     const troubles = doctor.findings.filter(
-      ({ check, severity }) => severity !== 'ok' && (relevant.test(check) || severity === 'error'),
+      ({ check, severity }) =>
+        severity === 'error' ||
+        (severity !== 'ok' && (relevant.test(check) || doctorFinds.includes(check))),
     );
     const checks = [...new Set(troubles.map(({ check }) => check))];
-    if (lost.length === 0)
-      expect(checks, JSON.stringify(troubles)).toEqual(this.#state.site.doctorFinds);
+    if (lost.length === 0) expect(checks, JSON.stringify(troubles)).toEqual(doctorFinds);
     else expect(checks).toContain('coverage.flows');
     expect(verify).toMatchObject({ equal: true });
     const { classes, forwarded, replicated } = verify.coverage;
