@@ -37,6 +37,7 @@ import { addSnapshotRoutes } from './routes/snapshot.ts';
 import { addStatusRoutes } from './routes/status.ts';
 import { addSurveyRoutes } from './routes/survey.ts';
 import { addVerifyRoutes } from './routes/verify.ts';
+import { compileSerializer } from './serializer.ts';
 import type { App, TypeBoxTypeProvider } from './type-provider.ts';
 
 /** How requesters of one listener are known: all are the administrator, or by token, or nobody knows them. */
@@ -70,6 +71,7 @@ export async function buildApp(given: AppDependencies): Promise<App> {
     ...(serverFactory === null ? {} : { serverFactory }),
   }).withTypeProvider<TypeBoxTypeProvider>();
   app.setValidatorCompiler(newValidator());
+  app.setSerializerCompiler(compileSerializer);
   answerProblems(app, dependencies.logger);
   audit(app, dependencies);
   guard(app, dependencies);

@@ -5,12 +5,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { Gauge, Registry } from 'prom-client';
-import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { AdminApi } from '../../src/admin-api.ts';
 import { AdminClient, NodeTransport } from '../../src/client/index.ts';
 import { LoopShare } from '../../src/load/loop-share.ts';
 import type { ApiLimits } from '../../src/options.ts';
-import { FakeNode, sampleFlow } from '../fixtures/fake-node.ts';
+import { FakeNode, sampleCoverage, sampleFlow } from '../fixtures/fake-node.ts';
 
 let directory: string;
 let socket: string;
@@ -117,4 +117,18 @@ it('reports a gap instead of flow events while their time budget is used up', as
   node.tell(event, event);
   expect((await first).value).toMatchObject({ kind: 'gap', missed: 2 });
   await events.return(undefined);
+});
+
+it('compiles no code for the first response of a route', async () => {
+  const client = await start();
+  const status = { ...node.status(), coverage: sampleCoverage() };
+  const report = { ...(await node.verify(false)), coverage: status.coverage };
+  vi.spyOn(node, 'status').mockReturnValue(status);
+  vi.spyOn(node, 'verify').mockResolvedValue(report);
+  const construct = vi.fn(Reflect.construct);
+  vi.stubGlobal('Function', new Proxy(Function, { construct }));
+  onTestFinished(() => void vi.unstubAllGlobals());
+  expect(await client.status()).toEqual(status);
+  expect(await client.verify()).toEqual(report);
+  expect(construct).toHaveBeenCalledTimes(0);
 });
