@@ -1,29 +1,19 @@
-import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process';
+import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { once } from 'node:events';
 import { mkdtempSync, openSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { AdminClient, type NodeStatus, NodeTransport } from '@raftwall/admin-api/client';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { slowdown } from '../../../daemon/test/support/slowdown.ts';
 
 const RAFTWALL = fileURLToPath(new URL('../../bin/raftwall', import.meta.url));
 const RAFTWALLD = fileURLToPath(new URL('../../../daemon/bin/raftwalld', import.meta.url));
 const IDS = ['fw1', 'fw2', 'fw3'] as const;
+/** An emulated CPU cannot keep the default timers for three members. */
+const TIMING = slowdown > 1 ? 'slow' : 'default';
 const wait = { timeout: 60_000 * slowdown, interval: 200 };
-
-interface Member {
-  readonly id: string;
-  readonly reachable: boolean;
-}
-
-interface Status {
-  readonly quorum: boolean;
-  readonly ready: boolean;
-  readonly leader: string | null;
-  readonly members: readonly Member[];
-}
 
 const run = (file: string, ...args: string[]): string =>
   execFileSync(file, args, { encoding: 'utf8', stdio: 'pipe' });
@@ -71,7 +61,7 @@ function start(id: string, pki: string, certificateOf = id): void {
   const config = join(directory, `${id}.yaml`);
   writeFileSync(
     config,
-    `cluster: { name: edge, members: [${members}] }
+    `cluster: { name: edge, timing: ${TIMING}, members: [${members}] }
 node: { id: ${id}, dataDir: ${directory}/${id}, witness: ${id !== 'fw1'} }
 peers: { tls: { ca: ${pki}/ca.pem, cert: ${pki}/${certificateOf}.pem, key: ${pki}/${certificateOf}.key } }
 api: { socket: ${socketOf(id)} }
@@ -84,23 +74,25 @@ api: { socket: ${socketOf(id)} }
 
 async function stop(id: string): Promise<void> {
   const daemon = daemons.get(id)!;
+  expect(daemon.exitCode ?? daemon.signalCode, readFileSync(logOf(id), 'utf8')).toBeNull();
   const ended = new Promise((resolve) => daemon.once('exit', resolve));
   daemon.kill('SIGKILL');
   await ended;
 }
 
-function status(id: string): Status | null {
-  const asked = spawnSync(RAFTWALL, ['--socket', socketOf(id), 'status', '--json'], {
-    encoding: 'utf8',
-  });
-  return asked.status === 0 ? (JSON.parse(asked.stdout) as Status) : null;
+function status(id: string): Promise<NodeStatus> {
+  return new AdminClient(new NodeTransport({ socketPath: socketOf(id) })).status();
 }
 
-const reachedBy = (id: string): string[] =>
-  (status(id)?.members ?? [])
+async function reachedBy(id: string): Promise<string[]> {
+  const { members } = await status(id);
+  return members
     .filter((it) => it.reachable)
     .map((it) => it.id)
     .sort();
+}
+
+const reachedByLeader = async (): Promise<string[]> => reachedBy((await status('fw1')).leader!);
 
 /** Starts `fw3` anew: both others have refused it, or it them, and it has no part in the cluster. */
 async function expectRefused(startAnew: () => void): Promise<void> {
@@ -108,7 +100,7 @@ async function expectRefused(startAnew: () => void): Promise<void> {
   startAnew();
   await expect.poll(() => refusals('fw3'), wait).toEqual(expect.arrayContaining(['fw1', 'fw2']));
   await expect.poll(() => status('fw3'), wait).toMatchObject({ quorum: false, leader: null });
-  for (const id of ['fw1', 'fw2']) expect(reachedBy(id)).not.toContain('fw3');
+  for (const id of ['fw1', 'fw2']) expect(await reachedBy(id)).not.toContain('fw3');
 }
 
 it('members trust certificates of their own authority, each for its own name, and no others', async () => {
@@ -117,15 +109,15 @@ it('members trust certificates of their own authority, each for its own name, an
   expect(statSync(join(own, 'ca.key')).mode & 0o777).toBe(0o600);
   for (const id of IDS) start(id, own);
   await expect.poll(() => status('fw1'), wait).toMatchObject({ quorum: true, ready: true });
-  await expect.poll(() => reachedBy(status('fw1')!.leader!), wait).toEqual([...IDS]);
+  await expect.poll(reachedByLeader, wait).toEqual([...IDS]);
 
   await expectRefused(() => start('fw3', foreign));
   await stop('fw3');
   start('fw3', own, 'fw2');
   // The others would refuse it; it says so itself.
-  expect(await once(daemons.get('fw3')!, 'exit')).toEqual([78, null]);
+  await expect.poll(() => daemons.get('fw3')!.exitCode, wait).toBe(78);
   expect(readFileSync(logOf('fw3'), 'utf8')).toMatch(/^peers\.tls\.cert: .*certificate of CN=fw2/m);
 
   start('fw3', own);
-  await expect.poll(() => reachedBy(status('fw1')!.leader!), wait).toEqual([...IDS]);
+  await expect.poll(reachedByLeader, wait).toEqual([...IDS]);
 });
