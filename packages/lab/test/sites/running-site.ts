@@ -67,8 +67,10 @@ export class RunningSite {
       const isAgreed = all.every(({ ready, active }) => ready && active === master?.id);
       // Coverage is reported after the active node's first resync.
       const isCounted = all.every(({ coverage }) => coverage !== null);
-      if (masters.length === 1 && isAgreed && isCounted && master === (wanted ?? master))
+      if (masters.length === 1 && isAgreed && isCounted && master === (wanted ?? master)) {
+        await master!.namespace.exec('sh', ['-e'], { input: this.#state.site.masterIsUp });
         return master!;
+      }
       throw new Error(
         all.map((it) => `${it.node} ${it.vrrp?.state} ${it.notReadyReason}`).join('; '),
       );

@@ -13,6 +13,7 @@ export interface Site {
   readonly capture: object;
   readonly priorities: readonly number[];
   readonly instance: string;
+  readonly masterIsUp: string;
   readonly firewall: string;
   readonly hostA: string;
   readonly hostB: string;
@@ -46,6 +47,7 @@ const defaults: Omit<Site, 'name'> = {
   capture: {},
   priorities: [100, 100, 100],
   instance: '',
+  masterIsUp: '',
   firewall: '',
   hostA: '',
   hostB: '',
