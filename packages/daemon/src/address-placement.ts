@@ -62,7 +62,7 @@ function placeOf(
   const found = device ?? network?.device;
   if (found === undefined) {
     throw new KeepalivedConfigError(
-      `no interface of this machine has a network with ${address}: give one an address beside it first`,
+      `no interface of this machine has a network with ${address}: name the interface in cluster.virtualAddresses, as in ${address}%eth0`,
     );
   }
   const hostLength = isIP(address) === 6 ? 128 : 32;

@@ -3,7 +3,7 @@ export { Admin, type AdminOptions } from './admin/admin.ts';
 export type * from './admin/admin-port.ts';
 export type { FlowProbe } from './admin/drill.ts';
 export { explainLimits } from './admin/explainer.ts';
-export { compileQuery, protocolNames, viewFlow } from './admin/flow-view.ts';
+export { compileQuery, protocolNames, stateNames, viewFlow } from './admin/flow-view.ts';
 export type * from './admin/status.ts';
 export {
   type LossReason,

@@ -1,5 +1,12 @@
-import { type Explanation, explainLimits, type LossReason } from '@raftwall/replicator';
+import {
+  type Explanation,
+  explainLimits,
+  type LossReason,
+  protocolNames,
+  stateNames,
+} from '@raftwall/replicator';
 import { Type } from '@sinclair/typebox';
+import { ProblemError } from '../problem.ts';
 import type { App } from '../type-provider.ts';
 import { checkPrefixes, conditions, FlowSchema, KeySchema } from './flows.ts';
 import type { RouteContext } from './route-context.ts';
@@ -58,7 +65,23 @@ export function addExplainRoutes(app: App, { node }: RouteContext): void {
     },
     async ({ query }, reply) => {
       checkPrefixes(query);
+      checkNames(query);
       return reply.send(await node.explain(query));
     },
   );
+}
+
+/** A mistyped name would match nothing, which reads as "there is no such connection". */
+function checkNames({ proto, state }: { readonly proto?: string; readonly state?: string }): void {
+  const refuse = (name: string, text: string, allowed: string): never => {
+    const detail = `querystring/${name} must be one of ${allowed}, not ${JSON.stringify(text)}`;
+    throw new ProblemError('bad-request', detail);
+  };
+  const protocols = Object.values(protocolNames);
+  if (proto !== undefined && !/^\d+$/.test(proto) && !protocols.includes(proto.toLowerCase())) {
+    refuse('proto', proto, `${protocols.join(', ')} or a number, such as 50 for ESP`);
+  }
+  if (state !== undefined && !stateNames.includes(state.toUpperCase())) {
+    refuse('state', state, stateNames.join(', '));
+  }
 }

@@ -247,7 +247,14 @@ function livenessCheck(
       remedy: `vrrp_script alive_ready and its track_script, as in deploy/keepalived/${mode}.conf`,
     });
   }
-  const { name, weight: own } = script;
+  const { name, weight: own, reverse } = script;
+  if (reverse) {
+    return error(check, {
+      found: `track_script ${name} has reverse`,
+      meaning: 'a firewall whose raftwalld is dead is preferred to one that works',
+      remedy: `remove reverse from the weight of ${name}`,
+    });
+  }
   const meaning = scriptTrouble(mode, own, weight);
   if (meaning === null) return ok(check, `a track_script looks at the age of ${trackFile}`);
   return warning(check, {

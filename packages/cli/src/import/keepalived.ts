@@ -1,7 +1,7 @@
 import { TIMING_PROFILES, timingMisfit } from '@raftwall/daemon/config';
 import { CommandError } from '../errors.ts';
 import { type KeepalivedConf, readKeepalivedConf } from '../keepalived/conf.ts';
-import { KeepalivedConfError, visible } from '../keepalived/remarks.ts';
+import { KeepalivedConfError, placeText, visible } from '../keepalived/remarks.ts';
 
 /** The settings that follow from a keepalived.conf. */
 export interface KeepalivedImport {
@@ -39,9 +39,21 @@ export function importKeepalived(file: string, configId: string | undefined): Ke
     warnings: [
       ...conf.remarks.map(({ text }) => text),
       ...(addresses.length === 0 ? [`${file} has no virtual IP.`] : []),
+      ...unknownMembers(conf),
       ...advice,
     ].map(visible),
   };
+}
+
+function unknownMembers({ groups, instances }: KeepalivedConf): readonly string[] {
+  const known = new Set(instances.map(({ name }) => name));
+  return groups.flatMap(({ name, members, place }) =>
+    members
+      .filter((member) => !known.has(member))
+      .map(
+        (it) => `${placeText(place)}: sync group ${name} names ${it}, which is no vrrp_instance.`,
+      ),
+  );
 }
 
 /** The line of the section `cluster`, if one is needed. */

@@ -307,6 +307,11 @@ describe('doctor', () => {
       /alive_ready has weight 10, the track file 20/,
     ],
     [
+      'a script whose weight is reversed',
+      keepalived(/^ {4}alive_ready\n/m, '    alive_ready weight 20 reverse\n'),
+      ['error keepalived.liveness'],
+    ],
+    [
       'a script that weighs enough where it is tracked',
       {
         keepalived: (text) =>

@@ -81,6 +81,11 @@ describe('import --keepalived', () => {
     ]);
   });
 
+  it('names a member of the group that is no instance', () => {
+    const { warnings } = imported(plain.replace('    WAN\n', '    wan\n'));
+    expect(warnings[0]).toMatch(/main:\d+: sync group G1 names wan, which is no vrrp_instance/);
+  });
+
   it('writes a link-local VIP once for each interface', () => {
     const { stdout } = run(plain.replace(/[\d.]+\/24/g, 'FE80::1/64'));
     expect(stdout).toContain('virtualAddresses: ["fe80::1%eth1","fe80::1%eth0"]');

@@ -809,5 +809,7 @@ describe('coverage', () => {
     ]);
     expect(JSON.parse((await raftwall('explain', '--json')).stdout)).toEqual(node.explained);
     expect((await raftwall('explain', '--src', '10.0.0.0/33')).stderr).toContain('src');
+    expect((await raftwall('explain', '--proto', 'tpc')).stderr).toContain('one of icmp, tcp');
+    expect((await raftwall('explain', '--state', 'up')).stderr).toContain('ESTABLISHED');
   });
 });

@@ -74,6 +74,13 @@ class YamlReader {
     const { errors, contents } = parseDocument(this.#text, options);
     const [error] = errors;
     if (error === undefined) return this.#value(contents, []);
+    if (error.code === 'MULTIPLE_DOCS') {
+      throw this.#error(
+        error.pos[0],
+        'has a second YAML document',
+        'one document, without this ---',
+      );
+    }
     const { line } = this.#lines.linePos(error.pos[0]);
     const hasBareIpv6 = /[^"']\[[\da-f]*:[^\]]*\]:\d/i.test(this.#text.split('\n')[line - 1] ?? '');
     const allowed = hasBareIpv6 ? 'an IPv6 address in quotes, such as "[fd00::1]:7650"' : null;

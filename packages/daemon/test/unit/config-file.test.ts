@@ -549,6 +549,7 @@ capture:
   it('of YAML itself carry their place', () => {
     expect(() => parseConfig('cluster: {\n  name: x\n')).toThrow(/\(file\): is not YAML: .*line/);
     expect(() => parseConfig('a: 1\na: 2\n')).toThrow(/unique.*line 2/);
+    expect(() => parseConfig('a: 1\n---\nb: 2\n')).toThrow(/second YAML document.*line 2/);
     expect(() => parseConfig('')).toThrow('(file): is empty');
   });
 

@@ -31,6 +31,11 @@ const sctpStates =
   );
 const dccpStates = 'NONE REQUEST RESPOND PARTOPEN OPEN CLOSEREQ CLOSING TIMEWAIT'.split(' ');
 
+/** Every state that a flow can be shown with. */
+export const stateNames: readonly string[] = [
+  ...new Set([...tcpStates, ...sctpStates, ...dccpStates]),
+];
+
 // Bits of enum ip_conntrack_status, lowest first.
 const statusNames =
   'EXPECTED SEEN_REPLY ASSURED CONFIRMED SRC_NAT DST_NAT SEQ_ADJUST SRC_NAT_DONE DST_NAT_DONE DYING FIXED_TIMEOUT TEMPLATE UNTRACKED HELPER OFFLOAD HW_OFFLOAD'.split(

@@ -46,14 +46,14 @@ export function serveExplain(dependencies: ExplainAnswersDependencies): void {
   });
 }
 
-/** Where the limit cuts the list, forwarded flows that are not replicated come first, and the firewall's own flows last. */
+/** The order is: forwarded flows that are not replicated, replicated ones, unreplied ones, the firewall's own flows. */
 async function match(
   query: FlowQuery & { readonly limit: number },
   { kernel, table, activeGroups }: ExplainAnswersDependencies,
 ): Promise<Matches> {
   const isSelected = compileQuery(query);
   const groups = activeGroups();
-  const ranks: { flow: FlowRecord; reason: LossReason | null }[][] = [[], [], []];
+  const ranks: { flow: FlowRecord; reason: LossReason | null }[][] = [[], [], [], []];
   let count = 0;
   const take = (entry: FlowFields): void => {
     const group = groups.find(({ groupOf }) => groupOf(entry) !== 'other');
@@ -61,8 +61,8 @@ async function match(
     count += 1;
     const isInTable = group.domain.contains(entry) && table.find(entry) >= 0;
     const reason = isInTable ? null : reasonAgainst(entry, group);
-    const isMinor = reason === 'unreplied' || !group.domain.isForwarded(entry);
-    const rank = ranks[isMinor ? 2 : Number(reason === null)]!;
+    const forwardedRank = reason === 'unreplied' ? 2 : Number(reason === null);
+    const rank = ranks[group.domain.isForwarded(entry) ? forwardedRank : 3]!;
     if (rank.length < query.limit) rank.push({ flow: copyOfFlow(entry), reason });
   };
   await kernel.dump((page) => {

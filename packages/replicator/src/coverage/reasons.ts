@@ -16,7 +16,8 @@ export interface Advice {
 const advice: Readonly<Record<LossReason, (flow: FlowView) => Advice>> = {
   'ends-on-firewall': () => ({
     cause: "The flow starts or ends at a firewall's own address.",
-    remedy: 'Use a virtual IP as the endpoint, and list it in cluster.virtualAddresses.',
+    remedy:
+      "None is needed for the firewall's own traffic, such as Raft and VRRP. Give a service a virtual IP, and list it in cluster.virtualAddresses.",
   }),
   'nat-to-firewall': (flow) => ({
     cause: `The flow has NAT to ${natAddresses(flow).join(' or ')}, an address that only one firewall has.`,

@@ -146,6 +146,11 @@ describe('explain', () => {
     expect(await explain(cluster, { sport: 99 })).toMatchObject({ matched: 0, flows: [] });
   });
 
+  it("lists the firewall's own flows last", async () => {
+    const { flows } = await explain(await mixedCluster(), {});
+    expect(flows.slice(-2).map(({ flow }) => flow.original.sport)).toEqual([9, 10]);
+  });
+
   it('is refused while a member is too old for the question', async () => {
     const cluster = new FakeCluster(['fw1', 'fw2', 'fw3']);
     cluster.node('fw3').isOlder = true;
