@@ -90,6 +90,8 @@ export default defineConfig({
         test: {
           name: 'mutants',
           include: ['packages/raft-ts/test/mutation/mutants.test.ts'],
+          // It starts its own workers, so it runs after `guards`.
+          sequence: { groupOrder: 1 },
           testTimeout: 1_800_000,
         },
       },
