@@ -73,8 +73,14 @@ function isLoopCondition(node: ts.Node): boolean {
 function expressionMutants(source: ts.SourceFile, node: ts.Expression): string[] {
   const found: string[] = [];
   if (ts.isBinaryExpression(node)) {
+    const { left } = node;
+    // `a ?? b && c` is a syntax error.
+    const isChain =
+      ts.isBinaryExpression(left) &&
+      left.operatorToken.kind === ts.SyntaxKind.QuestionQuestionToken;
+    const grouped = isChain ? [{ node: left, text: `(${left.getText(source)})` }] : [];
     for (const operator of swapped.get(node.operatorToken.kind) ?? []) {
-      found.push(splice(source, node, [{ node: node.operatorToken, text: operator }]));
+      found.push(splice(source, node, [...grouped, { node: node.operatorToken, text: operator }]));
     }
   } else if (ts.isPrefixUnaryExpression(node)) {
     const operand = node.operand.getText(source);

@@ -1,7 +1,15 @@
 import { describe, expect, it } from 'vitest';
 import { initialConfig } from '../../src/core/config.ts';
 import { appendOf, CoreBench, electionTicks, ofKind } from './core-bench.ts';
-import { ackOf, ballotOf, beatAckOf, beatOf, snapshotAt, voteOf } from './core-messages.ts';
+import {
+  ackOf,
+  ballotOf,
+  beatAckOf,
+  beatOf,
+  preBallotOf,
+  snapshotAt,
+  voteOf,
+} from './core-messages.ts';
 import { bootstrap, change, leaderWithLearner, refusal } from './membership-bench.ts';
 
 /** Leads term 1; everybody is level, and nothing is left to say. */
@@ -157,6 +165,24 @@ describe('what a leader has appended and not committed', () => {
     bench.settle();
     bench.acknowledge('b', 4);
     expect(bench.core.state).toMatchObject({ commit: 4, uncommittedBytes: 10 });
+  });
+
+  it('releases a single byte while an empty entry still waits', () => {
+    const bench = level();
+    for (const length of [1, 0]) bench.core.propose(new Uint8Array(length));
+    bench.settle();
+    bench.acknowledge('b', 2);
+    expect(bench.core.state).toMatchObject({ commit: 2, uncommittedBytes: 0 });
+  });
+
+  it('reads no compacted entry for a proposal right after the election', () => {
+    const bench = new CoreBench({ log: [1, 1], applied: 2, compacted: 2 });
+    bench.tick(electionTicks);
+    bench.step(preBallotOf('b', 2));
+    bench.core.step(ballotOf('b', 2));
+    bench.core.propose(new Uint8Array(10));
+    bench.settle();
+    expect(bench.core.state).toMatchObject({ role: 'leader', uncommittedBytes: 10 });
   });
 
   it('one byte already keeps a larger proposal out', () => {
