@@ -84,7 +84,7 @@ export class TrafficGroup {
       domain: this.domain,
       counters,
       errnoName,
-      isComparing: () => this.#parts?.reconciler.running ?? false,
+      isComparing: () => this.#parts?.reconciler.isComparing ?? false,
       onProgress: () => this.#parts?.readiness.check(),
       onRepairNeeded: (reason) => this.#parts?.schedule.request(reason),
     });

@@ -120,6 +120,7 @@ export class Comparison {
   #pageMs = 0;
   /** Only then does it say what the kernel lacks. */
   #isDumpWhole = false;
+  hasDumpBegun = false;
   /** Entries of the dump and rows of the table looked at so far. */
   entries = 0;
   rows = 0;
@@ -146,8 +147,17 @@ export class Comparison {
   }
 
   async run(): Promise<void> {
+    const { table, kernel } = this.#dependencies;
+    // Rows that were written late in the previous round are still marked. This dump is newer, and shows whether they are lost.
+    for (let cursor = 0; cursor >= 0; ) {
+      cursor = table.forEachPage(cursor, pageRows, (slot) => {
+        table.setLocalFlags(slot, table.localFlags(slot) & ~SlotFlag.injectedSince);
+      });
+      if (this.#slice.isOver) await this.#slice.next();
+    }
+    this.hasDumpBegun = true;
     try {
-      await this.#dependencies.kernel.dump((page) => this.#onPage(page));
+      await kernel.dump((page) => this.#onPage(page));
       this.#isDumpWhole = true;
     } finally {
       // Also takes the marks away that half a dump has left.
@@ -332,15 +342,14 @@ export class Comparison {
     const { table, domain, isOver } = this.#dependencies;
     this.rows += 1;
     const flags = table.localFlags(slot);
-    table.setLocalFlags(slot, flags & ~(SlotFlag.dumped | SlotFlag.injectedSince));
+    table.setLocalFlags(slot, flags & ~SlotFlag.dumped);
     if (flags & SlotFlag.dumped || !this.#isDumpWhole || isOver()) return;
     table.read(slot, this.#flow, this.#pageMs);
     if (!domain.contains(this.#flow)) {
       if (this.#plan.truth === 'kernel') this.#onOutsider();
       return;
     }
-    const isNewer = (flags & SlotFlag.injectedSince) !== 0 || this.#isFresh(slot);
-    if (isNewer) this.#passedOver += 1;
+    if (this.#isFresh(slot)) this.#passedOver += 1;
     else if (this.#plan.truth === 'kernel') this.#onGoneFromKernel(slot, flags);
     else this.#onMissingInKernel(slot, flags);
   }

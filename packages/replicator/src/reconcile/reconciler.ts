@@ -101,6 +101,11 @@ export class Reconciler {
     return this.#running !== null;
   }
 
+  /** A flow that is written to the kernel now may be missing in the dump of the running round. */
+  get isComparing(): boolean {
+    return this.#running?.comparison.hasDumpBegun ?? false;
+  }
+
   get last(): ReconcileResult | null {
     return this.#last;
   }

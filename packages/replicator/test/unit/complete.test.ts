@@ -214,6 +214,21 @@ describe('K10 stale TCP state', () => {
     expect(fw1.kernel.get(busy(1))).toMatchObject({ tcpFlagsOriginal: 8, timeoutSeconds: 432_000 });
   });
 
+  it('K9: an entry that was written at the end of one resync and then lost is restored by the next', async () => {
+    const cluster = await activeCluster();
+    const [fw1, fw2] = nodesOf(cluster);
+    const flows = [busy(1), flowOf({ sport: 2 })];
+    for (const flow of flows) fw1.kernel.born(flow);
+    await cluster.clock.advance(100);
+    fw1.setVrrp('BACKUP');
+    fw2.setVrrp('MASTER');
+    await cluster.clock.advance(1_000);
+    for (const flow of flows) fw1.kernel.vanished(flow);
+    fw1.kernel.overrun();
+    await cluster.clock.advance(100);
+    expect(fw1.kernel.count()).toBe(2);
+  });
+
   it('K10: a node that is promoted with such an entry clears the flag and restores the timeout', async () => {
     const cluster = await activeCluster();
     const [fw1, fw2] = nodesOf(cluster);
