@@ -54,8 +54,8 @@ export class Explainer {
     const { state } = this.#node.dependencies;
     await requireQuorum(this.#node, 'the members cannot be asked without a quorum');
     const { members } = consensus.status();
-    requireAgreed(
-      state,
+    await requireAgreed(
+      this.#node.dependencies,
       CommandKind.question,
       'explain',
       members.map(({ id }) => id),

@@ -1,5 +1,7 @@
 import { RefusalError } from '../errors.ts';
+import type { Clock } from '../ports.ts';
 import type { ClusterState } from '../state/cluster-state.ts';
+import { until } from '../until.ts';
 import { CommandKind } from './command-kind.ts';
 
 /**
@@ -20,17 +22,23 @@ export function isAgreed(state: ClusterState, kind: number): boolean {
   return state.featureLevel >= featureLevelOf(kind);
 }
 
+/** Members that have just been started together agree on their level within this time. */
+const agreementMs = 3_000;
+
 /**
+ * Waits for the agreement of a cluster that has just started.
+ *
  * @param what What is asked for, as the subject of a sentence.
  * @param members Ids of the present members.
  * @throws {RefusalError} If a member could not read a command of this kind.
  */
-export function requireAgreed(
-  state: ClusterState,
+export async function requireAgreed(
+  { state, clock }: { readonly state: ClusterState; readonly clock: Clock },
   kind: number,
   what: string,
   members: readonly string[],
-): void {
+): Promise<void> {
+  await until(clock, () => isAgreed(state, kind), { timeoutMs: agreementMs });
   if (isAgreed(state, kind)) return;
   const level = featureLevelOf(kind);
   const older = members.filter((id) => (state.member(id)?.featureLevel ?? 0) < level);

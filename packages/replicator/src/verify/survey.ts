@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import type { SurveyNodeReport, SurveyReport } from '../admin/admin-port.ts';
 import { CommandKind, type SurveyCommand, type SurveyedCommand } from '../command/command.ts';
-import { isAgreed, requireAgreed } from '../command/feature-level.ts';
+import { requireAgreed } from '../command/feature-level.ts';
 import { proposeRequest } from '../command/propose-request.ts';
 import { countBy, type ReplicatorCounters } from '../metrics.ts';
 import type { Clock, Consensus, HostFacts } from '../ports.ts';
@@ -29,9 +29,6 @@ interface Asked {
   readonly request: string;
   readonly answers: Map<string, SurveyedCommand>;
 }
-
-/** Members that have just been started together agree on what they understand within this time. */
-const agreementMs = 3_000;
 
 /**
  * Asks every member how its machine is set up, so that they can be compared (rule K15). As with `Verification` the log carries
@@ -84,7 +81,8 @@ export class Survey {
   async #ask(): Promise<SurveyReport> {
     const { consensus, clock } = this.#dependencies;
     const members = consensus.status().members.map(({ id }) => id);
-    await this.#agreed(members);
+    const what = 'comparing how the machines are set up';
+    await requireAgreed(this.#dependencies, CommandKind.survey, what, members);
     const asked: Asked = { request: randomBytes(8).toString('hex'), answers: new Map() };
     this.#asked = asked;
     const { request } = asked;
@@ -95,12 +93,6 @@ export class Survey {
     });
     const nodes = members.map((node) => nodeReport(node, asked.answers.get(node)));
     return { durationMs: Math.round(clock.nowMs() - startMs), nodes };
-  }
-
-  async #agreed(members: readonly string[]): Promise<void> {
-    const { state, clock } = this.#dependencies;
-    await until(clock, () => isAgreed(state, CommandKind.survey), { timeoutMs: agreementMs });
-    requireAgreed(state, CommandKind.survey, 'comparing how the machines are set up', members);
   }
 
   async #answer(request: string): Promise<void> {
