@@ -24,7 +24,8 @@ GATE=(
 
 # Each must take less than 25 minutes. RAFTWALL_TEST_LONG raises the numbers of seeds, kills and rounds.
 LONG=(
-  "sim            $VITEST --project sim --project broken-rules"
+  "sim            $VITEST --project sim --project broken-rules packages/raft-ts"
+  "histories      $VITEST --project sim packages/replicator"
   "process        $VITEST --project process"
   "mutation       $VITEST --project guards --project mutants"
   "lab            $VITEST --project lab"

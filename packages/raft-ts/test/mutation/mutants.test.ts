@@ -108,7 +108,7 @@ function tableOf(outcomes: readonly Outcome[]): string[] {
 
 function documentOf(outcomes: readonly Outcome[], tests: number): string {
   const alive = outcomes.filter(({ state }) => state !== 'killed').map(({ mutant }) => mutant);
-  alive.sort((a, b) => a.file.localeCompare(b.file) || a.line - b.line);
+  alive.sort((a, b) => a.file.localeCompare(b.file) || a.line - b.line || a.id - b.id);
   return [
     '# Mutation testing of the core',
     '',
