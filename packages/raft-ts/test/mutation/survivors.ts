@@ -183,7 +183,7 @@ const groups: readonly Group[] = [
     mutants: ['snapshot.ts onRestored: state.log.trim(index); -> nothing'],
   },
   {
-    reason: "a follower's own vote decides nothing, and the next campaign counts anew",
+    reason: "a follower's own vote decides nothing, and the next campaign counts again",
     mutants: ["raft.ts appendDone: state.role === 'candidate' -> true"],
   },
   {
@@ -196,7 +196,7 @@ const groups: readonly Group[] = [
   },
   {
     reason:
-      'to follow the same leader anew begins the timer anew, as hearing it does, and what is known of its log is learnt again',
+      'following the same leader again restarts the election timer, as any of its messages does, and what is known of its log is learnt again',
     mutants: [
       'raft.ts #stepPresent: term > state.term -> term >= state.term',
       'raft.ts #stepPresent: term > state.term -> term <= state.term',
