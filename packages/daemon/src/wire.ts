@@ -8,6 +8,7 @@ import {
   Checkpointer,
   ClusterState,
   type Outcome,
+  RaftConsensus,
   ReplicatedStateMachine,
   Replicator,
   ReplicatorCounters,
@@ -39,7 +40,6 @@ import {
   witnessOptions,
 } from './part-options.ts';
 import { programOf } from './port-owner.ts';
-import { RaftConsensus } from './raft-consensus.ts';
 import type { RunningNode } from './run.ts';
 import { openSeams, type Seams } from './seams.ts';
 import { UdpProbe, udpProbeDefaults } from './udp-probe.ts';

@@ -25,5 +25,6 @@ export {
 } from './state/checkpointer.ts';
 export { ClusterState, type Outcome } from './state/cluster-state.ts';
 export { GroupSelectors } from './state/group-selectors.ts';
+export { RaftConsensus } from './state/raft-consensus.ts';
 export { ReplicatedStateMachine } from './state/state-machine.ts';
 export { Witness, type WitnessOptions } from './witness.ts';

@@ -242,6 +242,8 @@ export interface Clock {
   nowMs(): number;
   /** Calls back once; returns the way to cancel. */
   setTimer(delayMs: number, callback: () => void): () => void;
+  /** Calls back in the next turn of the event loop. `setImmediate` when absent. */
+  defer?(callback: () => void): void;
 }
 
 /** Structured log; the daemon gives pino. */

@@ -37,6 +37,13 @@ export class SimClock implements Clock {
     this.#isTurnDue = true;
   }
 
+  /** Runs the next event, whenever it is due. @returns false if there is none */
+  step(): boolean {
+    if (this.#heap.length === 0) return false;
+    this.#runNext();
+    return true;
+  }
+
   /** Runs everything that is due up to `untilMs`. */
   runUntil(untilMs: number): void {
     while (this.#isDue(untilMs)) this.#runNext();

@@ -1,6 +1,6 @@
 import type { FlowKeyProbe } from '@raftwall/flow-table';
 
-const wordsMin = 16 * 1024;
+const wordsMin = 16;
 /** An empty queue gives back what is more than this: it grew for a whole table, which seldom waits. */
 const bytesKeptMax = 1024 * 1024;
 
@@ -59,7 +59,7 @@ export class KeyQueue {
     const used = this.#tail - this.#head;
     if (used + words > this.#wordsMax) return false;
     const target =
-      used * 2 > this.#words.length ? new Uint32Array(this.#words.length * 2) : this.#words;
+      (used + words) * 2 > this.#words.length ? new Uint32Array(this.#words.length * 2) : this.#words;
     target.set(this.#words.subarray(this.#head, this.#tail));
     this.#words = target;
     this.#head = 0;

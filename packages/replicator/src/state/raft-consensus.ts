@@ -1,11 +1,3 @@
-import type {
-  Backup,
-  BackupInfo,
-  Consensus,
-  ConsensusStatus,
-  MemberChange,
-  Outcome,
-} from '@raftwall/replicator';
 import {
   archiveBytes,
   packArchive,
@@ -13,6 +5,8 @@ import {
   type SnapshotMeta,
   type SnapshotStore,
 } from 'raft-ts';
+import type { Backup, BackupInfo, Consensus, ConsensusStatus, MemberChange } from '../ports.ts';
+import type { Outcome } from './cluster-state.ts';
 
 /** Where the member keeps its snapshots, and what their archives name as their cluster. */
 export interface SnapshotPlace {
@@ -20,7 +14,7 @@ export interface SnapshotPlace {
   readonly snapshots: Pick<SnapshotStore, 'pin'>;
 }
 
-/** The replicated log, behind the port that the replicator declares. */
+/** The `Consensus` port over a member of raft-ts. */
 export class RaftConsensus implements Consensus {
   readonly #raft: RaftNode<Outcome>;
   readonly #place: SnapshotPlace;

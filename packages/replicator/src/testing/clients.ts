@@ -1,0 +1,109 @@
+import { Connection, type Endpoint } from './connection.ts';
+import type { Machine } from './machine.ts';
+import type { World } from './world.ts';
+
+export interface ClientsDependencies {
+  readonly world: World;
+  readonly groups: number;
+  /** The firewall that receives a packet for the group's VIP now, or null. */
+  readonly route: (group: number) => Machine | null;
+}
+
+const openMax = 10;
+/** Few, so that clients choose the same port and NAT has to change it. */
+const ports = 200;
+
+/** Hosts that open, use and close connections through the owner of the VIP. */
+export class Clients {
+  readonly open = new Set<Connection>();
+  /** All connections by id. */
+  readonly all: Connection[] = [];
+  /** The firewall that forwarded each open connection last. */
+  readonly forwarders = new Map<Connection, Machine>();
+  /** Connections that their ends have closed, and when. */
+  readonly closedAtMs = new Map<Connection, number>();
+  /** While false, connections are only used. */
+  isChurning = true;
+  readonly #dependencies: ClientsDependencies;
+  /** Every endpoint is used once, or again after its TCP connection has closed. */
+  readonly #used = new Set<string>();
+  readonly #reusable: Endpoint[] = [];
+
+  constructor(dependencies: ClientsDependencies) {
+    this.#dependencies = dependencies;
+  }
+
+  start(): void {
+    const { world } = this.#dependencies;
+    const act = (): void => {
+      world.clock.setTimer(world.random.between(0, 500), act);
+      this.#useAll();
+      if (!this.isChurning) return;
+      if (world.random.chance(this.open.size / openMax / 2)) this.#closeOne();
+      else if (this.open.size < openMax && world.random.chance(0.5)) this.openOne();
+    };
+    act();
+  }
+
+  openOne(): void {
+    const { world, route } = this.#dependencies;
+    const isReused = this.#reusable.length > 0 && world.random.chance(0.2);
+    const endpoint = isReused ? this.#reusable.pop()! : this.#drawEndpoint();
+    const machine = route(endpoint.group);
+    const connection = new Connection(this.all.length + 1, endpoint, world.nowMs);
+    if (machine === null || !connection.open(machine.conntrack)) return;
+    world.trace?.(machine.id, `connection ${connection} opens`);
+    this.all.push(connection);
+    this.open.add(connection);
+    this.forwarders.set(connection, machine);
+  }
+
+  /** First packets that get no reply. */
+  flood(machine: Machine, count: number): void {
+    for (let sent = 0; sent < count; sent += 1) {
+      new Connection(0, this.#drawEndpoint(), 0).begin(machine.conntrack);
+    }
+  }
+
+  /** Its ends give up without a packet. */
+  abandon(connection: Connection): void {
+    this.open.delete(connection);
+    this.forwarders.delete(connection);
+  }
+
+  #useAll(): void {
+    const { world, route } = this.#dependencies;
+    for (const connection of this.open) {
+      // A third of the TCP connections are idle.
+      if (connection.endpoint.isTcp && connection.id % 3 === 0) continue;
+      const machine = route(connection.endpoint.group);
+      if (machine === null) continue;
+      if (connection.use(machine.conntrack)) this.forwarders.set(connection, machine);
+      else world.trace?.(machine.id, `drops a packet of ${connection}`);
+    }
+  }
+
+  #closeOne(): void {
+    const { world, route } = this.#dependencies;
+    const connection = world.random.pick([...this.open]);
+    const machine = route(connection.endpoint.group);
+    if (machine === null || !connection.close(machine.conntrack)) return;
+    world.trace?.(machine.id, `connection ${connection} closes`);
+    this.abandon(connection);
+    this.closedAtMs.set(connection, world.nowMs);
+    if (connection.endpoint.isTcp) this.#reusable.push(connection.endpoint);
+  }
+
+  #drawEndpoint(): Endpoint {
+    const { world, groups } = this.#dependencies;
+    const { random } = world;
+    for (;;) {
+      const [group, client] = [random.integer(0, groups - 1), random.integer(1, 50)];
+      const port = 2_000 + random.integer(0, ports);
+      const name = `${group} ${client} ${port}`;
+      if (this.#used.has(name)) continue;
+      this.#used.add(name);
+      return { group, client, port, isTcp: random.chance(0.75) };
+    }
+  }
+}

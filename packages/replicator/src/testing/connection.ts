@@ -1,0 +1,125 @@
+import { FlowAttribute, FlowRecord } from '@raftwall/flow-table';
+import { parseAddress } from '../flows/address.ts';
+import { copyOfFlow } from '../flows/packed-flows.ts';
+import { KernelEventKind } from '../ports.ts';
+import { type ConntrackModel, type Entry, originalKeyOf, replyKeyOf } from './conntrack-model.ts';
+import { simTimeouts } from './sim-kernel.ts';
+import { vipOf } from './site-plan.ts';
+
+const [tcp, udp] = [6, 17];
+const [synSent, synReceived, established, timeWait] = [1, 2, 3, 7];
+const [seenReply, assured, confirmed, sourceNat] = [2, 4, 8, 16];
+const maxAckSet = 1 << 5;
+const timeWaitSeconds = 1;
+const unrepliedSeconds = 5;
+const server = parseAddress('192.168.1.3').bytes;
+const vips = [0, 1].map((group) => parseAddress(vipOf(group)).bytes);
+
+/** The client's end of a connection. */
+export interface Endpoint {
+  readonly group: number;
+  readonly isTcp: boolean;
+  readonly client: number;
+  readonly port: number;
+}
+
+/** A connection through SNAT, and what its packets do to a kernel. Its entries carry its id as their mark. */
+export class Connection {
+  readonly id: number;
+  readonly endpoint: Endpoint;
+  readonly key: string;
+  readonly openedAtMs: number;
+  /** The server knows the connection by this tuple. */
+  replyKey = '';
+  readonly #flow = new FlowRecord();
+
+  constructor(id: number, endpoint: Endpoint, nowMs: number) {
+    const { group, isTcp, client, port } = endpoint;
+    const flow = this.#flow;
+    this.id = id;
+    this.endpoint = endpoint;
+    this.openedAtMs = nowMs;
+    flow.protocol = isTcp ? tcp : udp;
+    flow.originalSource.set([192, 168, 10 + group, client]);
+    flow.originalDestination.set(server);
+    flow.originalL4 = (port << 16) | 22;
+    flow.replySource.set(server);
+    flow.replyDestination.set(vips[group]!);
+    flow.status = confirmed | sourceNat;
+    flow.timeoutSeconds = unrepliedSeconds;
+    flow.mark = id;
+    flow.tcpState = isTcp ? synSent : 0;
+    const { reply, status, timeout, mark } = FlowAttribute;
+    flow.attributes = reply | status | timeout | mark | (isTcp ? FlowAttribute.tcp : 0);
+    this.key = originalKeyOf(flow);
+  }
+
+  toString(): string {
+    return `#${this.id} (${this.endpoint.isTcp ? 'tcp' : 'udp'})`;
+  }
+
+  /** The entry with which this kernel would forward its packets. */
+  entryIn(conntrack: ConntrackModel): Entry | undefined {
+    const entry = conntrack.find(this.key);
+    return entry?.replyKey === this.replyKey && entry.flow.tcpState !== timeWait ? entry : undefined;
+  }
+
+  /** The first packet. A SYN ends an entry in TIME_WAIT. @returns undefined if the tuple is in use */
+  begin(conntrack: ConntrackModel): Entry | undefined {
+    const old = conntrack.find(this.key);
+    if (old !== undefined && old.flow.tcpState !== timeWait) return undefined;
+    if (old !== undefined) conntrack.destroy(old);
+    const flow = copyOfFlow(this.#flow);
+    // SNAT keeps the source port if it is free.
+    flow.replyL4 = (22 << 16) | this.endpoint.port;
+    while (conntrack.find(replyKeyOf(flow)) !== undefined) flow.replyL4 += 1;
+    return conntrack.insert(flow);
+  }
+
+  /** The whole handshake. @returns whether it succeeded */
+  open(conntrack: ConntrackModel): boolean {
+    const entry = this.begin(conntrack);
+    if (entry === undefined) return false;
+    this.replyKey = entry.replyKey;
+    this.#advance(conntrack, entry, seenReply, synReceived, unrepliedSeconds);
+    this.#advance(conntrack, entry, assured, established, this.#timeoutSeconds);
+    return true;
+  }
+
+  /** A packet each way. Without an entry they are dropped, as with `nf_conntrack_tcp_loose` 0. @returns whether they passed */
+  use(conntrack: ConntrackModel): boolean {
+    const entry = this.entryIn(conntrack);
+    if (entry === undefined) return false;
+    const { flow } = entry;
+    if (this.endpoint.isTcp) flow.tcpFlagsOriginal |= maxAckSet;
+    if (flow.status & assured) conntrack.refresh(entry, this.#timeoutSeconds);
+    else this.#advance(conntrack, entry, seenReply | assured, established, this.#timeoutSeconds);
+    return true;
+  }
+
+  /** UDP only falls silent. @returns whether the packets passed */
+  close(conntrack: ConntrackModel): boolean {
+    if (!this.use(conntrack)) return false;
+    if (this.endpoint.isTcp) {
+      this.#advance(conntrack, this.entryIn(conntrack)!, 0, timeWait, timeWaitSeconds);
+    }
+    return true;
+  }
+
+  get #timeoutSeconds(): number {
+    return this.endpoint.isTcp ? simTimeouts.tcpEstablishedSeconds : simTimeouts.udpStreamSeconds;
+  }
+
+  #advance(
+    conntrack: ConntrackModel,
+    entry: Entry,
+    status: number,
+    tcpState: number,
+    timeoutSeconds: number,
+  ): void {
+    entry.flow.status |= status;
+    if (this.endpoint.isTcp) entry.flow.tcpState = tcpState;
+    conntrack.refresh(entry, timeoutSeconds);
+    conntrack.emit(KernelEventKind.update, entry);
+  }
+}

@@ -1,0 +1,153 @@
+import { FlowAttribute, type FlowFields, type FlowRecord } from '@raftwall/flow-table';
+import { ipv4Word } from '../flows/ipv4-set.ts';
+import { mergeFlow } from '../flows/merge-flow.ts';
+import { copyOfFlow } from '../flows/packed-flows.ts';
+import { type Clock, Errno, KernelEventKind } from '../ports.ts';
+
+/** One entry of the table. */
+export interface Entry {
+  readonly flow: FlowRecord;
+  readonly originalKey: string;
+  readonly replyKey: string;
+  expiresAtMs: number;
+  /** Packets created it, and not a netlink message. */
+  readonly isOwn: boolean;
+}
+
+/** One netlink request. `update` changes the attributes that its flow carries. */
+export interface Request {
+  readonly verb: 'create' | 'update' | 'excuse' | 'delete';
+  readonly flow: FlowRecord;
+}
+
+export type EventListener = (kind: number, flow: FlowRecord, portId: number) => void;
+
+const beLiberal = 1 << 3;
+const dataUnacknowledged = 1 << 4;
+/** The TCP flags that a message can set. */
+const settableFlags = 0x0f;
+/** SEEN_REPLY and ASSURED: the kernel refuses to clear them. */
+const stickyStatus = (1 << 1) | (1 << 2);
+const updatable = FlowAttribute.status | FlowAttribute.mark | FlowAttribute.tcp;
+
+export function originalKeyOf(flow: FlowFields): string {
+  return tupleKey(flow, flow.originalSource, flow.originalDestination, flow.originalL4);
+}
+
+export function replyKeyOf(flow: FlowFields): string {
+  return tupleKey(flow, flow.replySource, flow.replyDestination, flow.replyL4);
+}
+
+function tupleKey(flow: FlowFields, source: Uint8Array, target: Uint8Array, l4: number): string {
+  return `${flow.protocol} ${ipv4Word(source)} ${ipv4Word(target)} ${l4}`;
+}
+
+/** A model of one kernel's IPv4 conntrack table. `kernelContract` checks it against the real one. */
+export class ConntrackModel {
+  /** Receives the changes that packets, timeouts and other programs make. */
+  listener: EventListener | null = null;
+  /** A ruleset with connection tracking and NAT is loaded. */
+  hasRuleset = true;
+  readonly entries = new Set<Entry>();
+  readonly #clock: Pick<Clock, 'nowMs'>;
+  /** Each entry under both of its tuples. */
+  readonly #byTuple = new Map<string, Entry>();
+
+  constructor(clock: Pick<Clock, 'nowMs'>) {
+    this.#clock = clock;
+  }
+
+  /** An entry whose time is over is deleted when it is looked up. */
+  find(key: string): Entry | undefined {
+    const entry = this.#byTuple.get(key);
+    if (entry === undefined || entry.expiresAtMs > this.#clock.nowMs()) return entry;
+    this.destroy(entry);
+    return undefined;
+  }
+
+  /** The entry as a dump or an event shows it, valid until the next change. */
+  read(entry: Entry): FlowRecord {
+    const leftMs = Math.max(0, entry.expiresAtMs - this.#clock.nowMs());
+    entry.flow.timeoutSeconds = Math.floor(leftMs / 1000);
+    return entry.flow;
+  }
+
+  /** A first packet. Neither tuple may be in use. */
+  insert(flow: FlowRecord): Entry {
+    const entry = this.#add(flow, true);
+    this.emit(KernelEventKind.new, entry);
+    return entry;
+  }
+
+  refresh(entry: Entry, timeoutSeconds: number): void {
+    entry.expiresAtMs = this.#clock.nowMs() + 1000 * timeoutSeconds;
+  }
+
+  emit(kind: number, entry: Entry, portId = 0): void {
+    this.listener?.(kind, copyOfFlow(this.read(entry)), portId);
+  }
+
+  /** @param portId of the program that deletes it; 0 for the kernel itself */
+  destroy(entry: Entry, portId = 0): void {
+    this.#remove(entry);
+    this.emit(KernelEventKind.destroy, entry, portId);
+  }
+
+  collectGarbage(): void {
+    const nowMs = this.#clock.nowMs();
+    for (const entry of this.entries) if (entry.expiresAtMs <= nowMs) this.destroy(entry);
+  }
+
+  /** A request of the listener's own process, which gets no event for it. @returns the errno */
+  execute({ verb, flow }: Request): number {
+    const entry = this.find(originalKeyOf(flow));
+    if (verb === 'create') return entry === undefined ? this.#create(flow) : Errno.eexist;
+    if (entry === undefined) return Errno.enoent;
+    if (verb === 'update') return this.#update(entry, flow);
+    if (verb === 'delete') this.#remove(entry);
+    else setFlags(entry.flow, beLiberal, beLiberal | dataUnacknowledged);
+    return Errno.none;
+  }
+
+  #create(flow: FlowRecord): number {
+    if (this.find(replyKeyOf(flow)) !== undefined) return Errno.eexist;
+    if (flow.attributes & FlowAttribute.tcp) setFlags(flow, beLiberal, ~settableFlags);
+    else flow.tcpState = 0;
+    this.#add(flow, false);
+    return Errno.none;
+  }
+
+  #update(entry: Entry, change: FlowRecord): number {
+    const { flow } = entry;
+    const { attributes } = change;
+    const cleared = attributes & FlowAttribute.status ? flow.status & ~change.status : 0;
+    if (cleared & stickyStatus) return Errno.ebusy;
+    if (attributes & FlowAttribute.timeout) this.refresh(entry, change.timeoutSeconds);
+    change.attributes &= updatable;
+    change.tcpFlagsOriginal = flow.tcpFlagsOriginal;
+    change.tcpFlagsReply = flow.tcpFlagsReply;
+    if (attributes & FlowAttribute.tcp) setFlags(change, beLiberal, dataUnacknowledged);
+    mergeFlow(flow, change);
+    return Errno.none;
+  }
+
+  #add(flow: FlowRecord, isOwn: boolean): Entry {
+    const [originalKey, replyKey] = [originalKeyOf(flow), replyKeyOf(flow)];
+    const entry = { flow, originalKey, replyKey, expiresAtMs: 0, isOwn };
+    this.refresh(entry, flow.timeoutSeconds);
+    this.entries.add(entry);
+    this.#byTuple.set(originalKey, entry).set(replyKey, entry);
+    return entry;
+  }
+
+  #remove(entry: Entry): void {
+    this.entries.delete(entry);
+    this.#byTuple.delete(entry.originalKey);
+    this.#byTuple.delete(entry.replyKey);
+  }
+}
+
+function setFlags(flow: FlowFields, set: number, clear: number): void {
+  flow.tcpFlagsOriginal = (flow.tcpFlagsOriginal & ~clear) | set;
+  flow.tcpFlagsReply = (flow.tcpFlagsReply & ~clear) | set;
+}

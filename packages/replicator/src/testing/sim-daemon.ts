@@ -1,0 +1,260 @@
+import { FlowRecord, FlowTable, OperationWriter } from '@raftwall/flow-table';
+import { RaftNode, type StateMachine, type Transport } from 'raft-ts';
+import { Admin } from '../admin/admin.ts';
+import { ReplicatorCounters } from '../metrics.ts';
+import type { Activity, Consensus, Logger, VrrpState } from '../ports.ts';
+import { Replicator } from '../replicator.ts';
+import type { GroupPorts } from "../replicator-dependencies.ts";
+import { Checkpointer } from '../state/checkpointer.ts';
+import { ClusterState, type Outcome } from '../state/cluster-state.ts';
+import { RaftConsensus } from '../state/raft-consensus.ts';
+import { ReplicatedStateMachine } from '../state/state-machine.ts';
+import { Witness } from '../witness.ts';
+import type { VrrpInstance } from './keepalived-model.ts';
+import type { Host } from './sim-host.ts';
+import { SimKernel } from './sim-kernel.ts';
+import { SimProcess } from './sim-process.ts';
+import { raftOptionsOf, replicatorOptionsOf } from './site-plan.ts';
+
+/** The follower trusts the VIPs over the FIFO after so long. */
+const settleMs = 500;
+const lostLineChance = 0.05;
+
+/** One run of raftwalld: the real Raft node and the real replicator, wired as the daemon wires them. */
+export class SimDaemon {
+  readonly process: SimProcess;
+  readonly kernel: SimKernel;
+  readonly table: FlowTable;
+  readonly state: ClusterState;
+  readonly member: Replicator | Witness;
+  readonly admin: Admin;
+  /** null until it has started. */
+  consensus: Consensus | null = null;
+  readonly #host: Host;
+  readonly #logger: Logger;
+  readonly #checkpointer: Checkpointer;
+  #onAddresses: () => void = () => {};
+  readonly #followers: { readonly onVip: () => void; readonly onState: () => void }[] = [];
+  #isExiting = false;
+
+  constructor(host: Host) {
+    const { world, plan, disk, conntrack, observer } = host;
+    const { clock, random } = world;
+    this.#host = host;
+    this.process = new SimProcess(clock);
+    this.#logger = loggerOf(host);
+    this.kernel = new SimKernel({
+      conntrack,
+      clock: this.process,
+      random,
+      dumpMs: () => plan.dumpMs * random.between(0.5, 1),
+      onDeleted: (entry) => observer.onDeleted(host, entry),
+    });
+    this.table = new FlowTable({}, { nowMs: () => clock.nowMs() });
+    const saved = disk.checkpoint;
+    if (saved !== null) this.table.apply(saved.flows);
+    this.state = saved === null ? new ClusterState() : ClusterState.decode(saved.meta);
+    this.member = this.#makeMember(saved?.index ?? 0);
+    this.admin = new Admin({ vrrpMode: plan.mode, transferTimeoutMs: 10_000 }, this.member);
+    const options = { lookIntervalMs: 1_000, logBytesMax: 1 << 20, intervalMsMax: 3_000 };
+    this.#checkpointer = new Checkpointer(options, saved?.index ?? 0, {
+      store: {
+        write: async (position) => void (disk.checkpoint = { ...position, flows: this.#pack() }),
+        restart: async () => void (disk.checkpoint = null),
+      },
+      clock: this.process,
+      logger: this.#logger,
+      onFailure: (error) => this.#onStorageFailure(error),
+    });
+  }
+
+  async start(): Promise<void> {
+    const { world, plan, disk, observer } = this.#host;
+    const { member, state, table } = this;
+    const machine = new ReplicatedStateMachine(disk.checkpoint ?? { index: 0, term: 0 }, {
+      state,
+      table,
+      checkpoint: this.#checkpointer,
+      counters: member.dependencies.counters,
+      listener: member,
+    });
+    const raft = await RaftNode.open<Outcome>(raftOptionsOf(plan, this.#host.id, disk.joins), {
+      store: disk.log,
+      snapshots: disk.snapshots,
+      transport: this.#transport(),
+      stateMachine: this.#observed(machine),
+      clock: this.process,
+      random: () => world.random.next(),
+    });
+    raft.on('applied', (index) => member.onApplied(index));
+    member.onApplied(raft.status().appliedIndex);
+    raft.on('storageFailed', (error) => this.#onStorageFailure(error));
+    raft.on('failed', (error) => world.fail(error));
+    const consensus = new RaftConsensus(raft, { clusterId: 'sim', snapshots: disk.snapshots });
+    observer.onStart(this.#host, consensus);
+    await member.start(consensus);
+    this.consensus = consensus;
+    this.#checkpointer.start({
+      position: () => machine.position(),
+      appliedBytes: () => machine.appliedBytes,
+      compact: (index) => raft.compact(index),
+    });
+  }
+
+  /** SIGTERM. */
+  async terminate(): Promise<void> {
+    if (this.#isExiting) return;
+    this.#isExiting = true;
+    await this.member.leave();
+    await this.#checkpointer.stop();
+    this.member.stop();
+    for (const instance of this.#host.instances) instance.setTrackValue(0);
+    this.#host.killDaemon();
+  }
+
+  /** keepalived has added or removed the VIP of a group. */
+  onVip(group: number): void {
+    this.process.setTimer(this.#host.world.random.between(0, 2), () => {
+      this.#followers[group]?.onVip();
+      this.#onAddresses();
+    });
+  }
+
+  /** keepalived has written a line into the FIFO. */
+  onState(group: number): void {
+    const { random } = this.#host.world;
+    if (random.chance(lostLineChance)) return;
+    this.process.setTimer(random.between(2, 80), () => this.#followers[group]?.onState());
+  }
+
+  #makeMember(appliedIndex: number): Replicator | Witness {
+    const host = this.#host;
+    const options = replicatorOptionsOf(host.plan, host.id, `boot ${host.boots}`);
+    const common = {
+      clock: this.process,
+      logger: this.#logger,
+      counters: new ReplicatorCounters(),
+      state: this.state,
+      table: this.table,
+      hostFacts: async () => ({ wallClockMs: 0, facts: {} }),
+    };
+    if (host.isWitness) return new Witness(options, appliedIndex, common);
+    const ports = host.instances.map((instance) => this.#portsOf(instance));
+    return new Replicator(options, appliedIndex, {
+      ...common,
+      kernel: this.kernel,
+      portsOf: (group) => ports[options.groups.findIndex(({ name }) => name === group)]!,
+      addresses: {
+        current: () => host.addresses(),
+        onChange: (listener) => void (this.#onAddresses = listener),
+      },
+      errnoName: String,
+      programOf: () => null,
+    });
+  }
+
+  /** As `VrrpFollower` and `TrackFileReadiness` do. */
+  #portsOf(instance: VrrpInstance): GroupPorts {
+    const listeners: (() => void)[] = [];
+    const activity = {
+      state: (instance.hasVip ? 'MASTER' : 'BACKUP') as VrrpState,
+      mastering: instance.hasVip,
+      onChange: (listener: () => void) => void listeners.push(listener),
+    } satisfies Activity;
+    const update = (state: VrrpState): void => {
+      const mastering = instance.hasVip || state === 'MASTER';
+      if (state === activity.state && mastering === activity.mastering) return;
+      Object.assign(activity, { state, mastering });
+      for (const listener of listeners) listener();
+    };
+    const byVip = (otherwise: VrrpState): VrrpState => (instance.hasVip ? 'MASTER' : otherwise);
+    const onState = (): void =>
+      update(byVip(instance.state === 'MASTER' ? 'BACKUP' : instance.state));
+    const onVip = (): void => {
+      update(activity.state);
+      this.process.setTimer(settleMs, onState);
+    };
+    this.#followers.push({ onVip, onState });
+    const keepsValue = activity.mastering && !instance.options.isGated;
+    instance.setTrackValue(keepsValue ? instance.trackValue : 0);
+    const readinessSink = {
+      set: (value: 0 | 1 | 2): void => {
+        if (!this.process.isAlive) return;
+        this.#host.world.trace?.(instance.options.name, `track file is ${value}`);
+        instance.setTrackValue(value);
+      },
+      renew: () => void (instance.renewedAtMs = this.process.nowMs()),
+      get value() {
+        return instance.trackValue;
+      },
+    };
+    return { activity, readinessSink };
+  }
+
+  #transport(): Transport {
+    const { process } = this;
+    const transport = this.#host.network.transport(this.#host.id, '');
+    return {
+      ...transport,
+      start: (receive, onSnapshot) =>
+        transport.start(
+          (message) => process.deliver(() => receive(message)),
+          (message, answer) => process.deliver(() => onSnapshot!(message, answer)),
+        ),
+      send: (message) => process.isAlive && transport.send(message),
+    };
+  }
+
+  #observed(machine: ReplicatedStateMachine): StateMachine<Outcome> {
+    const { world, observer } = this.#host;
+    const host = this.#host;
+    return {
+      get appliedIndex() {
+        return machine.appliedIndex;
+      },
+      get appliedConfig() {
+        return machine.appliedConfig;
+      },
+      apply: (entries) => {
+        const outcomes = machine.apply(entries);
+        observer.onApplied(host, entries, outcomes);
+        return outcomes;
+      },
+      async *snapshot() {
+        const read = async (): Promise<Uint8Array[]> => {
+          const pieces: Uint8Array[] = [];
+          for await (const piece of machine.snapshot()) pieces.push(piece.slice());
+          return pieces;
+        };
+        yield* await world.inRealTime(read());
+      },
+      restore: (meta, content) => {
+        world.coverage.add('snapshot installed');
+        return world.inRealTime(machine.restore(meta, content));
+      },
+    };
+  }
+
+  #pack(): Uint8Array {
+    const [writer, flow] = [new OperationWriter(), new FlowRecord()];
+    this.table.forEachPage(0, Number.MAX_SAFE_INTEGER, (slot) => {
+      this.table.read(slot, flow);
+      writer.create(flow);
+    });
+    return writer.finish();
+  }
+
+  #onStorageFailure(error: Error): void {
+    this.member.fail(`this member has stopped: ${error.message}`);
+    void this.terminate();
+  }
+}
+
+function loggerOf({ world, id }: Host): Logger {
+  const log = (details: object, message: string): void => {
+    const plain = (_: string, value: unknown): unknown =>
+      value instanceof Error ? value.message : value;
+    world.trace?.(id, `log: ${message} ${JSON.stringify(details, plain)}`);
+  };
+  return { info: log, warn: log, error: log };
+}

@@ -1,0 +1,45 @@
+import type { CheckpointPosition } from '@raftwall/flow-table';
+import type { Entry as LogEntry } from 'raft-ts';
+import type { MemoryLogStore, MemorySnapshotStore, SimNetwork } from 'raft-ts/testing';
+import type { Consensus } from '../ports.ts';
+import type { Outcome } from '../state/cluster-state.ts';
+import type { ConntrackModel, Entry } from './conntrack-model.ts';
+import type { VrrpInstance } from './keepalived-model.ts';
+import type { SitePlan } from './site-plan.ts';
+import type { World } from './world.ts';
+
+/** A data directory. */
+export interface Disk {
+  /** It was made for a member that joins a running cluster. */
+  readonly joins: boolean;
+  readonly log: MemoryLogStore;
+  readonly snapshots: MemorySnapshotStore;
+  checkpoint: (CheckpointPosition & { readonly flows: Uint8Array }) | null;
+}
+
+/** Checks what the daemons do. */
+export interface Observer {
+  onStart(host: Host, consensus: Consensus): void;
+  onApplied(host: Host, entries: readonly LogEntry[], outcomes: readonly Outcome[]): void;
+  /** The daemon has deleted an entry of its kernel. */
+  onDeleted(host: Host, entry: Entry): void;
+  /** keepalived has added or removed a VIP. */
+  onVip(host: Host, group: number): void;
+}
+
+/** A machine as its daemon sees it. */
+export interface Host {
+  readonly id: string;
+  readonly isWitness: boolean;
+  readonly boots: number;
+  readonly world: World;
+  readonly plan: SitePlan;
+  readonly network: SimNetwork;
+  readonly observer: Observer;
+  readonly disk: Disk;
+  readonly conntrack: ConntrackModel;
+  /** One for each traffic group; none on a witness. */
+  readonly instances: readonly VrrpInstance[];
+  addresses(): readonly string[];
+  killDaemon(): void;
+}

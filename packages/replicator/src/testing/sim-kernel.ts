@@ -1,0 +1,237 @@
+import { FlowAttribute, type FlowFields, type FlowRecord } from '@raftwall/flow-table';
+import type { Random } from 'raft-ts/testing';
+import { copyOfFlow } from '../flows/packed-flows.ts';
+import type {
+  Clock,
+  FlowTimeouts,
+  InjectOptions,
+  Kernel,
+  KernelBatch,
+  KernelHandlers,
+  KernelHooks,
+  LookupBy,
+  PageReader,
+} from '../ports.ts';
+import { pause } from '../until.ts';
+import {
+  type ConntrackModel,
+  type Entry,
+  originalKeyOf,
+  type Request,
+  replyKeyOf,
+} from './conntrack-model.ts';
+
+/** Short, so that flows expire within a run. */
+export const simTimeouts = { tcpEstablishedSeconds: 432_000, udpStreamSeconds: 15 } as const;
+
+/** Events are gathered for at most so long before the daemon receives them. */
+export const eventDelayMsMax = 8;
+
+export interface SimKernelDependencies {
+  readonly conntrack: ConntrackModel;
+  /** Of the daemon's process. */
+  readonly clock: Clock;
+  readonly random: Random;
+  /** How long a dump takes. A long one stands for a large table. */
+  readonly dumpMs: () => number;
+  /** A batch has deleted this entry, and has not created it again. */
+  readonly onDeleted: (entry: Entry) => void;
+}
+
+interface QueuedEvent {
+  readonly kind: number;
+  readonly entry: FlowRecord;
+  readonly portId: number;
+}
+
+const dumpPages = 3;
+/** Several CPUs send events, so that two of them may change places. */
+const reorderChance = 0.02;
+
+/** One daemon's netlink sockets on a `ConntrackModel`: requests and dumps take time, and events are late, reordered or lost. */
+export class SimKernel implements Kernel {
+  readonly #dependencies: SimKernelDependencies;
+  #handlers: KernelHandlers | null = null;
+  #events: QueuedEvent[] = [];
+  #isOverrun = false;
+  /** Requests are answered in order. */
+  #busyUntilMs = 0;
+
+  constructor(dependencies: SimKernelDependencies) {
+    this.#dependencies = dependencies;
+  }
+
+  async listen(handlers: KernelHandlers): Promise<void> {
+    this.#handlers = handlers;
+    this.#dependencies.conntrack.listener = (kind, entry, portId) =>
+      this.#queue({ kind, entry, portId });
+  }
+
+  /** The socket's buffer is full from now on, or no longer. */
+  setOverrun(isOverrun: boolean): void {
+    this.#isOverrun = isOverrun;
+    const report = (): void => this.#handlers?.onOverrun(Number(isOverrun));
+    this.#dependencies.clock.setTimer(eventDelayMsMax, report);
+  }
+
+  hurry(): void {}
+
+  async caughtUp(): Promise<void> {
+    await this.#turn();
+    this.#deliver();
+  }
+
+  newBatch(): KernelBatch {
+    return new SimBatch();
+  }
+
+  async execute(batch: KernelBatch): Promise<Int32Array> {
+    const { conntrack, onDeleted } = this.#dependencies;
+    const requests = [...(batch as SimBatch).requests];
+    await this.#turn();
+    const doomed = requests.flatMap(({ verb, flow }) =>
+      verb === 'delete' ? (conntrack.find(originalKeyOf(flow)) ?? []) : [],
+    );
+    const errnos = Int32Array.from(requests, (request) => conntrack.execute(request));
+    for (const entry of doomed) if (!conntrack.find(entry.originalKey)) onDeleted(entry);
+    await this.#turn();
+    return errnos;
+  }
+
+  async lookup(
+    flows: readonly FlowFields[],
+    by: LookupBy,
+    found: (position: number, entry: FlowFields) => void,
+  ): Promise<void> {
+    const { conntrack } = this.#dependencies;
+    const keys = flows.map(by === 'original' ? originalKeyOf : replyKeyOf);
+    await this.#turn();
+    const entries = keys.map((key) => this.#copy(conntrack.find(key)));
+    await this.#turn();
+    for (const [position, entry] of entries.entries()) if (entry !== null) found(position, entry);
+  }
+
+  /** Walks the hash buckets: an entry that is added to a bucket that was read already is missed. */
+  async dump(onPage: PageReader): Promise<{ interrupted: boolean }> {
+    const { conntrack, clock, dumpMs } = this.#dependencies;
+    const pageMs = dumpMs() / dumpPages;
+    for (let page = 0; page < dumpPages; page += 1) {
+      conntrack.collectGarbage();
+      const flows = [...conntrack.entries]
+        .filter(({ flow }) => (flow.originalL4 >>> 16) % dumpPages === page)
+        .map((entry) => this.#copy(entry)!);
+      await pause(clock, pageMs);
+      const cursor = { entry: flows[0]!, next: () => Boolean((cursor.entry = flows.shift()!)) };
+      await onPage(cursor);
+    }
+    return { interrupted: false };
+  }
+
+  dumpExpectations(): Promise<void> {
+    return this.#turn();
+  }
+
+  count(): number {
+    return this.#dependencies.conntrack.entries.size;
+  }
+
+  countMax(): number {
+    return 262_144;
+  }
+
+  timeouts(): FlowTimeouts {
+    return simTimeouts;
+  }
+
+  async hooks(): Promise<KernelHooks> {
+    const { hasRuleset } = this.#dependencies.conntrack;
+    const ipv4 = { tracks: hasRuleset, translates: hasRuleset };
+    return { ipv4, ipv6: { tracks: null, translates: false } };
+  }
+
+  async close(): Promise<void> {
+    this.#dependencies.conntrack.listener = null;
+  }
+
+  #copy(entry: Entry | undefined): FlowRecord | null {
+    return entry === undefined ? null : copyOfFlow(this.#dependencies.conntrack.read(entry));
+  }
+
+  #turn(): Promise<void> {
+    const { clock, random } = this.#dependencies;
+    this.#busyUntilMs = Math.max(this.#busyUntilMs, clock.nowMs()) + random.between(0.05, 1);
+    return pause(clock, this.#busyUntilMs - clock.nowMs());
+  }
+
+  #queue(event: QueuedEvent): void {
+    const { clock, random } = this.#dependencies;
+    if (this.#isOverrun) return;
+    const events = this.#events;
+    if (events.length === 0) {
+      clock.setTimer(random.between(0, eventDelayMsMax), () => this.#deliver());
+    }
+    const last = events.at(-1);
+    // The updates of one flow are ordered by its packets.
+    const isSwapped = last?.entry.mark !== event.entry.mark && random.chance(reorderChance);
+    events.splice(events.length - Number(isSwapped), 0, event);
+  }
+
+  #deliver(): void {
+    const events = this.#events;
+    if (events.length === 0) return;
+    this.#events = [];
+    const next = (): boolean => events.length > 0 && Boolean(Object.assign(cursor, events.shift()));
+    const cursor = { ...events[0]!, next };
+    this.#handlers?.onEvents(cursor);
+  }
+}
+
+/** The model has no helpers, so that there are no expectations. */
+class SimBatch implements KernelBatch {
+  readonly requests: Request[] = [];
+
+  get count(): number {
+    return this.requests.length;
+  }
+
+  reset(): void {
+    this.requests.length = 0;
+  }
+
+  create(flow: FlowFields, { timeoutSeconds }: InjectOptions): void {
+    this.#add('create', flow, flow.attributes | FlowAttribute.timeout, timeoutSeconds);
+  }
+
+  update(flow: FlowFields, { timeoutSeconds, withStatus }: InjectOptions): void {
+    const attributes = flow.attributes & ~(withStatus ? 0 : FlowAttribute.status);
+    this.#add('update', flow, attributes | FlowAttribute.timeout, timeoutSeconds);
+  }
+
+  touch(flow: FlowFields, timeoutSeconds: number): void {
+    this.#add('update', flow, FlowAttribute.timeout, timeoutSeconds);
+  }
+
+  excuseWindows(flow: FlowFields): void {
+    this.#add('excuse', flow);
+  }
+
+  mark(flow: FlowFields): void {
+    this.#add('update', flow, FlowAttribute.mark);
+  }
+
+  delete(flow: FlowFields): void {
+    this.#add('delete', flow);
+  }
+
+  expect(): never {
+    throw new Error('the kernel model has no expectations');
+  }
+
+  readonly limitExpectation = this.expect;
+  readonly unexpect = this.expect;
+
+  #add(verb: Request['verb'], flow: FlowFields, attributes = 0, timeoutSeconds = 0): void {
+    const copy = Object.assign(copyOfFlow(flow), { attributes, timeoutSeconds });
+    this.requests.push({ verb, flow: copy });
+  }
+}

@@ -1,0 +1,110 @@
+import { type Fault, matrixFaults, otherFaults } from './faults.ts';
+import { Invariants } from './invariants.ts';
+import type { Machine } from './machine.ts';
+import { operations } from './operations.ts';
+import { unrecovered } from './recovery.ts';
+import { Site } from './site.ts';
+import { drawPlan } from './site-plan.ts';
+import { type Trace, World } from './world.ts';
+
+/** After the last fault ends, the cluster has recovered within this time. */
+export const recoveryMsMax = 60_000;
+
+const allFaults: Readonly<Record<string, Fault>> = { ...matrixFaults, ...otherFaults, ...operations };
+/** Those that move the VIPs are drawn more often. */
+const frequent = ['power-loss', 'lost-quorum', 'transfer', 'drain', 'restarted-daemon', 'split-vrrp'];
+const names = [...Object.keys(allFaults), ...frequent, ...frequent];
+/** These change the members, and are not combined with other faults. */
+const membershipChanges = new Set(['flipped-bit', 'wiped-disk', 'add-member']);
+
+/** What a clean run has covered. */
+export interface SimulationReport {
+  readonly coverage: readonly string[];
+  readonly recoveryMsMax: number;
+  readonly virtualMs: number;
+}
+
+/** One run of a cluster under faults. The seed decides everything. */
+export class Simulation {
+  readonly #world: World;
+  readonly #site: Site;
+  readonly #invariants: Invariants;
+  #recoveryMsMax = 0;
+
+  constructor(seed: number, trace: Trace | null = null) {
+    this.#world = new World(seed, trace);
+    this.#site = new Site(this.#world, drawPlan(this.#world.random), (it) => new Invariants(it));
+    this.#invariants = this.#site.observer as Invariants;
+  }
+
+  /** @throws {Error} The first violation of an invariant. */
+  async run(): Promise<SimulationReport> {
+    const world = this.#world;
+    await world.run(() => this.#script());
+    const recovery = this.#recoveryMsMax;
+    return { coverage: [...world.coverage], recoveryMsMax: recovery, virtualMs: world.nowMs };
+  }
+
+  async #script(): Promise<void> {
+    const { world, plan, machines, clients } = this.#site;
+    const { random, coverage } = world;
+    world.trace?.('site', JSON.stringify(plan));
+    coverage.add(`mode ${plan.mode}`).add(`${plan.groups} group(s)`);
+    if (plan.hasWitness) coverage.add('witness');
+    for (const machine of machines) machine.boot();
+    clients.start();
+    await this.#recover();
+    for (let count = 0; count < 4; count += 1) clients.openOne();
+    for (let episodes = random.integer(1, 2); episodes > 0; episodes -= 1) {
+      await world.sleep(random.between(0, 1_500));
+      await this.#episode();
+      await this.#recover();
+    }
+  }
+
+  /** One fault, or two that overlap. */
+  async #episode(): Promise<void> {
+    const { random, coverage } = this.#world;
+    const first = random.pick(names);
+    const second = random.pick(names);
+    const isPair = random.chance(0.25) && ![first, second].some((it) => membershipChanges.has(it));
+    this.#invariants.isSingleFault &&= !isPair;
+    if (!isPair) this.#invariants.protect();
+    else coverage.add('overlapping faults');
+    const running = this.#inflict(first);
+    if (isPair) {
+      await this.#world.sleep(random.between(0, 3_000));
+      await this.#inflict(second);
+    }
+    await running;
+  }
+
+  async #inflict(name: string): Promise<void> {
+    const { random, coverage, trace } = this.#world;
+    const machine = this.#drawTarget(name);
+    const ms = random.chance(0.5) ? random.between(0, 1_500) : random.between(1_500, 8_000);
+    coverage.add(name);
+    trace?.(machine.id, `FAULT ${name} for ${Math.round(ms)} ms`);
+    await allFaults[name]!(machine, this.#site, ms);
+    trace?.(machine.id, `FAULT ${name} is over`);
+  }
+
+  #drawTarget(name: string): Machine {
+    const site = this.#site;
+    const { random } = this.#world;
+    const [owner] = site.owners(0);
+    if (owner !== undefined && name !== 'transfer' && random.chance(0.5)) return owner;
+    return random.pick(name === 'lost-quorum' ? site.firewalls : site.machines);
+  }
+
+  async #recover(): Promise<void> {
+    const world = this.#world;
+    const sinceMs = world.nowMs;
+    let problem: string | null = null;
+    await world.until(() => (problem = unrecovered(this.#site)) === null, recoveryMsMax);
+    if (problem !== null) return world.fail(`recovery: ${problem}`);
+    world.trace?.('site', 'has recovered');
+    this.#recoveryMsMax = Math.max(this.#recoveryMsMax, world.nowMs - sinceMs);
+    this.#invariants.checkSurvival();
+  }
+}

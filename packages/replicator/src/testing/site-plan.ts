@@ -1,0 +1,127 @@
+import { type RaftNodeOptions, timingProfiles } from 'raft-ts';
+import type { Random } from 'raft-ts/testing';
+import {
+  activityDefaults,
+  applierDefaults,
+  captureDefaults,
+  checksDefaults,
+  hooksDefaults,
+  type ReplicatorOptions,
+  readinessDefaults,
+  reconcilerDefaults,
+  roomDefaults,
+  type VrrpMode,
+} from '../options.ts';
+import { simTimeouts } from './sim-kernel.ts';
+
+/** How a simulated site is set up. */
+export interface SitePlan {
+  readonly mode: VrrpMode;
+  readonly firewalls: number;
+  readonly hasWitness: boolean;
+  readonly groups: number;
+  /** The firewall whose VRRP priority is one higher, or null. */
+  readonly preferred: string | null;
+  /** The kernel destroys its own NAT entries when their VIP is removed. */
+  readonly masquerades: boolean;
+  /** The longest time that a dump of a kernel takes. */
+  readonly dumpMs: number;
+  /** With few, a member that was away needs a snapshot. */
+  readonly trailingEntries: number;
+}
+
+export function drawPlan(random: Random): SitePlan {
+  const [firewalls, hasWitness] = random.pick<readonly [number, boolean]>([
+    ...Array.from({ length: 6 }, () => [3, false] as const),
+    ...Array.from({ length: 3 }, () => [2, true] as const),
+    [4, true],
+  ]);
+  return {
+    mode: random.pick(['follow', 'follow', 'lead', 'strict'] as const),
+    firewalls,
+    hasWitness,
+    groups: random.chance(0.25) ? 2 : 1,
+    preferred: random.chance(0.4) ? `fw${random.integer(1, firewalls)}` : null,
+    masquerades: random.chance(0.2),
+    dumpMs: random.pick([3, 3, 30, 300, 1_500]),
+    trailingEntries: random.pick([4, 4_096]),
+  };
+}
+
+/** The first members. */
+export function foundersOf({ firewalls, hasWitness }: SitePlan): readonly string[] {
+  const ids = Array.from({ length: firewalls }, (_, at) => `fw${at + 1}`);
+  return hasWitness ? [...ids, 'w9'] : ids;
+}
+
+export function numberOf(id: string): number {
+  return Number(id.at(-1));
+}
+
+export function addressOf(id: string): string {
+  return `10.77.0.${numberOf(id)}`;
+}
+
+/** A group's VIP, which is also its SNAT address. */
+export function vipOf(group: number): string {
+  return `192.168.1.${100 + group}`;
+}
+
+export function groupNameOf(group: number): string {
+  return ['blue', 'green'][group]!;
+}
+
+/** As the daemon's defaults. */
+export function raftOptionsOf(plan: SitePlan, id: string, joins: boolean): RaftNodeOptions {
+  const founders = foundersOf(plan).filter((founder) => !joins || founder !== id);
+  return {
+    id,
+    members: Object.fromEntries(founders.map((founder) => [founder, `${addressOf(founder)}:7650`])),
+    timing: timingProfiles.default,
+    proposalTimeoutMs: 1_500,
+    readTimeoutMs: 1_500,
+    compactionTrailingEntries: plan.trailingEntries,
+    leaseDriftMax: plan.mode === 'strict' ? 0.1 : null,
+  };
+}
+
+/** As the daemon's defaults. */
+export function replicatorOptionsOf(
+  plan: SitePlan,
+  node: string,
+  kernelIncarnation: string,
+): ReplicatorOptions {
+  const vips = Array.from({ length: plan.groups }, (_, group) => vipOf(group));
+  return {
+    cluster: 'sim',
+    node,
+    version: '0.0.0',
+    groups: vips.map((vip, group) => ({
+      name: groupNameOf(group),
+      select: { zones: [], prefixes: [vip] },
+      virtualAddresses: [vip],
+    })),
+    kernelIncarnation,
+    vrrpMode: plan.mode,
+    domain: {
+      protocols: [6, 17],
+      ignorePrefixes: [],
+      onlyPrefixes: [],
+      zones: [],
+      virtualAddresses: vips,
+      peerAddresses: [],
+    },
+    capture: captureDefaults,
+    applier: { ...applierDefaults, ...simTimeouts, batchMessagesMax: 8, batchesInFlightMax: 2 },
+    room: roomDefaults,
+    hooks: hooksDefaults,
+    reconciler: {
+      ...reconcilerDefaults,
+      activeIntervalMs: (1000 * simTimeouts.udpStreamSeconds) / 3,
+      deadlinesRemembered: 64,
+    },
+    checks: checksDefaults,
+    activity: activityDefaults,
+    readiness: readinessDefaults,
+  };
+}

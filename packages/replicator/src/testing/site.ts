@@ -1,0 +1,71 @@
+import { type NetworkFaults, SimNetwork } from 'raft-ts/testing';
+import { Clients } from './clients.ts';
+import { VrrpSegment } from './keepalived-model.ts';
+import { Machine } from './machine.ts';
+import type { Observer } from './sim-host.ts';
+import { foundersOf, type SitePlan } from './site-plan.ts';
+import type { World } from './world.ts';
+
+export const soundNetwork: NetworkFaults = {
+  lossRate: 0,
+  duplicateRate: 0,
+  delayMsMin: 0.2,
+  delayMsMax: 0.6,
+  straggleRate: 0,
+};
+
+/** The machines of a cluster, their links and their clients. */
+export class Site {
+  readonly world: World;
+  readonly plan: SitePlan;
+  readonly network: SimNetwork;
+  readonly segments: readonly VrrpSegment[];
+  readonly clients: Clients;
+  readonly observer: Observer;
+  /** The members. */
+  readonly machines: Machine[];
+
+  constructor(world: World, plan: SitePlan, observe: (site: Site) => Observer) {
+    this.world = world;
+    this.plan = plan;
+    this.network = new SimNetwork(soundNetwork, world.clock, world.random);
+    this.segments = Array.from({ length: plan.groups }, () => new VrrpSegment());
+    this.clients = new Clients({ world, groups: plan.groups, route: (it) => this.#route(it) });
+    this.observer = observe(this);
+    this.machines = foundersOf(plan).map((id) => new Machine(id, false, this));
+    this.#collectGarbage();
+  }
+
+  get firewalls(): readonly Machine[] {
+    return this.machines.filter(({ isWitness }) => !isWitness);
+  }
+
+  machine(id: string): Machine {
+    const found = this.machines.find((machine) => machine.id === id);
+    if (found === undefined) throw new TypeError(`${id} is no machine of this site`);
+    return found;
+  }
+
+  /** The firewalls that have the group's VIP on a working link. */
+  owners(group: number): readonly Machine[] {
+    return this.machines.filter(({ instances }) => {
+      const instance = instances[group];
+      return instance?.hasVip && instance.isLinkUp;
+    });
+  }
+
+  /** Of two owners the clients mostly use the one that sent gratuitous ARP last. */
+  #route(group: number): Machine | null {
+    const owners = this.owners(group);
+    const { announced } = this.segments[group]!;
+    const isStray = owners.length > 1 && this.world.random.chance(0.2);
+    const wanted = owners.find(({ instances }) => (instances[group] === announced) !== isStray);
+    const owner = wanted ?? owners[0];
+    return owner?.conntrack.hasRuleset ? owner : null;
+  }
+
+  #collectGarbage(): void {
+    for (const { conntrack } of this.machines) conntrack.collectGarbage();
+    this.world.clock.setTimer(1_000, () => this.#collectGarbage());
+  }
+}

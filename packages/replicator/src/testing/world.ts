@@ -1,0 +1,102 @@
+import { Random, SimClock } from 'raft-ts/testing';
+
+/** A broken invariant. */
+export class Violation extends Error {
+  override readonly name = 'Violation';
+}
+
+/** Receives what happens, one line at a time. */
+export type Trace = (atMs: number, source: string, text: string) => void;
+
+const pollMs = 50;
+
+/** Virtual time, randomness and the trace of one run. Every promise that an event settles runs before the next event. */
+export class World {
+  readonly clock = new SimClock();
+  readonly random: Random;
+  /** null when nobody reads it, so that callers can skip building the text. */
+  readonly trace: ((source: string, text: string) => void) | null;
+  /** Rare things that happened in this run. */
+  readonly coverage = new Set<string>();
+  #failure: unknown = null;
+  /** Work that waits for turns of the real event loop. Virtual time stops meanwhile. */
+  #realWork = 0;
+
+  constructor(seed: number, trace: Trace | null = null) {
+    this.random = new Random(seed);
+    this.trace = trace && ((source, text) => trace(this.nowMs, source, text));
+  }
+
+  get nowMs(): number {
+    return this.clock.nowMs();
+  }
+
+  /** Ends the run after the current event. Throwing would let the code under test catch it. */
+  fail(error: unknown): void {
+    this.#failure ??= typeof error === 'string' ? new Violation(error) : error;
+  }
+
+  sleep(delayMs: number): Promise<void> {
+    return new Promise((resolve) => void this.clock.setTimer(delayMs, resolve));
+  }
+
+  /** Resolves with whether the condition held within `timeoutMs`. */
+  async until(condition: () => boolean, timeoutMs: number): Promise<boolean> {
+    const deadlineMs = this.nowMs + timeoutMs;
+    while (!condition()) {
+      if (this.nowMs >= deadlineMs) return false;
+      await this.sleep(pollMs);
+    }
+    return true;
+  }
+
+  /** For work that uses `setImmediate`, and no timer. */
+  async inRealTime<T>(work: Promise<T>): Promise<T> {
+    this.#realWork += 1;
+    try {
+      return await work;
+    } finally {
+      this.#realWork -= 1;
+    }
+  }
+
+  /** Runs events until the script ends. @throws {Error} The first violation, or an exception that nobody caught. */
+  async run(script: () => Promise<void>): Promise<void> {
+    const fail = (error: unknown): void => this.fail(error);
+    let isDone = false;
+    process.on('unhandledRejection', fail);
+    script().then(() => {
+      isDone = true;
+    }, fail);
+    await this.#play(() => isDone || this.#failure !== null);
+    // Node.js reports unhandled rejections only now.
+    await new Promise(setImmediate);
+    process.off('unhandledRejection', fail);
+    if (this.#failure !== null) throw this.#failure;
+  }
+
+  #play(isOver: () => boolean): Promise<void> {
+    return new Promise((resolve) => {
+      // A tick that a microtask asks for runs when no microtask is left.
+      const settled = Promise.resolve();
+      const afterMicrotasks = (): void => process.nextTick(turn);
+      const turn = (): void => {
+        if (isOver()) resolve();
+        else if (this.#realWork > 0) setImmediate(turn);
+        else {
+          this.#step();
+          void settled.then(afterMicrotasks);
+        }
+      };
+      void settled.then(afterMicrotasks);
+    });
+  }
+
+  #step(): void {
+    try {
+      if (!this.clock.step()) this.fail('the script waits, and no event is left');
+    } catch (error) {
+      this.fail(error);
+    }
+  }
+}
