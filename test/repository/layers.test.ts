@@ -4,14 +4,20 @@ import { describe, expect, it } from 'vitest';
 
 const root = join(import.meta.dirname, '..', '..');
 
-/** Who may import whom (docs/internals/architecture.md); a package that is not named here may not exist. */
+/** The kernel's constants: the one part of netlink that loads no native code. */
+const constants = '@raftwall/netlink/constants';
+
+/**
+ * Who may import whom (docs/internals/architecture.md); a package that is not named here may not exist. A subpath allows
+ * only that subpath.
+ */
 const layers: Readonly<Record<string, readonly string[]>> = {
   'raft-ts': [],
   '@raftwall/netlink': [],
-  '@raftwall/flow-table': [],
+  '@raftwall/flow-table': [constants],
   '@raftwall/keepalived': [],
-  '@raftwall/replicator': ['raft-ts', '@raftwall/flow-table'],
-  '@raftwall/admin-api': ['@raftwall/replicator'],
+  '@raftwall/replicator': ['raft-ts', '@raftwall/flow-table', constants],
+  '@raftwall/admin-api': ['@raftwall/replicator', constants],
   '@raftwall/dashboard': ['@raftwall/admin-api'],
   '@raftwall/daemon': [
     'raft-ts',
@@ -22,7 +28,7 @@ const layers: Readonly<Record<string, readonly string[]>> = {
     '@raftwall/admin-api',
     '@raftwall/dashboard',
   ],
-  '@raftwall/cli': ['@raftwall/admin-api', '@raftwall/daemon'],
+  '@raftwall/cli': ['@raftwall/admin-api', '@raftwall/daemon', constants],
   '@raftwall/lab': ['*'],
   bench: ['*'],
 };
@@ -89,6 +95,7 @@ describe('layers', () => {
     const wrong = files.flatMap((file) => {
       const allowed = layers[file.package] ?? [];
       return file.imports
+        .filter((specifier) => !allowed.includes(specifier))
         .map(ownerOf)
         .filter((owner) => ours.has(owner) && owner !== file.package)
         .filter((owner) => !allowed.includes(owner) && !allowed.includes('*'))
@@ -144,6 +151,16 @@ describe('layers', () => {
     const code = (text: string): string => text.replace(/\/\*[\s\S]*?\*\/|\/\/.*/g, '');
     const wrong = files.filter(
       ({ path, text }) => path.startsWith('packages/raft-ts/src/core/') && impure.test(code(text)),
+    );
+    expect(wrong.map(({ path }) => path)).toEqual([]);
+  });
+
+  it("the kernel's constants, and the daemon's configuration, load no native code", () => {
+    const module = files.find(({ path }) => path === 'packages/netlink/src/constants.ts');
+    expect(module?.imports).toEqual([]);
+    const wrong = files.filter(
+      ({ path, imports }) =>
+        path.startsWith('packages/daemon/src/config/') && imports.includes('@raftwall/netlink'),
     );
     expect(wrong.map(({ path }) => path)).toEqual([]);
   });

@@ -5,11 +5,12 @@ import {
   OperationWriter,
   validateOperations,
 } from '@raftwall/flow-table';
+import { AF_INET, Protocol } from '@raftwall/netlink/constants';
 import { Packr } from 'msgpackr';
 import { loopNote, timesNs } from './measure.ts';
 import { type FigureRow, reportFigures } from './report/figures.ts';
 import { machineFacts } from './report/machine.ts';
-import { fillSample } from './sample-flows.ts';
+import { fillSample, sampleTcpFlags } from './sample-flows.ts';
 
 const BATCH = 1000;
 const RUNS = 101;
@@ -26,7 +27,7 @@ interface FlowObject {
 }
 
 function addressText(address: Uint8Array, family: number): string {
-  if (family === 2) return address.subarray(0, 4).join('.');
+  if (family === AF_INET) return address.subarray(0, 4).join('.');
   return Buffer.from(address)
     .toString('hex')
     .replace(/(....)(?=.)/g, '$1:');
@@ -56,7 +57,8 @@ function objectOf(flow: FlowRecord): FlowObject {
     status,
     timeoutSeconds,
   };
-  if (protocol === 6) object.tcp = { state: flow.tcpState, scales: [7, 7], flags: [0x23, 0x23] };
+  if (protocol === Protocol.tcp)
+    object.tcp = { state: flow.tcpState, scales: [7, 7], flags: [sampleTcpFlags, sampleTcpFlags] };
   return object;
 }
 

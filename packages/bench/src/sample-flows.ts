@@ -1,4 +1,19 @@
 import { FlowAttribute, type FlowFields } from '@raftwall/flow-table';
+import {
+  AF_INET,
+  AF_INET6,
+  ConntrackStatus,
+  ConntrackTcpFlag,
+  Protocol,
+  TcpState,
+} from '@raftwall/netlink/constants';
+
+const { seenReply, assured, confirmed, sourceNatDone, destinationNatDone } = ConntrackStatus;
+const sampleStatus = seenReply | assured | confirmed | sourceNatDone | destinationNatDone;
+
+/** The tracking flags of an established connection, in either direction. */
+export const sampleTcpFlags =
+  ConntrackTcpFlag.windowScale | ConntrackTcpFlag.sackPermitted | ConntrackTcpFlag.maxAckSet;
 
 /** 10.x.y.z clients to few servers: 85 % TCP, 14 % UDP, 1 % ICMP, 20 % IPv6, 40 % translated; the same for the same number. */
 export function fillSample(number: number, into: FlowFields): void {
@@ -6,8 +21,8 @@ export function fillSample(number: number, into: FlowFields): void {
   const dice = share % 100;
   const tcp = dice < 85;
   const ipv6 = (share >>> 8) % 5 === 0;
-  into.family = ipv6 ? 10 : 2;
-  into.protocol = tcp ? 6 : dice < 99 ? 17 : 1;
+  into.family = ipv6 ? AF_INET6 : AF_INET;
+  into.protocol = tcp ? Protocol.tcp : dice < 99 ? Protocol.udp : Protocol.icmp;
   into.zone = 0;
   into.originalSource.fill(0);
   into.originalDestination.fill(0);
@@ -20,14 +35,14 @@ export function fillSample(number: number, into: FlowFields): void {
   into.replyDestination.set(into.originalSource);
   into.replyL4 = ((443 << 16) | (32768 + (number & 0x7fff))) >>> 0;
   if ((share >>> 4) % 10 < 4 && !ipv6) into.replyDestination.set([203, 0, 113, 1]);
-  into.status = 0x18e;
+  into.status = sampleStatus;
   into.timeoutSeconds = tcp ? 432000 : 120;
   into.mark = 0;
-  into.tcpState = 3;
+  into.tcpState = TcpState.established;
   into.tcpWindowScaleOriginal = 7;
   into.tcpWindowScaleReply = 7;
-  into.tcpFlagsOriginal = 0x23;
-  into.tcpFlagsReply = 0x23;
+  into.tcpFlagsOriginal = sampleTcpFlags;
+  into.tcpFlagsReply = sampleTcpFlags;
   into.attributes = FlowAttribute.reply | FlowAttribute.status | FlowAttribute.timeout;
   if (tcp) into.attributes |= FlowAttribute.tcp;
 }

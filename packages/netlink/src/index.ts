@@ -19,14 +19,10 @@ export {
   type ExpectationFields,
   type ExpectingFlow,
 } from './conntrack/conntrack-expectation.ts';
-export {
-  ConntrackStatus,
-  ConntrackTcpFlag,
-  CtGroup,
-  Protocol,
-} from './conntrack/ctnetlink-protocol.ts';
+export { CtGroup } from './conntrack/ctnetlink-protocol.ts';
 export { inverseL4, l4Shape } from './conntrack/l4-word.ts';
 export { Nat, natOf } from './conntrack/nat-mapping.ts';
+export { AF_INET, AF_INET6, ConntrackStatus, ConntrackTcpFlag, Protocol } from './constants.ts';
 export * from './errors.ts';
 export {
   type AddressChange,
@@ -63,6 +59,6 @@ export {
 } from './reading/socket-filter.ts';
 export { formatAddress } from './socket/ip-address.ts';
 export { withNamespace } from './socket/namespace.ts';
-export { AF_INET, AF_INET6, NETLINK_NETFILTER, NETLINK_ROUTE } from './socket/netlink-protocol.ts';
+export { NETLINK_NETFILTER, NETLINK_ROUTE } from './socket/netlink-protocol.ts';
 export { NetlinkSocket, type NetlinkSocketOptions } from './socket/netlink-socket.ts';
 export { sendUnixDatagram } from './socket/unix-datagram.ts';

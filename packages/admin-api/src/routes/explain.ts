@@ -1,10 +1,5 @@
-import {
-  type Explanation,
-  explainLimits,
-  type LossReason,
-  protocolNames,
-  stateNames,
-} from '@raftwall/replicator';
+import { protocolNames, stateNames } from '@raftwall/netlink/constants';
+import { type Explanation, explainLimits, type LossReason } from '@raftwall/replicator';
 import { Type } from '@sinclair/typebox';
 import { ProblemError } from '../problem.ts';
 import type { App } from '../type-provider.ts';

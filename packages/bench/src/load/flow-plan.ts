@@ -4,6 +4,7 @@ import {
   ConntrackStatus,
   Protocol,
 } from '@raftwall/netlink';
+import { TcpState } from '@raftwall/netlink/constants';
 
 /** One event in the life of a flow of the load. */
 export interface Step {
@@ -23,6 +24,7 @@ const roundTripMs = 20;
 const closedMs = 500;
 
 const { seenReply, assured, confirmed } = ConntrackStatus;
+const { synSent, synReceived, established, finWait, lastAck, timeWait } = TcpState;
 
 /** A query with its answer. */
 const udpSteps: readonly Step[] = [
@@ -34,14 +36,14 @@ const udpSteps: readonly Step[] = [
 const answered = confirmed | seenReply;
 const open = answered | assured;
 
-/** SYN_SENT, SYN_RECV, ESTABLISHED; FIN_WAIT, LAST_ACK, TIME_WAIT: what the kernel reports of a connection. */
+/** The events that the kernel reports for a connection. */
 const tcpSteps: readonly Step[] = [
-  { afterMs: 0, kind: 'create', status: confirmed, tcpState: 1 },
-  { afterMs: roundTripMs, kind: 'update', status: answered, tcpState: 2 },
-  { afterMs: 2 * roundTripMs, kind: 'update', status: open, tcpState: 3 },
-  { afterMs: openMs, kind: 'update', status: open, tcpState: 4 },
-  { afterMs: openMs + roundTripMs, kind: 'update', status: open, tcpState: 6 },
-  { afterMs: openMs + 2 * roundTripMs, kind: 'update', status: open, tcpState: 7 },
+  { afterMs: 0, kind: 'create', status: confirmed, tcpState: synSent },
+  { afterMs: roundTripMs, kind: 'update', status: answered, tcpState: synReceived },
+  { afterMs: 2 * roundTripMs, kind: 'update', status: open, tcpState: established },
+  { afterMs: openMs, kind: 'update', status: open, tcpState: finWait },
+  { afterMs: openMs + roundTripMs, kind: 'update', status: open, tcpState: lastAck },
+  { afterMs: openMs + 2 * roundTripMs, kind: 'update', status: open, tcpState: timeWait },
   { afterMs: openMs + closedMs, kind: 'delete', status: 0, tcpState: 0 },
 ];
 

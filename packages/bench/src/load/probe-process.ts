@@ -8,6 +8,7 @@ import {
   NetlinkSocket,
   SingleDatagram,
 } from '@raftwall/netlink';
+import { TcpState } from '@raftwall/netlink/constants';
 import { fillFlow } from './flow-plan.ts';
 import { KernelWriter } from './kernel-writer.ts';
 import { LatencyHistogram } from './latency.ts';
@@ -44,7 +45,7 @@ function fillProbe(number: number): void {
   entry.originalSource[1] = 51;
   entry.replyDestination.set(entry.originalSource);
   entry.status = ConntrackStatus.confirmed | ConntrackStatus.seenReply | ConntrackStatus.assured;
-  entry.tcpState = 3;
+  entry.tcpState = TcpState.established;
 }
 
 /** Milliseconds until the flow is in the other kernel; the timeout at most. */

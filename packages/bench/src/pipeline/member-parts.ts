@@ -1,5 +1,6 @@
 import { join } from 'node:path';
 import { Checkpoint, FlowTable } from '@raftwall/flow-table';
+import { Protocol } from '@raftwall/netlink/constants';
 import {
   type Activity,
   Admin,
@@ -85,7 +86,7 @@ function optionsOf(id: string): ReplicatorOptions {
     kernelIncarnation: `kernel of ${id}`,
     vrrpMode: null,
     domain: {
-      protocols: [6, 17],
+      protocols: [Protocol.tcp, Protocol.udp],
       ignorePrefixes: ['127.0.0.0/8', '224.0.0.0/4'],
       onlyPrefixes: [],
       zones: [],

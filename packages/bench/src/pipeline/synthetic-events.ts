@@ -6,6 +6,8 @@ import {
   ConntrackStatus,
   type DatagramSource,
 } from '@raftwall/netlink';
+import { AF_INET, Protocol, TcpState } from '@raftwall/netlink/constants';
+import { sampleTcpFlags } from '../sample-flows.ts';
 
 /** What happens to a flow, in this order. */
 export type SyntheticKind = 'born' | 'answered' | 'ended';
@@ -19,9 +21,6 @@ const messageDelete = 2;
 /** Values that stand in a template where a flow's number will. */
 const markedAddress = [10, 0xab, 0xcd, 0xef];
 const markedPort = 0xbeef;
-const tcpSynSent = 1;
-const tcpEstablished = 3;
-const tcpTimeWait = 7;
 
 interface Template {
   readonly bytes: Uint8Array;
@@ -101,9 +100,9 @@ function templateOf(kind: SyntheticKind): Template {
   fillConnection(flow);
   if (kind === 'born') {
     flow.status = ConntrackStatus.confirmed;
-    flow.tcpState = tcpSynSent;
+    flow.tcpState = TcpState.synSent;
   }
-  if (kind === 'ended') flow.tcpState = tcpTimeWait;
+  if (kind === 'ended') flow.tcpState = TcpState.timeWait;
   const batch = new CommandBatch();
   batch.create(flow as unknown as ConntrackEntry);
   const bytes = batch.bytes.slice(0, batch.length);
@@ -115,8 +114,8 @@ function templateOf(kind: SyntheticKind): Template {
 }
 
 function fillConnection(flow: FlowRecord): void {
-  flow.family = 2;
-  flow.protocol = 6;
+  flow.family = AF_INET;
+  flow.protocol = Protocol.tcp;
   flow.originalSource.set(markedAddress);
   flow.originalDestination.set([192, 0, 2, 9]);
   flow.originalL4 = ((markedPort << 16) | 443) >>> 0;
@@ -127,11 +126,11 @@ function fillConnection(flow: FlowRecord): void {
     FlowAttribute.reply | FlowAttribute.status | FlowAttribute.timeout | FlowAttribute.tcp;
   flow.status = ConntrackStatus.seenReply | ConntrackStatus.assured | ConntrackStatus.confirmed;
   flow.timeoutSeconds = 432_000;
-  flow.tcpState = tcpEstablished;
+  flow.tcpState = TcpState.established;
   flow.tcpWindowScaleOriginal = 7;
   flow.tcpWindowScaleReply = 7;
-  flow.tcpFlagsOriginal = 0x23;
-  flow.tcpFlagsReply = 0x23;
+  flow.tcpFlagsOriginal = sampleTcpFlags;
+  flow.tcpFlagsReply = sampleTcpFlags;
 }
 
 /** Where these bytes stand. */

@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { PROTOCOL_NUMBERS } from '@raftwall/daemon/config';
+import { PROTOCOL_NUMBERS, Protocol } from '@raftwall/netlink/constants';
 
 /** A protocol that a filter names. */
 export interface NamedProtocol {
@@ -10,8 +10,19 @@ export interface NamedProtocol {
 }
 
 /** For machines without /etc/protocols. */
-const commonProtocols = `icmp 1 ICMP\nigmp 2 IGMP\ntcp 6 TCP\nudp 17 UDP\ndccp 33 DCCP\ngre 47 GRE\nesp 50\nah 51
-ipv6-icmp 58 IPv6-ICMP\nospf 89\nvrrp 112 VRRP\nsctp 132 SCTP\nudplite 136 UDPLite`;
+const commonProtocols = `icmp ${Protocol.icmp} ICMP
+igmp 2 IGMP
+tcp ${Protocol.tcp} TCP
+udp ${Protocol.udp} UDP
+dccp ${Protocol.dccp} DCCP
+gre ${Protocol.gre} GRE
+esp ${Protocol.esp}
+ah ${Protocol.ah}
+ipv6-icmp ${Protocol.icmpv6} IPv6-ICMP
+ospf 89
+vrrp 112 VRRP
+sctp ${Protocol.sctp} SCTP
+udplite ${Protocol.udpLite} UDPLite`;
 
 /** Looks names up in /etc/protocols, as conntrackd does. The result is null for an unknown name. */
 export function protocolLookup(): (name: string) => NamedProtocol | null {

@@ -1,23 +1,11 @@
+import { PROTOCOL_NUMBERS, tcpStateNames } from '@raftwall/netlink/constants';
 import { defaulted, describe, list, mapping, type Reader, textOf } from './field.ts';
 import { nearest } from './nearest.ts';
 import { ipPrefix } from './net-fields.ts';
 import { integer, numberOf, oneOf } from './scalar-fields.ts';
 
-/** IP protocol numbers of the names that the configuration knows. */
-export const PROTOCOL_NUMBERS = Object.freeze({
-  icmp: 1,
-  tcp: 6,
-  udp: 17,
-  dccp: 33,
-  gre: 47,
-  esp: 50,
-  ah: 51,
-  icmpv6: 58,
-  sctp: 132,
-  udplite: 136,
-} as const);
-
 type ProtocolName = keyof typeof PROTOCOL_NUMBERS;
+type TcpStateName = Lowercase<(typeof tcpStateNames)[number]>;
 
 /** A mark matches if it equals `value` in the bits of `mask`. */
 export interface MarkMatch {
@@ -94,18 +82,9 @@ export function replicatedProtocols({ protocols, ignoreProtocols }: CaptureFilte
 }
 
 /** enum tcp_conntrack, by number, as the configuration spells it. */
-export const TCP_STATE_NAMES = [
-  'none',
-  'syn_sent',
-  'syn_recv',
-  'established',
-  'fin_wait',
-  'close_wait',
-  'last_ack',
-  'time_wait',
-  'close',
-  'syn_sent2',
-] as const;
+export const TCP_STATE_NAMES: readonly TcpStateName[] = tcpStateNames.map(
+  (name) => name.toLowerCase() as TcpStateName,
+);
 
 const tcpStateName = oneOf(TCP_STATE_NAMES);
 

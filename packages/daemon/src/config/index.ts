@@ -1,5 +1,6 @@
 /** The configuration alone, for programs that read it without running a daemon: nothing native is loaded. */
-export { CAPTURE_FILTER_DEFAULTS, PROTOCOL_NUMBERS, TCP_STATE_NAMES } from './capture-options.ts';
+export { PROTOCOL_NUMBERS } from '@raftwall/netlink/constants';
+export { CAPTURE_FILTER_DEFAULTS, TCP_STATE_NAMES } from './capture-options.ts';
 export { certificateFiles, TERM_REMEDY, termTroubles } from './certificate-terms.ts';
 export { TIMING_PROFILES } from './cluster-options.ts';
 export { type LoadedConfig, parseConfig, readConfigFile } from './config-file.ts';

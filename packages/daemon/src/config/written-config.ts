@@ -1,9 +1,5 @@
-import {
-  ALL_PROTOCOLS,
-  type CaptureFilter,
-  PROTOCOL_NUMBERS,
-  TCP_STATE_NAMES,
-} from './capture-options.ts';
+import { PROTOCOL_NUMBERS } from '@raftwall/netlink/constants';
+import { ALL_PROTOCOLS, type CaptureFilter, TCP_STATE_NAMES } from './capture-options.ts';
 import type { DaemonConfig, TrafficGroupOptions, VrrpOptions } from './options.ts';
 import { placementText } from './virtual-address.ts';
 

@@ -1,3 +1,4 @@
+import { icmpInverseTypes, icmpv6InverseTypes, Protocol } from '@raftwall/netlink/constants';
 import { FlowCodecError, FlowValueError } from '../errors.ts';
 import { FlowAttribute, type FlowFields, type SequenceAdjust } from '../record/flow-fields.ts';
 import { addressLength, readAddress } from '../record/flow-key.ts';
@@ -14,8 +15,8 @@ const HELPER_LENGTH_MAX = 15;
 /** Which parts of the reply tuple are written out; the others are those of the plain inverse of the original tuple. */
 export const ReplyPart = { source: 1, destination: 2, l4: 4 } as const;
 
-const PROTOCOL_ICMP = 1;
-const PROTOCOL_ICMPV6 = 58;
+const PROTOCOL_ICMP = Protocol.icmp;
+const PROTOCOL_ICMPV6 = Protocol.icmpv6;
 const VARIABLE = FlowAttribute.reply | FlowAttribute.helper | FlowAttribute.master;
 const BEFORE_HELPER = FlowAttribute.helper - 1;
 
@@ -25,31 +26,13 @@ const LENGTH_BY_SET = Uint8Array.from({ length: FLOW_ATTRIBUTES_ALL + 1 }, (_, s
   FIXED_LENGTH.reduce((sum, length, bit) => sum + (set & (1 << bit) ? length : 0), 0),
 );
 
-/** ICMP types that answer each other (nf_conntrack_proto_icmp.c, nf_conntrack_proto_icmpv6.c: invmap). */
-const INVERSE_ICMP: Readonly<Record<number, number>> = {
-  8: 0,
-  0: 8,
-  13: 14,
-  14: 13,
-  15: 16,
-  16: 15,
-  17: 18,
-  18: 17,
-};
-const INVERSE_ICMPV6: Readonly<Record<number, number>> = {
-  128: 129,
-  129: 128,
-  139: 140,
-  140: 139,
-};
-
 /** The L4 word of a reply that was not translated: ports or keys swapped, ICMP type answered. Unsigned. */
 export function invertL4(protocol: number, l4: number): number {
   if (protocol !== PROTOCOL_ICMP && protocol !== PROTOCOL_ICMPV6) {
     return ((l4 << 16) | (l4 >>> 16)) >>> 0;
   }
   const type = (l4 >>> 8) & 0xff;
-  const inverse = (protocol === PROTOCOL_ICMP ? INVERSE_ICMP : INVERSE_ICMPV6)[type] ?? type;
+  const inverse = (protocol === PROTOCOL_ICMP ? icmpInverseTypes : icmpv6InverseTypes)[type]!;
   return ((l4 & 0xffff00ff) | (inverse << 8)) >>> 0;
 }
 

@@ -1,3 +1,4 @@
+import { AF_INET } from '@raftwall/netlink/constants';
 import type { FlowKeyFields } from './flow-fields.ts';
 
 /**
@@ -35,7 +36,7 @@ export interface ExpectationFields {
 /** The cell behind {@link ExpectationFields}. Starts as an empty IPv4 expectation. */
 export class ExpectationRecord implements ExpectationFields {
   readonly master: FlowKeyFields = {
-    family: 2,
+    family: AF_INET,
     protocol: 0,
     zone: 0,
     originalSource: new Uint8Array(16),

@@ -1,3 +1,4 @@
+import { AF_INET, AF_INET6 } from '@raftwall/netlink/constants';
 import {
   copyBytes,
   readUint16,
@@ -26,8 +27,8 @@ export const FLOW_KEY_BYTES_IPV6 = 40;
 /** Room for a packed key of either family. */
 export const FLOW_KEY_BYTES_MAX = 40;
 
-export const FAMILY_IPV4 = 2;
-export const FAMILY_IPV6 = 10;
+export const FAMILY_IPV4 = AF_INET;
+export const FAMILY_IPV6 = AF_INET6;
 
 /** Bytes of an address of the family: 4, 16, or 0 for an unknown family. */
 export function addressLength(family: number): number {

@@ -1,3 +1,4 @@
+import { AF_INET } from '@raftwall/netlink/constants';
 import type { FlowFields, FlowKeyFields, SequenceAdjust } from './flow-fields.ts';
 
 const newSequenceAdjust = (): SequenceAdjust => ({
@@ -15,7 +16,7 @@ function copySequenceAdjust(from: SequenceAdjust, to: SequenceAdjust): void {
 /** The reusable cell behind {@link FlowFields}: made once, filled many times. Starts as an empty IPv4 flow. */
 export class FlowRecord implements FlowFields {
   attributes = 0;
-  family = 2;
+  family: number = AF_INET;
   protocol = 0;
   zone = 0;
   readonly originalSource = new Uint8Array(16);

@@ -1,9 +1,9 @@
-import { AF_INET, AF_INET6, NLA_TYPE_MASK } from '../socket/netlink-protocol.ts';
+import { AF_INET, AF_INET6, ConntrackStatus } from '../constants.ts';
+import { NLA_TYPE_MASK } from '../socket/netlink-protocol.ts';
 import { ConntrackAttribute } from './conntrack-attribute.ts';
 import { AddressCell, type ConntrackEntry, type SequenceAdjustment } from './conntrack-entry.ts';
 import { decodedTuple, decodeTuple } from './conntrack-tuple-decoder.ts';
 import {
-  ConntrackStatus,
   Cta,
   CtaDccp,
   CtaHelp,

@@ -1,11 +1,16 @@
+import {
+  AF_INET,
+  ConntrackStatus,
+  ConntrackTcpFlag,
+  Protocol,
+  TCP_STATE_MAX,
+  TcpState,
+} from '../constants.ts';
 import type { MessageWriter } from '../socket/message-writer.ts';
-import { AF_INET } from '../socket/netlink-protocol.ts';
 import { ConntrackAttribute } from './conntrack-attribute.ts';
 import type { ConntrackFields, SequenceAdjustment } from './conntrack-entry.ts';
 import { writeAddresses, writeL4 } from './conntrack-tuple-encoder.ts';
 import {
-  ConntrackStatus,
-  ConntrackTcpFlag,
   Cta,
   CtaDccp,
   CtaHelp,
@@ -17,8 +22,6 @@ import {
   CtaSynproxy,
   CtaTcp,
   CtaTuple,
-  Protocol,
-  TCP_STATE_MAX,
 } from './ctnetlink-protocol.ts';
 import { inverseL4, l4Shape } from './l4-word.ts';
 import { mappedDestinationPort, mappedSourcePort, Nat, natOf } from './nat-mapping.ts';
@@ -26,8 +29,6 @@ import { mappedDestinationPort, mappedSourcePort, Nat, natOf } from './nat-mappi
 /** Which of a flow's two tuples names it in a GET or DELETE. */
 export type TupleDirection = 'original' | 'reply';
 
-/** enum tcp_conntrack. */
-const TCP_ESTABLISHED = 3;
 const HELPER_NAME_MAX = 15;
 const LABEL_BYTES = 16;
 
@@ -241,7 +242,7 @@ function writeTcp(writer: MessageWriter, entry: ConntrackFields, liberal: boolea
 function writeEstablishedTcp(writer: MessageWriter): void {
   const at = writer.openNest(Cta.protoInfo);
   const tcp = writer.openNest(CtaProtoInfo.tcp);
-  writer.attributeU8(CtaTcp.state, TCP_ESTABLISHED);
+  writer.attributeU8(CtaTcp.state, TcpState.established);
   // Nor is the window's scale known, so windows are not checked.
   writer.attributePair(CtaTcp.flagsOriginal, TCP_FLAGS_LIBERAL, TCP_FLAGS_LIBERAL);
   writer.attributePair(CtaTcp.flagsReply, TCP_FLAGS_LIBERAL, TCP_FLAGS_LIBERAL);

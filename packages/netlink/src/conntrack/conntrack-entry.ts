@@ -1,4 +1,4 @@
-import { AF_INET } from '../socket/netlink-protocol.ts';
+import { AF_INET } from '../constants.ts';
 
 /** NAT sequence adjustment of one direction, three 32-bit words (enum ctattr_seqadj). */
 export interface SequenceAdjustment {

@@ -1,4 +1,4 @@
-import { AF_INET } from '../socket/netlink-protocol.ts';
+import { AF_INET } from '../constants.ts';
 
 /** First word of each address in `ConntrackExpectation.addressWords`. */
 export const ExpectationCell = { master: 0, tuple: 8, mask: 16, nat: 24 } as const;
@@ -39,7 +39,7 @@ export class ConntrackExpectation {
   readonly maskDestination: Uint8Array = cell(this.addressWords, ExpectationCell.mask + 4);
   maskL4 = 0;
   timeoutSeconds = 0;
-  /** NF_CT_EXPECT_* bits: 1 permanent, 2 inactive, 4 made by a message. */
+  /** NF_CT_EXPECT_* bits, see `ExpectationFlag`. */
   flags = 0;
   /** Number of the helper's policy that it falls under. */
   policy = 0;

@@ -1,5 +1,6 @@
-import { AF_INET, NLA_TYPE_MASK } from '../socket/netlink-protocol.ts';
-import { CtaIp, CtaProto, CtaTuple, Protocol } from './ctnetlink-protocol.ts';
+import { AF_INET, Protocol } from '../constants.ts';
+import { NLA_TYPE_MASK } from '../socket/netlink-protocol.ts';
+import { CtaIp, CtaProto, CtaTuple } from './ctnetlink-protocol.ts';
 import { l4Shape } from './l4-word.ts';
 
 const SEEN_SOURCE = 1 << 0;

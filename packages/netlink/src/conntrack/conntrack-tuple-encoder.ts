@@ -1,5 +1,5 @@
+import { AF_INET } from '../constants.ts';
 import type { MessageWriter } from '../socket/message-writer.ts';
-import { AF_INET } from '../socket/netlink-protocol.ts';
 import { CtaIp, CtaProto, CtaTuple } from './ctnetlink-protocol.ts';
 import { l4Shape } from './l4-word.ts';
 

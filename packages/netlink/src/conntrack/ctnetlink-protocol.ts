@@ -1,4 +1,4 @@
-/** Numbers of ctnetlink (linux/netfilter/nfnetlink_conntrack.h, nf_conntrack_common.h, nf_conntrack_tcp.h). */
+/** Numbers of ctnetlink (linux/netfilter/nfnetlink_conntrack.h). */
 
 export const SUBSYSTEM_CTNETLINK = 1;
 /** Expectations: what helpers expect to be opened. */
@@ -82,46 +82,3 @@ export const CtaSynproxy = {
   timestampOffset: 3,
 } as const;
 export const CtaHelp = { name: 1 } as const;
-
-export const Protocol = {
-  icmp: 1,
-  tcp: 6,
-  udp: 17,
-  dccp: 33,
-  gre: 47,
-  icmpv6: 58,
-  sctp: 132,
-  udpLite: 136,
-} as const;
-
-/** IPS_* bits of a conntrack entry's status. */
-export const ConntrackStatus = {
-  expected: 1 << 0,
-  seenReply: 1 << 1,
-  assured: 1 << 2,
-  confirmed: 1 << 3,
-  sourceNat: 1 << 4,
-  destinationNat: 1 << 5,
-  sequenceAdjust: 1 << 6,
-  sourceNatDone: 1 << 7,
-  destinationNatDone: 1 << 8,
-  dying: 1 << 9,
-  fixedTimeout: 1 << 10,
-  template: 1 << 11,
-  untracked: 1 << 12,
-  helper: 1 << 13,
-  offload: 1 << 14,
-  hardwareOffload: 1 << 15,
-} as const;
-
-/** IP_CT_TCP_FLAG_* bits of one direction. */
-export const ConntrackTcpFlag = {
-  windowScale: 0x01,
-  sackPermitted: 0x02,
-  closeInit: 0x04,
-  beLiberal: 0x08,
-  dataUnacknowledged: 0x10,
-} as const;
-
-/** Highest enum tcp_conntrack value that the kernel accepts. */
-export const TCP_STATE_MAX = 9;

@@ -1,4 +1,5 @@
-import { AF_INET, AF_INET6, NLA_TYPE_MASK } from '../socket/netlink-protocol.ts';
+import { AF_INET, AF_INET6 } from '../constants.ts';
+import { NLA_TYPE_MASK } from '../socket/netlink-protocol.ts';
 import { type ConntrackExpectation, ExpectationCell } from './conntrack-expectation.ts';
 import { decodedTuple, decodeTuple } from './conntrack-tuple-decoder.ts';
 import { CtaExpect, CtaExpectNat } from './ctnetlink-protocol.ts';

@@ -1,7 +1,8 @@
+import { Protocol } from '../constants.ts';
 import type { MessageWriter } from '../socket/message-writer.ts';
 import type { ExpectationFields } from './conntrack-expectation.ts';
 import { writeAddresses, writeL4 } from './conntrack-tuple-encoder.ts';
-import { CtaExpect, CtaExpectNat, Protocol } from './ctnetlink-protocol.ts';
+import { CtaExpect, CtaExpectNat } from './ctnetlink-protocol.ts';
 
 /** What names an expectation in a DELETE: its tuple and the zone of its master. */
 export function writeExpectationKey(writer: MessageWriter, expectation: ExpectationFields): void {

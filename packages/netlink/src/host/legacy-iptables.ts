@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { constants } from 'node:os';
+import { AF_INET } from '../constants.ts';
 import { checked, lastErrno, libc } from '../socket/libc.ts';
 import { withNamespace } from '../socket/namespace.ts';
-import { AF_INET } from '../socket/netlink-protocol.ts';
 
 // linux/netfilter_ipv4/ip_tables.h and linux/netfilter_ipv6/ip6_tables.h, on 64-bit machines.
 const IPV4 = { file: 'ip_tables_names', level: 0, nextOffsetAt: 90, entryBytes: 112 } as const;

@@ -1,11 +1,6 @@
-import { AF_INET, AF_INET6 } from '../socket/netlink-protocol.ts';
+import { AF_INET, AF_INET6, NFPROTO_INET } from '../constants.ts';
 import { LegacyIptables } from './legacy-iptables.ts';
-import {
-  NFPROTO_INET,
-  NftablesReader,
-  type NftablesTest,
-  textAttribute,
-} from './nftables-reader.ts';
+import { NftablesReader, type NftablesTest, textAttribute } from './nftables-reader.ts';
 
 // linux/netfilter/nf_tables.h.
 const NFTA_CHAIN_TYPE = 7;

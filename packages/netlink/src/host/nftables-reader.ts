@@ -14,9 +14,7 @@ import {
 } from '../socket/netlink-protocol.ts';
 import { NetlinkSocket } from '../socket/netlink-socket.ts';
 
-// linux/netfilter.h, linux/netfilter/nfnetlink.h and nf_tables.h.
-export const NFPROTO_INET = 1;
-export const NFPROTO_BRIDGE = 7;
+// linux/netfilter/nfnetlink.h and nf_tables.h.
 const SUBSYSTEM_NFTABLES = 10;
 const DUMP_MESSAGE = { chains: 4, rules: 7 } as const;
 const NFT_MSG_GETGEN = 16;

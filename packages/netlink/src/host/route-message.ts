@@ -1,9 +1,8 @@
+import { AF_INET, AF_INET6 } from '../constants.ts';
 import type { DatagramSource } from '../reading/datagram-source.ts';
 import { formatAddress } from '../socket/ip-address.ts';
 import type { MessageWriter } from '../socket/message-writer.ts';
 import {
-  AF_INET,
-  AF_INET6,
   MESSAGE_HEADER_BYTES,
   NLA_TYPE_MASK,
   NLM_F_DUMP,

@@ -2,11 +2,10 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { CommandBatch } from '../commands/command-batch.ts';
 import type { CommandChannel } from '../commands/command-channel.ts';
 import { ConntrackEntry } from '../conntrack/conntrack-entry.ts';
-import { Protocol } from '../conntrack/ctnetlink-protocol.ts';
+import { AF_INET, Protocol } from '../constants.ts';
 import { ChannelClosedError, NetlinkError } from '../errors.ts';
 import { LoopbackSocket } from '../socket/loopback-socket.ts';
 import { withNamespace } from '../socket/namespace.ts';
-import { AF_INET } from '../socket/netlink-protocol.ts';
 import { TrackingRules } from './tracking-rules.ts';
 
 const ENOENT = 2;

@@ -1,13 +1,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { NFPROTO_BRIDGE, NFPROTO_INET } from '../constants.ts';
 import { LegacyIptables, NAT_TARGETS } from './legacy-iptables.ts';
-import {
-  attribute,
-  attributes,
-  NFPROTO_BRIDGE,
-  NFPROTO_INET,
-  NftablesReader,
-  textAttribute,
-} from './nftables-reader.ts';
+import { attribute, attributes, NftablesReader, textAttribute } from './nftables-reader.ts';
 
 // linux/netfilter/nf_tables.h and nf_tables_compat.h.
 const NFTA_RULE_EXPRESSIONS = 4;

@@ -1,5 +1,5 @@
 import ipaddr from 'ipaddr.js';
-import { AF_INET } from './netlink-protocol.ts';
+import { AF_INET } from '../constants.ts';
 
 /**
  * Text of an address in network order: dotted for IPv4 (the first four bytes), RFC 5952 for IPv6.

@@ -1,5 +1,5 @@
+import { AF_INET } from '../constants.ts';
 import { checked, libc, nativeBytes } from './libc.ts';
-import { AF_INET } from './netlink-protocol.ts';
 
 const SOCK_DGRAM = 2;
 const SOCK_CLOEXEC = 0o2000000;

@@ -1,9 +1,5 @@
 /** Numbers of the netlink protocol family itself (linux/netlink.h, linux/nfnetlink.h, asm-generic/socket.h). */
 
-export const AF_NETLINK = 16;
-export const AF_INET = 2;
-export const AF_INET6 = 10;
-
 export const NETLINK_ROUTE = 0;
 export const NETLINK_NETFILTER = 12;
 

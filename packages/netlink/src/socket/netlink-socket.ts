@@ -1,7 +1,7 @@
 import { constants } from 'node:os';
+import { AF_NETLINK } from '../constants.ts';
 import { addressOf, checked, lastErrno, libc, nativeBytes } from './libc.ts';
 import { withNamespace } from './namespace.ts';
-import { AF_NETLINK } from './netlink-protocol.ts';
 
 const SOCK_RAW = 3;
 const SOCK_CLOEXEC = 0o2000000;

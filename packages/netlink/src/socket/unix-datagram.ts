@@ -1,8 +1,8 @@
 import { constants } from 'node:os';
+import { AF_UNIX } from '../constants.ts';
 import { NetlinkError } from '../errors.ts';
 import { checked, libc } from './libc.ts';
 
-const AF_UNIX = 1;
 const SOCK_DGRAM = 2;
 const SOCK_CLOEXEC = 0o2000000;
 const MSG_DONTWAIT = 0x40;

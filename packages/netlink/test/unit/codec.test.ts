@@ -4,8 +4,9 @@ import { CommandBatch } from '../../src/commands/command-batch.ts';
 import { ConntrackAttribute } from '../../src/conntrack/conntrack-attribute.ts';
 import { ConntrackCursor } from '../../src/conntrack/conntrack-cursor.ts';
 import { ConntrackEntry } from '../../src/conntrack/conntrack-entry.ts';
-import { Cta, Protocol } from '../../src/conntrack/ctnetlink-protocol.ts';
+import { Cta } from '../../src/conntrack/ctnetlink-protocol.ts';
 import { inverseL4, l4Shape } from '../../src/conntrack/l4-word.ts';
+import { Protocol } from '../../src/constants.ts';
 import { SingleDatagram } from '../../src/reading/datagram-source.ts';
 import { plain } from '../support/entries.ts';
 

@@ -1,7 +1,8 @@
 import { expect, it } from 'vitest';
 import { ConntrackExpectation } from '../../src/conntrack/conntrack-expectation.ts';
-import { CtaExpect, Protocol } from '../../src/conntrack/ctnetlink-protocol.ts';
+import { CtaExpect } from '../../src/conntrack/ctnetlink-protocol.ts';
 import { writeNewExpectation } from '../../src/conntrack/expectation-encoder.ts';
+import { Protocol } from '../../src/constants.ts';
 import { attribute, textAttribute } from '../../src/host/nftables-reader.ts';
 import { MessageWriter } from '../../src/socket/message-writer.ts';
 import { MESSAGE_HEADER_BYTES } from '../../src/socket/netlink-protocol.ts';
