@@ -2,7 +2,6 @@ import { readFileSync, statSync } from 'node:fs';
 import type { FlowTable } from '@raftwall/flow-table';
 import type { Kernel } from '@raftwall/replicator';
 import { FaultyFileSystem, nodeFileSystem, type Transport } from 'raft-ts';
-import type { Seams } from '../seams.ts';
 import { type FaultPlan, FaultPlanError, noFaults, parseFaultPlan } from './fault-plan.ts';
 import { faultyKernel } from './faulty-kernel.ts';
 import { forgetFlows } from './forget-flows.ts';
@@ -14,7 +13,7 @@ const lookIntervalMs = 100;
  * Breaks a node as the file named in `RAFTWALL_FAULTS` says. The file may be absent, and is read again when it changes:
  * calls are then counted anew, so that a fault can be made to begin in the middle of a test.
  */
-export class InjectedFaults implements Seams {
+export class InjectedFaults {
   readonly fileSystem = new FaultyFileSystem(nodeFileSystem);
   readonly #file: string;
   #version = '';

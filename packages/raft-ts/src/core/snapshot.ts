@@ -1,13 +1,41 @@
 import { assert } from './assert.ts';
+import type { ConfigHistory } from './config.ts';
+import type { RaftLog } from './log.ts';
+import type { RaftMessage } from './message.ts';
 import type { Progress } from './progress.ts';
-import type { RaftState } from './state.ts';
-import type { Index, NodeId, SnapshotMeta } from './types.ts';
+import type { SnapshotDue } from './ready.ts';
+import type { Index, NodeId, Role, SnapshotMeta, Term } from './types.ts';
+
+/** The part of `RaftState` that snapshots act on. The members are described there. */
+interface SnapshotState {
+  readonly id: NodeId;
+  readonly options: { readonly electionTicksMin: number; readonly electionTicksMax: number };
+  readonly log: RaftLog;
+  readonly configs: ConfigHistory;
+  readonly generationStart: Index;
+  readonly role: Role;
+  readonly leader: NodeId | null;
+  readonly term: Term;
+  readonly commit: Index;
+  readonly now: number;
+  readonly progress: ReadonlyMap<NodeId, Progress>;
+  readonly snapshotsDue: SnapshotDue[];
+  readonly isStateLost: boolean;
+  applied: Index;
+  applying: Index;
+  restoreDue: SnapshotMeta | null;
+  restoring: SnapshotMeta | null;
+  isConfigChanged: boolean;
+  commitTo(index: Index): void;
+  sendDurable(message: RaftMessage, index: Index): void;
+  withdrawAcknowledgements(from: Index): void;
+}
 
 /** Election timeouts that a member may be silent before a snapshot for it is given up. */
 export const silentElectionsMax = 4;
 
 /** Leader: tells the caller, once, that this member needs a snapshot. It must be there to take it. */
-export function requestSnapshot(state: RaftState, to: NodeId, peer: Progress): void {
+export function requestSnapshot(state: SnapshotState, to: NodeId, peer: Progress): void {
   const isActive = state.now - peer.lastActiveTick <= state.options.electionTicksMin;
   if (peer.isSnapshotRequested || !isActive) return;
   peer.isSnapshotRequested = true;
@@ -20,7 +48,7 @@ export function requestSnapshot(state: RaftState, to: NodeId, peer: Progress): v
  * Leader: the log behind this index is needed by members to whom a snapshot is on its way; cutting it off would make the
  * snapshot useless on arrival. Members that are silent for so long that their transfer is given up have no claim.
  */
-export function snapshotFloor(state: RaftState): Index {
+export function snapshotFloor(state: SnapshotState): Index {
   const { electionTicksMin, electionTicksMax } = state.options;
   // A transfer counts the silence from when the member is no longer active.
   const silentTicksMax = electionTicksMin + silentElectionsMax * electionTicksMax;
@@ -39,7 +67,7 @@ export function snapshotFloor(state: RaftState): Index {
  *
  * @returns Whether the state machine must be restored before anything else is applied.
  */
-export function installSnapshot(state: RaftState, meta: SnapshotMeta): boolean {
+export function installSnapshot(state: SnapshotState, meta: SnapshotMeta): boolean {
   const { lastIndex, lastTerm, config, configIndex } = meta;
   const isNews = lastIndex > state.commit;
   const isGivenUp = isNews && !state.log.matches(lastIndex, lastTerm);
@@ -57,14 +85,14 @@ export function installSnapshot(state: RaftState, meta: SnapshotMeta): boolean {
 }
 
 /** The configuration went with the state; what this member had in its place may be out of date. */
-function adoptConfig(state: RaftState, { config, configIndex, lastIndex }: SnapshotMeta): void {
+function adoptConfig(state: SnapshotState, { config, configIndex, lastIndex }: SnapshotMeta): void {
   state.configs.rebase(config, configIndex, lastIndex);
   state.configs.commit(state.commit);
   state.isConfigChanged = true;
 }
 
 /** Hands out the restoration that is due once the log has made room for it. */
-export function takeRestore(state: RaftState): SnapshotMeta | null {
+export function takeRestore(state: SnapshotState): SnapshotMeta | null {
   if (!isRestoreReady(state)) return null;
   state.restoring = state.restoreDue;
   state.restoreDue = null;
@@ -73,12 +101,12 @@ export function takeRestore(state: RaftState): SnapshotMeta | null {
   return state.restoring;
 }
 
-export function isRestoreReady(state: RaftState): boolean {
+export function isRestoreReady(state: SnapshotState): boolean {
   return state.restoreDue !== null && state.restoring === null && state.log.isResetDurable;
 }
 
 /** The state machine holds the snapshot: the leader learns of it only now. */
-export function onRestored(state: RaftState, index: Index): void {
+export function onRestored(state: SnapshotState, index: Index): void {
   assert(state.restoring?.lastIndex === index, 'another snapshot was restored than handed out');
   state.restoring = null;
   state.applied = index;
@@ -89,7 +117,7 @@ export function onRestored(state: RaftState, index: Index): void {
 }
 
 /** Tells the leader that the log is here up to `index`, as soon as it is durable. */
-export function acknowledge(state: RaftState, to: NodeId, index: Index): void {
+export function acknowledge(state: SnapshotState, to: NodeId, index: Index): void {
   const { id: from, term } = state;
   const kind = 'append-response';
   const answer = { kind, from, to, term, success: true, index, hintIndex: 0, hintTerm: 0 } as const;

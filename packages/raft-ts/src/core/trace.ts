@@ -1,6 +1,5 @@
 import type { RaftMessage, SnapshotMessage } from './message.ts';
 import type { Ready } from './ready.ts';
-import type { RaftState } from './state.ts';
 import type { ClusterConfig, Entry, EntryType, Index, NodeId, Role, Term } from './types.ts';
 
 /** Where the member stands right after the event. */
@@ -51,6 +50,12 @@ export type TraceEvent = TraceBase & TraceDetail;
 /** Takes each event when it happens. Must not call back into the core, nor throw. */
 export type TraceSink = (event: TraceEvent) => void;
 
+/** The part of `RaftState` that tracing reads. */
+interface TracedState extends Omit<TraceBase, 'lastIndex'> {
+  readonly trace: TraceSink | null;
+  readonly log: { readonly lastIndex: Index };
+}
+
 const messageNames: Readonly<Record<(RaftMessage | SnapshotMessage)['kind'], string>> = {
   append: 'AppendEntriesRequest',
   heartbeat: 'AppendEntriesRequest',
@@ -65,25 +70,25 @@ const messageNames: Readonly<Record<(RaftMessage | SnapshotMessage)['kind'], str
 };
 
 /** Whoever calls this on a path that is taken often asks first whether there is a sink, so that nothing is made for none. */
-export function trace(state: RaftState, detail: TraceDetail): void {
+export function trace(state: TracedState, detail: TraceDetail): void {
   if (state.trace === null) return;
   const { id, role, term, votedFor, commit, log } = state;
   state.trace({ id, role, term, votedFor, commit, lastIndex: log.lastIndex, ...detail });
 }
 
-export function traceReceived(state: RaftState, message: RaftMessage | SnapshotMessage): void {
+export function traceReceived(state: TracedState, message: RaftMessage | SnapshotMessage): void {
   if (state.trace === null) return;
   trace(state, { event: `Receive${messageNames[message.kind]}` as TraceMessageName, message });
 }
 
-export function traceSent(state: RaftState, messages: readonly RaftMessage[]): void {
+export function traceSent(state: TracedState, messages: readonly RaftMessage[]): void {
   if (state.trace === null) return;
   for (const message of messages) {
     trace(state, { event: `Send${messageNames[message.kind]}` as TraceMessageName, message });
   }
 }
 
-export function traceReady(state: RaftState, ready: Ready): void {
+export function traceReady(state: TracedState, ready: Ready): void {
   if (state.trace === null) return;
   const appending = ready.append?.entries.length ?? 0;
   const { send, apply, snapshotsDue } = ready;
