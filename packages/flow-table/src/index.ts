@@ -58,13 +58,14 @@ export {
   readFlowKey,
   writeFlowKey,
 } from './record/flow-key.ts';
+export { FlowKeyProbe, PROBE_WORDS_MAX } from './record/flow-key-probe.ts';
 export { FlowRecord } from './record/flow-record.ts';
+export { WordHash } from './record/word-hash.ts';
 export {
   type ExpectationObserver,
   ExpectationTable,
   expectationKey,
 } from './table/expectation-table.ts';
-export { FlowKeyProbe, PROBE_WORDS_MAX } from './table/flow-key-probe.ts';
 export {
   type ApplyCounts,
   type FlowChange,
@@ -73,4 +74,3 @@ export {
   type FlowTableDependencies,
   type FlowTableUsage,
 } from './table/flow-table.ts';
-export { WordHash } from './table/word-hash.ts';

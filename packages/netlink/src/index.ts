@@ -22,6 +22,12 @@ export {
 export { CtGroup } from './conntrack/ctnetlink-protocol.ts';
 export { inverseL4, l4Shape } from './conntrack/l4-word.ts';
 export { Nat, natOf } from './conntrack/nat-mapping.ts';
+export {
+  type EventFilterOptions,
+  eventFilter,
+  FILTER_VALUES_MAX,
+  type FilterPrefix,
+} from './conntrack/socket-filter.ts';
 export { AF_INET, AF_INET6, ConntrackStatus, ConntrackTcpFlag, Protocol } from './constants.ts';
 export * from './errors.ts';
 export {
@@ -46,17 +52,11 @@ export {
   type EventListenerOptions,
   eventListenerDefaults,
 } from './options.ts';
-export { type DatagramSource, SingleDatagram } from './reading/datagram-source.ts';
+export { type Pace, pauseMs } from './pace.ts';
 export type { DumpFilter } from './reading/dump-request.ts';
 export { Dumper, type DumpResult } from './reading/dumper.ts';
 export { EventListener, type EventListenerDependencies } from './reading/event-listener.ts';
-export { type Pace, pauseMs } from './reading/pace.ts';
-export {
-  type EventFilterOptions,
-  eventFilter,
-  FILTER_VALUES_MAX,
-  type FilterPrefix,
-} from './reading/socket-filter.ts';
+export { type DatagramSource, SingleDatagram } from './socket/datagram-source.ts';
 export { formatAddress } from './socket/ip-address.ts';
 export { withNamespace } from './socket/namespace.ts';
 export { NETLINK_NETFILTER, NETLINK_ROUTE } from './socket/netlink-protocol.ts';

@@ -1,6 +1,6 @@
+import { FILTER_VALUES_MAX, type FilterPrefix } from './conntrack/socket-filter.ts';
 import { NetlinkOptionError } from './errors.ts';
-import type { Pace } from './reading/pace.ts';
-import { FILTER_VALUES_MAX, type FilterPrefix } from './reading/socket-filter.ts';
+import type { Pace } from './pace.ts';
 
 export interface CommandBatchOptions {
   /** `liberal` injects TCP flows with BE_LIBERAL and window scale on; `strict` sends the flags as they are. */

@@ -1,8 +1,8 @@
 import { costedMs, type FlowCost, meterFlowCost } from '../load/flow-cost.ts';
 import type { TrafficResult } from '../load/traffic-messages.ts';
-import { flowSteps } from '../pipeline/growth-bench.ts';
 import { type FigureRow, reportFigures } from '../report/figures.ts';
 import { CrowdedCluster } from './crowded-cluster.ts';
+import { flowSteps } from './options.ts';
 
 const flowsPerSecond = 5_000;
 const runs = 5;

@@ -1,5 +1,8 @@
 import { parseArgs } from 'node:util';
 
+/** Table sizes at which a growing cluster is measured. */
+export const flowSteps: readonly number[] = [10_000, 100_000, 1_000_000, 1_500_000];
+
 /** What the goals are stated for. */
 export const goalLoad = { flows: 1_000_000, flowsPerSecond: 20_000 } as const;
 

@@ -1,6 +1,7 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { flowSteps } from '../many-flows/options.ts';
 import { benchmarksDirectory as directory, machineLine } from '../report/comparison.ts';
 import { lineChart } from '../report/line-chart.ts';
 import { type MachineFacts, machineFacts } from '../report/machine.ts';
@@ -13,8 +14,7 @@ const fillFlowsPerSecond = 50_000;
 /** Of more than three members, which would want more than the two cores of such a machine. */
 const slowFillFlowsPerSecond = 10_000;
 const runs = 5;
-/** Steps of one cluster that grows, and sizes of clusters that have the flows of the second step. */
-export const flowSteps = [10_000, 100_000, 1_000_000, 1_500_000];
+/** Sizes of clusters that have the flows of the second of `flowSteps`. */
 const memberSteps = [3, 5, 7];
 /** Of a table's flows: one whose key has the hash of one that has just ended is looked up, in vain where the kernel is made up. */
 const missingShareMax = 0.001;

@@ -1,9 +1,9 @@
 import { AdminClient, NodeTransport } from '@raftwall/admin-api/client';
 import type { Run } from '../context.ts';
 import { type DiagnosisOptions, diagnose } from '../doctor/diagnosis.ts';
+import { findingsText } from '../doctor/findings-text.ts';
 import { thisHost } from '../doctor/host.ts';
 import { EXIT } from '../exit-codes.ts';
-import { findingsText } from '../output/findings-text.ts';
 import { jsonText } from '../output/table.ts';
 
 /** `doctor`: 0 when nothing is wrong that loses flows, 1 when something is. */

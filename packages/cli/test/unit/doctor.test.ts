@@ -1,7 +1,7 @@
 import { RefusedError, type SurveyReport, UnreachableError } from '@raftwall/admin-api/client';
 import { describe, expect, it, vi } from 'vitest';
 import { sampleCoverage, sampleStatus } from '../../../admin-api/test/fixtures/fake-node.ts';
-import { findingsText } from '../../src/output/findings-text.ts';
+import { findingsText } from '../../src/doctor/findings-text.ts';
 import { allReachable, examine, goodRules, member, type Patient } from '../support/patient.ts';
 
 /** What is otherwise, what doctor must find of it and nothing else, and what it must say. */

@@ -1,4 +1,4 @@
-import { readUint32, readUint48, writeUint32, writeUint48 } from '../codec/byte-order.ts';
+import { readUint32, readUint48, writeUint32, writeUint48 } from '../byte-order.ts';
 import { DigestHash } from '../digest/digest-hash.ts';
 
 const HEADER_BYTES = 22;

@@ -3,7 +3,7 @@ import { readdir, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import { Level } from 'level';
-import { readUint32 } from '../codec/byte-order.ts';
+import { readUint32 } from '../byte-order.ts';
 import { readSeptets, SeptetWriter } from '../codec/septets.ts';
 import {
   CheckpointDamagedError,

@@ -1,5 +1,5 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { readUint16, readUint32, writeUint16, writeUint32 } from '../codec/byte-order.ts';
+import { readUint16, readUint32, writeUint16, writeUint32 } from '../byte-order.ts';
 import { ByteStream } from '../codec/byte-stream.ts';
 import { FlowCodecError, FlowSnapshotDamagedError, FlowSnapshotVersionError } from '../errors.ts';
 import type { FlowTable } from '../table/flow-table.ts';

@@ -1,4 +1,4 @@
-import { copyBytes, readUint48, viewOf, writeUint48 } from '../codec/byte-order.ts';
+import { copyBytes, readUint48, viewOf, writeUint48 } from '../byte-order.ts';
 import { checkPayload, FLOW_PAYLOAD_BYTES_MAX, writePayload } from '../codec/flow-payload.ts';
 import { DigestHash } from '../digest/digest-hash.ts';
 import { FlowCodecError } from '../errors.ts';

@@ -1,7 +1,7 @@
+import { copyBytes, readUint32, writeUint32 } from '../byte-order.ts';
 import { FlowCodecError, FlowValueError } from '../errors.ts';
 import type { ExpectationFields } from '../record/expectation-record.ts';
 import { addressLength, readAddress } from '../record/flow-key.ts';
-import { copyBytes, readUint32, writeUint32 } from './byte-order.ts';
 
 const HELPER_LENGTH_MAX = 15;
 const NEXT_HELPER_LENGTH_MAX = 31;

@@ -1,8 +1,8 @@
 import { icmpInverseTypes, icmpv6InverseTypes, Protocol } from '@raftwall/netlink/constants';
+import { copyBytes, readUint16, readUint32, writeUint16, writeUint32 } from '../byte-order.ts';
 import { FlowCodecError, FlowValueError } from '../errors.ts';
 import { FlowAttribute, type FlowFields, type SequenceAdjust } from '../record/flow-fields.ts';
 import { addressLength, readAddress } from '../record/flow-key.ts';
-import { copyBytes, readUint16, readUint32, writeUint16, writeUint32 } from './byte-order.ts';
 
 /**
  * The attributes of a flow in packed form, after its key in an operation and as the value in the checkpoint: two bytes of

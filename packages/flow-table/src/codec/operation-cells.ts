@@ -1,6 +1,6 @@
+import { viewOf, writeUint32 } from '../byte-order.ts';
 import type { FlowFields } from '../record/flow-fields.ts';
-import type { FlowKeyProbe } from '../table/flow-key-probe.ts';
-import { viewOf, writeUint32 } from './byte-order.ts';
+import type { FlowKeyProbe } from '../record/flow-key-probe.ts';
 import { writePayload } from './flow-payload.ts';
 import { OPERATION_BYTES_MAX, OperationKind } from './operation-codec.ts';
 import { readOperation } from './operation-reader.ts';

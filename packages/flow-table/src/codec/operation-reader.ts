@@ -1,9 +1,9 @@
+import { readUint32 } from '../byte-order.ts';
 import { FlowCodecError, FlowCodecVersionError } from '../errors.ts';
 import { ExpectationRecord } from '../record/expectation-record.ts';
 import { FlowAttribute, type FlowFields } from '../record/flow-fields.ts';
 import { flowKeyLength, readFlowKey } from '../record/flow-key.ts';
 import { FlowRecord } from '../record/flow-record.ts';
-import { readUint32 } from './byte-order.ts';
 import {
   checkExpectation,
   checkExpectedTuple,

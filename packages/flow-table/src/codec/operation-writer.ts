@@ -1,9 +1,9 @@
+import { viewOf, writeUint32 } from '../byte-order.ts';
 import { OperationLimitError } from '../errors.ts';
 import { type OperationWriterOptions, resolveOperationWriterOptions } from '../options.ts';
 import type { ExpectationFields } from '../record/expectation-record.ts';
 import type { FlowFields, FlowKeyFields } from '../record/flow-fields.ts';
 import { writeFlowKey } from '../record/flow-key.ts';
-import { viewOf, writeUint32 } from './byte-order.ts';
 import { writeExpectation, writeExpectedTuple } from './expectation-payload.ts';
 import { writePayload } from './flow-payload.ts';
 import {

@@ -1,4 +1,4 @@
-import { viewOf } from '../codec/byte-order.ts';
+import { viewOf } from '../byte-order.ts';
 
 const PIECE_BYTES = 240;
 

@@ -7,7 +7,7 @@ import {
   SLOT_WORDS_IPV6,
   SlotWord,
   tupleWords,
-} from '../table/flow-slot.ts';
+} from '../record/flow-slot.ts';
 import { DigestHash } from './digest-hash.ts';
 
 /** Key ranges of a digest: by the first eight bits of the key's fixed hash. */

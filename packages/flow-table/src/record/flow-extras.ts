@@ -1,5 +1,5 @@
-import { packAddress, unpackAddress } from '../table/flow-slot.ts';
 import { FlowAttribute, type FlowFields, type SequenceAdjust } from './flow-fields.ts';
+import { packAddress, unpackAddress } from './flow-slot.ts';
 
 /** Words of a cell. */
 export const EXTRAS_WORDS = 32;

@@ -1,11 +1,5 @@
 import { AF_INET, AF_INET6 } from '@raftwall/netlink/constants';
-import {
-  copyBytes,
-  readUint16,
-  readUint32,
-  writeUint16,
-  writeUint32,
-} from '../codec/byte-order.ts';
+import { copyBytes, readUint16, readUint32, writeUint16, writeUint32 } from '../byte-order.ts';
 import { FlowCodecError, FlowValueError } from '../errors.ts';
 import type { FlowKeyFields } from './flow-fields.ts';
 

@@ -1,4 +1,4 @@
-import { readUint32, writeUint32 } from '../codec/byte-order.ts';
+import { readUint32, writeUint32 } from '../byte-order.ts';
 
 const CHUNK_BYTES = 64 * 1024;
 const TOMBSTONE_BYTES_MAX = 48;

@@ -1,4 +1,4 @@
-import { viewOf } from '../codec/byte-order.ts';
+import { viewOf } from '../byte-order.ts';
 import { readPayload } from '../codec/flow-payload.ts';
 import { OPERATION_HEADER_BYTES, OperationKind } from '../codec/operation-codec.ts';
 import { OperationReader } from '../codec/operation-reader.ts';
@@ -13,9 +13,8 @@ import {
 } from '../record/flow-extras.ts';
 import { FlowAttribute, type FlowFields, type FlowKeyFields } from '../record/flow-fields.ts';
 import { FAMILY_IPV4, FLOW_KEY_BYTES_MAX, flowKeyLength } from '../record/flow-key.ts';
+import { FlowKeyProbe } from '../record/flow-key-probe.ts';
 import { FlowRecord } from '../record/flow-record.ts';
-import { ChangeSet } from './change-set.ts';
-import { FlowKeyProbe } from './flow-key-probe.ts';
 import {
   packKey,
   packTuple,
@@ -31,11 +30,12 @@ import {
   unpackKey,
   writeKeyWords,
   writePair,
-} from './flow-slot.ts';
+} from '../record/flow-slot.ts';
+import type { WordHash } from '../record/word-hash.ts';
+import { ChangeSet } from './change-set.ts';
 import { SlotArena } from './slot-arena.ts';
 import { SlotIndex } from './slot-index.ts';
 import { mergePayload } from './slot-payload.ts';
-import type { WordHash } from './word-hash.ts';
 
 /** 8192 flows a segment: 640 KiB of IPv4, 1 MiB of IPv6. */
 const FLOW_SEGMENT_SHIFT = 13;

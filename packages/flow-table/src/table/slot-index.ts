@@ -1,4 +1,4 @@
-import type { FlowKeyProbe } from './flow-key-probe.ts';
+import type { FlowKeyProbe } from '../record/flow-key-probe.ts';
 import type { SlotArena } from './slot-arena.ts';
 
 const CAPACITY_MIN = 1024;

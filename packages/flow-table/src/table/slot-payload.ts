@@ -1,7 +1,7 @@
 import { invertL4, ReplyPart, replyBytes } from '../codec/flow-payload.ts';
 import { FlowAttribute } from '../record/flow-fields.ts';
 import { addressLength } from '../record/flow-key.ts';
-import { keyWords, SlotWord, writePair } from './flow-slot.ts';
+import { keyWords, SlotWord, writePair } from '../record/flow-slot.ts';
 
 /**
  * Merges packed attributes (`flow-payload.ts`) into a slot word by word: nothing is decoded on the way from the log into the

@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { FlowKeyProbe } from '../../src/table/flow-key-probe.ts';
+import { FlowKeyProbe } from '../../src/record/flow-key-probe.ts';
 import { SlotArena } from '../../src/table/slot-arena.ts';
 import { SlotIndex } from '../../src/table/slot-index.ts';
 

@@ -7,7 +7,7 @@ import {
 } from '../errors.ts';
 import type { NetlinkMetrics } from '../metrics.ts';
 import { type CommandChannelOptions, commandChannelOptions } from '../options.ts';
-import { SingleDatagram } from '../reading/datagram-source.ts';
+import { SingleDatagram } from '../socket/datagram-source.ts';
 import { NETLINK_NETFILTER } from '../socket/netlink-protocol.ts';
 import { NetlinkSocket } from '../socket/netlink-socket.ts';
 import { WorkerThread } from '../socket/worker-thread.ts';

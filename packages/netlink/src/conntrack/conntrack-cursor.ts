@@ -1,4 +1,4 @@
-import type { DatagramSource } from '../reading/datagram-source.ts';
+import type { DatagramSource } from '../socket/datagram-source.ts';
 import {
   MESSAGE_HEADER_BYTES,
   NFGEN_HEADER_BYTES,

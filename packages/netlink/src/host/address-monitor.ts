@@ -1,6 +1,6 @@
 import { NetlinkError } from '../errors.ts';
 import { DatagramReader } from '../reading/datagram-reader.ts';
-import { SingleDatagram } from '../reading/datagram-source.ts';
+import { SingleDatagram } from '../socket/datagram-source.ts';
 import { nativeBytes } from '../socket/libc.ts';
 import { MessageWriter } from '../socket/message-writer.ts';
 import { NETLINK_ROUTE } from '../socket/netlink-protocol.ts';

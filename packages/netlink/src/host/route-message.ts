@@ -1,5 +1,5 @@
 import { AF_INET, AF_INET6 } from '../constants.ts';
-import type { DatagramSource } from '../reading/datagram-source.ts';
+import type { DatagramSource } from '../socket/datagram-source.ts';
 import { formatAddress } from '../socket/ip-address.ts';
 import type { MessageWriter } from '../socket/message-writer.ts';
 import {

@@ -1,7 +1,7 @@
+import type { DatagramSource } from '../socket/datagram-source.ts';
 import type { NetlinkSocket } from '../socket/netlink-socket.ts';
 import { type FailureHandler, WorkerThread } from '../socket/worker-thread.ts';
 import { DatagramRing, type DatagramRingShape } from './datagram-ring.ts';
-import type { DatagramSource } from './datagram-source.ts';
 
 export interface DatagramReaderOptions {
   /** The thread's script. */

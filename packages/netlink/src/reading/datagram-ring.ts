@@ -1,5 +1,5 @@
+import type { DatagramSource } from '../socket/datagram-source.ts';
 import { addressOf } from '../socket/libc.ts';
-import type { DatagramSource } from './datagram-source.ts';
 
 /** Shape of a ring, as it is told to the worker. */
 export interface DatagramRingShape {

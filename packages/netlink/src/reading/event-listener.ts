@@ -1,5 +1,6 @@
 import { ConntrackCursor, type ExpectationHandler } from '../conntrack/conntrack-cursor.ts';
 import { CtGroup, ExpectationGroup } from '../conntrack/ctnetlink-protocol.ts';
+import { eventFilter } from '../conntrack/socket-filter.ts';
 import { ChannelClosedError, NetlinkError } from '../errors.ts';
 import type { NetlinkMetrics } from '../metrics.ts';
 import { type EventListenerOptions, eventListenerOptions } from '../options.ts';
@@ -12,7 +13,6 @@ import {
 } from '../socket/netlink-protocol.ts';
 import { NetlinkSocket } from '../socket/netlink-socket.ts';
 import { DatagramReader } from './datagram-reader.ts';
-import { eventFilter } from './socket-filter.ts';
 
 /** Longest event; one with every attribute there is takes about 700 bytes. */
 const EVENT_BYTES_MAX = 1024;

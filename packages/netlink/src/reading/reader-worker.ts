@@ -1,7 +1,7 @@
 import { parentPort, workerData } from 'node:worker_threads';
+import { type Pace, pauseMs } from '../pace.ts';
 import type { ReadingThreadData } from './datagram-reader.ts';
 import { DatagramRing } from './datagram-ring.ts';
-import { type Pace, pauseMs } from './pace.ts';
 import { RECEIVE_MAX, receiveInto } from './receive-loop.ts';
 
 /** What a reader worker is started with. */

@@ -7,7 +7,7 @@ import { ConntrackEntry } from '../../src/conntrack/conntrack-entry.ts';
 import { Cta } from '../../src/conntrack/ctnetlink-protocol.ts';
 import { inverseL4, l4Shape } from '../../src/conntrack/l4-word.ts';
 import { Protocol } from '../../src/constants.ts';
-import { SingleDatagram } from '../../src/reading/datagram-source.ts';
+import { SingleDatagram } from '../../src/socket/datagram-source.ts';
 import { plain } from '../support/entries.ts';
 
 vi.setConfig({ testTimeout: 60_000 });

@@ -2,7 +2,7 @@ import * as fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
 import { ConntrackCursor } from '../../src/conntrack/conntrack-cursor.ts';
 import { type RouteWalk, routeMessages } from '../../src/host/route-message.ts';
-import { type DatagramSource, SingleDatagram } from '../../src/reading/datagram-source.ts';
+import { type DatagramSource, SingleDatagram } from '../../src/socket/datagram-source.ts';
 import { FIXTURES, readHexFile } from '../support/hex-file.ts';
 
 vi.setConfig({ testTimeout: 60_000 });

@@ -5,7 +5,7 @@ import { ConntrackCursor, ConntrackKind } from '../../src/conntrack/conntrack-cu
 import type { ConntrackEntry } from '../../src/conntrack/conntrack-entry.ts';
 import type { ConntrackExpectation } from '../../src/conntrack/conntrack-expectation.ts';
 import { Nat, natOf } from '../../src/conntrack/nat-mapping.ts';
-import { SingleDatagram } from '../../src/reading/datagram-source.ts';
+import { SingleDatagram } from '../../src/socket/datagram-source.ts';
 import { formatAddress } from '../../src/socket/ip-address.ts';
 import { l4 } from '../support/entries.ts';
 import { readHexFile } from '../support/hex-file.ts';

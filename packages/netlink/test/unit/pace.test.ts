@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { pauseMs } from '../../src/reading/pace.ts';
+import { pauseMs } from '../../src/pace.ts';
 
 const pace = { paceMsMin: 2, paceMsMax: 20, paceEvents: 500 };
 

@@ -2,6 +2,7 @@ import { isIPv6 } from 'node:net';
 import * as fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
 import { inverseL4 } from '../../src/conntrack/l4-word.ts';
+import { eventFilter } from '../../src/conntrack/socket-filter.ts';
 import { errnoName, NetlinkError } from '../../src/errors.ts';
 import {
   commandChannelOptions,
@@ -9,7 +10,6 @@ import {
   eventListenerDefaults,
   eventListenerOptions,
 } from '../../src/options.ts';
-import { eventFilter } from '../../src/reading/socket-filter.ts';
 import { formatAddress } from '../../src/socket/ip-address.ts';
 import { setAddress } from '../support/entries.ts';
 

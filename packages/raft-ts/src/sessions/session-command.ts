@@ -1,6 +1,6 @@
 import { Buffer } from 'node:buffer';
 import type { Index } from '../core/types.ts';
-import { readUint64, writeUint64 } from '../storage/uint64.ts';
+import { readUint64, writeUint64 } from '../uint64.ts';
 
 /** Names a session: the index of the entry that opened it, so no two are ever alike. */
 export type SessionId = Index;

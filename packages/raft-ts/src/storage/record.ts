@@ -1,7 +1,7 @@
 import { Buffer } from 'node:buffer';
 import { crc32 } from 'node:zlib';
 import type { Entry, EntryType, Index, Term } from '../core/types.ts';
-import { readUint64, writeUint64 } from './uint64.ts';
+import { readUint64, writeUint64 } from '../uint64.ts';
 
 /** Bytes before the data of a record; records begin at multiples of 8. */
 const recordHeaderBytes = 32;

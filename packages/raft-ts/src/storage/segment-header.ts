@@ -1,8 +1,8 @@
 import { Buffer } from 'node:buffer';
 import { crc32 } from 'node:zlib';
 import type { Index, Term } from '../core/types.ts';
+import { readUint64, writeUint64 } from '../uint64.ts';
 import { StorageCorruptionError, StorageFormatError } from './errors.ts';
-import { readUint64, writeUint64 } from './uint64.ts';
 
 /** What a segment says of itself and of the log before it. */
 export interface SegmentHeader {

@@ -1,10 +1,10 @@
 import { Buffer } from 'node:buffer';
 import { createHash, type Hash } from 'node:crypto';
 import { crc32 } from 'node:zlib';
+import { readUint64, writeUint64 } from '../uint64.ts';
 import { diskStep } from './disk-step.ts';
 import { dataSyncAsync, type FileSystem, writeAsync } from './file-system.ts';
 import { snapshotHeaderBytes } from './snapshot-header.ts';
-import { readUint64, writeUint64 } from './uint64.ts';
 
 /** Content of one chunk; only the last one of a snapshot is shorter. */
 export const snapshotChunkBytes = 256 * 1024;

@@ -1,7 +1,7 @@
 import { Buffer } from 'node:buffer';
 import { crc32 } from 'node:zlib';
+import { readUint64, writeUint64 } from '../uint64.ts';
 import { StorageCorruptionError, StorageFormatError } from './errors.ts';
-import { readUint64, writeUint64 } from './uint64.ts';
 
 /** Which of a directory's snapshots is the current one. */
 export interface SnapshotPointer {

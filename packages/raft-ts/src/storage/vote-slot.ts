@@ -3,7 +3,7 @@ import { crc32 } from 'node:zlib';
 import type { HardState, LogId } from '../core/types.ts';
 import { InvalidOptionError } from '../errors.ts';
 import type { BootstrapMembers } from '../ports.ts';
-import { readUint64, writeUint64 } from './uint64.ts';
+import { readUint64, writeUint64 } from '../uint64.ts';
 
 /** Everything that the vote file holds. */
 export interface VoteState {

@@ -1,7 +1,7 @@
 import { Buffer } from 'node:buffer';
 import type { ForwardedResponse, Message } from '../core/message.ts';
 import { type Entry, EntryType } from '../core/types.ts';
-import { readUint64, writeUint64 } from '../storage/uint64.ts';
+import { readUint64, writeUint64 } from '../uint64.ts';
 import { ProtocolError } from './errors.ts';
 import { decodeFlat, encodeFlat, type Scalar } from './flat-codec.ts';
 import { FrameType, frameHeaderBytes, writeFrameHeader } from './frame.ts';

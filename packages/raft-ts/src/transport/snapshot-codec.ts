@@ -3,7 +3,7 @@ import { crc32 } from 'node:zlib';
 import { decodeConfig, encodeConfig } from '../core/config.ts';
 import type { SnapshotMessage } from '../core/message.ts';
 import type { ClusterConfig } from '../core/types.ts';
-import { readUint64, writeUint64 } from '../storage/uint64.ts';
+import { readUint64, writeUint64 } from '../uint64.ts';
 import { ProtocolError, type SnapshotRefusalReason, snapshotRefusalReasons } from './errors.ts';
 import { decodeFlat, encodeFlat, type Scalar } from './flat-codec.ts';
 import { FrameType, frameHeaderBytes, writeFrameHeader } from './frame.ts';

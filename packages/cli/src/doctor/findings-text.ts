@@ -1,5 +1,5 @@
-import type { Finding, Severity } from '../doctor/finding.ts';
 import { type Style, styled, type Terminal } from '../terminal.ts';
+import type { Finding, Severity } from './finding.ts';
 
 const styles: Readonly<Record<Severity, Style>> = { ok: 'good', warning: 'warn', error: 'bad' };
 const order: readonly Severity[] = ['ok', 'warning', 'error'];

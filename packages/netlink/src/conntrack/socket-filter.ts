@@ -1,5 +1,5 @@
-import { Cta, SUBSYSTEM_CTNETLINK } from '../conntrack/ctnetlink-protocol.ts';
 import { AF_INET, AF_INET6 } from '../constants.ts';
+import { Cta, SUBSYSTEM_CTNETLINK } from './ctnetlink-protocol.ts';
 
 /** Opcodes of classic BPF (linux/filter.h). Loads are in network byte order; A is the accumulator, X the index. */
 const Opcode = {

@@ -1,6 +1,6 @@
-import { readUint32, writeUint32 } from '../codec/byte-order.ts';
-import { FlowAttribute, type FlowFields, type FlowKeyFields } from '../record/flow-fields.ts';
-import { FAMILY_IPV4 } from '../record/flow-key.ts';
+import { readUint32, writeUint32 } from '../byte-order.ts';
+import { FlowAttribute, type FlowFields, type FlowKeyFields } from './flow-fields.ts';
+import { FAMILY_IPV4 } from './flow-key.ts';
 
 /**
  * The words of a flow's slot: first what all flows have, then the packed key and the reply tuple, which are short in a flow

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
-import type { FlowKeyFields } from '../record/flow-fields.ts';
-import { FLOW_KEY_BYTES_MAX } from '../record/flow-key.ts';
+import type { FlowKeyFields } from './flow-fields.ts';
+import { FLOW_KEY_BYTES_MAX } from './flow-key.ts';
 import { keyWords, packKey, unpackKey, writeKeyWords } from './flow-slot.ts';
 import { WordHash } from './word-hash.ts';
 
