@@ -1,5 +1,5 @@
 import { readdirSync, readFileSync } from 'node:fs';
-import { join, relative } from 'node:path';
+import { dirname, join, relative } from 'node:path';
 import { describe, expect, it } from 'vitest';
 
 const root = join(import.meta.dirname, '..', '..');
@@ -85,6 +85,58 @@ const ownerOf = (specifier: string): string =>
     .split('/')
     .slice(0, specifier.startsWith('@') ? 2 : 1)
     .join('/');
+
+type Import = readonly [from: string, to: string];
+
+/** Imports between the files of one package, those of types included. */
+const localImports: readonly Import[] = files.flatMap(({ path, imports }) =>
+  imports.filter((it) => it.startsWith('.')).map((it): Import => [path, join(dirname(path), it)]),
+);
+
+/** raft-ts declares its basic types in `core/`. `errors.ts` and `ports.ts` build on them, and the rest of `core/` on those. */
+const ownUnits = ['packages/raft-ts/src/core/types.ts', 'packages/raft-ts/src/core/message.ts'];
+
+/** The folder below `src/` that holds a file. A file directly in `src/` is a unit by itself. */
+const unitOf = (path: string): string =>
+  ownUnits.includes(path) ? path : path.split('/').slice(0, 4).join('/');
+
+/** The imports that are part of a circle, when files are grouped by `groupOf`. */
+function circular(imports: readonly Import[], groupOf: (path: string) => string): string[] {
+  const crossing = imports.filter(([from, to]) => groupOf(from) !== groupOf(to));
+  const targets = new Map<string, Set<string>>();
+  for (const [from, to] of crossing) {
+    targets.set(groupOf(from), (targets.get(groupOf(from)) ?? new Set<string>()).add(groupOf(to)));
+  }
+  const reaches = (start: string, goal: string): boolean => {
+    const reached = new Set([start]);
+    for (const group of reached) for (const next of targets.get(group) ?? []) reached.add(next);
+    return reached.has(goal);
+  };
+  return crossing
+    .filter(([from, to]) => reaches(groupOf(to), groupOf(from)))
+    .map(([from, to]) => `${from} imports ${to}`);
+}
+
+describe('circles', () => {
+  it('no file is in a circle of imports', () => {
+    expect(circular(localImports, (path) => path)).toEqual([]);
+  });
+
+  it('the folders of a package import in one direction', () => {
+    expect(circular(localImports, unitOf)).toEqual([]);
+  });
+
+  it('a circle of folders is found, also if its files form none', () => {
+    const imports: readonly Import[] = [
+      ['packages/p/src/a/one.ts', 'packages/p/src/b/one.ts'],
+      ['packages/p/src/b/two.ts', 'packages/p/src/top.ts'],
+      ['packages/p/src/top.ts', 'packages/p/src/a/two.ts'],
+      ['packages/p/src/index.ts', 'packages/p/src/top.ts'],
+    ];
+    expect(circular(imports, (path) => path)).toEqual([]);
+    expect(circular(imports, unitOf)).toHaveLength(3);
+  });
+});
 
 describe('layers', () => {
   it('every package has its place', () => {
