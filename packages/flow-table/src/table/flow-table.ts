@@ -4,27 +4,18 @@ import { OPERATION_HEADER_BYTES, OperationKind } from '../codec/operation-codec.
 import { OperationReader } from '../codec/operation-reader.ts';
 import { type DigestSummary, FlowDigest } from '../digest/flow-digest.ts';
 import { type FlowTableOptions, resolveFlowTableOptions } from '../options.ts';
-import {
-  EXTRAS_WORDS,
-  ExtrasWord,
-  packExtras,
-  RARE_ATTRIBUTES,
-  unpackExtras,
-} from '../record/flow-extras.ts';
+import { EXTRAS_WORDS, packExtras, RARE_ATTRIBUTES, unpackExtras } from '../record/flow-extras.ts';
 import { FlowAttribute, type FlowFields, type FlowKeyFields } from '../record/flow-fields.ts';
 import { FAMILY_IPV4, FLOW_KEY_BYTES_MAX, flowKeyLength } from '../record/flow-key.ts';
 import { FlowKeyProbe } from '../record/flow-key-probe.ts';
 import { FlowRecord } from '../record/flow-record.ts';
 import {
-  packKey,
-  packTuple,
   readPair,
   replyAt,
   SLOT_WORDS_IPV4,
   SLOT_WORDS_IPV6,
   SlotFlag,
   SlotWord,
-  sameWords,
   tupleWords,
   unpackAttributes,
   unpackKey,
@@ -33,6 +24,7 @@ import {
 } from '../record/flow-slot.ts';
 import type { WordHash } from '../record/word-hash.ts';
 import { ChangeSet } from './change-set.ts';
+import { ReplyIndex } from './reply-index.ts';
 import { SlotArena } from './slot-arena.ts';
 import { SlotIndex } from './slot-index.ts';
 import { mergePayload } from './slot-payload.ts';
@@ -98,36 +90,26 @@ export class FlowTable {
   readonly #extras = new SlotArena(EXTRAS_SEGMENT_SHIFT, [EXTRAS_WORDS]);
   readonly #digest = new FlowDigest();
   readonly #reader = new OperationReader();
-  /** What is looked for: a key, and a reply tuple behind its header. */
+  /** The key that is looked up. */
   readonly #key: FlowKeyProbe;
-  readonly #reply: FlowKeyProbe;
   /** For rare attributes. */
   readonly #fields = new FlowRecord();
   readonly #keys: SlotIndex;
-  readonly #replies: SlotIndex;
+  readonly #replies: ReplyIndex;
   readonly #keyScratch = new Uint8Array(FLOW_KEY_BYTES_MAX);
 
   constructor(options: Partial<FlowTableOptions>, dependencies: FlowTableDependencies) {
     const { flowsExpected } = resolveFlowTableOptions(options);
     this.nowMs = dependencies.nowMs;
     this.#key = new FlowKeyProbe(dependencies.hash);
-    this.#reply = new FlowKeyProbe(dependencies.hash);
     const arena = this.#arena;
-    const place = { arena, slotsExpected: flowsExpected };
     this.#keys = new SlotIndex({
-      ...place,
+      arena,
+      slotsExpected: flowsExpected,
       hashWord: SlotWord.hash,
       matches: (slot, key) => key.isStored(arena.words(slot), arena.base(slot) + SlotWord.hash),
     });
-    this.#replies = new SlotIndex({
-      ...place,
-      hashWord: SlotWord.replyHash,
-      matches: (slot, { words: wanted }) => {
-        if (this.#replyHeader(slot) !== wanted[0]) return false;
-        const words = arena.words(slot);
-        return sameWords(words, replyAt(words, arena.base(slot)), wanted, 1, tupleWords(wanted[0]));
-      },
-    });
+    this.#replies = new ReplyIndex(arena, this.#extras, flowsExpected, dependencies.hash);
   }
 
   /** Flows in the table. */
@@ -185,14 +167,7 @@ export class FlowTable {
    * two may have it; then either is returned.
    */
   findByReply(fields: FlowFields): number {
-    const { words } = this.#reply;
-    const { replySource, replyDestination, replyL4 } = fields;
-    packKey(fields, words, 0);
-    packTuple(replySource, replyDestination, replyL4, words, 1, tupleWords(words[0]!));
-    if (fields.attributes & FlowAttribute.zoneDirection) {
-      words[0] = replyHeader(words[0]!, fields.zoneDirection, fields.replyZone);
-    }
-    return this.#replies.find(this.#reply.seal());
+    return this.#replies.findByReply(fields);
   }
 
   /**
@@ -410,7 +385,7 @@ export class FlowTable {
     key.store(this.#arena.words(slot), this.#at(slot, SlotWord.hash));
     this.#keys.insert(key.hash, slot);
     this.#merge(slot, view, payload, nowMs);
-    this.#indexReply(slot, false);
+    this.#replies.update(slot, false);
     this.#fold(slot, 1);
     return slot;
   }
@@ -427,7 +402,7 @@ export class FlowTable {
     const words = this.#arena.words(slot);
     const base = this.#arena.base(slot);
     const flags = words[base + SlotWord.tcp]! & 0xff;
-    const indexed = this.#isIndexed(slot);
+    const indexed = this.#replies.covers(slot);
     for (let word: number = SlotWord.attributes; word < SlotWord.writtenHash; word += 1) {
       words[base + word] = 0;
     }
@@ -436,16 +411,16 @@ export class FlowTable {
     for (let at = reply; at < end; at += 1) words[at] = 0;
     words[base + SlotWord.tcp] = flags;
     this.#merge(slot, view, payload, nowMs);
-    this.#indexReply(slot, indexed);
+    this.#replies.update(slot, indexed);
     this.#fold(slot, 1);
   }
 
   /** Every event repeats the reply tuple, which hardly ever changes: then it is hashed neither for its index nor for the digest. */
   #update(slot: number, view: DataView, payload: number, nowMs: number): void {
-    const indexed = this.#isIndexed(slot);
+    const indexed = this.#replies.covers(slot);
     this.#fold(slot, -1);
     const isAnother = this.#merge(slot, view, payload, nowMs);
-    if (isAnother || !indexed) this.#indexReply(slot, indexed);
+    if (isAnother || !indexed) this.#replies.update(slot, indexed);
     if (isAnother) this.#fold(slot, 1);
     else this.#foldAgain(slot);
   }
@@ -484,10 +459,8 @@ export class FlowTable {
     }
     this.changes.unmark(slot);
     this.#fold(slot, -1);
-    const words = this.#arena.words(slot);
-    const base = this.#arena.base(slot);
-    if (this.#isIndexed(slot)) this.#replies.remove(words[base + SlotWord.replyHash]! | 0, slot);
-    this.#keys.remove(words[base + SlotWord.hash]! | 0, slot);
+    this.#replies.remove(slot);
+    this.#keys.remove(this.#word(slot, SlotWord.hash) | 0, slot);
     this.#releaseExtras(slot);
     this.#arena.release(slot);
   }
@@ -523,49 +496,4 @@ export class FlowTable {
     this.#extras.release(words[at]! - 1);
     words[at] = 0;
   }
-
-  #replyHeader(slot: number): number {
-    const header = this.#word(slot, SlotWord.key);
-    const cell = this.#word(slot, SlotWord.extras) - 1;
-    if (cell < 0 || (this.attributes(slot) & FlowAttribute.zoneDirection) === 0) return header;
-    const zones = this.#extras.words(cell)[this.#extras.base(cell) + ExtrasWord.zones]!;
-    return replyHeader(header, (zones >>> 16) & 0xff, zones & 0xffff);
-  }
-
-  #isIndexed(slot: number): boolean {
-    return (this.attributes(slot) & FlowAttribute.reply) !== 0;
-  }
-
-  /** Brings the index of replies in line with the flow, which was in it, if `indexed`, under the hash that it still has. */
-  #indexReply(slot: number, indexed: boolean): void {
-    const words = this.#arena.words(slot);
-    const at = this.#at(slot, SlotWord.replyHash);
-    const before = words[at]! | 0;
-    if (!this.#isIndexed(slot)) {
-      if (indexed) this.#replies.remove(before, slot);
-      return;
-    }
-    const hash = this.#hashReply(slot);
-    if (indexed && before === hash) return;
-    if (indexed) this.#replies.remove(before, slot);
-    words[at] = hash;
-    this.#replies.insert(hash, slot);
-  }
-
-  #hashReply(slot: number): number {
-    const words = this.#arena.words(slot);
-    const reply = replyAt(words, this.#arena.base(slot));
-    const header = this.#replyHeader(slot);
-    const into = this.#reply.words;
-    into[0] = header;
-    for (let word = tupleWords(header); word > 0; word -= 1) into[word] = words[reply + word - 1]!;
-    return this.#reply.seal().hash;
-  }
-}
-
-/** The header word of a reply tuple: that of the flow, in the zone of the reply direction. */
-function replyHeader(header: number, zoneDirection: number, replyZone: number): number {
-  if (zoneDirection === 0) return header;
-  const zone = zoneDirection === 2 ? replyZone & 0xffff : 0;
-  return ((header & 0xffff0000) | zone) >>> 0;
 }
