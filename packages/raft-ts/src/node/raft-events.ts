@@ -7,6 +7,8 @@ export interface RaftEvents {
   /** Another member leads, or nobody is known to. */
   leader: readonly [leader: NodeId | null, term: Term];
   role: readonly [role: Role, term: Term];
+  /** `quorum` or a member's `reachable` has changed in `status()`. */
+  contact: readonly [];
   /** Entries up to here have been applied. */
   applied: readonly [index: Index];
   /** Another configuration holds now. */

@@ -30,6 +30,7 @@ import type {
 } from '../ports.ts';
 import { ApplyLoop } from './apply-loop.ts';
 import { CompactionLimit } from './compaction.ts';
+import { Contact } from './contact.ts';
 import { Emitter } from './emitter.ts';
 import type { Guest, Position } from './guest.ts';
 import { StateMachineFailure } from './member-failure.ts';
@@ -87,6 +88,7 @@ export class RaftNode<R> extends Emitter<RaftEvents> {
   readonly #snapshots: Snapshots | null;
   readonly #compactionLimit: CompactionLimit;
   readonly #ticker: Ticker;
+  readonly #contact: Contact;
   #config: ClusterConfig | null = null;
   #generation: number | null = null;
   #soft: SoftState = { role: 'follower', leader: null, term: 0 };
@@ -152,6 +154,7 @@ export class RaftNode<R> extends Emitter<RaftEvents> {
       toCoreRestored(options, found),
     );
     this.#core = core;
+    this.#contact = new Contact(core, transport);
     const parts = { core, transport, clock, random, metrics };
     this.#snapshots = snapshotting && this.#makeSnapshots({ ...parts, ...snapshotting });
     this.#compactionLimit = new CompactionLimit(options.compactionTrailingEntries, {
@@ -366,6 +369,7 @@ export class RaftNode<R> extends Emitter<RaftEvents> {
       if (isRunning) this.#halt('closed');
       this.#guest?.close();
       this.#guest = null;
+      this.#checkContact();
     }
     await this.#transport.stop();
     await this.#snapshotStore?.close();
@@ -412,6 +416,7 @@ export class RaftNode<R> extends Emitter<RaftEvents> {
     if (ready.restore !== null) this.#applyLoop.clear();
     this.#snapshots?.onReady(ready);
     if (ready.apply.length > 0) this.#applyLoop.push(ready.apply);
+    this.#checkContact();
     this.#applyLoop.runSlice();
     if (this.#applyLoop.hasWork || this.#core.hasReady()) this.#schedule();
   }
@@ -467,7 +472,12 @@ export class RaftNode<R> extends Emitter<RaftEvents> {
       this.#snapshots?.onTick();
       this.#membership.onTick();
       if (this.#core.hasReady()) this.#schedule();
+      else this.#checkContact();
     });
+  }
+
+  #checkContact(): void {
+    if (this.#contact.update(this.#stopped !== null)) this.emit('contact');
   }
 
   #onApplied(entries: readonly Entry[], results: readonly (R | undefined)[], tookMs: number): void {
@@ -539,10 +549,11 @@ export class RaftNode<R> extends Emitter<RaftEvents> {
     this.#halt(failure.message);
     if (error instanceof AssertionFailedError || error instanceof StateMachineFailure) {
       this.emit('failed', error);
-      return;
+    } else {
+      this.#guest = this.#requests.becomeGuest();
+      this.emit('storageFailed', failure);
     }
-    this.#guest = this.#requests.becomeGuest();
-    this.emit('storageFailed', failure);
+    this.#checkContact();
   }
 
   #halt(reason: string): void {

@@ -40,6 +40,8 @@ export class ClockedMember {
   readonly machine = new Recorder();
   readonly store: MemoryLogStore;
   readonly metrics = new Tally();
+  /** Peers to which the transport reports no connection. */
+  readonly disconnected = new Set<string>();
   readonly #clock: SimClock;
   #frozen: (() => void)[] | null = null;
   #receive: (message: Message) => void = () => {};
@@ -60,7 +62,7 @@ export class ClockedMember {
       },
       send: world.send,
       setPeers: () => {},
-      isReachable: () => true,
+      isReachable: (peer) => !this.disconnected.has(peer),
       stop: () => Promise.resolve(),
     };
     const clock: Clock = {
