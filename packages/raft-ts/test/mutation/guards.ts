@@ -106,7 +106,7 @@ export const guards: readonly Guard[] = [
   {
     bug: 10,
     guard: 'a failed append stops the member',
-    edits: [edit('node/raft-node', 'if (error !== null) this.#fail(error);', '')],
+    edits: [edit('node/driver', 'if (error !== null) this.#fail(error);', '')],
   },
   {
     bug: 11,
@@ -253,7 +253,7 @@ export const guards: readonly Guard[] = [
   {
     bug: 21,
     guard: 'the member stops at the first error',
-    edits: [edit('node/raft-node', 'if (error !== null) this.#fail(error);', '')],
+    edits: [edit('node/driver', 'if (error !== null) this.#fail(error);', '')],
   },
   {
     bug: 22,
