@@ -35,7 +35,7 @@ import type { SnapshotContext } from './snapshot-context.ts';
 import { Snapshots, snapshotOptions, snapshotParts } from './snapshots.ts';
 import { nodeStatus, type RaftStatus } from './status.ts';
 import { SystemClock } from './system-clock.ts';
-import { Ticker } from './ticker.ts';
+import { Ticker, ticksUntilDue } from './ticker.ts';
 
 /** What a member runs over; everything that `open` is not given has a default. */
 export interface RaftNodeDependencies<R> {
@@ -87,6 +87,10 @@ export class Driver<R> {
   #generation: number | null = null;
   #soft: SoftState = { role: 'follower', leader: null, term: 0 };
   #isScheduled = false;
+  /** An input is being handled; the ticks before it are counted already. */
+  #isInTurn = false;
+  /** Something was appended since the last tick. A busy member does not sleep, so that it measures every delay of its loop. */
+  #isBusy = false;
   #stopped: RaftError | null = null;
   #guest: Guest | null = null;
   #closing: Promise<void> | null = null;
@@ -139,7 +143,12 @@ export class Driver<R> {
     const { timing, tickMs } = options;
     this.#ticker = new Ticker(
       { tickMs, lateMsMax: timing.electionTimeoutMsMin / 2 },
-      { clock, onTick: (ticks, isLate, delayMs) => this.#onTick(ticks, isLate, delayMs) },
+      {
+        clock,
+        onTick: (ticks, isLate, delayMs) =>
+          this.#attempt(() => this.#onTick(ticks, isLate, delayMs)),
+        ticksToSleep: () => (this.#isBusy ? 1 : ticksUntilDue(core.state)),
+      },
     );
   }
 
@@ -231,6 +240,11 @@ export class Driver<R> {
     });
   }
 
+  /** Counts the ticks that were slept through. Call it before anything that starts a timeout in the core. */
+  catchUp(): void {
+    if (!this.#isInTurn) this.#ticker.catchUp();
+  }
+
   /** Asks for one round in the next turn of the event loop. */
   schedule(): void {
     if (this.#isScheduled || this.#stopped !== null) return;
@@ -263,6 +277,7 @@ export class Driver<R> {
 
   #append(append: ReadyAppend): void {
     const startMs = this.#clock.nowMs();
+    this.#isBusy = true;
     this.#metrics?.appendBatchesTotal.inc();
     this.#metrics?.appendedEntriesTotal.inc(append.entries.length);
     this.#store.append(append, (error) => {
@@ -289,32 +304,37 @@ export class Driver<R> {
       ) {
         this.requests.onForwarded(message);
       } else {
-        this.#ticker.catchUp();
         this.#core.step(message);
+        this.#settle();
+        return;
       }
       this.schedule();
     });
   }
 
-  #onTick(ticks: number, isLate: boolean, delayMs: number): void {
-    this.#guard(() => {
-      this.#metrics?.loopDelaySeconds.observe(delayMs / 1000);
-      for (let i = 0; i < ticks; i++) {
-        if (this.#core.tick(!isLate)) this.#metrics?.electionsForgoneTotal.inc();
-      }
-      for (const { id } of this.#core.members()) {
-        if (id !== this.#options.id && !this.#transport.isReachable(id))
-          this.#core.reportUnreachable(id);
-      }
-      // A sole voter confirms its rounds of heartbeats without a message, so no `#run` follows to renew the lease.
-      this.requests.onSending();
-      this.requests.onTick();
-      this.#meter?.onTick(this.requests.waiting);
-      this.#snapshots?.onTick();
-      this.membership.onTick();
-      if (this.#core.hasReady()) this.schedule();
-      else this.#checkContact();
-    });
+  #onTick(ticks: number, isLate: boolean, delayMs: number | null): void {
+    this.#isBusy = false;
+    if (delayMs !== null) this.#metrics?.loopDelaySeconds.observe(delayMs / 1000);
+    for (let i = 0; i < ticks; i++) {
+      if (this.#core.tick(!isLate)) this.#metrics?.electionsForgoneTotal.inc();
+    }
+    for (const id of this.#core.state.progress.keys()) {
+      if (id !== this.#options.id && !this.#transport.isReachable(id))
+        this.#core.reportUnreachable(id);
+    }
+    // A sole voter confirms its rounds of heartbeats without a message, so no `#run` follows to renew the lease.
+    this.requests.onSending();
+    this.requests.onTick();
+    this.#meter?.onTick(this.requests.waiting);
+    this.#snapshots?.onTick();
+    this.membership.onTick();
+    this.#settle();
+  }
+
+  /** `contact` waits for a round that is due, so that it follows `leader`, `role` and `config`. */
+  #settle(): void {
+    if (this.#core.hasReady()) this.schedule();
+    else this.#checkContact();
   }
 
   #checkContact(): void {
@@ -373,14 +393,24 @@ export class Driver<R> {
     if (before.role !== soft.role) this.#emit('role', soft.role, soft.term);
   }
 
-  /** Nothing happens after a failure, and everything that throws is one. */
+  /** Handles one input, at the present tick. */
   #guard(action: () => void): void {
+    this.catchUp();
+    this.#attempt(action);
+    if (!this.#isInTurn) this.#ticker.plan();
+  }
+
+  /** Nothing happens after a failure, and everything that throws is one. */
+  #attempt(action: () => void): void {
     if (this.#stopped !== null) return;
+    const wasInTurn = this.#isInTurn;
+    this.#isInTurn = true;
     try {
       action();
     } catch (error) {
       this.#fail(error);
     }
+    this.#isInTurn = wasInTurn;
   }
 
   #fail(error: unknown): void {

@@ -7,11 +7,19 @@ export interface Waiting {
   readonly reads: number;
 }
 
-/** Tells the metrics at each tick what the core has counted since the last one, and how full the queues are. */
+type Level =
+  | 'proposalsWaiting'
+  | 'readsWaiting'
+  | 'uncommittedBytes'
+  | 'unsyncedEntries'
+  | 'unappliedEntries';
+
+/** Updates the metrics at a tick: the core's counts, and how full the queues are. Only changed values are written. */
 export class Meter {
   readonly #core: Pick<RaftCore, 'state'>;
   readonly #metrics: RaftMetrics;
-  #before = { elections: 0, electionsWon: 0, quorumLosses: 0 };
+  readonly #counted = { electionsTotal: 0, electionsWonTotal: 0, quorumLossesTotal: 0 };
+  readonly #levels: Partial<Record<Level, number>> = {};
 
   constructor(metrics: RaftMetrics, core: Pick<RaftCore, 'state'>) {
     this.#metrics = metrics;
@@ -19,17 +27,24 @@ export class Meter {
   }
 
   onTick(waiting: Waiting): void {
-    const metrics = this.#metrics;
     const { counts, uncommittedBytes, log, commit, applied } = this.#core.state;
-    const before = this.#before;
-    metrics.electionsTotal.inc(counts.elections - before.elections);
-    metrics.electionsWonTotal.inc(counts.electionsWon - before.electionsWon);
-    metrics.quorumLossesTotal.inc(counts.quorumLosses - before.quorumLosses);
-    this.#before = { ...counts };
-    metrics.proposalsWaiting.set(waiting.proposals);
-    metrics.readsWaiting.set(waiting.reads);
-    metrics.uncommittedBytes.set(uncommittedBytes);
-    metrics.unsyncedEntries.set(log.lastIndex - log.stableIndex);
-    metrics.unappliedEntries.set(commit - applied);
+    this.#count('electionsTotal', counts.elections);
+    this.#count('electionsWonTotal', counts.electionsWon);
+    this.#count('quorumLossesTotal', counts.quorumLosses);
+    this.#set('proposalsWaiting', waiting.proposals);
+    this.#set('readsWaiting', waiting.reads);
+    this.#set('uncommittedBytes', uncommittedBytes);
+    this.#set('unsyncedEntries', log.lastIndex - log.stableIndex);
+    this.#set('unappliedEntries', commit - applied);
+  }
+
+  #count(name: `${keyof RaftCore['state']['counts']}Total`, total: number): void {
+    if (total !== this.#counted[name]) this.#metrics[name].inc(total - this.#counted[name]);
+    this.#counted[name] = total;
+  }
+
+  #set(name: Level, value: number): void {
+    if (value !== this.#levels[name]) this.#metrics[name].set(value);
+    this.#levels[name] = value;
   }
 }

@@ -68,6 +68,7 @@ export class Promoter {
     }
     const { learners } = core.state.config;
     for (const id of this.#attempts.keys()) if (!learners.includes(id)) this.#attempts.delete(id);
+    if (learners.length === 0) return;
     for (const { id, matchIndex, active } of core.members()) {
       if (!learners.includes(id) || !this.#options.isWanted(id)) continue;
       const attempt = this.#attempts.get(id) ?? this.#begin(id);

@@ -153,6 +153,7 @@ export class RaftNode<R> extends Emitter<RaftEvents> {
    * @throws {TransferFailedError} If that did not happen within two election timeouts.
    */
   transferLeadership(target: NodeId): Promise<void> {
+    this.#driver.catchUp();
     if (this.#driver.stopped !== null) return Promise.reject(this.#driver.stopped);
     this.#metrics?.transfersTotal.inc();
     const done = this.#driver.requests.transferLeadership(target);
@@ -175,6 +176,7 @@ export class RaftNode<R> extends Emitter<RaftEvents> {
     change: MembershipChange,
     { ifConfigId }: { readonly ifConfigId?: Index } = {},
   ): Promise<ClusterConfig> {
+    this.#driver.catchUp();
     if (this.#driver.stopped !== null) return Promise.reject(this.#driver.stopped);
     return this.#driver.membership.change(change, ifConfigId ?? null);
   }

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Message } from '../../src/core/message.ts';
 import { RaftNode } from '../../src/node/raft-node.ts';
+import type { RaftStatus } from '../../src/node/status.ts';
 import { Ticker } from '../../src/node/ticker.ts';
 import { leaseMs, resolveOptions } from '../../src/options.ts';
 import { MemoryLogStore } from '../../src/testing/memory-log-store.ts';
@@ -126,5 +127,90 @@ describe('a promise to a leader (rule V8)', () => {
       receive({ kind: 'vote', ...vote });
     }
     expect(grantedAtMs - heardAtMs).toBeGreaterThan(leaseMs(options)!);
+  });
+});
+
+describe('an idle member', () => {
+  async function idleCluster(): Promise<ClockedCluster> {
+    const cluster = new ClockedCluster(['a', 'b', 'c']);
+    expect((await cluster.elect()).id).toBe('a');
+    await cluster.run(300);
+    return cluster;
+  }
+
+  /** Runs until the condition holds, and returns the time. */
+  async function timeOf(cluster: ClockedCluster, holds: () => boolean): Promise<number> {
+    while (!holds()) await cluster.run(1);
+    return cluster.clock.nowMs();
+  }
+
+  /** Runs until the leader has just sent heartbeats, and returns the time. */
+  function nextHeartbeat(cluster: ClockedCluster): Promise<number> {
+    cluster.sent.length = 0;
+    return timeOf(cluster, () => cluster.sent.some(({ kind }) => kind === 'heartbeat'));
+  }
+
+  it('wakes once for each heartbeat', async () => {
+    const cluster = await idleCluster();
+    const wakes = (): number[] =>
+      [...cluster.members.values()].map(({ metrics }) => metrics.of('loopDelaySeconds'));
+    const before = wakes();
+    cluster.sent.length = 0;
+    await cluster.run(40 * 75);
+    expect(wakes()).toEqual(before.map((count) => count + 40));
+    expect(cluster.sent.filter(({ kind }) => kind === 'heartbeat')).toHaveLength(2 * 40);
+  });
+
+  it('measures the delay of its loop at every tick while entries are appended', async () => {
+    const cluster = await idleCluster();
+    const { node, metrics } = cluster.get('a');
+    const before = metrics.of('loopDelaySeconds');
+    for (let ms = 0; ms < 20 * 15; ms += 5) {
+      void node.propose(Uint8Array.of(1));
+      await cluster.run(5);
+    }
+    expect(metrics.of('loopDelaySeconds') - before).toBe(20);
+  });
+
+  it('steps down, loses its quorum and campaigns at the exact tick', async () => {
+    const cluster = await idleCluster();
+    const sentMs = await nextHeartbeat(cluster);
+    await cluster.run(5);
+    cluster.drop = () => true;
+    const after = async (id: string, holds: (status: RaftStatus) => boolean): Promise<number> =>
+      (await timeOf(cluster, () => holds(cluster.get(id).node.status()))) - sentMs;
+    expect(await after('b', ({ quorum }) => !quorum)).toBe(20 * 15);
+    expect(await after('a', ({ role }) => role !== 'leader')).toBe(21 * 15);
+    expect(await after('b', ({ role }) => role !== 'follower')).toBe(25 * 15);
+  });
+
+  it('gives a transfer that begins during a sleep a whole election timeout', async () => {
+    const cluster = await idleCluster();
+    const { node } = cluster.get('a');
+    await nextHeartbeat(cluster);
+    await cluster.run(61);
+    cluster.drop = ({ kind }) => kind === 'timeout-now';
+    node.transferLeadership('b').catch(() => {});
+    await cluster.run(290);
+    const refused = expect(node.propose(Uint8Array.of(1))).rejects.toThrow(/transfer/);
+    await cluster.run(10);
+    await refused;
+    await Promise.all([node.propose(Uint8Array.of(1)), cluster.run(10)]);
+  });
+
+  it('L5 detects a stall that begins during a sleep', () => {
+    const clock = new StallingClock();
+    const calls: [number, boolean, number | null][] = [];
+    const ticker = new Ticker(
+      { tickMs: 15, lateMsMax: 150 },
+      { clock, onTick: (...call) => calls.push(call), ticksToSleep: () => 5 },
+    );
+    ticker.start();
+    clock.stallMs = 100;
+    clock.runUntil(250);
+    expect(calls).toEqual([
+      [5, false, 0],
+      [1, true, 100],
+    ]);
   });
 });
