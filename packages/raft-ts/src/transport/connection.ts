@@ -48,6 +48,11 @@ export class Connection {
     return this.#socket.writableLength;
   }
 
+  /** Nothing has arrived since the last check. */
+  get isSilent(): boolean {
+    return this.#silentChecks > 0;
+  }
+
   /** The handshake is over: longer frames are allowed. */
   open(frameBytesMax: number): void {
     this.#reader.frameBytesMax = frameBytesMax;

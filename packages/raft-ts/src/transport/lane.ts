@@ -17,6 +17,8 @@ export class Lane {
   /** Of the connection that is there. */
   #hello: Hello | null = null;
   #isClosed = false;
+  /** A message was written since the last check. */
+  #hasSent = false;
   #failures = 0;
   #timer: NodeJS.Timeout | null = null;
 
@@ -46,7 +48,10 @@ export class Lane {
     const { metrics } = this.#context;
     if (outbound === null || !outbound.isReady) metrics.droppedUnreachableTotal.inc();
     else if (outbound.waitingBytes + frame.bytes > this.#bytesMax) metrics.droppedFullTotal.inc();
-    else outbound.write(frame.parts, frame.bytes);
+    else {
+      outbound.write(frame.parts, frame.bytes);
+      this.#hasSent = true;
+    }
   }
 
   /** The peer is back: a wait that has grown while it was away is the shortest one again. */
@@ -59,7 +64,8 @@ export class Lane {
 
   /** Pings the peer, or gives the connection up when it has been silent for too long. */
   checkAlive(): void {
-    this.#outbound?.checkAlive();
+    this.#outbound?.checkAlive(this.#hasSent);
+    this.#hasSent = false;
   }
 
   /** Gives the connection up when the peer is of another generation than this member turned out to be. */

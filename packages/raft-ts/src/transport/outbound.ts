@@ -81,11 +81,16 @@ export class Outbound {
     this.#connection.writeFrame(type, body);
   }
 
-  /** Pings the peer, or gives the connection up when it has been silent for too long. */
-  checkAlive(): void {
+  /**
+   * Pings the peer, or gives the connection up when it has been silent for too long.
+   *
+   * @param hasSent Messages were sent since the last check. While the peer acknowledges them, no ping is needed.
+   */
+  checkAlive(hasSent = false): void {
     if (!this.#isReady) return;
+    const isPingDue = !hasSent || this.#connection.isSilent;
     if (this.#connection.checkSilence()) this.destroy();
-    else this.#connection.writeFrame(FrameType.ping);
+    else if (isPingDue) this.#connection.writeFrame(FrameType.ping);
   }
 
   destroy(error?: Error): void {
