@@ -21,9 +21,12 @@ export class RaftwallSide implements Side {
   }
 
   /** @param profileDirectory Where each daemon leaves a CPU profile when it stops; null: nowhere. */
-  static async start(profileDirectory: string | null = null): Promise<RaftwallSide> {
+  static async start(
+    profileDirectory: string | null = null,
+    { tls = false }: { readonly tls?: boolean } = {},
+  ): Promise<RaftwallSide> {
     const environment = profileDirectory === null ? {} : profiling(profileDirectory);
-    const cluster = await Cluster.create({ environment: () => environment });
+    const cluster = await Cluster.create({ tls, environment: () => environment });
     try {
       await cluster.start();
       for (const { raftwall } of cluster.firewalls) prefer(raftwall.pid);

@@ -15,7 +15,7 @@ export type SideName = keyof typeof sideTitles;
 /** Of the largest side. */
 export const firewallsMax = 3;
 
-const starts: Readonly<Record<SideName, () => Promise<Side>>> = {
+export const starts: Readonly<Record<SideName, () => Promise<Side>>> = {
   raftwall: () => RaftwallSide.start(),
   ftfw: () => ConntrackdSide.start({ mode: 'ftfw', disableExternalCache: false, firewalls: 2 }),
   ftfwInKernel: () =>

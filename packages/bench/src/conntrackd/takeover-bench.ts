@@ -1,16 +1,13 @@
 import { tmpdir } from 'node:os';
 import { waitFor } from '@raftwall/lab';
 import { type FlowSet, repliedFlows } from '../load/flow-set.ts';
-import { FlowTraffic } from '../load/flow-traffic.ts';
 import { kernelEntries, raiseKernelCapacity } from '../load/kernel-capacity.ts';
 import { parseManyFlows } from '../many-flows/options.ts';
 import { type FigureRow, reportFigures } from '../report/figures.ts';
 import { machineFacts } from '../report/machine.ts';
-import { worstOf } from './measured-side.ts';
+import { fill } from './fill.ts';
 import type { Side } from './side.ts';
 import { firewallsMax, measureRound, sideTitles } from './sides.ts';
-
-const fillTimeoutMs = 60_000;
 
 /** What the firewall that got the addresses showed; times are from that moment. */
 interface Takeover {
@@ -49,17 +46,6 @@ export async function benchTakeover(args: readonly string[]): Promise<void> {
     rows: [...rowsOf('raftwall', ours, { max: 0 }), ...rowsOf('conntrackd', theirs, {})],
     notes,
   });
-}
-
-/** @returns the flows, when the standbys have them */
-async function fill(side: Side, flows: number, flowsPerSecond: number): Promise<FlowSet> {
-  const traffic = new FlowTraffic(side.active.namespace);
-  await traffic.create({ flowsPerSecond, flows, isClosing: false }).finally(() => traffic.end());
-  const expected = await repliedFlows(side.active.namespace);
-  if (expected.size !== flows)
-    throw new Error(`the active kernel has ${expected.size} of ${flows} flows`);
-  await worstOf(side, (found) => expected.missingIn(found), fillTimeoutMs);
-  return expected;
 }
 
 async function takeOver(side: Side, expected: FlowSet): Promise<Takeover> {
