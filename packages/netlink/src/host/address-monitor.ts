@@ -1,5 +1,5 @@
 import { NetlinkError } from '../errors.ts';
-import { DatagramReader } from '../reading/datagram-reader.ts';
+import { DatagramReader, IDLE_RECEIVE_TIMEOUT_MS } from '../reading/datagram-reader.ts';
 import { SingleDatagram } from '../socket/datagram-source.ts';
 import { nativeBytes } from '../socket/libc.ts';
 import { MessageWriter } from '../socket/message-writer.ts';
@@ -19,7 +19,6 @@ import {
 const DATAGRAM_BYTES_MAX = 32 * 1024;
 const RING_SLOTS = 64;
 const RECEIVE_BUFFER_BYTES = 4 * 1024 * 1024;
-const RECEIVE_TIMEOUT_MS = 100;
 /** A list that changes while it is read is read again, so often. */
 const LIST_ATTEMPTS_MAX = 10;
 
@@ -70,7 +69,7 @@ export class AddressMonitor {
       protocol: NETLINK_ROUTE,
       namespace: this.#namespace,
       receiveBufferBytes: RECEIVE_BUFFER_BYTES,
-      receiveTimeoutMs: RECEIVE_TIMEOUT_MS,
+      receiveTimeoutMs: IDLE_RECEIVE_TIMEOUT_MS,
       groups: Object.values(RouteGroup),
     });
     try {

@@ -3,6 +3,15 @@ import type { NetlinkSocket } from '../socket/netlink-socket.ts';
 import { type FailureHandler, WorkerThread } from '../socket/worker-thread.ts';
 import { DatagramRing, type DatagramRingShape } from './datagram-ring.ts';
 
+/** Receive timeout for a socket that is mostly silent. Nothing waits for it: `stop` and the exit of the process interrupt the thread. */
+export const IDLE_RECEIVE_TIMEOUT_MS = 1000;
+
+/** Interrupts each running thread. Node.js waits for its threads when the process exits. */
+const interrupts = new Set<() => void>();
+process.on('exit', () => {
+  for (const interrupt of interrupts) interrupt();
+});
+
 export interface DatagramReaderOptions {
   /** The thread's script. */
   readonly script: URL;
@@ -48,6 +57,11 @@ export class DatagramReader {
   #overruns = 0;
   #scheduled = false;
   #reading = false;
+  readonly #interrupt = (): void => {
+    if (!interrupts.delete(this.#interrupt)) return;
+    this.#ring.stop();
+    this.#socket.interruptReceive();
+  };
 
   constructor(
     options: DatagramReaderOptions,
@@ -65,6 +79,7 @@ export class DatagramReader {
     };
     const turn = (): void => this.#turn();
     this.#thread = new WorkerThread(options.script, data, turn, this.#handlers.onFailure);
+    interrupts.add(this.#interrupt);
   }
 
   /** The datagrams; readable inside `onDatagrams`. */
@@ -95,9 +110,9 @@ export class DatagramReader {
     this.#ring.request();
   }
 
-  /** Ends the thread (within its receive timeout) and closes the socket. */
+  /** Ends the thread and closes the socket. */
   async stop(): Promise<void> {
-    this.#ring.stop();
+    this.#interrupt();
     await this.#thread.ended();
     this.#socket.close();
   }

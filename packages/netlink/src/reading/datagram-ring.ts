@@ -123,6 +123,11 @@ export class DatagramRing implements DatagramSource {
     Atomics.store(this.#control, WRITER_WAITING, 0);
   }
 
+  /** From `reportOverrun` until `endLoss`. */
+  get isLosing(): boolean {
+    return this.#isLosing;
+  }
+
   /** Counts an ENOBUFS. @returns Whether the reader has to be woken. */
   reportOverrun(): boolean {
     this.#isLosing = true;

@@ -22,7 +22,7 @@ function dump(): void {
   let done = false;
   while (!done && !ring.stopped) {
     const count = receiveInto(data.fd, ring, wake);
-    if (count === 0) continue;
+    if (count === 0 || ring.stopped) continue;
     for (let index = 0; index < count; index++) done = endsDump(index) || done;
     if (ring.publish(count)) wake();
   }

@@ -12,13 +12,12 @@ import {
   NLMSG_NOOP,
 } from '../socket/netlink-protocol.ts';
 import { NetlinkSocket } from '../socket/netlink-socket.ts';
-import { DatagramReader } from './datagram-reader.ts';
+import { DatagramReader, IDLE_RECEIVE_TIMEOUT_MS } from './datagram-reader.ts';
 
 /** Longest event; one with every attribute there is takes about 700 bytes. */
 const EVENT_BYTES_MAX = 1024;
 /** Of a turn of the main loop; by time, since the first events take twenty times as long as those that meet compiled code. */
 const SLICE_MS = 3;
-const RECEIVE_TIMEOUT_MS = 100;
 /** With two milliseconds each they last for five seconds under load, and longer without. */
 const HURRIED_PAUSES = 2_500;
 
@@ -181,7 +180,7 @@ function openSocket(options: EventListenerOptions, groups: readonly number[]): N
   try {
     return new NetlinkSocket({
       ...{ protocol: NETLINK_NETFILTER, namespace, receiveBufferBytes, groups },
-      receiveTimeoutMs: RECEIVE_TIMEOUT_MS,
+      receiveTimeoutMs: IDLE_RECEIVE_TIMEOUT_MS,
       filter: eventFilter(options),
     });
   } catch (error) {

@@ -18,7 +18,7 @@ let last = performance.now();
 while (!ring.stopped) {
   const room = Math.min(ring.writableSlots(), RECEIVE_MAX);
   const count = receiveInto(data.fd, ring, wake);
-  if (count === 0) continue;
+  if (count === 0 || ring.stopped) continue;
   if (ring.publish(count)) wake();
   const now = performance.now();
   const elapsedMs = now - last;

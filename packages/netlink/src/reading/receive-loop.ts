@@ -1,6 +1,7 @@
 import { constants } from 'node:os';
 import { NetlinkError } from '../errors.ts';
 import { lastErrno, libc } from '../socket/libc.ts';
+import { MSG_DONTWAIT } from '../socket/netlink-socket.ts';
 import type { DatagramRing } from './datagram-ring.ts';
 
 const MSG_WAITFORONE = 0x10000;
@@ -29,7 +30,8 @@ export function receiveInto(fd: number, ring: DatagramRing, wake: () => void): n
     fd,
     ring.writeAddress(),
     Math.min(room, RECEIVE_MAX),
-    MSG_WAITFORONE,
+    // A loss ends when the queue is empty, and that is reported at once.
+    ring.isLosing ? MSG_DONTWAIT : MSG_WAITFORONE,
     0,
   );
   if (count >= 0) return count;

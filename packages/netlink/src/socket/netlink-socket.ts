@@ -1,7 +1,9 @@
 import { constants } from 'node:os';
 import { AF_NETLINK } from '../constants.ts';
 import { addressOf, checked, lastErrno, libc, nativeBytes } from './libc.ts';
+import { MessageWriter } from './message-writer.ts';
 import { withNamespace } from './namespace.ts';
+import { NLM_F_ACK, NLM_F_REQUEST, NLMSG_NOOP } from './netlink-protocol.ts';
 
 const SOCK_RAW = 3;
 const SOCK_CLOEXEC = 0o2000000;
@@ -17,7 +19,7 @@ const SO_NETNS_COOKIE = 71;
 const NETLINK_ADD_MEMBERSHIP = 1;
 const NETLINK_CAP_ACK = 10;
 const NETLINK_EXT_ACK = 11;
-const MSG_DONTWAIT = 0x40;
+export const MSG_DONTWAIT = 0x40;
 const SOCKADDR_BYTES = 12;
 
 export interface NetlinkSocketOptions {
@@ -102,6 +104,15 @@ export class NetlinkSocket {
     const length = libc.recv(this.fd, bytes, bytes.length, flags);
     if (length < 0 && lastErrno() === constants.errno.EAGAIN) return 0;
     return checked('recv', length);
+  }
+
+  /** Ends a blocking receive of another thread: it gets the acknowledgement of an empty request. After an error, it waits for its timeout. */
+  interruptReceive(): void {
+    if (this.#closed) return;
+    const writer = new MessageWriter(0);
+    writer.begin(NLMSG_NOOP, NLM_F_REQUEST | NLM_F_ACK, 0);
+    writer.end();
+    libc.send(this.fd, writer.bytes, writer.length, MSG_DONTWAIT);
   }
 
   /** Closes the descriptor; again is harmless. No other thread may be inside a call on it. */
