@@ -24,7 +24,7 @@ const CORE = [
 const QUICK_LAB = ['testcase/{protocols,helpers,zones,witness}.test.ts', 'deploy/**/*.test.ts'];
 const LOAD = ['testcase/{api-load,churn,overload,standby-stopped,failover-100k}.test.ts'];
 const SOAK = ['failover/soak.test.ts'];
-const BROKEN_RULES = ['packages/raft-ts/test/sim/broken-rules.test.ts'];
+const BROKEN_RULES = ['packages/*/test/sim/{broken-rules,removed-guards}.test.ts'];
 
 /** Tests with whole firewalls, one file at a time. The patterns are below `packages/lab/test`. */
 function lab(

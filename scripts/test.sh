@@ -25,7 +25,7 @@ GATE=(
 # Each must take less than 25 minutes. RAFTWALL_TEST_LONG raises the numbers of seeds, kills and rounds.
 LONG=(
   "sim            $VITEST --project sim --project broken-rules packages/raft-ts"
-  "histories      $VITEST --project sim packages/replicator"
+  "histories      $VITEST --project sim --project broken-rules packages/replicator"
   "process        $VITEST --project process"
   "mutation       $VITEST --project guards --project mutants"
   "lab            $VITEST --project lab"

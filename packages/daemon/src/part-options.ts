@@ -13,6 +13,7 @@ import {
   checksDefaults,
   type GroupOptions,
   hooksDefaults,
+  policyOf,
   type ReplicatorOptions,
   readinessDefaults,
   reconcilerDefaults,
@@ -59,7 +60,7 @@ export function raftOptions(config: DaemonConfig): RaftNodeOptions {
     limits: { applyBytesMax },
     compactionTrailingEntries: config.node.raftLog.trailingEntries,
     // Members keep the promise on which a lease rests only where one is needed.
-    leaseDriftMax: config.vrrp?.mode === 'strict' ? clockDriftMax : null,
+    leaseDriftMax: policyOf(config.vrrp?.mode ?? null).needsLease ? clockDriftMax : null,
   };
 }
 

@@ -1,5 +1,5 @@
 import { TrackFile, VrrpFifo, VrrpFollower, type VrrpName } from '@raftwall/keepalived';
-import { type Consensus, type GroupPorts, readinessDefaults } from '@raftwall/replicator';
+import { type Consensus, type GroupPorts, policyOf, readinessDefaults } from '@raftwall/replicator';
 import { LeaderActivity, PrivateReadiness, VrrpActivity } from './activity.ts';
 import type { LocalAddresses } from './addresses.ts';
 import type { DaemonConfig, TrafficGroupOptions, VrrpOptions } from './config/options.ts';
@@ -71,7 +71,7 @@ function joinGroup(
   const trackFile = new TrackFile({ path: group.trackFile });
   follower.start();
   // In `strict` only a lease counts, which nobody has who has just started (rule V8).
-  const keepsValue = mode !== 'strict' && follower.state === 'MASTER';
+  const keepsValue = policyOf(mode).electsWithoutQuorum && follower.state === 'MASTER';
   const readinessSink = new TrackFileReadiness(
     { ...readinessDefaults, keepsValue },
     { file: trackFile, logger },

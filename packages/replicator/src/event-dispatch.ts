@@ -1,8 +1,8 @@
 import type { ExpectationFields, FlowTable } from '@raftwall/flow-table';
+import type { GroupSelectors } from './flows/group-selectors.ts';
+import type { TrafficGroup } from './group.ts';
 import type { ReplicatorCounters } from './metrics.ts';
 import { type KernelEventCursor, KernelEventKind, type KernelHandlers } from './ports.ts';
-import type { GroupSelectors } from './state/group-selectors.ts';
-import type { TrafficGroup } from './traffic-group.ts';
 
 export interface EventDispatchDependencies {
   readonly groups: readonly TrafficGroup[];

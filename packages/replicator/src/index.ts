@@ -1,30 +1,31 @@
-export { heirs } from './activity/heirs.ts';
+export { protocolNames, stateNames } from '@raftwall/netlink/constants';
 export { Admin, type AdminOptions } from './admin/admin.ts';
-export type * from './admin/admin-port.ts';
 export type { FlowProbe } from './admin/drill.ts';
 export { explainLimits } from './admin/explainer.ts';
-export { compileQuery, protocolNames, stateNames, viewFlow } from './admin/flow-view.ts';
-export type * from './admin/status.ts';
-export {
-  type LossReason,
-  type UnreplicatedReason,
-  unreplicatedReasons,
-} from './coverage/reasons.ts';
-export type * from './coverage/views.ts';
+export type { GroupPorts, ReplicatorDependencies } from './dependencies.ts';
 export * from './errors.ts';
-export { ReplicatorCounters } from './metrics.ts';
-export * from './options.ts';
-export * from './ports.ts';
-export { Replicator } from './replicator.ts';
-export type { GroupPorts, ReplicatorDependencies } from './replicator-dependencies.ts';
+export { GroupSelectors } from './flows/group-selectors.ts';
 export {
   Checkpointer,
   type CheckpointerOptions,
   type CheckpointStore,
   checkpointerDefaults,
-} from './state/checkpointer.ts';
-export { ClusterState, type Outcome } from './state/cluster-state.ts';
-export { GroupSelectors } from './state/group-selectors.ts';
-export { RaftConsensus } from './state/raft-consensus.ts';
-export { ReplicatedStateMachine } from './state/state-machine.ts';
-export { Witness, type WitnessOptions } from './witness.ts';
+} from './log/checkpointer.ts';
+export { ClusterState } from './log/cluster-state.ts';
+export { RaftConsensus } from './log/raft-consensus.ts';
+export { ReplicatedStateMachine } from './log/state-machine.ts';
+export { ReplicatorCounters } from './metrics.ts';
+export * from './options.ts';
+export * from './ports.ts';
+export { Replicator, Witness, type WitnessOptions } from './replicator.ts';
+export { heirs } from './role/heirs.ts';
+export { policyOf } from './role/modes/policies.ts';
+export type * from './views/admin-port.ts';
+export type * from './views/coverage.ts';
+export { compileQuery, viewFlow } from './views/flow-view.ts';
+export {
+  type LossReason,
+  type UnreplicatedReason,
+  unreplicatedReasons,
+} from './views/reasons.ts';
+export type * from './views/status.ts';

@@ -1,43 +1,39 @@
 import type { FlowFields } from '@raftwall/flow-table';
-import { Announcer } from './activity/announcer.ts';
-import { Departure } from './activity/departure.ts';
-import { HolderFirst } from './activity/holder-first.ts';
-import type { OwnAddresses } from './activity/own-addresses.ts';
-import { Preparation } from './activity/preparation.ts';
-import { RollCall } from './activity/roll-call.ts';
-import { UnfitLeader } from './activity/unfit-leader.ts';
-import type { EventLog } from './admin/event-log.ts';
-import { JoinProgress } from './admin/join-progress.ts';
-import { LeadershipWatch } from './admin/leadership-watch.ts';
-import { HooksWatch } from './apply/hooks-watch.ts';
-import { ForeignDeletes } from './capture/foreign-deletes.ts';
-import { serveExplain } from './coverage/explain-answers.ts';
-import type { NodeContext } from './node-context.ts';
-import type { ReplicatorOptions } from './options.ts';
-import type { Consensus } from './ports.ts';
-import type { ReplicatorDependencies } from './replicator-dependencies.ts';
-import { FeatureAgreement } from './state/feature-agreement.ts';
-import type { TrafficGroup } from './traffic-group.ts';
-import { DifferenceList } from './verify/difference-list.ts';
-import { DigestWatch } from './verify/digest-watch.ts';
-import { Questions } from './verify/questions.ts';
-import { Survey } from './verify/survey.ts';
-import { Verification, type VerificationDependencies } from './verify/verification.ts';
-import type { TableRepair } from './verify/verification-answers.ts';
+import type { Capture } from './capture/capture.ts';
+import { DigestWatch } from './checks/digest-watch.ts';
+import { Survey } from './checks/survey.ts';
+import { Verification } from './checks/verification.ts';
+import { Announcer } from './cluster/announcer.ts';
+import { Departure } from './cluster/departure.ts';
+import { FeatureAgreement } from './cluster/feature-agreement.ts';
+import { JoinProgress } from './cluster/join-progress.ts';
+import { LeaderDuties } from './cluster/leader-duties.ts';
+import { LeadershipWatch } from './cluster/leadership-watch.ts';
+import { Preparation } from './cluster/preparation.ts';
+import { RollCall } from './cluster/roll-call.ts';
+import type { NodeContext, ReplicatorDependencies } from './dependencies.ts';
+import { Firewall } from './firewall.ts';
+import type { GroupSelectors } from './flows/group-selectors.ts';
+import type { TrafficGroup } from './group.ts';
+import { Questions } from './log/questions.ts';
+import type { NodeOptions, ReplicatorOptions } from './options.ts';
+import type { Consensus, HostFacts } from './ports.ts';
+import { DifferenceList } from './resync/difference-list.ts';
+import { policyOf } from './role/modes/policies.ts';
+import { activeOf, isCapturing } from './role/state.ts';
 
 /** The parts that a node has once, however many traffic groups there are. */
 export interface NodeParts {
   readonly consensus: Consensus;
-  readonly hooksWatch: HooksWatch;
-  readonly foreignDeletes: ForeignDeletes;
+  /** null on a witness. */
+  readonly firewall: Firewall | null;
   readonly digestWatch: DigestWatch;
   readonly verification: Verification;
   readonly survey: Survey;
   readonly questions: Questions;
   readonly announcer: Announcer;
   readonly rollCall: RollCall;
-  readonly holderFirst: HolderFirst;
-  readonly unfitLeader: UnfitLeader;
+  readonly leaderDuties: LeaderDuties;
   readonly departure: Departure;
   readonly preparation: Preparation;
   readonly featureAgreement: FeatureAgreement;
@@ -45,114 +41,102 @@ export interface NodeParts {
   readonly leadershipWatch: LeadershipWatch;
 }
 
-type Inspect = VerificationDependencies['inspect'];
-
-/** What these parts are joined by. */
-export interface NodePartsContext extends ReplicatorDependencies {
-  readonly consensus: Consensus;
-  readonly events: EventLog;
-  readonly replayedUntil: NodeContext['replayedUntil'];
-  readonly appliedIndex: NodeContext['appliedIndex'];
-  readonly groups: readonly TrafficGroup[];
-  readonly ownAddresses: OwnAddresses;
+/** What makes a node a firewall's. */
+export interface FirewallSetup {
+  readonly options: ReplicatorOptions;
+  readonly dependencies: ReplicatorDependencies;
 }
 
-/** Makes the parts and tells each what it needs. */
-export function makeNodeParts(options: ReplicatorOptions, context: NodePartsContext): NodeParts {
-  const { node, kernelIncarnation, checks } = options;
-  const { groups } = context;
-  const isLevel = () => groups.every(({ parts }) => parts.readiness.ready);
-  const isReady = () =>
-    groups.some(({ parts }) => parts.readiness.ready) &&
-    groups.every((group) => group.parts.readiness.ready || group.isNobodys);
-  const preparation = new Preparation({ ...options.activity, node }, context);
+export function makeNodeParts(
+  options: NodeOptions,
+  context: NodeContext,
+  selectors: GroupSelectors,
+  setup: FirewallSetup | null,
+): NodeParts {
+  const { node, checks, activity } = options;
+  const { consensus } = context;
+  // The log knows a witness by its empty kernel incarnation.
+  const self = { node, kernelIncarnation: setup?.options.kernelIncarnation ?? '' };
+  const policy = policyOf(setup?.options.vrrpMode ?? null);
   const questions = new Questions({ ...checks, node }, context);
-  const active = () => groups.map(({ parts }) => parts).filter(({ capture }) => capture.running);
-  const activeGroups = () => active().map(({ census }) => census.dependencies);
-  serveExplain({ ...context, questions, activeGroups });
-  // Whoever asks for a survey reads the coverage next.
-  const hostFacts = async (): ReturnType<NodeContext['hostFacts']> => {
-    const counted = active().map(({ reconciler }) => reconciler.run('survey', 'inspect'));
-    const [facts] = await Promise.all([context.hostFacts(), Promise.allSettled(counted)]);
-    return facts;
-  };
+  const rollCall = new RollCall({ ...self, answerMs: activity.rollCallMs }, context);
+  const announcer: Announcer = new Announcer(self, context, () => ({
+    addresses: firewall?.ownAddresses.current.addresses ?? [],
+    floating: firewall?.ownAddresses.current.floating ?? [],
+    ready: firewall?.isReady ?? false,
+    isInSync: firewall?.groups.every(({ isReady }) => isReady) ?? false,
+  }));
+  const shared = { ...context, selectors, questions, rollCall, announcer };
+  const firewall = setup && new Firewall(setup.options, { ...setup.dependencies, ...shared });
+  const groups = firewall?.groups ?? [];
+  const preparation = new Preparation({ ...activity, node }, { ...context, groups });
+  const hurry = (): void => setup?.dependencies.kernel.hurry();
   return {
-    consensus: context.consensus,
-    questions,
-    preparation,
+    ...{ consensus, firewall, questions, rollCall, announcer, preparation },
     featureAgreement: new FeatureAgreement({ node }, context),
     joinProgress: new JoinProgress(context),
     leadershipWatch: new LeadershipWatch({ node }, context),
-    foreignDeletes: new ForeignDeletes(context),
+    leaderDuties: new LeaderDuties({ ...self, activity }, policy, context, () =>
+      groups.map(({ name, activity: { state: vrrp }, state }) => ({ name, vrrp, state })),
+    ),
     departure: new Departure(
-      { ...options.activity, node, vrrpMode: options.vrrpMode },
-      { ...context, preparation },
+      { ...activity, node },
+      { ...context, policy, groups, preparation, hurry },
     ),
-    holderFirst: new HolderFirst(
-      {
-        ...{ node, vrrpMode: options.vrrpMode, handoverMs: options.activity.handoverMs },
-        group: options.groups[0]!.name,
-      },
-      context,
-    ),
-    unfitLeader: new UnfitLeader(
-      {
-        ...{ node, kernelIncarnation, vrrpMode: options.vrrpMode },
-        takeoverMs: options.activity.leaveMs,
-      },
-      context,
-    ),
-    hooksWatch: new HooksWatch(options.hooks, context),
-    rollCall: new RollCall(
-      { node, kernelIncarnation, answerMs: options.activity.rollCallMs },
-      context,
-    ),
-    survey: new Survey({ ...checks, node }, { ...context, hostFacts }),
-    verification: new Verification(
+    survey: new Survey(
       { ...checks, node },
-      {
-        ...context,
-        active: () => activeOf(context.state, options),
-        inspect: (namedMax) => inspectAll(groups, namedMax),
-        repair: async () => {
-          for (const { parts } of groups) await parts.schedule.run('verify --repair');
-        },
-        tableRepair: tableRepairOf(groups),
-      },
+      { ...context, hostFacts: () => countAndRead(groups, context) },
     ),
+    verification: makeVerification(options, context, groups),
     digestWatch: new DigestWatch(
       { node, intervalMs: checks.digestIntervalMs },
-      { ...context, isActive: () => groups[0]?.parts.activation.state === 'active' },
+      { ...context, isActive: () => groups[0]?.role.name === 'active' },
     ),
-    announcer: new Announcer({ node, kernelIncarnation }, { ...context, isReady, isLevel }),
   };
 }
 
-/** What differs in any of them; null if one cannot be compared now. */
-async function inspectAll(groups: readonly TrafficGroup[], namedMax: number): ReturnType<Inspect> {
-  const all = new DifferenceList(namedMax);
-  for (const { parts } of groups) {
-    const round = await parts.reconciler.run('verify', 'inspect');
-    if (round?.found === undefined) return null;
-    all.addAll(round.found);
-  }
-  return all;
+/** `doctor` reads the coverage after the host facts, so the flows are counted again. */
+async function countAndRead(
+  groups: readonly TrafficGroup[],
+  context: NodeContext,
+): Promise<HostFacts> {
+  const active = groups.filter(({ role }) => isCapturing(role));
+  const counted = active.map(({ parts }) => parts.reconciler.run('survey', 'inspect'));
+  const [facts] = await Promise.all([context.hostFacts(), Promise.allSettled(counted)]);
+  return facts;
 }
 
-/** The group that the flow belongs to says it, if this node is its active one. */
-function tableRepairOf(groups: readonly TrafficGroup[]): TableRepair {
-  const captureOf = (flow: FlowFields) =>
+function makeVerification(
+  options: NodeOptions,
+  context: NodeContext,
+  groups: readonly TrafficGroup[],
+): Verification {
+  const captureOf = (flow: FlowFields): Capture | undefined =>
     groups.find(({ domain }) => domain.contains(flow))?.parts.capture;
-  return {
-    made: (flow) => captureOf(flow)?.report(flow, false),
-    gone: (flow) => captureOf(flow)?.reportGone(flow),
-    flush: () => {
-      for (const { parts } of groups) parts.capture.flush();
+  return new Verification(
+    { ...options.checks, node: options.node },
+    {
+      ...context,
+      active: () => activeOf(context.state.group(options.groups[0]!.name)),
+      inspect: async (namedMax) => {
+        const all = new DifferenceList(namedMax);
+        for (const { parts } of groups) {
+          const round = await parts.reconciler.run('verify', 'inspect');
+          if (round?.found === undefined) return null;
+          all.addAll(round.found);
+        }
+        return all;
+      },
+      repair: async () => {
+        for (const { parts } of groups) await parts.schedule.run('verify --repair');
+      },
+      tableRepair: {
+        made: (flow) => captureOf(flow)?.report(flow, false),
+        gone: (flow) => captureOf(flow)?.reportGone(flow),
+        flush: () => {
+          for (const { parts } of groups) parts.capture.flush();
+        },
+      },
     },
-  };
-}
-
-function activeOf(state: NodeContext['state'], { groups }: ReplicatorOptions): string | null {
-  const { node, released } = state.group(groups[0]!.name);
-  return released ? null : node;
+  );
 }

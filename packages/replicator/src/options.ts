@@ -172,7 +172,7 @@ export type VrrpMode = 'follow' | 'lead' | 'strict';
 export interface ActivityOptions {
   /** The active node asks for leadership after so much activity (rule A5), and twice as late after each refusal. */
   readonly leadershipAfterMs: number;
-  /** Pause between signs of life of an active node without flow operations (rule K9). */
+  /** Pause between two heartbeats of the active node. A member that waits for one asks for it. */
   readonly aliveIntervalMs: number;
   /** The leader releases the epoch of a holder that was out of contact for so long: an election timeout (rule A3). */
   readonly holderLostMs: number;
@@ -196,7 +196,7 @@ export interface ActivityOptions {
 
 export const activityDefaults: ActivityOptions = {
   leadershipAfterMs: 3_000,
-  aliveIntervalMs: 2_000,
+  aliveIntervalMs: 10_000,
   holderLostMs: 600,
   prepareMs: 2_000,
   handoverMs: 3_000,
@@ -209,7 +209,7 @@ export const activityDefaults: ActivityOptions = {
 };
 
 export interface ReadinessOptions {
-  /** Pause between two questions to the leader while not ready. */
+  /** @deprecated A failed request for the commit index is repeated after `ActivityOptions.retryMs`. */
   readonly askIntervalMs: number;
   /** Without contact to a quorum for so long a node is not ready any more (rule V2), and activates anew later (rule V5). */
   readonly quorumLostMs: number;
@@ -270,13 +270,19 @@ export interface GroupSelector {
   readonly prefixes: readonly string[];
 }
 
-/** Everything that a `Replicator` can be told; sections have their defaults beside their types. */
-export interface ReplicatorOptions {
+/** What every node is told; sections have their defaults beside their types. */
+export interface NodeOptions {
   readonly cluster: string;
   readonly node: string;
   readonly version: string;
   /** At least one; the same on all members (rule A6). */
   readonly groups: readonly GroupOptions[];
+  readonly checks: ChecksOptions;
+  readonly activity: ActivityOptions;
+}
+
+/** What a firewall's node is told. */
+export interface ReplicatorOptions extends NodeOptions {
   readonly kernelIncarnation: string;
   /** How VRRP moves an address; null without it: activity follows leadership. */
   readonly vrrpMode: VrrpMode | null;
@@ -286,7 +292,5 @@ export interface ReplicatorOptions {
   readonly room: RoomOptions;
   readonly hooks: HooksOptions;
   readonly reconciler: ReconcilerOptions;
-  readonly checks: ChecksOptions;
-  readonly activity: ActivityOptions;
   readonly readiness: ReadinessOptions;
 }

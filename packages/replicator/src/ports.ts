@@ -1,5 +1,4 @@
 import type { ExpectationFields, FlowFields } from '@raftwall/flow-table';
-import type { Outcome } from './state/cluster-state.ts';
 
 /** What happened to a flow in the kernel. */
 export const KernelEventKind = { new: 1, update: 2, destroy: 3 } as const;
@@ -118,6 +117,15 @@ export interface KernelHooks {
   readonly ipv6: FamilyHooks;
 }
 
+/**
+ * What may be done to the kernel.
+ * - `blocked`: nothing.
+ * - `standby`: the kernel follows the table.
+ * - `addOnly`: this node may be forwarding. Missing flows are created, and nothing is changed or deleted.
+ * - `active`: the kernel is authoritative. Flows that another program deleted are restored if that is configured.
+ */
+export type InjectionMode = 'blocked' | 'standby' | 'addOnly' | 'active';
+
 /** errno values that decide what the applier does next. */
 export const Errno = {
   none: 0,
@@ -177,6 +185,14 @@ export interface Backup {
   close(): void;
 }
 
+/** How apply decided about a command; equal on all members. */
+export type Outcome =
+  | { readonly kind: 'accepted' }
+  | { readonly kind: 'duplicate' }
+  | { readonly kind: 'refused'; readonly reason: RefusedReason };
+
+export type RefusedReason = 'stale-epoch' | 'gap' | 'epoch-moved' | 'malformed';
+
 /** The replicated log as the replicator sees it. */
 export interface Consensus {
   /** Resolves when this node has applied the command; rejects when it surely or possibly was not taken. */
@@ -200,7 +216,7 @@ export interface Consensus {
    * where no mode needs it.
    */
   quorumAgeMs(): number;
-  /** Calls back when role, leader or quorum may have changed. */
+  /** Calls back when role, leader, quorum, members or their reachability may have changed. */
   onChange(listener: () => void): void;
 }
 
@@ -214,13 +230,16 @@ export interface Activity {
   onChange(listener: () => void): void;
 }
 
+/** 0: not eligible. 1: eligible. 2: eligible and preferred. */
+export type TrackValue = 0 | 1 | 2;
+
 /** Tells VRRP whether this node may hold the virtual address. */
 export interface ReadinessSink {
-  set(value: 0 | 1 | 2): void;
+  set(value: TrackValue): void;
   /** Says that the daemon runs (rule V3). */
   renew(): void;
   /** As VRRP reads it now. */
-  readonly value: 0 | 1 | 2;
+  readonly value: TrackValue;
 }
 
 /** This node's own addresses (rule K1). */

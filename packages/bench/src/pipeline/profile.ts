@@ -10,7 +10,7 @@ const stages: readonly (readonly [part: string, stage: string])[] = [
   ['/netlink/', 'ctnetlink codec'],
   ['/replicator/dist/capture/', 'capture'],
   ['/replicator/dist/event-dispatch', 'capture'],
-  ['/replicator/dist/apply/', 'injection'],
+  ['/replicator/dist/inject/', 'injection'],
   ['/replicator/', 'replicator'],
   ['/flow-table/dist/digest/', 'digest'],
   ['/flow-table/dist/checkpoint/', 'checkpoint'],

@@ -1,7 +1,7 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { ownFeatureLevel } from '../../../replicator/src/command/feature-level.ts';
+import { ownFeatureLevel } from '../../../replicator/src/log/feature-level.ts';
 import {
   buildOlderTree,
   type Cluster,

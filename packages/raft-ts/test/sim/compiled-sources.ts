@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import ts from 'typescript';
 
-const source = join(import.meta.dirname, '..', '..', 'src');
+const raftSource = join(import.meta.dirname, '..', '..', 'src');
 const modules = join(import.meta.dirname, '..', '..', '..', '..', 'node_modules');
 
 /** One change of the sources: `from` must stand exactly once in `file`. */
@@ -35,15 +35,18 @@ function patched(text: string, { file, from, to }: Patch): string {
 
 /** The library's sources as they are now, compiled, so that worker threads run them at full speed and broken on purpose. */
 export class CompiledSources {
+  readonly #source: string;
   readonly #directory: string;
 
-  private constructor(directory: string) {
+  private constructor(source: string, directory: string) {
+    this.#source = source;
     this.#directory = directory;
   }
 
-  static async make(): Promise<CompiledSources> {
+  /** @param source the `src` directory of a package */
+  static async make(source = raftSource): Promise<CompiledSources> {
     const directory = await mkdtemp(join(tmpdir(), 'raft-ts-sources-'));
-    const compiled = new CompiledSources(directory);
+    const compiled = new CompiledSources(source, directory);
     await cp(source, directory, { recursive: true });
     await writeFile(join(directory, 'package.json'), '{ "type": "module" }\n');
     await symlink(modules, join(directory, 'node_modules'));
@@ -76,7 +79,7 @@ export class CompiledSources {
   }
 
   async #compile(name: string, change = (text: string) => text): Promise<void> {
-    const text = change(await readFile(join(source, name), 'utf8'));
+    const text = change(await readFile(join(this.#source, name), 'utf8'));
     await writeFile(this.url(name), compile(text));
   }
 }

@@ -1,10 +1,10 @@
 import { RaftError } from 'raft-ts';
-import { CommandKind } from '../command/command.ts';
-import { proposeRequest } from '../command/propose-request.ts';
-import type { Explanation } from '../coverage/views.ts';
+import { behindOf } from '../cluster/join-progress.ts';
 import { RefusalError } from '../errors.ts';
+import { isWitness } from '../log/cluster-state.ts';
+import { CommandKind } from '../log/command.ts';
+import { proposeRequest } from '../log/propose-request.ts';
 import type { Backup, BackupInfo, ConsensusMember, MemberChange } from '../ports.ts';
-import { isWitness } from '../state/cluster-state.ts';
 import { pause } from '../until.ts';
 import type {
   ActivationView,
@@ -19,17 +19,17 @@ import type {
   NodeEvent,
   SurveyReport,
   VerifyReport,
-} from './admin-port.ts';
+} from '../views/admin-port.ts';
+import type { Explanation } from '../views/coverage.ts';
+import { viewExpectation } from '../views/expectation-view.ts';
+import type { GroupStatus, MemberStatus, NodeStatus } from '../views/status.ts';
 import type { AdministeredNode, KernelSide } from './administered-node.ts';
 import { Drill, type FlowProbe, noProbe } from './drill.ts';
-import { viewExpectation } from './expectation-view.ts';
 import { Explainer } from './explainer.ts';
 import { FlowListing } from './flow-listing.ts';
-import { behindOf } from './join-progress.ts';
 import { MemberChanges } from './member-changes.ts';
 import { Owners } from './owners.ts';
 import { requireQuorum } from './quorum.ts';
-import type { GroupStatus, MemberStatus, NodeStatus } from './status.ts';
 import { Switchover, type SwitchoverOptions } from './switchover.ts';
 
 export type AdminOptions = SwitchoverOptions;

@@ -1,15 +1,16 @@
 import type { FlowFields } from '@raftwall/flow-table';
-import type { Preparation } from '../activity/preparation.ts';
-import type { CoverageBoard } from '../coverage/coverage-board.ts';
+import type { CoverageBoard } from '../checks/coverage-board.ts';
+import type { DigestWatch } from '../checks/digest-watch.ts';
+import type { Survey } from '../checks/survey.ts';
+import type { Verification } from '../checks/verification.ts';
+import type { JoinProgress } from '../cluster/join-progress.ts';
+import type { Preparation } from '../cluster/preparation.ts';
+import type { Questions } from '../log/questions.ts';
+import type { VrrpMode } from '../options.ts';
 import type { Consensus } from '../ports.ts';
-import type { DigestWatch } from '../verify/digest-watch.ts';
-import type { Questions } from '../verify/questions.ts';
-import type { Survey } from '../verify/survey.ts';
-import type { Verification } from '../verify/verification.ts';
-import type { EventLog } from './event-log.ts';
+import type { EventLog } from '../views/event-log.ts';
+import type { LocalGroupStatus, NodeStatus } from '../views/status.ts';
 import type { FlowFeed } from './flow-feed.ts';
-import type { JoinProgress } from './join-progress.ts';
-import type { LocalGroupStatus, NodeStatus } from './status.ts';
 import type { TableNode } from './table-node.ts';
 
 /** What of a node's status depends on whether it carries traffic at all. */
@@ -38,7 +39,7 @@ export interface AdministeredNode extends TableNode {
     readonly joinProgress: JoinProgress;
   };
   /** @param mode VRRP's, null without VRRP. */
-  kernelSide(mode: 'follow' | 'lead' | 'strict' | null): KernelSide;
+  kernelSide(mode: VrrpMode | null): KernelSide;
   /** Ends flows of the table, at most some hundred; resolves with how many this kernel had. Rejects with a `RefusalError`. */
   deleteFlows(flows: readonly FlowFields[]): Promise<number>;
   /** Sets the mark of flows of the table, which it writes into the cells; else as `deleteFlows`. */

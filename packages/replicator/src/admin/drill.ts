@@ -1,8 +1,8 @@
 import { RefusalError } from '../errors.ts';
 import type { Clock } from '../ports.ts';
 import { pause, until } from '../until.ts';
-import type { DrillMove, DrillReport, DrillRequest } from './admin-port.ts';
-import type { GroupStatus, NodeStatus } from './status.ts';
+import type { DrillMove, DrillReport, DrillRequest } from '../views/admin-port.ts';
+import type { GroupStatus, NodeStatus } from '../views/status.ts';
 
 /** Sends the packets of a synthetic flow to a virtual address, and hears the answers. */
 export interface FlowProbe {

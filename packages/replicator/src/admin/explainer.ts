@@ -1,17 +1,17 @@
 import { pack, unpack } from 'msgpackr';
-import { CommandKind } from '../command/command.ts';
-import { requireAgreed } from '../command/feature-level.ts';
-import { standbysOf } from '../coverage/coverage-board.ts';
-import { ExplainTopic, type Matches } from '../coverage/explain-answers.ts';
-import { adviceOn, type LossReason } from '../coverage/reasons.ts';
-import type { Explanation, FlowExplanation } from '../coverage/views.ts';
+import { standbysOf } from '../checks/coverage-board.ts';
+import { ExplainTopic, type Matches } from '../checks/explain-answers.ts';
 import { RefusalError } from '../errors.ts';
 import { packFlows, unpackFlows } from '../flows/packed-flows.ts';
-import { Turns } from '../reconcile/turns.ts';
-import { isWitness } from '../state/cluster-state.ts';
-import type { FlowQuery, FlowView } from './admin-port.ts';
+import { isWitness } from '../log/cluster-state.ts';
+import { CommandKind } from '../log/command.ts';
+import { requireAgreed } from '../log/feature-level.ts';
+import { Turns } from '../resync/turns.ts';
+import type { FlowQuery, FlowView } from '../views/admin-port.ts';
+import type { Explanation, FlowExplanation } from '../views/coverage.ts';
+import { compileQuery, viewFlow } from '../views/flow-view.ts';
+import { adviceOn, type LossReason } from '../views/reasons.ts';
 import type { AdministeredNode } from './administered-node.ts';
-import { compileQuery, viewFlow } from './flow-view.ts';
 import { requireQuorum } from './quorum.ts';
 
 /** How many flows one request explains. */

@@ -1,6 +1,6 @@
 import { type FlowFields, FlowRecord } from '@raftwall/flow-table';
-import type { FlowEvent, FlowQuery } from './admin-port.ts';
-import { compileQuery, viewFlow } from './flow-view.ts';
+import type { FlowEvent, FlowQuery } from '../views/admin-port.ts';
+import { compileQuery, viewFlow } from '../views/flow-view.ts';
 import { Owners } from './owners.ts';
 import type { TableNode } from './table-node.ts';
 

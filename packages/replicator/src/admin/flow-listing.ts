@@ -1,6 +1,6 @@
 import { FlowRecord, type FlowTable } from '@raftwall/flow-table';
-import type { FlowPage, FlowQuery, FlowView } from './admin-port.ts';
-import { compileQuery, viewFlow } from './flow-view.ts';
+import type { FlowPage, FlowQuery, FlowView } from '../views/admin-port.ts';
+import { compileQuery, viewFlow } from '../views/flow-view.ts';
 import { Owners } from './owners.ts';
 import type { TableNode } from './table-node.ts';
 

@@ -1,8 +1,8 @@
 import { FlowAttribute, type FlowFields } from '@raftwall/flow-table';
 import type { Capture } from '../capture/capture.ts';
 import { RefusalError } from '../errors.ts';
-import { Errno, type Kernel, type KernelBatch } from '../ports.ts';
-import type { TrafficGroup } from '../traffic-group.ts';
+import type { Firewall } from '../firewall.ts';
+import { Errno, type KernelBatch } from '../ports.ts';
 
 /** What is to be done to each flow. */
 interface Order {
@@ -30,12 +30,11 @@ const marking: Order = {
  * does itself.)
  */
 export class FlowOrders {
-  readonly #kernel: Kernel;
-  readonly #groups: readonly TrafficGroup[];
+  readonly #firewall: Firewall | null;
 
-  constructor(kernel: Kernel, groups: readonly TrafficGroup[]) {
-    this.#kernel = kernel;
-    this.#groups = groups;
+  /** @param firewall null on a witness */
+  constructor(firewall: Firewall | null) {
+    this.#firewall = firewall;
   }
 
   /**
@@ -58,15 +57,20 @@ export class FlowOrders {
   }
 
   async #carryOut(flows: readonly FlowFields[], order: Order): Promise<number> {
-    const groups = this.#groups.filter(({ applier }) => applier.mode === 'active');
+    if (this.#firewall === null) {
+      const message = 'a witness carries no flows; they are changed on the active node';
+      throw new RefusalError('not-active', message);
+    }
+    const { kernel } = this.#firewall.context;
+    const groups = this.#firewall.groups.filter(({ applier }) => applier.mode === 'active');
     if (groups.length === 0) {
       throw new RefusalError('not-active', 'flows are changed on the active node');
     }
     const own = flows.filter((flow) => groups.some(({ domain }) => domain.contains(flow)));
     if (own.length === 0) return 0;
-    const batch = this.#kernel.newBatch();
+    const batch = kernel.newBatch();
     for (const flow of own) order.write(batch, flow);
-    const errnos = Int32Array.from(await this.#kernel.execute(batch));
+    const errnos = Int32Array.from(await kernel.execute(batch));
     let done = 0;
     for (const [position, flow] of own.entries()) {
       const errno = errnos[position] ?? Errno.none;

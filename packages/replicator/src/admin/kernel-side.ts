@@ -1,33 +1,39 @@
-import type { ReplicatorDependencies } from '../replicator-dependencies.ts';
-import type { TrafficGroup } from '../traffic-group.ts';
-import type { DigestWatch } from '../verify/digest-watch.ts';
+import type { DigestWatch } from '../checks/digest-watch.ts';
+import type { Firewall } from '../firewall.ts';
+import type { TrafficGroup } from '../group.ts';
+import type { KernelStatus, LocalGroupStatus, VrrpStatus } from '../views/status.ts';
 import type { KernelSide } from './administered-node.ts';
-import type { LocalGroupStatus, NodeStatus, VrrpStatus } from './status.ts';
 
-/** A member that carries traffic. */
-interface Carrier {
-  /** At least one. */
-  readonly groups: readonly TrafficGroup[];
-  readonly dependencies: Pick<ReplicatorDependencies, 'kernel' | 'counters'>;
-  readonly parts: { readonly digestWatch: DigestWatch };
+interface StatusParts {
+  readonly firewall: Firewall | null;
+  readonly digestWatch: DigestWatch;
 }
 
-/** The part of a firewall's status that a witness has not: its kernel, its capture, and what VRRP says. */
-export function kernelSideOf(carrier: Carrier, mode: VrrpStatus['mode'] | null): KernelSide {
-  const groups = carrier.groups.map((group) => ({
+const witnessReason =
+  'this member is a witness: it votes and keeps the log, and carries no traffic';
+const noCapture = { lastProposed: 0, lastApplied: 0, oldestUncommittedMs: 0 };
+
+/** The part of the status that is about kernel, capture and VRRP. @param failure why the storage has failed, or null */
+export function kernelSideOf(
+  parts: StatusParts,
+  mode: VrrpStatus['mode'] | null,
+  failure: string | null,
+): KernelSide {
+  const witness = parts.firewall === null;
+  const groups = (parts.firewall?.groups ?? []).map((group) => ({
     name: group.name,
     local: localStatus(group, mode),
   }));
-  const [first] = groups;
   const unready = groups.find(({ local }) => !local.ready);
+  const reason = unready === undefined ? null : whyNot(unready, groups.length);
   return {
-    witness: false,
-    kernelIndex: Math.min(...groups.map(({ local }) => local.kernelIndex)),
-    ready: unready === undefined,
-    notReadyReason: unready === undefined ? null : whyNot(unready, groups.length),
-    vrrp: first!.local.vrrp,
-    capture: first!.local.capture,
-    kernel: kernelStatus(carrier),
+    witness,
+    kernelIndex: witness ? 0 : Math.min(...groups.map(({ local }) => local.kernelIndex)),
+    ready: !witness && unready === undefined,
+    notReadyReason: witness ? (failure ?? witnessReason) : reason,
+    vrrp: groups[0]?.local.vrrp ?? null,
+    capture: groups[0]?.local.capture ?? noCapture,
+    kernel: kernelStatus(parts),
     locals: new Map(groups.map(({ name, local }) => [name, local])),
   };
 }
@@ -39,16 +45,14 @@ function whyNot(
   return groups === 1 ? local.notReadyReason : `group ${name}: ${local.notReadyReason}`;
 }
 
-function localStatus(
-  { activity, readinessSink, parts, applier }: TrafficGroup,
-  mode: VrrpStatus['mode'] | null,
-): LocalGroupStatus {
-  const { capture, readiness, activation } = parts;
+function localStatus(group: TrafficGroup, mode: VrrpStatus['mode'] | null): LocalGroupStatus {
+  const { activity, readinessSink, applier } = group;
+  const { capture } = group.parts;
   const { state } = activity;
-  const { splitVip } = activation;
+  const splitVip = group.role.name === 'fenced';
   return {
-    ready: readiness.ready,
-    notReadyReason: readiness.reason,
+    ready: group.isReady,
+    notReadyReason: group.notReadyReason,
     kernelIndex: applier.kernelIndex,
     vrrp: mode === null ? null : { mode, state, splitVip, trackFileValue: readinessSink.value },
     capture: {
@@ -59,20 +63,20 @@ function localStatus(
   };
 }
 
-function kernelStatus({ groups, dependencies, parts }: Carrier): NodeStatus['kernel'] {
-  const { kernel, counters } = dependencies;
-  const first = groups[0]!;
-  const { room } = first;
-  const { reconciler } = (groups.find((it) => it.parts.reconciler.running) ?? first).parts;
+function kernelStatus({ firewall, digestWatch }: StatusParts): KernelStatus {
+  const groups = firewall?.groups.map(({ parts }) => parts) ?? [];
+  const { kernel, counters } = firewall?.context ?? {};
+  const entriesMax = groups[0]?.room.entriesMax ?? Number.POSITIVE_INFINITY;
+  const { reconciler } = groups.find((it) => it.reconciler.running) ?? groups[0] ?? {};
   return {
-    entriesInKernel: kernel.count(),
-    entriesMax: Number.isFinite(room.entriesMax) ? room.entriesMax : null,
+    entriesInKernel: kernel?.count() ?? null,
+    entriesMax: Number.isFinite(entriesMax) ? entriesMax : null,
     queued: groups.reduce((sum, { applier }) => sum + applier.queued, 0),
-    failuresByErrno: counters.kernelFailures,
-    overruns: counters.overruns,
-    reconciling: reconciler.running,
-    reconcileProgress: reconciler.progress,
-    lastReconcile: reconciler.last,
-    tableDifference: parts.digestWatch.difference,
+    failuresByErrno: counters?.kernelFailures ?? {},
+    overruns: counters?.overruns ?? 0,
+    reconciling: reconciler?.running ?? false,
+    reconcileProgress: reconciler?.progress ?? null,
+    lastReconcile: reconciler?.last ?? null,
+    tableDifference: digestWatch.difference,
   };
 }

@@ -1,10 +1,11 @@
 import { ConfigChangeInProgressError, LearnerNotLevelError, NotLeaderError } from 'raft-ts';
+import { behindOf } from '../cluster/join-progress.ts';
 import { RefusalError } from '../errors.ts';
+import { isWitness } from '../log/cluster-state.ts';
 import type { MemberChange } from '../ports.ts';
-import { isWitness } from '../state/cluster-state.ts';
+import { policyOf } from '../role/modes/policies.ts';
 import { pause } from '../until.ts';
 import type { AdministeredNode } from './administered-node.ts';
-import { behindOf } from './join-progress.ts';
 import { addressProblem, isSameEndpoint } from './member-address.ts';
 import { requireQuorum } from './quorum.ts';
 import type { SwitchoverOptions } from './switchover.ts';
@@ -119,7 +120,8 @@ export class MemberChanges {
     const { node } = this.#node.options;
     const isFit = role !== 'learner' && !consensus.isGuest;
     const isFirewall = !isWitness(this.#node.dependencies.state.member(node));
-    if (this.#options.vrrpMode !== 'follow' || !isFit || !isFirewall) throw this.#notLeader();
+    if (policyOf(this.#options.vrrpMode).followsLeader || !isFit || !isFirewall)
+      throw this.#notLeader();
   }
 
   #notLeader(): RefusalError {

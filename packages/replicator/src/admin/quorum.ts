@@ -1,5 +1,5 @@
-import { electionMs } from '../command/propose-request.ts';
 import { RefusalError } from '../errors.ts';
+import { electionMs } from '../log/propose-request.ts';
 import { until } from '../until.ts';
 import type { AdministeredNode } from './administered-node.ts';
 

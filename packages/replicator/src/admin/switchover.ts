@@ -1,7 +1,9 @@
-import { CommandKind } from '../command/command.ts';
-import { proposeRequest } from '../command/propose-request.ts';
 import { RefusalError } from '../errors.ts';
-import { isWitness } from '../state/cluster-state.ts';
+import { isWitness } from '../log/cluster-state.ts';
+import { CommandKind } from '../log/command.ts';
+import { proposeRequest } from '../log/propose-request.ts';
+import type { VrrpMode } from '../options.ts';
+import { policyOf } from '../role/modes/policies.ts';
 import { pause, until } from '../until.ts';
 import type { AdministeredNode } from './administered-node.ts';
 import { unknownGroup } from './drill.ts';
@@ -9,7 +11,7 @@ import { requireQuorum } from './quorum.ts';
 
 export interface SwitchoverOptions {
   /** VRRP's mode, or null without VRRP. */
-  readonly vrrpMode: 'follow' | 'lead' | 'strict' | null;
+  readonly vrrpMode: VrrpMode | null;
   /** How long a transfer may take before it is called failed. */
   readonly transferTimeoutMs: number;
 }
@@ -100,10 +102,10 @@ export class Switchover {
 
   /** Who has authority moves first: VRRP in `follow`, leadership in the other modes. */
   async #move(groups: readonly { readonly name: string }[], target: string): Promise<void> {
-    const { vrrpMode } = this.#options;
+    const { followsLeader } = policyOf(this.#options.vrrpMode);
     for (const { name } of groups) {
       if (!this.#isActive(name, target)) await this.#prepare(name, target);
-      if (vrrpMode === 'follow') await this.#untilActive(name, target);
+      if (!followsLeader) await this.#untilActive(name, target);
     }
     // Rule A5: with several groups leadership is where the first one is.
     if (groups[0]?.name === this.#node.options.groups[0]!.name) await this.#moveLeadership(target);

@@ -1,7 +1,7 @@
 import type { FlowTable } from '@raftwall/flow-table';
+import type { GroupSelectors } from '../flows/group-selectors.ts';
+import type { ClusterState } from '../log/cluster-state.ts';
 import type { Clock } from '../ports.ts';
-import type { ClusterState } from '../state/cluster-state.ts';
-import type { GroupSelectors } from '../state/group-selectors.ts';
 
 /** A member as whoever looks at flows sees it: it has the table, and knows which group each flow belongs to. */
 export interface TableNode {

@@ -1,10 +1,8 @@
 import { FlowAttribute, type FlowFields } from '@raftwall/flow-table';
+import { ConntrackStatus, Protocol } from '@raftwall/netlink/constants';
 import type { Admit, CaptureOptions } from '../options.ts';
 
-// IPS_SEEN_REPLY and IPS_ASSURED of nf_conntrack_common.h.
-const seenReply = 1 << 1;
-const assured = 1 << 2;
-const protocolTcp = 6;
+const { seenReply, assured } = ConntrackStatus;
 
 /**
  * When a flow of the domain becomes worth replicating. Unlike the domain this looks at what changes in a flow's life: once
@@ -34,7 +32,7 @@ export class Admission {
 
   /** Whether the flow's state and mark pass the filter; a TCP flow whose state is not told does not if states are named. */
   passes(flow: FlowFields): boolean {
-    if (this.#tcpStates !== null && flow.protocol === protocolTcp) {
+    if (this.#tcpStates !== null && flow.protocol === Protocol.tcp) {
       const isTold = (flow.attributes & FlowAttribute.tcp) !== 0;
       if (!isTold || !this.#tcpStates.has(flow.tcpState)) return false;
     }

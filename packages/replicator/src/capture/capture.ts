@@ -6,6 +6,7 @@ import {
   FlowKeyProbe,
   FlowRecord,
 } from '@raftwall/flow-table';
+import { ConntrackStatus, Protocol } from '@raftwall/netlink/constants';
 import type { Domain } from '../flows/domain.ts';
 import { KeyMemory } from '../flows/key-memory.ts';
 import { SlotFlag } from '../flows/local-flag.ts';
@@ -39,10 +40,11 @@ export interface CaptureDependencies {
   readonly flowsMax: () => number;
   /** The epoch is not this node's any more, or too much is uncommitted: capture must start anew (rule A2). */
   readonly onLostSequence: () => void;
+  /** A flow could not be looked up, and only a resync finds it. */
+  readonly onLostEvents: () => void;
 }
 
-// IPS_DYING of nf_conntrack_common.h.
-const dying = 1 << 9;
+const { dying } = ConntrackStatus;
 const sequenceAdjust = FlowAttribute.sequenceAdjustOriginal | FlowAttribute.sequenceAdjustReply;
 const specialAttributes =
   FlowAttribute.master |
@@ -53,16 +55,15 @@ const specialAttributes =
 const newbornsRemembered = 1 << 17;
 /** Of `destroyHoldMs`, each at least three adverts of VRRP: behind a lost address it has moved by then, or it does not. */
 const stayedHolds = 10;
+
+/** An event tells a connection's state only when it has changed: not of one that was picked up in the middle. */
+const hasState = ({ protocol, attributes }: FlowFields): boolean =>
+  protocol !== Protocol.tcp || (attributes & FlowAttribute.tcp) !== 0;
+
 /**
  * Notes of the events of flows that were not admitted yet. `special` ones carried a master, labels, a helper or what
  * synproxy has done, which later events lack; a flow that is not remembered may have as well (rule K4).
  */
-const protocolTcp = 6;
-
-/** An event tells a connection's state only when it has changed: not of one that was picked up in the middle. */
-const hasState = ({ protocol, attributes }: FlowFields): boolean =>
-  protocol !== protocolTcp || (attributes & FlowAttribute.tcp) !== 0;
-
 const Newborn = { plain: 1, special: 2 } as const;
 
 /** Kernel events to flow operations, on the active node only. */

@@ -10,6 +10,8 @@ export interface FlowLookupsDependencies {
   readonly onFound: (entry: FlowFields) => void;
   /** A batch of look-ups is done: more may be asked for. */
   readonly onDone: () => void;
+  /** A look-up was dropped or has failed. */
+  readonly onLostEvents: () => void;
 }
 
 /** Flows that are read from the kernel in batches, because their events do not say enough (rules K3, K4). */
@@ -18,6 +20,7 @@ export class FlowLookups {
   readonly #dependencies: FlowLookupsDependencies;
   #waiting = new Map<string, FlowRecord>();
   #running = false;
+  #hasDropped = false;
   /** None that wait have waited for longer. */
   #sinceMs = 0;
 
@@ -35,6 +38,7 @@ export class FlowLookups {
   add(probe: FlowKeyProbe, flow: FlowFields): void {
     if (this.#waiting.size >= this.#flowsMax) {
       this.#dependencies.counters.lookupsDropped += 1;
+      this.#hasDropped = true;
       return;
     }
     if (this.#waiting.size === 0) this.#sinceMs = this.#dependencies.clock.nowMs();
@@ -55,6 +59,10 @@ export class FlowLookups {
 
   /** Asks the kernel for what waits. */
   run(): void {
+    if (this.#hasDropped) {
+      this.#hasDropped = false;
+      this.#dependencies.onLostEvents();
+    }
     if (this.#running || this.#waiting.size === 0) return;
     this.#running = true;
     const { kernel, clock, counters, onFound } = this.#dependencies;
@@ -69,7 +77,7 @@ export class FlowLookups {
         // A DESTROY that came meanwhile has taken the flow out; a later life of the tuple asks for itself.
         if (this.#waiting === all && all.get(key) === flow) onFound(entry);
       })
-      .catch(() => undefined)
+      .catch(this.#dependencies.onLostEvents)
       .then(() => this.#onAnswered(all, asked, askedAtMs));
   }
 

@@ -1,4 +1,5 @@
 import { FlowAttribute, type FlowFields, FlowRecord } from '@raftwall/flow-table';
+import { Protocol, tcpClosingStates } from '@raftwall/netlink/constants';
 import { isOffloaded } from '../flows/offload.ts';
 import type { Clock } from '../ports.ts';
 
@@ -14,18 +15,14 @@ interface Held {
   readonly dueMs: number;
 }
 
-const protocolTcp = 6;
-// enum tcp_conntrack: FIN_WAIT to CLOSE, the states in which a connection ends by itself.
-const tcpClosing = new Set([4, 5, 6, 7, 8]);
-
 /** Whether a DESTROY is one that a lost address may have caused. */
 export function isSuspectDestroy(flow: FlowFields, portId: number): boolean {
   const isTimed = (flow.attributes & FlowAttribute.timeout) !== 0 && flow.timeoutSeconds > 0;
   // No flow ends by itself in a flowtable.
   const hasTimeLeft = isTimed || isOffloaded(flow);
   if (portId !== 0 || !hasTimeLeft) return false;
-  const isTcp = flow.protocol === protocolTcp && (flow.attributes & FlowAttribute.tcp) !== 0;
-  return !(isTcp && tcpClosing.has(flow.tcpState));
+  const isTcp = flow.protocol === Protocol.tcp && (flow.attributes & FlowAttribute.tcp) !== 0;
+  return !(isTcp && tcpClosingStates.has(flow.tcpState));
 }
 
 /**

@@ -1,7 +1,7 @@
 import type { FlowKeyProbe } from '@raftwall/flow-table';
-import { CommandKind, encodeCommand } from '../command/command.ts';
-import type { Clock, Consensus } from '../ports.ts';
-import { type Outcome, refused } from '../state/cluster-state.ts';
+import { refused } from '../log/cluster-state.ts';
+import { CommandKind, encodeCommand } from '../log/command.ts';
+import type { Clock, Consensus, Outcome } from '../ports.ts';
 import { PendingFlows, PendingKind } from './pending-flows.ts';
 
 interface OutboxBatch {
@@ -151,6 +151,11 @@ export class Outbox {
       void this.#submitInTurn();
       return;
     }
+    // Without a leader it would only be rejected again.
+    if (batch.state === 'again' && this.#dependencies.consensus.status().leader === null) {
+      this.#resendLater();
+      return;
+    }
     batch.state = 'sent';
     // A rejected proposal may or may not be in the log; apply tells a duplicate from a new one (rule A1).
     void this.#dependencies.consensus
@@ -169,6 +174,10 @@ export class Outbox {
       return;
     }
     batch.state = 'again';
+    this.#resendLater();
+  }
+
+  #resendLater(): void {
     this.#cancelRetry ??= this.#dependencies.clock.setTimer(this.#retryMs, () => this.#resend());
   }
 

@@ -1,9 +1,7 @@
 import { isIP } from 'node:net';
+import { AddressFamily } from '@raftwall/netlink/constants';
 import ipaddr from 'ipaddr.js';
 import { AddressFormatError } from '../errors.ts';
-
-/** AF_INET and AF_INET6 of Linux, as the kernel and `FlowFields.family` number them. */
-export const AddressFamily = { ipv4: 2, ipv6: 10 } as const;
 
 /** An address in network order: 16 bytes, of which IPv4 uses the first four. */
 export interface Address {

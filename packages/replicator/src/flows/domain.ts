@@ -15,6 +15,14 @@ export type FilterReason =
   | 'address-not-selected'
   | 'zone-not-selected';
 
+/** Wider: flows with NAT to an address of this firewall pass now. Narrower: a known address belongs to one firewall now. */
+export interface FilterChange {
+  readonly isWider: boolean;
+  readonly isNarrower: boolean;
+}
+
+const unchanged: FilterChange = { isWider: false, isNarrower: false };
+
 /** A router forwards no flow that has such an endpoint. */
 const neverForwarded = [
   ...['0.0.0.0', '127.0.0.0/8', '224.0.0.0/4', '255.255.255.255'],
@@ -35,6 +43,7 @@ export class Domain {
   readonly #wanted: readonly Prefix[] | null;
   /** Null: every zone will do. */
   readonly #zones: ReadonlySet<number> | null;
+  #roles: AddressRoles | null = null;
   #firewalls = new PrefixSet();
   #exclusive = new PrefixSet();
   #exclusiveElsewhere = new PrefixSet();
@@ -61,7 +70,11 @@ export class Domain {
   }
 
   /** Virtual IPs belong to no firewall, and the members' listen addresses always do. */
-  setAddressRoles({ all, exclusive, local }: AddressRoles): void {
+  setAddressRoles(roles: AddressRoles): FilterChange {
+    const before = this.#roles;
+    const { all, exclusive, local } = roles;
+    if (JSON.stringify(roles) === JSON.stringify(before)) return unchanged;
+    this.#roles = roles;
     const { virtualAddresses, peerAddresses } = this.#options;
     const without = (addresses: readonly string[], left: readonly string[]): string[] => {
       const leftOut = new Set(left);
@@ -72,6 +85,11 @@ export class Domain {
     this.#exclusive = new PrefixSet([...peerAddresses, ...fixed]);
     this.#exclusiveElsewhere = new PrefixSet(without(fixed, local));
     this.#local = new PrefixSet([...neverForwarded, ...virtualAddresses, ...local]);
+    const [known, was, is] = [new Set(before?.all), new Set(before?.exclusive), new Set(exclusive)];
+    return {
+      isWider: local.some((address) => was.has(address) && !is.has(address)),
+      isNarrower: exclusive.some((address) => known.has(address) && !was.has(address)),
+    };
   }
 
   /** Whether replication may create, change, report or delete this flow. */

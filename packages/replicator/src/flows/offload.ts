@@ -1,7 +1,7 @@
 import type { FlowFields } from '@raftwall/flow-table';
+import { ConntrackStatus } from '@raftwall/netlink/constants';
 
-// IPS_OFFLOAD of nf_conntrack_common.h.
-const offload = 1 << 14;
+const { offload } = ConntrackStatus;
 
 /**
  * Whether the flow is in a flowtable of the kernel that reported it. Its packets pass connection tracking by there: neither its

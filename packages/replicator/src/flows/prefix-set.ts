@@ -1,4 +1,5 @@
-import { AddressFamily, type Prefix, parsePrefix, prefixContains } from './address.ts';
+import { AddressFamily } from '@raftwall/netlink/constants';
+import { type Prefix, parsePrefix, prefixContains } from './address.ts';
 import { Ipv4Set, ipv4Word } from './ipv4-set.ts';
 
 /** Prefixes and single addresses of both families. */

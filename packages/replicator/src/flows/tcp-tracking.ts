@@ -1,11 +1,8 @@
 import { FlowAttribute, type FlowFields } from '@raftwall/flow-table';
+import { ConntrackTcpFlag, TcpState } from '@raftwall/netlink/constants';
 
-// IP_CT_TCP_FLAG_* of nf_conntrack_tcp.h.
-const beLiberal = 1 << 3;
-const dataUnacknowledged = 1 << 4;
-const maxAckSet = 1 << 5;
-// TIME_WAIT and CLOSE of enum tcp_conntrack.
-const closedStates: ReadonlySet<number> = new Set([7, 8]);
+const { beLiberal, dataUnacknowledged, maxAckSet } = ConntrackTcpFlag;
+const closedStates: ReadonlySet<number> = new Set([TcpState.timeWait, TcpState.close]);
 
 function hasTcpState({ attributes }: FlowFields): boolean {
   return (attributes & FlowAttribute.tcp) !== 0;

@@ -1,4 +1,5 @@
 import { Connection, type Endpoint } from './connection.ts';
+import type { ConntrackModel } from './conntrack-model.ts';
 import type { Machine } from './machine.ts';
 import type { World } from './world.ts';
 
@@ -20,10 +21,8 @@ export class Clients {
   readonly all: Connection[] = [];
   /** The firewall that forwarded each open connection last. */
   readonly forwarders = new Map<Connection, Machine>();
-  /** Connections that their ends have closed, and when. */
-  readonly closedAtMs = new Map<Connection, number>();
-  /** While false, connections are only used. */
-  isChurning = true;
+  /** The kernel that saw each closed connection close. */
+  readonly closedIn = new Map<Connection, ConntrackModel>();
   readonly #dependencies: ClientsDependencies;
   /** Every endpoint is used once, or again after its TCP connection has closed. */
   readonly #used = new Set<string>();
@@ -38,7 +37,6 @@ export class Clients {
     const act = (): void => {
       world.clock.setTimer(world.random.between(0, 500), act);
       this.#useAll();
-      if (!this.isChurning) return;
       if (world.random.chance(this.open.size / openMax / 2)) this.#closeOne();
       else if (this.open.size < openMax && world.random.chance(0.5)) this.openOne();
     };
@@ -90,7 +88,7 @@ export class Clients {
     if (machine === null || !connection.close(machine.conntrack)) return;
     world.trace?.(machine.id, `connection ${connection} closes`);
     this.abandon(connection);
-    this.closedAtMs.set(connection, world.nowMs);
+    this.closedIn.set(connection, machine.conntrack);
     if (connection.endpoint.isTcp) this.#reusable.push(connection.endpoint);
   }
 

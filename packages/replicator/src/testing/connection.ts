@@ -1,4 +1,5 @@
 import { FlowAttribute, FlowRecord } from '@raftwall/flow-table';
+import { ConntrackStatus, ConntrackTcpFlag, Protocol, TcpState } from '@raftwall/netlink/constants';
 import { parseAddress } from '../flows/address.ts';
 import { copyOfFlow } from '../flows/packed-flows.ts';
 import { KernelEventKind } from '../ports.ts';
@@ -6,10 +7,10 @@ import { type ConntrackModel, type Entry, originalKeyOf, replyKeyOf } from './co
 import { simTimeouts } from './sim-kernel.ts';
 import { vipOf } from './site-plan.ts';
 
-const [tcp, udp] = [6, 17];
-const [synSent, synReceived, established, timeWait] = [1, 2, 3, 7];
-const [seenReply, assured, confirmed, sourceNat] = [2, 4, 8, 16];
-const maxAckSet = 1 << 5;
+const { tcp, udp } = Protocol;
+const { synSent, synReceived, established, timeWait } = TcpState;
+const { seenReply, assured, confirmed, sourceNat } = ConntrackStatus;
+const { maxAckSet } = ConntrackTcpFlag;
 const timeWaitSeconds = 1;
 const unrepliedSeconds = 5;
 const server = parseAddress('192.168.1.3').bytes;
@@ -61,7 +62,9 @@ export class Connection {
   /** The entry with which this kernel would forward its packets. */
   entryIn(conntrack: ConntrackModel): Entry | undefined {
     const entry = conntrack.find(this.key);
-    return entry?.replyKey === this.replyKey && entry.flow.tcpState !== timeWait ? entry : undefined;
+    return entry?.replyKey === this.replyKey && entry.flow.tcpState !== timeWait
+      ? entry
+      : undefined;
   }
 
   /** The first packet. A SYN ends an entry in TIME_WAIT. @returns undefined if the tuple is in use */

@@ -1,4 +1,5 @@
 import { FlowAttribute, type FlowFields, type FlowRecord } from '@raftwall/flow-table';
+import { ConntrackStatus, ConntrackTcpFlag, Protocol, TcpState } from '@raftwall/netlink/constants';
 import { ipv4Word } from '../flows/ipv4-set.ts';
 import { mergeFlow } from '../flows/merge-flow.ts';
 import { copyOfFlow } from '../flows/packed-flows.ts';
@@ -22,12 +23,13 @@ export interface Request {
 
 export type EventListener = (kind: number, flow: FlowRecord, portId: number) => void;
 
-const beLiberal = 1 << 3;
-const dataUnacknowledged = 1 << 4;
+const { beLiberal, dataUnacknowledged, sackPermitted, windowScale } = ConntrackTcpFlag;
+/** Every create or update with a TCP state sets these. */
+const liberalFlags = beLiberal | sackPermitted | windowScale;
 /** The TCP flags that a message can set. */
 const settableFlags = 0x0f;
-/** SEEN_REPLY and ASSURED: the kernel refuses to clear them. */
-const stickyStatus = (1 << 1) | (1 << 2);
+/** The kernel refuses to clear these. */
+const stickyStatus = ConntrackStatus.seenReply | ConntrackStatus.assured;
 const updatable = FlowAttribute.status | FlowAttribute.mark | FlowAttribute.tcp;
 
 export function originalKeyOf(flow: FlowFields): string {
@@ -42,7 +44,10 @@ function tupleKey(flow: FlowFields, source: Uint8Array, target: Uint8Array, l4: 
   return `${flow.protocol} ${ipv4Word(source)} ${ipv4Word(target)} ${l4}`;
 }
 
-/** A model of one kernel's IPv4 conntrack table. `kernelContract` checks it against the real one. */
+/**
+ * A model of one kernel's IPv4 conntrack table. `packages/daemon/test/kernel/kernel-contract.test.ts` checks it against the
+ * real one.
+ */
 export class ConntrackModel {
   /** Receives the changes that packets, timeouts and other programs make. */
   listener: EventListener | null = null;
@@ -84,7 +89,13 @@ export class ConntrackModel {
   }
 
   emit(kind: number, entry: Entry, portId = 0): void {
-    this.listener?.(kind, copyOfFlow(this.read(entry)), portId);
+    if (this.listener === null) return;
+    const flow = copyOfFlow(this.read(entry));
+    // A DESTROY has a timeout only if time was left.
+    if (kind === KernelEventKind.destroy && flow.timeoutSeconds === 0) {
+      flow.attributes &= ~FlowAttribute.timeout;
+    }
+    this.listener(kind, flow, portId);
   }
 
   /** @param portId of the program that deletes it; 0 for the kernel itself */
@@ -111,8 +122,15 @@ export class ConntrackModel {
 
   #create(flow: FlowRecord): number {
     if (this.find(replyKeyOf(flow)) !== undefined) return Errno.eexist;
-    if (flow.attributes & FlowAttribute.tcp) setFlags(flow, beLiberal, ~settableFlags);
-    else flow.tcpState = 0;
+    if (flow.attributes & FlowAttribute.tcp) {
+      setFlags(flow, liberalFlags, ~settableFlags);
+    } else if (flow.protocol === Protocol.tcp && flow.status & ConntrackStatus.seenReply) {
+      flow.attributes |= FlowAttribute.tcp;
+      flow.tcpState = TcpState.established;
+      setFlags(flow, liberalFlags, ~0);
+    } else {
+      flow.tcpState = 0;
+    }
     this.#add(flow, false);
     return Errno.none;
   }
@@ -120,13 +138,15 @@ export class ConntrackModel {
   #update(entry: Entry, change: FlowRecord): number {
     const { flow } = entry;
     const { attributes } = change;
+    // The timeout is set first, so a refused update sets it too.
+    if (attributes & FlowAttribute.timeout) this.refresh(entry, change.timeoutSeconds);
     const cleared = attributes & FlowAttribute.status ? flow.status & ~change.status : 0;
     if (cleared & stickyStatus) return Errno.ebusy;
-    if (attributes & FlowAttribute.timeout) this.refresh(entry, change.timeoutSeconds);
     change.attributes &= updatable;
-    change.tcpFlagsOriginal = flow.tcpFlagsOriginal;
-    change.tcpFlagsReply = flow.tcpFlagsReply;
-    if (attributes & FlowAttribute.tcp) setFlags(change, beLiberal, dataUnacknowledged);
+    change.status = flow.status | (change.status & stickyStatus);
+    change.tcpFlagsOriginal = flow.tcpFlagsOriginal | (change.tcpFlagsOriginal & settableFlags);
+    change.tcpFlagsReply = flow.tcpFlagsReply | (change.tcpFlagsReply & settableFlags);
+    setFlags(change, liberalFlags, 0);
     mergeFlow(flow, change);
     return Errno.none;
   }

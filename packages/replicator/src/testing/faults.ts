@@ -1,6 +1,6 @@
-import { type Machine } from './machine.ts';
-import { type Site, soundNetwork } from './site.ts';
+import type { Machine } from './machine.ts';
 import { replaceMember } from './operations.ts';
+import { type Site, soundNetwork } from './site.ts';
 
 /** Begins on one machine, lasts about `ms`, and resolves when it is repaired. */
 export type Fault = (machine: Machine, site: Site, ms: number) => Promise<void>;
@@ -39,7 +39,9 @@ const isolate = partition((id, other, { network }) => {
 
 const powerLoss = switched((machine, isOn) => (isOn ? machine.losePower() : machine.boot()));
 const killedDaemon = restart((machine) => machine.killDaemon());
-const failedDisk = restart(({ disk }) => disk.log.fail(new Error('EIO')));
+const failedDisk = restart(
+  ({ daemon, disk }) => daemon?.consensus && disk.log.fail(new Error('EIO')),
+);
 const linkDown = switched(({ instances }, isOn) => {
   for (const instance of instances) instance.setLink(!isOn);
 });

@@ -1,17 +1,17 @@
-import { OperationKind, OperationReader } from '@raftwall/flow-table';
+import { type FlowFields, OperationKind, OperationReader } from '@raftwall/flow-table';
 import { EntryType, type Entry as LogEntry } from 'raft-ts';
-import { type Command, CommandKind, decodeCommand } from '../command/command.ts';
-import type { Consensus } from '../ports.ts';
-import type { Outcome } from '../state/cluster-state.ts';
+import { isEstablishedTcp } from '../inject/hold.ts';
+import { type BatchCommand, type Command, CommandKind, decodeCommand } from '../log/command.ts';
+import type { Consensus, Outcome } from '../ports.ts';
 import type { Connection } from './connection.ts';
-import type { Entry } from './conntrack-model.ts';
+import { type Entry, originalKeyOf } from './conntrack-model.ts';
 import type { Host, Observer } from './sim-host.ts';
 import { eventDelayMsMax } from './sim-kernel.ts';
 import type { Site } from './site.ts';
 import { groupNameOf } from './site-plan.ts';
 
 /** A fault may cost the connections that opened less than this before it. */
-export const lossWindowMs = 250;
+const lossWindowMs = 250;
 
 const kindNames = new Map(Object.entries(CommandKind).map(([name, kind]) => [kind, name]));
 
@@ -21,15 +21,16 @@ export class Invariants implements Observer {
   readonly protectedConnections = new Set<Connection>();
   /** Whether at most one fault is under way. */
   isSingleFault = true;
+  readonly #newConnections = new Set<Connection>();
   readonly #site: Site;
   /** By log index: how the first member that applied the entry decided it. */
   readonly #outcomes = new Map<number, Outcome>();
   /** By group and epoch. */
   readonly #writers = new Map<string, string>();
-  /** Ids of the closed connections that the log has deleted. */
-  readonly #buried = new Set<number>();
+  /** The closed connections that the log has deleted, and whether any kernel had missed the close by then. */
+  readonly #deleted = new Map<Connection, boolean>();
   /** By the original tuple: the id of the connection that the log has under it. */
-  readonly #rows = new Map<number, number>();
+  readonly #rows = new Map<string, number>();
 
   constructor(site: Site) {
     this.#site = site;
@@ -65,6 +66,7 @@ export class Invariants implements Observer {
       if (first === undefined) {
         this.#outcomes.set(index, outcome);
         if (type === EntryType.normal) this.#onCommitted(decodeCommand(data), outcome, index);
+        this.#excuseEmptyTable(host);
       } else if (first !== outcome) {
         host.world.fail(`one writer: ${host.id} decides entry ${index} differently`);
       }
@@ -79,6 +81,17 @@ export class Invariants implements Observer {
     if (connection?.replyKey !== replyKey || clients.forwarders.get(connection) !== host) return;
     if (!host.instances[connection.endpoint.group]!.hasVip) return;
     world.fail(`forwarding: ${host.id} deletes ${connection}, which it forwards`);
+  }
+
+  /** A connection does not come back into the kernel that saw it close and still has the VIP. */
+  onCreated(host: Host, flow: FlowFields): void {
+    const { clients, world } = this.#site;
+    world.trace?.(host.id, `raftwalld creates #${flow.mark}`);
+    const connection = clients.all[flow.mark - 1];
+    if (connection === undefined || !isEstablishedTcp(flow) || !this.isSingleFault) return;
+    if (clients.closedIn.get(connection) !== host.conntrack) return;
+    if (!host.instances[connection.endpoint.group]!.hasVip) return;
+    world.fail(`no return: ${host.id} creates ${connection}, which it saw close`);
   }
 
   onVip(host: Host, group: number): void {
@@ -98,17 +111,43 @@ export class Invariants implements Observer {
     }
   }
 
+  /** A fault has ended that the daemons of the VIPs' owners have outlived. They hand over the connections that began meanwhile. */
+  protectNew(): void {
+    const { clients, plan } = this.#site;
+    if (plan.masquerades) return;
+    for (const connection of clients.open) this.#newConnections.add(connection);
+  }
+
   /** The cluster has recovered: a connection that does not work now is lost. */
   checkSurvival(): void {
     const { clients, world } = this.#site;
     for (const connection of clients.open) {
       const owner = this.#site.owners(connection.endpoint.group)[0]!;
       if (connection.entryIn(owner.conntrack) !== undefined) continue;
-      if (this.protectedConnections.has(connection)) world.fail(`survival: ${connection} is lost`);
+      const isProtected =
+        this.protectedConnections.has(connection) ||
+        (this.#newConnections.has(connection) && !this.#hasClashed(connection));
+      if (isProtected) world.fail(`survival: ${connection} is lost`);
       world.trace?.('clients', `${connection} is lost`);
       world.coverage.add('new connection lost');
       clients.abandon(connection);
     }
+    this.protectedConnections.clear();
+    this.#newConnections.clear();
+  }
+
+  /** Whether another connection has had one of its tuples. */
+  #hasClashed(connection: Connection): boolean {
+    const { clients } = this.#site;
+    const clashes = (other: Connection): boolean =>
+      other !== connection &&
+      (other.replyKey === connection.replyKey || other.key === connection.key);
+    return clients.all.some(clashes);
+  }
+
+  /** An activation empties the table if no kernel that had its flows answers. It takes two faults. */
+  #excuseEmptyTable({ id }: Host): void {
+    if (this.isSingleFault || this.#site.machine(id).daemon!.table.size > 0) return;
     this.protectedConnections.clear();
   }
 
@@ -125,10 +164,10 @@ export class Invariants implements Observer {
     const { clients, world } = this.#site;
     const { node, released } = this.#site.machine(host.id).daemon!.state.group(groupNameOf(group));
     if (released || node === host.id) return;
-    for (const [connection, { id }] of clients.forwarders) {
+    for (const [connection, { id, conntrack }] of clients.forwarders) {
       const isOld = connection.openedAtMs < askedAtMs - eventDelayMsMax;
       if (id !== node || !isOld || connection.endpoint.group !== group) continue;
-      if (connection.entryIn(host.conntrack) !== undefined) continue;
+      if (connection.entryIn(host.conntrack) || !connection.entryIn(conntrack)) continue;
       world.fail(`readiness: ${host.id} is ready without ${connection}, which ${node} forwards`);
     }
   }
@@ -138,8 +177,13 @@ export class Invariants implements Observer {
     if (command.kind === CommandKind.activate && outcome.kind === 'accepted') {
       this.#writers.set(`${command.group} ${command.expectedEpoch + 1}`, command.node);
     }
+    if (command.kind === CommandKind.batch && outcome.kind === 'accepted') {
+      const successor = this.#writers.get(`${command.group} ${command.epoch + 1}`);
+      if (successor !== undefined)
+        world.fail(`one writer: ${command.node} writes after ${successor}`);
+    }
     const isBatch = command.kind === CommandKind.batch;
-    const changes = isBatch && outcome.kind === 'accepted' ? this.#follow(command.operations) : '';
+    const changes = isBatch && outcome.kind === 'accepted' ? this.#follow(command) : '';
     if (world.trace === null) return;
     const fields = Object.entries(command).filter(([name]) => !hiddenFields.has(name));
     const text = fields.map(([name, value]) => `${name}=${value}`).join(' ');
@@ -147,26 +191,47 @@ export class Invariants implements Observer {
     world.trace('log', `${index} ${kindNames.get(command.kind)} ${text} ${verdict}`);
   }
 
-  /** A closed connection that the log has deleted does not come back. @returns the operations, for the trace */
-  #follow(operations: Uint8Array): string {
-    const { clients, world } = this.#site;
+  /** @returns the operations, for the trace */
+  #follow({ operations, node }: BatchCommand): string {
+    const { clients, world, machines } = this.#site;
     let text = '';
     for (const reader = new OperationReader(operations); reader.next(); ) {
       const { kind, fields } = reader;
-      const tuple = fields.originalL4 * 65_536 + fields.originalSource[2]! * 256 + fields.originalSource[3]!;
-      if (kind === OperationKind.create) this.#rows.set(tuple, fields.mark);
-      const id = this.#rows.get(tuple) ?? 0;
+      const key = originalKeyOf(fields);
+      if (kind === OperationKind.create) this.#rows.set(key, fields.mark);
+      const id = this.#rows.get(key) ?? 0;
       const connection = clients.all[id - 1];
-      text += ` ${kind === OperationKind.create ? '+' : kind === OperationKind.delete ? '-' : '~'}${id}`;
-      if (connection === undefined || !clients.closedAtMs.has(connection)) continue;
-      if (kind === OperationKind.delete) this.#buried.add(id);
-      const isOpen = connection.endpoint.isTcp && fields.tcpState === 3;
-      if (kind === OperationKind.create && isOpen && this.#buried.has(id) && this.isSingleFault) {
-        world.fail(`no return: ${connection} was closed and deleted, and is in the log again`);
+      text += ` ${operationSigns.get(kind) ?? '~'}${id}`;
+      if (connection === undefined || !clients.closedIn.has(connection)) continue;
+      if (kind === OperationKind.delete && !this.#deleted.has(connection)) {
+        this.#deleted.set(
+          connection,
+          machines.some(({ conntrack }) => connection.entryIn(conntrack)),
+        );
+      }
+      if (kind !== OperationKind.create || !isEstablishedTcp(fields)) continue;
+      if (this.#deleted.get(connection) === false && this.isSingleFault) {
+        world.fail(`no return: ${node} logs ${connection}, which was closed in every kernel`);
       }
     }
     return text;
   }
 }
 
-const hiddenFields = new Set(['kind', 'attempt', 'request', 'operations', 'coverage', 'body', 'records', 'addresses', 'floating']);
+const operationSigns = new Map<number, string>([
+  [OperationKind.create, '+'],
+  [OperationKind.delete, '-'],
+]);
+
+/** Left out of the trace. */
+const hiddenFields = new Set([
+  'kind',
+  'attempt',
+  'request',
+  'operations',
+  'coverage',
+  'body',
+  'records',
+  'addresses',
+  'floating',
+]);

@@ -2,7 +2,7 @@ import type { VrrpState } from '../ports.ts';
 import type { SimProcess } from './sim-process.ts';
 import type { World } from './world.ts';
 
-export const advertMs = 300;
+const advertMs = 300;
 const weight = 20;
 const scriptMs = 1_000;
 const scriptFall = 3;
@@ -23,7 +23,6 @@ export class VrrpSegment {
   readonly instances: VrrpInstance[] = [];
   /** The last one that sent gratuitous ARP. */
   announced: VrrpInstance | null = null;
-
 }
 
 /** A model of one VRRP instance of keepalived (RFC 5798), with raftwall's track file and liveness script. */

@@ -19,7 +19,9 @@ async function request(
     world.trace?.(id, `${what} is refused: ${error.message}`);
     isDone = false;
   };
-  send(daemon.admin).then(() => (isDone = true), onError);
+  send(daemon.admin).then(() => {
+    isDone = true;
+  }, onError);
   await world.until(() => isDone !== null || !daemon.process.isAlive, requestMsMax);
   if (isDone) world.trace?.(id, `${what} is done`);
   return isDone ?? false;
@@ -34,7 +36,11 @@ async function changeMembers({ machines, world }: Site, change: MemberChange): P
     await world.sleep(200);
     const members = leader?.daemon?.consensus?.status().members;
     const role = members?.find(({ id }) => id === change.id)?.role;
-    const isMade = { add: role !== undefined, remove: role === undefined, promote: role === 'follower' };
+    const isMade = {
+      add: role !== undefined,
+      remove: role === undefined,
+      promote: role === 'follower',
+    };
     if (members !== undefined && isMade[change.kind]) return;
   }
   world.fail(`recovery: ${what} is never done`);

@@ -19,12 +19,12 @@ export function unrecovered(site: Site): string | null {
     const { ready, notReadyReason } = daemon!.member.kernelSide(site.plan.mode);
     if (!ready) return `${id} is not ready: ${notReadyReason}`;
   }
-  const [first, ...others] = machines.map(({ daemon }) => daemon!.table.digest().records);
-  if (others.some((digest) => digest !== first)) return 'the tables differ';
   for (const firewall of firewalls) {
     const difference = kernelDifference(firewall);
     if (difference !== null) return `${firewall.id}: ${difference}`;
   }
+  const [first, ...others] = machines.map(({ daemon }) => daemon!.table.digest().records);
+  if (others.some((digest) => digest !== first)) return 'the tables differ';
   return null;
 }
 
@@ -49,7 +49,8 @@ function kernelDifference({ conntrack, daemon }: Machine): string | null {
     const slot = table.find(flow);
     if (slot < 0) return `the table lacks #${flow.mark}`;
     table.read(slot, row);
-    const isSame = row.mark === flow.mark && (flow.tcpState === 0 || row.tcpState === flow.tcpState);
+    const isSame =
+      row.mark === flow.mark && (flow.tcpState === 0 || row.tcpState === flow.tcpState);
     if (!isSame || replyKeyOf(row) !== replyKey) return `#${flow.mark} differs from the table`;
     rows += 1;
   }

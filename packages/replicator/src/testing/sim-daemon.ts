@@ -1,15 +1,14 @@
 import { FlowRecord, FlowTable, OperationWriter } from '@raftwall/flow-table';
 import { RaftNode, type StateMachine, type Transport } from 'raft-ts';
 import { Admin } from '../admin/admin.ts';
+import type { GroupPorts } from '../dependencies.ts';
+import { Checkpointer } from '../log/checkpointer.ts';
+import { ClusterState } from '../log/cluster-state.ts';
+import { RaftConsensus } from '../log/raft-consensus.ts';
+import { ReplicatedStateMachine } from '../log/state-machine.ts';
 import { ReplicatorCounters } from '../metrics.ts';
-import type { Activity, Consensus, Logger, VrrpState } from '../ports.ts';
-import { Replicator } from '../replicator.ts';
-import type { GroupPorts } from "../replicator-dependencies.ts";
-import { Checkpointer } from '../state/checkpointer.ts';
-import { ClusterState, type Outcome } from '../state/cluster-state.ts';
-import { RaftConsensus } from '../state/raft-consensus.ts';
-import { ReplicatedStateMachine } from '../state/state-machine.ts';
-import { Witness } from '../witness.ts';
+import type { Activity, Consensus, Logger, Outcome, VrrpState } from '../ports.ts';
+import { Replicator, Witness } from '../replicator.ts';
 import type { VrrpInstance } from './keepalived-model.ts';
 import type { Host } from './sim-host.ts';
 import { SimKernel } from './sim-kernel.ts';
@@ -48,6 +47,7 @@ export class SimDaemon {
       clock: this.process,
       random,
       dumpMs: () => plan.dumpMs * random.between(0.5, 1),
+      onCreated: (flow) => observer.onCreated(host, flow),
       onDeleted: (entry) => observer.onDeleted(host, entry),
     });
     this.table = new FlowTable({}, { nowMs: () => clock.nowMs() });
@@ -59,8 +59,12 @@ export class SimDaemon {
     const options = { lookIntervalMs: 1_000, logBytesMax: 1 << 20, intervalMsMax: 3_000 };
     this.#checkpointer = new Checkpointer(options, saved?.index ?? 0, {
       store: {
-        write: async (position) => void (disk.checkpoint = { ...position, flows: this.#pack() }),
-        restart: async () => void (disk.checkpoint = null),
+        write: async (position) => {
+          disk.checkpoint = { ...position, flows: this.#pack() };
+        },
+        restart: async () => {
+          disk.checkpoint = null;
+        },
       },
       clock: this.process,
       logger: this.#logger,
@@ -146,7 +150,9 @@ export class SimDaemon {
       portsOf: (group) => ports[options.groups.findIndex(({ name }) => name === group)]!,
       addresses: {
         current: () => host.addresses(),
-        onChange: (listener) => void (this.#onAddresses = listener),
+        onChange: (listener) => {
+          this.#onAddresses = listener;
+        },
       },
       errnoName: String,
       programOf: () => null,
@@ -183,7 +189,9 @@ export class SimDaemon {
         this.#host.world.trace?.(instance.options.name, `track file is ${value}`);
         instance.setTrackValue(value);
       },
-      renew: () => void (instance.renewedAtMs = this.process.nowMs()),
+      renew: (): void => {
+        instance.renewedAtMs = this.process.nowMs();
+      },
       get value() {
         return instance.trackValue;
       },

@@ -1,8 +1,7 @@
-import type { CheckpointPosition } from '@raftwall/flow-table';
+import type { CheckpointPosition, FlowFields } from '@raftwall/flow-table';
 import type { Entry as LogEntry } from 'raft-ts';
 import type { MemoryLogStore, MemorySnapshotStore, SimNetwork } from 'raft-ts/testing';
-import type { Consensus } from '../ports.ts';
-import type { Outcome } from '../state/cluster-state.ts';
+import type { Consensus, Outcome } from '../ports.ts';
 import type { ConntrackModel, Entry } from './conntrack-model.ts';
 import type { VrrpInstance } from './keepalived-model.ts';
 import type { SitePlan } from './site-plan.ts';
@@ -23,6 +22,8 @@ export interface Observer {
   onApplied(host: Host, entries: readonly LogEntry[], outcomes: readonly Outcome[]): void;
   /** The daemon has deleted an entry of its kernel. */
   onDeleted(host: Host, entry: Entry): void;
+  /** The daemon has created an entry in its kernel. */
+  onCreated(host: Host, flow: FlowFields): void;
   /** keepalived has added or removed a VIP. */
   onVip(host: Host, group: number): void;
 }

@@ -12,6 +12,7 @@ import type {
   LookupBy,
   PageReader,
 } from '../ports.ts';
+import { Errno } from '../ports.ts';
 import { pause } from '../until.ts';
 import {
   type ConntrackModel,
@@ -36,6 +37,7 @@ export interface SimKernelDependencies {
   readonly dumpMs: () => number;
   /** A batch has deleted this entry, and has not created it again. */
   readonly onDeleted: (entry: Entry) => void;
+  readonly onCreated: (flow: FlowFields) => void;
 }
 
 interface QueuedEvent {
@@ -70,8 +72,7 @@ export class SimKernel implements Kernel {
   /** The socket's buffer is full from now on, or no longer. */
   setOverrun(isOverrun: boolean): void {
     this.#isOverrun = isOverrun;
-    const report = (): void => this.#handlers?.onOverrun(Number(isOverrun));
-    this.#dependencies.clock.setTimer(eventDelayMsMax, report);
+    if (!isOverrun) this.#reportOverrun(0);
   }
 
   hurry(): void {}
@@ -86,7 +87,7 @@ export class SimKernel implements Kernel {
   }
 
   async execute(batch: KernelBatch): Promise<Int32Array> {
-    const { conntrack, onDeleted } = this.#dependencies;
+    const { conntrack, onDeleted, onCreated } = this.#dependencies;
     const requests = [...(batch as SimBatch).requests];
     await this.#turn();
     const doomed = requests.flatMap(({ verb, flow }) =>
@@ -94,6 +95,9 @@ export class SimKernel implements Kernel {
     );
     const errnos = Int32Array.from(requests, (request) => conntrack.execute(request));
     for (const entry of doomed) if (!conntrack.find(entry.originalKey)) onDeleted(entry);
+    for (const [at, { verb, flow }] of requests.entries()) {
+      if (verb === 'create' && errnos[at] === Errno.none) onCreated(flow);
+    }
     await this.#turn();
     return errnos;
   }
@@ -119,10 +123,9 @@ export class SimKernel implements Kernel {
       conntrack.collectGarbage();
       const flows = [...conntrack.entries]
         .filter(({ flow }) => (flow.originalL4 >>> 16) % dumpPages === page)
-        .map((entry) => this.#copy(entry)!);
+        .map((entry) => ({ entry: this.#copy(entry)! }));
       await pause(clock, pageMs);
-      const cursor = { entry: flows[0]!, next: () => Boolean((cursor.entry = flows.shift()!)) };
-      await onPage(cursor);
+      await onPage(cursorOver(flows));
     }
     return { interrupted: false };
   }
@@ -165,7 +168,10 @@ export class SimKernel implements Kernel {
 
   #queue(event: QueuedEvent): void {
     const { clock, random } = this.#dependencies;
-    if (this.#isOverrun) return;
+    if (this.#isOverrun) {
+      this.#reportOverrun(1);
+      return;
+    }
     const events = this.#events;
     if (events.length === 0) {
       clock.setTimer(random.between(0, eventDelayMsMax), () => this.#deliver());
@@ -176,14 +182,23 @@ export class SimKernel implements Kernel {
     events.splice(events.length - Number(isSwapped), 0, event);
   }
 
+  #reportOverrun(times: number): void {
+    this.#dependencies.clock.setTimer(1, () => this.#handlers?.onOverrun(times));
+  }
+
   #deliver(): void {
     const events = this.#events;
     if (events.length === 0) return;
     this.#events = [];
-    const next = (): boolean => events.length > 0 && Boolean(Object.assign(cursor, events.shift()));
-    const cursor = { ...events[0]!, next };
-    this.#handlers?.onEvents(cursor);
+    this.#handlers?.onEvents(cursorOver(events));
   }
+}
+
+/** An object that has the fields of the next item after each `next`. */
+function cursorOver<Item extends object>(items: Item[]): Item & { next(): boolean } {
+  const next = (): boolean => items.length > 0 && Boolean(Object.assign(cursor, items.shift()));
+  const cursor = { ...items[0]!, next };
+  return cursor;
 }
 
 /** The model has no helpers, so that there are no expectations. */

@@ -18,6 +18,9 @@ async function runChunk({ firstSeed, seeds }: SwarmChunk): Promise<SwarmTally> {
   return tally;
 }
 
+// Rejected proposals are many, and a replay shows the stack of a failure.
+Error.stackTraceLimit = 0;
+
 parentPort?.on('message', (chunk: SwarmChunk) => {
   void runChunk(chunk).then((tally) => parentPort?.postMessage(tally));
 });

@@ -1,5 +1,6 @@
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
+import { setFlagsFromString } from 'node:v8';
 import { describeCoverage, Swarm } from 'raft-ts/testing';
 import { Simulation } from './simulation.ts';
 
@@ -23,6 +24,8 @@ async function replay(seed: number): Promise<void> {
 async function search(firstSeed: number, seeds: number, workers: number): Promise<void> {
   const report = (tally: { readonly seeds: number }, elapsedMs: number): void =>
     console.log(`${tally.seeds} seeds are clean after ${Math.round(elapsedMs / 1000)} s`);
+  // A run makes much short-lived garbage.
+  setFlagsFromString('--max-semi-space-size=64');
   const worker = new URL('./sim-worker.js', import.meta.url);
   const options = { firstSeed, seeds, minutes: null, workers };
   const swarm = new Swarm(options, { worker, onProgress: report });

@@ -5,14 +5,25 @@ import { operations } from './operations.ts';
 import { unrecovered } from './recovery.ts';
 import { Site } from './site.ts';
 import { drawPlan } from './site-plan.ts';
-import { type Trace, World } from './world.ts';
+import { type Trace, Violation, World } from './world.ts';
 
 /** After the last fault ends, the cluster has recovered within this time. */
-export const recoveryMsMax = 60_000;
+const recoveryMsMax = 60_000;
 
-const allFaults: Readonly<Record<string, Fault>> = { ...matrixFaults, ...otherFaults, ...operations };
+const allFaults: Readonly<Record<string, Fault>> = {
+  ...matrixFaults,
+  ...otherFaults,
+  ...operations,
+};
 /** Those that move the VIPs are drawn more often. */
-const frequent = ['power-loss', 'lost-quorum', 'transfer', 'drain', 'restarted-daemon', 'split-vrrp'];
+const frequent = [
+  'power-loss',
+  'lost-quorum',
+  'transfer',
+  'drain',
+  'restarted-daemon',
+  'split-vrrp',
+];
 const names = [...Object.keys(allFaults), ...frequent, ...frequent];
 /** These change the members, and are not combined with other faults. */
 const membershipChanges = new Set(['flipped-bit', 'wiped-disk', 'add-member']);
@@ -69,14 +80,21 @@ export class Simulation {
     const second = random.pick(names);
     const isPair = random.chance(0.25) && ![first, second].some((it) => membershipChanges.has(it));
     this.#invariants.isSingleFault &&= !isPair;
-    if (!isPair) this.#invariants.protect();
-    else coverage.add('overlapping faults');
+    this.#invariants.protect();
+    if (isPair) coverage.add('overlapping faults');
+    const runs = this.#site
+      .owners(0)
+      .concat(this.#site.owners(1))
+      .map((it) => [it, it.daemon] as const);
     const running = this.#inflict(first);
     if (isPair) {
       await this.#world.sleep(random.between(0, 3_000));
       await this.#inflict(second);
     }
     await running;
+    if (!isPair && runs.every(([machine, daemon]) => machine.daemon === daemon)) {
+      this.#invariants.protectNew();
+    }
   }
 
   async #inflict(name: string): Promise<void> {
@@ -100,9 +118,9 @@ export class Simulation {
   async #recover(): Promise<void> {
     const world = this.#world;
     const sinceMs = world.nowMs;
-    let problem: string | null = null;
-    await world.until(() => (problem = unrecovered(this.#site)) === null, recoveryMsMax);
-    if (problem !== null) return world.fail(`recovery: ${problem}`);
+    if (!(await world.until(() => unrecovered(this.#site) === null, recoveryMsMax))) {
+      throw new Violation(`recovery: ${unrecovered(this.#site)}`);
+    }
     world.trace?.('site', 'has recovered');
     this.#recoveryMsMax = Math.max(this.#recoveryMsMax, world.nowMs - sinceMs);
     this.#invariants.checkSurvival();

@@ -1,3 +1,4 @@
+import { Protocol } from '@raftwall/netlink/constants';
 import { type RaftNodeOptions, timingProfiles } from 'raft-ts';
 import type { Random } from 'raft-ts/testing';
 import {
@@ -104,7 +105,7 @@ export function replicatorOptionsOf(
     kernelIncarnation,
     vrrpMode: plan.mode,
     domain: {
-      protocols: [6, 17],
+      protocols: [Protocol.tcp, Protocol.udp],
       ignorePrefixes: [],
       onlyPrefixes: [],
       zones: [],

@@ -9,8 +9,9 @@ import type { World } from './world.ts';
 export const soundNetwork: NetworkFaults = {
   lossRate: 0,
   duplicateRate: 0,
-  delayMsMin: 0.2,
-  delayMsMax: 0.6,
+  // As over TCP, messages keep their order.
+  delayMsMin: 0.3,
+  delayMsMax: 0.3,
   straggleRate: 0,
 };
 

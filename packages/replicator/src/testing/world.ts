@@ -8,7 +8,7 @@ export class Violation extends Error {
 /** Receives what happens, one line at a time. */
 export type Trace = (atMs: number, source: string, text: string) => void;
 
-const pollMs = 50;
+const pollMs = 100;
 
 /** Virtual time, randomness and the trace of one run. Every promise that an event settles runs before the next event. */
 export class World {
@@ -62,12 +62,18 @@ export class World {
 
   /** Runs events until the script ends. @throws {Error} The first violation, or an exception that nobody caught. */
   async run(script: () => Promise<void>): Promise<void> {
-    const fail = (error: unknown): void => this.fail(error);
+    // It is reported late, and is the likely cause of any violation.
+    const fail = (error: unknown): void => {
+      this.#failure = error;
+    };
     let isDone = false;
     process.on('unhandledRejection', fail);
-    script().then(() => {
-      isDone = true;
-    }, fail);
+    script().then(
+      () => {
+        isDone = true;
+      },
+      (error) => this.fail(error),
+    );
     await this.#play(() => isDone || this.#failure !== null);
     // Node.js reports unhandled rejections only now.
     await new Promise(setImmediate);

@@ -8,12 +8,9 @@ import {
   ProposalUnknownError,
   type SnapshotMeta,
 } from 'raft-ts';
-import {
-  type Command,
-  CommandKind,
-  decodeCommand,
-  encodeCommand,
-} from '../../src/command/command.ts';
+import { ClusterState } from '../../src/log/cluster-state.ts';
+import { type Command, CommandKind, decodeCommand, encodeCommand } from '../../src/log/command.ts';
+import { ReplicatedStateMachine } from '../../src/log/state-machine.ts';
 import { ReplicatorCounters } from '../../src/metrics.ts';
 import {
   activityDefaults,
@@ -33,12 +30,10 @@ import type {
   ConsensusStatus,
   HostFacts,
   MemberChange,
+  Outcome,
   VrrpState,
 } from '../../src/ports.ts';
-import { Replicator } from '../../src/replicator.ts';
-import { ClusterState, type Outcome } from '../../src/state/cluster-state.ts';
-import { ReplicatedStateMachine } from '../../src/state/state-machine.ts';
-import { Witness } from '../../src/witness.ts';
+import { Replicator, Witness } from '../../src/replicator.ts';
 import { FakeKernel } from './fake-kernel.ts';
 import { ManualClock, settle } from './manual-clock.ts';
 
@@ -113,7 +108,7 @@ export class FakeNode implements Consensus {
   readonly isWitness: boolean;
   readonly kernel = new FakeKernel();
   readonly outcomes = new Map<number, Outcome>();
-  connected = true;
+  #connected = true;
   /** What it proposes reaches the log, and nothing of the log reaches it. */
   deaf = false;
   /** It runs a program from before feature levels: it says nothing of one. */
@@ -155,6 +150,18 @@ export class FakeNode implements Consensus {
     this.#cluster = cluster;
     this.addresses = [`10.77.0.${id.slice(2)}`, `192.168.0.${id.slice(2)}0`];
     this.table = this.#newTable();
+  }
+
+  get connected(): boolean {
+    return this.#connected;
+  }
+
+  /** Every node learns of it, as from raft-ts's `contact` event. */
+  set connected(connected: boolean) {
+    this.#connected = connected;
+    queueMicrotask(() => {
+      for (const node of this.#cluster.nodes) node.changed();
+    });
   }
 
   #newTable(): FlowTable {

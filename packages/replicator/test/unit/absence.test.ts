@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
-import { CommandKind } from '../../src/command/command.ts';
+import { CommandKind } from '../../src/log/command.ts';
 import { captureDefaults, reconcilerDefaults } from '../../src/options.ts';
 import { activeCluster, FakeCluster } from '../support/fake-cluster.ts';
 import { flowOf, Status } from '../support/flows.ts';
@@ -131,7 +131,7 @@ describe('K9 absence', () => {
     fw2.setVrrp('MASTER');
     fw1.setVrrp('BACKUP');
     await cluster.clock.advance(120_000);
-    expect(fw2.replicator.first.parts.activation.state).toBe('active');
+    expect(fw2.replicator.first.role.name).toBe('active');
     expect(cluster.node('fw3').table.size).toBe(1);
   });
 
@@ -154,7 +154,7 @@ describe('K9 absence', () => {
     await fw2.start();
     await cluster.clock.advance(5_000);
     expect(fw2.kernel.count()).toBe(0);
-    expect(fw2.replicator.first.parts.readiness.reason).toMatch(/active node/);
+    expect(fw2.replicator.first.notReadyReason).toMatch(/active node/);
     cluster.node('fw3').setVrrp('MASTER');
     await cluster.clock.advance(3_000);
     expect(fw2.kernel.count()).toBe(1);
@@ -201,7 +201,7 @@ describe('K9 absence', () => {
     }
     for (const node of cluster.nodes) await node.start();
     await cluster.clock.advance(5_000);
-    expect(cluster.node('fw1').replicator.first.parts.activation.state).toBe('active');
+    expect(cluster.node('fw1').replicator.first.role.name).toBe('active');
     for (const node of cluster.nodes)
       expect([node.table.size, node.kernel.count()]).toEqual([0, 0]);
   });

@@ -1,6 +1,6 @@
 import { OperationWriter } from '@raftwall/flow-table';
 import { describe, expect, it } from 'vitest';
-import { CommandKind } from '../../src/command/command.ts';
+import { CommandKind } from '../../src/log/command.ts';
 import { activeCluster, FakeCluster } from '../support/fake-cluster.ts';
 import { flowOf } from '../support/flows.ts';
 
@@ -68,14 +68,14 @@ describe('activity', () => {
     fw2.setVrrp('MASTER');
     await cluster.clock.advance(500);
     expect(fw2.state.group('default')).toMatchObject({ node: 'fw2', epoch: 2 });
-    expect(fw1.replicator.first.parts.activation.splitVip).toBe(true);
+    expect(fw1.replicator.first.role.name).toBe('fenced');
     await cluster.clock.advance(10_000);
     expect(fw1.state.group('default')).toMatchObject({ node: 'fw2', epoch: 2 });
     expect(fw1.state.activations.decided).toHaveLength(2);
     fw2.setVrrp('BACKUP');
     await cluster.clock.advance(100);
     expect(fw1.state.group('default')).toMatchObject({ node: 'fw1', epoch: 3, released: false });
-    expect(fw1.replicator.first.parts.activation.splitVip).toBe(false);
+    expect(fw1.replicator.first.role.name).not.toBe('fenced');
   });
 
   it('a comparison that a notify script asks for waits until the node is the active one', async () => {
@@ -98,7 +98,7 @@ describe('activity', () => {
     await cluster.clock.advance(3_000);
     const { decided } = cluster.node('fw1').state.activations;
     expect(decided.map(({ refusedReason }) => refusedReason)).toEqual([null, 'epoch-moved']);
-    expect(cluster.node('fw3').replicator.first.parts.activation.state).toBe('refused');
+    expect(cluster.node('fw3').replicator.first.role.name).toBe('fenced');
   });
 
   it('A3 holder and loser: the epoch of a holder out of contact for an election timeout is released by the leader', async () => {
@@ -109,12 +109,12 @@ describe('activity', () => {
     await cluster.clock.advance(300);
     fw2!.setVrrp('MASTER');
     await cluster.clock.advance(300);
-    expect(fw3!.replicator.first.parts.activation.state).toBe('refused');
+    expect(fw3!.replicator.first.role.name).toBe('fenced');
     fw2!.connected = false;
     await cluster.clock.advance(400);
-    expect(fw3!.replicator.first.parts.activation.state).toBe('refused');
+    expect(fw3!.replicator.first.role.name).toBe('fenced');
     await cluster.clock.advance(600);
-    expect(fw3!.replicator.first.parts.activation.state).toBe('active');
+    expect(fw3!.replicator.first.role.name).toBe('active');
     expect(fw1!.state.group('default').node).toBe('fw3');
   });
 

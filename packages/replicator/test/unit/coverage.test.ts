@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { Admin } from '../../src/admin/admin.ts';
-import type { FlowQuery } from '../../src/admin/admin-port.ts';
+import type { FlowQuery } from '../../src/views/admin-port.ts';
 import { activeCluster, FakeCluster, type FakeNode } from '../support/fake-cluster.ts';
 import { flowOf, Status } from '../support/flows.ts';
 

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { Admin } from '../../src/admin/admin.ts';
-import type { DrillReport, DrillRequest } from '../../src/admin/admin-port.ts';
 import type { FlowProbe } from '../../src/admin/drill.ts';
-import { CommandKind } from '../../src/command/command.ts';
+import { CommandKind } from '../../src/log/command.ts';
+import type { DrillReport, DrillRequest } from '../../src/views/admin-port.ts';
 import { activeCluster, FakeCluster } from '../support/fake-cluster.ts';
 import { settle } from '../support/manual-clock.ts';
 
@@ -152,7 +152,7 @@ describe('a failover drill', () => {
   it('is refused while no other member is ready', async () => {
     const { error } = await drilled({}, (cluster) => {
       for (const id of ['fw2', 'fw3']) {
-        cluster.node(id).replicator.first.parts.readiness.fail('the disk is gone');
+        cluster.node(id).replicator.first.dispatch({ kind: 'fail', reason: 'the disk is gone' });
         const { addresses } = cluster.node(id);
         const said = { addresses, kernelIncarnation: 'boot-1', ready: false, featureLevel: 1 };
         cluster.inject({ kind: CommandKind.member, node: id, ...said });

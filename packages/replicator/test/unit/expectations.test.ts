@@ -1,8 +1,8 @@
 import { FlowAttribute } from '@raftwall/flow-table';
 import { describe, expect, it } from 'vitest';
 import { Admin } from '../../src/admin/admin.ts';
+import { ClusterState } from '../../src/log/cluster-state.ts';
 import { captureDefaults } from '../../src/options.ts';
-import { ClusterState } from '../../src/state/cluster-state.ts';
 import { expected, session } from '../support/expectations.ts';
 import { activeCluster, FakeCluster } from '../support/fake-cluster.ts';
 import { flowOf, Status } from '../support/flows.ts';

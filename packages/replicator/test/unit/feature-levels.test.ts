@@ -3,9 +3,9 @@ import { Packr, Unpackr } from 'msgpackr';
 import { type ClusterConfig, initialConfig } from 'raft-ts';
 import { describe, expect, it } from 'vitest';
 import { Admin } from '../../src/admin/admin.ts';
-import { CommandKind, decodeCommand, encodeCommand } from '../../src/command/command.ts';
-import { featureLevelOf, ownFeatureLevel } from '../../src/command/feature-level.ts';
-import { ClusterState } from '../../src/state/cluster-state.ts';
+import { ClusterState } from '../../src/log/cluster-state.ts';
+import { CommandKind, decodeCommand, encodeCommand } from '../../src/log/command.ts';
+import { featureLevelOf, ownFeatureLevel } from '../../src/log/feature-level.ts';
 import { FakeCluster, type FakeNode } from '../support/fake-cluster.ts';
 import { flowOf } from '../support/flows.ts';
 
@@ -163,6 +163,7 @@ describe('progress of a member that joins', () => {
     const [leader, other] = [cluster.node('fw1'), cluster.node('fw2')];
     const length = cluster.log.length;
     cluster.learners.set('fw9', length - 4);
+    leader.changed();
     await cluster.clock.advance(100);
     expect(learnerAt(leader)).toMatchObject({ matchIndex: length - 4, behind: 5 });
     expect(learnerAt(other)).toMatchObject({ matchIndex: length - 4, behind: 4 });
@@ -200,7 +201,7 @@ describe('progress of a member that joins', () => {
     cluster.learners.set('fw9', 2);
     await cluster.clock.advance(1_000);
     cluster.learners.delete('fw9');
-    await cluster.clock.advance(200);
+    cluster.node('fw2').changed();
     cluster.learners.set('fw9', 0);
     expect(learnerAt(cluster.node('fw2'))).toMatchObject({ matchIndex: null, behind: null });
   });

@@ -1,10 +1,10 @@
 import { OperationWriter } from '@raftwall/flow-table';
 import { describe, expect, it } from 'vitest';
 import { Admin } from '../../src/admin/admin.ts';
-import { CommandKind } from '../../src/command/command.ts';
+import { GroupSelectors } from '../../src/flows/group-selectors.ts';
 import { SlotFlag } from '../../src/flows/local-flag.ts';
+import { CommandKind } from '../../src/log/command.ts';
 import type { GroupOptions } from '../../src/options.ts';
-import { GroupSelectors } from '../../src/state/group-selectors.ts';
 import { expected } from '../support/expectations.ts';
 import { FakeCluster, type FakeNode } from '../support/fake-cluster.ts';
 import { endOf, flowOf } from '../support/flows.ts';
@@ -167,7 +167,7 @@ describe('A6 groups have selectors', () => {
     await cluster.clock.advance(500);
     const slot = fw1.table.find(redFlow(2));
     expect(fw1.table.localFlags(slot) & SlotFlag.seenInKernel).toBe(0);
-    fw1.replicator.first.parts.activation.restart();
+    fw1.replicator.first.dispatch({ kind: 'sequence-lost' });
     await cluster.clock.advance(500);
     expect(fw1.state.group('blue')).toMatchObject({ node: 'fw1', epoch: 2, promoted: true });
     expect(fw1.table.localFlags(slot) & SlotFlag.seenInKernel).toBe(0);
@@ -405,7 +405,7 @@ describe('A6 groups have selectors', () => {
     const nodes: (string | null)[] = [];
     for await (const page of admin.flows({}, 10)) nodes.push(...page.map(({ node }) => node));
     expect(nodes.sort()).toEqual(['fw1', 'fw2']);
-    fw1.replicator.groups[1]!.parts.readiness.fail('the disk is gone');
+    fw1.replicator.groups[1]!.dispatch({ kind: 'fail', reason: 'the disk is gone' });
     expect(admin.status()).toMatchObject({
       ready: false,
       notReadyReason: 'group red: the disk is gone',

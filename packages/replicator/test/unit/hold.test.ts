@@ -1,6 +1,6 @@
 import { FlowAttribute, type FlowRecord } from '@raftwall/flow-table';
 import { describe, expect, it } from 'vitest';
-import { Hold } from '../../src/apply/hold.ts';
+import { Hold } from '../../src/inject/hold.ts';
 import { applierDefaults } from '../../src/options.ts';
 import { established, flowOf } from '../support/flows.ts';
 

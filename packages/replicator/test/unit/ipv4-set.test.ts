@@ -1,6 +1,7 @@
+import { AddressFamily } from '@raftwall/netlink/constants';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { AddressFamily, prefixContains } from '../../src/flows/address.ts';
+import { prefixContains } from '../../src/flows/address.ts';
 import { Ipv4Set, ipv4Word } from '../../src/flows/ipv4-set.ts';
 
 /** Few values, at the edges of prefixes: so that they nest, touch and are hit. */

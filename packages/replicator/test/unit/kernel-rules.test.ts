@@ -1,7 +1,7 @@
 import { FlowAttribute, FlowRecord } from '@raftwall/flow-table';
 import { describe, expect, it } from 'vitest';
-import { CommandKind } from '../../src/command/command.ts';
 import { SlotFlag } from '../../src/flows/local-flag.ts';
+import { CommandKind } from '../../src/log/command.ts';
 import { KernelEventKind } from '../../src/ports.ts';
 import { activeCluster, type FakeCluster } from '../support/fake-cluster.ts';
 import { endOf, flowOf, Status } from '../support/flows.ts';
@@ -222,7 +222,7 @@ describe('K8 promotion', () => {
     fw2.setVrrp('MASTER');
     fw2.connected = true;
     await cluster.clock.advance(200);
-    expect(fw2.replicator.first.parts.activation.state).toBe('active');
+    expect(fw2.replicator.first.role.name).toBe('active');
     expect(fw2.kernel.count()).toBe(50);
   });
 
@@ -343,7 +343,7 @@ describe('readiness', () => {
     await fw2.start();
     await cluster.clock.advance(1_000);
     expect(fw2.trackFile).toBe(0);
-    expect(fw2.replicator.first.parts.readiness.ready).toBe(false);
+    expect(fw2.replicator.first.isReady).toBe(false);
     fw2.connected = true;
     fw2.catchUp();
     await cluster.clock.advance(5_000);

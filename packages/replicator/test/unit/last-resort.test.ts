@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { CommandKind } from '../../src/command/command.ts';
+import { CommandKind } from '../../src/log/command.ts';
 import type { FakeCluster } from '../support/fake-cluster.ts';
 import { flowOf } from '../support/flows.ts';
 import { clusterIn, files, strictAndActive } from '../support/modes.ts';
@@ -29,7 +29,7 @@ describe('V8 K9 strict: after a restart of all, when no active node can be heard
     expect(fw1.written).toEqual([]);
     for (const { table, replicator } of cluster.nodes) {
       expect(table.size).toBe(1);
-      expect(replicator.groups[0]!.parts.readiness.ready).toBe(true);
+      expect(replicator.groups[0]!.isReady).toBe(true);
     }
   });
 
@@ -47,7 +47,9 @@ describe('V8 K9 strict: after a restart of all, when no active node can be heard
 
   it('the next one may, if VRRP does not give them to the leader', async () => {
     const cluster = await restarted();
-    await cluster.clock.advance(7_000);
+    for (let waitedMs = 0; cluster.leader === 'fw1' && waitedMs < 7_000; waitedMs += 100) {
+      await cluster.clock.advance(100);
+    }
     expect(cluster.leader).toBe('fw2');
     expect(files(cluster)).toEqual([0, 1, 0]);
   });
@@ -157,8 +159,8 @@ describe('V8 K9 strict: after a restart of all, when no active node can be heard
     fw2.kill();
     await cluster.clock.advance(500);
     await fw2.start({ vrrpMode: 'strict' });
-    const readiness = cluster.nodes.map(({ replicator }) => replicator.first.parts.readiness);
-    expect(readiness.map(({ ready }) => ready)).toEqual([true, false, true]);
+    const groups = cluster.nodes.map(({ replicator }) => replicator.first);
+    expect(groups.map(({ isReady }) => isReady)).toEqual([true, false, true]);
     for (let waitedMs = 0; fw2.trackFile === 0 && waitedMs < 120_000; waitedMs += 100) {
       await cluster.clock.advance(100);
     }
@@ -174,7 +176,7 @@ describe('V8 K9 strict: after a restart of all, when no active node can be heard
     for (const id of ['fw2', 'fw3']) cluster.node(id).kernel.countMax = () => 5;
     for (let sport = 1; sport <= 10; sport += 1) fw1.kernel.born(flowOf({ sport }));
     await cluster.clock.advance(1_000);
-    expect(cluster.node('fw2').replicator.first.parts.readiness.ready).toBe(false);
+    expect(cluster.node('fw2').replicator.first.isReady).toBe(false);
     fw1.kill();
     fw1.connected = false;
     cluster.elect('fw2');
@@ -188,7 +190,7 @@ describe('V8 K9 strict: after a restart of all, when no active node can be heard
 
   it('not one that cannot carry traffic', async () => {
     const cluster = await restarted();
-    cluster.node('fw1').replicator.groups[0]!.parts.readiness.fail('test');
+    cluster.node('fw1').replicator.groups[0]!.dispatch({ kind: 'fail', reason: 'test' });
     await cluster.clock.advance(400);
     expect(files(cluster)).toEqual([0, 0, 0]);
     cluster.node('fw1').written.length = 0;

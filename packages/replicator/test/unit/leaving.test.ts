@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
-import { CommandKind } from '../../src/command/command.ts';
+import { CommandKind } from '../../src/log/command.ts';
 import { activeCluster, FakeCluster, type FakeNode } from '../support/fake-cluster.ts';
 import { flowOf } from '../support/flows.ts';
 
@@ -62,7 +62,7 @@ describe('V4 leaving', () => {
     fw2.mastering = true;
     await fw2.start();
     await cluster.clock.advance(1_000);
-    expect(fw2.replicator.first.parts.activation.state).toBe('promoting');
+    expect(fw2.replicator.first.role.name).toBe('promoting');
     const left = fw2.replicator.leave().then(() => fw2.replicator.stop());
     await cluster.clock.advance(300);
     endDump();
@@ -83,7 +83,7 @@ describe('V4 leaving', () => {
     const drained = fw1.replicator.drain();
     await cluster.clock.advance(500);
     fw1.setVrrp('BACKUP');
-    fw1.replicator.first.parts.activation.restart();
+    fw1.replicator.first.dispatch({ kind: 'sequence-lost' });
     fw2.setVrrp('MASTER');
     await cluster.clock.advance(3_000);
     await drained;
@@ -308,7 +308,7 @@ describe('V6 and holds', () => {
     fw1.kernel.log.length = 0;
     fw2.setVrrp('MASTER');
     await cluster.clock.advance(300);
-    expect(fw1.replicator.first.parts.activation.splitVip).toBe(true);
+    expect(fw1.replicator.first.role.name).toBe('fenced');
     expect(fw1.kernel.log).toEqual(['excuse 1']);
     expect([...fw1.kernel.entries.values()]).toMatchObject([{ timeoutSeconds: 100 }]);
     // Once is enough, however often VRRP changes its mind.

@@ -1,6 +1,6 @@
 import { FlowAttribute, FlowRecord } from '@raftwall/flow-table';
 import { describe, expect, it } from 'vitest';
-import { CommandKind } from '../../src/command/command.ts';
+import { CommandKind } from '../../src/log/command.ts';
 import { activeCluster, type FakeCluster, type FakeNode } from '../support/fake-cluster.ts';
 import { established, flowOf, Status } from '../support/flows.ts';
 
@@ -98,7 +98,7 @@ describe('K14 promotion', () => {
     // A packet comes before the dump: the kernel has set the timeout itself.
     fw2.kernel.get(flowOf(live))!.timeoutSeconds = 119;
     await cluster.clock.advance(3_000);
-    expect(fw2.replicator.first.parts.activation.state).toBe('active');
+    expect(fw2.replicator.first.role.name).toBe('active');
     expect(left(fw2, silent)).toBeLessThanOrEqual(45);
     expect(left(fw2, silent)).toBeGreaterThan(30);
     expect(left(fw2, live)).toBe(119);
@@ -166,7 +166,7 @@ describe('K14 promotion', () => {
     await cluster.clock.advance(9_000);
     expect(left(fw2, silent)).toBeGreaterThan(600);
     await cluster.clock.advance(2_000);
-    expect(fw2.replicator.first.parts.activation.state).not.toBe('active');
+    expect(fw2.replicator.first.role.name).not.toBe('active');
     expect(left(fw2, silent)).toBeLessThan(50);
     expect(left(fw2, tcp)).toBe(432_000);
   });

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { Admin } from '../../src/admin/admin.ts';
-import { CommandKind } from '../../src/command/command.ts';
+import { CommandKind } from '../../src/log/command.ts';
 import { activityDefaults } from '../../src/options.ts';
 import type { FakeCluster } from '../support/fake-cluster.ts';
 import { flowOf } from '../support/flows.ts';
@@ -95,7 +95,7 @@ describe('V8 strict: a leader that cannot carry traffic hands leadership on', ()
     cluster.node('fw1').setVrrp('UNKNOWN');
     await cluster.clock.advance(4_000);
     expect(cluster.leader).toBe('fw1');
-    await cluster.clock.advance(1_500);
+    await cluster.clock.advance(1_200);
     expect(cluster.leader).toBe('fw2');
   });
 
@@ -104,9 +104,9 @@ describe('V8 strict: a leader that cannot carry traffic hands leadership on', ()
     cluster.node('fw1').setVrrp('FAULT');
     await cluster.clock.advance(150);
     expect(cluster.leader).toBe('fw2');
-    await cluster.clock.advance(700);
+    await cluster.clock.advance(500);
     expect(cluster.leader).toBe('fw3');
-    await cluster.clock.advance(700);
+    await cluster.clock.advance(500);
     expect(cluster.leader).toBe('fw1');
     let moves = 0;
     for (let waitedMs = 0, before = cluster.leader; waitedMs < 60_000; waitedMs += 100) {
@@ -125,7 +125,7 @@ describe('V8 strict: a leader that cannot carry traffic hands leadership on', ()
   it('when it is not ready, but not to a member that is not ready either', async () => {
     const cluster = await strictCluster();
     const unready = (id: string) =>
-      cluster.node(id).replicator.groups[0]!.parts.readiness.fail('test');
+      cluster.node(id).replicator.groups[0]!.dispatch({ kind: 'fail', reason: 'test' });
     unready('fw2');
     await cluster.clock.advance(200);
     unready('fw1');
@@ -174,7 +174,7 @@ describe('V9 lead is calm', () => {
     const fw1 = cluster.node('fw1');
     fw1.setVrrp('MASTER');
     await cluster.clock.advance(1_000);
-    fw1.replicator.groups[0]!.parts.readiness.fail('test');
+    fw1.replicator.groups[0]!.dispatch({ kind: 'fail', reason: 'test' });
     await cluster.clock.advance(300);
     cluster.elect('fw3');
     await cluster.clock.advance(10_000);

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { Admin } from '../../src/admin/admin.ts';
-import type { NodeEvent } from '../../src/admin/admin-port.ts';
+import type { NodeEvent } from '../../src/views/admin-port.ts';
 import { FakeCluster, type FakeNode } from '../support/fake-cluster.ts';
 
 /** What people are told by the API of a member. */
@@ -55,13 +55,13 @@ describe('events of a member', () => {
     const cluster = await threeFirewalls();
     const fw1 = cluster.node('fw1');
     cluster.learners.set('fw4', 0);
-    await cluster.clock.advance(200);
+    fw1.changed();
     const withLearner = fw1.status();
     const members = withLearner.members.map((it) => ({ ...it, role: 'follower' as const }));
     fw1.status = () => ({ ...withLearner, members });
-    await cluster.clock.advance(200);
+    fw1.changed();
     fw1.status = () => ({ ...withLearner, members: members.slice(1) });
-    await cluster.clock.advance(200);
+    fw1.changed();
     expect(told(fw1, 'members')).toEqual([
       'members: fw4 was added',
       'members: fw4 has a vote',

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { CommandKind } from '../../src/command/command.ts';
+import { CommandKind } from '../../src/log/command.ts';
 import { captureDefaults, type DomainOptions, type GroupOptions } from '../../src/options.ts';
 import { activeCluster, FakeCluster, type FakeNode } from '../support/fake-cluster.ts';
 import { flowOf } from '../support/flows.ts';

@@ -3,8 +3,7 @@ import { readinessDefaults } from '../../src/options.ts';
 import { activeCluster, type FakeNode } from '../support/fake-cluster.ts';
 import { flowOf } from '../support/flows.ts';
 
-const reasonOf = (node: FakeNode): string | null =>
-  node.replicator.groups[0]!.parts.readiness.reason;
+const reasonOf = (node: FakeNode): string | null => node.replicator.groups[0]!.notReadyReason;
 
 /** The log is so far ahead of the kernel. */
 function leadBy(node: FakeNode, entries: number): void {
@@ -63,7 +62,7 @@ describe('V2 ready is sticky', () => {
     fw2.setVrrp('MASTER');
     await cluster.clock.advance(200);
     expect([fw1.trackFile, fw2.trackFile, fw3.trackFile]).toEqual([1, 1, 0]);
-    expect(reasonOf(fw3)).toMatch(/kernel is level with index \d+ of \d+/);
+    expect(reasonOf(fw3)).toMatch(/kernel has caught up to index \d+ of \d+/);
     fw3.kernel.resume();
     await cluster.clock.advance(300);
     expect(fw3.trackFile).toBe(1);
@@ -74,7 +73,7 @@ describe('V2 ready is sticky', () => {
     const fw2 = cluster.node('fw2');
     await fw2.replicator.drain();
     expect(fw2.trackFile).toBe(0);
-    expect(reasonOf(fw2)).toMatch(/drained by a person/);
+    expect(reasonOf(fw2)).toMatch(/drained by an operator/);
     await cluster.clock.advance(1_000);
     expect(fw2.trackFile).toBe(0);
     expect(cluster.node('fw1').state.member('fw2')?.ready).toBe(false);
@@ -89,7 +88,7 @@ describe('V2 ready is sticky', () => {
     fw3.connected = false;
     await cluster.clock.advance(60_000);
     const late = fw3.warnings.filter((it) => JSON.stringify(it).includes('not ready in time'));
-    expect(late).toMatchObject([{ reason: expect.stringMatching(/no leader confirmed/) }]);
+    expect(late).toMatchObject([{ reason: expect.stringMatching(/waiting for a quorum/) }]);
   });
 });
 

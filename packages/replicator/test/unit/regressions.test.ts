@@ -1,8 +1,8 @@
 import { FlowTable } from '@raftwall/flow-table';
 import { describe, expect, it } from 'vitest';
-import { CommandKind } from '../../src/command/command.ts';
+import { ClusterState } from '../../src/log/cluster-state.ts';
+import { CommandKind } from '../../src/log/command.ts';
 import { activityDefaults, applierDefaults } from '../../src/options.ts';
-import { ClusterState } from '../../src/state/cluster-state.ts';
 import { activeCluster, type FakeCluster, type FakeNode } from '../support/fake-cluster.ts';
 import { flowOf } from '../support/flows.ts';
 
@@ -76,7 +76,7 @@ describe('activation', () => {
     };
     await fw2.start();
     await cluster.clock.advance(10_000);
-    expect(fw2.replicator.first.parts.activation.state).toBe('active');
+    expect(fw2.replicator.first.role.name).toBe('active');
   });
 
   it('K8: a create that is still in flight when capture starts anew does not raise a flow that has ended', async () => {
@@ -93,7 +93,7 @@ describe('activation', () => {
     fw1.propose = propose;
     // The epoch is lost for a moment (an overrun of the outbox does the same), and the flow ends meanwhile.
     cluster.drops = (command) => command.kind === CommandKind.activate;
-    fw1.replicator.first.parts.activation.restart();
+    fw1.replicator.first.dispatch({ kind: 'sequence-lost' });
     await cluster.clock.advance(10);
     fw1.kernel.died(flowOf({ sport: 1 }));
     held!();
@@ -183,7 +183,7 @@ describe('K10 cleaning', () => {
     fw1.kill();
     await fw1.start();
     await cluster.clock.advance(60_000);
-    expect(fw1.replicator.first.parts.activation.state).toBe('active');
+    expect(fw1.replicator.first.role.name).toBe('active');
     cluster.drops = (command) => command.kind === CommandKind.batch;
     fw1.kernel.born(flowOf({ sport: 9 }));
     await cluster.clock.advance(50);

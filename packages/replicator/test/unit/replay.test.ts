@@ -78,7 +78,7 @@ describe('a node that carries the traffic as soon as it starts, and reads what i
       await cluster.clock.advance(1_000);
       await startNode(fw2);
       await cluster.clock.advance(1_000);
-      expect(fw2.replicator.first.parts.activation.state).toBe('refused');
+      expect(fw2.replicator.first.role.name).toBe('fenced');
       expect(fw2.kernel.count()).toBe(5);
     },
   );
@@ -105,11 +105,11 @@ describe('a node that carries the traffic as soon as it starts, and reads what i
 });
 
 async function promotionOf(cluster: FakeCluster, node: FakeNode): Promise<void> {
-  const { activation } = node.replicator.first.parts;
-  for (let tries = 0; tries < 100 && activation.state !== 'promoting'; tries += 1) {
+  const group = node.replicator.first;
+  for (let tries = 0; tries < 100 && group.role.name !== 'promoting'; tries += 1) {
     await cluster.clock.advance(50);
   }
-  expect(activation.state).toBe('promoting');
+  expect(group.role.name).toBe('promoting');
   await cluster.clock.advance(50);
 }
 
@@ -153,7 +153,7 @@ describe('a rebooted standby that gets a sign of MASTER while kernel and table a
     await cluster.clock.advance(100);
     endDump();
     await cluster.clock.advance(5_000);
-    expect(fw2.replicator.first.parts.activation.state).toBe('refused');
+    expect(fw2.replicator.first.role.name).toBe('fenced');
     expect(fw2.kernel.count()).toBe(5);
   });
 });

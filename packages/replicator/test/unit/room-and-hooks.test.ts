@@ -5,7 +5,7 @@ import { activeCluster, type FakeNode } from '../support/fake-cluster.ts';
 import { established, flowOf, Status } from '../support/flows.ts';
 
 const replied = Status.confirmed | Status.seenReply;
-const reasonOf = (node: FakeNode): string | null => node.replicator.first.parts.readiness.reason;
+const reasonOf = (node: FakeNode): string | null => node.replicator.first.notReadyReason;
 
 describe('K15 room', () => {
   it('K15 room and hooks: flows are created up to 90 % of the limit, ASSURED ones up to 97 %', async () => {
@@ -98,7 +98,7 @@ describe('K15 room', () => {
     cluster.elect('fw3');
     fw2.setVrrp('MASTER');
     await cluster.clock.advance(5_000);
-    fw2.replicator.first.parts.activation.restart();
+    fw2.replicator.first.dispatch({ kind: 'sequence-lost' });
     await cluster.clock.advance(60_000);
     expect(fw2.state.group('default').epoch).toBe(3);
     expect(fw3.table.size).toBe(20);

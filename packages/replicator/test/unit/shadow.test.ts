@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { Admin } from '../../src/admin/admin.ts';
-import type { VerifyReport } from '../../src/admin/admin-port.ts';
 import { applierDefaults, captureDefaults } from '../../src/options.ts';
+import type { VerifyReport } from '../../src/views/admin-port.ts';
 import { expected, session } from '../support/expectations.ts';
 import { activeCluster, type FakeCluster } from '../support/fake-cluster.ts';
 import { flowOf } from '../support/flows.ts';
@@ -35,8 +35,7 @@ async function verify(cluster: FakeCluster): Promise<VerifyReport> {
   return report!;
 }
 
-const readinessOf = (cluster: FakeCluster, id: string) =>
-  cluster.node(id).replicator.first.parts.readiness;
+const groupOf = (cluster: FakeCluster, id: string) => cluster.node(id).replicator.first;
 
 describe('K10 a node that does not write its kernel (kernel.apply: false)', () => {
   it('as a standby follows the table, leaves its kernel alone and is not ready, with the reason', async () => {
@@ -56,10 +55,10 @@ describe('K10 a node that does not write its kernel (kernel.apply: false)', () =
     expect(log).toEqual([]);
     expect(fw2!.counters.reconcileRepairs).toBe(0);
     expect(fw2!.kernel.count()).toBe(1);
-    expect(readinessOf(cluster, 'fw2').ready).toBe(false);
-    expect(readinessOf(cluster, 'fw2').reason).toMatch(/^kernel\.apply is false/);
+    expect(groupOf(cluster, 'fw2').isReady).toBe(false);
+    expect(groupOf(cluster, 'fw2').notReadyReason).toMatch(/^kernel\.apply is false/);
     expect(fw2!.trackFile).toBe(0);
-    expect(readinessOf(cluster, 'fw3').ready).toBe(true);
+    expect(groupOf(cluster, 'fw3').isReady).toBe(true);
   });
 
   it('tells verify what its kernel, filled by somebody else, has otherwise than the table', async () => {
@@ -92,7 +91,7 @@ describe('K10 a node that does not write its kernel (kernel.apply: false)', () =
     expect(fw2.replicator.first.isActive).toBe(true);
     expect(cluster.node('fw3').table.find(flowOf({ sport: 2, protocol: 17 }))).not.toBe(-1);
     for (const { kernel } of cluster.nodes) expect(kernel.log).toEqual([]);
-    expect(readinessOf(cluster, 'fw2').reason).toMatch(/^kernel\.apply is false/);
+    expect(groupOf(cluster, 'fw2').notReadyReason).toMatch(/^kernel\.apply is false/);
   });
 
   it('does not bring back what another program deleted, whatever foreignDeletes says (rule K16)', async () => {

@@ -1,7 +1,7 @@
 import { EntryType, encodeConfig, initialConfig } from 'raft-ts';
 import { describe, expect, it } from 'vitest';
-import { CommandKind } from '../../src/command/command.ts';
-import { ClusterState } from '../../src/state/cluster-state.ts';
+import { ClusterState } from '../../src/log/cluster-state.ts';
+import { CommandKind } from '../../src/log/command.ts';
 import { activeCluster, type FakeCluster, type FakeNode } from '../support/fake-cluster.ts';
 import { flowOf } from '../support/flows.ts';
 
@@ -34,11 +34,11 @@ describe('T5 snapshot', () => {
 
     await fw2.restoreFrom(fw1);
     // Nothing of what it knew of its kernel counts: it is not ready before that is level again.
-    expect(fw2.replicator.first.parts.readiness.ready).toBe(false);
+    expect(fw2.replicator.first.isReady).toBe(false);
     expect(fw2.replicator.first.applier.mode).toBe('blocked');
     expect(fw2.table.size).toBe(15);
     await cluster.clock.advance(5_000);
-    expect(fw2.replicator.first.parts.readiness.ready).toBe(true);
+    expect(fw2.replicator.first.isReady).toBe(true);
     expect(has(fw2, 5, 20)).toEqual(all(15, { table: true, kernel: true }));
     await cluster.clock.advance(60_000);
     expect(has(fw2, 0, 5)).toEqual(all(5, { table: false, kernel: false }));
@@ -127,7 +127,7 @@ describe('T5 snapshot', () => {
     const { epoch } = fw1.state.group('default');
     await fw1.restoreFrom(fw2);
     await cluster.clock.advance(2_000);
-    expect(fw1.replicator.first.parts.activation.state).toBe('active');
+    expect(fw1.replicator.first.role.name).toBe('active');
     expect(fw1.state.group('default').epoch).toBeGreaterThan(epoch);
     await bear(cluster, fw1, 10, 15);
     for (const flow of flows(0, 3)) fw1.kernel.died(flow);
@@ -147,21 +147,17 @@ describe('T5 snapshot', () => {
     await cluster.clock.advance(2_000);
     fw2.setVrrp('MASTER');
     await cluster.clock.advance(2_000);
-    expect(fw2.replicator.first.parts.activation.state).toBe('active');
+    expect(fw2.replicator.first.role.name).toBe('active');
 
     await fw1.restoreFrom(fw2);
     await cluster.clock.advance(1_000);
-    const { activation, capture } = fw1.replicator.first.parts;
-    expect([activation.state, activation.splitVip, capture.running]).toEqual([
-      'refused',
-      true,
-      false,
-    ]);
+    const group = fw1.replicator.first;
+    expect([group.role.name, group.parts.capture.running]).toEqual(['fenced', false]);
     // Rule K10: the kernel of a MASTER is not cleaned, whoever holds the epoch.
     expect(has(fw1, 0, 5)).toEqual(all(5, { table: true, kernel: true }));
     fw2.setVrrp('BACKUP');
     await cluster.clock.advance(2_000);
-    expect(activation.state).toBe('active');
+    expect(group.role.name).toBe('active');
   });
 
   it('T5 A4: an activation that was decided in the part of the log that was skipped is taken up', async () => {
@@ -174,11 +170,11 @@ describe('T5 snapshot', () => {
     fw2.deaf = true;
     fw2.setVrrp('MASTER');
     await cluster.clock.advance(100);
-    expect(fw2.replicator.first.parts.activation.state).toBe('activating');
+    expect(fw2.replicator.first.role.name).toBe('claiming');
     expect(fw1.state.group('default').node).toBe('fw2');
     fw2.deaf = false;
     await fw2.restoreFrom(fw1);
     await cluster.clock.advance(2_000);
-    expect(fw2.replicator.first.parts.activation.state).toBe('active');
+    expect(fw2.replicator.first.role.name).toBe('active');
   });
 });

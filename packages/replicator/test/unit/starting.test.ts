@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { activityDefaults, reconcilerDefaults } from '../../src/options.ts';
+import { reconcilerDefaults } from '../../src/options.ts';
 import { activeCluster } from '../support/fake-cluster.ts';
 import { flowOf } from '../support/flows.ts';
 
@@ -11,14 +11,14 @@ it.each([
   async (_, isDrained) => {
     const cluster = await activeCluster();
     const fw2 = cluster.node('fw2');
-    fw2.replicator.first.setDrained(isDrained);
+    if (isDrained) fw2.replicator.first.dispatch({ kind: 'drain' });
     await cluster.clock.advance(1_000);
     cluster.node('fw1').kernel.born(flowOf({ sport: 1 }));
     await cluster.clock.advance(10);
     fw2.kill();
     await fw2.start();
-    await cluster.clock.advance(activityDefaults.aliveIntervalMs / 4);
-    expect(fw2.replicator.first.parts.readiness.reason).toBeNull();
+    await cluster.clock.advance(500);
+    expect(fw2.replicator.first.notReadyReason).toBeNull();
   },
 );
 

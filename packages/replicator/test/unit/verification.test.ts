@@ -1,8 +1,8 @@
 import { FlowAttribute, type FlowFields, OperationWriter } from '@raftwall/flow-table';
 import { describe, expect, it } from 'vitest';
 import { Admin } from '../../src/admin/admin.ts';
-import type { VerifyReport } from '../../src/admin/admin-port.ts';
-import { CommandKind } from '../../src/command/command.ts';
+import { CommandKind } from '../../src/log/command.ts';
+import type { VerifyReport } from '../../src/views/admin-port.ts';
 import { activeCluster, type FakeCluster } from '../support/fake-cluster.ts';
 import { flowOf } from '../support/flows.ts';
 import { settle } from '../support/manual-clock.ts';

@@ -1,0 +1,67 @@
+import type { NodeContext } from '../dependencies.ts';
+import type { FirewallAddresses } from '../flows/address-roles.ts';
+import { CommandKind, encodeCommand } from '../log/command.ts';
+import { ownFeatureLevel } from '../log/feature-level.ts';
+
+export interface AnnouncerOptions {
+  readonly node: string;
+  readonly kernelIncarnation: string;
+}
+
+/** The changing part of what a node announces. */
+export interface Announcement extends Required<FirewallAddresses> {
+  readonly ready: boolean;
+  /** Its kernel has all flows of the table. */
+  readonly isInSync: boolean;
+}
+
+/** Commits what the other members must know of this node, whenever the log has something else. */
+export class Announcer {
+  readonly #options: AnnouncerOptions;
+  readonly #context: NodeContext;
+  readonly #current: () => Announcement;
+  /** An announcement is wanted even if nothing has changed. */
+  #isAsked = false;
+
+  constructor(options: AnnouncerOptions, context: NodeContext, current: () => Announcement) {
+    this.#options = options;
+    this.#context = context;
+    this.#current = current;
+  }
+
+  /** Answers a liveness probe, or makes the active nodes send a heartbeat. */
+  repeat(): void {
+    this.#isAsked = true;
+    this.#context.wake();
+  }
+
+  /** Call it only with a quorum. */
+  check(): void {
+    const { state, consensus, tasks } = this.#context;
+    const { node, kernelIncarnation } = this.#options;
+    const known = state.member(node);
+    const own = this.#current();
+    const isNew =
+      known?.kernelIncarnation !== kernelIncarnation ||
+      known.ready !== own.ready ||
+      known.featureLevel !== ownFeatureLevel ||
+      known.addresses.join() !== own.addresses.join() ||
+      known.floating.join() !== own.floating.join();
+    if (isNew || this.#isAsked) tasks.run('member', () => this.#announce(own));
+    else if (!known.level && own.isInSync) {
+      const command = encodeCommand({ kind: CommandKind.level, node, kernelIncarnation });
+      tasks.run('level', () => consensus.propose(command));
+    }
+  }
+
+  async #announce({ addresses, floating, ready }: Announcement): Promise<void> {
+    const fields = { ...this.#options, addresses, floating, ready, featureLevel: ownFeatureLevel };
+    this.#isAsked = false;
+    try {
+      await this.#context.consensus.propose(encodeCommand({ kind: CommandKind.member, ...fields }));
+    } catch (error) {
+      this.#isAsked = true;
+      throw error;
+    }
+  }
+}

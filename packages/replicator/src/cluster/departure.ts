@@ -1,0 +1,211 @@
+import type { NodeContext } from '../dependencies.ts';
+import { RefusalError } from '../errors.ts';
+import type { ActivityOptions } from '../options.ts';
+import { heirs } from '../role/heirs.ts';
+import type { ModePolicy } from '../role/modes/policy.ts';
+import { pause, until } from '../until.ts';
+import type { MovingGroup, Preparation } from './preparation.ts';
+
+export interface DepartureOptions extends ActivityOptions {
+  readonly node: string;
+}
+
+export interface DepartureDependencies extends NodeContext {
+  readonly policy: ModePolicy;
+  readonly groups: readonly MovingGroup[];
+  readonly preparation: Pick<Preparation, 'run'>;
+  /** Has the kernel's events delivered without delay. */
+  readonly hurry: () => void;
+}
+
+const pollMs = 20;
+/** Standbys announce within this time after a gap that they are ready again. */
+const announceMs = 2_000;
+
+/** The order in which a node hands its traffic over, for a shutdown or a drain. */
+export class Departure {
+  readonly #options: DepartureOptions;
+  readonly #dependencies: DepartureDependencies;
+  #undrains = 0;
+
+  constructor(options: DepartureOptions, dependencies: DepartureDependencies) {
+    this.#options = options;
+    this.#dependencies = dependencies;
+  }
+
+  /** Waits only while another node could take over. */
+  async leave(): Promise<void> {
+    const { groups, consensus } = this.#dependencies;
+    const { leaveMs, settleMs } = this.#options;
+    this.#begin();
+    if (consensus.isGuest) return this.#leaveWithoutStorage();
+    await this.#until(() => !this.#isSuccessorComing, leaveMs);
+    await this.#moveLeaseFirst(await this.#prepareSuccessors());
+    this.#dispatch('yield');
+    // A node that is about to become active waits too: no other node knows its new flows.
+    const writes = (group: MovingGroup): boolean => group.isActive || isPromotionDue(group);
+    const isAwaited = (): boolean => this.#hasSuccessor() || this.#isSuccessorComing;
+    await this.#until(() => !groups.some(writes) || !isAwaited(), leaveMs);
+    this.#dispatch('resign');
+    await this.#until(() => !groups.some(({ isActive }) => isActive), settleMs);
+    await this.#handLeadershipOver();
+  }
+
+  /**
+   * Resolves when other nodes carry the traffic. This one takes none until `undrain` or a restart.
+   *
+   * @throws {RefusalError} If no node could take over, or none did. Then nothing has changed.
+   */
+  async drain(): Promise<void> {
+    const { groups, consensus } = this.#dependencies;
+    const { leaveMs } = this.#options;
+    const undrains = this.#undrains;
+    if (this.#isSuccessorComing) await this.#until(() => !this.#isSuccessorComing, leaveMs);
+    const active = (): MovingGroup | undefined => groups.find(({ isActive }) => isActive);
+    if (active() !== undefined && !(consensus.status().quorum && this.#hasSuccessor())) {
+      throw new RefusalError('not-ready', 'no other member in contact is ready to take over');
+    }
+    this.#begin();
+    await this.#moveLeaseFirst(await this.#prepareSuccessors());
+    if (undrains !== this.#undrains) {
+      throw new RefusalError('transfer-failed', 'the drain was taken back before it began');
+    }
+    this.#dispatch('drain');
+    if (!(await this.#until(() => active() === undefined, leaveMs))) {
+      const message = `no other node has taken over ${active()?.name} in time`;
+      this.undrain();
+      throw new RefusalError('transfer-failed', message);
+    }
+    await this.#handLeadershipOver();
+    this.#dispatch('drained');
+  }
+
+  undrain(): void {
+    this.#undrains += 1;
+    this.#dispatch('undrain');
+  }
+
+  #begin(): void {
+    this.#dispatch('depart');
+    this.#dependencies.hurry();
+  }
+
+  #dispatch(kind: 'depart' | 'drain' | 'drained' | 'undrain' | 'yield' | 'resign'): void {
+    for (const group of this.#dependencies.groups) group.dispatch({ kind });
+  }
+
+  #until(condition: () => boolean, timeoutMs: number): Promise<boolean> {
+    return until(this.#dependencies.clock, condition, { timeoutMs });
+  }
+
+  /** No standby is ready while this node's kernel is being written to the log, but one will be soon. */
+  get #isSuccessorComing(): boolean {
+    const { consensus, clock, groups } = this.#dependencies;
+    const hasGap = (group: MovingGroup): boolean => {
+      const isRecent = clock.nowMs() - group.state.gapClosedAtMs < announceMs;
+      return group.isActive && (group.gap !== 0 || isRecent || isPromotionDue(group));
+    };
+    if (!consensus.status().quorum || !groups.some(hasGap)) return false;
+    return this.#others('level').length > 0 && !this.#hasSuccessor();
+  }
+
+  /**
+   * VRRP may choose any ready node, so all of them prepare and none steps back.
+   *
+   * @returns whether one is prepared for each group that is active here
+   */
+  async #prepareSuccessors(): Promise<boolean> {
+    const { groups, logger } = this.#dependencies;
+    if (!this.#hasSuccessor()) return false;
+    for (const { name, isActive } of groups) {
+      if (!isActive || (await this.#prepare(name))) continue;
+      logger.warn({ group: name }, 'no other member could prepare to take over in time');
+      return false;
+    }
+    return true;
+  }
+
+  /** The request may be lost with a leader. */
+  async #prepare(group: string): Promise<boolean> {
+    const { preparation, clock } = this.#dependencies;
+    const deadlineMs = clock.nowMs() + this.#options.prepareMs;
+    while (this.#hasSuccessor() && clock.nowMs() < deadlineMs) {
+      const prepared = await preparation.run(group, this.#others('ready')).catch(() => null);
+      if (prepared !== null) return prepared.length > 0;
+      await pause(clock, this.#options.retryMs);
+    }
+    return false;
+  }
+
+  /** Where only the leader may have the VIPs, the next leader must be eligible before this one is not. */
+  async #moveLeaseFirst(isPrepared: boolean): Promise<void> {
+    const { policy, groups, clock, consensus } = this.#dependencies;
+    const { settleMs, leaveMs, handoverGraceMs } = this.#options;
+    if (!policy.needsLease) return;
+    // The next leader activates within milliseconds, and later batches are refused.
+    if (isPrepared) await this.#untilTwice(() => groups.every(isSettled), settleMs);
+    // One transfer may fail on a busy machine.
+    for (const deadlineMs = clock.nowMs() + leaveMs; ; await pause(clock, pollMs)) {
+      await this.#handLeadershipOver();
+      const isDone = consensus.status().role !== 'leader' || !this.#hasSuccessor();
+      if (isDone || clock.nowMs() >= deadlineMs) break;
+    }
+    await pause(clock, handoverGraceMs);
+  }
+
+  /** To the best candidate that takes it, so that no election is needed. */
+  async #handLeadershipOver(): Promise<void> {
+    const { consensus, state, logger } = this.#dependencies;
+    const all = heirs(consensus.status(), state, this.#options.node);
+    const ready = all.filter((id) => state.member(id)?.ready);
+    for (const to of ready.length > 0 ? ready : all) {
+      if (consensus.status().role !== 'leader') return;
+      await consensus
+        .transferLeadership(to)
+        .catch((err) => logger.warn({ err, to }, 'leadership could not be handed over'));
+    }
+  }
+
+  /** Two polls in a row, because the first may precede events that wait in the kernel's socket. */
+  async #untilTwice(condition: () => boolean, timeoutMs: number): Promise<void> {
+    const { clock } = this.#dependencies;
+    const deadlineMs = clock.nowMs() + timeoutMs;
+    for (let polls = 0; polls < 2 && clock.nowMs() < deadlineMs; ) {
+      await pause(clock, pollMs);
+      polls = condition() ? polls + 1 : 0;
+    }
+  }
+
+  /** This node applies nothing, so it never sees the next activation. It waits until VRRP has moved and the leader has its batches. */
+  async #leaveWithoutStorage(): Promise<void> {
+    if (this.#others('ready').length === 0) return;
+    const carries = (group: MovingGroup): boolean =>
+      group.isActive && (group.activity.state === 'MASTER' || !isSettled(group));
+    await this.#untilTwice(() => !this.#dependencies.groups.some(carries), this.#options.leaveMs);
+  }
+
+  /** A missing leader does not count against it: there is none whenever leadership moves. */
+  #hasSuccessor(): boolean {
+    const { quorum, members } = this.#dependencies.consensus.status();
+    const voters = members.filter(({ role }) => role !== 'learner');
+    const canElect = 2 * voters.filter(({ reachable }) => reachable).length > voters.length;
+    return (quorum || canElect) && this.#others('ready').length > 0;
+  }
+
+  /** The reachable members that VRRP could choose, and that are ready, or have been in sync. */
+  #others(quality: 'ready' | 'level'): readonly string[] {
+    const { consensus, state, policy } = this.#dependencies;
+    if (!policy.movesVips) return [];
+    const { members } = consensus.status();
+    const ids = members.flatMap(({ id, reachable }) => (reachable ? id : []));
+    return ids.filter((id) => id !== this.#options.node && state.member(id)?.[quality]);
+  }
+}
+
+function isPromotionDue({ state: { role } }: MovingGroup): boolean {
+  return role.name === 'claiming' || role.name === 'promoting';
+}
+
+function isSettled({ parts }: MovingGroup): boolean {
+  return parts.capture.oldestUncommittedMs === 0;
+}

@@ -1,0 +1,50 @@
+import type { NodeContext } from '../dependencies.ts';
+import { CommandKind, encodeCommand } from '../log/command.ts';
+import { ownFeatureLevel } from '../log/feature-level.ts';
+import type { ConsensusStatus } from '../ports.ts';
+
+/** What members say at their start has come through by then. */
+const askAfterMs = 2_000;
+
+/**
+ * The leader raises the cluster's feature level when every member of the configuration has said that it knows it (ADR 5). A member that ran an
+ * older program has not kept what others said of their levels: they are asked once by a new leader.
+ */
+export class FeatureAgreement {
+  readonly #options: { readonly node: string };
+  readonly #dependencies: NodeContext;
+  /** The term that this node leads, and since when. */
+  #reign: { readonly term: number; readonly sinceMs: number; hasAsked: boolean } | null = null;
+
+  constructor(options: { readonly node: string }, dependencies: NodeContext) {
+    this.#options = options;
+    this.#dependencies = dependencies;
+  }
+
+  check({ role, quorum, term, members }: ConsensusStatus): void {
+    const { consensus, state, clock, tasks } = this.#dependencies;
+    if (state.featureLevel >= ownFeatureLevel) return;
+    if (role !== 'leader' || !quorum) {
+      this.#reign = null;
+      return;
+    }
+    if (this.#reign?.term !== term) {
+      this.#reign = { term, sinceMs: clock.nowMs(), hasAsked: false };
+    }
+    const levels = members.map(({ id }) => state.member(id)?.featureLevel ?? 0);
+    const level = Math.min(ownFeatureLevel, ...levels);
+    if (level > state.featureLevel) tasks.run('feature', () => this.#raise(level));
+    else if (!this.#reign.hasAsked && clock.nowMs() - this.#reign.sinceMs >= askAfterMs) {
+      this.#reign.hasAsked = true;
+      const { node } = this.#options;
+      const command = encodeCommand({ kind: CommandKind.rollCall, node });
+      tasks.run('roll-call', () => consensus.propose(command));
+    }
+  }
+
+  async #raise(level: number): Promise<void> {
+    const { consensus, logger } = this.#dependencies;
+    logger.info({ featureLevel: level }, 'every member knows this feature level: it is raised');
+    await consensus.propose(encodeCommand({ kind: CommandKind.feature, level }));
+  }
+}

@@ -1,0 +1,123 @@
+import type { FlowFields } from '@raftwall/flow-table';
+import { ForeignDeletes } from './capture/foreign-deletes.ts';
+import { serveExplain } from './checks/explain-answers.ts';
+import { HooksWatch } from './checks/hooks-watch.ts';
+import { OwnAddresses } from './cluster/own-addresses.ts';
+import { EventDispatch } from './event-dispatch.ts';
+import { addressRoles } from './flows/address-roles.ts';
+import { TrafficGroup } from './group.ts';
+import type { FirewallContext } from './group-parts.ts';
+import type { ReplicatorOptions } from './options.ts';
+import { Turns } from './resync/turns.ts';
+import { isCapturing } from './role/state.ts';
+
+type OwnParts = 'rounds' | 'hooksWatch' | 'foreignDeletes';
+
+/** The part of a node that a witness lacks: the kernel, its addresses, and the traffic groups. */
+export class Firewall {
+  readonly options: ReplicatorOptions;
+  readonly context: FirewallContext;
+  /** In the order of the configuration. */
+  readonly groups: readonly TrafficGroup[];
+  readonly ownAddresses: OwnAddresses;
+  #addresses: ReadonlySet<string>;
+  /** What the address roles were last made from, apart from the other members' announcements. */
+  #rolesMadeFrom: readonly unknown[] = [];
+
+  constructor(options: ReplicatorOptions, shared: Omit<FirewallContext, OwnParts>) {
+    const context = {
+      ...shared,
+      rounds: new Turns(),
+      hooksWatch: new HooksWatch(options.hooks, shared),
+      foreignDeletes: new ForeignDeletes(shared),
+    };
+    const groups = options.groups.map((group) => new TrafficGroup(group, options, context));
+    this.options = options;
+    this.context = context;
+    this.groups = groups;
+    this.#addresses = new Set(shared.addresses.current());
+    this.ownAddresses = new OwnAddresses(
+      { node: options.node, virtualAddresses: options.domain.virtualAddresses },
+      { ...shared, isMastering: () => groups.some(({ activity }) => activity.mastering) },
+    );
+    const active = (): TrafficGroup[] => groups.filter(({ role }) => isCapturing(role));
+    serveExplain({ ...shared, activeGroups: () => active().map(({ parts }) => parts.census) });
+  }
+
+  /** It could take over every group that has an active node, or that it is in sync with. */
+  get isReady(): boolean {
+    const isUnserved = ({ name, applier }: TrafficGroup): boolean =>
+      applier.mode === 'blocked' && this.context.state.group(name).released;
+    const { groups } = this;
+    return groups.some((it) => it.isReady) && groups.every((it) => it.isReady || isUnserved(it));
+  }
+
+  async start(): Promise<void> {
+    const { addresses, kernel } = this.context;
+    this.#onAddresses();
+    addresses.onChange(() => this.#onAddresses());
+    await kernel.listen(new EventDispatch({ ...this.context, groups: this.groups }));
+    for (const group of this.groups) group.start();
+  }
+
+  stop(): void {
+    for (const group of this.groups) group.stop();
+    this.context.foreignDeletes.stop();
+  }
+
+  check(): void {
+    this.#checkAddresses();
+    for (const group of this.groups) group.dispatch({ kind: 'poll' });
+    this.context.hooksWatch.check();
+  }
+
+  /** The members or their addresses may have changed. */
+  onMembers(): void {
+    this.#rolesMadeFrom = [];
+    this.#checkAddresses();
+  }
+
+  groupOfRow(slot: number): TrafficGroup | undefined {
+    return this.groups[this.context.selectors.indexOfRow(this.context.table, slot)];
+  }
+
+  groupOfFlow(flow: FlowFields): TrafficGroup | undefined {
+    return this.groups[this.context.selectors.indexOf(flow)];
+  }
+
+  #onAddresses(): void {
+    const { addresses, kernel, wake } = this.context;
+    const before = this.#addresses;
+    this.#addresses = new Set(addresses.current());
+    const lost = [...before].filter((address) => !this.#addresses.has(address));
+    // The traffic may move. Its last events must be in the log before the next activation.
+    if (lost.length > 0) kernel.hurry();
+    // The kernel destroys masqueraded flows with their address. An address of no group concerns all groups.
+    const isVip = (address: string): boolean =>
+      this.groups.some(({ virtualAddresses }) => virtualAddresses.has(address));
+    for (const { virtualAddresses, parts } of this.groups) {
+      if (lost.some((it) => virtualAddresses.has(it) || !isVip(it))) parts.capture.onAddressLost();
+    }
+    this.ownAddresses.check();
+    this.#checkAddresses();
+    wake();
+  }
+
+  #checkAddresses(): void {
+    const { clock, state } = this.context;
+    if (this.ownAddresses.isSettling) this.ownAddresses.check();
+    const own = this.ownAddresses.current;
+    // By then keepalived has added every VIP.
+    const activeBeforeMs = clock.nowMs() - this.options.activity.handoverMs;
+    const hasTakenOver = this.groups.map(
+      ({ role }) => isCapturing(role) && role.sinceMs <= activeBeforeMs,
+    );
+    const inputs = [own, ...hasTakenOver];
+    if (inputs.every((input, at) => input === this.#rolesMadeFrom[at])) return;
+    this.#rolesMadeFrom = inputs;
+    const others = state.members().filter(({ id }) => id !== this.options.node);
+    for (const [at, group] of this.groups.entries()) {
+      group.setAddressRoles(addressRoles(own, others, hasTakenOver[at]!));
+    }
+  }
+}

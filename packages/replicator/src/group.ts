@@ -1,0 +1,356 @@
+import { Heartbeat } from './capture/heartbeat.ts';
+import { settle } from './capture/settle.ts';
+import { Census } from './checks/census.ts';
+import { TrackFileWriter } from './cluster/track-file-writer.ts';
+import type { AddressRoles } from './flows/address-roles.ts';
+import type { Domain } from './flows/domain.ts';
+import { type FirewallContext, type GroupParts, makeGroupParts } from './group-parts.ts';
+import type { Applier } from './inject/applier.ts';
+import { excuseWindows } from './inject/window-excuses.ts';
+import type { GroupState } from './log/cluster-state.ts';
+import { CaptureState, CommandKind, encodeCommand } from './log/command.ts';
+import type { GroupOptions, ReplicatorOptions } from './options.ts';
+import type { Activity, ReadinessSink } from './ports.ts';
+import type { DumpObserver, Truth } from './resync/comparison.ts';
+import { policyOf } from './role/modes/policies.ts';
+import type { ModePolicy } from './role/modes/policy.ts';
+import { mayClean } from './role/outputs.ts';
+import { notReadyReason } from './role/readiness.ts';
+import {
+  type Effect,
+  epochOf,
+  type Facts,
+  type Input,
+  isCapturing,
+  type Role,
+  type RoleOptions,
+  type RoleState,
+} from './role/state.ts';
+import { initialState, step } from './role/step.ts';
+import { Alarm, Tasks } from './tasks.ts';
+
+type EffectHandlers = {
+  readonly [Kind in Effect['kind']]: (effect: Effect & { kind: Kind }) => void;
+};
+
+/** One node's part in one traffic group: it feeds the role state machine, and runs its effects on the data path. */
+export class TrafficGroup {
+  readonly name: string;
+  readonly virtualAddresses: ReadonlySet<string>;
+  readonly activity: Activity;
+  readonly readinessSink: ReadinessSink;
+  readonly parts: GroupParts;
+  readonly domain: Domain;
+  readonly applier: Applier;
+  readonly #options: ReplicatorOptions;
+  readonly #roleOptions: RoleOptions;
+  readonly #policy: ModePolicy;
+  readonly #context: FirewallContext;
+  readonly #heartbeat: Heartbeat;
+  readonly #trackFile: TrackFileWriter;
+  readonly #tasks: Tasks;
+  readonly #alarm: Alarm;
+  readonly #effects: EffectHandlers;
+  /** The first is being handled. An effect may cause another input, which waits for the effects after it. */
+  readonly #inputs: Input[] = [];
+  #state = initialState;
+  /** The newest `FlowCounts` of this epoch as JSON. */
+  #coverage = '';
+  /** When to log that the node is still not ready. */
+  #overdueAtMs = Number.POSITIVE_INFINITY;
+
+  constructor(group: GroupOptions, options: ReplicatorOptions, context: FirewallContext) {
+    const { name } = group;
+    const { clock, counters } = context;
+    const ports = context.portsOf(name);
+    const poll = (): void => this.dispatch({ kind: 'poll' });
+    this.name = name;
+    this.virtualAddresses = new Set(group.virtualAddresses);
+    this.activity = ports.activity;
+    this.readinessSink = ports.readinessSink;
+    this.#options = options;
+    const { writesKernel } = options.applier;
+    this.#roleOptions = { ...options, group: name, writesKernel, runId: context.newId() };
+    this.#policy = policyOf(options.vrrpMode);
+    this.#context = context;
+    this.#trackFile = new TrackFileWriter(ports.readinessSink, context);
+    this.#tasks = new Tasks(options.activity.retryMs, { clock, counters, poll });
+    this.#alarm = new Alarm(clock, poll);
+    this.parts = makeGroupParts(name, options, context, {
+      dispatch: (input) => this.dispatch(input),
+      mayClean: () => mayClean(this.#state, clock.nowMs(), options.reconciler.cleanAfterBackupMs),
+      hasGap: () => this.gap !== 0,
+      observeDump: (truth) => this.#observeDump(truth),
+    });
+    this.domain = this.parts.domain;
+    this.applier = this.parts.applier;
+    this.#effects = this.#makeEffects();
+    const heartbeat = { ...options.activity, node: options.node, group: name };
+    this.#heartbeat = new Heartbeat(heartbeat, context, () => ({
+      epoch: isCapturing(this.role) ? this.role.epoch : 0,
+      hasGap: this.gap !== 0 || (this.#state.isCutOff && !context.consensus.isGuest),
+      oldestUncommittedMs: this.parts.capture.oldestUncommittedMs,
+      coverage: this.#coverage,
+    }));
+  }
+
+  get state(): Readonly<RoleState> {
+    return this.#state;
+  }
+
+  get role(): Role {
+    return this.#state.role;
+  }
+
+  /** Whether this node owns the group's epoch. */
+  get isActive(): boolean {
+    return epochOf(this.role) > 0;
+  }
+
+  /** The number of the open capture gap, or 0. */
+  get gap(): number {
+    return isCapturing(this.role) ? this.role.gap : 0;
+  }
+
+  get isReady(): boolean {
+    return this.#state.readiness.name === 'ready';
+  }
+
+  get notReadyReason(): string | null {
+    return notReadyReason(this.#roleOptions, this.#state, this.#facts());
+  }
+
+  /** Call it when kernel events arrive. From then on the node may become active. */
+  start(): void {
+    const { clock, events } = this.#context;
+    const noteMaster = (): void => {
+      if (this.activity.state === 'MASTER') this.parts.rescue.onMaster();
+    };
+    this.activity.onChange(() => {
+      const { state } = this.activity;
+      events.add('vrrp', `VRRP says ${state}`, { state, group: this.name });
+      noteMaster();
+      this.dispatch({ kind: 'poll' });
+      this.#context.wake();
+    });
+    noteMaster();
+    this.#overdueAtMs = clock.nowMs() + this.#options.readiness.deadlineMs;
+    this.dispatch({ kind: 'start', trackValue: this.readinessSink.value });
+  }
+
+  stop(): void {
+    this.dispatch({ kind: 'stop' });
+    for (const part of [this.parts.schedule, this.#heartbeat, this.#tasks, this.#alarm])
+      part.stop();
+  }
+
+  fail(reason: string): void {
+    this.dispatch({ kind: 'fail', reason });
+    this.#heartbeat.hurry();
+  }
+
+  /** Twice a second. */
+  tick(): void {
+    const { clock, logger } = this.#context;
+    this.#trackFile.renew();
+    if (clock.nowMs() < this.#overdueAtMs) return;
+    this.#overdueAtMs = Number.POSITIVE_INFINITY;
+    logger.warn({ reason: this.notReadyReason }, 'this node is not ready in time');
+  }
+
+  dispatch(input: Input): void {
+    const inputs = this.#inputs;
+    if (inputs.push(input) > 1) return;
+    try {
+      for (const next of inputs) this.#step(next);
+    } finally {
+      inputs.length = 0;
+    }
+  }
+
+  /** The log has accepted an activation. */
+  onActivation(node: string, index: number, before: GroupState): void {
+    if (node === this.#options.node) this.parts.promotion.noteActivation(before);
+    this.dispatch({ kind: 'activation', index, before });
+  }
+
+  /** The log has decided a batch. */
+  onBatch(node: string, epoch: number, isAccepted: boolean, index: number): void {
+    if (node === this.#options.node && epoch === epochOf(this.role)) {
+      this.parts.capture.acknowledge(this.#context.state.group(this.name).nextSequence);
+    }
+    if (isAccepted) this.dispatch({ kind: 'written', index, capture: CaptureState.unknown });
+  }
+
+  /** A member may have started, and waits for a heartbeat. */
+  onMembers(): void {
+    this.#heartbeat.hurry();
+  }
+
+  /** Resolves when the old table is no longer needed. */
+  onRestoring(): Promise<void> {
+    this.dispatch({ kind: 'restoring' });
+    this.applier.reset();
+    return this.parts.promotion.forgetTable();
+  }
+
+  onOverrun(): void {
+    // Entries that a standby's kernel has lost without an event must not count as closed at a promotion.
+    if (this.applier.mode === 'standby') this.parts.promotion.forget();
+    this.dispatch({ kind: 'events-lost' });
+    this.parts.schedule.request('overrun');
+  }
+
+  /** The active node resyncs when it has missed flows with NAT to an address of its own, or has copies of flows that are stranded now. */
+  setAddressRoles(roles: AddressRoles): void {
+    const { isWider, isNarrower } = this.domain.setAddressRoles(roles);
+    if (!isCapturing(this.role)) return;
+    if (isWider) this.dispatch({ kind: 'events-lost' });
+    if (isWider || isNarrower) this.parts.schedule.request('addresses');
+  }
+
+  /** Resolves with whether everything that has happened in this kernel is committed, within about `timeoutMs`. */
+  settle(timeoutMs: number = this.#options.activity.settleMs): Promise<boolean> {
+    return settle(this.parts.capture, this.#context, timeoutMs);
+  }
+
+  #facts(): Facts {
+    const { clock, consensus, state, table, hooksWatch } = this.#context;
+    return {
+      nowMs: clock.nowMs(),
+      vrrp: { state: this.activity.state, mastering: this.activity.mastering },
+      cluster: consensus.status(),
+      quorumAgeMs: consensus.quorumAgeMs(),
+      log: state,
+      appliedIndex: this.#context.appliedIndex(),
+      kernelIndex: this.applier.kernelIndex,
+      replayedUntil: this.#context.replayedUntil(),
+      isTableEmpty: table.size === 0,
+      missingHooks: hooksWatch.lack,
+      shortage: this.parts.room.shortage,
+    };
+  }
+
+  #step(input: Input): void {
+    const next = step(this.#roleOptions, this.#policy, this.#state, input, this.#facts());
+    const { name } = next.state.role;
+    this.#state = next.state;
+    for (const effect of next.effects) {
+      (this.#effects[effect.kind] as (effect: Effect) => void)(effect);
+    }
+    if (name === 'starting' || name === 'stopped') return;
+    this.#alarm.set(next.wakeAtMs);
+    if (isCapturing(this.role)) this.#heartbeat.check();
+    this.parts.rescue.check();
+    this.parts.schedule.check(this.activity.state === 'MASTER');
+  }
+
+  #makeEffects(): EffectHandlers {
+    const { applier, capture, changes, schedule } = this.parts;
+    const { table, clock, announcer, wake } = this.#context;
+    const tasks = this.#tasks;
+    return {
+      role: ({ from, to }) => this.#onRole(from, to),
+      ready: ({ isReady }) => this.#onReady(isReady),
+      inject: ({ mode }) => applier.setMode(mode),
+      track: ({ value }) => {
+        this.#trackFile.set(value);
+        wake();
+      },
+      'start-capture': ({ epoch }) => {
+        this.#coverage = '';
+        capture.start(this.name, epoch);
+      },
+      'stop-capture': ({ flushes }) => {
+        if (flushes) capture.flushAll();
+        capture.stop();
+      },
+      resync: ({ reason }) => schedule.request(reason),
+      'quorum-regained': () => schedule.requestSoon('quorum regained'),
+      'set-liberal': () => void excuseWindows(table, applier, clock),
+      heartbeat: () => this.#heartbeat.send(),
+      'ask-heartbeat': () => announcer.repeat(),
+      fill: () => changes.catchUp(),
+      claim: (it) => tasks.run('activate', () => this.#claim(it), it.attempt),
+      promote: ({ epoch }) => tasks.run('promote', () => this.#promote(epoch), epoch),
+      settle: ({ epoch }) => tasks.run('settle', () => this.#demote(epoch), epoch),
+      release: ({ epoch }) => tasks.run('release', () => this.#release(epoch), epoch),
+      'ask-commit-index': ({ request }) =>
+        tasks.run('readIndex', () => this.#ask(request), request),
+    };
+  }
+
+  #onRole(from: Role, to: Role): void {
+    const { logger, state, wake } = this.#context;
+    const { node: active, epoch } = state.group(this.name);
+    const details = { role: to.name, from: from.name, epoch, group: this.name };
+    if (to.name === 'active') logger.info(details, 'this node is the active node');
+    else if (to.name !== 'fenced') logger.info(details, 'role changed');
+    else logger.warn({ ...details, active }, 'this node is MASTER, and does not own the epoch');
+    this.dispatch({ kind: 'poll' });
+    wake();
+  }
+
+  #onReady(ready: boolean): void {
+    const { clock, events, logger, wake } = this.#context;
+    const { deadlineMs } = this.#options.readiness;
+    this.#overdueAtMs = ready ? Number.POSITIVE_INFINITY : clock.nowMs() + deadlineMs;
+    events.add('ready', ready ? 'ready' : 'not ready', { group: this.name });
+    logger.info({ ready, reason: this.notReadyReason, group: this.name }, 'readiness');
+    wake();
+  }
+
+  async #claim({ attempt, expectedEpoch }: Extract<Effect, { kind: 'claim' }>): Promise<void> {
+    const { consensus, rollCall } = this.#context;
+    const { node, kernelIncarnation } = this.#options;
+    const rollCallIndex = await rollCall.run();
+    if (this.role.name !== 'claiming' || this.role.attempt !== attempt) return;
+    const fields = { group: this.name, node, attempt, expectedEpoch, kernelIncarnation };
+    const command = encodeCommand({ kind: CommandKind.activate, ...fields, rollCallIndex });
+    const outcome = await consensus.propose(command);
+    if (outcome.kind === 'refused') this.dispatch({ kind: 'refused', attempt });
+  }
+
+  async #promote(epoch: number): Promise<void> {
+    try {
+      await this.parts.promotion.run();
+    } catch (error) {
+      this.#context.logger.error({ err: error }, 'the promotion failed and is tried again');
+      throw error;
+    }
+    this.dispatch({ kind: 'promoted', epoch });
+  }
+
+  async #demote(epoch: number): Promise<void> {
+    await this.settle();
+    this.dispatch({ kind: 'settled', epoch });
+  }
+
+  async #release(epoch: number): Promise<void> {
+    const fields = { group: this.name, node: this.#options.node, epoch, reason: 'left' } as const;
+    this.parts.capture.flushAll();
+    await this.#context.consensus.propose(encodeCommand({ kind: CommandKind.release, ...fields }));
+  }
+
+  async #ask(request: number): Promise<void> {
+    const index = await this.#context.consensus.readIndex();
+    this.dispatch({ kind: 'commit-index', request, index });
+  }
+
+  /** Each dump gives new counts for the heartbeat. One that reports to the log also closes the gap under which it began. */
+  #observeDump(truth: Truth): DumpObserver {
+    const census = new Census(this.parts.census);
+    const gap = truth === 'kernel' ? this.gap : 0;
+    const closeGap = async (): Promise<void> => {
+      while (this.gap === gap) if (await this.settle()) this.dispatch({ kind: 'resynced', gap });
+    };
+    return {
+      onEntry: (entry, isInTable) => census.count(entry, isInTable),
+      onEnd: () => {
+        this.#coverage = JSON.stringify(census.counts());
+        this.#heartbeat.send();
+        if (gap !== 0) void closeGap();
+      },
+    };
+  }
+}

@@ -1,0 +1,119 @@
+import { FlowAttribute, type FlowFields } from '@raftwall/flow-table';
+import { ConntrackStatus, Protocol, TcpState, tcpClosingStates } from '@raftwall/netlink/constants';
+import { isOffloaded } from '../flows/offload.ts';
+import { hasUnacknowledgedData } from '../flows/tcp-tracking.ts';
+import type { ApplierOptions } from '../options.ts';
+import type { FlowTimeouts } from '../ports.ts';
+
+const { assured, fixedTimeout } = ConntrackStatus;
+
+/** Longest pause between two packets of a connection that lives: keepalives come every two hours (RFC 9293, section 3.8.4), with some to spare. */
+const quietSecondsMax = 10_800;
+
+/** Less than this may come from rounding. */
+const movedSecondsMin = 2;
+
+export type HoldOptions = Pick<
+  ApplierOptions,
+  'holdSeconds' | 'tcpEstablishedSeconds' | 'udpStreamSeconds' | 'rearmedSecondsMin'
+>;
+
+/**
+ * Rule K14: how long a standby, which sees no packets of a flow, keeps it in its kernel, and what is left of that when the
+ * node becomes the one that sees them.
+ */
+export class Hold {
+  readonly #options: HoldOptions;
+  #timeouts: FlowTimeouts;
+
+  constructor(options: HoldOptions) {
+    this.#options = options;
+    this.#timeouts = options;
+  }
+
+  /** A person may have set them otherwise. */
+  follow(timeouts: FlowTimeouts): void {
+    this.#timeouts = timeouts;
+  }
+
+  /** Timeout with which a standby injects the flow: the protocol's own for ESTABLISHED TCP, else longer than it has left. */
+  timeoutSeconds(flow: FlowFields): number {
+    if (isEstablishedTcp(flow)) return this.#timeouts.tcpEstablishedSeconds;
+    return leftSeconds(flow) + this.#options.holdSeconds;
+  }
+
+  /** A hold that ran down, or was undone by a packet, is due to be restored. */
+  isDue(row: FlowFields, entry: FlowFields): boolean {
+    const wanted = Math.min(this.timeoutSeconds(row), this.#options.holdSeconds);
+    const own = isEstablishedTcp(row) ? 0 : leftSeconds(row);
+    return isTimed(entry) && entry.timeoutSeconds < Math.max(wanted / 2, own);
+  }
+
+  /**
+   * Whether an established connection has less left in a kernel that has begun to see its packets than it may need until the next one.
+   * Its entry was written some time ago, and packets went through another kernel since.
+   */
+  isWorn(row: FlowFields, entry: FlowFields): boolean {
+    if (!isEstablishedTcp(row) || !isEstablishedTcp(entry) || !isTimed(entry)) return false;
+    if (hasUnacknowledgedData(entry)) return false;
+    const whole = this.#timeouts.tcpEstablishedSeconds - movedSecondsMin;
+    return !this.isFixed(entry) && entry.timeoutSeconds < Math.min(whole, quietSecondsMax);
+  }
+
+  /** The kernel lets nobody change the life of this entry. */
+  isFixed(entry: FlowFields): boolean {
+    return (entry.status & fixedTimeout) !== 0;
+  }
+
+  /** Timeout of a flow on the node that sees its packets: what it has left, with some grace unless it is closing. */
+  rearmedSeconds(flow: FlowFields): number {
+    const { tcpEstablishedSeconds, udpStreamSeconds } = this.#timeouts;
+    if (isEstablishedTcp(flow)) return tcpEstablishedSeconds;
+    if (flow.protocol !== Protocol.tcp && !isTimed(flow)) return udpStreamSeconds;
+    // What is left is as of the last dump of the former active node: packets may have come since, and renewed it.
+    if (flow.protocol === Protocol.udp && flow.status & assured)
+      return Math.max(leftSeconds(flow), udpStreamSeconds);
+    const isClosing = flow.protocol === Protocol.tcp && tcpClosingStates.has(flow.tcpState);
+    return Math.max(leftSeconds(flow), isClosing ? 1 : this.#options.rearmedSecondsMin);
+  }
+
+  /** What a flow has left without its hold, as its row says; without a word of that, what it is given. */
+  ownSeconds(row: FlowFields): number {
+    return isTimed(row) ? row.timeoutSeconds : this.rearmedSeconds(row);
+  }
+
+  /**
+   * Whether a kernel still gives the flow a hold: no packet has renewed its timeout since. Holds are renewed at half their
+   * length; a timeout of the kernel's own that is as long is hardly shortened, since the row's is about as long.
+   */
+  isHeld(row: FlowFields, entry: FlowFields): boolean {
+    if (isEstablishedTcp(row) || isEstablishedTcp(entry) || this.isFixed(entry)) return false;
+    if (!isTimed(entry)) return false;
+    const heldSecondsMin = 0.4 * this.#options.holdSeconds;
+    return entry.timeoutSeconds > Math.max(heldSecondsMin, this.rearmedSeconds(row));
+  }
+
+  /** Whether the flow's end has moved so far that the others must know: by more than a quarter of its timeout. */
+  hasMoved(row: FlowFields, entry: FlowFields): boolean {
+    if (isEstablishedTcp(row) || isEstablishedTcp(entry) || !isTimed(entry)) return false;
+    const moved = Math.abs(entry.timeoutSeconds - leftSeconds(row));
+    return moved >= movedSecondsMin && 4 * moved > Math.max(entry.timeoutSeconds, leftSeconds(row));
+  }
+}
+
+/** Whether the protocol's own long timeout counts, which is no hold and neither touched nor re-armed. */
+export function isEstablishedTcp(flow: FlowFields): boolean {
+  if (flow.protocol !== Protocol.tcp) return false;
+  // The kernel tells neither state nor timeout of a flow in a flowtable; only established ones get there.
+  if (flow.attributes & FlowAttribute.tcp) return flow.tcpState === TcpState.established;
+  return isOffloaded(flow);
+}
+
+/** Whether it is known how long the flow has left: of one that went into a flowtable, a row still has what it had before. */
+function isTimed(flow: FlowFields): boolean {
+  return (flow.attributes & FlowAttribute.timeout) !== 0 && !isOffloaded(flow);
+}
+
+function leftSeconds(flow: FlowFields): number {
+  return isTimed(flow) ? flow.timeoutSeconds : 0;
+}

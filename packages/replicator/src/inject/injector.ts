@@ -1,0 +1,307 @@
+import {
+  FlowAttribute,
+  type FlowFields,
+  FlowKeyProbe,
+  FlowRecord,
+  PROBE_WORDS_MAX,
+} from '@raftwall/flow-table';
+import type { Domain } from '../flows/domain.ts';
+import { SlotFlag } from '../flows/local-flag.ts';
+import { countBy, type ReplicatorCounters } from '../metrics.ts';
+import type { InjectionMode } from '../ports.ts';
+import { Errno, type Kernel, type KernelBatch } from '../ports.ts';
+import { Collisions } from './collisions.ts';
+import type { Hold } from './hold.ts';
+import {
+  attributesRefused,
+  isInjectable,
+  namesOfRefused,
+  refusedAttributes,
+  refusedFlags,
+} from './refused-attributes.ts';
+import type { Room } from './room.ts';
+
+/** Rows by key, and the local flags beside each row. */
+export interface InjectedTable {
+  findProbe(key: FlowKeyProbe): number;
+  find(flow: FlowFields): number;
+  /** A flow whose reply tuple is this key, or -1. */
+  findOpposite(key: FlowKeyProbe): number;
+  nowMs(): number;
+  read(slot: number, into: FlowFields, nowMs?: number): void;
+  localFlags(slot: number): number;
+  setLocalFlags(slot: number, flags: number): void;
+  /** Log index of the last change of the row. */
+  localIndex(slot: number): number;
+}
+
+export interface InjectorDependencies {
+  readonly kernel: Kernel;
+  readonly table: InjectedTable;
+  readonly domain: Domain;
+  readonly hold: Hold;
+  readonly room: Room;
+  readonly counters: ReplicatorCounters;
+  readonly errnoName: (errno: number) => string;
+  readonly mode: () => InjectionMode;
+  /** A dump of the kernel is being compared with the table. */
+  readonly isComparing: () => boolean;
+  /** The flow is to be sent once more, in its turn. */
+  readonly enqueue: (slot: number) => void;
+  readonly restore: (slot: number) => void;
+  readonly deleteKernelEntry: (flow: FlowFields) => void;
+}
+
+const Verb = { create: 1, update: 2, delete: 3, rearm: 4, excuse: 5 } as const;
+
+/**
+ * Turns flow keys into one send to the kernel and its answers into what is known of the rows. What is sent of a flow is
+ * read from the table when its turn comes, and only if the mode of that moment allows it (rule K11).
+ */
+export class Injector {
+  readonly #dependencies: InjectorDependencies;
+  readonly #collisions: Collisions;
+  readonly #flow = new FlowRecord();
+  readonly #probe = new FlowKeyProbe();
+  /** Of each message in flight, by position: the key, to find its row again when the results are in, and what was sent of it. */
+  readonly #keys: Uint32Array;
+  readonly #attributes: Uint16Array;
+  readonly #verbs: Uint8Array;
+  readonly #batch: KernelBatch;
+  /** Creates of the batch, each with a place in the kernel taken for it. */
+  #creates = 0;
+  /** When the batch was begun, by the table's clock. */
+  #begunMs = 0;
+
+  constructor(options: { readonly batchMessagesMax: number }, dependencies: InjectorDependencies) {
+    this.#dependencies = dependencies;
+    // The last flow of a batch may take two messages.
+    const messagesMax = options.batchMessagesMax + 1;
+    this.#keys = new Uint32Array(messagesMax * PROBE_WORDS_MAX);
+    this.#attributes = new Uint16Array(messagesMax);
+    this.#verbs = new Uint8Array(messagesMax);
+    this.#batch = dependencies.kernel.newBatch();
+    this.#collisions = new Collisions({
+      ...dependencies,
+      mayDelete: () => dependencies.mode() === 'standby',
+      isTruth: () => dependencies.mode() === 'active',
+      onFound: (slot) => this.#markInKernel(slot, true),
+    });
+  }
+
+  /** Messages that wait for `send`. */
+  get count(): number {
+    return this.#batch.count;
+  }
+
+  /** Starts an empty batch. */
+  begin(): void {
+    this.#batch.reset();
+    this.#begunMs = this.#dependencies.table.nowMs();
+    // Of a batch that was never sent.
+    this.#releaseRoom();
+    this.#dependencies.room.beginBatch();
+  }
+
+  addDelete(key: FlowKeyProbe): void {
+    if (this.#dependencies.mode() !== 'standby' || this.#isOtherWay(key)) return;
+    key.unpack(this.#flow);
+    this.#flow.attributes = 0;
+    this.#note(Verb.delete, key);
+    this.#batch.delete(this.#flow);
+  }
+
+  /** The kernel looks among the tuples of both directions: it would delete the flow that has come back the other way. */
+  #isOtherWay(ended: FlowKeyProbe): boolean {
+    const { table } = this.#dependencies;
+    const slot = table.findOpposite(ended);
+    return slot >= 0 && (table.localFlags(slot) & SlotFlag.inKernel) !== 0;
+  }
+
+  addUpsert(key: FlowKeyProbe): void {
+    const { table, domain, hold, mode } = this.#dependencies;
+    const slot = table.findProbe(key);
+    if (slot < 0) return;
+    const flags = table.localFlags(slot);
+    table.setLocalFlags(slot, flags & ~(SlotFlag.queued | SlotFlag.restored | SlotFlag.frozen));
+    const exists = (flags & SlotFlag.inKernel) !== 0;
+    if (!mayUpsert(mode(), flags)) return;
+    const sent = this.#read(slot);
+    if (!domain.contains(sent)) return;
+    if (!isInjectable(sent)) {
+      this.#dependencies.counters.incomplete += 1;
+      return;
+    }
+    if (!exists && !this.#takeRoom(sent)) return;
+    sent.attributes &= ~attributesRefused(flags);
+    const inject = {
+      timeoutSeconds: mode() === 'active' ? hold.rearmedSeconds(sent) : hold.timeoutSeconds(sent),
+      withStatus: (flags & SlotFlag.statusRefused) === 0,
+    };
+    const isReplaced = exists && (flags & SlotFlag.frozen) !== 0 && mode() === 'standby';
+    if (isReplaced) {
+      // In one send with the create, so that the kernel is never without the flow for longer than a message takes.
+      this.#note(Verb.delete, key);
+      this.#batch.delete(sent);
+    }
+    const isUpdate = exists && !isReplaced;
+    this.#note(isUpdate ? Verb.update : Verb.create, key);
+    if (isUpdate) this.#batch.update(withMark(sent), inject);
+    else this.#batch.create(sent, inject);
+  }
+
+  #takeRoom(flow: FlowFields): boolean {
+    const hasRoom = this.#dependencies.room.take(flow);
+    if (hasRoom) this.#creates += 1;
+    return hasRoom;
+  }
+
+  #releaseRoom(): void {
+    this.#dependencies.room.noteAnswered(this.#creates);
+    this.#creates = 0;
+  }
+
+  /** Ends the hold of a flow whose packets this node sees (rule K14). */
+  addRearm(key: FlowKeyProbe): void {
+    const { table, hold, mode } = this.#dependencies;
+    const slot = table.findProbe(key);
+    if (slot < 0 || (mode() !== 'active' && mode() !== 'addOnly')) return;
+    const sent = this.#read(slot);
+    this.#note(Verb.rearm, key);
+    this.#batch.touch(sent, hold.rearmedSeconds(sent));
+  }
+
+  /** Excuses an entry of this kernel's own from the TCP window check: rule K10 lets it, for nothing else of it changes. */
+  addExcuse(key: FlowKeyProbe): void {
+    const { table, domain, mode } = this.#dependencies;
+    const slot = table.findProbe(key);
+    if (slot < 0 || mode() === 'blocked') return;
+    const sent = this.#read(slot);
+    if (!domain.contains(sent)) return;
+    this.#note(Verb.excuse, key);
+    this.#batch.excuseWindows(sent);
+  }
+
+  async send(): Promise<void> {
+    const batch = this.#batch;
+    if (batch.count === 0) return;
+    const { kernel, table } = this.#dependencies;
+    const results = await kernel.execute(batch).finally(() => this.#releaseRoom());
+    const collided: FlowRecord[] = [];
+    for (let position = 0; position < batch.count; position += 1) {
+      const slot = table.findProbe(this.#probe.load(this.#keys, position * PROBE_WORDS_MAX));
+      // Nothing is to be made room for where the row has gone meanwhile.
+      if (!this.#onResult(position, slot, results[position]!) || slot < 0) continue;
+      const flow = new FlowRecord();
+      table.read(slot, flow);
+      collided.push(flow);
+    }
+    if (collided.length > 0) await this.#collisions.resolve(collided);
+  }
+
+  #read(slot: number): FlowRecord {
+    this.#dependencies.table.read(slot, this.#flow, this.#begunMs);
+    return this.#flow;
+  }
+
+  /** Before the message of `#flow` is added. */
+  #note(verb: number, key: FlowKeyProbe): void {
+    const position = this.#batch.count;
+    this.#verbs[position] = verb;
+    this.#attributes[position] = this.#flow.attributes;
+    key.store(this.#keys, position * PROBE_WORDS_MAX);
+  }
+
+  /** Whether the create found something in its way. */
+  #onResult(position: number, slot: number, errno: number): boolean {
+    const { counters, errnoName } = this.#dependencies;
+    const verb = this.#verbs[position]!;
+    const attributes = this.#attributes[position]!;
+    if (errno === Errno.none) this.#onDone(verb, slot);
+    else if (verb === Verb.create && errno === Errno.eexist) return true;
+    else if (verb >= Verb.rearm && errno === Errno.enoent) return false;
+    else if (verb === Verb.delete && errno === Errno.enoent) {
+      if (slot >= 0) this.#markInKernel(slot, false);
+    } else if (slot < 0 || verb > Verb.update || !this.#sendsAgain(verb, slot, errno, attributes)) {
+      countBy(counters.kernelFailures, errnoName(errno));
+    }
+    return false;
+  }
+
+  #onDone(verb: number, slot: number): void {
+    const { counters } = this.#dependencies;
+    if (verb === Verb.create) counters.kernelCreates += 1;
+    else if (verb === Verb.update) counters.kernelUpdates += 1;
+    else if (verb === Verb.rearm) counters.rearmed += 1;
+    else if (verb === Verb.excuse) counters.windowsExcused += 1;
+    else counters.kernelDeletes += 1;
+    if (slot < 0) return;
+    this.#markInKernel(slot, verb !== Verb.delete);
+    if (verb <= Verb.update || verb === Verb.excuse) this.#markExcused(slot, verb);
+  }
+
+  /** An entry that only got `be_liberal` may still differ from its row, so a resync has to compare it. */
+  #markExcused(slot: number, verb: number): void {
+    const { table, isComparing } = this.#dependencies;
+    const set =
+      SlotFlag.windowsExcused |
+      (verb !== Verb.excuse && isComparing() ? SlotFlag.injectedSince : 0);
+    table.setLocalFlags(slot, table.localFlags(slot) | set);
+  }
+
+  /** Whether a create or update that failed is worth sending otherwise. */
+  #sendsAgain(verb: number, slot: number, errno: number, attributes: number): boolean {
+    if (verb === Verb.update && errno === Errno.enoent) {
+      this.#markInKernel(slot, false);
+      this.#dependencies.enqueue(slot);
+      return true;
+    }
+    const isBusy = verb === Verb.update && errno === Errno.ebusy;
+    return (
+      (isBusy && this.#retryWithoutStatus(slot)) || this.#retryWithout(slot, attributes, errno)
+    );
+  }
+
+  /** Rule K13: better a flow without its helper, master or labels than no flow. */
+  #retryWithout(slot: number, attributes: number, errno: number): boolean {
+    const { table, counters, enqueue } = this.#dependencies;
+    const refused = refusedAttributes(errno, attributes);
+    if (refused === 0) return false;
+    for (const name of namesOfRefused(refused)) countBy(counters.attributesRefused, name);
+    table.setLocalFlags(slot, table.localFlags(slot) | refusedFlags(refused));
+    enqueue(slot);
+    return true;
+  }
+
+  /** The kernel takes no status bit back, and refuses the whole message: the rest is worth sending without them. */
+  #retryWithoutStatus(slot: number): boolean {
+    const { table, enqueue } = this.#dependencies;
+    const flags = table.localFlags(slot);
+    if (flags & SlotFlag.statusRefused) return false;
+    table.setLocalFlags(slot, flags | SlotFlag.statusRefused);
+    enqueue(slot);
+    return true;
+  }
+
+  #markInKernel(slot: number, present: boolean): void {
+    const { table } = this.#dependencies;
+    const kept = table.localFlags(slot) & ~(SlotFlag.inKernel | SlotFlag.retried);
+    const found = SlotFlag.inKernel | SlotFlag.seenInKernel;
+    const ended = SlotFlag.destroyedHere | SlotFlag.cutShort;
+    table.setLocalFlags(slot, present ? (kept | found) & ~ended : kept);
+  }
+}
+
+/** A row without a mark has the mark 0, which an update must say to take another one away. */
+function withMark(flow: FlowRecord): FlowRecord {
+  if ((flow.attributes & FlowAttribute.mark) === 0) flow.mark = 0;
+  flow.attributes |= FlowAttribute.mark;
+  return flow;
+}
+
+/** Rules K8 and K10: a standby follows the table; elsewhere only what is missing is created, and has not ended there. */
+function mayUpsert(mode: InjectionMode, flags: number): boolean {
+  if (mode === 'active') return (flags & SlotFlag.restored) !== 0;
+  if (mode === 'addOnly') return (flags & (SlotFlag.inKernel | SlotFlag.destroyedHere)) === 0;
+  return mode === 'standby';
+}

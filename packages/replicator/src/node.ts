@@ -1,0 +1,321 @@
+import { randomBytes } from 'node:crypto';
+import type { ExpectationFields, FlowFields } from '@raftwall/flow-table';
+import type { AdministeredNode, KernelSide } from './admin/administered-node.ts';
+import { FlowFeed } from './admin/flow-feed.ts';
+import { FlowOrders } from './admin/flow-orders.ts';
+import { kernelSideOf } from './admin/kernel-side.ts';
+import { CoverageBoard } from './checks/coverage-board.ts';
+import type { NodeDependencies } from './dependencies.ts';
+import { RefusalError } from './errors.ts';
+import { GroupSelectors } from './flows/group-selectors.ts';
+import type { TrafficGroup } from './group.ts';
+import type { GroupState } from './log/cluster-state.ts';
+import type * as Log from './log/command.ts';
+import { CaptureState } from './log/command.ts';
+import { LateConsensus } from './log/late-consensus.ts';
+import type { AppliedListener } from './log/state-machine.ts';
+import { type FirewallSetup, makeNodeParts, type NodeParts } from './node-parts.ts';
+import { type NodeOptions, readinessDefaults, type VrrpMode } from './options.ts';
+import type { Consensus, Outcome } from './ports.ts';
+import { Alarm, Tasks } from './tasks.ts';
+import { pause } from './until.ts';
+import { EventLog } from './views/event-log.ts';
+
+/** A promotion takes less, unless there is no quorum. */
+const promotionMs = 3_000;
+
+/** A member of the cluster. It passes the log's decisions to the parts that they concern. A witness is a node without traffic groups. */
+export class ClusterNode<Options extends NodeOptions, Dependencies extends NodeDependencies>
+  implements AppliedListener, AdministeredNode
+{
+  readonly options: Options;
+  readonly dependencies: Dependencies;
+  readonly selectors: GroupSelectors;
+  readonly events = new EventLog();
+  readonly flowFeed: FlowFeed;
+  readonly coverage: CoverageBoard;
+  readonly parts: NodeParts;
+  /** In the order of the configuration. */
+  readonly groups: readonly TrafficGroup[];
+  readonly #consensus = new LateConsensus();
+  readonly #tasks: Tasks;
+  readonly #ticker: Alarm;
+  #appliedIndex: number;
+  #replayedUntil = Number.POSITIVE_INFINITY;
+  #isRunning = false;
+  #isCheckDue = false;
+  #failure: string | null = null;
+
+  constructor(
+    options: Options,
+    appliedIndex: number,
+    dependencies: Dependencies,
+    firewall: FirewallSetup | null,
+  ) {
+    const { clock, counters } = dependencies;
+    this.options = options;
+    this.dependencies = dependencies;
+    this.selectors = new GroupSelectors(options.groups);
+    this.flowFeed = new FlowFeed(this);
+    this.coverage = new CoverageBoard(dependencies.state);
+    this.#appliedIndex = appliedIndex;
+    this.#tasks = new Tasks(options.activity.retryMs, { clock, counters, poll: this.#check });
+    this.#ticker = new Alarm(clock, () => this.#tick());
+    const context = {
+      ...dependencies,
+      consensus: this.#consensus,
+      events: this.events,
+      tasks: this.#tasks,
+      replayedUntil: () => this.#replayedUntil,
+      appliedIndex: () => this.#appliedIndex,
+      newId: () => randomBytes(8).toString('hex'),
+      wake: () => this.#wake(),
+    };
+    this.parts = makeNodeParts(options, context, this.selectors, firewall);
+    this.groups = this.parts.firewall?.groups ?? [];
+    this.onApplied(appliedIndex);
+  }
+
+  get appliedIndex(): number {
+    return this.#appliedIndex;
+  }
+
+  /** Joins the log, and on a firewall the kernel and VRRP. */
+  async start(consensus: Consensus): Promise<void> {
+    this.#consensus.attach(consensus);
+    await this.parts.firewall?.start();
+    this.#isRunning = true;
+    consensus.onChange(this.#check);
+    this.#tick();
+  }
+
+  /** Hands traffic and leadership over before the daemon exits. */
+  leave(): Promise<void> {
+    return this.parts.departure.leave();
+  }
+
+  /** Hands traffic and leadership over for maintenance. */
+  async drain(): Promise<void> {
+    if (this.groups.length === 0)
+      throw new RefusalError('unsupported', 'a witness carries no traffic');
+    await this.parts.departure.drain();
+  }
+
+  undrain(): void {
+    this.parts.departure.undrain();
+  }
+
+  stop(): void {
+    this.#isRunning = false;
+    const { firewall, leaderDuties } = this.parts;
+    for (const part of [this.#ticker, this.#tasks, leaderDuties, firewall]) part?.stop();
+  }
+
+  /** The storage has failed. The node is never ready again. */
+  fail(reason: string): void {
+    this.#failure = reason;
+    this.events.add('storage', reason, {});
+    for (const group of this.groups) group.fail(reason);
+  }
+
+  kernelSide(mode: VrrpMode | null = null): KernelSide {
+    return kernelSideOf(this.parts, mode, this.#failure);
+  }
+
+  deleteFlows(flows: readonly FlowFields[] = []): Promise<number> {
+    return new FlowOrders(this.parts.firewall).delete(flows);
+  }
+
+  markFlows(flows: readonly FlowFields[] = [], mark = 0): Promise<number> {
+    return new FlowOrders(this.parts.firewall).mark(flows, mark);
+  }
+
+  /** A full resync. keepalived's notify script may ask for it during a promotion, so that is waited for. */
+  async reconcileNow(reason = 'request'): Promise<void> {
+    const { clock } = this.dependencies;
+    const deadlineMs = clock.nowMs() + promotionMs;
+    for (const { parts } of this.groups) {
+      while (!(await parts.schedule.run(reason)) && clock.nowMs() < deadlineMs) {
+        await pause(clock, this.options.activity.retryMs);
+      }
+    }
+  }
+
+  // The log's decisions, in log order.
+
+  onActivation(
+    { group, node }: Log.ActivateCommand,
+    outcome: Outcome,
+    index: number,
+    before?: GroupState,
+  ): void {
+    if (outcome.kind !== 'accepted') return;
+    const { state, table } = this.dependencies;
+    const now = state.group(group);
+    this.events.add('activation', `${node} is the active node`, { epoch: now.epoch, index, group });
+    this.#group(group)?.onActivation(node, index, before ?? now);
+    this.#wake();
+    // The activation may have emptied the table of all groups.
+    if (table.size > 0) return;
+    for (const { isActive, parts } of this.groups) if (isActive) parts.schedule.request('emptied');
+  }
+
+  onRelease({ node, epoch, reason, group }: Log.ReleaseCommand, outcome: Outcome): void {
+    if (outcome.kind !== 'accepted') return;
+    this.events.add('activation', `${node} released epoch ${epoch}`, { epoch, reason, group });
+    this.#group(group)?.dispatch({ kind: 'poll' });
+    this.#wake();
+  }
+
+  onBatch({ group, node, epoch }: Log.BatchCommand, outcome: Outcome, index = 0): void {
+    const isAccepted = outcome.kind === 'accepted';
+    if (isAccepted) this.parts.leaderDuties.noteWritten(group);
+    this.#group(group)?.onBatch(node, epoch, isAccepted, index);
+  }
+
+  onAlive(command: Log.AliveCommand, outcome: Outcome, index = 0): void {
+    if (outcome.kind !== 'accepted') return;
+    const { group, capture = CaptureState.unknown } = command;
+    this.coverage.note(command);
+    this.parts.leaderDuties.noteWritten(group);
+    this.#group(group)?.dispatch({ kind: 'written', index, capture });
+  }
+
+  onHandover({ group, target }: Log.HandoverCommand, index: number): void {
+    if (index <= this.#replayedUntil) return;
+    this.parts.leaderDuties.check({ kind: 'transfer' });
+    this.#group(group)?.dispatch({ kind: 'transfer', isTarget: target === this.options.node });
+  }
+
+  onPrepare(command: Log.PrepareCommand, index: number): void {
+    this.parts.preparation.onPrepare(command, index);
+  }
+
+  onPrepared(command: Log.PreparedCommand, index: number): void {
+    this.parts.preparation.onPrepared(command, index);
+  }
+
+  onMembers(): void {
+    this.parts.firewall?.onMembers();
+    for (const group of this.groups) group.onMembers();
+    this.#wake();
+  }
+
+  onDigest(command: Log.DigestCommand, index: number): void {
+    this.parts.digestWatch.onApplied(command, index);
+  }
+
+  onVerification(command: Log.VerificationCommand, index: number): void {
+    this.parts.verification.onApplied(command, index);
+  }
+
+  onRollCall(command: Log.RollCallCommand, index = 0): void {
+    this.parts.rollCall.onApplied(command.node, index);
+    this.parts.announcer.repeat();
+  }
+
+  onSurvey(command: Log.SurveyCommand, index: number): void {
+    this.parts.survey.onSurvey(command, index);
+  }
+
+  onSurveyed(command: Log.SurveyedCommand): void {
+    this.parts.survey.onSurveyed(command);
+  }
+
+  onProgress(command: Log.ProgressCommand): void {
+    this.parts.joinProgress.onApplied(command);
+  }
+
+  onQuestion(command: Log.QuestionCommand | Log.AnswerCommand, index: number): void {
+    this.parts.questions.onApplied(command, index);
+  }
+
+  onFlowTouched(slot: number): void {
+    this.parts.firewall?.groupOfRow(slot)?.parts.changes.flowTouched(slot);
+  }
+
+  onFlowChanged(slot: number, change: 'created' | 'replaced' | 'updated', source = ''): void {
+    this.flowFeed.noteChanged(slot, change);
+    const group = this.parts.firewall?.groupOfRow(slot);
+    group?.parts.changes.flowChanged(slot, change === 'replaced', source);
+  }
+
+  onFlowRemoved(flow: FlowFields): void {
+    this.flowFeed.noteRemoved(flow);
+    this.parts.verification.noteRemoved(flow);
+    const group = this.parts.firewall?.groupOfFlow(flow);
+    group?.parts.rescue.onFlowRemoved(flow);
+    group?.applier.removed(flow);
+  }
+
+  onExpectation(expectation: ExpectationFields, change: 'expected' | 'gone', source: string): void {
+    const at = this.selectors.indexOfKey(this.dependencies.table, expectation.master);
+    this.groups[at]?.parts.changes.expectationChanged(expectation, change, source);
+  }
+
+  onApplied(index: number): void {
+    if (this.#appliedIndex < this.#replayedUntil && this.#replayedUntil <= index) this.#wake();
+    this.#appliedIndex = index;
+    for (const { applier } of this.groups) applier.setAppliedIndex(index);
+  }
+
+  async onRestoring(): Promise<void> {
+    await Promise.all(this.groups.map((group) => group.onRestoring()));
+  }
+
+  /** As after a restart, it is not known which of the following entries are history. */
+  onRestored(index: number): void {
+    this.#replayedUntil = Number.POSITIVE_INFINITY;
+    this.onApplied(index);
+    const message = `the table was replaced by a snapshot of index ${index}`;
+    this.events.add('snapshot', message, { index });
+    this.flowFeed.noteRestored();
+    this.parts.firewall?.onMembers();
+    for (const group of this.groups) group.dispatch({ kind: 'restored' });
+    this.#wake();
+  }
+
+  #group(name: string): TrafficGroup | undefined {
+    return this.groups.find((group) => group.name === name);
+  }
+
+  /** The only timer of an idle node that runs more than once a second. */
+  #tick(): void {
+    const { signOfLifeMs } = this.parts.firewall?.options.readiness ?? readinessDefaults;
+    this.#ticker.set(this.dependencies.clock.nowMs() + signOfLifeMs);
+    this.#check();
+    for (const group of this.groups) group.tick();
+  }
+
+  #wake(): void {
+    if (this.#isCheckDue) return;
+    this.#isCheckDue = true;
+    void Promise.resolve().then(() => this.#isCheckDue && this.#check());
+  }
+
+  /** Every part compares what is committed with what should be. */
+  readonly #check = (): void => {
+    const { parts } = this;
+    this.#isCheckDue = false;
+    if (!this.#isRunning) return;
+    const status = parts.consensus.status();
+    parts.leadershipWatch.check(status);
+    if (this.#replayedUntil === Number.POSITIVE_INFINITY && status.quorum) {
+      this.#tasks.run('living', () => this.#findEndOfHistory());
+    }
+    parts.firewall?.check();
+    if (status.quorum) parts.announcer.check();
+    parts.featureAgreement.check(status);
+    parts.joinProgress.check(status);
+    parts.verification.check();
+    parts.survey.check();
+    parts.digestWatch.check();
+    parts.leaderDuties.check();
+  };
+
+  async #findEndOfHistory(): Promise<void> {
+    this.#replayedUntil = await this.#consensus.readIndex();
+    // The active nodes answer an announcement with a heartbeat, which this node now waits for.
+    this.parts.announcer.repeat();
+  }
+}

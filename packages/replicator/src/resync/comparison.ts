@@ -1,0 +1,437 @@
+import {
+  type DigestSummary,
+  FlowAttribute,
+  FlowDigest,
+  type FlowFields,
+  FlowKeyProbe,
+  FlowRecord,
+} from '@raftwall/flow-table';
+import { ConntrackStatus, Protocol } from '@raftwall/netlink/constants';
+import type { Capture } from '../capture/capture.ts';
+import type { Domain } from '../flows/domain.ts';
+import { SlotFlag } from '../flows/local-flag.ts';
+import { isOffloaded } from '../flows/offload.ts';
+import { checksWindows, hasTrackedPackets, hasUnacknowledgedData } from '../flows/tcp-tracking.ts';
+import type { Applier } from '../inject/applier.ts';
+import { sameReply } from '../inject/collisions.ts';
+import { isEstablishedTcp } from '../inject/hold.ts';
+import type { ReconcilerOptions } from '../options.ts';
+import type { Clock, Kernel, KernelEntryCursor } from '../ports.ts';
+import type { DeadlineMemory } from './deadline-memory.ts';
+import { DifferenceKind, type DifferenceList } from './difference-list.ts';
+import { flowDifference } from './flow-difference.ts';
+import { FlowKeyList } from './flow-key-list.ts';
+import { deleteStranded, proposeGone } from './gone-flows.ts';
+import { TimeSlice } from './time-slice.ts';
+
+/** What a comparison needs of the replicated table. */
+export interface ComparedTable {
+  readonly size: number;
+  find(flow: FlowFields): number;
+  findProbe(key: FlowKeyProbe): number;
+  readProbe(slot: number, into: FlowKeyProbe): FlowKeyProbe;
+  nowMs(): number;
+  read(slot: number, into: FlowFields, nowMs: number): void;
+  localFlags(slot: number): number;
+  setLocalFlags(slot: number, flags: number): void;
+  /** Log index of the last change of the row. */
+  localIndex(slot: number): number;
+  /** Visits rows from `cursor` on, about `limit` of them; returns where to go on, or -1 at the end. */
+  forEachPage(cursor: number, limit: number, visit: (slot: number) => void): number;
+  digest(): DigestSummary;
+}
+
+/**
+ * Which side is the truth.
+ * - `kernel`: this node is active, what the dump shows is proposed.
+ * - `table`: this node is a standby, the kernel is repaired.
+ * - `none`: neither is repaired; the local flags are brought up to date and differences are counted.
+ */
+export type Truth = 'kernel' | 'table' | 'none';
+
+/**
+ * What is still to be done for rule K14 in a kernel that was a standby's: `all`; or `rest` after a whole round, since a flow may have begun to
+ * close while its timeout was set.
+ */
+export type Holds = 'all' | 'rest' | 'none';
+
+/** Sees every entry of the dump that a comparison reads. */
+export interface DumpObserver {
+  /** @param isInTable Whether the flow is of the comparison's group, passes the filter, and has a row. */
+  onEntry(entry: FlowFields, isInTable: boolean): void;
+  /** Called only if the comparison has seen the whole kernel. */
+  onEnd(): void;
+}
+
+export interface ComparisonPlan {
+  readonly truth: Truth;
+  /** Those that this comparison ends. */
+  readonly holds: Holds;
+  /** Log index of the table when the comparison begins. */
+  readonly startIndex: number;
+  /** Where what is found is named one by one, if anybody wants to know. */
+  readonly found: DifferenceList | null;
+  readonly observer: DumpObserver | null;
+}
+
+export type ComparisonOptions = Pick<ReconcilerOptions, 'deletesMax' | 'sliceMs'>;
+
+export interface ComparisonDependencies {
+  readonly kernel: Kernel;
+  readonly table: ComparedTable;
+  readonly domain: Domain;
+  readonly capture: Capture;
+  readonly applier: Applier;
+  readonly clock: Clock;
+  readonly appliedIndex: () => number;
+  /** Flows, by hash of the key, of which an event came since the dump began. */
+  readonly touched: ReadonlySet<number>;
+  readonly deadlines: DeadlineMemory;
+  /** Whether what is found means nothing any more. */
+  readonly isOver: () => boolean;
+  /** Whether what the table lacks may leave this kernel (rule K10). */
+  readonly mayClean: () => boolean;
+}
+
+/** Rows looked at between two looks at the clock. */
+const pageRows = 256;
+const { seenReply } = ConntrackStatus;
+/** Protocols whose first packets come in pairs anyway: an unanswered repetition says nothing (TCP, DCCP, SCTP). */
+const handshakes = new Set<number>([Protocol.tcp, Protocol.dccp, Protocol.sctp]);
+
+/**
+ * One walk through a dump of the kernel and then through the table, which mends the side that is not the truth. Rule K9: a
+ * dump is a hint; whatever changed since it began is left to the events and operations that changed it.
+ */
+export class Comparison {
+  readonly #plan: ComparisonPlan;
+  readonly #dependencies: ComparisonDependencies;
+  readonly #flow = new FlowRecord();
+  readonly #probe = new FlowKeyProbe();
+  /** Entries that the table lacks, and rows that the kernel has lost. */
+  readonly #extras: FlowKeyList;
+  readonly #gone: FlowKeyList;
+  /** Rows with NAT to an address that did not move here. */
+  readonly #stranded: FlowKeyList;
+  /** Of the entries that the table should have. */
+  readonly #digest = new FlowDigest();
+  #isDigestWhole = true;
+  readonly #slice: TimeSlice;
+  /** When the present page of dump or table was begun, by the table's clock. */
+  #pageMs = 0;
+  /** Only then does it say what the kernel lacks. */
+  #isDumpWhole = false;
+  hasDumpBegun = false;
+  /** The dump has shown a flow whose timeout packets renew without an event. */
+  hasTimedFlows = false;
+  /** Entries of the dump and rows of the table looked at so far. */
+  entries = 0;
+  rows = 0;
+  /** Flows that the side to be repaired lacked, had otherwise, and had too many. */
+  created = 0;
+  updated = 0;
+  deleted = 0;
+  /** Rows that the kernel has lost: the next round may say so (rule K9). */
+  #missedOnce = 0;
+  /** Rows that the dump is too old for. */
+  #passedOver = 0;
+
+  constructor(
+    plan: ComparisonPlan,
+    options: ComparisonOptions,
+    dependencies: ComparisonDependencies,
+  ) {
+    this.#plan = plan;
+    this.#dependencies = dependencies;
+    this.#slice = new TimeSlice(options.sliceMs, dependencies.clock);
+    this.#extras = new FlowKeyList(options.deletesMax);
+    this.#gone = new FlowKeyList(options.deletesMax);
+    this.#stranded = new FlowKeyList(options.deletesMax);
+  }
+
+  async run(): Promise<void> {
+    const { table, kernel } = this.#dependencies;
+    // Rows that were written late in the previous round are still marked. This dump is newer, and shows whether they are lost.
+    for (let cursor = 0; cursor >= 0; ) {
+      cursor = table.forEachPage(cursor, pageRows, (slot) => {
+        table.setLocalFlags(slot, table.localFlags(slot) & ~SlotFlag.injectedSince);
+      });
+      if (this.#slice.isOver) await this.#slice.next();
+    }
+    this.hasDumpBegun = true;
+    try {
+      await kernel.dump((page) => this.#onPage(page));
+      this.#isDumpWhole = true;
+    } finally {
+      // Also takes the marks away that half a dump has left.
+      await this.#walkTable();
+    }
+    if (this.#dependencies.isOver()) return;
+    const dependencies = { ...this.#dependencies, slice: this.#slice };
+    this.#plan.observer?.onEnd();
+    if (this.#plan.truth !== 'kernel') return this.#cleanKernel();
+    this.deleted += await proposeGone(this.#gone, dependencies);
+    this.deleted += await deleteStranded(this.#stranded, dependencies);
+  }
+
+  /**
+   * Whether the kernel has, by digest, what the table has: keys, translations, marks, zones and masters (rule T6). null while
+   * that says nothing: something was found or has changed meanwhile, or this kernel is the truth.
+   */
+  get isIdentical(): boolean | null {
+    if (!this.#isDigestTelling) return null;
+    return this.#digest.summary().identities === this.#dependencies.table.digest().identities;
+  }
+
+  /** Once it is not, it stays so, and the rest of the dump is not hashed. */
+  get #isDigestTelling(): boolean {
+    const { appliedIndex, touched } = this.#dependencies;
+    const { truth, startIndex } = this.#plan;
+    const isQuiet = touched.size === 0 && appliedIndex() === startIndex && this.#passedOver === 0;
+    const isClean = this.#differences + this.#extras.count === 0;
+    return this.#isDigestWhole && truth !== 'kernel' && isQuiet && isClean;
+  }
+
+  /** Whether the next round has something to mend already. One that cannot go on does not say so again and again. */
+  get isUnfinished(): boolean {
+    const wasCut = this.#extras.wasCut || this.#gone.wasCut;
+    return this.#missedOnce > 0 || (wasCut && this.deleted > 0);
+  }
+
+  /** Entries that the table lacks were left in this kernel, which may not be cleaned yet (rule K10). */
+  get isUnclean(): boolean {
+    return this.#plan.truth === 'table' && this.#extras.count > 0;
+  }
+
+  get #differences(): number {
+    return this.created + this.updated + this.deleted;
+  }
+
+  #onPage(page: KernelEntryCursor): void | Promise<void> {
+    const { table, domain, capture, isOver } = this.#dependencies;
+    if (isOver()) return;
+    this.#pageMs = table.nowMs();
+    this.#isDigestWhole = this.#isDigestTelling;
+    while (page.next()) {
+      this.entries += 1;
+      const isInTable = domain.contains(page.entry) && this.#onEntry(page.entry);
+      this.#plan.observer?.onEntry(page.entry, isInTable);
+    }
+    if (this.#plan.truth !== 'kernel') return;
+    capture.flush();
+    if (!capture.hasRoom) return capture.roomForMore();
+  }
+
+  /** @returns whether the table has the flow */
+  #onEntry(entry: FlowFields): boolean {
+    const { table, applier } = this.#dependencies;
+    const slot = table.findProbe(this.#probe.set(entry));
+    this.hasTimedFlows ||= slot < 0 || !isEstablishedTcp(entry);
+    if (slot < 0) {
+      this.#onUnknownEntry(entry);
+      return false;
+    }
+    if (this.#isDigestWhole) this.#digest.add(entry);
+    const found = SlotFlag.dumped | SlotFlag.inKernel | SlotFlag.seenInKernel;
+    const flags = table.localFlags(slot) & ~(SlotFlag.missedOnce | SlotFlag.destroyedHere);
+    table.setLocalFlags(slot, flags | found);
+    const isExcused = (flags & SlotFlag.windowsExcused) !== 0;
+    if (this.#followsOthers && !isExcused && checksWindows(entry)) applier.excuseWindows(entry);
+    if (!this.#isFresh(slot)) this.#compare(slot, entry);
+    if (this.#plan.truth === 'table' && hasTrackedPackets(entry)) applier.recreate(slot);
+    else if (this.#plan.holds === 'all') this.#thaw(entry);
+    return true;
+  }
+
+  /** The VIPs may have come back before the entry was created again. Then its mark of unacknowledged data would never clear. */
+  #thaw(entry: FlowFields): void {
+    if (!isEstablishedTcp(entry) || checksWindows(entry) || !hasUnacknowledgedData(entry)) return;
+    this.#dependencies.applier.excuseWindows(entry);
+    this.#dependencies.applier.rearm(entry);
+  }
+
+  /** Others forward the packets, or may: this kernel's own windows stand still (rule K10). */
+  get #followsOthers(): boolean {
+    const { truth, holds } = this.#plan;
+    return truth === 'table' || (truth === 'none' && holds !== 'none');
+  }
+
+  #onUnknownEntry(entry: FlowFields): void {
+    const { touched } = this.#dependencies;
+    if (touched.has(this.#probe.hash)) return;
+    if (this.#plan.truth === 'kernel') {
+      if (!this.#isAdmitted(entry)) return;
+      this.created += 1;
+      this.#dependencies.capture.report(entry, false);
+      return;
+    }
+    // Rule K1: an unreplied entry that the table does not know is left to expire.
+    if ((entry.status & seenReply) === 0 || !this.#extras.add(entry)) return;
+    if (this.#plan.truth === 'none') this.#plan.found?.add(DifferenceKind.extra, entry);
+  }
+
+  /** Rule K4: also by a later packet of a flow that nobody answers, which the dump before did not know of. */
+  #isAdmitted(entry: FlowFields): boolean {
+    const { deadlines, clock } = this.#dependencies;
+    const { admission } = this.#dependencies.capture;
+    if (admission.isAdmitted(entry)) return true;
+    if (!admission.admitsUnreplied || !admission.passes(entry)) return false;
+    if (handshakes.has(entry.protocol)) return false;
+    return deadlines.hasMoved(this.#probe, clock.nowMs(), entry.timeoutSeconds);
+  }
+
+  #compare(slot: number, entry: FlowFields): void {
+    const { table, capture, applier } = this.#dependencies;
+    const { truth } = this.#plan;
+    table.read(slot, this.#flow, this.#pageMs);
+    const isSameFlow = sameReply(this.#flow, entry);
+    const differs = isSameFlow ? flowDifference(truth, this.#flow, entry) : FlowAttribute.reply;
+    if (this.#plan.holds !== 'none') this.#endHold(entry);
+    if (differs === 0) {
+      this.#compareTimes(slot, entry);
+      return;
+    }
+    this.updated += 1;
+    this.#plan.found?.add(DifferenceKind.different, entry, differs);
+    if (truth === 'kernel') capture.report(entry, differs !== FlowAttribute.reply);
+    else if (truth === 'table') {
+      if (differs === FlowAttribute.reply) applier.deleteKernelEntry(entry);
+      applier.enqueue(slot);
+    }
+  }
+
+  /** This node has begun to see the packets: from now on a flow has here what it has left, and an established one its whole timeout. */
+  #endHold(entry: FlowFields): void {
+    const { applier } = this.#dependencies;
+    const isHeld = applier.hold.isHeld(this.#flow, entry);
+    const isWorn = this.#plan.holds === 'all' && applier.hold.isWorn(this.#flow, entry);
+    if (isHeld || isWorn) applier.rearm(entry);
+    // What a held entry has left is the hold's rest, and no news of the flow.
+    if (isHeld) entry.timeoutSeconds = applier.hold.ownSeconds(this.#flow);
+  }
+
+  /** Rule K14: the active node says how far ends have moved, a standby renews its holds. */
+  #compareTimes(slot: number, entry: FlowFields): void {
+    const { applier, capture } = this.#dependencies;
+    if (this.#plan.truth === 'table') {
+      if (applier.hold.isDue(this.#flow, entry)) applier.restoreHold(slot, entry);
+    } else if (this.#plan.truth === 'kernel' && entry.attributes & FlowAttribute.timeout) {
+      if (applier.hold.hasMoved(this.#flow, entry)) capture.touch(entry);
+    }
+  }
+
+  /** Whether something newer than the dump is known of the row. */
+  #isFresh(slot: number): boolean {
+    const { table, touched } = this.#dependencies;
+    if (table.localIndex(slot) > this.#plan.startIndex) return true;
+    if (table.localFlags(slot) & (SlotFlag.queued | SlotFlag.injectedSince)) return true;
+    return touched.size > 0 && touched.has(table.readProbe(slot, this.#probe).hash);
+  }
+
+  async #walkTable(): Promise<void> {
+    const { table, capture } = this.#dependencies;
+    for (let cursor = 0; cursor >= 0; ) {
+      const { deleted } = this;
+      this.#pageMs = table.nowMs();
+      cursor = table.forEachPage(cursor, pageRows, (slot) => this.#onRow(slot));
+      if (this.deleted > deleted) {
+        capture.flush();
+        await capture.roomForMore();
+      }
+      if (this.#slice.isOver) await this.#slice.next();
+    }
+  }
+
+  #onRow(slot: number): void {
+    const { table, domain, isOver } = this.#dependencies;
+    this.rows += 1;
+    const flags = table.localFlags(slot);
+    table.setLocalFlags(slot, flags & ~SlotFlag.dumped);
+    if (flags & SlotFlag.dumped || !this.#isDumpWhole || isOver()) return;
+    table.read(slot, this.#flow, this.#pageMs);
+    if (!domain.contains(this.#flow)) {
+      if (this.#plan.truth === 'kernel') this.#onOutsider();
+      return;
+    }
+    if (this.#isFresh(slot)) this.#passedOver += 1;
+    else if (this.#plan.truth === 'kernel') this.#onGoneFromKernel(slot, flags);
+    else this.#onMissingInKernel(slot, flags);
+  }
+
+  /**
+   * Rule K1: a row that has fallen out of the domain, by another filter or another address of a member. Nobody hears of its end any
+   * more. The filter is meant; an address may be a virtual one that not every member knows as such yet: then the flow lives on here,
+   * and its row goes with it.
+   */
+  #onOutsider(): void {
+    const { domain, capture } = this.#dependencies;
+    const exclusion = domain.exclusion(this.#flow);
+    if (exclusion === 'filter') {
+      capture.reportGone(this.#flow);
+      this.deleted += 1;
+    } else if (domain.isStranded(this.#flow)) this.#stranded.add(this.#flow);
+    else if (exclusion === 'address' && this.#isOverdue) this.#gone.add(this.#flow);
+  }
+
+  get #isOverdue(): boolean {
+    const { attributes, timeoutSeconds } = this.#flow;
+    // What is left of a flow in a flowtable is not known.
+    const isTimed = (attributes & FlowAttribute.timeout) !== 0 && !isOffloaded(this.#flow);
+    return isTimed && timeoutSeconds === 0;
+  }
+
+  /** The packets of an established connection renew it in the kernel alone: it may live, and only lack its place here. */
+  get #waitsForRoom(): boolean {
+    return this.#dependencies.applier.isShortOfRoom && isEstablishedTcp(this.#flow);
+  }
+
+  #onMissingInKernel(slot: number, flags: number): void {
+    this.created += 1;
+    this.#plan.found?.add(DifferenceKind.missing, this.#flow);
+    const { table, applier } = this.#dependencies;
+    const isStandby = this.#plan.truth === 'table';
+    // A hold that ran out, or somebody's delete: a standby's kernel follows the table.
+    const kept = isStandby ? flags & ~SlotFlag.destroyedHere : flags;
+    table.setLocalFlags(slot, kept & ~(SlotFlag.dumped | SlotFlag.inKernel));
+    if (isStandby) applier.enqueue(slot);
+  }
+
+  /**
+   * Rule K9: only a flow that was here may have ended, one that was missed twice or seen to be destroyed; or one whose own
+   * time has run out: nothing lives for ever.
+   */
+  #onGoneFromKernel(slot: number, flags: number): void {
+    if ((flags & SlotFlag.seenInKernel) === 0 && (!this.#isOverdue || this.#waitsForRoom)) {
+      // It never came in here: at the promotion there was no room, or the kernel refused it.
+      this.#dependencies.applier.restore(slot);
+      return;
+    }
+    if ((flags & (SlotFlag.missedOnce | SlotFlag.destroyedHere)) === 0) {
+      const cleared = flags & ~SlotFlag.dumped;
+      this.#dependencies.table.setLocalFlags(slot, cleared | SlotFlag.missedOnce);
+      this.#missedOnce += 1;
+      return;
+    }
+    this.#gone.add(this.#flow);
+  }
+
+  async #cleanKernel(): Promise<void> {
+    const { mayClean } = this.#dependencies;
+    if (this.#plan.truth === 'none') {
+      this.deleted = this.#extras.count;
+      return;
+    }
+    while (this.#extras.count > 0 && mayClean()) {
+      this.#extras.takeInto(this.#flow);
+      this.#removeExtra(this.#flow);
+      if (this.#slice.isOver) await this.#slice.next();
+    }
+  }
+
+  #removeExtra(extra: FlowFields): void {
+    const { table, applier } = this.#dependencies;
+    if (table.find(extra) >= 0) return;
+    this.deleted += 1;
+    applier.deleteKernelEntry(extra);
+  }
+}

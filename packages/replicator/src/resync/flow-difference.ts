@@ -1,0 +1,102 @@
+import { FlowAttribute, type FlowFields, type SequenceAdjust } from '@raftwall/flow-table';
+import { ConntrackStatus, Protocol } from '@raftwall/netlink/constants';
+import { isOffloaded } from '../flows/offload.ts';
+
+/** What a kernel says of a flow's traffic. */
+const comparedStatus = ConntrackStatus.seenReply | ConntrackStatus.assured;
+
+type Same = (left: FlowFields, right: FlowFields) => boolean;
+
+/** Rare attributes that both sides may have in different values; translation and times are compared elsewhere. */
+const comparisons: readonly (readonly [number, Same])[] = [
+  [FlowAttribute.sctp, sameSctp],
+  [FlowAttribute.dccp, (a, b) => a.dccpState === b.dccpState && a.dccpRole === b.dccpRole],
+  [FlowAttribute.labels, (a, b) => a.labels.every((byte, at) => byte === b.labels[at])],
+  [
+    FlowAttribute.sequenceAdjustOriginal,
+    (a, b) => sameAdjust(a.sequenceAdjustOriginal, b.sequenceAdjustOriginal),
+  ],
+  [
+    FlowAttribute.sequenceAdjustReply,
+    (a, b) => sameAdjust(a.sequenceAdjustReply, b.sequenceAdjustReply),
+  ],
+  [FlowAttribute.synproxy, sameSynproxy],
+];
+
+const rare = comparisons.reduce((all, [attribute]) => all | attribute, 0);
+
+/** What only the kernel that saw the flow's packets can know: a row without it has missed something. */
+const learnt =
+  FlowAttribute.tcp |
+  FlowAttribute.labels |
+  FlowAttribute.sequenceAdjustOriginal |
+  FlowAttribute.sequenceAdjustReply |
+  FlowAttribute.synproxy;
+
+/**
+ * Attributes in which the side to be repaired differs from the truth, times and translation apart. Status bits can only be
+ * added: a kernel takes none back, and a row's own bits come from a kernel.
+ *
+ * @param truth which side is right; `none` is compared as `table`.
+ * @returns `FlowAttribute` bits.
+ */
+export function flowDifference(
+  truth: 'kernel' | 'table' | 'none',
+  row: FlowFields,
+  entry: FlowFields,
+): number {
+  let set = 0;
+  const missing = truth === 'kernel' ? entry.status & ~row.status : row.status & ~entry.status;
+  const isMissing = (missing & comparedStatus) !== 0;
+  if (isMissing || (truth === 'kernel' && hasMovedPath(row, entry))) set |= FlowAttribute.status;
+  if (markOf(row) !== markOf(entry)) set |= FlowAttribute.mark;
+  const both = row.attributes & entry.attributes;
+  if (both & FlowAttribute.tcp && row.tcpState !== entry.tcpState) set |= FlowAttribute.tcp;
+  if (both & rare) set |= rareDifference(both, row, entry);
+  if (truth === 'kernel') set |= entry.attributes & ~row.attributes & learnt;
+  return set;
+}
+
+function rareDifference(both: number, row: FlowFields, entry: FlowFields): number {
+  let set = 0;
+  for (const [attribute, isSame] of comparisons) {
+    if (both & attribute && !isSame(row, entry)) set |= attribute;
+  }
+  return set;
+}
+
+/**
+ * Whether the flow has gone into a flowtable or come out of it, of which no event tells: then its timeout means nothing any more,
+ * or does again. That of TCP goes by its state.
+ */
+function hasMovedPath(row: FlowFields, entry: FlowFields): boolean {
+  return entry.protocol !== Protocol.tcp && isOffloaded(row) !== isOffloaded(entry);
+}
+
+function markOf(flow: FlowFields): number {
+  return flow.attributes & FlowAttribute.mark ? flow.mark >>> 0 : 0;
+}
+
+function sameSctp(left: FlowFields, right: FlowFields): boolean {
+  return (
+    left.sctpState === right.sctpState &&
+    left.sctpVerificationTagOriginal === right.sctpVerificationTagOriginal &&
+    left.sctpVerificationTagReply === right.sctpVerificationTagReply
+  );
+}
+
+function sameAdjust(left: SequenceAdjust, right: SequenceAdjust): boolean {
+  return (
+    left.correctionPosition === right.correctionPosition &&
+    left.offsetBefore === right.offsetBefore &&
+    left.offsetAfter === right.offsetAfter
+  );
+}
+
+function sameSynproxy(left: FlowFields, right: FlowFields): boolean {
+  return (
+    left.synproxyInitialSequence === right.synproxyInitialSequence &&
+    left.synproxyInitialTimestamp === right.synproxyInitialTimestamp &&
+    left.synproxyTimestampOffset === right.synproxyTimestampOffset
+  );
+}

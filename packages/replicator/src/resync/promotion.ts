@@ -1,0 +1,159 @@
+import { FlowRecord, type FlowTable } from '@raftwall/flow-table';
+import type { GroupSelectors } from '../flows/group-selectors.ts';
+import { SlotFlag } from '../flows/local-flag.ts';
+import type { Applier } from '../inject/applier.ts';
+import type { ClusterState, GroupState } from '../log/cluster-state.ts';
+import type { Clock } from '../ports.ts';
+import type { Reconciler } from './reconciler.ts';
+import { TimeSlice } from './time-slice.ts';
+
+export interface PromotionOptions {
+  readonly group: string;
+  readonly node: string;
+  readonly kernelIncarnation: string;
+}
+
+export interface PromotionDependencies {
+  readonly table: FlowTable;
+  readonly state: Pick<ClusterState, 'expectations'>;
+  readonly applier: Applier;
+  readonly selectors: GroupSelectors;
+  readonly reconciler: Reconciler;
+  readonly clock: Clock;
+}
+
+const pageRows = 5_000;
+/** Of one turn of the loop: heartbeats and timers wait meanwhile. */
+const sliceMs = 5;
+
+/** Rule K8: everything up to the own activation is brought into the kernel before the kernel is the truth. */
+export class Promotion {
+  readonly #self: PromotionOptions;
+  readonly #dependencies: PromotionDependencies;
+  readonly #flow = new FlowRecord();
+  /** The kernel was compared with the table since the start: `inKernel` flags can be believed. */
+  #compared = false;
+  #losses = 0;
+  /** This process has carried the traffic, and no flags were forgotten since. */
+  #hasCarried = false;
+  /** The group before this node's newest own activation. */
+  #before: GroupState | null = null;
+
+  constructor(self: PromotionOptions, dependencies: PromotionDependencies) {
+    this.#self = self;
+    this.#dependencies = dependencies;
+  }
+
+  /** How often what was known of this kernel was forgotten. */
+  get losses(): number {
+    return this.#losses;
+  }
+
+  /** @param losses When the comparison was asked for: it may have read the kernel before the last one. */
+  noteCompared(losses: number): void {
+    if (losses === this.#losses) this.#compared = true;
+  }
+
+  /** A snapshot is about to replace the table. The log has deleted the rows that it lacks, so they have to leave the kernel too. */
+  async forgetTable(): Promise<void> {
+    const { table, applier, clock } = this.#dependencies;
+    const slice = new TimeSlice(sliceMs, clock);
+    this.forget();
+    for (let cursor = 0; cursor >= 0; ) {
+      cursor = table.forEachPage(cursor, pageRows, (slot) => {
+        table.read(slot, this.#flow);
+        applier.removed(this.#flow);
+      });
+      if (slice.isOver) await slice.next();
+    }
+  }
+
+  /** The flags no longer show what the kernel has. */
+  forget(): void {
+    this.#losses += 1;
+    this.#compared = false;
+    this.#hasCarried = false;
+    this.#before = null;
+  }
+
+  noteActivation(before: GroupState): void {
+    this.#before = before;
+  }
+
+  async run(): Promise<void> {
+    const { applier } = this.#dependencies;
+    const { isBehind } = applier;
+    await this.#compare();
+    const continued = this.#continuesOwnEpoch();
+    await this.#prepareAll(continued);
+    if (isBehind && !continued) await this.#prepareExpectations();
+    this.#hasCarried = true;
+  }
+
+  /** Brings into the kernel what it lacks, without a promotion. */
+  async fill(): Promise<void> {
+    await this.#compare();
+    await this.#prepareAll(false);
+    await this.#prepareExpectations();
+  }
+
+  async #compare(): Promise<void> {
+    if (this.#compared) return;
+    await this.#dependencies.reconciler.run('promotion', 'inspect');
+    this.#compared = true;
+  }
+
+  async #prepareAll(continued: boolean): Promise<void> {
+    const { table, applier, clock } = this.#dependencies;
+    const slice = new TimeSlice(sliceMs, clock);
+    for (let cursor = 0; cursor >= 0; ) {
+      cursor = table.forEachPage(cursor, pageRows, (slot) => this.#prepare(slot, continued));
+      await applier.drained();
+      if (slice.isOver) await slice.next();
+    }
+  }
+
+  /** Behind the flows that expect (rule K11). What the kernel has already it refuses. */
+  async #prepareExpectations(): Promise<void> {
+    const { state, table, applier } = this.#dependencies;
+    for (const expectation of state.expectations.values()) {
+      const master = table.find(expectation.master);
+      if (master >= 0 && this.#isOwn(master)) applier.expectationChanged(expectation, 'expected');
+    }
+    await applier.drained();
+  }
+
+  #prepare(slot: number, continued: boolean): void {
+    const { table, applier } = this.#dependencies;
+    const flags = table.localFlags(slot);
+    const isThere = (flags & (SlotFlag.cutShort | SlotFlag.inKernel)) === SlotFlag.inKernel;
+    // Most rows of a standby, and whose they are takes longer to say.
+    if ((isThere && !continued) || !this.#isOwn(slot)) return;
+    if (flags & SlotFlag.cutShort) {
+      table.setLocalFlags(slot, flags & ~(SlotFlag.cutShort | SlotFlag.inKernel));
+      applier.enqueue(slot);
+      return;
+    }
+    // This kernel was the truth and lived on: what it lacks has ended while nobody looked. A process that has looked all the while
+    // knows what it never had, as for want of room.
+    if (!continued) applier.enqueue(slot);
+    else if (!this.#hasCarried) table.setLocalFlags(slot, flags | SlotFlag.seenInKernel);
+  }
+
+  #isOwn(slot: number): boolean {
+    const { table, selectors } = this.#dependencies;
+    if (selectors.isWhole) return true;
+    table.read(slot, this.#flow);
+    return selectors.isIn(this.#self.group, this.#flow);
+  }
+
+  /** Nobody else was active since this very kernel was, and it had been brought level then. */
+  #continuesOwnEpoch(): boolean {
+    const before = this.#before;
+    return (
+      before?.promoted === true &&
+      before.node === this.#self.node &&
+      before.kernelIncarnation === this.#self.kernelIncarnation
+    );
+  }
+}

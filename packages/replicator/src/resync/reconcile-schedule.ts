@@ -1,0 +1,159 @@
+import type { NodeContext } from '../dependencies.ts';
+import type { Applier } from '../inject/applier.ts';
+import type { Room } from '../inject/room.ts';
+import type { ReconcilerOptions } from '../options.ts';
+import type { ExpectationComparison } from './expectation-comparison.ts';
+import type { Promotion } from './promotion.ts';
+import type { ReconcileResult, Reconciler } from './reconciler.ts';
+
+export interface ReconcileScheduleDependencies
+  extends Pick<NodeContext, 'clock' | 'logger' | 'events'> {
+  readonly group: string;
+  readonly reconciler: Reconciler;
+  readonly expectations: ExpectationComparison;
+  readonly applier: Applier;
+  readonly room: Room;
+  readonly promotion: Promotion;
+  /** Whether the active node's kernel may have flows that capture has missed. */
+  readonly hasGap: () => boolean;
+  /** Whether what the table lacks may leave this kernel (rule K10). */
+  readonly mayClean: () => boolean;
+  /** A round and its repairs are done. */
+  readonly onRound: () => void;
+}
+
+/** The rounds that come at a pace, every few seconds on the active node. */
+const background = 'background';
+
+/** The active node's interval is a third of the shortest timeout. */
+const activePausesMax = 2;
+
+/** Least pause between two rounds for the sake of flows that had no room. */
+const roomIntervalMs = 1_000;
+
+/** When kernel and table are compared: at every event that may have parted them, and at a pace in the background. */
+export class ReconcileSchedule {
+  readonly #options: ReconcilerOptions;
+  readonly #dependencies: ReconcileScheduleDependencies;
+  #lastMs = 0;
+  /** Since when the node is MASTER and not active; null while it is not. Infinite once the extended timeouts are ended. */
+  #forwardingSinceMs: number | null = null;
+  /** The reason of a round that is due after the pause; null: none is. */
+  #due: string | null = null;
+  /** Rounds that have compared the flows, and are at the expectations or wait for their repairs. */
+  #repairing = 0;
+  #stopped = false;
+
+  constructor(options: ReconcilerOptions, dependencies: ReconcileScheduleDependencies) {
+    this.#options = options;
+    this.#dependencies = dependencies;
+  }
+
+  /** A round is due now; nobody waits for it. */
+  request(reason: string): void {
+    if (this.#stopped) return;
+    const { clock, logger } = this.#dependencies;
+    this.#lastMs = clock.nowMs();
+    void this.run(reason).catch((error) =>
+      logger.error({ err: error, reason }, 'reconcile failed'),
+    );
+  }
+
+  /** A round is due after the usual pause. A node that keeps losing its quorum for lack of CPU must not spend more of it. */
+  requestSoon(reason: string): void {
+    this.#due = reason;
+  }
+
+  /**
+   * Runs one round with the truth where it is now, and resolves when its repairs are done.
+   *
+   * @returns false if nothing was compared, since neither side is the truth
+   */
+  async run(reason: string): Promise<boolean> {
+    const { reconciler, expectations, promotion, applier, room, clock, onRound } =
+      this.#dependencies;
+    this.#due = null;
+    const { losses } = promotion;
+    room.beginRound();
+    const result = await reconciler.run(reason, 'repair');
+    if (result === null) return false;
+    this.#repairing += 1;
+    try {
+      // A flow that is created again has lost its expectations.
+      if (result.truth === 'table') await applier.drained();
+      if (result.truth !== 'none') await expectations.run(result.truth);
+      if (result.isValid()) promotion.noteCompared(losses);
+      await applier.drained();
+    } finally {
+      this.#repairing -= 1;
+    }
+    this.#lastMs = clock.nowMs();
+    room.endRound();
+    if (result.truth === 'table' && result.isValid()) applier.confirmLevel();
+    if (reason !== background) this.#announce(result);
+    onRound();
+    return true;
+  }
+
+  /** Starts a round in the background if its time has come. */
+  check(isMaster: boolean): void {
+    const { reconciler, room, clock, mayClean } = this.#dependencies;
+    this.#endHolds(isMaster);
+    if (reconciler.running) return;
+    // Another round would find the same, and take the time of those repairs.
+    if (this.#repairing > 0) return;
+    const sinceMs = clock.nowMs() - this.#lastMs;
+    if (this.#isBackgroundDue(sinceMs)) this.request(background);
+    else if (this.#due !== null && sinceMs >= this.#pauseMs) this.request(this.#due);
+    else if (sinceMs >= roomIntervalMs && room.hasRoomAgain) this.request('room');
+    // What has ended would be the truth again if this node took over before.
+    else if (reconciler.last?.isUnclean && mayClean()) this.request('cleaning');
+  }
+
+  #announce({ reason, created, updated, deleted, durationMs }: ReconcileResult): void {
+    const { events, group } = this.#dependencies;
+    const message = `kernel and table compared (${reason}): ${created + updated + deleted} repairs`;
+    events.add('reconcile', message, { reason, created, updated, deleted, durationMs, group });
+  }
+
+  /** A kernel that sees the packets needs no extended timeouts, whichever node owns the epoch. */
+  #endHolds(isMaster: boolean): void {
+    const { applier, clock, reconciler, logger } = this.#dependencies;
+    if (!isMaster || applier.mode !== 'addOnly') {
+      this.#forwardingSinceMs = null;
+      return;
+    }
+    this.#forwardingSinceMs ??= clock.nowMs();
+    if (clock.nowMs() - this.#forwardingSinceMs < this.#options.rearmAfterMasterMs) return;
+    this.#forwardingSinceMs = Number.POSITIVE_INFINITY;
+    reconciler.run('master without an activation', 'endHolds').catch((error) => {
+      logger.error({ err: error }, 'holds could not be ended, and are looked for again');
+      this.#forwardingSinceMs &&= clock.nowMs();
+    });
+  }
+
+  /** The active node has to see a timeout renewed before it runs out elsewhere. Without such flows it resyncs as rarely as a standby. */
+  #isBackgroundDue(sinceMs: number): boolean {
+    const { intervalMs, activeIntervalMs, unfinishedIntervalMs } = this.#options;
+    const { applier, reconciler, hasGap } = this.#dependencies;
+    const { last } = reconciler;
+    if (last?.isUnfinished || hasGap()) {
+      return sinceMs >= Math.max(unfinishedIntervalMs, last?.durationMs ?? 0);
+    }
+    if (applier.mode !== 'active') return sinceMs >= intervalMs;
+    const pauseMs = Math.min(this.#pauseMs, activePausesMax * activeIntervalMs);
+    if (sinceMs < Math.max(activeIntervalMs, pauseMs)) return false;
+    return sinceMs >= intervalMs || !reconciler.isAtRest;
+  }
+
+  /** So many times as long as the round before that the rounds take little of the CPU, but no longer than in the background. */
+  get #pauseMs(): number {
+    const { intervalMs, pausePerRound } = this.#options;
+    const { last } = this.#dependencies.reconciler;
+    return Math.min(intervalMs, pausePerRound * (last?.durationMs ?? 0));
+  }
+
+  stop(): void {
+    this.#stopped = true;
+  }
+}

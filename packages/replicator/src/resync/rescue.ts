@@ -1,0 +1,179 @@
+import { type FlowFields, FlowKeyProbe, FlowRecord } from '@raftwall/flow-table';
+import type { Capture } from '../capture/capture.ts';
+import type { NodeContext } from '../dependencies.ts';
+import type { Domain } from '../flows/domain.ts';
+import { KeyMemory } from '../flows/key-memory.ts';
+import { copyOfFlow, packFlows, unpackFlows } from '../flows/packed-flows.ts';
+import { isClosedTcp } from '../flows/tcp-tracking.ts';
+import type { Applier } from '../inject/applier.ts';
+import { isInjectable } from '../inject/refused-attributes.ts';
+import type { Room } from '../inject/room.ts';
+import { CommandKind } from '../log/command.ts';
+import { isAgreed } from '../log/feature-level.ts';
+import type { Questions } from '../log/questions.ts';
+import { Errno, type Kernel } from '../ports.ts';
+import { until } from '../until.ts';
+import type { DumpObserver } from './comparison.ts';
+import { FlowKeyList } from './flow-key-list.ts';
+
+export interface RescueOptions {
+  readonly node: string;
+  readonly group: string;
+  /** The most flows that are handed over after one demotion. */
+  readonly flowsMax: number;
+  readonly writesKernel: boolean;
+}
+
+export interface RescueDependencies extends NodeContext {
+  readonly kernel: Kernel;
+  readonly questions: Questions;
+  readonly domain: Domain;
+  readonly capture: Capture;
+  readonly applier: Applier;
+  readonly room: Room;
+}
+
+/** Flows in one question: the active node creates them with one send. */
+const pageFlows = 250;
+const deletedRemembered = 1 << 16;
+/** The hand-over is given up after so many failed attempts. */
+const attemptsMax = 3;
+const catchUpMs = 1_000;
+
+/**
+ * Hands the flows that only a former MASTER has to the active node. Such flows began while there was no quorum, during a split brain, or
+ * in the last moments before the VIPs moved. The active node creates them in its kernel and captures them, so it stays the only writer.
+ */
+export class Rescue {
+  readonly #options: RescueOptions;
+  readonly #dependencies: RescueDependencies;
+  readonly #probe = new FlowKeyProbe();
+  /** Flows that the log deleted while this node was MASTER but not active: they are still in its kernel, and must not return. */
+  readonly #deleted = new KeyMemory(deletedRemembered);
+  /** This node has been MASTER since its kernel was last searched. */
+  #wasMaster = false;
+  #found: FlowKeyList | null = null;
+  #isSending = false;
+  #attempts = 0;
+
+  constructor(options: RescueOptions, dependencies: RescueDependencies) {
+    this.#options = options;
+    this.#dependencies = dependencies;
+    dependencies.questions.serve(this.#topic, (body) => this.#adopt(body));
+  }
+
+  /** VRRP has made this node MASTER. */
+  onMaster(): void {
+    this.#wasMaster = true;
+    this.#found = null;
+  }
+
+  /** A flow is about to leave the table. */
+  onFlowRemoved(flow: FlowFields): void {
+    if (!this.#wasMaster || this.#dependencies.applier.mode === 'active') return;
+    this.#deleted.remember(this.#probe.set(flow), 1);
+  }
+
+  /** For a standby's resync: collects the flows that the table never had. null if there can be none. */
+  observer(): DumpObserver | null {
+    if (!this.#wasMaster) return null;
+    const { domain, capture, logger } = this.#dependencies;
+    const found = new FlowKeyList(this.#options.flowsMax);
+    return {
+      onEntry: (entry, isInTable) => {
+        if (isInTable || isClosedTcp(entry) || !domain.contains(entry)) return;
+        const isDeleted = this.#deleted.recall(this.#probe.set(entry)) !== 0;
+        if (!isDeleted && capture.admission.isAdmitted(entry)) found.add(entry);
+      },
+      onEnd: () => {
+        this.#wasMaster = false;
+        this.#deleted.clear();
+        this.#found = found;
+        this.#attempts = 0;
+        const flows = found.count;
+        if (flows > 0) logger.info({ flows }, 'handing over flows that only this node has');
+        this.check();
+      },
+    };
+  }
+
+  /** Sends the next page when there is an active node to take it. */
+  check(): void {
+    const { state, consensus, logger } = this.#dependencies;
+    const found = this.#found;
+    if (found === null || found.count === 0 || this.#isSending) return;
+    const { node, released, promoted } = state.group(this.#options.group);
+    if (released || !promoted || node === null || node === this.#options.node) return;
+    if (!consensus.status().quorum) return;
+    if (!isAgreed(state, CommandKind.question) || this.#attempts >= attemptsMax) {
+      logger.warn({ flows: found.count }, 'flows that only this node has could not be handed over');
+      this.#found = null;
+      return;
+    }
+    this.#isSending = true;
+    void this.#sendPage(found, node).then((isTaken) => {
+      this.#isSending = false;
+      this.#attempts = isTaken ? 0 : this.#attempts + 1;
+      if (isTaken) this.check();
+    });
+  }
+
+  get #topic(): string {
+    return `adopt ${this.#options.group}`;
+  }
+
+  /** @returns whether the active node has taken the page; if not, its flows are back in the list */
+  async #sendPage(found: FlowKeyList, active: string): Promise<boolean> {
+    const { kernel, table, questions } = this.#dependencies;
+    const keys = Array.from({ length: Math.min(pageFlows, found.count) }, () => new FlowRecord());
+    for (const key of keys) found.takeInto(key);
+    const send = async (): Promise<boolean> => {
+      await this.#catchUp();
+      const flows: FlowRecord[] = [];
+      await kernel.lookup(keys, 'original', (_, entry) => {
+        if (table.find(entry) < 0) flows.push(copyOfFlow(entry));
+      });
+      if (flows.length === 0) return true;
+      const answers = await questions.ask([active], this.#topic, packFlows(flows));
+      return answers.get(active)?.[0] === 1;
+    };
+    const isTaken = await send().catch(() => false);
+    if (!isTaken) for (const key of keys) found.add(key);
+    return isTaken;
+  }
+
+  /** A node that was cut off has yet to apply the deletes of flows that were closed elsewhere. */
+  async #catchUp(): Promise<void> {
+    const { consensus, clock, appliedIndex, applier } = this.#dependencies;
+    const index = await consensus.readIndex();
+    await until(clock, () => appliedIndex() >= index, { timeoutMs: catchUpMs });
+    await applier.drained();
+  }
+
+  /** On the active node. A flow that its kernel has already is newer there. @returns one byte: 1 if this node is active */
+  async #adopt(body: Uint8Array): Promise<Uint8Array> {
+    const { kernel, table, domain, capture } = this.#dependencies;
+    if (!capture.running) return Uint8Array.of(0);
+    const flows = unpackFlows(body).filter(
+      (flow) => domain.contains(flow) && table.find(flow) < 0 && isInjectable(flow),
+    );
+    const created = await this.#create(flows);
+    // The kernel sends this node no events for its own changes.
+    await kernel.lookup(created, 'original', (_, entry) => capture.report(entry, false));
+    capture.flush();
+    return Uint8Array.of(1);
+  }
+
+  /** @returns the flows that the kernel has taken */
+  async #create(flows: readonly FlowRecord[]): Promise<readonly FlowRecord[]> {
+    const { kernel, applier, room } = this.#dependencies;
+    const fitting = flows.slice(0, room.capacity);
+    if (fitting.length === 0 || !this.#options.writesKernel) return [];
+    const batch = kernel.newBatch();
+    for (const flow of fitting) {
+      batch.create(flow, { timeoutSeconds: applier.hold.rearmedSeconds(flow), withStatus: true });
+    }
+    const errnos = await kernel.execute(batch);
+    return fitting.filter((_, position) => errnos[position] === Errno.none);
+  }
+}

@@ -1,0 +1,183 @@
+import type { ClusterState, GroupState } from '../log/cluster-state.ts';
+import type { ReplicatorOptions } from '../options.ts';
+import type { ConsensusStatus, InjectionMode, TrackValue, VrrpState } from '../ports.ts';
+import type { Deadlines } from './deadlines.ts';
+
+/** A node's part in one traffic group. */
+export type Role =
+  /** The log is being replayed, and the node receives no kernel events yet. */
+  | { readonly name: 'starting' }
+  /** Not MASTER, and no active node has confirmed the table since startup or a snapshot. Its flows may be long gone. */
+  | { readonly name: 'syncing' }
+  /** Not MASTER. The kernel follows the table. */
+  | { readonly name: 'standby' }
+  /** MASTER. An activation is proposed under this id until the log decides it. */
+  | { readonly name: 'claiming'; readonly attempt: string; readonly expectedEpoch: number }
+  /** The node owns the epoch, and injects the flows that its kernel still lacks. */
+  | { readonly name: 'promoting'; readonly epoch: number }
+  /** The kernel is authoritative, and its events are captured. */
+  | ({ readonly name: 'active' } & Capturing)
+  /** No longer MASTER. Capture goes on until the last events are committed, or another node activates. */
+  | ({ readonly name: 'demoting'; readonly isSettled: boolean } & Capturing)
+  /** MASTER while another node owns the epoch: split brain. */
+  | { readonly name: 'fenced' }
+  | { readonly name: 'stopped' };
+
+export interface Capturing {
+  readonly epoch: number;
+  readonly sinceMs: number;
+  /** Not 0 while the kernel may have flows that capture has missed. Only a resync that began under the same number closes the gap. */
+  readonly gap: number;
+}
+
+/** The steps by which a node proves that it may take the VIPs. */
+export type Readiness =
+  /** The node is drained, failed or without a quorum, or the active node has a gap. */
+  | { readonly name: 'waiting' }
+  /** It asks the leader for a commit index that a quorum confirms. */
+  | { readonly name: 'asking'; readonly request: number }
+  /** After that index, the active node has to report that its kernel is in the log. */
+  | { readonly name: 'confirming'; readonly index: number }
+  /** The kernel has to reach the index of that report. */
+  | { readonly name: 'catching-up'; readonly index: number }
+  | { readonly name: 'ready'; readonly sinceMs: number };
+
+/** Each `…SinceMs` is `never` while its condition does not hold. */
+export interface RoleState {
+  role: Role;
+  readiness: Readiness;
+  /** `replacing`: a snapshot is being installed. `confirmed`: a node that is running has been active since. */
+  table: 'replacing' | 'unconfirmed' | 'confirmed';
+  /** Source of attempt, request and gap numbers. */
+  serial: number;
+
+  /** `yielding`: the daemon is exiting, and its track file is 0. `resigned`: it gives up its epoch too. */
+  exit: 'none' | 'yielding' | 'resigned';
+  /** During a drain or an exit, capture goes on until another node is active. */
+  keepsEpoch: boolean;
+  isDrained: boolean;
+  /** Why this node can never be ready again. */
+  failure: string | null;
+  /** A planned transfer to another node, or to this one, is under way until then. */
+  stepBackUntilMs: number;
+  targetUntilMs: number;
+
+  /** What the active node last reported of its capture, and the last index at which it had no gap. */
+  activeHasGap: boolean;
+  completeIndex: number;
+  gapClosedAtMs: number;
+
+  hasQuorum: boolean;
+  quorumSeenMs: number;
+  /** The quorum has been lost for `quorumLostMs`. */
+  isCutOff: boolean;
+  /** When the node first had a quorum, or regained it after it was cut off. */
+  quorumSinceMs: number;
+  leaderSinceMs: number;
+  leaseEndMs: number;
+  backupSinceMs: number;
+  laggingSinceMs: number;
+  /** The kernel has every flow of the table that it has capacity for. */
+  inSyncSinceMs: number;
+  /** No node is active. Time without a quorum does not count. */
+  vacantSinceMs: number;
+  /** A daemon that starts on the MASTER leaves the track file as it is until then, or until it is ready. */
+  keepsTrackUntilMs: number;
+
+  /** The outputs, as last sent in an effect. */
+  injection: InjectionMode;
+  trackValue: TrackValue;
+  /** Whether VRRP may give this node the VIPs. */
+  isEligible: boolean;
+}
+
+/** The committed state, read only. */
+export type LogView = Pick<ClusterState, 'group' | 'groups' | 'member' | 'members' | 'isLevel'>;
+
+/** The node's surroundings at the time of a step. The machine compares them with its state, so a missed notification only delays it. */
+export interface Facts {
+  readonly nowMs: number;
+  readonly vrrp: { readonly state: VrrpState; readonly mastering: boolean };
+  readonly cluster: ConsensusStatus;
+  readonly quorumAgeMs: number;
+  readonly log: LogView;
+  readonly appliedIndex: number;
+  readonly kernelIndex: number;
+  /** Entries up to this index were committed before the node started. */
+  readonly replayedUntil: number;
+  readonly isTableEmpty: boolean;
+  /** Why the kernel cannot forward the table's flows, or null. */
+  readonly missingHooks: string | null;
+  /** Why the kernel has no capacity for all flows, or null. */
+  readonly shortage: string | null;
+}
+
+export type Input =
+  /** A fact may have changed, or a deadline has passed. */
+  | { readonly kind: 'poll' }
+  | { readonly kind: 'start'; readonly trackValue: TrackValue }
+  | { readonly kind: 'stop' }
+  | { readonly kind: 'fail'; readonly reason: string }
+  // An operator's request, stage by stage.
+  | { readonly kind: 'depart' | 'drain' | 'drained' | 'undrain' | 'yield' | 'resign' }
+  | { readonly kind: 'transfer'; readonly isTarget: boolean }
+  // The log has accepted an activation, or a batch or a heartbeat with its `CaptureState`.
+  | { readonly kind: 'activation'; readonly index: number; readonly before: GroupState }
+  | { readonly kind: 'written'; readonly index: number; readonly capture: number }
+  | { readonly kind: 'restoring' | 'restored' }
+  // Capture has missed events, or can no longer continue its sequence.
+  | { readonly kind: 'events-lost' | 'sequence-lost' }
+  // The results of effects.
+  | { readonly kind: 'refused'; readonly attempt: string }
+  | { readonly kind: 'promoted' | 'settled'; readonly epoch: number }
+  | { readonly kind: 'resynced'; readonly gap: number }
+  | { readonly kind: 'commit-index'; readonly request: number; readonly index: number };
+
+export type Effect =
+  // Changes, each sent once.
+  | { readonly kind: 'role'; readonly from: Role; readonly to: Role }
+  | { readonly kind: 'ready'; readonly isReady: boolean }
+  | { readonly kind: 'inject'; readonly mode: InjectionMode }
+  | { readonly kind: 'track'; readonly value: TrackValue }
+  | { readonly kind: 'start-capture'; readonly epoch: number }
+  | { readonly kind: 'stop-capture'; readonly flushes: boolean }
+  | { readonly kind: 'resync'; readonly reason: string }
+  | { readonly kind: 'quorum-regained' | 'set-liberal' | 'heartbeat' | 'ask-heartbeat' }
+  // Work, repeated in every step until its result arrives.
+  | { readonly kind: 'claim'; readonly attempt: string; readonly expectedEpoch: number }
+  | { readonly kind: 'promote' | 'settle' | 'release'; readonly epoch: number }
+  | { readonly kind: 'ask-commit-index'; readonly request: number }
+  | { readonly kind: 'fill' };
+
+export interface RoleOptions
+  extends Pick<ReplicatorOptions, 'node' | 'kernelIncarnation' | 'activity' | 'readiness'> {
+  readonly group: string;
+  readonly writesKernel: boolean;
+  /** Differs in each run of the daemon: the log that is replayed has the attempts of earlier runs. */
+  readonly runId: string;
+}
+
+/** One step under way. `state` is its own copy. */
+export interface Turn {
+  readonly options: RoleOptions;
+  readonly state: RoleState;
+  readonly facts: Facts;
+  /** The group as committed. */
+  readonly group: GroupState;
+  readonly time: Deadlines;
+  readonly effects: Effect[];
+}
+
+export function isCapturing(role: Role): role is Extract<Role, Capturing> {
+  return role.name === 'active' || role.name === 'demoting';
+}
+
+/** The epoch that the node owns, or 0. */
+export function epochOf(role: Role): number {
+  return 'epoch' in role ? role.epoch : 0;
+}
+
+/** The active node of a group, or null. */
+export function activeOf({ node, released }: GroupState): string | null {
+  return released ? null : node;
+}

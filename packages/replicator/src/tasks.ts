@@ -1,0 +1,86 @@
+import { countBy, type ReplicatorCounters } from './metrics.ts';
+import type { Clock } from './ports.ts';
+
+/** One timer for the earliest of many deadlines. */
+export class Alarm {
+  readonly #clock: Clock;
+  readonly #ring: () => void;
+  #atMs = Number.POSITIVE_INFINITY;
+  #cancel: (() => void) | null = null;
+
+  constructor(clock: Clock, ring: () => void) {
+    this.#clock = clock;
+    this.#ring = ring;
+  }
+
+  /** It rings then, or earlier if it is already set for an earlier time. */
+  set(atMs: number): void {
+    if (atMs >= this.#atMs) return;
+    this.#cancel?.();
+    this.#atMs = atMs;
+    this.#cancel = this.#clock.setTimer(Math.ceil(atMs - this.#clock.nowMs()), () => {
+      this.#atMs = Number.POSITIVE_INFINITY;
+      this.#ring();
+    });
+  }
+
+  /** It never rings again. */
+  stop(): void {
+    this.#cancel?.();
+    this.#atMs = Number.NEGATIVE_INFINITY;
+  }
+}
+
+export interface TasksDependencies {
+  readonly clock: Clock;
+  readonly counters: ReplicatorCounters;
+  /** Checks which work is still wanted, and asks for it again. */
+  readonly poll: () => void;
+}
+
+/** Runs work that is asked for again and again until it has had its effect: once at a time, with a pause between two tries. */
+export class Tasks {
+  readonly #retryMs: number;
+  readonly #dependencies: TasksDependencies;
+  readonly #alarm: Alarm;
+  /** By task: until when it is not started again. Infinite while it runs. */
+  readonly #busyUntilMs = new Map<string, number>();
+
+  constructor(retryMs: number, dependencies: TasksDependencies) {
+    this.#retryMs = retryMs;
+    this.#dependencies = dependencies;
+    this.#alarm = new Alarm(dependencies.clock, () => this.#endPauses());
+  }
+
+  /**
+   * @param name the label under which its failures are counted
+   * @param id tells apart tasks of one name that may run together
+   */
+  run(name: string, work: () => Promise<unknown>, id: string | number = ''): void {
+    const { clock, counters } = this.#dependencies;
+    const key = `${name} ${id}`;
+    if (this.#busyUntilMs.has(key)) return;
+    this.#busyUntilMs.set(key, Number.POSITIVE_INFINITY);
+    void work()
+      .catch(() => countBy(counters.retries, name))
+      .then(() => {
+        const untilMs = clock.nowMs() + this.#retryMs;
+        this.#busyUntilMs.set(key, untilMs);
+        this.#alarm.set(untilMs);
+      });
+  }
+
+  stop(): void {
+    this.#alarm.stop();
+  }
+
+  #endPauses(): void {
+    const { clock, poll } = this.#dependencies;
+    const nowMs = clock.nowMs();
+    for (const [key, untilMs] of this.#busyUntilMs) {
+      if (untilMs <= nowMs) this.#busyUntilMs.delete(key);
+      else this.#alarm.set(untilMs);
+    }
+    poll();
+  }
+}

@@ -1,0 +1,157 @@
+import type { Patch } from '../../../raft-ts/test/sim/compiled-sources.ts';
+
+export interface RemovedGuard {
+  readonly guard: string;
+  readonly patches: readonly Patch[];
+  /** The invariant that breaks. */
+  readonly found: RegExp;
+}
+
+const patch = (file: string, from: string, to = ''): Patch => ({ file, from, to });
+
+export const removedGuards: readonly RemovedGuard[] = [
+  {
+    guard: "a node is ready only when the active node's kernel is in the log",
+    patches: [
+      patch('role/readiness.ts', 'if (otherActiveOf(options, facts) === null) {', 'if (true) {'),
+      patch('role/readiness.ts', 'state.activeHasGap ? otherActiveOf', 'false ? otherActiveOf'),
+    ],
+    found: /readiness|survival/,
+  },
+  {
+    guard: 'a node is ready only when its kernel has caught up',
+    patches: [
+      patch('role/readiness.ts', 'isDone = facts.kernelIndex >= readiness.index', 'isDone = true'),
+    ],
+    found: /readiness/,
+  },
+  {
+    guard: "a MASTER's kernel is only added to",
+    patches: [
+      patch('role/outputs.ts', "if (facts.vrrp.mastering) return 'addOnly';"),
+      patch(
+        'role/outputs.ts',
+        "role.name === 'standby' ? 'standby' : 'addOnly'",
+        "role.name === 'promoting' ? 'addOnly' : 'standby'",
+      ),
+    ],
+    found: /forwarding|no return|survival/,
+  },
+  {
+    guard: 'a promotion injects what the kernel lacks',
+    patches: [
+      patch('group.ts', 'await this.parts.promotion.run();', 'await null;'),
+      patch('resync/comparison.ts', '(flags & SlotFlag.seenInKernel) === 0 &&', 'false &&'),
+    ],
+    found: /survival/,
+  },
+  {
+    guard: 'a promotion does not restore what has ended in this kernel',
+    patches: [
+      patch(
+        'resync/promotion.ts',
+        'const continued = this.#continuesOwnEpoch();',
+        'const continued = false;',
+      ),
+    ],
+    found: /no return/,
+  },
+  {
+    guard: 'flows that the kernel destroys with an address have not ended',
+    patches: [patch('capture/capture.ts', 'if (isSuspectDestroy(flow, portId))', 'if (false)')],
+    found: /survival|forwarding/,
+  },
+  {
+    guard: 'a former MASTER hands over the flows that only it has',
+    patches: [patch('resync/rescue.ts', 'if (!this.#wasMaster) return null;', 'return null;')],
+    found: /survival/,
+  },
+  {
+    guard: 'the log refuses batches of a former epoch',
+    patches: [
+      patch(
+        'log/cluster-state.ts',
+        "if (!this.#isWriter(group, command)) return refused('stale-epoch');\n    if (command.sequence < group",
+        'if (!this.#isWriter(group, command)) return accepted;\n    if (command.sequence < group',
+      ),
+    ],
+    found: /one writer/,
+  },
+  {
+    guard: 'a batch that was dropped is sent again',
+    patches: [patch('capture/outbox.ts', "batch.state = 'again';")],
+    found: /recovery|readiness|survival/,
+  },
+  {
+    guard: 'a fenced MASTER activates when the epoch is free',
+    patches: [
+      patch('role/step.ts', 'return mayClaim && !isTaken ? claim(turn) : null;', 'return null;'),
+    ],
+    found: /recovery/,
+  },
+  {
+    guard: 'a witness passes leadership on',
+    patches: [patch('role/placement.ts', '=== 0 ? leadershipToFirewall(turn)', '=== 0 ? null')],
+    found: /recovery/,
+  },
+  {
+    guard: 'a standby deletes the entries that the table lacks',
+    patches: [
+      patch(
+        'role/outputs.ts',
+        "if (state.injection !== 'standby' || !state.hasQuorum) return false;",
+        'return false;',
+      ),
+    ],
+    found: /recovery/,
+  },
+  {
+    guard: 'a touch does not hide a missing flow from a resync',
+    patches: [
+      patch(
+        'log/state-machine.ts',
+        'listener.onFlowTouched(slot);',
+        'table.setLocalIndex(slot, this.#index); listener.onFlowTouched(slot);',
+      ),
+    ],
+    found: /readiness/,
+  },
+  {
+    guard: 'a resync that a snapshot interrupts proves nothing',
+    patches: [
+      patch(
+        'inject/applier.ts',
+        'const changes = this.#modeChanges;',
+        'const changes = this.#mode;',
+      ),
+      patch('inject/applier.ts', 'changes === this.#modeChanges', 'changes === this.#mode'),
+    ],
+    found: /readiness/,
+  },
+  {
+    guard: 'a former MASTER proves its readiness again',
+    patches: [
+      patch('role/outputs.ts', "if (state.readiness.name !== 'ready') resetReadiness(turn);"),
+    ],
+    found: /readiness/,
+  },
+  {
+    guard: 'a second MASTER does not become ready',
+    patches: [
+      patch('role/readiness.ts', "state.injection === 'addOnly' && active !== null", 'false'),
+    ],
+    found: /readiness/,
+  },
+  {
+    guard: 'a resync compares an entry that only got be_liberal',
+    patches: [
+      patch('inject/injector.ts', 'verb !== Verb.excuse && isComparing()', 'isComparing()'),
+    ],
+    found: /readiness/,
+  },
+  {
+    guard: 'a heartbeat vouches for the flows of a time without a quorum',
+    patches: [patch('capture/heartbeat.ts', 'this.#asOfMs = quorum ?', 'this.#asOfMs = true ?')],
+    found: /readiness/,
+  },
+];
