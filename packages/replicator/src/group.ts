@@ -123,17 +123,18 @@ export class TrafficGroup {
   /** Call it when kernel events arrive. From then on the node may become active. */
   start(): void {
     const { clock, events } = this.#context;
-    const noteMaster = (): void => {
-      if (this.activity.state === 'MASTER') this.parts.rescue.onMaster();
+    const noteVips = (): void => {
+      if (this.activity.mastering) this.parts.rescue.onMaster();
+      else if (this.#policy.movesVips) this.parts.promotion.onBackup();
     };
     this.activity.onChange(() => {
       const { state } = this.activity;
       events.add('vrrp', `VRRP says ${state}`, { state, group: this.name });
-      noteMaster();
+      noteVips();
       this.dispatch({ kind: 'poll' });
       this.#context.wake();
     });
-    noteMaster();
+    noteVips();
     this.#overdueAtMs = clock.nowMs() + this.#options.readiness.deadlineMs;
     this.dispatch({ kind: 'start', trackValue: this.readinessSink.value });
   }
@@ -179,12 +180,13 @@ export class TrafficGroup {
     if (node === this.#options.node && epoch === epochOf(this.role)) {
       this.parts.capture.acknowledge(this.#context.state.group(this.name).nextSequence);
     }
-    if (isAccepted) this.dispatch({ kind: 'written', index, capture: CaptureState.unknown });
+    if (!isAccepted) return;
+    this.dispatch({ kind: 'written', index, capture: CaptureState.unknown, asOfIndex: 0 });
   }
 
   /** A member may have started, and waits for a heartbeat. */
-  onMembers(): void {
-    this.#heartbeat.hurry();
+  onMembers(index: number): void {
+    this.#heartbeat.hurry(index);
   }
 
   /** Resolves when the old table is no longer needed. */

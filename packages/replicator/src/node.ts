@@ -175,10 +175,10 @@ export class ClusterNode<Options extends NodeOptions, Dependencies extends NodeD
 
   onAlive(command: Log.AliveCommand, outcome: Outcome, index = 0): void {
     if (outcome.kind !== 'accepted') return;
-    const { group, capture = CaptureState.unknown } = command;
+    const { group, capture = CaptureState.unknown, asOfIndex = 0 } = command;
     this.coverage.note(command);
     this.parts.leaderDuties.noteWritten(group);
-    this.#group(group)?.dispatch({ kind: 'written', index, capture });
+    this.#group(group)?.dispatch({ kind: 'written', index, capture, asOfIndex });
   }
 
   onHandover({ group, target }: Log.HandoverCommand, index: number): void {
@@ -195,9 +195,9 @@ export class ClusterNode<Options extends NodeOptions, Dependencies extends NodeD
     this.parts.preparation.onPrepared(command, index);
   }
 
-  onMembers(): void {
+  onMembers(index: number): void {
     this.parts.firewall?.onMembers();
-    for (const group of this.groups) group.onMembers();
+    for (const group of this.groups) group.onMembers(index);
     this.#wake();
   }
 

@@ -23,6 +23,11 @@ export interface HeartbeatSource {
   readonly coverage: string;
 }
 
+interface Moment {
+  readonly ms: number;
+  readonly index: number;
+}
+
 /** The active node's entry in the log that shows that it runs, and whether the log has the flows of its kernel. */
 export class Heartbeat {
   readonly #options: HeartbeatOptions;
@@ -31,8 +36,10 @@ export class Heartbeat {
   readonly #alarm: Alarm;
   /** When the next one is due. */
   #dueAtMs = 0;
-  /** The one that is due waits for the flows captured before this time to be committed. */
-  #asOfMs = Number.POSITIVE_INFINITY;
+  /** The one that is due waits for the flows captured before this moment to be committed. */
+  #asOf: Moment | null = null;
+  /** The newest entry that asked for one. The applied index moves only after a run of entries. */
+  #askedIndex = 0;
   #proposing = 0;
 
   constructor(options: HeartbeatOptions, context: NodeContext, source: () => HeartbeatSource) {
@@ -53,17 +60,16 @@ export class Heartbeat {
     }
     const source = this.#source();
     if (source.epoch === 0) return;
-    // After a time without a quorum it must vouch for the flows of that time too.
-    const { quorum } = consensus.status();
-    this.#asOfMs = quorum ? Math.min(this.#asOfMs, nowMs) : Number.POSITIVE_INFINITY;
-    if (consensus.isGuest || (quorum && this.#stateOf(source) !== CaptureState.unknown))
-      this.send();
+    this.#asOf ??= this.#now();
+    const isKnown = this.#stateOf(source, this.#asOf) !== CaptureState.unknown;
+    if (consensus.isGuest || (isKnown && consensus.status().quorum)) this.send();
   }
 
-  /** A member waits for one. */
-  hurry(): void {
+  /** A member waits for one, since the entry at this index. */
+  hurry(index: number = this.#askedIndex): void {
     this.#dueAtMs = 0;
-    this.#asOfMs = Number.POSITIVE_INFINITY;
+    this.#asOf = null;
+    this.#askedIndex = index;
     this.check();
   }
 
@@ -73,15 +79,16 @@ export class Heartbeat {
     const source = this.#source();
     const { epoch, coverage } = source;
     if (epoch === 0) return;
-    const capture = this.#stateOf(source);
+    const asOf = this.#asOf ?? this.#now();
+    const capture = this.#stateOf(source, asOf);
     if (capture === CaptureState.unknown && !consensus.isGuest) this.#dueAtMs = 0;
     else {
       this.#dueAtMs = clock.nowMs() + this.#intervalMs;
-      this.#asOfMs = Number.POSITIVE_INFINITY;
+      this.#asOf = null;
     }
     const { group, node } = this.#options;
-    const kind = CommandKind.alive;
-    const command = encodeCommand({ kind, group, epoch, node, capture, coverage });
+    const report = { capture, coverage, asOfIndex: asOf.index };
+    const command = encodeCommand({ kind: CommandKind.alive, group, epoch, node, ...report });
     this.#proposing += 1;
     (consensus.isGuest ? consensus.submit(command) : consensus.propose(command)).then(
       () => {
@@ -101,9 +108,14 @@ export class Heartbeat {
     this.#alarm.stop();
   }
 
-  #stateOf({ hasGap, oldestUncommittedMs }: HeartbeatSource): number {
+  #now(): Moment {
+    const { clock, appliedIndex } = this.#context;
+    return { ms: clock.nowMs(), index: Math.max(appliedIndex(), this.#askedIndex) };
+  }
+
+  #stateOf({ hasGap, oldestUncommittedMs }: HeartbeatSource, asOf: Moment): number {
     if (hasGap) return CaptureState.gap;
-    const waitedMs = Math.max(0, this.#context.clock.nowMs() - this.#asOfMs);
+    const waitedMs = this.#context.clock.nowMs() - asOf.ms;
     return oldestUncommittedMs <= waitedMs ? CaptureState.complete : CaptureState.unknown;
   }
 

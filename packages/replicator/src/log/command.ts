@@ -87,6 +87,8 @@ export interface AliveCommand {
   readonly capture?: number;
   /** The newest `FlowCounts` of this epoch as JSON; empty before the first. */
   readonly coverage?: string;
+  /** `capture` describes the kernel at a time when the node had applied this index. */
+  readonly asOfIndex?: number;
 }
 
 /** The number of flows that capture may let into the table; agreed on in the log so that apply need not refuse (rule T3). */
@@ -168,6 +170,7 @@ function fieldsOf(command: Command): readonly unknown[] {
         command.node,
         command.capture ?? CaptureState.unknown,
         command.coverage ?? '',
+        command.asOfIndex ?? 0,
       ];
     case CommandKind.handover:
     case CommandKind.prepare:
@@ -268,6 +271,7 @@ function commandOf(read: FieldReader): Command {
         node: read.text('node'),
         capture: read.integer('capture', CaptureState.unknown),
         coverage: read.text('coverage', ''),
+        asOfIndex: read.integer('asOfIndex', 0),
       };
     case CommandKind.limit:
       return { kind, flowsMax: read.integer('flowsMax') };

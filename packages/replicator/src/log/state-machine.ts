@@ -56,7 +56,7 @@ export interface AppliedListener {
   onHandover(command: HandoverCommand, index: number): void;
   onPrepare(command: PrepareCommand, index: number): void;
   onPrepared(command: PreparedCommand, index: number): void;
-  onMembers(): void;
+  onMembers(index: number): void;
   onDigest(command: DigestCommand, index: number): void;
   onVerification(command: VerificationCommand, index: number): void;
   onRollCall(command: RollCallCommand, index: number): void;
@@ -197,7 +197,7 @@ export class ReplicatedStateMachine implements StateMachine<Outcome> {
     this.#appliedBytes += entry.data.length;
     if (entry.type === EntryType.config) {
       this.#dependencies.state.configure(decodeConfig(entry.data));
-      this.#dependencies.listener.onMembers();
+      this.#dependencies.listener.onMembers(entry.index);
     }
     if (entry.type !== EntryType.normal) return accepted;
     this.#index = entry.index;
@@ -224,7 +224,7 @@ export class ReplicatedStateMachine implements StateMachine<Outcome> {
       }
       case CommandKind.member: {
         const outcome = state.announce(command, index);
-        listener.onMembers();
+        listener.onMembers(index);
         return outcome;
       }
       case CommandKind.level:

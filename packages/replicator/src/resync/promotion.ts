@@ -36,6 +36,8 @@ export class Promotion {
   #losses = 0;
   /** This process has carried the traffic, and no flags were forgotten since. */
   #hasCarried = false;
+  /** This process has seen the node without the VIPs. The kernel destroys masqueraded flows with them, perhaps before the process started. */
+  #wasBackup = false;
   /** The group before this node's newest own activation. */
   #before: GroupState | null = null;
 
@@ -74,6 +76,10 @@ export class Promotion {
     this.#compared = false;
     this.#hasCarried = false;
     this.#before = null;
+  }
+
+  onBackup(): void {
+    this.#wasBackup = true;
   }
 
   noteActivation(before: GroupState): void {
@@ -147,10 +153,11 @@ export class Promotion {
     return selectors.isIn(this.#self.group, this.#flow);
   }
 
-  /** Nobody else was active since this very kernel was, and it had been brought level then. */
+  /** Whether the flows that this kernel lacks have closed: it was authoritative last, and has lost none unnoticed. */
   #continuesOwnEpoch(): boolean {
     const before = this.#before;
     return (
+      (this.#hasCarried || !this.#wasBackup) &&
       before?.promoted === true &&
       before.node === this.#self.node &&
       before.kernelIncarnation === this.#self.kernelIncarnation

@@ -62,7 +62,7 @@ export class Rescue {
     dependencies.questions.serve(this.#topic, (body) => this.#adopt(body));
   }
 
-  /** VRRP has made this node MASTER. */
+  /** This node may have the VIPs, whether or not keepalived has reported it. */
   onMaster(): void {
     this.#wasMaster = true;
     this.#found = null;

@@ -1,6 +1,7 @@
 import { CaptureState } from '../log/command.ts';
 import type { ModePolicy } from './modes/policy.ts';
 import {
+  type ActiveReport,
   activeOf,
   type Facts,
   type Readiness,
@@ -18,15 +19,13 @@ export function resetReadiness({ state }: Turn): void {
 }
 
 /** Every entry of a node that does not report counts as complete. */
-export function noteActiveReport(
-  { state, facts, group }: Turn,
-  index: number,
-  capture: number,
-): void {
+export function noteActiveReport({ state, facts, group }: Turn, report: ActiveReport): void {
+  const { index, capture } = report;
   const reports = (facts.log.member(group.node ?? '')?.featureLevel ?? 0) >= reportingLevel;
   if (reports && capture === CaptureState.unknown) return;
   state.activeHasGap = reports && capture === CaptureState.gap;
-  if (!state.activeHasGap) state.completeIndex = Math.max(state.completeIndex, index);
+  if (state.activeHasGap || index <= state.complete.index) return;
+  state.complete = reports ? report : { ...report, asOfIndex: index };
 }
 
 /** @param mayAdvance false if `facts.kernelIndex` cannot be trusted */
@@ -71,8 +70,9 @@ function nextReadiness(turn: Turn, policy: ModePolicy): Readiness | null {
       if (otherActiveOf(options, facts) === null) {
         return isActivationLikely(turn, policy) ? null : { name: 'catching-up', index };
       }
-      const { completeIndex } = state;
-      return completeIndex > index ? { name: 'catching-up', index: completeIndex } : null;
+      // A heartbeat that was already on its way describes an earlier time.
+      const { complete } = state;
+      return complete.asOfIndex > index ? { name: 'catching-up', index: complete.index } : null;
     }
     case 'catching-up': {
       const isDone = facts.kernelIndex >= readiness.index;

@@ -36,11 +36,20 @@ export type Readiness =
   | { readonly name: 'waiting' }
   /** It asks the leader for a commit index that a quorum confirms. */
   | { readonly name: 'asking'; readonly request: number }
-  /** After that index, the active node has to report that its kernel is in the log. */
+  /** After it has applied a later index, the active node has to report that its kernel is in the log. */
   | { readonly name: 'confirming'; readonly index: number }
   /** The kernel has to reach the index of that report. */
   | { readonly name: 'catching-up'; readonly index: number }
   | { readonly name: 'ready'; readonly sinceMs: number };
+
+/** A batch or a heartbeat that the log has accepted. */
+export interface ActiveReport {
+  readonly index: number;
+  /** A `CaptureState`. */
+  readonly capture: number;
+  /** The active node had applied this index at the time that `capture` describes. */
+  readonly asOfIndex: number;
+}
 
 /** Each `…SinceMs` is `never` while its condition does not hold. */
 export interface RoleState {
@@ -62,9 +71,9 @@ export interface RoleState {
   stepBackUntilMs: number;
   targetUntilMs: number;
 
-  /** What the active node last reported of its capture, and the last index at which it had no gap. */
+  /** What the active node last reported of its capture, and its last report without a gap. */
   activeHasGap: boolean;
-  completeIndex: number;
+  complete: ActiveReport;
   gapClosedAtMs: number;
 
   hasQuorum: boolean;
@@ -121,9 +130,9 @@ export type Input =
   // An operator's request, stage by stage.
   | { readonly kind: 'depart' | 'drain' | 'drained' | 'undrain' | 'yield' | 'resign' }
   | { readonly kind: 'transfer'; readonly isTarget: boolean }
-  // The log has accepted an activation, or a batch or a heartbeat with its `CaptureState`.
+  // The log has accepted an activation, a batch or a heartbeat.
   | { readonly kind: 'activation'; readonly index: number; readonly before: GroupState }
-  | { readonly kind: 'written'; readonly index: number; readonly capture: number }
+  | ({ readonly kind: 'written' } & ActiveReport)
   | { readonly kind: 'restoring' | 'restored' }
   // Capture has missed events, or can no longer continue its sequence.
   | { readonly kind: 'events-lost' | 'sequence-lost' }

@@ -37,7 +37,7 @@ export const initialState: Readonly<RoleState> = {
   stepBackUntilMs: 0,
   targetUntilMs: 0,
   activeHasGap: false,
-  completeIndex: 0,
+  complete: { index: 0, capture: CaptureState.unknown, asOfIndex: 0 },
   gapClosedAtMs: Number.NEGATIVE_INFINITY,
   hasQuorum: false,
   quorumSeenMs: never,
@@ -162,7 +162,7 @@ function takeInput(turn: Turn, policy: ModePolicy, input: Input): void {
       break;
     case 'written':
       confirmTable(turn, input.index);
-      noteActiveReport(turn, input.index, input.capture);
+      noteActiveReport(turn, input);
       break;
     case 'restoring':
       state.table = 'replacing';
@@ -218,7 +218,8 @@ function takeActivation(turn: Turn, before: GroupState): void {
   state.stepBackUntilMs = 0;
   // A node that activates twice in a row has forwarded flows without capturing them.
   state.activeHasGap = false;
-  if (before.node === group.node) noteActiveReport(turn, 0, CaptureState.gap);
+  const report = { index: 0, capture: CaptureState.gap, asOfIndex: 0 };
+  if (before.node === group.node) noteActiveReport(turn, report);
   if (group.node !== options.node && facts.kernelIndex < facts.appliedIndex) resetReadiness(turn);
 }
 
@@ -261,14 +262,16 @@ function observeQuorum(turn: Turn): void {
     state.vacantSinceMs += Math.max(0, nowMs - Math.max(state.quorumSeenMs, state.vacantSinceMs));
   }
   state.vacantSinceMs = time.since(group.released, state.vacantSinceMs);
-  if (quorum || (state.hasQuorum && !wasCutOff)) state.quorumSeenMs = nowMs;
+  const isInContact = quorum || state.hasQuorum;
+  if (isInContact) state.quorumSeenMs = nowMs;
   state.hasQuorum = quorum;
   state.isCutOff = !quorum && time.hasPassed(state.quorumSeenMs + quorumLostMs);
-  if (quorum && (wasCutOff || state.quorumSinceMs === never)) state.quorumSinceMs = nowMs;
-  if (!quorum || !wasCutOff) return;
+  if (isInContact && (wasCutOff || state.quorumSinceMs === never)) state.quorumSinceMs = nowMs;
+  if (!isInContact || !wasCutOff) return;
+  // An active node that was frozen keeps the VIPs: no other kernel has the flows of that time.
+  if (state.role.name !== 'active') resetReadiness(turn);
   // More may have happened meanwhile than capture keeps.
   restartCapture(turn);
-  resetReadiness(turn);
   effects.push({ kind: 'quorum-regained' });
 }
 

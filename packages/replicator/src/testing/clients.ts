@@ -10,6 +10,14 @@ export interface ClientsDependencies {
   readonly route: (group: number) => Machine | null;
 }
 
+/** Where and when a connection closed. */
+interface Close {
+  readonly conntrack: ConntrackModel;
+  readonly atMs: number;
+  /** Whether a daemon received that kernel's events. */
+  readonly isObserved: boolean;
+}
+
 const openMax = 10;
 /** Few, so that clients choose the same port and NAT has to change it. */
 const ports = 200;
@@ -21,8 +29,9 @@ export class Clients {
   readonly all: Connection[] = [];
   /** The firewall that forwarded each open connection last. */
   readonly forwarders = new Map<Connection, Machine>();
-  /** The kernel that saw each closed connection close. */
-  readonly closedIn = new Map<Connection, ConntrackModel>();
+  /** Opened through a firewall whose daemon had not yet been ready since its start. */
+  readonly openedEarly = new Set<Connection>();
+  readonly closed = new Map<Connection, Close>();
   readonly #dependencies: ClientsDependencies;
   /** Every endpoint is used once, or again after its TCP connection has closed. */
   readonly #used = new Set<string>();
@@ -53,6 +62,7 @@ export class Clients {
     world.trace?.(machine.id, `connection ${connection} opens`);
     this.all.push(connection);
     this.open.add(connection);
+    if (machine.daemon?.hasBeenReady !== true) this.openedEarly.add(connection);
     this.forwarders.set(connection, machine);
   }
 
@@ -88,7 +98,9 @@ export class Clients {
     if (machine === null || !connection.close(machine.conntrack)) return;
     world.trace?.(machine.id, `connection ${connection} closes`);
     this.abandon(connection);
-    this.closedIn.set(connection, machine.conntrack);
+    const { conntrack } = machine;
+    const isObserved = conntrack.listener !== null;
+    this.closed.set(connection, { conntrack, atMs: world.nowMs, isObserved });
     if (connection.endpoint.isTcp) this.#reusable.push(connection.endpoint);
   }
 

@@ -27,6 +27,8 @@ export class Invariants implements Observer {
   readonly #outcomes = new Map<number, Outcome>();
   /** By group and epoch. */
   readonly #writers = new Map<string, string>();
+  /** By group: the node that has activated last, and since when it has been active with the VIP. */
+  readonly #tenures = new Map<string, { readonly node: string; readonly sinceMs: number }>();
   /** The closed connections that the log has deleted, and whether any kernel had missed the close by then. */
   readonly #deleted = new Map<Connection, boolean>();
   /** By the original tuple: the id of the connection that the log has under it. */
@@ -89,13 +91,19 @@ export class Invariants implements Observer {
     world.trace?.(host.id, `raftwalld creates #${flow.mark}`);
     const connection = clients.all[flow.mark - 1];
     if (connection === undefined || !isEstablishedTcp(flow) || !this.isSingleFault) return;
-    if (clients.closedIn.get(connection) !== host.conntrack) return;
-    if (!host.instances[connection.endpoint.group]!.hasVip) return;
+    const { group } = connection.endpoint;
+    const close = clients.closed.get(connection);
+    if (close?.conntrack !== host.conntrack || !host.instances[group]!.hasVip) return;
+    // A daemon that was down can tell a closed flow from a lost one only if its kernel has been authoritative throughout.
+    const tenure = this.#tenures.get(groupNameOf(group));
+    if (!close.isObserved && (tenure?.node !== host.id || tenure.sinceMs > close.atMs)) return;
     world.fail(`no return: ${host.id} creates ${connection}, which it saw close`);
   }
 
   onVip(host: Host, group: number): void {
     if (host.instances[group]!.hasVip) return;
+    const name = groupNameOf(group);
+    if (this.#tenures.get(name)?.node === host.id) this.#tenures.delete(name);
     const { forwarders } = this.#site.clients;
     for (const [connection, machine] of forwarders) {
       if (machine === host && connection.endpoint.group === group) forwarders.delete(connection);
@@ -125,7 +133,7 @@ export class Invariants implements Observer {
       const owner = this.#site.owners(connection.endpoint.group)[0]!;
       if (connection.entryIn(owner.conntrack) !== undefined) continue;
       const isProtected =
-        this.protectedConnections.has(connection) ||
+        (this.protectedConnections.has(connection) && !this.#hasLostPort(connection)) ||
         (this.#newConnections.has(connection) && !this.#hasClashed(connection));
       if (isProtected) world.fail(`survival: ${connection} is lost`);
       world.trace?.('clients', `${connection} is lost`);
@@ -134,6 +142,12 @@ export class Invariants implements Observer {
     }
     this.protectedConnections.clear();
     this.#newConnections.clear();
+  }
+
+  /** Whether a kernel that got the VIP before its daemon ran has given the NAT port to a newer connection. */
+  #hasLostPort({ id, replyKey }: Connection): boolean {
+    const { all, openedEarly } = this.#site.clients;
+    return all.slice(id).some((other) => other.replyKey === replyKey && openedEarly.has(other));
   }
 
   /** Whether another connection has had one of its tuples. */
@@ -175,7 +189,11 @@ export class Invariants implements Observer {
   #onCommitted(command: Command, outcome: Outcome, index: number): void {
     const { world } = this.#site;
     if (command.kind === CommandKind.activate && outcome.kind === 'accepted') {
-      this.#writers.set(`${command.group} ${command.expectedEpoch + 1}`, command.node);
+      const { group, node, expectedEpoch } = command;
+      this.#writers.set(`${group} ${expectedEpoch + 1}`, node);
+      if (this.#tenures.get(group)?.node !== node) {
+        this.#tenures.set(group, { node, sinceMs: world.nowMs });
+      }
     }
     if (command.kind === CommandKind.batch && outcome.kind === 'accepted') {
       const successor = this.#writers.get(`${command.group} ${command.epoch + 1}`);
@@ -202,7 +220,7 @@ export class Invariants implements Observer {
       const id = this.#rows.get(key) ?? 0;
       const connection = clients.all[id - 1];
       text += ` ${operationSigns.get(kind) ?? '~'}${id}`;
-      if (connection === undefined || !clients.closedIn.has(connection)) continue;
+      if (connection === undefined || !clients.closed.has(connection)) continue;
       if (kind === OperationKind.delete && !this.#deleted.has(connection)) {
         this.#deleted.set(
           connection,

@@ -29,11 +29,12 @@ export class SimDaemon {
   readonly admin: Admin;
   /** null until it has started. */
   consensus: Consensus | null = null;
+  hasBeenReady = false;
   readonly #host: Host;
   readonly #logger: Logger;
   readonly #checkpointer: Checkpointer;
   #onAddresses: () => void = () => {};
-  readonly #followers: { readonly onVip: () => void; readonly onState: () => void }[] = [];
+  readonly #followers: { onVip(isAdded: boolean): void; onState(): void }[] = [];
   #isExiting = false;
 
   constructor(host: Host) {
@@ -55,6 +56,9 @@ export class SimDaemon {
     if (saved !== null) this.table.apply(saved.flows);
     this.state = saved === null ? new ClusterState() : ClusterState.decode(saved.meta);
     this.member = this.#makeMember(saved?.index ?? 0);
+    this.member.events.onEvent(({ message }) => {
+      this.hasBeenReady ||= message === 'ready';
+    });
     this.admin = new Admin({ vrrpMode: plan.mode, transferTimeoutMs: 10_000 }, this.member);
     const options = { lookIntervalMs: 1_000, logBytesMax: 1 << 20, intervalMsMax: 3_000 };
     this.#checkpointer = new Checkpointer(options, saved?.index ?? 0, {
@@ -118,17 +122,19 @@ export class SimDaemon {
 
   /** keepalived has added or removed the VIP of a group. */
   onVip(group: number): void {
+    const { hasVip } = this.#host.instances[group]!;
     this.process.setTimer(this.#host.world.random.between(0, 2), () => {
-      this.#followers[group]?.onVip();
+      this.#followers[group]?.onVip(hasVip);
       this.#onAddresses();
     });
   }
 
   /** keepalived has written a line into the FIFO. */
   onState(group: number): void {
-    const { random } = this.#host.world;
-    if (random.chance(lostLineChance)) return;
-    this.process.setTimer(random.between(2, 80), () => this.#followers[group]?.onState());
+    const { world, plan } = this.#host;
+    if (plan.hasSlowFifo && world.random.chance(lostLineChance)) return;
+    const delayMs = plan.hasSlowFifo ? world.random.between(2, 80) : 2;
+    this.process.setTimer(delayMs, () => this.#followers[group]?.onState());
   }
 
   #makeMember(appliedIndex: number): Replicator | Witness {
@@ -167,8 +173,8 @@ export class SimDaemon {
       mastering: instance.hasVip,
       onChange: (listener: () => void) => void listeners.push(listener),
     } satisfies Activity;
-    const update = (state: VrrpState): void => {
-      const mastering = instance.hasVip || state === 'MASTER';
+    const update = (state: VrrpState, hasVip = instance.hasVip): void => {
+      const mastering = hasVip || state === 'MASTER';
       if (state === activity.state && mastering === activity.mastering) return;
       Object.assign(activity, { state, mastering });
       for (const listener of listeners) listener();
@@ -176,7 +182,9 @@ export class SimDaemon {
     const byVip = (otherwise: VrrpState): VrrpState => (instance.hasVip ? 'MASTER' : otherwise);
     const onState = (): void =>
       update(byVip(instance.state === 'MASTER' ? 'BACKUP' : instance.state));
-    const onVip = (): void => {
+    const onVip = (isAdded: boolean): void => {
+      // The kernel reports an address also if it is gone again by now.
+      if (isAdded) update(activity.state, true);
       update(activity.state);
       this.process.setTimer(settleMs, onState);
     };

@@ -25,6 +25,8 @@ export interface SitePlan {
   readonly preferred: string | null;
   /** The kernel destroys its own NAT entries when their VIP is removed. */
   readonly masquerades: boolean;
+  /** keepalived's notifications arrive late, and some are lost. */
+  readonly hasSlowFifo: boolean;
   /** The longest time that a dump of a kernel takes. */
   readonly dumpMs: number;
   /** With few, a member that was away needs a snapshot. */
@@ -44,6 +46,7 @@ export function drawPlan(random: Random): SitePlan {
     groups: random.chance(0.25) ? 2 : 1,
     preferred: random.chance(0.4) ? `fw${random.integer(1, firewalls)}` : null,
     masquerades: random.chance(0.2),
+    hasSlowFifo: random.chance(0.75),
     dumpMs: random.pick([3, 3, 30, 300, 1_500]),
     trailingEntries: random.pick([4, 4_096]),
   };

@@ -149,9 +149,4 @@ export const removedGuards: readonly RemovedGuard[] = [
     ],
     found: /readiness/,
   },
-  {
-    guard: 'a heartbeat vouches for the flows of a time without a quorum',
-    patches: [patch('capture/heartbeat.ts', 'this.#asOfMs = quorum ?', 'this.#asOfMs = true ?')],
-    found: /readiness/,
-  },
 ];

@@ -19,7 +19,8 @@ const shown = [
 
 /**
  * Runs a script on three simulated firewalls. It begins with `start MODE [PREFERRED NODE]`. A script is a list of blocks: comments, a command,
- * `----`, and the command's output. The output has each node's VRRP states, roles, readiness and track file values in order.
+ * `----`, and the command's output. A node is given by its name, as `master`, or as `dead`.
+ * The output has each node's VRRP states, roles, readiness and track file values in order.
  *
  * @returns the script with the output of this run
  */
@@ -40,6 +41,7 @@ export async function runScenario(script: string): Promise<string> {
     ...{
       preferred: commands[0]![2] ?? null,
       masquerades: false,
+      hasSlowFifo: false,
       dumpMs: 100,
       trailingEntries: 4_096,
     },
@@ -47,7 +49,11 @@ export async function runScenario(script: string): Promise<string> {
   const site = new Site(world, plan, (it) => new Invariants(it));
   const connections: Connection[] = [];
   const each = (act: (machine: Site['machines'][number]) => unknown) => async (ids: string[]) => {
-    for (const id of ids) await act(site.machine(id));
+    for (const id of ids) await act(find(id));
+  };
+  const find = (id: string): Site['machines'][number] => {
+    if (id === 'master') return site.owners(0)[0]!;
+    return id === 'dead' ? site.machines.find(({ daemon }) => daemon === null)! : site.machine(id);
   };
   const actions: Record<string, (words: string[]) => unknown> = {
     start: () => each((it) => it.boot())(['fw1', 'fw2', 'fw3']),
@@ -58,7 +64,8 @@ export async function runScenario(script: string): Promise<string> {
     undrain: each(undrain),
     'block-vrrp': each((it) => Object.assign(it.instances[0]!, { isSplit: true })),
     'unblock-vrrp': each((it) => Object.assign(it.instances[0]!, { isSplit: false })),
-    'connect-through': each(({ conntrack }) => {
+    'connect-through': each(({ conntrack, instances }) => {
+      if (!instances[0]!.hasVip) throw new Error('connect-through: this firewall has no VIP');
       const id = connections.length + 1;
       const connection = new Connection(
         id,

@@ -161,10 +161,10 @@ describe('K9 absence', () => {
     expect(fw2.trackFile).toBe(1);
   });
 
-  it('K9 absence proves little: an idle active node gives a sign of life every two seconds', async () => {
+  it('K9 absence proves little: an idle active node sends a heartbeat every ten seconds', async () => {
     const cluster = await activeCluster();
     const before = cluster.log.length;
-    await cluster.clock.advance(10_000);
+    await cluster.clock.advance(50_000);
     const alive = cluster
       .commands()
       .slice(before)

@@ -123,6 +123,24 @@ describe('V1 ready means complete', () => {
     expect([fw2.trackFile, fw2.kernel.count()]).toEqual([1, 1]);
   });
 
+  it('V1: a heartbeat that was on its way when a node asked does not make it ready', async () => {
+    const cluster = await activeCluster();
+    const [fw1, fw2] = nodesOf(cluster);
+    fw2.kill();
+    await cluster.clock.advance(100);
+    const late = cluster.commands().findLast(({ kind }) => kind === CommandKind.alive)!;
+    cluster.drops = ({ kind }) => kind === CommandKind.batch || kind === CommandKind.alive;
+    fw1.kernel.born(flowOf());
+    await fw2.start();
+    await cluster.clock.advance(500);
+    cluster.inject(late);
+    await cluster.clock.advance(500);
+    expect(fw2.trackFile).toBe(0);
+    cluster.drops = () => false;
+    await cluster.clock.advance(1_000);
+    expect([fw2.trackFile, fw2.kernel.count()]).toEqual([1, 1]);
+  });
+
   it('V1: standbys are ready again when the active node dies with a gap', async () => {
     const cluster = await activeCluster();
     const [fw1] = nodesOf(cluster);
@@ -181,6 +199,17 @@ describe('K18 a deposed node hands over the flows that only it has', () => {
       expect(kernel.has(ended)).toBe(false);
       expect(kernel.get(flowOf({ sport: 2 }))?.mark).toBe(7);
     }
+  });
+
+  it('K18: a node that had the VIPs for a moment, although keepalived never reported MASTER', async () => {
+    const cluster = await activeCluster();
+    const fw2 = cluster.node('fw2');
+    fw2.setMastering(true);
+    fw2.kernel.born(flowOf());
+    await cluster.clock.advance(100);
+    fw2.setMastering(false);
+    await cluster.clock.advance(60_000);
+    expect(counts(cluster)).toEqual([1, 1, 1]);
   });
 
   it('K18: a standby that was never MASTER hands over nothing', async () => {

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { CommandKind } from '../../src/log/command.ts';
+import { activityDefaults } from '../../src/options.ts';
 import type { FakeCluster } from '../support/fake-cluster.ts';
 import { flowOf } from '../support/flows.ts';
 import { clusterIn, files, strictAndActive } from '../support/modes.ts';
@@ -51,6 +52,7 @@ describe('V8 K9 strict: after a restart of all, when no active node can be heard
       await cluster.clock.advance(100);
     }
     expect(cluster.leader).toBe('fw2');
+    await cluster.clock.advance(activityDefaults.handoverGraceMs);
     expect(files(cluster)).toEqual([0, 1, 0]);
   });
 

@@ -54,6 +54,21 @@ describe('K6 losing an address does not end a flow', () => {
     },
   );
 
+  it('K6 the VIP leaves while the daemon is down, and returns before another node is active: the flows go on', async () => {
+    const cluster = await activeCluster();
+    const fw1 = cluster.node('fw1');
+    fw1.kernel.born(cut(1));
+    await cluster.clock.advance(100);
+    fw1.kill();
+    fw1.setVrrp('FAULT');
+    fw1.kernel.vanished(cut(1));
+    await fw1.start();
+    await cluster.clock.advance(500);
+    fw1.setVrrp('MASTER');
+    await cluster.clock.advance(60_000);
+    expect(cluster.nodes.map(({ kernel }) => kernel.count())).toEqual([1, 1, 1]);
+  });
+
   it('K6 flows that go with the address while another node is active are back with the next activation', async () => {
     const cluster = await activeCluster();
     const [fw1, fw2] = [cluster.node('fw1'), cluster.node('fw2')];
