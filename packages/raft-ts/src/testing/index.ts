@@ -24,5 +24,11 @@ export { Random } from './random.ts';
 export { SimClock } from './sim-clock.ts';
 export { type NetworkFaults, SimNetwork } from './sim-network.ts';
 export { type SimulationReport, Simulator, type SimulatorOptions } from './simulator.ts';
-export { Swarm, type SwarmChunk } from './swarm.ts';
-export { describeCoverage, emptyTally, type SwarmTally } from './swarm-tally.ts';
+export { Swarm, type SwarmChunk, type SwarmDependencies, type SwarmOptions } from './swarm.ts';
+export {
+  describeCoverage,
+  emptyTally,
+  type SwarmFailure,
+  type SwarmTally,
+  type SwarmTotal,
+} from './swarm-tally.ts';

@@ -1,24 +1,26 @@
 import type { SimulationReport } from './simulator.ts';
 
 /** A seed whose run broke a property, and how. */
-interface SwarmFailure {
+export interface SwarmFailure {
   readonly seed: number;
   readonly message: string;
 }
 
-type Total = 'committed' | 'proposed' | 'done' | 'reads' | 'operations' | 'undecided';
+/** The counters of a run that a tally adds up. */
+export type SwarmTotal = 'committed' | 'proposed' | 'done' | 'reads' | 'operations' | 'undecided';
 
 /** What many runs came to; a plain value, so that workers can send it. */
 export interface SwarmTally {
   /** Runs that held. */
   seeds: number;
-  readonly totals: Record<Total, number>;
+  readonly totals: Record<SwarmTotal, number>;
   healedAfterMsMax: number;
   /** In how many runs a fault or an event occurred, by name. */
   readonly seedsWith: Record<string, number>;
   readonly failures: SwarmFailure[];
 }
 
+/** The tally of no runs. */
 export function emptyTally(): SwarmTally {
   return {
     seeds: 0,
@@ -31,7 +33,8 @@ export function emptyTally(): SwarmTally {
 
 export function addRun(tally: SwarmTally, report: SimulationReport): void {
   tally.seeds++;
-  for (const total of Object.keys(tally.totals) as Total[]) tally.totals[total] += report[total];
+  for (const total of Object.keys(tally.totals) as SwarmTotal[])
+    tally.totals[total] += report[total];
   tally.healedAfterMsMax = Math.max(tally.healedAfterMsMax, report.healedAfterMs);
   for (const name of Object.keys(report.coverage)) {
     tally.seedsWith[name] = (tally.seedsWith[name] ?? 0) + 1;
@@ -40,7 +43,7 @@ export function addRun(tally: SwarmTally, report: SimulationReport): void {
 
 export function addTally(tally: SwarmTally, other: SwarmTally): void {
   tally.seeds += other.seeds;
-  for (const total of Object.keys(tally.totals) as Total[]) {
+  for (const total of Object.keys(tally.totals) as SwarmTotal[]) {
     tally.totals[total] += other.totals[total];
   }
   tally.healedAfterMsMax = Math.max(tally.healedAfterMsMax, other.healedAfterMsMax);

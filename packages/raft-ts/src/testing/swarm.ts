@@ -2,6 +2,7 @@ import { Worker } from 'node:worker_threads';
 import type { SimulatorOptions } from './simulator.ts';
 import { addTally, emptyTally, type SwarmTally } from './swarm-tally.ts';
 
+/** The seeds that a {@link Swarm} runs, and on how many threads. */
 export interface SwarmOptions {
   readonly firstSeed: number;
   /** `Infinity` when `minutes` alone ends it. */
@@ -12,6 +13,7 @@ export interface SwarmOptions {
   readonly choice?: Pick<SimulatorOptions, 'membership' | 'disk'>;
 }
 
+/** The script that the threads of a {@link Swarm} run. */
 export interface SwarmDependencies {
   /** `sim-worker.js`, compiled. */
   readonly worker: URL;
