@@ -5,13 +5,15 @@ import {
   FlowRecord,
   PROBE_WORDS_MAX,
 } from '@raftwall/flow-table';
+import { Protocol } from '@raftwall/netlink/constants';
 import type { Domain } from '../flows/domain.ts';
 import { SlotFlag } from '../flows/local-flag.ts';
+import { copyOfFlow } from '../flows/packed-flows.ts';
 import { countBy, type ReplicatorCounters } from '../metrics.ts';
 import type { InjectionMode } from '../ports.ts';
 import { Errno, type Kernel, type KernelBatch } from '../ports.ts';
 import { Collisions } from './collisions.ts';
-import type { Hold } from './hold.ts';
+import { type Hold, isEstablishedTcp } from './hold.ts';
 import {
   attributesRefused,
   isInjectable,
@@ -68,6 +70,8 @@ export class Injector {
   readonly #attributes: Uint16Array;
   readonly #verbs: Uint8Array;
   readonly #batch: KernelBatch;
+  /** TCP flows of the batch that get a short timeout. */
+  #shortened: FlowRecord[] = [];
   /** Creates of the batch, each with a place in the kernel taken for it. */
   #creates = 0;
   /** When the batch was begun, by the table's clock. */
@@ -97,6 +101,7 @@ export class Injector {
   /** Starts an empty batch. */
   begin(): void {
     this.#batch.reset();
+    this.#shortened = [];
     this.#begunMs = this.#dependencies.table.nowMs();
     // Of a batch that was never sent.
     this.#releaseRoom();
@@ -169,6 +174,8 @@ export class Injector {
     const sent = this.#read(slot);
     this.#note(Verb.rearm, key);
     this.#batch.touch(sent, hold.rearmedSeconds(sent));
+    if (sent.protocol !== Protocol.tcp || isEstablishedTcp(sent)) return;
+    this.#shortened.push(copyOfFlow(sent));
   }
 
   /** Excuses an entry of this kernel's own from the TCP window check: rule K10 lets it, for nothing else of it changes. */
@@ -197,6 +204,18 @@ export class Injector {
       collided.push(flow);
     }
     if (collided.length > 0) await this.#collisions.resolve(collided);
+    if (this.#shortened.length > 0) await this.#extendEstablished(this.#shortened);
+  }
+
+  /** Netlink has no conditional update. A connection that was established just before it got a short timeout would expire when idle. */
+  async #extendEstablished(shortened: readonly FlowRecord[]): Promise<void> {
+    const { kernel, hold } = this.#dependencies;
+    const batch = this.#batch;
+    batch.reset();
+    await kernel.lookup(shortened, 'original', (_, entry) => {
+      if (isEstablishedTcp(entry)) batch.touch(entry, hold.rearmedSeconds(entry));
+    });
+    if (batch.count > 0) await kernel.execute(batch);
   }
 
   #read(slot: number): FlowRecord {

@@ -36,7 +36,7 @@ export class Promotion {
   #losses = 0;
   /** This process has carried the traffic, and no flags were forgotten since. */
   #hasCarried = false;
-  /** This process has seen the node without the VIPs. The kernel destroys masqueraded flows with them, perhaps before the process started. */
+  /** The node has been without the VIPs since its last promotion or the start. The kernel destroys masqueraded flows with them. */
   #wasBackup = false;
   /** The group before this node's newest own activation. */
   #before: GroupState | null = null;
@@ -94,6 +94,7 @@ export class Promotion {
     await this.#prepareAll(continued);
     if (isBehind && !continued) await this.#prepareExpectations();
     this.#hasCarried = true;
+    this.#wasBackup = false;
   }
 
   /** Brings into the kernel what it lacks, without a promotion. */

@@ -8,6 +8,8 @@ export interface ClientsDependencies {
   readonly groups: number;
   /** The firewall that receives a packet for the group's VIP now, or null. */
   readonly route: (group: number) => Machine | null;
+  /** Whether several firewalls have the group's VIP. */
+  readonly isSplit: (group: number) => boolean;
 }
 
 /** Where and when a connection closed. */
@@ -16,6 +18,8 @@ interface Close {
   readonly atMs: number;
   /** Whether a daemon received that kernel's events. */
   readonly isObserved: boolean;
+  /** Another firewall had the VIP too. Nothing is deleted from such a kernel, so the connection stays open there. */
+  readonly isSplit: boolean;
 }
 
 const openMax = 10;
@@ -31,6 +35,8 @@ export class Clients {
   readonly forwarders = new Map<Connection, Machine>();
   /** Opened through a firewall whose daemon had not yet been ready since its start. */
   readonly openedEarly = new Set<Connection>();
+  /** The reply tuples that floods have taken. */
+  readonly floodKeys = new Set<string>();
   readonly closed = new Map<Connection, Close>();
   readonly #dependencies: ClientsDependencies;
   /** Every endpoint is used once, or again after its TCP connection has closed. */
@@ -69,7 +75,8 @@ export class Clients {
   /** First packets that get no reply. */
   flood(machine: Machine, count: number): void {
     for (let sent = 0; sent < count; sent += 1) {
-      new Connection(0, this.#drawEndpoint(), 0).begin(machine.conntrack);
+      const entry = new Connection(0, this.#drawEndpoint(), 0).begin(machine.conntrack);
+      if (entry !== undefined) this.floodKeys.add(entry.replyKey);
     }
   }
 
@@ -100,7 +107,8 @@ export class Clients {
     this.abandon(connection);
     const { conntrack } = machine;
     const isObserved = conntrack.listener !== null;
-    this.closed.set(connection, { conntrack, atMs: world.nowMs, isObserved });
+    const isSplit = this.#dependencies.isSplit(connection.endpoint.group);
+    this.closed.set(connection, { conntrack, atMs: world.nowMs, isObserved, isSplit });
     if (connection.endpoint.isTcp) this.#reusable.push(connection.endpoint);
   }
 

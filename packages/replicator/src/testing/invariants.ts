@@ -93,7 +93,8 @@ export class Invariants implements Observer {
     if (connection === undefined || !isEstablishedTcp(flow) || !this.isSingleFault) return;
     const { group } = connection.endpoint;
     const close = clients.closed.get(connection);
-    if (close?.conntrack !== host.conntrack || !host.instances[group]!.hasVip) return;
+    if (close?.conntrack !== host.conntrack || close.isSplit || !host.instances[group]!.hasVip)
+      return;
     // A daemon that was down can tell a closed flow from a lost one only if its kernel has been authoritative throughout.
     const tenure = this.#tenures.get(groupNameOf(group));
     if (!close.isObserved && (tenure?.node !== host.id || tenure.sinceMs > close.atMs)) return;
@@ -156,7 +157,7 @@ export class Invariants implements Observer {
     const clashes = (other: Connection): boolean =>
       other !== connection &&
       (other.replyKey === connection.replyKey || other.key === connection.key);
-    return clients.all.some(clashes);
+    return clients.floodKeys.has(connection.replyKey) || clients.all.some(clashes);
   }
 
   /** An activation empties the table if no kernel that had its flows answers. It takes two faults. */
@@ -220,7 +221,7 @@ export class Invariants implements Observer {
       const id = this.#rows.get(key) ?? 0;
       const connection = clients.all[id - 1];
       text += ` ${operationSigns.get(kind) ?? '~'}${id}`;
-      if (connection === undefined || !clients.closed.has(connection)) continue;
+      if (connection === undefined || clients.closed.get(connection)?.isSplit !== false) continue;
       if (kind === OperationKind.delete && !this.#deleted.has(connection)) {
         this.#deleted.set(
           connection,

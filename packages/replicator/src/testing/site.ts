@@ -31,7 +31,12 @@ export class Site {
     this.plan = plan;
     this.network = new SimNetwork(soundNetwork, world.clock, world.random);
     this.segments = Array.from({ length: plan.groups }, () => new VrrpSegment());
-    this.clients = new Clients({ world, groups: plan.groups, route: (it) => this.#route(it) });
+    this.clients = new Clients({
+      world,
+      groups: plan.groups,
+      route: (it) => this.#route(it),
+      isSplit: (it) => this.owners(it).length > 1,
+    });
     this.observer = observe(this);
     this.machines = foundersOf(plan).map((id) => new Machine(id, false, this));
     this.#collectGarbage();

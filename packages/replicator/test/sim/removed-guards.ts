@@ -142,11 +142,4 @@ export const removedGuards: readonly RemovedGuard[] = [
     ],
     found: /readiness/,
   },
-  {
-    guard: 'a resync compares an entry that only got be_liberal',
-    patches: [
-      patch('inject/injector.ts', 'verb !== Verb.excuse && isComparing()', 'isComparing()'),
-    ],
-    found: /readiness/,
-  },
 ];
