@@ -56,6 +56,8 @@ export class TrafficGroup {
   #state = initialState;
   /** The newest `FlowCounts` of this epoch as JSON. */
   #coverage = '';
+  /** Changes that were captured until then may be outdated by events that were lost. */
+  #outdatedUntilMs = Number.NEGATIVE_INFINITY;
   /** When to log that the node is still not ready. */
   #overdueAtMs = Number.POSITIVE_INFINITY;
 
@@ -236,6 +238,7 @@ export class TrafficGroup {
   #step(input: Input): void {
     const next = step(this.#roleOptions, this.#policy, this.#state, input, this.#facts());
     const { name } = next.state.role;
+    if (input.kind === 'events-lost') this.#outdatedUntilMs = this.#context.clock.nowMs();
     this.#state = next.state;
     for (const effect of next.effects) {
       (this.#effects[effect.kind] as (effect: Effect) => void)(effect);
@@ -339,10 +342,15 @@ export class TrafficGroup {
     this.dispatch({ kind: 'commit-index', request, index });
   }
 
-  /** Each dump gives new counts for the heartbeat. One that reports to the log also closes the gap under which it began. */
+  /**
+   * Each dump gives new counts for the heartbeat. One that reports to the log also closes the gap under which it began, unless an outdated
+   * change is still on its way: that would overwrite a row after it was compared.
+   */
   #observeDump(truth: Truth): DumpObserver {
+    const { clock } = this.#context;
     const census = new Census(this.parts.census);
-    const gap = truth === 'kernel' ? this.gap : 0;
+    const isCurrent = this.parts.capture.isCommittedUntil(this.#outdatedUntilMs);
+    const gap = truth === 'kernel' && isCurrent ? this.gap : 0;
     const closeGap = async (): Promise<void> => {
       while (this.gap === gap) if (await this.settle()) this.dispatch({ kind: 'resynced', gap });
     };
@@ -351,6 +359,7 @@ export class TrafficGroup {
       onEnd: () => {
         this.#coverage = JSON.stringify(census.counts());
         this.#heartbeat.send();
+        if (truth === 'kernel') this.#outdatedUntilMs = clock.nowMs();
         if (gap !== 0) void closeGap();
       },
     };

@@ -129,6 +129,12 @@ export class Capture {
     return Math.max(this.#window.oldestUncommittedMs, this.#lookups.oldestMs);
   }
 
+  /** Whether every change that was captured until then is applied. */
+  isCommittedUntil(atMs: number): boolean {
+    const { uncommitted, oldestUncommittedMs } = this.#window;
+    return uncommitted === 0 || this.#dependencies.clock.nowMs() - oldestUncommittedMs > atMs;
+  }
+
   /** Begins the sequence of an epoch that this node holds (rule A2). */
   start(group: string, epoch: number): void {
     this.stop();

@@ -16,8 +16,8 @@ export interface ClientsDependencies {
 interface Close {
   readonly conntrack: ConntrackModel;
   readonly atMs: number;
-  /** Whether a daemon received that kernel's events. */
-  readonly isObserved: boolean;
+  /** The daemon that received the kernel's event, or null. */
+  readonly listener: ConntrackModel['listener'];
   /** Another firewall had the VIP too. Nothing is deleted from such a kernel, so the connection stays open there. */
   readonly isSplit: boolean;
 }
@@ -106,9 +106,9 @@ export class Clients {
     world.trace?.(machine.id, `connection ${connection} closes`);
     this.abandon(connection);
     const { conntrack } = machine;
-    const isObserved = conntrack.listener !== null;
+    const { listener } = conntrack;
     const isSplit = this.#dependencies.isSplit(connection.endpoint.group);
-    this.closed.set(connection, { conntrack, atMs: world.nowMs, isObserved, isSplit });
+    this.closed.set(connection, { conntrack, atMs: world.nowMs, listener, isSplit });
     if (connection.endpoint.isTcp) this.#reusable.push(connection.endpoint);
   }
 

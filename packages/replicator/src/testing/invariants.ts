@@ -95,9 +95,12 @@ export class Invariants implements Observer {
     const close = clients.closed.get(connection);
     if (close?.conntrack !== host.conntrack || close.isSplit || !host.instances[group]!.hasVip)
       return;
-    // A daemon that was down can tell a closed flow from a lost one only if its kernel has been authoritative throughout.
+    // A kernel that has missed the close may hand the flow over.
+    if (this.#deleted.get(connection) === true) return;
+    // A daemon that started later can tell a closed flow from a lost one only if its kernel has been authoritative throughout.
     const tenure = this.#tenures.get(groupNameOf(group));
-    if (!close.isObserved && (tenure?.node !== host.id || tenure.sinceMs > close.atMs)) return;
+    const isObserved = close.listener === host.conntrack.listener;
+    if (!isObserved && (tenure?.node !== host.id || tenure.sinceMs > close.atMs)) return;
     world.fail(`no return: ${host.id} creates ${connection}, which it saw close`);
   }
 

@@ -183,7 +183,10 @@ export class SimKernel implements Kernel {
   }
 
   #reportOverrun(times: number): void {
-    this.#dependencies.clock.setTimer(1, () => this.#handlers?.onOverrun(times));
+    this.#dependencies.clock.setTimer(1, () => {
+      this.#deliver();
+      this.#handlers?.onOverrun(times);
+    });
   }
 
   #deliver(): void {

@@ -35,7 +35,7 @@ export class Site {
       world,
       groups: plan.groups,
       route: (it) => this.#route(it),
-      isSplit: (it) => this.owners(it).length > 1,
+      isSplit: (it) => this.machines.filter(({ instances }) => instances[it]?.hasVip).length > 1,
     });
     this.observer = observe(this);
     this.machines = foundersOf(plan).map((id) => new Machine(id, false, this));

@@ -93,7 +93,44 @@ describe('V1 ready means complete', () => {
     expect(files(cluster)).toEqual([1, 1, 1]);
   });
 
-  it('V1: the same after a restart of the active daemon', async () => {
+  it('V1: a resync does not close the gap while a change from before the overrun is uncommitted', async () => {
+    const cluster = await activeCluster();
+    const [fw1, fw2] = nodesOf(cluster);
+    fw1.kernel.born(flowOf({ mark: 1 }));
+    await cluster.clock.advance(100);
+    cluster.drops = ({ kind }) => kind === CommandKind.batch;
+    fw1.kernel.changed(flowOf({ mark: 2 }));
+    await cluster.clock.advance(50);
+    fw1.kernel.get(flowOf())!.mark = 1;
+    fw1.kernel.overrun();
+    await cluster.clock.advance(50);
+    cluster.drops = () => false;
+    expect(fw2.trackFile).toBe(0);
+    for (let waitedMs = 0; fw2.trackFile === 0 && waitedMs < 3_000; waitedMs += 5) {
+      await cluster.clock.advance(5);
+    }
+    expect([fw2.trackFile, fw2.kernel.get(flowOf())?.mark]).toEqual([1, 1]);
+  });
+
+  it('V1: a former MASTER compares an entry also if it has just set be_liberal on it', async () => {
+    const cluster = await activeCluster();
+    const [fw1, fw2] = nodesOf(cluster);
+    fw1.kernel.born(flowOf({ mark: 1 }));
+    await cluster.clock.advance(100);
+    fw1.kernel.get(flowOf())!.mark = 2;
+    const endDump = holdDump(fw1);
+    fw1.kernel.pause();
+    fw1.setVrrp('BACKUP');
+    fw2.setVrrp('MASTER');
+    await cluster.clock.advance(200);
+    fw1.kernel.resume();
+    await cluster.clock.advance(50);
+    endDump();
+    await cluster.clock.advance(500);
+    expect([fw1.trackFile, fw1.kernel.get(flowOf())?.mark]).toEqual([1, 1]);
+  });
+
+  it('V1: after a restart of the active daemon, no standby is ready until the resync is in the log', async () => {
     const cluster = await activeCluster();
     const [fw1] = nodesOf(cluster);
     fw1.kill();
@@ -132,7 +169,11 @@ describe('V1 ready means complete', () => {
     cluster.drops = ({ kind }) => kind === CommandKind.batch || kind === CommandKind.alive;
     fw1.kernel.born(flowOf());
     await fw2.start();
+    // The first one makes it a standby, which asks again.
     await cluster.clock.advance(500);
+    cluster.inject(late);
+    await cluster.clock.advance(500);
+    expect(adminOf(fw2).status().notReadyReason).toContain('waiting for the active node');
     cluster.inject(late);
     await cluster.clock.advance(500);
     expect(fw2.trackFile).toBe(0);

@@ -89,6 +89,18 @@ describe('K14 promotion', () => {
   const left = (node: FakeNode, spec: object): number =>
     node.kernel.get(flowOf(spec))!.timeoutSeconds;
 
+  it('K14 a connection that reuses a tuple while its hold is ended keeps its long timeout', async () => {
+    const { cluster, fw2 } = await clusterWithHolds();
+    fw2.kernel.pause();
+    cluster.node('fw1').setVrrp('BACKUP');
+    fw2.setVrrp('MASTER');
+    await cluster.clock.advance(200);
+    Object.assign(fw2.kernel.get(flowOf(closing))!, { tcpState: 3, timeoutSeconds: 432_000 });
+    fw2.kernel.resume();
+    await cluster.clock.advance(50);
+    expect(fw2.kernel.get(flowOf(closing))?.timeoutSeconds).toBe(432_000);
+  });
+
   it('K14 holds end on promotion: a flow gets what it has left, a closing one never more', async () => {
     const { cluster, fw2 } = await clusterWithHolds();
     await cluster.clock.advance(5_000);
