@@ -22,7 +22,7 @@ export interface ExpectationComparisonDependencies
 }
 
 /**
- * Compares the expectations of the kernel with those of the table and mends the side that is not the truth. Rule K9: gone is
+ * Compares the expectations of the kernel with those of the table and repairs the side that is not authoritative. Rule K9: gone is
  * only what the table had before the dump began and the dump does not show.
  */
 export class ExpectationComparison {
@@ -33,7 +33,7 @@ export class ExpectationComparison {
     this.#dependencies = dependencies;
   }
 
-  /** @param truth of the round that this comparison belongs to; nothing is mended if it has changed meanwhile. */
+  /** @param truth of the round that this comparison belongs to; nothing is repaired if it has changed meanwhile. */
   async run(truth: 'kernel' | 'table'): Promise<void> {
     const { kernel, state, applier } = this.#dependencies;
     const before = copiesOf(state.expectations.values());

@@ -65,9 +65,9 @@ export class ReconcileSchedule {
   }
 
   /**
-   * Runs one round with the truth where it is now, and resolves when its repairs are done.
+   * Runs one resync, and resolves when its repairs are done.
    *
-   * @returns false if nothing was compared, since neither side is the truth
+   * @returns false if nothing was compared, since neither kernel nor table is authoritative
    */
   async run(reason: string): Promise<boolean> {
     const { reconciler, expectations, promotion, applier, room, clock, onRound } =
@@ -106,7 +106,7 @@ export class ReconcileSchedule {
     if (this.#isBackgroundDue(sinceMs)) this.request(background);
     else if (this.#due !== null && sinceMs >= this.#pauseMs) this.request(this.#due);
     else if (sinceMs >= roomIntervalMs && room.hasRoomAgain) this.request('room');
-    // What has ended would be the truth again if this node took over before.
+    // Closed flows would return to the log if this node took over first.
     else if (reconciler.last?.isUnclean && mayClean()) this.request('cleaning');
   }
 
