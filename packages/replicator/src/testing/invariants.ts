@@ -29,6 +29,9 @@ export class Invariants implements Observer {
   readonly #writers = new Map<string, string>();
   /** By group: the node that has activated last, and since when it has been active with the VIP. */
   readonly #tenures = new Map<string, { readonly node: string; readonly sinceMs: number }>();
+  /** By group. */
+  readonly #vipMovedAtMs: number[] = [];
+  readonly #activations: { group: string; node: string; atMs: number }[] = [];
   /** The closed connections that the log has deleted, and whether any kernel had missed the close by then. */
   readonly #deleted = new Map<Connection, boolean>();
   /** By the original tuple: the id of the connection that the log has under it. */
@@ -95,8 +98,10 @@ export class Invariants implements Observer {
     const close = clients.closed.get(connection);
     if (close?.conntrack !== host.conntrack || close.isSplit || !host.instances[group]!.hasVip)
       return;
-    // A kernel that has missed the close may hand the flow over.
+    // A kernel that has missed the close may hand the flow over, or become authoritative.
     if (this.#deleted.get(connection) === true) return;
+    const later = this.#activations.filter(({ atMs }) => atMs > close.atMs);
+    if (later.some((it) => it.group === groupNameOf(group) && it.node !== host.id)) return;
     // A daemon that started later can tell a closed flow from a lost one only if its kernel has been authoritative throughout.
     const tenure = this.#tenures.get(groupNameOf(group));
     const isObserved = close.listener === host.conntrack.listener;
@@ -105,6 +110,7 @@ export class Invariants implements Observer {
   }
 
   onVip(host: Host, group: number): void {
+    this.#vipMovedAtMs[group] = host.world.nowMs;
     if (host.instances[group]!.hasVip) return;
     const name = groupNameOf(group);
     if (this.#tenures.get(name)?.node === host.id) this.#tenures.delete(name);
@@ -118,9 +124,19 @@ export class Invariants implements Observer {
   protect(): void {
     const { clients, world } = this.#site;
     for (const connection of clients.open) {
-      if (world.nowMs - connection.openedAtMs < lossWindowMs) continue;
+      const { group } = connection.endpoint;
+      const untilMs = this.#isTakingOver(group) ? this.#vipMovedAtMs[group]! : world.nowMs;
+      if (untilMs - connection.openedAtMs < lossWindowMs) continue;
       this.protectedConnections.add(connection);
     }
+  }
+
+  /** A preferred node may preempt at any time. Its first connections reach the log only with the resync after its activation. */
+  #isTakingOver(group: number): boolean {
+    return this.#site.owners(group).some(({ daemon }) => {
+      const role = daemon?.member.groups[group]?.role;
+      return role?.name !== 'active' || role.gap !== 0;
+    });
   }
 
   /** A fault has ended that the daemons of the VIPs' owners have outlived. They hand over the connections that began meanwhile. */
@@ -195,6 +211,7 @@ export class Invariants implements Observer {
     if (command.kind === CommandKind.activate && outcome.kind === 'accepted') {
       const { group, node, expectedEpoch } = command;
       this.#writers.set(`${group} ${expectedEpoch + 1}`, node);
+      this.#activations.push({ group, node, atMs: world.nowMs });
       if (this.#tenures.get(group)?.node !== node) {
         this.#tenures.set(group, { node, sinceMs: world.nowMs });
       }
