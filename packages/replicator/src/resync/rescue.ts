@@ -36,8 +36,8 @@ export interface RescueDependencies extends NodeContext {
 /** Flows in one question: the active node creates them with one send. */
 const pageFlows = 250;
 const deletedRemembered = 1 << 16;
-/** The hand-over is given up after so many failed attempts. */
-const attemptsMax = 3;
+/** A page is tried until it is taken, or until a resync has deleted its flows from this kernel. */
+const retryMs = 500;
 const catchUpMs = 1_000;
 
 /**
@@ -54,7 +54,7 @@ export class Rescue {
   #wasMaster = false;
   #found: FlowKeyList | null = null;
   #isSending = false;
-  #attempts = 0;
+  #retryAtMs = 0;
 
   constructor(options: RescueOptions, dependencies: RescueDependencies) {
     this.#options = options;
@@ -89,7 +89,6 @@ export class Rescue {
         this.#wasMaster = false;
         this.#deleted.clear();
         this.#found = found;
-        this.#attempts = 0;
         const flows = found.count;
         if (flows > 0) logger.info({ flows }, 'handing over flows that only this node has');
         this.check();
@@ -99,13 +98,13 @@ export class Rescue {
 
   /** Sends the next page when there is an active node to take it. */
   check(): void {
-    const { state, consensus, logger } = this.#dependencies;
+    const { state, consensus, clock, logger } = this.#dependencies;
     const found = this.#found;
     if (found === null || found.count === 0 || this.#isSending) return;
     const { node, released, promoted } = state.group(this.#options.group);
     if (released || !promoted || node === null || node === this.#options.node) return;
-    if (!consensus.status().quorum) return;
-    if (!isAgreed(state, CommandKind.question) || this.#attempts >= attemptsMax) {
+    if (!consensus.status().quorum || clock.nowMs() < this.#retryAtMs) return;
+    if (!isAgreed(state, CommandKind.question)) {
       logger.warn({ flows: found.count }, 'flows that only this node has could not be handed over');
       this.#found = null;
       return;
@@ -113,8 +112,8 @@ export class Rescue {
     this.#isSending = true;
     void this.#sendPage(found, node).then((isTaken) => {
       this.#isSending = false;
-      this.#attempts = isTaken ? 0 : this.#attempts + 1;
       if (isTaken) this.check();
+      else this.#retryAtMs = clock.nowMs() + retryMs;
     });
   }
 

@@ -29,6 +29,8 @@ export class Invariants implements Observer {
   readonly #writers = new Map<string, string>();
   /** By group: the node that has activated last, and since when it has been active with the VIP. */
   readonly #tenures = new Map<string, { readonly node: string; readonly sinceMs: number }>();
+  /** By node and connection: when the daemon last created the entry. */
+  readonly #createdAtMs = new Map<string, number>();
   /** By group. */
   readonly #vipMovedAtMs: number[] = [];
   readonly #activations: { group: string; node: string; atMs: number }[] = [];
@@ -92,6 +94,7 @@ export class Invariants implements Observer {
   onCreated(host: Host, flow: FlowFields): void {
     const { clients, world } = this.#site;
     world.trace?.(host.id, `raftwalld creates #${flow.mark}`);
+    this.#createdAtMs.set(`${host.id} ${flow.mark}`, world.nowMs);
     const connection = clients.all[flow.mark - 1];
     if (connection === undefined || !isEstablishedTcp(flow) || !this.isSingleFault) return;
     const { group } = connection.endpoint;
@@ -199,7 +202,8 @@ export class Invariants implements Observer {
     const { node, released } = this.#site.machine(host.id).daemon!.state.group(groupNameOf(group));
     if (released || node === host.id) return;
     for (const [connection, { id, conntrack }] of clients.forwarders) {
-      const isOld = connection.openedAtMs < askedAtMs - eventDelayMsMax;
+      const sinceMs = this.#createdAtMs.get(`${id} ${connection.id}`) ?? connection.openedAtMs;
+      const isOld = sinceMs < askedAtMs - eventDelayMsMax;
       if (id !== node || !isOld || connection.endpoint.group !== group) continue;
       if (connection.entryIn(host.conntrack) || !connection.entryIn(conntrack)) continue;
       world.fail(`readiness: ${host.id} is ready without ${connection}, which ${node} forwards`);

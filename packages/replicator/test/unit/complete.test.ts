@@ -253,6 +253,20 @@ describe('K18 a deposed node hands over the flows that only it has', () => {
     expect(counts(cluster)).toEqual([1, 1, 1]);
   });
 
+  it('K18: it keeps trying while its messages do not reach the leader', async () => {
+    const cluster = await activeCluster();
+    const [fw1, fw2] = nodesOf(cluster);
+    const { readIndex } = fw1;
+    fw1.readIndex = () => Promise.reject(new Error('no answer'));
+    fw1.kernel.unobserved(flowOf());
+    fw1.setVrrp('BACKUP');
+    fw2.setVrrp('MASTER');
+    await cluster.clock.advance(20_000);
+    fw1.readIndex = readIndex;
+    await cluster.clock.advance(60_000);
+    expect(counts(cluster)).toEqual([1, 1, 1]);
+  });
+
   it('K18: a standby that was never MASTER hands over nothing', async () => {
     const cluster = await activeCluster();
     cluster.node('fw2').kernel.unobserved(flowOf());
