@@ -31,6 +31,7 @@ export class Invariants implements Observer {
   readonly #tenures = new Map<string, { readonly node: string; readonly sinceMs: number }>();
   /** By node and connection: when the daemon last created the entry. */
   readonly #createdAtMs = new Map<string, number>();
+  readonly #restoredAtMs = new Map<Host, number>();
   /** By group. */
   readonly #vipMovedAtMs: number[] = [];
   readonly #activations: { group: string; node: string; atMs: number }[] = [];
@@ -60,6 +61,7 @@ export class Invariants implements Observer {
     };
     this.#site.machine(host.id).daemon!.member.events.onEvent(({ kind, message, details }) => {
       if (kind !== 'reconcile') world.trace?.(host.id, `event: ${message}`);
+      if (kind === 'snapshot') this.#restoredAtMs.set(host, world.nowMs);
       if (kind !== 'ready') return;
       const group = askedAtMs.findIndex((_, at) => groupNameOf(at) === details['group']);
       if (message === 'ready') this.#checkReady(host, group, askedAtMs[group]!);
@@ -105,6 +107,8 @@ export class Invariants implements Observer {
     if (this.#deleted.get(connection) === true) return;
     const later = this.#activations.filter(({ atMs }) => atMs > close.atMs);
     if (later.some((it) => it.group === groupNameOf(group) && it.node !== host.id)) return;
+    // A snapshot may hide which node was active meanwhile.
+    if ((this.#restoredAtMs.get(host) ?? 0) > close.atMs) return;
     // A daemon that started later can tell a closed flow from a lost one only if its kernel has been authoritative throughout.
     const tenure = this.#tenures.get(groupNameOf(group));
     const isObserved = close.listener === host.conntrack.listener;
@@ -146,7 +150,9 @@ export class Invariants implements Observer {
   protectNew(): void {
     const { clients, plan } = this.#site;
     if (plan.masquerades) return;
-    for (const connection of clients.open) this.#newConnections.add(connection);
+    for (const connection of clients.open) {
+      if (!clients.openedEarly.has(connection)) this.#newConnections.add(connection);
+    }
   }
 
   /** The cluster has recovered: a connection that does not work now is lost. */
