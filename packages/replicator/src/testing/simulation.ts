@@ -80,7 +80,7 @@ export class Simulation {
     const second = random.pick(names);
     const isPair = random.chance(0.25) && ![first, second].some((it) => membershipChanges.has(it));
     this.#invariants.isSingleFault &&= !isPair;
-    this.#invariants.protect();
+    this.#invariants.survival.protect();
     if (isPair) coverage.add('overlapping faults');
     const runs = this.#site
       .owners(0)
@@ -93,7 +93,7 @@ export class Simulation {
     }
     await running;
     if (!isPair && runs.every(([machine, daemon]) => machine.daemon === daemon)) {
-      this.#invariants.protectNew();
+      this.#invariants.survival.protectNew();
     }
   }
 
@@ -123,6 +123,6 @@ export class Simulation {
     }
     world.trace?.('site', 'has recovered');
     this.#recoveryMsMax = Math.max(this.#recoveryMsMax, world.nowMs - sinceMs);
-    this.#invariants.checkSurvival();
+    this.#invariants.survival.check();
   }
 }

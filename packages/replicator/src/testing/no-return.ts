@@ -1,0 +1,73 @@
+import type { Connection } from './connection.ts';
+import type { Host } from './sim-host.ts';
+import type { Site } from './site.ts';
+import { groupNameOf } from './site-plan.ts';
+
+interface Activation {
+  readonly group: string;
+  readonly node: string;
+  readonly atMs: number;
+}
+
+/** The invariant that a closed connection does not come back, as far as a node can know that it was closed. */
+export class NoReturn {
+  readonly #site: Site;
+  readonly #activations: Activation[] = [];
+  /** By group: the activation since which one node has been active and has had the VIP. */
+  readonly #tenures = new Map<string, Activation>();
+  readonly #restoredAtMs = new Map<Host, number>();
+  /** The closed connections that the log has deleted, and whether any kernel had missed the close by then. */
+  readonly #deleted = new Map<Connection, boolean>();
+
+  constructor(site: Site) {
+    this.#site = site;
+  }
+
+  onActivation(group: string, node: string): void {
+    const activation = { group, node, atMs: this.#site.world.nowMs };
+    this.#activations.push(activation);
+    if (this.#tenures.get(group)?.node !== node) this.#tenures.set(group, activation);
+  }
+
+  onVipLost({ id }: Host, group: string): void {
+    if (this.#tenures.get(group)?.node === id) this.#tenures.delete(group);
+  }
+
+  onSnapshot(host: Host): void {
+    this.#restoredAtMs.set(host, host.world.nowMs);
+  }
+
+  onLogDelete(connection: Connection): void {
+    const { clients, machines } = this.#site;
+    if (clients.closed.get(connection)?.isSplit !== false || this.#deleted.has(connection)) return;
+    const isMissed = machines.some(({ conntrack }) => connection.entryIn(conntrack));
+    this.#deleted.set(connection, isMissed);
+  }
+
+  onLogCreate(node: string, connection: Connection): void {
+    if (this.#deleted.get(connection) !== false) return;
+    this.#site.world.fail(
+      `no return: ${node} logs ${connection}, which was closed in every kernel`,
+    );
+  }
+
+  /** Checks the kernel that saw the connection close and has the VIP. */
+  onCreated(host: Host, connection: Connection): void {
+    const { clients, world } = this.#site;
+    const close = clients.closed.get(connection);
+    const hasVip = host.instances[connection.endpoint.group]!.hasVip;
+    if (close?.conntrack !== host.conntrack || close.isSplit || !hasVip) return;
+    // A kernel that has missed the close may hand the flow over, or become authoritative.
+    if (this.#deleted.get(connection) === true) return;
+    const group = groupNameOf(connection.endpoint.group);
+    const later = this.#activations.filter(({ atMs }) => atMs > close.atMs);
+    if (later.some((it) => it.group === group && it.node !== host.id)) return;
+    // A snapshot may hide which node was active meanwhile.
+    if ((this.#restoredAtMs.get(host) ?? 0) > close.atMs) return;
+    // A daemon that started later can tell a closed flow from a lost one only if its kernel has been authoritative throughout.
+    const tenure = this.#tenures.get(group);
+    const isObserved = close.listener === host.conntrack.listener;
+    if (!isObserved && (tenure?.node !== host.id || tenure.atMs > close.atMs)) return;
+    world.fail(`no return: ${host.id} creates ${connection}, which it saw close`);
+  }
+}

@@ -1,0 +1,89 @@
+import type { Connection } from './connection.ts';
+import type { Site } from './site.ts';
+
+/** A fault may cost the connections that opened less than this before it. */
+const lossWindowMs = 250;
+
+/** The invariant that connections survive faults. */
+export class Survival {
+  readonly #site: Site;
+  /** The connections that must survive the current fault: those from before it, and those that opened during it. */
+  readonly #oldConnections = new Set<Connection>();
+  readonly #newConnections = new Set<Connection>();
+  /** By group. */
+  readonly #vipMovedAtMs: number[] = [];
+
+  constructor(site: Site) {
+    this.#site = site;
+  }
+
+  onVip(group: number): void {
+    this.#vipMovedAtMs[group] = this.#site.world.nowMs;
+  }
+
+  /** An activation empties the table if no kernel that had its flows answers. It takes two faults. */
+  onEmptied(): void {
+    this.#oldConnections.clear();
+  }
+
+  /** A fault begins. */
+  protect(): void {
+    const { clients, world } = this.#site;
+    for (const connection of clients.open) {
+      const { group } = connection.endpoint;
+      const untilMs = this.#isTakingOver(group) ? this.#vipMovedAtMs[group]! : world.nowMs;
+      if (untilMs - connection.openedAtMs < lossWindowMs) continue;
+      this.#oldConnections.add(connection);
+    }
+  }
+
+  /** A preferred node may preempt at any time. Its first connections reach the log only with the resync after its activation. */
+  #isTakingOver(group: number): boolean {
+    return this.#site.owners(group).some(({ daemon }) => {
+      const role = daemon?.member.groups[group]?.role;
+      return role?.name !== 'active' || role.gap !== 0;
+    });
+  }
+
+  /** A fault has ended that the daemons of the VIPs' owners have outlived. They hand over the connections that began meanwhile. */
+  protectNew(): void {
+    const { clients, plan } = this.#site;
+    if (plan.masquerades) return;
+    for (const connection of clients.open) {
+      if (!clients.openedEarly.has(connection)) this.#newConnections.add(connection);
+    }
+  }
+
+  /** The cluster has recovered: a connection that does not work now is lost. */
+  check(): void {
+    const { clients, world } = this.#site;
+    for (const connection of clients.open) {
+      const owner = this.#site.owners(connection.endpoint.group)[0]!;
+      if (connection.entryIn(owner.conntrack) !== undefined) continue;
+      const isProtected =
+        (this.#oldConnections.has(connection) && !this.#hasLostPort(connection)) ||
+        (this.#newConnections.has(connection) && !this.#hasClashed(connection));
+      if (isProtected) world.fail(`survival: ${connection} is lost`);
+      world.trace?.('clients', `${connection} is lost`);
+      world.coverage.add('new connection lost');
+      clients.abandon(connection);
+    }
+    this.#oldConnections.clear();
+    this.#newConnections.clear();
+  }
+
+  /** Whether a kernel that got the VIP before its daemon ran has given the NAT port to a newer connection. */
+  #hasLostPort({ id, replyKey }: Connection): boolean {
+    const { all, openedEarly } = this.#site.clients;
+    return all.slice(id).some((other) => other.replyKey === replyKey && openedEarly.has(other));
+  }
+
+  /** Whether another connection has had one of its tuples. */
+  #hasClashed(connection: Connection): boolean {
+    const { clients } = this.#site;
+    const clashes = (other: Connection): boolean =>
+      other !== connection &&
+      (other.replyKey === connection.replyKey || other.key === connection.key);
+    return clients.floodKeys.has(connection.replyKey) || clients.all.some(clashes);
+  }
+}
