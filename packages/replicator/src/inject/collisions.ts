@@ -2,6 +2,7 @@ import type { FlowFields, FlowRecord } from '@raftwall/flow-table';
 import { sameAddress } from '../flows/address.ts';
 import type { Domain } from '../flows/domain.ts';
 import { SlotFlag } from '../flows/local-flag.ts';
+import { isClosedTcp } from '../flows/tcp-tracking.ts';
 import { countBy, type ReplicatorCounters } from '../metrics.ts';
 import type { Kernel } from '../ports.ts';
 
@@ -87,7 +88,9 @@ export class Collisions {
     if (slot < 0) return;
     const other = table.find(entry);
     const isNewer = other < 0 || table.localIndex(slot) > table.localIndex(other);
-    if (!isNewer && isTruth()) {
+    // The active node keeps an open flow that it has logged. Standbys would keep the newer row's entry in its place.
+    const yields = !isNewer || (other >= 0 && !isClosedTcp(entry));
+    if (yields && isTruth()) {
       // The next comparison says so to all (rule K9).
       const ended = SlotFlag.seenInKernel | SlotFlag.destroyedHere;
       table.setLocalFlags(slot, table.localFlags(slot) | ended);

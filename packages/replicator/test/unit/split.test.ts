@@ -59,4 +59,26 @@ describe('two firewalls that were MASTER at the same time', () => {
       expect([kernel.count(), table.size]).toEqual([0, 0]);
     }
   });
+
+  it('K12: the same if that flow is the newer one in the log, so that standbys get the flow of the active node', async () => {
+    const cluster = await activeCluster();
+    const [fw1, fw2] = [cluster.node('fw1'), cluster.node('fw2')];
+    const [here, there] = [translated(40_000, '192.168.0.3'), translated(40_000, '192.168.0.4')];
+    fw1.kernel.born(here);
+    await cluster.clock.advance(100);
+    fw1.connected = false;
+    cluster.elect('fw2');
+    fw2.setVrrp('MASTER');
+    await cluster.clock.advance(1_000);
+    fw2.kernel.vanished(here);
+    fw2.kernel.born(there);
+    await cluster.clock.advance(500);
+    fw1.connected = true;
+    fw1.catchUp();
+    fw2.setVrrp('BACKUP');
+    await cluster.clock.advance(60_000);
+    for (const { kernel, table } of cluster.nodes) {
+      expect([kernel.has(here), table.size]).toEqual([true, 1]);
+    }
+  });
 });
