@@ -35,8 +35,8 @@ async function answers(client: AdminClient): Promise<boolean> {
   }
 }
 
-/** One that has ended and that nobody has waited for has no command line any more. */
+/** A process has closed its files and sockets when it is a zombie without other threads. */
 async function isAlive(pid: number): Promise<boolean> {
-  const commandLine = await readFile(`/proc/${pid}/cmdline`, 'utf8').catch(() => '');
-  return commandLine !== '';
+  const status = await readFile(`/proc/${pid}/status`, 'utf8').catch(() => '');
+  return status !== '' && !(/^State:\s+[ZX]/m.test(status) && /^Threads:\s+[01]$/m.test(status));
 }

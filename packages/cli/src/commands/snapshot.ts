@@ -77,14 +77,17 @@ async function write(
 ): Promise<void> {
   const draft = `${file}.part`;
   const progress = new Progress(terminal, 'saving');
+  const target = createWriteStream(draft, { mode: 0o600, flush: true });
+  const closed = new Promise<void>((resolve) => target.once('close', resolve));
   try {
-    const target = createWriteStream(draft, { mode: 0o600, flush: true });
     await pipeline(
       counted(content, (done) => progress.show(done, bytes)),
       target,
     );
     await rename(draft, file);
   } catch (cause) {
+    // After an early failure the file may not have been created yet.
+    await closed;
     await rm(draft, { force: true });
     if (!isFileError(cause)) throw cause;
     const next = 'Name a file in a directory that exists, on a disk with room.';
