@@ -37,6 +37,7 @@ export class Invariants implements Observer {
 
   onStart(host: Host, consensus: Consensus): void {
     const { world } = host;
+    if (!this.isSingleFault) this.survival.onStartAfterFaults(host);
     /** By group: when the node first asked for the commit index since it was last ready. */
     const askedAtMs = host.instances.map(() => Number.POSITIVE_INFINITY);
     const [readIndex, propose] = [consensus.readIndex, consensus.propose];
@@ -95,7 +96,7 @@ export class Invariants implements Observer {
   }
 
   onVip(host: Host, group: number): void {
-    this.survival.onVip(group);
+    this.survival.onVip(host, group);
     if (host.instances[group]!.hasVip) return;
     this.#noReturn.onVipLost(host, groupNameOf(group));
     const { forwarders } = this.#site.clients;
@@ -132,6 +133,7 @@ export class Invariants implements Observer {
       const { group, node, expectedEpoch } = command;
       this.#writers.set(`${group} ${expectedEpoch + 1}`, node);
       this.#noReturn.onActivation(group, node);
+      this.survival.onActivation(group, node);
     }
     if (command.kind === CommandKind.batch && outcome.kind === 'accepted') {
       const successor = this.#writers.get(`${command.group} ${command.epoch + 1}`);

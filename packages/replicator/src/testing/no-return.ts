@@ -57,8 +57,9 @@ export class NoReturn {
     const close = clients.closed.get(connection);
     const hasVip = host.instances[connection.endpoint.group]!.hasVip;
     if (close?.conntrack !== host.conntrack || close.isSplit || !hasVip) return;
-    // A kernel that has missed the close may hand the flow over, or become authoritative.
-    if (this.#deleted.get(connection) === true) return;
+    // A kernel that has missed the close may hand the flow over, or become authoritative. The log may know it by an earlier use of its tuple.
+    if ([...this.#deleted].some(([{ key }, isMissed]) => isMissed && key === connection.key))
+      return;
     const group = groupNameOf(connection.endpoint.group);
     const later = this.#activations.filter(({ atMs }) => atMs > close.atMs);
     if (later.some((it) => it.group === group && it.node !== host.id)) return;

@@ -1,5 +1,7 @@
 import type { Connection } from './connection.ts';
+import type { Host } from './sim-host.ts';
 import type { Site } from './site.ts';
+import { groupNameOf } from './site-plan.ts';
 
 /** A fault may cost the connections that opened less than this before it. */
 const lossWindowMs = 250;
@@ -12,13 +14,30 @@ export class Survival {
   readonly #newConnections = new Set<Connection>();
   /** By group. */
   readonly #vipMovedAtMs: number[] = [];
+  /** By group: the node of the newest activation. */
+  readonly #active = new Map<string, { readonly node: string; hasLostVip: boolean }>();
 
   constructor(site: Site) {
     this.#site = site;
   }
 
-  onVip(group: number): void {
+  onVip(host: Host, group: number): void {
     this.#vipMovedAtMs[group] = this.#site.world.nowMs;
+    const active = this.#active.get(groupNameOf(group));
+    if (active?.node === host.id && !host.instances[group]!.hasVip) active.hasLostVip = true;
+  }
+
+  onActivation(group: string, node: string): void {
+    this.#active.set(group, { node, hasLostVip: false });
+  }
+
+  /** A new daemon cannot know that the VIP has left and returned, and that the kernel destroyed the masqueraded flows. It takes two faults. */
+  onStartAfterFaults({ id, instances }: Host): void {
+    const hasReturned = instances.some(({ hasVip }, group) => {
+      const active = this.#active.get(groupNameOf(group));
+      return hasVip && active?.node === id && active.hasLostVip;
+    });
+    if (hasReturned && this.#site.plan.masquerades) this.#oldConnections.clear();
   }
 
   /** An activation empties the table if no kernel that had its flows answers. It takes two faults. */
