@@ -1,6 +1,7 @@
 import { Connection, type Endpoint } from './connection.ts';
 import type { ConntrackModel } from './conntrack-model.ts';
 import type { Machine } from './machine.ts';
+import { groupNameOf } from './site-plan.ts';
 import type { World } from './world.ts';
 
 export interface ClientsDependencies {
@@ -33,7 +34,7 @@ export class Clients {
   readonly all: Connection[] = [];
   /** The firewall that forwarded each open connection last. */
   readonly forwarders = new Map<Connection, Machine>();
-  /** Opened through a firewall whose daemon had not yet been ready since its start. */
+  /** Opened through a firewall whose daemon had not yet been ready for their group since its start. */
   readonly openedEarly = new Set<Connection>();
   /** The reply tuples that floods have taken. */
   readonly floodKeys = new Set<string>();
@@ -68,7 +69,7 @@ export class Clients {
     world.trace?.(machine.id, `connection ${connection} opens`);
     this.all.push(connection);
     this.open.add(connection);
-    if (machine.daemon?.hasBeenReady !== true) this.openedEarly.add(connection);
+    if (!machine.daemon?.readyIn.has(groupNameOf(endpoint.group))) this.openedEarly.add(connection);
     this.forwarders.set(connection, machine);
   }
 

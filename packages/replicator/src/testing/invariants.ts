@@ -28,6 +28,8 @@ export class Invariants implements Observer {
   readonly #createdAtMs = new Map<string, number>();
   /** By the original tuple: the id of the connection that the log has under it. */
   readonly #rows = new Map<string, number>();
+  /** By connection: the index of the entry that deleted it last. */
+  readonly #deletedAt = new Map<number, number>();
 
   constructor(site: Site) {
     this.#site = site;
@@ -92,6 +94,10 @@ export class Invariants implements Observer {
     const connection = clients.all[flow.mark - 1];
     if (connection !== undefined && isEstablishedTcp(flow) && this.isSingleFault) {
       this.#noReturn.onCreated(host, connection);
+      const { appliedIndex } = this.#site.machine(host.id).daemon!.member;
+      if (appliedIndex < (this.#deletedAt.get(connection.id) ?? 0)) {
+        this.#noReturn.onStaleCreate(connection);
+      }
     }
   }
 
@@ -141,7 +147,7 @@ export class Invariants implements Observer {
         world.fail(`one writer: ${command.node} writes after ${successor}`);
     }
     const isBatch = command.kind === CommandKind.batch;
-    const changes = isBatch && outcome.kind === 'accepted' ? this.#follow(command) : '';
+    const changes = isBatch && outcome.kind === 'accepted' ? this.#follow(command, index) : '';
     if (world.trace === null) return;
     const fields = Object.entries(command).filter(([name]) => !hiddenFields.has(name));
     const text = fields.map(([name, value]) => `${name}=${value}`).join(' ');
@@ -150,7 +156,7 @@ export class Invariants implements Observer {
   }
 
   /** @returns the operations, for the trace */
-  #follow({ operations, node }: BatchCommand): string {
+  #follow({ operations, node }: BatchCommand, index: number): string {
     const { clients } = this.#site;
     let text = '';
     for (const reader = new OperationReader(operations); reader.next(); ) {
@@ -161,8 +167,10 @@ export class Invariants implements Observer {
       const connection = clients.all[id - 1];
       text += ` ${operationSigns.get(kind) ?? '~'}${id}`;
       if (connection === undefined) continue;
-      if (kind === OperationKind.delete) this.#noReturn.onLogDelete(connection);
-      else if (kind === OperationKind.create && isEstablishedTcp(fields) && this.isSingleFault) {
+      if (kind === OperationKind.delete) {
+        this.#deletedAt.set(id, index);
+        this.#noReturn.onLogDelete(connection);
+      } else if (kind === OperationKind.create && isEstablishedTcp(fields) && this.isSingleFault) {
         this.#noReturn.onLogCreate(node, connection);
       }
     }

@@ -44,6 +44,11 @@ export class NoReturn {
     this.#deleted.set(connection, isMissed);
   }
 
+  /** A member that lags behind the log has injected the connection, so its kernel has missed the close. */
+  onStaleCreate(connection: Connection): void {
+    if (this.#deleted.has(connection)) this.#deleted.set(connection, true);
+  }
+
   onLogCreate(node: string, connection: Connection): void {
     if (this.#deleted.get(connection) !== false) return;
     this.#site.world.fail(

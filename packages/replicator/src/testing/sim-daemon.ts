@@ -29,7 +29,8 @@ export class SimDaemon {
   readonly admin: Admin;
   /** null until it has started. */
   consensus: Consensus | null = null;
-  hasBeenReady = false;
+  /** The groups in which it has been ready. */
+  readonly readyIn = new Set<unknown>();
   readonly #host: Host;
   readonly #logger: Logger;
   readonly #checkpointer: Checkpointer;
@@ -56,8 +57,8 @@ export class SimDaemon {
     if (saved !== null) this.table.apply(saved.flows);
     this.state = saved === null ? new ClusterState() : ClusterState.decode(saved.meta);
     this.member = this.#makeMember(saved?.index ?? 0);
-    this.member.events.onEvent(({ message }) => {
-      this.hasBeenReady ||= message === 'ready';
+    this.member.events.onEvent(({ message, details }) => {
+      if (message === 'ready') this.readyIn.add(details['group']);
     });
     this.admin = new Admin({ vrrpMode: plan.mode, transferTimeoutMs: 10_000 }, this.member);
     const options = { lookIntervalMs: 1_000, logBytesMax: 1 << 20, intervalMsMax: 3_000 };
