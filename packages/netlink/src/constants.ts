@@ -16,6 +16,9 @@ export const AddressFamily = { ipv4: AF_INET, ipv6: AF_INET6 } as const;
 export const NFPROTO_INET = 1;
 export const NFPROTO_BRIDGE = 7;
 
+/** The nftables table, of the family inet, that has raftwalld's own rules. */
+export const OWN_TABLE = 'raftwall';
+
 /** IPPROTO_* of linux/in.h and linux/in6.h. */
 export const Protocol = {
   icmp: 1,
@@ -29,6 +32,12 @@ export const Protocol = {
   sctp: 132,
   udpLite: 136,
 } as const;
+
+/** The protocols whose flows have a server port. */
+export const serviceProtocols: readonly number[] = [
+  ...[Protocol.tcp, Protocol.udp, Protocol.dccp],
+  ...[Protocol.sctp, Protocol.udpLite],
+];
 
 type ProtocolNumbers = {
   readonly [Name in keyof typeof Protocol as Lowercase<Name>]: (typeof Protocol)[Name];

@@ -53,6 +53,9 @@ export {
   eventListenerDefaults,
 } from './options.ts';
 export { type Pace, pauseMs } from './pace.ts';
+export { PacketQueue, type QueuedPacket } from './queue/packet-queue.ts';
+export { QueueRules } from './queue/queue-rules.ts';
+export type { QueueSelector } from './queue/queue-ruleset.ts';
 export type { DumpFilter } from './reading/dump-request.ts';
 export { Dumper, type DumpResult } from './reading/dumper.ts';
 export { EventListener, type EventListenerDependencies } from './reading/event-listener.ts';

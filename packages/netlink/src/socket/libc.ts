@@ -1,5 +1,5 @@
 import { endianness } from 'node:os';
-import koffi from 'koffi';
+import koffi, { type KoffiFunc } from 'koffi';
 import { NetlinkError, UnsupportedPlatformError } from '../errors.ts';
 
 if (endianness() !== 'LE' || koffi.sizeof('void *') !== 8) {
@@ -71,6 +71,17 @@ const move = library.func('uintptr_t memmove(void *to, void *from, size_t count)
   from: NativeBytes,
   count: number,
 ) => number;
+
+/** `libc.send` on a thread of the pool, for a request that may wait for a lock. @throws {NetlinkError} */
+export function sendInBackground(fd: number, data: NativeBytes, length: number): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const send = libc.send as KoffiFunc<typeof libc.send>;
+    send.async(fd, data, length, 0, (error: unknown, sent: number) => {
+      if (error || sent < 0) reject(error ?? new NetlinkError('send', koffi.errno()));
+      else resolve();
+    });
+  });
+}
 
 /** Where bytes lie in memory; valid as long as they are reachable from JavaScript. */
 export function addressOf(bytes: NativeBytes): number {

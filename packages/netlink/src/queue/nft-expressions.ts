@@ -1,0 +1,101 @@
+import type { MessageWriter } from '../socket/message-writer.ts';
+
+/** Writes a part of an nftables rule. The numbers in this file are those of linux/netfilter/nf_tables.h. */
+export type Expression = (writer: MessageWriter) => void;
+
+/** A number is a 32-bit attribute, a string is text, and a list is nested. The position, from 1, is the attribute's type. */
+export type Attributes = readonly (number | string | Uint8Array | Attributes | null)[];
+
+const REGISTER = 1;
+const VERDICT_REGISTER = 0;
+const TRANSPORT_HEADER = 2;
+const NFT_GOTO = -4;
+const NFT_LOOKUP_F_INV = 1;
+const QUEUE_BYPASS = 1;
+
+export const MetaKey = { mark: 3, inputInterface: 4, protocol: 16 } as const;
+export const CtKey = {
+  state: 0,
+  direction: 1,
+  status: 2,
+  sourcePort: 11,
+  destinationPort: 12,
+  id: 23,
+} as const;
+export const Direction = { original: 0, reply: 1 } as const;
+const Comparison = { '==': 0, '!=': 1, '<=': 3, '>=': 5 } as const;
+const SetOperation = { update: 1, delete: 2 } as const;
+
+export function writeAttributes(writer: MessageWriter, attributes: Attributes): void {
+  for (const [at, value] of attributes.entries()) {
+    if (typeof value === 'number') writer.attributeU32(at + 1, value);
+    else if (typeof value === 'string') writer.attributeText(at + 1, value);
+    else if (value instanceof Uint8Array) writer.attributeBytes(at + 1, value, value.length);
+    else if (value !== null) {
+      const nest = writer.openNest(at + 1);
+      writeAttributes(writer, value);
+      writer.closeNest(nest);
+    }
+  }
+}
+
+function expression(name: string, ...data: Attributes): Expression {
+  return (writer) => writeAttributes(writer, [[name, data]]);
+}
+
+export const u8 = (value: number): Uint8Array => Uint8Array.of(value);
+export const networkU16 = (value: number): Uint8Array => Uint8Array.of(value >> 8, value);
+export const hostU32 = (value: number): Uint8Array => new Uint8Array(Uint32Array.of(value).buffer);
+
+export function meta(key: number): Expression {
+  return expression('meta', REGISTER, key);
+}
+
+export function ct(key: number, direction?: number): Expression {
+  return expression('ct', REGISTER, key, direction === undefined ? null : u8(direction));
+}
+
+export function transportBytes(offset: number, length: number): Expression {
+  return expression('payload', REGISTER, TRANSPORT_HEADER, offset, length);
+}
+
+export function and(mask: Uint8Array): Expression {
+  const xor = new Uint8Array(mask.length);
+  return expression('bitwise', REGISTER, REGISTER, mask.length, [mask], [xor]);
+}
+
+export function compare(operator: keyof typeof Comparison, value: Uint8Array): Expression {
+  return expression('cmp', REGISTER, Comparison[operator], [value]);
+}
+
+export function isIn(set: string): Expression {
+  return expression('lookup', set, REGISTER);
+}
+
+export function isNotIn(set: string): Expression {
+  return expression('lookup', set, REGISTER, null, null, NFT_LOOKUP_F_INV);
+}
+
+export function change(operation: keyof typeof SetOperation, set: string): Expression {
+  return expression('dynset', set, null, SetOperation[operation], REGISTER);
+}
+
+function verdict(...data: Attributes): Expression {
+  return expression('immediate', VERDICT_REGISTER, [null, data]);
+}
+
+/** Ends this table's chain. The packet still passes every other chain. */
+export const accept: Expression = verdict(1);
+export const drop: Expression = verdict(0);
+export const goTo = (chain: string): Expression => verdict(NFT_GOTO, chain);
+
+/** `queue to NUMBER bypass`, which needs CONFIG_NFT_QUEUE. */
+export function queue(number: number): Expression {
+  return expression('queue', networkU16(number), networkU16(1), networkU16(QUEUE_BYPASS));
+}
+
+/** The same by iptables' NFQUEUE target, revision 3, which needs CONFIG_NFT_COMPAT. */
+export function queueTarget(number: number): Expression {
+  const info = new Uint8Array(Uint16Array.of(number, 1, QUEUE_BYPASS, 0).buffer);
+  return expression('target', 'NFQUEUE', 3, info);
+}

@@ -1,0 +1,174 @@
+import { constants } from 'node:os';
+import { AF_INET, NFPROTO_INET, OWN_TABLE } from '../constants.ts';
+import { NetlinkError } from '../errors.ts';
+import { sendInBackground } from '../socket/libc.ts';
+import { LoopbackSocket } from '../socket/loopback-socket.ts';
+import { MessageWriter } from '../socket/message-writer.ts';
+import { withNamespace } from '../socket/namespace.ts';
+import { NETLINK_NETFILTER, NLM_F_CREATE, NLM_F_REQUEST } from '../socket/netlink-protocol.ts';
+import { NetlinkSocket } from '../socket/netlink-socket.ts';
+import { firstRefusal, writeFamilyHeader } from '../socket/nfnetlink.ts';
+import * as nft from './nft-expressions.ts';
+import {
+  aliveSet,
+  type NftChain,
+  type NftSet,
+  type QueueSelector,
+  queueChains,
+  queueSets,
+} from './queue-ruleset.ts';
+
+// linux/netfilter/nfnetlink.h and nf_tables.h.
+const SUBSYSTEM_NFTABLES = 10;
+const Batch = { begin: 16, end: 17 } as const;
+const Message = {
+  newTable: 0,
+  deleteTable: 2,
+  newChain: 3,
+  newRule: 6,
+  newSet: 9,
+  getElements: 13,
+} as const;
+const NLM_F_APPEND = 0x800;
+const NFTA_RULE_EXPRESSIONS = 4;
+const NFTA_SET_ID = 10;
+const NFTA_SET_TIMEOUT = 11;
+const NFTA_SET_USERDATA = 13;
+/** NFT_SET_TIMEOUT and NFT_SET_EVAL. */
+const SET_FLAGS = 0x30;
+/** Data types of nft(8). */
+const KeyType = { integer: 4, mark: 19 } as const;
+/** `typeof ct id` in the set's user data. Without it, nft lists the set in a form that it cannot read back. */
+const TYPEOF_CT_ID = Buffer.from(
+  ['0314', '00040c000000', '010c', '000417000000', '0104ffffffff'].join(''),
+  'hex',
+);
+const SEND_BUFFER_BYTES = 256 * 1024;
+
+export interface QueueRulesOptions {
+  readonly namespace?: string | undefined;
+  readonly queueNumber: number;
+  readonly selectors: readonly QueueSelector[];
+}
+
+/**
+ * The nftables table that sends first replies to a `PacketQueue`. Its rules act only for `QueueRules.leaseMs` after a heartbeat, so
+ * traffic goes on when this process hangs. A heartbeat is a loopback datagram: a transaction would interrupt other programs' dumps.
+ */
+export class QueueRules {
+  static readonly leaseMs: number = aliveSet.timeoutMs;
+  readonly #options: QueueRulesOptions;
+  readonly #socket: NetlinkSocket;
+  readonly #heartbeat: LoopbackSocket;
+  readonly #writer = new MessageWriter();
+
+  /** @throws {NetlinkError} If there is no netlink socket, or the loopback interface is down. */
+  constructor(options: QueueRulesOptions) {
+    const { namespace } = options;
+    this.#options = options;
+    this.#heartbeat = withNamespace(namespace, () => new LoopbackSocket(AF_INET));
+    try {
+      this.#heartbeat.connect(this.#heartbeat.port);
+      const sendBufferBytes = SEND_BUFFER_BYTES;
+      this.#socket = new NetlinkSocket({ protocol: NETLINK_NETFILTER, namespace, sendBufferBytes });
+    } catch (error) {
+      this.#heartbeat.close();
+      throw error;
+    }
+  }
+
+  /**
+   * Replaces the table in one transaction. One call at a time, of this or any other method.
+   *
+   * @throws {NetlinkError} If the kernel refuses it; ENOENT means that it lacks a feature.
+   */
+  async install(): Promise<void> {
+    const { queueNumber } = this.#options;
+    let errno = await this.#replace(nft.queue(queueNumber));
+    if (errno === constants.errno.ENOENT) errno = await this.#replace(nft.queueTarget(queueNumber));
+    if (errno !== 0) throw new NetlinkError(`load the nftables table ${OWN_TABLE}`, errno);
+  }
+
+  /** Sends a heartbeat. @returns whether the rules act; if not, they have to be installed */
+  renew(): boolean {
+    // The heartbeat's own rule drops it.
+    const isDropped = !this.#heartbeat.send();
+    this.#heartbeat.drain();
+    this.#writer.clear();
+    const key = [[nft.hostU32(0)]];
+    this.#add(Message.getElements, [OWN_TABLE, aliveSet.name, [key]], 0);
+    this.#socket.send(this.#writer.bytes, this.#writer.length);
+    return firstRefusal(this.#socket) === 0 && isDropped;
+  }
+
+  /** The kernel drops the packets that are still queued. */
+  async remove(): Promise<void> {
+    await this.#transact(() => this.#add(Message.deleteTable, [OWN_TABLE], 0));
+  }
+
+  close(): void {
+    this.#heartbeat.close();
+    this.#socket.close();
+  }
+
+  #replace(queue: nft.Expression): Promise<number> {
+    const chains = queueChains(this.#options.selectors, this.#heartbeat.port, queue);
+    return this.#transact(() => {
+      // Deleting a table that does not exist would fail the transaction.
+      this.#add(Message.newTable, [OWN_TABLE]);
+      this.#add(Message.deleteTable, [OWN_TABLE], 0);
+      this.#add(Message.newTable, [OWN_TABLE]);
+      for (const [id, set] of queueSets.entries()) this.#addSet(set, id);
+      for (const { name, hook } of chains) {
+        this.#add(Message.newChain, [OWN_TABLE, null, name, hook]);
+      }
+      for (const chain of chains) this.#addRules(chain);
+    });
+  }
+
+  /** A transaction waits while another program loads its ruleset, which can take seconds. @returns the errno */
+  async #transact(write: () => void): Promise<number> {
+    const writer = this.#writer;
+    const mark = (type: number): void => {
+      writer.begin(type, NLM_F_REQUEST, 0);
+      writeFamilyHeader(writer, 0, SUBSYSTEM_NFTABLES);
+      writer.end();
+    };
+    writer.clear();
+    mark(Batch.begin);
+    write();
+    mark(Batch.end);
+    await sendInBackground(this.#socket.fd, writer.bytes, writer.length);
+    return firstRefusal(this.#socket);
+  }
+
+  #addSet({ name, hasFlows, size, timeoutMs }: NftSet, id: number): void {
+    const writer = this.#writer;
+    const keyType = hasFlows ? KeyType.integer : KeyType.mark;
+    this.#add(Message.newSet, [OWN_TABLE, name, SET_FLAGS, keyType, 4, null, null, null, [size]]);
+    writer.attributeU32(NFTA_SET_ID, id);
+    writer.attributeU64(NFTA_SET_TIMEOUT, 0, timeoutMs);
+    if (hasFlows) writer.attributeBytes(NFTA_SET_USERDATA, TYPEOF_CT_ID, TYPEOF_CT_ID.length);
+    writer.end();
+  }
+
+  #addRules({ name, rules }: NftChain): void {
+    const writer = this.#writer;
+    for (const rule of rules) {
+      this.#add(Message.newRule, [OWN_TABLE, name], NLM_F_CREATE | NLM_F_APPEND);
+      const nest = writer.openNest(NFTA_RULE_EXPRESSIONS);
+      for (const write of rule) write(writer);
+      writer.closeNest(nest);
+      writer.end();
+    }
+  }
+
+  /** More attributes may follow; `end` the message again after them. */
+  #add(message: number, attributes: nft.Attributes, flags: number = NLM_F_CREATE): void {
+    const writer = this.#writer;
+    writer.begin((SUBSYSTEM_NFTABLES << 8) | message, NLM_F_REQUEST | flags, 0);
+    writeFamilyHeader(writer, NFPROTO_INET, 0);
+    nft.writeAttributes(writer, attributes);
+    writer.end();
+  }
+}

@@ -1,0 +1,138 @@
+import { ConntrackStatus, Protocol } from '../constants.ts';
+import * as nft from './nft-expressions.ts';
+import { CtKey, Direction, type Expression, MetaKey } from './nft-expressions.ts';
+
+/** Some flows, and whether their first replies are queued. The first selector that matches decides; without one nothing is queued. */
+export interface QueueSelector {
+  /** null: every protocol. */
+  readonly protocol: number | null;
+  /** The server's port, before or after DNAT. It needs a protocol. null: every port. */
+  readonly ports: { readonly first: number; readonly last: number } | null;
+  readonly isQueued: boolean;
+}
+
+export interface NftSet {
+  readonly name: string;
+  /** Its keys are conntrack ids; otherwise marks. */
+  readonly hasFlows: boolean;
+  readonly size: number;
+  readonly timeoutMs: number;
+}
+
+export interface NftChain {
+  readonly name: string;
+  /** Hook number and priority of a base chain. */
+  readonly hook: readonly [number, number] | null;
+  readonly rules: readonly (readonly Expression[])[];
+}
+
+/** Has one element while heartbeats arrive. It expires before TCP's first retransmission, which comes after a second. */
+export const aliveSet: NftSet = { name: 'alive', hasFlows: false, size: 16, timeoutMs: 800 };
+/** Selected flows, other than TCP, of which no reply has passed yet. */
+const unrepliedSet: NftSet = { name: 'unreplied', hasFlows: true, size: 65_536, timeoutMs: 60_000 };
+export const queueSets: readonly NftSet[] = [aliveSet, unrepliedSet];
+
+/** More selectors than this queue every flow: a packet would pass them one by one. */
+const SELECTORS_MAX = 200;
+const NF_INET_LOCAL_OUT = 3;
+const NF_INET_POST_ROUTING = 4;
+/** After source NAT, where a reply has the inverse of its flow's original tuple. */
+const HOLD_PRIORITY = 200;
+/** Before connection tracking and the operator's rules. */
+const HEARTBEAT_PRIORITY = -500;
+const TCP_FLAGS_OFFSET = 13;
+const SYN_ACK = nft.u8(0x12);
+const CT_STATE_ESTABLISHED = 2;
+
+const zero = nft.hostU32(0);
+const is = (value: Uint8Array): Expression => nft.compare('==', value);
+const hasProtocol = (protocol: number): Expression[] => [
+  nft.meta(MetaKey.protocol),
+  is(nft.u8(protocol)),
+];
+const hasDirection = (direction: number): Expression[] => [
+  nft.ct(CtKey.direction),
+  is(nft.u8(direction)),
+];
+const isTcp = hasProtocol(Protocol.tcp);
+const isSynAck = [nft.transportBytes(TCP_FLAGS_OFFSET, 1), nft.and(SYN_ACK), is(SYN_ACK)];
+const isUnreplied = [
+  ...[nft.ct(CtKey.status), nft.and(nft.hostU32(ConntrackStatus.seenReply))],
+  is(zero),
+];
+/** An ICMP error is related, and not established. */
+const isReply = [
+  ...[nft.ct(CtKey.state), nft.and(nft.hostU32(CT_STATE_ESTABLISHED)), nft.compare('!=', zero)],
+  ...hasDirection(Direction.reply),
+];
+const flowId = nft.ct(CtKey.id);
+/** Always 0. nft prints a constant key in a form that it cannot read back. */
+const aliveKey = [nft.meta(MetaKey.mark), nft.and(zero)];
+
+/**
+ * The chains that queue the first replies of forwarded flows. They use no mark and no label. A flow's replies are queued until one has
+ * passed, so none overtakes the first.
+ *
+ * @param heartbeatPort A UDP datagram from and to this port renews `aliveSet`.
+ */
+export function queueChains(
+  selectors: readonly QueueSelector[],
+  heartbeatPort: number,
+  queue: Expression,
+): readonly NftChain[] {
+  const port = nft.networkU16(heartbeatPort);
+  const isHeartbeat = [nft.transportBytes(0, 4), is(Uint8Array.of(...port, ...port))];
+  const renew = [...aliveKey, nft.change('update', aliveSet.name)];
+  const select = nft.goTo('select');
+  const isNotTcp = [nft.meta(MetaKey.protocol), nft.compare('!=', nft.u8(Protocol.tcp))];
+  return [
+    chain(
+      'heartbeat',
+      [NF_INET_LOCAL_OUT, HEARTBEAT_PRIORITY],
+      [[...hasProtocol(Protocol.udp), ...isHeartbeat, ...renew, nft.drop]],
+    ),
+    chain(
+      'first_reply',
+      [NF_INET_POST_ROUTING, HOLD_PRIORITY],
+      [
+        [nft.meta(MetaKey.inputInterface), is(zero), nft.accept],
+        [...isTcp, ...isSynAck, ...isReply, select],
+        [...isTcp, nft.accept],
+        [...isUnreplied, select],
+        [...isReply, flowId, nft.isIn(unrepliedSet.name), select],
+      ],
+    ),
+    chain(
+      'select',
+      null,
+      selectors.length > SELECTORS_MAX ? [[nft.goTo('hold')]] : selectors.flatMap(rulesOf),
+    ),
+    chain('hold', null, [
+      [...aliveKey, nft.isNotIn(aliveSet.name), nft.accept],
+      [...hasDirection(Direction.original), flowId, nft.change('update', unrepliedSet.name)],
+      [...isReply, queue],
+    ]),
+    chain(
+      'released',
+      [NF_INET_POST_ROUTING, HOLD_PRIORITY + 1],
+      [[...isNotTcp, ...isReply, flowId, nft.change('delete', unrepliedSet.name)]],
+    ),
+  ];
+}
+
+function chain(name: string, hook: NftChain['hook'], rules: NftChain['rules']): NftChain {
+  return { name, hook, rules };
+}
+
+function rulesOf({ protocol, ports, isQueued }: QueueSelector): Expression[][] {
+  const verdict = isQueued ? nft.goTo('hold') : nft.accept;
+  if (protocol === null) return [[verdict]];
+  if (ports === null) return [[...hasProtocol(protocol), verdict]];
+  const [first, last] = [nft.networkU16(ports.first), nft.networkU16(ports.last)];
+  const isInRange =
+    ports.first === ports.last ? [is(first)] : [nft.compare('>=', first), nft.compare('<=', last)];
+  return [
+    nft.ct(CtKey.destinationPort, Direction.original),
+    nft.ct(CtKey.sourcePort, Direction.reply),
+  ].map((serverPort) => [...hasProtocol(protocol), serverPort, ...isInRange, verdict]);
+}

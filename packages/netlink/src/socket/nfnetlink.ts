@@ -1,0 +1,19 @@
+import type { MessageWriter } from './message-writer.ts';
+import { MESSAGE_HEADER_BYTES, NLMSG_ERROR } from './netlink-protocol.ts';
+import type { NetlinkSocket } from './netlink-socket.ts';
+
+const page = Buffer.alloc(8192);
+
+/** The nfgenmsg that follows the header of every netfilter message. */
+export function writeFamilyHeader(writer: MessageWriter, family: number, resource: number): void {
+  for (const byte of [family, 0, resource >> 8, resource & 0xff]) writer.u8(byte);
+}
+
+/** Reads all answers that have arrived. @returns the errno of the first refusal, or 0 */
+export function firstRefusal(socket: NetlinkSocket): number {
+  let errno = 0;
+  while (socket.receive(page, false) > 0) {
+    if (page.readUInt16LE(4) === NLMSG_ERROR) errno ||= -page.readInt32LE(MESSAGE_HEADER_BYTES);
+  }
+  return errno || 0;
+}

@@ -1,0 +1,106 @@
+import { setTimeout as delay } from 'node:timers/promises';
+import { formatAddress, PacketQueue, type QueuedPacket, QueueRules } from '@raftwall/netlink';
+import { afterAll, afterEach, beforeAll, beforeEach, expect, it } from 'vitest';
+import { TestRouter } from '../support/namespace.ts';
+
+let net: TestRouter;
+let queue: PacketQueue;
+let rules: QueueRules;
+let heartbeat: NodeJS.Timeout;
+let held: QueuedPacket[];
+
+const selectors = [
+  { protocol: 17, ports: { first: 5001, last: 5001 }, isQueued: false },
+  { protocol: 17, ports: { first: 5000, last: 5010 }, isQueued: true },
+  { protocol: 6, ports: null, isQueued: true },
+];
+
+beforeAll(async () => {
+  net = new TestRouter();
+  net.router.nft(`table ip nat {
+    chain in { type nat hook prerouting priority -100; udp dport 53 dnat to 10.2.0.2:5000; }
+    chain out { type nat hook postrouting priority 100; oif out snat to 10.2.0.1; }
+  }`);
+  await Promise.all([
+    net.server.serve('udp-serve', 'udp4', '5000'),
+    net.server.serve('udp-serve', 'udp4', '5001'),
+    net.server.serve('tcp-serve', 'fd02::2', '80'),
+    net.router.serve('tcp-serve', '10.1.0.1', '22'),
+  ]);
+});
+afterAll(() => net.dispose());
+
+beforeEach(async () => {
+  const namespace = net.router.path;
+  held = [];
+  const onPackets = (packets: QueuedPacket[]) => void held.push(...packets);
+  queue = new PacketQueue({ namespace }, { onPackets, onFailure: (it) => expect.fail(it.message) });
+  rules = new QueueRules({ namespace, queueNumber: queue.number, selectors });
+  await rules.install();
+  expect(rules.renew()).toBe(true);
+  heartbeat = setInterval(() => rules.renew(), 50);
+});
+
+afterEach(async () => {
+  clearInterval(heartbeat);
+  await rules.remove();
+  rules.close();
+  await queue.stop();
+});
+
+/** Waits for one held packet, and releases it. @returns its flow */
+async function release(): Promise<string> {
+  await expect.poll(() => held.length).toBeGreaterThan(0);
+  const { id, key } = held.shift()!;
+  queue.accept([id]);
+  const { family, protocol, originalSource, originalDestination, originalL4 } = key!;
+  const [from, to] = [originalSource, originalDestination].map((it) => formatAddress(family, it));
+  return `${protocol} ${from} ${originalL4 >>> 16} > ${to} ${originalL4 & 0xffff}`;
+}
+
+it('holds the first UDP reply only, and names the original tuple through SNAT and DNAT', async () => {
+  const answers = net.client.ask('udp-ask', 'udp4', '4000', '10.1.0.1', '53', '5');
+  expect(await release()).toBe('17 10.1.0.2 4000 > 10.1.0.1 53');
+  expect(await answers).toHaveLength(5);
+  expect(held).toEqual([]);
+});
+
+it('holds the SYN-ACK over IPv6', async () => {
+  const answers = net.client.ask('tcp-ask', '4001', 'fd02::2', '80');
+  expect(await release()).toBe('6 fd01::2 4001 > fd02::2 80');
+  expect(await answers).toHaveLength(1);
+});
+
+it("lets the flows pass that an earlier selector excludes, and the firewall's own", async () => {
+  expect(await net.client.ask('udp-ask', 'udp4', '4002', '10.2.0.2', '5001')).toHaveLength(1);
+  expect(await net.client.ask('tcp-ask', '4003', '10.1.0.1', '22')).toHaveLength(1);
+  expect(held).toEqual([]);
+});
+
+it('holds nothing when the heartbeats have stopped', async () => {
+  clearInterval(heartbeat);
+  await delay(QueueRules.leaseMs + 20);
+  expect(await net.client.ask('tcp-ask', '4004', 'fd02::2', '80')).toHaveLength(1);
+  expect(held).toEqual([]);
+});
+
+it('notices that its rules are gone, and takes the next queue number if one is in use', async () => {
+  net.router.nft('flush table inet raftwall');
+  expect(rules.renew()).toBe(false);
+  await rules.install();
+  expect(rules.renew()).toBe(true);
+  const handlers = { onPackets() {}, onFailure() {} };
+  const second = new PacketQueue({ namespace: net.router.path }, handlers);
+  expect(second.number).toBe(queue.number + 1);
+  await second.stop();
+});
+
+it('is listed in a form that nft loads again, so that a saved ruleset works', () => {
+  // A kernel without nft_queue gets the xtables target, which nft lists as the statement.
+  const listed = net.router
+    .run('nft list table inet raftwall')
+    .replace(/queue (num|flags) .*/, 'accept');
+  expect(listed).toContain('ct id @unreplied');
+  net.client.nft(listed);
+  net.client.nft('flush ruleset');
+});
