@@ -10,6 +10,7 @@ import type {
   Kernel,
   Logger,
   ReadinessSink,
+  ReplyQueue,
 } from './ports.ts';
 import type { Tasks } from './tasks.ts';
 import type { EventLog } from './views/event-log.ts';
@@ -34,6 +35,8 @@ export interface NodeDependencies {
 /** What a firewall's node is given. */
 export interface ReplicatorDependencies extends NodeDependencies {
   readonly kernel: Kernel;
+  /** Only where a flow's mode may be `sync`. */
+  readonly replyQueue?: ReplyQueue | null;
   readonly portsOf: (group: string) => GroupPorts;
   readonly addresses: AddressSource;
   readonly errnoName: (errno: number) => string;

@@ -1,17 +1,19 @@
 import type { FlowFields } from '@raftwall/flow-table';
 import { ForeignDeletes } from './capture/foreign-deletes.ts';
+import { SyncGate } from './capture/sync-gate.ts';
 import { serveExplain } from './checks/explain-answers.ts';
 import { HooksWatch } from './checks/hooks-watch.ts';
 import { OwnAddresses } from './cluster/own-addresses.ts';
 import { EventDispatch } from './event-dispatch.ts';
 import { addressRoles } from './flows/address-roles.ts';
+import { ReplicationRules } from './flows/replication-rules.ts';
 import { TrafficGroup } from './group.ts';
 import type { FirewallContext } from './group-parts.ts';
-import type { ReplicatorOptions } from './options.ts';
+import { type ReplicatorOptions, replicationDefaults } from './options.ts';
 import { Turns } from './resync/turns.ts';
 import { isCapturing } from './role/state.ts';
 
-type OwnParts = 'rounds' | 'hooksWatch' | 'foreignDeletes';
+type OwnParts = 'rounds' | 'hooksWatch' | 'foreignDeletes' | 'rules' | 'sync';
 
 /** The part of a node that a witness lacks: the kernel, its addresses, and the traffic groups. */
 export class Firewall {
@@ -20,13 +22,21 @@ export class Firewall {
   /** In the order of the configuration. */
   readonly groups: readonly TrafficGroup[];
   readonly ownAddresses: OwnAddresses;
+  readonly #sync: SyncGate | null;
   #addresses: ReadonlySet<string>;
   /** What the address roles were last made from, apart from the other members' announcements. */
   #rolesMadeFrom: readonly unknown[] = [];
 
   constructor(options: ReplicatorOptions, shared: Omit<FirewallContext, OwnParts>) {
+    const { replication = replicationDefaults } = options;
+    const { replyQueue = null } = shared;
+    const groupOf = (flow: FlowFields): TrafficGroup | undefined => this.groupOfFlow(flow);
+    this.#sync =
+      replyQueue && new SyncGate(replication.syncDeadlineMs, { ...shared, replyQueue, groupOf });
     const context = {
       ...shared,
+      rules: new ReplicationRules(replication),
+      sync: this.#sync,
       rounds: new Turns(),
       hooksWatch: new HooksWatch(options.hooks, shared),
       foreignDeletes: new ForeignDeletes(shared),
@@ -58,9 +68,11 @@ export class Firewall {
     addresses.onChange(() => this.#onAddresses());
     await kernel.listen(new EventDispatch({ ...this.context, groups: this.groups }));
     for (const group of this.groups) group.start();
+    this.#sync?.start();
   }
 
   stop(): void {
+    this.#sync?.stop();
     for (const group of this.groups) group.stop();
     this.context.foreignDeletes.stop();
   }

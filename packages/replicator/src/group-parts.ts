@@ -1,5 +1,5 @@
 import type { FlowFields } from '@raftwall/flow-table';
-import { Capture } from './capture/capture.ts';
+import { Capture, type SyncEvents } from './capture/capture.ts';
 import type { ForeignDeletes } from './capture/foreign-deletes.ts';
 import type { CensusDependencies } from './checks/census.ts';
 import type { HooksWatch } from './checks/hooks-watch.ts';
@@ -8,6 +8,7 @@ import type { RollCall } from './cluster/roll-call.ts';
 import type { NodeContext, ReplicatorDependencies } from './dependencies.ts';
 import { Domain } from './flows/domain.ts';
 import type { GroupSelectors } from './flows/group-selectors.ts';
+import type { ReplicationRules } from './flows/replication-rules.ts';
 import { Applier } from './inject/applier.ts';
 import { CommittedChanges } from './inject/committed-changes.ts';
 import { Room } from './inject/room.ts';
@@ -33,6 +34,9 @@ export interface FirewallContext extends NodeContext, ReplicatorDependencies {
   readonly rollCall: RollCall;
   readonly hooksWatch: HooksWatch;
   readonly foreignDeletes: ForeignDeletes;
+  readonly rules: ReplicationRules;
+  /** null if no flow's mode is `sync`. */
+  readonly sync: (SyncEvents & { check(): void }) | null;
 }
 
 /** The data path of one traffic group. */
@@ -74,10 +78,11 @@ export function makeGroupParts(
   const applier: Applier = new Applier(options.applier, {
     ...context,
     ...{ room, domain, onProgress: poll },
+    isSync: (flow) => capture.admission.isSync(flow),
     isComparing: () => reconciler.isComparing,
     onRepairNeeded: (reason) => schedule.request(reason),
   });
-  const capture = makeCapture(options, context, { domain, applier }, role);
+  const capture: Capture = makeCapture(options, context, { domain, applier }, role);
   const shared = { ...context, group, domain, room, applier, capture, mayClean };
   const { writesKernel } = options.applier;
   const flowsMax = options.reconciler.deletesMax;

@@ -246,6 +246,7 @@ export class TrafficGroup {
     if (name === 'starting' || name === 'stopped') return;
     this.#alarm.set(next.wakeAtMs);
     if (isCapturing(this.role)) this.#heartbeat.check();
+    this.#context.sync?.check();
     this.parts.rescue.check();
     this.parts.schedule.check(this.activity.state === 'MASTER');
   }

@@ -1,3 +1,6 @@
+/** Why a reply of a flow in mode `sync` passed before the flow was committed. */
+export type UnprotectedReason = 'deadline' | 'no-quorum' | 'not-active' | 'table-full' | 'not-held';
+
 /** Counters that the replicator keeps; all start at 0 and only grow. The daemon shows them as `_total` metrics. */
 export class ReplicatorCounters {
   readonly events = { new: 0, update: 0, destroy: 0 };
@@ -9,6 +12,15 @@ export class ReplicatorCounters {
   outsideGroups = 0;
   /** Events whose flow is not admitted yet (rule K4). */
   notAdmitted = 0;
+  /** Flows in mode `sync` that were committed before their first reply passed, and those that were not. */
+  syncProtected = 0;
+  readonly syncUnprotected: Record<UnprotectedReason, number> = {
+    deadline: 0,
+    'no-quorum': 0,
+    'not-active': 0,
+    'table-full': 0,
+    'not-held': 0,
+  };
   /** Flows that were not let in because the table is full (rule T3). */
   tableFull = 0;
   /** Flows read from the kernel because their events lack attributes, or came in an impossible order (K3, K4). */

@@ -28,6 +28,49 @@ export interface MarkMatch {
   readonly mask: number;
 }
 
+/**
+ * When a flow is replicated.
+ * - `async`: from its first reply on, which does not wait.
+ * - `sync`: its first reply is held until it is committed.
+ * - `delayed`: when it is still open `afterMs` after its first reply.
+ * - `none`: never.
+ */
+export type ReplicationMode = 'async' | 'sync' | 'delayed' | 'none';
+
+export interface Replication {
+  readonly mode: ReplicationMode;
+  /** Of the mode `delayed`. */
+  readonly afterMs: number;
+}
+
+/** A flow matches if it matches one entry of each list that is not empty. */
+export interface FlowMatch {
+  readonly protocols: readonly number[];
+  /** The server's port, before or after DNAT. */
+  readonly ports: readonly { readonly first: number; readonly last: number }[];
+  /** Any address of the flow, NAT addresses included. */
+  readonly prefixes: readonly string[];
+  readonly zones: readonly number[];
+  readonly marks: readonly MarkMatch[];
+}
+
+export interface ReplicationOptions {
+  readonly default: ReplicationMode;
+  /** The delay of a default of `delayed`. */
+  readonly afterMs: number;
+  /** The first that matches wins. */
+  readonly rules: readonly (Replication & { readonly match: FlowMatch })[];
+  /** A held reply is released after this time, committed or not. */
+  readonly syncDeadlineMs: number;
+}
+
+export const replicationDefaults: ReplicationOptions = {
+  default: 'async',
+  afterMs: 3_000,
+  rules: [],
+  syncDeadlineMs: 200,
+};
+
 export interface CaptureOptions {
   readonly admit: Admit;
   /** TCP flows are admitted in one of these states (enum tcp_conntrack); empty: in any. */
@@ -288,6 +331,8 @@ export interface ReplicatorOptions extends NodeOptions {
   readonly vrrpMode: VrrpMode | null;
   readonly domain: DomainOptions;
   readonly capture: CaptureOptions;
+  /** `replicationDefaults` when absent. The mode `sync` needs a `replyQueue`. */
+  readonly replication?: ReplicationOptions;
   readonly applier: ApplierOptions;
   readonly room: RoomOptions;
   readonly hooks: HooksOptions;

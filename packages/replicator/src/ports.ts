@@ -1,4 +1,4 @@
-import type { ExpectationFields, FlowFields } from '@raftwall/flow-table';
+import type { ExpectationFields, FlowFields, FlowKeyFields } from '@raftwall/flow-table';
 
 /** What happened to a flow in the kernel. */
 export const KernelEventKind = { new: 1, update: 2, destroy: 3 } as const;
@@ -94,6 +94,20 @@ export interface Kernel {
   /** Looks whether this kernel tracks and translates, by address family (rule K15); one look at a time. */
   hooks(): Promise<KernelHooks>;
   close(): Promise<void>;
+}
+
+/** A packet that the kernel holds. */
+export interface HeldReply {
+  readonly id: number;
+  /** The flow that it replies to, without its zone. */
+  readonly key: FlowKeyFields;
+}
+
+/** Holds the first replies of the flows in mode `sync`, and maybe of others. It holds a few thousand at most, and lets further ones pass. */
+export interface ReplyQueue {
+  listen(onReplies: (replies: readonly HeldReply[]) => void): void;
+  /** The packets go on in this order. */
+  release(ids: readonly number[]): void;
 }
 
 /** How long a kernel keeps flows without packets, in seconds. */

@@ -17,7 +17,7 @@ import type { TableNode } from './table-node.ts';
 export interface KernelSide
   extends Pick<
     NodeStatus,
-    'witness' | 'kernelIndex' | 'ready' | 'notReadyReason' | 'vrrp' | 'capture' | 'kernel'
+    'witness' | 'kernelIndex' | 'ready' | 'notReadyReason' | 'vrrp' | 'capture' | 'sync' | 'kernel'
   > {
   /** Its part in each traffic group, by name; none on a witness. */
   readonly locals: ReadonlyMap<string, LocalGroupStatus>;

@@ -1,7 +1,7 @@
 import type { DigestWatch } from '../checks/digest-watch.ts';
 import type { Firewall } from '../firewall.ts';
 import type { TrafficGroup } from '../group.ts';
-import type { KernelStatus, LocalGroupStatus, VrrpStatus } from '../views/status.ts';
+import type { KernelStatus, LocalGroupStatus, SyncStatus, VrrpStatus } from '../views/status.ts';
 import type { KernelSide } from './administered-node.ts';
 
 interface StatusParts {
@@ -33,6 +33,7 @@ export function kernelSideOf(
     notReadyReason: witness ? (failure ?? witnessReason) : reason,
     vrrp: groups[0]?.local.vrrp ?? null,
     capture: groups[0]?.local.capture ?? noCapture,
+    sync: syncStatus(parts.firewall),
     kernel: kernelStatus(parts),
     locals: new Map(groups.map(({ name, local }) => [name, local])),
   };
@@ -61,6 +62,12 @@ function localStatus(group: TrafficGroup, mode: VrrpStatus['mode'] | null): Loca
       oldestUncommittedMs: Math.round(capture.oldestUncommittedMs),
     },
   };
+}
+
+function syncStatus(firewall: Firewall | null): SyncStatus | null {
+  if (!firewall?.context.sync) return null;
+  const { syncProtected, syncUnprotected } = firewall.context.counters;
+  return { protected: syncProtected, unprotected: { ...syncUnprotected } };
 }
 
 function kernelStatus({ firewall, digestWatch }: StatusParts): KernelStatus {

@@ -1,6 +1,7 @@
 import { FlowAttribute, type FlowFields } from '@raftwall/flow-table';
 import { ConntrackStatus, Protocol } from '@raftwall/netlink/constants';
-import type { Admit, CaptureOptions } from '../options.ts';
+import { hasMark, ReplicationRules } from '../flows/replication-rules.ts';
+import { type Admit, type CaptureOptions, replicationDefaults } from '../options.ts';
 
 const { seenReply, assured } = ConntrackStatus;
 
@@ -9,12 +10,17 @@ const { seenReply, assured } = ConntrackStatus;
  * admitted it stays replicated to its end, whatever becomes of its state and mark.
  */
 export class Admission {
+  readonly rules: ReplicationRules;
   readonly #admit: Admit;
   readonly #marks: CaptureOptions['marks'];
   /** TCP states that admit; null for all. */
   readonly #tcpStates: ReadonlySet<number> | null;
 
-  constructor(options: Pick<CaptureOptions, 'admit' | 'tcpStates' | 'marks'>) {
+  constructor(
+    options: Pick<CaptureOptions, 'admit' | 'tcpStates' | 'marks'>,
+    rules = new ReplicationRules(replicationDefaults),
+  ) {
+    this.rules = rules;
     this.#admit = options.admit;
     this.#marks = options.marks;
     this.#tcpStates = options.tcpStates.length === 0 ? null : new Set(options.tcpStates);
@@ -27,18 +33,26 @@ export class Admission {
 
   /** Whether the flow passes the filter and has shown what it must have shown (rule K4). */
   isAdmitted(flow: FlowFields): boolean {
+    if (this.isSync(flow)) return (flow.status & seenReply) !== 0;
     return this.#hasShown(flow) && this.passes(flow);
   }
 
-  /** Whether the flow's state and mark pass the filter; a TCP flow whose state is not told does not if states are named. */
+  /** Such a flow is admitted with its first reply, whatever the status and TCP state that others need. */
+  isSync(flow: FlowFields): boolean {
+    return this.rules.of(flow).mode === 'sync' && this.#passesMarks(flow);
+  }
+
+  /** Whether the flow's state, mark and mode pass the filter; a TCP flow whose state is not told does not if states are named. */
   passes(flow: FlowFields): boolean {
     if (this.#tcpStates !== null && flow.protocol === Protocol.tcp) {
       const isTold = (flow.attributes & FlowAttribute.tcp) !== 0;
       if (!isTold || !this.#tcpStates.has(flow.tcpState)) return false;
     }
-    if (this.#marks.length === 0) return true;
-    const mark = flow.attributes & FlowAttribute.mark ? flow.mark : 0;
-    return this.#marks.some(({ value, mask }) => ((mark ^ value) & mask) === 0);
+    return this.#passesMarks(flow) && this.rules.of(flow).mode !== 'none';
+  }
+
+  #passesMarks(flow: FlowFields): boolean {
+    return this.#marks.length === 0 || hasMark(flow, this.#marks);
   }
 
   #hasShown(flow: FlowFields): boolean {

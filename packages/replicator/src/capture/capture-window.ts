@@ -37,6 +37,9 @@ export interface CaptureWindowDependencies {
   readonly onLostSequence: () => void;
 }
 
+/** A further batch would only wait for the disk, so its operations are gathered meanwhile. */
+const urgentBatchesMax = 2;
+
 /**
  * The operations of the present window and the batches of former ones, coalesced per flow, numbered, proposed in order
  * and kept until they are applied. It knows of each flow what the table will know of it.
@@ -51,6 +54,8 @@ export class CaptureWindow {
   #flows = new PendingFlows();
   #sinceMs = 0;
   #proposedAtMs = Number.NEGATIVE_INFINITY;
+  /** A packet waits for the present window. */
+  #isUrgent = false;
   #outbox: Outbox | null = null;
   #roomWaiters: (() => void)[] = [];
   #cancelTimer: (() => void) | null = null;
@@ -182,8 +187,15 @@ export class CaptureWindow {
     const dueMs =
       outbox.length === 0 ? this.#proposedAtMs + windowMsMin : this.#sinceMs + windowMsMax;
     const waitMs = dueMs - this.#dependencies.clock.nowMs();
-    if (waitMs <= 0) this.#propose(outbox);
+    const isUrgent = this.#isUrgent && outbox.length < urgentBatchesMax;
+    if (waitMs <= 0 || isUrgent) this.#propose(outbox);
     else this.#flushLater(waitMs);
+  }
+
+  /** A packet waits for what is pending, so it is proposed as soon as the log can take it. */
+  hurry(): void {
+    this.#isUrgent = !this.#isEmpty;
+    this.flush();
   }
 
   /** Proposes all that is pending at once; what the node proposes after this comes behind it in the log. */
@@ -238,6 +250,7 @@ export class CaptureWindow {
     const flows = this.#flows;
     const { counters, clock } = this.#dependencies;
     this.#proposedAtMs = clock.nowMs();
+    this.#isUrgent = false;
     this.#writer.reset();
     flows.writeTo(this.#writer);
     this.expectations.writeTo(this.#writer);

@@ -10,11 +10,14 @@ import { ConntrackStatus, Protocol } from '@raftwall/netlink/constants';
 import type { Domain } from '../flows/domain.ts';
 import { KeyMemory } from '../flows/key-memory.ts';
 import { SlotFlag } from '../flows/local-flag.ts';
+import type { ReplicationRules } from '../flows/replication-rules.ts';
+import { isClosedTcp } from '../flows/tcp-tracking.ts';
 import type { ReplicatorCounters } from '../metrics.ts';
 import type { CaptureOptions } from '../options.ts';
 import { type Clock, type Consensus, type Kernel, KernelEventKind, type Logger } from '../ports.ts';
 import { Admission } from './admission.ts';
 import { type CapturedTable, CaptureWindow } from './capture-window.ts';
+import { DelayedFlows } from './delayed-flows.ts';
 import { FlowLookups } from './flow-lookups.ts';
 import type { ForeignDeletes } from './foreign-deletes.ts';
 import { HeldDestroys, isSuspectDestroy } from './held-destroys.ts';
@@ -22,7 +25,16 @@ import { PendingKind } from './pending-flows.ts';
 import { TableLimit } from './table-limit.ts';
 import { Tombstones } from './tombstones.ts';
 
+/** Receives the events of forwarded flows in mode `sync`. */
+export interface SyncEvents {
+  onNew(flow: FlowFields): void;
+  /** The flow has a reply, and is neither in the table nor on its way there. */
+  onReplied(flow: FlowFields): void;
+}
+
 export interface CaptureDependencies {
+  readonly rules: ReplicationRules;
+  readonly sync: SyncEvents | null;
   readonly kernel: Kernel;
   readonly consensus: Consensus;
   readonly clock: Clock;
@@ -44,7 +56,7 @@ export interface CaptureDependencies {
   readonly onLostEvents: () => void;
 }
 
-const { dying } = ConntrackStatus;
+const { seenReply, assured, dying } = ConntrackStatus;
 const sequenceAdjust = FlowAttribute.sequenceAdjustOriginal | FlowAttribute.sequenceAdjustReply;
 const specialAttributes =
   FlowAttribute.master |
@@ -75,6 +87,7 @@ export class Capture {
   readonly #newborns = new KeyMemory(newbornsRemembered);
   readonly #tombstones: Tombstones;
   readonly #lookups: FlowLookups;
+  readonly #delayed: DelayedFlows;
   readonly #held: HeldDestroys;
   readonly #limit: TableLimit;
   readonly #probe = new FlowKeyProbe();
@@ -87,7 +100,7 @@ export class Capture {
   ) {
     const { clock } = dependencies;
     this.#options = options;
-    this.admission = new Admission(options);
+    this.admission = new Admission(options, dependencies.rules);
     this.#dependencies = dependencies;
     this.#window = new CaptureWindow(options, {
       ...dependencies,
@@ -106,6 +119,12 @@ export class Capture {
         onDone: () => this.flush(),
       },
     );
+    this.#delayed = new DelayedFlows({
+      clock,
+      hasCapacity: () => this.#lookups.hasCapacity && this.hasRoom,
+      onDue: (probe, flow) => this.#lookups.add(probe, flow),
+      flush: () => this.flush(),
+    });
     this.#held = new HeldDestroys(
       { holdMs: options.destroyHoldMs, flowsMax: options.heldDestroysMax },
       { clock, release: (flow) => this.#onHeldDestroy(flow) },
@@ -126,7 +145,8 @@ export class Capture {
 
   /** For how long something is known to have happened that is not in the log; 0: everything is. */
   get oldestUncommittedMs(): number {
-    return Math.max(this.#window.oldestUncommittedMs, this.#lookups.oldestMs);
+    const { oldestUncommittedMs } = this.#window;
+    return Math.max(oldestUncommittedMs, this.#lookups.oldestMs, this.#delayed.overdueMs);
   }
 
   /** Whether every change that was captured until then is applied. */
@@ -145,6 +165,7 @@ export class Capture {
 
   /** Proposes all that is pending at once; what the node proposes after this comes behind it in the log. */
   flushAll(): void {
+    this.#delayed.expedite();
     if (this.running) this.#lookups.run();
     this.#window.flushAll();
   }
@@ -153,6 +174,7 @@ export class Capture {
   stop(): void {
     this.#window.close();
     this.#lookups.clear();
+    this.#delayed.clear();
     this.#held.drop();
     this.#deletesSuspendedUntilMs = Number.NEGATIVE_INFINITY;
   }
@@ -229,7 +251,37 @@ export class Capture {
     const probe = this.#probe.set(flow);
     if (this.#window.pendingKind(probe) >= 0) return;
     if (known) this.#window.put(probe, PendingKind.update, flow);
-    else this.#create(probe, flow);
+    else if (this.isDue(flow)) {
+      // A dump may show a flow whose reply is about to be held.
+      if (flow.status & assured) this.#syncOf(flow)?.onReplied(flow);
+      this.#create(probe, flow);
+    }
+  }
+
+  /** Whether an admitted flow should be in the table by now. A flow in mode `delayed` whose age is not known is. */
+  isDue(flow: FlowFields): boolean {
+    if (this.admission.rules.of(flow).mode !== 'delayed') return true;
+    return !isClosedTcp(flow) && !this.#delayed.isWaiting(this.#probe.set(flow));
+  }
+
+  /** A whole entry whose first reply the kernel holds. Call `hurry` after the last. @returns false if it has to be offered again later */
+  offer(entry: FlowFields): boolean {
+    const probe = this.#probe.set(entry);
+    const pending = this.#window.pendingKind(probe);
+    // A pending change may be newer than the entry.
+    if (!this.running || (pending >= 0 && pending !== PendingKind.delete)) return false;
+    this.#window.create(probe, entry);
+    return true;
+  }
+
+  hurry(): void {
+    this.#window.hurry();
+  }
+
+  /** Whether the flow's row is about to be deleted or replaced. */
+  isEnding(flow: FlowFields): boolean {
+    const pending = this.#window.pendingKind(this.#probe.set(flow));
+    return pending === PendingKind.delete || pending === PendingKind.replace;
   }
 
   /** A flow whose life a dump shows to have moved: refreshes emit no event. */
@@ -268,8 +320,9 @@ export class Capture {
       this.#held.settle(probe.text());
       this.#probe.set(flow);
     }
+    this.#syncOf(flow)?.onNew(flow);
     if (this.#window.isKnown(probe)) this.#recreate(probe, flow);
-    else if (!this.#isAdmitted(probe, flow)) {
+    else if (!this.#isAdmitted(probe, flow) || this.#isDeferred(probe, flow)) {
       this.#dependencies.counters.notAdmitted += 1;
       const special = (flow.attributes & specialAttributes) !== 0;
       this.#newborns.remember(probe, special ? Newborn.special : Newborn.plain);
@@ -279,11 +332,24 @@ export class Capture {
 
   #onUpdate(probe: FlowKeyProbe, flow: FlowFields): void {
     if (this.#window.isKnown(probe)) this.#window.merge(probe, flow);
-    else if (!this.#isAdmitted(probe, flow)) {
+    else if (!this.#isAdmitted(probe, flow) || this.#isDeferred(probe, flow)) {
       this.#dependencies.counters.notAdmitted += 1;
       if (flow.attributes & specialAttributes) this.#newborns.remember(probe, Newborn.special);
-    } else if (this.#isWhollyKnown(probe) && hasState(flow)) this.#create(probe, flow);
-    else this.#lookups.add(probe, flow);
+    } else {
+      if (flow.status & seenReply) this.#syncOf(flow)?.onReplied(flow);
+      if (this.#isWhollyKnown(probe) && hasState(flow)) this.#create(probe, flow);
+      else this.#lookups.add(probe, flow);
+    }
+  }
+
+  #isDeferred(probe: FlowKeyProbe, flow: FlowFields): boolean {
+    const { mode, afterMs } = this.admission.rules.of(flow);
+    return mode === 'delayed' && this.#delayed.defer(probe, flow, afterMs);
+  }
+
+  #syncOf(flow: FlowFields): SyncEvents | null {
+    const { sync, domain } = this.#dependencies;
+    return sync !== null && this.admission.isSync(flow) && domain.isForwarded(flow) ? sync : null;
   }
 
   /**
@@ -305,6 +371,7 @@ export class Capture {
 
   #onDestroy(probe: FlowKeyProbe, flow: FlowFields, portId: number): void {
     this.#lookups.forget(probe);
+    this.#delayed.close(probe);
     if (!this.#window.isKnown(probe)) {
       this.#onStrangerDestroyed(probe, flow);
       return;
@@ -322,7 +389,10 @@ export class Capture {
 
   /** Rule K3: a flow that was worth replicating and is unknown has perhaps ended before its own NEW. */
   #onStrangerDestroyed(probe: FlowKeyProbe, flow: FlowFields): void {
-    if (!this.admission.isAdmitted(flow) || this.isFull) return;
+    const { admission } = this;
+    // A delayed flow is looked up when it is due.
+    if (admission.rules.of(flow).mode === 'delayed') return;
+    if (!admission.isAdmitted(flow) || this.isFull) return;
     this.#tombstones.add(probe);
     this.#lookups.add(probe, flow);
   }
@@ -361,7 +431,7 @@ export class Capture {
 
   /** Rule K2: a tuple that is born again is another flow, nothing of the old one is kept. */
   #recreate(probe: FlowKeyProbe, flow: FlowFields): void {
-    const admitted = this.admission.isAdmitted(flow);
+    const admitted = this.admission.isAdmitted(flow) && !this.#isDeferred(probe, flow);
     this.#window.put(probe, admitted ? PendingKind.replace : PendingKind.delete, flow);
     if (!admitted) this.#newborns.remember(probe, Newborn.special);
   }

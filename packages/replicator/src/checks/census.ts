@@ -6,7 +6,7 @@ import type { FlowView } from '../flows/flow-views.ts';
 import { isClosedTcp } from '../flows/tcp-tracking.ts';
 import type { FlowClass } from '../views/coverage.ts';
 import { viewFlow } from '../views/flow-view.ts';
-import type { UnreplicatedReason } from '../views/reasons.ts';
+import { isUncounted, type UncountedReason, type UnreplicatedReason } from '../views/reasons.ts';
 
 /** The open, forwarded flows of one traffic group in its active node's kernel. */
 export interface FlowCounts {
@@ -24,7 +24,7 @@ const { seenReply } = ConntrackStatus;
 export interface CensusDependencies {
   readonly node: string;
   readonly domain: Domain;
-  readonly capture: Pick<Capture, 'admission' | 'isFull'>;
+  readonly capture: Pick<Capture, 'admission' | 'isFull' | 'isDue'>;
   /** Whose flow it is. Of several groups that are active on a node, one also counts the flows of no group. */
   readonly groupOf: (flow: FlowFields) => 'own' | 'none' | 'other';
 }
@@ -33,12 +33,16 @@ export interface CensusDependencies {
 export function reasonAgainst(
   entry: FlowFields,
   { domain, capture, groupOf }: CensusDependencies,
-): UnreplicatedReason | 'unreplied' | null {
+): UnreplicatedReason | UncountedReason | null {
   const filtered = domain.reasonAgainst(entry);
   if (filtered !== null) return filtered;
   if (groupOf(entry) === 'none') return 'no-group';
-  if (capture.admission.isAdmitted(entry)) return capture.isFull ? 'table-full' : null;
-  return entry.status & seenReply ? 'not-admitted' : 'unreplied';
+  if (capture.admission.rules.of(entry).mode === 'none') return 'mode-none';
+  if (!capture.admission.isAdmitted(entry)) {
+    return entry.status & seenReply ? 'not-admitted' : 'unreplied';
+  }
+  if (!capture.isDue(entry)) return 'mode-delayed';
+  return capture.isFull ? 'table-full' : null;
 }
 
 /** Counts the entries of one dump. Unreplied flows count only if they are replicated, so a scan or a flood does not change the share. */
@@ -58,7 +62,7 @@ export class Census {
     if (isClosedTcp(entry) || !domain.isForwarded(entry)) return;
     const reason = isInTable ? null : reasonAgainst(entry, this.#dependencies);
     if (reason === null) this.#replicated += 1;
-    if (reason === null || reason === 'unreplied') return;
+    if (reason === null || isUncounted(reason)) return;
     const byProtocol = this.#classes.get(reason) ?? [];
     this.#classes.set(reason, byProtocol);
     byProtocol[entry.protocol] ??= { flows: 0, example: viewFlow(entry, node) };

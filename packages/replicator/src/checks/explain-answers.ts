@@ -1,7 +1,7 @@
 import type { FlowFields, FlowRecord } from '@raftwall/flow-table';
 import { pack, unpack } from 'msgpackr';
+import { sameReply } from '../flows/flow-place.ts';
 import { copyOfFlow, packFlows, unpackFlows } from '../flows/packed-flows.ts';
-import { sameReply } from '../inject/collisions.ts';
 import type { Questions } from '../log/questions.ts';
 import type { Kernel } from '../ports.ts';
 import type { FlowQuery } from '../views/admin-port.ts';

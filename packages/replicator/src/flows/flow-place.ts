@@ -1,5 +1,5 @@
 import { FlowAttribute, type FlowFields } from '@raftwall/flow-table';
-import { type Prefix, prefixContains } from './address.ts';
+import { type Prefix, prefixContains, sameAddress } from './address.ts';
 
 /** Whether the flow is in one of these conntrack zones, in either direction. */
 export function isInZone(flow: FlowFields, zones: ReadonlySet<number>): boolean {
@@ -18,4 +18,17 @@ export function touches(flow: FlowFields, prefixes: readonly Prefix[]): boolean 
         prefixContains(prefix, flow.replySource) ||
         prefixContains(prefix, flow.replyDestination)),
   );
+}
+
+/** Whether two lives of an original tuple are translated alike. */
+export function sameReply(left: FlowFields, right: FlowFields): boolean {
+  return (
+    left.replyL4 === right.replyL4 &&
+    sameAddress(left.replySource, right.replySource) &&
+    sameAddress(left.replyDestination, right.replyDestination)
+  );
+}
+
+export function markOf(flow: FlowFields): number {
+  return flow.attributes & FlowAttribute.mark ? flow.mark >>> 0 : 0;
 }

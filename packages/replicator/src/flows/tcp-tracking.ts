@@ -12,6 +12,10 @@ export function isClosedTcp(flow: FlowFields): boolean {
   return hasTcpState(flow) && closedStates.has(flow.tcpState);
 }
 
+export function isHalfOpenTcp(flow: FlowFields): boolean {
+  return hasTcpState(flow) && flow.tcpState === TcpState.synReceived;
+}
+
 /** Whether the kernel drops packets of this entry that are outside the windows it has seen. */
 export function checksWindows(entry: FlowFields): boolean {
   return hasTcpState(entry) && (entry.tcpFlagsOriginal & entry.tcpFlagsReply & beLiberal) === 0;

@@ -5,6 +5,7 @@ import {
   FlowKeyProbe,
 } from '@raftwall/flow-table';
 import type { Domain } from '../flows/domain.ts';
+import { KeyQueue } from '../flows/key-queue.ts';
 import { SlotFlag } from '../flows/local-flag.ts';
 import { isClosedTcp } from '../flows/tcp-tracking.ts';
 import { countBy, type ReplicatorCounters } from '../metrics.ts';
@@ -13,7 +14,6 @@ import type { InjectionMode, Kernel } from '../ports.ts';
 import { ExpectationInjector } from './expectation-injector.ts';
 import { Hold } from './hold.ts';
 import { type InjectedTable, Injector } from './injector.ts';
-import { KeyQueue } from './key-queue.ts';
 import type { Room } from './room.ts';
 
 /** What the applier needs of the replicated table. */
@@ -28,6 +28,8 @@ export interface ApplierDependencies {
   readonly table: AppliedTable;
   readonly domain: Domain;
   readonly room: Room;
+  /** Whether the flow's mode is `sync`; none is when absent. */
+  readonly isSync?: (flow: FlowFields) => boolean;
   readonly counters: ReplicatorCounters;
   readonly errnoName: (errno: number) => string;
   /** A dump of the kernel is being compared with the table. */
@@ -84,7 +86,7 @@ export class Applier {
     this.#rearms = new KeyQueue(options.queueBytesMax);
     this.#excuses = new KeyQueue(options.queueBytesMax);
     this.#ended = new KeyQueue(options.queueBytesMax);
-    this.hold = new Hold(options);
+    this.hold = new Hold(options, dependencies.isSync);
     this.expectations = new ExpectationInjector(options, {
       ...dependencies,
       mode: () => this.#mode,

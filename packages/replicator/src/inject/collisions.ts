@@ -1,6 +1,6 @@
 import type { FlowFields, FlowRecord } from '@raftwall/flow-table';
-import { sameAddress } from '../flows/address.ts';
 import type { Domain } from '../flows/domain.ts';
+import { sameReply } from '../flows/flow-place.ts';
 import { SlotFlag } from '../flows/local-flag.ts';
 import { isClosedTcp } from '../flows/tcp-tracking.ts';
 import { countBy, type ReplicatorCounters } from '../metrics.ts';
@@ -123,13 +123,4 @@ export class Collisions {
     countBy(counters.kernelFailures, 'EEXIST');
     table.setLocalFlags(slot, table.localFlags(slot) & ~SlotFlag.retried);
   }
-}
-
-/** Whether two lives of an original tuple are translated alike. */
-export function sameReply(left: FlowFields, right: FlowFields): boolean {
-  return (
-    left.replyL4 === right.replyL4 &&
-    sameAddress(left.replySource, right.replySource) &&
-    sameAddress(left.replyDestination, right.replyDestination)
-  );
 }

@@ -1,7 +1,7 @@
 import { FlowAttribute, type FlowFields } from '@raftwall/flow-table';
 import { ConntrackStatus, Protocol, TcpState, tcpClosingStates } from '@raftwall/netlink/constants';
 import { isOffloaded } from '../flows/offload.ts';
-import { hasUnacknowledgedData } from '../flows/tcp-tracking.ts';
+import { hasUnacknowledgedData, isHalfOpenTcp } from '../flows/tcp-tracking.ts';
 import type { ApplierOptions } from '../options.ts';
 import type { FlowTimeouts } from '../ports.ts';
 
@@ -24,9 +24,11 @@ export type HoldOptions = Pick<
  */
 export class Hold {
   readonly #options: HoldOptions;
+  readonly #isSync: (flow: FlowFields) => boolean;
   #timeouts: FlowTimeouts;
 
-  constructor(options: HoldOptions) {
+  constructor(options: HoldOptions, isSync: (flow: FlowFields) => boolean = () => false) {
+    this.#isSync = isSync;
     this.#options = options;
     this.#timeouts = options;
   }
@@ -54,10 +56,20 @@ export class Hold {
    * Its entry was written some time ago, and packets went through another kernel since.
    */
   isWorn(row: FlowFields, entry: FlowFields): boolean {
+    // The end of the handshake may have been committed after the VIP came.
+    if (isHalfOpenTcp(entry)) return isEstablishedTcp(row) || this.#mayBeEstablished(row);
     if (!isEstablishedTcp(row) || !isEstablishedTcp(entry) || !isTimed(entry)) return false;
     if (hasUnacknowledgedData(entry)) return false;
     const whole = this.#timeouts.tcpEstablishedSeconds - movedSecondsMin;
     return !this.isFixed(entry) && entry.timeoutSeconds < Math.min(whole, quietSecondsMax);
+  }
+
+  /**
+   * A flow in mode `sync` is committed in SYN_RECV, and the client's ACK may have been lost with the firewall that saw it. The next packet
+   * completes the handshake here. Until then the entry is not ASSURED, so a full kernel evicts it.
+   */
+  #mayBeEstablished(flow: FlowFields): boolean {
+    return isHalfOpenTcp(flow) && this.#isSync(flow);
   }
 
   /** The kernel lets nobody change the life of this entry. */
@@ -69,6 +81,7 @@ export class Hold {
   rearmedSeconds(flow: FlowFields): number {
     const { tcpEstablishedSeconds, udpStreamSeconds } = this.#timeouts;
     if (isEstablishedTcp(flow)) return tcpEstablishedSeconds;
+    if (this.#mayBeEstablished(flow)) return Math.min(tcpEstablishedSeconds, quietSecondsMax);
     if (flow.protocol !== Protocol.tcp && !isTimed(flow)) return udpStreamSeconds;
     // What is left is as of the last dump of the former active node: packets may have come since, and renewed it.
     if (flow.protocol === Protocol.udp && flow.status & assured)
@@ -89,6 +102,8 @@ export class Hold {
   isHeld(row: FlowFields, entry: FlowFields): boolean {
     if (isEstablishedTcp(row) || isEstablishedTcp(entry) || this.isFixed(entry)) return false;
     if (!isTimed(entry)) return false;
+    // No hold is that long: the entry got it for being worn.
+    if (isHalfOpenTcp(entry) && entry.timeoutSeconds > 2 * this.#options.holdSeconds) return false;
     const heldSecondsMin = 0.4 * this.#options.holdSeconds;
     return entry.timeoutSeconds > Math.max(heldSecondsMin, this.rearmedSeconds(row));
   }

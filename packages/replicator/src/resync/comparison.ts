@@ -9,11 +9,11 @@ import {
 import { ConntrackStatus, Protocol } from '@raftwall/netlink/constants';
 import type { Capture } from '../capture/capture.ts';
 import type { Domain } from '../flows/domain.ts';
+import { sameReply } from '../flows/flow-place.ts';
 import { SlotFlag } from '../flows/local-flag.ts';
 import { isOffloaded } from '../flows/offload.ts';
 import { checksWindows, hasTrackedPackets, hasUnacknowledgedData } from '../flows/tcp-tracking.ts';
 import type { Applier } from '../inject/applier.ts';
-import { sameReply } from '../inject/collisions.ts';
 import { isEstablishedTcp } from '../inject/hold.ts';
 import type { ReconcilerOptions } from '../options.ts';
 import type { Clock, Kernel, KernelEntryCursor } from '../ports.ts';
@@ -257,17 +257,18 @@ export class Comparison {
   }
 
   #onUnknownEntry(entry: FlowFields): void {
-    const { touched } = this.#dependencies;
+    const { touched, capture } = this.#dependencies;
     if (touched.has(this.#probe.hash)) return;
     if (this.#plan.truth === 'kernel') {
-      if (!this.#isAdmitted(entry)) return;
+      if (!this.#isAdmitted(entry) || !capture.isDue(entry)) return;
       this.created += 1;
-      this.#dependencies.capture.report(entry, false);
+      capture.report(entry, false);
       return;
     }
     // Rule K1: an unreplied entry that the table does not know is left to expire.
     if ((entry.status & seenReply) === 0 || !this.#extras.add(entry)) return;
-    if (this.#plan.truth === 'none') this.#plan.found?.add(DifferenceKind.extra, entry);
+    const isWanted = capture.admission.isAdmitted(entry) && capture.isDue(entry);
+    if (this.#plan.truth === 'none' && isWanted) this.#plan.found?.add(DifferenceKind.extra, entry);
   }
 
   /** Rule K4: also by a later packet of a flow that nobody answers, which the dump before did not know of. */
@@ -308,6 +309,7 @@ export class Comparison {
     if (isHeld || isWorn) applier.rearm(entry);
     // What a held entry has left is the hold's rest, and no news of the flow.
     if (isHeld) entry.timeoutSeconds = applier.hold.ownSeconds(this.#flow);
+    else if (isWorn) entry.timeoutSeconds = applier.hold.rearmedSeconds(this.#flow);
   }
 
   /** Rule K14: the active node says how far ends have moved, a standby renews its holds. */

@@ -1,5 +1,6 @@
 import { FlowAttribute, type FlowFields, type SequenceAdjust } from '@raftwall/flow-table';
 import { ConntrackStatus, Protocol } from '@raftwall/netlink/constants';
+import { markOf } from '../flows/flow-place.ts';
 import { isOffloaded } from '../flows/offload.ts';
 
 /** What a kernel says of a flow's traffic. */
@@ -71,10 +72,6 @@ function rareDifference(both: number, row: FlowFields, entry: FlowFields): numbe
  */
 function hasMovedPath(row: FlowFields, entry: FlowFields): boolean {
   return entry.protocol !== Protocol.tcp && isOffloaded(row) !== isOffloaded(entry);
-}
-
-function markOf(flow: FlowFields): number {
-  return flow.attributes & FlowAttribute.mark ? flow.mark >>> 0 : 0;
 }
 
 function sameSctp(left: FlowFields, right: FlowFields): boolean {

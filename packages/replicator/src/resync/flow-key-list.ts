@@ -4,7 +4,7 @@ import {
   type FlowRecord,
   PROBE_WORDS_MAX,
 } from '@raftwall/flow-table';
-import { KeyQueue } from '../inject/key-queue.ts';
+import { KeyQueue } from '../flows/key-queue.ts';
 
 /** Flows that a round has found, by key, up to a number: the next round finds the others. */
 export class FlowKeyList {

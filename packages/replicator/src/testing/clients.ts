@@ -65,12 +65,16 @@ export class Clients {
     const endpoint = isReused ? this.#reusable.pop()! : this.#drawEndpoint();
     const machine = route(endpoint.group);
     const connection = new Connection(this.all.length + 1, endpoint, world.nowMs);
-    if (machine === null || !connection.open(machine.conntrack)) return;
-    world.trace?.(machine.id, `connection ${connection} opens`);
+    if (machine === null) return;
+    const onOpen = (): void => {
+      world.trace?.(machine.id, `connection ${connection} opens`);
+      this.open.add(connection);
+      const hasVip = machine.instances[endpoint.group]!.hasVip;
+      if (hasVip) this.forwarders.set(connection, machine);
+    };
+    if (!connection.open(machine.conntrack, onOpen)) return;
     this.all.push(connection);
-    this.open.add(connection);
     if (!machine.daemon?.readyIn.has(groupNameOf(endpoint.group))) this.openedEarly.add(connection);
-    this.forwarders.set(connection, machine);
   }
 
   /** First packets that get no reply. */

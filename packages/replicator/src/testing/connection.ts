@@ -79,13 +79,18 @@ export class Connection {
     return conntrack.insert(flow);
   }
 
-  /** The whole handshake. @returns whether it succeeded */
-  open(conntrack: ConntrackModel): boolean {
+  /** The whole handshake, which waits while the kernel holds the reply. @returns whether it has begun */
+  open(conntrack: ConntrackModel, onOpen: () => void = () => {}): boolean {
     const entry = this.begin(conntrack);
     if (entry === undefined) return false;
     this.replyKey = entry.replyKey;
-    this.#advance(conntrack, entry, seenReply, synReceived, unrepliedSeconds);
-    this.#advance(conntrack, entry, assured, established, this.#timeoutSeconds);
+    this.#change(conntrack, entry, seenReply, synReceived, unrepliedSeconds);
+    const pass = (): void => {
+      conntrack.emit(KernelEventKind.update, entry);
+      this.#advance(conntrack, entry, assured, established, this.#timeoutSeconds);
+      onOpen();
+    };
+    if (!conntrack.holdReply(entry, pass)) pass();
     return true;
   }
 
@@ -120,9 +125,19 @@ export class Connection {
     tcpState: number,
     timeoutSeconds: number,
   ): void {
+    this.#change(conntrack, entry, status, tcpState, timeoutSeconds);
+    conntrack.emit(KernelEventKind.update, entry);
+  }
+
+  #change(
+    conntrack: ConntrackModel,
+    entry: Entry,
+    status: number,
+    tcpState: number,
+    timeoutSeconds: number,
+  ): void {
     entry.flow.status |= status;
     if (this.endpoint.isTcp) entry.flow.tcpState = tcpState;
     conntrack.refresh(entry, timeoutSeconds);
-    conntrack.emit(KernelEventKind.update, entry);
   }
 }

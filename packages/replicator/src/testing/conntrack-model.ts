@@ -23,6 +23,9 @@ export interface Request {
 
 export type EventListener = (kind: number, flow: FlowRecord, portId: number) => void;
 
+/** Queues a flow's first reply, and calls `pass` when it is released. @returns false if the reply passes at once */
+export type HoldReply = (entry: Entry, pass: () => void) => boolean;
+
 const { beLiberal, dataUnacknowledged, sackPermitted, windowScale } = ConntrackTcpFlag;
 /** Every create or update with a TCP state sets these. */
 const liberalFlags = beLiberal | sackPermitted | windowScale;
@@ -51,6 +54,7 @@ function tupleKey(flow: FlowFields, source: Uint8Array, target: Uint8Array, l4: 
 export class ConntrackModel {
   /** Receives the changes that packets, timeouts and other programs make. */
   listener: EventListener | null = null;
+  holdReply: HoldReply = () => false;
   /** A ruleset with connection tracking and NAT is loaded. */
   hasRuleset = true;
   readonly entries = new Set<Entry>();

@@ -2,6 +2,7 @@ import { type FlowFields, OperationKind, OperationReader } from '@raftwall/flow-
 import { EntryType, type Entry as LogEntry } from 'raft-ts';
 import { isEstablishedTcp } from '../inject/hold.ts';
 import { type BatchCommand, type Command, CommandKind, decodeCommand } from '../log/command.ts';
+import { replicationDefaults } from '../options.ts';
 import type { Consensus, Outcome } from '../ports.ts';
 import { type Entry, originalKeyOf } from './conntrack-model.ts';
 import { NoReturn } from './no-return.ts';
@@ -30,6 +31,8 @@ export class Invariants implements Observer {
   readonly #rows = new Map<string, number>();
   /** By connection: the index of the entry that deleted it last. */
   readonly #deletedAt = new Map<number, number>();
+  /** By a daemon's counters: the replies that it has released before the commit. */
+  readonly #unprotected = new Map<object, number>();
 
   constructor(site: Site) {
     this.#site = site;
@@ -99,6 +102,27 @@ export class Invariants implements Observer {
         this.#noReturn.onStaleCreate(connection);
       }
     }
+  }
+
+  /** In mode `sync` a reply that passes is of a committed flow, which then has to survive, or the flow is counted. */
+  onReleased(host: Host, { flow, originalKey }: Entry, heldMs: number): void {
+    const { clients, world } = this.#site;
+    const connection = clients.all[flow.mark - 1]!;
+    if (this.#rows.get(originalKey) === connection.id) {
+      world.coverage.add('reply held until the commit');
+      this.survival.protectCommitted(connection);
+      return;
+    }
+    world.coverage.add('reply released unprotected');
+    const daemon = this.#site.machine(host.id).daemon!;
+    // A flow that was not looked up in time is counted by its events.
+    if (heldMs >= replicationDefaults.syncDeadlineMs || daemon.isExiting) return;
+    const { counters } = daemon.member.dependencies;
+    const released = (this.#unprotected.get(counters) ?? 0) + 1;
+    this.#unprotected.set(counters, released);
+    const { 'not-held': _, ...counts } = counters.syncUnprotected;
+    if (released <= Object.values(counts).reduce((sum, count) => sum + count)) return;
+    world.fail(`sync: ${host.id} releases ${connection}, which is neither committed nor counted`);
   }
 
   onVip(host: Host, group: number): void {

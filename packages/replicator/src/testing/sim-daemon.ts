@@ -13,6 +13,7 @@ import type { VrrpInstance } from './keepalived-model.ts';
 import type { Host } from './sim-host.ts';
 import { SimKernel } from './sim-kernel.ts';
 import { SimProcess } from './sim-process.ts';
+import { SimReplyQueue } from './sim-reply-queue.ts';
 import { raftOptionsOf, replicatorOptionsOf } from './site-plan.ts';
 
 /** The follower trusts the VIPs over the FIFO after so long. */
@@ -31,12 +32,12 @@ export class SimDaemon {
   consensus: Consensus | null = null;
   /** The groups in which it has been ready. */
   readonly readyIn = new Set<unknown>();
+  isExiting = false;
   readonly #host: Host;
   readonly #logger: Logger;
   readonly #checkpointer: Checkpointer;
   #onAddresses: () => void = () => {};
   readonly #followers: { onVip(isAdded: boolean): void; onState(): void }[] = [];
-  #isExiting = false;
 
   constructor(host: Host) {
     const { world, plan, disk, conntrack, observer } = host;
@@ -112,8 +113,8 @@ export class SimDaemon {
 
   /** SIGTERM. */
   async terminate(): Promise<void> {
-    if (this.#isExiting) return;
-    this.#isExiting = true;
+    if (this.isExiting) return;
+    this.isExiting = true;
     await this.member.leave();
     await this.#checkpointer.stop();
     this.member.stop();
@@ -154,6 +155,7 @@ export class SimDaemon {
     return new Replicator(options, appliedIndex, {
       ...common,
       kernel: this.kernel,
+      replyQueue: host.plan.isSync ? new SimReplyQueue(host, this.process) : null,
       portsOf: (group) => ports[options.groups.findIndex(({ name }) => name === group)]!,
       addresses: {
         current: () => host.addresses(),

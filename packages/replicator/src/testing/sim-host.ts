@@ -24,6 +24,8 @@ export interface Observer {
   onDeleted(host: Host, entry: Entry): void;
   /** The daemon has created an entry in its kernel. */
   onCreated(host: Host, flow: FlowFields): void;
+  /** The daemon has released the first reply of this entry. */
+  onReleased(host: Host, entry: Entry, heldMs: number): void;
   /** keepalived has added or removed a VIP. */
   onVip(host: Host, group: number): void;
 }

@@ -4,7 +4,7 @@ import type { Machine } from './machine.ts';
 import { operations } from './operations.ts';
 import { unrecovered } from './recovery.ts';
 import { Site } from './site.ts';
-import { drawPlan } from './site-plan.ts';
+import { drawPlan, firstSyncSeed } from './site-plan.ts';
 import { type Trace, Violation, World } from './world.ts';
 
 /** After the last fault ends, the cluster has recovered within this time. */
@@ -44,7 +44,8 @@ export class Simulation {
 
   constructor(seed: number, trace: Trace | null = null) {
     this.#world = new World(seed, trace);
-    this.#site = new Site(this.#world, drawPlan(this.#world.random), (it) => new Invariants(it));
+    const plan = { ...drawPlan(this.#world.random), isSync: seed >= firstSyncSeed };
+    this.#site = new Site(this.#world, plan, (it) => new Invariants(it));
     this.#invariants = this.#site.observer as Invariants;
   }
 
@@ -99,12 +100,21 @@ export class Simulation {
 
   async #inflict(name: string): Promise<void> {
     const { random, coverage, trace } = this.#world;
+    if (this.#site.plan.isSync) await this.#openAtLastMoment();
     const machine = this.#drawTarget(name);
     const ms = random.chance(0.5) ? random.between(0, 1_500) : random.between(1_500, 8_000);
     coverage.add(name);
     trace?.(machine.id, `FAULT ${name} for ${Math.round(ms)} ms`);
     await allFaults[name]!(machine, this.#site, ms);
     trace?.(machine.id, `FAULT ${name} is over`);
+  }
+
+  /** The fault finds connections whose reply is held, or whose last event is not committed. */
+  async #openAtLastMoment(): Promise<void> {
+    for (let count = 0; count < 3; count += 1) {
+      this.#site.clients.openOne();
+      await this.#world.sleep(this.#world.random.between(0, 12));
+    }
   }
 
   #drawTarget(name: string): Machine {

@@ -10,6 +10,7 @@ import {
   type ReplicatorOptions,
   readinessDefaults,
   reconcilerDefaults,
+  replicationDefaults,
   roomDefaults,
   type VrrpMode,
 } from '../options.ts';
@@ -31,7 +32,12 @@ export interface SitePlan {
   readonly dumpMs: number;
   /** With few, a member that was away needs a snapshot. */
   readonly trailingEntries: number;
+  /** Every flow's mode is `sync`, and not `async`. */
+  readonly isSync?: boolean;
 }
+
+/** The sites of this seed and all later ones use the mode `sync`. */
+export const firstSyncSeed = 1_000_001;
 
 export function drawPlan(random: Random): SitePlan {
   const [firewalls, hasWitness] = random.pick<readonly [number, boolean]>([
@@ -116,6 +122,7 @@ export function replicatorOptionsOf(
       peerAddresses: [],
     },
     capture: captureDefaults,
+    replication: { ...replicationDefaults, default: plan.isSync ? 'sync' : 'async' },
     applier: { ...applierDefaults, ...simTimeouts, batchMessagesMax: 8, batchesInFlightMax: 2 },
     room: roomDefaults,
     hooks: hooksDefaults,

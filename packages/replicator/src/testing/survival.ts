@@ -1,10 +1,14 @@
+import { TcpState } from '@raftwall/netlink/constants';
 import type { Connection } from './connection.ts';
+import type { Entry } from './conntrack-model.ts';
 import type { Host } from './sim-host.ts';
 import type { Site } from './site.ts';
 import { groupNameOf } from './site-plan.ts';
 
 /** A fault may cost the connections that opened less than this before it. */
 const lossWindowMs = 250;
+/** TCP sends a keepalive after two hours. */
+const idleMsMax = 7_200_000;
 
 /** The invariant that connections survive faults. */
 export class Survival {
@@ -56,6 +60,11 @@ export class Survival {
     }
   }
 
+  /** Its first reply was held until it was committed. It survives every fault from now on, however young it is. */
+  protectCommitted(connection: Connection): void {
+    this.#oldConnections.add(connection);
+  }
+
   /** A preferred node may preempt at any time. Its first connections reach the log only with the resync after its activation. */
   #isTakingOver(group: number): boolean {
     return this.#site.owners(group).some(({ daemon }) => {
@@ -78,7 +87,8 @@ export class Survival {
     const { clients, world } = this.#site;
     for (const connection of clients.open) {
       const owner = this.#site.owners(connection.endpoint.group)[0]!;
-      if (connection.entryIn(owner.conntrack) !== undefined) continue;
+      const entry = connection.entryIn(owner.conntrack);
+      if (entry !== undefined && !this.#expiresWhenIdle(connection, entry)) continue;
       const isProtected =
         (this.#oldConnections.has(connection) && !this.#hasLostPort(connection)) ||
         (this.#newConnections.has(connection) && !this.#hasClashed(connection));
@@ -89,6 +99,13 @@ export class Survival {
     }
     this.#oldConnections.clear();
     this.#newConnections.clear();
+  }
+
+  /** The entry is in SYN_RECV if the handshake's last event was lost. */
+  #expiresWhenIdle({ endpoint }: Connection, { flow, expiresAtMs }: Entry): boolean {
+    const isHalfOpen = endpoint.isTcp && flow.tcpState === TcpState.synReceived;
+    if (isHalfOpen) this.#site.world.coverage.add('established connection in SYN_RECV');
+    return isHalfOpen && expiresAtMs - this.#site.world.nowMs < idleMsMax;
   }
 
   /** Whether a kernel that got the VIP before its daemon ran has given the NAT port to a newer connection. */

@@ -4,8 +4,17 @@ import type { FlowView } from '../flows/flow-views.ts';
 /** Why the active node does not replicate a flow. */
 export type UnreplicatedReason = FilterReason | 'no-group' | 'table-full' | 'not-admitted';
 
+const uncountedReasons = ['unreplied', 'mode-none', 'mode-delayed'] as const;
+
+/** The flow is not meant to be replicated, or not yet. Coverage leaves it out. */
+export type UncountedReason = (typeof uncountedReasons)[number];
+
+export function isUncounted(reason: string): reason is UncountedReason {
+  return (uncountedReasons as readonly string[]).includes(reason);
+}
+
 /** Why a flow would not survive a failover now. */
-export type LossReason = UnreplicatedReason | 'unreplied' | 'no-standby' | 'not-on-standby';
+export type LossReason = UnreplicatedReason | UncountedReason | 'no-standby' | 'not-on-standby';
 
 /** One sentence each. */
 export interface Advice {
@@ -60,6 +69,14 @@ const advice: Readonly<Record<LossReason, (flow: FlowView) => Advice>> = {
   unreplied: () => ({
     cause: 'The flow has had no reply yet.',
     remedy: 'None is needed: replication starts with the first reply.',
+  }),
+  'mode-none': () => ({
+    cause: 'The replication mode of the flow is none.',
+    remedy: 'Change replication.rules or replication.default, if it should survive.',
+  }),
+  'mode-delayed': () => ({
+    cause: 'The replication mode of the flow is delayed, and it is too young or has closed.',
+    remedy: 'None is needed: replication starts when it has been open for afterMs.',
   }),
   'no-standby': () => ({
     cause: 'No other firewall is reachable and ready.',

@@ -37,6 +37,8 @@ export interface NodeStatus {
   readonly coverage?: Coverage | null;
   readonly vrrp: VrrpStatus | null;
   readonly capture: CaptureStatus;
+  /** null if no flow's mode is `sync`. */
+  readonly sync?: SyncStatus | null;
   readonly groups: readonly GroupStatus[];
   readonly members: readonly MemberStatus[];
   /** How far the verification has come that this node was asked for; null while there is none. */
@@ -66,6 +68,14 @@ export interface CaptureStatus {
   readonly lastApplied: number;
   /** Age of the oldest operation that is not committed yet, in milliseconds; 0 when none waits. */
   readonly oldestUncommittedMs: number;
+}
+
+/** Flows in mode `sync` that this firewall has forwarded since the daemon started. */
+export interface SyncStatus {
+  /** They were committed before their first reply passed. */
+  readonly protected: number;
+  /** The others, by reason. */
+  readonly unprotected: Readonly<Record<string, number>>;
 }
 
 export interface GroupStatus {

@@ -13,9 +13,9 @@ afterAll(() => sources.remove());
 
 it.each(removedGuards)(
   'the simulator fails without this: $guard',
-  async ({ guard, patches, found }) => {
+  async ({ guard, patches, found, firstSeed = 1 }) => {
     const options = {
-      firstSeed: 1,
+      firstSeed,
       seeds: 3_000,
       minutes: null,
       workers: availableParallelism(),

@@ -1,10 +1,12 @@
 import type { Patch } from '../../../raft-ts/test/sim/compiled-sources.ts';
+import { firstSyncSeed } from '../../src/testing/site-plan.ts';
 
 export interface RemovedGuard {
   readonly guard: string;
   readonly patches: readonly Patch[];
   /** The invariant that breaks. */
   readonly found: RegExp;
+  readonly firstSeed?: number;
 }
 
 const patch = (file: string, from: string, to = ''): Patch => ({ file, from, to });
@@ -141,5 +143,29 @@ export const removedGuards: readonly RemovedGuard[] = [
       patch('role/readiness.ts', "state.injection === 'addOnly' && active !== null", 'false'),
     ],
     found: /readiness/,
+  },
+  {
+    guard: 'a held reply waits for the commit',
+    patches: [
+      patch(
+        'capture/sync-gate.ts',
+        'this.#isCommitted(found.entry, found.group)',
+        'held.isProposed',
+      ),
+    ],
+    found: /sync/,
+    firstSeed: firstSyncSeed,
+  },
+  {
+    guard: "a held flow is looked up after the kernel's earlier events",
+    patches: [patch('capture/sync-gate.ts', 'kernel.caughtUp()', 'Promise.resolve()')],
+    found: /survival|sync/,
+    firstSeed: firstSyncSeed,
+  },
+  {
+    guard: 'a successor keeps the connections that it has in SYN_RECV',
+    patches: [patch('inject/hold.ts', 'isHalfOpenTcp(flow) && this.#isSync(flow)', 'false')],
+    found: /survival/,
+    firstSeed: firstSyncSeed,
   },
 ];

@@ -4,23 +4,38 @@ import { expect, it } from 'vitest';
 import { matrixFaults, otherFaults } from '../../src/testing/faults.ts';
 import { operations } from '../../src/testing/operations.ts';
 import { Simulation } from '../../src/testing/simulation.ts';
+import { firstSyncSeed } from '../../src/testing/site-plan.ts';
 
 const seeds = process.env['RAFTWALL_TEST_LONG'] ? 30_000 : 2_000;
+
+async function search(firstSeed: number, count: number) {
+  const worker = new URL('../../dist/testing/sim-worker.js', import.meta.url);
+  const options = { firstSeed, seeds: count, minutes: null, workers: availableParallelism() };
+  const tally = await new Swarm(options, { worker }).run();
+  expect(tally.failures, 'npm run simulate:cluster -- --seed N replays a seed').toEqual([]);
+  expect(tally.seeds).toBe(count);
+  return tally;
+}
 
 it(`no invariant breaks in ${seeds} seeds, which cover every fault`, {
   timeout: 1_500_000,
 }, async () => {
-  const worker = new URL('../../dist/testing/sim-worker.js', import.meta.url);
-  const options = { firstSeed: 1, seeds, minutes: null, workers: availableParallelism() };
-  const tally = await new Swarm(options, { worker }).run();
-  expect(tally.failures, 'npm run simulate:cluster -- --seed N replays a seed').toEqual([]);
-  expect(tally.seeds).toBe(seeds);
+  const tally = await search(1, seeds);
   const wanted = [
     ...Object.keys({ ...matrixFaults, ...otherFaults, ...operations }),
     ...['mode follow', 'mode lead', 'mode strict', '2 group(s)', 'witness'],
     ...['overlapping faults', 'snapshot installed'],
   ];
   expect(wanted.filter((name) => (tally.seedsWith[name] ?? 0) < 20)).toEqual([]);
+});
+
+it(`with sync, no committed connection is lost in ${seeds / 10} seeds`, async () => {
+  const tally = await search(firstSyncSeed, seeds / 10);
+  const wanted = [
+    ...['reply held until the commit', 'reply released unprotected'],
+    'established connection in SYN_RECV',
+  ];
+  expect(wanted.filter((name) => (tally.seedsWith[name] ?? 0) < 5)).toEqual([]);
 });
 
 it('a seed replays with the same trace', async () => {

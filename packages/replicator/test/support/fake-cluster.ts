@@ -214,6 +214,7 @@ export class FakeNode implements Consensus {
     const { clock } = this.#cluster;
     this.replicator = new Replicator(this.#options(overrides), this.machine?.appliedIndex ?? 0, {
       kernel: this.kernel,
+      replyQueue: overrides.replication ? this.kernel.replyQueue : null,
       portsOf: (group) => ({
         activity: this.#activity(group),
         readinessSink: this.#sink(group),

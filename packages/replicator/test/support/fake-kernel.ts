@@ -11,6 +11,7 @@ import { mergeFlow } from '../../src/flows/merge-flow.ts';
 import { applierDefaults } from '../../src/options.ts';
 import {
   type FlowTimeouts,
+  type HeldReply,
   type InjectOptions,
   type Kernel,
   type KernelBatch,
@@ -19,6 +20,7 @@ import {
   type KernelHandlers,
   type KernelHooks,
   type LookupBy,
+  type ReplyQueue,
 } from '../../src/ports.ts';
 import { endOf } from './flows.ts';
 
@@ -183,6 +185,24 @@ export class FakeKernel implements Kernel {
   born(flow: FlowFields): void {
     this.entries.set(originalKey(flow), copyOf(flow));
     this.emit(KernelEventKind.new, flow);
+  }
+
+  /** Ids of the held replies that have passed, in order. */
+  readonly released: number[] = [];
+  readonly replyQueue: ReplyQueue = {
+    listen: (onReplies) => {
+      this.#onReplies = onReplies;
+    },
+    release: (ids) => void this.released.push(...ids),
+  };
+  #onReplies: (replies: readonly HeldReply[]) => void = () => {};
+  #lastReply = 0;
+
+  /** A reply has changed this flow and is queued, so there is no event yet. @returns its id */
+  holdReply(flow: FlowFields): number {
+    this.unobserved(flow);
+    this.#onReplies([{ id: ++this.#lastReply, key: Object.assign(copyOf(flow), { zone: 0 }) }]);
+    return this.#lastReply;
   }
 
   /** A flow that emits no events (rule K17), or whose event was lost. */

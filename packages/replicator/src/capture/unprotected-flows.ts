@@ -1,0 +1,57 @@
+import { type FlowFields, FlowKeyProbe } from '@raftwall/flow-table';
+import { KeyMemory } from '../flows/key-memory.ts';
+import type { ReplicatorCounters, UnprotectedReason } from '../metrics.ts';
+import type { Clock, Logger } from '../ports.ts';
+
+export interface UnprotectedFlowsDependencies {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly counters: ReplicatorCounters;
+}
+
+const Note = { counted: 1, new: 2 } as const;
+const flowsRemembered = 1 << 17;
+const logIntervalMs = 60_000;
+
+const causes: Readonly<Record<UnprotectedReason, string>> = {
+  deadline:
+    'The commit took longer than replication.syncDeadlineMs. Check the disks and the links between the members.',
+  'no-quorum': 'There is no quorum. Run `raftwall status` to find the unreachable members.',
+  'not-active': 'This firewall forwards traffic, but its node is not the active one.',
+  'table-full': 'The replicated table is full. Raise the limit with `raftwall flows limit`.',
+  'not-held':
+    'Their replies were not queued: the queue was full, raftwalld was stopped or overloaded, or its rules were missing.',
+};
+
+/** Counts and logs the flows in mode `sync` of which a reply has passed before they were committed. */
+export class UnprotectedFlows {
+  readonly #dependencies: UnprotectedFlowsDependencies;
+  readonly #notes = new KeyMemory(flowsRemembered);
+  readonly #probe = new FlowKeyProbe();
+  readonly #nextLogAtMs = new Map<UnprotectedReason, number>();
+
+  constructor(dependencies: UnprotectedFlowsDependencies) {
+    this.#dependencies = dependencies;
+  }
+
+  /** The tuple belongs to another flow from now on. */
+  onNew(flow: FlowFields): void {
+    const probe = this.#probe.set(flow);
+    if (this.#notes.recall(probe) === Note.counted) this.#notes.remember(probe, Note.new);
+  }
+
+  count(flow: FlowFields, reason: UnprotectedReason): void {
+    const { clock, logger, counters } = this.#dependencies;
+    const probe = this.#probe.set(flow);
+    // Several events and a dump may show the flow, also after its held reply was counted.
+    if (reason === 'not-held' && this.#notes.recall(probe) === Note.counted) return;
+    this.#notes.remember(probe, Note.counted);
+    counters.syncUnprotected[reason] += 1;
+    if (clock.nowMs() < (this.#nextLogAtMs.get(reason) ?? 0)) return;
+    this.#nextLogAtMs.set(reason, clock.nowMs() + logIntervalMs);
+    logger.warn(
+      { reason, flows: counters.syncUnprotected[reason] },
+      `Flows in mode sync were opened before they were committed, so a failover could have lost them. ${causes[reason]}`,
+    );
+  }
+}

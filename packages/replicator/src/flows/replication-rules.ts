@@ -1,0 +1,45 @@
+import type { FlowFields } from '@raftwall/flow-table';
+import { serviceProtocols } from '@raftwall/netlink/constants';
+import type { FlowMatch, MarkMatch, Replication, ReplicationOptions } from '../options.ts';
+import { parsePrefix } from './address.ts';
+import { isInZone, markOf, touches } from './flow-place.ts';
+
+type FlowTest = (flow: FlowFields) => boolean;
+
+/** Decides a flow's replication mode. The first rule that matches wins. */
+export class ReplicationRules {
+  readonly #default: Replication;
+  readonly #rules: readonly (Replication & { readonly matches: FlowTest })[];
+
+  /** @throws {AddressFormatError} If a prefix is invalid. */
+  constructor(options: ReplicationOptions) {
+    this.#default = { mode: options.default, afterMs: options.afterMs };
+    this.#rules = options.rules.map((rule) => ({ ...rule, matches: compile(rule.match) }));
+  }
+
+  of(flow: FlowFields): Replication {
+    for (const rule of this.#rules) if (rule.matches(flow)) return rule;
+    return this.#default;
+  }
+}
+
+export function hasMark(flow: FlowFields, marks: readonly MarkMatch[]): boolean {
+  const mark = markOf(flow);
+  return marks.some(({ value, mask }) => ((mark ^ value) & mask) === 0);
+}
+
+function compile({ protocols, ports, prefixes, zones, marks }: FlowMatch): FlowTest {
+  const parsed = prefixes.map(parsePrefix);
+  const zoneSet = new Set(zones);
+  const isListed = (port: number): boolean =>
+    ports.some(({ first, last }) => first <= port && port <= last);
+  const hasPort: FlowTest = (flow) =>
+    serviceProtocols.includes(flow.protocol) &&
+    (isListed(flow.originalL4 & 0xffff) || isListed(flow.replyL4 >>> 16));
+  return (flow) =>
+    (protocols.length === 0 || protocols.includes(flow.protocol)) &&
+    (ports.length === 0 || hasPort(flow)) &&
+    (zones.length === 0 || isInZone(flow, zoneSet)) &&
+    (marks.length === 0 || hasMark(flow, marks)) &&
+    (parsed.length === 0 || touches(flow, parsed));
+}
