@@ -105,6 +105,31 @@ tests:
       - { series: 'raftwall_coverage_ratio{instance="fw1"}', values: "1x14 0 1x25" }
     alert_rule_test:
       - { eval_time: 10m, alertname: RaftwallCoverageLow, exp_alerts: [] }
+  - name: RaftwallSyncUnprotected fires
+    interval: 30s
+    input_series:
+      - {
+          series: 'raftwall_sync_unprotected_flows_total{instance="fw1",reason="deadline"}',
+          values: "0x17 1x22",
+        }
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: RaftwallSyncUnprotected
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: fw1, reason: deadline }
+            exp_annotations:
+              summary: "fw1 opened flows in mode sync before they were committed"
+              description: "A failover could have lost them. The reason is deadline."
+              runbook: docs/operations/runbook.md#raftwallsyncunprotected
+  - name: RaftwallSyncUnprotected is silent on a healthy cluster
+    interval: 30s
+    input_series:
+      - {
+          series: 'raftwall_sync_unprotected_flows_total{instance="fw1",reason="deadline"}',
+          values: "3x40",
+        }
+    alert_rule_test:
+      - { eval_time: 10m, alertname: RaftwallSyncUnprotected, exp_alerts: [] }
   - name: RaftwallNotReady fires
     interval: 30s
     input_series:

@@ -42,6 +42,13 @@ groups:
           summary: "Some flows would not survive a failover"
           description: "Less than 99 % of the forwarded flows are on a ready standby. `raftwall doctor` names the others."
           runbook: docs/operations/runbook.md#raftwallcoveragelow
+      - alert: RaftwallSyncUnprotected
+        expr: increase(raftwall_sync_unprotected_flows_total[5m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} opened flows in mode sync before they were committed"
+          description: "A failover could have lost them. The reason is {{ $labels.reason }}."
+          runbook: docs/operations/runbook.md#raftwallsyncunprotected
       - alert: RaftwallNotReady
         expr: raftwall_ready == 0 and raftwall_witness == 0
         for: 2m

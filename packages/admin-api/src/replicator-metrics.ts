@@ -36,6 +36,11 @@ const PLAIN: readonly PlainCounter[] = [
     read: (it) => it.notAdmitted,
   },
   {
+    name: 'raftwall_sync_protected_flows_total',
+    help: 'Flows in mode sync that were committed before their first reply passed',
+    read: (it) => it.syncProtected,
+  },
+  {
     name: 'raftwall_capture_table_full_total',
     help: 'Flows that were not replicated because the table is full (rule T3)',
     read: (it) => it.tableFull,
@@ -199,6 +204,12 @@ const LABELLED: readonly LabelledCounter[] = [
     help: 'Expectations of helpers that the kernel refused, by errno',
     label: 'errno',
     read: (it) => it.expectationFailures,
+  },
+  {
+    name: 'raftwall_sync_unprotected_flows_total',
+    help: 'Flows in mode sync of which a reply passed before they were committed, by reason',
+    label: 'reason',
+    read: (it) => it.syncUnprotected,
   },
   {
     name: 'raftwall_activations_total',

@@ -36,7 +36,8 @@ export function exitCodeOf(error: unknown): ExitCode {
   const seen = new Set<unknown>();
   for (let cause = error; cause instanceof Error && !seen.has(cause); cause = cause.cause) {
     seen.add(cause);
-    if (cause.name === 'TokensFileError') return EXIT.config;
+    if (cause.name === 'TokensFileError' || cause.name === 'SyncUnsupportedError')
+      return EXIT.config;
     const byErrno = 'code' in cause && STORAGE_ERRNOS.has(cause.code);
     if (byErrno || STORAGE_ERRORS.has(cause.name)) return EXIT.storage;
   }

@@ -3,6 +3,7 @@ import { readdir, readFile } from 'node:fs/promises';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { HostFacts } from '@raftwall/replicator';
 import type { DaemonConfig } from './config/options.ts';
+import { replicationOptions } from './part-options.ts';
 import { type RulesetTexts, rulesetDigests } from './ruleset-digest.ts';
 
 type Facts = Readonly<Record<string, string>>;
@@ -63,7 +64,8 @@ export async function readWitnessFacts({ cluster }: DaemonConfig): Promise<HostF
 }
 
 /** What every member has to have equal in its configuration. */
-function configFacts({ cluster, capture, kernel, vrrp }: DaemonConfig): Facts {
+function configFacts(config: DaemonConfig): Facts {
+  const { cluster, capture, kernel, vrrp } = config;
   const { filter } = capture;
   return asFacts({
     'cluster.timing': cluster.timing.name,
@@ -75,6 +77,7 @@ function configFacts({ cluster, capture, kernel, vrrp }: DaemonConfig): Facts {
     ...Object.fromEntries(
       Object.entries(filter).map(([name, values]) => [`capture.filter.${name}`, values]),
     ),
+    replication: replicationOptions(config),
     'kernel.apply': kernel.apply,
     'kernel.maxEntries': kernel.maxEntries,
     'kernel.tcpWindowTracking': kernel.tcpWindowTracking,

@@ -14,9 +14,11 @@ import {
   type GroupOptions,
   hooksDefaults,
   policyOf,
+  type ReplicationOptions,
   type ReplicatorOptions,
   readinessDefaults,
   reconcilerDefaults,
+  replicationDefaults,
   roomDefaults,
   type WitnessOptions,
 } from '@raftwall/replicator';
@@ -154,6 +156,7 @@ export function replicatorOptions(
       // Rule K6: a lost address may be heard of as late as VRRP tells.
       destroyHoldMs: Math.max(capture.destroyHoldMs, 3 * (config.vrrp?.advertIntervalMs ?? 0)),
     },
+    replication: replicationOptions(config),
     applier: {
       ...applierDefaults,
       writesKernel: config.kernel.apply,
@@ -167,6 +170,15 @@ export function replicatorOptions(
     activity: activityOptions(config),
     readiness: readinessDefaults,
     checks: checksDefaults,
+  };
+}
+
+export function replicationOptions({ replication }: DaemonConfig): ReplicationOptions {
+  if (replication === undefined) return replicationDefaults;
+  const { afterMs, rules } = replication;
+  return {
+    ...replication,
+    rules: rules.map((rule) => ({ ...rule, afterMs: rule.afterMs ?? afterMs })),
   };
 }
 

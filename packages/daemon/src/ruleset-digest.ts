@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import { OWN_TABLE } from '@raftwall/netlink/constants';
 
 /** What the tools of a firewall say of its rules; empty where a tool is missing. */
 export interface RulesetTexts {
@@ -24,8 +25,8 @@ export function rulesetDigests(
     for (const [name, rules] of savedTables(text)) tables.set(`${tool} ${name}`, rules);
   }
   for (const [name, rules] of nftTables(texts.nft)) {
-    // keepalived fills its own table by its VRRP state.
-    if (name.endsWith(' keepalived')) continue;
+    // keepalived and raftwalld write their own tables.
+    if (name.endsWith(' keepalived') || name === `inet ${OWN_TABLE}`) continue;
     // The same rules again, without what nft does not know of iptables' matches.
     if (!tables.has(iptablesName(name))) tables.set(`nft ${name}`, rules);
   }

@@ -33,6 +33,7 @@ import {
   checkpointerOptions,
   kernelOptions,
   raftOptions,
+  replicationOptions,
   replicatorOptions,
   segmentLogOptions,
   snapshotOptions,
@@ -40,6 +41,7 @@ import {
   witnessOptions,
 } from './part-options.ts';
 import { programOf } from './port-owner.ts';
+import { type NetlinkReplyQueue, openReplyQueue } from './reply-queue.ts';
 import type { RunningNode } from './run.ts';
 import { openSeams, type Seams } from './seams.ts';
 import { UdpProbe, udpProbeDefaults } from './udp-probe.ts';
@@ -77,6 +79,7 @@ interface Host {
   readonly kernel: NetlinkKernel;
   readonly addresses: LocalAddresses;
   readonly vrrp: JoinedVrrp;
+  readonly replyQueue: NetlinkReplyQueue | null;
 }
 
 /** What this node is in its cluster. */
@@ -178,11 +181,16 @@ class WiredNode implements RunningNode {
       logger: this.#logger,
     });
     this.#stops.push(() => kernel.close());
+    // In shadow mode the node leaves the traffic alone.
+    const replyQueue = this.#config.kernel.apply
+      ? await openReplyQueue(replicationOptions(this.#config), this.#logger, this.#onFailure)
+      : null;
+    this.#stops.push(async () => replyQueue?.stop());
     const addresses = new LocalAddresses(this.#onFailure);
     this.#stops.push(() => addresses.stop());
     const vrrp = await joinVrrp(this.#config, addresses, this.#logger);
     this.#stops.push(() => vrrp.stop());
-    this.#host = { kernel, addresses, vrrp };
+    this.#host = { kernel, addresses, vrrp, replyQueue };
   }
 
   #makeWitness(storage: Storage): Witness {
@@ -204,6 +212,7 @@ class WiredNode implements RunningNode {
     );
     const replicator: Replicator = new Replicator(options, storage.applied.index, {
       kernel: this.#seams.kernel(host.kernel),
+      replyQueue: host.replyQueue,
       addresses: host.addresses,
       portsOf: (group) => host.vrrp.portsOf(group),
       clock: this.#clock,

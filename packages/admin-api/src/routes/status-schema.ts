@@ -123,6 +123,16 @@ const KernelSchema = Type.Object({
   ]),
 });
 
+const SyncSchema = Type.Object(
+  {
+    protected: Type.Number({ description: 'Committed before their first reply passed.' }),
+    unprotected: Type.Record(Type.String(), Type.Number(), {
+      description: 'The others, by reason.',
+    }),
+  },
+  { description: 'Flows in mode sync that this firewall has forwarded since the daemon started.' },
+);
+
 const VerifyingSchema = Type.Object(
   {
     phase: Type.Union([Type.Literal('kernels'), Type.Literal('tables')]),
@@ -161,6 +171,7 @@ export const StatusSchema = schemaOf<NodeStatus>()(
       coverage: CoverageField,
       vrrp: Type.Union([VrrpSchema, Type.Null()]),
       capture: CaptureSchema,
+      sync: Type.Optional(Type.Union([SyncSchema, Type.Null()])),
       groups: Type.Array(GroupSchema),
       members: Type.Array(MemberSchema),
       verifying: Type.Union([VerifyingSchema, Type.Null()]),

@@ -1,3 +1,4 @@
+import { OWN_TABLE } from '@raftwall/netlink/constants';
 import { error, type Finding, ok, orOk, warning } from './finding.ts';
 import type { Host } from './host.ts';
 import { type NatContext, natChecks } from './nat-checks.ts';
@@ -90,7 +91,9 @@ const unmovable: readonly Unmovable[] = [
   },
 ];
 
-/** What the tools print, in one text. */
+const ownTable = new RegExp(`^table inet ${OWN_TABLE} \\{$.*?^\\}$`, 'ms');
+
+/** What the tools print, in one text, without raftwalld's own rules. */
 async function rulesetText(host: Host): Promise<string | null> {
   const tools: readonly (readonly [string, readonly string[]])[] = [
     // First in the words in which rules of iptables were written.
@@ -108,7 +111,7 @@ async function rulesetText(host: Host): Promise<string | null> {
     [...tools, ...legacy.flat()].map(([file, args]) => host.output(file, args)),
   );
   const found = texts.filter((text) => text !== null);
-  return found.length === 0 ? null : found.join('\n');
+  return found.length === 0 ? null : found.join('\n').replace(ownTable, '');
 }
 
 /**

@@ -53,8 +53,21 @@ function kernelSide(
     ['flows', flowsText(status.flows, status.flowsMax)],
     ['index', indexText(status)],
     ['capture', captureText(status)],
+    ...syncEntry(status, paint),
     ['kernel', kernelText(status)],
   ];
+}
+
+function syncEntry(
+  { sync }: NodeStatus,
+  paint: (style: Style, text: string) => string,
+): [string, string][] {
+  if (!sync) return [];
+  const counts = Object.entries(sync.unprotected).filter(([, flows]) => flows > 0);
+  const total = counts.reduce((sum, [, flows]) => sum + flows, 0);
+  const reasons = counts.map(([reason, flows]) => `${reason} ${flows}`).join(', ');
+  const others = total === 0 ? '0 unprotected' : paint('warn', `${total} unprotected (${reasons})`);
+  return [['sync', `${sync.protected} flows protected, ${others} since startup`]];
 }
 
 function flowsText(flows: number, flowsMax: number): string {

@@ -49,7 +49,7 @@ const zonesMax = 200;
 const protocolNames = Object.keys(PROTOCOL_NUMBERS) as ProtocolName[];
 
 /** A protocol by its name, or by its number. */
-const protocol: Reader<number> = {
+export const protocol: Reader<number> = {
   allowed: `${protocolNames.join(', ')} or a protocol number from 0 to 255`,
   read(value, at, faults) {
     const number = numberOf(value);
@@ -97,7 +97,7 @@ const tcpState: Reader<number> = {
 };
 
 /** `VALUE/MASK` as iptables and conntrack write it, or a value alone, which then counts as a whole. */
-const markMatch: Reader<MarkMatch> = {
+export const markMatch: Reader<MarkMatch> = {
   allowed: 'a mark such as 7, 0x10 or 0x10/0xf0, each number up to 0xffffffff',
   read(value, at, faults) {
     const number = numberOf(value);

@@ -5,6 +5,7 @@ import { collide, peerListen } from './listen-address.ts';
 import { type Endpoint, endpointOf } from './net-fields.ts';
 import { checkOwnPaths } from './own-paths.ts';
 import { reportRepeats } from './repeats.ts';
+import { checkReplication } from './replication-options.ts';
 import { bareAddresses, placementText } from './virtual-address.ts';
 import { checkVrrp } from './vrrp-checks.ts';
 
@@ -17,6 +18,7 @@ export function checkAcrossKeys(draft: DraftConfig, faults: Faults): void {
   checkVirtualAddresses(draft, faults);
   checkVrrp(draft, faults);
   checkOwnPaths(draft, faults);
+  checkReplication(draft.replication, faults);
 }
 
 function checkMembers({ cluster }: DraftConfig, faults: Faults): void {

@@ -4,6 +4,7 @@ import { clusterFields } from './cluster-options.ts';
 import { type Draft, defaulted, mapping, optional, required } from './field.ts';
 import { kernelFields } from './kernel-options.ts';
 import { logFields, nodeFields, peersFields } from './node-options.ts';
+import { replicationFields } from './replication-options.ts';
 import { vrrpFields } from './vrrp-options.ts';
 
 /** The sections of the file, in the order of the reference. */
@@ -17,6 +18,11 @@ export const configFields = {
     mapping(vrrpFields),
   ),
   capture: defaulted('Which flows are replicated, and when.', mapping(captureFields), {}),
+  replication: defaulted(
+    'Whether a flow is replicated at once, before its first reply passes, later or never: see [replication modes](../operations/replication-modes.md). It should be equal on all firewalls.',
+    mapping(replicationFields),
+    {},
+  ),
   kernel: defaulted("This node's kernel.", mapping(kernelFields), {}),
   log: defaulted('The log on stderr.', mapping(logFields), {}),
 };

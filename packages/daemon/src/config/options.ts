@@ -3,6 +3,7 @@ import type { CaptureOptions } from './capture-options.ts';
 import type { ClusterOptions } from './cluster-options.ts';
 import type { KernelOptions } from './kernel-options.ts';
 import type { LogOptions, NodeOptions, PeersOptions } from './node-options.ts';
+import type { ReplicationConfig } from './replication-options.ts';
 import type { VrrpOptions } from './vrrp-options.ts';
 
 export type { ApiOptions, ApiTlsFiles } from './api-options.ts';
@@ -41,6 +42,8 @@ export interface DaemonConfig {
   /** Null: no VRRP, the Raft leader is the active node. */
   readonly vrrp: VrrpOptions | null;
   readonly capture: CaptureOptions;
+  /** Every flow is `async` when absent. */
+  readonly replication?: ReplicationConfig;
   readonly kernel: KernelOptions;
   readonly log: LogOptions;
 }

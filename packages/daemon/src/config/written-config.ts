@@ -1,6 +1,12 @@
 import { PROTOCOL_NUMBERS } from '@raftwall/netlink/constants';
-import { ALL_PROTOCOLS, type CaptureFilter, TCP_STATE_NAMES } from './capture-options.ts';
+import {
+  ALL_PROTOCOLS,
+  type CaptureFilter,
+  type MarkMatch,
+  TCP_STATE_NAMES,
+} from './capture-options.ts';
 import type { DaemonConfig, TrafficGroupOptions, VrrpOptions } from './options.ts';
+import type { ReplicationRule } from './replication-options.ts';
 import { placementText } from './virtual-address.ts';
 
 const protocolNames = new Map<number, string>(
@@ -14,6 +20,7 @@ export function writtenConfig({
   api,
   vrrp,
   capture,
+  replication,
   ...rest
 }: DaemonConfig): object {
   const members = cluster.members.map(({ id, address }) => ({ id, address: address.text }));
@@ -25,6 +32,7 @@ export function writtenConfig({
     api: { ...api, listen: api.listen?.text ?? null },
     vrrp: vrrp === null ? null : writtenVrrp(vrrp),
     capture: { ...capture, filter: writtenFilter(capture.filter) },
+    replication: replication && { ...replication, rules: replication.rules.map(writtenRule) },
     ...rest,
   });
 }
@@ -42,14 +50,27 @@ function writtenGroup({ instance: { kind, name }, ...group }: TrafficGroupOption
 }
 
 function writtenFilter({ protocols, tcpStates, marks, ...filter }: CaptureFilter): object {
-  const named = (number: number): string | number => protocolNames.get(number) ?? number;
   return {
     ...filter,
     protocols: protocols.length === ALL_PROTOCOLS.length ? ['all'] : protocols.map(named),
     ignoreProtocols: filter.ignoreProtocols.map(named),
     tcpStates: tcpStates.map((state) => TCP_STATE_NAMES[state]),
-    marks: marks.map(({ value, mask }) => `0x${value.toString(16)}/0x${mask.toString(16)}`),
+    marks: marks.map(markText),
   };
+}
+
+function writtenRule({ match, ...rule }: ReplicationRule): object {
+  const protocols = match.protocols.map(named);
+  const ports = match.ports.map(({ first, last }) => (first === last ? first : `${first}-${last}`));
+  return { match: { ...match, protocols, ports, marks: match.marks.map(markText) }, ...rule };
+}
+
+function named(protocol: number): string | number {
+  return protocolNames.get(protocol) ?? protocol;
+}
+
+function markText({ value, mask }: MarkMatch): string {
+  return `0x${value.toString(16)}/0x${mask.toString(16)}`;
 }
 
 /** A key that is not set does not stand in a file. */

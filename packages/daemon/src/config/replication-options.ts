@@ -1,0 +1,106 @@
+import { serviceProtocols } from '@raftwall/netlink/constants';
+import type { FlowMatch, ReplicationMode } from '@raftwall/replicator';
+import { markMatch, protocol } from './capture-options.ts';
+import type { Faults } from './fault.ts';
+import {
+  type Draft,
+  defaulted,
+  describe,
+  list,
+  mapping,
+  optional,
+  type Reader,
+  required,
+  textOf,
+} from './field.ts';
+import { ipPrefix } from './net-fields.ts';
+import { integer, oneOf } from './scalar-fields.ts';
+
+export interface ReplicationRule {
+  readonly match: FlowMatch;
+  readonly mode: ReplicationMode;
+  /** null: the section's own. */
+  readonly afterMs: number | null;
+}
+
+export interface ReplicationConfig {
+  readonly default: ReplicationMode;
+  readonly afterMs: number;
+  readonly rules: readonly ReplicationRule[];
+  readonly syncDeadlineMs: number;
+}
+
+const mode = oneOf(['async', 'sync', 'delayed', 'none']);
+const delay = integer(1, 3_600_000, 'milliseconds');
+const entries = { min: 0, max: 256 };
+
+const portRange: Reader<FlowMatch['ports'][number]> = {
+  allowed: 'a port from 1 to 65535, or a range such as 8000-8099',
+  read(value, at, faults) {
+    const match = /^(\d{1,5})(?:\s*[-:]\s*(\d{1,5}))?$/.exec(textOf(value));
+    const [first, last] = [Number(match?.[1]), Number(match?.[2] ?? match?.[1])];
+    if (first >= 1 && first <= last && last <= 65_535) return { first, last };
+    faults.add(at, `is ${describe(value)}`, portRange.allowed);
+    return undefined;
+  },
+};
+
+const matchFields = {
+  protocols: defaulted('IP protocols.', list(protocol, entries), []),
+  ports: defaulted("The server's port, before or after DNAT.", list(portRange, entries), []),
+  prefixes: defaulted(
+    'Any address of the flow, NAT addresses included.',
+    list(ipPrefix, entries),
+    [],
+  ),
+  zones: defaulted('Conntrack zones.', list(integer(0, 65_535), entries), []),
+  marks: defaulted('Conntrack marks, VALUE or VALUE/MASK.', list(markMatch, entries), []),
+};
+
+const ruleFields = {
+  match: required(
+    'A flow matches if it matches one entry of each list that is not empty.',
+    mapping(matchFields),
+  ),
+  mode: required('The mode of the flows that match.', mode),
+  afterMs: optional('The delay of this rule, instead of `replication.afterMs`.', delay),
+};
+
+/** Keys of `replication`. */
+export const replicationFields = {
+  default: defaulted('The mode of the flows that match no rule.', mode, 'async'),
+  afterMs: defaulted(
+    'A flow in mode `delayed` is replicated if it is still open so long after its first reply.',
+    delay,
+    3000,
+  ),
+  rules: defaulted(
+    'The first rule that matches wins.',
+    list(mapping(ruleFields), { min: 0, max: 64 }),
+    [],
+  ),
+  syncDeadlineMs: defaulted(
+    'In mode `sync`, a held reply is released after this time, committed or not.',
+    integer(1, 10_000, 'milliseconds'),
+    200,
+  ),
+};
+
+/** Reports rules that cannot have the effect that their keys suggest. */
+export function checkReplication(
+  replication: Draft<typeof replicationFields> | undefined,
+  faults: Faults,
+): void {
+  for (const [index, rule] of (replication?.rules ?? []).entries()) {
+    const at = ['replication', 'rules', index];
+    if (rule.afterMs != null && rule.mode !== undefined && rule.mode !== 'delayed') {
+      faults.add([...at, 'afterMs'], `is set, but the mode is ${rule.mode}`, 'mode: delayed');
+    }
+    const { protocols = [], ports = [] } = rule.match ?? {};
+    if (ports.length > 0 && protocols.some((it) => !serviceProtocols.includes(it))) {
+      const problem = 'names a protocol without ports, but the rule has ports';
+      const allowed = 'tcp, udp, udplite, sctp, dccp; give other protocols a rule of their own';
+      faults.add([...at, 'match', 'protocols'], problem, allowed);
+    }
+  }
+}

@@ -1,0 +1,122 @@
+import { setTimeout as delay } from 'node:timers/promises';
+import {
+  NetlinkError,
+  PacketQueue,
+  type QueuedPacket,
+  QueueRules,
+  type QueueSelector,
+} from '@raftwall/netlink';
+import type { HeldReply, ReplicationOptions, ReplyQueue } from '@raftwall/replicator';
+import type { Logger } from './logger.ts';
+import { queueSelectors } from './queue-selectors.ts';
+
+const renewMs = QueueRules.leaseMs / 4;
+/** After the rules were installed and still do not act. Each installation drops the packets that are queued, also other programs'. */
+const retryMs = 5_000;
+
+const remedies: Readonly<Record<string, string>> = {
+  EPERM: 'raftwalld needs CAP_NET_ADMIN, and one free queue from 7650 to 7665.',
+  EADDRNOTAVAIL: 'The loopback interface must be up, with 127.0.0.1.',
+};
+const kernelRemedy =
+  'The kernel needs the modules nfnetlink_queue, nf_tables and nft_ct, and either nft_queue or nft_compat with xt_NFQUEUE.';
+
+/** Thrown when the configuration asks for the mode `sync`, and the kernel cannot hold packets. */
+class SyncUnsupportedError extends Error {
+  override readonly name = 'SyncUnsupportedError';
+
+  constructor({ message, errnoName }: NetlinkError) {
+    const remedy = remedies[errnoName] ?? kernelRemedy;
+    super(`The replication mode sync cannot work here: ${message}. ${remedy} Or use mode async.`);
+  }
+}
+
+/** @returns null if no flow's mode is `sync`. @throws {SyncUnsupportedError} */
+export async function openReplyQueue(
+  options: ReplicationOptions,
+  logger: Logger,
+  onFailure: (error: Error) => void,
+): Promise<NetlinkReplyQueue | null> {
+  const selectors = queueSelectors(options);
+  if (selectors.length === 0) return null;
+  const queue = new NetlinkReplyQueue(logger, onFailure);
+  try {
+    await queue.open(selectors);
+    return queue;
+  } catch (error) {
+    await queue.stop();
+    throw error instanceof NetlinkError ? new SyncUnsupportedError(error) : error;
+  }
+}
+
+/** An NFQUEUE and the rules that fill it. They act from `listen` on, and are installed again when they are gone. */
+export class NetlinkReplyQueue implements ReplyQueue {
+  readonly #logger: Logger;
+  readonly #onFailure: (error: Error) => void;
+  readonly #stopping = new AbortController();
+  #queue: PacketQueue | null = null;
+  #rules: QueueRules | null = null;
+  #onReplies: ((replies: readonly HeldReply[]) => void) | null = null;
+  #keeping: Promise<void> = Promise.resolve();
+
+  constructor(logger: Logger, onFailure: (error: Error) => void) {
+    this.#logger = logger;
+    this.#onFailure = onFailure;
+  }
+
+  async open(selectors: readonly QueueSelector[]): Promise<void> {
+    const onPackets = (packets: readonly QueuedPacket[]): void => this.#onPackets(packets);
+    this.#queue = new PacketQueue({}, { onPackets, onFailure: this.#onFailure });
+    this.#rules = new QueueRules({ queueNumber: this.#queue.number, selectors });
+    await this.#rules.install();
+  }
+
+  listen(onReplies: (replies: readonly HeldReply[]) => void): void {
+    this.#onReplies = onReplies;
+    this.#keeping = this.#keep(this.#rules!).catch(this.#onFailure);
+  }
+
+  release(ids: readonly number[]): void {
+    this.#queue?.accept(ids);
+  }
+
+  async stop(): Promise<void> {
+    this.#onReplies = null;
+    this.#stopping.abort();
+    await this.#keeping;
+    await this.#rules?.remove();
+    this.#rules?.close();
+    await this.#queue?.stop();
+  }
+
+  #onPackets(packets: readonly QueuedPacket[]): void {
+    const onReplies = this.#onReplies;
+    const isHeld = (it: QueuedPacket): it is QueuedPacket & HeldReply =>
+      onReplies !== null && it.key !== null;
+    this.release(packets.filter((it) => !isHeld(it)).map(({ id }) => id));
+    onReplies?.(packets.filter(isHeld));
+  }
+
+  async #keep(rules: QueueRules): Promise<void> {
+    const { signal } = this.#stopping;
+    while (!signal.aborted) {
+      const isActing = rules.renew() || (await this.#reinstall(rules));
+      await delay(isActing ? renewMs : retryMs, null, { signal }).catch(() => undefined);
+    }
+  }
+
+  async #reinstall(rules: QueueRules): Promise<boolean> {
+    let cause = 'A datagram to 127.0.0.1 does not reach them. Is the loopback interface up?';
+    await rules.install().catch((error: Error) => {
+      cause = error.message;
+    });
+    const isActing = rules.renew();
+    if (isActing)
+      this.#logger.info('The rules of mode sync were missing, and are installed again.');
+    else
+      this.#logger.error(
+        `The rules of mode sync do not act, so new flows are unprotected. ${cause}`,
+      );
+    return isActing;
+  }
+}

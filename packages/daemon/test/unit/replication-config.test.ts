@@ -1,0 +1,71 @@
+import { describe, expect, it } from 'vitest';
+import { stringify } from 'yaml';
+import { parseConfig } from '../../src/config/index.ts';
+import { EXAMPLE_CONFIG } from '../../src/config/reference.ts';
+import { writtenConfig } from '../../src/config/written-config.ts';
+import { replicationOptions } from '../../src/part-options.ts';
+import { queueSelectors } from '../../src/queue-selectors.ts';
+
+const configOf = (section: string) =>
+  parseConfig(`${EXAMPLE_CONFIG}replication: ${section}`, 'raftwall.yaml').config;
+const optionsOf = (section: string) => replicationOptions(configOf(section));
+
+describe('the section replication', () => {
+  const section = `
+    afterMs: 5s
+    rules:
+      - { match: { protocols: TCP, ports: "22, 8000-8099, 6000:6001" }, mode: Sync }
+      - { match: { ports: 80, prefixes: [10.0.0.0/8], zones: 1, marks: 0x10/0xf0 }, mode: delayed }
+      - { match: {}, mode: delayed, afterMs: 500 }`;
+
+  it('reads ports and ranges as people write them, and gives each rule its delay', () => {
+    const { rules } = optionsOf(section);
+    expect(rules[0]?.match.ports.map(({ first, last }) => [first, last])).toEqual([
+      [22, 22],
+      [8000, 8099],
+      [6000, 6001],
+    ]);
+    expect(rules.map(({ mode, afterMs }) => `${mode} ${afterMs}`).slice(1)).toEqual([
+      'delayed 5000',
+      'delayed 500',
+    ]);
+  });
+
+  it('is printed so that it reads the same', () => {
+    const config = configOf(section);
+    expect(parseConfig(stringify(writtenConfig(config)), 'printed').config).toEqual(config);
+  });
+
+  it.each([
+    ['{ match: { ports: [90-80] }, mode: sync }', /rules\[0\]\.match\.ports\[0\].*"90-80"/],
+    ['{ match: { ports: [22] }, mode: synch }', /rules\[0\]\.mode.*did you mean sync/],
+    ['{ match: { ports: [22] }, mode: sync, afterMs: 5 }', /rules\[0\]\.afterMs.*mode is sync/],
+    ['{ match: { protocols: [icmp], ports: [8] }, mode: none }', /a protocol without ports/],
+    ['{ mode: none }', /rules\[0\]\.match.*is missing/],
+  ])('refuses %s', (rule, message) => {
+    expect(() => configOf(`{ rules: [${rule}] }`)).toThrow(message);
+  });
+});
+
+describe("the kernel's share of the rules", () => {
+  const selectorsOf = (section: string) =>
+    queueSelectors(optionsOf(section)).map(
+      ({ protocol, ports, isQueued }) => `${protocol ?? '*'} ${ports?.first ?? '*'} ${isQueued}`,
+    );
+
+  it('is empty without sync', () => {
+    expect(selectorsOf('{ rules: [{ match: { ports: 53 }, mode: none }] }')).toEqual([]);
+  });
+
+  it('lets the flows of earlier rules pass', () => {
+    const rules = '[{ match: { protocols: udp, ports: 53 }, mode: none }]';
+    expect(selectorsOf(`{ default: sync, rules: ${rules} }`)).toEqual(['17 53 false', '* * true']);
+  });
+
+  it('queues too much rather than too little where it cannot decide', () => {
+    const rules = `[
+      { match: { protocols: tcp, zones: 1 }, mode: none },
+      { match: { protocols: tcp, marks: 1 }, mode: sync }]`;
+    expect(selectorsOf(`{ rules: ${rules} }`)).toEqual(['6 * true']);
+  });
+});
