@@ -38,6 +38,8 @@ export interface ClusterOptions {
   readonly checksLiveness?: boolean;
   /** Section `capture` of raftwalld's configuration. Default: empty. */
   readonly capture?: object;
+  /** Section `replication` of raftwalld's configuration. Default: none, as release 0.1.0 needs. */
+  readonly replicationModes?: object;
   /** Section `kernel` of the configuration of each firewall, by its number from 1. Default: empty. */
   readonly kernel?: (index: number) => object;
   /** Settings of every firewall's kernel, names written with dots. */
@@ -274,6 +276,7 @@ export class Cluster {
         notifies: options.notifies ?? true,
         checksLiveness: options.checksLiveness ?? true,
         capture: options.capture ?? {},
+        replicationModes: options.replicationModes,
         kernel: options.kernel?.(index) ?? {},
         sysctls: options.sysctls ?? {},
         node: options.node ?? {},

@@ -42,6 +42,8 @@ export interface FirewallOptions {
   readonly checksLiveness: boolean;
   /** Section `capture` of raftwalld's configuration. */
   readonly capture: object;
+  /** The same of `replication`. */
+  readonly replicationModes?: object | undefined;
   /** The same of `kernel`. */
   readonly kernel: object;
   /** Settings of its kernel, names written with dots. */
@@ -98,6 +100,7 @@ export class Firewall extends EventEmitter<FirewallEvents> {
     this.raftwall = new RaftwallDaemon({
       ...{ index, members, ipv6, twoPairs, capture: options.capture, kernel: options.kernel },
       api: options.api ?? {},
+      replicationModes: options.replicationModes,
       ...{ node: options.node, witness: false, join: isJoining, mode, timing, tls },
       environment: options.environment(options.directory),
       ...{ runDirectory, dataDirectory, stateDirectory },

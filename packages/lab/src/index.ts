@@ -41,7 +41,7 @@ export { tableDifferences } from './table-agreement.ts';
 export { Timeline, type TimelineEvent, type TimelineOutput, type Tone } from './timeline.ts';
 export { Topology } from './topology.ts';
 export { NumberedStream, type StreamReport } from './traffic/numbered-stream.ts';
-export type { TrafficReport } from './traffic/protocol.ts';
+export type { OpeningsReport, TrafficReport } from './traffic/protocol.ts';
 export { Traffic, type TrafficOptions } from './traffic/traffic.ts';
 export { type WaitOptions, waitFor } from './wait.ts';
 export { capabilities, netlinkSockets, Witness, type WitnessOptions } from './witness.ts';

@@ -48,6 +48,8 @@ export interface RaftwallOptions {
   readonly witness: boolean;
   /** Section `capture` of its configuration. */
   readonly capture: object;
+  /** Section `replication` of its configuration. */
+  readonly replicationModes?: object | undefined;
   /** Section `kernel` of its configuration. */
   readonly kernel: object;
   /** What its section `node` has beside the id and the directory. */
@@ -86,6 +88,10 @@ export interface StatusView {
   }[];
   /** Absent in release 0.1.0. */
   readonly coverage?: object | null;
+  readonly sync?: {
+    readonly protected: number;
+    readonly unprotected: Readonly<Record<string, number>>;
+  } | null;
   /** Absent in versions before there were levels. */
   readonly featureLevel?: number;
   readonly members: readonly {
@@ -271,6 +277,7 @@ function raftwallConfig(options: RaftwallOptions, socket: string): object {
     peers: options.tls === null ? { insecure: true } : { tls: options.tls },
     api: { socket, ...options.api },
     capture: options.capture,
+    replication: options.replicationModes,
     kernel: options.kernel,
     ...(options.witness && !options.twoPairs ? {} : { vrrp: vrrpConfig(options) }),
   };

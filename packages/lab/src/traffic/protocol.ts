@@ -19,6 +19,16 @@ export type TrafficCommand =
       readonly perSecond: number;
     }
   | { readonly verb: 'leave' }
+  /** Opens up to `count` idle connections, so many a second. */
+  | {
+      readonly verb: 'open-idle';
+      readonly host: string;
+      readonly port: number;
+      readonly perSecond: number;
+      readonly count: number;
+    }
+  | { readonly verb: 'stop-opening' }
+  | { readonly verb: 'probe'; readonly silenceMs: number }
   | { readonly verb: 'close' };
 
 /** All sessions together. */
@@ -40,9 +50,19 @@ export interface VisitsReport {
   readonly served: number;
 }
 
+/** Idle connections that opened one after the other. */
+export interface OpeningsReport {
+  /** As the client saw it. */
+  readonly established: number;
+  /** Those of them that did not answer the probe. */
+  readonly dead: number;
+  readonly connectMs: { readonly p50: number; readonly p99: number; readonly max: number };
+}
+
 /** A line of the traffic client. */
 export type TrafficAnswer =
-  | { readonly verb: 'open' | 'mark' | 'close' | 'visit' }
+  | { readonly verb: 'open' | 'mark' | 'close' | 'visit' | 'open-idle' | 'stop-opening' }
+  | { readonly verb: 'probe'; readonly openings: OpeningsReport }
   | { readonly verb: 'leave'; readonly visits: VisitsReport }
   | { readonly verb: 'settle' | 'report'; readonly report: TrafficReport }
   | { readonly verb: 'error'; readonly message: string };

@@ -5,7 +5,13 @@ import { fileURLToPath } from 'node:url';
 import { plan } from '../address-plan.ts';
 import { LabError } from '../errors.ts';
 import type { Namespace } from '../namespace.ts';
-import type { TrafficAnswer, TrafficCommand, TrafficReport, VisitsReport } from './protocol.ts';
+import type {
+  OpeningsReport,
+  TrafficAnswer,
+  TrafficCommand,
+  TrafficReport,
+  VisitsReport,
+} from './protocol.ts';
 
 /** How many sessions go where. */
 export interface TrafficOptions {
@@ -84,6 +90,23 @@ export class Traffic {
     const answer = await this.#command({ verb: 'leave' });
     if ('visits' in answer) return answer.visits;
     throw new LabError('LAB_COMMAND_FAILED', `traffic client: no visits but ${answer.verb}`);
+  }
+
+  /** Further connections open, so many a second, and stay idle until {@link probe}. */
+  async openIdle(perSecond: number, count = 20_000): Promise<void> {
+    await this.#command({ verb: 'open-idle', ...this.#address, perSecond, count });
+  }
+
+  /** No more of them open, and those that are not established yet are given up. */
+  async stopOpening(): Promise<void> {
+    await this.#command({ verb: 'stop-opening' });
+  }
+
+  /** Uses each of them once, and closes it. Those that are left count as dead when none has answered for `silenceMs`. */
+  async probe(silenceMs = 5_000): Promise<OpeningsReport> {
+    const answer = await this.#command({ verb: 'probe', silenceMs });
+    if ('openings' in answer) return answer.openings;
+    throw new LabError('LAB_COMMAND_FAILED', `traffic client: no openings but ${answer.verb}`);
   }
 
   /** Closes the sessions in order and ends both sides. */
