@@ -2,6 +2,7 @@ import { benchApi } from './api-bench.ts';
 import { benchCheckpoint } from './checkpoint-bench.ts';
 import { benchCodec } from './codec-bench.ts';
 import { benchConntrackd } from './conntrackd/conntrackd-bench.ts';
+import { benchCrash } from './conntrackd/crash-bench.ts';
 import { benchIdle } from './conntrackd/idle-bench.ts';
 import { benchTakeover } from './conntrackd/takeover-bench.ts';
 import { benchEtcd } from './etcd/etcd-bench.ts';
@@ -24,6 +25,7 @@ const benches: Record<string, (options: readonly string[]) => void | Promise<voi
   checkpoint: benchCheckpoint,
   codec: benchCodec,
   conntrackd: benchConntrackd,
+  crash: benchCrash,
   etcd: benchEtcd,
   idle: benchIdle,
   join: benchJoin,

@@ -90,8 +90,8 @@ export class RaftwallSide implements Side {
   }
 }
 
-/** On Linux each thread has a priority of its own. */
-function prefer(pid: number): void {
+/** Gives a daemon the priority of its service. On Linux each thread has its own. */
+export function prefer(pid: number): void {
   for (const thread of readdirSync(`/proc/${pid}/task`)) setPriority(Number(thread), nice);
 }
 

@@ -1,0 +1,151 @@
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { parseArgs } from 'node:util';
+import { Cluster, firewallAddresses, type OpeningsReport, Traffic } from '@raftwall/lab';
+import { type FigureRow, reportFigures } from '../report/figures.ts';
+import { machineFacts } from '../report/machine.ts';
+import { median } from '../report/statistics.ts';
+import { ConntrackdDaemon } from './conntrackd-daemon.ts';
+import { prefer } from './raftwall-side.ts';
+
+const sides = ['conntrackd', 'async', 'sync'] as const;
+type SideName = (typeof sides)[number];
+
+interface Load {
+  readonly perSecond: number;
+  /** From the takeover until the connections are probed. */
+  readonly idleSeconds: number;
+}
+
+interface Crash extends OpeningsReport {
+  /** Flows in mode `sync` that the active node had counted as unprotected shortly before. */
+  readonly unprotected: number;
+}
+
+const warmUpMs = 4_000;
+const openingMs = 1_750;
+
+/** The active firewall loses power while real TCP connections open: how many of those that the client saw established are dead. */
+export async function benchCrash(args: readonly string[]): Promise<void> {
+  const { runs, ...load } = parse(args);
+  const machine = machineFacts(tmpdir());
+  const crashes: Record<SideName, Crash[]> = { conntrackd: [], async: [], sync: [] };
+  for (let run = 0; run < runs; run += 1) {
+    for (const turn of sides.keys()) {
+      const side = sides[(turn + run) % sides.length]!;
+      crashes[side].push(await measure(side, load));
+      console.error(`run ${run + 1} of ${runs}, ${side}: ${JSON.stringify(crashes[side].at(-1))}`);
+    }
+  }
+  const notes = [
+    `${load.perSecond.toLocaleString('en')} TCP connections a second open through SNAT and stay idle. After ${openingMs / 1000} s the active firewall loses power. ${load.idleSeconds} s after the takeover each one sends a byte; it is dead if no echo comes.`,
+    `In turns, each in a new lab with keepalived and after ${warmUpMs / 1000} s of the same load: conntrackd FT-FW with DisableExternalCache on two firewalls, and raftwall on three.`,
+    'Client, server and all firewalls share the cores and one disk. Connect time is that of the client, in the measured 1.75 s.',
+  ];
+  reportFigures({
+    name: 'crash',
+    title: 'A crash amid new connections',
+    machine,
+    rows: rowsOf(crashes),
+    notes,
+  });
+}
+
+function parse(args: readonly string[]): Load & { readonly runs: number } {
+  const { values } = parseArgs({
+    args: [...args],
+    options: {
+      runs: { type: 'string', default: '5' },
+      rate: { type: 'string', default: '3000' },
+      idle: { type: 'string', default: '0' },
+    },
+  });
+  if (!Object.values(values).every((text) => /^\d{1,5}$/.test(text))) {
+    throw new Error(
+      'usage: npm run bench -w bench -- crash [--runs 5] [--rate 3000] [--idle SECONDS]',
+    );
+  }
+  return {
+    runs: Number(values.runs),
+    perSecond: Number(values.rate),
+    idleSeconds: Number(values.idle),
+  };
+}
+
+async function measure(side: SideName, { perSecond, idleSeconds }: Load): Promise<Crash> {
+  const cluster = await Cluster.create(
+    side === 'conntrackd'
+      ? { firewalls: 2, replication: false, sysctls: { 'net.netfilter.nf_conntrack_events': 1 } }
+      : { replicationModes: { default: side } },
+  );
+  try {
+    await (side === 'conntrackd' ? startConntrackd(cluster) : startRaftwall(cluster));
+    const { hostA: a, hostB: b } = cluster.topology;
+    const active = cluster.holder!;
+    const traffic = await Traffic.open({ a, b }, { sessions: 0 });
+    await traffic.openIdle(perSecond);
+    await sleep(warmUpMs);
+    await traffic.probe();
+    await sleep(1_000);
+    const before = await countUnprotected(cluster, side);
+    await traffic.openIdle(perSecond);
+    await sleep(openingMs);
+    const unprotected = (await countUnprotected(cluster, side)) - before;
+    await active.powerLoss();
+    await traffic.stopOpening();
+    await cluster.waitTakeover(active);
+    await sleep(1_000 * (1 + idleSeconds));
+    return { ...(await traffic.probe()), unprotected };
+  } finally {
+    cluster.remove();
+  }
+}
+
+async function startRaftwall(cluster: Cluster): Promise<void> {
+  await cluster.start();
+  for (const { raftwall } of cluster.firewalls) prefer(raftwall.pid);
+}
+
+async function startConntrackd(cluster: Cluster): Promise<void> {
+  for (const { namespace, directory, index } of cluster.firewalls) {
+    await new ConntrackdDaemon(namespace, {
+      ...{ mode: 'ftfw', disableExternalCache: true, directory: join(directory, 'conntrackd') },
+      address: firewallAddresses(index).members,
+      peer: firewallAddresses(3 - index).members,
+    }).waitReady();
+  }
+  await cluster.start();
+}
+
+async function countUnprotected({ holder }: Cluster, side: SideName): Promise<number> {
+  if (side !== 'sync') return 0;
+  const { sync } = await holder!.raftwall.status();
+  return Object.values(sync!.unprotected).reduce((sum, flows) => sum + flows);
+}
+
+function rowsOf(crashes: Readonly<Record<SideName, readonly Crash[]>>): readonly FigureRow[] {
+  const row = (
+    side: SideName,
+    what: string,
+    unit: string,
+    read: (it: Crash) => number,
+  ): FigureRow => ({
+    what: `${side}: ${what}`,
+    unit,
+    values: crashes[side].map(read),
+  });
+  const dead = (side: SideName): FigureRow => row(side, 'dead', 'connections', (it) => it.dead);
+  const connect = (side: SideName, share: 'p50' | 'p99'): FigureRow =>
+    row(side, `connect time, ${share}`, 'ms', (it) => it.connectMs[share]);
+  return [
+    dead('conntrackd'),
+    { ...dead('async'), max: median(dead('conntrackd').values) + 9 },
+    { ...dead('sync'), max: 0 },
+    row('sync', 'unprotected', 'connections', (it) => it.unprotected),
+    ...sides.map((side) => row(side, 'established', 'connections', (it) => it.established)),
+    ...(['conntrackd', 'async'] as const).flatMap((it) => [connect(it, 'p50'), connect(it, 'p99')]),
+    { ...connect('sync', 'p50'), max: 3 },
+    { ...connect('sync', 'p99'), max: 20 },
+  ];
+}
