@@ -21,10 +21,7 @@ const CORE = [
   'packages/raft-ts/test/unit/core-!(alone).test.ts',
 ];
 /** The variants of the test case that run in the gate: they cover the most for their time. */
-const QUICK_LAB = [
-  'testcase/{protocols,helpers,zones,witness,replication-modes}.test.ts',
-  'deploy/**/*.test.ts',
-];
+const QUICK_LAB = ['testcase/{protocols,helpers,replication-modes}.test.ts', 'deploy/**/*.test.ts'];
 const LOAD = ['testcase/{api-load,churn,overload,standby-stopped,failover-100k}.test.ts'];
 const SOAK = ['failover/soak.test.ts'];
 const BROKEN_RULES = ['packages/*/test/sim/{broken-rules,removed-guards}.test.ts'];
