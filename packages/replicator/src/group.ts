@@ -291,8 +291,9 @@ export class TrafficGroup {
     const { node: active, epoch } = state.group(this.name);
     const details = { role: to.name, from: from.name, epoch, group: this.name };
     if (to.name === 'active') logger.info(details, 'this node is the active node');
-    else if (to.name !== 'fenced') logger.info(details, 'role changed');
-    else logger.warn({ ...details, active }, 'this node is MASTER, and does not own the epoch');
+    else if (to.name === 'fenced' && active !== this.#options.node) {
+      logger.warn({ ...details, active }, 'this node is MASTER, and does not own the epoch');
+    } else logger.info(details, 'role changed');
     this.dispatch({ kind: 'poll' });
     wake();
   }

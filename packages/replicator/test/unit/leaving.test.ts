@@ -20,6 +20,14 @@ describe('V4 leaving', () => {
     expect(fw1.state.group('default')).toMatchObject({ node: 'fw2', released: false });
   });
 
+  it('V4 leaving: a MASTER that releases its own epoch warns of no other MASTER', async () => {
+    const cluster = await activeCluster();
+    const fw1 = cluster.node('fw1');
+    await Promise.all([fw1.replicator.leave(), cluster.clock.advance(10_000)]);
+    expect(fw1.state.group('default').released).toBe(true);
+    expect(JSON.stringify(fw1.warnings)).not.toContain('does not own the epoch');
+  });
+
   it('V4 leaving: events are not gathered any more, since what waits would come too late', async () => {
     const cluster = await activeCluster();
     const { kernel, replicator } = cluster.node('fw1');
