@@ -5,7 +5,7 @@ import { describeCoverage, Swarm } from 'raft-ts/testing';
 import { Simulation } from './simulation.ts';
 
 const usage = `usage: simulate.js [--seed N] [--seeds N] [--workers N]
-  --seed     the first seed; 1
+  --seed     the first seed; 1. From 1000001 on, every flow's mode is sync
   --seeds    how many; without it the one seed is replayed with a trace
   --workers  threads; one a core`;
 
@@ -15,10 +15,15 @@ async function replay(seed: number): Promise<void> {
   const simulation = new Simulation(seed, (atMs, source, text) => {
     console.log(`${(atMs / 1000).toFixed(3).padStart(8)} ${source.padEnd(9)} ${text}`);
   });
-  await simulation.run().catch((error) => {
-    console.log(`seed ${seed} fails: ${error.name === 'Violation' ? error.message : error.stack}`);
-    process.exitCode = 1;
-  });
+  await simulation.run().then(
+    () => console.log(`seed ${seed} is clean`),
+    (error) => {
+      console.log(
+        `seed ${seed} fails: ${error.name === 'Violation' ? error.message : error.stack}`,
+      );
+      process.exitCode = 1;
+    },
+  );
 }
 
 async function search(firstSeed: number, seeds: number, workers: number): Promise<void> {
@@ -39,14 +44,17 @@ async function search(firstSeed: number, seeds: number, workers: number): Promis
   }
 }
 
-const { values } = parseArgs({
+const { values, positionals } = parseArgs({
+  strict: false,
   options: {
     seed: { type: 'string', default: '1' },
     seeds: { type: 'string' },
     workers: { type: 'string', default: String(availableParallelism()) },
   },
 });
-if (!Object.values(values).every((text) => /^[1-9]\d{0,8}$/.test(text))) {
+const isValid = ([name, value]: [string, unknown]): boolean =>
+  ['seed', 'seeds', 'workers'].includes(name) && /^[1-9]\d{0,8}$/.test(String(value));
+if (positionals.length > 0 || !Object.entries(values).every(isValid)) {
   console.error(usage);
   process.exitCode = 2;
 } else if (values.seeds === undefined) await replay(Number(values.seed));

@@ -61,7 +61,7 @@ export class Simulation {
     const { world, plan, machines, clients } = this.#site;
     const { random, coverage } = world;
     world.trace?.('site', JSON.stringify(plan));
-    coverage.add(`mode ${plan.mode}`).add(`${plan.groups} group(s)`);
+    coverage.add(`mode ${plan.mode}`).add(plan.groups === 1 ? 'one group' : 'two groups');
     if (plan.hasWitness) coverage.add('witness');
     for (const machine of machines) machine.boot();
     clients.start();

@@ -104,7 +104,7 @@ export class Survival {
   /** The entry is in SYN_RECV if the handshake's last event was lost. */
   #expiresWhenIdle({ endpoint }: Connection, { flow, expiresAtMs }: Entry): boolean {
     const isHalfOpen = endpoint.isTcp && flow.tcpState === TcpState.synReceived;
-    if (isHalfOpen) this.#site.world.coverage.add('established connection in SYN_RECV');
+    if (isHalfOpen) this.#site.world.coverage.add('established connection is half open');
     return isHalfOpen && expiresAtMs - this.#site.world.nowMs < idleMsMax;
   }
 

@@ -23,7 +23,7 @@ it(`no invariant breaks in ${seeds} seeds, which cover every fault`, {
   const tally = await search(1, seeds);
   const wanted = [
     ...Object.keys({ ...matrixFaults, ...otherFaults, ...operations }),
-    ...['mode follow', 'mode lead', 'mode strict', '2 group(s)', 'witness'],
+    ...['mode follow', 'mode lead', 'mode strict', 'two groups', 'witness'],
     ...['overlapping faults', 'snapshot installed'],
   ];
   expect(wanted.filter((name) => (tally.seedsWith[name] ?? 0) < 20)).toEqual([]);
@@ -33,7 +33,7 @@ it(`with sync, no committed connection is lost in ${seeds / 10} seeds`, async ()
   const tally = await search(firstSyncSeed, seeds / 10);
   const wanted = [
     ...['reply held until the commit', 'reply released unprotected'],
-    'established connection in SYN_RECV',
+    'established connection is half open',
   ];
   expect(wanted.filter((name) => (tally.seedsWith[name] ?? 0) < 5)).toEqual([]);
 });
