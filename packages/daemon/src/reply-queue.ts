@@ -14,9 +14,11 @@ const renewMs = QueueRules.leaseMs / 4;
 /** After the rules were installed and still do not act. Each installation drops the packets that are queued, also other programs'. */
 const retryMs = 5_000;
 
+const loopbackRemedy = 'The loopback interface must be up, with 127.0.0.1.';
 const remedies: Readonly<Record<string, string>> = {
   EPERM: 'raftwalld needs CAP_NET_ADMIN, and one free queue from 7650 to 7665.',
-  EADDRNOTAVAIL: 'The loopback interface must be up, with 127.0.0.1.',
+  EADDRNOTAVAIL: loopbackRemedy,
+  ENETUNREACH: loopbackRemedy,
 };
 const kernelRemedy =
   'The kernel needs the modules nfnetlink_queue, nf_tables and nft_ct, and either nft_queue or nft_compat with xt_NFQUEUE.';
@@ -68,7 +70,10 @@ export class NetlinkReplyQueue implements ReplyQueue {
     const onPackets = (packets: readonly QueuedPacket[]): void => this.#onPackets(packets);
     this.#queue = new PacketQueue({}, { onPackets, onFailure: this.#onFailure });
     this.#rules = new QueueRules({ queueNumber: this.#queue.number, selectors });
-    await this.#rules.install();
+    if (await this.#rules.install()) return;
+    this.#logger.warn(
+      'This kernel lacks nft_queue, so a ruleset that is saved with `nft list ruleset` does not load. Remove the table inet raftwall from such a file.',
+    );
   }
 
   listen(onReplies: (replies: readonly HeldReply[]) => void): void {

@@ -112,13 +112,13 @@ function makeCapture(
   options: ReplicatorOptions,
   context: FirewallContext,
   { domain, applier }: Pick<GroupParts, 'domain' | 'applier'>,
-  { dispatch }: RolePort,
+  { dispatch, hasGap }: RolePort,
 ): Capture {
   return new Capture(
     { ...options.capture, node: options.node, retryMs: options.activity.retryMs },
     {
       ...context,
-      domain,
+      ...{ domain, hasGap },
       restore: (slot) => applier.restore(slot),
       flowsMax: () => context.state.flowsMax,
       onLostSequence: () => dispatch({ kind: 'sequence-lost' }),

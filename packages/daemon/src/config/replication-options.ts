@@ -6,6 +6,7 @@ import {
   type Draft,
   defaulted,
   describe,
+  type Field,
   list,
   mapping,
   optional,
@@ -32,7 +33,6 @@ export interface ReplicationConfig {
 
 const mode = oneOf(['async', 'sync', 'delayed', 'none']);
 const delay = integer(1, 3_600_000, 'milliseconds');
-const entries = { min: 0, max: 256 };
 
 const portRange: Reader<FlowMatch['ports'][number]> = {
   allowed: 'a port from 1 to 65535, or a range such as 8000-8099',
@@ -45,21 +45,26 @@ const portRange: Reader<FlowMatch['ports'][number]> = {
   },
 };
 
+/** An empty list would match every flow, which an empty variable in a template does not mean. */
+function criterion<T>(summary: string, item: Reader<T>): Field<readonly T[]> {
+  return {
+    ...required(summary, list(item, { min: 1, max: 256 })),
+    required: false,
+    absent: () => [],
+  };
+}
+
 const matchFields = {
-  protocols: defaulted('IP protocols.', list(protocol, entries), []),
-  ports: defaulted("The server's port, before or after DNAT.", list(portRange, entries), []),
-  prefixes: defaulted(
-    'Any address of the flow, NAT addresses included.',
-    list(ipPrefix, entries),
-    [],
-  ),
-  zones: defaulted('Conntrack zones.', list(integer(0, 65_535), entries), []),
-  marks: defaulted('Conntrack marks, VALUE or VALUE/MASK.', list(markMatch, entries), []),
+  protocols: criterion('IP protocols.', protocol),
+  ports: criterion("The server's port, before or after DNAT.", portRange),
+  prefixes: criterion('Any address of the flow, NAT addresses included.', ipPrefix),
+  zones: criterion('Conntrack zones.', integer(0, 65_535)),
+  marks: criterion('Conntrack marks, VALUE or VALUE/MASK.', markMatch),
 };
 
 const ruleFields = {
   match: required(
-    'A flow matches if it matches one entry of each list that is not empty.',
+    'A flow matches if it matches one entry of each list that is given.',
     mapping(matchFields),
   ),
   mode: required('The mode of the flows that match.', mode),
@@ -91,8 +96,14 @@ export function checkReplication(
   replication: Draft<typeof replicationFields> | undefined,
   faults: Faults,
 ): void {
-  for (const [index, rule] of (replication?.rules ?? []).entries()) {
+  const rules = replication?.rules ?? [];
+  for (const [index, rule] of rules.entries()) {
     const at = ['replication', 'rules', index];
+    const lists = Object.keys(matchFields).map((key) => rule.match?.[key as keyof FlowMatch]);
+    if (index < rules.length - 1 && lists.every((it) => it?.length === 0)) {
+      const problem = 'matches every flow, so the rules after it never apply';
+      faults.add([...at, 'match'], problem, 'at least one key, or replication.default');
+    }
     if (rule.afterMs != null && rule.mode !== undefined && rule.mode !== 'delayed') {
       faults.add([...at, 'afterMs'], `is set, but the mode is ${rule.mode}`, 'mode: delayed');
     }

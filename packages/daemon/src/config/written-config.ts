@@ -62,7 +62,8 @@ function writtenFilter({ protocols, tcpStates, marks, ...filter }: CaptureFilter
 function writtenRule({ match, ...rule }: ReplicationRule): object {
   const protocols = match.protocols.map(named);
   const ports = match.ports.map(({ first, last }) => (first === last ? first : `${first}-${last}`));
-  return { match: { ...match, protocols, ports, marks: match.marks.map(markText) }, ...rule };
+  const lists = Object.entries({ ...match, protocols, ports, marks: match.marks.map(markText) });
+  return { match: Object.fromEntries(lists.filter(([, list]) => list.length > 0)), ...rule };
 }
 
 function named(protocol: number): string | number {

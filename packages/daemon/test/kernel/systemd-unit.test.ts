@@ -119,6 +119,7 @@ describe('raftwalld as the unit starts it', () => {
 node: { id: a, dataDir: ${STATE} }
 peers: { insecure: true }
 api: { socket: ${directory}/run/raftwall.sock }
+replication: { default: sync }
 vrrp:
   instance: { group: G1 }
   fifo: ${STATE}/keepalived/fifo
@@ -190,6 +191,7 @@ vrrp:
     expect(inside('cat', '/proc/net/ip_tables_names')).toBe('filter\n');
     inside('iptables-legacy', '-w', ...'-t nat -A POSTROUTING -j SNAT --to 192.0.2.1'.split(' '));
     await expect.poll(status, wait).toMatchObject({ ready: true });
+    expect(inside('nft', 'list', 'set', 'inet', 'raftwall', 'alive')).toContain('expires');
     const watchdogs = (): number => notify.messages.filter((it) => it === 'WATCHDOG=1').length;
     await expect.poll(watchdogs, wait).toBeGreaterThan(2);
     process.kill(daemonPid(), 'SIGTERM');

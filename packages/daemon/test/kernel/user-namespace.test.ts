@@ -54,3 +54,42 @@ kernel: { eventBufferBytes: ${2 * granted} }
     ]).stdout.toString();
   await expect.poll(doctor, wait).toContain(`a has an event buffer of ${granted} bytes`);
 });
+
+it.each([
+  ['the loopback interface is down', 'exec "$@"', 'The loopback interface must be up'],
+  [
+    'it lacks CAP_NET_ADMIN',
+    'ip link set lo up && exec setpriv --bounding-set -net_admin --inh-caps -net_admin "$@"',
+    'raftwalld needs CAP_NET_ADMIN',
+  ],
+])('with sync, raftwalld exits with 78 and the remedy if %s', (_, script, remedy) => {
+  const directory = mkdtempSync(join(tmpdir(), 'raftwalld-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const config = join(directory, 'config.yaml');
+  writeFileSync(
+    config,
+    `cluster: { name: one, members: [{ id: a, address: "127.0.0.1:7650" }] }
+node: { id: a, dataDir: ${directory}/data }
+peers: { insecure: true }
+api: { socket: ${directory}/api.sock }
+replication: { default: sync }
+`,
+  );
+  const args = [
+    '--map-root-user',
+    '--net',
+    'sh',
+    '-c',
+    script,
+    'sh',
+    RAFTWALLD,
+    '--config',
+    config,
+  ];
+  const { status, stderr } = spawnSync('unshare', args, {
+    encoding: 'utf8',
+    timeout: wait.timeout,
+  });
+  expect(stderr).toContain(remedy);
+  expect(status).toBe(78);
+});

@@ -149,6 +149,7 @@ peers: { insecure: true }
         destroyHoldMs: 1000,
         foreignDeletes: 'replicate',
       },
+      replication: { default: 'async', afterMs: 3000, rules: [], syncDeadlineMs: 200 },
       kernel: {
         apply: true,
         maxEntries: null,

@@ -41,6 +41,8 @@ describe('the section replication', () => {
     ['{ match: { ports: [22] }, mode: synch }', /rules\[0\]\.mode.*did you mean sync/],
     ['{ match: { ports: [22] }, mode: sync, afterMs: 5 }', /rules\[0\]\.afterMs.*mode is sync/],
     ['{ match: { protocols: [icmp], ports: [8] }, mode: none }', /a protocol without ports/],
+    ['{ match: { ports: [] }, mode: none }', /match\.ports.*has 0 entries/],
+    ['{ match: {}, mode: none }, { match: { ports: 22 }, mode: sync }', /matches every flow/],
     ['{ mode: none }', /rules\[0\]\.match.*is missing/],
   ])('refuses %s', (rule, message) => {
     expect(() => configOf(`{ rules: [${rule}] }`)).toThrow(message);

@@ -80,13 +80,16 @@ export class QueueRules {
   /**
    * Replaces the table in one transaction. One call at a time, of this or any other method.
    *
+   * @returns whether it uses nftables' own `queue` statement, and not the xtables target
    * @throws {NetlinkError} If the kernel refuses it; ENOENT means that it lacks a feature.
    */
-  async install(): Promise<void> {
+  async install(): Promise<boolean> {
     const { queueNumber } = this.#options;
     let errno = await this.#replace(nft.queue(queueNumber));
-    if (errno === constants.errno.ENOENT) errno = await this.#replace(nft.queueTarget(queueNumber));
+    const hasStatement = errno !== constants.errno.ENOENT;
+    if (!hasStatement) errno = await this.#replace(nft.queueTarget(queueNumber));
     if (errno !== 0) throw new NetlinkError(`load the nftables table ${OWN_TABLE}`, errno);
+    return hasStatement;
   }
 
   /** Sends a heartbeat. @returns whether the rules act; if not, they have to be installed */

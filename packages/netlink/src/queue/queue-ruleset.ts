@@ -29,7 +29,12 @@ export interface NftChain {
 /** Has one element while heartbeats arrive. It expires before TCP's first retransmission, which comes after a second. */
 export const aliveSet: NftSet = { name: 'alive', hasFlows: false, size: 16, timeoutMs: 800 };
 /** Selected flows, other than TCP, of which no reply has passed yet. */
-const unrepliedSet: NftSet = { name: 'unreplied', hasFlows: true, size: 65_536, timeoutMs: 60_000 };
+const unrepliedSet: NftSet = {
+  name: 'unreplied',
+  hasFlows: true,
+  size: 262_144,
+  timeoutMs: 30_000,
+};
 export const queueSets: readonly NftSet[] = [aliveSet, unrepliedSet];
 
 /** More selectors than this queue every flow: a packet would pass them one by one. */

@@ -35,6 +35,8 @@ export interface SyncEvents {
 export interface CaptureDependencies {
   readonly rules: ReplicationRules;
   readonly sync: SyncEvents | null;
+  /** Whether the kernel may have flows that capture has missed. */
+  readonly hasGap: () => boolean;
   readonly kernel: Kernel;
   readonly consensus: Consensus;
   readonly clock: Clock;
@@ -252,8 +254,9 @@ export class Capture {
     if (this.#window.pendingKind(probe) >= 0) return;
     if (known) this.#window.put(probe, PendingKind.update, flow);
     else if (this.isDue(flow)) {
-      // A dump may show a flow whose reply is about to be held.
-      if (flow.status & assured) this.#syncOf(flow)?.onReplied(flow);
+      // Without a gap, a flow that is not ASSURED is one whose reply is about to be held.
+      const replied = this.#dependencies.hasGap() ? seenReply : assured;
+      if (flow.status & replied) this.#syncOf(flow)?.onReplied(flow);
       this.#create(probe, flow);
     }
   }

@@ -20,7 +20,7 @@ const causes: Readonly<Record<UnprotectedReason, string>> = {
   'not-active': 'This firewall forwards traffic, but its node is not the active one.',
   'table-full': 'The replicated table is full. Raise the limit with `raftwall flows limit`.',
   'not-held':
-    'Their replies were not queued: the queue was full, raftwalld was stopped or overloaded, or its rules were missing.',
+    'Their replies were not held: raftwalld was stopped or overloaded, or its rules were missing, or a flood has filled its queue or set.',
 };
 
 /** Counts and logs the flows in mode `sync` of which a reply has passed before they were committed. */
@@ -43,8 +43,9 @@ export class UnprotectedFlows {
   count(flow: FlowFields, reason: UnprotectedReason): void {
     const { clock, logger, counters } = this.#dependencies;
     const probe = this.#probe.set(flow);
-    // Several events and a dump may show the flow, also after its held reply was counted.
-    if (reason === 'not-held' && this.#notes.recall(probe) === Note.counted) return;
+    // Several replies, events and a dump may show one flow. Only an active node learns that a tuple is used again.
+    const mayBeNew = reason === 'no-quorum' || reason === 'not-active';
+    if (!mayBeNew && this.#notes.recall(probe) === Note.counted) return;
     this.#notes.remember(probe, Note.counted);
     counters.syncUnprotected[reason] += 1;
     if (clock.nowMs() < (this.#nextLogAtMs.get(reason) ?? 0)) return;

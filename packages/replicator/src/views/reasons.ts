@@ -76,7 +76,7 @@ const advice: Readonly<Record<LossReason, (flow: FlowView) => Advice>> = {
   }),
   'mode-delayed': () => ({
     cause: 'The replication mode of the flow is delayed, and it is too young or has closed.',
-    remedy: 'None is needed: replication starts when it has been open for afterMs.',
+    remedy: 'None is needed: a flow is replicated if it is still open after afterMs.',
   }),
   'no-standby': () => ({
     cause: 'No other firewall is reachable and ready.',

@@ -176,6 +176,23 @@ describe('sync', () => {
     expect(fw1.kernel.released).toHaveLength(1);
   });
 
+  it('a flow is counted once if a retransmitted reply has passed its held one', async () => {
+    const { cluster, clock, fw1 } = await site(sync);
+    cluster.drops = () => true;
+    fw1.kernel.changed(flowOf(synAck));
+    fw1.kernel.holdReply(flowOf(synAck));
+    await clock.advance(201);
+    expect(counted(fw1)).toEqual([['not-held', 1]]);
+  });
+
+  it('a single UDP exchange is counted if its events were missed', async () => {
+    const { clock, fw1 } = await site(sync);
+    fw1.kernel.unobserved(flowOf({ protocol: 17, status: synAck.status }));
+    fw1.kernel.overrun();
+    await clock.advance(50);
+    expect(counted(fw1)).toEqual([['not-held', 1]]);
+  });
+
   it('each flow whose reply was not queued is counted once, by its events or by a resync', async () => {
     const { clock, fw1 } = await site(sync);
     fw1.kernel.unobserved(flowOf({ sport: 1 }));
