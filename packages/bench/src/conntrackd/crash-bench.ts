@@ -23,7 +23,7 @@ interface Crash extends OpeningsReport {
   readonly unprotected: number;
 }
 
-const warmUpMs = 4_000;
+const warmUpRounds = 3;
 const openingMs = 1_750;
 
 /** The active firewall loses power while real TCP connections open: how many of those that the client saw established are dead. */
@@ -40,8 +40,8 @@ export async function benchCrash(args: readonly string[]): Promise<void> {
   }
   const notes = [
     `${load.perSecond.toLocaleString('en')} TCP connections a second open through SNAT and stay idle. After ${openingMs / 1000} s the active firewall loses power. ${load.idleSeconds} s after the takeover each one sends a byte; it is dead if no echo comes.`,
-    `In turns, each in a new lab with keepalived and after ${warmUpMs / 1000} s of the same load: conntrackd FT-FW with DisableExternalCache on two firewalls, and raftwall on three.`,
-    'Client, server and all firewalls share the cores and one disk. Connect time is that of the client, in the measured 1.75 s.',
+    `In turns, each in a new lab with keepalived and after ${warmUpRounds} rounds of the same load: conntrackd FT-FW with DisableExternalCache on two firewalls, and raftwall on three.`,
+    'Client, server and all firewalls share the cores and one disk. Connect time is measured by the client, so it includes its wait for a core.',
   ];
   reportFigures({
     name: 'crash',
@@ -84,10 +84,12 @@ async function measure(side: SideName, { perSecond, idleSeconds }: Load): Promis
     const { hostA: a, hostB: b } = cluster.topology;
     const active = cluster.holder!;
     const traffic = await Traffic.open({ a, b }, { sessions: 0 });
-    await traffic.openIdle(perSecond);
-    await sleep(warmUpMs);
-    await traffic.probe();
-    await sleep(1_000);
+    for (let round = 0; round < warmUpRounds; round += 1) {
+      await traffic.openIdle(perSecond);
+      await sleep(openingMs);
+      await traffic.probe();
+      await sleep(500);
+    }
     const before = await countUnprotected(cluster, side);
     await traffic.openIdle(perSecond);
     await sleep(openingMs);
