@@ -51,10 +51,13 @@ export class Survival {
 
   /** A fault begins. */
   protect(): void {
-    const { clients, world } = this.#site;
+    const { clients, world, plan } = this.#site;
     for (const connection of clients.open) {
       const { group } = connection.endpoint;
-      const untilMs = this.#isTakingOver(group) ? this.#vipMovedAtMs[group]! : world.nowMs;
+      const movedAtMs = this.#vipMovedAtMs[group]!;
+      // The kernel destroys a masqueraded flow with the VIP, so nothing is left to hand over.
+      const isDestroyed = plan.masquerades && connection.openedAtMs <= movedAtMs;
+      const untilMs = isDestroyed || this.#isTakingOver(group) ? movedAtMs : world.nowMs;
       if (untilMs - connection.openedAtMs < lossWindowMs) continue;
       this.#oldConnections.add(connection);
     }
