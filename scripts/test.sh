@@ -18,7 +18,7 @@ GATE=(
   "kernel     $VITEST --project kernel"
   "cluster    $VITEST --project cluster"
   "release    $VITEST --project release"
-  "dashboard  $VITEST --project dashboard"
+  "dashboard  $VITEST --project dashboard packages/dashboard"
   "package    $VITEST --project package"
 )
 
@@ -34,6 +34,7 @@ LONG=(
   "sites          $VITEST --project sites"
   "soak           $VITEST --project soak"
   "release        $VITEST --project release"
+  "dashboard      $VITEST --project dashboard packages/lab"
   "walk           $VITEST --project walk"
   "debian-kernel  scripts/platforms/debian-kernel.sh $VITEST --project kernel packages/netlink packages/keepalived packages/cli"
   "debian-daemon  scripts/platforms/debian-kernel.sh $VITEST --project kernel packages/daemon"

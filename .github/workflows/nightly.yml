@@ -26,6 +26,7 @@ jobs:
           - { part: sites, node: 20 }
           - { part: soak, node: 20 }
           - { part: release, node: 20 }
+          - { part: dashboard, node: 20 }
           - { part: walk, node: 20 }
           - { part: debian-kernel, node: 20 }
           - { part: debian-daemon, node: 20 }
