@@ -39,7 +39,7 @@ export async function benchCrash(args: readonly string[]): Promise<void> {
     }
   }
   const notes = [
-    `${load.perSecond.toLocaleString('en')} TCP connections a second open through SNAT and stay idle. After ${openingMs / 1000} s the active firewall loses power. ${load.idleSeconds} s after the takeover each one sends a byte; it is dead if no echo comes.`,
+    `${load.perSecond.toLocaleString('en')} TCP connections a second open through SNAT and stay idle. After ${openingMs / 1000} s the active firewall loses power. ${1 + load.idleSeconds} s after the takeover each one sends a byte; it is dead if no echo comes.`,
     `In turns, each in a new lab with keepalived and after ${warmUpRounds} rounds of the same load: conntrackd FT-FW with DisableExternalCache on two firewalls, and raftwall on three.`,
     'Client, server and all firewalls share the cores and one disk. Connect time is measured by the client, so it includes its wait for a core.',
   ];

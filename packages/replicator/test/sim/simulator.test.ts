@@ -35,7 +35,8 @@ it(`with sync, no committed connection is lost in ${seeds / 10} seeds`, async ()
     ...['reply held until the commit', 'reply released unprotected'],
     'established connection is half open',
   ];
-  expect(wanted.filter((name) => (tally.seedsWith[name] ?? 0) < 5)).toEqual([]);
+  // The last one occurs in about one seed of a hundred.
+  expect(wanted.filter((name) => (tally.seedsWith[name] ?? 0) < tally.seeds / 200)).toEqual([]);
 });
 
 it('a seed replays with the same trace', async () => {
