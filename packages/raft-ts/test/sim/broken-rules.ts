@@ -113,6 +113,7 @@ const ownRules: readonly BrokenRule[] = [
         'state.reads.confirm(Number.MAX_VALUE)',
       ),
     ],
+    choice: { disk: false, membership: false },
     seedsMax: 1_000,
     found: /not linearizable|stale read/,
   },
