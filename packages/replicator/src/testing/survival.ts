@@ -65,6 +65,12 @@ export class Survival {
 
   /** Its first reply was held until it was committed. It survives every fault from now on, however young it is. */
   protectCommitted(connection: Connection): void {
+    const { clients } = this.#site;
+    // A second MASTER keeps the closed entry of the tuple's earlier use, and logs that if it becomes active.
+    const isReused = clients.all.some(
+      (other) => other !== connection && other.key === connection.key,
+    );
+    if (isReused && this.#site.owners(connection.endpoint.group).length > 1) return;
     this.#oldConnections.add(connection);
   }
 
