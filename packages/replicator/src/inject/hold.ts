@@ -72,6 +72,13 @@ export class Hold {
     return isHalfOpenTcp(flow) && this.#isSync(flow);
   }
 
+  /** An entry in SYN_RECV that still has a standby's hold. */
+  isInjectedHandshake(entry: FlowFields): boolean {
+    const { holdSeconds } = this.#options;
+    const left = leftSeconds(entry);
+    return isHalfOpenTcp(entry) && left > holdSeconds / 5 && left <= 2 * holdSeconds;
+  }
+
   /** The kernel lets nobody change the life of this entry. */
   isFixed(entry: FlowFields): boolean {
     return (entry.status & fixedTimeout) !== 0;

@@ -287,7 +287,10 @@ export class Comparison {
     table.read(slot, this.#flow, this.#pageMs);
     const isSameFlow = sameReply(this.#flow, entry);
     const differs = isSameFlow ? flowDifference(truth, this.#flow, entry) : FlowAttribute.reply;
-    if (this.#plan.holds !== 'none') this.#endHold(entry);
+    // A fenced MASTER injects handshakes, also if its holds were ended before.
+    const isInjected = truth === 'kernel' && applier.hold.isInjectedHandshake(entry);
+    const holds = isInjected ? 'all' : this.#plan.holds;
+    if (holds !== 'none') this.#endHold(entry, holds);
     if (differs === 0) {
       this.#compareTimes(slot, entry);
       return;
@@ -302,10 +305,10 @@ export class Comparison {
   }
 
   /** This node has begun to see the packets: from now on a flow has here what it has left, and an established one its whole timeout. */
-  #endHold(entry: FlowFields): void {
+  #endHold(entry: FlowFields, holds: Holds): void {
     const { applier } = this.#dependencies;
     const isHeld = applier.hold.isHeld(this.#flow, entry);
-    const isWorn = this.#plan.holds === 'all' && applier.hold.isWorn(this.#flow, entry);
+    const isWorn = holds === 'all' && applier.hold.isWorn(this.#flow, entry);
     if (isHeld || isWorn) applier.rearm(entry);
     // What a held entry has left is the hold's rest, and no news of the flow.
     if (isHeld) entry.timeoutSeconds = applier.hold.ownSeconds(this.#flow);

@@ -228,6 +228,20 @@ describe('a handshake at a failover', () => {
     expect(await timeoutAfterFailover({}, false)).toBeLessThanOrEqual(60);
   });
 
+  it('it does so on a node that was active, then fenced while the connection opened, then active again', async () => {
+    const { clock, fw1, fw2 } = await site({ default: 'sync' });
+    await clock.advance(65_000);
+    fw2.setVrrp('MASTER');
+    await clock.advance(500);
+    fw2.kernel.born(flowOf(synAck));
+    await clock.advance(50);
+    expect(fw1.replicator.first.role.name).toBe('fenced');
+    fw2.losePower();
+    fw2.connected = false;
+    await clock.advance(5_000);
+    expect(fw1.kernel.get(flowOf())?.timeoutSeconds).toBeGreaterThan(7_200);
+  });
+
   it('it does so in every mode if the log has the end of the handshake', async () => {
     expect(await timeoutAfterFailover({}, true)).toBeGreaterThan(7_200);
   });
