@@ -66,12 +66,11 @@ export class Survival {
   /** Its first reply was held until it was committed. It survives every fault from now on, however young it is. */
   protectCommitted(connection: Connection): void {
     const { clients } = this.#site;
-    // A second MASTER keeps the closed entry of the tuple's earlier use, and logs that if it becomes active.
+    // A MASTER that has missed the delete of the tuple's earlier use keeps that closed entry, and logs it when it becomes active.
     const isReused = clients.all.some(
       (other) => other !== connection && other.key === connection.key,
     );
-    if (isReused && this.#site.owners(connection.endpoint.group).length > 1) return;
-    this.#oldConnections.add(connection);
+    if (!isReused) this.#oldConnections.add(connection);
   }
 
   /** A preferred node may preempt at any time. Its first connections reach the log only with the resync after its activation. */
