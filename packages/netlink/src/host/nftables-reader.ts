@@ -11,11 +11,11 @@ import {
   NLM_F_REQUEST,
   NLMSG_DONE,
   NLMSG_ERROR,
+  SUBSYSTEM_NFTABLES,
 } from '../socket/netlink-protocol.ts';
 import { NetlinkSocket } from '../socket/netlink-socket.ts';
 
 // linux/netfilter/nfnetlink.h and nf_tables.h.
-const SUBSYSTEM_NFTABLES = 10;
 const DUMP_MESSAGE = { chains: 4, rules: 7 } as const;
 const NFT_MSG_GETGEN = 16;
 const NFTA_GEN_ID = 1;

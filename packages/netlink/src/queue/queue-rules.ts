@@ -5,7 +5,12 @@ import { sendInBackground } from '../socket/libc.ts';
 import { LoopbackSocket } from '../socket/loopback-socket.ts';
 import { MessageWriter } from '../socket/message-writer.ts';
 import { withNamespace } from '../socket/namespace.ts';
-import { NETLINK_NETFILTER, NLM_F_CREATE, NLM_F_REQUEST } from '../socket/netlink-protocol.ts';
+import {
+  NETLINK_NETFILTER,
+  NLM_F_CREATE,
+  NLM_F_REQUEST,
+  SUBSYSTEM_NFTABLES,
+} from '../socket/netlink-protocol.ts';
 import { NetlinkSocket } from '../socket/netlink-socket.ts';
 import { firstRefusal, writeFamilyHeader } from '../socket/nfnetlink.ts';
 import * as nft from './nft-expressions.ts';
@@ -19,7 +24,6 @@ import {
 } from './queue-ruleset.ts';
 
 // linux/netfilter/nfnetlink.h and nf_tables.h.
-const SUBSYSTEM_NFTABLES = 10;
 const Batch = { begin: 16, end: 17 } as const;
 const Message = {
   newTable: 0,

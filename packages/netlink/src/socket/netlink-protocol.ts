@@ -8,6 +8,9 @@ export const MESSAGE_HEADER_BYTES = 16;
 /** nfgenmsg: family u8, version u8, resource id be16. */
 export const NFGEN_HEADER_BYTES = 4;
 
+/** NFNL_SUBSYS_NFTABLES. */
+export const SUBSYSTEM_NFTABLES = 10;
+
 export const NLMSG_NOOP = 1;
 export const NLMSG_ERROR = 2;
 export const NLMSG_DONE = 3;
