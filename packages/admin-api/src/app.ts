@@ -14,7 +14,7 @@ import { includesRole, type Requester, type Role, type Tokens } from './auth.ts'
 import { LoopShare } from './load/loop-share.ts';
 import type { ApiLogger } from './logger.ts';
 import { apiMetrics } from './metrics/api-metrics.ts';
-import { type DocumentedRoute, openApiDocument } from './openapi.ts';
+import { addOpenApi } from './openapi.ts';
 import { PROBLEM_TYPE, type Problem, ProblemError, problemOf, problemOfError } from './problem.ts';
 import { RateLimit } from './rate-limit.ts';
 import { addActivationRoutes } from './routes/activations.ts';
@@ -38,7 +38,7 @@ import { addStatusRoutes } from './routes/status.ts';
 import { addSurveyRoutes } from './routes/survey.ts';
 import { addVerifyRoutes } from './routes/verify.ts';
 import { compileSerializer } from './serializer.ts';
-import type { App, TypeBoxTypeProvider } from './type-provider.ts';
+import type { App, TypeProvider } from './type-provider.ts';
 
 /** How requesters of one listener are known: all are the administrator, or by token, or nobody knows them. */
 export type Access =
@@ -69,17 +69,14 @@ export async function buildApp(given: AppDependencies): Promise<App> {
       send(reply as FastifyReply, problemOf('bad-request', error.message));
     },
     ...(serverFactory === null ? {} : { serverFactory }),
-  }).withTypeProvider<TypeBoxTypeProvider>();
+  }).withTypeProvider<TypeProvider>();
   app.setValidatorCompiler(newValidator());
   app.setSerializerCompiler(compileSerializer);
   answerProblems(app, dependencies.logger);
   audit(app, dependencies);
   guard(app, dependencies);
   measure(app, dependencies.registry);
-  const routes: DocumentedRoute[] = [];
-  app.addHook('onRoute', (route) => {
-    if (route.schema?.hide !== true && route.method !== 'HEAD') routes.push(route);
-  });
+  await addOpenApi(app);
   addHealthRoutes(app, dependencies);
   addMetricsRoutes(app, dependencies);
   addStatusRoutes(app, dependencies);
@@ -99,9 +96,6 @@ export async function buildApp(given: AppDependencies): Promise<App> {
   addEventRoutes(app, dependencies);
   addDocumentationRoutes(app, dependencies);
   await addDashboardRoutes(app, dependencies);
-  app.get('/openapi.json', { config: { role: 'open' }, schema: { hide: true } }, () =>
-    openApiDocument(routes, '1'),
-  );
   return app;
 }
 

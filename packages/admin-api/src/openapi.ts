@@ -1,110 +1,57 @@
 import { STATUS_CODES } from 'node:http';
-import type { TSchema } from '@sinclair/typebox';
-import type { RouteOptions } from 'fastify';
+import swagger from '@fastify/swagger';
+import type { FastifySchema, RouteOptions } from 'fastify';
 import { PROBLEM_TYPE, ProblemSchema } from './problem.ts';
+import type { App } from './type-provider.ts';
 
-/** The part of a fastify route that the document is made from. */
-export type DocumentedRoute = Pick<RouteOptions, 'method' | 'url' | 'schema' | 'config'>;
-
-type Json = Readonly<Record<string, unknown>>;
-
-/** @returns The OpenAPI 3.1 document of the routes; schemas with an `$id` become shared components. */
-export function openApiDocument(routes: readonly DocumentedRoute[], version: string): Json {
-  const components = new Map<string, Json>();
-  const paths: Record<string, Record<string, Json>> = {};
-  for (const route of routes) {
-    const methods = [route.method].flat().filter((method) => method !== 'HEAD');
-    for (const method of methods) {
-      const path = route.url.replaceAll(/:(\w+)/g, '{$1}');
-      paths[path] ??= {};
-      Object.assign(paths[path] ?? {}, {
-        [method.toLowerCase()]: operationOf(route, components),
-      });
-    }
-  }
-  return {
-    openapi: '3.1.0',
-    info: {
-      title: 'raftwall admin API',
-      version,
-      license: { name: 'Apache-2.0', identifier: 'Apache-2.0' },
-    },
-    paths,
-    components: {
-      schemas: Object.fromEntries(components),
-      securitySchemes: { token: { type: 'http', scheme: 'bearer' } },
-    },
-  };
-}
-
-function operationOf({ schema = {}, config }: DocumentedRoute, components: Map<string, Json>) {
-  const { summary, params, querystring, body, response } = schema;
-  const share = (part: unknown) => shared(part, components);
-  const produces = config?.produces ?? ['application/json'];
-  return {
-    summary,
-    ...(config?.role === 'open' ? {} : { security: [{}, { token: [] }] }),
-    ...parametersOf({ path: params, query: querystring }, share),
-    ...(body === undefined
-      ? {}
-      : { requestBody: { required: true, content: contentOf(['application/json'], share(body)) } }),
-    responses: {
-      ...responsesOf(response, { produces, share }),
-      default: {
-        description: 'A problem (RFC 9457)',
-        content: contentOf([PROBLEM_TYPE], share(ProblemSchema)),
+/** Serves `GET /openapi.json`, which describes the routes that are added after this call. */
+export async function addOpenApi(app: App): Promise<void> {
+  await app.register(swagger, {
+    openapi: {
+      openapi: '3.1.0',
+      info: {
+        title: 'raftwall admin API',
+        version: '1',
+        license: { name: 'Apache-2.0', identifier: 'Apache-2.0' },
       },
+      components: { securitySchemes: { token: { type: 'http', scheme: 'bearer' } } },
     },
-  };
-}
-
-interface Rendering {
-  readonly produces: readonly string[];
-  readonly share: (part: unknown) => Json;
-}
-
-function responsesOf(response: unknown, { produces, share }: Rendering): Json {
-  const entries = Object.entries((response ?? {}) as Record<string, unknown>);
-  return Object.fromEntries(
-    entries.map(([status, schema]) => [
-      status,
-      { description: STATUS_CODES[status] ?? status, content: contentOf(produces, share(schema)) },
-    ]),
+    convertConstToEnum: false,
+    transform: ({ url, route, ...document }) => {
+      const schemas = 'openapiObject' in document && document.openapiObject.components?.schemas;
+      return { url, schema: withReferences(documented(route), schemas || {}) };
+    },
+  });
+  app.get('/openapi.json', { config: { role: 'open' }, schema: { hide: true } }, () =>
+    app.swagger(),
   );
 }
 
-function contentOf(types: readonly string[], schema: Json): Json {
-  return Object.fromEntries(types.map((type) => [type, { schema }]));
-}
-
-/** @param places Object schemas of the parameters, by where they stand: `path` or `query`. */
-function parametersOf(
-  places: Readonly<Record<string, unknown>>,
-  share: Rendering['share'],
-): { readonly parameters?: Json[] } {
-  const parameters = Object.entries(places).flatMap(([place, schema]) => {
-    const { properties = {}, required = [] } = (schema ?? {}) as TSchema;
-    return Object.entries(properties as Record<string, TSchema>).map(([name, it]) => ({
-      name,
-      in: place,
-      required: required.includes(name),
-      ...(it.description === undefined ? {} : { description: it.description }),
-      schema: share(it),
-    }));
-  });
-  return parameters.length === 0 ? {} : { parameters };
-}
-
-/** Replaces every schema that has an `$id` by a reference to the component of that name. */
-function shared(part: unknown, components: Map<string, Json>): Json {
-  const walk = (value: unknown): unknown => {
-    if (Array.isArray(value)) return value.map(walk);
-    if (typeof value !== 'object' || value === null) return value;
-    const { $id, ...rest } = value as Record<string, unknown>;
-    const plain = Object.fromEntries(Object.entries(rest).map(([key, it]) => [key, walk(it)]));
-    if (typeof $id !== 'string') return plain;
-    components.set($id, plain);
-    return { $ref: `#/components/schemas/${$id}` };
+/** The route's schema, with its role, its media types and the error response that all routes share. */
+function documented({ schema = {}, config = {} }: RouteOptions): FastifySchema {
+  const { role = 'reader', produces = ['application/json'] } = config;
+  const responses = Object.entries(schema.response ?? {}).map(([status, body]) => [
+    status,
+    responseOf(STATUS_CODES[status] ?? status, produces, body),
+  ]);
+  const problem = responseOf('A problem (RFC 9457)', [PROBLEM_TYPE], ProblemSchema);
+  return {
+    ...schema,
+    ...(role === 'open' ? {} : { security: [{}, { token: [] }], 'x-role': role }),
+    response: { ...Object.fromEntries(responses), default: problem },
   };
-  return walk(part) as Json;
+}
+
+function responseOf(description: string, types: readonly string[], schema: unknown): object {
+  return { description, content: Object.fromEntries(types.map((type) => [type, { schema }])) };
+}
+
+/** Moves each schema that has an `$id` into `components`. The plugin does so only for schemas that a `$ref` names, and ours are inline. */
+function withReferences(schema: FastifySchema, components: Record<string, unknown>): FastifySchema {
+  return JSON.parse(JSON.stringify(schema), (_key, part) => {
+    if (typeof part?.$id !== 'string') return part;
+    const { $id, ...component } = part;
+    components[$id] = component;
+    return { $ref: `#/components/schemas/${$id}` };
+  });
 }

@@ -22,7 +22,7 @@ interface Kind {
 }
 
 /** Every problem that the API answers with, by its code. */
-const KINDS = {
+export const PROBLEM_KINDS = {
   'bad-request': { status: 400, title: 'The request is not understood' },
   unauthorized: { status: 401, title: 'A token is needed' },
   forbidden: { status: 403, title: 'Not allowed' },
@@ -45,7 +45,7 @@ const KINDS = {
   busy: { status: 503, title: 'Too much at the same time' },
 } as const satisfies Record<string, Kind>;
 
-export type ProblemCode = keyof typeof KINDS;
+export type ProblemCode = keyof typeof PROBLEM_KINDS;
 
 /** Thrown inside of a request to answer with a problem. */
 export class ProblemError extends Error {
@@ -59,7 +59,7 @@ export class ProblemError extends Error {
 }
 
 export function problemOf(code: ProblemCode, detail: string): Problem {
-  const { status, title } = KINDS[code];
+  const { status, title } = PROBLEM_KINDS[code];
   return { type: `urn:raftwall:problem:${code}`, title, status, detail, code };
 }
 
@@ -69,7 +69,7 @@ export function problemOfError(error: unknown): Problem | null {
   const code = 'code' in error ? error.code : null;
   if ('validation' in error) return problemOf('bad-request', error.message);
   if (typeof code !== 'string') return null;
-  if (Object.hasOwn(KINDS, code)) return problemOf(code as ProblemCode, error.message);
+  if (Object.hasOwn(PROBLEM_KINDS, code)) return problemOf(code as ProblemCode, error.message);
   if (code === 'FST_ERR_CTP_BODY_TOO_LARGE') return problemOf('body-too-large', error.message);
   if (code === 'FST_ERR_CTP_INVALID_MEDIA_TYPE') {
     return problemOf('unsupported-media-type', error.message);

@@ -1,17 +1,16 @@
-import type { Static, TSchema } from '@sinclair/typebox';
+import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox';
 import type {
   FastifyBaseLogger,
   FastifyInstance,
-  FastifyTypeProvider,
   RawReplyDefaultExpression,
   RawRequestDefaultExpression,
   RawServerDefault,
 } from 'fastify';
 
-/** Lets fastify know the types that TypeBox schemas stand for. */
-export interface TypeBoxTypeProvider extends FastifyTypeProvider {
-  validator: this['schema'] extends TSchema ? Static<this['schema']> : unknown;
-  serializer: unknown;
+/** Requests are typed by their schemas. Responses are readonly views or streams, which `Static` cannot express: `schemaOf` checks them. */
+export interface TypeProvider extends TypeBoxTypeProvider {
+  // biome-ignore lint/suspicious/noExplicitAny: `unknown` may not override the inherited type
+  serializer: any;
 }
 
 /** The fastify instance that routes are added to. */
@@ -20,21 +19,16 @@ export type App = FastifyInstance<
   RawRequestDefaultExpression,
   RawReplyDefaultExpression,
   FastifyBaseLogger,
-  TypeBoxTypeProvider
+  TypeProvider
 >;
 
 declare module 'fastify' {
   interface FastifyContextConfig {
-    /** The least role that may ask; `open` needs no token at all. */
+    /** The lowest role that may call the route; `open` needs no token. Default: `reader`. */
     readonly role?: 'open' | 'reader' | 'operator' | 'admin';
     /** Cheap, and must answer under load: exempt from the rate limit and from the queue of requests. */
     readonly urgent?: 'always' | 'on-socket';
     /** Media types of a good answer, for the OpenAPI document. */
     readonly produces?: readonly string[];
-  }
-  interface FastifySchema {
-    readonly summary?: string;
-    /** Left out of the OpenAPI document. */
-    readonly hide?: boolean;
   }
 }
