@@ -110,7 +110,7 @@ documents() {
   printf 'raftwall (%s) unstable; urgency=medium\n\n  * See changelog.gz.\n\n -- %s  %s\n' "$version" "$(maintainer)" \
     "$(date -uRd "@$SOURCE_DATE_EPOCH")" | gzip -9n >"$doc/changelog.Debian.gz"
   install -m 644 "$SOURCE/README.Debian" README.md "$doc"
-  cp -r docs/operations docs/reference docs/concepts.md docs/tutorial.md docs/migration-from-conntrackd.md "$doc"
+  cp -r docs/operations docs/reference docs/{concepts,comparison,tutorial,migration-from-conntrackd}.md "$doc"
   cp -r deploy/keepalived deploy/firewall deploy/prometheus deploy/grafana "$doc/examples"
   bash "$SOURCE/copyright.sh" "$root/$LIB/node_modules" >"$doc/copyright"
   find "$doc" -type f -exec chmod 644 {} +

@@ -1,5 +1,5 @@
 #!/bin/sh
-# The six rules of the test case. Run it once on each firewall, before the daemons start.
+# The example rules for iptables. Run this once on each firewall, before the daemons start.
 set -eu
 iptables -P FORWARD DROP
 iptables -A FORWARD -i eth0 -m state --state ESTABLISHED,RELATED -j ACCEPT
