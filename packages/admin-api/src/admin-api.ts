@@ -22,8 +22,8 @@ export interface AdminApiDependencies {
   readonly node: AdminPort;
   /** What `/metrics` shows. */
   readonly registry: Registry;
-  /** The configuration in force; `GET /v1/config` hides what names secrets. */
-  readonly config: object;
+  /** The running configuration, or a function that returns it. `GET /v1/config` redacts secrets. */
+  readonly config: object | (() => object);
   readonly logger: ApiLogger | null;
   /** Has the daemon leave in order; without it, nobody can ask for that here. */
   readonly shutDown?: () => void;
@@ -43,6 +43,7 @@ export class AdminApi {
   readonly #stopping = new AbortController();
   readonly #apps: App[] = [];
   #socketInode: bigint | null = null;
+  #tokenAccess: { readonly kind: 'tokens'; tokens: Tokens } | null = null;
 
   constructor(options: AdminApiOptions, dependencies: AdminApiDependencies) {
     this.#options = options;
@@ -81,6 +82,19 @@ export class AdminApi {
     if (tls !== null && server instanceof TlsServer) server.setSecureContext(await readTls(tls));
   }
 
+  /**
+   * Reads the tokens again, if the API was started with any. When a token is revoked, all TCP connections are closed: one of them may
+   * be its event stream.
+   * @throws {TokensFileError} If the file has a bad line; the old tokens stay.
+   */
+  async reloadTokens(file: string | null = this.#options.tokensFile): Promise<void> {
+    const access = this.#tokenAccess;
+    if (access === null || file === null) return;
+    const earlier = access.tokens;
+    access.tokens = await readTokens(file);
+    if (!access.tokens.includes(earlier)) this.#apps[1]?.server.closeAllConnections();
+  }
+
   /** Ends event streams, waits a moment for running requests, closes and removes the socket. */
   async stop(): Promise<void> {
     this.#stopping.abort();
@@ -105,11 +119,10 @@ export class AdminApi {
     if ((tls === null || tokensFile === null) && !isLoopback(listen.host)) {
       throw new UnprotectedListenError(listen.host);
     }
-    const access: Access =
-      tokensFile === null
-        ? { kind: 'anonymous' }
-        : { kind: 'tokens', tokens: new Tokens(await readFile(tokensFile, 'utf8')) };
-    const app = await this.#build(access, tls);
+    if (tokensFile !== null) {
+      this.#tokenAccess = { kind: 'tokens', tokens: await readTokens(tokensFile) };
+    }
+    const app = await this.#build(this.#tokenAccess ?? { kind: 'anonymous' }, tls);
     await app.listen(listen);
   }
 
@@ -143,6 +156,10 @@ export class AdminApi {
     if (stats?.ino === this.#socketInode) await rm(this.#options.socket, { force: true });
     this.#socketInode = null;
   }
+}
+
+async function readTokens(file: string): Promise<Tokens> {
+  return new Tokens(await readFile(file, 'utf8'));
 }
 
 async function readTls({ cert, key, ca }: ApiTlsOptions) {

@@ -38,6 +38,14 @@ export class Tokens {
     const sha256 = createHash('sha256').update(token).digest();
     return this.#tokens.find((stored) => timingSafeEqual(stored.sha256, sha256)) ?? null;
   }
+
+  /** Whether every token of `earlier` is still valid, with at least the same role. */
+  includes(earlier: Tokens): boolean {
+    return earlier.#tokens.every(({ sha256, role }) => {
+      const now = this.#tokens.find((stored) => stored.sha256.equals(sha256));
+      return now !== undefined && includesRole(now.role, role);
+    });
+  }
 }
 
 /** Whether a role includes another. */

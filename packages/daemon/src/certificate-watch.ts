@@ -1,5 +1,6 @@
 import { stat } from 'node:fs/promises';
 import type { Clock } from '@raftwall/replicator';
+import { messageOf } from './failure-text.ts';
 import type { Logger } from './logger.ts';
 
 /** PEM files that are used together. */
@@ -85,9 +86,10 @@ export class CertificateWatch {
     this.#seen.set(set, signature);
     try {
       await set.reload();
-      logger.info({ files }, `the certificates of ${name} were read again`);
-    } catch (err) {
-      logger.error({ err, files }, `the certificates of ${name} are no good: the old ones stay`);
+      logger.info({ files }, `Reloaded the certificates of ${name}.`);
+    } catch (error) {
+      const problem = `The new certificates of ${name} cannot be used, so the old ones stay in use`;
+      logger.error({ files }, `${problem}: ${messageOf(error)}`);
     }
   }
 

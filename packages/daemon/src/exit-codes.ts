@@ -33,13 +33,20 @@ export const STORAGE_ERRORS: ReadonlySet<string> = new Set([
 
 /** @returns How a node that failed with this error ends: a storage error or a faulty file of tokens, also as a cause, is told apart from all others. */
 export function exitCodeOf(error: unknown): ExitCode {
-  const seen = new Set<unknown>();
-  for (let cause = error; cause instanceof Error && !seen.has(cause); cause = cause.cause) {
-    seen.add(cause);
+  for (const cause of causesOf(error)) {
     if (cause.name === 'TokensFileError' || cause.name === 'SyncUnsupportedError')
       return EXIT.config;
     const byErrno = 'code' in cause && STORAGE_ERRNOS.has(cause.code);
     if (byErrno || STORAGE_ERRORS.has(cause.name)) return EXIT.storage;
   }
   return EXIT.software;
+}
+
+/** The error and its causes, the outermost first. */
+export function causesOf(error: unknown): Error[] {
+  const chain: Error[] = [];
+  for (let cause = error; cause instanceof Error && !chain.includes(cause); cause = cause.cause) {
+    chain.push(cause);
+  }
+  return chain;
 }

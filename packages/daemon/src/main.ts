@@ -60,7 +60,7 @@ export async function main(
     return await runOffline(loaded.config, offline);
   }
   takeProcessName(process.argv0);
-  return await runDaemon(loaded, startNode);
+  return await runDaemon(resolve(options.config), loaded, startNode);
 }
 
 function offlineCommandOf({ restore, alone, recover }: Arguments): OfflineCommand | null {
@@ -81,9 +81,11 @@ function printKeepalivedConfig({ config }: LoadedConfig): ExitCode {
 }
 
 async function runDaemon(
-  { config, warnings }: LoadedConfig,
+  file: string,
+  loaded: LoadedConfig,
   startNode: StartNode,
 ): Promise<ExitCode> {
+  const { config, warnings } = loaded;
   const isTerminal = process.stderr.isTTY === true;
   const logger = createLogger({ level: config.log.level, isTerminal });
   endOnTheUnforeseen(logger);
@@ -91,11 +93,12 @@ async function runDaemon(
   const notifier = new SystemdNotifier(process.env, {
     pid: process.pid,
     sendDatagram,
-    onError: (err) => logger.warn({ err }, 'systemd could not be told'),
+    onError: (err) => logger.warn({ err }, 'Could not notify systemd'),
   });
   try {
     const signals = { stopSignal: firstStopSignal(), onHangUp: hangUps() };
-    return await run(config, { logger, startNode, notifier, ...signals });
+    const load = (): Promise<LoadedConfig> => readWithNamedFiles(file);
+    return await run(loaded, { logger, startNode, notifier, load, ...signals });
   } finally {
     notifier.close();
   }
@@ -115,20 +118,20 @@ function parseArguments(argv: readonly string[]): Arguments | ExitCode {
 /** @param withNamedFiles Also looks into certificates, keys and tokens. */
 async function load(file: string, withNamedFiles: boolean): Promise<LoadedConfig | null> {
   try {
-    const loaded = await readConfigFile(file);
-    if (!withNamedFiles) return loaded;
-    await checkNamedFiles(loaded.config);
-    const warnings = [
-      ...loaded.warnings,
-      ...listenWarnings(loaded.config),
-      ...(await certificateWarnings(loaded.config)),
-    ];
-    return { ...loaded, warnings };
+    return await (withNamedFiles ? readWithNamedFiles : readConfigFile)(file);
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
     process.stderr.write(`${error.message}\n`);
     return null;
   }
+}
+
+/** @throws {ConfigError} If the configuration, or a certificate, key or tokens file that it names, cannot be used. */
+async function readWithNamedFiles(file: string): Promise<LoadedConfig> {
+  const { config, warnings } = await readConfigFile(file);
+  await checkNamedFiles(config);
+  const more = [...listenWarnings(config), ...(await certificateWarnings(config))];
+  return { config, warnings: [...warnings, ...more] };
 }
 
 /** No faults: the firewall goes on with what its kernel has, and takes a new certificate while it runs. */

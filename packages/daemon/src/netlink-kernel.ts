@@ -1,4 +1,6 @@
 import { constants } from 'node:os';
+import { setTimeout as delay } from 'node:timers/promises';
+import { isDeepStrictEqual } from 'node:util';
 import { type ExpectationFields, FlowAttribute, type FlowFields } from '@raftwall/flow-table';
 import {
   CommandBatch,
@@ -42,6 +44,9 @@ export interface NetlinkKernelOptions {
   readonly zones: readonly number[];
 }
 
+/** The options that the kernel filters events by. */
+type EventFilter = Pick<NetlinkKernelOptions, 'protocols' | 'ignorePrefixes' | 'zones'>;
+
 export interface NetlinkKernelDependencies {
   readonly onFailure: (error: Error) => void;
   readonly logger: Pick<Logger, 'warn'>;
@@ -60,13 +65,16 @@ const changeable =
   FlowAttribute.synproxy |
   FlowAttribute.labels;
 
+/** A socket that overruns may drop the barrier too. */
+const catchUpMsMax = 500;
+
 const lookupsPerBatch = 100;
 /** Answers to a look-up that are none of a failure: a tuple that this kernel does not understand, it does not have. */
 const lookupAnswers = new Set([0, constants.errno.ENOENT, constants.errno.EINVAL]);
 
 /** The conntrack table of this process's network namespace, behind the port that the replicator declares. */
 export class NetlinkKernel implements Kernel {
-  readonly #options: NetlinkKernelOptions;
+  #options: NetlinkKernelOptions;
   readonly #onFailure: (error: Error) => void;
   readonly #logger: Pick<Logger, 'warn'>;
   readonly #commands: CommandChannel;
@@ -107,31 +115,53 @@ export class NetlinkKernel implements Kernel {
     this.#wantEventsOfAll();
     this.#excuseAllWindows();
     this.#handlers = handlers;
-    this.#listener = new EventListener(
-      {
-        ...this.#place,
-        ignorePortIds: [this.#commands.portId],
-        protocols: this.#options.protocols,
-        receiveBufferBytes: this.#options.eventBufferBytes,
-        ignorePrefixes: this.#options.ignorePrefixes,
-        zones: this.#options.zones,
-      },
-      {
-        onBatch: (cursor) => {
-          handlers.onEvents(cursor);
-          this.#reportMalformed(cursor, handlers);
-        },
-        onExpectation: (kind, expectation) => handlers.onExpectation(kind, expectation),
-        onOverrun: (times) => handlers.onOverrun(times),
-        onFailure: this.#onFailure,
-        metrics: null,
-      },
-    );
+    this.#listener = this.#subscribe(this.#options, handlers);
     if (this.eventBufferBytes >= this.#options.eventBufferBytes) return;
     this.#logger.warn(
       { configuredBytes: this.#options.eventBufferBytes, grantedBytes: this.eventBufferBytes },
       'The event buffer is smaller than kernel.eventBufferBytes, so bursts of new flows will overrun it. In a user namespace, net.core.rmem_max limits it. Raise net.core.rmem_max on the host, then restart raftwalld.',
     );
+  }
+
+  /** Moves to a socket with another filter. Events of the moment of the change are lost, which is reported as the end of an overrun. */
+  async setEventFilter({ protocols, ignorePrefixes, zones }: EventFilter): Promise<void> {
+    const options = { ...this.#options, protocols, ignorePrefixes, zones };
+    const [old, handlers] = [this.#listener, this.#handlers];
+    if (old === null || handlers === null || isDeepStrictEqual(options, this.#options)) return;
+    await Promise.race([this.caughtUp(), delay(catchUpMsMax)]);
+    this.#listener = this.#subscribe(options, handlers);
+    this.#options = options;
+    this.#malformed = 0;
+    handlers.onOverrun(0);
+    await old.stop();
+  }
+
+  /** A listener that was replaced delivers nothing more, so that no event comes twice. */
+  #subscribe(options: NetlinkKernelOptions, handlers: KernelHandlers): EventListener {
+    const listener: EventListener = new EventListener(
+      {
+        ...this.#place,
+        ignorePortIds: [this.#commands.portId],
+        protocols: options.protocols,
+        receiveBufferBytes: options.eventBufferBytes,
+        ignorePrefixes: options.ignorePrefixes,
+        zones: options.zones,
+      },
+      {
+        onBatch: (cursor) => {
+          if (listener !== this.#listener) return;
+          handlers.onEvents(cursor);
+          this.#reportMalformed(cursor, handlers);
+        },
+        onExpectation: (kind, expectation) => {
+          if (listener === this.#listener) handlers.onExpectation(kind, expectation);
+        },
+        onOverrun: (times) => handlers.onOverrun(times),
+        onFailure: this.#onFailure,
+        metrics: null,
+      },
+    );
+    return listener;
   }
 
   /** The size that the kernel granted, in the unit of `kernel.eventBufferBytes`: it reports twice the size that was set. */

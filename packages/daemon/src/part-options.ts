@@ -11,6 +11,7 @@ import {
   captureDefaults,
   checkpointerDefaults,
   checksDefaults,
+  type FilterOptions,
   type GroupOptions,
   hooksDefaults,
   policyOf,
@@ -139,11 +140,7 @@ export function replicatorOptions(
     kernelIncarnation,
     vrrpMode: vrrp?.mode ?? null,
     domain: {
-      protocols: replicatedProtocols(capture.filter),
-      ignorePrefixes: capture.filter.ignoreAddresses,
-      ignoreEndpoints: capture.filter.ignoreEndpoints,
-      onlyPrefixes: capture.filter.addresses,
-      zones: capture.filter.zones,
+      ...filterOptions(config),
       virtualAddresses: cluster.virtualAddresses,
       peerAddresses: cluster.members.map(({ address }) => address.host),
     },
@@ -170,6 +167,16 @@ export function replicatorOptions(
     activity: activityOptions(config),
     readiness: readinessDefaults,
     checks: checksDefaults,
+  };
+}
+
+export function filterOptions({ capture: { filter } }: DaemonConfig): FilterOptions {
+  return {
+    protocols: replicatedProtocols(filter),
+    ignorePrefixes: filter.ignoreAddresses,
+    ignoreEndpoints: filter.ignoreEndpoints,
+    onlyPrefixes: filter.addresses,
+    zones: filter.zones,
   };
 }
 

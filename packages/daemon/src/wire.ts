@@ -22,6 +22,7 @@ import { certificateFiles, earliestEndSeconds } from './config/certificate-terms
 import { zoneOfPeer } from './config/listen-address.ts';
 import { checkOwner } from './config/named-files.ts';
 import type { DaemonConfig } from './config/options.ts';
+import { changedKeys } from './config/reload-plan.ts';
 import { writtenConfig } from './config/written-config.ts';
 import { Failure } from './failure.ts';
 import { readFirewallFacts, readWitnessFacts } from './host-facts.ts';
@@ -31,6 +32,7 @@ import {
   adminApiOptions,
   adminOptions,
   checkpointerOptions,
+  filterOptions,
   kernelOptions,
   raftOptions,
   replicationOptions,
@@ -86,7 +88,8 @@ interface Host {
 type Member = Replicator | Witness;
 
 class WiredNode implements RunningNode {
-  readonly #config: DaemonConfig;
+  /** The running configuration: a reload replaces it. */
+  #config: DaemonConfig;
   readonly #logger: Logger;
   readonly #seams: Seams;
   readonly #clock = new SystemClock();
@@ -101,6 +104,8 @@ class WiredNode implements RunningNode {
   /** Who has read certificates, and reads them again. */
   readonly #certificates: CertificateSet[] = [];
   #certificateWatch: CertificateWatch | null = null;
+  #api: AdminApi | null = null;
+  #replicator: Replicator | null = null;
 
   constructor(config: DaemonConfig, logger: Logger, seams: Seams) {
     this.#config = config;
@@ -147,7 +152,14 @@ class WiredNode implements RunningNode {
     await this.stopParts();
   }
 
-  async reload(): Promise<void> {
+  async reload(config: DaemonConfig = this.#config): Promise<void> {
+    const changed = changedKeys(this.#config, config);
+    await this.#api?.reloadTokens(config.api.tokensFile);
+    if (changed.some((key) => key.startsWith('capture.filter.'))) {
+      await this.#host?.kernel.setEventFilter(kernelOptions(config));
+      this.#replicator?.setFilter(filterOptions(config));
+    }
+    this.#config = config;
     await this.#certificateWatch?.reload();
   }
 
@@ -224,6 +236,7 @@ class WiredNode implements RunningNode {
       state: storage.state,
       table: storage.table,
     });
+    this.#replicator = replicator;
     return replicator;
   }
 
@@ -302,13 +315,14 @@ class WiredNode implements RunningNode {
     const api: AdminApi = new AdminApi(adminApiOptions(this.#config, dashboardFiles), {
       node,
       share,
-      config: writtenConfig(this.#config),
+      config: () => writtenConfig(this.#config),
       registry: this.#metrics.registry,
       logger: this.#logger,
       // As from a service manager: one way to leave.
       shutDown: () => process.kill(process.pid, 'SIGTERM'),
     });
     await api.start();
+    this.#api = api;
     this.#stops.push(() => api.stop());
   }
 

@@ -4,6 +4,7 @@ export type { FlowProbe } from './admin/drill.ts';
 export { explainLimits } from './admin/explainer.ts';
 export type { GroupPorts, ReplicatorDependencies } from './dependencies.ts';
 export * from './errors.ts';
+export type { FilterOptions } from './flows/domain.ts';
 export { GroupSelectors } from './flows/group-selectors.ts';
 export {
   Checkpointer,

@@ -2,6 +2,7 @@ import type { ForeignDeletes } from './capture/foreign-deletes.ts';
 import type { HooksWatch } from './checks/hooks-watch.ts';
 import type { LeaderDuties } from './cluster/leader-duties.ts';
 import type { NodeDependencies, ReplicatorDependencies } from './dependencies.ts';
+import type { FilterOptions } from './flows/domain.ts';
 import type { TrafficGroup } from './group.ts';
 import { ClusterNode } from './node.ts';
 import type { NodeParts } from './node-parts.ts';
@@ -35,6 +36,15 @@ export class Replicator extends ClusterNode<ReplicatorOptions, ReplicatorDepende
   /** The group whose active node takes leadership. */
   get first(): TrafficGroup {
     return this.groups[0]!;
+  }
+
+  /** Replaces the replication filter. The resync adds the flows that pass now; on the active node it drops the others from the table. */
+  setFilter(filter: FilterOptions): void {
+    for (const group of this.groups) {
+      group.domain.setFilter(filter);
+      group.dispatch({ kind: 'events-lost' });
+      group.parts.schedule.request('filter');
+    }
   }
 
   /** This firewall's addresses that are neither virtual IPs nor presumed to be. */

@@ -12,11 +12,10 @@ const HIDDEN = '(hidden)';
 
 /** `GET /v1/config`. */
 export function addConfigRoutes(app: App, { config }: RouteContext): void {
-  const shown = withoutSecrets(config) as Record<string, unknown>;
   app.get(
     '/v1/config',
     { schema: { summary: 'The configuration in force', response: { 200: ConfigSchema } } },
-    () => shown,
+    () => withoutSecrets(typeof config === 'function' ? config() : config),
   );
 }
 

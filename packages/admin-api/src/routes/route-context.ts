@@ -12,8 +12,8 @@ export interface RouteContext {
   /** A handler starts in a turn. It waits for another one before each further piece of work. */
   readonly turn: Turn;
   readonly flowEventBudget: TimeBudget;
-  /** The configuration in force, as `GET /v1/config` shows it. */
-  readonly config: object;
+  /** The running configuration, or a function that returns it. */
+  readonly config: object | (() => object);
   readonly dashboardFiles: Readonly<Record<string, string>>;
   /** Ends the daemon in order; null where there is none. */
   readonly shutDown: (() => void) | null;

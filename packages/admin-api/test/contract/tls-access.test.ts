@@ -1,10 +1,12 @@
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import type { IncomingMessage } from 'node:http';
 import { request as httpsRequest } from 'node:https';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { finished } from 'node:stream/promises';
 import { Registry } from 'prom-client';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { AdminApi } from '../../src/admin-api.ts';
@@ -194,6 +196,28 @@ describe('over a real TLS socket', () => {
     });
     expect(text).not.toContain('HTTP/1.1 200');
     expect(text).not.toContain('fw1');
+  });
+
+  it('a reload takes new tokens, closes the stream of a revoked one, and ignores a bad file', async () => {
+    const known = readFileSync(file('tokens'), 'utf8');
+    const statusOf = async (token: string): Promise<number> =>
+      (await ask('GET', '/v1/status', token)).status;
+    writeFileSync(file('more'), `${known}\nguest reader sha256:${hashOf('guest')}`);
+    await api.reloadTokens(file('more'));
+    const stream = await new Promise<IncomingMessage>((resolve) => {
+      const options = { ca: readFileSync(file('cert.pem')), agent: false };
+      const headers = { authorization: 'Bearer guest' };
+      const url = `https://127.0.0.1:${api.port}/v1/events`;
+      httpsRequest(url, { ...options, headers }, resolve).end();
+    });
+    expect(stream.statusCode).toBe(200);
+    const closed = finished(stream.resume()).catch((error: Error) => error.message);
+    writeFileSync(file('more'), 'guest');
+    await expect(api.reloadTokens(file('more'))).rejects.toThrow('Line 1');
+    expect(await statusOf('guest')).toBe(200);
+    await api.reloadTokens();
+    expect(await closed).toBe('aborted');
+    expect([await statusOf('guest'), await statusOf(tokens.reader)]).toEqual([401, 200]);
   });
 
   it('secrets are in no answer and in no line of the log', async () => {

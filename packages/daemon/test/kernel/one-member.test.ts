@@ -1,4 +1,4 @@
-import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
+import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -43,6 +43,7 @@ describe('one member alone', () => {
   let directory: string;
   let socket: string;
   let daemon: ChildProcess;
+  let log: string;
 
   beforeEach(() => {
     ip('netns', 'add', namespace);
@@ -76,7 +77,11 @@ api: { socket: ${socket} }
       '--config',
       join(directory, 'config.yaml'),
     ];
-    daemon = spawn('ip', args, { stdio: 'ignore' });
+    daemon = spawn('ip', args, { stdio: ['ignore', 'ignore', 'pipe'] });
+    log = '';
+    daemon.stderr?.on('data', (chunk) => {
+      log += chunk;
+    });
   }
 
   /** A kernel without a rule that needs it tracks nothing. */
@@ -100,6 +105,54 @@ api: { socket: ${socket} }
     await expect.poll(status, waitMs).toMatchObject({ ready: true, active: 'a', flows: 1 });
     ip('netns', 'exec', namespace, 'conntrack', '-D', '-p', 'tcp');
     await expect.poll(status, waitMs).toMatchObject({ flows: 0 });
+  });
+
+  it('SIGHUP changes the filter, and the kernel keeps the flows that it leaves out', async () => {
+    await expect.poll(status, waitMs).toMatchObject({ ready: true, active: 'a' });
+    const file = join(directory, 'config.yaml');
+    const base = readFileSync(file, 'utf8');
+    const reload = async (more: string, message: string): Promise<void> => {
+      writeFileSync(file, base + more);
+      log = '';
+      daemon.kill('SIGHUP');
+      await expect.poll(() => log, waitMs).toContain(message);
+    };
+    const add = (sport: number): void => {
+      const flow = `-I -p tcp -s 10.1.0.1 -d 10.2.0.2 --sport ${sport} --dport 22 --state ESTABLISHED -t 500 -u SEEN_REPLY,ASSURED`;
+      ip('netns', 'exec', namespace, 'conntrack', ...flow.split(' '));
+    };
+    const events = async (): Promise<number> => {
+      const text = await readText(socket, '/metrics');
+      return Number(/^raftwall_\w*events_total{\w+="new"} (\d+)$/m.exec(text)?.[1]);
+    };
+    add(1000);
+    await expect.poll(status, waitMs).toMatchObject({ flows: 1 });
+
+    const narrow =
+      'capture: { admit: all, filter: { ignoreAddresses: [127.0.0.0/8, 10.2.0.0/16] } }';
+    await reload(narrow, 'Restart raftwalld to apply: capture.admit.');
+    await expect.poll(status, waitMs).toMatchObject({ flows: 0 });
+    add(1001);
+    await reload('capture: { filter: { zones: none } }', 'Reload failed');
+    expect(await read(socket, '/v1/config')).toMatchObject({
+      capture: { admit: 'replied', filter: { ignoreAddresses: ['127.0.0.0/8', '10.2.0.0/16'] } },
+    });
+    expect(await events()).toBe(1);
+
+    await reload('', 'Applied: capture.filter.ignoreAddresses.');
+    await expect.poll(status, waitMs).toMatchObject({ flows: 2, ready: true });
+    add(1002);
+    await expect.poll(events, waitMs).toBe(2);
+    await expect.poll(status, waitMs).toMatchObject({ flows: 3 });
+    const kernel = ip('netns', 'exec', namespace, 'conntrack', '-L', '-p', 'tcp');
+    expect(kernel.match(/ESTABLISHED/g)).toHaveLength(3);
+  });
+
+  it('a second daemon names the first one, without a stack trace', async () => {
+    await expect.poll(status, waitMs).toMatchObject({ ready: true });
+    const { stderr } = spawnSync('ip', daemon.spawnargs.slice(1), { encoding: 'utf8' });
+    expect(stderr).toMatch(/could not start: .*Stop the other raftwalld/);
+    expect(stderr).not.toContain('stack');
   });
 
   it('strict: keeps its lease, and so the track file at 1, while it is idle', async () => {

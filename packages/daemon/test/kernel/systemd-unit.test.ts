@@ -73,6 +73,11 @@ describe('the systemd unit', () => {
     expect(status, stdout.trimEnd().split('\n').at(-1)).toBe(0);
   });
 
+  it('reloads by SIGHUP, after a check of the same file', () => {
+    const check = unit.one('ExecStart').replace(' ', ' --check ');
+    expect(unit.all('ExecReload')).toEqual([check, '/bin/kill -HUP $MAINPID']);
+  });
+
   it('does not restart what a restart does not mend', () => {
     expect(unit.one('RestartPreventExitStatus').split(' ')).toEqual(['64', '74', '78']);
     // systemd.service(5): the setting has no effect on what ExecStartPre= runs.

@@ -107,8 +107,8 @@ describe('certificates', () => {
     await look();
     expect(reload).toHaveBeenCalledTimes(2);
     expect(said).toEqual([
-      'the certificates of the members are no good: the old ones stay',
-      'the certificates of the members were read again',
+      expect.stringMatching(/^The new certificates of the members cannot be used, .* in use: ./),
+      'Reloaded the certificates of the members.',
     ]);
   });
 

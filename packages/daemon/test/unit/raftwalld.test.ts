@@ -185,9 +185,9 @@ describe('raftwalld with a node', () => {
         .split('\n')
         .map((line) => JSON.parse(line).msg);
       expect(messages.slice(-3)).toEqual([
-        'Leaving in order',
+        'Shutting down',
         'fake node stops',
-        'The node has left',
+        'The node has stopped',
       ]);
     },
   );

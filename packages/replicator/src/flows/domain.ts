@@ -21,6 +21,9 @@ export interface FilterChange {
   readonly isNarrower: boolean;
 }
 
+/** The part of the filter that can change while the node runs. */
+export type FilterOptions = Omit<DomainOptions, 'virtualAddresses' | 'peerAddresses'>;
+
 const unchanged: FilterChange = { isWider: false, isNarrower: false };
 
 /** A router forwards no flow that has such an endpoint. */
@@ -36,13 +39,13 @@ const neverForwarded = [
 export class Domain {
   readonly #options: DomainOptions;
   readonly #isInGroup: (flow: FlowFields) => boolean;
-  readonly #protocols: Uint8Array;
-  readonly #ignored: PrefixSet;
-  readonly #ignoredEndpoints: PrefixSet;
+  readonly #protocols = new Uint8Array(256);
+  #ignored = new PrefixSet();
+  #ignoredEndpoints = new PrefixSet();
   /** Null: every address will do. */
-  readonly #wanted: readonly Prefix[] | null;
+  #wanted: readonly Prefix[] | null = null;
   /** Null: every zone will do. */
-  readonly #zones: ReadonlySet<number> | null;
+  #zones: ReadonlySet<number> | null = null;
   #roles: AddressRoles | null = null;
   #firewalls = new PrefixSet();
   #exclusive = new PrefixSet();
@@ -53,14 +56,19 @@ export class Domain {
   constructor(options: DomainOptions, isInGroup: (flow: FlowFields) => boolean = () => true) {
     this.#options = options;
     this.#isInGroup = isInGroup;
-    this.#protocols = new Uint8Array(256);
+    this.setFilter(options);
+    this.setMemberAddresses([]);
+  }
+
+  /** Flows that no longer pass are left alone in every kernel. */
+  setFilter(options: FilterOptions): void {
+    this.#protocols.fill(0);
     for (const protocol of options.protocols) this.#protocols[protocol] = 1;
     this.#ignored = new PrefixSet(options.ignorePrefixes);
     this.#ignoredEndpoints = new PrefixSet(options.ignoreEndpoints);
     const { onlyPrefixes, zones } = options;
     this.#wanted = onlyPrefixes.length === 0 ? null : onlyPrefixes.map(parsePrefix);
     this.#zones = zones.length === 0 ? null : new Set(zones);
-    this.setMemberAddresses([]);
   }
 
   /** Each of these addresses belongs to one firewall alone. */

@@ -22,6 +22,48 @@ async function restart(node: FakeNode, domain: DomainOptions): Promise<void> {
   await node.start({ domain });
 }
 
+describe('a filter that changes while the nodes run', () => {
+  const wide = { protocols: [6, 17], ignorePrefixes: [], onlyPrefixes: [], zones: [] };
+
+  it.each([
+    ['fw1', 'fw2', 'fw3'],
+    ['fw3', 'fw2', 'fw1'],
+  ])('never deletes from the active kernel, reloaded on %s, %s, %s', async (...order) => {
+    const cluster = await activeCluster();
+    const active = cluster.node('fw1').kernel;
+    for (const flow of [kept, ignored, udp]) active.born(flow);
+    await cluster.clock.advance(100);
+    for (const [filter, rows] of [
+      [narrow, 1],
+      [wide, 3],
+    ] as const) {
+      for (const id of order) {
+        cluster.node(id).replicator.setFilter(filter);
+        await cluster.clock.advance(500);
+        expect(active.count()).toBe(3);
+      }
+      expect(cluster.nodes.map(({ table }) => table.size)).toEqual([rows, rows, rows]);
+    }
+    expect(cluster.nodes.map(({ kernel }) => kernel.count())).toEqual([3, 3, 3]);
+  });
+
+  it('keeps the flows of a node that takes over with another filter than its predecessor', async () => {
+    const cluster = await activeCluster();
+    const [fw1, fw2] = cluster.nodes as [FakeNode, FakeNode];
+    for (const flow of [kept, ignored, udp]) fw1.kernel.born(flow);
+    await cluster.clock.advance(100);
+    fw2.replicator.setFilter(narrow);
+    fw1.setRole('default', 'BACKUP');
+    fw2.setRole('default', 'MASTER');
+    await cluster.clock.advance(30_000);
+    expect(fw2.table.size).toBe(1);
+    expect(fw2.kernel.count()).toBe(3);
+    fw2.replicator.setFilter(wide);
+    await cluster.clock.advance(500);
+    expect(cluster.nodes.map(({ kernel }) => kernel.count())).toEqual([3, 3, 3]);
+  });
+});
+
 describe('K1 rows that have fallen out of the domain', () => {
   it('K1 domain: they leave the table by the active node, whose kernel keeps the flows', async () => {
     const cluster = await activeCluster();

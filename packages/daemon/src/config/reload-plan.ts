@@ -1,0 +1,45 @@
+import type { DaemonConfig } from './options.ts';
+import { writtenConfig } from './written-config.ts';
+
+/** The difference between the running configuration and the file, by the keys of the file. */
+export interface ReloadPlan {
+  /** The running configuration after the reload. */
+  readonly config: DaemonConfig;
+  readonly applied: readonly string[];
+  readonly needRestart: readonly string[];
+}
+
+/** Takes from `wanted` the keys that can change while the daemon runs. */
+export function planReload(running: DaemonConfig, wanted: DaemonConfig): ReloadPlan {
+  const { api, capture } = running;
+  const { tcpStates, marks } = capture.filter;
+  const config: DaemonConfig = {
+    ...running,
+    log: { ...running.log, level: wanted.log.level },
+    capture: { ...capture, filter: { ...wanted.capture.filter, tcpStates, marks } },
+    // Only a restart turns authentication on or off.
+    api: { ...api, tokensFile: api.tokensFile && (wanted.api.tokensFile ?? api.tokensFile) },
+  };
+  return {
+    config,
+    applied: changedKeys(running, config),
+    needRestart: changedKeys(config, wanted),
+  };
+}
+
+/** The keys whose values differ, such as `capture.filter.zones`. A list is one value. */
+export function changedKeys(before: DaemonConfig, after: DaemonConfig): readonly string[] {
+  return differences(writtenConfig(before), writtenConfig(after), []);
+}
+
+function differences(before: unknown, after: unknown, path: readonly string[]): string[] {
+  if (!isMapping(before) || !isMapping(after)) {
+    return JSON.stringify(before) === JSON.stringify(after) ? [] : [path.join('.')];
+  }
+  const keys = Object.keys({ ...before, ...after });
+  return keys.flatMap((key) => differences(before[key], after[key], [...path, key]));
+}
+
+function isMapping(value: unknown): value is Readonly<Record<string, unknown>> {
+  return typeof value === 'object' && value !== null && !Array.isArray(value);
+}
