@@ -67,19 +67,19 @@ export async function benchApi(args: readonly string[]): Promise<void> {
         max: pageMsMax,
       },
       row('all flows as NDJSON', 's', ({ listingMs }) => listingMs / 1000),
-      row('memory meanwhile: growth', 'MiB', ({ growth }) => growth / mebibyte),
+      row('memory growth during the listing', 'MiB', ({ growth }) => growth / mebibyte),
       row('replication latency, p50, quiet', 'ms', ({ quiet }) => quiet.p50Ms),
-      row('replication latency, p50, meanwhile', 'ms', ({ busy }) => busy.p50Ms),
+      row('replication latency, p50, during the listing', 'ms', ({ busy }) => busy.p50Ms),
       row('replication latency, p99, quiet', 'ms', ({ quiet }) => quiet.p99Ms),
-      row('replication latency, p99, meanwhile', 'ms', ({ busy }) => busy.p99Ms),
+      row('replication latency, p99, during the listing', 'ms', ({ busy }) => busy.p99Ms),
       {
-        ...row('the latter two, ratio', '', ({ quiet, busy }) => busy.p99Ms / quiet.p99Ms),
+        ...row('p99 during the listing / quiet', '', ({ quiet, busy }) => busy.p99Ms / quiet.p99Ms),
         max: latencyRatioMax,
       },
     ],
     notes: [
-      'One member with log, table and API in one process; a page is asked for by the typed client in it, all flows by another process.',
-      `Meanwhile ${turnOver.flowsPerSecond.toLocaleString('en')} flows a second are born, answered and ended; latency is from a batch's proposal until it is applied.`,
+      'One member runs log, table and API in one process. A client in that process requests the page, and another process lists all flows.',
+      `Meanwhile ${turnOver.flowsPerSecond.toLocaleString('en')} flows a second are created, answered and deleted; latency is from a batch's proposal until it is applied.`,
     ],
   });
 }

@@ -25,5 +25,5 @@ export function loopNote(): string {
   });
   // Whoever reads the sum keeps the compiler from leaving the loop out.
   const stepNs = sum === 1 ? 0 : median(ns);
-  return `All times are of CPU. A step of a plain loop took ${stepNs.toFixed(2)} ns behind them; on an idle machine it is about 0.5.`;
+  return `Times are CPU time. A step of a plain loop took ${stepNs.toFixed(2)} ns afterwards; on an idle machine it is about 0.5.`;
 }

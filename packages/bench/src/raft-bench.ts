@@ -188,7 +188,7 @@ export async function benchRaft(): Promise<void> {
       ...{ name: 'raft', title: 'Commits of raft-ts alone', machine, rows },
       notes: [
         `${IDS.length} members in one process, on one core; entries of ${ENTRY_BYTES} bytes.`,
-        `Throughput: with ${WINDOW} proposals on their way. Latency: of one alone, from its proposal until it is applied.`,
+        `Throughput: with ${WINDOW} proposals in flight. Latency: of a single proposal, until it is applied.`,
       ],
     });
   } finally {

@@ -111,10 +111,10 @@ function measure(): readonly FigureRow[] {
     ...changes,
     row('delete, from all to none', [shrunk.ns]),
     { what: `slowest blob of ${BATCH} creates`, unit: 'ms', values: [grown.slowestMs] },
-    { what: 'full collection with the table', unit: 'ms', values: [collectNs! / 1e6] },
+    { what: 'full garbage collection', unit: 'ms', values: [collectNs! / 1e6] },
     ...memory,
     {
-      what: 'memory left when all are gone',
+      what: 'memory left after deleting all',
       unit: 'MiB',
       values: [table.usage().bytes / 2 ** 20],
     },

@@ -77,14 +77,14 @@ function rowsOf(
   return [
     { ...row('delay added by state', 'ms', 'delayMs'), ...goal },
     row('its daemon is done', 'ms', 'doneMs'),
-    row('lacking as the addresses come', 'flows', 'lacking'),
-    { ...row('lacking in the end', 'flows', 'lost'), ...goal },
+    row('missing when the VIPs arrive', 'flows', 'lacking'),
+    { ...row('missing at the end', 'flows', 'lost'), ...goal },
   ];
 }
 
 const notes = [
   `In turns: ${sideTitles.raftwall}; ${sideTitles.ftfw}. With DisableExternalCache conntrackd has nothing to commit either.`,
-  'No flows come when the power goes, and the standbys have caught up: `conntrackd` has a crash under load.',
-  "Delay: from the arrival of the addresses until the kernel counts as many entries as there are flows. That count has a few of the firewall's own in it; in the end the flows are compared one by one.",
-  'Done: raftwall has a leader and an active node again, and both firewalls are ready; `conntrackd -c` has returned. No keepalived runs beside conntrackd: the commit is ordered a master-down interval after the power has gone.',
+  'There are no new flows at the power cut, and the standbys are in sync. The benchmark `conntrackd` measures a crash under load.',
+  "Delay: from the arrival of the VIPs until the kernel counts as many entries as there are flows. That count includes a few of the firewall's own flows. At the end the flows are compared one by one.",
+  'Done: raftwall has a leader and an active node again, and both firewalls are ready; `conntrackd -c` has returned. No keepalived runs beside conntrackd: the commit starts one master-down interval after the power cut.',
 ];

@@ -192,9 +192,9 @@ function pacedRow(
 
 function notesOf(version: string): readonly string[] {
   return [
-    `The load with a pace comes in windows of ${paced.windowMs} ms; raft-ts alone has it, and its goals are in milliseconds. It runs between two rounds of the checkpoint: \`upkeep\` has what those do to it.`,
-    `${version}, three members with its defaults but for larger transactions (--max-txn-ops), driven over gRPC from one Node.js process with ${connections} connections, which takes up to a core of its own: its single operations are held down by that client.`,
-    'raft-ts has its load inside of the leader, as raftwall has: its events come from the kernel. Three processes, log and checkpoint of the flow table on disk, a quorum synced before an operation counts.',
+    `The fixed-rate load comes in batches every ${paced.windowMs} ms; only raft-ts runs it, and its goals are in milliseconds. It runs between two checkpoints; \`upkeep\` measures their effect.`,
+    `${version}, three members with its defaults but for larger transactions (--max-txn-ops), driven over gRPC from one Node.js process with ${connections} connections, which takes up to a core of its own: that client limits the rate of single operations.`,
+    'raft-ts generates its load inside the leader, as raftwall does with kernel events. Three processes, log and checkpoint of the flow table on disk, a quorum synced before an operation counts.',
     'Both clusters have the same disk and the same two cores, one after the other. etcd keeps a history of each key, raft-ts keeps none.',
   ];
 }

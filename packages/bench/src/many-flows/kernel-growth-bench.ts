@@ -47,11 +47,11 @@ function rowsOf(flows: number, measured: readonly Run[]): readonly FigureRow[] {
   return [
     row('active node', 'µs/flow', 'activeCpuUsPerFlow'),
     row('a standby', 'µs/flow', 'standbyCpuUsPerFlow'),
-    row('rate that was kept', 'flows/s', 'achievedPerSecond'),
+    row('achieved rate', 'flows/s', 'achievedPerSecond'),
   ];
 }
 
 const notes = [
-  `So many flows stand, while ${flowsPerSecond.toLocaleString('en')} more a second come and go for ${costedMs / 1000} s. All CPU is laid on those, also that of comparing the standing ones with the kernel.`,
-  'The three firewalls share the buckets: a dump passes the entries of all.',
+  `These flows stay open while ${flowsPerSecond.toLocaleString('en')} more a second are created and deleted for ${costedMs / 1000} s. All CPU is divided by the new flows, including the resync of the open ones.`,
+  'The three firewalls share the buckets: a dump walks the entries of all three.',
 ];

@@ -29,11 +29,11 @@ export async function benchMemory(args: readonly string[]): Promise<void> {
       values: samples.map(({ empty, rested }) => (rested - empty) / flows),
     },
     {
-      ...{ what: `${name}: resident, all of it`, unit: 'MiB', ...million },
+      ...{ what: `${name}: resident, total`, unit: 'MiB', ...million },
       values: samples.map(({ rested }) => rested / mebibyte),
     },
     {
-      ...{ what: `${name}: resident, as the last flows come`, unit: 'MiB' },
+      ...{ what: `${name}: resident, as the last flows arrive`, unit: 'MiB' },
       values: samples.map(({ full }) => full / mebibyte),
     },
     {
@@ -45,7 +45,7 @@ export async function benchMemory(args: readonly string[]): Promise<void> {
     ...{ name: 'memory', title: `Memory with ${flows.toLocaleString('en')} flows`, machine },
     rows: [...rowsOf('active node', active), ...rowsOf('standby', standby)],
     notes: [
-      `Resident memory (VmRSS) of the daemon ${restMs / 1000} s after every kernel had all flows, and when they had just come.`,
+      `Resident memory (VmRSS) of the daemon ${restMs / 1000} s after every kernel had all flows, and right after they arrived.`,
     ],
   });
 }

@@ -156,12 +156,12 @@ function markdown({ machine, byFlows, byMembers }: Growth): string {
     return `| ${[...counts, ...cells].join(' | ')} |`;
   });
   return [
-    '# Growth: what a flow costs at larger tables and clusters',
+    '# Cost of a flow with larger tables and clusters',
     '',
-    `Written by \`${machine.command}\`: ${flowsPerSecond.toLocaleString('en')} flows/s, each born, answered and ended, on nodes whose kernels are made up; medians of ${runs} runs. All members share one machine.`,
+    `Written by \`${machine.command}\`: ${flowsPerSecond.toLocaleString('en')} flows/s, each created, answered and deleted, with simulated kernels; medians of ${runs} runs. All members share one machine.`,
     machineLine(machine),
     '',
-    '| members | flows | places of the index | CPU of a flow, active, µs | a standby, µs | commit p50, ms | p99, ms | loop delay p99.9, ms |',
+    '| members | flows | index slots | CPU of a flow, active, µs | a standby, µs | commit p50, ms | p99, ms | loop delay p99.9, ms |',
     '|---:|---:|---:|---:|---:|---:|---:|---:|',
     ...rows,
     '',

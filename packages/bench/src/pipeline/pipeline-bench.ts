@@ -77,14 +77,14 @@ export async function benchPipeline(args: readonly string[]): Promise<void> {
       loopDelay('the active node', ({ active }) => active),
       loopDelay('a standby', ({ standbys }) => standbys[0]!),
       {
-        ...{ what: 'rate that was kept', unit: 'flows/s' },
+        ...{ what: 'achieved rate', unit: 'flows/s' },
         values: timed.map(({ seconds }) => measuredFlows / seconds),
       },
     ],
     notes: [
-      `${members} members, which share one machine, with kernels that are made up; ${Math.round(flowsPerSecond).toLocaleString('en')} flows/s, each born, answered and ended.`,
-      'Each stage is a part of the program, and its time that of the main thread.',
-      'Latencies are of runs without the profiler. Loop delay is the time between two looks that are due every millisecond.',
+      `${members} members, which share one machine, with simulated kernels; ${Math.round(flowsPerSecond).toLocaleString('en')} flows/s, each created, answered and deleted.`,
+      'Each stage is main-thread time in one part of the program.',
+      'Latencies are from runs without the profiler. Loop delay is the time between two ticks of a 1 ms timer.',
     ],
   });
 }

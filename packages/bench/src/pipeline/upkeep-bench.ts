@@ -97,8 +97,8 @@ function report(
       ...besides,
     ],
     notes: [
-      `From a batch's proposal until it is applied, while ${flowsPerSecond.toLocaleString('en')} flows a second are born, answered and ended in the kernel, which is made up, of one of ${members} members. All share one machine.`,
-      `Each load lasts ${measuredSeconds} s. Quiet: members that write no table to disk. Checkpoints: as the daemon writes them, changes alone, but every 10 s. Snapshots: the active node takes one of the whole table after the other.`,
+      `From a batch's proposal until it is applied, while ${flowsPerSecond.toLocaleString('en')} flows a second are created, answered and deleted in the simulated kernel of one of ${members} members. All share one machine.`,
+      `Each load lasts ${measuredSeconds} s. Quiet: members that write no table to disk. Checkpoints: incremental, as in the daemon, but every 10 s. Snapshots: the active node takes full snapshots back to back.`,
     ],
   });
 }

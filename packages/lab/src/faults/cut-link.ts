@@ -30,5 +30,5 @@ export const cutLeftLink = cutLink(
 export const cutMemberLink = cutLink(
   'members',
   'cut-member-link',
-  'the member link is cut for 5 s, VRRP is whole',
+  'the member link is cut for 5 s; VRRP works',
 );

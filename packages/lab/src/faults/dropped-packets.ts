@@ -37,21 +37,19 @@ function droppedPackets(name: string, title: string, rules: readonly string[]): 
 /** It is heard by the other members and hears none of them. */
 export const deafMember = droppedPackets(
   'deaf-member',
-  'hears no other member for 5 s, and is heard',
+  'receives nothing from other members for 5 s',
   ['PREROUTING -i eth2'],
 );
 
 /** It hears the other members and is heard by none. */
-export const muteMember = droppedPackets(
-  'mute-member',
-  'is heard by no other member for 5 s, and hears them',
-  ['OUTPUT -o eth2'],
-);
+export const muteMember = droppedPackets('mute-member', 'sends nothing to other members for 5 s', [
+  'OUTPUT -o eth2',
+]);
 
 /** Both have a quorum with the third, but neither has the other. */
 export const cutPair: Fault = {
   name: 'cut-pair',
-  title: 'and one other member do not hear each other for 5 s, the third hears both',
+  title: 'is cut off from one member for 5 s; the third reaches both',
   async inject({ cluster, victim }) {
     const other = cluster.firewalls.find((it) => it !== victim && it !== cluster.holder)!;
     const { members } = firewallAddresses(other.index);
@@ -69,6 +67,6 @@ export const cutPair: Fault = {
 /** Two VRRP masters, or one too many, while the member link is whole. */
 export const splitVrrp = droppedPackets(
   'split-vrrp',
-  'VRRP is split for 5 s, the member link is whole',
+  'VRRP is split for 5 s; the member link works',
   ['PREROUTING -p 112', 'OUTPUT -p 112'],
 );

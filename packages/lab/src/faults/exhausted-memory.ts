@@ -21,7 +21,7 @@ const GROUPS = [
 /** As a service whose `MemoryMax` is reached: the kernel kills raftwalld when it wants more. */
 export const exhaustedMemory: Fault = {
   name: 'exhausted-memory',
-  title: 'raftwalld gets no more memory, is killed for it, and started again',
+  title: 'raftwalld runs out of memory, is killed and restarted',
   async inject({ victim }) {
     const release = await limitMemory(victim.raftwall.pid);
     return async () => {

@@ -5,8 +5,7 @@ import { waitForStorageExit } from './storage-exit.ts';
 /** The disk refuses to sync the log. */
 export const failedSync: Fault = {
   name: 'failed-sync',
-  title:
-    'fdatasync of the log fails (EIO); the disk is replaced by itself and raftwalld started again',
+  title: 'fdatasync of the log fails (EIO); the disk recovers and raftwalld is restarted',
   cluster: breakableCluster,
   async inject({ victim }) {
     const effect = { kind: 'error', code: 'EIO' };

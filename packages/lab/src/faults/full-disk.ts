@@ -11,7 +11,7 @@ const BLOCK = Buffer.alloc(1 << 16);
 /** The disk of the data directory is full; somebody makes room and starts raftwalld again. */
 export const fullDisk: Fault = {
   name: 'full-disk',
-  title: 'the disk is full; room is made and raftwalld started again',
+  title: 'the disk is full; space is freed and raftwalld is restarted',
   cluster: { node: { raftLog: { segmentBytes: 1 << 20 } } },
   async prepare(cluster) {
     for (const { dataDirectory } of cluster.firewalls) {

@@ -13,7 +13,7 @@ const APART_MS = 3000;
 /** Wall time jumps; the monotonic clock does not, as on a real machine. By libfaketime. */
 export const jumpedClock: Fault = {
   name: 'jumped-clock',
-  title: 'its clock jumps a day ahead, and 3 s later an hour behind the truth',
+  title: 'its clock is set a day fast, and 3 s later an hour slow',
   cluster: {
     // Only raftwalld's clock jumps here, and keepalived would compare the age of its file with the true one.
     checksLiveness: false,

@@ -6,7 +6,7 @@ const FLOWS = 50_000;
 /** Connections from forged sources, which nobody answers, and which are not replicated. */
 export const synFlood: Fault = {
   name: 'syn-flood',
-  title: `${FLOWS.toLocaleString('en')} connections begin at once that nobody answers`,
+  title: `${FLOWS.toLocaleString('en')} unanswered connections open at once`,
   isAlone: true,
   roles: ['active'],
   async inject({ cluster: { directory }, victim }) {

@@ -5,45 +5,43 @@ import { cellName } from './result-file.ts';
 
 const MODES: readonly VrrpMode[] = ['follow', 'lead', 'strict'];
 
-const INTRODUCTION = `# What each fault costs
+const INTRODUCTION = `# Faults and their effect on sessions
 
 <!-- Written by \`npm run faults\`; do not edit. -->
 
-Three firewalls with real keepalived (advert_int 0.3 s), ${'`raftwalld`'} with its default timing, TCP sessions from A to B that send ten numbers a
-second each, and 1,000 other flows. One fault happens to the active firewall or to a standby, and ends. All on one machine.
+\`npm run faults\` runs three firewalls on one machine, with keepalived (\`advert_int 0.3\`) and raftwalld's default timing. TCP sessions from
+host A to host B each send ten numbers a second, beside 1,000 other flows. Each fault hits the active firewall or a standby, and is then repaired.
 
 | column | meaning |
 |---|---|
-| survived | sessions that went on, with every number answered once and in order |
-| gap | longest time without an answer in any of them |
-| ready | from the end of the fault until all members are ready and one is active |
-| flows lost | of those that the active kernel had before the fault, and the active kernel lacks afterwards |
-| equal | all kernels and tables are equal afterwards (\`conntrack -L\` on all, and \`raftwall verify\`) |
-| INVALID | packets that rule 5 logged, over all firewalls |
-| writers | whether some epoch was ever held by two nodes |
+| survived | sessions that continued, with every number answered once and in order |
+| gap | the longest time without an answer in any session |
+| ready | time from the repair until all members are ready and one is active |
+| flows lost | flows that the active kernel had before the fault and lacks afterwards |
+| equal | all kernels and tables are equal afterwards (\`conntrack -L\` and \`raftwall verify\`) |
+| INVALID | packets that the firewalls logged as INVALID |
+| writers | the most nodes that owned one epoch |
 
-INVALID packets come from the firewall that loses the addresses: while they move, it sees one direction of a session only, and its kernel
-calls some of that INVALID. With VRRP split, two firewalls answer for the addresses all the time, and the TCP windows of either stand still while the other
-one forwards: they are not checked (\`docs/internals/windows.md\`).
-A full disk, a failed sync and an ended process are mended by a restart; only a wiped and a corrupt disk need a person
-(\`raftwall members remove\`, empty the directory, \`members add\`, \`promote\`).
+A restart recovers from a full disk, a failed sync and a killed process. A wiped or corrupt disk needs an operator to
+[replace the member](members.md#replace-a-firewall).
 `;
 
 const ELSEWHERE = `
-## Other faults, and where they are tested
-| fault | test |
+## Other faults
+| fault | test in \`packages/lab/test\` |
 |---|---|
-| a million flows at once; a SYN flood of 20 seconds in which the leader dies | \`packages/lab/test/testcase/overload.test.ts\` |
-| \`conntrack -F\` on the active firewall is what a person wants: all flows go, everywhere (rule K16) | \`testcase/operator.test.ts\` |
-| rolling upgrade, with older members | \`release/rolling-upgrade.test.ts\` |
-| all daemons dead, all machines without power | \`testcase/full-restart.test.ts\` |
-| flushed rules on the active firewall: packets pass untranslated, which no replication can help | - |
+| a million flows at once; a SYN flood of 20 seconds during which the leader fails | \`testcase/overload.test.ts\` |
+| \`conntrack -F\` on the active firewall, which deletes the flows on all members | \`testcase/operator.test.ts\` |
+| a rolling upgrade | \`release/rolling-upgrade.test.ts\` |
+| all daemons are killed, or all firewalls lose power | \`testcase/full-restart.test.ts\` |
 
-Where no firewall can forward, a session lasts as long as its two ends wait: Linux gives up after about 15 minutes without an answer
-(\`tcp_retries2\`), an application may sooner. No fault above cuts the path for so long.
+If the rules are flushed on the active firewall, packets pass without NAT. Replication cannot prevent that.
 
-Sessions that begin while the active firewall has no quorum are known to its kernel alone: they are lost if it dies, or if the addresses move
-after three seconds, before it is back (rule V5).
+While no firewall forwards, a session lasts as long as its two ends wait. Linux gives up after about 15 minutes (\`tcp_retries2\`), and an
+application may do so sooner.
+
+Sessions that start while the active firewall has no quorum exist only in its kernel. They are lost if it fails before the quorum returns.
+If the VIPs move meanwhile, those sessions have no entry on the new MASTER until the former one can hand them over.
 `;
 
 /** The document of all results, in Markdown. */
