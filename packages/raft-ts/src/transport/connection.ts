@@ -11,6 +11,9 @@ export interface ConnectionEvents {
   onFrame(type: number, body: Buffer): void;
   /** Comes once, whoever closed it. */
   onClose(error: Error | null): void;
+  /** The body of the next pong. Older releases ignore it. */
+  pongBody?(): Uint8Array | undefined;
+  onPong?(body: Buffer): void;
 }
 
 /** So many times in the idle timeout every connection is checked. */
@@ -53,6 +56,11 @@ export class Connection {
     return this.#silentChecks > 0;
   }
 
+  /** Something has arrived lately. A connection that is about to time out is not lively. */
+  get isLively(): boolean {
+    return this.#silentChecks < checksPerIdleTimeout;
+  }
+
   /** The handshake is over: longer frames are allowed. */
   open(frameBytesMax: number): void {
     this.#reader.frameBytesMax = frameBytesMax;
@@ -82,7 +90,12 @@ export class Connection {
 
   /** Tells the peer that its bytes arrive: its pings wait behind a long frame. */
   acknowledge(): void {
-    if (this.#isPongDue) this.#pong();
+    if (this.#isPongDue) this.pong();
+  }
+
+  pong(): void {
+    this.#isPongDue = false;
+    this.writeFrame(FrameType.pong, this.#events.pongBody?.());
   }
 
   /**
@@ -118,16 +131,12 @@ export class Connection {
     }
   }
 
-  #pong(): void {
-    this.#isPongDue = false;
-    this.writeFrame(FrameType.pong);
-  }
-
   #take(type: number, body: Buffer): boolean {
     if (this.#socket.destroyed) return false;
     this.#metrics.receivedFramesTotal.inc();
-    if (type === FrameType.ping) this.#pong();
-    else if (type !== FrameType.pong) this.#events.onFrame(type, body);
+    if (type === FrameType.ping) this.pong();
+    else if (type === FrameType.pong) this.#events.onPong?.(body);
+    else this.#events.onFrame(type, body);
     return !this.#socket.destroyed;
   }
 }

@@ -1,4 +1,5 @@
 import type { NodeId } from '../core/types.ts';
+import type { Contacts } from './contacts.ts';
 import type { Credentials } from './credentials.ts';
 import { PeerRefusedError } from './errors.ts';
 import type { Hello, Identity, Refusal } from './handshake.ts';
@@ -18,6 +19,10 @@ export interface TransportContext {
   readonly credentials: Credentials;
   readonly registry: PeerRegistry;
   readonly refusals: RefusalLog;
+  readonly contacts: Contacts;
+  /** See `TcpTransportDependencies`. */
+  readonly note: () => Uint8Array | undefined;
+  readonly onNote: (peer: NodeId, note: Uint8Array) => void;
   readonly metrics: TransportMetrics;
   /** Content of snapshots that is being sent. */
   readonly snapshotBucket: TokenBucket;

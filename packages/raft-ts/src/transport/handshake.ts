@@ -117,20 +117,23 @@ export function isSameGeneration(own: number | null, its: number | null): boolea
 export function judgeHello(own: Identity, hello: Hello): Refusal | null {
   const differs = (reason: RefusalReason, what: string, mine: unknown, its: unknown): Refusal => ({
     reason,
-    detail: `${what} ${String(its)} of ${hello.from} does not fit ${String(mine)} of ${own.from}`,
+    detail: `${hello.from} has ${what} ${String(its)}, but ${own.from} has ${String(mine)}`,
   });
   if (hello.clusterId !== own.clusterId) {
-    return differs('cluster-id', 'cluster', own.clusterId, hello.clusterId);
+    return differs('cluster-id', 'cluster name', own.clusterId, hello.clusterId);
   }
   if (!isSameGeneration(own.clusterGeneration, hello.clusterGeneration)) {
     const { clusterGeneration: its } = hello;
     return differs('cluster-generation', 'cluster generation', own.clusterGeneration, its);
   }
   if (hello.from === own.from) {
-    return { reason: 'own-id', detail: `both ends call themselves ${own.from}` };
+    return { reason: 'own-id', detail: `both nodes have the id ${own.from}` };
   }
   if (hello.to !== own.from) {
-    return { reason: 'wrong-peer', detail: `${hello.from} means ${hello.to}, this is ${own.from}` };
+    return {
+      reason: 'wrong-peer',
+      detail: `${hello.from} dialled ${hello.to}, but reached ${own.from}`,
+    };
   }
   const levels = hello.featureLevels;
   if (levels.min > own.featureLevels.max || levels.max < own.featureLevels.min) {

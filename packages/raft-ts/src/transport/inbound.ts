@@ -54,6 +54,7 @@ export class Inbound {
       socket,
       {
         onFrame: (type, body) => this.#onFrame(type, body),
+        pongBody: () => (this.#carriesNotes ? context.note() : undefined),
         onClose: (error) => {
           if (this.#stage === 'waiting') this.#noteVersion(error);
           clearTimeout(this.#timer);
@@ -84,6 +85,10 @@ export class Inbound {
     return this.#receiver?.isActive ?? false;
   }
 
+  get isLively(): boolean {
+    return this.#connection.isLively;
+  }
+
   /** Where the peer says that it listens. */
   get advertised(): string | null {
     return this.#hello?.address ?? null;
@@ -99,8 +104,16 @@ export class Inbound {
     this.#receiver?.checkAlive();
   }
 
+  sendNote(): void {
+    if (this.#carriesNotes) this.#connection.pong();
+  }
+
   destroy(): void {
     this.#connection.destroy();
+  }
+
+  get #carriesNotes(): boolean {
+    return this.hello?.lane === 'control';
   }
 
   #onFrame(type: number, body: Buffer): void {

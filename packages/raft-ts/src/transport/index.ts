@@ -1,3 +1,4 @@
+export { type ConnectionFailure, noteBytesMax, type PeerContact } from './contacts.ts';
 export { isCertificateOf } from './credentials.ts';
 export {
   ListenError,

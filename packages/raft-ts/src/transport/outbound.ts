@@ -2,6 +2,7 @@ import type { Buffer } from 'node:buffer';
 import type { NodeId } from '../core/types.ts';
 import type { Address } from './address.ts';
 import { Connection } from './connection.ts';
+import { type ConnectionFailure, failureOf, isCertificateError, noteBytesMax } from './contacts.ts';
 import { helloTo, refusedBySelf, type TransportContext } from './context.ts';
 import { PeerRefusedError, ProtocolError } from './errors.ts';
 import { FrameType } from './frame.ts';
@@ -43,6 +44,8 @@ export class Outbound {
   readonly #timer: NodeJS.Timeout;
   #isReady = false;
   #isClosed = false;
+  /** Why this end gave the connection up. */
+  #timeout: ConnectionFailure | null = null;
 
   constructor(context: TransportContext, destination: Destination, events: OutboundEvents) {
     this.#context = context;
@@ -56,11 +59,15 @@ export class Outbound {
       socket,
       {
         onFrame: (type, body) => this.#onFrame(type, body),
+        onPong: (body) => this.#onPong(body),
         onClose: (error) => this.#onClose(error),
       },
       context.metrics,
     );
-    this.#timer = setTimeout(() => this.destroy(), context.limits.connectTimeoutMs);
+    this.#timer = setTimeout(
+      () => this.#giveUp(socket.connecting ? 'timeout' : 'silent'),
+      context.limits.connectTimeoutMs,
+    );
   }
 
   /** The handshake succeeded and the peer was heard since. */
@@ -89,12 +96,25 @@ export class Outbound {
   checkAlive(hasSent = false): void {
     if (!this.#isReady) return;
     const isPingDue = !hasSent || this.#connection.isSilent;
-    if (this.#connection.checkSilence()) this.destroy();
+    if (this.#connection.checkSilence()) this.#giveUp('silent');
     else if (isPingDue) this.#connection.writeFrame(FrameType.ping);
   }
 
   destroy(error?: Error): void {
     this.#connection.destroy(error);
+  }
+
+  #giveUp(reason: 'timeout' | 'silent'): void {
+    const message = reason === 'timeout' ? 'the connection timed out' : 'the peer did not answer';
+    this.#timeout = { reason, code: '', message };
+    this.destroy();
+  }
+
+  #onPong(body: Buffer): void {
+    const { peer, lane } = this.#destination;
+    if (!this.#isReady || lane !== 'control') return;
+    this.#context.contacts.onAnswer(peer);
+    if (body.length > 0 && body.length <= noteBytesMax) this.#context.onNote(peer, body);
   }
 
   #onFrame(type: number, body: Buffer): void {
@@ -111,8 +131,8 @@ export class Outbound {
   }
 
   async #admit(hello: Hello): Promise<void> {
-    const { identity, registry, metrics, refusals } = this.#context;
-    const { peer, frameBytesMax } = this.#destination;
+    const { identity, registry, metrics, refusals, contacts } = this.#context;
+    const { peer, lane, frameBytesMax } = this.#destination;
     const wrongPeer: Refusal | null =
       hello.from === peer
         ? null
@@ -129,6 +149,7 @@ export class Outbound {
     this.#isReady = true;
     metrics.connectionsTotal.inc();
     refusals.clear('dialled', peer);
+    if (lane === 'control') contacts.onConnected(peer);
     this.#events.onReady(hello);
   }
 
@@ -142,19 +163,16 @@ export class Outbound {
     this.#isClosed = true;
     this.#isReady = false;
     clearTimeout(this.#timer);
+    const { peer, lane } = this.#destination;
+    if (lane === 'control')
+      this.#context.contacts.onFailure(peer, this.#timeout ?? failureOf(error));
     if (error === null || !isCertificateError(error)) {
       this.#events.onClose(error);
       return;
     }
     const refusal = { reason: 'certificate', detail: error.message } as const;
-    const refused = refusedBySelf(this.#destination.peer, refusal);
+    const refused = refusedBySelf(peer, refusal);
     this.#context.refusals.add('dialled', refused);
     this.#events.onClose(refused);
   }
-}
-
-/** Errors of TLS that name a certificate rather than the network. */
-function isCertificateError(error: Error): boolean {
-  const code = (error as NodeJS.ErrnoException).code ?? '';
-  return /CERT|^ERR_SSL|^ERR_TLS|SELF_SIGNED|UNABLE_TO/.test(code);
 }

@@ -5,6 +5,7 @@ import { InvalidOptionError } from '../errors.ts';
 import type { Done, SnapshotOffered, SnapshotReader, Transport } from '../ports.ts';
 import { formatAddress, isUnspecified, parseAddress, zoneOf } from './address.ts';
 import { checksPerIdleTimeout } from './connection.ts';
+import { Contacts, noteBytesMax, type PeerContact } from './contacts.ts';
 import type { TransportContext } from './context.ts';
 import { Credentials } from './credentials.ts';
 import { ListenError, PeerRefusedError, SnapshotNotSentError } from './errors.ts';
@@ -34,6 +35,13 @@ export interface TcpTransportDependencies {
   readonly zoneOf?: (peer: NodeId) => string | null;
   /** Once for each cause, and again when it returns after a connection succeeded. */
   readonly onPeerRefused?: (refusal: PeerRefusedError) => void;
+  /**
+   * The application's note to its peers, such as its health; one above `noteBytesMax` is not sent. It travels with the answers to
+   * pings, three times in each idle timeout, so it needs neither a leader nor a quorum.
+   */
+  readonly note?: () => Uint8Array | undefined;
+  /** The bytes are valid only during the call. Older releases send no notes. */
+  readonly onNote?: (peer: NodeId, note: Uint8Array) => void;
   /** The file of known peers cannot be written. */
   readonly onError?: (error: Error) => void;
   readonly metrics?: TransportMetrics | null;
@@ -52,6 +60,7 @@ export class TcpTransport implements Transport {
   readonly #options: ResolvedTransportOptions;
   readonly #dependencies: TcpTransportDependencies;
   readonly #registry: PeerRegistry;
+  readonly #contacts: Contacts;
   readonly #inbound = new Set<Inbound>();
   /** Accepted sockets, those in the middle of a TLS handshake too. */
   readonly #sockets = new Set<net.Socket>();
@@ -75,6 +84,7 @@ export class TcpTransport implements Transport {
     this.#dependencies = dependencies;
     this.#generation = this.#options.clusterGeneration;
     this.#registry = new PeerRegistry(this.#options.peersFile);
+    this.#contacts = new Contacts(this.#options.limits.idleTimeoutMs);
   }
 
   /** Port that is listened on; null when not started. */
@@ -158,6 +168,7 @@ export class TcpTransport implements Transport {
       if (address === null) throw new InvalidOptionError(`address of ${peer}`, 'host:port', text);
       if (!this.#links.has(peer)) this.#links.set(peer, new PeerLink(context, peer, address));
     }
+    this.#contacts.keepOnly((peer) => this.#links.has(peer));
   }
 
   setGeneration(generation: number | null): void {
@@ -173,6 +184,17 @@ export class TcpTransport implements Transport {
 
   isReachable(peer: NodeId): boolean {
     return this.#links.get(peer)?.isReachable ?? false;
+  }
+
+  /** Why a peer is not reachable, and since when. */
+  contactOf(peer: NodeId): PeerContact {
+    const inbound = [...this.#inbound].find((it) => it.peer === peer && it.lane === 'control');
+    return this.#contacts.of(peer, inbound);
+  }
+
+  /** The note has changed: the peers get it now. */
+  sendNote(): void {
+    for (const inbound of this.#inbound) inbound.sendNote();
   }
 
   /** Trusts the next data directory that comes under this id, for a member that was replaced on purpose. */
@@ -201,7 +223,7 @@ export class TcpTransport implements Transport {
 
   #makeContext(credentials: Credentials, refusals: RefusalLog): TransportContext {
     const { clusterId, id, featureLevels, optionsDigest } = this.#options;
-    const { incarnation, metrics, random, onError } = this.#dependencies;
+    const { incarnation, metrics, random, onError, note, onNote } = this.#dependencies;
     const { host } = parseAddress(this.#options.listen)!;
     const address = this.#options.advertise ?? formatAddress({ host, port: this.port! });
     const fixed = { clusterId, from: id, incarnation: incarnation(), featureLevels, optionsDigest };
@@ -215,6 +237,12 @@ export class TcpTransport implements Transport {
       credentials,
       registry: this.#registry,
       refusals,
+      contacts: this.#contacts,
+      note: () => {
+        const bytes = note?.();
+        return bytes !== undefined && bytes.length <= noteBytesMax ? bytes : undefined;
+      },
+      onNote: onNote ?? (() => undefined),
       metrics: metrics ?? noMetrics,
       snapshotBucket: this.#makeBucket(),
       random: random ?? Math.random,

@@ -34,6 +34,9 @@ export class Member {
   readonly counts = new Counts();
   /** What to do with an offered snapshot; null to keep none. Read at start. */
   onSnapshot: SnapshotOffered | null = null;
+  /** Its note to its peers, and the newest that it has received from each. */
+  note: string | undefined;
+  readonly notes = new Map<string, string>();
   #onEvent: (() => void)[] = [];
 
   constructor(
@@ -58,6 +61,8 @@ export class Member {
           this.#wake();
         },
         onError: (error) => this.errors.push(error),
+        note: () => (this.note === undefined ? undefined : Buffer.from(this.note)),
+        onNote: (peer, note) => this.notes.set(peer, Buffer.from(note).toString()),
         metrics: this.counts.metrics,
         random: () => 0.5,
       },
