@@ -5,6 +5,7 @@ import {
   fstatSync,
   mkdirSync,
   openSync,
+  readSync,
   type Stats,
   statSync,
 } from 'node:fs';
@@ -15,21 +16,36 @@ const FIFO_MODE = '600';
 
 /**
  * Opens the FIFO at `path`, creating it and its directory if absent.
- * Read and write, so that it never reports end of file when keepalived goes; non-blocking, so that
- * no reader is needed for the open to return.
+ * Non-blocking, so that no writer is needed for the open to return.
  * @throws {VrrpFifoError} If it cannot be created or opened, or something else is in its place.
  */
 export function openFifo(path: string): number {
   let fd: number;
   try {
     createFifo(path);
-    fd = openSync(path, constants.O_RDWR | constants.O_NONBLOCK);
+    fd = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
   } catch (cause) {
     throw new VrrpFifoError(path, 'cannot create or open it', cause);
   }
   if (fstatSync(fd).isFIFO()) return fd;
   closeSync(fd);
   throw new VrrpFifoError(path, 'the file there is not a FIFO');
+}
+
+/** Opens the FIFO of `fd` for writing. While that is open, `fd` reports no end of file when keepalived exits. */
+export function holdOpen(fd: number): number {
+  return openSync(`/proc/self/fd/${fd}`, constants.O_WRONLY | constants.O_NONBLOCK);
+}
+
+/** @returns what waits in the FIFO, which is empty at the end of the file; null if a writer has it open and nothing waits */
+export function readWaiting(fd: number): Buffer | null {
+  const buffer = Buffer.allocUnsafe(256);
+  try {
+    return buffer.subarray(0, readSync(fd, buffer));
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'EAGAIN') return null;
+    throw error;
+  }
 }
 
 /** @returns whether `fd` is still the file that `path` names */

@@ -16,6 +16,7 @@ export {
   keepalivedConfig,
   type PlacedAddress,
 } from './keepalived-config.ts';
+export { KeepalivedProcess } from './keepalived-process.ts';
 export type { Counter, KeepalivedMetrics } from './metrics.ts';
 export {
   type VrrpFifoOptions,

@@ -1,9 +1,9 @@
 import { EventEmitter } from 'node:events';
-import { type FSWatcher, watch } from 'node:fs';
+import { closeSync, type FSWatcher, watch } from 'node:fs';
 import { Socket } from 'node:net';
 import { basename, dirname } from 'node:path';
 import { VrrpFifoError } from './errors.ts';
-import { isSameFile, openFifo } from './fifo-file.ts';
+import { holdOpen, isSameFile, openFifo, readWaiting } from './fifo-file.ts';
 import { LineSplitter } from './line-splitter.ts';
 import type { KeepalivedMetrics } from './metrics.ts';
 import { checkFifoOptions, type VrrpFifoOptions } from './options.ts';
@@ -24,6 +24,14 @@ export interface VrrpFifoEvents {
   error: [error: VrrpFifoError];
 }
 
+interface OpenFifo {
+  readonly fd: number;
+  readonly socket: Socket;
+  readonly splitter: LineSplitter;
+  /** This process's own end for writing. */
+  writeFd: number | null;
+}
+
 /**
  * Reads keepalived's `vrrp_notify_fifo`. It outlives keepalived's restarts: the FIFO is held open
  * for writing too, and opened again when keepalived has put another file in its place (keepalived
@@ -32,7 +40,7 @@ export interface VrrpFifoEvents {
 export class VrrpFifo extends EventEmitter<VrrpFifoEvents> implements VrrpLineSource {
   readonly #options: Required<VrrpFifoOptions>;
   readonly #metrics: KeepalivedMetrics | null;
-  #open: { fd: number; socket: Socket } | null = null;
+  #open: OpenFifo | null = null;
   #watcher: FSWatcher | null = null;
   #timer: NodeJS.Timeout | null = null;
   #badLines = 0;
@@ -57,6 +65,24 @@ export class VrrpFifo extends EventEmitter<VrrpFifoEvents> implements VrrpLineSo
     this.#timer = setInterval(() => this.#check(), this.#options.checkMs);
   }
 
+  /** Whether another process has the FIFO open for writing, as keepalived does while it runs. */
+  hasWriter(): boolean {
+    const open = this.#open;
+    if (open === null || open.writeFd === null) return false;
+    // The own end is open again before the event loop can see the end of the file.
+    closeSync(open.writeFd);
+    open.writeFd = null;
+    try {
+      const waiting = readWaiting(open.fd);
+      open.writeFd = holdOpen(open.fd);
+      if (waiting !== null) this.#read(open.splitter.push(waiting));
+      return waiting?.length !== 0;
+    } catch (cause) {
+      open.socket.destroy(cause as Error);
+      return false;
+    }
+  }
+
   /** Stops reading; the FIFO stays in its place for keepalived. */
   stop(): void {
     if (this.#timer !== null) clearInterval(this.#timer);
@@ -72,12 +98,23 @@ export class VrrpFifo extends EventEmitter<VrrpFifoEvents> implements VrrpLineSo
     const fd = openFifo(path);
     const socket = new Socket({ fd, readable: true, writable: false });
     const splitter = new LineSplitter();
+    const open: OpenFifo = { fd, socket, splitter, writeFd: null };
+    socket.on('close', () => {
+      if (open.writeFd !== null) closeSync(open.writeFd);
+      open.writeFd = null;
+    });
+    try {
+      open.writeFd = holdOpen(fd);
+    } catch (cause) {
+      socket.destroy();
+      throw new VrrpFifoError(path, 'cannot create or open it', cause);
+    }
     socket.on('data', (chunk: Buffer) => this.#read(splitter.push(chunk)));
     socket.on('error', (cause) => {
       if (this.#open?.socket === socket) this.#open = null;
       this.emit('error', new VrrpFifoError(path, 'cannot read it', cause));
     });
-    this.#open = { fd, socket };
+    this.#open = open;
   }
 
   #read(lines: readonly string[]): void {

@@ -82,3 +82,20 @@ it('refuses a file that is not a FIFO, and names it', () => {
   expect(() => fifo.start()).toThrow(VrrpFifoError);
   expect(() => fifo.start()).toThrow(path);
 });
+
+it('knows whether another process holds the FIFO open, and loses no line by checking', async () => {
+  fifo.start();
+  const states: unknown[] = [];
+  fifo.on('line', ({ state }) => states.push(state));
+  expect(fifo.hasWriter()).toBe(false);
+  const fd = openSync(path, constants.O_RDWR | constants.O_NONBLOCK);
+  expect(fifo.hasWriter()).toBe(true);
+  writeSync(fd, 'GROUP "G1" BACKUP 0\n'.repeat(20));
+  expect(fifo.hasWriter()).toBe(true);
+  closeSync(fd);
+  await expect.poll(() => states.length).toBe(20);
+  expect(fifo.hasWriter()).toBe(false);
+  appendFileSync(path, 'GROUP "G1" MASTER 0\n');
+  await expect.poll(() => states.at(-1)).toBe('MASTER');
+  expect(fifo.badLines).toBe(0);
+});
