@@ -12,7 +12,7 @@ tests:
           - exp_labels: { severity: critical, job: raftwall, instance: fw1 }
             exp_annotations:
               summary: "raftwalld does not answer on fw1"
-              description: "Prometheus could not scrape the daemon for 30 s. The kernel goes on forwarding, and this node is no standby."
+              description: "Prometheus could not scrape the daemon for 30 s. The kernel keeps forwarding, but this node cannot take over."
               runbook: docs/operations/runbook.md#raftwalldown
   - name: RaftwallDown is silent on a healthy cluster
     interval: 30s
@@ -30,8 +30,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, instance: fw1 }
             exp_annotations:
-              summary: "fw1 is not in contact with a quorum"
-              description: "Nothing commits on this side. What happens to flows now reaches no other node."
+              summary: "fw1 has no quorum"
+              description: "No flow is replicated to or from this node. `raftwall status` shows each member's connection error."
               runbook: docs/operations/runbook.md#raftwallnoquorum
   - name: RaftwallNoQuorum is silent on a healthy cluster
     interval: 30s
@@ -51,7 +51,7 @@ tests:
           - exp_labels: { group: default, severity: critical }
             exp_annotations:
               summary: "No node is active"
-              description: "Nobody's kernel feeds the table: a failover now would lose what has changed since."
+              description: "Flows are not being replicated, so a failover now would lose the new ones."
               runbook: docs/operations/runbook.md#raftwallnoactivenode
   - name: RaftwallNoActiveNode is silent on a healthy cluster
     interval: 30s
@@ -73,7 +73,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical }
             exp_annotations:
-              summary: "No standby could take over"
+              summary: "No standby can take over"
               description: "Only the active node is ready. If it fails, established connections break."
               runbook: docs/operations/runbook.md#raftwallnostandby
   - name: RaftwallNoStandby is silent on a healthy cluster
@@ -142,7 +142,7 @@ tests:
           - exp_labels: { severity: warning, instance: fw1 }
             exp_annotations:
               summary: "fw1 is not ready"
-              description: "Its kernel is not level with the table, or lacks room or hooks. `raftwall status` names the reason."
+              description: "Its kernel is not in sync with the table, or lacks capacity or rules. `raftwall status` names the reason."
               runbook: docs/operations/runbook.md#raftwallnotready
   - name: RaftwallNotReady is silent on a healthy cluster
     interval: 30s
@@ -161,8 +161,8 @@ tests:
         exp_alerts:
           - exp_labels: { group: default, severity: critical, instance: fw1 }
             exp_annotations:
-              summary: "Two nodes are VRRP masters"
-              description: "fw1 is MASTER while another node holds the epoch. VRRP's advertisements do not get through."
+              summary: "Split brain: two firewalls are VRRP MASTER"
+              description: "fw1 is MASTER while another node is active. VRRP advertisements are blocked."
               runbook: docs/operations/runbook.md#raftwallsplitvip
   - name: RaftwallSplitVip is silent on a healthy cluster
     interval: 30s
@@ -183,8 +183,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, instance: fw1 }
             exp_annotations:
-              summary: "A certificate of fw1 ends within 30 days, or has ended"
-              description: "Without a valid one members refuse each other. Certificates that were made together end together, on all nodes."
+              summary: "A certificate of fw1 expires within 30 days, or has expired"
+              description: "Members refuse each other without a valid one. Certificates that were issued together expire together."
               runbook: docs/operations/runbook.md#raftwallcertificateexpires
   - name: RaftwallCertificateExpires is silent on a healthy cluster
     interval: 30s
@@ -212,8 +212,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, member: fw3 }
             exp_annotations:
-              summary: "Nobody reaches member fw3"
-              description: "No node is in contact with this member. One more that fails may cost the quorum."
+              summary: "No node can reach member fw3"
+              description: "Another failure may cost the quorum. `raftwall status` shows the connection error."
               runbook: docs/operations/runbook.md#raftwallmemberunreachable
   - name: RaftwallMemberUnreachable is silent on a healthy cluster
     interval: 30s
@@ -233,7 +233,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, instance: fw1 }
             exp_annotations:
-              summary: "Leadership moves too often, seen by fw1"
+              summary: "The leader changes too often, as seen by fw1"
               description: "More than five changes of leader in ten minutes: the network or a disk is slower than the election timeout."
               runbook: docs/operations/runbook.md#raftwallleaderchanges
   - name: RaftwallLeaderChanges is silent on a healthy cluster
@@ -261,7 +261,7 @@ tests:
           - exp_labels: { severity: warning, instance: fw1 }
             exp_annotations:
               summary: "Commits are slow on fw1"
-              description: "The slowest hundredth of proposals takes more than 100 ms."
+              description: "The slowest 1 % of commits take more than 100 ms."
               runbook: docs/operations/runbook.md#raftwallcommitslow
   - name: RaftwallCommitSlow is silent on a healthy cluster
     interval: 30s
@@ -302,7 +302,7 @@ tests:
           - exp_labels: { severity: warning, instance: fw1 }
             exp_annotations:
               summary: "The main loop of fw1 is late"
-              description: "Timers run more than 100 ms late: the machine is short of CPU, and elections are forgone."
+              description: "Timers run more than 100 ms late: the firewall is short of CPU, which delays replication and elections."
               runbook: docs/operations/runbook.md#raftwalllooplate
   - name: RaftwallLoopLate is silent on a healthy cluster
     interval: 30s
@@ -340,7 +340,7 @@ tests:
           - exp_labels: { severity: warning, instance: fw1 }
             exp_annotations:
               summary: "The disk of fw1 is slow"
-              description: "The slowest hundredth of appends takes more than 100 ms to be durable."
+              description: "The slowest 1 % of log writes take more than 100 ms."
               runbook: docs/operations/runbook.md#raftwalldiskslow
   - name: RaftwallDiskSlow is silent on a healthy cluster
     interval: 30s
@@ -367,7 +367,7 @@ tests:
           - exp_labels: { severity: warning, instance: fw1 }
             exp_annotations:
               summary: "Snapshots fail on fw1"
-              description: "More than three snapshots or transfers failed in 15 minutes: the log cannot be cut, or a member does not catch up."
+              description: "More than three snapshots or transfers failed in 15 minutes: the log cannot be compacted, or a member cannot catch up."
               runbook: docs/operations/runbook.md#raftwallsnapshotfailing
   - name: RaftwallSnapshotFailing is silent on a healthy cluster
     interval: 30s
@@ -386,7 +386,7 @@ tests:
           - exp_labels: { severity: critical, instance: fw1 }
             exp_annotations:
               summary: "The table of fw1 differs from that of the active node"
-              description: "At one log index two members have different tables. That must not happen."
+              description: "Two members have different tables at the same log index. This is a bug, or faulty memory."
               runbook: docs/operations/runbook.md#raftwalltablesdiffer
   - name: RaftwallTablesDiffer is silent on a healthy cluster
     interval: 30s
@@ -437,7 +437,7 @@ tests:
           - exp_labels: { severity: warning, instance: fw1 }
             exp_annotations:
               summary: "The connection-tracking table of fw1 is nearly full"
-              description: "Over 85 % of its limit; at 90 % nothing more is brought into it and the node is not ready."
+              description: "It is above 85 % of its limit. At 90 %, no more flows are injected and the node is not ready."
               runbook: docs/operations/runbook.md#raftwallkernelnearlyfull
   - name: RaftwallKernelNearlyFull is silent on a healthy cluster
     interval: 30s
@@ -457,7 +457,7 @@ tests:
           - exp_labels: { severity: critical, instance: fw1 }
             exp_annotations:
               summary: "The flow table is full on fw1"
-              description: "New flows are not replicated and would end with a failover. They are taken in when others have ended."
+              description: "New flows are not replicated, so a failover would lose them. They are added when others have closed."
               runbook: docs/operations/runbook.md#raftwalltablefull
   - name: RaftwallTableFull is silent on a healthy cluster
     interval: 30s
@@ -477,7 +477,7 @@ tests:
           - exp_labels: { severity: warning, instance: fw1 }
             exp_annotations:
               summary: "The flow table is nearly full on fw1"
-              description: "Over 85 % of the limit that the members agreed on; at the limit new flows are not replicated."
+              description: "It is above 85 % of its limit. At the limit, new flows are not replicated."
               runbook: docs/operations/runbook.md#raftwalltablenearlyfull
   - name: RaftwallTableNearlyFull is silent on a healthy cluster
     interval: 30s
@@ -500,7 +500,7 @@ tests:
           - exp_labels: { severity: warning, instance: fw1 }
             exp_annotations:
               summary: "The kernel of fw1 refuses commands"
-              description: "More than one command a second fails for another reason than that the entry is there or gone."
+              description: "More than one command per second fails with an error other than EEXIST or ENOENT."
               runbook: docs/operations/runbook.md#raftwallkernelrefuses
   - name: RaftwallKernelRefuses is silent on a healthy cluster
     interval: 30s
@@ -522,7 +522,7 @@ tests:
           - exp_labels: { group: default, severity: critical, instance: fw1 }
             exp_annotations:
               summary: "Captured flows of fw1 do not commit"
-              description: "The oldest captured operation waits for more than 2 s."
+              description: "The oldest captured change has waited for more than 2 s."
               runbook: docs/operations/runbook.md#raftwalluncommittedold
   - name: RaftwallUncommittedOld is silent on a healthy cluster
     interval: 30s
@@ -544,7 +544,7 @@ tests:
           - exp_labels: { severity: warning, instance: fw1 }
             exp_annotations:
               summary: "The kernel drops events on fw1"
-              description: "More than three overruns in ten minutes. Nothing is lost for good, since each is followed by a comparison, but those cost CPU."
+              description: "More than three overruns in ten minutes. A resync repairs each of them, but costs CPU."
               runbook: docs/operations/runbook.md#raftwalloverruns
   - name: RaftwallOverruns is silent on a healthy cluster
     interval: 30s
@@ -552,3 +552,30 @@ tests:
       - { series: 'raftwall_kernel_event_overruns_total{instance="fw1"}', values: "3x40" }
     alert_rule_test:
       - { eval_time: 10m, alertname: RaftwallOverruns, exp_alerts: [] }
+  - name: RaftwallProblem fires
+    interval: 30s
+    input_series:
+      - { series: 'raftwall_problem{instance="fw1",code="keepalived-stopped",severity="error",member="fw3"}', values: "1x40" }
+      - { series: 'raftwall_problem{instance="fw2",code="keepalived-stopped",severity="error",member="fw3"}', values: "1x40" }
+      - { series: 'raftwall_problem{instance="fw1",code="two-voters",severity="warning"}', values: "1x40" }
+      - { series: 'raftwall_problem{instance="fw1",code="no-quorum",severity="error"}', values: "1x40" }
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: RaftwallProblem
+        exp_alerts:
+          - exp_labels: { severity: critical, level: error, code: keepalived-stopped, member: fw3 }
+            exp_annotations:
+              summary: "fw3 has the problem keepalived-stopped"
+              description: "`raftwall status` shows the cause and the remedy."
+              runbook: docs/operations/troubleshooting.md#keepalived-stopped
+          - exp_labels: { severity: warning, level: warning, code: two-voters }
+            exp_annotations:
+              summary: "The cluster has the problem two-voters"
+              description: "`raftwall status` shows the cause and the remedy."
+              runbook: docs/operations/troubleshooting.md#two-voters
+  - name: RaftwallProblem is silent on a healthy cluster
+    interval: 30s
+    input_series:
+      - { series: 'raftwall_ready{instance="fw1"}', values: "1x40" }
+    alert_rule_test:
+      - { eval_time: 10m, alertname: RaftwallProblem, exp_alerts: [] }

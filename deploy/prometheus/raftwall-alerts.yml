@@ -1,4 +1,4 @@
-# Alert rules for raftwall. docs/operations/runbook.md has a section for each.
+# Alert rules for raftwall. Each links to its section in docs/operations/runbook.md or troubleshooting.md.
 groups:
   - name: raftwall-availability
     rules:
@@ -8,15 +8,15 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "raftwalld does not answer on {{ $labels.instance }}"
-          description: "Prometheus could not scrape the daemon for 30 s. The kernel goes on forwarding, and this node is no standby."
+          description: "Prometheus could not scrape the daemon for 30 s. The kernel keeps forwarding, but this node cannot take over."
           runbook: docs/operations/runbook.md#raftwalldown
       - alert: RaftwallNoQuorum
         expr: max by (instance) (raftwall_quorum) == 0
         for: 10s
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }} is not in contact with a quorum"
-          description: "Nothing commits on this side. What happens to flows now reaches no other node."
+          summary: "{{ $labels.instance }} has no quorum"
+          description: "No flow is replicated to or from this node. `raftwall status` shows each member's connection error."
           runbook: docs/operations/runbook.md#raftwallnoquorum
       - alert: RaftwallNoActiveNode
         expr: sum by (group) (raftwall_active) == 0
@@ -24,14 +24,14 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "No node is active"
-          description: "Nobody's kernel feeds the table: a failover now would lose what has changed since."
+          description: "Flows are not being replicated, so a failover now would lose the new ones."
           runbook: docs/operations/runbook.md#raftwallnoactivenode
       - alert: RaftwallNoStandby
         expr: sum(raftwall_ready) - max(sum by (group) (raftwall_active)) < 1
         for: 60s
         labels: { severity: critical }
         annotations:
-          summary: "No standby could take over"
+          summary: "No standby can take over"
           description: "Only the active node is ready. If it fails, established connections break."
           runbook: docs/operations/runbook.md#raftwallnostandby
       - alert: RaftwallCoverageLow
@@ -55,15 +55,15 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} is not ready"
-          description: "Its kernel is not level with the table, or lacks room or hooks. `raftwall status` names the reason."
+          description: "Its kernel is not in sync with the table, or lacks capacity or rules. `raftwall status` names the reason."
           runbook: docs/operations/runbook.md#raftwallnotready
       - alert: RaftwallSplitVip
         expr: raftwall_split_vip == 1
         for: 5s
         labels: { severity: critical }
         annotations:
-          summary: "Two nodes are VRRP masters"
-          description: "{{ $labels.instance }} is MASTER while another node holds the epoch. VRRP's advertisements do not get through."
+          summary: "Split brain: two firewalls are VRRP MASTER"
+          description: "{{ $labels.instance }} is MASTER while another node is active. VRRP advertisements are blocked."
           runbook: docs/operations/runbook.md#raftwallsplitvip
       - alert: RaftwallCertificateExpires
         # 0: the node has no certificates.
@@ -71,9 +71,19 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "A certificate of {{ $labels.instance }} ends within 30 days, or has ended"
-          description: "Without a valid one members refuse each other. Certificates that were made together end together, on all nodes."
+          summary: "A certificate of {{ $labels.instance }} expires within 30 days, or has expired"
+          description: "Members refuse each other without a valid one. Certificates that were issued together expire together."
           runbook: docs/operations/runbook.md#raftwallcertificateexpires
+      - alert: RaftwallProblem
+        # Every problem of `raftwall status` that has no alert of its own. Each node reports it, so the instance is left out.
+        expr: 'max by (code, member, level) (label_replace(raftwall_problem{code!~"no-quorum|member-unreachable|no-active-node|not-ready|member-not-ready|split-brain|flows-not-replicated|table-nearly-full|table-full|tables-differ|sync-unprotected|certificate-expiring|certificate-expired"}, "level", "$1", "severity", "(.*)"))'
+        for: 1m
+        labels:
+          severity: '{{ if eq $labels.level "error" }}critical{{ else }}warning{{ end }}'
+        annotations:
+          summary: "{{ or $labels.member \"The cluster\" }} has the problem {{ $labels.code }}"
+          description: "`raftwall status` shows the cause and the remedy."
+          runbook: "docs/operations/troubleshooting.md#{{ $labels.code }}"
   - name: raftwall-raft
     rules:
       - alert: RaftwallMemberUnreachable
@@ -81,14 +91,14 @@ groups:
         for: 30s
         labels: { severity: warning }
         annotations:
-          summary: "Nobody reaches member {{ $labels.member }}"
-          description: "No node is in contact with this member. One more that fails may cost the quorum."
+          summary: "No node can reach member {{ $labels.member }}"
+          description: "Another failure may cost the quorum. `raftwall status` shows the connection error."
           runbook: docs/operations/runbook.md#raftwallmemberunreachable
       - alert: RaftwallLeaderChanges
         expr: increase(raftwall_raft_leader_changes_total[10m]) > 5
         labels: { severity: warning }
         annotations:
-          summary: "Leadership moves too often, seen by {{ $labels.instance }}"
+          summary: "The leader changes too often, as seen by {{ $labels.instance }}"
           description: "More than five changes of leader in ten minutes: the network or a disk is slower than the election timeout."
           runbook: docs/operations/runbook.md#raftwallleaderchanges
       - alert: RaftwallCommitSlow
@@ -97,7 +107,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Commits are slow on {{ $labels.instance }}"
-          description: "The slowest hundredth of proposals takes more than 100 ms."
+          description: "The slowest 1 % of commits take more than 100 ms."
           runbook: docs/operations/runbook.md#raftwallcommitslow
       - alert: RaftwallLoopLate
         expr: histogram_quantile(0.99, sum by (instance, le) (rate(raftwall_raft_loop_delay_seconds_bucket[5m]))) > 0.1
@@ -105,7 +115,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The main loop of {{ $labels.instance }} is late"
-          description: "Timers run more than 100 ms late: the machine is short of CPU, and elections are forgone."
+          description: "Timers run more than 100 ms late: the firewall is short of CPU, which delays replication and elections."
           runbook: docs/operations/runbook.md#raftwalllooplate
   - name: raftwall-storage
     rules:
@@ -115,14 +125,14 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The disk of {{ $labels.instance }} is slow"
-          description: "The slowest hundredth of appends takes more than 100 ms to be durable."
+          description: "The slowest 1 % of log writes take more than 100 ms."
           runbook: docs/operations/runbook.md#raftwalldiskslow
       - alert: RaftwallSnapshotFailing
         expr: increase(raftwall_raft_snapshot_failures_total[15m]) > 3
         labels: { severity: warning }
         annotations:
           summary: "Snapshots fail on {{ $labels.instance }}"
-          description: "More than three snapshots or transfers failed in 15 minutes: the log cannot be cut, or a member does not catch up."
+          description: "More than three snapshots or transfers failed in 15 minutes: the log cannot be compacted, or a member cannot catch up."
           runbook: docs/operations/runbook.md#raftwallsnapshotfailing
   - name: raftwall-table
     rules:
@@ -131,7 +141,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "The table of {{ $labels.instance }} differs from that of the active node"
-          description: "At one log index two members have different tables. That must not happen."
+          description: "Two members have different tables at the same log index. This is a bug, or faulty memory."
           runbook: docs/operations/runbook.md#raftwalltablesdiffer
       - alert: RaftwallKernelLag
         # A witness has no kernel.
@@ -148,14 +158,14 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The connection-tracking table of {{ $labels.instance }} is nearly full"
-          description: "Over 85 % of its limit; at 90 % nothing more is brought into it and the node is not ready."
+          description: "It is above 85 % of its limit. At 90 %, no more flows are injected and the node is not ready."
           runbook: docs/operations/runbook.md#raftwallkernelnearlyfull
       - alert: RaftwallTableFull
         expr: increase(raftwall_capture_table_full_total[5m]) > 0
         labels: { severity: critical }
         annotations:
           summary: "The flow table is full on {{ $labels.instance }}"
-          description: "New flows are not replicated and would end with a failover. They are taken in when others have ended."
+          description: "New flows are not replicated, so a failover would lose them. They are added when others have closed."
           runbook: docs/operations/runbook.md#raftwalltablefull
       - alert: RaftwallTableNearlyFull
         expr: raftwall_flows / raftwall_flows_max > 0.85
@@ -163,7 +173,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The flow table is nearly full on {{ $labels.instance }}"
-          description: "Over 85 % of the limit that the members agreed on; at the limit new flows are not replicated."
+          description: "It is above 85 % of its limit. At the limit, new flows are not replicated."
           runbook: docs/operations/runbook.md#raftwalltablenearlyfull
       - alert: RaftwallKernelRefuses
         expr: 'sum by (instance) (rate(raftwall_kernel_failures_total{errno!="EEXIST",errno!="ENOENT"}[5m])) > 1'
@@ -171,7 +181,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The kernel of {{ $labels.instance }} refuses commands"
-          description: "More than one command a second fails for another reason than that the entry is there or gone."
+          description: "More than one command per second fails with an error other than EEXIST or ENOENT."
           runbook: docs/operations/runbook.md#raftwallkernelrefuses
   - name: raftwall-capture
     rules:
@@ -181,12 +191,12 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "Captured flows of {{ $labels.instance }} do not commit"
-          description: "The oldest captured operation waits for more than 2 s."
+          description: "The oldest captured change has waited for more than 2 s."
           runbook: docs/operations/runbook.md#raftwalluncommittedold
       - alert: RaftwallOverruns
         expr: increase(raftwall_kernel_event_overruns_total[10m]) > 3
         labels: { severity: warning }
         annotations:
           summary: "The kernel drops events on {{ $labels.instance }}"
-          description: "More than three overruns in ten minutes. Nothing is lost for good, since each is followed by a comparison, but those cost CPU."
+          description: "More than three overruns in ten minutes. A resync repairs each of them, but costs CPU."
           runbook: docs/operations/runbook.md#raftwalloverruns

@@ -46,8 +46,10 @@ describe('alert rules', () => {
 
   it('each has its section in the runbook, and the runbook none for what does not exist', () => {
     const sections = [...read('docs/operations/runbook.md').matchAll(/^## (\w+)$/gm)];
-    expect(sections.map(([, name]) => name).sort()).toEqual([...alertNames].sort());
-    for (const name of alertNames) {
+    // That one links to the troubleshooting page, by the code of the problem.
+    const inRunbook = alertNames.filter((name) => name !== 'RaftwallProblem');
+    expect(sections.map(([, name]) => name).sort()).toEqual(inRunbook.sort());
+    for (const name of inRunbook) {
       expect(alerts).toContain(`runbook: docs/operations/runbook.md#${name.toLowerCase()}\n`);
     }
   });

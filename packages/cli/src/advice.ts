@@ -6,50 +6,50 @@ import {
 } from '@raftwall/admin-api/client';
 import { CommandError, UsageError } from './errors.ts';
 
+const SEE_LOG = 'See the log of the daemon (journalctl -u raftwalld).';
+const OTHER_VERSION =
+  'The daemon may have another version: compare raftwall --version with raftwall status.';
+
 /** What to do next after each refusal of the daemon. */
 export const ADVICE: Readonly<Record<ProblemCode, string>> = {
-  'bad-request': 'Ask again with --help to see what the command takes.',
-  unauthorized: 'Name a file with a valid token by --token-file.',
-  forbidden: 'Ask with a token of that role, or on the node itself as root.',
-  'unknown-route':
-    'The daemon may be of another version: compare raftwall --version with raftwall status.',
-  'no-snapshot': 'Make one by raftwall snapshot create.',
-  'unknown-flow': 'See in raftwall flows --json the keys of those that there are.',
-  'unknown-member': 'See raftwall members.',
+  'bad-request': 'Run the command with --help to see its options.',
+  unauthorized: 'Give a file with a valid token with --token-file.',
+  forbidden: 'Use a token with that role, or run the command on the firewall as root.',
+  'unknown-route': OTHER_VERSION,
+  'no-snapshot': 'Create one with raftwall snapshot create.',
+  'unknown-flow': 'List the keys with raftwall flows --json.',
+  'unknown-member': 'List the members with raftwall members.',
   'unknown-group': 'See "groups" in raftwall status --json.',
-  'not-ready': 'Wait for it by raftwall status --wait-ready SECONDS.',
-  'no-quorum': 'See in raftwall members who can be reached, and start the others.',
-  'transfer-failed': 'See in raftwall members whether the target is level, and try again.',
-  'not-leader': 'Ask the leader: see raftwall status.',
-  'not-active': 'See "active" in raftwall status, and ask that node.',
-  'member-change-failed': 'See raftwall members, and try again when the last change is done.',
-  'body-too-large': 'Ask for less at once.',
-  'unsupported-media-type':
-    'The daemon may be of another version: compare raftwall --version with raftwall status.',
+  'not-ready': 'Wait with raftwall status --wait-ready SECONDS.',
+  'no-quorum': 'Run raftwall status to see which members are unreachable, and why.',
+  'transfer-failed': 'Check with raftwall status that the target can take over, and try again.',
+  'not-leader': 'Run the command on the leader, which raftwall status names.',
+  'not-active': 'Run the command on the active node, which raftwall status names.',
+  'member-change-failed': 'Check raftwall members, and try again when the last change is complete.',
+  'body-too-large': 'Send a smaller request.',
+  'unsupported-media-type': OTHER_VERSION,
   'rate-limited': 'Wait a second and try again.',
-  'internal-error': 'See the log of the daemon (journalctl -u raftwalld).',
-  unsupported: 'Ask another node, or upgrade this one.',
-  busy: 'Wait until the others are done, and try again.',
+  'internal-error': SEE_LOG,
+  unsupported: 'Use another node, or upgrade this one.',
+  busy: 'Wait for the running requests to finish, and try again.',
 };
-
-const OF_UNKNOWN = 'See the log of the daemon (journalctl -u raftwalld).';
 
 /** What to do next after an error that ends a command: a sentence, always. */
 export function adviceOn(error: unknown): string {
   if (error instanceof CommandError) return error.next;
-  if (error instanceof UsageError) return 'Ask again with --help to see what the command takes.';
+  if (error instanceof UsageError) return ADVICE['bad-request'];
   if (error instanceof UnreachableError) {
-    return 'Start the service (systemctl start raftwalld) or name its socket with --socket.';
+    return 'Start the service (systemctl start raftwalld) or give its socket with --socket.';
   }
-  if (error instanceof BadAnswerError) return 'Name the socket or the URL of a raftwalld.';
+  if (error instanceof BadAnswerError) return 'Check that --socket or --url points to a raftwalld.';
   if (error instanceof RefusedError) return ofProblem(error.problem);
   // Of the system, about a file that the person has named.
   if (error instanceof Error && 'syscall' in error) {
-    return 'Name a file or directory that exists and that you may use.';
+    return 'Check that the file or directory exists, and that you have access to it.';
   }
-  return 'This is a fault of raftwall: please report it.';
+  return 'This is a bug in raftwall. Please report it.';
 }
 
 function ofProblem(problem: string): string {
-  return Object.hasOwn(ADVICE, problem) ? ADVICE[problem as ProblemCode] : OF_UNKNOWN;
+  return Object.hasOwn(ADVICE, problem) ? ADVICE[problem as ProblemCode] : SEE_LOG;
 }

@@ -12,6 +12,7 @@ import { doctor } from './commands/doctor.ts';
 import { drill } from './commands/drill.ts';
 import { expectations } from './commands/expectations.ts';
 import { explain } from './commands/explain.ts';
+import { failovers } from './commands/failovers.ts';
 import {
   deleteFlows,
   type FlowFilterOptions,
@@ -69,6 +70,9 @@ export function createProgram(choose: Choose): Command {
   addMembers(add, choose);
   add('activations', 'which node became active when, and who was refused').action(
     (_options, command) => choose(activations, command),
+  );
+  add('failovers', 'list the changes of the active node, with time, cause and duration').action(
+    (_options, command) => choose(failovers, command),
   );
   addMoves(add, choose);
   add('drain', 'hand traffic and leadership over before maintenance, and take none').action(

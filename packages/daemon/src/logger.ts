@@ -27,10 +27,33 @@ const standardError = {
 
 /**
  * The daemon's log: on stderr one JSON line for each event, or readable lines on a terminal. Writing is synchronous, so
- * that the last words before an exit are not lost.
+ * that the last lines before an exit are not lost.
  */
-export function createLogger({ level, isTerminal }: LoggerOptions): Logger {
-  const options = { level, base: null, timestamp: pino.stdTimeFunctions.isoTime };
-  if (!isTerminal) return pino(options, standardError);
-  return pino(options, pretty({ destination: standardError, colorize: true }));
+export function createLogger(
+  { level, isTerminal }: LoggerOptions,
+  destination: { write(line: string): void } = standardError,
+): Logger {
+  const options = {
+    level,
+    base: null,
+    timestamp: pino.stdTimeFunctions.isoTime,
+    formatters: { level: (label: string) => ({ level: label }) },
+    serializers: { err: serializeError },
+  };
+  if (!isTerminal) return pino(options, destination);
+  return pino(options, pretty({ destination, colorize: true }));
+}
+
+/** Only a bug has a stack trace. A full disk, a port in use or a wrong file has a message that says it all. */
+function serializeError(error: unknown): unknown {
+  if (!(error instanceof Error)) return error;
+  const { stack, raw: _, ...rest } = pino.stdSerializers.err(error);
+  return isBug(error) ? { ...rest, stack } : rest;
+}
+
+/** Errors of the system have a code, and ours have a class. */
+function isBug(error: Error, depth = 0): boolean {
+  const isBuiltIn = [TypeError, RangeError, ReferenceError].some((kind) => error instanceof kind);
+  if (isBuiltIn || (error.constructor === Error && !('code' in error))) return true;
+  return depth < 8 && error.cause instanceof Error && isBug(error.cause, depth + 1);
 }

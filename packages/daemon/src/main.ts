@@ -28,9 +28,9 @@ interface Arguments {
 }
 
 /** Loads the wiring, and with it the native code, only when a node is to start: validating must work without. */
-const startWiredNode: StartNode = async (config, logger) => {
+const startWiredNode: StartNode = async (config, logger, file) => {
   const { startNode } = await import('./wire.ts');
-  return await startNode(config, logger);
+  return await startNode(config, logger, file);
 };
 
 /**
@@ -98,7 +98,8 @@ async function runDaemon(
   try {
     const signals = { stopSignal: firstStopSignal(), onHangUp: hangUps() };
     const load = (): Promise<LoadedConfig> => readWithNamedFiles(file);
-    return await run(loaded, { logger, startNode, notifier, load, ...signals });
+    const start: StartNode = (wanted, log) => startNode(wanted, log, file);
+    return await run(loaded, { logger, startNode: start, notifier, load, ...signals });
   } finally {
     notifier.close();
   }

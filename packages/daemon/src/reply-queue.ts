@@ -60,10 +60,16 @@ export class NetlinkReplyQueue implements ReplyQueue {
   #rules: QueueRules | null = null;
   #onReplies: ((replies: readonly HeldReply[]) => void) | null = null;
   #keeping: Promise<void> = Promise.resolve();
+  #rulesError: string | null = null;
 
   constructor(logger: Logger, onFailure: (error: Error) => void) {
     this.#logger = logger;
     this.#onFailure = onFailure;
+  }
+
+  /** Why the rules do not act; null while they do. */
+  get rulesError(): string | null {
+    return this.#rulesError;
   }
 
   async open(selectors: readonly QueueSelector[]): Promise<void> {
@@ -106,6 +112,7 @@ export class NetlinkReplyQueue implements ReplyQueue {
     const { signal } = this.#stopping;
     while (!signal.aborted) {
       const isActing = rules.renew() || (await this.#reinstall(rules));
+      if (isActing) this.#rulesError = null;
       await delay(isActing ? renewMs : retryMs, null, { signal }).catch(() => undefined);
     }
   }
@@ -118,10 +125,7 @@ export class NetlinkReplyQueue implements ReplyQueue {
     const isActing = rules.renew();
     if (isActing)
       this.#logger.info('The rules of mode sync were missing, and are installed again.');
-    else
-      this.#logger.error(
-        `The rules of mode sync do not act, so new flows are unprotected. ${cause}`,
-      );
+    else this.#rulesError = cause;
     return isActing;
   }
 }

@@ -17,7 +17,11 @@ export interface RunningNode {
 }
 
 /** Builds and starts everything of one node. */
-export type StartNode = (config: DaemonConfig, logger: Logger) => Promise<RunningNode>;
+export type StartNode = (
+  config: DaemonConfig,
+  logger: Logger,
+  file?: string,
+) => Promise<RunningNode>;
 
 export interface RunDependencies {
   readonly logger: Logger;

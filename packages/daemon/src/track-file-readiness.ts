@@ -1,6 +1,5 @@
 import type { TrackFile } from '@raftwall/keepalived';
 import type { ReadinessSink } from '@raftwall/replicator';
-import type { Logger } from './logger.ts';
 
 export interface TrackFileReadinessOptions {
   /** This node carries the traffic, and VRRP is to keep its opinion of it while it starts (rule V3). */
@@ -13,7 +12,6 @@ export interface TrackFileReadinessOptions {
 
 export interface TrackFileReadinessDependencies {
   readonly file: TrackFile;
-  readonly logger: Logger;
 }
 
 /**
@@ -23,17 +21,18 @@ export interface TrackFileReadinessDependencies {
 export class TrackFileReadiness implements ReadinessSink {
   readonly #file: TrackFile;
   #starting: NodeJS.Timeout | null;
+  #error: Error | null = null;
 
   constructor(options: TrackFileReadinessOptions, dependencies: TrackFileReadinessDependencies) {
-    const { file, logger } = dependencies;
+    const { file } = dependencies;
     this.#file = file;
     const sinceMs = performance.now();
     const signLife = (): void => {
       if (performance.now() - sinceMs >= options.deadlineMs) this.stopStarting();
-      else this.#attempt(() => file.renew(), logger);
+      else this.#attempt(() => file.renew());
     };
     this.#starting = setInterval(signLife, options.signOfLifeMs);
-    this.#attempt(() => file.set(options.keepsValue ? file.value() : 0), logger);
+    this.#attempt(() => file.set(options.keepsValue ? file.value() : 0));
     signLife();
   }
 
@@ -43,11 +42,16 @@ export class TrackFileReadiness implements ReadinessSink {
 
   set(value: 0 | 1 | 2): void {
     this.stopStarting();
-    this.#file.set(value);
+    this.#write(() => this.#file.set(value));
   }
 
   renew(): void {
-    this.#file.renew();
+    this.#write(() => this.#file.renew());
+  }
+
+  /** Why the last write failed; null if it succeeded. */
+  get error(): Error | null {
+    return this.#error;
   }
 
   /** From now on the file is somebody else's. */
@@ -56,11 +60,21 @@ export class TrackFileReadiness implements ReadinessSink {
     this.#starting = null;
   }
 
-  #attempt(action: () => void, logger: Logger): void {
+  #write(action: () => void): void {
     try {
       action();
-    } catch (err) {
-      logger.error({ err }, 'the track file cannot be written');
+      this.#error = null;
+    } catch (error) {
+      this.#error = error as Error;
+      throw error;
+    }
+  }
+
+  #attempt(action: () => void): void {
+    try {
+      this.#write(action);
+    } catch {
+      // `error` has it, and the health check reports it when the node is up.
     }
   }
 }

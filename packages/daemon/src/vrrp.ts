@@ -1,8 +1,22 @@
-import { TrackFile, VrrpFifo, VrrpFollower, type VrrpName } from '@raftwall/keepalived';
-import { type Consensus, type GroupPorts, policyOf, readinessDefaults } from '@raftwall/replicator';
+import {
+  type AddressSource,
+  KeepalivedProcess,
+  TrackFile,
+  VrrpFifo,
+  VrrpFollower,
+  type VrrpName,
+} from '@raftwall/keepalived';
+import {
+  type Consensus,
+  type GroupPorts,
+  type Problem,
+  policyOf,
+  readinessDefaults,
+} from '@raftwall/replicator';
 import { LeaderActivity, PrivateReadiness, VrrpActivity } from './activity.ts';
 import type { LocalAddresses } from './addresses.ts';
 import type { DaemonConfig, TrafficGroupOptions, VrrpOptions } from './config/options.ts';
+import { keepalivedProblems } from './keepalived-health.ts';
 import type { Logger } from './logger.ts';
 import { TrackFileReadiness } from './track-file-readiness.ts';
 
@@ -12,11 +26,15 @@ export interface JoinedVrrp {
   portsOf(group: string): GroupPorts;
   /** Where there is no VRRP, the leader's role takes its place. */
   follow(consensus: Consensus): void;
+  /** Checks keepalived now. */
+  problems(): readonly Problem[];
   stop(): Promise<void>;
 }
 
 interface JoinedGroup {
   readonly ports: GroupPorts;
+  readonly trackFile: string;
+  readonly writeError: () => Error | null;
   stop(): void;
 }
 
@@ -28,14 +46,21 @@ export async function joinVrrp(
   const { vrrp } = config;
   if (vrrp === null) return withoutVrrp();
   const fifo = new VrrpFifo({ path: vrrp.fifo });
-  fifo.setMaxListeners(vrrp.groups.length + 2);
-  fifo.on('badLine', (line) =>
-    logger.warn({ line }, 'keepalived wrote a line that is not understood'),
-  );
-  fifo.on('error', (error) => logger.error({ err: error }, 'the notify FIFO is gone'));
+  fifo.setMaxListeners(vrrp.groups.length + 3);
+  fifo.on('badLine', (line) => logger.warn({ line }, 'Could not parse a line in the notify FIFO'));
+  // It is opened again every second.
+  let lastError = '';
+  fifo.on('line', () => {
+    lastError = '';
+  });
+  fifo.on('error', (err) => {
+    if (err.message !== lastError) logger.error({ err }, 'The notify FIFO cannot be read');
+    lastError = err.message;
+  });
   await fifo.start();
   const host = { fifo, addresses, logger, placements: config.cluster.virtualAddressPlacements };
   const groups = new Map(vrrp.groups.map((group) => [group.name, joinGroup(group, vrrp, host)]));
+  const checked = { process: new KeepalivedProcess(), fifo, groups: [...groups.values()] };
   return {
     portsOf: (name) => {
       const group = groups.get(name);
@@ -43,6 +68,7 @@ export async function joinVrrp(
       return group.ports;
     },
     follow: () => undefined,
+    problems: () => keepalivedProblems({ node: config.node.id, fifo: vrrp.fifo }, checked),
     stop: async () => {
       for (const group of groups.values()) group.stop();
       await fifo.stop();
@@ -64,30 +90,58 @@ function joinGroup(
   const { fifo: lines, addresses, logger } = host;
   const vips = host.placements.filter(({ address }) => virtualAddresses.includes(address));
   const instance = vrrpName(group, groups.length === 1);
-  const follower = new VrrpFollower(
-    { instance, virtualAddresses },
-    { lines, addresses: addresses.virtual(vips) },
-  );
+  const present = addresses.virtual(vips);
+  const follower = new VrrpFollower({ instance, virtualAddresses }, { lines, addresses: present });
+  const stopLogging = logChanges(group.name, follower, present, logger);
   const trackFile = new TrackFile({ path: group.trackFile });
   follower.start();
   // In `strict` only a lease counts, which nobody has who has just started (rule V8).
   const keepsValue = policyOf(mode).electsWithoutQuorum && follower.state === 'MASTER';
   const readinessSink = new TrackFileReadiness(
     { ...readinessDefaults, keepsValue },
-    { file: trackFile, logger },
+    { file: trackFile },
   );
   return {
     ports: { activity: new VrrpActivity(follower), readinessSink },
+    trackFile: group.trackFile,
+    writeError: () => readinessSink.error,
     stop: () => {
+      stopLogging();
       follower.stop();
       readinessSink.stopStarting();
       try {
         trackFile.close();
       } catch (err) {
-        logger.error({ err, group: group.name }, 'the track file was not set to 0');
+        logger.error({ err, group: group.name }, 'Could not set the track file to 0');
       }
     },
   };
+}
+
+/** Logs each change of the VRRP state and of the VIPs on this firewall. @returns the way to stop */
+function logChanges(
+  group: string,
+  follower: VrrpFollower,
+  addresses: AddressSource,
+  logger: Logger,
+): () => void {
+  follower.on('change', ({ state }, { state: before }) => {
+    if (state !== before) logger.info({ group, state, before }, `The VRRP state is ${state}`);
+  });
+  let known = new Set<string>();
+  const compare = (): void => {
+    const [before, now] = [known, new Set(addresses.current())];
+    known = now;
+    for (const vip of new Set([...before, ...now])) {
+      if (before.has(vip) === now.has(vip)) continue;
+      logger.info(
+        { group, vip },
+        `This firewall ${now.has(vip) ? 'has' : 'no longer has'} the VIP ${vip}`,
+      );
+    }
+  };
+  compare();
+  return addresses.onChange(compare);
 }
 
 /** The FIFO's lines of instances do not say of which group they are: with several groups they say nothing. */
@@ -102,6 +156,7 @@ function withoutVrrp(): JoinedVrrp {
   return {
     portsOf: () => ports,
     follow: (consensus) => activity.follow(consensus),
+    problems: () => [],
     stop: () => Promise.resolve(),
   };
 }

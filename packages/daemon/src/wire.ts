@@ -7,6 +7,7 @@ import {
   Admin,
   Checkpointer,
   ClusterState,
+  HealthWatch,
   type Outcome,
   RaftConsensus,
   ReplicatedStateMachine,
@@ -18,14 +19,20 @@ import { FileSnapshotStore, RaftNode, SegmentLogStore, SystemClock, TcpTransport
 import { LocalAddresses } from './addresses.ts';
 import { type CertificateSet, CertificateWatch, signatureOf } from './certificate-watch.ts';
 import { openCheckpoint } from './checkpoint-opening.ts';
-import { certificateFiles, earliestEndSeconds } from './config/certificate-terms.ts';
+import {
+  type CertificateFile,
+  certificateFiles,
+  earliestEndSeconds,
+} from './config/certificate-terms.ts';
 import { zoneOfPeer } from './config/listen-address.ts';
 import { checkOwner } from './config/named-files.ts';
 import type { DaemonConfig } from './config/options.ts';
 import { changedKeys } from './config/reload-plan.ts';
 import { writtenConfig } from './config/written-config.ts';
+import { ConfigDrift } from './config-drift.ts';
 import { Failure } from './failure.ts';
 import { readFirewallFacts, readWitnessFacts } from './host-facts.ts';
+import { HostHealth } from './host-health.ts';
 import type { Logger } from './logger.ts';
 import { NetlinkKernel } from './netlink-kernel.ts';
 import {
@@ -55,11 +62,21 @@ const certificateLookMs = 2_000;
 /**
  * Builds and starts everything of one node: the one page that knows all the parts.
  *
+ * @param file Where the configuration was read from; it is watched for changes.
  * @throws {Error} Whatever keeps a part from starting; what had started is stopped again.
  */
-export async function startNode(config: DaemonConfig, logger: Logger): Promise<RunningNode> {
+export async function startNode(
+  config: DaemonConfig,
+  logger: Logger,
+  file?: string,
+): Promise<RunningNode> {
   const seams = await openSeams(process.env);
-  const node = new WiredNode(config, logger, seams);
+  const node = new WiredNode(
+    config,
+    logger,
+    seams,
+    file === undefined ? null : new ConfigDrift(file),
+  );
   try {
     await node.start();
     return node;
@@ -92,6 +109,7 @@ class WiredNode implements RunningNode {
   #config: DaemonConfig;
   readonly #logger: Logger;
   readonly #seams: Seams;
+  readonly #drift: ConfigDrift | null;
   readonly #clock = new SystemClock();
   readonly #metrics = new NodeRegistry();
   readonly #failure = new Failure();
@@ -106,8 +124,12 @@ class WiredNode implements RunningNode {
   #certificateWatch: CertificateWatch | null = null;
   #api: AdminApi | null = null;
   #replicator: Replicator | null = null;
+  #certificateFiles: readonly CertificateFile[] = [];
+  /** null until the API is served. */
+  #admin: Admin | null = null;
 
-  constructor(config: DaemonConfig, logger: Logger, seams: Seams) {
+  constructor(config: DaemonConfig, logger: Logger, seams: Seams, drift: ConfigDrift | null) {
+    this.#drift = drift;
     this.#config = config;
     this.#logger = logger;
     this.#seams = seams;
@@ -129,7 +151,7 @@ class WiredNode implements RunningNode {
       counters: member.dependencies.counters,
       listener: member,
     });
-    const { raft, snapshots } = await this.#joinCluster(stateMachine, member);
+    const { raft, snapshots, tcp } = await this.#joinCluster(stateMachine, member);
     const clusterId = this.#config.cluster.name;
     const consensus = new RaftConsensus(raft, { clusterId, snapshots });
     host?.vrrp.follow(consensus);
@@ -141,7 +163,7 @@ class WiredNode implements RunningNode {
       compact: (index) => raft.compact(index),
     });
     this.#stops.push(() => checkpointer.stop());
-    await this.#serve(member);
+    await this.#serve(member, tcp);
     await this.#watchCertificates();
     this.#leave = () => member.leave();
   }
@@ -243,7 +265,7 @@ class WiredNode implements RunningNode {
   async #joinCluster(
     stateMachine: ReplicatedStateMachine,
     member: Member,
-  ): Promise<{ raft: RaftNode<Outcome>; snapshots: FileSnapshotStore }> {
+  ): Promise<{ raft: RaftNode<Outcome>; snapshots: FileSnapshotStore; tcp: TcpTransport }> {
     const { fileSystem } = this.#seams;
     const metrics = this.#metrics;
     const store = new SegmentLogStore(segmentLogOptions(this.#config), {
@@ -261,8 +283,16 @@ class WiredNode implements RunningNode {
       incarnation: () => store.incarnation,
       zoneOf: (peer) => zoneOfPeer(this.#config, peer),
       metrics: metrics.transport,
-      onPeerRefused: (err) => this.#logger.warn({ err }, 'a peer was refused'),
-      onError: (err) => this.#logger.error({ err }, 'the transport is impaired'),
+      note: () => this.#admin?.board.note(),
+      onNote: (peer, note) => this.#admin?.board.onNote(peer, note),
+      onPeerRefused: ({ peer, reason, message }) => {
+        // The health check reports on members.
+        if (member.parts.consensus.status().members.some(({ id }) => id === peer)) return;
+        const detail = peer === null ? message.replace(/^[^:]*: /, '') : message;
+        this.#logger.warn({ peer, reason }, `A handshake on the member port failed: ${detail}`);
+      },
+      onError: (err) =>
+        this.#logger.error({ err }, 'The connections to the other members have an error'),
     });
     const transport = this.#seams.transport(tcp);
     const snapshots = new FileSnapshotStore(snapshotOptions(this.#config), {
@@ -280,12 +310,12 @@ class WiredNode implements RunningNode {
     raft.on('applied', (index) => member.onApplied(index));
     member.onApplied(raft.status().appliedIndex);
     raft.on('snapshotInstalled', ({ lastIndex: index }) =>
-      this.#logger.info({ index }, 'the table was replaced by a snapshot'),
+      this.#logger.info({ index }, 'The table was replaced by a snapshot'),
     );
-    raft.on('snapshotFailed', (err) => this.#logger.warn({ err }, 'no snapshot could be taken'));
+    raft.on('snapshotFailed', (err) => this.#logger.warn({ err }, 'Could not take a snapshot'));
     raft.on('storageFailed', onStopped);
     raft.on('failed', onStopped);
-    return { raft, snapshots };
+    return { raft, snapshots, tcp };
   }
 
   #makeCheckpointer({ checkpoint, applied }: Storage, member: Member): Checkpointer {
@@ -300,11 +330,39 @@ class WiredNode implements RunningNode {
     });
   }
 
-  async #serve(member: Member): Promise<void> {
-    const { virtualAddresses } = this.#config.cluster;
-    const probe = new UdpProbe({ ...udpProbeDefaults, virtualAddresses });
+  #makeAdmin(member: Member, tcp: TcpTransport, share: LoopShare): Admin {
+    const { cluster, node } = this.#config;
+    const probe = new UdpProbe({ ...udpProbeDefaults, virtualAddresses: cluster.virtualAddresses });
+    const host = new HostHealth(
+      { node: node.id },
+      {
+        keepalivedProblems: () => this.#host?.vrrp.problems() ?? [],
+        syncRulesError: () => this.#host?.replyQueue?.rulesError ?? null,
+        certificates: () => this.#certificateFiles,
+        configDrift: () => this.#drift?.text ?? null,
+      },
+    );
+    const admin = new Admin(adminOptions(this.#config), member, probe, () => share.turn('scans'), {
+      contactOf: (peer) => tcp.contactOf(peer),
+      problems: () => host.problems,
+    });
+    const watch = new HealthWatch({
+      ...{ node: member, board: admin.board, logger: this.#logger },
+      poll: () => {
+        void this.#drift?.check(this.#config);
+        host.poll();
+      },
+      sendNote: () => tcp.sendNote(),
+    });
+    this.#admin = admin;
+    this.#stops.push(async () => watch.stop());
+    watch.start();
+    return admin;
+  }
+
+  async #serve(member: Member, tcp: TcpTransport): Promise<void> {
     const share = new LoopShare();
-    const node = new Admin(adminOptions(this.#config), member, probe, () => share.turn('scans'));
+    const node = this.#makeAdmin(member, tcp, share);
     const { counters, table } = member.dependencies;
     this.#metrics.observe({ node, counters, tableUsage: () => table.usage() });
     const { tls } = this.#config.api;
@@ -354,6 +412,7 @@ class WiredNode implements RunningNode {
 
   async #showCertificateEnd(): Promise<void> {
     const files = await certificateFiles(this.#config);
+    this.#certificateFiles = files;
     this.#metrics.certificates.endSeconds.set(earliestEndSeconds(files));
   }
 }

@@ -2,10 +2,14 @@ export { protocolNames, stateNames } from '@raftwall/netlink/constants';
 export { Admin, type AdminOptions } from './admin/admin.ts';
 export type { FlowProbe } from './admin/drill.ts';
 export { explainLimits } from './admin/explainer.ts';
+export { HealthWatch } from './admin/health-watch.ts';
+export type { HealthSources } from './admin/status-board.ts';
 export type { GroupPorts, ReplicatorDependencies } from './dependencies.ts';
 export * from './errors.ts';
 export type { FilterOptions } from './flows/domain.ts';
 export { GroupSelectors } from './flows/group-selectors.ts';
+export { healthOf } from './health/assessment.ts';
+export { type HealthCode, problem, problemKinds } from './health/problems.ts';
 export {
   Checkpointer,
   type CheckpointerOptions,
@@ -24,6 +28,7 @@ export { policyOf } from './role/modes/policies.ts';
 export type * from './views/admin-port.ts';
 export type * from './views/coverage.ts';
 export { compileQuery, viewFlow } from './views/flow-view.ts';
+export type * from './views/health.ts';
 export {
   type LossReason,
   type UnreplicatedReason,

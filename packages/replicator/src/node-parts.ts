@@ -10,6 +10,7 @@ import { JoinProgress } from './cluster/join-progress.ts';
 import { LeaderDuties } from './cluster/leader-duties.ts';
 import { LeadershipWatch } from './cluster/leadership-watch.ts';
 import { Preparation } from './cluster/preparation.ts';
+import { PromotionTimes } from './cluster/promotion-times.ts';
 import { RollCall } from './cluster/roll-call.ts';
 import type { NodeContext, ReplicatorDependencies } from './dependencies.ts';
 import { Firewall } from './firewall.ts';
@@ -39,6 +40,7 @@ export interface NodeParts {
   readonly featureAgreement: FeatureAgreement;
   readonly joinProgress: JoinProgress;
   readonly leadershipWatch: LeadershipWatch;
+  readonly promotionTimes: PromotionTimes;
 }
 
 /** What makes a node a firewall's. */
@@ -76,6 +78,7 @@ export function makeNodeParts(
     featureAgreement: new FeatureAgreement({ node }, context),
     joinProgress: new JoinProgress(context),
     leadershipWatch: new LeadershipWatch({ node }, context),
+    promotionTimes: new PromotionTimes(groups, context.clock),
     leaderDuties: new LeaderDuties({ ...self, activity }, policy, context, () =>
       groups.map(({ name, activity: { state: vrrp }, state }) => ({ name, vrrp, state })),
     ),

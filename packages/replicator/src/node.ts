@@ -9,6 +9,7 @@ import type { NodeDependencies } from './dependencies.ts';
 import { RefusalError } from './errors.ts';
 import { GroupSelectors } from './flows/group-selectors.ts';
 import type { TrafficGroup } from './group.ts';
+import { takeoverTopic } from './log/activation-log.ts';
 import type { GroupState } from './log/cluster-state.ts';
 import type * as Log from './log/command.ts';
 import { CaptureState } from './log/command.ts';
@@ -80,9 +81,18 @@ export class ClusterNode<Options extends NodeOptions, Dependencies extends NodeD
     return this.#appliedIndex;
   }
 
+  get kernelIndex(): number {
+    return Math.min(this.#appliedIndex, ...this.groups.map(({ applier }) => applier.kernelIndex));
+  }
+
+  get isBarred(): boolean {
+    return this.#failure !== null || this.groups.some(({ state }) => state.isDrained);
+  }
+
   /** Joins the log, and on a firewall the kernel and VRRP. */
   async start(consensus: Consensus): Promise<void> {
     this.#consensus.attach(consensus);
+    this.parts.promotionTimes.start();
     await this.parts.firewall?.start();
     this.#isRunning = true;
     consensus.onChange(this.#check);
@@ -144,7 +154,7 @@ export class ClusterNode<Options extends NodeOptions, Dependencies extends NodeD
   // The log's decisions, in log order.
 
   onActivation(
-    { group, node }: Log.ActivateCommand,
+    { group, node, attempt }: Log.ActivateCommand,
     outcome: Outcome,
     index: number,
     before?: GroupState,
@@ -153,6 +163,12 @@ export class ClusterNode<Options extends NodeOptions, Dependencies extends NodeD
     const { state, table } = this.dependencies;
     const now = state.group(group);
     this.events.add('activation', `${node} is the active node`, { epoch: now.epoch, index, group });
+    // A node may activate before it knows where the replayed log ends.
+    const role = this.#group(group)?.role;
+    const isNew =
+      index > this.#replayedUntil || (role?.name === 'claiming' && role.attempt === attempt);
+    if (isNew && node === this.options.node)
+      this.parts.promotionTimes.noteActivation(group, now.epoch);
     this.#group(group)?.onActivation(node, index, before ?? now);
     this.#wake();
     // The activation may have emptied the table of all groups.
@@ -162,7 +178,7 @@ export class ClusterNode<Options extends NodeOptions, Dependencies extends NodeD
 
   onRelease({ node, epoch, reason, group }: Log.ReleaseCommand, outcome: Outcome): void {
     if (outcome.kind !== 'accepted') return;
-    this.events.add('activation', `${node} released epoch ${epoch}`, { epoch, reason, group });
+    this.events.add('activation', `${node} is no longer the active node`, { epoch, reason, group });
     this.#group(group)?.dispatch({ kind: 'poll' });
     this.#wake();
   }
@@ -183,11 +199,13 @@ export class ClusterNode<Options extends NodeOptions, Dependencies extends NodeD
 
   onHandover({ group, target }: Log.HandoverCommand, index: number): void {
     if (index <= this.#replayedUntil) return;
+    this.#notePlan(group, 'transfer');
     this.parts.leaderDuties.check({ kind: 'transfer' });
     this.#group(group)?.dispatch({ kind: 'transfer', isTarget: target === this.options.node });
   }
 
   onPrepare(command: Log.PrepareCommand, index: number): void {
+    if (index > this.#replayedUntil) this.#notePlan(command.group, 'drain');
     this.parts.preparation.onPrepare(command, index);
   }
 
@@ -227,7 +245,9 @@ export class ClusterNode<Options extends NodeOptions, Dependencies extends NodeD
   }
 
   onQuestion(command: Log.QuestionCommand | Log.AnswerCommand, index: number): void {
-    this.parts.questions.onApplied(command, index);
+    if ('topic' in command && command.topic === takeoverTopic) {
+      this.dependencies.state.activations.noteTakeover(command.body);
+    } else this.parts.questions.onApplied(command, index);
   }
 
   onFlowTouched(slot: number): void {
@@ -279,7 +299,11 @@ export class ClusterNode<Options extends NodeOptions, Dependencies extends NodeD
     return this.groups.find((group) => group.name === name);
   }
 
-  /** The only timer of an idle node that runs more than once a second. */
+  #notePlan(group: string, plan: 'transfer' | 'drain'): void {
+    this.parts.promotionTimes.notePlan(group, this.dependencies.state.group(group).epoch, plan);
+  }
+
+  /** Twice a second, also on an idle node. */
   #tick(): void {
     const { signOfLifeMs } = this.parts.firewall?.options.readiness ?? readinessDefaults;
     this.#ticker.set(this.dependencies.clock.nowMs() + signOfLifeMs);
@@ -300,6 +324,7 @@ export class ClusterNode<Options extends NodeOptions, Dependencies extends NodeD
     if (!this.#isRunning) return;
     const status = parts.consensus.status();
     parts.leadershipWatch.check(status);
+    if (this.#appliedIndex >= this.#replayedUntil) parts.leadershipWatch.checkActive();
     if (this.#replayedUntil === Number.POSITIVE_INFINITY && status.quorum) {
       this.#tasks.run('living', () => this.#findEndOfHistory());
     }

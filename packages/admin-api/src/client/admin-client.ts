@@ -5,6 +5,7 @@ import type {
   DrillRequest,
   ExpectationView,
   Explanation,
+  Failover,
   FlowEvent,
   FlowQuery,
   FlowView,
@@ -100,6 +101,11 @@ export class AdminClient {
   ): Promise<readonly ActivationView[]> {
     const path = `/v1/activations?${new URLSearchParams({ ...query })}`;
     return (await this.#array({ path })) as ActivationView[];
+  }
+
+  /** The changes of the active node that this node has applied, newest last. */
+  async failovers(): Promise<readonly Failover[]> {
+    return (await this.#array(soon('/v1/failovers'))) as Failover[];
   }
 
   /** Resolves when every member has compared, which takes a dump of each kernel; `repair` mends them first. */

@@ -1,4 +1,4 @@
-import type { ActivationView } from '@raftwall/replicator';
+import type { ActivationView, Failover } from '@raftwall/replicator';
 import { Type } from '@sinclair/typebox';
 import type { App } from '../type-provider.ts';
 import { consistency, settle } from './consistency.ts';
@@ -19,14 +19,44 @@ const ActivationSchema = schemaOf<ActivationView>()(
   ),
 );
 
-/** `GET /v1/activations`. */
+const FailoverSchema = schemaOf<Failover>()(
+  Type.Object(
+    {
+      index: Type.Number({ description: 'Index of the activation in the log.' }),
+      group: Type.String(),
+      epoch: Type.Number(),
+      from: Type.Union([Type.String(), Type.Null()], {
+        description: 'null for the first active node, and if the one before is no longer known.',
+      }),
+      to: Type.String(),
+      atMs: Type.Union([Type.Number(), Type.Null()], {
+        description:
+          'When the new node became MASTER, by its wall clock; null if it was not recorded.',
+      }),
+      durationMs: Type.Union([Type.Number(), Type.Null()], {
+        description:
+          'From then until it was active with all flows. The time that VRRP took to detect a failure is not included.',
+      }),
+      cause: Type.Unsafe<Failover['cause']>(
+        Type.String({
+          description:
+            'first-start, transfer, drain, node-lost, keepalived-stopped, vrrp-fault, not-ready, split-brain, vrrp-priority, leader-change or unknown.',
+        }),
+      ),
+      description: Type.String({ description: 'The cause as a sentence.' }),
+    },
+    { $id: 'Failover' },
+  ),
+);
+
+/** `GET /v1/activations` and `GET /v1/failovers`. */
 export function addActivationRoutes(app: App, { node }: RouteContext): void {
   app.get(
     '/v1/activations',
     {
       schema: {
         querystring: Type.Object({ consistency }, { additionalProperties: false }),
-        summary: 'The last activations as they were decided, newest last',
+        summary: 'The last 100 activations, accepted or refused, newest last',
         response: { 200: Type.Array(ActivationSchema) },
       },
     },
@@ -34,5 +64,16 @@ export function addActivationRoutes(app: App, { node }: RouteContext): void {
       await settle(node, query.consistency);
       return reply.send(node.activations());
     },
+  );
+  app.get(
+    '/v1/failovers',
+    {
+      schema: {
+        summary:
+          'The changes of the active node with time, cause and duration, newest last; needs no quorum',
+        response: { 200: Type.Array(FailoverSchema) },
+      },
+    },
+    (_request, reply) => reply.send(node.failovers?.() ?? []),
   );
 }

@@ -17,12 +17,13 @@ const KINDS: readonly NodeEvent['kind'][] = [
   'reconcile',
   'snapshot',
   'storage',
+  'problem',
 ];
 
 const kinds = Type.Optional(
   Type.String({
     pattern: `^(${KINDS.join('|')})(,(${KINDS.join('|')}))*$`,
-    description: `Only these kinds, with commas between: ${KINDS.join(', ')}.`,
+    description: `Only these kinds, separated by commas: ${KINDS.join(', ')}.`,
   }),
 );
 
@@ -35,7 +36,7 @@ const EventsQuerySchema = Type.Object(
       Type.Integer({
         minimum: 0,
         description:
-          'Begin with so many of those that the node remembers; none between them and what comes is missed.',
+          'Start with this many recent events. There is no gap between them and the live ones.',
       }),
     ),
   },
@@ -66,14 +67,14 @@ export function addEventRoutes(app: App, context: RouteContext): void {
     {
       config: { produces: [EVENT_STREAM] },
       schema: {
-        summary: 'What happens on this node, as server-sent events',
+        summary: 'The events of this node, as server-sent events',
         querystring: EventsQuerySchema,
         response: { 200: Type.String({ description: 'data: one NodeEvent as JSON.' }) },
       },
     },
     ({ query }, reply) => {
       if (streams >= limits.eventStreamsMax) {
-        throw new ProblemError('busy', `${streams} event streams are open already`);
+        throw new ProblemError('busy', `${streams} event streams are already open`);
       }
       streams += 1;
       const stream = openEventStream(reply, context);
@@ -87,7 +88,7 @@ export function addEventRoutes(app: App, context: RouteContext): void {
     '/v1/events/recent',
     {
       schema: {
-        summary: 'What has happened on this node lately, oldest first',
+        summary: 'The recent events of this node, oldest first',
         querystring: RecentQuerySchema,
         response: { 200: Type.Array(EventSchema) },
       },

@@ -5,6 +5,14 @@ import type { RouteContext } from './route-context.ts';
 
 const HealthSchema = Type.Object({ status: Type.Literal('ok') });
 const ReadySchema = Type.Object({ ready: Type.Literal(true) });
+const ReadyQuerySchema = Type.Object({
+  strict: Type.Optional(
+    Type.Boolean({
+      description:
+        'Also answer 503 while this node has a problem with the severity error, such as a stopped keepalived.',
+    }),
+  ),
+});
 
 /** `GET /healthz` and `GET /readyz`; HEAD too, as load balancers ask. */
 export function addHealthRoutes(app: App, { node }: RouteContext): void {
@@ -13,7 +21,7 @@ export function addHealthRoutes(app: App, { node }: RouteContext): void {
     {
       exposeHeadRoute: true,
       config: { role: 'open', urgent: 'always' },
-      schema: { summary: 'Whether the daemon answers at all', response: { 200: HealthSchema } },
+      schema: { summary: 'Whether the daemon answers', response: { 200: HealthSchema } },
     },
     () => ({ status: 'ok' as const }),
   );
@@ -24,13 +32,18 @@ export function addHealthRoutes(app: App, { node }: RouteContext): void {
       config: { role: 'open', urgent: 'always' },
       schema: {
         summary:
-          "Whether the node's kernel is level, so that it may take over; 503 with the reason",
+          "Whether the node's kernel is in sync, so that it may take over; 503 with the reason",
+        querystring: ReadyQuerySchema,
         response: { 200: ReadySchema },
       },
     },
-    () => {
-      const { ready, notReadyReason } = node.status();
+    ({ query }) => {
+      const { ready, notReadyReason, health, node: self } = node.status();
       if (!ready) throw new ProblemError('not-ready', notReadyReason ?? 'The node is not ready');
+      const own = health?.problems.find((it) => it.member === self && it.severity === 'error');
+      // The code alone: this route needs no token, and a message may name files.
+      if (query.strict && own)
+        throw new ProblemError('not-ready', `This node has the problem ${own.code}`);
       return { ready: true as const };
     },
   );

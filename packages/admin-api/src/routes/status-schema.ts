@@ -11,16 +11,20 @@ type Role = NodeStatus['role'];
 const Nullable = <T extends ReturnType<typeof Type.String | typeof Type.Number>>(type: T) =>
   Type.Union([type, Type.Null()]);
 
+const VrrpStateSchema = Type.Union([
+  Type.Literal('MASTER'),
+  Type.Literal('BACKUP'),
+  Type.Literal('FAULT'),
+  Type.Literal('STOP'),
+  Type.Literal('UNKNOWN'),
+]);
+
 const VrrpSchema = Type.Object({
   mode: Type.Union([Type.Literal('follow'), Type.Literal('lead'), Type.Literal('strict')]),
-  state: Type.Union([
-    Type.Literal('MASTER'),
-    Type.Literal('BACKUP'),
-    Type.Literal('FAULT'),
-    Type.Literal('STOP'),
-    Type.Literal('UNKNOWN'),
-  ]),
-  splitVip: Type.Boolean({ description: 'Another MASTER holds the epoch (rule A3).' }),
+  state: VrrpStateSchema,
+  splitVip: Type.Boolean({
+    description: 'Split brain: this node is MASTER, and another is active.',
+  }),
   trackFileValue: Type.Number(),
 });
 
@@ -31,7 +35,7 @@ const CaptureSchema = Type.Object({
 });
 
 const LocalGroupSchema = Type.Object({
-  ready: Type.Boolean({ description: 'This node may take the group over.' }),
+  ready: Type.Boolean({ description: 'This node is ready to take the group over.' }),
   notReadyReason: Nullable(Type.String()),
   kernelIndex: Type.Number({
     description: "Log index up to which the kernel has the group's flows.",
@@ -47,7 +51,7 @@ const GroupSchema = Type.Object({
   released: Type.Boolean(),
   nextSequence: Type.Number(),
   local: Type.Union([LocalGroupSchema, Type.Null()], {
-    description: "This node's part in it; null on a witness.",
+    description: "This node's state in the group; null on a witness.",
   }),
 });
 
@@ -60,29 +64,59 @@ export const MemberSchema = schemaOf<MemberStatus>()(
       matchIndex: Nullable(
         Type.Number({
           description:
-            'End of the log that it has: known on the leader once it has answered, elsewhere only of members without a vote.',
+            'Last index of its log. The leader knows it of every member that has answered; other nodes only of learners.',
         }),
       ),
       behind: Nullable(
-        Type.Number({ description: 'Committed entries that it lacks, known as matchIndex is.' }),
+        Type.Number({
+          description: 'Committed entries that its log lacks; null if matchIndex is.',
+        }),
       ),
       reachable: Type.Boolean({
         description:
-          'The leader heard of it within an election timeout; on other nodes, and before its first answer: it is connected.',
+          'On the leader: it answered within an election timeout. On other nodes: it is connected.',
       }),
-      level: Type.Boolean({ description: 'The member committed that its kernel is level.' }),
+      level: Type.Boolean({
+        description: 'Its kernel has been in sync with the table; false while it is unreachable.',
+      }),
       ready: Type.Boolean({
-        description: 'It said last that it may take the virtual address over.',
+        description: 'Its kernel is ready for the VIPs; false while it is unreachable.',
       }),
-      witness: Type.Boolean({ description: 'The member has no kernel (rule V10).' }),
+      witness: Type.Boolean({ description: 'It votes, and carries no traffic.' }),
       addresses: Type.Optional(
         Type.Array(Type.String(), {
           description: 'Of its interfaces, without the configured virtual IPs.',
         }),
       ),
       featureLevel: Type.Number({
-        description: 'What it said that it understands in the log; 0 for older programs.',
+        description: 'The highest feature level that it supports; 0 if it has not reported one.',
       }),
+      state: Type.Optional(
+        Type.Union(
+          [
+            Type.Literal('active'),
+            Type.Literal('standby'),
+            Type.Literal('not-ready'),
+            Type.Literal('witness'),
+            Type.Literal('unknown'),
+          ],
+          { description: 'unknown: it is unreachable.' },
+        ),
+      ),
+      vrrp: Type.Optional(
+        Type.Record(Type.String(), VrrpStateSchema, {
+          description: 'Its VRRP state by traffic group; empty if that is not known.',
+        }),
+      ),
+      lag: Type.Optional(
+        Nullable(Type.Number({ description: 'Committed entries that its kernel lacks.' })),
+      ),
+      lastContactMs: Type.Optional(
+        Nullable(Type.Number({ description: 'Milliseconds since it last answered this node.' })),
+      ),
+      connectionError: Type.Optional(
+        Nullable(Type.String({ description: 'Why this node cannot exchange messages with it.' })),
+      ),
     },
     { $id: 'Member' },
   ),
@@ -91,12 +125,10 @@ export const MemberSchema = schemaOf<MemberStatus>()(
 const KernelSchema = Type.Object({
   tableDifference: Type.Union(
     [Type.Object({ node: Type.String(), index: Type.Number() }), Type.Null()],
-    { description: 'Member whose table this one was last found to differ from (rule T6).' },
+    { description: 'The member whose table differed from this one at the last check.' },
   ),
   entriesInKernel: Nullable(Type.Number()),
-  entriesMax: Nullable(
-    Type.Number({ description: 'Entries that the kernel may hold (rule K15).' }),
-  ),
+  entriesMax: Nullable(Type.Number({ description: "Capacity of the kernel's conntrack table." })),
   queued: Type.Number({ description: 'Commands that wait for the kernel.' }),
   failuresByErrno: Type.Record(Type.String(), Type.Number()),
   overruns: Type.Number({ description: 'Netlink overruns.' }),
@@ -139,7 +171,35 @@ const VerifyingSchema = Type.Object(
     answered: Type.Number(),
     asked: Type.Number(),
   },
-  { description: 'How far the verification that this node was asked for has come.' },
+  { description: 'Progress of the verification that runs on this node.' },
+);
+
+const HealthSchema = Type.Object(
+  {
+    severity: Type.Union([Type.Literal('ok'), Type.Literal('warning'), Type.Literal('error')], {
+      description: 'Of the worst problem.',
+    }),
+    summary: Type.String({
+      description:
+        'Who carries the traffic, who can take over, and whether sessions would survive a failure now.',
+    }),
+    carriers: Type.Array(Type.String(), {
+      description: 'Members that are known to carry traffic.',
+    }),
+    standbys: Type.Array(Type.String(), { description: 'Members that can take over.' }),
+    problems: Type.Array(
+      Type.Object({
+        code: Type.String({ description: 'Stable; the troubleshooting page lists all codes.' }),
+        severity: Type.Union([Type.Literal('warning'), Type.Literal('error')]),
+        member: Nullable(Type.String({ description: 'null for a problem of the whole cluster.' })),
+        message: Type.String(),
+        cause: Type.String(),
+        remedy: Type.String(),
+      }),
+      { description: 'Errors first.' },
+    ),
+  },
+  { description: 'The state of the cluster, as far as this node can know it.' },
 );
 
 export const StatusSchema = schemaOf<NodeStatus>()(
@@ -148,26 +208,27 @@ export const StatusSchema = schemaOf<NodeStatus>()(
       cluster: Type.String(),
       node: Type.String(),
       version: Type.String(),
+      health: Type.Optional(HealthSchema),
       role: RoleSchema,
       leader: Nullable(Type.String()),
       term: Type.Number(),
       commitIndex: Type.Number(),
       appliedIndex: Type.Number(),
-      kernelIndex: Type.Number({ description: 'Log index up to which the kernel is level.' }),
+      kernelIndex: Type.Number({ description: 'Log index up to which the kernel is in sync.' }),
       flows: Type.Number({ description: 'Flows in the replicated table.' }),
-      expectations: Type.Number({ description: 'What helpers expect of these flows.' }),
+      expectations: Type.Number({ description: 'Expectations of these flows.' }),
       flowsMax: Type.Number({
-        description: 'Flows that capture may let into the table, as the members agreed (rule T3).',
+        description: 'Limit of the replicated table, the same on all members.',
       }),
       active: Nullable(Type.String({ description: 'Active node of the first traffic group.' })),
       epoch: Type.Number(),
       witness: Type.Boolean({
-        description: 'Votes and keeps the log, and has no kernel (rule V10).',
+        description: 'This node votes and keeps the log, and carries no traffic.',
       }),
       ready: Type.Boolean(),
       notReadyReason: Nullable(Type.String()),
       quorum: Type.Boolean(),
-      featureLevel: Type.Number({ description: 'What all members understand in the log.' }),
+      featureLevel: Type.Number({ description: 'The feature level that all members support.' }),
       coverage: CoverageField,
       vrrp: Type.Union([VrrpSchema, Type.Null()]),
       capture: CaptureSchema,
@@ -177,6 +238,6 @@ export const StatusSchema = schemaOf<NodeStatus>()(
       verifying: Type.Union([VerifyingSchema, Type.Null()]),
       kernel: KernelSchema,
     },
-    { $id: 'Status', description: 'What one node knows of itself and its cluster.' },
+    { $id: 'Status', description: 'The state of one node and its view of the cluster.' },
   ),
 );

@@ -10,7 +10,7 @@ export function addStatusRoutes(app: App, { node }: RouteContext): void {
     {
       config: { urgent: 'on-socket' },
       schema: {
-        summary: 'What this node knows of itself and its cluster',
+        summary: 'The state and health of this node and its cluster',
         response: { 200: StatusSchema },
       },
     },

@@ -11,10 +11,10 @@ const SurveySchema = schemaOf<SurveyReport>()(
       nodes: Type.Array(
         Type.Object({
           node: Type.String(),
-          answered: Type.Boolean({ description: 'Whether the member has said anything.' }),
+          answered: Type.Boolean({ description: 'Whether the member answered.' }),
           wallClockMs: Type.Number({ description: 'Its wall clock when it answered.' }),
           facts: Type.Record(Type.String(), Type.String(), {
-            description: 'Settings by name; rules are there as a digest of each table.',
+            description: 'Settings by name. Each table of the ruleset is given as a digest.',
           }),
         }),
       ),
@@ -29,7 +29,7 @@ export function addSurveyRoutes(app: App, { node }: RouteContext): void {
     '/v1/survey',
     {
       schema: {
-        summary: 'How every member is set up, for comparison',
+        summary: 'The host facts of every member, for comparison',
         response: { 200: SurveySchema },
       },
     },

@@ -9,13 +9,20 @@ import { schemaOf } from './schema-check.ts';
 const DifferenceSchema = Type.Object({
   place: Type.Union([Type.Literal('kernel'), Type.Literal('table')]),
   kind: Type.Union([Type.Literal('missing'), Type.Literal('extra'), Type.Literal('different')]),
-  attributes: Type.Array(Type.String(), { description: 'What is different, such as mark.' }),
+  attributes: Type.Array(Type.String(), {
+    description: 'The attributes that differ, such as mark.',
+  }),
   flow: FlowSchema,
 });
 
 const NodeSchema = Type.Object({
   node: Type.String(),
-  answered: Type.Boolean({ description: 'Whether the member has said what it found.' }),
+  answered: Type.Boolean({ description: 'Whether the member reported its result.' }),
+  connectionError: Type.Optional(
+    Type.Union([Type.String(), Type.Null()], {
+      description: 'Why it did not answer, if it is unreachable.',
+    }),
+  ),
   missing: Type.Number({ description: 'Flows that the table has and the kernel lacks.' }),
   extra: Type.Number({ description: 'Flows that the kernel has and the table lacks.' }),
   different: Type.Number(),
@@ -27,7 +34,7 @@ const NodeSchema = Type.Object({
     { description: 'Its table against that of the reference, flow by flow.' },
   ),
   differences: Type.Array(DifferenceSchema, {
-    description: 'The first of all these, one by one.',
+    description: 'The first differences, flow by flow.',
   }),
 });
 
@@ -35,7 +42,9 @@ const VerifySchema = schemaOf<VerifyReport>()(
   Type.Object(
     {
       equal: Type.Boolean(),
-      reference: Type.String({ description: 'With whose table the others were compared.' }),
+      reference: Type.String({
+        description: 'The member whose table the others were compared with.',
+      }),
       rangesCompared: Type.Number({
         description: 'Key ranges compared flow by flow; those beyond a bound are counted only.',
       }),
@@ -46,7 +55,7 @@ const VerifySchema = schemaOf<VerifyReport>()(
   ),
 );
 
-/** `GET /v1/verify`, and `POST /v1/verify` that mends the kernels first. */
+/** `GET /v1/verify`, and `POST /v1/verify` that repairs the kernels first. */
 export function addVerifyRoutes(app: App, { node }: RouteContext): void {
   app.get(
     '/v1/verify',
@@ -63,7 +72,7 @@ export function addVerifyRoutes(app: App, { node }: RouteContext): void {
     {
       config: { role: 'operator' },
       schema: {
-        summary: 'Mends what differs between kernel and table on every member, then compares',
+        summary: 'Repairs the differences between kernel and table on every member, then compares',
         response: { 200: VerifySchema },
       },
     },

@@ -26,6 +26,7 @@ const GOOD: Readonly<
   'get /v1/status': {},
   'get /v1/members': {},
   'get /v1/activations': {},
+  'get /v1/failovers': {},
   'get /v1/config': {},
   'get /v1/events/recent': { query: '?kinds=leader,role' },
   'get /v1/flows': { query: '?proto=tcp&limit=5' },

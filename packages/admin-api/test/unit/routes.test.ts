@@ -8,6 +8,7 @@ import { Tokens } from '../../src/auth.ts';
 import { type ApiLimits, DEFAULT_LIMITS } from '../../src/options.ts';
 import {
   FakeNode,
+  problem,
   sampleExpectation,
   sampleFlow,
   sampleStatus,
@@ -79,6 +80,18 @@ describe('reading', () => {
     expect([await statusOf('/healthz'), await statusOf('/readyz')]).toEqual([200, 200]);
     node.current = sampleStatus({ ready: false, notReadyReason: 'no leader' });
     expect([await statusOf('/healthz'), await statusOf('/readyz')]).toEqual([200, 503]);
+  });
+
+  it('GET /readyz?strict=true is 503 while this node has an error, and names only its code', async () => {
+    node.current = sampleStatus({}, [problem('fifo-unused', 'fw1', '/secret/path')]);
+    expect((await get('/readyz?strict=true')).status).toBe(200);
+    node.current = sampleStatus({}, [problem('keepalived-stopped', 'fw1', '/secret/path')]);
+    expect((await get('/readyz')).status).toBe(200);
+    const { status, body } = await get('/readyz?strict=true');
+    expect([status, JSON.parse(body).detail]).toEqual([
+      503,
+      'This node has the problem keepalived-stopped',
+    ]);
   });
 
   it('GET /healthz answers as long as the daemon runs', async () => {

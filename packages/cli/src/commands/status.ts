@@ -37,7 +37,7 @@ export function printText(text: string): Run {
 export function statusWhenReady(seconds: string): Run {
   const limitSeconds = Number(seconds);
   if (seconds.trim() === '' || !Number.isFinite(limitSeconds) || limitSeconds < 0) {
-    throw new UsageError(`--wait-ready wants a number of seconds, not ${seconds}`);
+    throw new UsageError(`--wait-ready needs a number of seconds, not ${seconds}`);
   }
   return async (context) => {
     const { ready, reason } = await waitReady(context.client, limitSeconds * 1000);

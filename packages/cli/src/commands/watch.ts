@@ -15,7 +15,7 @@ import { type FlowFilterOptions, queryOf } from './flows.ts';
 export function watch(recentText: string | undefined): Run {
   const recent = recentText === undefined ? 0 : Number(recentText);
   if (recentText !== undefined && !/^\d+$/.test(recentText)) {
-    throw new UsageError(`--recent wants a whole number of events, not ${recentText}`);
+    throw new UsageError(`--recent needs a whole number of events, not ${recentText}`);
   }
   return async (context) => {
     const { terminal, json } = context;
@@ -38,7 +38,7 @@ async function watchLines(context: CommandContext, recent: number): Promise<void
 export function watchFlows(options: FlowFilterOptions): Run {
   const { key, limit, ...query } = queryOf(options);
   if (key !== undefined || limit !== undefined) {
-    throw new UsageError('--key and --limit do not restrict flows watch; its other filters do');
+    throw new UsageError('flows watch does not take --key or --limit');
   }
   return async (context) => {
     const { client, terminal, json } = context;
@@ -63,6 +63,11 @@ async function printUntilStopped<T>(
 }
 
 function summary(status: NodeStatus): string {
+  const { health } = status;
+  if (health) {
+    const problems = health.problems.map((it) => `${it.severity}: ${it.message} [${it.code}]`);
+    return [health.summary, ...problems].join('\n');
+  }
   const readiness = status.ready ? 'ready' : `not ready (${status.notReadyReason ?? '?'})`;
   return `${status.node} is ${readiness}, leader ${status.leader ?? 'none'}, active ${status.active ?? 'none'}, ${status.flows} flows`;
 }
@@ -73,6 +78,6 @@ function flowEventLine(event: FlowEvent): string {
   if (event.kind !== 'gap') return `${label} ${flowLine(event.flow)}`;
   const { missed } = event;
   return missed === null
-    ? `${label} a snapshot has replaced the table: what it changed is not shown`
-    : `${label} ${missed} changes are not shown: they came faster than they could be told`;
+    ? `${label} a snapshot replaced the table; its changes are not shown`
+    : `${label} ${missed} changes are not shown: they arrived faster than they could be sent`;
 }

@@ -17,13 +17,13 @@ export async function certificateChecks(host: Host, config: DaemonConfig): Promi
     ...unread.map(({ key, file }) =>
       warning(check, {
         found: `${key}: no certificate can be read in ${file}`,
-        meaning: 'whether it is still valid is not known',
-        remedy: 'run doctor as root; raftwalld --check says what is wrong with the file',
+        meaning: 'its validity was not checked',
+        remedy: 'run doctor as root; raftwalld --check reports errors in the file',
       }),
     ),
     ...termTroubles(files).map(({ found, meaning, isRefused }) =>
       (isRefused ? error : warning)(check, { found, meaning, remedy: TERM_REMEDY }),
     ),
   ];
-  return orOk(check, troubles, 'the certificates are valid for another 30 days at least');
+  return orOk(check, troubles, 'the certificates are valid for at least 30 more days');
 }

@@ -11,7 +11,7 @@ const errors: ReadonlySet<Coverage['classes'][number]['reason']> = new Set([
 ]);
 
 /** The forwarded flows of the active kernels that would not survive a failover. */
-export function coverageChecks({ coverage, active, members }: NodeStatus): Finding[] {
+export function coverageChecks({ coverage, active }: NodeStatus): Finding[] {
   if (!coverage) {
     const trouble = {
       found: active === null ? 'no node is active' : `${active} has not reported its coverage`,
@@ -27,13 +27,7 @@ export function coverageChecks({ coverage, active, members }: NodeStatus): Findi
       remedy: it.remedy,
     }),
   );
-  if (!coverage.hasStandby && members.length > 1) {
-    const trouble = {
-      found: 'no standby is reachable and ready',
-      meaning: 'a failover now may lose every flow',
-      remedy: 'run `raftwall status` on the other firewalls for the reason',
-    };
-    troubles.push(warning('coverage.standby', trouble));
-  }
+  // Without a standby the daemon reports a problem of its own.
+  if (!coverage.hasStandby) return troubles;
   return orOk('coverage.flows', troubles, coverageText(coverage));
 }

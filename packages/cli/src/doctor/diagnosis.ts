@@ -11,11 +11,12 @@ import { KeepalivedConfError } from '../keepalived/remarks.ts';
 import { certificateChecks } from './certificate-checks.ts';
 import { coverageChecks } from './coverage-checks.ts';
 import { error, type Finding, ok, warning } from './finding.ts';
+import { healthChecks } from './health-checks.ts';
 import type { Host } from './host.ts';
 import { keepalivedChecks } from './keepalived-checks.ts';
 import { keepalivedUserChecks } from './keepalived-user-checks.ts';
 import { grantedBufferChecks, kernelChecks } from './kernel-checks.ts';
-import { statusChecks, surveyChecks } from './member-checks.ts';
+import { surveyChecks } from './member-checks.ts';
 import { rulesetChecks } from './ruleset-checks.ts';
 
 export interface DiagnosisOptions {
@@ -59,8 +60,8 @@ async function readConfig(
   if (text === null) {
     const trouble = {
       found: `${file} cannot be read`,
-      meaning: 'raftwalld and keepalived could not be compared with each other',
-      remedy: 'name it with --config; run doctor as root',
+      meaning: 'the configurations of raftwalld and keepalived were not compared',
+      remedy: 'give its path with --config, and run doctor as root',
     };
     return { loaded: null, findings: [error('config.file', trouble)] };
   }
@@ -74,7 +75,7 @@ async function readConfig(
       error('config.file', {
         found: formatFault(fault),
         meaning: 'raftwalld does not start with it',
-        remedy: `mend ${file}; raftwalld --check says the same`,
+        remedy: `fix ${file}, and check it with raftwalld --check`,
       }),
     );
     return { loaded: null, findings };
@@ -87,7 +88,7 @@ function configWarning(text: string): Finding {
   const advice = rest.join(': ');
   return warning('config.warning', {
     found,
-    meaning: advice === '' ? 'raftwalld warns of it at its start' : advice,
+    meaning: advice === '' ? 'raftwalld logs this warning at startup' : advice,
     remedy: 'see docs/reference/config.md',
   });
 }
@@ -126,8 +127,8 @@ async function vrrpChecks(
     if (!(cause instanceof KeepalivedConfError)) throw cause;
     const trouble = {
       found: cause.message,
-      meaning: 'whether keepalived and raftwalld fit together is not known',
-      remedy: 'fix the file, or name another with --keepalived; run doctor as root',
+      meaning: 'the configurations of raftwalld and keepalived were not compared',
+      remedy: 'fix the file or give its path with --keepalived, and run doctor as root',
     };
     return { findings: [error('keepalived.file', trouble)], vips: [] };
   }
@@ -143,7 +144,7 @@ async function daemonChecks(
     const witnesses = new Set(status.members.filter((it) => it.witness).map(({ id }) => id));
     const findings = [
       ok('daemon.reachable', `raftwalld of ${status.node} answers (version ${status.version})`),
-      ...statusChecks(status),
+      ...healthChecks(status),
       ...coverageChecks(status),
       ...surveyFindings(report, witnesses),
     ];
@@ -152,8 +153,8 @@ async function daemonChecks(
     if (!(cause instanceof UnreachableError)) throw cause;
     const trouble = {
       found: cause.message,
-      meaning: 'raftwalld does not run or is not reached: only this machine was looked at',
-      remedy: 'systemctl start raftwalld, or name its socket with --socket',
+      meaning: 'raftwalld is not running or not reachable, so only this firewall was checked',
+      remedy: 'systemctl start raftwalld, or give its socket with --socket',
     };
     return { findings: [error('daemon.reachable', trouble)], status: null };
   }
@@ -162,9 +163,9 @@ async function daemonChecks(
 function surveyFindings(report: SurveyReport | null, witnesses: ReadonlySet<string>): Finding[] {
   if (report !== null) return [...surveyChecks(report, witnesses), ...grantedBufferChecks(report)];
   const trouble = {
-    found: 'the members could not be asked how they are set up',
-    meaning: 'they were not compared with one another',
-    remedy: 'run doctor again when a majority of the members is in contact',
+    found: 'the settings of the members could not be collected',
+    meaning: 'they were not compared',
+    remedy: 'run doctor again when the cluster has a quorum',
   };
   return [warning('members.survey', trouble)];
 }

@@ -5,6 +5,8 @@ export type Severity = 'ok' | 'warning' | 'error';
 export interface Finding {
   /** Name of the check, for scripts; `area.what`. */
   readonly check: string;
+  /** Of a problem that the daemon reports; the troubleshooting page lists the codes. */
+  readonly code?: string;
   readonly severity: Severity;
   /** What was found, one sentence. */
   readonly found: string;

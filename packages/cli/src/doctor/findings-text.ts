@@ -14,17 +14,17 @@ export function findingsText(
   const [right, warnings, errors] = order.map(
     (severity) => findings.filter((it) => it.severity === severity).length,
   );
-  const summary = `${plural(errors, 'error')}, ${plural(warnings, 'warning')}, ${right} right\n`;
+  const summary = `${plural(errors, 'error')}, ${plural(warnings, 'warning')}, ${right} passed\n`;
   return sorted.map((finding) => findingText(finding, terminal)).join('') + summary;
 }
 
 function findingText(
-  { check, severity, found, meaning, remedy }: Finding,
+  { check, code, severity, found, meaning, remedy }: Finding,
   terminal: Pick<Terminal, 'isInteractive'>,
 ): string {
-  const head = `${styled(terminal, styles[severity], severity.padEnd(7))}  ${check}: ${found}\n`;
+  const head = `${styled(terminal, styles[severity], severity.padEnd(7))}  ${check}: ${found}${code ? ` [${code}]` : ''}\n`;
   if (severity === 'ok') return head;
-  return `${head}${indent}meaning: ${meaning}\n${indent}to mend: ${remedy}\n`;
+  return `${head}${indent}meaning: ${meaning}\n${indent}remedy:  ${remedy}\n`;
 }
 
 function plural(count = 0, word = ''): string {

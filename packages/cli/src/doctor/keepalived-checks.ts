@@ -23,7 +23,7 @@ export function keepalivedChecks(conf: KeepalivedConf, config: DaemonConfig): Fi
   const remarks = conf.remarks.map(({ severity, text }) =>
     (severity === 'error' ? error : warning)('keepalived.syntax', {
       found: text,
-      meaning: 'keepalived may not do what the file was meant to say',
+      meaning: 'keepalived may not behave as intended',
       remedy: 'fix the line, and run keepalived --config-test',
     }),
   );
@@ -58,8 +58,8 @@ function arpChecks({ instances }: KeepalivedConf): Finding[] {
     warning('keepalived.gratuitous-arp', {
       found: `higher_prio_send_advert is off in ${silent.join(', ')}`,
       meaning:
-        'when two firewalls were MASTER at once, hosts may go on sending to the one that lost',
-      remedy: 'vrrp_higher_prio_send_advert true in global_defs, and no vrrp_strict',
+        'when two firewalls were MASTER at once, hosts may keep sending to the one that lost',
+      remedy: 'set vrrp_higher_prio_send_advert true in global_defs, and remove vrrp_strict',
     }),
   ];
 }
@@ -81,7 +81,7 @@ function addressChecks(
         found: `${address} is in cluster.virtualAddresses, but no virtual_ipaddress has it`,
         meaning:
           'keepalived does not move it; an address that all firewalls have need not be listed',
-        remedy: `add ${address} to virtual_ipaddress of an instance, or take it out of cluster.virtualAddresses`,
+        remedy: `add ${address} to virtual_ipaddress of an instance, or remove it from cluster.virtualAddresses`,
       }),
     ),
     ...vrrp.groups.flatMap((group) => {
@@ -123,11 +123,12 @@ function unitOf({ groups, instances }: KeepalivedConf, { instance: { kind, name 
 
 function fifoCheck({ fifos }: KeepalivedConf, { fifo }: VrrpOptions): Finding {
   const paths = fifos.map(({ path }) => path);
-  if (paths.includes(fifo)) return ok('keepalived.fifo', `keepalived tells its states to ${fifo}`);
+  if (paths.includes(fifo)) return ok('keepalived.fifo', `keepalived writes its states to ${fifo}`);
   return error('keepalived.fifo', {
     found: `vrrp_notify_fifo is ${paths.join(', ') || 'missing'}, vrrp.fifo ${fifo}`,
-    meaning: 'raftwalld does not hear who is MASTER: no firewall becomes active',
-    remedy: `vrrp_notify_fifo ${fifo} USER in global_defs, as raftwall keepalived-config prints it`,
+    meaning:
+      'raftwalld receives no VRRP notifications. It follows the VIPs instead, and cannot see the state FAULT',
+    remedy: `set vrrp_notify_fifo ${fifo} USER in global_defs, as raftwall keepalived-config prints it`,
   });
 }
 
@@ -140,8 +141,8 @@ function groupChecks(conf: KeepalivedConf, vrrp: VrrpOptions, group: Group): Fin
   if (found === undefined) {
     const known = list.map((it) => it.name).join(', ') || 'none';
     const trouble = {
-      found: `there is no ${word} ${name}; there is: ${known}`,
-      meaning: 'raftwalld waits for words about it that never come: no firewall becomes active',
+      found: `there is no ${word} ${name}; the file has: ${known}`,
+      meaning: 'raftwalld receives no VRRP notifications for this instance',
       remedy: `name one of them in vrrp.instance, or add ${word} ${name} to keepalived.conf`,
     };
     return [error('keepalived.instance', trouble)];
@@ -164,7 +165,7 @@ function ghostChecks({ syncGroup, instances }: Unit): Finding[] {
       error('keepalived.sync-group', {
         found: `vrrp_sync_group ${syncGroup.name} names ${name}, which is no vrrp_instance`,
         meaning: 'keepalived refuses or ignores the group',
-        remedy: `add vrrp_instance ${name}, or take it out of the group`,
+        remedy: `add vrrp_instance ${name}, or remove it from the group`,
       }),
     );
 }
@@ -181,7 +182,7 @@ function strayChecks(conf: KeepalivedConf, { groups }: VrrpOptions): Finding[] {
     .map(({ name, place }) =>
       warning('keepalived.sync-group', {
         found: `vrrp_instance ${name} (${placeText(place)}) does not move with ${names}`,
-        meaning: 'its addresses may be on another firewall than the flows',
+        meaning: 'its VIPs may be on another firewall than the flows',
         remedy: `put ${name} into one vrrp_sync_group with the other instances`,
       }),
     );
@@ -204,8 +205,7 @@ function trackChecks(
         : `track_file ${defined.name} is defined, but ${group.instance.name} does not track it`;
     const trouble = {
       found: what,
-      meaning:
-        'keepalived does not learn whether this firewall is ready, and takes one that is not',
+      meaning: 'keepalived can give the VIPs to this firewall while it is not ready',
       remedy: `see deploy/keepalived/${mode}.conf`,
     };
     return [error(check, trouble)];
@@ -216,8 +216,8 @@ function trackChecks(
     troubles.push(
       error(check, {
         found: `vrrp_sync_group ${syncGroup.name} tracks with a weight, without sync_group_tracking_weight`,
-        meaning: 'keepalived does not take a weight on a group without it: readiness moves nothing',
-        remedy: `sync_group_tracking_weight in vrrp_sync_group ${syncGroup.name}`,
+        meaning: 'keepalived ignores the weight, so readiness has no effect',
+        remedy: `add sync_group_tracking_weight to vrrp_sync_group ${syncGroup.name}`,
       }),
     );
   }
@@ -241,10 +241,9 @@ function livenessCheck(
   const script = uses.find((use) => reading.some(({ name }) => name === use.name));
   if (script === undefined) {
     return warning(check, {
-      found: `no track_script of ${instance.name} looks at the age of ${trackFile}`,
-      meaning:
-        'a firewall whose raftwalld is frozen or was killed stays ready, and keeps the address',
-      remedy: `vrrp_script alive_ready and its track_script, as in deploy/keepalived/${mode}.conf`,
+      found: `no track_script of ${instance.name} checks the age of ${trackFile}`,
+      meaning: 'a firewall whose raftwalld hangs or was killed stays ready, and keeps the VIPs',
+      remedy: `add vrrp_script alive_ready and its track_script, as in deploy/keepalived/${mode}.conf`,
     });
   }
   const { name, weight: own, reverse } = script;
@@ -256,24 +255,24 @@ function livenessCheck(
     });
   }
   const meaning = scriptTrouble(mode, own, weight);
-  if (meaning === null) return ok(check, `a track_script looks at the age of ${trackFile}`);
+  if (meaning === null) return ok(check, `a track_script checks the age of ${trackFile}`);
   return warning(check, {
     found: `track_script ${name} has weight ${own}, the track file ${weight}`,
     meaning,
-    remedy: `weight ${mode === 'strict' ? 0 : weight} for ${name}`,
+    remedy: `set weight ${mode === 'strict' ? 0 : weight} for ${name}`,
   });
 }
 
 /** What the weight of a script leads to when it fails; null if that is right. */
 function scriptTrouble(mode: VrrpOptions['mode'], own: number, weight: number): string | null {
   if (mode === 'strict' && own !== 0) {
-    return 'with nopreempt no weight moves the address: a firewall whose raftwalld is frozen or was killed keeps it';
+    return 'with nopreempt a weight cannot move the VIPs, so a firewall whose raftwalld hangs or was killed keeps them';
   }
   // A failure costs as much with a negative weight, which is subtracted then, as with a positive one, which is no longer added.
   if (mode === 'strict' || Math.abs(own) >= weight) return null;
   return own === 0
-    ? 'without a weight it is a FAULT: with all daemons dead nobody has the address'
-    : 'a firewall whose raftwalld is frozen or was killed may keep the address';
+    ? 'without a weight a failure is a FAULT, so no firewall has the VIPs when all daemons are down'
+    : 'a firewall whose raftwalld hangs or was killed may keep the VIPs';
 }
 
 interface Weighing {
@@ -290,8 +289,8 @@ function weightTroubles({ mode, weight, reverse, defined }: Weighing): Finding[]
     const trouble = {
       found: `${text}, vrrp.mode is strict`,
       meaning:
-        'only `weight 0 reverse` makes a 0, or a missing file, a FAULT: as it is, a firewall without the lease keeps the address',
-      remedy: 'weight 0 reverse; see deploy/keepalived/strict.conf',
+        'a firewall without the lease keeps the VIPs. Only `weight 0 reverse` turns a 0 or a missing file into FAULT',
+      remedy: 'set weight 0 reverse; see deploy/keepalived/strict.conf',
     };
     return [error('keepalived.track-file', trouble)];
   }
@@ -300,9 +299,9 @@ function weightTroubles({ mode, weight, reverse, defined }: Weighing): Finding[]
     found: `${text}, vrrp.mode is ${mode}`,
     meaning:
       weight === 0
-        ? 'with weight 0 a file with 1 is FAULT: every firewall that is ready drops out'
+        ? 'with weight 0, the value 1 means FAULT, so every ready firewall drops out'
         : 'a ready firewall gets a lower priority than one that is not',
-    remedy: `weight 20; see deploy/keepalived/${mode}.conf`,
+    remedy: `set weight 20; see deploy/keepalived/${mode}.conf`,
   };
   return [error('keepalived.track-file', trouble)];
 }
@@ -320,8 +319,8 @@ function priorityChecks(
     if (priority + most > priorityMax) {
       const trouble = {
         found: `priority ${priority} of ${name} and a weight of up to ${most} are more than ${priorityMax}`,
-        meaning: 'keepalived cuts the sum there: a ready firewall may be no better than another',
-        remedy: `a priority of at most ${priorityMax - most}`,
+        meaning: 'keepalived caps the sum, so a ready firewall may not outrank the others',
+        remedy: `set a priority of at most ${priorityMax - most}`,
       };
       return [warning(check, trouble)];
     }
@@ -338,8 +337,8 @@ function priorityChecks(
 function farPriority(name: string, priority: number, weight: number): Finding {
   return warning('keepalived.priority', {
     found: `priority ${priority} of ${name} is ${weight} or more away from the usual ${priorityUsual}, and ${weight} is the weight of readiness`,
-    meaning: `where another firewall has ${priorityUsual}, the higher priority has the address, ready or not: readiness has no effect`,
-    remedy: `on all firewalls priorities around ${priorityUsual} that differ by less than ${weight}`,
+    meaning: `where another firewall has ${priorityUsual}, the higher priority gets the VIPs, ready or not, so readiness has no effect`,
+    remedy: `use priorities around ${priorityUsual} on all firewalls, less than ${weight} apart`,
   });
 }
 
@@ -350,8 +349,8 @@ function instanceChecks(instance: VrrpInstance, { mode }: VrrpOptions): Finding[
     findings.push(
       error('keepalived.preempt', {
         found: `vrrp_instance ${name} has nopreempt, vrrp.mode is ${mode}`,
-        meaning: 'a change of weight then never moves the address: readiness has no effect',
-        remedy: `take nopreempt out of ${name}`,
+        meaning: 'a change of weight never moves the VIPs, so readiness has no effect',
+        remedy: `remove nopreempt from ${name}`,
       }),
     );
   }
@@ -369,17 +368,17 @@ function instanceChecks(instance: VrrpInstance, { mode }: VrrpOptions): Finding[
     findings.push(
       warning('keepalived.preempt', {
         found: `vrrp_instance ${name} lacks nopreempt, vrrp.mode is strict`,
-        meaning: 'at a planned move the address may go back and forth',
-        remedy: `nopreempt in ${name}`,
+        meaning: 'the VIPs may move back and forth during a planned move',
+        remedy: `add nopreempt to ${name}`,
       }),
     );
   }
   if (state === 'MASTER') {
     findings.push(
       warning('keepalived.state', {
-        found: `vrrp_instance ${name} begins as MASTER`,
-        meaning: 'it takes the address when it starts, before the flows are there',
-        remedy: `state BACKUP in ${name}, on all firewalls`,
+        found: `vrrp_instance ${name} starts as MASTER`,
+        meaning: 'it takes the VIPs at startup, before its kernel has the flows',
+        remedy: `set state BACKUP in ${name}, on all firewalls`,
       }),
     );
   }

@@ -25,8 +25,8 @@ export function timerChecks(
     findings.push(
       warning('keepalived.advert-interval', {
         found: `the instances have several advert_int: ${adverts.map((ms) => `${ms} ms`).join(', ')}`,
-        meaning: 'parts of what moves as one notice a failure at different times',
-        remedy: 'the same advert_int in all of them',
+        meaning: 'instances that move together detect a failure at different times',
+        remedy: 'set the same advert_int in all of them',
       }),
     );
   }
@@ -34,8 +34,8 @@ export function timerChecks(
     findings.push(
       error('keepalived.advert-interval', {
         found: `vrrp_instance ${name} adverts every ${writtenAdvertMs} ms, with VRRP version 2`,
-        meaning: 'version 2 knows whole seconds only',
-        remedy: 'vrrp_version 3 in global_defs',
+        meaning: 'version 2 supports only whole seconds',
+        remedy: 'set vrrp_version 3 in global_defs',
       }),
     );
   }
@@ -61,7 +61,7 @@ function advertChecks(
     findings.push(
       warning('keepalived.timers', {
         found: misfit,
-        meaning: 'after a crash the address may arrive before the log has a leader again',
+        meaning: 'after a crash, the VIPs may move before a new leader is elected',
         remedy: 'change one of the two, on all firewalls',
       }),
     );
@@ -74,8 +74,8 @@ function advertChecks(
       warning('keepalived.advert-interval', {
         found: `vrrp.advertIntervalMs is ${advertIntervalMs ?? 'not set'}, advert_int ${ms} ms`,
         meaning:
-          'raftwalld checks its timers against a wrong number, and may give a planned move up too soon',
-        remedy: `vrrp.advertIntervalMs: ${ms}`,
+          'raftwalld derives its timers from a wrong interval, and may abort a planned move too early',
+        remedy: `set vrrp.advertIntervalMs: ${ms}`,
       }),
     );
   }
@@ -83,8 +83,9 @@ function advertChecks(
     findings.push(
       warning('keepalived.destroy-hold', {
         found: `capture.destroyHoldMs is ${capture.destroyHoldMs}, less than three adverts (${3 * ms} ms)`,
-        meaning: 'deletes that a lost address causes may be replicated (rule K6)',
-        remedy: `capture.destroyHoldMs: ${3 * ms}, or a shorter advert_int`,
+        meaning:
+          'when a VIP is removed, the kernel deletes its masqueraded flows, and those deletes may be replicated',
+        remedy: `set capture.destroyHoldMs: ${3 * ms}, or a shorter advert_int`,
       }),
     );
   }

@@ -5,7 +5,7 @@ import { error, type Finding, ok, orOk, warning } from './finding.ts';
 import { type Host, sysctl } from './host.ts';
 
 const linuxMin = '5.14';
-/** Flows a bucket beyond which each look-up walks a long list. */
+/** Flows a bucket beyond which each lookup walks a long list. */
 const flowsPerBucketMax = 8;
 /** Rule K15: nothing is created on a standby beyond this part of the limit. */
 const createShare = 0.9;
@@ -25,14 +25,14 @@ const sysctlChecks: Readonly<Record<string, SysctlCheck>> = {
           found: `nf_conntrack_events is ${value}`,
           meaning:
             value === 0
-              ? 'flows emit no events at all: they are replicated only as far as the paced comparison finds them, seconds later'
-              : 'flows that begin while raftwalld is not running emit no events for all their life (rule K17)',
+              ? 'flows emit no events, so they are replicated only by the next resync, seconds later'
+              : 'flows that start while raftwalld is not running never emit events',
           remedy: 'sysctl -w net.netfilter.nf_conntrack_events=1, and put it into /etc/sysctl.d',
         }),
   [`${conntrack}acct`]: (value) =>
     ok(
       'kernel.accounting',
-      `nf_conntrack_acct is ${value}: counters are not replicated, ${value === 1 ? 'they begin anew after a takeover' : 'and none are kept'}`,
+      `nf_conntrack_acct is ${value}: counters are not replicated, ${value === 1 ? 'they restart at zero after a failover' : 'and none are kept'}`,
     ),
   [`${conntrack}tcp_loose`]: (value) =>
     value === 0
@@ -40,7 +40,7 @@ const sysctlChecks: Readonly<Record<string, SysctlCheck>> = {
       : warning('kernel.tcp-loose', {
           found: `nf_conntrack_tcp_loose is ${value}`,
           meaning:
-            'the kernel picks connections up in the middle: one that it does not know becomes a flow without its translation, and stays wrong when the right one arrives',
+            'the kernel picks up unknown connections midstream. Such a flow lacks its NAT, and stays wrong when the replicated one arrives',
           remedy:
             'sysctl -w net.netfilter.nf_conntrack_tcp_loose=0 on all firewalls, and put it into /etc/sysctl.d',
         }),
@@ -49,8 +49,8 @@ const sysctlChecks: Readonly<Record<string, SysctlCheck>> = {
     if (value === 1 && isStrict) {
       return warning('kernel.tcp-be-liberal', {
         found: 'nf_conntrack_tcp_be_liberal is 1, but kernel.tcpWindowTracking is strict',
-        meaning: 'the kernel checks the windows of no flow, so that strict has no effect',
-        remedy: 'set one of the two otherwise',
+        meaning: 'the kernel checks no TCP windows, so strict has no effect',
+        remedy: 'set the sysctl to 0, or kernel.tcpWindowTracking to liberal',
       });
     }
     if (value === 1 || isStrict) {
@@ -59,7 +59,7 @@ const sysctlChecks: Readonly<Record<string, SysctlCheck>> = {
     return warning('kernel.tcp-be-liberal', {
       found: `nf_conntrack_tcp_be_liberal is ${value}`,
       meaning:
-        'while addresses move, a firewall may see one direction of a connection alone, call it INVALID, and answer with RST: raftwalld sets it, if it may',
+        'while the VIPs move, a firewall may see only one direction of a connection, mark it INVALID, and answer with RST. raftwalld sets it if it has the permission',
       remedy:
         'sysctl -w net.netfilter.nf_conntrack_tcp_be_liberal=1 on all firewalls, and put it into /etc/sysctl.d',
     });
@@ -77,8 +77,8 @@ export async function kernelChecks(host: Host, config: DaemonConfig | null): Pro
   if (max === null) {
     const trouble = {
       found: 'there is no /proc/sys/net/netfilter/nf_conntrack_max',
-      meaning: 'this kernel tracks no connections: there is nothing to replicate',
-      remedy: 'modprobe nf_conntrack, and name it in /etc/modules-load.d',
+      meaning: 'this kernel tracks no connections, so there is nothing to replicate',
+      remedy: 'modprobe nf_conntrack, and list it in /etc/modules-load.d',
     };
     return [error('kernel.conntrack', trouble)];
   }
@@ -124,7 +124,7 @@ async function forwardingChecks(host: Host, config: DaemonConfig | null): Promis
     if (value !== 0) return [ok('kernel.forwarding', `${name} is ${value}`)];
     const trouble = {
       found: `${name} is 0`,
-      meaning: `this machine forwards no ${family} packets, also when it has the virtual addresses`,
+      meaning: `this machine forwards no ${family} packets, even when it has the VIPs`,
       remedy: `sysctl -w ${name}=1, and put it into /etc/sysctl.d`,
     };
     return [warning('kernel.forwarding', trouble)];
@@ -146,8 +146,8 @@ async function roomChecks(
     troubles.push(
       warning('kernel.room', {
         found: `kernel.maxEntries is ${wanted}, nf_conntrack_max ${max}`,
-        meaning: `the smaller one counts: this firewall takes no more than ${max} flows`,
-        remedy: `sysctl -w net.netfilter.nf_conntrack_max=${wanted}, or a smaller kernel.maxEntries`,
+        meaning: `the smaller value applies: this firewall holds at most ${max} flows`,
+        remedy: `sysctl -w net.netfilter.nf_conntrack_max=${wanted}, or lower kernel.maxEntries`,
       }),
     );
   }
@@ -156,8 +156,8 @@ async function roomChecks(
       error('kernel.room', {
         found: `${count} entries of at most ${limit}`,
         meaning:
-          'a standby creates nothing beyond nine tenths and is not ready; the active firewall refuses new connections at the limit (rule K15)',
-        remedy: 'a larger nf_conntrack_max (and kernel.maxEntries) on all firewalls',
+          'above 90 %, a standby adds no flows and is not ready. At the limit, the active firewall refuses new connections',
+        remedy: 'raise nf_conntrack_max (and kernel.maxEntries) on all firewalls',
       }),
     );
   }
@@ -165,7 +165,7 @@ async function roomChecks(
     troubles.push(
       warning('kernel.buckets', {
         found: `nf_conntrack_buckets is ${buckets} for up to ${limit} entries`,
-        meaning: `when it is full, each look-up walks ${Math.round((2 * limit) / buckets)} tuples: packets and comparisons get slow`,
+        meaning: `when it is full, each look-up walks ${Math.round((2 * limit) / buckets)} tuples, which slows packets and resyncs`,
         remedy: `sysctl -w net.netfilter.nf_conntrack_buckets=${2 ** Math.ceil(Math.log2(limit / 4))} on all firewalls`,
       }),
     );
@@ -181,9 +181,9 @@ function bufferChecks(config: DaemonConfig | null): Finding[] {
     return [ok('kernel.event-buffer', `kernel.eventBufferBytes is ${bytes}`)];
   }
   const trouble = {
-    found: `kernel.eventBufferBytes is ${bytes}, room for about ${Math.floor(bytes / eventBytes)} events`,
-    meaning: 'a burst of new flows overruns it, and each overrun costs a comparison of the table',
-    remedy: 'leave kernel.eventBufferBytes out (64 MiB)',
+    found: `kernel.eventBufferBytes is ${bytes}, enough for about ${Math.floor(bytes / eventBytes)} events`,
+    meaning: 'a burst of new flows overruns it, and each overrun costs a resync',
+    remedy: 'remove kernel.eventBufferBytes; the default is 64 MiB',
   };
   return [warning('kernel.event-buffer', trouble)];
 }
@@ -208,13 +208,13 @@ async function clockCheck(host: Host): Promise<Finding> {
   const args = ['show', '--property=NTPSynchronized', '--value'];
   const answer = (await host.output('timedatectl', args))?.trim();
   if (answer !== 'no') {
-    const found = answer === 'yes' ? 'is synchronized' : 'cannot be asked whether it is set';
-    return ok('kernel.clock', `the clock ${found}`);
+    const unknown = 'could not check clock synchronization: timedatectl did not answer';
+    return ok('kernel.clock', answer === 'yes' ? 'the clock is synchronized' : unknown);
   }
   return warning('kernel.clock', {
     found: 'the clock is not synchronized',
     meaning:
-      'replication does not depend on it, but logs of the members cannot be laid side by side',
+      'replication does not depend on it, but times in the logs and the failover history may be wrong',
     remedy: 'timedatectl set-ntp true, or chrony',
   });
 }

@@ -1,107 +1,8 @@
-import type {
-  MemberStatus,
-  NodeStatus,
-  SurveyNodeReport,
-  SurveyReport,
-} from '@raftwall/admin-api/client';
+import type { SurveyNodeReport, SurveyReport } from '@raftwall/admin-api/client';
 import { error, type Finding, ok, orOk, type Severity, warning } from './finding.ts';
 
 /** Wall clocks that are farther apart make logs hard to lay side by side. */
 const clockSpreadMsMax = 1_000;
-
-/** The table is nearly full beyond this part of its limit. */
-const tableShareMax = 0.85;
-
-/** What the daemon of this machine says of itself and its cluster. */
-export function statusChecks(status: NodeStatus): Finding[] {
-  return [
-    readyCheck(status),
-    quorumCheck(status),
-    ...memberChecks(status),
-    ...splitChecks(status),
-    tableCheck(status),
-  ];
-}
-
-function readyCheck({ node, ready, notReadyReason, witness }: NodeStatus): Finding {
-  if (ready) return ok('daemon.ready', `${node} is ready`);
-  if (witness) return ok('daemon.ready', `${node} is a witness`);
-  return error('daemon.ready', {
-    found: `${node} is not ready: ${notReadyReason ?? 'no reason is known'}`,
-    meaning: 'VRRP is told not to give it the virtual addresses',
-    remedy: 'mend the reason; raftwall status --wait-ready 60 waits',
-  });
-}
-
-function quorumCheck({ quorum }: NodeStatus): Finding {
-  if (quorum) return ok('daemon.quorum', 'a majority of the members is in contact');
-  return error('daemon.quorum', {
-    found: 'this node is not in contact with a majority of the members',
-    meaning: 'nothing is replicated; the active firewall goes on with what it has',
-    remedy: 'look at the other members and the link among them (raftwall members)',
-  });
-}
-
-function memberChecks({ node, role, members }: NodeStatus): Finding[] {
-  const voters = members.filter((member) => member.role !== 'learner');
-  const findings: Finding[] = [];
-  if (voters.length === 2) {
-    findings.push(
-      warning('cluster.voters', {
-        found: `the cluster has two voters: ${voters.map(({ id }) => id).join(', ')}`,
-        meaning: 'when either is lost nothing is replicated',
-        remedy: 'add a third member, which may be a witness (rule V10)',
-      }),
-    );
-  }
-  // Only the leader is in contact with all of them.
-  const lost = role === 'leader' ? members.filter((it) => it.id !== node && !it.reachable) : [];
-  findings.push(...lost.map(lostMember));
-  return orOk('cluster.members', findings, `${members.length} members, ${voters.length} voters`);
-}
-
-function lostMember({ id, address }: MemberStatus): Finding {
-  return error('cluster.members', {
-    found: `${id} (${address}) does not answer`,
-    meaning: 'it gets no flows, and one failure less is survived',
-    remedy: `start raftwalld on ${id}, or look at the link to it`,
-  });
-}
-
-/** Rule T3. */
-function tableCheck({ flows, flowsMax }: NodeStatus): Finding {
-  const found = `the table has ${flows} of at most ${flowsMax} flows`;
-  if (flows <= tableShareMax * flowsMax) return ok('cluster.table-limit', found);
-  const make = flows >= flowsMax ? error : warning;
-  return make('cluster.table-limit', {
-    found,
-    meaning: 'at the limit new flows are not replicated, and end with a takeover',
-    remedy: 'raftwall flows limit COUNT, or leave out what need not survive (capture.filter)',
-  });
-}
-
-function splitChecks({ vrrp, kernel }: NodeStatus): Finding[] {
-  const findings: Finding[] = [];
-  if (vrrp?.splitVip === true) {
-    findings.push(
-      error('daemon.split-vip', {
-        found: 'this node is MASTER, and so is the active node',
-        meaning: 'two firewalls answer for the virtual addresses; only one feeds the log',
-        remedy: 'see why they do not hear each other (VRRP is IP protocol 112, multicast)',
-      }),
-    );
-  }
-  if (kernel.tableDifference !== null) {
-    findings.push(
-      error('daemon.tables', {
-        found: 'the table of this node differs from that of the active node',
-        meaning: 'its flows are not those that were agreed on',
-        remedy: 'raftwall verify says where; please report it',
-      }),
-    );
-  }
-  return findings;
-}
 
 /** How a difference between members counts, by the kind of fact. */
 interface Kind {
@@ -117,31 +18,30 @@ const kinds: readonly Kind[] = [
     check: 'members.config',
     prefix: 'config ',
     severity: 'error',
-    meaning: 'members decide differently on the same flows, so a takeover loses some',
-    remedy: 'the same in the configuration of all members, and restart raftwalld',
+    meaning: 'the members treat the same flows differently, so a failover loses some',
+    remedy: 'set the same value on all members, and restart raftwalld',
   },
   {
     check: 'members.sysctl',
     prefix: 'sysctl ',
     severity: 'warning',
-    meaning: 'flows live on under other rules after a takeover',
-    remedy: 'the same value in /etc/sysctl.d of all firewalls',
+    meaning: 'flows get other timeouts or checks after a failover',
+    remedy: 'set the same value in /etc/sysctl.d on all firewalls',
   },
   {
     check: 'members.ruleset',
     prefix: 'ruleset ',
     severity: 'warning',
-    meaning:
-      'after a takeover packets meet other rules: flows may be dropped or translated otherwise',
+    meaning: 'after a failover other rules apply, so flows may be dropped or get another NAT',
     remedy:
-      'load the same rules on all firewalls; diff what nft list ruleset and iptables-save print',
+      'load the same rules on all firewalls; compare the output of nft list ruleset and iptables-save',
   },
   {
     check: 'members.helpers',
     prefix: 'helpers',
     severity: 'warning',
-    meaning: 'a firewall without the module creates such flows without their helper (rule K13)',
-    remedy: 'the same modules in /etc/modules-load.d of all firewalls',
+    meaning: 'a firewall without the module creates such flows without their helper',
+    remedy: 'list the same modules in /etc/modules-load.d on all firewalls',
   },
 ];
 
@@ -156,14 +56,14 @@ export function surveyChecks(report: SurveyReport, witnesses: ReadonlySet<string
     .filter((node) => !node.answered)
     .map(({ node }) =>
       warning('members.survey', {
-        found: `${node} did not say how it is set up`,
+        found: `${node} did not report its settings`,
         meaning: 'it was not compared',
-        remedy: `see that raftwalld of the same version runs on ${node}`,
+        remedy: `check that raftwalld runs on ${node}, in the same version`,
       }),
     );
   const named = answered.map(({ node }) => node).join(', ');
   return [
-    ...orOk('members.survey', silent, `all members say how they are set up: ${named}`),
+    ...orOk('members.survey', silent, `all members reported their settings: ${named}`),
     ...kinds.flatMap((kind) => differences(kind, answered, witnesses)),
     clockCheck(answered, report.durationMs),
   ];
@@ -211,7 +111,7 @@ function clockCheck(nodes: readonly SurveyNodeReport[], durationMs: number): Fin
   return warning('members.clock', {
     found: `the clock of ${latest?.node} is ${(spreadMs / 1000).toFixed(1)} s ahead of that of ${earliest?.node}`,
     meaning:
-      'replication does not depend on it, but logs of the members cannot be laid side by side',
+      'replication does not depend on it, but times in the logs and the failover history do not match',
     remedy: 'synchronize them (chrony, timedatectl set-ntp true)',
   });
 }

@@ -20,7 +20,7 @@ export function natChecks(rules: string, host: Host, { config, elsewhere }: NatC
     .filter((address) => own.has(address))
     .map((address) =>
       warning('ruleset.snat-own', {
-        found: `flows are translated to ${address}, an address of this firewall alone`,
+        found: `flows have SNAT to ${address}, an address that only this firewall has`,
         meaning: 'such flows stay on this firewall, and break at a failover',
         remedy: 'use a virtual IP, or an address that all firewalls have',
       }),

@@ -18,17 +18,17 @@ const unmovable: readonly Unmovable[] = [
     pattern: /^\s*flowtable \S+|\bflow (?:add|offload) @\S+|-j FLOWOFFLOAD\b/m,
     name: 'a flowtable',
     meaning:
-      'offloaded flows pass connection tracking by: their state and timeouts stand still until they come back, so what a standby has of them is old, and they go on the slow way after a takeover',
-    remedy: 'leave flows that must survive a takeover out of the flowtable',
+      'offloaded flows bypass connection tracking, so their state and timeouts on a standby are stale. After a failover they take the slow path',
+    remedy: 'keep flows that must survive a failover out of the flowtable',
   },
   {
     check: 'ruleset.masquerade',
     pattern: /\bmasquerade\b|-j MASQUERADE\b/im,
     name: 'masquerading',
     meaning:
-      "masqueraded flows have the firewall's own address: they do not move, and the kernel destroys them when the address goes",
+      "masqueraded flows use the firewall's own address, so they cannot move. The kernel deletes them when the address is removed",
     remedy:
-      'SNAT to a virtual address, at least for what is forwarded (iptables -j SNAT --to-source, nft snat to)',
+      'use SNAT to a VIP, at least for forwarded traffic (iptables -j SNAT --to-source, nft snat to)',
   },
   {
     check: 'ruleset.timeout-policy',
@@ -50,44 +50,43 @@ const unmovable: readonly Unmovable[] = [
     check: 'ruleset.connbytes',
     pattern: /-m connbytes\b|\bct (?:original |reply )?(?:bytes|packets|avgpkt)\b/m,
     name: 'matches on bytes or packets of a flow',
-    meaning: 'counters are not replicated: after a takeover they begin at zero',
-    remedy: 'expect it, or decide by marks, which are replicated',
+    meaning: 'counters are not replicated, so they restart at zero after a failover',
+    remedy: 'accept this, or match on marks, which are replicated',
   },
   {
     check: 'ruleset.quota',
     pattern: /-m quota2?\b|\bquota (?:over |until |name )?["\d]/m,
     name: 'a quota',
-    meaning: 'what is used up is known to one firewall only',
-    remedy: 'expect it to begin anew after a takeover',
+    meaning: 'the used amount is not replicated',
+    remedy: 'expect the quota to restart after a failover',
   },
   {
     check: 'ruleset.recent',
     pattern: /-m recent\b/m,
     name: 'a list of recent addresses',
-    meaning: 'the list is known to one firewall only',
-    remedy: 'expect it to begin empty after a takeover',
+    meaning: 'the list is not replicated',
+    remedy: 'expect an empty list after a failover',
   },
   {
     check: 'ruleset.dynamic-sets',
     pattern: /^\s*flags [^\n]*\bdynamic\b|-j SET\b/m,
-    name: 'a set that packets fill',
-    meaning: 'its elements are known to one firewall only',
-    remedy: 'expect it to begin empty after a takeover',
+    name: 'a dynamic set',
+    meaning: 'its elements are not replicated',
+    remedy: 'expect an empty set after a failover',
   },
   {
     check: 'ruleset.secmark',
     pattern: /-j (?:CONN)?SECMARK\b|\bct secmark\b|\bmeta secmark\b/m,
     name: 'security marks',
     meaning: 'security contexts of flows are not replicated',
-    remedy: 'expect flows without a context after a takeover',
+    remedy: 'expect flows without a context after a failover',
   },
   {
     check: 'ruleset.pptp',
     pattern: /--helper pptp\b|\btype "pptp"/m,
     name: 'the helper for PPTP',
-    meaning:
-      'tunnels need data of the helper that the kernel gives nobody: they break at a takeover',
-    remedy: 'another kind of VPN',
+    meaning: "the kernel does not export the helper's state, so tunnels break at a failover",
+    remedy: 'use another kind of VPN',
   },
 ];
 
@@ -123,8 +122,8 @@ export async function rulesetChecks(host: Host, nat: NatContext | null): Promise
   const text = await rulesetText(host);
   if (text === null) {
     const trouble = {
-      found: 'neither nft nor iptables-save gave the rules',
-      meaning: 'they were not looked at',
+      found: 'neither nft nor iptables-save could list the rules',
+      meaning: 'the rules were not checked',
       remedy: host.isRoot ? 'install nftables' : 'run doctor as root',
     };
     return [warning('ruleset.read', trouble)];
@@ -144,7 +143,7 @@ export async function rulesetChecks(host: Host, nat: NatContext | null): Promise
     ...orOk(
       'ruleset.movable',
       [...troubles, ...(nat === null ? [] : natChecks(text, host, nat))],
-      'nothing in the rules stays behind at a takeover',
+      'the rules use no state that a failover loses',
     ),
     ...helperCheck(text),
   ];
@@ -153,9 +152,9 @@ export async function rulesetChecks(host: Host, nat: NatContext | null): Promise
 /** Rule K15: without a rule that needs it the kernel does not track, entries or not. */
 function trackingCheck(text: string): Finding {
   const pattern = /-m (?:state|conntrack)\b|\bct \w+|type nat hook|-j (?:S|D)NAT\b|\bmasquerade\b/i;
-  if (pattern.test(text)) return ok('ruleset.tracking', 'the rules make the kernel track');
+  if (pattern.test(text)) return ok('ruleset.tracking', 'the rules enable connection tracking');
   return error('ruleset.tracking', {
-    found: 'no rule looks at connections or translates',
+    found: 'no rule uses connection tracking or NAT',
     meaning: 'the kernel of this network namespace tracks nothing, so there are no flows',
     remedy: 'load the rules (nft -f, iptables-restore); see deploy/firewall',
   });
@@ -165,5 +164,5 @@ function helperCheck(text: string): Finding[] {
   const found = text.matchAll(/-j CT --helper (\S+)|\btype "(\w+)" protocol/g);
   const names = [...new Set(Array.from(found, ([, saved, nft]) => saved ?? nft ?? ''))].sort();
   const what = names.length === 0 ? 'the rules name no helper' : `helpers: ${names.join(', ')}`;
-  return [ok('ruleset.helpers', `${what}; what they expect is replicated`)];
+  return [ok('ruleset.helpers', `${what}; expectations are replicated`)];
 }

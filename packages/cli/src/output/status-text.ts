@@ -3,32 +3,56 @@ import { type Style, styled, type Terminal } from '../terminal.ts';
 import { coverageText } from './coverage-text.ts';
 import { pairs, table } from './table.ts';
 
-/** A node's status for people: what matters first, then the members. */
-export function statusText(status: NodeStatus, terminal: Pick<Terminal, 'isInteractive'>): string {
-  const paint = (style: Style, text: string) => styled(terminal, style, text);
+type Paint = (style: Style, text: string) => string;
+
+const styles = { ok: 'good', warning: 'warn', error: 'bad' } as const;
+
+/** The summary, the problems, the members, and then the details of this node. @param isBrief leaves out causes and remedies */
+export function statusText(
+  status: NodeStatus,
+  terminal: Pick<Terminal, 'isInteractive'>,
+  isBrief = false,
+): string {
+  const paint: Paint = (style, text) => styled(terminal, style, text);
   const ready = status.ready
     ? paint('good', 'yes')
     : `${paint('bad', 'no')}: ${status.notReadyReason ?? 'no reason given'}`;
+  const active = status.active ?? paint('warn', 'none');
   const entries: [string, string][] = [
     ['node', nodeText(status)],
     ['ready', ready],
     ['quorum', status.quorum ? paint('good', 'yes') : paint('bad', 'no')],
     ['leader', `${status.leader ?? paint('warn', 'none')} (term ${status.term})`],
-    ['active', `${status.active ?? paint('warn', 'none')} (epoch ${status.epoch})`],
+    [
+      'active',
+      status.quorum
+        ? `${active} (epoch ${status.epoch})`
+        : `unknown (${active} in epoch ${status.epoch}, before the quorum was lost)`,
+    ],
     ...coverageEntry(status, paint),
     ...(status.witness ? tableSide(status) : kernelSide(status, paint)),
   ];
-  return `${pairs(entries)}\n${groupsText(status)}${membersText(status.members)}`;
+  return `${healthText(status, paint, isBrief)}${membersText(status.members)}\n${groupsText(status)}${pairs(entries)}`;
+}
+
+/** A daemon of release 0.1.0 reports no health. */
+function healthText({ health }: NodeStatus, paint: Paint, isBrief: boolean): string {
+  if (health === undefined) return '';
+  const problems = health.problems.map(({ code, severity, message, cause, remedy }) =>
+    [
+      `${paint(styles[severity], severity.padEnd(7))}  ${message} ${paint('dim', `[${code}]`)}\n`,
+      ...(isBrief ? [] : [`         cause:  ${cause}\n`, `         remedy: ${remedy}\n`]),
+    ].join(''),
+  );
+  const list = problems.length === 0 ? '' : `${problems.join('')}\n`;
+  return `${paint(styles[health.severity], health.summary)}\n\n${list}`;
 }
 
 function nodeText({ node, role, witness, cluster, version }: NodeStatus): string {
   return `${node} (${witness ? 'witness, ' : ''}${role}, cluster ${cluster}, version ${version})`;
 }
 
-function coverageEntry(
-  { coverage }: NodeStatus,
-  paint: (style: Style, text: string) => string,
-): [string, string][] {
+function coverageEntry({ coverage }: NodeStatus, paint: Paint): [string, string][] {
   if (!coverage) return [];
   const hint = coverage.classes.length === 0 ? '' : '; `raftwall doctor` names the others';
   return [
@@ -44,10 +68,7 @@ function tableSide({ flows, flowsMax, commitIndex, appliedIndex }: NodeStatus): 
   ];
 }
 
-function kernelSide(
-  status: NodeStatus,
-  paint: (style: Style, text: string) => string,
-): [string, string][] {
+function kernelSide(status: NodeStatus, paint: Paint): [string, string][] {
   return [
     ['vrrp', vrrpText(status, paint)],
     ['flows', flowsText(status.flows, status.flowsMax)],
@@ -58,10 +79,7 @@ function kernelSide(
   ];
 }
 
-function syncEntry(
-  { sync }: NodeStatus,
-  paint: (style: Style, text: string) => string,
-): [string, string][] {
+function syncEntry({ sync }: NodeStatus, paint: Paint): [string, string][] {
   if (!sync) return [];
   const counts = Object.entries(sync.unprotected).filter(([, flows]) => flows > 0);
   const total = counts.reduce((sum, [, flows]) => sum + flows, 0);
@@ -87,25 +105,55 @@ function groupsText({ groups }: NodeStatus): string {
   return `${table(['GROUP', 'ACTIVE', 'EPOCH', 'VRRP', 'READY'], rows)}\n`;
 }
 
-/** The members as a table. */
+/** The members as a table. Of an unreachable one, only the last contact and the error are known. */
 export function membersText(members: readonly MemberStatus[]): string {
   return table(
-    ['MEMBER', 'ADDRESS', 'ROLE', 'MATCH', 'BEHIND', 'REACHABLE', 'LEVEL'],
-    members.map((member) => [
-      member.id,
-      member.address,
-      member.role,
-      member.matchIndex === null ? '-' : String(member.matchIndex),
-      member.behind === null ? '-' : String(member.behind),
-      member.reachable ? 'yes' : 'no',
-      member.witness ? 'witness' : member.level ? 'yes' : 'no',
-    ]),
+    ['MEMBER', 'ADDRESS', 'RAFT', 'ACTIVE', 'READY', 'VRRP', 'LAG', 'CONNECTION'],
+    members.map((member) => {
+      const { id, address, role, reachable } = member;
+      const unknown = [role === 'learner' ? role : 'voter', 'unknown', 'unknown', 'unknown', '-'];
+      return [id, address, ...(reachable ? stateCells(member) : unknown), connectionText(member)];
+    }),
   );
 }
 
-function vrrpText({ vrrp }: NodeStatus, paint: (style: Style, text: string) => string): string {
+function stateCells({
+  role,
+  state,
+  witness,
+  ready,
+  vrrp = {},
+  lag,
+  behind,
+}: MemberStatus): string[] {
+  const states = Object.entries(vrrp);
+  return [
+    role,
+    state === undefined ? '-' : state === 'active' ? 'yes' : 'no',
+    witness ? 'witness' : ready ? 'yes' : 'no',
+    states.map(([group, it]) => (states.length > 1 ? `${group}:${it}` : it)).join(',') || '-',
+    String(lag ?? behind ?? '-'),
+  ];
+}
+
+function connectionText({ reachable, connectionError, lastContactMs }: MemberStatus): string {
+  if (reachable) return connectionError ?? 'ok';
+  const error = connectionError ?? 'unreachable';
+  if (lastContactMs === undefined) return error;
+  if (lastContactMs === null) return `${error}; no contact since startup`;
+  return `${error}; last contact ${ageText(lastContactMs)} ago`;
+}
+
+function ageText(ms: number): string {
+  if (ms < 120_000) return `${Math.round(ms / 1000)} s`;
+  return ms < 7_200_000 ? `${Math.round(ms / 60_000)} min` : `${Math.round(ms / 3_600_000)} h`;
+}
+
+function vrrpText({ vrrp }: NodeStatus, paint: Paint): string {
   if (vrrp === null) return 'none: the leader is the active node';
-  const split = vrrp.splitVip ? paint('bad', ', another MASTER holds the epoch') : '';
+  const split = vrrp.splitVip
+    ? paint('bad', ', split brain: another MASTER is the active node')
+    : '';
   return `${vrrp.state} (mode ${vrrp.mode}, track file ${vrrp.trackFileValue})${split}`;
 }
 
@@ -123,10 +171,10 @@ function kernelText({ kernel }: NodeStatus): string {
     ([name, count]) => `${name} ${count}`,
   );
   return [
-    `${kernel.entriesInKernel ?? '?'} of ${kernel.entriesMax ?? 'any number of'} entries`,
+    `${kernel.entriesInKernel ?? '?'} of ${kernel.entriesMax ?? 'unlimited'} entries`,
     `${kernel.queued} queued`,
     `${kernel.overruns} overruns`,
     failures.length === 0 ? 'no failures' : `failures ${failures.join(' ')}`,
-    ...(kernel.reconciling ? ['reconciling'] : []),
+    ...(kernel.reconciling ? ['resync in progress'] : []),
   ].join(', ');
 }

@@ -39,7 +39,18 @@ function differenceText({ place, kind, attributes, flow }: Difference): string {
 
 function verdict({ equal, nodes, reference, rangesCompared }: VerifyReport): string {
   if (equal) return 'equal';
-  const most = Math.max(...nodes.map(({ tableRanges }) => tableRanges));
-  if (most === 0) return 'not equal';
-  return `not equal; tables compared with that of ${reference}, flow by flow in ${rangesCompared} of the 256 key ranges`;
+  const silent = nodes
+    .filter(({ answered }) => !answered)
+    .map(
+      ({ node, connectionError }) =>
+        `${node} did not answer${connectionError ? ` (${connectionError})` : ''}`,
+    );
+  const differs = nodes.some((it) => it.missing + it.extra + it.different + it.tableRanges > 0);
+  if (!differs) return `incomplete: ${silent.join('; ')}. The members that answered are equal.`;
+  const tables = nodes.some(({ tableRanges }) => tableRanges > 0)
+    ? [
+        `tables compared with that of ${reference}, flow by flow in ${rangesCompared} of the 256 key ranges`,
+      ]
+    : [];
+  return ['not equal', ...tables, ...silent].join('; ');
 }

@@ -22,13 +22,13 @@ export function clusterViewLines(
   { rows, terminal }: { readonly rows: number; readonly terminal: Pick<Terminal, 'isInteractive'> },
 ): readonly string[] {
   const paint = (style: Style, text: string) => styled(terminal, style, text);
-  const head = [
+  const state = [
     ...linkLines(view, paint),
-    ...(view.status === null ? [] : statusText(view.status, terminal).trimEnd().split('\n')),
+    ...(view.status === null ? [] : statusText(view.status, terminal, true).trimEnd().split('\n')),
     ...(view.status === null ? [] : ['', ratesLine(view.rates)]),
-    '',
-    paint('bold', 'EVENTS'),
   ];
+  // On a small terminal the details make way for the newest event.
+  const head = [...state.slice(0, Math.max(1, rows - 3)), '', paint('bold', 'EVENTS')];
   const room = Math.max(1, rows - head.length);
   const events = view.events.slice(-room).map((event) => eventLine(event, paint));
   return [...head, ...(events.length === 0 ? ['none yet'] : events)];
@@ -38,7 +38,8 @@ function linkLines(
   { lost, status }: ClusterView,
   paint: (style: Style, text: string) => string,
 ): readonly string[] {
-  if (lost !== null) return [paint('bad', lost), paint('dim', 'trying again; Ctrl-C ends'), ''];
+  if (lost !== null)
+    return [paint('bad', lost), paint('dim', 'retrying; press Ctrl-C to exit'), ''];
   return status === null ? ['waiting for the first answer'] : [];
 }
 

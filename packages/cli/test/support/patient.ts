@@ -59,11 +59,19 @@ export interface Patient {
   readonly iptables?: string | null;
   readonly tools?: Readonly<Record<string, string>>;
   readonly status?: Parameters<typeof sampleStatus>[0] | Error;
+  /** What the daemon has found on its machine. */
+  readonly problems?: Parameters<typeof sampleStatus>[1];
+  /** The daemon is of release 0.1.0. */
+  readonly isOlder?: boolean;
   readonly survey?: Partial<SurveyReport> | Error;
 }
 
 /** Members as a leader sees them when all are there. */
-export const allReachable = sampleStatus().members.map((it) => ({ ...it, reachable: true }));
+export const allReachable = sampleStatus().members.map((it) => ({
+  ...it,
+  reachable: true,
+  ready: true,
+}));
 
 const sysctlsOf = (changed: Patient['sysctls'] = {}): NonNullable<Patient['sysctls']> => ({
   'kernel.osrelease': '5.14.0-427.el9.x86_64',
@@ -110,12 +118,16 @@ function hostOf(patient: Patient): Host {
   };
 }
 
-function clientOf({ status = {}, survey = {} }: Patient): AdminClient {
+function clientOf({ status = {}, survey = {}, problems, isOlder }: Patient): AdminClient {
   const client: Pick<AdminClient, 'status' | 'survey'> = {
     status: async () => {
       if (status instanceof Error) throw status;
       const coverage = sampleCoverage({ share: 1, replicated: 40, classes: [] });
-      return sampleStatus({ members: allReachable, coverage, ...status });
+      const { health, ...rest } = sampleStatus(
+        { members: allReachable, coverage, ...status },
+        problems,
+      );
+      return isOlder ? rest : { ...rest, health: health! };
     },
     survey: async () => {
       if (survey instanceof Error) throw survey;

@@ -1,6 +1,10 @@
 import { RefusedError, type SurveyReport, UnreachableError } from '@raftwall/admin-api/client';
 import { describe, expect, it, vi } from 'vitest';
-import { sampleCoverage, sampleStatus } from '../../../admin-api/test/fixtures/fake-node.ts';
+import {
+  problem,
+  sampleCoverage,
+  sampleStatus,
+} from '../../../admin-api/test/fixtures/fake-node.ts';
 import { findingsText } from '../../src/doctor/findings-text.ts';
 import { allReachable, examine, goodRules, member, type Patient } from '../support/patient.ts';
 
@@ -47,10 +51,10 @@ describe('doctor', () => {
   const cases: readonly Case[] = [
     // The kernel.
     ['no tracking', sysctl('max', null), ['error kernel.conntrack']],
-    ['no events', sysctl('events', 0), ['error kernel.events'], /no events at all/],
-    ['events for listeners', sysctl('events', 2), ['warning kernel.events'], /K17/],
+    ['no events', sysctl('events', 0), ['error kernel.events'], /emit no events,/],
+    ['events for listeners', sysctl('events', 2), ['warning kernel.events'], /never emit events/],
     ['loose', sysctl('tcp_loose', 1), ['warning kernel.tcp-loose']],
-    ['smaller max', sysctl('max', 50_000), ['warning kernel.room'], /takes no more than 50000/],
+    ['smaller max', sysctl('max', 50_000), ['warning kernel.room'], /holds at most 50000/],
     ['full', sysctl('count', 90_000), ['error kernel.room'], /90000 entries of at most 100000/],
     ['few buckets', sysctl('buckets', 4_096), ['warning kernel.buckets'], /walks 49 tuples/],
     ['no forwarding', { sysctls: { 'net.ipv4.ip_forward': 0 } }, ['warning kernel.forwarding']],
@@ -84,7 +88,7 @@ describe('doctor', () => {
       'small buffer',
       { config: edit('maxEntries: 100000', 'eventBufferBytes: 70000') },
       ['warning kernel.event-buffer'],
-      /room for about 54 events/,
+      /enough for about 54 events/,
     ],
     [
       'no forwarding of IPv6, which alone is needed',
@@ -129,7 +133,7 @@ describe('doctor', () => {
       'SNAT to an own address',
       rules('-A POSTROUTING -j SNAT --to-source 192.168.1.11:1024-2048'),
       ['warning ruleset.snat-own'],
-      /translated to 192\.168\.1\.11,/,
+      /SNAT to 192\.168\.1\.11,/,
     ],
     ['snat of nft', nft('\t\tsnat ip6 to fd00:0::11'), ['warning ruleset.snat-own']],
     [
@@ -163,8 +167,8 @@ describe('doctor', () => {
     ],
     [
       'no ready standby',
-      { status: { coverage: sampleCoverage({ hasStandby: false, classes: [] }) } },
-      ['warning coverage.standby'],
+      { status: { members: allReachable.map((it) => ({ ...it, ready: it.id === 'fw1' })) } },
+      ['error coverage.standby', 'warning cluster.members', 'warning cluster.members'],
     ],
     ['unknown coverage', { status: { coverage: null } }, ['warning coverage.flows']],
     ['no rules', { iptables: '' }, ['error ruleset.tracking']],
@@ -239,7 +243,7 @@ describe('doctor', () => {
       'another group',
       keepalived('vrrp_sync_group G1', 'vrrp_sync_group G2'),
       ['error keepalived.instance'],
-      /there is: G2/,
+      /the file has: G2/,
     ],
     ['an instance alone', keepalived(/^ {4}G1_eth0\n/m, ''), ['warning keepalived.sync-group']],
     [
@@ -269,7 +273,7 @@ describe('doctor', () => {
       'weight 0',
       keepalived('weight 20', 'weight 0'),
       ['error keepalived.track-file'],
-      /file with 1 is FAULT/,
+      /1 means FAULT/,
     ],
     [
       'weight not reverse',
@@ -298,7 +302,7 @@ describe('doctor', () => {
       'a script that weighs less than readiness',
       keepalived(/(vrrp_script[^}]*)weight 20/, '$1weight 10'),
       ['warning keepalived.liveness'],
-      /may keep the address/,
+      /may keep the VIPs/,
     ],
     [
       'a script that weighs less where it is tracked',
@@ -330,7 +334,7 @@ describe('doctor', () => {
       'a script with a weight in strict, where none moves the address',
       keepalived('  fall 3\n', '  fall 3\n  weight 20\n', 'strict'),
       ['warning keepalived.liveness'],
-      /with nopreempt no weight moves the address/,
+      /with nopreempt a weight cannot move the VIPs/,
     ],
     [
       'rare adverts that raftwalld does not know of',
@@ -345,7 +349,7 @@ describe('doctor', () => {
       'nobody who looks at the age of the track file',
       keepalived(/ {2}track_script \{\n {4}alive_ready\n {2}\}\n/, ''),
       ['warning keepalived.liveness'],
-      /frozen or was killed/,
+      /hangs or was killed/,
     ],
     [
       'a script that looks at something else',
@@ -447,21 +451,34 @@ describe('doctor', () => {
       'a member away',
       { status: { members: sampleStatus().members } },
       ['error cluster.members'],
-      /fw3 \(10\.77\.0\.3:7650\)/,
+      /fw3 is unreachable/,
+    ],
+    [
+      'a member away, on a follower',
+      { status: { role: 'follower', members: sampleStatus().members } },
+      ['error cluster.members'],
+    ],
+    [
+      'a stopped keepalived',
+      { problems: [problem('keepalived-stopped', 'fw3', 'keepalived is not running on fw3.')] },
+      ['error daemon.health'],
+      /^keepalived is not running on fw3/,
+    ],
+    ['an older daemon', { isOlder: true }, ['warning daemon.health']],
+    [
+      'an older daemon without a quorum',
+      { isOlder: true, status: { quorum: false } },
+      ['error daemon.health', 'warning members.survey'],
     ],
     ['two members', { status: { members: allReachable.slice(0, 2) } }, ['warning cluster.voters']],
     [
       'two masters',
-      { status: { vrrp: { mode: 'follow', state: 'MASTER', splitVip: true, trackFileValue: 0 } } },
+      { problems: [problem('split-brain', null, 'Split brain.')] },
       ['error daemon.split-vip'],
     ],
     [
       'tables that have parted',
-      {
-        status: {
-          kernel: { ...sampleStatus().kernel, tableDifference: { node: 'fw2', index: 7 } },
-        },
-      },
+      { problems: [problem('tables-differ', 'fw1', 'The tables differ.')] },
       ['error daemon.tables'],
     ],
     ['a full table', { status: { flows: 9, flowsMax: 9 } }, ['error cluster.table-limit']],
@@ -480,7 +497,7 @@ describe('doctor', () => {
       'a silent member',
       survey([member('fw1'), { node: 'fw2', answered: false, wallClockMs: 0, facts: {} }]),
       ['warning members.survey'],
-      /fw2 did not say/,
+      /fw2 did not report/,
     ],
     [
       'another sysctl',
@@ -555,7 +572,7 @@ describe('doctor', () => {
       (await examine(patient)).filter((it) => it.check === check);
     for (const [acct, words] of [
       [0, /acct is 0.*none are kept/],
-      [1, /acct is 1.*begin anew after a takeover/],
+      [1, /acct is 1.*restart at zero after a failover/],
     ] as const) {
       const [finding] = await said(sysctl('acct', acct), 'kernel.accounting');
       expect(finding).toMatchObject({ severity: 'ok', found: expect.stringMatching(words) });
@@ -563,7 +580,7 @@ describe('doctor', () => {
     const helper = rules('-A PREROUTING -p udp --dport 69 -j CT --helper tftp');
     for (const [patient, words] of [
       [{}, /name no helper/],
-      [helper, /helpers: tftp; what they expect is replicated/],
+      [helper, /helpers: tftp; expectations are replicated/],
     ] as const) {
       const [finding] = await said(patient, 'ruleset.helpers');
       expect(finding).toMatchObject({ severity: 'ok', found: expect.stringMatching(words) });
@@ -606,7 +623,7 @@ describe('doctor', () => {
     const text = findingsText(await examine(sysctl('events', 0)), { isInteractive: false });
     expect(text).toMatch(/^ok {7}config\.file: \/config is valid\n/);
     expect(text).toContain(`error    kernel.events: nf_conntrack_events is 0
-         meaning: flows emit no events at all`);
-    expect(text).toMatch(/\n1 error, 0 warnings, \d+ right\n$/);
+         meaning: flows emit no events, so`);
+    expect(text).toMatch(/\n1 error, 0 warnings, \d+ passed\n$/);
   });
 });

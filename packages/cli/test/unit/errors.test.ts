@@ -75,7 +75,7 @@ it('a refusal that only a newer daemon knows says where to look', async () => {
 
 it('whoever answers something else is named as a stranger', async () => {
   problem = null;
-  await expectAdvice(1, 'not that of a raftwalld', 'URL of a raftwalld', ['status']);
+  await expectAdvice(1, 'not that of a raftwalld', 'points to a raftwalld', ['status']);
 });
 
 const NOWHERE = ['--socket', '/nonexistent/s'];
@@ -94,9 +94,9 @@ describe('wrong usage', () => {
     ['ends of everything', ['flows', 'delete'], 'wants a filter'],
     ['ends of some', ['flows', '--limit', '5', 'delete'], '--limit does not restrict'],
     ['a limit of some', ['flows', '--proto', 'tcp', 'limit', '5'], 'takes no filter'],
-    ['one flow watched', ['flows', '--key', 'aa', 'watch'], 'do not restrict flows watch'],
-    ['--recent', ['watch', '--recent', 'x'], '--recent wants a whole number'],
-    ['--wait-ready', ['status', '--wait-ready', 'soon'], '--wait-ready wants a number'],
+    ['one flow watched', ['flows', '--key', 'aa', 'watch'], 'does not take --key or --limit'],
+    ['--recent', ['watch', '--recent', 'x'], '--recent needs a whole number'],
+    ['--wait-ready', ['status', '--wait-ready', 'soon'], '--wait-ready needs a number'],
     ['--wait', ['members', 'add', 'a', 'b:1', '--wait', 'x'], '--wait wants a number'],
     ['--days', ['pki', 'create', '/x', 'edge', '--days', '0'], '--days wants a whole number'],
     ['a bad name', ['pki', 'issue', '/nonexistent', 'a/b'], 'is no name'],
@@ -127,7 +127,7 @@ describe('what cannot be done', () => {
       'a certificate',
       ['pki', 'issue', '/nonexistent/pki', 'fw1'],
       'no such file',
-      'directory that exists',
+      'file or directory exists',
     ],
   ])('%s', async (_name, argv, what, next) => {
     await expectAdvice(1, what, next, argv);

@@ -79,10 +79,28 @@ const raftwall = (...args: string[]) => collect(start(...args));
 
 describe('status', () => {
   it('is a compact table for people', async () => {
+    const more = [
+      { state: 'active', vrrp: { default: 'MASTER' }, lag: 0 },
+      { state: 'standby', vrrp: { default: 'BACKUP' }, lag: 1 },
+      { state: 'unknown', connectionError: 'connection refused', lastContactMs: 12_300 },
+    ] as const;
+    const members = node.current.members.map((member, at) => ({ ...member, ...more[at] }));
+    node.current = { ...node.current, members };
     expect(await raftwall('status')).toEqual({
       code: 0,
       stderr: '',
-      stdout: `node     fw1 (leader, cluster edge, version 0.1.0)
+      stdout: `fw1 carries the traffic. fw2 can take over. Replicated sessions would survive a failure now.
+
+error    fw3 is unreachable. [member-unreachable]
+         cause:  ${node.current.health?.problems[0]?.cause}
+         remedy: ${node.current.health?.problems[0]?.remedy}
+
+MEMBER  ADDRESS         RAFT      ACTIVE   READY    VRRP     LAG  CONNECTION
+fw1     10.77.0.1:7650  leader    yes      yes      MASTER   0    ok
+fw2     10.77.0.2:7650  follower  no       yes      BACKUP   1    ok
+fw3     10.77.0.3:7650  voter     unknown  unknown  unknown  -    connection refused; last contact 12 s ago
+
+node     fw1 (leader, cluster edge, version 0.1.0)
 ready    yes
 quorum   yes
 leader   fw1 (term 3)
@@ -92,11 +110,6 @@ flows    2 of at most 1048576
 index    commit 120, applied 120, kernel 120
 capture  proposed 14, applied 14, oldest uncommitted 0 ms
 kernel   5 of 262144 entries, 0 queued, 0 overruns, failures EEXIST 1
-
-MEMBER  ADDRESS         ROLE      MATCH  BEHIND  REACHABLE  LEVEL
-fw1     10.77.0.1:7650  leader    120    0       yes        yes
-fw2     10.77.0.2:7650  follower  119    1       yes        yes
-fw3     10.77.0.3:7650  follower  -      -       no         no
 `,
     });
   });
@@ -269,7 +282,7 @@ fw3            -        -      -                  -       -        -      -     
 fw2 kernel missing: ${line}
 fw2 table different (mark, tcp): ${line}
 fw2 and 4 more
-not equal; tables compared with that of fw1, flow by flow in 2 of the 256 key ranges
+not equal; tables compared with that of fw1, flow by flow in 2 of the 256 key ranges; fw3 did not answer
 `,
     });
     const { code, stdout } = await raftwall('verify', '--json');
@@ -300,7 +313,7 @@ not equal; tables compared with that of fw1, flow by flow in 2 of the 256 key ra
     const { code, stderr } = await raftwall('transfer', 'fw9');
     expect({ code, stderr }).toEqual({
       code: 1,
-      stderr: 'raftwall: fw9 is not a member\nSee raftwall members.\n',
+      stderr: 'raftwall: fw9 is not a member\nList the members with raftwall members.\n',
     });
   });
 
@@ -340,7 +353,7 @@ the traffic is where it was
     expect(await raftwall('drill')).toMatchObject({
       code: 1,
       stderr:
-        'raftwall: fw1 does not carry default; fw2 does: ask there\nSee "active" in raftwall status, and ask that node.\n',
+        'raftwall: fw1 does not carry default; fw2 does: ask there\nRun the command on the active node, which raftwall status names.\n',
     });
   });
 
@@ -362,7 +375,7 @@ the traffic is where it was
     expect(await raftwall('members', 'remove', 'fw3')).toMatchObject({
       code: 1,
       stderr:
-        'raftwall: members are changed on the leader: ask fw2, which leads\nAsk the leader: see raftwall status.\n',
+        'raftwall: members are changed on the leader: ask fw2, which leads\nRun the command on the leader, which raftwall status names.\n',
     });
   });
 
@@ -477,11 +490,23 @@ the traffic is where it was
     expect(stderr).toContain('ask again with --yes');
   });
 
+  it('failovers lists time, duration and cause', async () => {
+    const time = new Date(node.history[1]!.atMs!).toISOString();
+    expect(
+      (await raftwall('failovers')).stdout,
+    ).toBe(`TIME                      GROUP    FROM  TO   DURATION  CAUSE
+-                         default  -     fw2  -         The cause was not recorded.
+${time}  default  fw2   fw1  240 ms    fw2 became unreachable.
+`);
+    expect(JSON.parse((await raftwall('failovers', '--json')).stdout)).toEqual(node.history);
+  });
+
   it('watch prints events until interrupted', async () => {
     const child = start('watch');
     const end = collect(child);
     const lines = createInterface(child.stdout)[Symbol.asyncIterator]();
-    expect((await lines.next()).value).toBe('fw1 is ready, leader fw1, active fw1, 2 flows');
+    expect((await lines.next()).value).toMatch(/^fw1 carries the traffic\. fw2 can take over\./);
+    expect((await lines.next()).value).toBe('error: fw3 is unreachable. [member-unreachable]');
     await expect.poll(() => node.listeners.size).toBe(1);
     node.emit({ atMs: 0, kind: 'leader', message: 'fw2 leads', details: { term: 4 } });
     expect((await lines.next()).value).toBe(
@@ -629,7 +654,7 @@ describe('the program', () => {
     [['transfer'], "missing required argument 'node'"],
     [['transfer', 'a', 'b'], 'too many arguments'],
     [['flows', '--sport', 'x'], '--sport wants a whole number, not x'],
-    [['status', '--wait-ready', 'soon'], '--wait-ready wants a number of seconds'],
+    [['status', '--wait-ready', 'soon'], '--wait-ready needs a number of seconds'],
     [['--socket', '/x', '--url', 'http://x', 'status'], 'exclude each other'],
     [['--url', 'ftp://x', 'status'], 'not an http: or https: URL'],
     [['--token-file', '/x', 'status'], 'belong to --url'],
@@ -644,7 +669,7 @@ describe('the program', () => {
     expect(code).toBe(3);
     expect(stderr).toBe(
       'raftwall: raftwalld cannot be reached at /nonexistent/s: the socket does not exist; is raftwalld running?\n' +
-        'Start the service (systemctl start raftwalld) or name its socket with --socket.\n',
+        'Start the service (systemctl start raftwalld) or give its socket with --socket.\n',
     );
   });
 
@@ -718,7 +743,7 @@ describe('flows delete', () => {
     node.refuseWith('not-active', 'flows are deleted on the active node');
     const { code, stderr } = await raftwall('flows', 'delete', '--all');
     expect(code).toBe(1);
-    expect(stderr).toContain('See "active" in raftwall status, and ask that node.');
+    expect(stderr).toContain('Run the command on the active node, which raftwall status names.');
   });
 });
 

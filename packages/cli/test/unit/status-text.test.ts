@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
-import { sampleStatus } from '../../../admin-api/test/fixtures/fake-node.ts';
+import { sampleStatus, silentReport } from '../../../admin-api/test/fixtures/fake-node.ts';
 import { membersText, statusText } from '../../src/output/status-text.ts';
+import { verifyText } from '../../src/output/verify-text.ts';
 
 it('the status on a terminal is coloured, and says what is wrong', () => {
   const status = sampleStatus({
@@ -14,7 +15,7 @@ it('the status on a terminal is coloured, and says what is wrong', () => {
   const text = statusText(status, { isInteractive: true });
   expect(text).toContain('ready    \u001b[31mno\u001b[0m: no leader named a commit index\n');
   expect(text).toContain('leader   \u001b[33mnone\u001b[0m (term 3)\n');
-  expect(text).toContain('\u001b[31m, another MASTER holds the epoch\u001b[0m\n');
+  expect(text).toContain('\u001b[31m, split brain: another MASTER is the active node\u001b[0m\n');
 });
 
 it('the status without VRRP says what that means', () => {
@@ -31,15 +32,15 @@ it('V10 the status of a witness says so, and nothing of VRRP, capture and kernel
 });
 
 it('V10 the members say who the witness is', () => {
-  const members = sampleStatus().members.map((it) => ({ ...it, witness: it.id === 'fw3' }));
-  expect(membersText(members)).toMatch(/^fw3 .* witness$/m);
+  const members = sampleStatus().members.map((it) => ({ ...it, witness: it.id === 'fw2' }));
+  expect(membersText(members)).toMatch(/^fw2 .* witness /m);
 });
 
 it('nobody is behind of whom a new leader has not heard yet', () => {
   const members = sampleStatus().members.map((it) => ({ ...it, matchIndex: null, behind: null }));
-  expect(membersText(members)).toMatch(/^fw2 .* - +- +yes/m);
+  expect(membersText(members)).toMatch(/^fw2 .* - +ok$/m);
   const heard = members.map((it) => ({ ...it, matchIndex: 1, behind: 119 }));
-  expect(membersText(heard)).toMatch(/^fw2 .* 1 +119 +yes/m);
+  expect(membersText(heard)).toMatch(/^fw2 .* 119 +ok$/m);
 });
 
 it('A6 several traffic groups are told apart', () => {
@@ -49,4 +50,17 @@ it('A6 several traffic groups are told apart', () => {
   expect(text).toMatch(/^GROUP +ACTIVE +EPOCH +VRRP +READY$/m);
   expect(text).toMatch(/^default +fw1 +2 +MASTER +yes$/m);
   expect(text).toMatch(/^red +fw2 +2 +- +-$/m);
+});
+
+it('a daemon of release 0.1.0, which reports no health, still has a status', () => {
+  const { health: _, ...status } = sampleStatus();
+  expect(statusText(status, { isInteractive: false })).toMatch(/^MEMBER .*\nleader +fw1/s);
+});
+
+it('verify does not call members unequal because one is dead', () => {
+  const dead = { ...silentReport, node: 'fw3', connectionError: 'connection refused' };
+  const nodes = [{ ...silentReport, answered: true }, dead];
+  expect(verifyText({ equal: false, reference: 'fw1', rangesCompared: 0, nodes })).toContain(
+    '\nincomplete: fw3 did not answer (connection refused). The members that answered are equal.\n',
+  );
 });

@@ -2,7 +2,6 @@ import { mkdtempSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:f
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { TrackFile } from '@raftwall/keepalived';
-import pino from 'pino';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { TrackFileReadiness } from '../../src/track-file-readiness.ts';
 
@@ -28,7 +27,7 @@ describe('V3 liveness: while a daemon opens its storage', () => {
   });
 
   const start = (keepsValue: boolean): TrackFileReadiness =>
-    new TrackFileReadiness({ ...times, keepsValue }, { file, logger: pino({ enabled: false }) });
+    new TrackFileReadiness({ ...times, keepsValue }, { file });
   /** Whether the file's age was renewed since the last look. */
   const isRenewed = (): boolean => {
     const { mtimeMs } = statSync(path);
@@ -42,6 +41,17 @@ describe('V3 liveness: while a daemon opens its storage', () => {
     vi.advanceTimersByTime(times.signOfLifeMs);
     expect([file.value(), isRenewed()]).toEqual([1, true]);
     readiness.stopStarting();
+  });
+
+  it('keeps the error of a write until the next one succeeds', () => {
+    const readiness = start(false);
+    rmSync(directory, { recursive: true });
+    writeFileSync(directory, 'a file in place of the directory');
+    expect(() => readiness.set(1)).toThrow();
+    expect(readiness.error?.message).toContain(`${path}: cannot write 1`);
+    rmSync(directory);
+    readiness.set(1);
+    expect(readiness.error).toBeNull();
   });
 
   it('any other says 0 at once', () => {

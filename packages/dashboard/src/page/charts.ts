@@ -20,7 +20,7 @@ interface ChartOptions {
 
 const CHARTS: readonly ChartOptions[] = [
   {
-    title: 'Kernel events a second',
+    title: 'Kernel events per second',
     lines: [{ key: 'eventsPerSecond', label: 'captured' }],
     text: compactText,
   },
@@ -39,7 +39,7 @@ const CHARTS: readonly ChartOptions[] = [
     isWhole: true,
   },
   {
-    title: 'Kernel behind the log',
+    title: 'Kernel lag',
     lines: [{ key: 'lagEntries', label: 'entries' }],
     text: compactText,
     isWhole: true,

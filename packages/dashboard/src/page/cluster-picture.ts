@@ -1,7 +1,7 @@
 import type { MemberStatus, NodeStatus } from '@raftwall/admin-api/client';
 import { shape } from './dom.ts';
-import { countText, listText } from './format.ts';
-import { entriesBehind } from './member-state.ts';
+import { listText } from './format.ts';
+import { memberState, type Traffic } from './member-state.ts';
 
 const CARD = { width: 128, height: 58, top: 62 };
 const SPACING = 168;
@@ -9,10 +9,7 @@ const TRAFFIC_TOP = 168;
 const HEIGHT = 196;
 
 /** What the picture is made from. */
-export type PictureModel = Pick<
-  NodeStatus,
-  'members' | 'leader' | 'active' | 'node' | 'commitIndex' | 'kernelIndex' | 'groups'
->;
+export type PictureModel = Pick<NodeStatus, 'members' | 'leader'> & Traffic;
 
 /** Above the members the log goes from the leader to the others; below, traffic goes through who is active. */
 export function clusterPicture(model: PictureModel): SVGElement[] {
@@ -30,13 +27,13 @@ export function clusterPicture(model: PictureModel): SVGElement[] {
 }
 
 /** The picture in words. */
-function pictureText({ members, leader, active }: PictureModel): string {
+function pictureText({ members, leader, carriers }: PictureModel): string {
   const lost = members.filter(({ reachable }) => !reachable).map(({ id }) => id);
   return [
     `${members.length} members.`,
-    leader === null ? 'Nobody leads.' : `${leader} leads.`,
-    active === null ? 'Nobody carries the traffic.' : `${active} carries the traffic.`,
-    lost.length === 0 ? 'All can be reached.' : `${listText(lost)} cannot be reached.`,
+    leader === null ? 'No leader.' : `${leader} is the leader.`,
+    `Traffic passes through ${listText(carriers) || 'no known firewall'}.`,
+    lost.length === 0 ? 'All are reachable.' : `Unreachable: ${listText(lost)}.`,
   ].join(' ');
 }
 
@@ -56,9 +53,8 @@ function logLinks(model: PictureModel, middles: Middles): SVGElement[] {
 }
 
 function trafficPath(model: PictureModel, middles: Middles, width: number): SVGElement[] {
-  const carriers = new Set(model.groups.map(({ active }) => active ?? ''));
   const bottom = CARD.top + CARD.height;
-  const drops = [...carriers].flatMap((id) => {
+  const drops = model.carriers.flatMap((id) => {
     const x = middles.get(id);
     return x === undefined
       ? []
@@ -82,7 +78,7 @@ function trafficPath(model: PictureModel, middles: Middles, width: number): SVGE
 function card(member: MemberStatus, model: PictureModel, middle: number): SVGElement {
   const { id } = member;
   const left = middle - CARD.width / 2;
-  const isActive = model.groups.some(({ active }) => active === id);
+  const isActive = model.carriers.includes(id);
   const classes = ['card', isActive ? 'active' : '', member.reachable ? '' : 'lost'];
   const text = (kind: string, y: number, content: string) =>
     shape(
@@ -101,15 +97,10 @@ function card(member: MemberStatus, model: PictureModel, middle: number): SVGEle
       rx: '7',
     }),
     text('name', CARD.top + 25, id === model.leader ? `★ ${id}` : id),
-    text('state', CARD.top + 44, stateText(member, isActive, model)),
+    text(
+      'state',
+      CARD.top + 44,
+      member.reachable ? memberState(member, model).text : 'unreachable',
+    ),
   );
-}
-
-function stateText(member: MemberStatus, isActive: boolean, model: PictureModel): string {
-  if (!member.reachable) return 'cannot be reached';
-  const behind = entriesBehind(member, model);
-  const lag = behind === null || behind === 0 ? '' : `, −${countText(behind)}`;
-  if (member.witness) return `witness${lag}`;
-  if (isActive) return `active${lag}`;
-  return `${member.ready ? 'standby' : 'not ready'}${lag}`;
 }

@@ -13,12 +13,7 @@ export interface Fact {
 /** What the node knows, in the order of its weight. */
 export function factsOf(status: NodeStatus): Fact[] {
   return [
-    {
-      name: 'Active',
-      value: status.active ?? 'nobody',
-      note: `epoch ${countText(status.epoch)}`,
-      tone: status.active === null ? 'bad' : 'active',
-    },
+    activeFact(status),
     {
       name: 'Leader',
       value: status.leader ?? 'none',
@@ -40,7 +35,7 @@ export function factsOf(status: NodeStatus): Fact[] {
     },
     ...coverageFact(status),
     {
-      name: 'Kernel behind',
+      name: 'Kernel lag',
       value: countText(Math.max(0, status.commitIndex - status.kernelIndex)),
       note: `entries, of ${countText(status.commitIndex)}`,
       tone: 'plain',
@@ -54,10 +49,20 @@ export function factsOf(status: NodeStatus): Fact[] {
   ];
 }
 
+/** Without a quorum, or with the active node unreachable, the log's last word may be out of date. */
+function activeFact({ active, epoch, quorum, members }: NodeStatus): Fact {
+  const name = 'Active';
+  if (!quorum || members.some(({ id, reachable }) => id === active && !reachable)) {
+    return { name, value: 'unknown', note: `last known: ${active ?? 'none'}`, tone: 'bad' };
+  }
+  const tone = active === null ? 'bad' : 'active';
+  return { name, value: active ?? 'none', note: `epoch ${countText(epoch)}`, tone };
+}
+
 function readinessText({ witness, ready, notReadyReason, kernel }: NodeStatus): string {
   if (witness) return 'witness: votes only';
-  if (kernel.reconciling) return 'comparing kernel and table';
-  return ready ? 'ready to carry' : (notReadyReason ?? 'no reason given');
+  if (kernel.reconciling) return 'resync in progress';
+  return ready ? 'ready' : (notReadyReason ?? 'no reason given');
 }
 
 function kernelText({ kernel: { entriesInKernel, entriesMax } }: NodeStatus): string {
@@ -69,7 +74,9 @@ function kernelText({ kernel: { entriesInKernel, entriesMax } }: NodeStatus): st
 function coverageFact({ coverage }: NodeStatus): Fact[] {
   if (!coverage) return [];
   const { share, forwarded, hasStandby } = coverage;
-  const note = hasStandby ? `of ${compactText(forwarded)} forwarded flows` : 'no standby is ready';
+  const note = hasStandby
+    ? `of ${compactText(forwarded)} forwarded flows`
+    : 'no standby can take over';
   const tone = share === 1 ? 'good' : share === 0 ? 'bad' : 'warning';
   return [{ name: 'Would survive', value: percentText(share), note, tone }];
 }
@@ -78,5 +85,5 @@ function vrrpFact({ vrrp }: NodeStatus): Fact[] {
   if (vrrp === null) return [];
   const { state, mode, splitVip } = vrrp;
   const tone = splitVip || state === 'FAULT' ? 'bad' : 'plain';
-  return [{ name: 'VRRP', value: state, note: splitVip ? 'split' : `mode ${mode}`, tone }];
+  return [{ name: 'VRRP', value: state, note: splitVip ? 'split brain' : `mode ${mode}`, tone }];
 }

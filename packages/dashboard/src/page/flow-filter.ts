@@ -25,9 +25,9 @@ export function parseFilter(text: string): ParsedFilter {
   for (const word of text.split(/\s+/).filter((it) => it !== '')) {
     const [key, value] = conditionOf(word);
     if (key === null) return { query: null, fault: value };
-    if (key in query) return { query: null, fault: `${key} is named twice` };
+    if (key in query) return { query: null, fault: `${key} is given twice` };
     const read = readValue(key, value);
-    if (read === null) return { query: null, fault: `${value || 'nothing'} is no ${key}` };
+    if (read === null) return { query: null, fault: `“${value}” is not a valid ${key}` };
     query[key] = read;
   }
   return { query, fault: null };
@@ -40,13 +40,13 @@ function conditionOf(word: string): readonly [string, string] | readonly [null, 
     const [, key = '', value = ''] = named;
     if (TEXT_KEYS.has(key) || key in NUMBER_MAX) return [key, value];
     const keys = [...TEXT_KEYS, ...Object.keys(NUMBER_MAX)].join(', ');
-    return [null, `${key} is no condition; there are ${keys}`];
+    return [null, `${key} is not a filter; the filters are ${keys}`];
   }
   if (PROTOCOLS.has(word.toLowerCase())) return ['proto', word.toLowerCase()];
   if (/^:\d+$/.test(word)) return ['dport', word.slice(1)];
   if (ADDRESS.test(word)) return ['src', word];
   if (/^[A-Z][A-Z_\d]+$/.test(word)) return ['state', word];
-  return [null, `“${word}” is not understood; name it, such as dst=${word}`];
+  return [null, `“${word}” is not understood; give it a key, such as dst=${word}`];
 }
 
 function readValue(key: string, value: string): string | number | null {

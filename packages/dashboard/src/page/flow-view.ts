@@ -15,10 +15,10 @@ export function flowRows(flows: readonly FlowView[]): HTMLTableRowElement[] {
     return row(
       protocol,
       state ?? element('span', { class: 'quiet' }, status.includes('ASSURED') ? 'assured' : '–'),
-      element('td', { class: 'mono' }, endText(original.src, original.sport)),
-      element('td', { class: 'mono' }, endText(original.dst, original.dport)),
-      element('td', { class: 'mono quiet' }, translationText(flow)),
-      element('td', { class: 'number' }, remainingText(timeoutSeconds)),
+      element('td', { class: 'mono', 'data-label': 'From' }, endText(original.src, original.sport)),
+      element('td', { class: 'mono', 'data-label': 'To' }, endText(original.dst, original.dport)),
+      element('td', { class: 'mono quiet', 'data-label': 'NAT' }, translationText(flow)),
+      element('td', { class: 'number', 'data-label': 'Timeout' }, remainingText(timeoutSeconds)),
       element('td', { class: 'quiet' }, labels.filter((it) => it !== '').join(' ')),
       node ?? '–',
     );

@@ -46,6 +46,15 @@ export function clockText(atMs: number): string {
   return parts.map((part) => String(part).padStart(2, '0')).join(':');
 }
 
+/** Local date and time, `2026-01-02 14:03:07`. */
+export function dateTimeText(atMs: number): string {
+  const date = new Date(atMs);
+  const [month, day] = [date.getMonth() + 1, date.getDate()].map((it) =>
+    String(it).padStart(2, '0'),
+  );
+  return `${date.getFullYear()}-${month}-${day} ${clockText(atMs)}`;
+}
+
 /** `fw1`, `fw1 and fw2`, `fw1, fw2 and fw3`. */
 export function listText(names: readonly string[]): string {
   if (names.length < 2) return names.join('');

@@ -12,13 +12,12 @@ export function kernelNotes({ kernel, witness }: NodeStatus): Note[] {
   if (witness) return [];
   const failures = Object.entries(kernel.failuresByErrno);
   return [
-    { name: 'Comparison', text: comparisonText(kernel) },
+    { name: 'Last resync', text: comparisonText(kernel) },
     { name: 'Commands waiting', text: countText(kernel.queued) },
     { name: 'Events lost', text: `${countText(kernel.overruns)} overruns` },
     {
       name: 'Refused by the kernel',
-      text:
-        failures.map(([errno, count]) => `${countText(count)} ${errno}`).join(', ') || 'nothing',
+      text: failures.map(([errno, count]) => `${countText(count)} ${errno}`).join(', ') || 'none',
     },
   ];
 }
@@ -29,10 +28,25 @@ function comparisonText({ reconcileProgress: running, lastReconcile: last }: Nod
       running.entries + running.rows,
       running.entriesExpected + running.rowsExpected,
     ];
-    return `${running.reason}: ${Math.min(100, Math.floor((100 * done) / Math.max(1, all)))} %`;
+    return `running, ${Math.min(100, Math.floor((100 * done) / Math.max(1, all)))} % (${reasonText(running.reason)})`;
   }
   if (last === null) return 'none yet';
   const { reason, created, updated, deleted, durationMs } = last;
-  const repairs = [`+${created}`, `~${updated}`, `−${deleted}`].join(' ');
-  return `${reason}: ${repairs} in ${durationText(durationMs)}`;
+  const repairs = Object.entries({ created, updated, deleted })
+    .filter(([, flows]) => flows > 0)
+    .map(([what, flows]) => `${countText(flows)} ${what}`);
+  return `${repairs.join(', ') || 'no differences'} (${durationText(durationMs)}, ${reasonText(reason)})`;
+}
+
+const REASONS: ReadonlyMap<string, string> = new Map([
+  ['start', 'after startup'],
+  ['activation', 'after becoming active'],
+  ['demotion', 'after becoming standby'],
+  ['no longer master', 'after becoming standby'],
+  ['overrun', 'after lost events'],
+  ['background', 'periodic'],
+]);
+
+function reasonText(reason: string): string {
+  return REASONS.get(reason) ?? reason;
 }

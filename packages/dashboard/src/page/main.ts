@@ -2,21 +2,22 @@ import { AdminClient, FetchTransport, type NodeStatus } from '@raftwall/admin-ap
 import { Charts } from './charts.ts';
 import { clusterPicture, type PictureModel } from './cluster-picture.ts';
 import { byId, element, Place, sign } from './dom.ts';
+import { failoverRows } from './event-view.ts';
 import { factList, noteList } from './fact-view.ts';
 import { factsOf } from './facts.ts';
 import { FlowsPanel } from './flows-panel.ts';
 import { clockText } from './format.ts';
 import { kernelNotes } from './kernel-facts.ts';
+import { trafficOf } from './member-state.ts';
 import { groupTable, memberRows } from './member-view.ts';
 import { type FeedListener, type Link, NodeFeed } from './node-feed.ts';
-import { observedChanges } from './observed-changes.ts';
 import { type Look, SampleWindow, sampleOf } from './samples.ts';
 import { Shortcuts } from './shortcuts.ts';
 import { Theme } from './theme.ts';
 import { TimedTransport } from './timed-transport.ts';
 import { Timeline } from './timeline.ts';
 import { TokenDialog } from './token-dialog.ts';
-import { type Verdict, verdictOf } from './verdict.ts';
+import { type Reason, type Verdict, verdictOf } from './verdict.ts';
 
 const ANSWER_TIMEOUT_MS = 5000;
 /** Ten minutes, at one look every two seconds. */
@@ -35,10 +36,8 @@ class Page implements FeedListener {
   readonly #link = byId('link', HTMLElement);
   readonly #charts = new Charts(byId('charts', HTMLElement));
   readonly #samples = new SampleWindow(SAMPLES);
-  readonly #timeline = new Timeline({
-    timeline: byId('timeline', HTMLElement),
-    failovers: byId('failovers', HTMLElement),
-  });
+  readonly #timeline = new Timeline(byId('timeline', HTMLElement));
+  readonly #failovers = new Place(byId('failovers', HTMLElement), failoverRows);
   readonly #tokens: TokenDialog;
   #status: NodeStatus | null = null;
   #look: Look | null = null;
@@ -57,15 +56,12 @@ class Page implements FeedListener {
     if (link.kind === 'token-wanted') this.#tokens.ask();
     if (link.kind === 'live') this.#lastAnswerMs = Date.now();
     if (link.kind === 'lost') {
-      const headline = `No answer since ${clockText(this.#lastAnswerMs)}; what is shown is older`;
-      this.#showVerdict({ tone: 'bad', headline, reasons: [link.reason] });
+      const headline = `No answer since ${clockText(this.#lastAnswerMs)}; the data below is stale`;
+      this.#showVerdict({ tone: 'bad', headline, reasons: [{ text: link.reason }] });
     }
   }
 
   onStatus(status: NodeStatus): void {
-    if (this.#status !== null) {
-      this.#timeline.add(...observedChanges(this.#status, status, Date.now()));
-    }
     this.#status = status;
     const place = `${status.cluster} · ${status.node} · ${status.version}`;
     byId('place', HTMLElement).textContent = place;
@@ -79,11 +75,11 @@ class Page implements FeedListener {
   }
 
   onEvent(event: Parameters<FeedListener['onEvent']>[0]): void {
-    this.#timeline.addEvent(event);
+    this.#timeline.add(event);
   }
 
-  onActivations(activations: Parameters<FeedListener['onActivations']>[0]): void {
-    this.#timeline.showActivations(activations);
+  onFailovers(failovers: Parameters<FeedListener['onFailovers']>[0]): void {
+    this.#failovers.show(failovers);
   }
 
   onLook(look: Look): void {
@@ -104,7 +100,10 @@ class Page implements FeedListener {
     // Heard once when it changes, not whenever a number does.
     if (verdict.headline === this.#headline) return;
     this.#headline = verdict.headline;
-    byId('announcer', HTMLElement).textContent = [verdict.headline, ...verdict.reasons].join('. ');
+    byId('announcer', HTMLElement).textContent = [
+      verdict.headline,
+      ...verdict.reasons.map(({ text }) => text),
+    ].join(' ');
   }
 }
 
@@ -112,18 +111,30 @@ const LINK_BADGES = {
   connecting: ['plain', 'connecting'],
   live: ['good', 'live'],
   lost: ['bad', 'no answer'],
-  'token-wanted': ['warning', 'token wanted'],
+  'token-wanted': ['warning', 'token needed'],
 } as const;
 
 function verdictText({ tone, headline, reasons }: Verdict): HTMLElement[] {
   const text = element('p', {}, sign(tone), element('strong', {}, headline));
   if (reasons.length === 0) return [text];
-  return [text, element('ul', {}, ...reasons.map((reason) => element('li', {}, reason)))];
+  return [text, element('ul', {}, ...reasons.map(reasonItem))];
+}
+
+function reasonItem({ text, code, advice }: Reason): HTMLElement {
+  if (code === undefined) return element('li', {}, text);
+  const message = element('span', { class: 'message' }, text);
+  return element(
+    'li',
+    { 'data-problem': code },
+    message,
+    element('small', {}, `${advice} [${code}]`),
+  );
 }
 
 function pictureModel(status: NodeStatus): PictureModel {
-  const { members, leader, active, node, commitIndex, kernelIndex, groups } = status;
-  return { members, leader, active, node, commitIndex, kernelIndex, groups };
+  // Without the age of the last contact, which would redraw the picture every second.
+  const members = status.members.map(({ lastContactMs: _, ...member }) => member);
+  return { members, leader: status.leader, ...trafficOf(status) };
 }
 
 function jumpTo(id: string): void {
@@ -148,7 +159,7 @@ new Shortcuts([
   { key: '3', what: 'Events and failovers', run: () => jumpTo('events') },
   { key: '4', what: 'Flows', run: () => jumpTo('flows') },
   { key: '/', what: 'Filter flows', run: () => flows.focusFilter() },
-  { key: 'l', what: 'Flows live or held', run: () => flows.toggleLive() },
+  { key: 'l', what: 'Pause or resume the flows', run: () => flows.toggleLive() },
   { key: 'n', what: 'Next page of flows', run: () => flows.turnPage(1) },
   { key: 'p', what: 'Previous page of flows', run: () => flows.turnPage(-1) },
   { key: 't', what: 'Theme: system, light, dark', run: () => theme.turn() },

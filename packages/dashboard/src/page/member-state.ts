@@ -1,23 +1,21 @@
-import type { MemberStatus, NodeStatus } from '@raftwall/admin-api/client';
+import type { Health, MemberStatus, NodeStatus } from '@raftwall/admin-api/client';
 import type { Tone } from './tone.ts';
 
-type Log = Pick<NodeStatus, 'node' | 'commitIndex' | 'kernelIndex'>;
+export type Traffic = Pick<Health, 'carriers' | 'standbys'>;
 
-/** Entries that a member lacks: the own kernel is known everywhere, others to the leader alone; null is unknown. */
-export function entriesBehind(member: MemberStatus, log: Log): number | null {
-  if (member.id === log.node && !member.witness)
-    return Math.max(0, log.commitIndex - log.kernelIndex);
-  const { matchIndex } = member;
-  return matchIndex === null ? null : Math.max(0, log.commitIndex - matchIndex);
+export function trafficOf({ health }: NodeStatus): Traffic {
+  return { carriers: health?.carriers ?? [], standbys: health?.standbys ?? [] };
 }
 
-/** A member's state in a word, and how it is meant. */
+/** A member's state in a few words, and how it is meant. */
 export function memberState(
-  { id, reachable, ready, witness }: MemberStatus,
-  active: ReadonlySet<string | null>,
+  { id, reachable, ready, witness, state }: MemberStatus,
+  { carriers, standbys }: Traffic,
 ): { readonly tone: Tone; readonly text: string } {
-  if (!reachable) return { tone: 'bad', text: 'unreachable' };
-  if (active.has(id)) return { tone: 'active', text: 'active' };
+  if (!reachable) return { tone: 'bad', text: 'unknown' };
+  if (state === 'active') return { tone: 'active', text: 'active' };
+  if (carriers.includes(id)) return { tone: 'warning', text: 'forwarding only' };
   if (witness) return { tone: 'plain', text: 'witness' };
-  return ready ? { tone: 'good', text: 'standby, ready' } : { tone: 'warning', text: 'not ready' };
+  if (standbys.includes(id)) return { tone: 'good', text: 'standby, ready' };
+  return { tone: 'warning', text: ready ? 'cannot take over' : 'not ready' };
 }

@@ -1,40 +1,43 @@
-import type { NodeStatus } from '@raftwall/admin-api/client';
+import type { MemberStatus, NodeStatus } from '@raftwall/admin-api/client';
 import { badge, element, row } from './dom.ts';
-import { countText } from './format.ts';
-import { entriesBehind, memberState } from './member-state.ts';
+import { countText, remainingText } from './format.ts';
+import { memberState, trafficOf } from './member-state.ts';
 
 /** The rows of the members' table. */
 export function memberRows(status: NodeStatus): HTMLTableRowElement[] {
-  const active = new Set(status.groups.map((group) => group.active));
   return status.members.map((member) => {
-    const { tone, text } = memberState(member, active);
-    const behind = entriesBehind(member, status);
+    const { id, role, reachable, vrrp = {}, lag = null } = member;
+    const { tone, text } = memberState(member, trafficOf(status));
+    const own = id === status.node ? [element('small', {}, ' this node')] : [];
+    const cell = (label: string, content: string, kind = ''): HTMLTableCellElement =>
+      element('td', { 'data-label': label, class: kind }, content);
     const made = row(
-      element(
-        'th',
-        { scope: 'row' },
-        member.id,
-        ...(member.id === status.node ? [element('small', {}, ' this node')] : []),
-      ),
+      element('th', { scope: 'row' }, id, ...own),
       badge(tone, text),
-      member.id === status.leader ? '★ leader' : member.role,
-      element(
-        'td',
-        behind === null
-          ? { class: 'number quiet', title: unknownText(status) }
-          : { class: 'number' },
-        behind === null ? '–' : countText(behind),
-      ),
-      element('td', { class: 'mono quiet' }, member.address),
+      cell('Raft', !reachable ? '–' : id === status.leader ? '★ leader' : role),
+      cell('VRRP', Object.values(vrrp).join(', ') || '–'),
+      cell('Lag', lag === null ? '–' : countText(lag), 'number'),
+      element('td', { class: 'prose quiet' }, connectionText(member)),
     );
-    made.dataset['member'] = member.id;
+    made.dataset['member'] = id;
     made.dataset['state'] = text;
     return made;
   });
 }
 
-const unknownText = ({ node, leader }: NodeStatus): string =>
-  node === leader ? 'Not heard of since the election' : 'Known to the leader only';
+function connectionText({
+  address,
+  reachable,
+  connectionError,
+  lastContactMs = null,
+}: MemberStatus): string {
+  if (!connectionError) return address;
+  const age =
+    lastContactMs === null
+      ? 'no contact since startup'
+      : `last contact ${remainingText(lastContactMs / 1000)} ago`;
+  return `${address}: ${connectionError}${reachable ? '' : `; ${age}`}`;
+}
 
 /** Traffic groups, where there are several. */
 export function groupTable({ groups }: NodeStatus): HTMLElement[] {
@@ -45,8 +48,8 @@ export function groupTable({ groups }: NodeStatus): HTMLElement[] {
   const rows = groups.map(({ name, active, epoch, local }) =>
     row(
       element('th', { scope: 'row' }, name),
-      active === null ? badge('bad', 'nobody') : badge('active', active),
-      countText(epoch),
+      active === null ? badge('bad', 'none') : badge('active', active),
+      element('td', { 'data-label': 'Epoch' }, countText(epoch)),
       local === null
         ? '–'
         : badge(local.ready ? 'good' : 'warning', local.notReadyReason ?? 'ready'),

@@ -1,6 +1,6 @@
 import {
-  type ActivationView,
   type AdminClient,
+  type Failover,
   type NodeEvent,
   type NodeStatus,
   RefusedError,
@@ -19,13 +19,14 @@ export interface FeedListener {
   onLink(link: Link): void;
   onStatus(status: NodeStatus): void;
   onEvent(event: NodeEvent): void;
-  onActivations(activations: readonly ActivationView[]): void;
+  onFailovers(failovers: readonly Failover[]): void;
   onLook(look: Look): void;
 }
 
 const STATUS_INTERVAL_MS = 1000;
 const METRICS_INTERVAL_MS = 2000;
-const ACTIVATIONS_INTERVAL_MS = 15_000;
+/** The cause of a failover is recorded a few seconds after its event. */
+const FAILOVERS_INTERVAL_MS = 3000;
 /** Until the stream of events is opened again; the daemon serves many pages. */
 const REOPEN_MS = 1000;
 
@@ -35,7 +36,7 @@ export class NodeFeed {
   readonly #listener: FeedListener;
   readonly #status: Repeater;
   readonly #metrics: Repeater;
-  readonly #activations: Repeater;
+  readonly #failovers: Repeater;
   readonly #events: Repeater;
   #streaming = new AbortController();
   #link: Link = { kind: 'connecting' };
@@ -46,9 +47,7 @@ export class NodeFeed {
     const isHidden = () => document.hidden || this.isTokenWanted;
     this.#status = this.#repeat(STATUS_INTERVAL_MS, isHidden, () => this.#readStatus());
     this.#metrics = this.#repeat(METRICS_INTERVAL_MS, isHidden, () => this.#readMetrics());
-    this.#activations = this.#repeat(ACTIVATIONS_INTERVAL_MS, isHidden, () =>
-      this.#readActivations(),
-    );
+    this.#failovers = this.#repeat(FAILOVERS_INTERVAL_MS, isHidden, () => this.#readFailovers());
     // Also while nobody looks: what happens meanwhile belongs into the timeline.
     this.#events = this.#repeat(
       REOPEN_MS,
@@ -70,7 +69,7 @@ export class NodeFeed {
 
   /** Asks for everything anew. */
   refresh(): void {
-    for (const repeater of [this.#status, this.#metrics, this.#activations]) repeater.trigger();
+    for (const repeater of [this.#status, this.#metrics, this.#failovers]) repeater.trigger();
   }
 
   /** Begins anew, with another token or none. */
@@ -98,8 +97,8 @@ export class NodeFeed {
     this.#listener.onLook({ atMs: Date.now(), scrape });
   }
 
-  async #readActivations(): Promise<void> {
-    this.#listener.onActivations(await this.#client.activations({ consistency: 'local' }));
+  async #readFailovers(): Promise<void> {
+    this.#listener.onFailovers(await this.#client.failovers());
   }
 
   /** Returns when the stream has ended. */
@@ -116,7 +115,7 @@ export class NodeFeed {
   #onEvent(event: NodeEvent): void {
     this.#listener.onEvent(event);
     this.#status.trigger();
-    if (event.kind === 'activation') this.#activations.trigger();
+    if (event.kind === 'activation') this.#failovers.trigger();
   }
 
   #fail(error: unknown): void {

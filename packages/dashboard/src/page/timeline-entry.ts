@@ -1,6 +1,6 @@
 import type { Tone } from './tone.ts';
 
-/** A line of the timeline: what the node told, or what two looks at its status show. */
+/** A line of the timeline: an event of the node. */
 export interface TimelineEntry {
   /** Wall clock, in milliseconds. */
   readonly atMs: number;
@@ -10,11 +10,15 @@ export interface TimelineEntry {
 }
 
 /** How an entry is meant. */
-export function entryTone({ kind, message }: TimelineEntry): Tone {
-  if (kind === 'storage' || /lost|cannot|no leader/.test(message)) return 'bad';
-  if (message === 'not ready' || /released/.test(message)) return 'warning';
-  if (kind === 'activation') return 'active';
-  return message === 'ready' || /again/.test(message) ? 'good' : 'plain';
+export function entryTone({ kind, message, details }: TimelineEntry): Tone {
+  if (kind === 'problem') {
+    return 'resolved' in details ? 'good' : details['severity'] === 'error' ? 'bad' : 'warning';
+  }
+  if (kind === 'storage' || details['leader'] === null) return 'bad';
+  if (kind === 'ready') return message === 'ready' ? 'good' : 'warning';
+  // Only the end of an epoch has a reason.
+  if (kind === 'activation') return 'reason' in details ? 'warning' : 'active';
+  return 'plain';
 }
 
 /** Details in one line. */

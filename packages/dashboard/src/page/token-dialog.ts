@@ -30,7 +30,7 @@ export class TokenDialog {
   /** Opens it; the token that there is was not taken. */
   ask(): void {
     if (this.#dialog.open) return;
-    const fault = this.token === null ? '' : 'The node does not know this token.';
+    const fault = this.token === null ? '' : 'The token is not valid.';
     byId('token-fault', HTMLElement).textContent = fault;
     sessionStorage.removeItem(KEY);
     this.#dialog.showModal();

@@ -47,45 +47,39 @@ describe('what the page shows', () => {
   it('the cluster, in words and in a picture, and changes as they come', async () => {
     const { page, faults } = await open();
     expect(await textOf(page, '#verdict strong')).toBe(
-      'fw1 carries the traffic; fw2 and fw3 can take over',
+      'fw1 carries the traffic. fw2 and fw3 can take over. Replicated sessions would survive a failure now.',
     );
     expect(await page.locator('#picture svg').getAttribute('aria-label')).toBe(
-      '3 members. fw1 leads. fw1 carries the traffic. All can be reached.',
+      '3 members. fw1 is the leader. Traffic passes through fw1. All are reachable.',
     );
-    const [first, second, third] = wellStatus().members;
-    server.node.current = {
-      ...wellStatus(),
-      active: 'fw2',
-      groups: wellStatus().groups.map((group) => ({ ...group, active: 'fw2', epoch: 3 })),
-      members: [first!, second!, { ...third!, reachable: false, ready: false }],
-    };
+    const [first, second, third] = wellStatus('fw2').members;
+    const dead = { reachable: false, connectionError: '<i>refused</i>', lastContactMs: 12_000 };
+    server.node.current = wellStatus('fw2', { members: [first!, second!, { ...third!, ...dead }] });
     await page.locator('#members tr[data-member=fw2][data-state=active]').waitFor();
-    expect(await page.locator('#verdict').getAttribute('data-tone')).toBe('warning');
-    expect(await textOf(page, '#verdict li')).toBe('fw3 cannot be reached');
-    expect(await textOf(page, '#announcer')).toBe(
-      'fw2 carries the traffic; fw1 can take over. fw3 cannot be reached',
+    expect(await page.locator('#verdict').getAttribute('data-tone')).toBe('bad');
+    expect(await textOf(page, '[data-problem=member-unreachable] .message')).toBe(
+      'fw3 is unreachable.',
     );
-    expect(await textOf(page, '#timeline li .message')).toContain('fw3 cannot be reached');
+    expect(await textOf(page, '#announcer')).toMatch(
+      /^fw2 carries the traffic\. fw1 can .* fw3 is unreachable\.$/,
+    );
+    expect(await textOf(page, 'tr[data-member=fw3][data-state=unknown]')).toContain(
+      '<i>refused</i>; last contact 12s ago',
+    );
     expect(faults).toEqual([]);
   });
 
-  it('events as they happen, and the time of an activation in the history', async () => {
+  it('events as they happen, and the history with its times', async () => {
     const { page, faults } = await open();
     await expect.poll(() => server.node.listeners.size).toBe(1);
-    const atMs = new Date(2026, 0, 2, 3, 4, 5).getTime();
-    const details = { epoch: 2, index: 7, group: 'default' };
-    // Of the same epoch, but it tells nobody when that began.
-    const released = { epoch: 2, reason: 'vrrp', group: 'default' };
-    const early = { atMs: atMs - 60_000, kind: 'activation', details: released } as const;
-    server.node.emit({ ...early, message: 'fw1 released epoch 2' });
     const message = '<b>fw1</b> is the active node';
-    server.node.emit({ atMs, kind: 'activation', message, details });
+    server.node.emit({ atMs: 0, kind: 'activation', message, details: { epoch: 2, index: 7 } });
     await page.getByText('<b>fw1</b> is the active node').waitFor();
     await page.locator('#failovers tr', { hasText: '03:04:05' }).waitFor();
     const rows = await page.locator('#failovers tr').allInnerTexts();
     expect(rows.map((row) => row.replaceAll(/\s+/g, ' '))).toEqual([
-      '2 earlier fw2 ▲ refused: fw1 holds epoch 2 9',
-      '2 03:04:05 fw1 ◆ took over 7',
+      '2026-01-02 03:04:05 fw2 → fw1 240 ms fw2 became unreachable.',
+      'unknown fw2 – The cause was not recorded.',
     ]);
     expect(faults).toEqual([]);
   });
@@ -256,7 +250,7 @@ describe('where tokens are wanted', () => {
     expect(await page.locator('#members tr').count()).toBe(0);
     await page.locator('#token').fill('wrong');
     await page.keyboard.press('Enter');
-    await page.getByText('The node does not know this token.').waitFor();
+    await page.getByText('The token is not valid.').waitFor();
     await page.locator('#token').fill('secret');
     await page.keyboard.press('Enter');
     await page.locator('#members tr').first().waitFor();
@@ -352,15 +346,30 @@ describe('themes', () => {
     await page.locator('#talkers li').first().waitFor();
     expect(await watched.accessibilityFaults()).toEqual([]);
     const members = wellStatus().members.map((it) => ({ ...it, reachable: false, ready: false }));
-    server.node.current = { ...wellStatus(), quorum: false, leader: null, members };
+    server.node.current = wellStatus('fw1', { quorum: false, leader: null, members });
     await page.locator('#verdict[data-tone=bad]').waitFor();
     expect(await watched.accessibilityFaults()).toEqual([]);
     await page.keyboard.press('?');
     expect(await watched.accessibilityFaults()).toEqual([]);
   });
 
-  it('narrow: nothing is wider than the window', async () => {
-    const { page } = await open({ viewport: { width: 390, height: 800 } });
+  it('narrow: nothing is wider than the window, and no table scrolls sideways', async () => {
+    const original = {
+      src: '2001:db8:1111:2222:3333:4444:5555:6666',
+      dst: '2001:db8::2',
+      sport: 40000,
+      dport: 443,
+    };
+    server.node.table.unshift(sampleFlow({ original }));
+    const watched = await open({ viewport: { width: 390, height: 800 } });
+    const { page } = watched;
+    await page.locator('#flow-rows tr', { hasText: '2001:db8' }).waitFor();
+    await page.locator('#failovers tr', { hasText: 'unreachable' }).waitFor();
+    const overflows = await page
+      .locator('.scroll')
+      .evaluateAll((places) => places.map((it) => it.scrollWidth - it.clientWidth));
+    expect(overflows).toEqual([0, 0, 0, 0]);
+    expect(await watched.accessibilityFaults()).toEqual([]);
     const width = await page.evaluate(() => document.documentElement.scrollWidth);
     expect(width).toBeLessThanOrEqual(390);
   });

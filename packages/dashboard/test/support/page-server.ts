@@ -2,6 +2,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { AdminApi, NodeRegistry } from '@raftwall/admin-api';
+import type { NodeStatus } from '@raftwall/admin-api/client';
 import { FakeNode, sampleFlow, sampleStatus } from '../../../admin-api/test/fixtures/fake-node.ts';
 import { dashboardFiles } from '../../src/index.ts';
 
@@ -65,9 +66,16 @@ export class PageServer {
   }
 }
 
-/** Three members that are all well. */
-export function wellStatus() {
-  const status = sampleStatus();
-  const well = { reachable: true, ready: true, level: true };
-  return { ...status, members: status.members.map((member) => ({ ...member, ...well })) };
+/** Three members that are all well, of which `active` is MASTER. */
+export function wellStatus(active = 'fw1', changes: Partial<NodeStatus> = {}): NodeStatus {
+  const { members, groups } = sampleStatus();
+  const well = { reachable: true, ready: true, level: true, lag: 0 };
+  const master = { state: 'active', vrrp: { default: 'MASTER' } } as const;
+  const backup = { state: 'standby', vrrp: { default: 'BACKUP' } } as const;
+  return sampleStatus({
+    active,
+    groups: groups.map((group) => ({ ...group, active })),
+    members: members.map((it) => ({ ...it, ...well, ...(it.id === active ? master : backup) })),
+    ...changes,
+  });
 }

@@ -18,13 +18,13 @@ describe('the filter', () => {
   });
 
   it.each([
-    ['hello', '“hello” is not understood; name it, such as dst=hello'],
-    ['port=3', /^port is no condition; there are proto, src/],
-    ['tcp proto=udp', 'proto is named twice'],
-    ['dport=65536', '65536 is no dport'],
-    ['mark=-1', '-1 is no mark'],
-    ['src=home', 'home is no src'],
-    ['zone=', 'nothing is no zone'],
+    ['hello', '“hello” is not understood; give it a key, such as dst=hello'],
+    ['port=3', /^port is not a filter; the filters are proto, src/],
+    ['tcp proto=udp', 'proto is given twice'],
+    ['dport=65536', '“65536” is not a valid dport'],
+    ['mark=-1', '“-1” is not a valid mark'],
+    ['src=home', '“home” is not a valid src'],
+    ['zone=', '“” is not a valid zone'],
   ])('%s is a fault that says what', (text, fault) => {
     expect(parseFilter(text)).toEqual({ query: null, fault: expect.stringMatching(fault) });
   });

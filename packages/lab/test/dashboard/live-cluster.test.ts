@@ -82,7 +82,7 @@ async function expectFailoverSeen(watched: WatchedPage, { cluster, holder, survi
     .locator('#failovers tr', { hasText: `${holder.id} → ${node}` })
     .first()
     .waitFor();
-  await page.locator('#verdict', { hasText: `${holder.id} cannot be reached` }).waitFor();
+  await page.locator('#verdict', { hasText: `${holder.id} is unreachable` }).waitFor();
   // A machine that was too busy in this moment is not in each.
   for (let { delayMs } = crash; delayMs >= SEEN_MS_MAX; ) {
     ({ delayMs } = await moveOn(watched, cluster, survivor));
@@ -111,7 +111,7 @@ async function watchMove(
       new Promise<number>((resolve) => {
         const look = () => {
           const text = document.querySelector(selector)?.textContent ?? before;
-          if (!text.includes(before) && !text.includes('nobody')) resolve(Date.now());
+          if (!text.includes(before) && !/none|unknown/.test(text)) resolve(Date.now());
         };
         const options = { subtree: true, childList: true, characterData: true };
         new MutationObserver(look).observe(document.body, options);

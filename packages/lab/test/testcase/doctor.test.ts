@@ -117,7 +117,7 @@ it('doctor finds what is wrong in keepalived.conf, and works when the daemon is 
     expect(troubles(down)).toEqual([expect.stringMatching(/^daemon\.reachable: /)]);
     expect(down.findings.map(({ check }) => check)).toContain('keepalived.track-file');
     expect(troubles(await diagnose(cluster, fw1))).toContain(
-      'members.survey: fw3 did not say how it is set up',
+      'members.survey: fw3 did not report its settings',
     );
   });
 });

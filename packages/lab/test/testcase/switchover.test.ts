@@ -50,6 +50,6 @@ it('raftwall transfer to a stranger is refused with the reason', async () => {
   await withCluster({}, async (cluster) => {
     const refused = cluster.holder!.raftwall.command(['transfer', 'fw9']);
     await expect(refused).rejects.toMatchObject({ exitCode: 1 });
-    await expect(refused).rejects.toThrow(/fw9 is no member/);
+    await expect(refused).rejects.toThrow(/fw9 is not a member/);
   });
 });

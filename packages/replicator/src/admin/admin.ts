@@ -1,10 +1,10 @@
 import { RaftError } from 'raft-ts';
-import { behindOf } from '../cluster/join-progress.ts';
 import { RefusalError } from '../errors.ts';
-import { isWitness } from '../log/cluster-state.ts';
+import { quorumText } from '../health/assessment.ts';
+import { failoversOf } from '../health/failover-history.ts';
 import { CommandKind } from '../log/command.ts';
 import { proposeRequest } from '../log/propose-request.ts';
-import type { Backup, BackupInfo, ConsensusMember, MemberChange } from '../ports.ts';
+import type { Backup, BackupInfo, MemberChange } from '../ports.ts';
 import { pause } from '../until.ts';
 import type {
   ActivationView,
@@ -22,14 +22,16 @@ import type {
 } from '../views/admin-port.ts';
 import type { Explanation } from '../views/coverage.ts';
 import { viewExpectation } from '../views/expectation-view.ts';
-import type { GroupStatus, MemberStatus, NodeStatus } from '../views/status.ts';
-import type { AdministeredNode, KernelSide } from './administered-node.ts';
+import type { Failover } from '../views/health.ts';
+import type { NodeStatus } from '../views/status.ts';
+import type { AdministeredNode } from './administered-node.ts';
 import { Drill, type FlowProbe, noProbe } from './drill.ts';
 import { Explainer } from './explainer.ts';
 import { FlowListing } from './flow-listing.ts';
 import { MemberChanges } from './member-changes.ts';
 import { Owners } from './owners.ts';
 import { requireQuorum } from './quorum.ts';
+import { type HealthSources, StatusBoard } from './status-board.ts';
 import { Switchover, type SwitchoverOptions } from './switchover.ts';
 
 export type AdminOptions = SwitchoverOptions;
@@ -39,6 +41,7 @@ const readRetryMs = 50;
 
 /** What people may ask of a running node and have it do. */
 export class Admin implements AdminPort {
+  readonly board: StatusBoard;
   readonly #options: AdminOptions;
   readonly #node: AdministeredNode;
   readonly #listing: FlowListing;
@@ -52,7 +55,9 @@ export class Admin implements AdminPort {
     node: AdministeredNode,
     probe: FlowProbe = noProbe,
     nextTurn?: () => Promise<void>,
+    sources?: HealthSources,
   ) {
+    this.board = new StatusBoard(options.vrrpMode, node, sources);
     this.#options = options;
     this.#node = node;
     this.#explainer = new Explainer(node);
@@ -69,33 +74,7 @@ export class Admin implements AdminPort {
   }
 
   status(): NodeStatus {
-    const { options, appliedIndex, dependencies, parts } = this.#node;
-    const consensus = parts.consensus.status();
-    const { role, leader, term, commitIndex, quorum, members } = consensus;
-    const group = dependencies.state.group(options.groups[0]!.name);
-    const { locals, ...kernelSide } = this.#node.kernelSide(this.#options.vrrpMode);
-    return {
-      cluster: options.cluster,
-      node: options.node,
-      version: options.version,
-      role,
-      leader,
-      term,
-      commitIndex,
-      appliedIndex,
-      flows: dependencies.table.size,
-      expectations: dependencies.state.expectations.size,
-      flowsMax: dependencies.state.flowsMax,
-      active: group.released ? null : group.node,
-      epoch: group.epoch,
-      quorum,
-      featureLevel: dependencies.state.featureLevel,
-      coverage: this.#node.coverage.current(consensus),
-      groups: this.#groups(locals),
-      members: members.map((member) => this.#memberStatus(member, commitIndex)),
-      verifying: parts.verification.progress,
-      ...kernelSide,
-    };
+    return this.board.status();
   }
 
   flows(query: FlowQuery, pageSize: number): AsyncIterable<readonly FlowView[]> {
@@ -115,10 +94,10 @@ export class Admin implements AdminPort {
   }
 
   async limitFlows(flowsMax: number): Promise<void> {
-    await requireQuorum(this.#node, 'the members cannot agree on a limit without a quorum');
+    await this.#requireQuorum();
     const log = { ...this.#node.dependencies, ...this.#node.parts };
     await proposeRequest({ kind: CommandKind.limit, flowsMax }, log).catch((cause: Error) => {
-      const message = `the limit may be set or not (${cause.message}); the status tells`;
+      const message = `it is not known whether the limit was set (${cause.message}); check raftwall status`;
       throw new RefusalError('no-quorum', message);
     });
   }
@@ -127,7 +106,7 @@ export class Admin implements AdminPort {
     const { clock } = this.#node.dependencies;
     const deadlineMs = clock.nowMs() + this.#options.transferTimeoutMs;
     const index = await this.#readIndex(deadlineMs);
-    const behind = unknowable('the table does not catch up');
+    const behind = unknowable('the table has not caught up');
     while (this.#node.appliedIndex < index) {
       if (clock.nowMs() > deadlineMs) throw new RefusalError('no-quorum', behind);
       await pause(clock, 1);
@@ -142,9 +121,13 @@ export class Admin implements AdminPort {
 
   activations(): readonly ActivationView[] {
     const { decided } = this.#node.dependencies.state.activations;
-    return decided.map(({ refusedReason, ...activation }) => {
-      return { ...activation, accepted: refusedReason === null, refusedReason };
+    return decided.map(({ index, group, node, epoch, refusedReason }) => {
+      return { index, group, node, epoch, accepted: refusedReason === null, refusedReason };
     });
+  }
+
+  failovers(): readonly Failover[] {
+    return failoversOf(this.#node.dependencies.state.activations.decided);
   }
 
   transfer(target: string, group: string | null = null): Promise<void> {
@@ -166,7 +149,7 @@ export class Admin implements AdminPort {
 
   async takeSnapshot(): Promise<BackupInfo> {
     return await this.#node.parts.consensus.takeSnapshot().catch((cause) => {
-      throw new RefusalError('not-ready', `there is no snapshot: ${(cause as Error).message}`);
+      throw new RefusalError('not-ready', `could not take a snapshot: ${(cause as Error).message}`);
     });
   }
 
@@ -175,10 +158,14 @@ export class Admin implements AdminPort {
   }
 
   async verify(repair: boolean): Promise<VerifyReport> {
-    await requireQuorum(this.#node, 'the members cannot be asked without a quorum');
-    const { verification, consensus } = this.#node.parts;
-    const report = await throughLog(verification.run(repair));
-    return { ...report, coverage: this.#node.coverage.current(consensus.status()) };
+    await this.#requireQuorum();
+    const report = await throughLog(this.#node.parts.verification.run(repair));
+    const { members, coverage = null } = this.status();
+    const nodes = report.nodes.map((it) => {
+      const connectionError = members.find(({ id }) => id === it.node)?.connectionError;
+      return it.answered || !connectionError ? it : { ...it, connectionError };
+    });
+    return { ...report, nodes, coverage };
   }
 
   explain(query: FlowQuery): Promise<Explanation> {
@@ -186,7 +173,7 @@ export class Admin implements AdminPort {
   }
 
   async survey(): Promise<SurveyReport> {
-    await requireQuorum(this.#node, 'the members cannot be asked without a quorum');
+    await this.#requireQuorum();
     return throughLog(this.#node.parts.survey.run());
   }
 
@@ -213,7 +200,7 @@ export class Admin implements AdminPort {
   /** That a leader is gone shows only after a while: what it did not answer, the next one is asked. */
   async #readIndex(deadlineMs: number): Promise<number> {
     const { clock } = this.#node.dependencies;
-    const alone = unknowable('this node is not in contact with a quorum');
+    const alone = unknowable('this node has no quorum');
     for (;;) {
       await requireQuorum(this.#node, alone);
       try {
@@ -226,50 +213,23 @@ export class Admin implements AdminPort {
     }
   }
 
-  /** The configured groups in their order, and after them what the log knows of others. */
-  #groups(locals: KernelSide['locals']): readonly GroupStatus[] {
-    const { options, dependencies } = this.#node;
-    const { state } = dependencies;
-    const names = new Set([...options.groups, ...state.groups()].map(({ name }) => name));
-    return [...names].map((name) => {
-      const { node, released, epoch, nextSequence } = state.group(name);
-      const active = released ? null : node;
-      return { name, active, epoch, released, nextSequence, local: locals.get(name) ?? null };
+  /** The refusal names the members that are missing. */
+  async #requireQuorum(): Promise<void> {
+    await requireQuorum(this.#node, '').catch(() => {
+      throw new RefusalError('no-quorum', quorumText(this.status().members));
     });
-  }
-
-  #memberStatus({ connected, ...member }: ConsensusMember, commitIndex: number): MemberStatus {
-    const { dependencies, parts } = this.#node;
-    const known = dependencies.state.member(member.id);
-    const { matchIndex, reachable } = member;
-    const progress =
-      matchIndex === null
-        ? parts.joinProgress.of(member.id)
-        : { matchIndex, behind: behindOf(matchIndex, commitIndex) };
-    return {
-      ...member,
-      matchIndex: progress?.matchIndex ?? null,
-      behind: progress?.behind ?? null,
-      // Until a member has answered a new leader, the connection is all that is known.
-      reachable: reachable && (matchIndex !== null || connected),
-      level: known?.level ?? false,
-      ready: known?.ready ?? false,
-      witness: isWitness(known),
-      addresses: known?.addresses ?? [],
-      featureLevel: known?.featureLevel ?? 0,
-    };
   }
 }
 
 function unknowable(cause: string): string {
-  return `what is committed cannot be known (${cause}); local reads work`;
+  return `cannot confirm that the data is current (${cause}); local reads still work`;
 }
 
 /** The log may lose its quorum at any time: whoever has asked for something hears that, and that it may have been done. */
 function throughLog<T>(asked: Promise<T>): Promise<T> {
   return asked.catch((cause) => {
     if (!(cause instanceof RaftError)) throw cause;
-    const message = `the log did not take it in time (${cause.message}); it may be done or not`;
+    const message = `the request was not committed in time (${cause.message}); it may still take effect`;
     throw new RefusalError('no-quorum', message);
   });
 }

@@ -5,7 +5,9 @@ import type { Survey } from '../checks/survey.ts';
 import type { Verification } from '../checks/verification.ts';
 import type { JoinProgress } from '../cluster/join-progress.ts';
 import type { Preparation } from '../cluster/preparation.ts';
+import type { PromotionTimes } from '../cluster/promotion-times.ts';
 import type { Questions } from '../log/questions.ts';
+import type { ReplicatorCounters } from '../metrics.ts';
 import type { VrrpMode } from '../options.ts';
 import type { Consensus } from '../ports.ts';
 import type { EventLog } from '../views/event-log.ts';
@@ -28,7 +30,12 @@ export interface AdministeredNode extends TableNode {
   readonly events: EventLog;
   readonly flowFeed: FlowFeed;
   readonly coverage: CoverageBoard;
+  readonly dependencies: TableNode['dependencies'] & { readonly counters: ReplicatorCounters };
   readonly appliedIndex: number;
+  /** Up to which the kernel has the log in every traffic group; on a witness, the table. */
+  readonly kernelIndex: number;
+  /** It is drained, or its storage has failed: a quorum would not make it ready. */
+  readonly isBarred: boolean;
   readonly parts: {
     readonly consensus: Consensus;
     readonly verification: Verification;
@@ -37,6 +44,7 @@ export interface AdministeredNode extends TableNode {
     readonly preparation: Preparation;
     readonly digestWatch: DigestWatch;
     readonly joinProgress: JoinProgress;
+    readonly promotionTimes: PromotionTimes;
   };
   /** @param mode VRRP's, null without VRRP. */
   kernelSide(mode: VrrpMode | null): KernelSide;

@@ -62,7 +62,7 @@ export class Drill {
     const name = request.group ?? groups[0]!.name;
     const group = groups.find((one) => one.name === name);
     if (group === undefined) throw unknownGroup(name, groups);
-    if (this.#isRunning) throw new RefusalError('busy', 'a drill runs already');
+    if (this.#isRunning) throw new RefusalError('busy', 'a drill is already running');
     const target = request.target ?? this.#anyReady();
     this.#requireActive(name, target);
     this.#isRunning = true;
@@ -151,17 +151,17 @@ export class Drill {
     const { node } = this.#options;
     const found = members.find(({ id, ready, reachable }) => id !== node && ready && reachable);
     if (found !== undefined) return found.id;
-    throw new RefusalError('not-ready', 'no other member in contact is ready to take over');
+    throw new RefusalError('not-ready', 'no other reachable member is ready to take over');
   }
 
   #requireActive(group: string, target: string): void {
     const { node } = this.#options;
     const active = this.#groupStatus(group)?.active ?? null;
     if (active !== node) {
-      const whom = active === null ? 'no node does' : `${active} does: ask there`;
+      const whom = active === null ? 'no node is active' : `run the drill on ${active}`;
       throw new RefusalError('not-active', `${node} does not carry ${group}; ${whom}`);
     }
-    if (target === node) throw new RefusalError('transfer-failed', `${node} is active already`);
+    if (target === node) throw new RefusalError('transfer-failed', `${node} is already active`);
   }
 
   #until(isOver: () => boolean, timeoutMs: number): Promise<boolean> {
@@ -172,12 +172,15 @@ export class Drill {
 /** @returns what is thrown when nobody knows the group */
 export function unknownGroup(name: string, groups: readonly { readonly name: string }[]): Error {
   const known = groups.map((group) => group.name).join(', ');
-  return new RefusalError('unknown-group', `${name} is no traffic group; groups are ${known}`);
+  return new RefusalError(
+    'unknown-group',
+    `${name} is not a traffic group; the groups are ${known}`,
+  );
 }
 
 function remarkOn({ firstPacketMs }: DrillMove): string | null {
   if (firstPacketMs !== null) return null;
-  return 'no packet of the synthetic flow was answered: do the rules let UDP to the virtual address be refused, not dropped?';
+  return 'no probe packet was answered; the rules must reject UDP to the VIP, not drop it';
 }
 
 /** When what happened in one move; by the clock, and told as times since it was asked for. */

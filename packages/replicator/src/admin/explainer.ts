@@ -52,7 +52,7 @@ export class Explainer {
   async #explain(query: FlowQuery & { readonly limit: number }): Promise<Explanation> {
     const { consensus, questions } = this.#node.parts;
     const { state } = this.#node.dependencies;
-    await requireQuorum(this.#node, 'the members cannot be asked without a quorum');
+    await requireQuorum(this.#node, 'explain needs a quorum');
     const { members } = consensus.status();
     await requireAgreed(
       this.#node.dependencies,

@@ -50,7 +50,7 @@ export class MemberChanges {
     const { members } = this.#node.parts.consensus.status();
     if (change.kind !== 'add') {
       if (members.some(({ id }) => id === change.id)) return;
-      throw new RefusalError('unknown-member', `${change.id} is no member`);
+      throw new RefusalError('unknown-member', `${change.id} is not a member`);
     }
     const problem = addressProblem(change.address);
     if (problem !== null) throw new RefusalError('member-change-failed', problem);
@@ -126,7 +126,7 @@ export class MemberChanges {
 
   #notLeader(): RefusalError {
     const { leader } = this.#node.parts.consensus.status();
-    const whom = leader === null ? 'nobody is known to lead' : `ask ${leader}, which leads`;
+    const whom = leader === null ? 'no leader is known' : `run the command on ${leader}`;
     return new RefusalError('not-leader', `members are changed on the leader: ${whom}`);
   }
 }

@@ -51,7 +51,7 @@ export class Switchover {
     if (!this.#isReady(target)) await this.#wait(target, levelMsMax);
     this.#isRunning = true;
     try {
-      await requireQuorum(this.#node, 'this node is not in contact with a quorum');
+      await requireQuorum(this.#node, 'this node has no quorum');
       await this.#move(groups, target);
     } finally {
       this.#isRunning = false;
@@ -62,11 +62,11 @@ export class Switchover {
     const { members } = this.#node.parts.consensus.status();
     if (members.some(({ id }) => id === target)) return;
     const known = members.map(({ id }) => id).join(', ');
-    throw new RefusalError('unknown-member', `${target} is no member; members are ${known}`);
+    throw new RefusalError('unknown-member', `${target} is not a member; the members are ${known}`);
   }
 
   #requireIdle(): void {
-    if (this.#isRunning) throw new RefusalError('busy', 'a transfer runs already');
+    if (this.#isRunning) throw new RefusalError('busy', 'a transfer is already running');
   }
 
   #isReady(target: string): boolean {
@@ -77,10 +77,10 @@ export class Switchover {
   /** Meanwhile another move may be asked for, and then only that one is made. */
   async #wait(target: string, levelMsMax: number): Promise<void> {
     const asked = this.#asked;
-    await requireQuorum(this.#node, 'this node is not in contact with a quorum');
+    await requireQuorum(this.#node, 'this node has no quorum');
     await this.#requireReady(target, levelMsMax);
     this.#requireIdle();
-    if (asked !== this.#asked) throw new RefusalError('busy', 'another transfer was asked for');
+    if (asked !== this.#asked) throw new RefusalError('busy', 'another transfer was requested');
   }
 
   /** What a member has just become, it may not have said in the log yet. */
@@ -92,11 +92,11 @@ export class Switchover {
     }
     const isLevel = (): boolean => state.member(target)?.level === true;
     if (!(await until(clock, isLevel, { timeoutMs: levelMsMax }))) {
-      throw refusal(`the kernel of ${target} is not level with the table yet`);
+      throw refusal(`the kernel of ${target} is not in sync with the table yet`);
     }
     const isReady = (): boolean => state.member(target)?.ready === true;
     if (!(await until(clock, isReady, { timeoutMs: Math.min(levelMsMax, readyMsMax) }))) {
-      throw refusal(`${target} is not ready; its own status says why`);
+      throw refusal(`${target} is not ready; raftwall status shows the reason`);
     }
   }
 
@@ -126,7 +126,7 @@ export class Switchover {
     const { consensus, preparation } = this.#node.parts;
     const prepared = await preparation.run(group, [target]);
     if (!prepared.includes(target)) {
-      const message = `the kernel of ${target} did not become level with the table in time; nothing was moved`;
+      const message = `the kernel of ${target} did not catch up in time; nothing was moved`;
       throw new RefusalError('not-ready', message);
     }
     const { clock } = this.#node.dependencies;
@@ -136,8 +136,8 @@ export class Switchover {
   #untilActive(group: string, target: string): Promise<void> {
     const why =
       this.#options.vrrpMode === null
-        ? 'its log says why'
-        : 'keepalived is not running there, or has nopreempt, with which no weight moves an address';
+        ? 'see its log'
+        : 'keepalived is not running there, or has nopreempt, so that a weight cannot move the VIPs';
     const failure = `${target} did not become the active node: ${why}`;
     return this.#until(() => this.#isActive(group, target), failure);
   }
@@ -146,7 +146,7 @@ export class Switchover {
     const { consensus } = this.#node.parts;
     if (consensus.status().leader === target) return;
     await this.#tryTransfer(target);
-    await this.#until(() => consensus.status().leader === target, 'leadership stayed where it was');
+    await this.#until(() => consensus.status().leader === target, 'the leader did not change');
   }
 
   /** One attempt is given up within two election timeouts: on a busy machine, or while leadership moves by itself, the next one goes through. */
@@ -160,7 +160,7 @@ export class Switchover {
       } catch (cause) {
         const { message } = cause as Error;
         if (clock.nowMs() > deadlineMs) {
-          throw new RefusalError('transfer-failed', `leadership stayed: ${message}`);
+          throw new RefusalError('transfer-failed', `the leader did not change: ${message}`);
         }
       }
       await pause(clock, transferRetryMs);

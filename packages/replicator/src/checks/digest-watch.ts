@@ -59,7 +59,7 @@ export class DigestWatch {
   }
 
   #compare(command: DigestCommand): void {
-    const { counters, logger, events } = this.#dependencies;
+    const { counters, events } = this.#dependencies;
     counters.digestsCompared += 1;
     if (command.records === this.#records) {
       this.#difference = null;
@@ -68,8 +68,8 @@ export class DigestWatch {
     counters.digestsDifferent += 1;
     this.#difference = { node: command.node, index: command.comparedIndex };
     const message = `the flow table differs from that of ${command.node}`;
-    logger.error({ ...this.#difference, theirs: command.records, own: this.#records }, message);
-    events.add('storage', message, { index: command.comparedIndex });
+    const digests = { theirs: command.records, own: this.#records };
+    events.add('storage', message, { index: command.comparedIndex, ...digests });
   }
 
   async #propose(): Promise<void> {

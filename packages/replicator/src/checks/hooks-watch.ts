@@ -66,7 +66,7 @@ export class HooksWatch {
 
   /** What the kernel lacks for the flows of the table, in words, or null. */
   get lack(): string | null {
-    if (!this.#hasLooked) return 'the kernel has not said yet whether it tracks connections';
+    if (!this.#hasLooked) return 'connection tracking in the kernel has not been checked yet';
     const hooks = this.#hooks;
     if (hooks === null) return null;
     const lacking = this.#examples.find((it) => it.slot >= 0 && it.isServed(hooks) !== true);
@@ -84,7 +84,7 @@ export class HooksWatch {
       this.#findExamples();
     } catch (error) {
       countBy(counters.retries, 'hooks');
-      logger.warn({ err: error }, 'it cannot be seen whether the kernel tracks connections');
+      logger.warn({ err: error }, 'Could not check whether the kernel tracks connections');
     }
     this.#isLooking = false;
     this.#hasLooked = true;
@@ -131,7 +131,7 @@ function examplesOf(family: number): Example[] {
       slot: -1,
     },
     {
-      name: `translated ${label}`,
+      name: `${label} NAT`,
       matches: (flow) => flow.family === family && (flow.status & translated) !== 0,
       isServed: (hooks) => hooks[name].translates,
       lack: `there is no NAT chain for ${label}`,

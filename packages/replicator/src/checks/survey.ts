@@ -7,6 +7,7 @@ import { countBy, type ReplicatorCounters } from '../metrics.ts';
 import type { Clock, Consensus, HostFacts } from '../ports.ts';
 import { until } from '../until.ts';
 import type { SurveyNodeReport, SurveyReport } from '../views/admin-port.ts';
+import { isAnswerAwaited } from './awaited-members.ts';
 import { LateAnswer, type LateAnswerDependencies } from './late-answer.ts';
 
 export interface SurveyOptions {
@@ -81,16 +82,18 @@ export class Survey {
   async #ask(): Promise<SurveyReport> {
     const { consensus, clock } = this.#dependencies;
     const members = consensus.status().members.map(({ id }) => id);
-    const what = 'comparing how the machines are set up';
+    const what = 'comparing the settings of the members';
     await requireAgreed(this.#dependencies, CommandKind.survey, what, members);
     const asked: Asked = { request: this.#dependencies.newId(), answers: new Map() };
     this.#asked = asked;
     const { request } = asked;
     const startMs = clock.nowMs();
     await proposeRequest({ kind: CommandKind.survey, request }, this.#dependencies);
-    await until(clock, () => asked.answers.size >= members.length, {
-      timeoutMs: this.#options.surveyMs,
-    });
+    const isOver = (): boolean => {
+      const missing = members.filter((id) => !asked.answers.has(id));
+      return !isAnswerAwaited(consensus, missing, clock.nowMs() - startMs);
+    };
+    await until(clock, isOver, { timeoutMs: this.#options.surveyMs });
     const nodes = members.map((node) => nodeReport(node, asked.answers.get(node)));
     return { durationMs: Math.round(clock.nowMs() - startMs), nodes };
   }

@@ -194,6 +194,6 @@ export class VerificationAnswers {
   #onFailure(what: string, error: unknown): void {
     this.#comparison = null;
     countBy(this.#dependencies.counters.retries, what);
-    this.#dependencies.logger.warn({ err: error, what }, 'a verification was not answered');
+    this.#dependencies.logger.warn({ err: error, what }, 'Could not answer a verify request');
   }
 }

@@ -11,6 +11,7 @@ import { isAgreed } from '../log/feature-level.ts';
 import { proposeRequest } from '../log/propose-request.ts';
 import type { VerifyReport } from '../views/admin-port.ts';
 import type { NodeStatus } from '../views/status.ts';
+import { isAnswerAwaited } from './awaited-members.ts';
 import { LateAnswer, type LateAnswerDependencies } from './late-answer.ts';
 import {
   VerificationAnswers,
@@ -132,7 +133,7 @@ export class Verification {
     const asked: Asked = { request, verified: new Map(), compared: new Map() };
     this.#asked = asked;
     await proposeRequest({ kind: CommandKind.verify, request, repair }, this.#dependencies);
-    await this.#wait('kernels', () => asked.verified.size, members.length);
+    await this.#wait('kernels', asked.verified, members);
     const active = activeNow();
     const reference = active !== null && asked.verified.has(active) ? active : this.#options.node;
     const rangesCompared = await this.#askForFlows(asked, reference, repair);
@@ -154,20 +155,24 @@ export class Verification {
     const kind = CommandKind.compare;
     const question = { kind, request, reference, ranges: some.bytes, repair };
     await proposeRequest(question, this.#dependencies);
-    await this.#wait('tables', () => compared.size, verified.size - 1);
+    const others = [...verified.keys()].filter((id) => id !== reference);
+    await this.#wait('tables', compared, others);
     return some;
   }
 
   async #wait(
     phase: VerifyProgress['phase'],
-    answered: () => number,
-    asked: number,
+    answers: ReadonlyMap<string, unknown>,
+    asked: readonly string[],
   ): Promise<void> {
-    const { clock } = this.#dependencies;
-    const deadlineMs = clock.nowMs() + this.#options.answerMs;
+    const { clock, consensus } = this.#dependencies;
+    const startMs = clock.nowMs();
     for (;;) {
-      this.#progress = { phase, answered: answered(), asked };
-      if (answered() >= asked || clock.nowMs() >= deadlineMs) return;
+      this.#progress = { phase, answered: answers.size, asked: asked.length };
+      const missing = asked.filter((id) => !answers.has(id));
+      const waitedMs = clock.nowMs() - startMs;
+      if (!isAnswerAwaited(consensus, missing, waitedMs) || waitedMs >= this.#options.answerMs)
+        return;
       await this.#pause(pollMs);
     }
   }

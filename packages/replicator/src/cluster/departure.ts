@@ -119,7 +119,7 @@ export class Departure {
     if (!this.#hasSuccessor()) return false;
     for (const { name, isActive } of groups) {
       if (!isActive || (await this.#prepare(name))) continue;
-      logger.warn({ group: name }, 'no other member could prepare to take over in time');
+      logger.warn({ group: name }, 'No other member was ready to take over in time');
       return false;
     }
     return true;
@@ -162,7 +162,7 @@ export class Departure {
       if (consensus.status().role !== 'leader') return;
       await consensus
         .transferLeadership(to)
-        .catch((err) => logger.warn({ err, to }, 'leadership could not be handed over'));
+        .catch((err) => logger.warn({ err, to }, 'Could not transfer leadership'));
     }
   }
 

@@ -44,7 +44,7 @@ export class FeatureAgreement {
 
   async #raise(level: number): Promise<void> {
     const { consensus, logger } = this.#dependencies;
-    logger.info({ featureLevel: level }, 'every member knows this feature level: it is raised');
+    logger.info({ featureLevel: level }, 'All members support a higher feature level; raising it');
     await consensus.propose(encodeCommand({ kind: CommandKind.feature, level }));
   }
 }

@@ -65,10 +65,10 @@ export class LeaderDuties {
     const details = { to: move.target, reason: move.reason };
     try {
       await consensus.transferLeadership(move.target);
-      logger[move.mayReturn ? 'warn' : 'info'](details, 'leadership was transferred');
+      logger[move.mayReturn ? 'warn' : 'info'](details, 'Transferred leadership');
       this.check({ kind: 'moved', move, isDone: true });
     } catch (error) {
-      logger.warn({ ...details, cause: String(error) }, 'leadership could not be transferred');
+      logger.warn({ ...details, cause: String(error) }, 'Could not transfer leadership');
       this.check({ kind: 'moved', move, isDone: false });
     }
   }
@@ -76,7 +76,7 @@ export class LeaderDuties {
   async #release(group: string): Promise<void> {
     const { consensus, state, logger } = this.#context;
     const { node, epoch } = state.group(group);
-    logger.info({ node, epoch, group }, 'the active node is unreachable; releasing its epoch');
+    logger.info({ node, epoch, group }, 'The active node is unreachable; ending its epoch');
     const kind = CommandKind.release;
     await consensus.propose(encodeCommand({ kind, group, node: node!, epoch, reason: 'lost' }));
   }

@@ -2,23 +2,21 @@ import type { NodeContext } from '../dependencies.ts';
 import { countBy } from '../metrics.ts';
 import type { ReadinessSink, TrackValue } from '../ports.ts';
 
-/** Keeps a track file at the wanted value and its age fresh. A write that fails is logged once, and repeated at each renewal. */
+/** Keeps a track file at the wanted value and its age fresh. A write that fails is repeated at each renewal; the sink reports the problem. */
 export class TrackFileWriter {
   readonly #sink: ReadinessSink;
-  readonly #context: Pick<NodeContext, 'logger' | 'counters'>;
+  readonly #context: Pick<NodeContext, 'counters'>;
   #wanted: TrackValue | null = null;
   #isBroken = false;
 
-  constructor(sink: ReadinessSink, context: Pick<NodeContext, 'logger' | 'counters'>) {
+  constructor(sink: ReadinessSink, context: Pick<NodeContext, 'counters'>) {
     this.#sink = sink;
     this.#context = context;
   }
 
   set(value: TrackValue): void {
     this.#wanted = value;
-    if (!this.#attempt(`set to ${value}`, () => this.#sink.set(value)) || !this.#isBroken) return;
-    this.#isBroken = false;
-    this.#context.logger.info({}, 'the track file can be written again');
+    this.#attempt(() => this.#sink.set(value));
   }
 
   /** keepalived takes the file's age as proof that the daemon runs. */
@@ -26,19 +24,16 @@ export class TrackFileWriter {
     if (this.#wanted === null) return;
     const isWrong = this.#isBroken || this.#sink.value !== this.#wanted;
     if (isWrong) this.set(this.#wanted);
-    else this.#attempt('renewed', () => this.#sink.renew());
+    else this.#attempt(() => this.#sink.renew());
   }
 
-  #attempt(what: string, action: () => void): boolean {
-    const { counters, logger } = this.#context;
+  #attempt(action: () => void): void {
     try {
       action();
-      return true;
-    } catch (error) {
-      countBy(counters.retries, 'trackFile');
-      if (!this.#isBroken) logger.error({ err: error }, `the track file cannot be ${what}`);
+      this.#isBroken = false;
+    } catch {
+      countBy(this.#context.counters.retries, 'trackFile');
       this.#isBroken = true;
-      return false;
     }
   }
 }

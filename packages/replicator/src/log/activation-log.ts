@@ -1,5 +1,32 @@
 import type { RefusedReason } from '../ports.ts';
 
+/** The topic of the notice in which a new active node records its `Takeover`. */
+export const takeoverTopic = 'takeover';
+
+/** How a node took over, as it recorded afterwards. */
+export interface Takeover {
+  /** Empty for the first active node. */
+  readonly from: string;
+  readonly atMs: number;
+  readonly durationMs: number;
+  readonly cause: string;
+}
+
+type TakeoverRow = readonly [from: string, atMs: number, durationMs: number, cause: string];
+
+/** The body of the notice. @param index of the activation */
+export function encodeTakeover(index: number, takeover: Takeover): Uint8Array {
+  return Buffer.from(JSON.stringify([index, ...rowOf(takeover)]));
+}
+
+function rowOf({ from, atMs, durationMs, cause }: Takeover): TakeoverRow {
+  return [from, atMs, durationMs, cause];
+}
+
+function takeoverOf([from, atMs, durationMs, cause]: TakeoverRow): Takeover {
+  return { from, atMs, durationMs, cause };
+}
+
 /** An activation and how the log decided it. */
 export interface DecidedActivation {
   readonly index: number;
@@ -9,6 +36,7 @@ export interface DecidedActivation {
   readonly epoch: number;
   /** null: it was accepted. */
   readonly refusedReason: RefusedReason | null;
+  readonly takeover?: Takeover;
 }
 
 /** All of them are in each checkpoint and snapshot. */
@@ -28,18 +56,41 @@ export class ActivationLog {
     if (this.#decided.length > activationsKept) this.#decided.shift();
   }
 
+  /** Applies a notice. One that is malformed, or for an activation that is no longer kept, changes nothing. */
+  noteTakeover(body: Uint8Array): void {
+    const fields =
+      /^\[(\d{1,15}),"([\w.-]{0,63})",(\d{1,15}),(\d{1,15}),"([a-z-]{1,32})"[,\]]/.exec(
+        Buffer.from(body).toString(),
+      );
+    if (fields === null) return;
+    const [, index, from = '', atMs, durationMs, cause = ''] = fields;
+    const takeover = takeoverOf([from, Number(atMs), Number(durationMs), cause]);
+    this.#decided = this.#decided.map((it) =>
+      it.index === Number(index) ? { ...it, takeover } : it,
+    );
+  }
+
   replaceWith(decided: readonly DecidedActivation[]): void {
     this.#decided = [...decided];
   }
 
   encode(): readonly unknown[] {
-    return this.#decided.map((it) => [it.index, it.group, it.node, it.epoch, it.refusedReason]);
+    return this.#decided.map(({ index, group, node, epoch, refusedReason, takeover }) => [
+      ...[index, group, node, epoch, refusedReason],
+      // Release 0.1.0 ignores it.
+      ...(takeover === undefined ? [] : [rowOf(takeover)]),
+    ]);
   }
 
   /** @param rows what `encode` gave */
-  decode(rows: readonly [number, string, string, number, RefusedReason | null][]): void {
-    this.#decided = rows.map(([index, group, node, epoch, refusedReason]) => {
-      return { index, group, node, epoch, refusedReason };
+  decode(
+    rows: readonly [number, string, string, number, RefusedReason | null, TakeoverRow?][],
+  ): void {
+    this.#decided = rows.map(([index, group, node, epoch, refusedReason, takeover]) => {
+      const activation = { index, group, node, epoch, refusedReason };
+      return takeover === undefined
+        ? activation
+        : { ...activation, takeover: takeoverOf(takeover) };
     });
   }
 }

@@ -158,7 +158,7 @@ export class Checkpointer {
     } catch (error) {
       this.#failed = true;
       this.#stopped = true;
-      logger.error({ error }, 'the checkpoint could not be written');
+      logger.error({ err: error }, 'Could not write the checkpoint');
       onFailure(error instanceof Error ? error : new Error(String(error)));
     }
   }

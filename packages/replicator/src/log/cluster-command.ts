@@ -34,7 +34,7 @@ export interface ProgressCommand {
   readonly commitIndex: number;
 }
 
-/** A request to other members that changes no replicated state; see `Questions`. */
+/** A request to other members, see `Questions`. With the topic `takeoverTopic` it asks no member, and adds to the failover history. */
 export interface QuestionCommand {
   readonly kind: typeof CommandKind.question;
   /** Random; the answers carry it. */

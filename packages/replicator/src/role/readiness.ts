@@ -101,7 +101,7 @@ export function notReadyReason(
   const { readiness } = state;
   if (readiness.name === 'ready') return null;
   if (state.failure !== null) return state.failure;
-  if (state.isDrained) return 'drained by an operator; `raftwall undrain` ends it';
+  if (state.isDrained) return 'drained by an operator; run `raftwall undrain` to end that';
   const obstacle = obstacleOf(options, state, facts) ?? gapOf(options, state, facts);
   if (obstacle !== null) return obstacle;
   if (readiness.name === 'catching-up') {
@@ -120,6 +120,7 @@ function obstacleOf(options: RoleOptions, state: Readonly<RoleState>, facts: Fac
   const active = otherActiveOf(options, facts);
   // Such a kernel may have other entries in the way of the active node's.
   if (state.injection === 'addOnly' && active !== null) {
+    if (!facts.cluster.quorum) return 'this node is MASTER, but has no quorum to become active';
     return `split brain: this node is MASTER, and ${active} is active`;
   }
   if (state.injection === 'blocked' && !facts.isTableEmpty) {

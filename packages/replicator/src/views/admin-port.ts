@@ -1,6 +1,7 @@
 import type { FlowView, TupleView } from '../flows/flow-views.ts';
 import type { Backup, BackupInfo, MemberChange } from '../ports.ts';
 import type { Coverage, Explanation } from './coverage.ts';
+import type { Failover } from './health.ts';
 import type { NodeStatus } from './status.ts';
 
 export type { FlowView, TupleView };
@@ -84,6 +85,8 @@ export interface VerifyNodeReport extends DifferenceCounts {
   readonly node: string;
   /** Whether the member has said what it found; one that has not is not known to be equal. */
   readonly answered: boolean;
+  /** Why it did not answer, if it is unreachable. */
+  readonly connectionError?: string | null;
   /** Key ranges, of 256, in which its table differs from that of the reference, at one log index. */
   readonly tableRanges: number;
   /** Its table against that of the reference, in the ranges that were compared flow by flow. */
@@ -194,6 +197,8 @@ export interface AdminPort {
   expectations(): readonly ExpectationView[];
   /** Newest last, bounded. */
   activations(): readonly ActivationView[];
+  /** Those of the activations that changed the active node, newest last. */
+  failovers?(): readonly Failover[];
   /**
    * Moves leadership and, where VRRP follows, the virtual addresses, once the target is level. With a traffic group only that moves, and
    * leadership only with the first one (rule A5). Rejects with an `RefusalError`.
@@ -254,7 +259,8 @@ export interface NodeEvent {
     | 'ready'
     | 'reconcile'
     | 'snapshot'
-    | 'storage';
+    | 'storage'
+    | 'problem';
   readonly message: string;
   readonly details: Readonly<Record<string, string | number | boolean | null>>;
 }

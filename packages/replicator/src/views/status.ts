@@ -1,11 +1,14 @@
 import type { VrrpMode } from '../options.ts';
 import type { Coverage } from './coverage.ts';
+import type { Health } from './health.ts';
 
 /** What one node knows of itself and its cluster: the one read model behind API, CLI, metrics and dashboard. */
 export interface NodeStatus {
   readonly cluster: string;
   readonly node: string;
   readonly version: string;
+  /** Absent in release 0.1.0. */
+  readonly health?: Health;
   readonly role: 'leader' | 'follower' | 'candidate' | 'learner';
   readonly leader: string | null;
   readonly term: number;
@@ -110,15 +113,26 @@ export interface MemberStatus {
   readonly behind: number | null;
   /** Heard of by the leader within an election timeout; on other nodes, and before its first answer: connected. */
   readonly reachable: boolean;
-  /** Whether the member committed that its kernel is level (rule K9). */
+  /** Its kernel has been in sync with the table. false while it is unreachable. */
   readonly level: boolean;
-  /** Whether it said last that it may take the virtual address over. */
+  /** Its kernel is ready for the VIPs. false while it is unreachable. */
   readonly ready: boolean;
   readonly witness: boolean;
   /** The addresses of its interfaces, without those of `cluster.virtualAddresses`. */
   readonly addresses?: readonly string[];
   /** What it said that it understands in the log (ADR 5). */
   readonly featureLevel: number;
+  // Release 0.1.0 lacks the following fields.
+  /** `unknown`: it is unreachable. */
+  readonly state?: 'active' | 'standby' | 'not-ready' | 'witness' | 'unknown';
+  /** Its VRRP state by traffic group; empty if that is not known. */
+  readonly vrrp?: Readonly<Record<string, VrrpStatus['state']>>;
+  /** Committed entries that its kernel lacks, or the table of a witness; null if that is not known. */
+  readonly lag?: number | null;
+  /** Milliseconds since it last answered this node; null if it has not since this node started. */
+  readonly lastContactMs?: number | null;
+  /** Why this node cannot exchange messages with it; null if it can. */
+  readonly connectionError?: string | null;
 }
 
 export interface KernelStatus {

@@ -113,7 +113,7 @@ describe('a failover drill', () => {
     });
     expect(report).toMatchObject({
       returned: true,
-      remark: expect.stringMatching(/^no packet of the synthetic flow was answered/),
+      remark: expect.stringMatching(/^no probe packet was answered/),
       moves: [{ firstPacketMs: null, interruptionMs: null }, { firstPacketMs: null }],
     });
   });
@@ -126,7 +126,7 @@ describe('a failover drill', () => {
     expect(report).toMatchObject({
       returned: false,
       moves: [{ from: 'fw1', to: 'fw2' }],
-      remark: expect.stringMatching(/^default was not moved back: leadership stayed/),
+      remark: expect.stringMatching(/^default was not moved back: the leader did not change/),
     });
   });
 
@@ -167,7 +167,7 @@ describe('a failover drill', () => {
     const other = new Admin(options, cluster.node('fw2').replicator);
     await expect(other.drill(request)).rejects.toMatchObject({
       code: 'not-active',
-      message: 'fw2 does not carry default; fw1 does: ask there',
+      message: 'fw2 does not carry default; run the drill on fw1',
     });
     await cluster.clock.advance(1_000);
     const admin = new Admin(options, cluster.node('fw1').replicator);

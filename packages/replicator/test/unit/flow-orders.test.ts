@@ -131,7 +131,7 @@ describe('a linearizable read', () => {
     cluster.node('fw3').connected = false;
     const refused = expect(adminOf(cluster, 'fw3').barrier()).rejects.toMatchObject({
       code: 'no-quorum',
-      message: expect.stringContaining('not in contact with a quorum'),
+      message: expect.stringContaining('has no quorum'),
     });
     await cluster.clock.advance(2_100);
     await refused;

@@ -324,7 +324,7 @@ describe('A6 groups have selectors', () => {
     const admin = new Admin({ vrrpMode: 'follow', transferTimeoutMs: 5_000 }, fw1.replicator);
     await expect(admin.transfer('fw3', 'green')).rejects.toMatchObject({
       code: 'unknown-group',
-      message: 'green is no traffic group; groups are blue, red',
+      message: 'green is not a traffic group; the groups are blue, red',
     });
     const handovers = () =>
       cluster.commands().flatMap((it) => (it.kind === CommandKind.handover ? [it] : []));

@@ -53,7 +53,7 @@ describe('a member that does not lead and is asked to change the members', () =>
       const fw2 = cluster.node('fw2');
       await expect(adminOf(fw2, vrrpMode).changeMembers(added)).rejects.toMatchObject({
         code: 'not-leader',
-        message: 'members are changed on the leader: ask fw1, which leads',
+        message: 'members are changed on the leader: run the command on fw1',
       });
       expect([cluster.leader, fw2.memberChanges]).toEqual(['fw1', []]);
     },
@@ -71,7 +71,7 @@ describe('a member that does not lead and is asked to change the members', () =>
     cluster.unfit.add('fw2');
     const attempts = vi.spyOn(cluster.node('fw2'), 'transferLeadership');
     const refused = expect(adminOf(cluster.node('fw2')).changeMembers(added)).rejects.toMatchObject(
-      { code: 'not-leader', message: expect.stringContaining('ask fw1') },
+      { code: 'not-leader', message: expect.stringContaining('run the command on fw1') },
     );
     await cluster.clock.advance(1_000);
     await refused;

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { Admin } from '../../src/admin/admin.ts';
 import type { NodeEvent } from '../../src/views/admin-port.ts';
 import { FakeCluster, type FakeNode } from '../support/fake-cluster.ts';
@@ -28,12 +28,12 @@ describe('events of a member', () => {
     await cluster.clock.advance(1_000);
     expect(told(fw1, 'role', 'leader')).toEqual([
       'role: fw1 is leader',
-      'leader: fw1 leads',
+      'leader: fw1 is the leader',
       'role: fw1 is follower',
       'leader: no leader is known',
-      'leader: fw2 leads',
+      'leader: fw2 is the leader',
       'leader: no leader is known',
-      'leader: fw3 leads',
+      'leader: fw3 is the leader',
     ]);
     expect(told(fw3, 'role')).toEqual(['role: fw3 is follower', 'role: fw3 is leader']);
     const { details } = adminOf(fw3)
@@ -42,13 +42,44 @@ describe('events of a member', () => {
     expect(details).toEqual({ leader: 'fw3', term: 3 });
   });
 
+  it('are logged, and an activation is not logged again when the log is replayed', async () => {
+    const cluster = await threeFirewalls();
+    const [fw1, fw2, fw3] = cluster.nodes as [FakeNode, FakeNode, FakeNode];
+    const logOf = ({ replicator }: FakeNode) => vi.spyOn(replicator.dependencies.logger, 'info');
+    const changes = (log: ReturnType<typeof logOf>): string[] =>
+      log.mock.calls.map(([, message]) => message).filter((it) => /^fw\d is/.test(it));
+    const live = logOf(fw2);
+    fw3.kill();
+    fw1.setVrrp('MASTER');
+    await cluster.clock.advance(500);
+    fw1.setVrrp('BACKUP');
+    await cluster.clock.advance(500);
+    fw2.setVrrp('MASTER');
+    cluster.elect('fw2');
+    await cluster.clock.advance(500);
+    expect(changes(live)).toEqual([
+      'fw1 is the active node',
+      'fw1 is no longer the active node',
+      'fw2 is the leader',
+      'fw2 is the active node',
+    ]);
+    const started = fw3.start();
+    const replayed = logOf(fw3);
+    await started;
+    await cluster.clock.advance(500);
+    expect(changes(replayed)).toEqual(['fw2 is the leader', 'fw2 is the active node']);
+  });
+
   it('say that no leader is known', async () => {
     const cluster = await threeFirewalls();
     const fw2 = cluster.node('fw2');
     const status = fw2.status();
     fw2.status = () => ({ ...status, leader: null });
     fw2.changed();
-    expect(told(fw2, 'leader')).toEqual(['leader: fw1 leads', 'leader: no leader is known']);
+    expect(told(fw2, 'leader')).toEqual([
+      'leader: fw1 is the leader',
+      'leader: no leader is known',
+    ]);
   });
 
   it('name members that come, get a vote and go, and not those that were there', async () => {
@@ -63,8 +94,8 @@ describe('events of a member', () => {
     fw1.status = () => ({ ...withLearner, members: members.slice(1) });
     fw1.changed();
     expect(told(fw1, 'members')).toEqual([
-      'members: fw4 was added',
-      'members: fw4 has a vote',
+      'members: fw4 was added as a learner',
+      'members: fw4 is now a voter',
       'members: fw1 was removed',
     ]);
   });
@@ -74,9 +105,9 @@ describe('events of a member', () => {
     cluster.elect('fw2');
     expect(told(cluster.node('w'), 'role', 'leader')).toEqual([
       'role: w is follower',
-      'leader: fw1 leads',
+      'leader: fw1 is the leader',
       'leader: no leader is known',
-      'leader: fw2 leads',
+      'leader: fw2 is the leader',
     ]);
   });
 

@@ -198,7 +198,7 @@ describe('K15 hooks', () => {
     fw2.kill();
     await fw2.start();
     await cluster.clock.advance(10_000);
-    expect(reasonOf(fw2)).toMatch(/has not said yet/);
+    expect(reasonOf(fw2)).toMatch(/has not been checked yet/);
     answer();
     await cluster.clock.advance(1_000);
     expect(reasonOf(fw2)).toBeNull();

@@ -115,7 +115,7 @@ describe('K15 survey', () => {
       await cluster.clock.advance(3_000);
       expect(await refusal).toMatchObject({
         code: 'no-quorum',
-        message: expect.stringMatching(/^the log did not take it in time/),
+        message: expect.stringMatching(/^the request was not committed in time/),
       });
     },
   );

@@ -64,7 +64,7 @@ describe('a move to a member that is not ready', () => {
     await cluster.clock.advance(transferTimeoutMs + 100);
     expect(await refused).toMatchObject({
       code: 'not-ready',
-      message: 'the kernel of fw2 is not level with the table yet',
+      message: 'the kernel of fw2 is not in sync with the table yet',
     });
   });
 
@@ -78,7 +78,7 @@ describe('a move to a member that is not ready', () => {
     await cluster.clock.advance(2_100);
     expect(await refused).toMatchObject({
       code: 'not-ready',
-      message: 'fw2 is not ready; its own status says why',
+      message: 'fw2 is not ready; raftwall status shows the reason',
     });
     const moved = transfer(cluster.node('fw1'), 'fw2');
     fw2.replicator.undrain();

@@ -2,9 +2,7 @@ import { expect, it } from 'vitest';
 import { TrackFileWriter } from '../../src/cluster/track-file-writer.ts';
 import { ReplicatorCounters } from '../../src/metrics.ts';
 
-it('a track file that cannot be written is logged once, and again when it can be', () => {
-  const logged: string[] = [];
-  const note = (_: object, message: string) => void logged.push(message);
+it('a write of the track file that fails is counted, and repeated until it succeeds', () => {
   let isFull = true;
   // A full disk takes no new file, and lets the old one be renewed.
   const sink = {
@@ -15,14 +13,13 @@ it('a track file that cannot be written is logged once, and again when it can be
     },
     renew() {},
   };
-  const logger = { info: note, warn: note, error: note };
-  const writer = new TrackFileWriter(sink, { logger, counters: new ReplicatorCounters() });
+  const counters = new ReplicatorCounters();
+  const writer = new TrackFileWriter(sink, { counters });
   writer.set(0);
   writer.set(1);
   for (let tick = 0; tick < 600; tick += 1) writer.renew();
-  expect(logged).toEqual(['the track file cannot be set to 0']);
+  expect(counters.retries['trackFile']).toBe(602);
   isFull = false;
   writer.renew();
-  expect(logged.slice(1)).toEqual(['the track file can be written again']);
   expect(sink.value).toBe(1);
 });

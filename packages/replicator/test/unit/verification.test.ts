@@ -129,7 +129,12 @@ describe('verify', () => {
     cluster.node('fw3').connected = false;
     const report = await verify(cluster, 'fw1');
     expect(report.equal).toBe(false);
-    expect(report.nodes[2]).toEqual({ node: 'fw3', ...same, answered: false });
+    expect(report.nodes[2]).toEqual({
+      node: 'fw3',
+      ...same,
+      answered: false,
+      connectionError: 'no answer',
+    });
   });
 
   it('an answer that is lost with a leader is given again, so that nobody waits for it in vain', async () => {

@@ -1,0 +1,58 @@
+import { TrackFileError } from '@raftwall/keepalived';
+import { expect, it } from 'vitest';
+import { HostHealth, type HostHealthDependencies } from '../../src/host-health.ts';
+import { keepalivedProblems } from '../../src/keepalived-health.ts';
+
+const dayMs = 86_400_000;
+
+function codesOf(changes: Partial<HostHealthDependencies>): string[] {
+  const well = {
+    keepalivedProblems: () => [],
+    syncRulesError: () => null,
+    certificates: () => [],
+    configDrift: () => null,
+  };
+  const health = new HostHealth({ node: 'fw1' }, { ...well, ...changes });
+  health.poll();
+  return health.problems.map(({ code }) => code);
+}
+
+const certificate = (days: number) => () => [
+  { key: 'peers.tls.cert', file: '/c', term: { fromMs: 0, toMs: Date.now() + days * dayMs } },
+];
+
+it('reports missing sync rules, certificates and a changed configuration', () => {
+  expect(codesOf({ certificates: certificate(31) })).toEqual([]);
+  expect(codesOf({ certificates: certificate(29) })).toEqual(['certificate-expiring']);
+  expect(codesOf({ certificates: certificate(-1) })).toEqual(['certificate-expired']);
+  expect(codesOf({ syncRulesError: () => 'EPERM' })).toEqual(['sync-rules-missing']);
+  expect(codesOf({ configDrift: () => '/f differs' })).toEqual(['config-changed']);
+});
+
+const full = new TrackFileError('/ready', 'cannot write 1', { code: 'ENOSPC' });
+
+it.each([
+  [{}, []],
+  [{ isRunning: false, hasWriter: false }, ['keepalived is not running on fw1.']],
+  [{ isRunning: null, hasWriter: false }, []],
+  [{ hasWriter: false }, ['keepalived on fw1 has not opened the FIFO /fifo.']],
+  [{ conf: '/conf' }, ['On fw1, /conf does not track /ready.']],
+  [{ error: full }, ['On fw1, track file /ready: cannot write 1 (ENOSPC).']],
+])('keepalived with %j', (changes, messages) => {
+  const { isRunning, hasWriter, conf, error } = {
+    isRunning: true,
+    hasWriter: true,
+    conf: null,
+    error: null,
+    ...changes,
+  };
+  const problems = keepalivedProblems(
+    { node: 'fw1', fifo: '/fifo' },
+    {
+      process: { isRunning: () => isRunning, configWithout: () => conf },
+      fifo: { hasWriter: () => hasWriter },
+      groups: [{ trackFile: '/ready', writeError: () => error }],
+    },
+  );
+  expect(problems.map(({ message }) => message)).toEqual(messages);
+});

@@ -1,0 +1,218 @@
+import type { PeerContact } from 'raft-ts';
+import { behindOf } from '../cluster/join-progress.ts';
+import { healthOf, quorumText } from '../health/assessment.ts';
+import { type ConnectionProblem, connectionProblem } from '../health/connection-problem.ts';
+import { problem } from '../health/problems.ts';
+import { decodeReport, encodeReport, type Report } from '../health/report.ts';
+import { isWitness } from '../log/cluster-state.ts';
+import type { VrrpMode } from '../options.ts';
+import type { ConsensusMember, ConsensusStatus } from '../ports.ts';
+import type { Problem } from '../views/health.ts';
+import type { GroupStatus, MemberStatus, NodeStatus } from '../views/status.ts';
+import type { AdministeredNode, KernelSide } from './administered-node.ts';
+
+/** What the health depends on outside the replicator. */
+export interface HealthSources {
+  contactOf(member: string): PeerContact | null;
+  /** Those of this machine: keepalived, files and rules. */
+  problems(): readonly Problem[];
+}
+
+const noSources: HealthSources = { contactOf: () => null, problems: () => [] };
+
+/** For so long after an unprotected flow, it counts as a problem. */
+const unprotectedMs = 300_000;
+
+interface Received {
+  readonly report: Report;
+  readonly lag: number;
+}
+
+/** Builds the status from the node's parts and the reports of the other members. */
+export class StatusBoard {
+  readonly #mode: VrrpMode | null;
+  readonly #node: AdministeredNode;
+  readonly #sources: HealthSources;
+  /** The newest report of each member. */
+  readonly #received = new Map<string, Received>();
+  /** This node's report, as of the last status. */
+  #own: Report | null = null;
+  /** By reason: the count, and when it last rose. */
+  readonly #unprotected = new Map<string, { readonly flows: number; readonly atMs: number }>();
+
+  constructor(mode: VrrpMode | null, node: AdministeredNode, sources: HealthSources = noSources) {
+    this.#mode = mode;
+    this.#node = node;
+    this.#sources = sources;
+  }
+
+  /** The report of this node or of a reachable member, as of the last status. */
+  reportOf(member: string): Report | null {
+    return member === this.#node.options.node
+      ? this.#own
+      : (this.#received.get(member)?.report ?? null);
+  }
+
+  /** This node's report, for the transport. */
+  note(): Uint8Array | undefined {
+    return this.#own === null ? undefined : encodeReport(this.#own, this.#node.kernelIndex);
+  }
+
+  /** The lag is taken now, because the commit index moves on while the report ages. */
+  onNote(member: string, note: Uint8Array): void {
+    const decoded = decodeReport(member, note);
+    if (decoded === null) return;
+    const { commitIndex } = this.#node.parts.consensus.status();
+    this.#received.set(member, {
+      report: decoded.report,
+      lag: behindOf(decoded.index, commitIndex),
+    });
+  }
+
+  status(): NodeStatus {
+    const { options, appliedIndex, dependencies, parts } = this.#node;
+    const { state, table } = dependencies;
+    const consensus = parts.consensus.status();
+    const { role, leader, term, commitIndex, quorum } = consensus;
+    const first = state.group(options.groups[0]!.name);
+    const { locals, ...kernelSide } = this.#node.kernelSide(this.#mode);
+    this.#own = this.#ownReport({ locals, ...kernelSide });
+    const peers = consensus.members.map((member) => this.#memberStatus(member, consensus));
+    this.#forgetUnreachable(peers.map(({ member }) => member));
+    const status = {
+      ...{ cluster: options.cluster, node: options.node, version: options.version },
+      ...{ role, leader, term, commitIndex, appliedIndex, quorum },
+      flows: table.size,
+      expectations: state.expectations.size,
+      flowsMax: state.flowsMax,
+      active: first.released ? null : first.node,
+      epoch: first.epoch,
+      featureLevel: state.featureLevel,
+      coverage: this.#node.coverage.current(consensus),
+      groups: this.#groups(locals),
+      members: peers.map(({ member }) => member),
+      verifying: parts.verification.progress,
+      ...kernelSide,
+    };
+    const connections = peers.flatMap(({ connection }) => connection?.problem ?? []);
+    return this.#withHealth(status, connections);
+  }
+
+  #withHealth(status: NodeStatus, connections: readonly Problem[]): NodeStatus {
+    const { members, coverage, quorum, ready, witness } = status;
+    const ids = members.map(({ id }) => id);
+    const reports = new Map(
+      [status.node, ...ids].flatMap((id) => {
+        const report = this.reportOf(id);
+        return report === null ? [] : [[id, report] as const];
+      }),
+    );
+    const health = healthOf(status, { reports, connections });
+    const lacksStandby = coverage && health.problems.some(({ code }) => code === 'no-standby');
+    const waitsForQuorum = !quorum && !ready && !witness && !this.#node.isBarred;
+    return {
+      ...status,
+      health,
+      ...(lacksStandby ? { coverage: { ...coverage, share: 0, hasStandby: false } } : {}),
+      ...(waitsForQuorum ? { notReadyReason: quorumText(members) } : {}),
+    };
+  }
+
+  #ownReport({ locals, notReadyReason, kernel, sync }: KernelSide): Report {
+    const { node } = this.#node.options;
+    const states = [...locals].flatMap(([name, { vrrp }]) => (vrrp ? { name, ...vrrp } : []));
+    const problems = [...this.#sources.problems(), ...this.#unprotectedProblems(sync)];
+    // In mode strict the track file itself puts a standby into FAULT.
+    const isFaulty = states.some(
+      ({ state, mode, trackFileValue }) =>
+        state === 'FAULT' && (mode !== 'strict' || trackFileValue > 0),
+    );
+    if (isFaulty && !problems.some(({ code }) => code === 'keepalived-stopped')) {
+      problems.push(problem('vrrp-fault', node, `VRRP is in state FAULT on ${node}.`));
+    }
+    if (kernel.tableDifference !== null) {
+      const text = `The table of ${node} differs from that of ${kernel.tableDifference.node}.`;
+      problems.push(problem('tables-differ', node, text));
+    }
+    return {
+      notReadyReason,
+      vrrp: Object.fromEntries(states.map(({ name, state }) => [name, state])),
+      fenced: states.filter(({ splitVip }) => splitVip).map(({ name }) => name),
+      problems,
+    };
+  }
+
+  #unprotectedProblems(sync: KernelSide['sync']): Problem[] {
+    const { options, dependencies } = this.#node;
+    const nowMs = dependencies.clock.nowMs();
+    const reasons = Object.entries(sync?.unprotected ?? {}).flatMap(([reason, flows]) => {
+      const known = this.#unprotected.get(reason) ?? { flows: 0, atMs: Number.NEGATIVE_INFINITY };
+      const atMs = flows > known.flows ? nowMs : known.atMs;
+      this.#unprotected.set(reason, { flows, atMs });
+      return nowMs - atMs < unprotectedMs ? reason : [];
+    });
+    if (reasons.length === 0) return [];
+    const text = `${options.node} forwarded unprotected flows in mode sync in the last 5 minutes (${reasons.join(', ')}).`;
+    return [problem('sync-unprotected', options.node, text)];
+  }
+
+  /** A member that returns may run another release, which sends no report. */
+  #forgetUnreachable(members: readonly MemberStatus[]): void {
+    for (const id of this.#received.keys()) {
+      if (!members.some((it) => it.id === id && it.reachable)) this.#received.delete(id);
+    }
+  }
+
+  /** The configured groups in their order, and after them those that only the log knows. */
+  #groups(locals: KernelSide['locals']): readonly GroupStatus[] {
+    const { options, dependencies } = this.#node;
+    const { state } = dependencies;
+    const names = new Set([...options.groups, ...state.groups()].map(({ name }) => name));
+    return [...names].map((name) => {
+      const { node, released, epoch, nextSequence } = state.group(name);
+      const active = released ? null : node;
+      return { name, active, epoch, released, nextSequence, local: locals.get(name) ?? null };
+    });
+  }
+
+  #memberStatus(
+    { connected, ...member }: ConsensusMember,
+    { commitIndex, quorum }: ConsensusStatus,
+  ): { readonly member: MemberStatus; readonly connection: ConnectionProblem | null } {
+    const { options, dependencies, parts, kernelIndex } = this.#node;
+    const { id, matchIndex } = member;
+    const isSelf = id === options.node;
+    const known = dependencies.state.member(id);
+    // Until a member has answered a new leader, the connection is all that is known.
+    const reachable = member.reachable && (matchIndex !== null || connected);
+    const contact = isSelf ? null : this.#sources.contactOf(id);
+    const connection = connectionProblem({ ...member, reachable }, contact);
+    const report = reachable ? this.reportOf(id) : null;
+    const progress =
+      matchIndex === null
+        ? parts.joinProgress.of(id)
+        : { matchIndex, behind: behindOf(matchIndex, commitIndex) };
+    // Without a quorum a member cannot commit that it is no longer ready.
+    const ready = reachable && known?.ready === true && (quorum || report?.notReadyReason === null);
+    const isActive =
+      quorum && dependencies.state.groups().some((it) => !it.released && it.node === id);
+    const lag = isSelf ? behindOf(kernelIndex, commitIndex) : this.#received.get(id)?.lag;
+    const witness = isWitness(known);
+    const part = witness ? 'witness' : isActive ? 'active' : ready ? 'standby' : 'not-ready';
+    const status = {
+      ...member,
+      ...{ reachable, ready, witness },
+      matchIndex: progress?.matchIndex ?? null,
+      behind: progress?.behind ?? null,
+      level: reachable && known?.level === true,
+      addresses: known?.addresses ?? [],
+      featureLevel: known?.featureLevel ?? 0,
+      state: reachable ? part : 'unknown',
+      vrrp: report?.vrrp ?? {},
+      lag: reachable ? (lag ?? progress?.behind ?? null) : null,
+      lastContactMs: isSelf ? 0 : (contact?.silentMs ?? null),
+      connectionError: connection?.error ?? null,
+    } as const;
+    return { member: status, connection };
+  }
+}

@@ -1,0 +1,90 @@
+import type { Promotion } from '../cluster/promotion-times.ts';
+import { failoversOf } from '../health/failover-history.ts';
+import { encodeTakeover, takeoverTopic } from '../log/activation-log.ts';
+import { giveAnswer } from '../log/answer.ts';
+import { CommandKind } from '../log/command.ts';
+import { isAgreed } from '../log/feature-level.ts';
+import { countBy } from '../metrics.ts';
+import type { Failover, FailoverCause } from '../views/health.ts';
+import type { NodeStatus } from '../views/status.ts';
+import type { AdministeredNode } from './administered-node.ts';
+import type { StatusBoard } from './status-board.ts';
+
+/** By then the former active node has reported what happened to it. */
+const reportMs = 1_000;
+/** By then a connection to a firewall without power has timed out. */
+const verdictMs = 3_500;
+const retryForMs = 30_000;
+
+/** Commits the time, cause and duration of each takeover by this node, so that every member has them in its history. */
+export class TakeoverRecorder {
+  readonly #node: AdministeredNode;
+  readonly #board: StatusBoard;
+  /** Each waits `verdictMs` at most. */
+  #waiting: readonly Promotion[] = [];
+
+  constructor(node: AdministeredNode, board: StatusBoard) {
+    this.#node = node;
+    this.#board = board;
+  }
+
+  check(status: NodeStatus): void {
+    const ended = this.#node.parts.promotionTimes.takeEnded();
+    this.#waiting = [...this.#waiting, ...ended].filter((it) => !this.#record(it, status));
+  }
+
+  /** @returns false while the cause is not clear */
+  #record(promotion: Promotion, status: NodeStatus): boolean {
+    const { dependencies, parts } = this.#node;
+    const { state, clock, counters } = dependencies;
+    const { group, epoch, masterAtMs, activeAtMs } = promotion;
+    const failover = failoversOf(state.activations.decided).find(
+      (it) => it.group === group && it.epoch === epoch,
+    );
+    if (failover === undefined) return true;
+    // A new cluster agrees on its feature level at about the time of its first activation.
+    if (!isAgreed(state, CommandKind.question)) return clock.nowMs() - activeAtMs >= verdictMs;
+    const cause = this.#causeOf(failover, promotion, status);
+    if (cause === null) return false;
+    const body = encodeTakeover(failover.index, {
+      from: failover.from ?? '',
+      atMs: Math.round(Date.now() - (clock.nowMs() - masterAtMs)),
+      durationMs: Math.round(activeAtMs - masterAtMs),
+      cause,
+    });
+    const notice = {
+      kind: CommandKind.question,
+      request: '',
+      topic: takeoverTopic,
+      nodes: [],
+      body,
+    };
+    void giveAnswer(notice, retryForMs, { ...dependencies, consensus: parts.consensus }).catch(() =>
+      countBy(counters.retries, 'answer'),
+    );
+    return true;
+  }
+
+  #causeOf(
+    { from, group }: Failover,
+    promotion: Promotion,
+    status: NodeStatus,
+  ): FailoverCause | null {
+    if (from === null) return promotion.epoch === 1 ? 'first-start' : 'unknown';
+    if (promotion.plan !== null) return promotion.plan;
+    const member = status.members.find(({ id }) => id === from);
+    if (!member?.reachable) return 'node-lost';
+    const sinceMs = this.#node.dependencies.clock.nowMs() - promotion.activeAtMs;
+    const hasAnswered = sinceMs >= reportMs && (member.lastContactMs ?? 0) < sinceMs;
+    if (!hasAnswered) return sinceMs < verdictMs ? null : 'node-lost';
+    if (status.vrrp === null) return 'leader-change';
+    const report = this.#board.reportOf(from);
+    if (report === null) return 'unknown';
+    const codes = report.problems.map(({ code }) => code);
+    if (codes.includes('keepalived-stopped')) return 'keepalived-stopped';
+    if (codes.includes('vrrp-fault')) return 'vrrp-fault';
+    if (report.vrrp[group] === 'MASTER') return 'split-brain';
+    if (report.notReadyReason !== null) return 'not-ready';
+    return status.vrrp.mode === 'strict' ? 'leader-change' : 'vrrp-priority';
+  }
+}

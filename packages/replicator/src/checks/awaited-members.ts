@@ -1,0 +1,14 @@
+import type { Consensus } from '../ports.ts';
+
+/** A member that this node cannot reach may still answer through the leader, or be about to reconnect. */
+const graceMs = 1_500;
+
+/** Whether an answer may still come from a member that has not answered within `waitedMs`. */
+export function isAnswerAwaited(
+  consensus: Consensus,
+  missing: readonly string[],
+  waitedMs: number,
+): boolean {
+  if (waitedMs < graceMs) return missing.length > 0;
+  return consensus.status().members.some(({ id, reachable }) => reachable && missing.includes(id));
+}

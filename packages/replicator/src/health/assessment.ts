@@ -1,0 +1,139 @@
+import { policyOf } from '../role/modes/policies.ts';
+import type { Health, Problem } from '../views/health.ts';
+import type { GroupStatus, MemberStatus, NodeStatus } from '../views/status.ts';
+import { kindOf, problem } from './problems.ts';
+import type { Report } from './report.ts';
+import { type GroupTraffic, listText, summaryOf } from './summary.ts';
+
+/** What the status itself does not show. */
+export interface Evidence {
+  /** Of this node and the reachable members, by id. A member of release 0.1.0 sends none. */
+  readonly reports: ReadonlyMap<string, Report>;
+  /** One for each member with a `connectionError`. */
+  readonly connections: readonly Problem[];
+}
+
+const tableShareMax = 0.85;
+/** Reports arrive about twice as often. A firewall that has lost power stays connected for longer than VRRP needs to replace it. */
+const masterSilentMsMax = 1_500;
+
+/** Derives the health from a node's status. It is a pure function. */
+export function healthOf(status: NodeStatus, evidence: Evidence): Health {
+  const reported = [...evidence.reports.values()].flatMap(({ problems }) => problems);
+  const blocked = reported.filter(({ code }) => kindOf(code)?.blocksTakeover);
+  const able = status.members
+    .filter(({ id, ready }) => ready && !blocked.some(({ member }) => member === id))
+    .filter(({ reachable, witness, connectionError }) => reachable && !witness && !connectionError)
+    .map(({ id }) => id);
+  const groups = status.groups.map((group) => trafficOf(group, status, evidence, able));
+  const found = [
+    ...(status.quorum ? [] : [problem('no-quorum', null, quorumText(status.members))]),
+    ...evidence.connections,
+    ...groups.flatMap((group) => groupProblems(group, status)),
+    ...reported,
+    ...readinessProblems(status, evidence),
+    ...capacityProblems(status),
+  ];
+  const errors = found.filter(({ severity }) => severity === 'error');
+  const problems = [...errors, ...found.filter(({ severity }) => severity !== 'error')];
+  return {
+    severity: problems[0]?.severity ?? 'ok',
+    summary: summaryOf(groups, status),
+    carriers: [...new Set(groups.flatMap(({ carriers }) => carriers))],
+    standbys: [...new Set(groups.flatMap(({ standbys }) => standbys))],
+    problems,
+  };
+}
+
+/** `No quorum: 1 of 3 voters reachable. fw2: connection refused. fw3: no answer.` */
+export function quorumText(members: readonly MemberStatus[]): string {
+  const voters = members.filter(({ role }) => role !== 'learner');
+  const lost = voters.filter(({ reachable, connectionError }) => !reachable || connectionError);
+  const reached = voters.length - lost.length;
+  return [
+    `No quorum: ${reached} of ${voters.length} voters reachable.`,
+    ...(2 * reached > voters.length ? ['No leader is in contact with this node.'] : []),
+    ...lost.map(({ id, connectionError }) => `${id}: ${connectionError ?? 'no answer'}.`),
+  ].join(' ');
+}
+
+function trafficOf(
+  { name, active, local }: GroupStatus,
+  status: NodeStatus,
+  { reports }: Evidence,
+  able: readonly string[],
+): GroupTraffic {
+  const masters = status.members
+    .filter(({ id, reachable, vrrp, lastContactMs }) => {
+      if (!reachable) return false;
+      if (vrrp?.[name] === undefined) return id === active && status.quorum;
+      return vrrp[name] === 'MASTER' && (lastContactMs ?? 0) < masterSilentMsMax;
+    })
+    .map(({ id }) => id);
+  // Two firewalls are MASTER for a moment at every move. With a quorum, the log decides between them and fences the other.
+  const isFenced =
+    local?.vrrp?.splitVip || masters.some((id) => reports.get(id)?.fenced.includes(name));
+  const isDecided = status.quorum && active !== null && masters.includes(active) && !isFenced;
+  const carriers = isDecided ? [active] : masters;
+  const standbys = canFailOver(status) ? able.filter((id) => !carriers.includes(id)) : [];
+  return { name, active, carriers, standbys };
+}
+
+/** Whether VRRP moves the VIPs without a quorum, or one would be left without the active node. */
+function canFailOver({ witness, vrrp, members }: NodeStatus): boolean {
+  if (witness || policyOf(vrrp?.mode ?? null).electsWithoutQuorum) return true;
+  const voters = members.filter(({ role }) => role !== 'learner');
+  return 2 * (voters.filter(({ reachable }) => reachable).length - 1) > voters.length;
+}
+
+function groupProblems(
+  { name, active, carriers, standbys }: GroupTraffic,
+  { quorum, members, groups }: NodeStatus,
+): Problem[] {
+  const of = groups.length > 1 ? ` for group ${name}` : '';
+  if (carriers.length > 1) {
+    const text = `Split brain: ${listText(carriers)} are VRRP MASTER${of} at the same time.`;
+    return [problem('split-brain', null, text)];
+  }
+  if (!quorum) return [];
+  if (active === null) {
+    const text = `No node is active${of}, so flows are not being replicated.`;
+    return [problem('no-active-node', null, text)];
+  }
+  if (standbys.length > 0 || members.length === 1) return [];
+  return [problem('no-standby', null, `No standby can take over from ${active}${of}.`)];
+}
+
+/** Without a quorum no node is ready, and that has its own problem. */
+function readinessProblems(status: NodeStatus, { reports }: Evidence): Problem[] {
+  if (!status.quorum) return [];
+  const { node, ready, witness, notReadyReason, members } = status;
+  const text = (id: string, reason: string | null | undefined): string =>
+    reason ? `${id} is not ready: ${reason}.` : `${id} is not ready.`;
+  const others = members.filter((it) => it.id !== node && it.reachable && !it.ready && !it.witness);
+  return [
+    ...(ready || witness ? [] : [problem('not-ready', node, text(node, notReadyReason))]),
+    ...others.map(({ id }) =>
+      problem('member-not-ready', id, text(id, reports.get(id)?.notReadyReason)),
+    ),
+  ];
+}
+
+function capacityProblems({ members, flows, flowsMax, coverage }: NodeStatus): Problem[] {
+  const problems: Problem[] = [];
+  if (flows > tableShareMax * flowsMax) {
+    const code = flows >= flowsMax ? 'table-full' : 'table-nearly-full';
+    problems.push(problem(code, null, `The table has ${flows} of at most ${flowsMax} flows.`));
+  }
+  const largest = coverage?.classes[0];
+  if (coverage && largest) {
+    const text = `${coverage.forwarded - coverage.replicated} of ${coverage.forwarded} forwarded flows are not replicated.`;
+    const { cause, remedy } = largest;
+    problems.push({ ...problem('flows-not-replicated', null, text), cause, remedy });
+  }
+  const voters = members.filter(({ role }) => role !== 'learner').map(({ id }) => id);
+  if (voters.length === 2) {
+    problems.push(problem('two-voters', null, `The only voters are ${listText(voters)}.`));
+  }
+  return problems;
+}

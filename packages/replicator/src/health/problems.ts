@@ -1,0 +1,283 @@
+import type { Problem, ProblemSeverity } from '../views/health.ts';
+
+/** One kind of problem. Everything that shows a problem takes its words from here. */
+export interface ProblemKind {
+  /** `error`: a failover now could lose sessions, or a member is lost. `warning`: the cluster works, but needs attention. */
+  readonly severity: ProblemSeverity;
+  readonly title: string;
+  readonly cause: string;
+  readonly remedy: string;
+  /** Only the node itself can detect it, so it reports it to the other members. */
+  readonly isShared?: true;
+  /** A node with this problem cannot take the VIPs. */
+  readonly blocksTakeover?: true;
+  /** It explains why a member is lost. A member has one of these at a time. */
+  readonly isConnection?: true;
+  /** It comes and goes with the traffic, so the log has no line for its start and its end. */
+  readonly isUnlogged?: true;
+  /** The Prometheus alert for it, if that is not `RaftwallProblem`. */
+  readonly alert?: string;
+}
+
+const members = {
+  'no-quorum': {
+    severity: 'error',
+    title: 'No quorum',
+    cause:
+      'This node cannot reach a majority of the voters. The firewalls keep forwarding, but no flow is replicated.',
+    remedy:
+      'Fix the connection errors of the other members. If a majority is lost permanently, run `raftwall recover` on one survivor.',
+    alert: 'RaftwallNoQuorum',
+  },
+  'member-unreachable': {
+    severity: 'error',
+    title: 'A member is unreachable',
+    cause:
+      'If the connection is refused, raftwalld is not running there. Without an answer, the firewall is down, raftwalld hangs, or the member port is blocked.',
+    remedy:
+      'Run `systemctl status raftwalld` on that firewall. Check the link, and that both firewalls accept TCP to the member port.',
+    alert: 'RaftwallMemberUnreachable',
+    isConnection: true,
+  },
+  'member-one-way': {
+    severity: 'error',
+    title: 'A member is connected in one direction only',
+    cause:
+      'The member port is blocked in one direction. Each member connects to every other member. A node that has not been added to the cluster gets no connections either.',
+    remedy: 'Accept TCP to the member port from all other members, on every firewall.',
+    isConnection: true,
+  },
+  'member-address-changed': {
+    severity: 'error',
+    title: "A member's address has changed",
+    cause:
+      'The cluster keeps the address with which the member was added. Editing cluster.members does not change it.',
+    remedy:
+      'Restore the old address. Or run `raftwall members remove ID`, empty its data directory, and add it with the new address.',
+    isConnection: true,
+  },
+  'cluster-name-mismatch': {
+    severity: 'error',
+    title: 'A member has another cluster name',
+    cause: 'cluster.name differs between the two nodes, so they refuse each other.',
+    remedy:
+      'Set the same cluster.name on all members. Empty the data directory that was created with the wrong name, and restart raftwalld.',
+    isConnection: true,
+  },
+  'member-certificate-untrusted': {
+    severity: 'error',
+    title: "A member's certificate is from another CA",
+    cause: 'The CA in peers.tls.ca of this node did not sign the certificate of that member.',
+    remedy:
+      "Issue its certificate from the cluster's CA with `raftwall pki issue`, and use the same peers.tls.ca on all members.",
+    isConnection: true,
+  },
+  'member-certificate-expired': {
+    severity: 'error',
+    title: "A member's certificate is expired or not valid yet",
+    cause:
+      'The certificate is outside its validity period, or the clock of this firewall is wrong.',
+    remedy:
+      'Check the clocks. Issue a new certificate with `raftwall pki issue`. raftwalld reads it without a restart.',
+    isConnection: true,
+  },
+  'member-refused': {
+    severity: 'error',
+    title: 'The handshake with a member fails',
+    cause:
+      'The two nodes differ in peers.tls, node.id, vrrp.groups or version, or a data directory was emptied or recovered.',
+    remedy:
+      'Correct the setting that the message names. Remove a member whose data directory was emptied, and add it again.',
+    isConnection: true,
+  },
+  'two-voters': {
+    severity: 'warning',
+    title: 'The cluster has two voters',
+    cause: 'Replication stops when either of them fails.',
+    remedy: 'Add a third member. It can be a witness, which carries no traffic.',
+  },
+} as const satisfies Record<string, ProblemKind>;
+
+const failover = {
+  'no-active-node': {
+    severity: 'error',
+    title: 'No node is active',
+    cause: 'No firewall with a running raftwalld is VRRP MASTER, so no flow is replicated.',
+    remedy: 'Start keepalived and raftwalld on the firewall that should have the VIPs.',
+    alert: 'RaftwallNoActiveNode',
+  },
+  'no-standby': {
+    severity: 'error',
+    title: 'No standby can take over',
+    cause: 'Every other firewall is unreachable, not ready, or without a working keepalived.',
+    remedy: 'Fix the other problems that `raftwall status` lists.',
+  },
+  'not-ready': {
+    severity: 'error',
+    title: 'This node is not ready',
+    cause:
+      'Its kernel may lack flows, so its track file tells keepalived to prefer another firewall. This is normal for a few seconds after a start.',
+    remedy:
+      'Wait with `raftwall status --wait-ready 60`. If it stays, fix the reason in the message.',
+    alert: 'RaftwallNotReady',
+  },
+  'member-not-ready': {
+    severity: 'warning',
+    title: 'Another member is not ready',
+    cause: 'It is starting, catching up or drained, or its kernel cannot take the flows.',
+    remedy: 'Run `raftwall doctor` on that firewall.',
+    alert: 'RaftwallNotReady',
+  },
+  'split-brain': {
+    severity: 'error',
+    title: 'Split brain',
+    cause:
+      'VRRP advertisements are blocked between the firewalls. Only the flows of the active node are replicated.',
+    remedy:
+      'Accept IP protocol 112 on the VRRP interfaces, and check that the switches pass multicast to 224.0.0.18 and ff02::12.',
+    alert: 'RaftwallSplitVip',
+  },
+  'keepalived-stopped': {
+    severity: 'error',
+    title: 'keepalived is not running',
+    cause:
+      'No process on that firewall has a VRRP socket. keepalived is stopped, has crashed, or has no usable vrrp_instance.',
+    remedy: 'Run `systemctl start keepalived` there, and read `journalctl -u keepalived`.',
+    isShared: true,
+    blocksTakeover: true,
+  },
+  'vrrp-fault': {
+    severity: 'error',
+    title: 'VRRP is in state FAULT',
+    cause: 'An interface of the VRRP instance is down, or something that it tracks has failed.',
+    remedy: 'Run `ip link` on that firewall, and read `journalctl -u keepalived`.',
+    isShared: true,
+    blocksTakeover: true,
+  },
+  'fifo-unused': {
+    severity: 'warning',
+    title: 'keepalived does not write to the notify FIFO',
+    cause:
+      'vrrp_notify_fifo in keepalived.conf is missing, has another path than vrrp.fifo, or names the wrong user. raftwalld follows the VIPs instead, and cannot see the state FAULT.',
+    remedy:
+      'Copy the vrrp_notify_fifo line from `raftwall keepalived-config`, and reload keepalived.',
+    isShared: true,
+  },
+  'track-file-unused': {
+    severity: 'error',
+    title: 'keepalived does not use the track file',
+    cause:
+      'keepalived.conf has no track_file with this path, or nothing tracks it. keepalived can give the VIPs to a firewall that is not ready.',
+    remedy: 'Copy the track_file blocks from `raftwall keepalived-config`, and reload keepalived.',
+    isShared: true,
+  },
+  'track-file-unwritable': {
+    severity: 'error',
+    title: 'The track file cannot be written',
+    cause: 'Its disk is full or read-only, or raftwalld has no permission for its directory.',
+    remedy: 'Free some space, or give the directory to the user of raftwalld.',
+    isShared: true,
+  },
+} as const satisfies Record<string, ProblemKind>;
+
+const flows = {
+  'flows-not-replicated': {
+    severity: 'warning',
+    title: 'Some flows are not replicated',
+    cause: 'The replication filter excludes them, or they depend on an address of one firewall.',
+    remedy: '`raftwall doctor` gives an example and the remedy for each class of flows.',
+    isUnlogged: true,
+    alert: 'RaftwallCoverageLow',
+  },
+  'table-nearly-full': {
+    severity: 'warning',
+    title: 'The replicated table is nearly full',
+    cause: 'The table is above 85 % of its limit. At the limit, new flows are not replicated.',
+    remedy: 'Raise the limit with `raftwall flows limit COUNT`, or narrow capture.filter.',
+    alert: 'RaftwallTableNearlyFull',
+  },
+  'table-full': {
+    severity: 'error',
+    title: 'The replicated table is full',
+    cause: 'New flows are not replicated, so a failover loses them.',
+    remedy: 'Raise the limit with `raftwall flows limit COUNT`, or narrow capture.filter.',
+    isUnlogged: true,
+    alert: 'RaftwallTableFull',
+  },
+  'tables-differ': {
+    severity: 'error',
+    title: 'The tables of two members differ',
+    cause: 'This is a bug in raftwall, or faulty memory.',
+    remedy:
+      'Save the output of `raftwall verify` for a bug report. Then run `raftwall verify --repair`.',
+    isShared: true,
+    alert: 'RaftwallTablesDiffer',
+  },
+  'sync-rules-missing': {
+    severity: 'error',
+    title: 'The rules of mode sync are not installed',
+    cause:
+      'raftwalld cannot install or renew the nftables table inet raftwall. New flows in mode sync are replicated as in mode async.',
+    remedy: 'Fix the error in the message. raftwalld tries again every 5 seconds.',
+    isShared: true,
+  },
+  'sync-unprotected': {
+    severity: 'warning',
+    title: 'Flows in mode sync were unprotected',
+    cause:
+      'Their first reply passed before they were committed, so a failover at that moment could have lost them.',
+    remedy:
+      'The log explains each reason. For the reason deadline, check the disks and links, or raise replication.syncDeadlineMs.',
+    isShared: true,
+    isUnlogged: true,
+    alert: 'RaftwallSyncUnprotected',
+  },
+} as const satisfies Record<string, ProblemKind>;
+
+const files = {
+  'config-changed': {
+    severity: 'warning',
+    title: 'The configuration file has changed',
+    cause: 'raftwalld still runs with the earlier settings.',
+    remedy:
+      'Check the file with `raftwalld --check`. Then send SIGHUP to raftwalld: its log names the keys that need a restart.',
+    isShared: true,
+  },
+  'certificate-expiring': {
+    severity: 'warning',
+    title: 'A certificate expires within 30 days',
+    cause: 'Certificates that were issued together expire together, on all members.',
+    remedy: 'Replace the file. raftwalld reads it without a restart.',
+    isShared: true,
+    alert: 'RaftwallCertificateExpires',
+  },
+  'certificate-expired': {
+    severity: 'error',
+    title: 'A certificate of this node is expired or not valid yet',
+    cause: 'Open connections continue, but new ones are refused.',
+    remedy: 'Check the clock, and replace the file. raftwalld reads it without a restart.',
+    isShared: true,
+    alert: 'RaftwallCertificateExpires',
+  },
+} as const satisfies Record<string, ProblemKind>;
+
+/** The codes are public: they are never renamed or reused. */
+export type HealthCode = keyof (typeof members & typeof failover & typeof flows & typeof files);
+
+export const problemKinds: Readonly<Record<HealthCode, ProblemKind>> = {
+  ...members,
+  ...failover,
+  ...flows,
+  ...files,
+};
+
+/** A member of a newer release may report a code that this one lacks. */
+export function kindOf(code: string): ProblemKind | undefined {
+  return Object.hasOwn(problemKinds, code) ? problemKinds[code as HealthCode] : undefined;
+}
+
+/** @param member The member that has the problem; null for the cluster. */
+export function problem(code: HealthCode, member: string | null, message: string): Problem {
+  const { severity, cause, remedy } = problemKinds[code];
+  return { code, severity, member, message, cause, remedy };
+}

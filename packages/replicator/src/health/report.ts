@@ -1,0 +1,62 @@
+import { noteBytesMax } from 'raft-ts';
+import type { Problem } from '../views/health.ts';
+import type { VrrpStatus } from '../views/status.ts';
+import { type HealthCode, kindOf, problem } from './problems.ts';
+
+/** What a node reports of itself to each member that is connected to it. It bypasses the log, so it needs no quorum. */
+export interface Report {
+  readonly notReadyReason: string | null;
+  /** By traffic group. */
+  readonly vrrp: Readonly<Record<string, VrrpStatus['state']>>;
+  /** The groups of which it is MASTER while another node is active. */
+  readonly fenced: readonly string[];
+  /** Those that only this node can detect. */
+  readonly problems: readonly Problem[];
+}
+
+const textLengthMax = 300;
+const vrrpStates: readonly unknown[] = ['MASTER', 'BACKUP', 'FAULT', 'STOP', 'UNKNOWN'];
+
+/** Text from another machine, cut short and without control characters, because it is printed on terminals. */
+export function plainText(text: string): string {
+  return text
+    .slice(0, textLengthMax)
+    .replace(/\p{Cc}+/gu, ' ')
+    .trim();
+}
+
+/** Problems are left out from the end until it fits. @param index up to which its kernel has the log */
+export function encodeReport(report: Report, index: number): Uint8Array {
+  const problems = report.problems.map(({ code, message }) => [code, plainText(message)]);
+  for (; ; problems.pop()) {
+    const bytes = Buffer.from(JSON.stringify({ ...report, problems, index }));
+    if (bytes.length <= noteBytesMax || problems.length === 0) return bytes;
+  }
+}
+
+/** Null if the bytes are no report. Fields and codes of a newer release are skipped. */
+export function decodeReport(
+  member: string,
+  bytes: Uint8Array,
+): { readonly report: Report; readonly index: number } | null {
+  try {
+    const { notReadyReason, vrrp, fenced, problems, index } = JSON.parse(
+      Buffer.from(bytes).toString(),
+    );
+    if (!Number.isSafeInteger(index)) return null;
+    const states = Object.entries(vrrp).filter(([, state]) => vrrpStates.includes(state));
+    const report = {
+      notReadyReason: notReadyReason === null ? null : plainText(notReadyReason),
+      vrrp: Object.fromEntries(
+        states.map(([group, it]) => [plainText(group), it]),
+      ) as Report['vrrp'],
+      fenced: (fenced as string[]).map(plainText),
+      problems: (problems as [HealthCode, string][])
+        .filter(([code]) => kindOf(code)?.isShared)
+        .map(([code, message]) => problem(code, member, plainText(message))),
+    };
+    return { report, index };
+  } catch {
+    return null;
+  }
+}

@@ -1,0 +1,58 @@
+import type { NodeStatus } from '../views/status.ts';
+
+/** Where the traffic of one group is. */
+export interface GroupTraffic {
+  readonly name: string;
+  /** As the log has it. Without a quorum that may be out of date. */
+  readonly active: string | null;
+  /** More than one in a split brain. */
+  readonly carriers: readonly string[];
+  readonly standbys: readonly string[];
+}
+
+/** `fw1`, `fw1 and fw2`, `fw1, fw2 and fw3`. */
+export function listText(names: readonly string[]): string {
+  if (names.length < 2) return names.join('');
+  return `${names.slice(0, -1).join(', ')} and ${names.at(-1)}`;
+}
+
+/** Who carries the traffic, who can take over, and whether sessions would survive a failure now. */
+export function summaryOf(groups: readonly GroupTraffic[], status: NodeStatus): string {
+  const sentences = groups.flatMap((group) => {
+    const traffic = groups.length > 1 ? `group ${group.name}` : 'the traffic';
+    const { carriers, standbys } = group;
+    if (carriers.length === 0) return [vacancyText(group, traffic, status)];
+    return [
+      `${listText(carriers)} ${carriers.length > 1 ? 'each carry' : 'carries'} ${traffic}.`,
+      standbys.length === 0 ? 'No standby can take over.' : `${listText(standbys)} can take over.`,
+    ];
+  });
+  return [...sentences, survivalText(groups, status)].join(' ');
+}
+
+function vacancyText({ active }: GroupTraffic, traffic: string, { members }: NodeStatus): string {
+  const unknown = members.filter(({ reachable, witness }) => !reachable && !witness);
+  if (unknown.length === 0) return `No firewall is known to carry ${traffic}.`;
+  const isLost = unknown.some(({ id }) => id === active);
+  const last = isLost ? ` ${active} did last, and is unreachable.` : '';
+  return `No reachable firewall carries ${traffic}.${last}`;
+}
+
+function survivalText(groups: readonly GroupTraffic[], { quorum, coverage }: NodeStatus): string {
+  if (!quorum) return 'This node has no quorum, so new sessions are not replicated to or from it.';
+  if (groups.some(({ carriers }) => carriers.length > 1)) {
+    return 'Sessions are at risk: this is a split brain.';
+  }
+  if (groups.some(({ active, carriers }) => active === null || carriers[0] !== active)) {
+    return 'New sessions are not being replicated.';
+  }
+  if (groups.some(({ standbys }) => standbys.length === 0)) {
+    return 'Sessions would not survive a failure now.';
+  }
+  if (!coverage) return 'Replicated sessions would survive a failure now.';
+  const { forwarded, replicated } = coverage;
+  if (replicated >= forwarded) return 'Sessions would survive a failure now.';
+  // Rounded down, so that it is never 100 %.
+  const percent = Math.floor((1000 * replicated) / forwarded) / 10;
+  return `${percent} % of the sessions would survive a failure now.`;
+}

@@ -1,0 +1,59 @@
+export type ProblemSeverity = 'warning' | 'error';
+
+/** Something that is wrong now. */
+export interface Problem {
+  /** Stable; the troubleshooting page has a section for each. */
+  readonly code: string;
+  readonly severity: ProblemSeverity;
+  /** The member that has it; null for the cluster. */
+  readonly member: string | null;
+  readonly message: string;
+  readonly cause: string;
+  readonly remedy: string;
+}
+
+/** The state of the cluster, as far as one node can know it. */
+export interface Health {
+  /** Of the worst problem. */
+  readonly severity: ProblemSeverity | 'ok';
+  /** Who carries the traffic, who can take over, and whether sessions would survive a failure now. */
+  readonly summary: string;
+  /** The members that are known to carry traffic. */
+  readonly carriers: readonly string[];
+  /** The members that could take over from one of them. */
+  readonly standbys: readonly string[];
+  /** Errors first. */
+  readonly problems: readonly Problem[];
+}
+
+/** Why the active node changed. */
+export type FailoverCause =
+  | 'first-start'
+  | 'transfer'
+  | 'drain'
+  | 'node-lost'
+  | 'keepalived-stopped'
+  | 'vrrp-fault'
+  | 'not-ready'
+  | 'split-brain'
+  | 'vrrp-priority'
+  | 'leader-change'
+  | 'unknown';
+
+/** A change of the active node of a traffic group. */
+export interface Failover {
+  /** Of the activation in the log. */
+  readonly index: number;
+  readonly group: string;
+  readonly epoch: number;
+  /** null for the first active node, and where the history no longer has the one before. */
+  readonly from: string | null;
+  readonly to: string;
+  /** When `to` became MASTER, by its wall clock. null if it was not recorded, as with members of release 0.1.0. */
+  readonly atMs: number | null;
+  /** From then until `to` was active with all flows in its kernel. */
+  readonly durationMs: number | null;
+  readonly cause: FailoverCause;
+  /** The cause as a sentence. */
+  readonly description: string;
+}

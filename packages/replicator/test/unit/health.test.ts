@@ -1,0 +1,256 @@
+import type { ConnectionFailure } from 'raft-ts';
+import { describe, expect, it, vi } from 'vitest';
+import { connectionProblem } from '../../src/health/connection-problem.ts';
+import { problem } from '../../src/health/problems.ts';
+import { decodeReport, encodeReport } from '../../src/health/report.ts';
+import { watchedCluster } from '../support/watched-cluster.ts';
+
+const failure = (reason: ConnectionFailure['reason'], code = ''): ConnectionFailure => ({
+  reason,
+  code,
+  message: 'm',
+});
+const refused = { failure: failure('network', 'ECONNREFUSED'), silentMs: 7_000 };
+const stopped = (node: string) => [
+  problem('keepalived-stopped', node, `keepalived is not running on ${node}.`),
+];
+
+describe('the health', () => {
+  it('is the same on every node of a healthy cluster, and nothing is logged', async () => {
+    const { clock, fw1, fw2, fw3 } = await watchedCluster();
+    await clock.advance(30_000);
+    for (const { health, admin, log } of [fw1, fw2, fw3]) {
+      expect(health).toEqual({
+        ...{ severity: 'ok', carriers: ['fw1'], standbys: ['fw2', 'fw3'], problems: [] },
+        summary:
+          'fw1 carries the traffic. fw2 and fw3 can take over. Sessions would survive a failure now.',
+      });
+      expect(admin.status().members.map(({ state, vrrp, lag }) => [state, vrrp, lag])).toEqual([
+        ['active', { default: 'MASTER' }, 0],
+        ['standby', { default: 'BACKUP' }, 0],
+        ['standby', { default: 'BACKUP' }, 0],
+      ]);
+      expect(log).toEqual([]);
+    }
+  });
+
+  it('shows a dead member as unknown, and logs its loss and its return once', async () => {
+    const { clock, fw2, fw3 } = await watchedCluster();
+    fw3.node.connected = false;
+    fw2.contacts.set('fw3', refused);
+    await clock.advance(2_500);
+    expect(fw2.admin.status().members[2]).toMatchObject({
+      ...{ state: 'unknown', ready: false, level: false, vrrp: {}, lag: null },
+      ...{ lastContactMs: 7_000, connectionError: 'connection refused' },
+    });
+    expect(fw2.health.standbys).toEqual(['fw2']);
+    fw3.node.connected = true;
+    fw3.node.catchUp();
+    await clock.advance(10_000);
+    expect(fw2.log).toEqual([
+      'error fw3 is unreachable at fw3:7650: connection refused.',
+      'info Resolved: fw3 is unreachable at fw3:7650: connection refused.',
+    ]);
+  });
+
+  it('does not log a lost member as resolved when only the reason changes', async () => {
+    const { clock, fw2, fw3 } = await watchedCluster();
+    fw3.node.connected = false;
+    await clock.advance(2_000);
+    fw2.contacts.set('fw3', { failure: failure('certificate', 'CERT_HAS_EXPIRED') });
+    await clock.advance(2_000);
+    expect(fw2.log).toEqual([
+      'error fw3 is unreachable at fw3:7650: no answer.',
+      'error Cannot connect to fw3 at fw3:7650: its certificate has expired.',
+    ]);
+  });
+
+  it('does not log an election', async () => {
+    const { cluster, clock, fw2 } = await watchedCluster();
+    cluster.leader = '';
+    await clock.advance(600);
+    expect(fw2.codes).toEqual(['no-quorum']);
+    cluster.elect('fw1');
+    await clock.advance(5_000);
+    expect(fw2.log).toEqual([]);
+  });
+
+  it('never says that a dead firewall carries the traffic', async () => {
+    const { cluster, clock, fw1, fw2, fw3 } = await watchedCluster();
+    for (const { node } of [fw1, fw2]) node.connected = false;
+    cluster.leader = '';
+    fw3.contacts
+      .set('fw1', refused)
+      .set('fw2', { failure: failure('certificate', 'UNABLE_TO_VERIFY_LEAF_SIGNATURE') });
+    await clock.advance(4_000);
+    expect(fw3.health.summary).toMatch(
+      /^No reachable firewall carries the traffic\. fw1 did last, and is unreachable\./,
+    );
+    expect(fw3.admin.status().notReadyReason).toBe(
+      'No quorum: 1 of 3 voters reachable. fw1: connection refused. fw2: its certificate is from another CA.',
+    );
+    fw3.node.setVrrp('MASTER');
+    expect(fw3.health.summary).toMatch(
+      /^fw3 carries the traffic\. No standby can take over\. This node has no quorum/,
+    );
+    await clock.advance(500);
+    expect(fw3.admin.status().groups[0]?.local?.notReadyReason).not.toContain('fw1 is active');
+  });
+
+  it('does not count a standby whose keepalived has stopped', async () => {
+    const { clock, fw1, fw2, fw3 } = await watchedCluster();
+    fw3.problems = stopped('fw3');
+    await clock.advance(600);
+    expect(fw1.health).toMatchObject({
+      severity: 'error',
+      standbys: ['fw2'],
+      problems: stopped('fw3'),
+    });
+    fw2.node.setVrrp('FAULT');
+    await clock.advance(600);
+    expect(fw1.codes).toEqual(['no-standby', 'vrrp-fault', 'keepalived-stopped']);
+    expect(fw1.health.summary).toMatch(
+      /No standby can take over\. Sessions would not survive a failure now\.$/,
+    );
+    expect(fw1.admin.status().coverage).toMatchObject({ share: 0, hasStandby: false });
+  });
+
+  it('in mode strict, two of three members cannot fail over', async () => {
+    const { clock, fw1, fw3 } = await watchedCluster('strict');
+    fw3.node.connected = false;
+    await clock.advance(600);
+    expect(fw1.codes).toEqual(['member-unreachable', 'no-standby']);
+  });
+
+  it('names a split brain on a witness too', async () => {
+    const { clock, fw2, fw3 } = await watchedCluster('follow', ['fw3']);
+    expect(fw3.health).toMatchObject({ severity: 'ok', standbys: ['fw2'] });
+    fw2.node.setVrrp('MASTER');
+    await clock.advance(2_000);
+    expect(fw3.health.problems[0]?.message).toBe(
+      'Split brain: fw1 and fw2 are VRRP MASTER at the same time.',
+    );
+  });
+
+  it('reports tables that differ to the other members', async () => {
+    const { clock, fw1, fw3 } = await watchedCluster();
+    const difference = { node: 'fw1', index: 7 };
+    vi.spyOn(fw3.node.replicator.parts.digestWatch, 'difference', 'get').mockReturnValue(
+      difference,
+    );
+    await clock.advance(2_000);
+    expect(fw1.log).toEqual(['error The table of fw3 differs from that of fw1.']);
+  });
+
+  it('gives the reason why another member is not ready', async () => {
+    const { clock, fw1, fw3 } = await watchedCluster();
+    void fw3.admin.drain();
+    await clock.advance(2_000);
+    expect(fw1.health.problems).toMatchObject([
+      { code: 'member-not-ready', message: expect.stringMatching(/^fw3 is not ready: drained/) },
+    ]);
+  });
+
+  it('reports unprotected flows of mode sync for five minutes', async () => {
+    const { clock, fw1 } = await watchedCluster();
+    const { replicator } = fw1.node;
+    const real = replicator.kernelSide.bind(replicator);
+    const sync = { protected: 9, unprotected: { deadline: 2, 'not-held': 0 } };
+    replicator.kernelSide = (mode) => ({ ...real(mode), sync });
+    expect(fw1.health.problems).toMatchObject([
+      { code: 'sync-unprotected', message: expect.stringContaining('(deadline)') },
+    ]);
+    await clock.advance(300_001);
+    expect(fw1.codes).toEqual([]);
+  });
+});
+
+it.each([
+  [
+    'verify',
+    (admin: { verify(repair: boolean): Promise<{ nodes: readonly object[] }> }) =>
+      admin.verify(false),
+  ],
+  ['survey', (admin: { survey(): Promise<{ nodes: readonly object[] }> }) => admin.survey()],
+])('%s does not wait for an unreachable member', async (_name, ask) => {
+  const { clock, fw1, fw3 } = await watchedCluster();
+  fw3.node.connected = false;
+  let nodes: readonly object[] = [];
+  void ask(fw1.admin).then((report) => {
+    nodes = report.nodes;
+  });
+  await clock.advance(4_000);
+  expect(nodes).toMatchObject([{ answered: true }, { answered: true }, { answered: false }]);
+});
+
+it.each([
+  [failure('timeout'), null, 'member-unreachable', 'connection timed out'],
+  [failure('cluster-id'), null, 'cluster-name-mismatch', 'its cluster name differs'],
+  [
+    failure('certificate', 'CERT_SIGNATURE_FAILURE'),
+    null,
+    'member-certificate-untrusted',
+    'its certificate is from another CA',
+  ],
+  [
+    failure('certificate', 'CERT_HAS_EXPIRED'),
+    null,
+    'member-certificate-expired',
+    'its certificate has expired',
+  ],
+  [
+    failure('certificate', 'ERR_SSL_WRONG_VERSION_NUMBER'),
+    null,
+    'member-refused',
+    'the TLS handshake failed',
+  ],
+  [failure('timeout'), 'fd00:0::2', 'member-one-way', 'its member port is blocked'],
+  [failure('timeout'), 'fd00::22', 'member-address-changed', 'it connects from another address'],
+])('%j with a connection from %s is %s', (failure, inboundHost, code, error) => {
+  const peer = { id: 'fw2', address: '[fd00::2]:7650', reachable: false };
+  const found = connectionProblem(peer, {
+    failure,
+    inboundHost,
+    silentMs: 0,
+    isOutboundOnly: false,
+  });
+  expect(found).toMatchObject({ error, problem: { code, member: 'fw2' } });
+});
+
+describe("a member's report", () => {
+  const empty = { notReadyReason: null, vrrp: {}, fenced: [], problems: [] };
+  const decode = (value: unknown) => decodeReport('fw2', Buffer.from(JSON.stringify(value)));
+
+  it('loses control characters, unknown codes and problems that are not its own to report', () => {
+    const problems = [
+      ['fifo-unused', 'a\u001b[2Jb'],
+      ['newer', 'x'],
+      ['no-quorum', 'x'],
+      ['constructor', 'x'],
+    ];
+    const { report } = decode({ ...empty, index: 1, vrrp: { a: 'MASTER', b: 7 }, problems })!;
+    expect(report).toEqual({
+      ...empty,
+      vrrp: { a: 'MASTER' },
+      problems: [problem('fifo-unused', 'fw2', 'a [2Jb')],
+    });
+  });
+
+  it.each([
+    null,
+    7,
+    {},
+    { ...empty, index: 'x' },
+    { ...empty, index: 1, problems: [3] },
+    { ...empty, index: 1, notReadyReason: [] },
+  ])('%j is none', (value) => expect(decode(value)).toBeNull());
+
+  it('fits a note however many problems there are', () => {
+    const problems = Array.from({ length: 50 }, () =>
+      problem('fifo-unused', 'fw2', 'x'.repeat(999)),
+    );
+    const bytes = encodeReport({ ...empty, problems }, 1);
+    expect(bytes.length).toBeLessThanOrEqual(4000);
+    expect(decodeReport('fw2', bytes)?.report.problems.length).toBeGreaterThan(5);
+  });
+});
