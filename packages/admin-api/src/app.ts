@@ -118,10 +118,10 @@ function answerProblems(app: App, logger: ApiLogger | null): void {
     const problem = problemOfError(error);
     if (problem !== null) return send(reply, problem);
     logger?.error({ err: error, url: request.url }, 'A request failed unexpectedly');
-    return send(reply, problemOf('internal-error', 'The log of this node says more'));
+    return send(reply, problemOf('internal-error', 'Internal error. See the log of this node.'));
   });
   app.setNotFoundHandler((request, reply) => {
-    const detail = `${request.method} ${request.url.split('?')[0]} does not exist; GET /openapi.json lists what does`;
+    const detail = `${request.method} ${request.url.split('?')[0]} does not exist. GET /openapi.json lists the routes.`;
     return send(reply, problemOf('unknown-route', detail));
   });
 }
@@ -131,7 +131,7 @@ function audit(app: App, { access, logger }: AppDependencies): void {
   const note = (request: FastifyRequest, status: number | null) => {
     const by = requesterOf(access, request)?.name ?? 'nobody';
     const { method, url, body, ip } = request;
-    logger?.info({ audit: { by, ip, method, url, body, status } }, 'Change asked');
+    logger?.info({ audit: { by, ip, method, url, body, status } }, 'Change requested');
   };
   app.addHook('onRequest', async (request, { raw: response }) => {
     if (request.method === 'GET' || request.method === 'HEAD') return;
@@ -156,7 +156,10 @@ function guard(app: App, { access, limits, nowMs, turn }: AppDependencies & Rout
       // The client has left. A stream that started now would never be closed.
       if (request.socket.destroyed) return void reply.hijack();
       if (!isWithinRate) {
-        throw new ProblemError('rate-limited', `More than ${limits.requestsPerSecondMax} a second`);
+        throw new ProblemError(
+          'rate-limited',
+          `More than ${limits.requestsPerSecondMax} requests per second`,
+        );
       }
     }
     authorize(access, request);
@@ -202,7 +205,8 @@ function requesterOf(access: Access, request: FastifyRequest): Requester | null 
 }
 
 function forbidden(access: Access, role: Role, needed: Role): string {
-  if (access.kind === 'tokens') return `The token's role is ${role}, needed is ${needed}`;
+  if (access.kind === 'tokens')
+    return `The token's role is ${role}, but this request needs ${needed}`;
   return 'Changes over TCP need api.tokensFile; use the Unix socket instead';
 }
 
@@ -210,5 +214,8 @@ function forbidden(access: Access, role: Role, needed: Role): string {
 function checkHost(header: string | undefined): void {
   const host = (header ?? '').replace(/:\d+$/, '').replace(/^\[(.*)\]$/, '$1');
   if (host === 'localhost' || isIP(host) !== 0) return;
-  throw new ProblemError('forbidden', `The host ${JSON.stringify(host)} is not an address`);
+  throw new ProblemError(
+    'forbidden',
+    `The Host header is ${JSON.stringify(host)}. Without api.tokensFile it must be an IP address or localhost.`,
+  );
 }

@@ -56,8 +56,9 @@ export function includesRole(role: Role, needed: Role): boolean {
 function parseLine(line: string, number: number): StoredToken {
   const [name = '', roleName = 'nothing', hash = '', ...rest] = line.split(/\s+/);
   const role = ROLES.find((known) => known === roleName);
-  if (rest.length > 0) throw new TokensFileError(number, 'has more than three words');
-  if (role === undefined) throw new TokensFileError(number, `has no role but ${roleName}`);
-  if (!/^sha256:[0-9a-f]{64}$/i.test(hash)) throw new TokensFileError(number, 'has no SHA-256');
+  if (rest.length > 0) throw new TokensFileError(number, 'has more than three fields');
+  if (role === undefined) throw new TokensFileError(number, `has no valid role: found ${roleName}`);
+  if (!/^sha256:[0-9a-f]{64}$/i.test(hash))
+    throw new TokensFileError(number, 'has no valid SHA-256 hash');
   return { name, role, sha256: Buffer.from(hash.slice('sha256:'.length), 'hex') };
 }

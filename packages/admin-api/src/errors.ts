@@ -5,7 +5,7 @@ export class SocketInUseError extends Error {
   readonly path: string;
 
   constructor(path: string) {
-    super(`Another process answers on ${path}; is raftwalld running already?`);
+    super(`Another process is listening on ${path}`);
     this.path = path;
   }
 }
@@ -17,7 +17,7 @@ export class NotASocketError extends Error {
   readonly path: string;
 
   constructor(path: string) {
-    super(`${path} exists and is not a socket; it was left alone`);
+    super(`${path} exists and is not a socket`);
     this.path = path;
   }
 }

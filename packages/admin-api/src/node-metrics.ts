@@ -11,17 +11,17 @@ const GAUGES: readonly NodeGauge[] = [
   { name: 'raftwall_flows', help: 'Flows in the replicated table', read: (it) => it.flows },
   {
     name: 'raftwall_flows_max',
-    help: 'Flows that capture may let into the table, as the members agreed (rule T3)',
+    help: 'Maximum number of flows in the replicated table, the same on all members',
     read: (it) => it.flowsMax,
   },
   {
     name: 'raftwall_ready',
-    help: '1 if the kernel of this node is level, so that it may take over',
+    help: "1 if this node's kernel is in sync and the node can take over",
     read: (it) => Number(it.ready),
   },
   {
     name: 'raftwall_witness',
-    help: '1 if this node votes and keeps the log, and has no kernel',
+    help: '1 if this node is a witness',
     read: (it) => Number(it.witness),
   },
   {
@@ -43,22 +43,22 @@ const GAUGES: readonly NodeGauge[] = [
   },
   {
     name: 'raftwall_kernel_index',
-    help: 'Log index up to which the kernel is level',
+    help: 'Log index up to which the kernel is in sync',
     read: (it) => it.kernelIndex,
   },
   {
     name: 'raftwall_kernel_queued_commands',
-    help: 'Commands that wait for the kernel',
+    help: 'Commands queued for the kernel',
     read: (it) => it.kernel.queued,
   },
   {
     name: 'raftwall_kernel_entries',
-    help: 'Entries in the connection-tracking table of the kernel',
+    help: "Entries in the kernel's conntrack table",
     read: (it) => it.kernel.entriesInKernel ?? 0,
   },
   {
     name: 'raftwall_kernel_entries_max',
-    help: 'Entries that the kernel may hold; 0: no limit',
+    help: "Capacity of the kernel's conntrack table; 0 means no limit",
     read: (it) => it.kernel.entriesMax ?? 0,
   },
 ];
@@ -79,7 +79,7 @@ const GROUP_GAUGES: readonly GroupGauge[] = [
   { name: 'raftwall_epoch', help: 'Epoch of the traffic group', read: (it) => it.epoch },
   {
     name: 'raftwall_group_ready',
-    help: '1 if this node may take the traffic group over',
+    help: '1 if this node is ready to take over the traffic group',
     read: (it) => Number(it.local?.ready === true),
   },
   {
@@ -89,7 +89,7 @@ const GROUP_GAUGES: readonly GroupGauge[] = [
   },
   {
     name: 'raftwall_split_vip',
-    help: '1 if another node that is VRRP master too holds the epoch',
+    help: '1 in a split brain: this node is VRRP MASTER, but another MASTER is the active node',
     read: (it) => Number(it.local?.vrrp?.splitVip === true),
   },
 ];
@@ -121,7 +121,7 @@ export function registerNodeMetrics(registry: Registry, node: Pick<AdminPort, 's
   }
   new Gauge({
     name: 'raftwall_member_reachable',
-    help: '1 if this node is in contact with the other member',
+    help: '1 if the member is reachable from this node',
     labelNames: ['member'],
     registers: [registry],
     collect() {

@@ -3,11 +3,11 @@ import { type Static, Type } from '@sinclair/typebox';
 /** RFC 9457 problem details, with one word for programs in `code`. */
 export const ProblemSchema = Type.Object(
   {
-    type: Type.String({ description: 'A URI that names the kind of problem.' }),
-    title: Type.String({ description: 'The kind of problem, for people.' }),
+    type: Type.String({ description: 'URI of the problem type.' }),
+    title: Type.String({ description: 'Short description of the problem type.' }),
     status: Type.Integer({ description: 'The HTTP status code.' }),
-    detail: Type.String({ description: 'One sentence on this occurrence.' }),
-    code: Type.String({ description: 'The kind of problem, one word for programs.' }),
+    detail: Type.String({ description: 'Description of this occurrence.' }),
+    code: Type.String({ description: 'Stable code of the problem type, for scripts.' }),
   },
   { $id: 'Problem', description: 'Problem details (RFC 9457).' },
 );
@@ -23,8 +23,8 @@ interface Kind {
 
 /** Every problem that the API answers with, by its code. */
 export const PROBLEM_KINDS = {
-  'bad-request': { status: 400, title: 'The request is not understood' },
-  unauthorized: { status: 401, title: 'A token is needed' },
+  'bad-request': { status: 400, title: 'Invalid request' },
+  unauthorized: { status: 401, title: 'A valid token is required' },
   forbidden: { status: 403, title: 'Not allowed' },
   'unknown-route': { status: 404, title: 'There is no such resource' },
   'no-snapshot': { status: 404, title: 'There is no snapshot' },
@@ -33,16 +33,16 @@ export const PROBLEM_KINDS = {
   'not-ready': { status: 503, title: 'The node is not ready' },
   'no-quorum': { status: 503, title: 'The cluster has no quorum' },
   'transfer-failed': { status: 409, title: 'The transfer failed' },
-  'not-leader': { status: 409, title: 'The node does not lead' },
-  'member-change-failed': { status: 409, title: 'The members did not change' },
+  'not-leader': { status: 409, title: 'The node is not the leader' },
+  'member-change-failed': { status: 409, title: 'The membership change failed' },
   'unknown-group': { status: 404, title: 'There is no such traffic group' },
   'not-active': { status: 409, title: 'The node is not the active node' },
   'body-too-large': { status: 413, title: 'The body is too large' },
-  'unsupported-media-type': { status: 415, title: 'The media type is not understood' },
+  'unsupported-media-type': { status: 415, title: 'Unsupported media type' },
   'rate-limited': { status: 429, title: 'Too many requests' },
-  'internal-error': { status: 500, title: 'An unexpected error' },
+  'internal-error': { status: 500, title: 'Internal error' },
   unsupported: { status: 501, title: 'Not supported' },
-  busy: { status: 503, title: 'Too much at the same time' },
+  busy: { status: 503, title: 'Too many concurrent requests' },
 } as const satisfies Record<string, Kind>;
 
 export type ProblemCode = keyof typeof PROBLEM_KINDS;

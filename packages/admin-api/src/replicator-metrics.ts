@@ -17,22 +17,22 @@ interface LabelledCounter {
 const PLAIN: readonly PlainCounter[] = [
   {
     name: 'raftwall_kernel_malformed_messages_total',
-    help: 'Messages of the kernel that did not parse and were skipped',
+    help: 'Malformed kernel messages that were skipped',
     read: (it) => it.malformedMessages,
   },
   {
     name: 'raftwall_capture_outside_domain_events_total',
-    help: 'Kernel events of flows that are not replicated at all (rule K1)',
+    help: 'Kernel events of flows excluded by the replication filter',
     read: (it) => it.outsideDomain,
   },
   {
     name: 'raftwall_capture_outside_groups_events_total',
-    help: 'Kernel events of flows that no traffic group selects (rule A6)',
+    help: 'Kernel events of flows that no traffic group selects',
     read: (it) => it.outsideGroups,
   },
   {
     name: 'raftwall_capture_not_admitted_events_total',
-    help: 'Kernel events of flows that have not shown yet what admission asks for (rule K4)',
+    help: 'Kernel events of flows that do not yet qualify for replication, such as unreplied ones',
     read: (it) => it.notAdmitted,
   },
   {
@@ -42,32 +42,32 @@ const PLAIN: readonly PlainCounter[] = [
   },
   {
     name: 'raftwall_capture_table_full_total',
-    help: 'Flows that were not replicated because the table is full (rule T3)',
+    help: 'Flows that were not replicated because the table is full',
     read: (it) => it.tableFull,
   },
   {
     name: 'raftwall_capture_lookups_total',
-    help: 'Flows read from the kernel because of what their events lacked or in what order they came (K3, K4)',
+    help: 'Flows read from the kernel because their events were incomplete or out of order',
     read: (it) => it.lookups,
   },
   {
     name: 'raftwall_capture_lookups_dropped_total',
-    help: 'Flows that had no room to wait for being read; reconcile finds them',
+    help: 'Flow lookups dropped because the queue was full; a resync finds these flows',
     read: (it) => it.lookupsDropped,
   },
   {
     name: 'raftwall_capture_touches_total',
-    help: 'Flows whose remaining time was committed, since refreshes emit no events (rule K14)',
+    help: 'Timeout refreshes replicated; the kernel sends no event for them',
     read: (it) => it.touches,
   },
   {
     name: 'raftwall_kernel_rearmed_total',
-    help: 'Holds ended when this node began to see the packets of the flows (rule K14)',
+    help: 'Extended timeouts reset to normal when this node took over the traffic',
     read: (it) => it.rearmed,
   },
   {
     name: 'raftwall_kernel_windows_excused_total',
-    help: 'TCP flows excused from the window check when this node lost the epoch, since their windows stand still (rule K10)',
+    help: 'TCP flows set to be_liberal after this node stopped being active, because their window state is stale',
     read: (it) => it.windowsExcused,
   },
   {
@@ -82,72 +82,72 @@ const PLAIN: readonly PlainCounter[] = [
   },
   {
     name: 'raftwall_capture_restarts_total',
-    help: 'Times that capture began a new epoch because its sequence was lost or too much was uncommitted (rule A2)',
+    help: 'Times capture restarted because a batch was lost or too many operations were uncommitted',
     read: (it) => it.captureRestarts,
   },
   {
     name: 'raftwall_capture_expectations_total',
-    help: 'Operations on expectations of helpers proposed',
+    help: 'Expectation operations proposed',
     read: (it) => it.expectationsProposed,
   },
   {
     name: 'raftwall_capture_expectations_dropped_total',
-    help: 'Expectations that had no room to wait for their flows; reconcile finds them',
+    help: 'Expectations dropped while waiting for their master flow; a resync finds them',
     read: (it) => it.expectationsDropped,
   },
   {
     name: 'raftwall_apply_expectations_total',
-    help: 'Expectations of helpers that the kernel was brought into line with',
+    help: 'Expectations written to the kernel',
     read: (it) => it.expectationsInjected,
   },
   {
     name: 'raftwall_apply_queue_dropped_total',
-    help: 'Flows that the queue to the kernel had no room for; reconcile finds them',
+    help: 'Flows dropped because the kernel write queue was full; a resync finds them',
     read: (it) => it.applierDropped,
   },
   {
     name: 'raftwall_apply_incomplete_total',
-    help: 'Times that a flow was not injected because its sequence adjustment is not known (rule K13)',
+    help: 'Times a flow was not written to the kernel because its sequence adjustment is unknown',
     read: (it) => it.incomplete,
   },
   {
     name: 'raftwall_kernel_no_room_total',
-    help: 'Flows that were not brought into the kernel because it is nearly full (rule K15)',
+    help: 'Flows not written to the kernel because its conntrack table is nearly full',
     read: (it) => it.noRoom,
   },
   {
     name: 'raftwall_kernel_event_overruns_total',
-    help: 'Times that the kernel dropped events for want of receive buffer',
+    help: 'Times the kernel dropped events because the receive buffer was full',
     read: (it) => it.overruns,
   },
   {
     name: 'raftwall_table_digests_compared_total',
-    help: 'Digests of the table of the active node compared with the own (rule T6)',
+    help: "Comparisons of this node's table digest with the active node's",
     read: (it) => it.digestsCompared,
   },
   {
     name: 'raftwall_table_digests_different_total',
-    help: 'Those of them that differed: the tables of two members have parted',
+    help: 'Table digest comparisons that showed a difference from the active node',
     read: (it) => it.digestsDifferent,
   },
   {
     name: 'raftwall_kernel_digests_compared_total',
-    help: 'Digests of this kernel compared with the table while nothing was on its way (rule T6)',
+    help: "Comparisons of the kernel's digest with the table's, made while no change was pending",
     read: (it) => it.kernelDigestsCompared,
   },
   {
     name: 'raftwall_kernel_digests_different_total',
-    help: 'Those of them that differed although no flow was found to',
+    help: 'Kernel digest comparisons that showed a difference although no flow differed',
     read: (it) => it.kernelDigestsDifferent,
   },
   {
     name: 'raftwall_reconciles_total',
-    help: 'Comparisons of kernel and table',
+    help: 'Resyncs of the kernel and the table',
     read: (it) => it.reconciles,
   },
   {
     name: 'raftwall_reconcile_repairs_total',
-    help: 'Flows that a comparison found missing, different or too many',
+    help: 'Missing, different or extra flows found by resyncs',
     read: (it) => it.reconcileRepairs,
   },
 ];
@@ -161,19 +161,19 @@ const LABELLED: readonly LabelledCounter[] = [
   },
   {
     name: 'raftwall_apply_operations_total',
-    help: 'Committed flow operations applied to the table, by what they did',
+    help: 'Committed flow operations applied to the table, by effect',
     label: 'operation',
     read: (it) => it.operationsApplied,
   },
   {
     name: 'raftwall_apply_refused_operations_total',
-    help: 'Committed batches that apply refused on all members alike, by reason (rules A1, A3)',
+    help: 'Committed batches that every member rejected, by reason',
     label: 'reason',
     read: (it) => it.operationsRefused,
   },
   {
     name: 'raftwall_kernel_commands_total',
-    help: 'Messages that the kernel carried out, by verb',
+    help: 'Commands executed by the kernel, by type',
     label: 'verb',
     read: (it) => ({
       create: it.kernelCreates,
@@ -183,25 +183,25 @@ const LABELLED: readonly LabelledCounter[] = [
   },
   {
     name: 'raftwall_foreign_deletes_total',
-    help: 'Flows that another program deleted in the kernel, by what became of them (rule K16)',
+    help: 'Flows that another program deleted from the kernel, by outcome',
     label: 'outcome',
     read: (it) => it.foreignDeletes,
   },
   {
     name: 'raftwall_kernel_failures_total',
-    help: 'Messages that the kernel refused, by errno',
+    help: 'Commands rejected by the kernel, by errno',
     label: 'errno',
     read: (it) => it.kernelFailures,
   },
   {
     name: 'raftwall_apply_attributes_refused_total',
-    help: 'Flows that the kernel took only without an attribute, by its name (rule K13)',
+    help: 'Flows that the kernel accepted only without an attribute, by attribute',
     label: 'attribute',
     read: (it) => it.attributesRefused,
   },
   {
     name: 'raftwall_apply_expectation_failures_total',
-    help: 'Expectations of helpers that the kernel refused, by errno',
+    help: 'Expectations rejected by the kernel, by errno',
     label: 'errno',
     read: (it) => it.expectationFailures,
   },
@@ -213,13 +213,13 @@ const LABELLED: readonly LabelledCounter[] = [
   },
   {
     name: 'raftwall_activations_total',
-    help: 'Activations decided, by outcome (rule A3)',
+    help: 'Activations, by outcome',
     label: 'outcome',
     read: (it) => ({ accepted: it.activationsAccepted, refused: it.activationsRefused }),
   },
   {
     name: 'raftwall_proposal_retries_total',
-    help: 'Proposals of the node itself that failed and were made again, by what they say',
+    help: 'Control proposals of this node that failed and were retried, by command',
     label: 'command',
     read: (it) => it.retries,
   },

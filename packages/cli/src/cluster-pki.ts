@@ -11,7 +11,7 @@ const dayMs = 86_400_000;
 const NEW_KEY = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256', '-nodes'];
 
 const NEXT =
-  'See that openssl(1) is installed, and that the directory holds what raftwall pki create made.';
+  'Check that openssl(1) is installed, and that the directory was made by raftwall pki create.';
 
 /** Paths of what was made. */
 export interface PemFiles {
@@ -52,7 +52,7 @@ export class ClusterPki {
    */
   async issue(id: string, days: number): Promise<PemFiles> {
     checkName(id);
-    if (id === 'ca') throw new UsageError('ca is the name of the authority');
+    if (id === 'ca') throw new UsageError('the name ca is reserved for the CA');
     const files = await this.#newFiles(id);
     const request = this.#file(`${id}.csr`);
     const extensions = this.#file(`${id}.ext`);
@@ -104,8 +104,8 @@ export class ClusterPki {
     const end = await this.#openssl('x509', '-in', file, '-noout', '-enddate');
     const days = Math.floor((Date.parse(end.replace('notAfter=', '')) - Date.now()) / dayMs);
     if (days >= 1) return days;
-    const what = `the authority (${file}) has ended, or ends within a day`;
-    throw new CommandError(what, 'Make another one in a new directory by raftwall pki create.');
+    const what = `the CA (${file}) has expired, or expires within a day`;
+    throw new CommandError(what, 'Create a new CA in another directory with raftwall pki create.');
   }
 
   /** Nothing is written over: a lost key cannot be had again. */
@@ -116,7 +116,7 @@ export class ClusterPki {
         () => true,
         () => false,
       );
-      if (exists) throw new CommandError(`${file} exists`, 'Move it away to make a new one.');
+      if (exists) throw new CommandError(`${file} exists`, 'Move it away to create a new one.');
     }
     return files;
   }
@@ -140,5 +140,5 @@ export class ClusterPki {
 /** Names stand in file names and in certificates. @throws {UsageError} */
 function checkName(name: string): void {
   if (/^[A-Za-z0-9][A-Za-z0-9-]{0,62}$/.test(name)) return;
-  throw new UsageError(`${name} is no name: letters, digits and - are allowed, at most 63`);
+  throw new UsageError(`${name} is not a valid name: use up to 63 letters, digits and -`);
 }

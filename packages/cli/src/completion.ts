@@ -17,7 +17,7 @@ const SCRIPTS: Readonly<Record<Shell, (program: Command) => string>> = {
  */
 export function completionScript(program: Command, shell: string): string {
   if (Object.hasOwn(SCRIPTS, shell)) return SCRIPTS[shell as Shell](program);
-  throw new UsageError(`completion knows ${Object.keys(SCRIPTS).join(', ')}, not ${shell}`);
+  throw new UsageError(`completion supports ${Object.keys(SCRIPTS).join(', ')}, not ${shell}`);
 }
 
 /** Names from the program down to the command, without the program's own. */

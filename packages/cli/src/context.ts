@@ -7,7 +7,7 @@ import type { Terminal } from './terminal.ts';
 /** Socket of the local daemon unless told otherwise. */
 export const SOCKET_DEFAULT = '/run/raftwall/raftwall.sock';
 
-const NEXT = 'Name a file that exists and that you may read.';
+const NEXT = 'Check that the file exists and is readable.';
 
 /** Options that every command takes. */
 export interface GlobalOptions {
@@ -59,11 +59,11 @@ async function targetOf(
 ): Promise<ClientTarget> {
   if (url === undefined) {
     if (tokenFile !== undefined || caFile !== undefined) {
-      throw new UsageError('--token-file and --ca-file belong to --url');
+      throw new UsageError('--token-file and --ca-file need --url');
     }
     return { socketPath: socket ?? (environment['RAFTWALL_SOCKET'] || SOCKET_DEFAULT) };
   }
-  if (socket !== undefined) throw new UsageError('--socket and --url exclude each other');
+  if (socket !== undefined) throw new UsageError('--socket and --url cannot be used together');
   if (!/^https?:\/\/./.test(url) || !URL.canParse(url)) {
     throw new UsageError(`--url ${url} is not an http: or https: URL`);
   }

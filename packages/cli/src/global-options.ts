@@ -8,8 +8,8 @@ export function addGlobalOptions(command: Command): Command {
       '--socket <path>',
       `the daemon's socket (default: $RAFTWALL_SOCKET or ${SOCKET_DEFAULT})`,
     )
-    .option('--url <url>', 'the API over TCP instead')
-    .option('--token-file <file>', 'with --url: file of the bearer token')
-    .option('--ca-file <file>', "with --url: authority (PEM) of the API's certificate")
-    .option('--json', 'answers for programs');
+    .option('--url <url>', 'connect to the API at this URL instead')
+    .option('--token-file <file>', 'with --url: file that contains the bearer token')
+    .option('--ca-file <file>', "with --url: CA (PEM) of the API's certificate")
+    .option('--json', 'print JSON');
 }

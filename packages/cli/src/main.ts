@@ -5,6 +5,7 @@ import { runVerb, type VerbOptions } from './commands/verbs.ts';
 import { createClient, type GlobalOptions, namesTarget, type Run } from './context.ts';
 import { UsageError } from './errors.ts';
 import { EXIT, type ExitCode } from './exit-codes.ts';
+import { flagOf } from './flow-filters.ts';
 import { createProgram } from './program.ts';
 import { commandsBelow } from './program-tree.ts';
 import type { Terminal } from './terminal.ts';
@@ -64,7 +65,7 @@ function chooseCommand(argv: readonly string[], environment: Environment): Choic
 
 /** Commander throws instead of ending the process, and writes where the program writes. */
 function mute(command: Command, { terminal }: Environment): Command {
-  command.showHelpAfterError('Ask again with --help to see what the command takes.');
+  command.showHelpAfterError('Run the command with --help for its usage.');
   return command.exitOverride().configureOutput({
     writeOut: (text) => void terminal.out(text).catch(() => undefined),
     writeErr: (text) => terminal.err(text),
@@ -78,7 +79,7 @@ function report(error: unknown, terminal: Terminal): ExitCode {
   // The reader of stdout has had enough, such as head(1).
   if (error instanceof Error && 'code' in error && error.code === 'EPIPE') return EXIT.done;
   // The API names what it was asked by; a person gave an option.
-  const message = told.replace(/^querystring\/(?=\w)/, '--');
+  const message = told.replace(/^querystring\/(\w+)/, (_, name: string) => flagOf(name));
   terminal.err(`raftwall: ${message}\n${adviceOn(error)}\n`);
   const isMisused = error instanceof RefusedError && error.problem === 'bad-request';
   if (error instanceof UsageError || isMisused) return EXIT.usage;

@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { CommandError } from './errors.ts';
 
-const NEXT = 'Mend that, and ask again; raftwalld --check validates its configuration.';
+const NEXT = 'Fix the error and try again. raftwalld --check validates the configuration.';
 
 /** Beside this package, else where the system finds it. */
 function raftwalldPath(): string {

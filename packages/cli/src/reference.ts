@@ -5,8 +5,8 @@ import { createVerbProgram } from './verb-program.ts';
 
 const HEAD = `# Command line of raftwall
 
-\`raftwall [--socket PATH | --url URL [--token-file FILE]] COMMAND [--json]\` asks and steers one raftwalld. Without options it
-takes the socket of this machine's daemon. Options may stand before or behind the command.
+\`raftwall [--socket PATH | --url URL [--token-file FILE]] COMMAND [--json]\` queries and controls one raftwalld. By default it
+connects to the local daemon's socket. Options can come before or after the command.
 
 This page is generated from the code (\`npm run docs\` in \`packages/cli\`).
 `;
@@ -16,18 +16,20 @@ const EXITS = `## Exit codes
 | code | meaning |
 |---|---|
 | 0 | done; \`verify\`: equal; \`doctor\`: no error |
-| 1 | refused or failed; \`verify\`: not equal; \`doctor\`: an error was found; any failure of conntrackd's verbs |
-| 2 | wrong usage |
+| 1 | refused or failed; \`verify\`: not equal; \`doctor\`: an error was found; any failure of a conntrackd option |
+| 2 | usage error |
 | 3 | the daemon cannot be reached |
-| 4 | \`status --wait-ready\`: not ready in time |
+| 4 | \`status --wait-ready\`, \`members add --wait\`: timeout |
 `;
 
-const FLOWS = `## Lines of \`flows\`
+const FLOWS = `## Output of \`flows\`
 
-As \`conntrack -L\` prints them. \`use=\` is the kernel's reference count, which is not replicated: it is always 1 here.
-With \`--json\`, one object a line: \`family\`, \`protocol\`, \`zone\`, \`original\` and \`reply\` (each with \`src\`, \`dst\` and, where the protocol has
-ports, \`sport\`, \`dport\`), \`state\`, \`status\`, \`timeoutSeconds\`, \`mark\`, \`node\`. Where a flow has them: \`helper\`, \`labels\` (numbers of
-bits), and \`zone\` within a direction that has one of its own. GRE has its keys as ports.
+The format is that of \`conntrack -L\`. \`use=\` is the kernel's reference count, which is not replicated: it is always 1 here.
+With \`--json\`, one object per line: \`family\`, \`protocol\`, \`zone\`, \`original\` and \`reply\` (each with \`src\`, \`dst\` and, where the protocol has
+ports, \`sport\`, \`dport\`), \`state\`, \`status\`, \`timeoutSeconds\`, \`mark\`, \`node\`. Optional fields are \`helper\`, \`labels\` (bit
+numbers), and \`zone\` in a direction that has its own. GRE keys are shown as ports.
+
+To find the client behind a public port: \`raftwall flows -p tcp --nat-address 203.0.113.1 --nat-port 61000\`.
 `;
 
 /** @returns The reference page of the command line, as Markdown. */
@@ -44,23 +46,31 @@ export function cliReference(): string {
     '## Commands\n',
     ...commands,
     FLOWS,
-    "## conntrackd's verbs\n",
-    'So that runbooks and notify scripts work: of several verbs the last one counts, and every failure exits 1.\n',
+    "## conntrackd's options\n",
+    'These are for existing runbooks and notify scripts. If several are given, the last one applies. Every failure exits 1.\n',
     optionTable(createVerbProgram().options.filter((option) => !globalFlags.has(option.long))),
   ].join('\n');
 }
 
 function commandText(command: Command, globals: ReadonlySet<string | undefined>): string {
   const own = command.options.filter((option) => !globals.has(option.long));
-  const names = command.registeredArguments.map((argument) => ` <${argument.name()}>`);
+  const names = command.registeredArguments.map((argument) =>
+    argument.required ? ` <${argument.name()}>` : ` [${argument.name()}]`,
+  );
   const above = command.parent?.parent ? `${command.parent.name()} ` : '';
   const heading = `### ${above}${command.name()}${names.join('')}\n\n${sentence(command.description())}\n`;
   return own.length === 0 ? heading : `${heading}\n${optionTable(own)}`;
 }
 
 function optionTable(options: readonly Option[]): string {
-  const rows = options.map((option) => `| \`${option.flags}\` | ${option.description} |`);
+  const rows = options.map((option) => `| ${flagsText(option)} | ${option.description} |`);
   return `${['| option | meaning |', '|---|---|', ...rows].join('\n')}\n`;
+}
+
+/** The long form comes first. */
+function flagsText({ flags, short, long }: Option): string {
+  if (short === undefined || long === undefined) return `\`${flags}\``;
+  return `\`${flags.slice(flags.indexOf(long))}\`, \`${short}\``;
 }
 
 function sentence(text: string): string {

@@ -5,24 +5,27 @@ import { addGlobalOptions } from './global-options.ts';
 /** conntrackd's verbs, so that its runbooks and notify scripts work with this program. */
 export function createVerbProgram(): Command {
   return addGlobalOptions(new Command('raftwall'))
-    .description("conntrackd's verbs; every failure of them exits 1")
-    .option('-i [table]', 'list the flows that this node is the source of: ct or expect')
-    .option('-e [table]', 'list the flows that this node got from others: ct or expect')
-    .option('-x', 'with -i or -e: XML, one flow a line')
-    .option('-c [table]', 'bring the kernel level with the replicated table and wait for it')
-    .option('-R [table]', 'the same')
-    .option('-B', 'the same')
-    .option('-n', 'the same')
-    .option('-f [cache]', 'changes nothing and says so: internal or external')
-    .option('-t', 'changes nothing and says so')
-    .option('-F [table]', 'end every flow, on the active node and with --yes; elsewhere as -c')
+    .description("conntrackd's options. Every failure exits 1")
+    .option('-i [table]', 'list the flows that this node captured: ct or expect')
+    .option('-e [table]', 'list the flows that other nodes captured: ct or expect')
+    .option('-x', 'with -i or -e: print XML, one flow per line')
+    .option('-c [table]', 'resync the kernel and the replicated table, and wait for the result')
+    .option('-R [table]', 'same as -c')
+    .option('-B', 'same as -c')
+    .option('-n', 'same as -c')
+    .option('-f [cache]', 'no effect; accepts internal or external')
+    .option('-t', 'no effect')
+    .option(
+      '-F [table]',
+      'on the active node, with --yes: delete all flows; on a standby: same as -c',
+    )
     .option(
       '-s [topic]',
       'statistics: ct, network, cache, runtime, link, queue, rsqueue, process or expect',
     )
-    .option('-k', 'have the daemon hand over and end; returns when it is gone')
-    .option('--yes', 'with -F on the active node')
-    .option('-C <file>', "conntrackd's configuration, which counts for nothing here")
+    .option('-k', 'shut the daemon down gracefully, and wait until it has exited')
+    .option('--yes', 'confirm -F on the active node')
+    .option('-C <file>', "conntrackd's configuration file; ignored")
     .allowExcessArguments(false);
 }
 

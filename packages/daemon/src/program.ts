@@ -6,16 +6,16 @@ const CONFIG_FILE_DEFAULT = '/etc/raftwall/raftwall.yaml';
 /** `raftwalld` with its options and help. */
 export function createDaemonProgram(): Command {
   return new Command('raftwalld')
-    .description('Replicates the connection-tracking table of this firewall to its cluster')
+    .description("Replicate this firewall's connection-tracking table to its cluster")
     .version(VERSION)
-    .option('-c, --config <file>', 'the configuration (YAML)', CONFIG_FILE_DEFAULT)
-    .option('--check', 'only validate the configuration', false)
-    .option('--keepalived-config', "print keepalived's configuration for this node", false)
-    .option('--restore <file>', 'fill the empty data directory from a backup; then end')
-    .option('--alone', 'with --restore: only this member votes, the others join it', false)
+    .option('-c, --config <file>', 'configuration file (YAML)', CONFIG_FILE_DEFAULT)
+    .option('--check', 'validate the configuration and exit', false)
+    .option('--keepalived-config', 'generate a keepalived.conf for this node and exit', false)
+    .option('--restore <file>', 'restore a backup into the empty data directory and exit')
+    .option('--alone', 'with --restore: make this member the only voter', false)
     .option(
       '--recover',
-      'make a cluster of this member alone, the others being lost; then end',
+      'make this member a one-node cluster after a permanent loss of quorum, and exit',
       false,
     )
     .allowExcessArguments(false);

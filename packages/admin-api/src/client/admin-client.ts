@@ -116,8 +116,7 @@ export class AdminClient {
 
   /** Whether the matching flows of the active kernel would survive a failover. It takes a dump of that kernel. */
   async explain(query: FlowQuery = {}): Promise<Explanation> {
-    const parameters = new URLSearchParams();
-    for (const [name, value] of Object.entries(query)) parameters.set(name, String(value));
+    const parameters = parametersOf(query);
     return (await this.#object({ path: `/v1/explain?${parameters}` })) as unknown as Explanation;
   }
 
@@ -173,8 +172,7 @@ export class AdminClient {
 
   /** Flows one by one, as they arrive: a table of any size needs no memory here. */
   async *flows(query: ClientFlowQuery = {}): AsyncGenerator<FlowView> {
-    const parameters = new URLSearchParams();
-    for (const [name, value] of Object.entries(query)) parameters.set(name, String(value));
+    const parameters = parametersOf(query);
     const path = `/v1/flows?${parameters}`;
     const { body } = await this.#transport.send({ path, accept: 'application/x-ndjson' });
     for await (const line of linesOf(body)) yield parseJson(line) as FlowView;
@@ -189,13 +187,18 @@ export class AdminClient {
     query: Omit<ClientFlowQuery, 'origin'>,
     cursor = 'start',
   ): Promise<ClientFlowPage> {
-    const parameters = new URLSearchParams({ cursor });
-    for (const [name, value] of Object.entries(query)) parameters.set(name, String(value));
+    const parameters = parametersOf({ cursor, ...query });
     const path = `/v1/flows?${parameters}`;
     const answer = await this.#transport.send({ path });
     const flows = arrayOf(path, parseJson(await readText(answer.body))) as FlowView[];
     const link = /[?&]cursor=([^&>]+)/.exec(answer.header('link') ?? '');
     return { flows, next: link?.[1] === undefined ? null : decodeURIComponent(link[1]) };
+  }
+
+  /** The number of flows that match. */
+  async countFlows(query: Omit<ClientFlowQuery, 'key' | 'limit' | 'origin'> = {}): Promise<number> {
+    const path = `/v1/flows/count?${parametersOf(query)}`;
+    return Number((await this.#object({ path }))['count']);
   }
 
   /** One flow by its key. */
@@ -270,8 +273,7 @@ export class AdminClient {
     query: Omit<ChangeQuery, 'key'> = {},
     signal?: AbortSignal,
   ): AsyncGenerator<FlowEvent> {
-    const parameters = new URLSearchParams();
-    for (const [name, value] of Object.entries(query)) parameters.set(name, String(value));
+    const parameters = parametersOf(query);
     const path = `/v1/flows/events?${parameters}`;
     for await (const event of this.#stream(path, signal)) yield event as FlowEvent;
   }
@@ -323,6 +325,12 @@ function arrayOf(path: string, value: unknown): unknown[] {
   throw new BadAnswerError(`${path} gave no array`);
 }
 
+function parametersOf(query: object): URLSearchParams {
+  const parameters = new URLSearchParams();
+  for (const [name, value] of Object.entries(query)) parameters.set(name, String(value));
+  return parameters;
+}
+
 function pathOf(key: string): string {
   return `/v1/flows/${encodeURIComponent(key)}`;
 }
@@ -333,7 +341,6 @@ function changePath(
   { all, verb }: { readonly all: boolean; readonly verb: '' | '/mark' },
 ): string {
   if (key !== undefined) return `${pathOf(key)}${verb}`;
-  const parameters = new URLSearchParams(all ? { all: 'true' } : {});
-  for (const [name, value] of Object.entries(conditions)) parameters.set(name, String(value));
+  const parameters = parametersOf(all ? { all, ...conditions } : conditions);
   return `/v1/flows${verb}?${parameters}`;
 }

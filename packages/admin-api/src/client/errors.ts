@@ -33,7 +33,7 @@ export class BadAnswerError extends Error {
   readonly code = 'RAFTWALL_BAD_ANSWER';
 
   constructor(detail: string, cause?: unknown) {
-    super(`The answer is not that of a raftwalld: ${detail}`, { cause });
+    super(`The response is not from a raftwalld: ${detail}`, { cause });
   }
 }
 
@@ -41,10 +41,10 @@ function reasonOf(cause: unknown): string {
   if (!(cause instanceof Error)) return String(cause);
   const code = 'code' in cause ? cause.code : null;
   if (code === 'ENOENT') return 'the socket does not exist; is raftwalld running?';
-  if (code === 'ECONNREFUSED') return 'nobody listens there; is raftwalld running?';
-  if (code === 'EACCES') return 'permission denied; the socket belongs to root';
+  if (code === 'ECONNREFUSED') return 'connection refused; is raftwalld running?';
+  if (code === 'EACCES') return 'permission denied; run the command as root';
   const isLate = isTimeout(cause) || isTimeout(cause.cause);
-  if (isLate) return 'no answer in time; does raftwalld stand still?';
+  if (isLate) return 'timed out; raftwalld may be hung or overloaded';
   return cause.message;
 }
 

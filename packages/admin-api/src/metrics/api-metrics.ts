@@ -20,24 +20,24 @@ export function apiMetrics(registry: Registry): ApiMetrics {
   const metrics: ApiMetrics = {
     requestSeconds: new Histogram({
       name: 'raftwall_api_request_seconds',
-      help: 'Requests to the API, from the first byte to the last, by route and status',
+      help: 'Duration of API requests, by route and status',
       labelNames: ['method', 'route', 'status'],
       buckets: REQUEST_SECONDS,
       registers: [registry],
     }),
     eventStreams: new Gauge({
       name: 'raftwall_api_event_streams',
-      help: 'Event streams that are open',
+      help: 'Open event streams',
       registers: [registry],
     }),
     readersCutOff: new Counter({
       name: 'raftwall_api_event_readers_cut_off_total',
-      help: 'Readers of events that did not keep up and were cut off',
+      help: 'Event stream clients that were disconnected for reading too slowly',
       registers: [registry],
     }),
     flowEventsMissed: new Counter({
       name: 'raftwall_api_flow_events_missed_total',
-      help: 'Changes of flows that were not told to a reader, since there were too many for the node or for the reader',
+      help: 'Flow events dropped because the node or the client could not keep up',
       registers: [registry],
     }),
   };

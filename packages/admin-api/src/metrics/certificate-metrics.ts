@@ -4,6 +4,6 @@ import { gauge } from './described-metrics.ts';
 export const CERTIFICATE_METRICS = {
   endSeconds: gauge(
     'raftwall_certificate_end_timestamp_seconds',
-    'When the first of the certificates ends that this node uses, authorities included, in seconds since 1970; 0: it has none',
+    "Earliest expiry of this node's certificates, CAs included, as Unix time; 0 without certificates",
   ),
 } as const;

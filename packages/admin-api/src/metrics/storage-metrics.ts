@@ -10,7 +10,7 @@ import {
 export const LOG_METRICS = {
   appendSeconds: histogram(
     'raftwall_log_append_seconds',
-    'From an append to the log until it is durable, one observation for each batch',
+    'Time to append a batch to the log and make it durable',
     LATENCY_SECONDS,
   ),
   writtenBytes: counter(
@@ -22,28 +22,25 @@ export const LOG_METRICS = {
     'raftwall_log_unprepared_segments_total',
     'Segments that were not preallocated in time',
   ),
-  diskReads: counter(
-    'raftwall_log_disk_reads_total',
-    'Reads of entries that the cache of the log did not hold',
-  ),
+  diskReads: counter('raftwall_log_disk_reads_total', 'Log reads that missed the cache'),
 } as const;
 
 /** What the store of snapshots measures. */
 export const SNAPSHOT_METRICS = {
   createSeconds: histogram(
     'raftwall_snapshot_write_seconds',
-    'From the first byte of an own snapshot until it is current',
+    'Time to write a local snapshot',
     DURATION_SECONDS,
   ),
   resumedBytesTotal: counter(
     'raftwall_snapshot_resumed_bytes_total',
-    'Bytes of snapshots that an earlier attempt to receive had left',
+    'Snapshot bytes reused from an interrupted transfer',
   ),
   currentIndex: gauge(
     'raftwall_snapshot_current_index',
     'Last log index in the current snapshot; 0 when there is none',
   ),
-  currentBytes: gauge('raftwall_snapshot_current_bytes', 'Content of the current snapshot'),
+  currentBytes: gauge('raftwall_snapshot_current_bytes', 'Size of the current snapshot'),
 } as const;
 
 /** What writing the table to disk measures. */
@@ -56,17 +53,17 @@ export const CHECKPOINT_METRICS = {
   batchesTotal: counter('raftwall_checkpoint_batches_total', 'Synced writes of the checkpoint'),
   roundSeconds: histogram(
     'raftwall_checkpoint_round_seconds',
-    'One round of the checkpoint, to its last synced batch',
+    'Duration of a checkpoint round',
     DURATION_SECONDS,
   ),
   batchSeconds: histogram(
     'raftwall_checkpoint_batch_seconds',
-    'One synced write of the checkpoint',
+    'Duration of one synced checkpoint write',
     LATENCY_SECONDS,
   ),
   loadSeconds: histogram(
     'raftwall_checkpoint_load_seconds',
-    'Reading the table from the checkpoint at a start',
+    'Time to load the table from the checkpoint at startup',
     DURATION_SECONDS,
   ),
 } as const;

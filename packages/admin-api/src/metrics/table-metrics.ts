@@ -27,12 +27,12 @@ const GAUGES: readonly (readonly [string, string, (usage: TableUsage) => number]
   ['raftwall_table_extras_flows', 'Flows with rare attributes', (it) => it.flowsWithExtras],
   [
     'raftwall_table_unsaved_flows',
-    'Flows, deleted ones too, that the checkpoint has yet to write',
+    'Changed and deleted flows not yet written to the checkpoint',
     (it) => it.changed,
   ],
   [
     'raftwall_table_unsaved_tombstones',
-    'Deletes that the checkpoint has yet to write',
+    'Deletes not yet written to the checkpoint',
     (it) => it.tombstones,
   ],
 ];

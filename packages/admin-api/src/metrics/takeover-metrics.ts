@@ -26,12 +26,12 @@ export class TakeoverMetrics {
     this.#active = node.status().active;
     this.#failovers = new Counter({
       name: 'raftwall_failovers_total',
-      help: 'Times that another node than before became the active node of the first traffic group',
+      help: 'Changes of the active node of the first traffic group',
       registers: [registry],
     });
     this.#seconds = new Histogram({
       name: 'raftwall_takeover_seconds',
-      help: 'From VRRP naming this node MASTER until its activation was applied here',
+      help: 'Time from this node becoming VRRP MASTER until its activation is applied here',
       buckets: [...DURATION_SECONDS],
       registers: [registry],
     });
@@ -64,7 +64,7 @@ export class TakeoverMetrics {
 function registerVrrpState(registry: Registry, node: Pick<AdminPort, 'status'>): void {
   new Gauge({
     name: 'raftwall_vrrp_state',
-    help: '1 for the state that VRRP is in on this node, 0 for the others; nothing without VRRP',
+    help: "1 for this node's VRRP state, 0 for the other states; absent without VRRP",
     labelNames: ['state'],
     registers: [registry],
     collect() {

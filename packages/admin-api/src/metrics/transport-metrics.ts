@@ -18,46 +18,43 @@ export const TRANSPORT_METRICS = {
   ),
   droppedFullTotal: counter(
     'raftwall_transport_dropped_full_total',
-    'Messages not sent because too many bytes waited already',
+    'Messages dropped because the send queue was full',
   ),
   droppedOversizeTotal: counter(
     'raftwall_transport_dropped_oversize_total',
-    'Messages not sent because they were longer than a frame may be',
+    'Messages dropped because they exceeded the frame size',
   ),
   badFramesTotal: counter(
     'raftwall_transport_bad_frames_total',
-    'Connections closed because of a frame that breaks the protocol',
+    'Connections closed because of a protocol error',
   ),
-  refusalsTotal: counter(
-    'raftwall_transport_refusals_total',
-    'Handshakes that ended in a refusal, on either side',
-  ),
+  refusalsTotal: counter('raftwall_transport_refusals_total', 'Handshakes refused by either side'),
   connectionsTotal: counter(
     'raftwall_transport_connections_total',
     'Handshakes with members that succeeded',
   ),
   snapshotsSentTotal: counter(
     'raftwall_transport_snapshots_sent_total',
-    'Snapshots that reached their receiver, or that it did not need',
+    'Snapshots delivered, or not needed by the receiver',
   ),
   snapshotsNotSentTotal: counter(
     'raftwall_transport_snapshots_not_sent_total',
-    'Snapshots that this sender gave up',
+    'Snapshot transfers aborted by this sender',
   ),
   snapshotSentBytesTotal: counter(
     'raftwall_transport_snapshot_sent_bytes_total',
-    'Content of snapshots sent; what is sent again counts again',
+    'Snapshot bytes sent, including retransmissions',
   ),
   snapshotsReceivedTotal: counter(
     'raftwall_transport_snapshots_received_total',
-    'Snapshots received to their end',
+    'Snapshots received completely',
   ),
   snapshotsRefusedTotal: counter(
     'raftwall_transport_snapshots_refused_total',
-    'Offers of snapshots, and transfers, that this receiver refused',
+    'Snapshot offers and transfers refused by this receiver',
   ),
   snapshotReceivedBytesTotal: counter(
     'raftwall_transport_snapshot_received_bytes_total',
-    'Content of snapshots received',
+    'Snapshot bytes received',
   ),
 } as const;

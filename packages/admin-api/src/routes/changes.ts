@@ -5,16 +5,20 @@ import { StatusSchema } from './status-schema.ts';
 
 const TransferSchema = Type.Object(
   {
-    target: Type.String({ minLength: 1, maxLength: 63, description: 'Id of a member.' }),
+    target: Type.String({ minLength: 1, maxLength: 63, description: 'Member id.' }),
     group: Type.Optional(
-      Type.String({ minLength: 1, maxLength: 63, description: 'Moves this traffic group alone.' }),
+      Type.String({ minLength: 1, maxLength: 63, description: 'Move only this traffic group.' }),
     ),
   },
   { additionalProperties: false },
 );
 
 const ReconcileSchema = Type.Object(
-  { reason: Type.Optional(Type.String({ maxLength: 200, description: 'For log and status.' })) },
+  {
+    reason: Type.Optional(
+      Type.String({ maxLength: 200, description: 'Shown in the log and the status.' }),
+    ),
+  },
   { additionalProperties: false },
 );
 
@@ -23,7 +27,7 @@ const LimitSchema = Type.Object(
     flowsMax: Type.Integer({
       minimum: 1,
       maximum: 100_000_000,
-      description: 'Flows; those that are in the table stay, also beyond it.',
+      description: 'Maximum number of flows. A lower limit deletes none.',
     }),
   },
   { additionalProperties: false },
@@ -42,7 +46,7 @@ export function addChangeRoutes(app: App, { node }: RouteContext): void {
     {
       config: { role: 'operator' },
       schema: {
-        summary: 'Moves leadership, and by VRRP the virtual addresses, once the target is level',
+        summary: 'Move leadership and the VIPs to a member, once it has caught up',
         body: TransferSchema,
         response: { 200: Type.Object({ target: Type.String() }) },
       },
@@ -53,8 +57,8 @@ export function addChangeRoutes(app: App, { node }: RouteContext): void {
     },
   );
   const drains = {
-    drain: 'Hands the traffic and leadership over and takes none until `undrain` or a restart',
-    undrain: 'Ends `drain`: the node takes part again once it is level',
+    drain: 'Move traffic and leadership off this node until `undrain` or a restart',
+    undrain: 'Return a drained node to service',
   } as const;
   for (const [verb, summary] of Object.entries(drains) as [keyof typeof drains, string][]) {
     app.post(
@@ -71,8 +75,7 @@ export function addChangeRoutes(app: App, { node }: RouteContext): void {
     {
       config: { role: 'admin' },
       schema: {
-        summary:
-          'Sets how many flows the table may hold, on all members, and answers when it holds',
+        summary: 'Set the maximum number of replicated flows, on all members',
         body: LimitSchema,
         response: { 200: Type.Object({ flowsMax: Type.Integer() }) },
       },
@@ -87,13 +90,13 @@ export function addChangeRoutes(app: App, { node }: RouteContext): void {
     {
       config: { role: 'operator' },
       schema: {
-        summary: 'Compares kernel and table in full, repairs, and answers when that is done',
+        summary: 'Resync the kernel and the replicated table, and wait for the result',
         body: ReconcileSchema,
         response: { 200: ReconciledSchema },
       },
     },
     async ({ body }, reply) => {
-      await node.reconcile(body.reason ?? 'asked for by the API');
+      await node.reconcile(body.reason ?? 'API request');
       return reply.send({ lastReconcile: node.status().kernel.lastReconcile });
     },
   );

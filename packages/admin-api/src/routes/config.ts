@@ -4,8 +4,7 @@ import type { RouteContext } from './route-context.ts';
 
 const ConfigSchema = Type.Record(Type.String(), Type.Unknown(), {
   $id: 'Config',
-  description:
-    'The configuration with all defaults, as it is in force; what names secrets is hidden.',
+  description: 'The running configuration, including defaults. Secrets are redacted.',
 });
 
 const HIDDEN = '(hidden)';
@@ -14,7 +13,7 @@ const HIDDEN = '(hidden)';
 export function addConfigRoutes(app: App, { config }: RouteContext): void {
   app.get(
     '/v1/config',
-    { schema: { summary: 'The configuration in force', response: { 200: ConfigSchema } } },
+    { schema: { summary: 'Get the running configuration', response: { 200: ConfigSchema } } },
     () => withoutSecrets(typeof config === 'function' ? config() : config),
   );
 }

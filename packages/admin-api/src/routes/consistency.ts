@@ -5,7 +5,7 @@ import { Type } from '@sinclair/typebox';
 export const consistency = Type.Optional(
   Type.Union([Type.Literal('linearizable'), Type.Literal('local')], {
     description:
-      'linearizable (default): all that was committed before the request; without a quorum 503. local: what this node has.',
+      "`linearizable` (default) includes every change committed before the request, and returns 503 without a quorum. `local` reads this node's copy, which may be out of date.",
   }),
 );
 

@@ -9,9 +9,9 @@ const NameSchema = (description: string) =>
 
 const RequestSchema = Type.Object(
   {
-    target: NameSchema('Who takes over; unless given, any member that is ready.'),
-    group: NameSchema('Traffic group that moves; unless given, the first one.'),
-    stay: Type.Optional(Type.Boolean({ description: 'Leaves it where it went.' })),
+    target: NameSchema('The member that takes over. Default: any ready member.'),
+    group: NameSchema('The traffic group to move. Default: the first.'),
+    stay: Type.Optional(Type.Boolean({ description: 'Do not move the traffic back.' })),
   },
   { additionalProperties: false },
 );
@@ -24,24 +24,24 @@ const ReportSchema = schemaOf<DrillReport>()(
     {
       group: Type.String(),
       virtualAddress: Type.Union([Type.String(), Type.Null()], {
-        description: 'Where the synthetic flow went; null without VRRP.',
+        description: 'Destination of the synthetic flow; null without VRRP.',
       }),
       moves: Type.Array(
         Type.Object({
           from: Type.String(),
           to: Type.String(),
-          detectionMs: Milliseconds('Until VRRP had noticed on the asked node.'),
-          takeoverMs: Milliseconds('Until the activation of the successor was applied there.'),
+          detectionMs: Milliseconds('Time until VRRP changed state on this node.'),
+          takeoverMs: Milliseconds("Time until the target's activation was applied on this node."),
           firstPacketMs: Milliseconds(
-            'Until the successor answered a packet of the synthetic flow.',
+            'Time until the target answered a packet of the synthetic flow.',
           ),
-          interruptionMs: Milliseconds('How long nobody had answered until then.'),
+          interruptionMs: Milliseconds('Time without a reply before that packet.'),
         }),
-        { description: 'There, and back; times since each move was asked for.' },
+        { description: 'The move and the move back. Times count from the start of each.' },
       ),
-      returned: Type.Boolean({ description: 'The traffic is again where it was.' }),
+      returned: Type.Boolean({ description: 'The traffic is back on the original node.' }),
       remark: Type.Union([Type.String(), Type.Null()], {
-        description: 'What went wrong or could not be measured.',
+        description: 'Describes a failure or a missing measurement.',
       }),
     },
     { $id: 'DrillReport' },
@@ -55,7 +55,7 @@ export function addDrillRoutes(app: App, { node }: RouteContext): void {
     {
       config: { role: 'operator' },
       schema: {
-        summary: 'Moves the traffic to a ready member and back, and measures both moves',
+        summary: 'Move the traffic to a ready member and back, and time both moves',
         body: RequestSchema,
         response: { 200: ReportSchema },
       },

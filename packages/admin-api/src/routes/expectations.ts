@@ -11,17 +11,17 @@ const ExpectationSchema = schemaOf<ExpectationView>()(
   Type.Object(
     {
       family: Type.Union([Type.Literal('ipv4'), Type.Literal('ipv6')]),
-      protocol: Type.String({ description: 'Of the expected connection.' }),
+      protocol: Type.String({ description: 'Protocol of the expected connection.' }),
       zone: Type.Number(),
       expected: TupleSchema,
       mask: TupleSchema,
       master: Type.Intersect([Type.Object({ protocol: Type.String() }), TupleSchema], {
-        description: 'The flow that expects it.',
+        description: 'The master connection.',
       }),
       helper: Type.Union([Type.String(), Type.Null()]),
       class: Type.Number({ description: "Number of the helper's policy." }),
       flags: Type.Array(Type.String()),
-      timeoutSeconds: Type.Number({ description: 'Life left when it was reported.' }),
+      timeoutSeconds: Type.Number({ description: 'Remaining timeout when it was captured.' }),
       node: Type.Union([Type.String(), Type.Null()]),
     },
     { $id: 'Expectation' },
@@ -34,7 +34,7 @@ export function addExpectationRoutes(app: App, { node, turn }: RouteContext): vo
     '/v1/expectations',
     {
       schema: {
-        summary: 'What connection-tracking helpers expect of the replicated flows',
+        summary: 'List the replicated expectations',
         querystring: Type.Object({ consistency }, { additionalProperties: false }),
         response: { 200: Type.Array(ExpectationSchema) },
       },

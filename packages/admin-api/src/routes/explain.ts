@@ -3,7 +3,8 @@ import { type Explanation, explainLimits, type LossReason } from '@raftwall/repl
 import { Type } from '@sinclair/typebox';
 import { ProblemError } from '../problem.ts';
 import type { App } from '../type-provider.ts';
-import { checkPrefixes, conditions, FlowSchema, KeySchema } from './flows.ts';
+import { checkPrefixes, conditions } from './flow-conditions.ts';
+import { FlowSchema, KeySchema } from './flows.ts';
 import type { RouteContext } from './route-context.ts';
 import { schemaOf } from './schema-check.ts';
 
@@ -21,7 +22,9 @@ const ExplanationSchema = schemaOf<Explanation>()(
           survives: Type.Boolean({
             description: 'It is replicated, and in the kernel of every ready standby.',
           }),
-          members: Type.Array(Type.String(), { description: 'Whose kernels have the flow.' }),
+          members: Type.Array(Type.String(), {
+            description: 'Members that have the flow in their kernel.',
+          }),
           reason: Type.Unsafe<LossReason | null>(textOrNull),
           cause: textOrNull,
           remedy: textOrNull,
@@ -53,7 +56,7 @@ export function addExplainRoutes(app: App, { node }: RouteContext): void {
     '/v1/explain',
     {
       schema: {
-        summary: 'Whether the matching flows of the active kernel would survive a failover',
+        summary: 'Show whether matching flows would survive a failover',
         querystring: QuerySchema,
         response: { 200: ExplanationSchema },
       },

@@ -19,6 +19,6 @@ export function parseCursor(text: string): number {
   if (of === run && /^\d{1,10}$/.test(row)) return Number(row);
   throw new ProblemError(
     'bad-request',
-    `querystring/cursor is none of this run of the daemon; begin anew with cursor=${FIRST}`,
+    `querystring/cursor is invalid or has expired. Restart the listing with cursor=${FIRST}.`,
   );
 }

@@ -5,7 +5,7 @@ import { apiMetrics } from '../metrics/api-metrics.ts';
 import { ProblemError } from '../problem.ts';
 import type { App } from '../type-provider.ts';
 import { EVENT_STREAM, type EventStream, openEventStream } from './event-stream.ts';
-import { checkPrefixes, conditions } from './flows.ts';
+import { checkPrefixes, conditions } from './flow-conditions.ts';
 import type { RouteContext } from './route-context.ts';
 
 const WatchQuerySchema = Type.Object(conditions, { additionalProperties: false });
@@ -19,12 +19,12 @@ export function addFlowEventRoutes(app: App, context: RouteContext): void {
     {
       config: { produces: [EVENT_STREAM] },
       schema: {
-        summary: 'Flows that come, change and go, as server-sent events',
+        summary: 'Stream flow events as server-sent events',
         querystring: WatchQuerySchema,
         response: {
           200: Type.String({
             description:
-              'data: one FlowEvent as JSON: `kind` new, update or destroy with the `flow`, or gap with how many were `missed`.',
+              'Each `data` line is a JSON object. Its `kind` is new, update or destroy, with the `flow`; or gap, with the number of `missed` events.',
           }),
         },
       },
@@ -32,7 +32,7 @@ export function addFlowEventRoutes(app: App, context: RouteContext): void {
     ({ query }, reply) => {
       checkPrefixes(query);
       if (watchers >= limits.flowWatchersMax) {
-        throw new ProblemError('busy', `${watchers} requests watch flows already`);
+        throw new ProblemError('busy', `The limit of ${watchers} flow event streams is reached`);
       }
       watchers += 1;
       const stream = openEventStream(reply, context);

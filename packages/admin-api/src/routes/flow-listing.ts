@@ -54,6 +54,16 @@ export async function* toJsonArray(pages: AsyncIterable<readonly object[]>) {
   yield before === '[' ? '[]' : ']';
 }
 
+/** `{"count":N}`. It yields after each page, because only there can a reader that has left stop it. */
+export async function* toCount(pages: AsyncIterable<readonly object[]>): AsyncGenerator<string> {
+  let count = 0;
+  for await (const page of pages) {
+    count += page.length;
+    yield '';
+  }
+  yield JSON.stringify({ count });
+}
+
 /** Sends a list that is too long to be serialized in one turn. */
 export function sendInTurns(
   reply: FastifyReply,

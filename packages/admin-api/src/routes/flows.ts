@@ -1,4 +1,3 @@
-import { isIP } from 'node:net';
 import { Readable } from 'node:stream';
 import type { AdminPort, FlowPage, FlowQuery, FlowView } from '@raftwall/replicator';
 import { type Static, Type } from '@sinclair/typebox';
@@ -7,11 +6,13 @@ import { inTurns } from '../load/loop-share.ts';
 import { ProblemError } from '../problem.ts';
 import type { App } from '../type-provider.ts';
 import { consistency, settle } from './consistency.ts';
+import { checkPrefixes, conditions } from './flow-conditions.ts';
 import { cursorText, FIRST, parseCursor } from './flow-cursor.ts';
 import {
   type ListingQuery,
   listFlows,
   sendInTurns,
+  toCount,
   toJsonArray,
   toNdjson,
 } from './flow-listing.ts';
@@ -28,14 +29,14 @@ export const TupleSchema = Type.Object({
   icmpId: Type.Optional(Type.Number()),
   zone: Type.Optional(
     Type.Number({
-      description: 'Of this direction alone; absent where both have that of the flow.',
+      description: 'Zone of this direction, if it has its own.',
     }),
   ),
 });
 
 export const KeySchema = Type.String({
   pattern: '^([0-9a-f]{32}|[0-9a-f]{80})$',
-  description: 'Names the flow on every member for its whole life.',
+  description: 'Identifies the flow on every member.',
 });
 
 export const FlowSchema = schemaOf<FlowView>()(
@@ -51,7 +52,7 @@ export const FlowSchema = schemaOf<FlowView>()(
       status: Type.Array(Type.String()),
       timeoutSeconds: Type.Number(),
       mark: Type.Number(),
-      helper: Type.Optional(Type.String({ description: 'Of connection tracking, such as ftp.' })),
+      helper: Type.Optional(Type.String({ description: 'Conntrack helper, such as ftp.' })),
       labels: Type.Optional(
         Type.Array(Type.Number(), { description: 'Bits of the connection label, from 0 to 127.' }),
       ),
@@ -65,37 +66,19 @@ export const FlowSchema = schemaOf<FlowView>()(
 const PAGE_FLOWS = 1000;
 const PAGE_FLOWS_MAX = 10_000;
 
-const port = Type.Optional(Type.Integer({ minimum: 0, maximum: 65_535 }));
-const word = Type.Optional(Type.String({ minLength: 1, maxLength: 32 }));
-const prefix = Type.Optional(
-  Type.String({ maxLength: 64, description: 'Address or CIDR prefix of the original tuple.' }),
-);
-
-/** The grammar of filters, the same wherever flows are asked for. */
-export const conditions = {
-  proto: word,
-  src: prefix,
-  dst: prefix,
-  sport: port,
-  dport: port,
-  state: word,
-  zone: port,
-  mark: Type.Optional(Type.Integer({ minimum: 0, maximum: 0xffff_ffff })),
-};
-
 const FlowsQuerySchema = Type.Object(
   {
     ...conditions,
     origin: Type.Optional(
       Type.Union([Type.Literal('local'), Type.Literal('remote')], {
-        description: 'Flows that this node is the source of, or those of others.',
+        description: 'Flows captured by this node (`local`) or by another (`remote`).',
       }),
     ),
     limit: Type.Optional(Type.Integer({ minimum: 0 })),
     cursor: Type.Optional(
       Type.String({
         maxLength: 64,
-        description: `Gives one page: \`${FIRST}\`, or what the header \`link\` (rel="next") of the page before names. At most ${PAGE_FLOWS_MAX} flows, ${PAGE_FLOWS} unless \`limit\` says otherwise.`,
+        description: `Return one page. Use \`${FIRST}\` for the first, then follow the \`link\` header (rel="next"). \`limit\` sets the page size: default ${PAGE_FLOWS}, maximum ${PAGE_FLOWS_MAX}.`,
       }),
     ),
     consistency,
@@ -103,10 +86,17 @@ const FlowsQuerySchema = Type.Object(
   { additionalProperties: false },
 );
 
+const CountQuerySchema = Type.Object(
+  { ...conditions, consistency },
+  { additionalProperties: false },
+);
+
 const ChangeQuerySchema = Type.Object(
   {
     ...conditions,
-    all: Type.Optional(Type.Literal(true, { description: 'Wanted where there is no condition.' })),
+    all: Type.Optional(
+      Type.Literal(true, { description: 'Select all flows. Required without a filter.' }),
+    ),
   },
   { additionalProperties: false },
 );
@@ -129,7 +119,7 @@ export function addFlowRoutes(app: App, context: RouteContext): void {
     {
       config: { produces: ['application/json', NDJSON] },
       schema: {
-        summary: 'The flows of the replicated table',
+        summary: 'List the replicated flows',
         querystring: FlowsQuerySchema,
         response: { 200: Type.Array(FlowSchema) },
       },
@@ -151,7 +141,7 @@ export function addFlowRoutes(app: App, context: RouteContext): void {
     {
       config: { role: 'operator' },
       schema: {
-        summary: 'Ends the flows that match, on the active node; the others follow',
+        summary: 'Delete the flows that match (active node only)',
         querystring: ChangeQuerySchema,
         response: { 200: Type.Object({ deleted: Type.Integer() }) },
       },
@@ -163,7 +153,7 @@ export function addFlowRoutes(app: App, context: RouteContext): void {
     {
       config: { role: 'operator' },
       schema: {
-        summary: 'Sets the mark of the flows that match, on the active node; the others follow',
+        summary: 'Set the mark of the flows that match (active node only)',
         querystring: ChangeQuerySchema,
         body: MarkSchema,
         response: { 200: Type.Object({ marked: Type.Integer() }) },
@@ -173,20 +163,42 @@ export function addFlowRoutes(app: App, context: RouteContext): void {
       marked: await node.markFlows(checkedConditions(query), body.mark),
     }),
   );
+  addCountRoute(app, node, streams);
   addOneFlowRoutes(app, node);
+}
+
+/** `GET /v1/flows/count`. With a filter it walks the table, and counts as a listing. */
+function addCountRoute(app: App, node: AdminPort, streams: FlowStreams): void {
+  app.get(
+    '/v1/flows/count',
+    {
+      schema: {
+        summary: 'Count the replicated flows that match',
+        querystring: CountQuerySchema,
+        response: { 200: Type.Object({ count: Type.Integer() }) },
+      },
+    },
+    async ({ query: { consistency: wanted, ...filters } }, reply) => {
+      checkPrefixes(filters);
+      await settle(node, wanted);
+      if (Object.keys(filters).length === 0) return { count: node.status().flows };
+      const stream = streams.open(filters, toCount);
+      return reply.type('application/json').send(stream);
+    },
+  );
 }
 
 /** `GET` and `DELETE /v1/flows/KEY`, `POST /v1/flows/KEY/mark`. */
 function addOneFlowRoutes(app: App, node: AdminPort): void {
   const find = async (key: string): Promise<FlowView> => {
     for await (const [flow] of node.flows({ key }, 1)) if (flow !== undefined) return flow;
-    throw new ProblemError('unknown-flow', `There is no flow ${key} (any more)`);
+    throw new ProblemError('unknown-flow', `There is no flow ${key}`);
   };
   app.get(
     '/v1/flows/:key',
     {
       schema: {
-        summary: 'One flow',
+        summary: 'Get one flow',
         params: OneSchema,
         querystring: Type.Object({ consistency }, { additionalProperties: false }),
         response: { 200: FlowSchema },
@@ -202,7 +214,7 @@ function addOneFlowRoutes(app: App, node: AdminPort): void {
     {
       config: { role: 'operator' },
       schema: {
-        summary: 'Ends one flow, on the active node; the others follow',
+        summary: 'Delete one flow (active node only)',
         params: OneSchema,
         response: { 200: Type.Object({ deleted: Type.Integer() }) },
       },
@@ -217,7 +229,7 @@ function addOneFlowRoutes(app: App, node: AdminPort): void {
     {
       config: { role: 'operator' },
       schema: {
-        summary: 'Sets the mark of one flow, on the active node; the others follow',
+        summary: 'Set the mark of one flow (active node only)',
         params: OneSchema,
         body: MarkSchema,
         response: { 200: Type.Object({ marked: Type.Integer() }) },
@@ -234,7 +246,7 @@ function addOneFlowRoutes(app: App, node: AdminPort): void {
 function checkedConditions({ all, ...query }: Static<typeof ChangeQuerySchema>): FlowQuery {
   checkPrefixes(query);
   if (Object.keys(query).length === 0 && all !== true) {
-    throw new ProblemError('bad-request', 'querystring needs a condition, or all=true');
+    throw new ProblemError('bad-request', 'querystring needs a filter, or all=true');
   }
   return query;
 }
@@ -282,7 +294,10 @@ class FlowStreams {
   /** Counts one more. @returns what says, once or more often, that it is over */
   #begin(): () => void {
     if (this.#open >= this.#context.limits.flowListingsMax) {
-      throw new ProblemError('busy', `${this.#open} listings of flows run already`);
+      throw new ProblemError(
+        'busy',
+        `The limit of ${this.#open} concurrent flow listings is reached`,
+      );
     }
     this.#open += 1;
     let isOver = false;
@@ -302,7 +317,7 @@ interface PageRequest {
 async function findPage(reply: FastifyReply, streams: FlowStreams, { listing, from }: PageRequest) {
   const { limit = PAGE_FLOWS, origin, ...query } = listing;
   if (limit < 1 || limit > PAGE_FLOWS_MAX || origin !== undefined) {
-    const detail = `A page has 1 to ${PAGE_FLOWS_MAX} flows and knows no origin`;
+    const detail = `With a cursor, limit must be 1 to ${PAGE_FLOWS_MAX} and origin cannot be used`;
     throw new ProblemError('bad-request', detail);
   }
   const { flows, next } = await streams.page(query, { from, limit }, reply.raw);
@@ -312,28 +327,4 @@ async function findPage(reply: FastifyReply, streams: FlowStreams, { listing, fr
     reply.header('link', `</v1/flows?${parameters}>; rel="next"`);
   }
   return flows;
-}
-
-/** @throws {ProblemError} If one of them is no address or prefix. */
-export function checkPrefixes({
-  src,
-  dst,
-}: {
-  readonly src?: string;
-  readonly dst?: string;
-}): void {
-  checkPrefix('src', src);
-  checkPrefix('dst', dst);
-}
-
-function checkPrefix(name: string, text: string | undefined): void {
-  if (text === undefined) return;
-  const match = /^([^/]+)(?:\/(\d{1,3}))?$/.exec(text);
-  const version = isIP(match?.[1] ?? '');
-  const bits = match?.[2] === undefined ? 0 : Number(match[2]);
-  if (version !== 0 && bits <= (version === 4 ? 32 : 128)) return;
-  throw new ProblemError(
-    'bad-request',
-    `querystring/${name} must be an address or a prefix such as 10.0.0.0/8, not ${JSON.stringify(text)}`,
-  );
 }

@@ -3,17 +3,17 @@ import type { App } from '../type-provider.ts';
 import type { RouteContext } from './route-context.ts';
 import { MemberSchema } from './status-schema.ts';
 
-const IdSchema = Type.String({ minLength: 1, maxLength: 63, description: 'Id of a member.' });
+const IdSchema = Type.String({ minLength: 1, maxLength: 63, description: 'Member id.' });
 
 const AddSchema = Type.Object(
   {
     id: Type.String({
       pattern: '^[A-Za-z0-9][A-Za-z0-9_.-]{0,62}$',
-      description: 'Id of the member, as its `node.id` may be.',
+      description: "The new member's `node.id`.",
     }),
     address: Type.String({
       maxLength: 261,
-      description: 'Where the others reach it, `host:port`.',
+      description: 'Its peer address, `host:port`.',
     }),
   },
   { additionalProperties: false },
@@ -31,7 +31,7 @@ export function addMemberRoutes(app: App, { node }: RouteContext): void {
     {
       config,
       schema: {
-        summary: 'Adds a member that gets the log and has no vote',
+        summary: 'Add a member as a learner',
         body: AddSchema,
         response,
       },
@@ -42,8 +42,8 @@ export function addMemberRoutes(app: App, { node }: RouteContext): void {
     },
   );
   const summaries = {
-    promote: 'Gives a member that is level a vote',
-    remove: 'Removes a member; its data directory is not taken back as it is',
+    promote: 'Promote a learner that has caught up to voter',
+    remove: 'Remove a member; it can rejoin only with an empty data directory',
   };
   for (const kind of ['promote', 'remove'] as const) {
     const schema = { summary: summaries[kind], body: OneSchema, response };

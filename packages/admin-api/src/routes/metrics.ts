@@ -10,7 +10,7 @@ export function addMetricsRoutes(app: App, { registry }: RouteContext): void {
     {
       config: { produces: [registry.contentType] },
       schema: {
-        summary: 'Metrics in the text format of Prometheus',
+        summary: 'Get the metrics in Prometheus text format',
         response: { 200: Type.String() },
       },
     },

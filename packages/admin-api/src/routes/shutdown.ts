@@ -10,16 +10,17 @@ export function addShutdownRoutes(app: App, { shutDown }: RouteContext): void {
     {
       config: { role: 'admin' },
       schema: {
-        summary: 'Ends the daemon in order, the traffic handed over first, as SIGTERM does',
+        summary: 'Hand the traffic over and shut the daemon down, like SIGTERM',
         response: {
           200: Type.Object({
-            pid: Type.Integer({ description: 'Process that is ending, on its machine.' }),
+            pid: Type.Integer({ description: "The daemon's process id." }),
           }),
         },
       },
     },
     (_request, reply) => {
-      if (shutDown === null) throw new ProblemError('unsupported', 'This API ends no daemon');
+      if (shutDown === null)
+        throw new ProblemError('unsupported', 'This API cannot shut a daemon down');
       reply.raw.once('finish', shutDown);
       return reply.send({ pid: process.pid });
     },

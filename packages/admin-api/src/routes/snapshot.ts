@@ -10,11 +10,11 @@ import { schemaOf } from './schema-check.ts';
 const SnapshotSchema = schemaOf<BackupInfo>()(
   Type.Object(
     {
-      index: Type.Integer({ description: 'The last log entry that is in it.' }),
+      index: Type.Integer({ description: 'Index of the last log entry in the snapshot.' }),
       term: Type.Integer(),
-      bytes: Type.Integer({ description: 'Length of the file.' }),
-      digest: Type.String({ description: 'SHA-256 of the state in it, in hex digits.' }),
-      members: Type.Array(Type.String(), { description: 'Who were members then.' }),
+      bytes: Type.Integer({ description: 'File size.' }),
+      digest: Type.String({ description: 'SHA-256 of the state, in hexadecimal.' }),
+      members: Type.Array(Type.String(), { description: 'Members at the time of the snapshot.' }),
     },
     { $id: 'Snapshot' },
   ),
@@ -31,7 +31,7 @@ export function addSnapshotRoutes(app: App, context: RouteContext): void {
     {
       config,
       schema: {
-        summary: 'Makes a snapshot of what is applied now; the newest one is kept',
+        summary: 'Create a snapshot; the node keeps the newest',
         response: { 200: SnapshotSchema },
       },
     },
@@ -43,17 +43,23 @@ export function addSnapshotRoutes(app: App, context: RouteContext): void {
     {
       config: { ...config, produces: [BYTES] },
       schema: {
-        summary: 'The file of the newest snapshot, to be restored by `raftwall snapshot restore`',
+        summary: 'Download the newest snapshot, for `raftwall snapshot restore`',
         response: { 200: Type.String({ format: 'binary' }) },
       },
     },
     (_request, reply) => {
       if (open >= limits.snapshotDownloadsMax) {
-        throw new ProblemError('busy', `${open} snapshots are being sent already`);
+        throw new ProblemError(
+          'busy',
+          `The limit of ${open} concurrent snapshot downloads is reached`,
+        );
       }
       const backup = node.openBackup();
       if (backup === null) {
-        throw new ProblemError('no-snapshot', 'There is none yet; POST /v1/snapshot makes one');
+        throw new ProblemError(
+          'no-snapshot',
+          'There is no snapshot yet. Create one with POST /v1/snapshot.',
+        );
       }
       open += 1;
       const stream = streamOf(backup, context).once('close', () => {

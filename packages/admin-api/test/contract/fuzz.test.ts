@@ -14,6 +14,7 @@ const ROUTES = [
   '/v1/status',
   '/v1/members',
   '/v1/flows',
+  '/v1/flows/count',
   '/v1/flows/limit',
   '/v1/activations',
   '/v1/failovers',

@@ -30,6 +30,7 @@ const GOOD: Readonly<
   'get /v1/config': {},
   'get /v1/events/recent': { query: '?kinds=leader,role' },
   'get /v1/flows': { query: '?proto=tcp&limit=5' },
+  'get /v1/flows/count': { query: '?proto=tcp' },
   'delete /v1/flows': { query: '?proto=tcp' },
   'put /v1/flows/limit': { payload: { flowsMax: 2_000_000 } },
   'get /v1/expectations': {},

@@ -3,9 +3,9 @@ import { type RegisteredMetric, registeredMetrics } from '../fixtures/whole-regi
 
 const HEAD = `# Metrics of raftwalld
 
-\`GET /metrics\` gives them in the text format of Prometheus. Names end with their unit; \`_total\` stands on counters only. Counters
-begin at 0 when the daemon starts. Rules named in brackets are those of [rules.md](../internals/rules.md). \`deploy/prometheus\` has
-alert rules on them, \`deploy/grafana\` a dashboard, and [the runbook](../operations/runbook.md) says what to do.
+\`GET /metrics\` returns them in Prometheus text format. Names end with their unit, and only counters end with \`_total\`. Counters
+start at 0 when the daemon starts. \`deploy/prometheus\` has alert rules and \`deploy/grafana\` has a dashboard.
+[The runbook](../operations/runbook.md) describes the response to each alert.
 
 This page is generated from the code (\`npm run docs\` in \`packages/admin-api\`).
 `;
@@ -15,7 +15,7 @@ function section(title: string, metrics: readonly RegisteredMetric[]): string {
     ({ name, type, labelNames, help }) =>
       `| \`${name}\` | ${type} | ${labelNames.map((label) => `\`${label}\``).join(', ')} | ${help} |`,
   );
-  return `\n## ${title}\n\n| metric | type | labels | what |\n|---|---|---|---|\n${rows.join('\n')}\n`;
+  return `\n## ${title}\n\n| metric | type | labels | meaning |\n|---|---|---|---|\n${rows.join('\n')}\n`;
 }
 
 it('the reference page is what the code generates', async () => {

@@ -339,7 +339,7 @@ describe('changing', () => {
       },
     });
     await post('/v1/reconcile', {});
-    expect(node.reconciles).toEqual(['runbook', 'asked for by the API']);
+    expect(node.reconciles).toEqual(['runbook', 'API request']);
   });
 
   const refusals: [RefusalError['code'], number][] = [

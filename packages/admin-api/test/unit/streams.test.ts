@@ -125,7 +125,7 @@ describe('a stream of events that has become silent', () => {
     const end = events.next().catch((error: unknown) => error);
     await vi.advanceTimersByTimeAsync(46_000);
     expect(await end).toBeInstanceOf(UnreachableError);
-    expect(String(await end)).toContain('no answer in time');
+    expect(String(await end)).toContain('timed out');
     server.close();
   });
 

@@ -52,7 +52,7 @@ async function knownActivations({
   } catch (error) {
     if (!(error instanceof RefusedError) || error.problem !== 'no-quorum') throw error;
     terminal.err(
-      `raftwall: ${error.message}\nraftwall: these are the activations that this node knows of\n`,
+      `raftwall: ${error.message}\nraftwall: showing this node's activations, which may be out of date\n`,
     );
     return await client.activations({ consistency: 'local' });
   }
@@ -61,7 +61,7 @@ async function knownActivations({
 /** `drain`: returns when another node carries the traffic. */
 export const drain: Run = async ({ client, terminal, json }) => {
   await client.drain();
-  const text = 'drained: it carries nothing until `raftwall undrain` or its restart\n';
+  const text = 'drained: this node takes no traffic until `raftwall undrain` or a restart\n';
   await terminal.out(json ? jsonText({ drained: true }) : text);
   return EXIT.done;
 };
@@ -69,7 +69,8 @@ export const drain: Run = async ({ client, terminal, json }) => {
 /** `undrain`. */
 export const undrain: Run = async ({ client, terminal, json }) => {
   await client.undrain();
-  const text = 'no longer drained; `raftwall status --wait-ready` tells when it is ready\n';
+  const text =
+    'no longer drained; `raftwall status --wait-ready SECONDS` waits until the node is ready\n';
   await terminal.out(json ? jsonText({ drained: false }) : text);
   return EXIT.done;
 };
@@ -78,7 +79,8 @@ export const undrain: Run = async ({ client, terminal, json }) => {
 export function transfer(target: string, group: string | null): Run {
   return async ({ client, terminal, json }) => {
     await client.transfer(target, group);
-    const text = group === null ? `${target} leads now` : `${target} carries ${group} now`;
+    const text =
+      group === null ? `${target} is now the leader` : `${target} is now active for ${group}`;
     const answer = group === null ? { target } : { target, group };
     await terminal.out(json ? jsonText(answer) : `${text}\n`);
     return EXIT.done;

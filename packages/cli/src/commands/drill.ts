@@ -15,9 +15,11 @@ export function drill(request: DrillRequest): Run {
 function drillText({ group, virtualAddress, moves, returned, remark }: DrillReport): string {
   const heading = ['MOVE', 'DETECTION', 'TAKEOVER', 'FIRST PACKET', 'INTERRUPTION'];
   const where = virtualAddress === null ? '' : `, synthetic flow to ${virtualAddress}`;
-  const end = returned ? 'the traffic is where it was' : `the traffic stays on ${moves.at(-1)?.to}`;
+  const end = returned
+    ? 'the traffic is back on the original node'
+    : `the traffic stays on ${moves.at(-1)?.to}`;
   return [
-    `traffic group ${group}${where}; times since the move was asked for\n`,
+    `traffic group ${group}${where}; times from the start of each move\n`,
     table(heading, moves.map(rowOf)),
     ...(remark === null ? [] : [`note: ${remark}\n`]),
     `${end}\n`,

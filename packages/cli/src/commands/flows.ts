@@ -8,22 +8,13 @@ import {
 import type { CommandContext, Run } from '../context.ts';
 import { UsageError } from '../errors.ts';
 import { EXIT } from '../exit-codes.ts';
+import { type FlowFilterOptions, flagOf } from '../flow-filters.ts';
 import { flowLine } from '../output/flow-line.ts';
 import { jsonText } from '../output/table.ts';
 
-/** Options of `flows` as the command line gives them. */
-export interface FlowFilterOptions {
-  readonly key?: string;
-  readonly proto?: string;
-  readonly src?: string;
-  readonly dst?: string;
-  readonly sport?: string;
-  readonly dport?: string;
-  readonly state?: string;
-  readonly zone?: string;
-  readonly mark?: string;
-  readonly limit?: string;
-}
+export type { FlowFilterOptions };
+
+const ADDRESS_FILTERS = ['src', 'dst', 'replySrc', 'replyDst', 'natAddress'];
 
 /** Lines that are written at once. */
 const CHUNK_LINES = 512;
@@ -36,18 +27,43 @@ export function flows(options: FlowFilterOptions): Run {
     const text = context.json
       ? (flow: FlowView) => JSON.stringify(flow)
       : (it: FlowView) => flowLine(it);
-    try {
-      await printFlows(context, query, text);
-    } catch (error) {
-      if (!(error instanceof RefusedError) || error.problem !== 'no-quorum') throw error;
-      // In an outage what this node has is worth more than nothing, if it is not taken for more.
-      context.terminal.err(
-        `raftwall: ${error.message}\nraftwall: these are the flows that this node knows of\n`,
-      );
-      await printFlows(context, { ...query, consistency: 'local' }, text);
-    }
+    await orLocally(context, (consistency) =>
+      printFlows(context, { ...query, ...consistency }, text),
+    );
     return EXIT.done;
   };
+}
+
+/** `flows --count`. */
+export function countFlows(options: FlowFilterOptions): Run {
+  const { key, limit, ...query } = queryOf(options);
+  if (key !== undefined || limit !== undefined) {
+    throw new UsageError('--count cannot be used with --key or --limit');
+  }
+  return async (context) => {
+    const { client, terminal, json } = context;
+    const count = await orLocally(context, (consistency) =>
+      client.countFlows({ ...query, ...consistency }),
+    );
+    await terminal.out(json ? jsonText({ count }) : `${count}\n`);
+    return EXIT.done;
+  };
+}
+
+/** Without a quorum, warns and reads this node's own table. */
+async function orLocally<T>(
+  { terminal }: CommandContext,
+  read: (consistency: Pick<ClientFlowQuery, 'consistency'>) => Promise<T>,
+): Promise<T> {
+  try {
+    return await read({});
+  } catch (error) {
+    if (!(error instanceof RefusedError) || error.problem !== 'no-quorum') throw error;
+    terminal.err(
+      `raftwall: ${error.message}\nraftwall: showing this node's flows, which may be out of date\n`,
+    );
+    return await read({ consistency: 'local' });
+  }
 }
 
 function oneFlow(key: string): Run {
@@ -86,7 +102,7 @@ export function limitFlows(count: string, filters: FlowFilterOptions): Run {
   const flowsMax = wholeNumber('flows limit', count);
   return async ({ client, terminal, json }) => {
     await client.limitFlows(flowsMax);
-    const text = `the table may hold ${flowsMax} flows on all members\n`;
+    const text = `the flow limit is now ${flowsMax} on all members\n`;
     await terminal.out(json ? jsonText({ flowsMax }) : text);
     return EXIT.done;
   };
@@ -110,24 +126,22 @@ export async function printFlows(
 
 function changeQueryOf(verb: string, options: FlowFilterOptions, all: boolean): ChangeQuery {
   const { limit, ...query } = queryOf(options);
-  if (limit !== undefined) throw new UsageError(`--limit does not restrict flows ${verb}`);
+  if (limit !== undefined) throw new UsageError(`--limit cannot be used with flows ${verb}`);
   if (Object.keys(query).length === 0 && !all) {
-    throw new UsageError(`flows ${verb} wants a filter, or --all for every flow`);
+    throw new UsageError(`flows ${verb} needs a filter, or --all for every flow`);
   }
   return query;
 }
 
 /** @throws {UsageError} If a number is none. */
 export function queryOf(options: FlowFilterOptions): ClientFlowQuery {
-  const { key, proto, src, dst, state, ...numbers } = options;
+  const { key, proto, state, ...rest } = options;
   const query: Record<string, string | number> = {};
   if (key !== undefined) query['key'] = key.toLowerCase();
   if (proto !== undefined) query['proto'] = proto.toLowerCase();
-  if (src !== undefined) query['src'] = src;
-  if (dst !== undefined) query['dst'] = dst;
   if (state !== undefined) query['state'] = state.toUpperCase();
-  for (const [name, text] of Object.entries(numbers)) {
-    query[name] = wholeNumber(`--${name}`, text);
+  for (const [name, text] of Object.entries(rest)) {
+    query[name] = ADDRESS_FILTERS.includes(name) ? text : wholeNumber(flagOf(name), text);
   }
   return query;
 }
@@ -135,6 +149,6 @@ export function queryOf(options: FlowFilterOptions): ClientFlowQuery {
 /** As in conntrack(8), numbers may be hexadecimal, such as marks. */
 function wholeNumber(what: string, text: string): number {
   const isNumber = /^(\d+|0x[0-9a-f]+)$/i.test(text);
-  if (!isNumber) throw new UsageError(`${what} wants a whole number, not ${text}`);
+  if (!isNumber) throw new UsageError(`${what} must be a whole number, not ${text}`);
   return Number(text);
 }

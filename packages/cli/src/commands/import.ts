@@ -28,7 +28,7 @@ export function importConfig(
   };
 }
 
-const NEXT = 'Name a file that exists and that you may read.';
+const NEXT = 'Check that the file exists and is readable.';
 
 async function conversionOf(file: string, hints: VrrpHints): Promise<Conversion> {
   const text = await readTextFile(file, FILE_BYTES_MAX).catch((cause: Error) => {
@@ -39,11 +39,11 @@ async function conversionOf(file: string, hints: VrrpHints): Promise<Conversion>
     if (statements.some(({ keyword }) => keyword === 'Sync')) return convert(statements, hints);
     throw new CommandError(
       `${file} has no Sync section, so it replicates nothing`,
-      'There is nothing to import. Name the file that has Sync, or write a new configuration.',
+      'There is nothing to import. Give the file that has the Sync section, or write a new configuration.',
     );
   } catch (cause) {
     if (!(cause instanceof SyntaxFault)) throw cause;
-    const next = 'Mend the file there, and ask again.';
+    const next = 'Fix the file and try again.';
     throw new CommandError(`${file}: ${cause.message}`, next, { cause });
   }
 }

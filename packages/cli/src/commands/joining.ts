@@ -12,7 +12,7 @@ const POLL_MS = 200;
 export function addMemberAndWait(id: string, address: string, seconds: string): Run {
   const limitSeconds = Number(seconds);
   if (seconds.trim() === '' || !(limitSeconds >= 0)) {
-    throw new UsageError(`--wait wants a number of seconds, not ${seconds}`);
+    throw new UsageError(`--wait must be a number of seconds, not ${seconds}`);
   }
   return async ({ client, terminal, json }) => {
     await client.changeMembers({ kind: 'add', id, address });
@@ -28,7 +28,7 @@ export function addMemberAndWait(id: string, address: string, seconds: string): 
         return EXIT.done;
       }
       if (performance.now() > deadlineMs || terminal.stopped.aborted) {
-        terminal.err(`raftwall: ${id} is not level after ${limitSeconds} s\n`);
+        terminal.err(`raftwall: ${id} has not caught up after ${limitSeconds} s\n`);
         return EXIT.notReady;
       }
     }
@@ -42,16 +42,16 @@ function progressOf(
   { members }: NodeStatus,
 ): { isLevel: boolean; text: string } {
   const member = members.find((one) => one.id === id);
-  if (member === undefined) return { isLevel: false, text: `${id} is no member (any more)` };
+  if (member === undefined) return { isLevel: false, text: `${id} is not a member` };
   const { level, witness, role } = member;
   const hasLog = hasReached(member, goalIndex);
   // Only who has the log gets a vote, and only who has said so himself is level: who leads, and who is asked, does not matter.
   const isComplete = witness ? (hasLog ?? role !== 'learner') : level && hasLog !== false;
-  if (isComplete) return { isLevel: true, text: `${id} is level` };
+  if (isComplete) return { isLevel: true, text: `${id} has caught up` };
   return { isLevel: false, text: `${id} ${hasLog ? kernelText : logText(member, goalIndex)}` };
 }
 
-const kernelText = 'has the log, its kernel is filled';
+const kernelText = 'has the log and is loading the flows into its kernel';
 
 /** null: the asked node does not know how much of the log it has. */
 function hasReached({ matchIndex, behind }: MemberStatus, goalIndex: number): boolean | null {
@@ -60,7 +60,7 @@ function hasReached({ matchIndex, behind }: MemberStatus, goalIndex: number): bo
 }
 
 function logText({ matchIndex, reachable }: MemberStatus, goalIndex: number): string {
-  if (matchIndex === null) return reachable ? 'is connected' : 'is waited for';
+  if (matchIndex === null) return reachable ? 'is connected' : 'is not connected yet';
   const percent = Math.floor((100 * matchIndex) / goalIndex);
   const behind = goalIndex - matchIndex;
   return `has the log up to ${matchIndex} of ${goalIndex} (${percent} %, ${behind} behind)`;

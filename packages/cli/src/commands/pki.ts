@@ -26,5 +26,5 @@ function made(make: () => Promise<PemFiles>): Run {
 function daysOf(text: string): number {
   const days = Number(text);
   if (Number.isSafeInteger(days) && days >= 1 && days <= 36_500) return days;
-  throw new UsageError(`--days wants a whole number of days, not ${text}`);
+  throw new UsageError(`--days must be a whole number from 1 to 36500, not ${text}`);
 }

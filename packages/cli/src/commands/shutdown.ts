@@ -17,8 +17,8 @@ export const shutDown: Run = async ({ client, isOnThisMachine, terminal }) => {
   while ((await answers(client)) || (isOnThisMachine && (await isAlive(pid)))) {
     if (performance.now() > deadlineMs) {
       throw new CommandError(
-        `raftwalld (process ${pid}) has not ended within ${LIMIT_MS / 1000} s`,
-        `See its log, and end it by kill ${pid}.`,
+        `raftwalld (process ${pid}) did not exit within ${LIMIT_MS / 1000} s`,
+        `Check its log. To force it, run kill -9 ${pid}.`,
       );
     }
     await sleep(POLL_MS, undefined, { signal: terminal.stopped });

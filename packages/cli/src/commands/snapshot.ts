@@ -47,7 +47,7 @@ export function recover(config: string | undefined, isSure: boolean): Run {
   return async ({ terminal }) => {
     if (!isSure) {
       throw new UsageError(
-        'recover makes a cluster of this member alone and gives up what only the others had; do it on one member, with every other one stopped for good. If that is so, ask again with --yes',
+        'recover makes this member a one-node cluster. Changes that only the other members have are lost. Run it on one member, after stopping all others permanently. To confirm, add --yes',
       );
     }
     await terminal.out(await runRaftwalld(['--recover', ...configArguments(config)]));
@@ -67,7 +67,7 @@ function sentence({ index, bytes, members }: BackupInfo): string {
 async function refuseOtherThanFile(file: string): Promise<void> {
   const found = await lstat(file).catch(() => null);
   if (found === null || found.isFile()) return;
-  throw new CommandError(`${file} is there and is no regular file`, 'Name a new file.');
+  throw new CommandError(`${file} exists and is not a regular file`, 'Choose another file name.');
 }
 
 async function write(
@@ -90,7 +90,7 @@ async function write(
     await closed;
     await rm(draft, { force: true });
     if (!isFileError(cause)) throw cause;
-    const next = 'Name a file in a directory that exists, on a disk with room.';
+    const next = 'Check that the directory exists and has free space.';
     throw new CommandError(`The backup could not be written: ${cause.message}`, next, { cause });
   } finally {
     progress.end();

@@ -67,8 +67,7 @@ const VERBS: Readonly<Record<Exclude<Verb, 'x'>, (parameter: string, beside: Bes
 export function runVerb(options: VerbOptions, given: readonly string[]): Run {
   const isVerb = (name: string): name is keyof typeof VERBS => Object.hasOwn(VERBS, name);
   const verb = given.filter(isVerb).at(-1);
-  if (verb === undefined)
-    throw new CommandError('-x alone lists nothing', 'Ask with -i or -e beside it.');
+  if (verb === undefined) throw new CommandError('-x alone lists nothing', 'Use it with -i or -e.');
   const parameter = options[verb];
   const beside = { xml: options.x === true, yes: options.yes === true };
   return VERBS[verb](typeof parameter === 'string' ? parameter : '', beside);
@@ -113,18 +112,18 @@ function flush(table: string, isSure: boolean): Run {
     const { node, active } = await client.status();
     if (node !== active) {
       terminal.err(
-        `raftwall: ${node} is not the active node: its kernel is brought level with the replicated table\n`,
+        `raftwall: ${node} is not the active node: its kernel is resynced from the replicated table\n`,
       );
       return reconcile('F', table)(context);
     }
     if (!isSure) {
       throw new CommandError(
-        `-F on ${node}, the active node, ends every flow of the cluster`,
-        'If that is meant, ask again with --yes.',
+        `-F on ${node}, the active node, deletes every flow in the cluster`,
+        'To confirm, add --yes.',
       );
     }
     const deleted = await client.deleteFlows({}, { all: true });
-    terminal.err(`raftwall: ${deleted} flows ended, on all members\n`);
+    terminal.err(`raftwall: ${deleted} flows deleted on all members\n`);
     return EXIT.done;
   };
 }
@@ -155,6 +154,6 @@ function checkParameter(verb: Verb, parameter: string, allowed: readonly string[
 function unknownParameter(verb: Verb, parameter: string, allowed: readonly string[]): CommandError {
   return new CommandError(
     `unknown parameter \`${parameter}' for option \`-${verb}'`,
-    `Known are ${allowed.join(', ')}.`,
+    `Valid values: ${allowed.join(', ')}.`,
   );
 }

@@ -97,7 +97,7 @@ function explain(it: Statement, note: TakeNote): void {
   if (isWhole || keyword === 'Filter' || keyword === 'Options') return;
   for (const inner of body ?? []) explain(inner, note);
   if (text === undefined && !spokenOf.test(keyword) && !bufferKeywords.test(keyword)) {
-    note(it, 'check', 'is not known to this import');
+    note(it, 'check', 'is not supported by raftwall import');
   }
 }
 

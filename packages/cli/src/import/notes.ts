@@ -1,52 +1,53 @@
 /** What raftwall does instead of a statement of conntrackd that has no equivalent, by its keyword. */
 export const withoutEquivalent: Readonly<Record<string, string>> = {
   PollSecs:
-    'makes conntrackd poll the kernel and ignore its events, which few who set it want; raftwall always listens to events, and compares kernel and table in the background',
+    'makes conntrackd poll the kernel and ignore its events; raftwall always uses events, and resyncs in the background',
   CommitTimeout:
-    'standbys have every flow in their kernels already and hold it until the active firewall says that it has ended; after a takeover the timers are set right (rule K14)',
+    'standbys already have every flow in their kernels, with an extended timeout that is reset after a takeover',
   PurgeTimeout:
-    'nothing has to be purged: a firewall that is no longer active follows the table, and what the table lacks goes when it is level (rule K10)',
-  RefreshTime: 'only changes are sent; members that were away get a snapshot and the log',
-  CacheTimeout: 'a flow leaves the table when the active firewall says that it has ended',
+    'no purge is needed: a firewall that becomes standby resyncs its kernel from the replicated table',
+  RefreshTime:
+    'only changes are sent; a member that was down catches up from the log or a snapshot',
+  CacheTimeout: 'a flow is deleted from the table when the active firewall deletes it',
   ResendQueueSize: 'the replicated log is the queue; see node.raftLog for its size',
   ResendBufferSize: 'the replicated log is the queue; see node.raftLog for its size',
-  ACKWindowSize: 'Raft acknowledges by itself',
+  ACKWindowSize: 'Raft has its own acknowledgements',
   DisableExternalCache:
-    'raftwall always keeps both: a table, and the flows in the kernels of the standbys, as conntrackd does with this switched on',
-  DisableInternalCache: 'the table is what members agree on and cannot be switched off',
-  StartupResync: 'a member that starts is always brought level before it is ready',
-  Multicast: 'members talk over TCP (peers); the group is not needed',
-  UDP: 'members talk over TCP (peers), to all others at once',
-  TCP: 'members talk over TCP (peers) with a port of their own',
+    'raftwall always writes flows into the kernels of the standbys, as conntrackd does with this option on',
+  DisableInternalCache: 'the replicated table cannot be turned off',
+  StartupResync: 'a member always resyncs at startup before it is ready',
+  Multicast: 'members connect over TCP (peers), so no multicast group is needed',
+  UDP: 'each member connects to all others over TCP (peers)',
+  TCP: 'members connect over TCP (peers), on their own port',
   Interface: 'members are reached by address; the routing table decides on the interface',
-  SndSocketBuffer: 'the kernel sizes the buffers of TCP by itself',
-  RcvSocketBuffer: 'the kernel sizes the buffers of TCP by itself',
-  Checksum: 'every message has a checksum, and with peers.tls is authentic too',
-  ErrorQueueLength: 'there is none: TCP connections are made anew, and the log sends again',
-  Group: 'a port of multicast',
-  Port: 'the port of the members stands in cluster.members',
-  Systemd: 'raftwalld always tells systemd when it is up, and serves its watchdog',
+  SndSocketBuffer: 'the kernel sizes TCP buffers automatically',
+  RcvSocketBuffer: 'the kernel sizes TCP buffers automatically',
+  Checksum: 'every message has a checksum, and peers.tls also authenticates it',
+  ErrorQueueLength: 'there is no equivalent: members reconnect, and Raft resends the log',
+  Group: 'is a multicast port',
+  Port: 'the peer port is set in cluster.members',
+  Systemd: 'raftwalld always notifies systemd and supports its watchdog',
   Nice: 'set Nice= in the systemd unit',
   Scheduler: 'set CPUSchedulingPolicy= in the systemd unit',
-  HashSize: 'the table grows and shrinks by itself',
+  HashSize: 'the table resizes automatically',
   HashLimit:
-    'was a limit of a cache; the table is limited by what the kernels can hold (nf_conntrack_max, kernel.maxEntries)',
+    'limited a cache; the table is limited by the capacity of the kernels (nf_conntrack_max, kernel.maxEntries)',
   LogFile: 'raftwalld logs to stderr, which systemd keeps (journalctl -u raftwalld)',
-  Syslog: 'raftwalld logs to stderr; journald hands it on to syslog where that is configured',
-  LockFile: 'not needed: a second daemon finds the data directory in use',
-  UNIX: 'the socket has another protocol; raftwall finds it at api.socket',
-  NetlinkOverrunResync: 'an overrun always ends in a paced comparison of kernel and table',
+  Syslog: 'raftwalld logs to stderr; journald can forward the log to syslog',
+  LockFile: 'not needed: raftwalld locks its data directory',
+  UNIX: 'raftwall has its own socket and protocol; see api.socket',
+  NetlinkOverrunResync: 'an overrun always starts a resync',
   NetlinkEventsReliable:
-    'is not used: it would hold packets back under load (rule K3); lost events are found by comparison',
-  EventIterationLimit: 'work is done in short slices always',
+    'is not used: it would delay packets under load; a resync recovers lost events',
+  EventIterationLimit: 'raftwalld always works in short time slices',
   Stats:
-    'raftwall writes no log of ended flows; use `conntrack -E -e DESTROY`, or ulogd2, on the active firewall',
+    'raftwall does not log closed flows; use `conntrack -E -e DESTROY`, or ulogd2, on the active firewall',
   Helper:
-    'helpers in user space are no part of replication: keep a conntrackd with only this section for them. What helpers expect is replicated, wherever they run',
+    'raftwall has no user-space helpers: keep a conntrackd with only this section for them. Their expectations are replicated',
 };
 
-const ftfw = 'every change is in the log of a majority before it counts, for any number of members';
-const alarm = 'there is no mode of regular repetition: the log is always reliable';
+const ftfw = 'a change is committed once a majority of the members has logged it';
+const alarm = 'there is no periodic resend: the log is always reliable';
 
 /** What the modes of conntrackd were, and what there is instead. `nack` and `persistent` are old names. */
 export const modeNotes: Readonly<Record<string, string>> = {

@@ -81,7 +81,7 @@ class Parser {
     const wanted = mismatches.filter(({ fitting }) => fitting === furthest);
     const names = [...new Set(wanted.map((it) => it.wanted))].join(', or ');
     const found = this.#peek(furthest);
-    return new SyntaxFault(found, `${keyword} wants ${names}, found ${found.text}`);
+    return new SyntaxFault(found, `${keyword} needs ${names}, found ${found.text}`);
   }
 
   #peek(ahead: number): Token {

@@ -59,7 +59,7 @@ function lineTokens(text: string, line: number): readonly Token[] {
     pieces.lastIndex = at;
     const place = { line, column: at + 1 };
     const found = pieces.exec(text)?.groups;
-    if (found === undefined) throw new SyntaxFault(place, 'a quotation mark without a second one');
+    if (found === undefined) throw new SyntaxFault(place, 'an unmatched quotation mark');
     const { brace, quoted, word } = found;
     if (brace !== undefined) tokens.push({ kind: brace as '{' | '}', text: brace, ...place });
     const words = word ?? quoted;

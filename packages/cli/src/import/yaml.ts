@@ -11,15 +11,15 @@ const peerPort = 7650;
 /** The configuration with a comment wherever something is to be filled in, and what became of each statement behind it. */
 export function configText(conversion: Conversion, hints: VrrpHints): string {
   const { members, capture, kernel, notes } = conversion;
-  const missing = 'which this file cannot tell';
+  const missing = 'which conntrackd.conf does not name';
   return `# Made from a conntrackd.conf. Replace every ${FILL_IN}, then: raftwalld --check --config FILE
 cluster:
   name: ${FILL_IN}  # equal on all members
-  members:  # the same list on every member; at least three, of which one may be a witness; one address each on the link among them
+  members:  # the same list on every member; at least three, of which one may be a witness; use each one's address on the sync link
 ${memberLines(members)}  virtualAddresses: ${list(hints.addressEntries ?? hints.virtualAddresses)}  # those of keepalived.conf
 ${timingLine(hints)}node:
-  id: ${members.ownId ?? FILL_IN}  # on each member its own
-peers:  # tls: { ca: FILE, cert: FILE, key: FILE } for each member, or insecure: true on a closed link
+  id: ${members.ownId ?? FILL_IN}  # different on each member
+peers:  # tls: { ca: FILE, cert: FILE, key: FILE } for each member, or insecure: true on a private link
   tls: { ca: ${FILL_IN}, cert: ${FILL_IN}, key: ${FILL_IN} }
 vrrp:
   mode: follow
@@ -65,9 +65,9 @@ function nested(key: string, values: object): string {
 }
 
 const headings: Readonly<Record<Note['verdict'], string>> = {
-  check: 'Look at these yourself:',
-  none: 'These have no equivalent, and need none unless it says so:',
-  taken: 'These are taken over:',
+  check: 'Check these yourself:',
+  none: 'These have no equivalent, and need none unless noted:',
+  taken: 'These were converted:',
 };
 
 function noteText(notes: readonly Note[]): string {

@@ -11,23 +11,23 @@ const SECTION = 8;
 const EXIT_CODES = {
   raftwall: [
     ['0', 'done; verify: equal; doctor: no error'],
-    ['1', "refused or failed; verify: not equal; any failure of conntrackd's verbs"],
-    ['2', 'wrong usage'],
+    ['1', 'refused or failed; verify: not equal; any failure of a conntrackd option'],
+    ['2', 'usage error'],
     ['3', 'the daemon cannot be reached'],
-    ['4', 'status --wait-ready, members add --wait: not in time'],
+    ['4', 'status --wait-ready, members add --wait: timeout'],
   ],
   raftwalld: [
-    ['0', 'left in order'],
-    ['64', 'wrong arguments'],
-    ['70', 'an error that nobody foresaw'],
+    ['0', 'graceful shutdown'],
+    ['64', 'usage error'],
+    ['70', 'any other failure; see the log'],
     ['74', 'the storage failed; a restart on the same disk does not help'],
-    ['78', 'the configuration has faults, which are printed, one a line'],
+    ['78', 'invalid configuration; each error is printed on one line'],
   ],
 } as const;
 
 const FILES = [
   ['/etc/raftwall/raftwall.yaml', 'configuration of the daemon'],
-  ['/run/raftwall/raftwall.sock', 'where the daemon answers'],
+  ['/run/raftwall/raftwall.sock', "the daemon's API socket"],
   ['/var/lib/raftwall', "the daemon's log, vote, snapshots and checkpoint"],
 ] as const;
 
@@ -46,7 +46,7 @@ function commandLinePage(): string {
   const page = head(program, '[options] command [arguments]');
   page
     .section('Description')
-    .paragraph(`${sentence(program.description())} Options may stand before or behind the command.`)
+    .paragraph(`${sentence(program.description())} Options can come before or after the command.`)
     .section('Options');
   addOptions(page, program.options);
   page.section('Commands');
@@ -55,14 +55,16 @@ function commandLinePage(): string {
     addOptions(page, command.options.filter(isOwn));
   }
   page
-    .section("conntrackd's verbs")
-    .paragraph('So that runbooks and notify scripts work. Of several verbs the last one counts.');
+    .section("conntrackd's options")
+    .paragraph(
+      'These are for existing runbooks and notify scripts. If several are given, the last one applies.',
+    );
   addOptions(page, createVerbProgram().options.filter(isOwn));
   addExitCodes(page, 'raftwall');
   page
     .section('Environment')
-    .entry('RAFTWALL_SOCKET', "the daemon's socket, unless --socket or --url name a daemon")
-    .entry('NO_COLOR', 'if it is set, there are no colours on terminals either');
+    .entry('RAFTWALL_SOCKET', "the daemon's socket, unless --socket or --url is given")
+    .entry('NO_COLOR', 'if set, disables colours');
   addFiles(page);
   return page
     .section('See also')
@@ -75,17 +77,17 @@ function daemonPage(program: Command): string {
   page
     .section('Description')
     .paragraph(
-      `${sentence(program.description())} It runs in the foreground, logs to stderr, and tells systemd when it is up.`,
+      `${sentence(program.description())} It runs in the foreground, logs to stderr, and notifies systemd when it has started.`,
     )
     .section('Options');
   addOptions(page, program.options);
   page
     .section('Signals')
+    .entry('SIGTERM, SIGINT', 'hand the traffic over, then exit; a second SIGINT exits at once')
     .entry(
-      'SIGTERM, SIGINT',
-      'leave in order: hand the traffic over first; a second SIGINT does not wait for that',
-    )
-    .entry('SIGHUP', 'read the certificates again');
+      'SIGHUP',
+      'reload the log level, the replication filter, the tokens and the certificates, and log which changed keys need a restart; a file with an error changes nothing',
+    );
   addExitCodes(page, 'raftwalld');
   addFiles(page);
   return page.section('See also').paragraph('raftwall(8), keepalived(8), nft(8)').toString();

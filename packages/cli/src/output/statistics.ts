@@ -76,7 +76,7 @@ function kernelLines({ kernel, kernelIndex }: NodeStatus): Lines {
   return [
     ['entries', kernel.entriesInKernel ?? 'not counted'],
     ['limit', kernel.entriesMax ?? 'none'],
-    ['level with index', kernelIndex],
+    ['in sync with index', kernelIndex],
     ['netlink overruns', kernel.overruns],
     ['commands waiting', kernel.queued],
     ...failures.map(([name, count]) => [`failed with ${name}`, count] as const),

@@ -363,7 +363,7 @@ describe('doctor', () => {
         config: edit('advertIntervalMs: 300', 'advertIntervalMs: 200'),
       },
       ['warning config.warning', 'warning keepalived.timers'],
-      /V7/,
+      /is not below keepalived's master-down interval/,
     ],
     [
       'adverts that are not those of the configuration',

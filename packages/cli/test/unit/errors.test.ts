@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { ADVICE } from '../../src/advice.ts';
-import { main } from '../../src/main.ts';
+import { runMain } from '../support/run-main.ts';
 
 // openssl and the daemon's program start slowly on a busy machine.
 vi.setConfig({ testTimeout: 60_000 });
@@ -34,22 +34,7 @@ afterAll(async () => {
   await rm(directory, { recursive: true });
 });
 
-async function raftwall(...argv: string[]): Promise<{ code: number; err: string }> {
-  let err = '';
-  const code = await main(argv, {
-    terminal: {
-      out: () => Promise.resolve(),
-      err: (text) => {
-        err += text;
-      },
-      isInteractive: false,
-      screen: null,
-      stopped: new AbortController().signal,
-    },
-    variables: { RAFTWALL_SOCKET: socket },
-  });
-  return { code, err };
-}
+const raftwall = (...argv: string[]): ReturnType<typeof runMain> => runMain(socket, argv);
 
 /** What and why on the first line, what next on the last. */
 async function expectAdvice(code: number, what: string, next: string, argv: string[]) {
@@ -75,7 +60,7 @@ it('a refusal that only a newer daemon knows says where to look', async () => {
 
 it('whoever answers something else is named as a stranger', async () => {
   problem = null;
-  await expectAdvice(1, 'not that of a raftwalld', 'points to a raftwalld', ['status']);
+  await expectAdvice(1, 'not from a raftwalld', 'points to a raftwalld', ['status']);
 });
 
 const NOWHERE = ['--socket', '/nonexistent/s'];
@@ -87,25 +72,28 @@ describe('wrong usage', () => {
     ['too many words', ['transfer', 'a', 'b'], 'too many arguments'],
     ['another command', ['bogus'], "unknown command 'bogus'"],
     ['another option', ['status', '--bogus'], "unknown option '--bogus'"],
-    ['--sport', ['flows', '--sport', 'x'], '--sport wants a whole number, not x'],
+    ['--sport', ['flows', '--sport', 'x'], '--sport must be a whole number, not x'],
+    ['--nat-port', ['flows', '--nat-port', 'x'], '--nat-port must be a whole number, not x'],
+    ['a count of deletes', ['flows', 'delete', '--all', '--count'], '--count cannot be used with'],
+    ['a count with a limit', ['flows', '--count', '--limit', '1'], '--count cannot be used with'],
     ['a long mark', ['flows', 'mark', '0x100000000', '--all'], 'more than 32 bits'],
-    ['a mark that is none', ['flows', 'mark', 'red', '--all'], 'the mark wants a whole number'],
-    ['marks of everything', ['flows', 'mark', '1'], 'wants a filter'],
-    ['ends of everything', ['flows', 'delete'], 'wants a filter'],
-    ['ends of some', ['flows', '--limit', '5', 'delete'], '--limit does not restrict'],
+    ['a mark that is none', ['flows', 'mark', 'red', '--all'], 'the mark must be a whole number'],
+    ['marks of everything', ['flows', 'mark', '1'], 'needs a filter'],
+    ['ends of everything', ['flows', 'delete'], 'needs a filter'],
+    ['ends of some', ['flows', '--limit', '5', 'delete'], '--limit cannot be used with'],
     ['a limit of some', ['flows', '--proto', 'tcp', 'limit', '5'], 'takes no filter'],
     ['one flow watched', ['flows', '--key', 'aa', 'watch'], 'does not take --key or --limit'],
     ['--recent', ['watch', '--recent', 'x'], '--recent needs a whole number'],
     ['--wait-ready', ['status', '--wait-ready', 'soon'], '--wait-ready needs a number'],
-    ['--wait', ['members', 'add', 'a', 'b:1', '--wait', 'x'], '--wait wants a number'],
-    ['--days', ['pki', 'create', '/x', 'edge', '--days', '0'], '--days wants a whole number'],
-    ['a bad name', ['pki', 'issue', '/nonexistent', 'a/b'], 'is no name'],
-    ['the name of the authority', ['pki', 'issue', '/nonexistent', 'ca'], 'name of the authority'],
-    ['another shell', ['completion', 'csh'], 'completion knows bash, zsh, fish'],
-    ['two daemons', ['--socket', '/x', '--url', 'http://x', 'status'], 'exclude each other'],
+    ['--wait', ['members', 'add', 'a', 'b:1', '--wait', 'x'], '--wait must be a number'],
+    ['--days', ['pki', 'create', '/x', 'edge', '--days', '0'], '--days must be a whole number'],
+    ['a bad name', ['pki', 'issue', '/nonexistent', 'a/b'], 'is not a valid name'],
+    ['the name of the authority', ['pki', 'issue', '/nonexistent', 'ca'], 'reserved for the CA'],
+    ['another shell', ['completion', 'csh'], 'completion supports bash, zsh, fish'],
+    ['two daemons', ['--socket', '/x', '--url', 'http://x', 'status'], 'cannot be used together'],
     ['another protocol', ['--url', 'ftp://x', 'status'], 'not an http: or https: URL'],
-    ['a token for nobody', ['--token-file', '/x', 'status'], 'belong to --url'],
-    ['recover by accident', ['recover'], 'ask again with --yes'],
+    ['a token for nobody', ['--token-file', '/x', 'status'], 'need --url'],
+    ['recover by accident', ['recover'], 'To confirm, add --yes'],
   ])('%s', async (_name, argv, what) => {
     await expectAdvice(2, what, HELP, argv);
   });
@@ -114,7 +102,12 @@ describe('wrong usage', () => {
 describe('what cannot be done', () => {
   it.each([
     ['-x alone', ['-x'], '-x alone lists nothing', '-i or -e'],
-    ['another parameter', ['-s', 'bogus'], "unknown parameter `bogus'", 'Known are network, cache'],
+    [
+      'another parameter',
+      ['-s', 'bogus'],
+      "unknown parameter `bogus'",
+      'Valid values: network, cache',
+    ],
     ['a token file', ['--url', 'http://x', '--token-file', '/none', 'status'], '/none', 'exists'],
     ['a file to import', ['import', '/none'], '/none', 'exists'],
     [
@@ -136,7 +129,7 @@ describe('what cannot be done', () => {
   it('a conntrackd.conf with a fault, by its line', async () => {
     const file = join(directory, 'conntrackd.conf');
     await writeFile(file, 'General {\n}\n}\n');
-    await expectAdvice(1, file, 'Mend the file', ['import', file]);
+    await expectAdvice(1, file, 'Fix the file', ['import', file]);
   });
 
   it('an authority that would be written over', async () => {

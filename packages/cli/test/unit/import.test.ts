@@ -65,31 +65,31 @@ describe('grammar of conntrackd.conf', () => {
       'Genral { }',
       'line 1, column 1: unknown statement Genral; known here: General, Sync, Stats, Helper',
     ],
-    ['General {\n  HashSize many\n}', 'line 2, column 12: HashSize wants a number, found many'],
-    ['General {\n  HashSize\n}', 'line 3, column 1: HashSize wants a number, found }'],
+    ['General {\n  HashSize many\n}', 'line 2, column 12: HashSize needs a number, found many'],
+    ['General {\n  HashSize\n}', 'line 3, column 1: HashSize needs a number, found }'],
     [
       'General { LogFile maybe }',
-      'line 1, column 19: LogFile wants on or off, or an absolute path, found maybe',
+      'line 1, column 19: LogFile needs on or off, or an absolute path, found maybe',
     ],
     [
       'General { Filter From Nowhere { } }',
-      'line 1, column 23: Filter wants Userspace or Kernelspace, found Nowhere',
+      'line 1, column 23: Filter needs Userspace or Kernelspace, found Nowhere',
     ],
     [
       'Sync { Mode FTFW { RefreshTime 15 } }',
       /^line 1, column 20: unknown statement RefreshTime; known here: ResendQueueSize/,
     ],
-    ['Sync { Mode FTFW }', 'line 1, column 18: Mode wants {, found }'],
+    ['Sync { Mode FTFW }', 'line 1, column 18: Mode needs {, found }'],
     [
       'Sync { UDP { IPv4_address fw1.example } }',
-      'line 1, column 27: IPv4_address wants an IPv4 address, found fw1.example',
+      'line 1, column 27: IPv4_address needs an IPv4 address, found fw1.example',
     ],
     [
       'General {',
       'line 1, column 10: expected a statement or } of General, found the end of the file',
     ],
     ['}', 'line 1, column 1: expected a section, found }'],
-    ['General { LockFile "/x }', 'line 1, column 20: a quotation mark without a second one'],
+    ['General { LockFile "/x }', 'line 1, column 20: an unmatched quotation mark'],
   ])('%j: %s', (text, message) => {
     expect(() => parseConntrackd(text)).toThrow(SyntaxFault);
     expect(() => parseConntrackd(text)).toThrow(message);
@@ -160,8 +160,8 @@ describe('import', () => {
       if (!isSilent) expect(lines, line).toContain(i + 1);
     }
     const saying = (pattern: RegExp) => notes.filter(({ statement }) => pattern.test(statement));
-    expect(saying(/^PollSecs 15/)[0]?.text).toMatch(/always listens to events/);
-    expect(saying(/^Mode alarm/)[0]?.text).toMatch(/no mode of regular repetition/);
+    expect(saying(/^PollSecs 15/)[0]?.text).toMatch(/always uses events/);
+    expect(saying(/^Mode alarm/)[0]?.text).toMatch(/no periodic resend/);
     expect(saying(/^Helper/)[0]?.text).toMatch(/helpers in user space are no part/);
   });
 

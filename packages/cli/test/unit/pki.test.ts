@@ -88,15 +88,15 @@ describe('the keys of a cluster', () => {
 
   it('are not made by an authority that ends within a day', async () => {
     await pki.create('edge', 1);
-    await expect(pki.issue('fw1', 825)).rejects.toThrow('ends within a day');
+    await expect(pki.issue('fw1', 825)).rejects.toThrow('expires within a day');
   });
 
   it('need an authority and a name that can be in a certificate', async () => {
-    await expect(pki.create('../x', 10)).rejects.toThrow('is no name');
+    await expect(pki.create('../x', 10)).rejects.toThrow('is not a valid name');
     await pki.create('edge', 10);
     await rm(join(directory, 'ca.key'));
     await expect(pki.issue('fw1', 10)).rejects.toThrow('openssl x509 failed');
-    await expect(pki.issue('a/b', 10)).rejects.toThrow('is no name');
+    await expect(pki.issue('a/b', 10)).rejects.toThrow('is not a valid name');
     const names = await readdir(directory);
     expect(names.filter((name) => !name.startsWith('ca.'))).toEqual([]);
   });

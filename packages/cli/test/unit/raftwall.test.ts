@@ -307,7 +307,10 @@ not equal; tables compared with that of fw1, flow by flow in 2 of the 256 key ra
   });
 
   it('transfer moves leadership, or says why not and what next', async () => {
-    expect(await raftwall('transfer', 'fw2')).toMatchObject({ code: 0, stdout: 'fw2 leads now\n' });
+    expect(await raftwall('transfer', 'fw2')).toMatchObject({
+      code: 0,
+      stdout: 'fw2 is now the leader\n',
+    });
     expect(node.transfers).toEqual(['fw2']);
     node.refuseWith('unknown-member', 'fw9 is not a member');
     const { code, stderr } = await raftwall('transfer', 'fw9');
@@ -320,7 +323,7 @@ not equal; tables compared with that of fw1, flow by flow in 2 of the 256 key ra
   it('transfer --group moves a traffic group alone', async () => {
     expect(await raftwall('transfer', 'fw2', '--group', 'red')).toMatchObject({
       code: 0,
-      stdout: 'fw2 carries red now\n',
+      stdout: 'fw2 is now active for red\n',
     });
     expect(node.transfers).toContain('red to fw2');
   });
@@ -329,11 +332,11 @@ not equal; tables compared with that of fw1, flow by flow in 2 of the 256 key ra
     expect(await raftwall('drill')).toEqual({
       code: 0,
       stderr: '',
-      stdout: `traffic group default, synthetic flow to 192.168.0.100; times since the move was asked for
+      stdout: `traffic group default, synthetic flow to 192.168.0.100; times from the start of each move
 MOVE        DETECTION  TAKEOVER  FIRST PACKET  INTERRUPTION
 fw1 to fw2  12.5 ms    80 ms     31 ms         18.5 ms
 fw2 to fw1  20 ms      95 ms     40 ms         -
-the traffic is where it was
+the traffic is back on the original node
 `,
     });
     const json = await raftwall('drill', 'fw2', '--json');
@@ -395,7 +398,7 @@ the traffic is where it was
     expect(ended).toMatchObject({ code: 0 });
     expect(ended.stdout).toContain('fw4');
     expect(ended.stderr).toBe(
-      'fw4 is waited for\nfw4 has the log up to 60 of 120 (50 %, 60 behind)\nfw4 has the log, its kernel is filled\nfw4 is level\n',
+      'fw4 is not connected yet\nfw4 has the log up to 60 of 120 (50 %, 60 behind)\nfw4 has the log and is loading the flows into its kernel\nfw4 has caught up\n',
     );
     status.mockImplementation(() => stages[1]!);
     expect(await raftwall(...add, '--wait', '0')).toMatchObject({ code: 4 });
@@ -410,7 +413,8 @@ the traffic is where it was
     status.mockImplementation(() => looksThen.shift() ?? elsewhere[2]!);
     expect(await raftwall(...add, '--wait', '60')).toMatchObject({
       code: 0,
-      stderr: 'fw4 is connected\nfw4 has the log, its kernel is filled\nfw4 is level\n',
+      stderr:
+        'fw4 is connected\nfw4 has the log and is loading the flows into its kernel\nfw4 has caught up\n',
     });
     status.mockRestore();
   });
@@ -454,7 +458,7 @@ the traffic is where it was
     expect((await readdir(directory)).filter((name) => name.startsWith('broken'))).toEqual([]);
     const nowhere = await raftwall('snapshot', 'save', join(directory, 'no', 'where'));
     expect(nowhere.code).toBe(1);
-    expect(nowhere.stderr).toContain('Name a file in a directory that exists');
+    expect(nowhere.stderr).toContain('Check that the directory exists');
   });
 
   it('output that cannot be written is an error', async () => {
@@ -473,7 +477,7 @@ the traffic is where it was
     for (const other of [pipe, directory]) {
       const { code, stderr } = await raftwall('snapshot', 'save', other);
       expect(code).toBe(1);
-      expect(stderr).toContain('is no regular file');
+      expect(stderr).toContain('is not a regular file');
     }
   });
 
@@ -487,7 +491,7 @@ the traffic is where it was
   it('recover does nothing until the person is sure', async () => {
     const { code, stderr } = await raftwall('recover');
     expect(code).toBe(2);
-    expect(stderr).toContain('ask again with --yes');
+    expect(stderr).toContain('To confirm, add --yes');
   });
 
   it('failovers lists time, duration and cause', async () => {
@@ -582,7 +586,7 @@ describe("conntrackd's verbs", () => {
 kernel:
 	entries:                     5
 	limit:                       262144
-	level with index:            120
+	in sync with index:          120
 	netlink overruns:            0
 	commands waiting:            0
 	failed with EEXIST:          1
@@ -601,10 +605,10 @@ kernel:
     [['-s', 'bogus'], "unknown parameter `bogus' for option `-s'"],
     [['-f', 'ct'], "unknown parameter `ct' for option `-f'"],
     [['-i', 'bogus'], "unknown parameter `bogus' for option `-i'"],
-    [['-F'], 'ask again with --yes'],
+    [['-F'], 'To confirm, add --yes'],
     [['-F', 'exp', '--yes'], "unknown parameter `exp' for option `-F'"],
     [['--yes', '-F', 'exp'], "unknown parameter `exp' for option `-F'"],
-    [['-k'], 'This API ends no daemon'],
+    [['-k'], 'This API cannot shut a daemon down'],
     [['--socket', '/nonexistent/s', '-k'], 'cannot be reached'],
     [['-c', '--bogus'], 'unknown option'],
     [['--socket', '/nonexistent/s', '-s'], 'cannot be reached'],
@@ -623,7 +627,7 @@ describe('-F', () => {
     expect(await raftwall('-F', '--yes')).toMatchObject({
       code: 0,
       stdout: '',
-      stderr: 'raftwall: 2 flows ended, on all members\n',
+      stderr: 'raftwall: 2 flows deleted on all members\n',
     });
     expect(node.table).toEqual([]);
   });
@@ -653,11 +657,11 @@ describe('the program', () => {
     [['members', 'remove'], "missing required argument 'node'"],
     [['transfer'], "missing required argument 'node'"],
     [['transfer', 'a', 'b'], 'too many arguments'],
-    [['flows', '--sport', 'x'], '--sport wants a whole number, not x'],
+    [['flows', '--sport', 'x'], '--sport must be a whole number, not x'],
     [['status', '--wait-ready', 'soon'], '--wait-ready needs a number of seconds'],
-    [['--socket', '/x', '--url', 'http://x', 'status'], 'exclude each other'],
+    [['--socket', '/x', '--url', 'http://x', 'status'], 'cannot be used together'],
     [['--url', 'ftp://x', 'status'], 'not an http: or https: URL'],
-    [['--token-file', '/x', 'status'], 'belong to --url'],
+    [['--token-file', '/x', 'status'], 'need --url'],
   ])('exits 2 for wrong usage: %j', async (args, message) => {
     const { code, stderr, stdout } = await raftwall(...args);
     expect({ code, stdout }).toEqual({ code: 2, stdout: '' });
@@ -698,7 +702,7 @@ describe('flows limit', () => {
   it('sets how many flows the table may hold, and status shows it', async () => {
     expect(await raftwall('flows', 'limit', '2000000')).toEqual({
       code: 0,
-      stdout: 'the table may hold 2000000 flows on all members\n',
+      stdout: 'the flow limit is now 2000000 on all members\n',
       stderr: '',
     });
     expect((await raftwall('status')).stdout).toMatch(/^flows +2 of at most 2000000$/m);
@@ -709,7 +713,7 @@ describe('flows limit', () => {
   it('says what is wrong with a limit', async () => {
     expect(await raftwall('flows', 'limit', 'many')).toMatchObject({
       code: 2,
-      stderr: expect.stringContaining('flows limit wants a whole number, not many'),
+      stderr: expect.stringContaining('flows limit must be a whole number, not many'),
     });
     expect(await raftwall('flows', 'limit', '5', '--proto', 'tcp')).toMatchObject({
       code: 2,
@@ -751,14 +755,14 @@ it('flows without a quorum are those of this node, and it is said', async () => 
   node.current = sampleStatus({ quorum: false });
   const { code, stdout, stderr } = await raftwall('flows', '--json');
   expect({ code, lines: stdout.trimEnd().split('\n').length }).toEqual({ code: 0, lines: 2 });
-  expect(stderr).toContain('these are the flows that this node knows of');
+  expect(stderr).toContain("showing this node's flows");
 });
 
 it('activations without a quorum are those that this node knows of, and it is said', async () => {
   node.current = sampleStatus({ quorum: false });
   const { code, stdout, stderr } = await raftwall('activations', '--json');
   expect({ code, list: JSON.parse(stdout) }).toEqual({ code: 0, list: node.activations() });
-  expect(stderr).toContain('these are the activations that this node knows of');
+  expect(stderr).toContain("showing this node's activations");
 });
 
 it('config shows what is in force', async () => {

@@ -55,7 +55,7 @@ it('a daemon that stands still cannot be reached, which is known after five seco
   answersLeft = 0;
   const { code, err, tookMs } = await waitReady('1.5');
   expect(code).toBe(3);
-  expect(err).toContain('no answer in time');
+  expect(err).toContain('timed out');
   expect(tookMs).toBeGreaterThan(4_900);
   expect(tookMs).toBeLessThan(30_000);
 });

@@ -160,7 +160,7 @@ it('says that a daemon that stands still is away', async () => {
   const sockets = new Set<Socket>();
   const still = createServer((connection) => sockets.add(connection)).listen(socket);
   const terminal = new WatchedTerminal();
-  await expect.poll(() => terminal.text, POLL).toContain('no answer in time');
+  await expect.poll(() => terminal.text, POLL).toContain('timed out');
   terminal.interrupt();
   await terminal.ended;
   vi.unstubAllEnvs();

@@ -26,7 +26,10 @@ const SOCKET_PATH_BYTES_MAX = 99;
 const apiTlsFields = {
   cert: required('Certificate (PEM) of the API.', absolutePath()),
   key: required('Private key (PEM) of the certificate.', absolutePath()),
-  ca: optional('Certificates (PEM) of the authority that clients must come from.', absolutePath()),
+  ca: optional(
+    'CA certificates (PEM). If set, clients must present a certificate from this CA.',
+    absolutePath(),
+  ),
 };
 
 /** Keys of `api`. */
@@ -37,12 +40,12 @@ export const apiFields = {
     '/run/raftwall/raftwall.sock',
   ),
   listen: optional(
-    'Also serves over TCP; beyond loopback only with `tls` and `tokensFile`. The default port is 7680.',
+    'Also serve the API over TCP. An address other than loopback needs `tls` and `tokensFile`. The default port is 7680.',
     endpoint(7680),
   ),
   tls: optional('Certificate of the API over TCP.', mapping(apiTlsFields)),
   tokensFile: optional(
-    'File of bearer tokens, a line `NAME ROLE sha256:HEX` for each; ROLE is reader, operator or admin. Read at the start.',
+    'File of bearer tokens, one `NAME ROLE sha256:HEX` per line. ROLE is reader, operator or admin. Read at startup and on SIGHUP.',
     absolutePath(),
   ),
 };

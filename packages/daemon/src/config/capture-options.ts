@@ -149,22 +149,22 @@ const filterFields = {
     [],
   ),
   addresses: defaulted(
-    'Only flows that touch one of these prefixes, in either tuple, are replicated; empty: all.',
+    'Replicate only flows with an address, in either tuple, in one of these prefixes. Empty means all.',
     list(ipPrefix, { min: 0, max: 1024 }),
     [],
   ),
   zones: defaulted(
-    'Only flows in one of these conntrack zones are replicated; empty: all.',
+    'Replicate only flows in these conntrack zones. Empty means all.',
     list(integer(0, 65_535), { min: 0, max: zonesMax }),
     [],
   ),
   tcpStates: defaulted(
-    'TCP flows are replicated from when they are in one of these states on; empty: from any.',
+    'Replicate a TCP flow once it reaches one of these states. Empty means any state.',
     list(tcpState, { min: 0, max: TCP_STATE_NAMES.length }),
     [],
   ),
   marks: defaulted(
-    'Flows are replicated once their mark matches one of these, VALUE or VALUE/MASK; empty: with any mark.',
+    'Replicate a flow once its mark matches one of these, VALUE or VALUE/MASK. Empty means any mark.',
     list(markMatch, { min: 0, max: 64 }),
     [],
   ),
@@ -173,18 +173,18 @@ const filterFields = {
 /** Keys of `capture`. */
 export const captureFields = {
   admit: defaulted(
-    'From when on a flow is replicated: with its first reply, when the kernel calls it assured, or at once.',
+    'When replication of a flow starts: at its first reply, when it is ASSURED, or at once.',
     oneOf(['replied', 'assured', 'all']),
     'replied',
   ),
-  filter: defaulted('What is replicated at all.', mapping(filterFields), {}),
+  filter: defaulted('The replication filter.', mapping(filterFields), {}),
   destroyHoldMs: defaulted(
-    'How long a delete is held back that a lost address may have caused; at least three adverts of keepalived.',
+    'How long to defer a delete that the loss of a VIP may have caused. At least three VRRP advert intervals are used.',
     integer(0, 60_000, 'milliseconds'),
     1000,
   ),
   foreignDeletes: defaulted(
-    'What a delete by another program on the active node means: `replicate` it, or `restore` the flow.',
+    'How to handle a flow that another program deletes on the active node: `replicate` the delete, or `restore` the flow.',
     oneOf(['replicate', 'restore']),
     'replicate',
   ),

@@ -28,7 +28,7 @@ export interface TermTrouble {
   readonly isRefused: boolean;
 }
 
-export const TERM_REMEDY = 'put a new one in its place, which raftwalld reads without a restart';
+export const TERM_REMEDY = 'replace the file; raftwalld reloads it without a restart';
 
 /**
  * Reads when the certificates of a configuration can be used.
@@ -59,9 +59,9 @@ export function termTroubles(files: readonly CertificateFile[]): readonly TermTr
     const what = term === null ? null : misfit(term, Date.now());
     if (what === null) return [];
     const refusal = key.startsWith('peers.')
-      ? 'this member and the others refuse each other when they connect anew'
-      : 'the API is refused over the network';
-    const meaning = what.isRefused ? refusal : `from then on ${refusal}`;
+      ? 'new connections between this member and the others fail'
+      : 'TLS connections to the API fail';
+    const meaning = what.isRefused ? refusal : `after that ${refusal}`;
     return [{ found: `${key} (${file}) ${what.text}`, meaning, isRefused: what.isRefused }];
   });
 }
@@ -73,9 +73,9 @@ export function earliestEndSeconds(files: readonly CertificateFile[]): number {
 }
 
 function misfit({ fromMs, toMs }: Term, nowMs: number) {
-  if (nowMs >= toMs) return { text: `ended on ${dayOf(toMs)}`, isRefused: true };
+  if (nowMs >= toMs) return { text: `expired on ${dayOf(toMs)}`, isRefused: true };
   if (nowMs < fromMs) return { text: `is not valid before ${dayOf(fromMs)}`, isRefused: true };
-  return toMs - nowMs < noticeMs ? { text: `ends on ${dayOf(toMs)}`, isRefused: false } : null;
+  return toMs - nowMs < noticeMs ? { text: `expires on ${dayOf(toMs)}`, isRefused: false } : null;
 }
 
 function dayOf(ms: number): string {

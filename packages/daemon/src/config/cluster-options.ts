@@ -57,30 +57,27 @@ const timingName = oneOf(['default', 'fast', 'slow']);
 
 /** Keys of `cluster.members[]`. */
 const memberFields = {
-  id: required('Name of the member, for ever.', identifier),
+  id: required('Id of the member. It cannot be changed later.', identifier),
   address: required(
-    'Where the other members reach it. The default port is 7650. A link-local address needs a zone.',
+    'Peer address of the member. The default port is 7650. A link-local address needs a zone.',
     endpoint(7650),
   ),
 };
 
 /** Keys of `cluster`. */
 export const clusterFields = {
-  name: required(
-    'Name of the cluster; part of the handshake, so that clusters cannot mix.',
-    identifier,
-  ),
+  name: required('Name of the cluster. Members refuse peers with another name.', identifier),
   members: required(
-    'The first voters. Later changes go through the API. A joining node names at least one living member.',
+    'The initial voters. Make later changes with `raftwall members`. A joining node lists at least one reachable member.',
     list(mapping(memberFields), { min: 1, max: 64 }),
   ),
   timing: defaulted(
-    'Raft timers: `default` beats every 75 ms and elects after 300 to 600 ms, `fast` 50 and 150 to 300, `slow` 250 and 1000 to 2000.',
+    'Raft heartbeat interval and election timeout. `default`: 75 ms and 300 to 600 ms. `fast`: 50 and 150 to 300. `slow`: 250 and 1000 to 2000.',
     timingName,
     'default',
   ),
   virtualAddresses: defaulted(
-    "Addresses that move with VRRP; they are nobody's own. Needed with `vrrp`. In the same order on all members, new ones at the end: `raftwall keepalived-config` numbers VRRP's routers by it.",
+    'The virtual IPs (VIPs). Required with `vrrp`. Use the same order on all members and add new ones at the end: `raftwall keepalived-config` derives the VRRP router ids from the order.',
     list(virtualAddress, { min: 0, max: 1024 }),
     [],
   ),

@@ -49,7 +49,7 @@ function checkPeers({ peers }: DraftConfig, faults: Faults): void {
   const allowed = 'either insecure: true or tls: { ca: FILE, cert: FILE, key: FILE }';
   if (insecure && tls !== null) faults.add(['peers'], 'has both insecure: true and tls', allowed);
   if (!insecure && tls === null) {
-    faults.add(['peers'], 'says neither insecure: true nor tls', allowed);
+    faults.add(['peers'], 'has neither insecure: true nor tls', allowed);
   }
 }
 
@@ -77,7 +77,7 @@ function checkVirtualAddresses(draft: DraftConfig, faults: Faults): void {
   const addresses = bareAddresses(placements);
   const at = ['cluster', 'virtualAddresses'];
   if (vrrp && addresses.length === 0) {
-    faults.add(at, 'is missing, but vrrp is configured', 'the addresses that keepalived moves');
+    faults.add(at, 'is missing, but vrrp is configured', 'the virtual IPs of keepalived');
   }
   // Only a link-local address can be on several interfaces.
   const entries = placements.map(({ address, device }) =>
@@ -86,7 +86,7 @@ function checkVirtualAddresses(draft: DraftConfig, faults: Faults): void {
   reportRepeats(entries, (index) => [...at, index], faults);
   const reportIfVirtual = (key: Path, endpoint: Endpoint | null | undefined, allowed: string) => {
     if (endpoint == null || !addresses.includes(splitZone(endpoint.host).address)) return;
-    faults.add(key, `is ${endpoint.text}, a virtual address, which moves between nodes`, allowed);
+    faults.add(key, `is ${endpoint.text}, a virtual IP, which moves between nodes`, allowed);
   };
   cluster?.members?.forEach(({ address }, index) => {
     const key = ['cluster', 'members', index, 'address'];

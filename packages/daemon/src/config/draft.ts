@@ -9,8 +9,8 @@ import { vrrpFields } from './vrrp-options.ts';
 
 /** The sections of the file, in the order of the reference. */
 export const configFields = {
-  cluster: required('What all members must have equal.', mapping(clusterFields)),
-  node: required('What concerns this node alone.', mapping(nodeFields)),
+  cluster: required('Settings that must be equal on all members.', mapping(clusterFields)),
+  node: required('Settings of this node.', mapping(nodeFields)),
   peers: required('Links between the members: `insecure: true` or `tls`.', mapping(peersFields)),
   api: defaulted('The admin API.', mapping(apiFields), {}),
   vrrp: optional(

@@ -15,21 +15,21 @@ export interface KernelOptions {
 /** Keys of `kernel`. */
 export const kernelFields = {
   apply: defaulted(
-    'Whether committed flows are brought into this kernel; `false` is shadow mode: the node captures, and compares on request, but writes no entry and is never ready.',
+    'Write replicated flows into this kernel. `false` is shadow mode: the node captures and verifies, but writes no entry and is never ready.',
     flag,
     true,
   ),
   maxEntries: optional(
-    'Most entries that this node brings into its kernel; without it nf_conntrack_max alone counts.',
+    'Maximum number of conntrack entries that this node fills its kernel to. nf_conntrack_max always applies too.',
     integer(1, 0x7fff_ffff, 'entries'),
   ),
   eventBufferBytes: defaulted(
-    'Receive buffer for kernel events; one takes about 1280 bytes, and an overrun costs a comparison of kernel and table.',
+    'Receive buffer for kernel events. An event takes about 1280 bytes. An overrun causes a resync.',
     integer(65_536, 0x4000_0000, 'bytes'),
     64 * 1024 * 1024,
   ),
   tcpWindowTracking: defaulted(
-    "Whether TCP flows are excused from the kernel's window check (`liberal`, which sets nf_conntrack_tcp_be_liberal) or not (`strict`).",
+    "TCP window checking: `liberal` sets nf_conntrack_tcp_be_liberal, `strict` leaves the kernel's check on.",
     oneOf(['liberal', 'strict']),
     'liberal',
   ),

@@ -30,7 +30,7 @@ export const ipPrefix: Reader<string> = {
     }
     const network = `${ipText(networkOf(prefix))}/${prefix.bits}`;
     if (network === `${ipText(prefix.bytes)}/${prefix.bits}`) return network;
-    faults.add(at, `is ${describe(value)}, which has bits set behind its prefix`, network);
+    faults.add(at, `is ${describe(value)}, which has host bits set`, network);
     return undefined;
   },
 };

@@ -50,12 +50,12 @@ export interface LogOptions {
 
 const raftLogFields = {
   segmentBytes: defaulted(
-    'Bytes of one file of the replicated log, which is cut in whole files; two are kept at least.',
+    'Size of one segment file of the Raft log. Compaction removes whole segments and keeps at least two.',
     integer(65_536, 2 ** 30, 'bytes'),
     64 * 1024 * 1024,
   ),
   trailingEntries: defaulted(
-    'Entries that stay when the log is cut, so that a member that is a little behind needs no snapshot of the whole table.',
+    'Entries kept after compaction, so that a slightly lagging member needs no snapshot.',
     integer(0, 10_000_000),
     4_096,
   ),
@@ -63,9 +63,9 @@ const raftLogFields = {
 
 /** Keys of `node`. */
 export const nodeFields = {
-  id: required('Which of the members this node is.', identifier),
+  id: required('Member id of this node.', identifier),
   dataDir: defaulted(
-    'Directory of log, vote and table; nobody else writes there.',
+    'Directory for the Raft log, the vote and the table. No other program may write to it.',
     // The files below it must fit into PATH_MAX too.
     absolutePath(3900),
     '/var/lib/raftwall',
@@ -73,14 +73,17 @@ export const nodeFields = {
   witness: defaulted('Votes and keeps the log, but never touches a kernel.', flag, false),
   join: defaulted('Joins a running cluster as a learner.', flag, false),
   listen: optional(
-    'Where peers reach this node; by default its address in `cluster.members`, for a joining node that is not listed every address at the port of the first member. Without a port it keeps that default port.',
+    "Listen address for peers. Default: this node's address in `cluster.members`; for a joining node that is not listed, all addresses at the first member's port. An address without a port uses that default port.",
     endpoint(null),
   ),
-  raftLog: defaulted('The replicated log on the disk of this node.', mapping(raftLogFields), {}),
+  raftLog: defaulted('Storage of the Raft log.', mapping(raftLogFields), {}),
 };
 
 const tlsFields = {
-  ca: required('Certificates (PEM) of the authority that peers must come from.', absolutePath()),
+  ca: required(
+    'CA certificates (PEM). Peers must present a certificate from this CA.',
+    absolutePath(),
+  ),
   cert: required('Certificate (PEM) of this node.', absolutePath()),
   key: required('Private key (PEM) of the certificate.', absolutePath()),
 };
@@ -88,7 +91,7 @@ const tlsFields = {
 /** Keys of `peers`; exactly one of them counts. */
 export const peersFields = {
   insecure: defaulted(
-    'Plain TCP between members, without secrecy and without proof of who speaks. Only `true` together with no `tls`.',
+    'Use plain TCP between members, without encryption or authentication. Cannot be combined with `tls`.',
     flag,
     false,
   ),
@@ -98,7 +101,7 @@ export const peersFields = {
 /** Keys of `log`. */
 export const logFields = {
   level: defaulted(
-    'How detailed the log is.',
+    'Log level.',
     oneOf(['trace', 'debug', 'info', 'warn', 'error', 'fatal']),
     'info',
   ),

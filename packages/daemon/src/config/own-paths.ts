@@ -91,6 +91,8 @@ async function occupation({ path, kind }: OwnPath): Promise<string | null> {
     return fits[kind] ? null : `which exists and is not a ${kind}`;
   } catch (error) {
     const isBlocked = (error as NodeJS.ErrnoException).code === 'ENOTDIR';
-    return isBlocked ? `but ${dirname(path)} cannot be a directory: a file is in the way` : null;
+    return isBlocked
+      ? `but ${dirname(path)} cannot be a directory: part of the path is a file`
+      : null;
   }
 }

@@ -5,8 +5,8 @@ import { ALIAS_VALUES_MAX } from './yaml-document.ts';
 
 const HEAD = `# Configuration of raftwalld
 
-One YAML file, by default \`/etc/raftwall/raftwall.yaml\`. \`raftwalld --check --config FILE\` validates it: each fault is one
-line on stderr with the key, what is wrong, what is allowed and the place in the file, and the exit code is 78. Unknown keys are faults.
+One YAML file, by default \`/etc/raftwall/raftwall.yaml\`. \`raftwalld --check --config FILE\` validates it: each error is one
+line on stderr with the key, the problem, the allowed values and the place in the file, and the exit code is 78. Unknown keys are errors.
 It also checks the files and paths that the configuration names, and warns of a listen address that this machine lacks.
 
 | value | accepted forms |
@@ -22,6 +22,9 @@ It also checks the files and paths that the configuration names, and warns of a 
 
 The file is UTF-8 or UTF-16 with any line ends, and has at most ${FILE_BYTES_MAX} bytes. Its aliases may expand to ${ALIAS_VALUES_MAX} values.
 No key accepts \`FILL-IN\`, the placeholder of \`raftwall import\`.
+
+\`systemctl reload raftwalld\` (SIGHUP) applies \`log.level\`, \`capture.filter\` except \`tcpStates\` and \`marks\`, the tokens and the
+certificates. It logs which other changed keys need a restart. A file with an error changes nothing.
 
 This page is generated from the code (\`npm run docs\` in \`packages/daemon\`).
 `;
@@ -55,7 +58,7 @@ export function configReference(): string {
 export const EXAMPLE_CONFIG = EXAMPLE.split('```')[1]?.replace(/^yaml\n/, '') ?? '';
 
 function sectionText(name: string, field: Field<unknown>): string {
-  const need = field.required ? 'Required.' : 'May be left out.';
+  const need = field.required ? 'Required.' : 'Optional.';
   const rows = rowsOf(name, field.children ?? {});
   return [
     `## ${name}`,

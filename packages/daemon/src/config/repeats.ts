@@ -8,6 +8,6 @@ export function reportRepeats(
 ): void {
   values.forEach((value, index) => {
     if (value === undefined || values.indexOf(value) === index) return;
-    faults.add(pathOf(index), `is ${JSON.stringify(value)}, which stands there twice`, 'each once');
+    faults.add(pathOf(index), `is ${JSON.stringify(value)}, which is listed twice`, 'each once');
   });
 }

@@ -75,7 +75,7 @@ const ruleFields = {
 export const replicationFields = {
   default: defaulted('The mode of the flows that match no rule.', mode, 'async'),
   afterMs: defaulted(
-    'A flow in mode `delayed` is replicated if it is still open so long after its first reply.',
+    'A flow in mode `delayed` is replicated if it is still open this long after its first reply.',
     delay,
     3000,
   ),

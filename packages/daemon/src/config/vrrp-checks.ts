@@ -60,7 +60,11 @@ function checkMode(mode: DraftVrrp['mode'], groups: number, faults: Faults): voi
 function checkGroups(vrrp: DraftVrrp, groups: readonly DraftGroup[], faults: Faults): void {
   for (const key of ['instance', 'trackFile'] as const) {
     if (!vrrp[key]) continue;
-    faults.add(['vrrp', key], 'stands beside vrrp.groups', `vrrp.groups[].${key} instead`);
+    faults.add(
+      ['vrrp', key],
+      'cannot be combined with vrrp.groups',
+      `vrrp.groups[].${key} instead`,
+    );
   }
   const path = (key: string) => (index: number) => ['vrrp', 'groups', index, key];
   const names = groups.map((group) => group.name);
@@ -115,7 +119,11 @@ function checkAddresses(
       if (other !== undefined) {
         faults.add(at, `is ${address}, which group ${other} names too`, 'an address in one group');
       } else if (known !== undefined && !known.includes(address)) {
-        faults.add(at, `is ${address}, no virtual address`, 'one of cluster.virtualAddresses');
+        faults.add(
+          at,
+          `is ${address}, which is not a virtual IP`,
+          'one of cluster.virtualAddresses',
+        );
       }
       named.set(address, group.name ?? '?');
     }
@@ -138,7 +146,7 @@ function checkSelector(groups: readonly DraftGroup[], index: number, faults: Fau
   for (const earlier of groups.slice(0, index)) {
     const shared = sharedSelection(earlier.select, select);
     if (shared === null) continue;
-    const problem = `takes ${shared}, which group ${earlier.name ?? '?'} takes too`;
+    const problem = `selects ${shared}, which group ${earlier.name ?? '?'} selects too`;
     faults.add(at, problem, 'selectors without a common flow');
   }
 }

@@ -58,7 +58,7 @@ const selectFields = {
     [],
   ),
   prefixes: defaulted(
-    'Prefixes that either tuple of a flow touches.',
+    'A flow must have an address, in either tuple, in one of these prefixes.',
     list(ipPrefix, { min: 0, max: 1024 }),
     [],
   ),
@@ -77,14 +77,20 @@ const groupAddresses: Reader<readonly string[]> = {
 /** Keys of `vrrp.groups[]`. */
 const groupFields = {
   name: required('Name of the traffic group, equal on all members.', identifier),
-  instance: required('What keepalived calls it; exactly one of the two.', mapping(instanceFields)),
-  trackFile: required('File by which keepalived learns "ready" for this group.', absolutePath()),
+  instance: required(
+    "The group's VRRP sync group or instance. Give exactly one.",
+    mapping(instanceFields),
+  ),
+  trackFile: required(
+    "Track file that reports this group's readiness to keepalived.",
+    absolutePath(),
+  ),
   select: optional(
-    'Which flows belong to it; needed when there are several groups.',
+    "Selects the group's flows. Required with several groups.",
     mapping(selectFields),
   ),
   virtualAddresses: optional(
-    'Which of `cluster.virtualAddresses` move with it; unless set those that its prefixes have.',
+    "The group's VIPs, out of `cluster.virtualAddresses`. Default: those inside its prefixes.",
     groupAddresses,
   ),
 };
@@ -95,12 +101,12 @@ export const ADVERT_INTERVAL_MS_DEFAULT = 1000;
 /** Keys of `vrrp`. */
 export const vrrpFields = {
   mode: defaulted(
-    'Who decides: `follow` VRRP does, `lead` the address follows the Raft leader, `strict` only a leader with a live quorum may hold it.',
+    '`follow`: VRRP chooses the active node. `lead`: the VIPs follow the Raft leader. `strict`: only a leader with a quorum may own the VIPs.',
     oneOf(['follow', 'lead', 'strict']),
     'follow',
   ),
   instance: optional(
-    'What moves: a sync group or an instance; exactly one of the two. Instead of `groups`.',
+    'The VRRP sync group or instance. Give exactly one. Not with `groups`.',
     mapping(instanceFields),
   ),
   fifo: defaulted(
@@ -109,11 +115,11 @@ export const vrrpFields = {
     `${KEEPALIVED_DIR}/fifo`,
   ),
   trackFile: optional(
-    `File by which keepalived learns "ready"; ${KEEPALIVED_DIR}/ready unless set. Not with \`groups\`.`,
+    `Track file that reports readiness to keepalived. Default: ${KEEPALIVED_DIR}/ready. Not with \`groups\`.`,
     absolutePath(),
   ),
   advertIntervalMs: optional(
-    "keepalived's `advert_int`: how long it may take to move the addresses on purpose, and for start-up checks of the timers.",
+    "keepalived's `advert_int`. It sets the timeout of a planned handover, and is checked against the Raft timers at startup.",
     integer(10, 40_950_000, 'milliseconds'),
   ),
   groups: optional(

@@ -21,12 +21,12 @@ function voterWarnings({ cluster, node, peers }: DaemonConfig): string[] {
   const warnings: string[] = [];
   if (cluster.members.length === 2 && !node.join) {
     warnings.push(
-      'cluster.members has two voters: when either is lost nothing is replicated; add a third member, which may be a witness (rule V10)',
+      'cluster.members has two voters: replication stops if either fails; add a third member, which may be a witness',
     );
   }
   if (peers.insecure && cluster.members.length > 1) {
     warnings.push(
-      'peers.insecure is true: anybody who reaches the peer port can read and write the flow table; use tls outside of a closed link',
+      'peers.insecure is true: anyone who can reach the peer port can read and write the flow table; use tls unless the link is private',
     );
   }
   return warnings;
@@ -36,10 +36,10 @@ function witnessWarnings({ cluster, node, vrrp }: DaemonConfig): string[] {
   if (!node.witness) return [];
   const warnings: string[] = [];
   if (cluster.members.length === 1 && !node.join) {
-    warnings.push('node.witness is true on the only member: nobody carries traffic (rule V10)');
+    warnings.push('node.witness is true on the only member: no node can carry traffic');
   }
   if (vrrp !== null) {
-    warnings.push('vrrp is not followed here: a witness carries no traffic (rule V10)');
+    warnings.push('vrrp is ignored: a witness carries no traffic');
   }
   return warnings;
 }
@@ -67,7 +67,7 @@ function filterWarnings(config: DaemonConfig): string[] {
 function shadowWarnings({ kernel, node }: DaemonConfig): string[] {
   if (kernel.apply || node.witness) return [];
   return [
-    'kernel.apply is false: this node writes nothing into its kernel and is never ready to take over; set it to true when the comparison is done',
+    'kernel.apply is false: this node writes nothing into its kernel and is never ready to take over; set it to true to leave shadow mode',
   ];
 }
 
@@ -81,11 +81,11 @@ function groupWarnings({ cluster, vrrp }: DaemonConfig): string[] {
   return [
     ...bare.map(
       ({ name }) =>
-        `no virtual address moves with the group ${name} of vrrp.groups: after a restart raftwalld cannot see that the group is carried here, and gives it up; name the addresses in its virtualAddresses`,
+        `the group ${name} of vrrp.groups has no virtual IP: after a restart raftwalld cannot detect that it is MASTER, and gives the group up; list the VIPs in its virtualAddresses`,
     ),
     ...loose.map(
       (address) =>
-        `${address} moves with no group of vrrp.groups: when it goes, every group believes that its flows may have gone with it (rule K6); name it in the virtualAddresses of its group`,
+        `${address} belongs to no group of vrrp.groups: when this VIP is lost, every group suspends its deletes; list it in the virtualAddresses of its group`,
     ),
   ];
 }
@@ -98,7 +98,7 @@ export function timingMisfit(timing: TimingProfile, advertIntervalMs: number): s
   const neededMs = timing.electionTimeoutMsMax + 100;
   const masterDownMs = 3 * advertIntervalMs;
   if (neededMs < masterDownMs) return null;
-  return `cluster.timing ${timing.name} elects within ${timing.electionTimeoutMsMax} ms, which plus 100 ms is not below keepalived's master-down interval of ${masterDownMs} ms: use a faster timing or an advert_int above ${(neededMs / 3000).toFixed(2)} s (rule V7)`;
+  return `cluster.timing ${timing.name} elects within ${timing.electionTimeoutMsMax} ms, which plus 100 ms is not below keepalived's master-down interval of ${masterDownMs} ms: use a faster timing or an advert_int above ${(neededMs / 3000).toFixed(2)} s`;
 }
 
 function timerWarnings({ cluster, vrrp, capture }: DaemonConfig): string[] {
@@ -110,7 +110,7 @@ function timerWarnings({ cluster, vrrp, capture }: DaemonConfig): string[] {
   const adverts = 3 * (vrrp.advertIntervalMs ?? 0);
   if (heldMs < adverts) {
     warnings.push(
-      `capture.destroyHoldMs is ${heldMs}, less than three adverts of keepalived (${adverts} ms), which are held instead (rule K6)`,
+      `capture.destroyHoldMs is ${heldMs}, less than three VRRP advert intervals: ${adverts} ms is used instead`,
     );
   }
   return warnings;
@@ -122,6 +122,6 @@ function fileWarnings({ vrrp }: DaemonConfig): string[] {
     .filter((file) => /^\/(run|tmp|var\/run|dev\/shm)\//.test(file))
     .map(
       (file) =>
-        `${file} is in a directory that may be removed and made anew, to which keepalived then is deaf; use one that outlives the daemon`,
+        `${file} is in a directory that may be removed and created again, after which keepalived no longer sees the file; use a directory that outlives the daemon`,
     );
 }

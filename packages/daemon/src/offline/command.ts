@@ -38,17 +38,17 @@ async function restored(
   const { snapshot, recovery } = await restore(config, options);
   const { voters, generation } = recovery.config;
   const next = options.alone
-    ? `Start raftwalld here, then bring the others back: empty data directory, node.join: true, and members add.`
+    ? 'Start raftwalld here. Then add each other node with an empty data directory, node.join: true and raftwall members add.'
     : `Restore the same file on each of ${voters.join(', ')}, then start raftwalld on all of them.`;
-  return `restored what was applied up to index ${snapshot.lastIndex}; voters ${voters.join(', ')}, generation ${generation}\n${next}\n`;
+  return `restored the snapshot of log index ${snapshot.lastIndex}; voters ${voters.join(', ')}, generation ${generation}\n${next}\n`;
 }
 
 async function recovered(config: DaemonConfig): Promise<string> {
   const { config: now, lastIndex, wasTorn } = await recover(config);
   const torn = wasTorn
-    ? "the log's end was torn by a crash: an entry that was acknowledged may be missing\n"
+    ? 'the end of the log was torn by a crash: an acknowledged entry may be missing\n'
     : '';
-  return `${torn}${now.voters.join(', ')} is a cluster of its own from index ${lastIndex} on, generation ${now.generation}
-Start raftwalld here, then bring the others back: empty data directory, node.join: true, and members add.
+  return `${torn}${now.voters.join(', ')} is a one-node cluster from log index ${lastIndex}, generation ${now.generation}
+Start raftwalld here. Then add each other node with an empty data directory, node.join: true and raftwall members add.
 `;
 }

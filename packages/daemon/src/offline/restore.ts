@@ -54,7 +54,7 @@ async function assertEmpty(dataDir: string): Promise<void> {
     .map((name) => join(dataDir, name));
   if (state.length === 0) return;
   throw new OfflineError(
-    `${dataDir} is not empty: a backup is restored into an empty data directory only, so that nothing is overwritten. Stop raftwalld, move ${state.join(', ')} away and ask again`,
+    `${dataDir} is not empty. A backup can only be restored into an empty data directory. Stop raftwalld, move ${state.join(', ')} away and try again`,
   );
 }
 

@@ -15,6 +15,6 @@ export function onlyThis(config: DaemonConfig): Voters {
   const address = allVoters(config)[id];
   if (address !== undefined) return { [id]: address };
   throw new OfflineError(
-    `${id} has no address: cluster.members does not name it. Add it there, as the others are to reach it`,
+    `${id} has no address: cluster.members does not list it. Add it there with its peer address`,
   );
 }

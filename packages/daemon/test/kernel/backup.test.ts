@@ -161,7 +161,7 @@ api: { socket: ${socketOf(id)} }
     for (const path of treeOf(join(top, 'a'))) lchownSync(path, SOMEBODY, SOMEBODY);
     expect(raftwall(...args)).toMatchObject({
       status: 0,
-      text: expect.stringMatching(/^a is a cluster of its own .* generation 1/),
+      text: expect.stringMatching(/^a is a one-node cluster .* generation 1/),
     });
     expect(ownersIn(join(top, 'a'))).toEqual(new Set([`${SOMEBODY}:${SOMEBODY}`]));
     start('a');

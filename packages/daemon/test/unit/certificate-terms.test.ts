@@ -53,8 +53,8 @@ afterEach(() => {
 describe('the term of certificates', () => {
   it.each([
     [69, []],
-    [71, [[false, /^peers\.tls\.cert \(\/cert\) ends on /]]],
-    [101, [[true, /^peers\.tls\.cert \(\/cert\) ended on /]]],
+    [71, [[false, /^peers\.tls\.cert \(\/cert\) expires on /]]],
+    [101, [[true, /^peers\.tls\.cert \(\/cert\) expired on /]]],
     [
       -2,
       [

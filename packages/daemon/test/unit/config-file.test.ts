@@ -246,8 +246,8 @@ peers: { insecure: true }
       config.vrrp?.groups.map((it) => it.virtualAddresses);
     expect(addresses(derived)).toEqual([['192.168.1.100'], []]);
     expect(derived.warnings.slice(-2)).toEqual([
-      expect.stringMatching(/^no virtual address moves with the group red/),
-      expect.stringMatching(/^192\.168\.0\.100 moves with no group/),
+      expect.stringMatching(/^the group red of vrrp\.groups has no virtual IP/),
+      expect.stringMatching(/^192\.168\.0\.100 belongs to no group/),
     ]);
     const named = withGroups([blue, { ...red, virtualAddresses: ['192.168.0.100'] }]);
     expect(addresses(named)).toEqual([['192.168.1.100'], ['192.168.0.100']]);
@@ -271,7 +271,7 @@ describe('faults', () => {
     );
     expect(faults).toHaveLength(2);
     expect(faults[0]).toMatch(
-      /^vrrp\.groups\[0\]\.virtualAddresses\[1\]: is 10\.9\.9\.9, no virtual/,
+      /^vrrp\.groups\[0\]\.virtualAddresses\[1\]: is 10\.9\.9\.9, which is not a virtual IP/,
     );
     expect(faults[1]).toMatch(
       /^vrrp\.groups\[1\]\.virtualAddresses\[0\]: .*which group blue names/,
@@ -313,10 +313,10 @@ capture:
         'cluster.name: is "my cluster"; allowed: 1 to 63 letters, digits, "-", "_" or ".", beginning with a letter or digit (line 2, column 3)',
         'cluster.members[1].address: is "fw2.example:7650"; allowed: an IP address, with or without a port, such as 10.77.0.1:7650, "[fd00::1]:7650" or "[fe80::1%eth2]:7650" (line 5, column 18)',
         'cluster.timming: is not a known key, did you mean timing?; allowed: name, members, timing, virtualAddresses (line 6, column 3)',
-        'cluster.virtualAddresses: is missing, but vrrp is configured; allowed: the addresses that keepalived moves (line 7, column 3)',
+        'cluster.virtualAddresses: is missing, but vrrp is configured; allowed: the virtual IPs of keepalived (line 7, column 3)',
         'node.dataDir: is "lib/raftwall"; allowed: an absolute path of at most 3900 bytes (line 10, column 3)',
         'node.id: is "fw9", which is not among cluster.members; allowed: fw1, fw2; or node.join: true for a node that joins later (line 9, column 3)',
-        'peers: says neither insecure: true nor tls; allowed: either insecure: true or tls: { ca: FILE, cert: FILE, key: FILE } (line 11, column 1)',
+        'peers: has neither insecure: true nor tls; allowed: either insecure: true or tls: { ca: FILE, cert: FILE, key: FILE } (line 11, column 1)',
         'api.tokensFile: is missing, but api.listen is 0.0.0.0:7680, which others can reach; allowed: api.tokensFile, or api.listen on 127.0.0.1 or [::1] (line 12, column 1)',
         'vrrp.mode: is "folow", did you mean follow?; allowed: follow, lead or strict (line 16, column 3)',
         'capture.destroyHoldMs: is -5; allowed: a whole number from 0 to 60000 (milliseconds) (line 19, column 3)',
@@ -349,7 +349,7 @@ capture:
           { id: 'fw1', address: '10.77.0.2:7650' },
         ];
       },
-      'cluster.members[1].id: is "fw1", which stands there twice',
+      'cluster.members[1].id: is "fw1", which is listed twice',
     ],
     [
       'a repeated address',
@@ -359,21 +359,21 @@ capture:
           { id: 'fw2', address: '10.77.0.1:7650' },
         ];
       },
-      'cluster.members[1].address: is "10.77.0.1:7650", which stands there twice',
+      'cluster.members[1].address: is "10.77.0.1:7650", which is listed twice',
     ],
     [
       'a member on a virtual address',
       (it) => {
         it.cluster['virtualAddresses'] = ['10.77.0.3'];
       },
-      'cluster.members[2].address: is 10.77.0.3:7650, a virtual address',
+      'cluster.members[2].address: is 10.77.0.3:7650, a virtual IP',
     ],
     [
       'an API on a virtual address',
       (it) => {
         it.cluster['virtualAddresses'] = ['127.0.0.1'];
       },
-      'api.listen: is 127.0.0.1:7680, a virtual address',
+      'api.listen: is 127.0.0.1:7680, a virtual IP',
     ],
     [
       'an unknown timing',
@@ -436,7 +436,7 @@ capture:
       (it) => {
         it.vrrp = { instance: { group: 'G' }, groups: [group('a')] };
       },
-      'vrrp.instance: stands beside vrrp.groups',
+      'vrrp.instance: cannot be combined with vrrp.groups',
     ],
     [
       'several groups without a selector',
@@ -466,7 +466,7 @@ capture:
         const [a, b] = [{ prefixes: ['10.0.0.0/8'] }, { prefixes: ['10.1.0.0/16'] }];
         it.vrrp = { groups: [group('a', a), group('b', b)] };
       },
-      'vrrp.groups[1].select: takes 10.1.0.0/16, which group a takes too',
+      'vrrp.groups[1].select: selects 10.1.0.0/16, which group a selects too',
     ],
     [
       'a zone of which another group has every flow',
@@ -474,7 +474,7 @@ capture:
         const [a, b] = [{ zones: [0] }, { zones: [0], prefixes: ['10.1.0.0/16'] }];
         it.vrrp = { groups: [group('a', a), group('b', b)] };
       },
-      'vrrp.groups[1].select: takes zone 0, which group a takes too',
+      'vrrp.groups[1].select: selects zone 0, which group a selects too',
     ],
     [
       'the FIFO as track file',
@@ -488,7 +488,7 @@ capture:
       (it) => {
         it.capture['filter'] = { ignoreAddresses: ['10.1.2.3/8'] };
       },
-      'capture.filter.ignoreAddresses[0]: is "10.1.2.3/8", which has bits set behind its prefix; allowed: 10.0.0.0/8',
+      'capture.filter.ignoreAddresses[0]: is "10.1.2.3/8", which has host bits set; allowed: 10.0.0.0/8',
     ],
     [
       'an unknown protocol',
@@ -593,8 +593,8 @@ describe('warnings', () => {
     const witness = (it: Sample) => {
       it.node['witness'] = true;
     };
-    expect(warningsOf(witness)).toContain('vrrp is not followed here');
-    expect(warningsOf(witness)).not.toContain('nobody carries traffic');
+    expect(warningsOf(witness)).toContain('vrrp is ignored');
+    expect(warningsOf(witness)).not.toContain('no node can carry traffic');
     const members = sample().cluster['members'] as unknown[];
     const alone = (it: Sample) => {
       it.cluster['members'] = members.slice(0, 1);
@@ -604,7 +604,7 @@ describe('warnings', () => {
         alone(it);
         witness(it);
       }),
-    ).toContain('nobody carries traffic');
+    ).toContain('no node can carry traffic');
     expect(warningsOf(alone)).not.toMatch(/V10/);
   });
 
@@ -620,10 +620,10 @@ describe('warnings', () => {
       it.cluster['timing'] = timing;
       it.vrrp = { instance: { group: 'G' }, advertIntervalMs };
     };
-    expect(warningsOf(withAdvert('default', 233))).toContain('rule V7');
-    expect(warningsOf(withAdvert('default', 234))).not.toContain('rule V7');
-    expect(warningsOf(withAdvert('slow', 700))).toContain('rule V7');
-    expect(warningsOf(withAdvert('slow', 701))).not.toContain('rule V7');
+    expect(warningsOf(withAdvert('default', 233))).toContain('master-down interval');
+    expect(warningsOf(withAdvert('default', 234))).not.toContain('master-down interval');
+    expect(warningsOf(withAdvert('slow', 700))).toContain('master-down interval');
+    expect(warningsOf(withAdvert('slow', 701))).not.toContain('master-down interval');
   });
 
   it('K6 a hold shorter than three adverts is warned of', () => {
@@ -631,7 +631,7 @@ describe('warnings', () => {
       warningsOf((it) => {
         it.vrrp = { instance: { group: 'G' }, advertIntervalMs: 334 };
       }),
-    ).toContain('rule K6');
+    ).toContain('less than three VRRP advert intervals: 1002 ms');
   });
 
   it('a track file in a volatile directory is warned of', () => {

@@ -89,7 +89,7 @@ describe('raftwalld as a program', () => {
       expect(stderr.trimEnd().split('\n')).toEqual([
         expect.stringMatching(/^cluster\.members: has 0 entries; allowed: 1 to 64 entries/),
         expect.stringMatching(/^node\.dataDri: is not a known key, did you mean dataDir\?/),
-        expect.stringMatching(/^peers: says neither/),
+        expect.stringMatching(/^peers: has neither/),
       ]);
     }
   });
@@ -133,7 +133,7 @@ peers: { tls: { ca: ${cert}, cert: ${cert}, key: ${key} } }
     await write('a');
     const { code, stderr } = await raftwalld('--check', '--config', file);
     expect(code).toBe(0);
-    expect(stderr).toMatch(/^warning: peers\.tls\.cert \(.*a\.pem\) ends on \d{4}-\d\d-\d\d: /m);
+    expect(stderr).toMatch(/^warning: peers\.tls\.cert \(.*a\.pem\) expires on \d{4}-\d\d-\d\d: /m);
     // The others would refuse it, at the next connection or in some weeks.
     await write('b');
     const mistaken = await raftwalld('--check', '--config', file);
@@ -159,7 +159,9 @@ api: { ${listen}tokensFile: ${tokens} }
     };
     const { code, stderr } = await check('listen: "127.0.0.1:7680", ');
     expect(code).toBe(78);
-    expect(stderr).toMatch(/^api\.tokensFile: cannot be used: Line 2 .* no role .* superuser/m);
+    expect(stderr).toMatch(
+      /^api\.tokensFile: cannot be used: Line 2 .* no valid role: found superuser/m,
+    );
     expect(await check('')).toMatchObject({ code: 0 });
   });
 

@@ -157,7 +157,7 @@ describe('refusals', () => {
   it.each([
     ['/var/lib/raftwall', 'FILE', /^node.dataDir: .*is not a directory/],
     ['/run/raftwall/raftwall.sock', 'FILE', /^api.socket: .*is not a socket/],
-    ['/run/raftwall/raftwall.sock', 'FILE/s', /^api.socket: .*a file is in the way/],
+    ['/run/raftwall/raftwall.sock', 'FILE/s', /^api.socket: .*part of the path is a file/],
     ['mode: follow', 'fifo: FILE', /^vrrp.fifo: .*is not a FIFO/],
   ])('%s as %s, where a file is', async (from, to, message) => {
     writeFileSync(file, '');

@@ -39,6 +39,15 @@ export interface FlowQuery {
   readonly dst?: string;
   readonly sport?: number;
   readonly dport?: number;
+  /** The same four for the reply tuple. */
+  readonly replySrc?: string;
+  readonly replyDst?: string;
+  readonly replySport?: number;
+  readonly replyDport?: number;
+  /** Address or CIDR prefix of the source after SNAT, or of the destination before DNAT. */
+  readonly natAddress?: string;
+  /** The port that goes with that address. */
+  readonly natPort?: number;
   readonly state?: string;
   readonly zone?: number;
   readonly mark?: number;

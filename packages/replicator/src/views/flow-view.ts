@@ -124,8 +124,50 @@ export function compileQuery(query: FlowQuery): (flow: FlowFields) => boolean {
   if (dport !== undefined) tests.push((flow) => (flow.originalL4 & 0xffff) === dport);
   if (query.src !== undefined) tests.push(within(query.src, (flow) => flow.originalSource));
   if (query.dst !== undefined) tests.push(within(query.dst, (flow) => flow.originalDestination));
+  const { replySrc, replyDst, replySport, replyDport, natAddress, natPort } = query;
+  if (replySrc !== undefined) tests.push(within(replySrc, (flow) => flow.replySource));
+  if (replyDst !== undefined) tests.push(within(replyDst, (flow) => flow.replyDestination));
+  if (replySport !== undefined) tests.push((flow) => sportOf(flow, flow.replyL4) === replySport);
+  if (replyDport !== undefined) tests.push((flow) => dportOf(flow, flow.replyL4) === replyDport);
+  if (natAddress !== undefined || natPort !== undefined) tests.push(natTo(natAddress, natPort));
   if (query.key !== undefined) tests.push((flow) => keyText(flow) === query.key);
   return (flow) => tests.every((test) => test(flow));
+}
+
+/** Address and port must be those of one NAT, also where a flow has both SNAT and DNAT. */
+function natTo(text: string | undefined, port: number | undefined): (flow: FlowFields) => boolean {
+  const prefix = text === undefined ? null : parsePrefix(text);
+  const matches = (flow: FlowFields, address: Uint8Array, itsPort: number): boolean =>
+    (port === undefined || itsPort === port) &&
+    (prefix === null || (flow.family === prefix.family && prefixContains(prefix, address)));
+  return (flow) => {
+    const { originalL4, replyL4, originalDestination, replyDestination } = flow;
+    const snatPort = dportOf(flow, replyL4);
+    const dnatPort = dportOf(flow, originalL4);
+    const isSnat =
+      snatPort !== sportOf(flow, originalL4) || differ(flow, replyDestination, flow.originalSource);
+    const isDnat =
+      dnatPort !== sportOf(flow, replyL4) || differ(flow, originalDestination, flow.replySource);
+    return (
+      (isSnat && matches(flow, replyDestination, snatPort)) ||
+      (isDnat && matches(flow, originalDestination, dnatPort))
+    );
+  };
+}
+
+/** -1 for a protocol without ports. */
+function sportOf({ protocol }: FlowFields, l4: number): number {
+  return portProtocols.has(protocol) ? l4 >>> 16 : -1;
+}
+
+function dportOf({ protocol }: FlowFields, l4: number): number {
+  return portProtocols.has(protocol) ? l4 & 0xffff : -1;
+}
+
+function differ({ family }: FlowFields, one: Uint8Array, other: Uint8Array): boolean {
+  const bytes = family === AF_INET ? 4 : 16;
+  for (let at = 0; at < bytes; at += 1) if (one[at] !== other[at]) return true;
+  return false;
 }
 
 function within(
