@@ -1,5 +1,6 @@
 import { benchApi } from './api-bench.ts';
 import { benchCheckpoint } from './checkpoint-bench.ts';
+import { benchCli } from './cli-bench.ts';
 import { benchCodec } from './codec-bench.ts';
 import { benchConntrackd } from './conntrackd/conntrackd-bench.ts';
 import { benchCrash } from './conntrackd/crash-bench.ts';
@@ -23,6 +24,7 @@ const benches: Record<string, (options: readonly string[]) => void | Promise<voi
   baseline: writeBaseline,
   check: checkRegressions,
   checkpoint: benchCheckpoint,
+  cli: benchCli,
   codec: benchCodec,
   conntrackd: benchConntrackd,
   crash: benchCrash,

@@ -1,7 +1,7 @@
 import { RefusedError, UnreachableError } from '@raftwall/admin-api/client';
 import { type Command, CommanderError } from 'commander';
 import { adviceOn } from './advice.ts';
-import { runVerb, type VerbOptions } from './commands/verbs.ts';
+import type { VerbOptions } from './commands/verbs.ts';
 import { createClient, type GlobalOptions, namesTarget, type Run } from './context.ts';
 import { UsageError } from './errors.ts';
 import { EXIT, type ExitCode } from './exit-codes.ts';
@@ -30,7 +30,7 @@ interface Choice {
 export async function main(argv: readonly string[], environment: Environment): Promise<ExitCode> {
   const isVerb = asksForVerb(argv);
   try {
-    const choice = isVerb ? chooseVerb(argv, environment) : chooseCommand(argv, environment);
+    const choice = isVerb ? await chooseVerb(argv, environment) : chooseCommand(argv, environment);
     if (choice === null) return EXIT.done;
     const client = await createClient(choice.options, environment.variables);
     const json = choice.options.json === true;
@@ -45,10 +45,11 @@ export async function main(argv: readonly string[], environment: Environment): P
   }
 }
 
-function chooseVerb(argv: readonly string[], environment: Environment): Choice {
+async function chooseVerb(argv: readonly string[], environment: Environment): Promise<Choice> {
   const program = mute(createVerbProgram(), environment);
   program.parse(argv, { from: 'user' });
   const options = program.opts<VerbOptions & GlobalOptions>();
+  const { runVerb } = await import('./commands/verbs.ts');
   return { run: runVerb(options, givenVerbs(argv)), options };
 }
 

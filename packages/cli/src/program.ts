@@ -8,27 +8,33 @@ import {
   transfer,
   undrain,
 } from './commands/cluster.ts';
-import { doctor } from './commands/doctor.ts';
 import { drill } from './commands/drill.ts';
 import { expectations } from './commands/expectations.ts';
 import { explain } from './commands/explain.ts';
 import { failovers } from './commands/failovers.ts';
 import { countFlows, deleteFlows, flows, limitFlows, markFlows } from './commands/flows.ts';
-import { importConfig } from './commands/import.ts';
 import { addMemberAndWait } from './commands/joining.ts';
-import { keepalivedConfig } from './commands/keepalived-config.ts';
-import { createAuthority, issueCertificate } from './commands/pki.ts';
-import { createSnapshot, recover, restoreSnapshot, saveSnapshot } from './commands/snapshot.ts';
 import { printText, status, statusWhenReady } from './commands/status.ts';
-import { verify } from './commands/verify.ts';
 import { version } from './commands/version.ts';
-import { watch, watchFlows } from './commands/watch.ts';
 import { completionScript } from './completion.ts';
 import type { Run } from './context.ts';
 import { UsageError } from './errors.ts';
 import { FLOW_FILTERS, type FlowFilterOptions, onlyFilters } from './flow-filters.ts';
 import { addGlobalOptions } from './global-options.ts';
 import { VERSION } from './version.ts';
+
+/** A command whose module is loaded only when it runs, so that the others start fast. */
+function lazy<Module>(load: () => Promise<Module>): (make: (module: Module) => Run) => Run {
+  return (make) => async (context) => make(await load())(context);
+}
+
+const fromDoctor = lazy(() => import('./commands/doctor.ts'));
+const fromImport = lazy(() => import('./commands/import.ts'));
+const fromKeepalivedConfig = lazy(() => import('./commands/keepalived-config.ts'));
+const fromPki = lazy(() => import('./commands/pki.ts'));
+const fromSnapshot = lazy(() => import('./commands/snapshot.ts'));
+const fromVerify = lazy(() => import('./commands/verify.ts'));
+const fromWatch = lazy(() => import('./commands/watch.ts'));
 
 /** Hears which command was chosen; only then something runs. */
 export type Choose = (run: Run, command: Command) => void;
@@ -83,13 +89,21 @@ export function createProgram(choose: Choose): Command {
       "resync the kernels first, then repair tables that differ from the active node's",
     )
     .action(({ repair }: { repair?: boolean }, command: Command) =>
-      choose(verify(repair === true), command),
+      choose(
+        fromVerify((it) => it.verify(repair === true)),
+        command,
+      ),
     );
   addSnapshots(add, choose);
   addHost(add, choose);
   add('watch', 'show the cluster live; in a pipe or with --json, print one line per event')
     .option('--recent <count>', 'start the event lines with this many past events')
-    .action(({ recent }: { recent?: string }, command: Command) => choose(watch(recent), command));
+    .action(({ recent }: { recent?: string }, command: Command) =>
+      choose(
+        fromWatch((it) => it.watch(recent)),
+        command,
+      ),
+    );
   add('version', 'print the versions of raftwall and of the running daemon').action(
     (_options, command: Command) => choose(version, command),
   );
@@ -130,14 +144,27 @@ function addSnapshots(add: Add, choose: Choose): void {
   const group = add(
     'snapshot',
     'create, save or restore a snapshot of the replicated state',
-  ).action((_options, command: Command) => choose(createSnapshot, command));
+  ).action((_options, command: Command) =>
+    choose(
+      fromSnapshot((it) => it.createSnapshot),
+      command,
+    ),
+  );
   const below = (synopsis: string, description: string) =>
     addGlobalOptions(group.command(synopsis).description(description)).allowExcessArguments(false);
   below('create', 'create a snapshot (the default); the node keeps the newest').action(
-    (_options, command: Command) => choose(createSnapshot, command),
+    (_options, command: Command) =>
+      choose(
+        fromSnapshot((it) => it.createSnapshot),
+        command,
+      ),
   );
   below('save <file>', 'create a snapshot and save it as a backup file').action(
-    (file: string, _options, command: Command) => choose(saveSnapshot(file), command),
+    (file: string, _options, command: Command) =>
+      choose(
+        fromSnapshot((it) => it.saveSnapshot(file)),
+        command,
+      ),
   );
   below('restore <file>', 'restore a backup into an empty data directory; stop raftwalld first')
     .option(...ofConfig)
@@ -147,7 +174,9 @@ function addSnapshots(add: Add, choose: Choose): void {
     )
     .action((file: string, options: { config?: string; alone?: true }, command: Command) =>
       choose(
-        restoreSnapshot(file, { config: options.config, alone: options.alone === true }),
+        fromSnapshot((it) =>
+          it.restoreSnapshot(file, { config: options.config, alone: options.alone === true }),
+        ),
         command,
       ),
     );
@@ -158,7 +187,10 @@ function addSnapshots(add: Add, choose: Choose): void {
     .option(...ofConfig)
     .option('--yes', 'confirm that all other members are stopped permanently')
     .action(({ config, yes }: { config?: string; yes?: true }, command: Command) =>
-      choose(recover(config, yes === true), command),
+      choose(
+        fromSnapshot((it) => it.recover(config, yes === true)),
+        command,
+      ),
     );
 }
 
@@ -167,7 +199,10 @@ function addHost(add: Add, choose: Choose): void {
   add('keepalived-config', 'generate a keepalived.conf for this node')
     .option('--config <file>', "raftwalld's configuration (default: /etc/raftwall/raftwall.yaml)")
     .action(({ config }: { config?: string }, command: Command) =>
-      choose(keepalivedConfig(config), command),
+      choose(
+        fromKeepalivedConfig((it) => it.keepalivedConfig(config)),
+        command,
+      ),
     );
   add(
     'doctor',
@@ -185,7 +220,12 @@ function addHost(add: Add, choose: Choose): void {
         }: { config: string; keepalived: string; keepalivedId?: string },
         command: Command,
       ) =>
-        choose(doctor({ configFile: config, keepalivedFile: keepalived, keepalivedId }), command),
+        choose(
+          fromDoctor((it) =>
+            it.doctor({ configFile: config, keepalivedFile: keepalived, keepalivedId }),
+          ),
+          command,
+        ),
     );
   add(
     'import <file>',
@@ -201,7 +241,11 @@ function addHost(add: Add, choose: Choose): void {
         file: string,
         { keepalived, keepalivedId }: { keepalived?: string; keepalivedId?: string },
         command: Command,
-      ) => choose(importConfig(file, keepalived, keepalivedId), command),
+      ) =>
+        choose(
+          fromImport((it) => it.importConfig(file, keepalived, keepalivedId)),
+          command,
+        ),
     );
 }
 
@@ -227,13 +271,19 @@ function addPki(add: Add, choose: Choose): void {
     .description('create the cluster CA; keep its key off the firewalls')
     .option('--days <days>', days('3650'))
     .action((directory: string, cluster: string, options: { days?: string }, command: Command) =>
-      choose(createAuthority(directory, cluster, options.days ?? '3650'), command),
+      choose(
+        fromPki((it) => it.createAuthority(directory, cluster, options.days ?? '3650')),
+        command,
+      ),
     );
   addGlobalOptions(pki.command('issue <directory> <node>'))
     .description('create a key and a certificate for a member')
     .option('--days <days>', `${days('825')}; limited by the expiry of the CA`)
     .action((directory: string, node: string, options: { days?: string }, command: Command) =>
-      choose(issueCertificate(directory, node, options.days ?? '825'), command),
+      choose(
+        fromPki((it) => it.issueCertificate(directory, node, options.days ?? '825')),
+        command,
+      ),
     );
 }
 
@@ -298,7 +348,10 @@ function addFlows(add: Add, choose: Choose): void {
   addGlobalOptions(listing.command('watch').allowExcessArguments(false))
     .description('print events of the flows that match the filters of `flows`, like conntrack -E')
     .action((_options, command: Command) =>
-      choose(watchFlows(onlyFilters(command.optsWithGlobals())), command),
+      choose(
+        fromWatch((it) => it.watchFlows(onlyFilters(command.optsWithGlobals()))),
+        command,
+      ),
     );
   addGlobalOptions(listing.command('mark <mark>').allowExcessArguments(false))
     .description(

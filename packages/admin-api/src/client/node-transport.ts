@@ -1,5 +1,4 @@
-import { request as httpRequest, type IncomingMessage, type RequestOptions } from 'node:http';
-import { request as httpsRequest } from 'node:https';
+import type { IncomingMessage, RequestOptions } from 'node:http';
 import { UnreachableError } from './errors.ts';
 import { type ApiAnswer, type ApiRequest, refusalOf, type Transport } from './transport.ts';
 
@@ -75,10 +74,12 @@ function requestTo(target: ClientTarget, { method = 'GET', path, ...details }: A
     },
     ...(details.signal === undefined ? {} : { signal: details.signal }),
   };
+  // Loaded here, because each costs a command line some milliseconds.
+  const { request: httpRequest } = process.getBuiltinModule('node:http');
   if ('socketPath' in target) return httpRequest({ ...options, ...target, path });
   const url = new URL(path, target.url);
   const tls = target.ca === undefined ? {} : { ca: target.ca };
   return url.protocol === 'https:'
-    ? httpsRequest(url, { ...options, ...tls })
+    ? process.getBuiltinModule('node:https').request(url, { ...options, ...tls })
     : httpRequest(url, options);
 }

@@ -53,6 +53,7 @@ it('the document names every route with its answers', async () => {
     'get /v1/events/recent 200,default',
     'get /v1/expectations 200,default',
     'get /v1/explain 200,default',
+    'get /v1/failovers 200,default',
     'get /v1/flows 200,default',
     'get /v1/flows/count 200,default',
     'get /v1/flows/events 200,default',

@@ -162,7 +162,7 @@ describe('import', () => {
     const saying = (pattern: RegExp) => notes.filter(({ statement }) => pattern.test(statement));
     expect(saying(/^PollSecs 15/)[0]?.text).toMatch(/always uses events/);
     expect(saying(/^Mode alarm/)[0]?.text).toMatch(/no periodic resend/);
-    expect(saying(/^Helper/)[0]?.text).toMatch(/helpers in user space are no part/);
+    expect(saying(/^Helper/)[0]?.text).toMatch(/has no user-space helpers/);
   });
 
   it('ignores endpoints, so that flows with NAT to a virtual IP are still replicated', () => {
