@@ -2,13 +2,13 @@ import { appendFileSync, copyFileSync, readFileSync, writeFileSync } from 'node:
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { AdminClient, NodeTransport } from '@raftwall/admin-api/client';
-import { afterAll, expect } from 'vitest';
+import { afterAll, expect, it } from 'vitest';
 import { launchBrowser, WatchedPage } from '../../../dashboard/test/support/watched-page.ts';
 import { ClusterAuthority } from '../../src/cluster-authority.ts';
 import { dropPackets } from '../../src/faults/dropped-packets.ts';
 import { type Cluster, type Firewall, ManagedProcess, plan, waitFor } from '../../src/index.ts';
 import { PageDoor } from '../support/page-door.ts';
-import { sharedCluster } from '../support/with-cluster.ts';
+import { sharedCluster, withCluster } from '../support/with-cluster.ts';
 
 const RAFTWALL = fileURLToPath(new URL('../../../cli/bin/raftwall', import.meta.url));
 const RAFTWALLD = fileURLToPath(new URL('../../../daemon/bin/raftwalld', import.meta.url));
@@ -21,7 +21,10 @@ afterAll(async () => {
   for (const door of doors) door.close();
 });
 
-const test = sharedCluster({ tls: true });
+const test = sharedCluster({
+  tls: true,
+  replicationModes: { rules: [{ match: { protocols: ['tcp'], ports: [22] }, mode: 'sync' }] },
+});
 
 const fileOf = ({ directory }: Firewall, name: string): string => join(directory, 'run', name);
 const clientOf = ({ raftwall }: Firewall): AdminClient =>
@@ -315,6 +318,15 @@ test('configuration changed on disk', async (cluster) => {
   await untilHealthy(cluster);
 });
 
+test('the rules of mode sync do not act', async (cluster) => {
+  const [observer, fw3] = [cluster.firewall('fw1'), cluster.firewall('fw3')];
+  const make = () => fw3.namespace.ip(['address del 127.0.0.1/8 dev lo']);
+  const names = /The rules of mode sync do not act on fw3, so new flows are unprotected/;
+  await expectNamed(cluster, { observer, code: 'sync-rules-missing', names, make });
+  await fw3.namespace.ip(['address add 127.0.0.1/8 dev lo']);
+  await untilHealthy(cluster);
+});
+
 test('VRRP blocked', async (cluster) => {
   const observer = cluster.firewall('fw1');
   const standby = cluster.firewalls.findLast((it) => !it.holdsVirtualAddress)!;
@@ -419,3 +431,14 @@ test('no log has a stack trace or a numeric level', async (cluster) => {
   expect(lines.filter(({ level }) => typeof level !== 'string')).toEqual([]);
   expect(lines.filter((line) => JSON.stringify(line).includes('"stack"'))).toEqual([]);
 });
+
+it('in mode strict, the FAULT of a standby is no problem, and its stopped keepalived is', () =>
+  withCluster({ mode: 'strict' }, async (cluster) => {
+    await untilHealthy(cluster);
+    const observer = await cluster.waitActive();
+    const standby = cluster.firewalls.find((firewall) => firewall !== observer)!;
+    expect((await clientOf(observer).status()).health?.standbys).toHaveLength(2);
+    const make = () => standby.keepalived.stop();
+    const names = new RegExp(`keepalived is not running on ${standby.id}`);
+    await expectNamed(cluster, { observer, code: 'keepalived-stopped', names, make });
+  }));

@@ -21,11 +21,10 @@ const intervalMs = 500;
 const lastingMs = 900;
 
 interface Tracked {
-  /** As it was logged, or will be. */
-  problem: Problem;
-  /** Since when it has been present, if it is not logged yet, or absent, if it is; else null. */
-  sinceMs: number | null;
-  isLogged: boolean;
+  /** As the log has it; null if it has not, or has it as resolved. */
+  logged: Problem | null;
+  /** Since when that has been out of date; null while it is current. */
+  staleSinceMs: number | null;
 }
 
 /** Checks the health twice a second. It logs each problem when it begins and ends, and keeps the other members informed. */
@@ -33,7 +32,7 @@ export class HealthWatch {
   readonly #dependencies: HealthWatchDependencies;
   readonly #recorder: TakeoverRecorder;
   readonly #alarm: Alarm;
-  /** By code and member. */
+  /** By `keyOf`. */
   readonly #tracked = new Map<string, Tracked>();
   #sent = '';
   #unsubscribe: (() => void) | null = null;
@@ -77,42 +76,50 @@ export class HealthWatch {
 
   #track(problems: readonly Problem[], nowMs: number): void {
     const logged = problems.filter(({ code }) => !kindOf(code)?.isUnlogged);
-    const present = new Map(logged.map((it) => [`${it.code} ${it.member}`, it]));
-    for (const [key, problem] of present) {
-      if (!this.#tracked.has(key))
-        this.#tracked.set(key, { problem, sinceMs: null, isLogged: false });
-    }
-    for (const [key, tracked] of this.#tracked) {
-      const problem = present.get(key);
-      if (!tracked.isLogged) tracked.problem = problem ?? tracked.problem;
-      const isNews = (problem !== undefined) !== tracked.isLogged;
-      tracked.sinceMs = isNews ? (tracked.sinceMs ?? nowMs) : null;
-      if (tracked.sinceMs !== null && nowMs - tracked.sinceMs >= lastingMs)
-        this.#announce(tracked, problems);
-      if (problem === undefined && !tracked.isLogged) this.#tracked.delete(key);
+    const present = new Map(logged.map((problem) => [keyOf(problem), problem]));
+    for (const key of new Set([...present.keys(), ...this.#tracked.keys()])) {
+      const tracked = this.#tracked.get(key) ?? { logged: null, staleSinceMs: null };
+      const isHeld = tracked.logged !== null && isUnknown(tracked.logged, problems);
+      const current = present.get(key) ?? (isHeld ? tracked.logged : null);
+      const isStale = current?.code !== tracked.logged?.code;
+      tracked.staleSinceMs = isStale ? (tracked.staleSinceMs ?? nowMs) : null;
+      if (tracked.staleSinceMs !== null && nowMs - tracked.staleSinceMs >= lastingMs) {
+        if (current === null) this.#logEnd(tracked.logged!);
+        else this.#logStart(current);
+        tracked.logged = current;
+        tracked.staleSinceMs = null;
+      }
+      if (current === null && tracked.logged === null) this.#tracked.delete(key);
+      else this.#tracked.set(key, tracked);
     }
   }
 
-  #announce(tracked: Tracked, present: readonly Problem[]): void {
+  #logStart({ code, severity, member, message, cause, remedy }: Problem): void {
     const { node, logger } = this.#dependencies;
-    const { code, severity, member, message, cause, remedy } = tracked.problem;
-    tracked.isLogged = !tracked.isLogged;
-    tracked.sinceMs = null;
-    if (tracked.isLogged) {
-      logger[severity === 'error' ? 'error' : 'warn'](
-        { problem: code, member, cause, remedy },
-        message,
-      );
-      node.events.add('problem', message, { problem: code, severity });
-    } else if (!isReplaced(tracked.problem, present)) {
-      logger.info({ resolved: code, member }, `Resolved: ${message}`);
-      node.events.add('problem', `Resolved: ${message}`, { resolved: code });
-    }
+    logger[severity === 'error' ? 'error' : 'warn'](
+      { problem: code, member, cause, remedy },
+      message,
+    );
+    node.events.add('problem', message, { problem: code, severity });
+  }
+
+  #logEnd({ code, member, message }: Problem): void {
+    const { node, logger } = this.#dependencies;
+    logger.info({ resolved: code, member }, `Resolved: ${message}`);
+    node.events.add('problem', `Resolved: ${message}`, { resolved: code });
   }
 }
 
-/** The member is still lost, now for another reason. */
-function isReplaced({ code, member }: Problem, present: readonly Problem[]): boolean {
-  if (!kindOf(code)?.isConnection) return false;
-  return present.some((it) => it.member === member && kindOf(it.code)?.isConnection);
+/** A lost member is one problem, whose reason may change. */
+function keyOf({ code, member }: Problem): string {
+  return `${kindOf(code)?.isConnection ? 'connection' : code} ${member}`;
+}
+
+/** A problem that this node can no longer see is not resolved. */
+function isUnknown({ code, member }: Problem, present: readonly Problem[]): boolean {
+  return present.some((it) =>
+    it.code === 'no-quorum'
+      ? kindOf(code)?.needsQuorum
+      : it.member === member && kindOf(it.code)?.isConnection,
+  );
 }

@@ -1,4 +1,4 @@
-import type { Consensus } from '../ports.ts';
+import type { Consensus, ConsensusMember } from '../ports.ts';
 
 /** A member that this node cannot reach may still answer through the leader, or be about to reconnect. */
 const graceMs = 1_500;
@@ -10,5 +10,7 @@ export function isAnswerAwaited(
   waitedMs: number,
 ): boolean {
   if (waitedMs < graceMs) return missing.length > 0;
-  return consensus.status().members.some(({ id, reachable }) => reachable && missing.includes(id));
+  // A leader calls a member unreachable that is only busy for a moment. Its connection outlasts that.
+  const isThere = ({ reachable, connected }: ConsensusMember): boolean => reachable || connected;
+  return consensus.status().members.some((it) => missing.includes(it.id) && isThere(it));
 }

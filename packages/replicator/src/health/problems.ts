@@ -13,6 +13,8 @@ export interface ProblemKind {
   readonly blocksTakeover?: true;
   /** It explains why a member is lost. A member has one of these at a time. */
   readonly isConnection?: true;
+  /** It is not reported without a quorum. */
+  readonly needsQuorum?: true;
   /** It comes and goes with the traffic, so the log has no line for its start and its end. */
   readonly isUnlogged?: true;
   /** The Prometheus alert for it, if that is not `RaftwallProblem`. */
@@ -105,12 +107,14 @@ const failover = {
     cause: 'No firewall with a running raftwalld is VRRP MASTER, so no flow is replicated.',
     remedy: 'Start keepalived and raftwalld on the firewall that should have the VIPs.',
     alert: 'RaftwallNoActiveNode',
+    needsQuorum: true,
   },
   'no-standby': {
     severity: 'error',
     title: 'No standby can take over',
     cause: 'Every other firewall is unreachable, not ready, or without a working keepalived.',
     remedy: 'Fix the other problems that `raftwall status` lists.',
+    needsQuorum: true,
   },
   'not-ready': {
     severity: 'error',
@@ -120,6 +124,7 @@ const failover = {
     remedy:
       'Wait with `raftwall status --wait-ready 60`. If it stays, fix the reason in the message.',
     alert: 'RaftwallNotReady',
+    needsQuorum: true,
   },
   'member-not-ready': {
     severity: 'warning',
@@ -127,6 +132,7 @@ const failover = {
     cause: 'It is starting, catching up or drained, or its kernel cannot take the flows.',
     remedy: 'Run `raftwall doctor` on that firewall.',
     alert: 'RaftwallNotReady',
+    needsQuorum: true,
   },
   'split-brain': {
     severity: 'error',

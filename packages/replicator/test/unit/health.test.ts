@@ -63,6 +63,25 @@ describe('the health', () => {
       'error fw3 is unreachable at fw3:7650: no answer.',
       'error Cannot connect to fw3 at fw3:7650: its certificate has expired.',
     ]);
+    fw2.contacts.set('fw3', refused);
+    await clock.advance(500);
+    fw3.node.connected = true;
+    fw3.node.catchUp();
+    await clock.advance(3_000);
+    expect(fw2.log.slice(2)).toEqual([
+      expect.stringMatching(/^info Resolved: Cannot connect to fw3/),
+    ]);
+  });
+
+  it('does not log a problem as resolved because it can no longer be seen', async () => {
+    const { cluster, clock, fw1, fw2, fw3 } = await watchedCluster();
+    for (const it of [fw2, fw3]) it.problems = stopped(it.node.id);
+    await clock.advance(2_000);
+    expect(fw1.log).toHaveLength(3);
+    for (const { node } of [fw2, fw3]) node.connected = false;
+    cluster.leader = '';
+    await clock.advance(5_000);
+    expect(fw1.log.filter((line) => line.includes('Resolved'))).toEqual([]);
   });
 
   it('does not log an election', async () => {
@@ -181,6 +200,22 @@ it.each([
   });
   await clock.advance(4_000);
   expect(nodes).toMatchObject([{ answered: true }, { answered: true }, { answered: false }]);
+});
+
+it('verify waits for a member that is connected, and too busy to answer the leader', async () => {
+  const { clock, fw1, fw3 } = await watchedCluster();
+  const real = fw1.node.status.bind(fw1.node);
+  vi.spyOn(fw1.node, 'status').mockImplementation(() => {
+    const { members, ...status } = real();
+    return { ...status, members: members.map((it) => ({ ...it, reachable: it.id !== 'fw3' })) };
+  });
+  fw3.node.deaf = true;
+  const report = fw1.admin.verify(false);
+  await clock.advance(4_000);
+  fw3.node.deaf = false;
+  fw3.node.catchUp();
+  await clock.advance(4_000);
+  expect((await report).equal).toBe(true);
 });
 
 it.each([
