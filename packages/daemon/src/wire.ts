@@ -127,6 +127,7 @@ class WiredNode implements RunningNode {
   #certificateFiles: readonly CertificateFile[] = [];
   /** null until the API is served. */
   #admin: Admin | null = null;
+  #healthWatch: HealthWatch | null = null;
 
   constructor(config: DaemonConfig, logger: Logger, seams: Seams, drift: ConfigDrift | null) {
     this.#drift = drift;
@@ -170,6 +171,7 @@ class WiredNode implements RunningNode {
 
   /** Leaves in order (rule V4). */
   async stop(): Promise<void> {
+    this.#healthWatch?.mute();
     await this.#leave();
     await this.stopParts();
   }
@@ -355,6 +357,7 @@ class WiredNode implements RunningNode {
       sendNote: () => tcp.sendNote(),
     });
     this.#admin = admin;
+    this.#healthWatch = watch;
     this.#stops.push(async () => watch.stop());
     watch.start();
     return admin;

@@ -11,12 +11,16 @@ import { readStoredState, type StoredState, waitApplied } from './stored/stored-
 
 const ROOT = join(import.meta.dirname, '../../../..');
 
+/** The problems of a cluster without keepalived, whose daemons start and stop at different times. */
+const provoked =
+  /"problem":"(keepalived-stopped|no-active-node|no-standby|not-ready|no-quorum|member-unreachable)"/;
+
 function errorsInLogs({ firewalls }: Cluster): string[] {
   return firewalls
     .flatMap(({ directory }) =>
       readFileSync(join(directory, 'run/raftwalld.log'), 'utf8').split('\n'),
     )
-    .filter((line) => /"level":(50|60|"error"|"fatal")/.test(line));
+    .filter((line) => /"level":(50|60|"error"|"fatal")/.test(line) && !provoked.test(line));
 }
 
 /** Starts all daemons on their directories, and stops them when they have applied the log. @returns the state of each */
@@ -81,7 +85,7 @@ describe.each(releases)('data written by release $version', (release) => {
       rmSync(wiped.dataDirectory, { recursive: true });
       for (const firewall of firewalls) firewall.startRaftwall();
       const log = () => readFileSync(join(firewalls[0]!.directory, 'run/raftwalld.log'), 'utf8');
-      await expect.poll(log).toMatch(/incarnation/);
+      await expect.poll(log).toMatch(/fw3 .*a data directory was replaced/);
       expect(await waitFor('its status', () => wiped.raftwall.status())).toMatchObject({
         flows: 0,
         quorum: false,

@@ -19,6 +19,8 @@ export interface HealthWatchDependencies {
 const intervalMs = 500;
 /** An election, a planned move or a reconnection takes less, and is no problem. */
 const lastingMs = 900;
+/** keepalived starts after this daemon, and the members have yet to connect. */
+const startupMs = 3_000;
 
 interface Tracked {
   /** As the log has it; null if it has not, or has it as resolved. */
@@ -35,6 +37,7 @@ export class HealthWatch {
   /** By `keyOf`. */
   readonly #tracked = new Map<string, Tracked>();
   #sent = '';
+  #quietUntilMs = 0;
   #unsubscribe: (() => void) | null = null;
 
   constructor(dependencies: HealthWatchDependencies) {
@@ -45,15 +48,21 @@ export class HealthWatch {
   }
 
   start(): void {
+    this.#quietUntilMs = this.#dependencies.node.dependencies.clock.nowMs() + startupMs;
     this.#unsubscribe = this.#dependencies.node.events.onEvent(({ kind }) => {
-      if (kind === 'vrrp' || kind === 'ready' || kind === 'activation') this.hurry();
+      if (kind === 'vrrp' || kind === 'ready' || kind === 'activation') this.#hurry();
     });
     this.#check();
   }
 
-  /** Something has changed. The check waits a moment, so that it does not delay a takeover. */
-  hurry(): void {
+  /** The check waits a moment, so that it does not delay a takeover. */
+  #hurry(): void {
     this.#alarm.set(this.#dependencies.node.dependencies.clock.nowMs() + 20);
+  }
+
+  /** The node is shutting down, so it is no news that it is not ready. The other members still get its reports. */
+  mute(): void {
+    this.#quietUntilMs = Number.POSITIVE_INFINITY;
   }
 
   stop(): void {
@@ -83,7 +92,8 @@ export class HealthWatch {
       const current = present.get(key) ?? (isHeld ? tracked.logged : null);
       const isStale = current?.code !== tracked.logged?.code;
       tracked.staleSinceMs = isStale ? (tracked.staleSinceMs ?? nowMs) : null;
-      if (tracked.staleSinceMs !== null && nowMs - tracked.staleSinceMs >= lastingMs) {
+      const hasLasted = nowMs - (tracked.staleSinceMs ?? nowMs) >= lastingMs;
+      if (hasLasted && nowMs >= this.#quietUntilMs) {
         if (current === null) this.#logEnd(tracked.logged!);
         else this.#logStart(current);
         tracked.logged = current;

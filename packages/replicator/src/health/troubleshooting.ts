@@ -12,7 +12,7 @@ Below it are the current problems, each with a code from this page. \`raftwall d
 | \`raftwall status\`, \`watch\`, \`doctor\`, the dashboard | each problem, with its cause and remedy |
 | \`GET /v1/status\` | \`health.problems\` |
 | \`GET /readyz?strict=true\` | 503 while this node is not ready or has a problem with the severity error |
-| the log | one line when a problem has lasted a second, and one when it is resolved; the field \`problem\` has the code |
+| the log | one line when a problem has lasted a second, and one when it is resolved; the field \`problem\` has the code. None in the first 3 seconds, and none during a shutdown |
 | \`/metrics\` | \`raftwall_problem{code,severity,member}\` |
 
 An *error* means that a failover now could lose sessions, or that a member is lost. A *warning* means that the cluster works, but needs attention.

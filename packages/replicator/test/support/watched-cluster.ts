@@ -9,6 +9,7 @@ import { FakeCluster, type FakeNode } from './fake-cluster.ts';
 export class WatchedNode {
   readonly node: FakeNode;
   readonly admin: Admin;
+  readonly watch: HealthWatch;
   /** `level message`. */
   readonly log: string[] = [];
   /** Of its machine. */
@@ -33,7 +34,8 @@ export class WatchedNode {
       if (note === undefined || !node.connected) return;
       for (const other of all()) if (other !== this) other.admin.board.onNote(node.id, note);
     };
-    new HealthWatch({ node: member, board, logger, poll: sendNote, sendNote }).start();
+    this.watch = new HealthWatch({ node: member, board, logger, poll: sendNote, sendNote });
+    this.watch.start();
   }
 
   get health() {

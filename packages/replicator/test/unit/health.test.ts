@@ -3,7 +3,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { connectionProblem } from '../../src/health/connection-problem.ts';
 import { problem } from '../../src/health/problems.ts';
 import { decodeReport, encodeReport } from '../../src/health/report.ts';
-import { watchedCluster } from '../support/watched-cluster.ts';
+import { WatchedNode, watchedCluster } from '../support/watched-cluster.ts';
 
 const failure = (reason: ConnectionFailure['reason'], code = ''): ConnectionFailure => ({
   reason,
@@ -82,6 +82,20 @@ describe('the health', () => {
     cluster.leader = '';
     await clock.advance(5_000);
     expect(fw1.log.filter((line) => line.includes('Resolved'))).toEqual([]);
+  });
+
+  it('does not log the normal course of a startup or a shutdown', async () => {
+    const { clock, fw3 } = await watchedCluster();
+    const started = new WatchedNode(fw3.node, 'follow', () => []);
+    started.problems = stopped('fw3');
+    await clock.advance(2_500);
+    expect(started.log).toEqual([]);
+    await clock.advance(1_000);
+    expect(started.log).toEqual(['error keepalived is not running on fw3.']);
+    started.watch.mute();
+    fw3.node.connected = false;
+    await clock.advance(5_000);
+    expect(started.log).toHaveLength(1);
   });
 
   it('does not log an election', async () => {
