@@ -142,7 +142,7 @@ describe('before addresses are moved on purpose', () => {
       cluster.drops = ({ kind }) => kind === lost;
       const refused = expect(transfer(cluster.node('fw1'), 'fw2')).rejects.toMatchObject({
         code: 'no-quorum',
-        message: expect.stringMatching(/^the log did not take it in time/),
+        message: expect.stringMatching(/^the request was not committed in time/),
       });
       await cluster.clock.advance(prepareMs + 100);
       await refused;
