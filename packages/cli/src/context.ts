@@ -1,4 +1,4 @@
-import { readFile } from 'node:fs/promises';
+import { readFileSync } from 'node:fs';
 import { AdminClient, type ClientTarget, NodeTransport } from '@raftwall/admin-api/client';
 import { CommandError, UsageError } from './errors.ts';
 import type { ExitCode } from './exit-codes.ts';
@@ -37,11 +37,8 @@ export type Run = (context: CommandContext) => Promise<ExitCode>;
  * @throws {UsageError} If the options contradict each other.
  * @throws {CommandError} If a file that they name cannot be read.
  */
-export async function createClient(
-  options: GlobalOptions,
-  environment: NodeJS.ProcessEnv,
-): Promise<AdminClient> {
-  return new AdminClient(new NodeTransport(await targetOf(options, environment)));
+export function createClient(options: GlobalOptions, environment: NodeJS.ProcessEnv): AdminClient {
+  return new AdminClient(new NodeTransport(targetOf(options, environment)));
 }
 
 /** @returns Whether options or environment say which daemon is meant. */
@@ -53,10 +50,10 @@ export function namesTarget(options: GlobalOptions, environment: NodeJS.ProcessE
   );
 }
 
-async function targetOf(
+function targetOf(
   { socket, url, tokenFile, caFile }: GlobalOptions,
   environment: NodeJS.ProcessEnv,
-): Promise<ClientTarget> {
+): ClientTarget {
   if (url === undefined) {
     if (tokenFile !== undefined || caFile !== undefined) {
       throw new UsageError('--token-file and --ca-file need --url');
@@ -69,14 +66,14 @@ async function targetOf(
   }
   return {
     url,
-    ...(tokenFile === undefined ? {} : { token: (await readText(tokenFile)).trim() }),
-    ...(caFile === undefined ? {} : { ca: await readText(caFile) }),
+    ...(tokenFile === undefined ? {} : { token: readText(tokenFile).trim() }),
+    ...(caFile === undefined ? {} : { ca: readText(caFile) }),
   };
 }
 
-async function readText(file: string): Promise<string> {
+function readText(file: string): string {
   try {
-    return await readFile(file, 'utf8');
+    return readFileSync(file, 'utf8');
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);
     throw new CommandError(`A file could not be read: ${reason}`, NEXT, {

@@ -32,7 +32,7 @@ export async function main(argv: readonly string[], environment: Environment): P
   try {
     const choice = isVerb ? await chooseVerb(argv, environment) : chooseCommand(argv, environment);
     if (choice === null) return EXIT.done;
-    const client = await createClient(choice.options, environment.variables);
+    const client = createClient(choice.options, environment.variables);
     const json = choice.options.json === true;
     const isTargetNamed = namesTarget(choice.options, environment.variables);
     const isOnThisMachine = choice.options.url === undefined;

@@ -76,7 +76,11 @@ function requestTo(target: ClientTarget, { method = 'GET', path, ...details }: A
   };
   // Loaded here, because each costs a command line some milliseconds.
   const { request: httpRequest } = process.getBuiltinModule('node:http');
-  if ('socketPath' in target) return httpRequest({ ...options, ...target, path });
+  if ('socketPath' in target) {
+    // Without a server name, Node.js derives one, and compiles its slow pattern for IPv6 addresses to do so.
+    const local = { ...options, ...target, path, servername: '' };
+    return httpRequest(local);
+  }
   const url = new URL(path, target.url);
   const tls = target.ca === undefined ? {} : { ca: target.ca };
   return url.protocol === 'https:'
