@@ -11,7 +11,7 @@ NEEDED=(
   ip=iproute2 sysctl=procps keepalived=keepalived conntrack=conntrack conntrackd=conntrackd
   iptables=iptables nft=nftables sshd=openssh-server ssh=openssh-client
   openssl=openssl perl=perl promtool=prometheus faketime=faketime
-  chromium=chromium prlimit=util-linux mount=mount tc=iproute2
+  chromium=chromium prlimit=util-linux mount=mount mkfs.ext4=e2fsprogs tc=iproute2
   systemd-analyze=systemd strace=strace lintian=lintian groff=groff-base mmdebstrap=mmdebstrap shellcheck=shellcheck
   dpkg-deb=dpkg adduser=adduser
 )

@@ -4,6 +4,7 @@ import { benchCli } from './cli-bench.ts';
 import { benchCodec } from './codec-bench.ts';
 import { benchConntrackd } from './conntrackd/conntrackd-bench.ts';
 import { benchCrash } from './conntrackd/crash-bench.ts';
+import { benchDisk } from './conntrackd/disk-bench.ts';
 import { benchIdle } from './conntrackd/idle-bench.ts';
 import { benchTakeover } from './conntrackd/takeover-bench.ts';
 import { benchEtcd } from './etcd/etcd-bench.ts';
@@ -28,6 +29,7 @@ const benches: Record<string, (options: readonly string[]) => void | Promise<voi
   codec: benchCodec,
   conntrackd: benchConntrackd,
   crash: benchCrash,
+  disk: benchDisk,
   etcd: benchEtcd,
   idle: benchIdle,
   join: benchJoin,

@@ -14,6 +14,7 @@ import {
   EventListener,
   type FilterPrefix,
   NetlinkError,
+  type Pace,
   SysctlError,
 } from '@raftwall/netlink';
 import type {
@@ -42,6 +43,8 @@ export interface NetlinkKernelOptions {
   readonly ignorePrefixes: readonly FilterPrefix[];
   /** Zones whose flows are of interest; empty: all. */
   readonly zones: readonly number[];
+  /** How long events are gathered; the listener's defaults when absent. */
+  readonly pace?: Partial<Pace>;
 }
 
 /** The options that the kernel filters events by. */

@@ -36,6 +36,9 @@ import { ADVERT_INTERVAL_MS_DEFAULT, type GroupSelector } from './config/vrrp-op
 import type { KernelTimeouts } from './kernel-timeouts.ts';
 import type { NetlinkKernelOptions } from './netlink-kernel.ts';
 
+/** A flow in mode `async` is lost with the firewall for as long as its event waits. */
+const promptPace = { paceMsMin: 1, paceMsMax: 1 };
+
 /** Without an outcome for so long a proposal is sent again; apply tells duplicates (rule A1). */
 const proposalTimeoutMs = 1_500;
 /** The same for the question up to where the log is committed, which may go to a leader that is not connected yet. */
@@ -104,6 +107,7 @@ export function kernelOptions(config: DaemonConfig): NetlinkKernelOptions {
   const { filter } = config.capture;
   const { apply, tcpWindowTracking, eventBufferBytes } = config.kernel;
   const protocols = replicatedProtocols(filter);
+  const { default: mode, rules } = replicationOptions(config);
   return {
     // Who only watches leaves the check of windows as it is.
     tcpWindowTracking: apply ? tcpWindowTracking : 'strict',
@@ -112,6 +116,7 @@ export function kernelOptions(config: DaemonConfig): NetlinkKernelOptions {
     protocols: protocols.length > FILTER_VALUES_MAX ? [] : protocols,
     ignorePrefixes: filter.ignoreAddresses.flatMap((text) => parsePrefix(text) ?? []),
     zones: filter.zones,
+    pace: [mode, ...rules.map((rule) => rule.mode)].includes('async') ? promptPace : {},
   };
 }
 

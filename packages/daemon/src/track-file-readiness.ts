@@ -46,7 +46,7 @@ export class TrackFileReadiness implements ReadinessSink {
   }
 
   renew(): void {
-    this.#write(() => this.#file.renew());
+    this.#write(() => this.#file.renewInBackground());
   }
 
   /** Why the last write failed; null if it succeeded. */

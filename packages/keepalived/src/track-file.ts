@@ -3,6 +3,7 @@ import {
   readFileSync,
   renameSync,
   unlinkSync,
+  utimes,
   utimesSync,
   writeFileSync,
 } from 'node:fs';
@@ -23,6 +24,8 @@ export class TrackFile {
   readonly #path: string;
   /** What was written last; null when that is not known. */
   #last: TrackValue | null = null;
+  #isRenewing = false;
+  #renewalError: Error | null = null;
 
   /** @throws {VrrpOptionsError} If the path is relative. */
   constructor(options: { readonly path: string }) {
@@ -66,11 +69,7 @@ export class TrackFile {
    * goes: keepalived's `init_file` may write any number, and each counts (5 is five times the weight, `1x` is 1).
    * @throws {TrackFileError} If the file is not there, or cannot be written. */
   renew(): void {
-    const written = this.#written();
-    if (this.#last !== null && written !== null && written !== `${this.#last}\n`) {
-      this.set(this.#last);
-      return;
-    }
+    if (this.#restore()) return;
     try {
       const now = new Date();
       utimesSync(this.#path, now, now);
@@ -79,9 +78,32 @@ export class TrackFile {
     }
   }
 
+  /** As `renew`, but a stalled disk does not block the caller.
+   * @throws {TrackFileError} If the renewal before this one has failed. */
+  renewInBackground(): void {
+    const cause = this.#renewalError;
+    this.#renewalError = null;
+    if (cause !== null) throw new TrackFileError(this.#path, 'cannot renew its age', cause);
+    if (this.#isRenewing || this.#restore()) return;
+    this.#isRenewing = true;
+    const now = new Date();
+    utimes(this.#path, now, now, (error) => {
+      this.#isRenewing = false;
+      this.#renewalError = error;
+    });
+  }
+
   /** A clean stop: not ready any more. */
   close(): void {
     this.set(0);
+  }
+
+  /** @returns whether another program had changed the value */
+  #restore(): boolean {
+    const written = this.#written();
+    if (this.#last === null || written === null || written === `${this.#last}\n`) return false;
+    this.set(this.#last);
+    return true;
   }
 
   #written(): string | null {

@@ -7,6 +7,7 @@ export {
   differences,
   normalizeFlow,
 } from './conntrack-view.ts';
+export { Disk } from './disk.ts';
 export {
   CommandFailedError,
   LabError,

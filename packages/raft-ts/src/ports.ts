@@ -175,6 +175,8 @@ export interface Transport {
   setGeneration?(generation: number | null): void;
   /** Whether a message that is sent now has a way to the peer. A hint: it may be wrong by the time it matters. */
   isReachable(peer: NodeId): boolean;
+  /** Whether the peer can read a direct message, and one would not wait behind much else. A transport without it carries none. */
+  takesDirect?(peer: NodeId): boolean;
   /**
    * Sends a snapshot to `message.to`, beside the other messages and never in their way: first the message, then, from the
    * offset that the receiver names, the content. `done` is called exactly once: without an error when the receiver has all

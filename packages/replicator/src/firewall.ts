@@ -1,14 +1,16 @@
-import type { FlowFields } from '@raftwall/flow-table';
+import { FlowCodecError, type FlowFields } from '@raftwall/flow-table';
 import { ForeignDeletes } from './capture/foreign-deletes.ts';
 import { SyncGate } from './capture/sync-gate.ts';
 import { serveExplain } from './checks/explain-answers.ts';
 import { HooksWatch } from './checks/hooks-watch.ts';
 import { OwnAddresses } from './cluster/own-addresses.ts';
+import { CommandFormatError } from './errors.ts';
 import { EventDispatch } from './event-dispatch.ts';
 import { addressRoles } from './flows/address-roles.ts';
 import { ReplicationRules } from './flows/replication-rules.ts';
 import { TrafficGroup } from './group.ts';
 import type { FirewallContext } from './group-parts.ts';
+import { CommandKind, decodeCommand } from './log/command.ts';
 import { type ReplicatorOptions, replicationDefaults } from './options.ts';
 import { Turns } from './resync/turns.ts';
 import { isCapturing } from './role/state.ts';
@@ -63,11 +65,12 @@ export class Firewall {
   }
 
   async start(): Promise<void> {
-    const { addresses, kernel } = this.context;
+    const { addresses, kernel, consensus } = this.context;
     this.#onAddresses();
     addresses.onChange(() => this.#onAddresses());
     await kernel.listen(new EventDispatch({ ...this.context, groups: this.groups }));
     for (const group of this.groups) group.start();
+    consensus.onDirect?.((message) => this.#onEarlyCopies(message));
     this.#sync?.start();
   }
 
@@ -95,6 +98,18 @@ export class Firewall {
 
   groupOfFlow(flow: FlowFields): TrafficGroup | undefined {
     return this.groups[this.context.selectors.indexOf(flow)];
+  }
+
+  #onEarlyCopies(message: Uint8Array): void {
+    try {
+      const command = decodeCommand(message);
+      if (command.kind !== CommandKind.batch) return;
+      this.groups.find(({ name }) => name === command.group)?.parts.earlyCopies.receive(command);
+    } catch (error) {
+      // A newer release may send what this one cannot read. The log brings the flows anyway.
+      if (!(error instanceof CommandFormatError || error instanceof FlowCodecError)) throw error;
+      this.context.counters.earlyCopiesSkipped += 1;
+    }
   }
 
   #onAddresses(): void {

@@ -11,6 +11,7 @@ import type { GroupSelectors } from './flows/group-selectors.ts';
 import type { ReplicationRules } from './flows/replication-rules.ts';
 import { Applier } from './inject/applier.ts';
 import { CommittedChanges } from './inject/committed-changes.ts';
+import { EarlyCopies } from './inject/early-copies.ts';
 import { Room } from './inject/room.ts';
 import type { Questions } from './log/questions.ts';
 import type { ReplicatorOptions } from './options.ts';
@@ -45,6 +46,7 @@ export interface GroupParts {
   readonly capture: Capture;
   readonly room: Room;
   readonly applier: Applier;
+  readonly earlyCopies: EarlyCopies;
   readonly changes: CommittedChanges;
   readonly kernelEvents: KernelEvents;
   readonly reconciler: Reconciler;
@@ -78,12 +80,14 @@ export function makeGroupParts(
   const applier: Applier = new Applier(options.applier, {
     ...context,
     ...{ room, domain, onProgress: poll },
-    isSync: (flow) => capture.admission.isSync(flow),
+    mayHaveOpened: (flow) => capture.admission.isSync(flow) || earlyCopies.has(flow),
     isComparing: () => reconciler.isComparing,
     onRepairNeeded: (reason) => schedule.request(reason),
   });
   const capture: Capture = makeCapture(options, context, { domain, applier }, role);
-  const shared = { ...context, group, domain, room, applier, capture, mayClean };
+  const injecting = { ...context, domain, room, applier };
+  const earlyCopies: EarlyCopies = new EarlyCopies({ group, node }, injecting);
+  const shared = { ...injecting, group, capture, earlyCopies, mayClean };
   const { writesKernel } = options.applier;
   const flowsMax = options.reconciler.deletesMax;
   const rescue = new Rescue({ node, group, flowsMax, writesKernel }, shared);
@@ -101,7 +105,7 @@ export function makeGroupParts(
     ...{ reconciler, promotion, expectations, hasGap, onRound: poll },
   });
   return {
-    ...{ domain, capture, room, applier, reconciler, schedule, promotion, rescue },
+    ...{ domain, capture, room, applier, earlyCopies, reconciler, schedule, promotion, rescue },
     changes: new CommittedChanges(node, { ...shared, fill: () => promotion.fill() }),
     kernelEvents: new KernelEvents({ ...shared, reconciler }),
     census: { node, capture, domain, groupOf: (flow) => groupOf(flow, group, options, context) },

@@ -174,6 +174,7 @@ export class TrafficGroup {
   /** The log has accepted an activation. */
   onActivation(node: string, index: number, before: GroupState): void {
     if (node === this.#options.node) this.parts.promotion.noteActivation(before);
+    this.parts.earlyCopies.follow();
     this.dispatch({ kind: 'activation', index, before });
   }
 
@@ -183,6 +184,7 @@ export class TrafficGroup {
       this.parts.capture.acknowledge(this.#context.state.group(this.name).nextSequence);
     }
     if (!isAccepted) return;
+    this.parts.earlyCopies.follow();
     this.dispatch({ kind: 'written', index, capture: CaptureState.unknown, asOfIndex: 0 });
   }
 
@@ -195,6 +197,7 @@ export class TrafficGroup {
   onRestoring(): Promise<void> {
     this.dispatch({ kind: 'restoring' });
     this.applier.reset();
+    this.parts.earlyCopies.clear();
     return this.parts.promotion.forgetTable();
   }
 

@@ -49,6 +49,9 @@ export class ReplicatorCounters {
   expectationsDropped = 0;
   expectationsInjected = 0;
   readonly expectationFailures: Record<string, number> = {};
+  /** New flows that this standby has created ahead of the log, and copies that it was too busy or too full for. */
+  earlyCopies = 0;
+  earlyCopiesSkipped = 0;
   kernelCreates = 0;
   kernelUpdates = 0;
   kernelDeletes = 0;

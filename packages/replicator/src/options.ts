@@ -84,6 +84,8 @@ export interface CaptureOptions {
   readonly windowMsMin: number;
   /** Age of the oldest operation that ends a window while other batches are in flight, in milliseconds. */
   readonly windowMsMax: number;
+  /** The least time between two batches while the standbys get early copies of new flows; `copiedWindowMs` when absent. */
+  readonly copiedWindowMs?: number;
   /** Batches proposed and not yet applied; beyond it capture goes on coalescing, and full windows wait in order. */
   readonly batchesInFlightMax: number;
   /** Flows with uncommitted operations; beyond it capture gives up its sequence and activates anew (rule A2). */
@@ -97,6 +99,11 @@ export interface CaptureOptions {
   /** Expectations of helpers that wait for their flows; beyond it new ones are left to the next comparison. */
   readonly expectationsMax: number;
 }
+
+/** A commit costs the same for one flow as for hundreds. A failover misses the closes and other changes of this time. */
+export const copiedWindowMs = 100;
+/** Early copies in one message, which a standby gives to its kernel in one send. */
+export const copiesPerMessageMax = 250;
 
 export const captureDefaults: CaptureOptions = {
   admit: 'replied',

@@ -215,6 +215,9 @@ export interface Consensus {
   readonly isGuest: boolean;
   /** Resolves when the leader has the command in its log, committed or not; rejects when it surely or possibly has not. */
   submit(command: Uint8Array): Promise<void>;
+  /** Sends data to one member beside the log; it may be lost. @returns false if the member cannot take it now */
+  sendDirect?(to: string, data: Uint8Array): boolean;
+  onDirect?(listener: (data: Uint8Array) => void): void;
   /** A commit index that the leader, confirmed by a quorum, named after the call. */
   readIndex(): Promise<number>;
   transferLeadership(target: string): Promise<void>;

@@ -2,15 +2,16 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { Cluster, firewallAddresses, type OpeningsReport, Traffic } from '@raftwall/lab';
+import { Cluster, Disk, firewallAddresses, type OpeningsReport, Traffic } from '@raftwall/lab';
 import { type FigureRow, reportFigures } from '../report/figures.ts';
 import { machineFacts } from '../report/machine.ts';
 import { median } from '../report/statistics.ts';
 import { ConntrackdDaemon } from './conntrackd-daemon.ts';
 import { prefer } from './raftwall-side.ts';
 
-const sides = ['conntrackd', 'async', 'sync'] as const;
-type SideName = (typeof sides)[number];
+/** `stalled` is `async` with disks that stall. */
+const allSides = ['conntrackd', 'async', 'stalled', 'sync'] as const;
+type SideName = (typeof allSides)[number];
 
 interface Load {
   readonly perSecond: number;
@@ -25,12 +26,13 @@ interface Crash extends OpeningsReport {
 
 const warmUpRounds = 3;
 const openingMs = 1_750;
+const stallMs = 1_000;
 
 /** The active firewall loses power while real TCP connections open: how many of those that the client saw established are dead. */
 export async function benchCrash(args: readonly string[]): Promise<void> {
-  const { runs, ...load } = parse(args);
+  const { runs, sides, ...load } = parse(args);
   const machine = machineFacts(tmpdir());
-  const crashes: Record<SideName, Crash[]> = { conntrackd: [], async: [], sync: [] };
+  const crashes: Record<SideName, Crash[]> = { conntrackd: [], async: [], stalled: [], sync: [] };
   for (let run = 0; run < runs; run += 1) {
     for (const turn of sides.keys()) {
       const side = sides[(turn + run) % sides.length]!;
@@ -41,32 +43,37 @@ export async function benchCrash(args: readonly string[]): Promise<void> {
   const notes = [
     `${load.perSecond.toLocaleString('en')} TCP connections a second open through SNAT and stay idle. After ${openingMs / 1000} s the active firewall loses power. ${1 + load.idleSeconds} s after the takeover each one sends a byte; it is dead if no echo comes.`,
     `In turns, each in a new lab with keepalived and after ${warmUpRounds} rounds of the same load: conntrackd FT-FW with DisableExternalCache on two firewalls, and raftwall on three.`,
+    `\`stalled\` is \`async\` with all data directories and track files frozen (fsfreeze) for the last ${stallMs / 1000} s.`,
     'Client, server and all firewalls share the cores and one disk. Connect time is measured by the client, so it includes its wait for a core.',
   ];
   reportFigures({
-    name: 'crash',
+    name: sides.length === allSides.length ? 'crash' : ['crash', ...sides].join('-'),
     title: 'A crash amid new connections',
     machine,
-    rows: rowsOf(crashes),
+    rows: rowsOf(crashes).filter(({ values }) => values.length > 0),
     notes,
   });
 }
 
-function parse(args: readonly string[]): Load & { readonly runs: number } {
+function parse(args: readonly string[]): Load & { runs: number; sides: readonly SideName[] } {
   const { values } = parseArgs({
     args: [...args],
     options: {
       runs: { type: 'string', default: '5' },
       rate: { type: 'string', default: '3000' },
       idle: { type: 'string', default: '0' },
+      side: { type: 'string', multiple: true, default: [...allSides] },
     },
   });
-  if (!Object.values(values).every((text) => /^\d{1,5}$/.test(text))) {
+  const { side, ...numbers } = values;
+  const sides = allSides.filter((name) => side.includes(name));
+  if (sides.length < side.length || !Object.values(numbers).every((it) => /^\d{1,5}$/.test(it))) {
     throw new Error(
-      'usage: npm run bench -w bench -- crash [--runs 5] [--rate 3000] [--idle SECONDS]',
+      `usage: npm run bench -w bench -- crash [--runs 5] [--rate 3000] [--idle SECONDS] [--side ${allSides.join('|')}]...`,
     );
   }
   return {
+    sides,
     runs: Number(values.runs),
     perSecond: Number(values.rate),
     idleSeconds: Number(values.idle),
@@ -77,9 +84,10 @@ async function measure(side: SideName, { perSecond, idleSeconds }: Load): Promis
   const cluster = await Cluster.create(
     side === 'conntrackd'
       ? { firewalls: 2, replication: false, sysctls: { 'net.netfilter.nf_conntrack_events': 1 } }
-      : { replicationModes: { default: side } },
+      : { replicationModes: { default: side === 'sync' ? 'sync' : 'async' } },
   );
   try {
+    const disks = side === 'stalled' ? await Disk.mountAll(cluster) : [];
     await (side === 'conntrackd' ? startConntrackd(cluster) : startRaftwall(cluster));
     const { hostA: a, hostB: b } = cluster.topology;
     const active = cluster.holder!;
@@ -92,10 +100,12 @@ async function measure(side: SideName, { perSecond, idleSeconds }: Load): Promis
     }
     const before = await countUnprotected(cluster, side);
     await traffic.openIdle(perSecond);
-    await sleep(openingMs);
+    await sleep(openingMs - stallMs);
+    await Promise.all(disks.map((disk) => disk.stall()));
+    await sleep(stallMs);
     const unprotected = (await countUnprotected(cluster, side)) - before;
     await active.powerLoss();
-    await traffic.stopOpening();
+    await Promise.all([traffic.stopOpening(), ...disks.map((disk) => disk.resume())]);
     await cluster.waitTakeover(active);
     await sleep(1_000 * (1 + idleSeconds));
     return { ...(await traffic.probe()), unprotected };
@@ -142,10 +152,11 @@ function rowsOf(crashes: Readonly<Record<SideName, readonly Crash[]>>): readonly
     row(side, `connect time, ${share}`, 'ms', (it) => it.connectMs[share]);
   return [
     dead('conntrackd'),
-    { ...dead('async'), max: median(dead('conntrackd').values) + 9 },
+    { ...dead('async'), max: (median(dead('conntrackd').values) || 0) + 9 },
+    { ...dead('stalled'), max: 30 },
     { ...dead('sync'), max: 0 },
     row('sync', 'unprotected', 'connections', (it) => it.unprotected),
-    ...sides.map((side) => row(side, 'established', 'connections', (it) => it.established)),
+    ...allSides.map((side) => row(side, 'established', 'connections', (it) => it.established)),
     ...(['conntrackd', 'async'] as const).flatMap((it) => [connect(it, 'p50'), connect(it, 'p99')]),
     { ...connect('sync', 'p50'), max: 3 },
     { ...connect('sync', 'p99'), max: 20 },

@@ -47,6 +47,10 @@ export class LossyTransport implements Transport {
     return this.#real.isReachable(peer);
   }
 
+  takesDirect(peer: string): boolean {
+    return this.#real.takesDirect?.(peer) ?? false;
+  }
+
   sendSnapshot(
     message: SnapshotMessage,
     reader: SnapshotReader,

@@ -24,6 +24,7 @@ export type { MembershipChange, MembershipRefusal } from './membership.ts';
 export type {
   AppendRequest,
   AppendResponse,
+  DirectMessage,
   ForwardedRequest,
   ForwardedResponse,
   Heartbeat,

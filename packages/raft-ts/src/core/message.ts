@@ -134,5 +134,13 @@ export interface ForwardedResponse {
   readonly leader: NodeId | null;
 }
 
+/** The owner's own data for one member, beside the log. It may be lost, and the core never sees it. */
+export interface DirectMessage {
+  readonly kind: 'direct';
+  readonly from: NodeId;
+  readonly to: NodeId;
+  readonly data: Uint8Array;
+}
+
 /** Everything that travels between members. */
-export type Message = RaftMessage | ForwardedRequest | ForwardedResponse;
+export type Message = RaftMessage | ForwardedRequest | ForwardedResponse | DirectMessage;

@@ -3,7 +3,7 @@ import type { RaftCore } from '../core/raft.ts';
 import type { ReadyAppend, SoftState } from '../core/ready.ts';
 import type { CoreDependencies, CoreOptions, CoreRestored } from '../core/state.ts';
 import type { TraceSink } from '../core/trace.ts';
-import type { ClusterConfig, Entry, Index, SnapshotMeta } from '../core/types.ts';
+import type { ClusterConfig, Entry, Index, NodeId, SnapshotMeta } from '../core/types.ts';
 import {
   AssertionFailedError,
   ClosedError,
@@ -173,6 +173,12 @@ export class Driver<R> {
     return nodeStatus(this.#core, this.#transport, this.#stopped);
   }
 
+  sendDirect(to: NodeId, data: Uint8Array): boolean {
+    if (this.#closing !== null || !this.#transport.takesDirect?.(to)) return false;
+    this.#transport.send({ kind: 'direct', from: this.#options.id, to, data });
+    return true;
+  }
+
   snapshot(): Promise<SnapshotMeta> {
     if (this.#stopped !== null) return Promise.reject(this.#stopped);
     return new Promise((resolve, reject) => {
@@ -294,6 +300,10 @@ export class Driver<R> {
   }
 
   #receive(message: Message): void {
+    if (message.kind === 'direct') {
+      if (this.#stopped === null) this.#emit('direct', message.from, message.data);
+      return;
+    }
     this.#guest?.receive(message);
     this.#guard(() => {
       if (message.kind === 'forward-response') this.requests.onForwardResponse(message);

@@ -11,6 +11,8 @@ export interface RaftEvents {
   contact: readonly [];
   /** Entries up to here have been applied. */
   applied: readonly [index: Index];
+  /** Another member has called `sendDirect`. */
+  direct: readonly [from: NodeId, data: Uint8Array];
   /** Another configuration holds now. */
   config: readonly [config: ClusterConfig];
   /** A learner has become a voter by itself (`autoPromote`). */

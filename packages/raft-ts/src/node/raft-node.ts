@@ -110,6 +110,15 @@ export class RaftNode<R> extends Emitter<RaftEvents> {
     return guest === null ? await this.propose(data) : await guest.submit(data);
   }
 
+  /**
+   * Sends `data` to one member beside the log, without a disk or a quorum. The member gets the event `direct`, unless the message is lost.
+   *
+   * @returns false if nothing was sent: the member is not connected, is behind, or runs an older release.
+   */
+  sendDirect(to: NodeId, data: Uint8Array): boolean {
+    return this.#driver.sendDirect(to, data);
+  }
+
   /** Whether the own storage has failed, and nothing but `submit` works any more. */
   get isGuest(): boolean {
     return this.#driver.guest !== null;

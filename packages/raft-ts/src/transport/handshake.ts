@@ -15,6 +15,8 @@ export type LaneName = MessageLane | 'snapshot';
 
 /** A member that has this feature level knows the snapshot lane. */
 export const snapshotFeatureLevel = 1;
+/** A member that has this feature level reads direct messages. */
+export const directFeatureLevel = 2;
 
 /** What the two ends of a connection tell each other first. */
 export interface Hello {

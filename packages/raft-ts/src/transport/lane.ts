@@ -42,6 +42,11 @@ export class Lane {
     return this.#hello?.featureLevels.max ?? null;
   }
 
+  /** Bytes that wait in this process. */
+  get waitingBytes(): number {
+    return this.#outbound?.waitingBytes ?? 0;
+  }
+
   /** Drops the frame when the peer is not connected or too much waits already. */
   send(frame: EncodedFrame): void {
     const outbound = this.#outbound;

@@ -64,6 +64,7 @@ const shapes = {
       leader: 'optionalId',
     },
   },
+  direct: { code: 14, fields: {} },
 } as const satisfies Record<Message['kind'], Shape>;
 
 const kindByCode = new Map<Scalar, Message['kind']>(
@@ -98,7 +99,7 @@ export interface EncodedFrame {
  * overtook the entries before it would be refused for want of them, and all that is under way sent again.
  */
 export function isBulk(message: Message): boolean {
-  return message.kind === 'propose' || message.kind === 'append';
+  return 'data' in message || message.kind === 'append';
 }
 
 /**
@@ -111,7 +112,7 @@ export function encodeMessage(message: Message): EncodedFrame {
   const head = encodeHead(message);
   const tail = message.kind === 'append' ? message.entries : [];
   assertContiguous(message);
-  const data = message.kind === 'propose' ? [message.data] : tail.map((entry) => entry.data);
+  const data = 'data' in message ? [message.data] : tail.map((entry) => entry.data);
   const dataBytes = data.reduce((sum, { length }) => sum + length, 0);
   const copiedBytes = data.reduce((sum, { length }) => sum + (isCopied(length) ? length : 0), 0);
   const fixedBytes = headLengthBytes + head.length + tail.length * entryHeaderBytes;
@@ -202,7 +203,7 @@ export function decodeMessage(body: Buffer): Message {
   const fields = decodeHead(head);
   if (fields['kind'] === 'append') {
     fields['entries'] = decodeEntries(tail, fields['prevIndex'] as number);
-  } else if (fields['kind'] === 'propose') {
+  } else if (fields['kind'] === 'propose' || fields['kind'] === 'direct') {
     fields['data'] = tail;
   } else if (tail.length > 0) {
     throw new ProtocolError(`${tail.length} bytes behind a ${String(fields['kind'])}`);

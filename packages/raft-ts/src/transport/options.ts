@@ -96,7 +96,7 @@ export interface ResolvedTransportOptions {
 const nameBytesMax = 255;
 
 /** What this version can do: 1 is snapshots. */
-const defaultFeatureLevels: FeatureLevels = { min: 0, max: 1 };
+const defaultFeatureLevels: FeatureLevels = { min: 0, max: 2 };
 
 /** @throws {InvalidOptionError} If a value cannot work. */
 export function resolveTransportOptions(options: TcpTransportOptions): ResolvedTransportOptions {

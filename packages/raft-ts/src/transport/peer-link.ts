@@ -4,7 +4,7 @@ import type { Done } from '../ports.ts';
 import { type Address, formatAddress, inZone } from './address.ts';
 import type { TransportContext } from './context.ts';
 import { SnapshotNotSentError, type SnapshotSendFailure } from './errors.ts';
-import { snapshotFeatureLevel } from './handshake.ts';
+import { directFeatureLevel, snapshotFeatureLevel } from './handshake.ts';
 import { Lane } from './lane.ts';
 import { encodeMessage, isBulk } from './message-codec.ts';
 import type { Shipment } from './snapshot-attempt.ts';
@@ -13,6 +13,9 @@ import { SnapshotSender } from './snapshot-sender.ts';
 
 /** What the caller of `sendSnapshot` names. */
 type SnapshotToSend = Pick<Shipment, 'message' | 'reader'>;
+
+/** A direct message is not queued behind more than this: it would be late, and take the place of entries. */
+const directBacklogBytesMax = 256 * 1024;
 
 /** The way to one peer: its two message lanes, and a snapshot beside them. */
 export class PeerLink {
@@ -37,6 +40,11 @@ export class PeerLink {
   /** Both lanes work: with one of them alone a leader could be elected that cannot replicate. */
   get isReachable(): boolean {
     return this.#control.isReady && this.#bulk.isReady;
+  }
+
+  get takesDirect(): boolean {
+    const { featureLevelMax, waitingBytes } = this.#bulk;
+    return (featureLevelMax ?? 0) >= directFeatureLevel && waitingBytes < directBacklogBytesMax;
   }
 
   send(message: Message): void {

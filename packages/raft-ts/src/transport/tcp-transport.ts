@@ -197,6 +197,10 @@ export class TcpTransport implements Transport {
     for (const inbound of this.#inbound) inbound.sendNote();
   }
 
+  takesDirect(peer: NodeId): boolean {
+    return this.#links.get(peer)?.takesDirect ?? false;
+  }
+
   /** Trusts the next data directory that comes under this id, for a member that was replaced on purpose. */
   forgetPeer(peer: NodeId): Promise<void> {
     return this.#registry.forget(peer);

@@ -5,8 +5,10 @@ import {
   OperationWriter,
 } from '@raftwall/flow-table';
 import type { ReplicatorCounters } from '../metrics.ts';
-import type { CaptureOptions } from '../options.ts';
-import type { Clock, Consensus } from '../ports.ts';
+import { type CaptureOptions, copiedWindowMs } from '../options.ts';
+import type { Clock } from '../ports.ts';
+import { Alarm } from '../tasks.ts';
+import { CopySender, type CopySenderDependencies } from './copy-sender.ts';
 import { ExpectationCapture } from './expectation-capture.ts';
 import { Outbox } from './outbox.ts';
 import { PendingFlows, PendingKind } from './pending-flows.ts';
@@ -23,13 +25,13 @@ export type CaptureWindowOptions = Pick<
   | 'windowOperationsMax'
   | 'windowMsMin'
   | 'windowMsMax'
+  | 'copiedWindowMs'
   | 'batchesInFlightMax'
   | 'pendingFlowsMax'
   | 'expectationsMax'
 > & { readonly node: string; readonly retryMs: number };
 
-export interface CaptureWindowDependencies {
-  readonly consensus: Consensus;
+export interface CaptureWindowDependencies extends CopySenderDependencies {
   readonly clock: Clock;
   readonly table: CapturedTable;
   readonly counters: ReplicatorCounters;
@@ -56,13 +58,17 @@ export class CaptureWindow {
   #proposedAtMs = Number.NEGATIVE_INFINITY;
   /** A packet waits for the present window. */
   #isUrgent = false;
+  /** The window has a change that matters to a session and that no early copy carries. */
+  #isPrompt = false;
   #outbox: Outbox | null = null;
+  #copies: CopySender | null = null;
   #roomWaiters: (() => void)[] = [];
-  #cancelTimer: (() => void) | null = null;
+  readonly #alarm: Alarm;
 
   constructor(options: CaptureWindowOptions, dependencies: CaptureWindowDependencies) {
     this.#options = options;
     this.#dependencies = dependencies;
+    this.#alarm = new Alarm(dependencies.clock, () => this.flush());
     this.expectations = new ExpectationCapture(options, {
       counters: dependencies.counters,
       isKnown: (master) => this.#isMasterKnown(master),
@@ -95,6 +101,7 @@ export class CaptureWindow {
   open(group: string, epoch: number): void {
     this.close();
     const { consensus, clock } = this.#dependencies;
+    this.#copies = new CopySender({ group, epoch, node: this.#options.node }, this.#dependencies);
     this.#outbox = new Outbox(
       { ...this.#options, group, epoch },
       {
@@ -113,11 +120,10 @@ export class CaptureWindow {
   close(): void {
     this.#outbox?.close();
     this.#outbox = null;
+    this.#copies = null;
     this.#flows.clear();
     this.expectations.clear();
     this.#wakeRoomWaiters();
-    this.#cancelTimer?.();
-    this.#cancelTimer = null;
   }
 
   /** Own batches before `nextSequence` are applied. */
@@ -143,16 +149,22 @@ export class CaptureWindow {
     return this.#flows.find(probe) >= 0;
   }
 
-  create(probe: FlowKeyProbe, flow: FlowFields): void {
+  create(probe: FlowKeyProbe, flow: FlowFields, isCopied = false): void {
     if (this.expectations.waiting > 0) this.expectations.admit(probe.text());
     const isReplaced = this.#kindHere(probe) === PendingKind.delete;
-    this.put(probe, isReplaced ? PendingKind.replace : PendingKind.create, flow);
+    this.put(probe, isReplaced ? PendingKind.replace : PendingKind.create, flow, isCopied);
   }
 
   /** Takes over the attributes that `flow` carries and keeps what else is pending. */
-  merge(probe: FlowKeyProbe, flow: FlowFields): void {
-    if (this.#kindHere(probe) === PendingKind.cancelled) this.put(probe, PendingKind.update, flow);
-    else this.#flows.merge(this.#flows.find(probe), probe, flow);
+  merge(probe: FlowKeyProbe, flow: FlowFields, isCopied = false): void {
+    const cell = this.#flows.find(probe);
+    if (cell < 0 || this.#flows.kind(cell) === PendingKind.cancelled) {
+      this.put(probe, PendingKind.update, flow, isCopied);
+      return;
+    }
+    this.#flows.merge(cell, probe, flow);
+    // The copy of a create stands for the whole window.
+    if (isCopied && this.#flows.kind(cell) === PendingKind.update) this.#copies?.add(cell);
   }
 
   end(probe: FlowKeyProbe, flow: FlowFields): void {
@@ -162,10 +174,11 @@ export class CaptureWindow {
     else this.put(probe, PendingKind.delete, flow);
   }
 
-  /** The flow's values are these and nothing of what was pending before. */
-  put(probe: FlowKeyProbe, kind: number, flow: FlowFields): void {
+  /** The flow's values are these and nothing of what was pending before. @param isCopied whether the standbys get an early copy */
+  put(probe: FlowKeyProbe, kind: number, flow: FlowFields, isCopied = false): void {
     if (this.#isEmpty) this.#sinceMs = this.#dependencies.clock.nowMs();
-    this.#flows.put(probe, kind, flow);
+    const cell = this.#flows.put(probe, kind, flow);
+    if (isCopied) this.#copies?.add(cell);
     const outbox = this.#outbox;
     if (outbox === null) return;
     // A batch is applied in one go, so it must not hold anybody's loop for long.
@@ -174,22 +187,26 @@ export class CaptureWindow {
       this.#loseSequence();
   }
 
-  /** Proposes at once when nothing is on its way and the last batch left a while ago; else when the window is full or old enough. */
+  /** Sends the early copies, and proposes the window if it is due. */
   flush(): void {
     const outbox = this.#outbox;
     if (outbox === null) return;
+    this.#copies?.send(this.#flows, outbox.lastProposed + 1);
     if (this.#isEmpty) {
+      this.#isPrompt = false;
       if (this.#flows.size > 0) this.#flows.clear();
       return;
     }
-    const { windowMsMin, windowMsMax, batchesInFlightMax } = this.#options;
-    if (outbox.length >= batchesInFlightMax) return;
-    const dueMs =
-      outbox.length === 0 ? this.#proposedAtMs + windowMsMin : this.#sinceMs + windowMsMax;
-    const waitMs = dueMs - this.#dependencies.clock.nowMs();
+    if (outbox.length >= this.#options.batchesInFlightMax) return;
+    const dueMs = this.#dueMs(outbox);
     const isUrgent = this.#isUrgent && outbox.length < urgentBatchesMax;
-    if (waitMs <= 0 || isUrgent) this.#propose(outbox);
-    else this.#flushLater(waitMs);
+    if (isUrgent || dueMs <= this.#dependencies.clock.nowMs()) this.#propose(outbox);
+    else this.#alarm.set(dueMs);
+  }
+
+  /** What is pending does not wait for the long window that early copies allow. Call `flush` after it. */
+  expedite(): void {
+    this.#isPrompt = true;
   }
 
   /** A packet waits for what is pending, so it is proposed as soon as the log can take it. */
@@ -239,11 +256,13 @@ export class CaptureWindow {
     return this.#dependencies.table.findProbe(probe) >= 0;
   }
 
-  #flushLater(delayMs: number): void {
-    this.#cancelTimer ??= this.#dependencies.clock.setTimer(delayMs, () => {
-      this.#cancelTimer = null;
-      this.flush();
-    });
+  /** The first change after a silence is due at once. */
+  #dueMs(outbox: Outbox): number {
+    const { windowMsMin, windowMsMax } = this.#options;
+    if (this.#copies?.reachesAll && !this.#isPrompt && this.expectations.ready === 0) {
+      return this.#proposedAtMs + (this.#options.copiedWindowMs ?? copiedWindowMs);
+    }
+    return outbox.length === 0 ? this.#proposedAtMs + windowMsMin : this.#sinceMs + windowMsMax;
   }
 
   #propose(outbox: Outbox): void {
@@ -251,6 +270,8 @@ export class CaptureWindow {
     const { counters, clock } = this.#dependencies;
     this.#proposedAtMs = clock.nowMs();
     this.#isUrgent = false;
+    this.#isPrompt = false;
+    this.#copies?.send(flows, outbox.lastProposed + 1);
     this.#writer.reset();
     flows.writeTo(this.#writer);
     this.expectations.writeTo(this.#writer);

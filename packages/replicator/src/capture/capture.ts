@@ -11,7 +11,8 @@ import type { Domain } from '../flows/domain.ts';
 import { KeyMemory } from '../flows/key-memory.ts';
 import { SlotFlag } from '../flows/local-flag.ts';
 import type { ReplicationRules } from '../flows/replication-rules.ts';
-import { isClosedTcp } from '../flows/tcp-tracking.ts';
+import { isClosedTcp, isOpenTcp } from '../flows/tcp-tracking.ts';
+import type { ClusterState } from '../log/cluster-state.ts';
 import type { ReplicatorCounters } from '../metrics.ts';
 import type { CaptureOptions } from '../options.ts';
 import { type Clock, type Consensus, type Kernel, KernelEventKind, type Logger } from '../ports.ts';
@@ -39,6 +40,7 @@ export interface CaptureDependencies {
   readonly hasGap: () => boolean;
   readonly kernel: Kernel;
   readonly consensus: Consensus;
+  readonly state: Pick<ClusterState, 'members'>;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly domain: Domain;
@@ -66,6 +68,8 @@ const specialAttributes =
   FlowAttribute.helper |
   FlowAttribute.synproxy |
   sequenceAdjust;
+/** A session may depend on a change of these, and early copies carry only new flows. */
+const promptAttributes = specialAttributes | FlowAttribute.sctp | FlowAttribute.dccp;
 const newbornsRemembered = 1 << 17;
 /** Of `destroyHoldMs`, each at least three adverts of VRRP: behind a lost address it has moved by then, or it does not. */
 const stayedHolds = 10;
@@ -118,14 +122,14 @@ export class Capture {
       {
         ...dependencies,
         onFound: (entry) => this.#onLookedUp(entry),
-        onDone: () => this.flush(),
+        onDone: () => this.flushEvents(),
       },
     );
     this.#delayed = new DelayedFlows({
       clock,
       hasCapacity: () => this.#lookups.hasCapacity && this.hasRoom,
       onDue: (probe, flow) => this.#lookups.add(probe, flow),
-      flush: () => this.flush(),
+      flush: () => this.flushEvents(),
     });
     this.#held = new HeldDestroys(
       { holdMs: options.destroyHoldMs, flowsMax: options.heldDestroysMax },
@@ -195,13 +199,15 @@ export class Capture {
     const stayedMs = stayedHolds * this.#options.destroyHoldMs;
     this.#deletesSuspendedUntilMs = this.#dependencies.clock.nowMs() + stayedMs;
     this.#held.drop();
+    // The next node may be about to activate.
+    this.flush();
   }
 
   get #deletesSuspended(): boolean {
     return this.#dependencies.clock.nowMs() < this.#deletesSuspendedUntilMs;
   }
 
-  /** One kernel event, caused by the program with this port id or by packets (0). Call `flush` behind the last of a batch. */
+  /** One kernel event, caused by the program with this port id or by packets (0). Call `flushEvents` after the last of a batch. */
   handle(kind: number, flow: FlowFields, portId = 0): void {
     const probe = this.#probe.set(flow);
     if (!this.#dependencies.domain.contains(flow)) {
@@ -215,7 +221,7 @@ export class Capture {
     }
   }
 
-  /** A helper expects something on this node, or does so no more. Call `flush` as behind events. */
+  /** A helper expects something on this node, or does so no more. Call `flushEvents` as after events. */
   handleExpectation(kind: number, expectation: ExpectationFields): void {
     if (!this.running) return;
     const { expectations } = this.#window;
@@ -227,9 +233,15 @@ export class Capture {
   }
 
   /** The received batch is handled: propose if the window is due. */
-  flush(): void {
+  flushEvents(): void {
     if (this.running) this.#lookups.run();
     this.#window.flush();
+  }
+
+  /** Proposes soon what a resync or an operator has changed. */
+  flush(): void {
+    this.#window.expedite();
+    this.flushEvents();
   }
 
   /** Whether a dump may report more flows without the window growing beyond what is good for it. */
@@ -257,7 +269,7 @@ export class Capture {
       // Without a gap, a flow that is not ASSURED is one whose reply is about to be held.
       const replied = this.#dependencies.hasGap() ? seenReply : assured;
       if (flow.status & replied) this.#syncOf(flow)?.onReplied(flow);
-      this.#create(probe, flow);
+      this.#create(probe, flow, false);
     }
   }
 
@@ -334,7 +346,7 @@ export class Capture {
   }
 
   #onUpdate(probe: FlowKeyProbe, flow: FlowFields): void {
-    if (this.#window.isKnown(probe)) this.#window.merge(probe, flow);
+    if (this.#window.isKnown(probe)) this.#merge(probe, flow);
     else if (!this.#isAdmitted(probe, flow) || this.#isDeferred(probe, flow)) {
       this.#dependencies.counters.notAdmitted += 1;
       if (flow.attributes & specialAttributes) this.#newborns.remember(probe, Newborn.special);
@@ -343,6 +355,16 @@ export class Capture {
       if (this.#isWhollyKnown(probe) && hasState(flow)) this.#create(probe, flow);
       else this.#lookups.add(probe, flow);
     }
+  }
+
+  /** The standbys also learn early that a handshake is complete, or the next MASTER would let the idle connection expire. */
+  #merge(probe: FlowKeyProbe, flow: FlowFields): void {
+    if (flow.attributes & promptAttributes) this.#window.expedite();
+    this.#window.merge(probe, flow, isOpenTcp(flow) && this.#isAsync(flow));
+  }
+
+  #isAsync(flow: FlowFields): boolean {
+    return this.admission.rules.of(flow).mode === 'async';
   }
 
   #isDeferred(probe: FlowKeyProbe, flow: FlowFields): boolean {
@@ -435,13 +457,14 @@ export class Capture {
   /** Rule K2: a tuple that is born again is another flow, nothing of the old one is kept. */
   #recreate(probe: FlowKeyProbe, flow: FlowFields): void {
     const admitted = this.admission.isAdmitted(flow) && !this.#isDeferred(probe, flow);
-    this.#window.put(probe, admitted ? PendingKind.replace : PendingKind.delete, flow);
+    const kind = admitted ? PendingKind.replace : PendingKind.delete;
+    this.#window.put(probe, kind, flow, admitted && this.#isAsync(flow));
     if (!admitted) this.#newborns.remember(probe, Newborn.special);
   }
 
-  #create(probe: FlowKeyProbe, flow: FlowFields): void {
+  #create(probe: FlowKeyProbe, flow: FlowFields, isCopied = this.#isAsync(flow)): void {
     if (this.isFull) this.#limit.refuse();
-    else this.#window.create(probe, flow);
+    else this.#window.create(probe, flow, isCopied);
   }
 
   #onLookedUp(entry: FlowFields): void {
@@ -471,7 +494,7 @@ export class Capture {
     const { attributes } = entry;
     if ((attributes & sequenceAdjust) === 0) return;
     entry.attributes = attributes & (sequenceAdjust | FlowAttribute.status);
-    this.#window.merge(probe, entry);
+    this.#merge(probe, entry);
     entry.attributes = attributes;
   }
 }

@@ -70,10 +70,12 @@ export class PendingFlows {
     return this.#kinds[cell]!;
   }
 
-  /** The flow's values are these and nothing of what was known before. */
-  put(probe: FlowKeyProbe, kind: number, flow: FlowFields): void {
+  /** The flow's values are these and nothing of what was known before. @returns its cell */
+  put(probe: FlowKeyProbe, kind: number, flow: FlowFields): number {
     const known = this.find(probe);
-    this.#fill(known < 0 ? this.#claim(probe) : known, kind, probe, flow);
+    const cell = known < 0 ? this.#claim(probe) : known;
+    this.#fill(cell, kind, probe, flow);
+    return cell;
   }
 
   /** Takes over the attributes that `flow` carries and keeps the others; most events say all that those before did. */
@@ -101,6 +103,11 @@ export class PendingFlows {
       }
       if (kind !== PendingKind.cancelled) this.#cells.writeTo(cell, writer);
     }
+  }
+
+  /** Writes one flow; of a `replace`, only the create. */
+  writeCell(cell: number, writer: OperationWriter): void {
+    this.#cells.writeTo(cell, writer);
   }
 
   /** Takes the cells of a window that is written: of a batch that waits for the log only keys and kinds are asked any more. */

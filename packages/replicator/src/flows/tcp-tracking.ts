@@ -12,6 +12,10 @@ export function isClosedTcp(flow: FlowFields): boolean {
   return hasTcpState(flow) && closedStates.has(flow.tcpState);
 }
 
+export function isOpenTcp(flow: FlowFields): boolean {
+  return hasTcpState(flow) && flow.tcpState === TcpState.established;
+}
+
 export function isHalfOpenTcp(flow: FlowFields): boolean {
   return hasTcpState(flow) && flow.tcpState === TcpState.synReceived;
 }

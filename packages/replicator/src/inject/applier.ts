@@ -28,8 +28,8 @@ export interface ApplierDependencies {
   readonly table: AppliedTable;
   readonly domain: Domain;
   readonly room: Room;
-  /** Whether the flow's mode is `sync`; none is when absent. */
-  readonly isSync?: (flow: FlowFields) => boolean;
+  /** Whether the client may take a half-open connection for established; none when absent. */
+  readonly mayHaveOpened?: (flow: FlowFields) => boolean;
   readonly counters: ReplicatorCounters;
   readonly errnoName: (errno: number) => string;
   /** A dump of the kernel is being compared with the table. */
@@ -69,6 +69,7 @@ export class Applier {
   readonly #injectors: readonly Injector[];
   #mode: InjectionMode = 'blocked';
   #modeChanges = 0;
+  #enqueued = 0;
   #running = false;
   /** Number of the pass that runs, or ran last; each takes what waits when it begins. */
   #pass = 0;
@@ -86,7 +87,7 @@ export class Applier {
     this.#rearms = new KeyQueue(options.queueBytesMax);
     this.#excuses = new KeyQueue(options.queueBytesMax);
     this.#ended = new KeyQueue(options.queueBytesMax);
-    this.hold = new Hold(options, dependencies.isSync);
+    this.hold = new Hold(options, dependencies.mayHaveOpened);
     this.expectations = new ExpectationInjector(options, {
       ...dependencies,
       mode: () => this.#mode,
@@ -120,6 +121,11 @@ export class Applier {
   watchMode(): () => boolean {
     const changes = this.#modeChanges;
     return () => changes === this.#modeChanges;
+  }
+
+  /** Counts the rows that were queued while this kernel was not authoritative. They get extended timeouts. */
+  get enqueued(): number {
+    return this.#enqueued;
   }
 
   /** Flows that wait for the kernel. */
@@ -208,7 +214,9 @@ export class Applier {
 
   /** Makes the kernel follow the row, once, however often it is called before its turn. */
   enqueue(slot: number): void {
-    if (this.#mode === 'standby' || this.#mode === 'addOnly') this.#enqueue(slot);
+    if (this.#mode !== 'standby' && this.#mode !== 'addOnly') return;
+    this.#enqueued += 1;
+    this.#enqueue(slot);
   }
 
   /** Brings a flow that somebody deleted here back into the kernel, also on the active node (rule K16). */

@@ -24,11 +24,11 @@ export type HoldOptions = Pick<
  */
 export class Hold {
   readonly #options: HoldOptions;
-  readonly #isSync: (flow: FlowFields) => boolean;
+  readonly #mayHaveOpened: (flow: FlowFields) => boolean;
   #timeouts: FlowTimeouts;
 
-  constructor(options: HoldOptions, isSync: (flow: FlowFields) => boolean = () => false) {
-    this.#isSync = isSync;
+  constructor(options: HoldOptions, mayHaveOpened: (flow: FlowFields) => boolean = () => false) {
+    this.#mayHaveOpened = mayHaveOpened;
     this.#options = options;
     this.#timeouts = options;
   }
@@ -65,18 +65,11 @@ export class Hold {
   }
 
   /**
-   * A flow in mode `sync` is committed in SYN_RECV, and the client's ACK may have been lost with the firewall that saw it. The next packet
+   * A flow in mode `sync` is committed in SYN_RECV, an early copy is made in it, and the client's ACK may have been lost with the firewall that saw it. The next packet
    * completes the handshake here. Until then the entry is not ASSURED, so a full kernel evicts it.
    */
   #mayBeEstablished(flow: FlowFields): boolean {
-    return isHalfOpenTcp(flow) && this.#isSync(flow);
-  }
-
-  /** An entry in SYN_RECV that still has a standby's hold. */
-  isInjectedHandshake(entry: FlowFields): boolean {
-    const { holdSeconds } = this.#options;
-    const left = leftSeconds(entry);
-    return isHalfOpenTcp(entry) && left > holdSeconds / 5 && left <= 2 * holdSeconds;
+    return isHalfOpenTcp(flow) && this.#mayHaveOpened(flow);
   }
 
   /** The kernel lets nobody change the life of this entry. */

@@ -42,6 +42,14 @@ export class RaftConsensus implements Consensus {
     await this.#raft.submit(command);
   }
 
+  sendDirect(to: string, data: Uint8Array): boolean {
+    return this.#raft.sendDirect(to, data);
+  }
+
+  onDirect(listener: (data: Uint8Array) => void): void {
+    this.#raft.on('direct', (_, data) => listener(data));
+  }
+
   readIndex(): Promise<number> {
     return this.#raft.readIndex();
   }

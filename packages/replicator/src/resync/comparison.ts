@@ -14,6 +14,7 @@ import { SlotFlag } from '../flows/local-flag.ts';
 import { isOffloaded } from '../flows/offload.ts';
 import { checksWindows, hasTrackedPackets, hasUnacknowledgedData } from '../flows/tcp-tracking.ts';
 import type { Applier } from '../inject/applier.ts';
+import type { EarlyCopies } from '../inject/early-copies.ts';
 import { isEstablishedTcp } from '../inject/hold.ts';
 import type { ReconcilerOptions } from '../options.ts';
 import type { Clock, Kernel, KernelEntryCursor } from '../ports.ts';
@@ -82,6 +83,7 @@ export interface ComparisonDependencies {
   readonly domain: Domain;
   readonly capture: Capture;
   readonly applier: Applier;
+  readonly earlyCopies: Pick<EarlyCopies, 'has'>;
   readonly clock: Clock;
   readonly appliedIndex: () => number;
   /** Flows, by hash of the key, of which an event came since the dump began. */
@@ -222,14 +224,15 @@ export class Comparison {
     if (!capture.hasRoom) return capture.roomForMore();
   }
 
-  /** @returns whether the table has the flow */
+  /** @returns whether the table has the flow, or is about to */
   #onEntry(entry: FlowFields): boolean {
     const { table, applier } = this.#dependencies;
     const slot = table.findProbe(this.#probe.set(entry));
     this.hasTimedFlows ||= slot < 0 || !isEstablishedTcp(entry);
+    const isEarly = this.#isEarly(entry);
     if (slot < 0) {
-      this.#onUnknownEntry(entry);
-      return false;
+      if (!isEarly) this.#onUnknownEntry(entry);
+      return isEarly;
     }
     if (this.#isDigestWhole) this.#digest.add(entry);
     const found = SlotFlag.dumped | SlotFlag.inKernel | SlotFlag.seenInKernel;
@@ -237,10 +240,17 @@ export class Comparison {
     table.setLocalFlags(slot, flags | found);
     const isExcused = (flags & SlotFlag.windowsExcused) !== 0;
     if (this.#followsOthers && !isExcused && checksWindows(entry)) applier.excuseWindows(entry);
-    if (!this.#isFresh(slot)) this.#compare(slot, entry);
+    if (isEarly) this.#passedOver += 1;
+    else if (!this.#isFresh(slot)) this.#compare(slot, entry);
     if (this.#plan.truth === 'table' && hasTrackedPackets(entry)) applier.recreate(slot);
     else if (this.#plan.holds === 'all') this.#thaw(entry);
     return true;
+  }
+
+  /** A standby's entry may be ahead of the log. */
+  #isEarly(entry: FlowFields): boolean {
+    const { applier, earlyCopies } = this.#dependencies;
+    return applier.mode === 'standby' && earlyCopies.has(entry);
   }
 
   /** The VIPs may have come back before the entry was created again. Then its mark of unacknowledged data would never clear. */
@@ -283,13 +293,10 @@ export class Comparison {
 
   #compare(slot: number, entry: FlowFields): void {
     const { table, capture, applier } = this.#dependencies;
-    const { truth } = this.#plan;
+    const { truth, holds } = this.#plan;
     table.read(slot, this.#flow, this.#pageMs);
     const isSameFlow = sameReply(this.#flow, entry);
     const differs = isSameFlow ? flowDifference(truth, this.#flow, entry) : FlowAttribute.reply;
-    // A fenced MASTER injects handshakes, also if its holds were ended before.
-    const isInjected = truth === 'kernel' && applier.hold.isInjectedHandshake(entry);
-    const holds = isInjected ? 'all' : this.#plan.holds;
     if (holds !== 'none') this.#endHold(entry, holds);
     if (differs === 0) {
       this.#compareTimes(slot, entry);
@@ -435,7 +442,7 @@ export class Comparison {
 
   #removeExtra(extra: FlowFields): void {
     const { table, applier } = this.#dependencies;
-    if (table.find(extra) >= 0) return;
+    if (table.find(extra) >= 0 || this.#isEarly(extra)) return;
     this.deleted += 1;
     applier.deleteKernelEntry(extra);
   }

@@ -50,7 +50,7 @@ export class KernelEvents {
   }
 
   flush(): void {
-    this.#dependencies.capture.flush();
+    this.#dependencies.capture.flushEvents();
   }
 
   /** What helpers expect, between the events of the batch that is being handled. */

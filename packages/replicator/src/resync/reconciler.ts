@@ -2,6 +2,7 @@ import { type FlowFields, FlowKeyProbe } from '@raftwall/flow-table';
 import type { Capture } from '../capture/capture.ts';
 import type { Domain } from '../flows/domain.ts';
 import type { Applier } from '../inject/applier.ts';
+import type { EarlyCopies } from '../inject/early-copies.ts';
 import type { ReplicatorCounters } from '../metrics.ts';
 import type { ReconcilerOptions } from '../options.ts';
 import type { Clock, Kernel, Logger } from '../ports.ts';
@@ -61,6 +62,7 @@ export interface ReconcilerDependencies {
   readonly selectors: { readonly isWhole: boolean };
   /** Whether what the table lacks may leave this kernel (rule K10). */
   readonly mayClean: () => boolean;
+  readonly earlyCopies: Pick<EarlyCopies, 'has'>;
   /** Called when a round begins. */
   readonly observe: (truth: Truth) => DumpObserver | null;
 }
@@ -89,6 +91,8 @@ export class Reconciler {
   #entriesExpected = 0;
   /** Those that no round has ended. */
   #holds: Holds = 'all';
+  /** `Applier.enqueued` at the start of the last round. */
+  #enqueued = 0;
   #last: ReconcileResult | null = null;
   #hasEvents = false;
   /** The kernel's count at the start of the last resync, if that found only established TCP connections. */
@@ -161,7 +165,8 @@ export class Reconciler {
     const { clock, kernel, applier } = this.#dependencies;
     const startMs = clock.nowMs();
     applier.hold.follow(kernel.timeouts());
-    if (truth === 'table') this.#holds = 'all';
+    if (truth === 'table' || applier.enqueued !== this.#enqueued) this.#holds = 'all';
+    this.#enqueued = applier.enqueued;
     const found = purpose === 'inspect' ? new DifferenceList(foundMax) : null;
     const isSameMode = applier.watchMode();
     const isOver = (): boolean =>

@@ -220,6 +220,7 @@ export class SimDaemon {
           (message) => process.deliver(() => receive(message)),
           (message, answer) => process.deliver(() => onSnapshot!(message, answer)),
         ),
+      takesDirect: (peer) => transport.isReachable(peer),
       send: (message) => process.isAlive && transport.send(message),
     };
   }

@@ -164,7 +164,7 @@ export const removedGuards: readonly RemovedGuard[] = [
   },
   {
     guard: 'a successor keeps the connections that it has in SYN_RECV',
-    patches: [patch('inject/hold.ts', 'isHalfOpenTcp(flow) && this.#isSync(flow)', 'false')],
+    patches: [patch('inject/hold.ts', 'isHalfOpenTcp(flow) && this.#mayHaveOpened(flow)', 'false')],
     found: /survival/,
     firstSeed: firstSyncSeed,
   },
