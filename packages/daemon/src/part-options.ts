@@ -37,7 +37,7 @@ import type { KernelTimeouts } from './kernel-timeouts.ts';
 import type { NetlinkKernelOptions } from './netlink-kernel.ts';
 
 /** A flow in mode `async` is lost with the firewall for as long as its event waits. */
-const promptPace = { paceMsMin: 1, paceMsMax: 1 };
+const promptPace = { paceMsMax: 2 };
 
 /** Without an outcome for so long a proposal is sent again; apply tells duplicates (rule A1). */
 const proposalTimeoutMs = 1_500;

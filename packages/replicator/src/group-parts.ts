@@ -81,6 +81,7 @@ export function makeGroupParts(
     ...context,
     ...{ room, domain, onProgress: poll },
     mayHaveOpened: (flow) => capture.admission.isSync(flow) || earlyCopies.has(flow),
+    isEarly: (entry) => earlyCopies.isEarly(entry),
     isComparing: () => reconciler.isComparing,
     onRepairNeeded: (reason) => schedule.request(reason),
   });

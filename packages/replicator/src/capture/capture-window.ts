@@ -60,6 +60,8 @@ export class CaptureWindow {
   #isUrgent = false;
   /** The window has a change that matters to a session and that no early copy carries. */
   #isPrompt = false;
+  /** Early copies of the window have left. */
+  #hasCopies = false;
   #outbox: Outbox | null = null;
   #copies: CopySender | null = null;
   #roomWaiters: (() => void)[] = [];
@@ -169,8 +171,9 @@ export class CaptureWindow {
 
   end(probe: FlowKeyProbe, flow: FlowFields): void {
     const isBornHere = this.#kindHere(probe) === PendingKind.create;
-    // Born and gone inside the window, and nobody else has heard of it (rule K2).
-    if (isBornHere && !this.#isKnownOutside(probe)) this.#flows.cancel(this.#flows.find(probe));
+    // A standby removes the early copy of such a flow only when this window is applied, so the window must not become empty.
+    const isUnknown = isBornHere && !this.#hasCopies && !this.#isKnownOutside(probe);
+    if (isUnknown) this.#flows.cancel(this.#flows.find(probe));
     else this.put(probe, PendingKind.delete, flow);
   }
 
@@ -191,7 +194,7 @@ export class CaptureWindow {
   flush(): void {
     const outbox = this.#outbox;
     if (outbox === null) return;
-    this.#copies?.send(this.#flows, outbox.lastProposed + 1);
+    if (this.#copies?.send(this.#flows, outbox.lastProposed + 1)) this.#hasCopies = true;
     if (this.#isEmpty) {
       this.#isPrompt = false;
       if (this.#flows.size > 0) this.#flows.clear();
@@ -202,6 +205,11 @@ export class CaptureWindow {
     const isUrgent = this.#isUrgent && outbox.length < urgentBatchesMax;
     if (isUrgent || dueMs <= this.#dependencies.clock.nowMs()) this.#propose(outbox);
     else this.#alarm.set(dueMs);
+  }
+
+  /** Gives the standbys an early copy of a flow that is proposed already. */
+  copy(flow: FlowFields): void {
+    this.#copies?.sendFlow(flow, this.lastProposed + 1);
   }
 
   /** What is pending does not wait for the long window that early copies allow. Call `flush` after it. */
@@ -270,6 +278,7 @@ export class CaptureWindow {
     const { counters, clock } = this.#dependencies;
     this.#proposedAtMs = clock.nowMs();
     this.#isUrgent = false;
+    this.#hasCopies = false;
     this.#isPrompt = false;
     this.#copies?.send(flows, outbox.lastProposed + 1);
     this.#writer.reset();

@@ -289,6 +289,11 @@ export class Capture {
     return true;
   }
 
+  /** An offered flow's reply passes before the commit. It is then as safe as one in mode `async`. */
+  copy(entry: FlowFields): void {
+    if (this.#window.isKnown(this.#probe.set(entry))) this.#window.copy(entry);
+  }
+
   hurry(): void {
     this.#window.hurry();
   }

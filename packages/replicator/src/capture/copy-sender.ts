@@ -1,4 +1,4 @@
-import { OperationWriter } from '@raftwall/flow-table';
+import { type FlowFields, OperationWriter } from '@raftwall/flow-table';
 import type { ClusterState } from '../log/cluster-state.ts';
 import { type BatchCommand, CommandKind, encodeCommand } from '../log/command.ts';
 import { copiesPerMessageMax } from '../options.ts';
@@ -18,8 +18,9 @@ export class CopySender {
   readonly #dependencies: CopySenderDependencies;
   readonly #operations = new OperationWriter();
   /** Of the present window. */
-  #cells: number[] = [];
+  readonly #cells: number[] = [];
   #reachesAll = false;
+  #sent = 0;
 
   constructor(writer: Writer, dependencies: CopySenderDependencies) {
     this.#writer = writer;
@@ -35,17 +36,29 @@ export class CopySender {
     this.#cells.push(cell);
   }
 
-  /** Sends the cells that were added, as they are now. @param sequence of the batch that the window will become */
-  send(flows: PendingFlows, sequence: number): void {
-    if (this.#cells.length === 0) return;
+  /** A flow that an earlier window has. */
+  sendFlow(flow: FlowFields, sequence: number): void {
+    this.#operations.create(flow);
+    this.#sendMessage(sequence);
+  }
+
+  /**
+   * Sends the cells that were added, as they are now.
+   *
+   * @param sequence of the batch that the window will become
+   * @returns whether a standby was sent any
+   */
+  send(flows: PendingFlows, sequence: number): boolean {
+    const sentBefore = this.#sent;
     for (const cell of this.#cells) {
       const kind = flows.kind(cell);
       if (kind === PendingKind.cancelled || kind === PendingKind.delete) continue;
       flows.writeCell(cell, this.#operations);
       if (this.#operations.count === copiesPerMessageMax) this.#sendMessage(sequence);
     }
-    this.#cells = [];
+    this.#cells.length = 0;
     if (this.#operations.count > 0) this.#sendMessage(sequence);
+    return this.#sent > sentBefore;
   }
 
   #sendMessage(sequence: number): void {
@@ -57,9 +70,11 @@ export class CopySender {
     this.#operations.reset();
     this.#reachesAll = true;
     for (const { id, ready } of state.members()) {
-      if (!ready || id === node || consensus.sendDirect?.(id, message)) continue;
-      const isConnected = consensus.status().members.some((it) => it.id === id && it.connected);
-      if (isConnected) this.#reachesAll = false;
+      if (!ready || id === node) continue;
+      if (consensus.sendDirect?.(id, message)) this.#sent += 1;
+      else if (consensus.status().members.some((it) => it.id === id && it.connected)) {
+        this.#reachesAll = false;
+      }
     }
   }
 }

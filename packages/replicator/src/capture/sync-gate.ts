@@ -154,6 +154,7 @@ export class SyncGate implements SyncEvents {
       const reason = reasonToGiveUp(found.group, isLate, hasQuorum);
       if (reason === null) return false;
       this.#unprotected.count(found.entry, reason);
+      if (held.isProposed) found.group.parts.capture.copy(found.entry);
     }
     this.#release(held);
     return true;

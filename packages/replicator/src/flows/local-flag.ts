@@ -28,6 +28,6 @@ export const SlotFlag = {
   injectedSince: 1 << 13,
   /** This kernel destroyed it with an address, or may have: that is no end, and the next promotion brings it back (rule K6). */
   cutShort: 1 << 14,
-  /** This standby's entry has stale TCP state from packets that it saw, and is to be deleted and created again (rule K10). */
+  /** The entry is to be deleted and created again: it has stale TCP state from packets that it saw, or is of the tuple's earlier use. */
   frozen: 1 << 15,
 } as const;

@@ -1,7 +1,9 @@
 import { FlowAttribute, type FlowFields } from '@raftwall/flow-table';
-import { ConntrackTcpFlag, TcpState } from '@raftwall/netlink/constants';
+import { ConntrackStatus, ConntrackTcpFlag, TcpState } from '@raftwall/netlink/constants';
+import { sameReply } from './flow-place.ts';
 
 const { beLiberal, dataUnacknowledged, maxAckSet } = ConntrackTcpFlag;
+const { seenReply } = ConntrackStatus;
 const closedStates: ReadonlySet<number> = new Set([TcpState.timeWait, TcpState.close]);
 
 function hasTcpState({ attributes }: FlowFields): boolean {
@@ -18,6 +20,12 @@ export function isOpenTcp(flow: FlowFields): boolean {
 
 export function isHalfOpenTcp(flow: FlowFields): boolean {
   return hasTcpState(flow) && flow.tcpState === TcpState.synReceived;
+}
+
+/** Whether the entry is of an earlier connection with the row's tuple, and no packets use it: it is closed, or has another NAT port. */
+export function isEarlierUse(entry: FlowFields, row: FlowFields): boolean {
+  if (!hasTcpState(entry) || isClosedTcp(row) || hasTrackedPackets(entry)) return false;
+  return isClosedTcp(entry) || (!sameReply(entry, row) && (entry.status & seenReply) !== 0);
 }
 
 /** Whether the kernel drops packets of this entry that are outside the windows it has seen. */

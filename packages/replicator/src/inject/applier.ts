@@ -30,6 +30,8 @@ export interface ApplierDependencies {
   readonly room: Room;
   /** Whether the client may take a half-open connection for established; none when absent. */
   readonly mayHaveOpened?: (flow: FlowFields) => boolean;
+  /** Whether a standby's entry is ahead of the log; none is when absent. */
+  readonly isEarly?: (entry: FlowFields) => boolean;
   readonly counters: ReplicatorCounters;
   readonly errnoName: (errno: number) => string;
   /** A dump of the kernel is being compared with the table. */

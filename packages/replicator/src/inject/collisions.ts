@@ -2,7 +2,7 @@ import type { FlowFields, FlowRecord } from '@raftwall/flow-table';
 import type { Domain } from '../flows/domain.ts';
 import { sameReply } from '../flows/flow-place.ts';
 import { SlotFlag } from '../flows/local-flag.ts';
-import { isClosedTcp } from '../flows/tcp-tracking.ts';
+import { isClosedTcp, isEarlierUse } from '../flows/tcp-tracking.ts';
 import { countBy, type ReplicatorCounters } from '../metrics.ts';
 import type { Kernel } from '../ports.ts';
 
@@ -22,6 +22,9 @@ export interface CollisionsDependencies {
   readonly counters: ReplicatorCounters;
   /** Whether this kernel may be cleaned now: only a standby deletes (rules K8, K10). */
   readonly mayDelete: () => boolean;
+  /** Whether the entry is ahead of the log. */
+  readonly isEarly?: (entry: FlowFields) => boolean;
+  readonly isAddOnly: () => boolean;
   /** This kernel is the truth: what it cannot have has ended. */
   readonly isTruth: () => boolean;
   readonly deleteKernelEntry: (entry: FlowFields) => void;
@@ -72,6 +75,7 @@ export class Collisions {
     // The kernel looks among the tuples of both directions: this may be the other way of another flow.
     if (table.find(entry) !== slot) this.#onSameReply(flow, entry);
     else if (!domain.contains(entry)) this.#giveUp(slot);
+    else if (this.#dependencies.isAddOnly() && isEarlierUse(entry, flow)) this.#replace(slot);
     else if (sameReply(flow, entry)) {
       onFound(slot);
       if (mayDelete()) enqueue(slot);
@@ -83,11 +87,12 @@ export class Collisions {
 
   /** A translated port that was given to a new flow: the old one leaves, if the table has forgotten it or knows it as older. */
   #onSameReply(flow: FlowRecord, entry: FlowFields): void {
-    const { table, domain, isTruth } = this.#dependencies;
+    const { table, domain, isTruth, isEarly } = this.#dependencies;
     const slot = table.find(flow);
     if (slot < 0) return;
     const other = table.find(entry);
-    const isNewer = other < 0 || table.localIndex(slot) > table.localIndex(other);
+    const isNewer =
+      other < 0 ? !isEarly?.(entry) : table.localIndex(slot) > table.localIndex(other);
     // The active node keeps an open flow that it has logged. Standbys would keep the newer row's entry in its place.
     const yields = !isNewer || (other >= 0 && !isClosedTcp(entry));
     if (yields && isTruth()) {
@@ -96,6 +101,15 @@ export class Collisions {
       table.setLocalFlags(slot, table.localFlags(slot) | ended);
     } else if (!isNewer || !domain.contains(entry)) this.#giveUp(slot);
     else this.#clearTheWay(slot, entry);
+  }
+
+  /** A kernel that is only added to has missed the delete of the tuple's earlier use. It would drop the new connection's packets. */
+  #replace(slot: number): void {
+    const { table } = this.#dependencies;
+    if ((table.localFlags(slot) & SlotFlag.retried) === 0) {
+      table.setLocalFlags(slot, table.localFlags(slot) | SlotFlag.frozen);
+    }
+    this.#createOnceMore(slot, null);
   }
 
   #clearTheWay(slot: number, entry: FlowFields): void {

@@ -40,8 +40,9 @@ interface Copies {
   state: 'queued' | 'sent' | 'written' | 'applied';
 }
 
-/** A flow of a batch for the kernel. */
-interface Collided {
+/** A flow that the kernel has not taken. */
+interface Refused {
+  readonly errno: number;
   readonly flow: FlowRecord;
   readonly copies: Copies;
 }
@@ -89,6 +90,11 @@ export class EarlyCopies {
     return this.#sequences.size > 0 && this.#sequences.has(this.#probe.set(flow).hash);
   }
 
+  /** Whether a standby's entry is ahead of the log, so that it must not be repaired. */
+  isEarly(entry: FlowFields): boolean {
+    return this.#dependencies.applier.mode === 'standby' && this.has(entry);
+  }
+
   /** @throws {FlowCodecError} If the operations are malformed. */
   receive({ epoch, node, sequence, operations }: BatchCommand): void {
     const { state, applier, counters } = this.#dependencies;
@@ -134,7 +140,6 @@ export class EarlyCopies {
   #onApplied(copies: Copies): void {
     const { table, applier } = this.#dependencies;
     const { state, sequence, operations, count } = copies;
-    const isSent = (state === 'sent' || state === 'written') && applier.mode === 'standby';
     copies.state = 'applied';
     this.#count -= count;
     for (const reader = this.#reader.reset(operations); reader.next(); ) {
@@ -142,7 +147,7 @@ export class EarlyCopies {
       const probe = this.#probe.set(flow);
       const isNewest = (this.#sequences.get(probe.hash) ?? 0) <= sequence;
       if (isNewest) this.#sequences.delete(probe.hash);
-      if (!isSent || !this.#isCreate(reader)) continue;
+      if (applier.mode !== 'standby' || !this.#isCreate(reader)) continue;
       const slot = table.findProbe(probe);
       if (slot >= 0) this.#markRow(slot, flow, state === 'written');
       // It opened and closed within one window, so the log never has it.
@@ -234,15 +239,14 @@ export class EarlyCopies {
     return this.#capacity >= 0;
   }
 
-  #failedOf(sent: readonly Copies[], errnos: Int32Array): readonly Collided[] {
-    const failed: Collided[] = [];
+  #failedOf(sent: readonly Copies[], errnos: Int32Array): readonly Refused[] {
+    const failed: Refused[] = [];
     let position = 0;
     for (const copies of sent) {
       for (const reader = this.#reader.reset(copies.operations); reader.next(); ) {
         if (!this.#isCreate(reader)) continue;
-        if (errnos[position] !== Errno.none)
-          failed.push({ flow: copyOfFlow(reader.fields), copies });
-        position += 1;
+        const errno = errnos[position++]!;
+        if (errno !== Errno.none) failed.push({ errno, flow: copyOfFlow(reader.fields), copies });
       }
     }
     return failed;
@@ -254,9 +258,10 @@ export class EarlyCopies {
    *
    * @returns the flows that the kernel may still lack
    */
-  async #displace(failed: readonly Collided[]): Promise<readonly Collided[]> {
+  async #displace(failed: readonly Refused[]): Promise<readonly Refused[]> {
     const { kernel, table, domain, applier, counters } = this.#dependencies;
-    const tried = failed.slice(0, displacementsMax);
+    const tried = failed.filter(({ errno }) => errno === Errno.eexist).slice(0, displacementsMax);
+    if (tried.length === 0) return failed;
     const flows = tried.map(({ flow }) => flow);
     const inTheWay = flows.map((): FlowRecord[] => []);
     const note = (position: number, entry: FlowFields): void => {
@@ -267,17 +272,17 @@ export class EarlyCopies {
       kernel.lookup(flows, 'reply', note),
     ]);
     if (applier.mode !== 'standby') return failed;
-    const positions = new Map<Collided, number>();
+    const positions = new Map<Refused, number>();
     this.#batch.reset();
-    for (const [at, collided] of tried.entries()) {
-      if (collided.copies.state !== 'sent' || inTheWay[at]!.length === 0) continue;
+    for (const [at, refused] of tried.entries()) {
+      if (refused.copies.state !== 'sent') continue;
       for (const entry of inTheWay[at]!) {
         const slot = table.find(entry);
         if (slot >= 0) table.setLocalFlags(slot, table.localFlags(slot) & ~SlotFlag.inKernel);
         this.#batch.delete(entry);
       }
-      positions.set(collided, this.#batch.count);
-      this.#create(collided.flow);
+      positions.set(refused, this.#batch.count);
+      this.#create(refused.flow);
     }
     if (positions.size === 0) return failed;
     const errnos = await kernel.execute(this.#batch);

@@ -48,6 +48,7 @@ export interface InjectorDependencies {
   readonly mode: () => InjectionMode;
   /** A dump of the kernel is being compared with the table. */
   readonly isComparing: () => boolean;
+  readonly isEarly?: (entry: FlowFields) => boolean;
   /** The flow is to be sent once more, in its turn. */
   readonly enqueue: (slot: number) => void;
   readonly restore: (slot: number) => void;
@@ -88,6 +89,7 @@ export class Injector {
     this.#collisions = new Collisions({
       ...dependencies,
       mayDelete: () => dependencies.mode() === 'standby',
+      isAddOnly: () => dependencies.mode() === 'addOnly',
       isTruth: () => dependencies.mode() === 'active',
       onFound: (slot) => this.#markInKernel(slot, true),
     });
@@ -111,6 +113,8 @@ export class Injector {
   addDelete(key: FlowKeyProbe): void {
     if (this.#dependencies.mode() !== 'standby' || this.#isOtherWay(key)) return;
     key.unpack(this.#flow);
+    // The entry is of the tuple's next use already.
+    if (this.#dependencies.isEarly?.(this.#flow)) return;
     this.#flow.attributes = 0;
     this.#note(Verb.delete, key);
     this.#batch.delete(this.#flow);
@@ -143,7 +147,7 @@ export class Injector {
       timeoutSeconds: mode() === 'active' ? hold.rearmedSeconds(sent) : hold.timeoutSeconds(sent),
       withStatus: (flags & SlotFlag.statusRefused) === 0,
     };
-    const isReplaced = exists && (flags & SlotFlag.frozen) !== 0 && mode() === 'standby';
+    const isReplaced = (flags & SlotFlag.frozen) !== 0;
     if (isReplaced) {
       // In one send with the create, so that the kernel is never without the flow for longer than a message takes.
       this.#note(Verb.delete, key);

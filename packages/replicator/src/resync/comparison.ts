@@ -83,7 +83,7 @@ export interface ComparisonDependencies {
   readonly domain: Domain;
   readonly capture: Capture;
   readonly applier: Applier;
-  readonly earlyCopies: Pick<EarlyCopies, 'has'>;
+  readonly earlyCopies: Pick<EarlyCopies, 'isEarly'>;
   readonly clock: Clock;
   readonly appliedIndex: () => number;
   /** Flows, by hash of the key, of which an event came since the dump began. */
@@ -226,10 +226,10 @@ export class Comparison {
 
   /** @returns whether the table has the flow, or is about to */
   #onEntry(entry: FlowFields): boolean {
-    const { table, applier } = this.#dependencies;
+    const { table, applier, earlyCopies } = this.#dependencies;
     const slot = table.findProbe(this.#probe.set(entry));
     this.hasTimedFlows ||= slot < 0 || !isEstablishedTcp(entry);
-    const isEarly = this.#isEarly(entry);
+    const isEarly = earlyCopies.isEarly(entry);
     if (slot < 0) {
       if (!isEarly) this.#onUnknownEntry(entry);
       return isEarly;
@@ -245,12 +245,6 @@ export class Comparison {
     if (this.#plan.truth === 'table' && hasTrackedPackets(entry)) applier.recreate(slot);
     else if (this.#plan.holds === 'all') this.#thaw(entry);
     return true;
-  }
-
-  /** A standby's entry may be ahead of the log. */
-  #isEarly(entry: FlowFields): boolean {
-    const { applier, earlyCopies } = this.#dependencies;
-    return applier.mode === 'standby' && earlyCopies.has(entry);
   }
 
   /** The VIPs may have come back before the entry was created again. Then its mark of unacknowledged data would never clear. */
@@ -442,7 +436,7 @@ export class Comparison {
 
   #removeExtra(extra: FlowFields): void {
     const { table, applier } = this.#dependencies;
-    if (table.find(extra) >= 0 || this.#isEarly(extra)) return;
+    if (table.find(extra) >= 0) return;
     this.deleted += 1;
     applier.deleteKernelEntry(extra);
   }

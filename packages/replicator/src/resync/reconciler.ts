@@ -62,7 +62,7 @@ export interface ReconcilerDependencies {
   readonly selectors: { readonly isWhole: boolean };
   /** Whether what the table lacks may leave this kernel (rule K10). */
   readonly mayClean: () => boolean;
-  readonly earlyCopies: Pick<EarlyCopies, 'has'>;
+  readonly earlyCopies: Pick<EarlyCopies, 'isEarly'>;
   /** Called when a round begins. */
   readonly observe: (truth: Truth) => DumpObserver | null;
 }

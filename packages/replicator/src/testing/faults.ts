@@ -129,6 +129,18 @@ export const otherFaults: Readonly<Record<string, Fault>> = {
   'stalled-disk': switched((machine, isOn) => {
     machine.diskStallMs = isOn ? 700 : 0;
   }),
+  // No connection of this time is committed, so only early copies save them.
+  'stalled-disks-and-power-loss': async (machine, site, ms) => {
+    const { machines, clients, world, observer } = site;
+    for (const it of machines) it.diskStallMs = 1_000;
+    for (let count = 0; count < 4; count += 1) {
+      clients.openOne();
+      await world.sleep(world.random.between(0, 200));
+    }
+    observer.onFault();
+    for (const it of machines) it.diskStallMs = 0;
+    await powerLoss(machine, site, ms);
+  },
   // Only this machine keeps its power. The others boot one by one.
   'lost-quorum': async (machine, { machines, world }, ms) => {
     const others = world.random.shuffle(machines.filter((other) => other !== machine));

@@ -125,6 +125,10 @@ export class Invariants implements Observer {
     world.fail(`sync: ${host.id} releases ${connection}, which is neither committed nor counted`);
   }
 
+  onFault(): void {
+    this.survival.protect();
+  }
+
   onVip(host: Host, group: number): void {
     this.survival.onVip(host, group);
     if (host.instances[group]!.hasVip) return;

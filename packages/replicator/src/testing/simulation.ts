@@ -25,8 +25,13 @@ const frequent = [
   'split-vrrp',
 ];
 const names = [...Object.keys(allFaults), ...frequent, ...frequent];
-/** These change the members, and are not combined with other faults. */
-const membershipChanges = new Set(['flipped-bit', 'wiped-disk', 'add-member']);
+/** These change the members or are two faults already, and are not combined with others. */
+const solitary = new Set([
+  'flipped-bit',
+  'wiped-disk',
+  'add-member',
+  'stalled-disks-and-power-loss',
+]);
 
 /** What a clean run has covered. */
 export interface SimulationReport {
@@ -79,9 +84,10 @@ export class Simulation {
     const { random, coverage } = this.#world;
     const first = random.pick(names);
     const second = random.pick(names);
-    const isPair = random.chance(0.25) && ![first, second].some((it) => membershipChanges.has(it));
+    const isPair = random.chance(0.25) && ![first, second].some((it) => solitary.has(it));
     this.#invariants.isSingleFault &&= !isPair;
-    this.#invariants.survival.protect();
+    await this.#openAtLastMoment();
+    this.#invariants.onFault();
     if (isPair) coverage.add('overlapping faults');
     const runs = this.#site
       .owners(0)
@@ -90,6 +96,7 @@ export class Simulation {
     const running = this.#inflict(first);
     if (isPair) {
       await this.#world.sleep(random.between(0, 3_000));
+      await this.#openAtLastMoment();
       await this.#inflict(second);
     }
     await running;
@@ -100,7 +107,6 @@ export class Simulation {
 
   async #inflict(name: string): Promise<void> {
     const { random, coverage, trace } = this.#world;
-    if (this.#site.plan.isSync) await this.#openAtLastMoment();
     const machine = this.#drawTarget(name);
     const ms = random.chance(0.5) ? random.between(0, 1_500) : random.between(1_500, 8_000);
     coverage.add(name);
@@ -109,11 +115,11 @@ export class Simulation {
     trace?.(machine.id, `FAULT ${name} is over`);
   }
 
-  /** The fault finds connections whose reply is held, or whose last event is not committed. */
+  /** The fault finds connections whose reply is held, or that are not committed. */
   async #openAtLastMoment(): Promise<void> {
     for (let count = 0; count < 3; count += 1) {
       this.#site.clients.openOne();
-      await this.#world.sleep(this.#world.random.between(0, 12));
+      await this.#world.sleep(this.#world.random.between(0, 20));
     }
   }
 

@@ -6,7 +6,7 @@ import type { Site } from './site.ts';
 import { groupNameOf } from './site-plan.ts';
 
 /** A fault may cost the connections that opened less than this before it. */
-const lossWindowMs = 250;
+const lossWindowMs = 30;
 /** TCP sends a keepalive after two hours. */
 const idleMsMax = 7_200_000;
 
@@ -65,12 +65,7 @@ export class Survival {
 
   /** Its first reply was held until it was committed. It survives every fault from now on, however young it is. */
   protectCommitted(connection: Connection): void {
-    const { clients } = this.#site;
-    // A MASTER that has missed the delete of the tuple's earlier use keeps that closed entry, and logs it when it becomes active.
-    const isReused = clients.all.some(
-      (other) => other !== connection && other.key === connection.key,
-    );
-    if (!isReused) this.#oldConnections.add(connection);
+    this.#oldConnections.add(connection);
   }
 
   /** A preferred node may preempt at any time. Its first connections reach the log only with the resync after its activation. */

@@ -145,6 +145,11 @@ export const removedGuards: readonly RemovedGuard[] = [
     found: /readiness/,
   },
   {
+    guard: 'a standby creates new flows before they are committed',
+    patches: [patch('inject/early-copies.ts', 'this.#queued.push(copies);')],
+    found: /survival/,
+  },
+  {
     guard: 'a held reply waits for the commit',
     patches: [
       patch(

@@ -49,6 +49,9 @@ export class FakeCluster {
   /** Proposals for which this returns true are rejected and leave no trace. */
   drops: (command: Command) => boolean = () => false;
 
+  /** Whether members get early copies, as those of the same release do. */
+  takesDirect = false;
+
   /** Members without a vote, and how much of the log they have as the leader knows. */
   readonly learners = new Map<string, number>();
   /** Targets to which leadership cannot be transferred. */
@@ -318,6 +321,19 @@ export class FakeNode implements Consensus {
     const index = this.#cluster.append(this.isOlder ? withoutLevel(command) : command);
     if (this.deaf) throw new ProposalUnknownError('this node is deaf');
     return this.outcomes.get(index)!;
+  }
+
+  #onDirect: (data: Uint8Array) => void = () => {};
+
+  sendDirect(to: string, data: Uint8Array): boolean {
+    const peer = this.#cluster.node(to);
+    if (!this.#cluster.takesDirect || !this.connected || !peer.connected) return false;
+    queueMicrotask(() => peer.#running && peer.#onDirect(data));
+    return true;
+  }
+
+  onDirect(listener: (data: Uint8Array) => void): void {
+    this.#onDirect = listener;
   }
 
   isGuest = false;

@@ -1,0 +1,229 @@
+import { describe, expect, it } from 'vitest';
+import { packFlows } from '../../src/flows/packed-flows.ts';
+import { CommandKind, encodeCommand } from '../../src/log/command.ts';
+import { replicationDefaults } from '../../src/options.ts';
+import { FakeCluster } from '../support/fake-cluster.ts';
+import { flowOf, Status } from '../support/flows.ts';
+
+const [SYN_RECV, ESTABLISHED, TIME_WAIT] = [2, 3, 7];
+const synAck = { status: Status.confirmed | Status.seenReply, state: SYN_RECV, timeoutSeconds: 60 };
+const nat = (natPort: number, sport = 40_000) => flowOf({ sport, natTo: '192.168.1.100', natPort });
+
+/** fw1 is active, and has just proposed a batch. */
+async function site(overrides = {}) {
+  const cluster = new FakeCluster(['fw1', 'fw2', 'fw3']);
+  cluster.takesDirect = true;
+  for (const node of cluster.nodes) await node.start(overrides);
+  const { clock } = cluster;
+  const [fw1, fw2, fw3] = [cluster.node('fw1'), cluster.node('fw2'), cluster.node('fw3')];
+  await clock.advance(500);
+  fw1.setVrrp('MASTER');
+  await clock.advance(1_000);
+  fw1.kernel.born(flowOf({ sport: 1 }));
+  await clock.advance(1);
+  fw2.kernel.log.length = 0;
+  const stall = () => {
+    cluster.drops = ({ kind }) => kind === CommandKind.batch;
+  };
+  const failOver = async () => {
+    fw1.losePower();
+    fw1.connected = false;
+    cluster.drops = () => false;
+    cluster.elect('fw2');
+    fw2.setVrrp('MASTER');
+    await clock.advance(5_000);
+  };
+  return { cluster, clock, fw1, fw2, fw3, stall, failOver };
+}
+
+describe('a new flow', () => {
+  it('is in the kernels of the standbys at once, and in the log with the next window', async () => {
+    const { clock, fw1, fw2 } = await site();
+    fw1.kernel.born(flowOf({ protocol: 17, timeoutSeconds: 30, status: synAck.status }));
+    await clock.advance(1);
+    expect(fw2.kernel.get(flowOf({ protocol: 17 }))?.timeoutSeconds).toBe(30);
+    await clock.advance(90);
+    expect(fw2.table.size).toBe(1);
+    await clock.advance(10);
+    expect(fw2.table.size).toBe(2);
+    expect(fw2.kernel.log).toEqual(['create 40000', 'update 40000']);
+    expect(fw2.kernel.get(flowOf({ protocol: 17 }))?.timeoutSeconds).toBe(630);
+  });
+
+  it('is committed promptly if a standby takes no copies', async () => {
+    const { cluster, clock, fw1, fw2 } = await site();
+    cluster.takesDirect = false;
+    fw1.kernel.born(flowOf());
+    await clock.advance(5);
+    expect(fw2.kernel.has(flowOf())).toBe(true);
+  });
+
+  it('survives without a commit, also through a resync, and the next active node logs it', async () => {
+    const { clock, fw1, fw2, fw3, stall, failOver } = await site();
+    await clock.advance(15_000);
+    stall();
+    fw1.kernel.born(flowOf());
+    await clock.advance(1);
+    await fw2.replicator.reconcileNow();
+    expect(fw2.kernel.has(flowOf())).toBe(true);
+    await failOver();
+    expect(fw3.table.find(flowOf())).toBeGreaterThanOrEqual(0);
+  });
+
+  it('is removed from a standby if the next active node lacks it', async () => {
+    const { clock, fw1, fw2, fw3, stall, failOver } = await site();
+    stall();
+    fw1.kernel.born(flowOf());
+    await clock.advance(1);
+    fw2.kernel.vanished(flowOf());
+    await failOver();
+    expect(fw3.kernel.has(flowOf())).toBe(true);
+    await clock.advance(45_000);
+    expect(fw3.kernel.has(flowOf())).toBe(false);
+  });
+
+  it('is created by its commit if the copy has gone', async () => {
+    const { clock, fw1, fw2 } = await site();
+    fw1.kernel.born(flowOf());
+    await clock.advance(1);
+    fw2.kernel.vanished(flowOf());
+    await clock.advance(100);
+    expect(fw2.kernel.has(flowOf())).toBe(true);
+  });
+
+  it('leaves the standbys if it is destroyed before its commit', async () => {
+    const { clock, fw1, fw2 } = await site();
+    fw1.kernel.born(flowOf());
+    await clock.advance(1);
+    fw1.kernel.died(flowOf());
+    await clock.advance(200);
+    expect(fw2.kernel.has(flowOf())).toBe(false);
+  });
+
+  it.each([
+    ['tuple', nat(2)],
+    ['NAT port', nat(1, 40_001)],
+  ])('displaces the entry whose %s it reuses', async (_, next) => {
+    const { clock, fw1, fw2, stall } = await site();
+    fw1.kernel.born(nat(1));
+    await clock.advance(200);
+    stall();
+    fw1.kernel.died(nat(1));
+    fw1.kernel.born(next);
+    await clock.advance(1);
+    await fw2.replicator.reconcileNow();
+    expect(fw2.kernel.get(next)?.replyL4).toBe(next.replyL4);
+  });
+
+  it("stays when the delete of its tuple's earlier use is committed after it", async () => {
+    const { cluster, clock, fw1, fw2, stall } = await site();
+    fw1.kernel.born(nat(1));
+    await clock.advance(200);
+    stall();
+    fw1.kernel.died(nat(1));
+    await clock.advance(1);
+    fw1.kernel.born(nat(2));
+    await clock.advance(1);
+    cluster.drops = () => false;
+    await clock.advance(60);
+    expect(fw2.table.find(nat(1))).toBe(-1);
+    expect(fw2.kernel.get(nat(2))?.replyL4).toBe(nat(2).replyL4);
+  });
+
+  it('gets the NAT port of the log if the copy of a later use of its tuple was lost', async () => {
+    const { cluster, clock, fw1, fw2 } = await site();
+    fw1.kernel.born(nat(1));
+    await clock.advance(1);
+    cluster.takesDirect = false;
+    fw1.kernel.died(nat(1));
+    fw1.kernel.born(nat(2));
+    await clock.advance(200);
+    expect(fw2.kernel.get(nat(2))?.replyL4).toBe(nat(2).replyL4);
+  });
+
+  it('in mode sync is copied when its reply passes without a commit', async () => {
+    const { clock, fw1, fw2, stall } = await site({
+      replication: { ...replicationDefaults, default: 'sync' },
+    });
+    stall();
+    fw1.kernel.holdReply(flowOf(synAck));
+    await clock.advance(150);
+    expect(fw2.kernel.has(flowOf())).toBe(false);
+    await clock.advance(60);
+    expect(fw2.kernel.has(flowOf())).toBe(true);
+  });
+});
+
+describe('after a failover, a connection in SYN_RECV', () => {
+  it.each([
+    ['outlives two idle hours if only its copy had come', false, false, true],
+    ['outlives them if the end of its handshake was not committed', true, true, true],
+    ['expires if its handshake never ended', true, false, false],
+  ])('%s', async (_, isCommitted, isEstablished, isKept) => {
+    const { clock, fw1, fw2, stall, failOver } = await site();
+    if (!isCommitted) stall();
+    fw1.kernel.born(flowOf(synAck));
+    await clock.advance(200);
+    stall();
+    if (isEstablished) fw1.kernel.changed(flowOf());
+    await clock.advance(1);
+    await failOver();
+    expect(fw2.kernel.get(flowOf())!.timeoutSeconds > 7_200).toBe(isKept);
+  });
+});
+
+describe('a standby ignores a copy', () => {
+  it.each([
+    ['of another epoch', { epoch: 7 }],
+    ['of another node', { node: 'fw3' }],
+    ['whose batch it has applied', { sequence: 1 }],
+    ['that it cannot read', { operations: packFlows([flowOf()]).subarray(0, 20) }],
+  ])('%s', async (_, change) => {
+    const { clock, fw1, fw2 } = await site();
+    const copy = { group: 'default', epoch: 1, node: 'fw1', sequence: 2 };
+    const send = async (fields: object) => {
+      const operations = packFlows([flowOf()]);
+      fw1.sendDirect(
+        'fw2',
+        encodeCommand({ kind: CommandKind.batch, operations, ...copy, ...fields }),
+      );
+      await clock.advance(1);
+      return fw2.kernel.has(flowOf());
+    };
+    expect(await send(change)).toBe(false);
+    expect(await send({})).toBe(true);
+  });
+
+  it('when its kernel is full', async () => {
+    const { clock, fw1, fw2 } = await site();
+    fw2.kernel.entriesMax = 2;
+    await clock.advance(200);
+    fw2.counters.earlyCopiesSkipped = 0;
+    fw1.kernel.born(flowOf({ status: synAck.status }));
+    await clock.advance(1);
+    expect(fw2.kernel.log).toEqual([]);
+    expect(fw2.counters.earlyCopiesSkipped).toBe(1);
+  });
+});
+
+it('a change that no copy carries does not wait for the long window', async () => {
+  const { clock, fw1, fw2 } = await site();
+  fw1.kernel.changed(flowOf({ sport: 1, helper: 'ftp' }));
+  await clock.advance(5);
+  expect(fw2.kernel.log).toEqual(['update 1']);
+});
+
+it.each([
+  ['has closed', flowOf({ natTo: '192.168.1.100', natPort: 2, state: TIME_WAIT })],
+  ['had another NAT port', nat(1)],
+])('a new MASTER replaces the entry of an earlier use of the tuple that %s', async (_, earlier) => {
+  const { cluster, clock, fw1, fw2 } = await site();
+  cluster.takesDirect = false;
+  fw1.kernel.born(earlier);
+  await clock.advance(200);
+  fw2.setMastering(true);
+  fw1.kernel.died(earlier);
+  fw1.kernel.born(nat(2));
+  await clock.advance(200);
+  expect(fw2.kernel.get(earlier)).toMatchObject({ tcpState: ESTABLISHED, replyL4: nat(2).replyL4 });
+});
