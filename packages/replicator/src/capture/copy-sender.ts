@@ -1,5 +1,5 @@
 import { type FlowFields, OperationWriter } from '@raftwall/flow-table';
-import type { ClusterState } from '../log/cluster-state.ts';
+import { type ClusterState, isWitness } from '../log/cluster-state.ts';
 import { type BatchCommand, CommandKind, encodeCommand } from '../log/command.ts';
 import { copiesPerMessageMax } from '../options.ts';
 import type { Consensus } from '../ports.ts';
@@ -12,7 +12,7 @@ export interface CopySenderDependencies {
 
 type Writer = Pick<BatchCommand, 'group' | 'epoch' | 'node'>;
 
-/** Sends early copies of a window's new flows straight to the ready standbys, ahead of the log (ADR 14). */
+/** Sends early copies of a window's new flows straight to the standbys, ahead of the log (ADR 14). */
 export class CopySender {
   readonly #writer: Writer;
   readonly #dependencies: CopySenderDependencies;
@@ -69,10 +69,11 @@ export class CopySender {
     const message = encodeCommand({ kind, group, epoch, node, sequence, operations });
     this.#operations.reset();
     this.#reachesAll = true;
-    for (const { id, ready } of state.members()) {
-      if (!ready || id === node) continue;
+    for (const member of state.members()) {
+      const { id, ready } = member;
+      if (id === node || isWitness(member)) continue;
       if (consensus.sendDirect?.(id, message)) this.#sent += 1;
-      else if (consensus.status().members.some((it) => it.id === id && it.connected)) {
+      else if (ready && consensus.status().members.some((it) => it.id === id && it.connected)) {
         this.#reachesAll = false;
       }
     }

@@ -1,4 +1,4 @@
-import { type FlowFields, OperationKind, OperationReader } from '@raftwall/flow-table';
+import { FlowAttribute, type FlowFields, OperationKind, OperationReader } from '@raftwall/flow-table';
 import { EntryType, type Entry as LogEntry } from 'raft-ts';
 import { isEstablishedTcp } from '../inject/hold.ts';
 import { type BatchCommand, type Command, CommandKind, decodeCommand } from '../log/command.ts';
@@ -190,7 +190,10 @@ export class Invariants implements Observer {
     for (const reader = new OperationReader(operations); reader.next(); ) {
       const { kind, fields } = reader;
       const key = originalKeyOf(fields);
-      if (kind === OperationKind.create) this.#rows.set(key, fields.mark);
+      // After an overrun, a resync logs the next use of a tuple as an update.
+      const isUpdate = kind === OperationKind.update && this.#rows.has(key);
+      const hasMark = (fields.attributes & FlowAttribute.mark) !== 0;
+      if (kind === OperationKind.create || (isUpdate && hasMark)) this.#rows.set(key, fields.mark);
       const id = this.#rows.get(key) ?? 0;
       const connection = clients.all[id - 1];
       text += ` ${operationSigns.get(kind) ?? '~'}${id}`;
