@@ -2,10 +2,12 @@ import { benchApi } from './api-bench.ts';
 import { benchCheckpoint } from './checkpoint-bench.ts';
 import { benchCli } from './cli-bench.ts';
 import { benchCodec } from './codec-bench.ts';
+import { benchBurst } from './conntrackd/burst-bench.ts';
 import { benchConntrackd } from './conntrackd/conntrackd-bench.ts';
 import { benchCrash } from './conntrackd/crash-bench.ts';
 import { benchDisk } from './conntrackd/disk-bench.ts';
 import { benchIdle } from './conntrackd/idle-bench.ts';
+import { benchShortFlows } from './conntrackd/short-flows-bench.ts';
 import { benchTakeover } from './conntrackd/takeover-bench.ts';
 import { benchEtcd } from './etcd/etcd-bench.ts';
 import { benchJoin } from './many-flows/join-bench.ts';
@@ -23,6 +25,7 @@ import { benchTable } from './table-bench.ts';
 const benches: Record<string, (options: readonly string[]) => void | Promise<void>> = {
   api: benchApi,
   baseline: writeBaseline,
+  burst: benchBurst,
   check: checkRegressions,
   checkpoint: benchCheckpoint,
   cli: benchCli,
@@ -39,6 +42,7 @@ const benches: Record<string, (options: readonly string[]) => void | Promise<voi
   pipeline: benchPipeline,
   raft: benchRaft,
   restart: benchRestart,
+  'short-flows': benchShortFlows,
   table: benchTable,
   takeover: benchTakeover,
   upkeep: benchUpkeep,

@@ -149,6 +149,7 @@ export class NetlinkKernel implements Kernel {
         receiveBufferBytes: options.eventBufferBytes,
         ignorePrefixes: options.ignorePrefixes,
         zones: options.zones,
+        ...options.pace,
       },
       {
         onBatch: (cursor) => {

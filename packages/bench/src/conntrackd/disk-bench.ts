@@ -1,8 +1,8 @@
 import { tmpdir } from 'node:os';
-import { parseArgs } from 'node:util';
 import { Cluster, Disk } from '@raftwall/lab';
 import { costedMs } from '../load/flow-cost.ts';
 import { FlowTraffic } from '../load/flow-traffic.ts';
+import { parseRuns } from '../load/runs.ts';
 import { namespaceOf } from '../many-flows/crowded-cluster.ts';
 import { reportFigures } from '../report/figures.ts';
 import { machineFacts } from '../report/machine.ts';
@@ -13,9 +13,7 @@ const dayMs = 86_400_000;
 
 /** Bytes that a member writes to its disk in mode `async`. conntrackd writes none. */
 export async function benchDisk(args: readonly string[]): Promise<void> {
-  const options = { runs: { type: 'string', default: '5' } } as const;
-  const runs = Number(parseArgs({ args: [...args], options }).values.runs);
-  if (!(runs >= 1)) throw new Error('usage: npm run bench -w bench -- disk [--runs 5]');
+  const runs = parseRuns('disk', args);
   const machine = machineFacts(tmpdir());
   const [device, log]: [number[], number[]] = [[], []];
   const cluster = await Cluster.create();

@@ -3,6 +3,7 @@ import { costedMs, type FlowCost, meterFlowCost } from '../load/flow-cost.ts';
 import { type FlowSet, repliedFlows } from '../load/flow-set.ts';
 import { FlowTraffic, probeLatency } from '../load/flow-traffic.ts';
 import type { LatencySummary } from '../load/latency.ts';
+import { cpuUsOfAll } from '../load/process-cpu.ts';
 import { residentBytes } from '../load/process-memory.ts';
 import type { TrafficResult } from '../load/traffic-messages.ts';
 import type { Side, SideNode } from './side.ts';
@@ -25,6 +26,8 @@ export interface RateResult extends FlowCost, TrafficResult {
   /** Flows that the worst standby had too many when all had ended. */
   readonly left: number;
   readonly latency: LatencySummary | null;
+  /** CPU of the load's process, which only writes the same flows to a kernel. */
+  readonly bareCpuUsPerFlow?: number;
 }
 
 /** One of the rising rates. */
@@ -84,12 +87,14 @@ export async function measureRate(
   flowsPerSecond: number,
 ): Promise<RateResult> {
   const costOf = meterFlowCost(side.active, side.standbys);
+  const bareStartUs = cpuUsOfAll([traffic.pid]);
   const flows = flowsIn(flowsPerSecond, costedMs);
   const load = traffic.create({ flowsPerSecond, flows, isClosing: true });
   const [result, latency] = await Promise.all([load, probed(side)]);
   await traffic.finish();
   const left = await ended(side);
-  return { flowsPerSecond, left, latency, ...result, ...costOf(flows) };
+  const bareCpuUsPerFlow = (cpuUsOfAll([traffic.pid]) - bareStartUs) / flows;
+  return { flowsPerSecond, left, latency, bareCpuUsPerFlow, ...result, ...costOf(flows) };
 }
 
 /** Whether a load came as fast as it was asked to. */
@@ -188,14 +193,20 @@ function growthOf(nodes: readonly SideNode[]): () => readonly number[] {
   return () => nodes.map(({ pid }, index) => residentBytes(pid) - before[index]!);
 }
 
-type Crash = Pick<SideResult, 'lostAtCrash' | 'crashAchievedPerSecond'>;
+export type Crash = Pick<SideResult, 'lostAtCrash' | 'crashAchievedPerSecond'>;
 
-async function crash(side: Side, traffic: FlowTraffic, flowsPerSecond: number): Promise<Crash> {
+/** Kills the active daemon after `ms` of this load. */
+export async function crash(
+  side: Side,
+  traffic: FlowTraffic,
+  flowsPerSecond: number,
+  ms = beforeCrashMs,
+): Promise<Crash> {
   const load = { flowsPerSecond, flows: flowsPerSecond * 60, isClosing: true };
   const first = traffic.next;
   const startMs = performance.now();
   const running = traffic.create(load).catch(() => undefined);
-  await new Promise((resolve) => setTimeout(resolve, beforeCrashMs));
+  await new Promise((resolve) => setTimeout(resolve, ms));
   const seconds = (performance.now() - startMs) / 1000;
   process.kill(side.active.pid, 'SIGKILL');
   process.kill(traffic.pid, 'SIGKILL');

@@ -1,7 +1,7 @@
 import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { setPriority } from 'node:os';
 import { join } from 'node:path';
-import { Cluster, type Firewall, waitFor } from '@raftwall/lab';
+import { Cluster, type ClusterOptions, type Firewall, waitFor } from '@raftwall/lab';
 import { type FlowSet, repliedFlows } from '../load/flow-set.ts';
 import type { Side, SideNode } from './side.ts';
 
@@ -23,10 +23,10 @@ export class RaftwallSide implements Side {
   /** @param profileDirectory Where each daemon leaves a CPU profile when it stops; null: nowhere. */
   static async start(
     profileDirectory: string | null = null,
-    { tls = false }: { readonly tls?: boolean } = {},
+    options: Pick<ClusterOptions, 'tls' | 'replicationModes'> = {},
   ): Promise<RaftwallSide> {
     const environment = profileDirectory === null ? {} : profiling(profileDirectory);
-    const cluster = await Cluster.create({ tls, environment: () => environment });
+    const cluster = await Cluster.create({ ...options, environment: () => environment });
     try {
       await cluster.start();
       for (const { raftwall } of cluster.firewalls) prefer(raftwall.pid);

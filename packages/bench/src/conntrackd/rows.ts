@@ -24,7 +24,8 @@ export interface Round {
 
 /** Goals of the ratio raftwall / conntrackd, where there are any. */
 const activeGoal = '<= 0.5';
-const standbyGoal = '<= 0.6';
+const standbyGoal = '<= 0.5';
+const latencyGoalRate = 5_000;
 const notShown = '**not shown**, since the load fell behind its rate';
 
 /** The ratios: raftwall against each of the others in turn. All rounds must have had the same load. */
@@ -57,6 +58,12 @@ function rateRows(rounds: readonly Round[], index: number, rate: string): readon
   const standby = at((result) => result.standbyCpuUsPerFlow);
   const p50 = at((result) => result.latency?.p50Ms ?? Number.NaN);
   const p99 = at((result) => result.latency?.p99Ms ?? Number.NaN);
+  const bare = at((result) => result.bareCpuUsPerFlow ?? Number.NaN);
+  const isLatencyRate = rounds[0]!.load.rates[index] === latencyGoalRate;
+  const alone = (name: string, unit: string, of: typeof bare, goal?: string): ComparedRow => ({
+    ...{ what: `${rate}: ${name}`, unit, ours: rounds.map(({ sides }) => of(sides.raftwall)) },
+    ...(goal === undefined ? {} : { goal }),
+  });
   const inKernel = (name: string, of: (side: SideResult) => number): readonly ComparedRow[] =>
     othersIn(rounds)
       .filter((other) => other !== 'ftfw')
@@ -71,6 +78,9 @@ function rateRows(rounds: readonly Round[], index: number, rate: string): readon
     }),
     ...inKernel('kernel to kernel, p50', p50),
     ...inKernel('kernel to kernel, p99', p99),
+    ...(isLatencyRate ? [alone('kernel to kernel, p50', 'ms', p50, '<= 2')] : []),
+    ...(isLatencyRate ? [alone('kernel to kernel, p99', 'ms', p99, '<= 10')] : []),
+    alone('CPU of a bare loop that writes the same flows', 'µs/flow', bare),
   ];
 }
 

@@ -1,8 +1,10 @@
-import { reportFigures } from '../report/figures.ts';
-import { CrowdedCluster, readyMs } from './crowded-cluster.ts';
+import { repliedFlows } from '../load/flow-set.ts';
+import { type FigureRow, reportFigures } from '../report/figures.ts';
+import { CrowdedCluster, namespaceOf, readyMs } from './crowded-cluster.ts';
 import { goalLoad, parseManyFlows } from './options.ts';
 
-const secondsMax = 5;
+/** Of a restart to a bare dump. */
+const ratioMax = 1.5;
 const timeoutMs = 60_000;
 /** Leaves a daemon that is killed something to replay. */
 const lastLoad = { flowsPerSecond: 10_000, flows: 50_000, isClosing: true };
@@ -12,6 +14,7 @@ export async function benchRestart(args: readonly string[]): Promise<void> {
   const { runs, flows } = parseManyFlows('restart', args);
   const stopped: number[] = [];
   const killed: number[] = [];
+  const dumped: number[] = [];
   const crowd = await CrowdedCluster.start(flows);
   const { machine } = crowd;
   try {
@@ -19,6 +22,9 @@ export async function benchRestart(args: readonly string[]): Promise<void> {
     const standby = crowd.standbys[0]!;
     for (let run = 0; run < runs; run += 1) {
       await standby.stopDaemon();
+      const startMs = performance.now();
+      await repliedFlows(namespaceOf(standby));
+      dumped.push((performance.now() - startMs) / 1000);
       standby.startRaftwall();
       stopped.push((await readyMs(standby, timeoutMs)) / 1000);
       await crowd.traffic.create(lastLoad);
@@ -32,16 +38,24 @@ export async function benchRestart(args: readonly string[]): Promise<void> {
   } finally {
     await crowd.remove();
   }
-  const goal = { unit: 's', ...(flows === goalLoad.flows ? { max: secondsMax } : {}) };
+  const ratio = (what: string, seconds: readonly number[]): FigureRow => ({
+    ...{ what: `${what} / a bare dump`, unit: 'ratio' },
+    ...(flows === goalLoad.flows ? { max: ratioMax } : {}),
+    values: seconds.map((it, run) => it / dumped[run]!),
+  });
   reportFigures({
     ...{ name: 'restart', title: `Restart with ${flows.toLocaleString('en')} flows`, machine },
     rows: [
-      { what: 'stopped in order, started, ready', values: stopped, ...goal },
-      { what: 'killed, started, ready', values: killed, ...goal },
+      { what: 'restart after SIGTERM', unit: 's', values: stopped },
+      { what: 'restart after SIGKILL', unit: 's', values: killed },
+      { what: 'a bare dump of its kernel', unit: 's', values: dumped },
+      ratio('restart after SIGTERM', stopped),
+      ratio('restart after SIGKILL', killed),
     ],
     notes: [
       'From the start of the process until its status says ready. Its kernel has kept the flows.',
       `It is killed when ${lastLoad.flows.toLocaleString('en')} more have just come and gone.`,
+      'The firewalls of the lab share one hash table, so a dump walks the entries of all three.',
     ],
   });
 }

@@ -1,4 +1,9 @@
-import { FlowAttribute, type FlowFields, OperationKind, OperationReader } from '@raftwall/flow-table';
+import {
+  FlowAttribute,
+  type FlowFields,
+  OperationKind,
+  OperationReader,
+} from '@raftwall/flow-table';
 import { EntryType, type Entry as LogEntry } from 'raft-ts';
 import { isEstablishedTcp } from '../inject/hold.ts';
 import { type BatchCommand, type Command, CommandKind, decodeCommand } from '../log/command.ts';
