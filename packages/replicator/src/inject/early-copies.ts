@@ -65,8 +65,11 @@ export class EarlyCopies {
   readonly #reader = new OperationReader();
   readonly #probe = new FlowKeyProbe();
   readonly #row = new FlowRecord();
-  /** By the hash of a flow's key: the newest batch that will name it. */
-  readonly #sequences = new Map<number, number>();
+  /** By the hash of a flow's key: the newest batch that will create it, and that will end its handshake. */
+  readonly #creates = new Map<number, number>();
+  readonly #handshakes = new Map<number, number>();
+  /** Of `#creates`: those that have closed here since this node has the VIPs. */
+  readonly #closed = new Set<number>();
   /** Oldest first. */
   #uncommitted: Copies[] = [];
   #queued: Copies[] = [];
@@ -87,12 +90,20 @@ export class EarlyCopies {
 
   /** Whether the active node has reported the flow as new or established, and the log has not. Its successor keeps this knowledge. */
   has(flow: FlowFields): boolean {
-    return this.#sequences.size > 0 && this.#sequences.has(this.#probe.set(flow).hash);
+    const { hash } = this.#probe.set(flow);
+    return this.#creates.has(hash) || this.#handshakes.has(hash);
   }
 
   /** Whether a standby's entry is ahead of the log, so that it must not be repaired. */
   isEarly(entry: FlowFields): boolean {
-    return this.#dependencies.applier.mode === 'standby' && this.has(entry);
+    if (this.#creates.size === 0 || this.#dependencies.applier.mode !== 'standby') return false;
+    return this.#creates.has(this.#probe.set(entry).hash);
+  }
+
+  /** A flow without a row has closed in this kernel, which forwards. Its commit must not create it again. */
+  noteClosed(entry: FlowFields): void {
+    const { hash } = this.#probe.set(entry);
+    if (this.#creates.has(hash)) this.#closed.add(hash);
   }
 
   /** @throws {FlowCodecError} If the operations are malformed. */
@@ -107,9 +118,12 @@ export class EarlyCopies {
       counters.earlyCopiesSkipped += count;
       return;
     }
-    const hashes: number[] = [];
-    while (reader.next()) hashes.push(this.#probe.set(reader.fields).hash);
-    for (const hash of hashes) this.#sequences.set(hash, sequence);
+    while (reader.next()) {
+      // This checks all operations before any is noted.
+    }
+    for (reader.reset(operations); reader.next(); ) {
+      this.#sequencesOf(reader).set(this.#probe.set(reader.fields).hash, sequence);
+    }
     const copies: Copies = { sequence, operations, count, state: 'queued' };
     this.#epoch = epoch;
     this.#count += count;
@@ -133,7 +147,7 @@ export class EarlyCopies {
   clear(): void {
     for (const copies of this.#uncommitted) copies.state = 'applied';
     this.#uncommitted = [];
-    this.#sequences.clear();
+    for (const hashes of [this.#creates, this.#handshakes, this.#closed]) hashes.clear();
     this.#count = 0;
   }
 
@@ -145,24 +159,31 @@ export class EarlyCopies {
     for (const reader = this.#reader.reset(operations); reader.next(); ) {
       const flow = reader.fields;
       const probe = this.#probe.set(flow);
-      const isNewest = (this.#sequences.get(probe.hash) ?? 0) <= sequence;
-      if (isNewest) this.#sequences.delete(probe.hash);
-      if (applier.mode !== 'standby' || !this.#isCreate(reader)) continue;
+      const sequences = this.#sequencesOf(reader);
+      const isNewest = (sequences.get(probe.hash) ?? 0) <= sequence;
+      if (isNewest) sequences.delete(probe.hash);
+      if (!isNewest || !this.#isCreate(reader)) continue;
+      const hasClosed = this.#closed.size > 0 && this.#closed.delete(probe.hash);
       const slot = table.findProbe(probe);
-      if (slot >= 0) this.#markRow(slot, flow, state === 'written');
-      // It opened and closed within one window, so the log never has it.
-      else if (isNewest) applier.deleteKernelEntry(flow);
+      if (slot >= 0) this.#markRow(slot, flow, state === 'written', hasClosed);
+      // It has opened and closed within one window.
+      else applier.deleteKernelEntry(flow);
     }
   }
 
-  /** The applier then sends an update, which the kernel would take for an entry with another NAT address too. */
-  #markRow(slot: number, copy: FlowFields, isWritten: boolean): void {
-    const { table } = this.#dependencies;
-    const flags = table.localFlags(slot) & ~SlotFlag.inKernel;
-    if ((flags & SlotFlag.queued) === 0) return;
+  /** A row that is marked as in the kernel is sent as an update, which the kernel would take for an entry with another NAT port too. */
+  #markRow(slot: number, copy: FlowFields, isWritten: boolean, hasClosed: boolean): void {
+    const { table, applier } = this.#dependencies;
+    const { inKernel, seenInKernel, destroyedHere } = SlotFlag;
     table.read(slot, this.#row);
-    const isThere = isWritten && sameReply(this.#row, copy);
-    table.setLocalFlags(slot, isThere ? flags | SlotFlag.inKernel : flags);
+    const known = hasClosed ? seenInKernel | destroyedHere : inKernel;
+    const isKnown = isWritten && sameReply(this.#row, copy);
+    table.setLocalFlags(slot, (table.localFlags(slot) & ~inKernel) | (isKnown ? known : 0));
+    applier.enqueue(slot);
+  }
+
+  #sequencesOf({ kind }: OperationReader): Map<number, number> {
+    return kind === OperationKind.create ? this.#creates : this.#handshakes;
   }
 
   #isCreate({ kind, fields }: OperationReader): boolean {

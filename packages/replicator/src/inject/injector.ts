@@ -136,7 +136,8 @@ export class Injector {
     const exists = (flags & SlotFlag.inKernel) !== 0;
     if (!mayUpsert(mode(), flags)) return;
     const sent = this.#read(slot);
-    if (!domain.contains(sent)) return;
+    // An early copy is newer than the row, which is queued again when that is committed.
+    if (!domain.contains(sent) || this.#dependencies.isEarly?.(sent)) return;
     if (!isInjectable(sent)) {
       this.#dependencies.counters.incomplete += 1;
       return;

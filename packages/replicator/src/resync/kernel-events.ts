@@ -5,6 +5,7 @@ import type { ForeignDeletes } from '../capture/foreign-deletes.ts';
 import { isSuspectDestroy } from '../capture/held-destroys.ts';
 import { SlotFlag } from '../flows/local-flag.ts';
 import type { Applier } from '../inject/applier.ts';
+import type { EarlyCopies } from '../inject/early-copies.ts';
 import { KernelEventKind } from '../ports.ts';
 import type { Reconciler } from './reconciler.ts';
 
@@ -20,6 +21,7 @@ export interface KernelEventsDependencies {
   readonly capture: Capture;
   readonly reconciler: Reconciler;
   readonly applier: Applier;
+  readonly earlyCopies: Pick<EarlyCopies, 'noteClosed'>;
   readonly foreignDeletes: ForeignDeletes;
 }
 
@@ -66,12 +68,16 @@ export class KernelEvents {
    * and the kernel follows the table.
    */
   #onDestroyHere(entry: FlowFields, portId: number): void {
-    const { table, applier, foreignDeletes } = this.#dependencies;
+    const { table, applier, earlyCopies, foreignDeletes } = this.#dependencies;
     const slot = table.find(entry);
-    if (slot < 0) return;
-    const flags = table.localFlags(slot) & ~SlotFlag.inKernel;
     const isEnd = applier.mode === 'addOnly';
-    const noted = isSuspectDestroy(entry, portId) ? SlotFlag.cutShort : ended;
+    const isSuspect = isSuspectDestroy(entry, portId);
+    if (slot < 0) {
+      if (isEnd && !isSuspect) earlyCopies.noteClosed(entry);
+      return;
+    }
+    const flags = table.localFlags(slot) & ~SlotFlag.inKernel;
+    const noted = isSuspect ? SlotFlag.cutShort : ended;
     table.setLocalFlags(slot, isEnd ? flags | noted : flags);
     if (portId !== 0) foreignDeletes.note(portId, isEnd ? 'replicated' : 'restored');
     if (!isEnd) applier.enqueue(slot);

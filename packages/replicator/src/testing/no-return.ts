@@ -19,6 +19,8 @@ export class NoReturn {
   /** The closed connections that the log has deleted, and whether any kernel had missed the close by then. */
   readonly #deleted = new Map<Connection, boolean>();
 
+  readonly #logged = new Set<Connection>();
+
   constructor(site: Site) {
     this.#site = site;
   }
@@ -50,6 +52,7 @@ export class NoReturn {
   }
 
   onLogCreate(node: string, connection: Connection): void {
+    this.#logged.add(connection);
     if (this.#deleted.get(connection) !== false) return;
     this.#site.world.fail(
       `no return: ${node} logs ${connection}, which was closed in every kernel`,
@@ -65,6 +68,11 @@ export class NoReturn {
     // A kernel that has missed the close may hand the flow over, or become authoritative. The log may know it by an earlier use of its tuple.
     if ([...this.#deleted].some(([{ key }, isMissed]) => isMissed && key === connection.key))
       return;
+    // So may one that has an early copy of a connection that was never committed.
+    const isCopied = this.#site.machines.some(
+      (it) => it !== host && connection.entryIn(it.conntrack),
+    );
+    if (isCopied && !this.#logged.has(connection)) return;
     const group = groupNameOf(connection.endpoint.group);
     const later = this.#activations.filter(({ atMs }) => atMs > close.atMs);
     if (later.some((it) => it.group === group && it.node !== host.id)) return;

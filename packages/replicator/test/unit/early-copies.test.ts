@@ -130,6 +130,31 @@ describe('a new flow', () => {
     expect(fw2.kernel.get(nat(2))?.replyL4).toBe(nat(2).replyL4);
   });
 
+  it("stays open when the close of its tuple's earlier use is committed after it", async () => {
+    const { cluster, clock, fw1, fw2, stall } = await site();
+    fw1.kernel.born(nat(1));
+    await clock.advance(200);
+    stall();
+    fw1.kernel.changed(Object.assign(nat(1), { tcpState: TIME_WAIT }));
+    await clock.advance(1);
+    fw1.kernel.born(nat(1));
+    await clock.advance(1);
+    cluster.drops = () => false;
+    await clock.advance(60);
+    expect(fw2.kernel.get(nat(1))?.tcpState).toBe(ESTABLISHED);
+  });
+
+  it('does not return with its commit if it has closed on the next MASTER', async () => {
+    const { clock, fw1, fw2 } = await site();
+    fw1.kernel.born(flowOf());
+    await clock.advance(1);
+    fw2.setMastering(true);
+    fw2.kernel.died(flowOf());
+    await clock.advance(200);
+    expect(fw2.table.size).toBe(2);
+    expect(fw2.kernel.has(flowOf())).toBe(false);
+  });
+
   it('gets the NAT port of the log if the copy of a later use of its tuple was lost', async () => {
     const { cluster, clock, fw1, fw2 } = await site();
     fw1.kernel.born(nat(1));
