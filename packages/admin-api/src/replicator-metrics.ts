@@ -36,6 +36,16 @@ const PLAIN: readonly PlainCounter[] = [
     read: (it) => it.notAdmitted,
   },
   {
+    name: 'raftwall_early_copies_total',
+    help: 'New flows that this standby has created in its kernel before their commit',
+    read: (it) => it.earlyCopies,
+  },
+  {
+    name: 'raftwall_early_copies_skipped_total',
+    help: 'Early copies that this standby has left to their commit, because it was busy or its kernel was full',
+    read: (it) => it.earlyCopiesSkipped,
+  },
+  {
     name: 'raftwall_sync_protected_flows_total',
     help: 'Flows in mode sync that were committed before their first reply passed',
     read: (it) => it.syncProtected,

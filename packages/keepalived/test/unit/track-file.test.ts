@@ -10,7 +10,7 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, it } from 'vitest';
+import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { TrackFile, TrackFileError } from '../../src/index.ts';
 
 let root: string;
@@ -75,4 +75,14 @@ it('names the file that it cannot write', () => {
   expect(() => file.set(1)).toThrow(path);
   expect(readdirSync(join(root, 'keepalived'))).toEqual(['ready']);
   expect(() => new TrackFile({ path: 'ready' })).toThrow(/absolute/);
+});
+
+it('renews the age in the background, and reports a failure at the next call', async () => {
+  const file = new TrackFile({ path });
+  file.set(1);
+  utimesSync(path, 1, 1);
+  file.renewInBackground();
+  await expect.poll(() => statSync(path).mtimeMs).toBeGreaterThan(1_000);
+  rmSync(path);
+  await vi.waitFor(() => expect(() => file.renewInBackground()).toThrow(TrackFileError));
 });

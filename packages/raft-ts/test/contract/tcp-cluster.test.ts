@@ -42,6 +42,21 @@ function logOf({ store }: Member): string[] {
 }
 
 describe('three members over segment logs and TCP', () => {
+  it('pass a direct message without a quorum, and only to a member that is connected', async () => {
+    const directory = newDirectory();
+    const addresses = await freeAddresses([...ids, 'd', 'e']);
+    const [a, b] = await Promise.all([
+      start('a', directory, addresses),
+      start('b', directory, addresses),
+    ]);
+    const received = new Promise((resolve) =>
+      b.node.once('direct', (...values) => resolve(values)),
+    );
+    await expect.poll(() => a.node.sendDirect('b', Buffer.from('hello'))).toBe(true);
+    expect(await received).toEqual(['a', Buffer.from('hello')]);
+    expect(a.node.sendDirect('c', Buffer.from('hello'))).toBe(false);
+  });
+
   it('elect, replicate from every member, lose and regain the leader, and end with equal logs', async () => {
     const directory = newDirectory();
     const addresses = await freeAddresses(ids);

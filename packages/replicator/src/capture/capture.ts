@@ -9,19 +9,17 @@ import {
 import { ConntrackStatus, Protocol } from '@raftwall/netlink/constants';
 import type { Domain } from '../flows/domain.ts';
 import { KeyMemory } from '../flows/key-memory.ts';
-import { SlotFlag } from '../flows/local-flag.ts';
 import type { ReplicationRules } from '../flows/replication-rules.ts';
 import { isClosedTcp, isOpenTcp } from '../flows/tcp-tracking.ts';
 import type { ClusterState } from '../log/cluster-state.ts';
 import type { ReplicatorCounters } from '../metrics.ts';
 import type { CaptureOptions } from '../options.ts';
-import { type Clock, type Consensus, type Kernel, KernelEventKind, type Logger } from '../ports.ts';
+import { type Consensus, type Kernel, KernelEventKind, type Logger } from '../ports.ts';
 import { Admission } from './admission.ts';
-import { type CapturedTable, CaptureWindow } from './capture-window.ts';
+import { CaptureWindow } from './capture-window.ts';
 import { DelayedFlows } from './delayed-flows.ts';
+import { Destroys, type DestroysDependencies } from './destroys.ts';
 import { FlowLookups } from './flow-lookups.ts';
-import type { ForeignDeletes } from './foreign-deletes.ts';
-import { HeldDestroys, isSuspectDestroy } from './held-destroys.ts';
 import { PendingKind } from './pending-flows.ts';
 import { TableLimit } from './table-limit.ts';
 import { Tombstones } from './tombstones.ts';
@@ -33,7 +31,7 @@ export interface SyncEvents {
   onReplied(flow: FlowFields): void;
 }
 
-export interface CaptureDependencies {
+export interface CaptureDependencies extends Omit<DestroysDependencies, 'window' | 'tombstones'> {
   readonly rules: ReplicationRules;
   readonly sync: SyncEvents | null;
   /** Whether the kernel may have flows that capture has missed. */
@@ -41,17 +39,9 @@ export interface CaptureDependencies {
   readonly kernel: Kernel;
   readonly consensus: Consensus;
   readonly state: Pick<ClusterState, 'members'>;
-  readonly clock: Clock;
   readonly logger: Logger;
   readonly domain: Domain;
-  readonly table: CapturedTable & {
-    localFlags(slot: number): number;
-    setLocalFlags(slot: number, flags: number): void;
-  };
   readonly counters: ReplicatorCounters;
-  readonly foreignDeletes: ForeignDeletes;
-  /** Brings a flow of the table back into this kernel (rule K16). */
-  readonly restore: (slot: number) => void;
   /** How many flows the table may hold (rule T3). */
   readonly flowsMax: () => number;
   /** The epoch is not this node's any more, or too much is uncommitted: capture must start anew (rule A2). */
@@ -71,8 +61,6 @@ const specialAttributes =
 /** A session may depend on a change of these, and early copies carry only new flows. */
 const promptAttributes = specialAttributes | FlowAttribute.sctp | FlowAttribute.dccp;
 const newbornsRemembered = 1 << 17;
-/** Of `destroyHoldMs`, each at least three adverts of VRRP: behind a lost address it has moved by then, or it does not. */
-const stayedHolds = 10;
 
 /** An event tells a connection's state only when it has changed: not of one that was picked up in the middle. */
 const hasState = ({ protocol, attributes }: FlowFields): boolean =>
@@ -87,25 +75,21 @@ const Newborn = { plain: 1, special: 2 } as const;
 /** Kernel events to flow operations, on the active node only. */
 export class Capture {
   readonly admission: Admission;
-  readonly #options: CaptureOptions;
   readonly #dependencies: CaptureDependencies;
   readonly #window: CaptureWindow;
   readonly #newborns = new KeyMemory(newbornsRemembered);
   readonly #tombstones: Tombstones;
   readonly #lookups: FlowLookups;
   readonly #delayed: DelayedFlows;
-  readonly #held: HeldDestroys;
+  readonly #destroys: Destroys;
   readonly #limit: TableLimit;
   readonly #probe = new FlowKeyProbe();
-  /** An address was lost in this epoch: until then what the kernel destroys may have been destroyed with it (rule K6). */
-  #deletesSuspendedUntilMs = Number.NEGATIVE_INFINITY;
 
   constructor(
     options: CaptureOptions & { readonly node: string; readonly retryMs: number },
     dependencies: CaptureDependencies,
   ) {
     const { clock } = dependencies;
-    this.#options = options;
     this.admission = new Admission(options, dependencies.rules);
     this.#dependencies = dependencies;
     this.#window = new CaptureWindow(options, {
@@ -131,10 +115,11 @@ export class Capture {
       onDue: (probe, flow) => this.#lookups.add(probe, flow),
       flush: () => this.flushEvents(),
     });
-    this.#held = new HeldDestroys(
-      { holdMs: options.destroyHoldMs, flowsMax: options.heldDestroysMax },
-      { clock, release: (flow) => this.#onHeldDestroy(flow) },
-    );
+    this.#destroys = new Destroys(options, {
+      ...dependencies,
+      window: this.#window,
+      tombstones: this.#tombstones,
+    });
   }
 
   get running(): boolean {
@@ -181,8 +166,7 @@ export class Capture {
     this.#window.close();
     this.#lookups.clear();
     this.#delayed.clear();
-    this.#held.drop();
-    this.#deletesSuspendedUntilMs = Number.NEGATIVE_INFINITY;
+    this.#destroys.clear();
   }
 
   /** Own batches before `nextSequence` are applied. */
@@ -196,15 +180,9 @@ export class Capture {
    */
   onAddressLost(): void {
     if (!this.running) return;
-    const stayedMs = stayedHolds * this.#options.destroyHoldMs;
-    this.#deletesSuspendedUntilMs = this.#dependencies.clock.nowMs() + stayedMs;
-    this.#held.drop();
+    this.#destroys.suspend();
     // The next node may be about to activate.
     this.flush();
-  }
-
-  get #deletesSuspended(): boolean {
-    return this.#dependencies.clock.nowMs() < this.#deletesSuspendedUntilMs;
   }
 
   /** One kernel event, caused by the program with this port id or by packets (0). Call `flushEvents` after the last of a batch. */
@@ -316,7 +294,8 @@ export class Capture {
   /** A flow whose row shall go: surely gone from the kernel (rule K9), or out of the domain (rule K1). */
   reportGone(flow: FlowFields): void {
     const probe = this.#probe.set(flow);
-    if (!this.running || this.#deletesSuspended || this.#window.pendingKind(probe) >= 0) return;
+    if (!this.running || this.#destroys.areSuspended || this.#window.pendingKind(probe) >= 0)
+      return;
     this.#window.put(probe, PendingKind.delete, flow);
   }
 
@@ -325,7 +304,7 @@ export class Capture {
     if (!this.running) return;
     const probe = this.#probe.set(flow);
     this.#lookups.forget(probe);
-    if (this.#window.isKnown(probe)) this.#end(probe, flow);
+    if (this.#window.isKnown(probe)) this.#destroys.end(probe, flow);
   }
 
   /** A flow that this node itself has changed in the kernel, in the attributes that it carries; call `flush` behind the last. */
@@ -336,10 +315,7 @@ export class Capture {
   }
 
   #onNew(probe: FlowKeyProbe, flow: FlowFields): void {
-    if (this.#held.size > 0) {
-      this.#held.settle(probe.text());
-      this.#probe.set(flow);
-    }
+    this.#destroys.onReuse(probe);
     this.#syncOf(flow)?.onNew(flow);
     if (this.#window.isKnown(probe)) this.#recreate(probe, flow);
     else if (!this.#isAdmitted(probe, flow) || this.#isDeferred(probe, flow)) {
@@ -402,19 +378,8 @@ export class Capture {
   #onDestroy(probe: FlowKeyProbe, flow: FlowFields, portId: number): void {
     this.#lookups.forget(probe);
     this.#delayed.close(probe);
-    if (!this.#window.isKnown(probe)) {
-      this.#onStrangerDestroyed(probe, flow);
-      return;
-    }
-    if (portId !== 0 && this.#isRestored(probe, portId)) return;
-    if (isSuspectDestroy(flow, portId)) this.#disbelieve(probe, flow);
-    else this.#end(probe, flow);
-  }
-
-  /** Rule K6: for as long as an address may turn out to have gone with it, and for good if one has. */
-  #disbelieve(probe: FlowKeyProbe, flow: FlowFields): void {
-    this.#mark(probe, SlotFlag.cutShort);
-    if (!this.#deletesSuspended) this.#held.hold(probe.text(), flow);
+    if (this.#window.isKnown(probe)) this.#destroys.handle(probe, flow, portId);
+    else this.#onStrangerDestroyed(probe, flow);
   }
 
   /** Rule K3: a flow that was worth replicating and is unknown has perhaps ended before its own NEW. */
@@ -425,38 +390,6 @@ export class Capture {
     if (!admission.isAdmitted(flow) || this.isFull) return;
     this.#tombstones.add(probe);
     this.#lookups.add(probe, flow);
-  }
-
-  /** Rule K16: what a person deletes is meant, unless the configuration says otherwise. */
-  #isRestored(probe: FlowKeyProbe, portId: number): boolean {
-    const { table, foreignDeletes, restore } = this.#dependencies;
-    const slot = table.findProbe(probe);
-    const isWanted = this.#options.foreignDeletes === 'restore';
-    const isRestored = isWanted && slot >= 0 && this.#window.pendingKind(probe) < 0;
-    foreignDeletes.note(portId, isRestored ? 'restored' : 'replicated');
-    if (isRestored) restore(slot);
-    return isRestored;
-  }
-
-  #onHeldDestroy(flow: FlowFields): void {
-    const probe = this.#probe.set(flow);
-    if (!this.#window.isKnown(probe)) return;
-    this.#end(probe, flow);
-    this.#window.flush();
-  }
-
-  #end(probe: FlowKeyProbe, flow: FlowFields): void {
-    // The log may never hear of it from this epoch (rule K8).
-    this.#mark(probe, SlotFlag.destroyedHere);
-    this.#tombstones.add(probe);
-    this.#window.end(probe, flow);
-  }
-
-  /** Notes of a flow that the table has what became of it in this kernel. */
-  #mark(probe: FlowKeyProbe, flag: number): void {
-    const { table } = this.#dependencies;
-    const slot = table.findProbe(probe);
-    if (slot >= 0) table.setLocalFlags(slot, table.localFlags(slot) | flag);
   }
 
   /** Rule K2: a tuple that is born again is another flow, nothing of the old one is kept. */

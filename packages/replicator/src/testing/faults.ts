@@ -137,7 +137,7 @@ export const otherFaults: Readonly<Record<string, Fault>> = {
       clients.openOne();
       await world.sleep(world.random.between(0, 200));
     }
-    observer.onFault();
+    observer.onPowerLoss();
     for (const it of machines) it.diskStallMs = 0;
     await powerLoss(machine, site, ms);
   },

@@ -130,8 +130,8 @@ export class Invariants implements Observer {
     world.fail(`sync: ${host.id} releases ${connection}, which is neither committed nor counted`);
   }
 
-  onFault(): void {
-    this.survival.protect();
+  onPowerLoss(): void {
+    this.survival.protect(true);
   }
 
   onVip(host: Host, group: number): void {

@@ -26,8 +26,8 @@ export interface Observer {
   onCreated(host: Host, flow: FlowFields): void;
   /** The daemon has released the first reply of this entry. */
   onReleased(host: Host, entry: Entry, heldMs: number): void;
-  /** The connections that are open now have to survive. */
-  onFault(): void;
+  /** One machine is about to lose power. The connections that are open now have to survive. */
+  onPowerLoss(): void;
   /** keepalived has added or removed a VIP. */
   onVip(host: Host, group: number): void;
 }

@@ -87,7 +87,7 @@ export class Simulation {
     const isPair = random.chance(0.25) && ![first, second].some((it) => solitary.has(it));
     this.#invariants.isSingleFault &&= !isPair;
     await this.#openAtLastMoment();
-    this.#invariants.onFault();
+    this.#invariants.survival.protect();
     if (isPair) coverage.add('overlapping faults');
     const runs = this.#site
       .owners(0)

@@ -7,6 +7,8 @@ import { groupNameOf } from './site-plan.ts';
 
 /** A fault may cost the connections that opened less than this before it. */
 const lossWindowMs = 30;
+/** Younger ones may not be committed. A MASTER that loses quorum and VIP then restores the row of the tuple's earlier use. */
+const uncommittedMs = 250;
 /** TCP sends a keepalive after two hours. */
 const idleMsMax = 7_200_000;
 
@@ -41,16 +43,21 @@ export class Survival {
       const active = this.#active.get(groupNameOf(group));
       return hasVip && active?.node === id && active.hasLostVip;
     });
-    if (hasReturned && this.#site.plan.masquerades) this.#oldConnections.clear();
+    if (hasReturned && this.#site.plan.masquerades) this.#release();
   }
 
   /** An activation empties the table if no kernel that had its flows answers. It takes two faults. */
   onEmptied(): void {
-    this.#oldConnections.clear();
+    this.#release();
   }
 
-  /** A fault begins. */
-  protect(): void {
+  #release(): void {
+    this.#oldConnections.clear();
+    this.#newConnections.clear();
+  }
+
+  /** A fault begins. @param keepsQuorum whether that is certain */
+  protect(keepsQuorum = false): void {
     const { clients, world, plan } = this.#site;
     for (const connection of clients.open) {
       const { group } = connection.endpoint;
@@ -59,7 +66,8 @@ export class Survival {
       const isDestroyed = plan.masquerades && connection.openedAtMs <= movedAtMs;
       const untilMs = isDestroyed || this.#isTakingOver(group) ? movedAtMs : world.nowMs;
       if (untilMs - connection.openedAtMs < lossWindowMs) continue;
-      this.#oldConnections.add(connection);
+      const isSafe = keepsQuorum || untilMs - connection.openedAtMs >= uncommittedMs;
+      (isSafe ? this.#oldConnections : this.#newConnections).add(connection);
     }
   }
 
@@ -100,8 +108,7 @@ export class Survival {
       world.coverage.add('new connection lost');
       clients.abandon(connection);
     }
-    this.#oldConnections.clear();
-    this.#newConnections.clear();
+    this.#release();
   }
 
   /** The entry is in SYN_RECV if the handshake's last event was lost. */

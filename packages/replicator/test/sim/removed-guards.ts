@@ -60,7 +60,7 @@ export const removedGuards: readonly RemovedGuard[] = [
   },
   {
     guard: 'flows that the kernel destroys with an address have not ended',
-    patches: [patch('capture/capture.ts', 'if (isSuspectDestroy(flow, portId))', 'if (false)')],
+    patches: [patch('capture/destroys.ts', 'if (isSuspectDestroy(flow, portId))', 'if (false)')],
     found: /survival|forwarding/,
   },
   {

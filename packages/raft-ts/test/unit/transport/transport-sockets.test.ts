@@ -331,6 +331,18 @@ describe('the handshake', () => {
     expect(a.transport.isReachable('c') || c.transport.isReachable('a')).toBe(false);
   });
 
+  it('a member of release 0.1.0 takes no direct messages', async () => {
+    const [a, b] = await pair({}, { featureLevels: { min: 0, max: 1 } });
+    expect([a.transport.takesDirect('b'), b.transport.takesDirect('a')]).toEqual([false, true]);
+  });
+
+  it('a member that is behind takes no direct messages', async () => {
+    const [a] = await pair();
+    a.transport.send({ kind: 'direct', from: 'a', to: 'b', data: new Uint8Array(300_000) });
+    expect(a.transport.takesDirect('b')).toBe(false);
+    await expect.poll(() => a.transport.takesDirect('b')).toBe(true);
+  });
+
   it('feature levels that overlap fit', async () => {
     await pair({ featureLevels: { min: 1, max: 3 } }, { featureLevels: { min: 3, max: 7 } });
   });
