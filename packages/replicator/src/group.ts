@@ -131,7 +131,7 @@ export class TrafficGroup {
     };
     this.activity.onChange(() => {
       const { state } = this.activity;
-      events.add('vrrp', `VRRP says ${state}`, { state, group: this.name });
+      events.add('vrrp', `The VRRP state is ${state}`, { state, group: this.name });
       noteVips();
       this.dispatch({ kind: 'poll' });
       this.#context.wake();
@@ -293,10 +293,11 @@ export class TrafficGroup {
     const { logger, state, wake } = this.#context;
     const { node: active, epoch } = state.group(this.name);
     const details = { role: to.name, from: from.name, epoch, group: this.name };
-    if (to.name === 'active') logger.info(details, 'this node is the active node');
+    if (to.name === 'active')
+      logger.info(details, 'This node is active, and its kernel has all flows');
     else if (to.name === 'fenced' && active !== this.#options.node) {
-      logger.warn({ ...details, active }, 'this node is MASTER, and does not own the epoch');
-    } else logger.info(details, 'role changed');
+      logger.warn({ ...details, active }, `This node is MASTER, but ${active} is the active node`);
+    } else logger.info(details, `The role of this node is ${to.name}`);
     this.dispatch({ kind: 'poll' });
     wake();
   }
@@ -306,7 +307,10 @@ export class TrafficGroup {
     const { deadlineMs } = this.#options.readiness;
     this.#overdueAtMs = ready ? Number.POSITIVE_INFINITY : clock.nowMs() + deadlineMs;
     events.add('ready', ready ? 'ready' : 'not ready', { group: this.name });
-    logger.info({ ready, reason: this.notReadyReason, group: this.name }, 'readiness');
+    logger.info(
+      { ready, reason: this.notReadyReason, group: this.name },
+      `This node is ${ready ? 'ready' : 'not ready'}`,
+    );
     wake();
   }
 

@@ -233,6 +233,18 @@ export class Reconciler {
     this.#last = result;
     counters.reconciles += 1;
     counters.reconcileRepairs += result.created + result.updated + result.deleted;
-    logger.info(result, 'kernel and table compared');
+    const { reason, created, updated, deleted } = result;
+    if (reason === 'background' && created + updated + deleted === 0) return;
+    const details = {
+      reason,
+      created,
+      updated,
+      deleted,
+      durationMs: Math.round(result.durationMs),
+    };
+    logger.info(
+      details,
+      `Resync (${reason}): ${created} flows created, ${updated} updated, ${deleted} deleted`,
+    );
   }
 }

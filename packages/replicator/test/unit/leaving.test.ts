@@ -25,7 +25,7 @@ describe('V4 leaving', () => {
     const fw1 = cluster.node('fw1');
     await Promise.all([fw1.replicator.leave(), cluster.clock.advance(10_000)]);
     expect(fw1.state.group('default').released).toBe(true);
-    expect(JSON.stringify(fw1.warnings)).not.toContain('does not own the epoch');
+    expect(JSON.stringify(fw1.warnings)).not.toContain('is MASTER, but');
   });
 
   it('V4 leaving: events are not gathered any more, since what waits would come too late', async () => {
