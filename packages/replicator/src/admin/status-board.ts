@@ -7,6 +7,7 @@ import { decodeReport, encodeReport, type Report } from '../health/report.ts';
 import { isWitness } from '../log/cluster-state.ts';
 import type { VrrpMode } from '../options.ts';
 import type { ConsensusMember, ConsensusStatus } from '../ports.ts';
+import { policyOf } from '../role/modes/policies.ts';
 import type { Problem } from '../views/health.ts';
 import type { GroupStatus, MemberStatus, NodeStatus } from '../views/status.ts';
 import type { AdministeredNode, KernelSide } from './administered-node.ts';
@@ -125,7 +126,7 @@ export class StatusBoard {
     // In mode strict the track file itself puts a standby into FAULT.
     const isFaulty = states.some(
       ({ state, mode, trackFileValue }) =>
-        state === 'FAULT' && (mode !== 'strict' || trackFileValue > 0),
+        state === 'FAULT' && (!policyOf(mode).needsLease || trackFileValue > 0),
     );
     if (isFaulty && !problems.some(({ code }) => code === 'keepalived-stopped')) {
       problems.push(problem('vrrp-fault', node, `VRRP is in state FAULT on ${node}.`));

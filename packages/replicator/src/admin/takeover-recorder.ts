@@ -5,6 +5,7 @@ import { giveAnswer } from '../log/answer.ts';
 import { CommandKind } from '../log/command.ts';
 import { isAgreed } from '../log/feature-level.ts';
 import { countBy } from '../metrics.ts';
+import { policyOf } from '../role/modes/policies.ts';
 import type { Failover, FailoverCause } from '../views/health.ts';
 import type { NodeStatus } from '../views/status.ts';
 import type { AdministeredNode } from './administered-node.ts';
@@ -85,6 +86,6 @@ export class TakeoverRecorder {
     if (codes.includes('vrrp-fault')) return 'vrrp-fault';
     if (report.vrrp[group] === 'MASTER') return 'split-brain';
     if (report.notReadyReason !== null) return 'not-ready';
-    return status.vrrp.mode === 'strict' ? 'leader-change' : 'vrrp-priority';
+    return policyOf(status.vrrp.mode).needsLease ? 'leader-change' : 'vrrp-priority';
   }
 }

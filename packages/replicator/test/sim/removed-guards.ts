@@ -146,7 +146,7 @@ export const removedGuards: readonly RemovedGuard[] = [
   },
   {
     guard: 'a standby creates new flows before they are committed',
-    patches: [patch('inject/early-copies.ts', 'this.#queued.push(copies);')],
+    patches: [patch('inject/early-copies.ts', 'this.#writer.add(copies);')],
     found: /survival/,
   },
   {

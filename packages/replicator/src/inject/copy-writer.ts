@@ -1,0 +1,196 @@
+import {
+  type FlowFields,
+  type FlowRecord,
+  OperationKind,
+  OperationReader,
+} from '@raftwall/flow-table';
+import type { Domain } from '../flows/domain.ts';
+import { SlotFlag } from '../flows/local-flag.ts';
+import { copyOfFlow } from '../flows/packed-flows.ts';
+import { countBy, type ReplicatorCounters } from '../metrics.ts';
+import { copiesPerMessageMax } from '../options.ts';
+import { type Clock, Errno, type Kernel, type KernelBatch } from '../ports.ts';
+import type { Applier } from './applier.ts';
+import type { InjectedTable } from './injector.ts';
+import { isInjectable } from './refused-attributes.ts';
+import type { Room } from './room.ts';
+
+export interface CopyWriterDependencies {
+  readonly kernel: Kernel;
+  readonly table: InjectedTable;
+  readonly domain: Domain;
+  readonly applier: Applier;
+  readonly room: Room;
+  readonly clock: Clock;
+  readonly counters: ReplicatorCounters;
+}
+
+/** One message of the active node. */
+export interface Copies {
+  /** Of the batch that will have these flows. */
+  readonly sequence: number;
+  readonly operations: Uint8Array;
+  readonly count: number;
+  /** `sent`: the kernel may have some of them. `written`: it has taken all. `applied`: the log has overtaken them. */
+  state: 'queued' | 'sent' | 'written' | 'applied';
+}
+
+/** A flow that the kernel has not taken. */
+interface Refused {
+  readonly errno: number;
+  readonly flow: FlowRecord;
+  readonly copies: Copies;
+}
+
+/** Each takes up to three messages of one batch. The log brings the others. */
+const displacementsMax = 80;
+/** Reading the kernel's free capacity costs as much as several flows. */
+const capacityAgeMs = 100;
+
+/** Creates early copies in a standby's kernel, one batch at a time. */
+export class CopyWriter {
+  readonly #dependencies: CopyWriterDependencies;
+  readonly #batch: KernelBatch;
+  readonly #reader = new OperationReader();
+  readonly #queued: Copies[] = [];
+  #isWriting = false;
+  #capacity = 0;
+  #capacityAtMs = Number.NEGATIVE_INFINITY;
+
+  constructor(dependencies: CopyWriterDependencies) {
+    this.#dependencies = dependencies;
+    this.#batch = dependencies.kernel.newBatch();
+  }
+
+  add(copies: Copies): void {
+    this.#queued.push(copies);
+    if (!this.#isWriting) void this.#write();
+  }
+
+  /** Whether the operation is one that it writes. */
+  isCreate({ kind, fields }: OperationReader): boolean {
+    const { domain } = this.#dependencies;
+    return kind === OperationKind.create && domain.contains(fields) && isInjectable(fields);
+  }
+
+  async #write(): Promise<void> {
+    this.#isWriting = true;
+    // Messages that arrived together go to the kernel together.
+    await Promise.resolve();
+    while (this.#queued.length > 0) {
+      await this.#writeBatch().catch(() =>
+        countBy(this.#dependencies.counters.kernelFailures, 'send'),
+      );
+    }
+    this.#isWriting = false;
+  }
+
+  async #writeBatch(): Promise<void> {
+    const { kernel, counters } = this.#dependencies;
+    const sent = this.#fillBatch();
+    if (this.#batch.count === 0) return;
+    const errnos = await kernel.execute(this.#batch);
+    const isClean = errnos.every((errno) => errno === Errno.none);
+    counters.earlyCopies += isClean ? errnos.length : errnos.filter((it) => it === 0).length;
+    const failed = isClean ? [] : await this.#displace(this.#failedOf(sent, errnos));
+    for (const copies of sent) {
+      const isWritten = copies.state === 'sent' && !failed.some((it) => it.copies === copies);
+      if (isWritten) copies.state = 'written';
+    }
+  }
+
+  /** @returns the messages whose flows are in the batch */
+  #fillBatch(): readonly Copies[] {
+    const { applier, counters } = this.#dependencies;
+    const sent: Copies[] = [];
+    let taken = 0;
+    this.#batch.reset();
+    for (const copies of this.#queued) {
+      if (this.#batch.count + copies.count > copiesPerMessageMax) break;
+      taken += 1;
+      if (
+        copies.state !== 'queued' ||
+        applier.mode !== 'standby' ||
+        !this.#takeRoom(copies.count)
+      ) {
+        counters.earlyCopiesSkipped += copies.count;
+        continue;
+      }
+      for (const reader = this.#reader.reset(copies.operations); reader.next(); ) {
+        if (this.isCreate(reader)) this.#create(reader.fields);
+      }
+      copies.state = 'sent';
+      sent.push(copies);
+    }
+    this.#queued.splice(0, taken);
+    return sent;
+  }
+
+  /** Without a standby's extended timeout: the commit sets that, and a copy that is never committed expires by itself. */
+  #create(flow: FlowFields): void {
+    const timeoutSeconds = this.#dependencies.applier.hold.rearmedSeconds(flow);
+    this.#batch.create(flow, { timeoutSeconds, withStatus: true });
+  }
+
+  #takeRoom(flows: number): boolean {
+    const { room, clock } = this.#dependencies;
+    const nowMs = clock.nowMs();
+    if (nowMs - this.#capacityAtMs >= capacityAgeMs) {
+      [this.#capacity, this.#capacityAtMs] = [room.capacity, nowMs];
+    }
+    this.#capacity -= flows;
+    return this.#capacity >= 0;
+  }
+
+  #failedOf(sent: readonly Copies[], errnos: Int32Array): readonly Refused[] {
+    const failed: Refused[] = [];
+    let position = 0;
+    for (const copies of sent) {
+      for (const reader = this.#reader.reset(copies.operations); reader.next(); ) {
+        if (!this.isCreate(reader)) continue;
+        const errno = errnos[position++]!;
+        if (errno !== Errno.none) failed.push({ errno, flow: copyOfFlow(reader.fields), copies });
+      }
+    }
+    return failed;
+  }
+
+  /**
+   * The active node has given these tuples to new flows, so the entries that have them here are of closed ones. Their deletes are still
+   * on their way through the log.
+   *
+   * @returns the flows that the kernel may still lack
+   */
+  async #displace(failed: readonly Refused[]): Promise<readonly Refused[]> {
+    const { kernel, table, domain, applier, counters } = this.#dependencies;
+    const tried = failed.filter(({ errno }) => errno === Errno.eexist).slice(0, displacementsMax);
+    if (tried.length === 0) return failed;
+    const flows = tried.map(({ flow }) => flow);
+    const inTheWay = flows.map((): FlowRecord[] => []);
+    const note = (position: number, entry: FlowFields): void => {
+      if (domain.contains(entry)) inTheWay[position]!.push(copyOfFlow(entry));
+    };
+    await Promise.all([
+      kernel.lookup(flows, 'original', note),
+      kernel.lookup(flows, 'reply', note),
+    ]);
+    if (applier.mode !== 'standby') return failed;
+    const positions = new Map<Refused, number>();
+    this.#batch.reset();
+    for (const [at, refused] of tried.entries()) {
+      if (refused.copies.state !== 'sent') continue;
+      for (const entry of inTheWay[at]!) {
+        const slot = table.find(entry);
+        if (slot >= 0) table.setLocalFlags(slot, table.localFlags(slot) & ~SlotFlag.inKernel);
+        this.#batch.delete(entry);
+      }
+      positions.set(refused, this.#batch.count);
+      this.#create(refused.flow);
+    }
+    if (positions.size === 0) return failed;
+    const errnos = await kernel.execute(this.#batch);
+    const left = failed.filter((it) => errnos[positions.get(it) ?? -1] !== Errno.none);
+    counters.earlyCopies += failed.length - left.length;
+    return left;
+  }
+}
