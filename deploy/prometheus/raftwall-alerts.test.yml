@@ -555,10 +555,22 @@ tests:
   - name: RaftwallProblem fires
     interval: 30s
     input_series:
-      - { series: 'raftwall_problem{instance="fw1",code="keepalived-stopped",severity="error",member="fw3"}', values: "1x40" }
-      - { series: 'raftwall_problem{instance="fw2",code="keepalived-stopped",severity="error",member="fw3"}', values: "1x40" }
-      - { series: 'raftwall_problem{instance="fw1",code="two-voters",severity="warning"}', values: "1x40" }
-      - { series: 'raftwall_problem{instance="fw1",code="no-quorum",severity="error"}', values: "1x40" }
+      - {
+          series: 'raftwall_problem{instance="fw1",code="keepalived-stopped",severity="error",member="fw3"}',
+          values: "1x40",
+        }
+      - {
+          series: 'raftwall_problem{instance="fw2",code="keepalived-stopped",severity="error",member="fw3"}',
+          values: "1x40",
+        }
+      - {
+          series: 'raftwall_problem{instance="fw1",code="two-voters",severity="warning"}',
+          values: "1x40",
+        }
+      - {
+          series: 'raftwall_problem{instance="fw1",code="no-quorum",severity="error"}',
+          values: "1x40",
+        }
     alert_rule_test:
       - eval_time: 10m
         alertname: RaftwallProblem

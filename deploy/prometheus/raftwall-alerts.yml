@@ -81,7 +81,7 @@ groups:
         labels:
           severity: '{{ if eq $labels.level "error" }}critical{{ else }}warning{{ end }}'
         annotations:
-          summary: "{{ or $labels.member \"The cluster\" }} has the problem {{ $labels.code }}"
+          summary: '{{ or $labels.member "The cluster" }} has the problem {{ $labels.code }}'
           description: "`raftwall status` shows the cause and the remedy."
           runbook: "docs/operations/troubleshooting.md#{{ $labels.code }}"
   - name: raftwall-raft
