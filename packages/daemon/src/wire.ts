@@ -181,7 +181,7 @@ class WiredNode implements RunningNode {
     await this.#api?.reloadTokens(config.api.tokensFile);
     if (changed.some((key) => key.startsWith('capture.filter.'))) {
       await this.#host?.kernel.setEventFilter(kernelOptions(config));
-      this.#replicator?.setFilter(filterOptions(config));
+      this.#replicator?.setFilter(filterOptions(config), config.capture.filter);
     }
     this.#config = config;
     await this.#certificateWatch?.reload();

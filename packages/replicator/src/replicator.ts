@@ -1,3 +1,4 @@
+import type { AdmissionFilter } from './capture/admission.ts';
 import type { ForeignDeletes } from './capture/foreign-deletes.ts';
 import type { HooksWatch } from './checks/hooks-watch.ts';
 import type { LeaderDuties } from './cluster/leader-duties.ts';
@@ -39,9 +40,10 @@ export class Replicator extends ClusterNode<ReplicatorOptions, ReplicatorDepende
   }
 
   /** Replaces the replication filter. The resync adds the flows that pass now; on the active node it drops the others from the table. */
-  setFilter(filter: FilterOptions): void {
+  setFilter(filter: FilterOptions, admission?: AdmissionFilter): void {
     for (const group of this.groups) {
       group.domain.setFilter(filter);
+      if (admission !== undefined) group.parts.capture.admission.setFilter(admission);
       group.dispatch({ kind: 'events-lost' });
       group.parts.schedule.request('filter');
     }

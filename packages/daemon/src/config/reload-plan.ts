@@ -12,11 +12,10 @@ export interface ReloadPlan {
 /** Takes from `wanted` the keys that can change while the daemon runs. */
 export function planReload(running: DaemonConfig, wanted: DaemonConfig): ReloadPlan {
   const { api, capture } = running;
-  const { tcpStates, marks } = capture.filter;
   const config: DaemonConfig = {
     ...running,
     log: { ...running.log, level: wanted.log.level },
-    capture: { ...capture, filter: { ...wanted.capture.filter, tcpStates, marks } },
+    capture: { ...capture, filter: wanted.capture.filter },
     // Only a restart turns authentication on or off.
     api: { ...api, tokensFile: api.tokensFile && (wanted.api.tokensFile ?? api.tokensFile) },
   };

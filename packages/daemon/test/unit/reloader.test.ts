@@ -18,8 +18,8 @@ describe('the plan of a reload', () => {
     [
       '',
       'capture: { admit: all, filter: { protocols: [tcp], zones: [1], marks: [7] } }',
-      ['capture.filter.zones', 'capture.filter.protocols'],
-      ['capture.admit', 'capture.filter.marks'],
+      ['capture.filter.zones', 'capture.filter.marks', 'capture.filter.protocols'],
+      ['capture.admit'],
     ],
     [api('tokensFile: /a'), api('tokensFile: /b'), ['api.tokensFile'], []],
     [api('tokensFile: /a'), api(''), [], ['api.tokensFile']],

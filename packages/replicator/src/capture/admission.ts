@@ -5,6 +5,8 @@ import { type Admit, type CaptureOptions, replicationDefaults } from '../options
 
 const { seenReply, assured } = ConntrackStatus;
 
+export type AdmissionFilter = Pick<CaptureOptions, 'tcpStates' | 'marks'>;
+
 /**
  * When a flow of the domain becomes worth replicating. Unlike the domain this looks at what changes in a flow's life: once
  * admitted it stays replicated to its end, whatever becomes of its state and mark.
@@ -12,9 +14,9 @@ const { seenReply, assured } = ConntrackStatus;
 export class Admission {
   readonly rules: ReplicationRules;
   readonly #admit: Admit;
-  readonly #marks: CaptureOptions['marks'];
+  #marks: CaptureOptions['marks'] = [];
   /** TCP states that admit; null for all. */
-  readonly #tcpStates: ReadonlySet<number> | null;
+  #tcpStates: ReadonlySet<number> | null = null;
 
   constructor(
     options: Pick<CaptureOptions, 'admit' | 'tcpStates' | 'marks'>,
@@ -22,6 +24,10 @@ export class Admission {
   ) {
     this.rules = rules;
     this.#admit = options.admit;
+    this.setFilter(options);
+  }
+
+  setFilter(options: AdmissionFilter): void {
     this.#marks = options.marks;
     this.#tcpStates = options.tcpStates.length === 0 ? null : new Set(options.tcpStates);
   }

@@ -47,6 +47,18 @@ describe('a filter that changes while the nodes run', () => {
     expect(cluster.nodes.map(({ kernel }) => kernel.count())).toEqual([3, 3, 3]);
   });
 
+  it('admits the flows with a mark that passes now', async () => {
+    const { clock, nodes } = await activeCluster();
+    const [fw1, fw2] = nodes;
+    fw1.replicator.setFilter(wide, { tcpStates: [], marks: [{ value: 7, mask: 7 }] });
+    fw1.kernel.born(kept);
+    await clock.advance(500);
+    expect(fw2.kernel.has(kept)).toBe(false);
+    fw1.replicator.setFilter(wide, { tcpStates: [], marks: [] });
+    await clock.advance(500);
+    expect(fw2.kernel.has(kept)).toBe(true);
+  });
+
   it('keeps the flows of a node that takes over with another filter than its predecessor', async () => {
     const cluster = await activeCluster();
     const [fw1, fw2] = cluster.nodes as [FakeNode, FakeNode];
