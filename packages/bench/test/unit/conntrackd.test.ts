@@ -118,7 +118,7 @@ describe('the comparison with conntrackd', () => {
   it('pairs what was measured in the same round', () => {
     const rows = rowsOf([round(10, 30), round(20, 50)]);
     const row = rows.find(({ what }) => /CPU of a standby.*into the kernel/.test(what))!;
-    expect(row).toMatchObject({ ours: [20, 40], theirs: [60, 100], goal: '<= 0.6' });
+    expect(row).toMatchObject({ ours: [20, 40], theirs: [60, 100], goal: '<= 0.5' });
   });
 
   it('has no rows of a side that not every round has', () => {

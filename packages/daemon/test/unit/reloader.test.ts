@@ -18,7 +18,7 @@ describe('the plan of a reload', () => {
     [
       '',
       'capture: { admit: all, filter: { protocols: [tcp], zones: [1], marks: [7] } }',
-      ['capture.filter.zones', 'capture.filter.marks', 'capture.filter.protocols'],
+      ['capture.filter.zones', 'capture.filter.protocols', 'capture.filter.marks'],
       ['capture.admit'],
     ],
     [api('tokensFile: /a'), api('tokensFile: /b'), ['api.tokensFile'], []],

@@ -68,13 +68,14 @@ describe('V3 liveness: while a daemon opens its storage', () => {
     expect(isRenewed()).toBe(false);
   });
 
-  it('from the first word of the replicator on it alone renews the file', () => {
+  it('from the first word of the replicator on it alone renews the file', async () => {
     const readiness = start(true);
     readiness.set(1);
     isRenewed();
     vi.advanceTimersByTime(times.deadlineMs);
     expect(isRenewed()).toBe(false);
     readiness.renew();
-    expect(isRenewed()).toBe(true);
+    vi.useRealTimers();
+    await expect.poll(() => statSync(path).mtimeMs).not.toBe(old.getTime());
   });
 });
