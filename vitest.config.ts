@@ -1,3 +1,4 @@
+import { availableParallelism } from 'node:os';
 import { defineConfig, type TestProjectConfiguration } from 'vitest/config';
 import { slowdown } from './packages/daemon/test/support/slowdown.ts';
 
@@ -11,6 +12,8 @@ const patient = {
 
 /** By itself vitest leaves a core to itself, of two. */
 const onAllCores = { maxWorkers: '100%' };
+/** Many of these tests wait for timers, sockets and disks. */
+const oversubscribed = { maxWorkers: Math.ceil(1.5 * availableParallelism()) };
 
 /** Each file may use all cores. */
 const simulated = { fileParallelism: false, testTimeout: 900_000 };
@@ -67,16 +70,16 @@ export default defineConfig({
           include: ['packages/*/test/unit/**/*.test.ts', 'test/repository/**/*.test.ts'],
           exclude: CORE,
           ...patient,
-          ...onAllCores,
+          ...oversubscribed,
         },
       },
-      { test: { name: 'core', include: CORE, ...patient, ...onAllCores } },
+      { test: { name: 'core', include: CORE, ...patient, ...oversubscribed } },
       {
         test: {
           name: 'contract',
           include: ['packages/*/test/contract/**/*.test.ts'],
           ...patient,
-          ...onAllCores,
+          ...oversubscribed,
         },
       },
       {

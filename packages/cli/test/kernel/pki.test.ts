@@ -49,7 +49,9 @@ function authority(name: string): string {
 function refusals(id: string): string[] {
   const lines = readFileSync(logOf(id), 'utf8').split('\n');
   const entries = lines.filter((line) => line.startsWith('{')).map((line) => JSON.parse(line));
-  return entries.filter(({ err }) => err?.reason === 'certificate').map(({ err }) => err.peer);
+  return entries
+    .filter(({ problem }) => problem === 'member-certificate-untrusted')
+    .map(({ member }) => member);
 }
 
 const logOf = (id: string): string => join(directory, `${id}.log`);
