@@ -1,4 +1,3 @@
-import { availableParallelism } from 'node:os';
 import { defineConfig, type TestProjectConfiguration } from 'vitest/config';
 import { slowdown } from './packages/daemon/test/support/slowdown.ts';
 
@@ -12,8 +11,6 @@ const patient = {
 
 /** By itself vitest leaves a core to itself, of two. */
 const onAllCores = { maxWorkers: '100%' };
-/** Many of these tests wait for timers, sockets and disks. */
-const oversubscribed = { maxWorkers: Math.ceil(1.5 * availableParallelism()) };
 
 /** Each file may use all cores. */
 const simulated = { fileParallelism: false, testTimeout: 900_000 };
@@ -70,16 +67,16 @@ export default defineConfig({
           include: ['packages/*/test/unit/**/*.test.ts', 'test/repository/**/*.test.ts'],
           exclude: CORE,
           ...patient,
-          ...oversubscribed,
+          ...onAllCores,
         },
       },
-      { test: { name: 'core', include: CORE, ...patient, ...oversubscribed } },
+      { test: { name: 'core', include: CORE, ...patient, ...onAllCores } },
       {
         test: {
           name: 'contract',
           include: ['packages/*/test/contract/**/*.test.ts'],
           ...patient,
-          ...oversubscribed,
+          ...onAllCores,
         },
       },
       {

@@ -49,7 +49,7 @@ async function expectAllSurvive(cluster: Cluster, sessions: Sessions): Promise<v
 async function addWhileLeadershipMoves(cluster: Cluster, newcomer: Firewall): Promise<string> {
   const leader = await calmLeaderOf(cluster);
   const other = cluster.powered.find((one) => one !== leader && one !== newcomer)!;
-  const words = ['members', 'add', newcomer.id, memberAddress(newcomer), '--wait', '90'];
+  const words = ['members', 'add', newcomer.id, memberAddress(newcomer), '--wait', '90', '--json'];
   const waiting = leader.raftwall.command(words);
   // If it fails before it is awaited, that is told below.
   waiting.catch(() => undefined);
@@ -68,7 +68,9 @@ it('a fourth and a fifth firewall join, the leader is removed, and a dead member
     await sessions.mark();
 
     const fourth = await cluster.addFirewall();
-    expect(await addWhileLeadershipMoves(cluster, fourth)).toMatch(/^fw4 .* learner .* yes$/m);
+    expect(JSON.parse(await addWhileLeadershipMoves(cluster, fourth))).toContainEqual(
+      expect.objectContaining({ id: 'fw4', role: 'learner', level: true }),
+    );
     await changeMembers(cluster, 'promote', fourth.id);
     const fifth = await cluster.addFirewall();
     await admit(cluster, fifth);
