@@ -47,7 +47,7 @@ export async function benchBurst(args: readonly string[]): Promise<void> {
     notes: [
       `${flowsPerSecond.toLocaleString('en')} flows a second are asked of daemons that have just started. After ${burstMs / 1000} s the active daemon and the load are killed. Lost flows are replied flows of that kernel which a standby's kernel lacks after the takeover.`,
       'In turns, each in a new lab: raftwall on three firewalls, and conntrackd FT-FW with DisableExternalCache on two.',
-      'The daemons have priority over the load, which slows down when the cores are full. It sends 100 flows at a time.',
+      'The daemons have priority over the load, which slows down when the cores are full. It sends 100 flows at a time. The goal is shown only if both sides have created flows at about the same rate.',
     ],
   });
 }
