@@ -36,6 +36,14 @@ export async function benchBurst(args: readonly string[]): Promise<void> {
     ...{ what: `${name}: created`, unit: 'flows/s' },
     values: crashes.map((it) => it.crashAchievedPerSecond),
   });
+  const cpu = (name: string, crashes: readonly Crash[]): FigureRow => ({
+    ...{ what: `${name}: CPU of the active daemon`, unit: 'µs/flow' },
+    values: crashes.map((it) => it.crashCpuUsPerFlow),
+  });
+  const slowdown: FigureRow = {
+    ...{ what: 'created with conntrackd / with raftwall', unit: 'ratio', max: 1.05 },
+    values: ours.map((it, run) => theirs[run]!.crashAchievedPerSecond / it.crashAchievedPerSecond),
+  };
   reportFigures({
     ...{ name: 'burst', title: 'A crash amid a burst', machine },
     rows: [
@@ -43,11 +51,14 @@ export async function benchBurst(args: readonly string[]): Promise<void> {
       { ...lost('raftwall', ours), max: median(lost('', theirs).values) },
       created('conntrackd', theirs),
       created('raftwall', ours),
+      slowdown,
+      cpu('conntrackd', theirs),
+      cpu('raftwall', ours),
     ],
     notes: [
       `${flowsPerSecond.toLocaleString('en')} flows a second are asked of daemons that have just started. After ${burstMs / 1000} s the active daemon and the load are killed. Lost flows are replied flows of that kernel which a standby's kernel lacks after the takeover.`,
       'In turns, each in a new lab: raftwall on three firewalls, and conntrackd FT-FW with DisableExternalCache on two.',
-      'The daemons have priority over the load, which slows down when the cores are full. It sends 100 flows at a time. The goal is shown only if both sides have created flows at about the same rate.',
+      'The daemons have priority over the load, which slows down when the cores are full. It sends 100 flows at a time. A slower load has less to lose, so the losses compare only if both goals are reached.',
     ],
   });
 }

@@ -24,6 +24,16 @@ interface Crash extends OpeningsReport {
   readonly unprotected: number;
 }
 
+/** A lab whose active firewall has failed, and whose connections are idle until `dueMs`. */
+interface Crashed {
+  readonly side: SideName;
+  readonly dueMs: number;
+  readonly probe: () => Promise<Crash>;
+  readonly remove: () => void;
+}
+
+/** About the time from a new lab to its takeover. */
+const runMs = 20_000;
 const warmUpRounds = 3;
 const openingMs = 1_750;
 const stallMs = 1_000;
@@ -32,20 +42,19 @@ const stallMs = 1_000;
 export async function benchCrash(args: readonly string[]): Promise<void> {
   const { runs, sides, ...load } = parse(args);
   const machine = machineFacts(tmpdir());
-  const crashes: Record<SideName, Crash[]> = { conntrackd: [], async: [], stalled: [], sync: [] };
-  for (let run = 0; run < runs; run += 1) {
-    for (const turn of sides.keys()) {
-      const side = sides[(turn + run) % sides.length]!;
-      crashes[side].push(await measure(side, load));
-      console.error(`run ${run + 1} of ${runs}, ${side}: ${JSON.stringify(crashes[side].at(-1))}`);
-    }
-  }
+  const order = Array.from({ length: runs }, (_, run) =>
+    sides.map((_, turn) => sides[(turn + run) % sides.length]!),
+  );
+  const crashes = await measureAll(order.flat(), load);
   const notes = [
     `${load.perSecond.toLocaleString('en')} TCP connections a second open through SNAT and stay idle. After ${openingMs / 1000} s the active firewall loses power. ${1 + load.idleSeconds} s after the takeover each one sends a byte; it is dead if no echo comes.`,
     `In turns, each in a new lab with keepalived and after ${warmUpRounds} rounds of the same load: conntrackd FT-FW with DisableExternalCache on two firewalls, and raftwall on three.`,
     `\`stalled\` is \`async\` with all data directories and track files frozen (fsfreeze) for the last ${stallMs / 1000} s.`,
     'Client, server and all firewalls share the cores and one disk. Connect time is measured by the client, so it includes its wait for a core.',
   ];
+  if (1_000 * load.idleSeconds > runMs) {
+    notes.push('While the connections of one run are idle, the next runs begin in their own labs.');
+  }
   reportFigures({
     name: sides.length === allSides.length ? 'crash' : ['crash', ...sides].join('-'),
     title: 'A crash amid new connections',
@@ -80,7 +89,35 @@ function parse(args: readonly string[]): Load & { runs: number; sides: readonly 
   };
 }
 
-async function measure(side: SideName, { perSecond, idleSeconds }: Load): Promise<Crash> {
+/** Only one lab has traffic at a time. */
+async function measureAll(
+  order: readonly SideName[],
+  load: Load,
+): Promise<Record<SideName, Crash[]>> {
+  const crashes: Record<SideName, Crash[]> = { conntrackd: [], async: [], stalled: [], sync: [] };
+  const idle: Crashed[] = [];
+  const probeDue = async (withinMs: number): Promise<void> => {
+    while (idle[0] !== undefined && idle[0].dueMs < performance.now() + withinMs) {
+      const { side, dueMs, probe } = idle[0];
+      await sleep(Math.max(0, dueMs - performance.now()));
+      const runs = crashes[side].push(await probe());
+      console.error(`${side}, run ${runs}: ${JSON.stringify(crashes[side].at(-1))}`);
+      idle.shift()?.remove();
+    }
+  };
+  try {
+    for (const side of order) {
+      idle.push(await crash(side, load));
+      await probeDue(runMs);
+    }
+    await probeDue(Number.POSITIVE_INFINITY);
+    return crashes;
+  } finally {
+    for (const { remove } of idle) remove();
+  }
+}
+
+async function crash(side: SideName, { perSecond, idleSeconds }: Load): Promise<Crashed> {
   const cluster = await Cluster.create(
     side === 'conntrackd'
       ? { firewalls: 2, replication: false, sysctls: { 'net.netfilter.nf_conntrack_events': 1 } }
@@ -107,10 +144,15 @@ async function measure(side: SideName, { perSecond, idleSeconds }: Load): Promis
     await active.powerLoss();
     await Promise.all([traffic.stopOpening(), ...disks.map((disk) => disk.resume())]);
     await cluster.waitTakeover(active);
-    await sleep(1_000 * (1 + idleSeconds));
-    return { ...(await traffic.probe()), unprotected };
-  } finally {
+    return {
+      side,
+      dueMs: performance.now() + 1_000 * (1 + idleSeconds),
+      probe: async () => ({ ...(await traffic.probe()), unprotected }),
+      remove: () => cluster.remove(),
+    };
+  } catch (error) {
     cluster.remove();
+    throw error;
   }
 }
 

@@ -193,7 +193,10 @@ function growthOf(nodes: readonly SideNode[]): () => readonly number[] {
   return () => nodes.map(({ pid }, index) => residentBytes(pid) - before[index]!);
 }
 
-export type Crash = Pick<SideResult, 'lostAtCrash' | 'crashAchievedPerSecond'>;
+export interface Crash extends Pick<SideResult, 'lostAtCrash' | 'crashAchievedPerSecond'> {
+  /** Of the active daemon, until it was killed. */
+  readonly crashCpuUsPerFlow: number;
+}
 
 /** Kills the active daemon after `ms` of this load. */
 export async function crash(
@@ -205,9 +208,11 @@ export async function crash(
   const load = { flowsPerSecond, flows: flowsPerSecond * 60, isClosing: true };
   const first = traffic.next;
   const startMs = performance.now();
+  const startUs = cpuUsOfAll([side.active.pid]);
   const running = traffic.create(load).catch(() => undefined);
   await new Promise((resolve) => setTimeout(resolve, ms));
   const seconds = (performance.now() - startMs) / 1000;
+  const cpuUs = cpuUsOfAll([side.active.pid]) - startUs;
   process.kill(side.active.pid, 'SIGKILL');
   process.kill(traffic.pid, 'SIGKILL');
   await running;
@@ -215,9 +220,11 @@ export async function crash(
   await side.fail();
   await side.takeOver();
   const kernels = await Promise.all(side.standbys.map(({ namespace }) => repliedFlows(namespace)));
+  // Nobody is left to say how many there were, but they are numbered.
+  const flows = expected.last + 1 - first;
   return {
     lostAtCrash: Math.max(...kernels.map((found) => expected.missingIn(found))),
-    // Nobody is left to say how many there were, but they are numbered.
-    crashAchievedPerSecond: (expected.last + 1 - first) / seconds,
+    crashAchievedPerSecond: flows / seconds,
+    crashCpuUsPerFlow: cpuUs / flows,
   };
 }

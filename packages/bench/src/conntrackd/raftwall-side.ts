@@ -7,7 +7,7 @@ import type { Side, SideNode } from './side.ts';
 
 const settleMs = 60_000;
 /** As in `raftwalld.service`. conntrackd gives itself real-time priority. */
-const nice = -10;
+const nice = { mainThread: -20, otherThreads: -10 } as const;
 
 /** raftwall on three firewalls with keepalived, in mode `follow`. */
 export class RaftwallSide implements Side {
@@ -92,7 +92,9 @@ export class RaftwallSide implements Side {
 
 /** Gives a daemon the priority of its service. On Linux each thread has its own. */
 export function prefer(pid: number): void {
-  for (const thread of readdirSync(`/proc/${pid}/task`)) setPriority(Number(thread), nice);
+  for (const thread of readdirSync(`/proc/${pid}/task`).map(Number)) {
+    setPriority(thread, thread === pid ? nice.mainThread : nice.otherThreads);
+  }
 }
 
 /** A `node` before all others that profiles: NODE_OPTIONS does not take --cpu-prof. */

@@ -7,11 +7,12 @@ import {
   chownSync,
   mkdirSync,
   mkdtempSync,
+  readdirSync,
   readFileSync,
   rmSync,
   writeFileSync,
 } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { getPriority, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
@@ -178,6 +179,10 @@ vrrp:
       .poll(() => notify.messages, wait)
       .toContain('READY=1;STATUS=Member a of cluster one');
     await expect.poll(status, wait).toMatchObject({ ready: true });
+    const pid = daemonPid();
+    run('env', `MAINPID=${pid}`, 'sh', '-ec', unit.all('ExecStartPost').flatMap(asRoot).join('\n'));
+    const threads = readdirSync(`/proc/${pid}/task`).map(Number);
+    expect(threads.filter((it) => getPriority(it) < Number(unit.one('Nice')))).toEqual([pid]);
     run('ip', '-n', namespace, 'address', 'add', '192.0.2.1/32', 'dev', 'lo');
     appendFileSync(`${directory}/state/keepalived/fifo`, 'GROUP "G1" MASTER 100\n');
     await expect.poll(status, wait).toMatchObject({ active: 'a' });
@@ -199,7 +204,7 @@ vrrp:
     expect(inside('nft', 'list', 'set', 'inet', 'raftwall', 'alive')).toContain('expires');
     const watchdogs = (): number => notify.messages.filter((it) => it === 'WATCHDOG=1').length;
     await expect.poll(watchdogs, wait).toBeGreaterThan(2);
-    process.kill(daemonPid(), 'SIGTERM');
+    process.kill(pid, 'SIGTERM');
     expect(await ended).toEqual([0, null]);
     expect(notify.messages).toContain('STOPPING=1');
     expect(denied()).toEqual([]);
