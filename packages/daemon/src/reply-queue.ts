@@ -124,7 +124,7 @@ export class NetlinkReplyQueue implements ReplyQueue {
     });
     const isActing = rules.renew();
     if (isActing)
-      this.#logger.info('The rules of mode sync were missing, and are installed again.');
+      this.#logger.info('The rules of mode sync were missing or changed, and are installed again.');
     else this.#rulesError = cause;
     return isActing;
   }

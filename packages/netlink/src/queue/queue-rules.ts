@@ -8,11 +8,12 @@ import { withNamespace } from '../socket/namespace.ts';
 import {
   NETLINK_NETFILTER,
   NLM_F_CREATE,
+  NLM_F_DUMP,
   NLM_F_REQUEST,
   SUBSYSTEM_NFTABLES,
 } from '../socket/netlink-protocol.ts';
 import { NetlinkSocket } from '../socket/netlink-socket.ts';
-import { firstRefusal, writeFamilyHeader } from '../socket/nfnetlink.ts';
+import { answersOf, firstRefusal, writeFamilyHeader } from '../socket/nfnetlink.ts';
 import * as nft from './nft-expressions.ts';
 import {
   aliveSet,
@@ -30,10 +31,15 @@ const Message = {
   deleteTable: 2,
   newChain: 3,
   newRule: 6,
+  getRules: 7,
   newSet: 9,
   getElements: 13,
+  newGeneration: 15,
+  getGeneration: 16,
 } as const;
 const NLM_F_APPEND = 0x800;
+/** After the netlink header, the nfgenmsg and the header of NFTA_GEN_ID. */
+const GENERATION_OFFSET = 24;
 const NFTA_RULE_EXPRESSIONS = 4;
 const NFTA_SET_ID = 10;
 const NFTA_SET_TIMEOUT = 11;
@@ -65,6 +71,9 @@ export class QueueRules {
   readonly #socket: NetlinkSocket;
   readonly #heartbeat: LoopbackSocket;
   readonly #writer = new MessageWriter();
+  #ruleCount = 0;
+  /** The ruleset's generation when the table last had all its rules. */
+  #completeAt: number | null = null;
 
   /** @throws {NetlinkError} If there is no netlink socket, or the loopback interface is down. */
   constructor(options: QueueRulesOptions) {
@@ -105,7 +114,7 @@ export class QueueRules {
     const key = [[nft.hostU32(0)]];
     this.#add(Message.getElements, [OWN_TABLE, aliveSet.name, [key]], 0);
     this.#socket.send(this.#writer.bytes, this.#writer.length);
-    return firstRefusal(this.#socket) === 0 && isDropped;
+    return firstRefusal(this.#socket) === 0 && isDropped && this.#isComplete();
   }
 
   /** The kernel drops the packets that are still queued. */
@@ -118,8 +127,39 @@ export class QueueRules {
     this.#socket.close();
   }
 
+  /** The heartbeat passes only one chain. The rules of all chains are counted after each change of any ruleset. */
+  #isComplete(): boolean {
+    const generation = this.#generation();
+    if (generation !== null && generation === this.#completeAt) return true;
+    let count = 0;
+    for (const answer of this.#ask(Message.getRules, [OWN_TABLE], NLM_F_DUMP)) {
+      if (isOfType(answer, Message.newRule)) count += 1;
+    }
+    // A change during the dump spoils the count. The next heartbeat counts again.
+    if (generation !== this.#generation()) return true;
+    if (count === this.#ruleCount) this.#completeAt = generation;
+    return count === this.#ruleCount;
+  }
+
+  #generation(): number | null {
+    let generation: number | null = null;
+    for (const answer of this.#ask(Message.getGeneration, [], 0)) {
+      if (isOfType(answer, Message.newGeneration))
+        generation = answer.readUInt32BE(GENERATION_OFFSET);
+    }
+    return generation;
+  }
+
+  #ask(message: number, attributes: nft.Attributes, flags: number): Iterable<Buffer> {
+    this.#writer.clear();
+    this.#add(message, attributes, flags);
+    this.#socket.send(this.#writer.bytes, this.#writer.length);
+    return answersOf(this.#socket);
+  }
+
   #replace(queue: nft.Expression): Promise<number> {
     const chains = queueChains(this.#options.selectors, this.#heartbeat.port, queue);
+    this.#ruleCount = chains.reduce((sum, { rules }) => sum + rules.length, 0);
     return this.#transact(() => {
       // Deleting a table that does not exist would fail the transaction.
       this.#add(Message.newTable, [OWN_TABLE]);
@@ -178,4 +218,8 @@ export class QueueRules {
     nft.writeAttributes(writer, attributes);
     writer.end();
   }
+}
+
+function isOfType(answer: Buffer, message: number): boolean {
+  return answer.readUInt16LE(4) === ((SUBSYSTEM_NFTABLES << 8) | message);
 }

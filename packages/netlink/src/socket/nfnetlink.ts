@@ -9,6 +9,17 @@ export function writeFamilyHeader(writer: MessageWriter, family: number, resourc
   for (const byte of [family, 0, resource >> 8, resource & 0xff]) writer.u8(byte);
 }
 
+/** Reads all answers that have arrived; a dump goes on while it is read. Each is valid until the next one is taken. */
+export function* answersOf(socket: NetlinkSocket): Generator<Buffer> {
+  for (let length = socket.receive(page, false); length > 0; length = socket.receive(page, false)) {
+    for (let at = 0; at + MESSAGE_HEADER_BYTES <= length; ) {
+      const bytes = Math.max(MESSAGE_HEADER_BYTES, page.readUInt32LE(at));
+      yield page.subarray(at, at + bytes);
+      at += (bytes + 3) & ~3;
+    }
+  }
+}
+
 /** Reads all answers that have arrived. @returns the errno of the first refusal, or 0 */
 export function firstRefusal(socket: NetlinkSocket): number {
   let errno = 0;

@@ -95,6 +95,31 @@ it('notices that its rules are gone, and takes the next queue number if one is i
   await second.stop();
 });
 
+it.each(['first_reply', 'select', 'hold', 'released'])(
+  'notices that its chain %s was flushed, and ignores other tables',
+  async (chain) => {
+    net.router.nft(`table inet ${chain} { chain own { counter; }; }`);
+    expect(rules.renew()).toBe(true);
+    net.router.nft(`flush chain inet raftwall ${chain}`);
+    expect([rules.renew(), rules.renew()]).toEqual([false, false]);
+  },
+);
+
+it('counts rules that fill many datagrams', async () => {
+  clearInterval(heartbeat);
+  rules.close();
+  const many = Array.from({ length: 200 }, () => selectors[1]!);
+  rules = new QueueRules({
+    namespace: net.router.path,
+    queueNumber: queue.number,
+    selectors: many,
+  });
+  await rules.install();
+  expect(rules.renew()).toBe(true);
+  net.router.nft('add rule inet raftwall select accept');
+  expect(rules.renew()).toBe(false);
+});
+
 it('is listed in a form that nft loads again, so that a saved ruleset works', () => {
   // A kernel without nft_queue gets the xtables target, which nft lists as the statement.
   const listed = net.router
