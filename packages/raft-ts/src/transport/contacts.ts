@@ -51,8 +51,12 @@ export class Contacts {
   }
 
   onFailure(peer: NodeId, failure: ConnectionFailure): void {
-    const answeredAtMs = this.#peers.get(peer)?.answeredAtMs ?? null;
-    this.#peers.set(peer, { failure, connectedAtMs: null, answeredAtMs });
+    const { answeredAtMs = null, connectedAtMs = null } = this.#peers.get(peer) ?? {};
+    // A peer that receives nothing gives up too, and its FIN can arrive before this end's timeout.
+    const wasSilent =
+      connectedAtMs !== null && performance.now() - answeredAtMs! > this.#idleTimeoutMs / 2;
+    const reason = wasSilent && failure.reason === 'closed' ? 'silent' : failure.reason;
+    this.#peers.set(peer, { failure: { ...failure, reason }, connectedAtMs: null, answeredAtMs });
   }
 
   keepOnly(isPeer: (peer: NodeId) => boolean): void {

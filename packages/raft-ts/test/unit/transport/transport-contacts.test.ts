@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import net from 'node:net';
-import { afterEach, expect, it } from 'vitest';
+import { afterEach, expect, it, vi } from 'vitest';
+import { Contacts } from '../../../src/transport/contacts.ts';
 import { noteBytesMax, type TcpTransportOptions } from '../../../src/transport/index.ts';
 import { eventually, Member } from './pair.ts';
 
@@ -72,4 +73,17 @@ it('a note arrives at once when it is sent, and one that is too long never does'
   b.transport.sendNote();
   await eventually(() => a.counts.of('receivedFramesTotal') > frames);
   expect([a.notes.get('b'), a.transport.isReachable('b')]).toEqual(['well', true]);
+});
+
+it.each([
+  [100, 'closed'],
+  [1500, 'silent'],
+])('a peer that closes the connection %i ms after its last answer is %s', (afterMs, reason) => {
+  const contacts = new Contacts(2000);
+  const now = vi.spyOn(performance, 'now').mockReturnValue(0);
+  contacts.onConnected('b');
+  now.mockReturnValue(afterMs);
+  contacts.onFailure('b', { reason: 'closed', code: '', message: 'closed' });
+  now.mockRestore();
+  expect(contacts.of('b', undefined).failure?.reason).toBe(reason);
 });
