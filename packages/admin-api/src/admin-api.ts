@@ -29,6 +29,8 @@ export interface AdminApiDependencies {
   readonly shutDown?: () => void;
   /** Give it if `node` waits for turns in it too. Default: a new one. */
   readonly share?: LoopShare;
+  /** Reads the tokens file. Default: as UTF-8. */
+  readonly readText?: (file: string) => Promise<string>;
 }
 
 /** How long requests that run may go on when the API stops. */
@@ -91,7 +93,7 @@ export class AdminApi {
     const access = this.#tokenAccess;
     if (access === null || file === null) return;
     const earlier = access.tokens;
-    access.tokens = await readTokens(file);
+    access.tokens = await this.#readTokens(file);
     if (!access.tokens.includes(earlier)) this.#apps[1]?.server.closeAllConnections();
   }
 
@@ -120,7 +122,7 @@ export class AdminApi {
       throw new UnprotectedListenError(listen.host);
     }
     if (tokensFile !== null) {
-      this.#tokenAccess = { kind: 'tokens', tokens: await readTokens(tokensFile) };
+      this.#tokenAccess = { kind: 'tokens', tokens: await this.#readTokens(tokensFile) };
     }
     const app = await this.#build(this.#tokenAccess ?? { kind: 'anonymous' }, tls);
     await app.listen(listen);
@@ -156,10 +158,10 @@ export class AdminApi {
     if (stats?.ino === this.#socketInode) await rm(this.#options.socket, { force: true });
     this.#socketInode = null;
   }
-}
 
-async function readTokens(file: string): Promise<Tokens> {
-  return new Tokens(await readFile(file, 'utf8'));
+  async #readTokens(file: string): Promise<Tokens> {
+    return new Tokens(await (this.#dependencies.readText?.(file) ?? readFile(file, 'utf8')));
+  }
 }
 
 async function readTls({ cert, key, ca }: ApiTlsOptions) {

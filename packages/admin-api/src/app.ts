@@ -131,7 +131,10 @@ function audit(app: App, { access, logger }: AppDependencies): void {
   const note = (request: FastifyRequest, status: number | null) => {
     const by = requesterOf(access, request)?.name ?? 'nobody';
     const { method, url, body, ip } = request;
-    logger?.info({ audit: { by, ip, method, url, body, status } }, 'Change requested');
+    logger?.info(
+      { audit: { by, ip, method, url, body, status } },
+      `${by} requested ${method} ${url}`,
+    );
   };
   app.addHook('onRequest', async (request, { raw: response }) => {
     if (request.method === 'GET' || request.method === 'HEAD') return;

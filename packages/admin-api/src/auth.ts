@@ -21,13 +21,18 @@ export class Tokens {
   readonly #tokens: readonly StoredToken[];
 
   /**
-   * @param text Lines `NAME ROLE sha256:HEX`; empty lines and those that begin with `#` are skipped.
+   * @param text Lines `NAME ROLE sha256:HEX`; empty lines and comments, which begin with `#`, are skipped.
    * @throws {TokensFileError} If a line is not understood.
    */
   constructor(text: string) {
     this.#tokens = text.split('\n').flatMap((raw, index) => {
-      const line = raw.trim();
-      return line === '' || line.startsWith('#') ? [] : [parseLine(line, index + 1)];
+      // sha256sum prints a dash after the hash of its standard input.
+      const line = raw
+        .replace(/(^|\s)#.*/s, '')
+        .trim()
+        .replace(/\s\*?-$/, '')
+        .trim();
+      return line === '' ? [] : [parseLine(line, index + 1)];
     });
   }
 
@@ -55,7 +60,7 @@ export function includesRole(role: Role, needed: Role): boolean {
 
 function parseLine(line: string, number: number): StoredToken {
   const [name = '', roleName = 'nothing', hash = '', ...rest] = line.split(/\s+/);
-  const role = ROLES.find((known) => known === roleName);
+  const role = ROLES.find((known) => known === roleName.toLowerCase());
   if (rest.length > 0) throw new TokensFileError(number, 'has more than three fields');
   if (role === undefined) throw new TokensFileError(number, `has no valid role: found ${roleName}`);
   if (!/^sha256:[0-9a-f]{64}$/i.test(hash))

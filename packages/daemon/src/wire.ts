@@ -25,7 +25,7 @@ import {
   earliestEndSeconds,
 } from './config/certificate-terms.ts';
 import { zoneOfPeer } from './config/listen-address.ts';
-import { checkOwner } from './config/named-files.ts';
+import { checkOwner, readTokensText } from './config/named-files.ts';
 import type { DaemonConfig } from './config/options.ts';
 import { changedKeys } from './config/reload-plan.ts';
 import { writtenConfig } from './config/written-config.ts';
@@ -376,6 +376,7 @@ class WiredNode implements RunningNode {
     const api: AdminApi = new AdminApi(adminApiOptions(this.#config, dashboardFiles), {
       node,
       share,
+      readText: readTokensText,
       config: () => writtenConfig(this.#config),
       registry: this.#metrics.registry,
       logger: this.#logger,

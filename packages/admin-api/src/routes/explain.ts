@@ -1,9 +1,7 @@
-import { protocolNames, stateNames } from '@raftwall/netlink/constants';
 import { type Explanation, explainLimits, type LossReason } from '@raftwall/replicator';
 import { Type } from '@sinclair/typebox';
-import { ProblemError } from '../problem.ts';
 import type { App } from '../type-provider.ts';
-import { checkPrefixes, conditions } from './flow-conditions.ts';
+import { checkConditions, conditions } from './flow-conditions.ts';
 import { FlowSchema, KeySchema } from './flows.ts';
 import type { RouteContext } from './route-context.ts';
 import { schemaOf } from './schema-check.ts';
@@ -62,24 +60,8 @@ export function addExplainRoutes(app: App, { node }: RouteContext): void {
       },
     },
     async ({ query }, reply) => {
-      checkPrefixes(query);
-      checkNames(query);
+      checkConditions(query);
       return reply.send(await node.explain(query));
     },
   );
-}
-
-/** A mistyped name would match nothing, which reads as "there is no such connection". */
-function checkNames({ proto, state }: { readonly proto?: string; readonly state?: string }): void {
-  const refuse = (name: string, text: string, allowed: string): never => {
-    const detail = `querystring/${name} must be one of ${allowed}, not ${JSON.stringify(text)}`;
-    throw new ProblemError('bad-request', detail);
-  };
-  const protocols = Object.values(protocolNames);
-  if (proto !== undefined && !/^\d+$/.test(proto) && !protocols.includes(proto.toLowerCase())) {
-    refuse('proto', proto, `${protocols.join(', ')} or a number, such as 50 for ESP`);
-  }
-  if (state !== undefined && !stateNames.includes(state.toUpperCase())) {
-    refuse('state', state, stateNames.join(', '));
-  }
 }

@@ -1,4 +1,5 @@
 import { isIP } from 'node:net';
+import { protocolNames, stateNames } from '@raftwall/netlink/constants';
 import type { FlowQuery } from '@raftwall/replicator';
 import { type TInteger, type TOptional, type TString, Type } from '@sinclair/typebox';
 import { ProblemError } from '../problem.ts';
@@ -30,11 +31,12 @@ export const conditions = {
   ),
 };
 
-/** @throws {ProblemError} If an address filter is neither an address nor a prefix. */
-export function checkPrefixes(query: FlowQuery): void {
+/** @throws {ProblemError} If a filter has an invalid address, prefix, protocol or state. */
+export function checkConditions(query: FlowQuery): void {
   for (const name of ['src', 'dst', 'replySrc', 'replyDst', 'natAddress'] as const) {
     checkPrefix(name, query[name]);
   }
+  checkNames(query);
 }
 
 function checkPrefix(name: string, text: string | undefined): void {
@@ -47,4 +49,19 @@ function checkPrefix(name: string, text: string | undefined): void {
     'bad-request',
     `querystring/${name} must be an address or a prefix such as 10.0.0.0/8, not ${JSON.stringify(text)}`,
   );
+}
+
+/** A mistyped name would match nothing, which reads as "there is no such connection". */
+function checkNames({ proto, state }: FlowQuery): void {
+  const refuse = (name: string, text: string, allowed: string): never => {
+    const detail = `querystring/${name} must be one of ${allowed}, not ${JSON.stringify(text)}`;
+    throw new ProblemError('bad-request', detail);
+  };
+  const protocols = Object.values(protocolNames);
+  if (proto !== undefined && !/^\d+$/.test(proto) && !protocols.includes(proto.toLowerCase())) {
+    refuse('proto', proto, `${protocols.join(', ')} or a number, such as 50 for ESP`);
+  }
+  if (state !== undefined && !stateNames.includes(state.toUpperCase())) {
+    refuse('state', state, stateNames.join(', '));
+  }
 }

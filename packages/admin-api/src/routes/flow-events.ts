@@ -5,7 +5,7 @@ import { apiMetrics } from '../metrics/api-metrics.ts';
 import { ProblemError } from '../problem.ts';
 import type { App } from '../type-provider.ts';
 import { EVENT_STREAM, type EventStream, openEventStream } from './event-stream.ts';
-import { checkPrefixes, conditions } from './flow-conditions.ts';
+import { checkConditions, conditions } from './flow-conditions.ts';
 import type { RouteContext } from './route-context.ts';
 
 const WatchQuerySchema = Type.Object(conditions, { additionalProperties: false });
@@ -30,7 +30,7 @@ export function addFlowEventRoutes(app: App, context: RouteContext): void {
       },
     },
     ({ query }, reply) => {
-      checkPrefixes(query);
+      checkConditions(query);
       if (watchers >= limits.flowWatchersMax) {
         throw new ProblemError('busy', `The limit of ${watchers} flow event streams is reached`);
       }

@@ -6,7 +6,7 @@ import { inTurns } from '../load/loop-share.ts';
 import { ProblemError } from '../problem.ts';
 import type { App } from '../type-provider.ts';
 import { consistency, settle } from './consistency.ts';
-import { checkPrefixes, conditions } from './flow-conditions.ts';
+import { checkConditions, conditions } from './flow-conditions.ts';
 import { cursorText, FIRST, parseCursor } from './flow-cursor.ts';
 import {
   type ListingQuery,
@@ -125,7 +125,7 @@ export function addFlowRoutes(app: App, context: RouteContext): void {
       },
     },
     async ({ query, headers }, reply) => {
-      checkPrefixes(query);
+      checkConditions(query);
       const { cursor, consistency: wanted, ...listing } = query;
       const from = cursor === undefined ? null : parseCursor(cursor);
       await settle(node, wanted);
@@ -179,7 +179,7 @@ function addCountRoute(app: App, node: AdminPort, streams: FlowStreams): void {
       },
     },
     async ({ query: { consistency: wanted, ...filters } }, reply) => {
-      checkPrefixes(filters);
+      checkConditions(filters);
       await settle(node, wanted);
       if (Object.keys(filters).length === 0) return { count: node.status().flows };
       const stream = streams.open(filters, toCount);
@@ -244,7 +244,7 @@ function addOneFlowRoutes(app: App, node: AdminPort): void {
 
 /** What a change of flows is restricted to. @throws {ProblemError} If to nothing, and nobody said so. */
 function checkedConditions({ all, ...query }: Static<typeof ChangeQuerySchema>): FlowQuery {
-  checkPrefixes(query);
+  checkConditions(query);
   if (Object.keys(query).length === 0 && all !== true) {
     throw new ProblemError('bad-request', 'querystring needs a filter, or all=true');
   }

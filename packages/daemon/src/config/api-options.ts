@@ -45,7 +45,7 @@ export const apiFields = {
   ),
   tls: optional('Certificate of the API over TCP.', mapping(apiTlsFields)),
   tokensFile: optional(
-    'File of bearer tokens, one `NAME ROLE sha256:HEX` per line. ROLE is reader, operator or admin. Read at startup and on SIGHUP.',
+    'File of bearer tokens, one `NAME ROLE sha256:HEX` per line. ROLE is reader, operator or admin. At most 1 MiB. Read at startup and on SIGHUP.',
     absolutePath(),
   ),
 };

@@ -5,6 +5,14 @@ import { ConfigError, type Fault } from './fault.ts';
 import type { TlsFiles } from './node-options.ts';
 import type { ApiOptions, DaemonConfig } from './options.ts';
 import { occupiedPaths } from './own-paths.ts';
+import { readTextFile } from './text-file.ts';
+
+const tokensBytesMax = 1 << 20;
+
+/** Reads the tokens file as editors save it. */
+export function readTokensText(file: string): Promise<string> {
+  return readTextFile(file, tokensBytesMax);
+}
 
 /**
  * Looks into the paths, certificates, keys and tokens that a configuration names: a daemon would end over them as soon as it starts.
@@ -69,7 +77,7 @@ async function tokensFaults(key: string, file: string | null): Promise<readonly 
   const { Tokens } = await import('@raftwall/admin-api');
   const allowed = 'lines of NAME ROLE sha256:HEX, where ROLE is reader, operator or admin';
   return await faultOf(key, allowed, async () => {
-    new Tokens(await readFile(file, 'utf8'));
+    new Tokens(await readTokensText(file));
   });
 }
 
