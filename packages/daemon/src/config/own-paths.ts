@@ -1,4 +1,4 @@
-import { lstat, stat } from 'node:fs/promises';
+import { lstat, stat, statfs } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import type { DraftConfig } from './draft.ts';
 import { type Fault, Faults, type Path } from './fault.ts';
@@ -15,6 +15,7 @@ interface OwnPath {
 
 /** A track file is first written under a name that is up to 9 bytes longer. */
 const trackNameBytesMax = 246;
+const PROC_SUPER_MAGIC = 0x9fa0;
 
 /** Reports paths that the daemon could not create because of their form or because of each other. */
 export function checkOwnPaths(draft: DraftConfig, faults: Faults): void {
@@ -80,6 +81,8 @@ function clash(own: OwnPath, other: OwnPath, isEarlier: boolean): string | null 
 }
 
 async function occupation({ path, kind }: OwnPath): Promise<string | null> {
+  // Node's recursive mkdir would never return there.
+  if (await isInProc(path)) return 'which is in the proc file system';
   try {
     const found = await (kind === 'socket' ? lstat : stat)(path);
     const fits = {
@@ -95,4 +98,11 @@ async function occupation({ path, kind }: OwnPath): Promise<string | null> {
       ? `but ${dirname(path)} cannot be a directory: part of the path is a file`
       : null;
   }
+}
+
+/** Decided by the nearest part of the path that exists. */
+async function isInProc(path: string): Promise<boolean> {
+  const found = await statfs(path).catch(() => null);
+  if (found !== null) return found.type === PROC_SUPER_MAGIC;
+  return path !== dirname(path) && isInProc(dirname(path));
 }

@@ -1,5 +1,6 @@
 import { CAPTURE_FILTER_DEFAULTS } from './capture-options.ts';
 import type { TimingProfile } from './cluster-options.ts';
+import { hiddenRuleWarnings } from './hidden-rules.ts';
 import { overlap, parsePrefix } from './ip.ts';
 import type { DaemonConfig } from './options.ts';
 import { ADVERT_INTERVAL_MS_DEFAULT } from './vrrp-options.ts';
@@ -11,6 +12,7 @@ export function warningsOf(config: DaemonConfig): string[] {
     ...witnessWarnings(config),
     ...groupWarnings(config),
     ...filterWarnings(config),
+    ...hiddenRuleWarnings(config.replication?.rules ?? []),
     ...timerWarnings(config),
     ...shadowWarnings(config),
     ...fileWarnings(config),

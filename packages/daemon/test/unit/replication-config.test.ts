@@ -31,6 +31,18 @@ describe('the section replication', () => {
     ]);
   });
 
+  it.each([
+    ['protocols: tcp', 'protocols: tcp, ports: 22', 1],
+    ['ports: 1-1024, prefixes: 10.0.0.0/8', 'ports: [22, 80], prefixes: 10.1.0.0/16', 1],
+    ['ports: 1-1024', 'ports: [22, 5432]', 0],
+    ['prefixes: 10.1.0.0/16', 'prefixes: 10.0.0.0/8', 0],
+    ['protocols: tcp, ports: 22', 'ports: 22', 0],
+  ])('after a rule for { %s }, one for { %s } has %i warnings', (first, second, count) => {
+    const rules = `[{ match: { ${first} }, mode: none }, { match: { ${second} }, mode: sync }]`;
+    const { warnings } = parseConfig(`${EXAMPLE_CONFIG}replication: { rules: ${rules} }`, 'f');
+    expect(warnings.filter((it) => it.includes('(mode sync) never applies'))).toHaveLength(count);
+  });
+
   it('is printed so that it reads the same', () => {
     const config = configOf(section);
     expect(parseConfig(stringify(writtenConfig(config)), 'printed').config).toEqual(config);

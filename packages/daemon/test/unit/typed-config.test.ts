@@ -164,6 +164,14 @@ describe('refusals', () => {
     await expect(checkNamedFiles(read(from, to.replace('FILE', file)))).rejects.toThrow(message);
   });
 
+  it.each([
+    ['/var/lib/raftwall', '/proc/x'],
+    ['/run/raftwall/raftwall.sock', '/proc/x/y/s'],
+    ['mode: follow', 'trackFile: /proc/x/ready'],
+  ])('%s as %s, where no directory can be created', async (from, to) => {
+    await expect(checkNamedFiles(read(from, to))).rejects.toThrow('is in the proc file system');
+  });
+
   it('a file over the limit is not read to its end', async () => {
     writeFileSync(file, clean);
     truncateSync(file, 2 ** 33);
