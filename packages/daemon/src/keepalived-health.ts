@@ -7,7 +7,7 @@ export interface KeepalivedHealthOptions {
 }
 
 export interface KeepalivedHealthDependencies {
-  readonly process: Pick<KeepalivedProcess, 'isRunning' | 'configWithout'>;
+  readonly process: Pick<KeepalivedProcess, 'isRunning' | 'isHung' | 'configWithout'>;
   readonly fifo: Pick<VrrpFifo, 'hasWriter'>;
   readonly groups: readonly {
     readonly trackFile: string;
@@ -44,5 +44,14 @@ export function keepalivedProblems(
   const silent = fifo.hasWriter()
     ? []
     : [problem('fifo-unused', node, `keepalived on ${node} has not opened the FIFO ${fifoPath}.`)];
-  return [...untracked, ...silent, ...unwritable];
+  const hung = process.isHung()
+    ? [
+        problem(
+          'keepalived-hung',
+          node,
+          `keepalived hangs on ${node}: it does not read VRRP adverts.`,
+        ),
+      ]
+    : [];
+  return [...hung, ...untracked, ...silent, ...unwritable];
 }

@@ -37,11 +37,12 @@ export function createLogger(
     level,
     base: null,
     timestamp: pino.stdTimeFunctions.isoTime,
-    formatters: { level: (label: string) => ({ level: label }) },
+    // Filters written for release 0.1.0 compare `level` with a number.
+    formatters: { level: (levelName: string, level: number) => ({ level, levelName }) },
     serializers: { err: serializeError },
   };
   if (!isTerminal) return pino(options, destination);
-  return pino(options, pretty({ destination, colorize: true }));
+  return pino(options, pretty({ destination, colorize: true, ignore: 'levelName' }));
 }
 
 /** Only a bug has a stack trace. A full disk, a port in use or a wrong file has a message that says it all. */

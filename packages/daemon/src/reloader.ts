@@ -56,7 +56,8 @@ export class Reloader {
       if (!this.#warnings.includes(warning)) logger.warn(warning);
     }
     this.#warnings = wanted.warnings;
-    const changes = applied.length === 0 ? 'No key was applied' : `Applied: ${applied.join(', ')}`;
+    const changes =
+      applied.length === 0 ? 'No running setting has changed' : `Applied: ${applied.join(', ')}`;
     logger.info({ applied }, `Configuration reloaded. ${changes}.`);
     if (needRestart.length === 0) return;
     logger.warn({ needRestart }, `Restart raftwalld to apply: ${needRestart.join(', ')}.`);

@@ -1,9 +1,20 @@
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 
 /** The local port of a raw socket is its IP protocol: 0x70 is VRRP, and 0x33 is AH, which `auth_type AH` uses. */
-const vrrpSocket = /^ *\d+: [\dA-F]+:00(?:70|33) (?:\S+ +){7}(\d+)/gm;
+const vrrpSocket =
+  /^ *\d+: [\dA-F]+:00(?:70|33) \S+ \S+ \w+:(?<queued>\w+) (?:\S+ +){4}(?<inode>\d+) .* (?<drops>\d+) *$/gm;
+/** keepalived reads each advert at once, also in the state FAULT. */
+const unreadMsMax = 1_500;
 const configFileDefault = '/etc/keepalived/keepalived.conf';
 const configBytesMax = 1 << 20;
+
+/** The adverts that wait in a socket. */
+interface Backlog {
+  /** Queued bytes plus dropped packets, so that it also grows when the queue is full. */
+  readonly size: number;
+  /** When it was first seen, and its size then. It has not shrunk since. */
+  readonly first: { readonly atMs: number; readonly size: number };
+}
 
 /** What a process without privileges can see of the keepalived in its network namespace. */
 export class KeepalivedProcess {
@@ -11,6 +22,8 @@ export class KeepalivedProcess {
   /** The inodes of the VRRP sockets at the last check. They change when keepalived restarts. */
   #sockets = '';
   #configFile: string | null = null;
+  /** By inode. */
+  #backlogs = new Map<string, Backlog>();
 
   /** @param proc Where procfs is mounted. */
   constructor(proc = '/proc') {
@@ -18,14 +31,23 @@ export class KeepalivedProcess {
   }
 
   /** Whether a process has a VRRP socket; null if the kernel does not show its sockets. */
-  isRunning(): boolean | null {
+  isRunning(nowMs: number = performance.now()): boolean | null {
     const tables = ['raw', 'raw6'].map((name) => readText(`${this.#proc}/self/net/${name}`));
     if (tables[0] === null) return null;
-    const sockets = Array.from(tables.join('').matchAll(vrrpSocket), ([, inode]) => inode).join();
+    const found = Array.from(tables.join('').matchAll(vrrpSocket), ({ groups }) => groups!);
+    this.#noteBacklogs(found, nowMs);
+    const sockets = found.map(({ inode }) => inode).join();
     if (sockets !== this.#sockets)
       this.#configFile = sockets === '' ? null : this.#findConfigFile();
     this.#sockets = sockets;
     return sockets !== '';
+  }
+
+  /** Whether adverts keep arriving and are not read. Call it after `isRunning`. Without adverts it cannot tell, and gives false. */
+  isHung(nowMs: number = performance.now()): boolean {
+    return [...this.#backlogs.values()].some(
+      ({ size, first }) => size > first.size && nowMs - first.atMs >= unreadMsMax,
+    );
   }
 
   /**
@@ -41,6 +63,18 @@ export class KeepalivedProcess {
     const words = text.replace(/["{}]/g, ' ').replace(/\s+/g, ' ');
     const isTracked = `${words} `.includes(` file ${trackFile} `) && /\btrack_file\s*\{/.test(text);
     return isTracked ? null : file;
+  }
+
+  #noteBacklogs(sockets: readonly Record<string, string>[], nowMs: number): void {
+    const before = this.#backlogs;
+    this.#backlogs = new Map();
+    for (const { inode = '', queued = '', drops } of sockets) {
+      const bytes = Number.parseInt(queued, 16);
+      if (bytes === 0) continue;
+      const [size, last] = [bytes + Number(drops), before.get(inode)];
+      const first = last !== undefined && size >= last.size ? last.first : { atMs: nowMs, size };
+      this.#backlogs.set(inode, { size, first });
+    }
   }
 
   /** The files below `net` have one inode for each network namespace, and everybody may read them. */

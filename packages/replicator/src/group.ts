@@ -16,6 +16,7 @@ import { policyOf } from './role/modes/policies.ts';
 import type { ModePolicy } from './role/modes/policy.ts';
 import { mayClean } from './role/outputs.ts';
 import { notReadyReason } from './role/readiness.ts';
+import { roleTexts } from './role/role-texts.ts';
 import {
   type Effect,
   epochOf,
@@ -118,6 +119,14 @@ export class TrafficGroup {
     return this.#state.readiness.name === 'ready';
   }
 
+  /** It is not ready for a reason that a quorum would not remove. */
+  get isBarred(): boolean {
+    if (this.#state.isDrained) return true;
+    const { missingHooks, shortage } = this.#facts();
+    const obstacle = missingHooks ?? shortage;
+    return obstacle !== null && obstacle === this.notReadyReason;
+  }
+
   get notReadyReason(): string | null {
     return notReadyReason(this.#roleOptions, this.#state, this.#facts());
   }
@@ -158,7 +167,10 @@ export class TrafficGroup {
     this.#trackFile.renew();
     if (clock.nowMs() < this.#overdueAtMs) return;
     this.#overdueAtMs = Number.POSITIVE_INFINITY;
-    logger.warn({ reason: this.notReadyReason }, 'this node is not ready in time');
+    logger.warn(
+      { reason: this.notReadyReason },
+      `This node is still not ready: ${this.notReadyReason}`,
+    );
   }
 
   dispatch(input: Input): void {
@@ -293,11 +305,9 @@ export class TrafficGroup {
     const { logger, state, wake } = this.#context;
     const { node: active, epoch } = state.group(this.name);
     const details = { role: to.name, from: from.name, epoch, group: this.name };
-    if (to.name === 'active')
-      logger.info(details, 'This node is active, and its kernel has all flows');
-    else if (to.name === 'fenced' && active !== this.#options.node) {
+    if (to.name === 'fenced' && active !== this.#options.node) {
       logger.warn({ ...details, active }, `This node is MASTER, but ${active} is the active node`);
-    } else logger.info(details, `The role of this node is ${to.name}`);
+    } else logger.info(details, roleTexts[to.name]);
     this.dispatch({ kind: 'poll' });
     wake();
   }
@@ -309,7 +319,7 @@ export class TrafficGroup {
     events.add('ready', ready ? 'ready' : 'not ready', { group: this.name });
     logger.info(
       { ready, reason: this.notReadyReason, group: this.name },
-      `This node is ${ready ? 'ready' : 'not ready'}`,
+      ready ? 'This node is ready' : `This node is not ready: ${this.notReadyReason}`,
     );
     wake();
   }
@@ -329,7 +339,7 @@ export class TrafficGroup {
     try {
       await this.parts.promotion.run();
     } catch (error) {
-      this.#context.logger.error({ err: error }, 'the promotion failed and is tried again');
+      this.#context.logger.error({ err: error }, 'Could not become active; trying again');
       throw error;
     }
     this.dispatch({ kind: 'promoted', epoch });

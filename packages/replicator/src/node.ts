@@ -86,7 +86,7 @@ export class ClusterNode<Options extends NodeOptions, Dependencies extends NodeD
   }
 
   get isBarred(): boolean {
-    return this.#failure !== null || this.groups.some(({ state }) => state.isDrained);
+    return this.#failure !== null || this.groups.some(({ isBarred }) => isBarred);
   }
 
   /** Joins the log, and on a firewall the kernel and VRRP. */

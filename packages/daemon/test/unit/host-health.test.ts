@@ -35,12 +35,14 @@ it.each([
   [{}, []],
   [{ isRunning: false, hasWriter: false }, ['keepalived is not running on fw1.']],
   [{ isRunning: null, hasWriter: false }, []],
+  [{ isHung: true }, ['keepalived hangs on fw1: it does not read VRRP adverts.']],
   [{ hasWriter: false }, ['keepalived on fw1 has not opened the FIFO /fifo.']],
   [{ conf: '/conf' }, ['On fw1, /conf does not track /ready.']],
   [{ error: full }, ['On fw1, track file /ready: cannot write 1 (ENOSPC).']],
 ])('keepalived with %j', (changes, messages) => {
-  const { isRunning, hasWriter, conf, error } = {
+  const { isRunning, isHung, hasWriter, conf, error } = {
     isRunning: true,
+    isHung: false,
     hasWriter: true,
     conf: null,
     error: null,
@@ -49,7 +51,7 @@ it.each([
   const problems = keepalivedProblems(
     { node: 'fw1', fifo: '/fifo' },
     {
-      process: { isRunning: () => isRunning, configWithout: () => conf },
+      process: { isRunning: () => isRunning, isHung: () => isHung, configWithout: () => conf },
       fifo: { hasWriter: () => hasWriter },
       groups: [{ trackFile: '/ready', writeError: () => error }],
     },

@@ -3,7 +3,11 @@ import { TrackFileError } from '@raftwall/keepalived';
 import { expect, it } from 'vitest';
 import { createLogger } from '../../src/logger.ts';
 
-function lineOf(err: unknown): { level: string; err: { message: string; stack?: string } } {
+function lineOf(err: unknown): {
+  level: number;
+  levelName: string;
+  err: { message: string; stack?: string };
+} {
   const lines: string[] = [];
   createLogger({ level: 'info', isTerminal: false }, { write: (line) => lines.push(line) }).warn(
     { err },
@@ -20,9 +24,11 @@ function missingFile(): unknown {
   }
 }
 
-it('names the level, and gives the cause of a mistake without a stack trace', () => {
-  const { level, err } = lineOf(new TrackFileError('/ready', 'cannot write 1', missingFile()));
-  expect(level).toBe('warn');
+it('gives the level as number and name, and gives the cause of a mistake without a stack trace', () => {
+  const { level, levelName, err } = lineOf(
+    new TrackFileError('/ready', 'cannot write 1', missingFile()),
+  );
+  expect([level, levelName]).toEqual([40, 'warn']);
   expect(err.message).toMatch(/^track file \/ready: cannot write 1: ENOENT/);
   expect(JSON.stringify(err)).not.toContain('stack');
 });

@@ -235,7 +235,9 @@ describe('raftwalld with a node', () => {
   ])('logs what was unforeseen and exits 70: %s', async (behaviour, message) => {
     const { code, stderr } = await collect(startFake(behaviour));
     expect(code).toBe(70);
-    const fatal = stderr.split('\n').find((line) => line.includes('"level":"fatal"'));
+    const fatal = stderr
+      .split('\n')
+      .find((line) => line.includes('"level":60,"levelName":"fatal"'));
     expect(fatal).toContain(message);
   });
 

@@ -54,7 +54,7 @@ describe('a reload', () => {
     expect(lines).toEqual([
       'Configuration reloaded. Applied: log.level.',
       'Restart raftwalld to apply: capture.admit.',
-      'Configuration reloaded. No key was applied.',
+      'Configuration reloaded. No running setting has changed.',
       'Restart raftwalld to apply: capture.admit.',
     ]);
   });

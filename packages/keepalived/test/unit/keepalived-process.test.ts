@@ -9,8 +9,8 @@ const deployed = readFileSync(
   new URL('../../../../deploy/keepalived/follow.conf', import.meta.url),
   'utf8',
 );
-const socket = (protocol: string): string =>
-  `  sl  local_address rem_address   st\n  42: 00000000:${protocol} 00000000:0000 07 00000000:00000000 00:00000000 00000000     0        0 4711 2 0000000000000000 0\n`;
+const socket = (protocol: string, queued = 0, drops = 0): string =>
+  `  sl  local_address rem_address   st\n  42: 00000000:${protocol} 00000000:0000 07 00000000:${queued.toString(16).toUpperCase().padStart(8, '0')} 00:00000000 00000000     0        0 4711 2 0000000000000000 ${drops}\n`;
 
 let proc: string;
 let conf: string;
@@ -53,6 +53,22 @@ it.each([
   const process = new KeepalivedProcess(proc);
   process.isRunning();
   expect(process.configWithout(trackFile)).toBe(isReported ? conf : null);
+});
+
+it.each([
+  ['fills', [832, 1664, 2496, 3328], 0, true],
+  ['is full and drops', [212_992, 212_992, 212_992, 212_992], 3, true],
+  ['is read in between', [832, 1664, 0, 2496], 0, false],
+  ['is read slowly', [2496, 1664, 2496, 3328], 0, false],
+  ['gets no adverts', [832, 832, 832, 832], 0, false],
+])('a VRRP socket that %s', (_name, queue, drops, isHung) => {
+  const process = new KeepalivedProcess(proc);
+  const verdicts = queue.map((bytes, poll) => {
+    writeFileSync(join(proc, 'self/net/raw'), socket('0070', bytes, poll * drops));
+    process.isRunning(poll * 500);
+    return process.isHung(poll * 500);
+  });
+  expect(verdicts).toEqual([false, false, false, isHung]);
 });
 
 it('ignores the keepalived of another network namespace', () => {

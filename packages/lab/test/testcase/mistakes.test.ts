@@ -130,7 +130,7 @@ async function expectNamed(
     .toBe((await clientOf(observer).status()).health!.summary);
   const diagnosis = await doctor(observer);
   expect(diagnosis.text).toMatch(line);
-  if (lines()[0]!['level'] === 'error') expect(diagnosis.exitCode).toBe(1);
+  if (lines()[0]!['levelName'] === 'error') expect(diagnosis.exitCode).toBe(1);
   expect(lines().map(({ msg }) => msg)).toEqual([expect.stringMatching(names)]);
   expect(await observer.raftwall.metrics()).toContain(`raftwall_problem{code="${code}"`);
   return status.text;
@@ -295,6 +295,17 @@ test('keepalived stopped on a standby', async (cluster) => {
   await untilHealthy(cluster);
 });
 
+test('keepalived hangs on a standby', async (cluster) => {
+  const [observer, fw3] = [cluster.firewall('fw1'), cluster.firewall('fw3')];
+  const pid = Number(readFileSync(fileOf(fw3, 'vrrp.pid'), 'utf8'));
+  const make = async () => process.kill(pid, 'SIGSTOP');
+  const names = /keepalived hangs on fw3/;
+  const status = await expectNamed(cluster, { observer, code: 'keepalived-hung', names, make });
+  expect(status).toMatch(/^\w+ carries the traffic\. fw\d can take over\./);
+  process.kill(pid, 'SIGCONT');
+  await untilHealthy(cluster);
+});
+
 test('no track file', (cluster) =>
   withKeepalivedConf(cluster, (text) => text.replace(/^ *track_file [^}]*\}\n/gm, ''), {
     code: 'track-file-unused',
@@ -426,9 +437,9 @@ test('quorum lost', async (cluster) => {
   expect(verified.text).toContain('No quorum: 1 of 3 voters reachable.');
 });
 
-test('no log has a stack trace or a numeric level', async (cluster) => {
+test('no log has a stack trace, and every level has its name', async (cluster) => {
   const lines = cluster.firewalls.flatMap(logOf);
-  expect(lines.filter(({ level }) => typeof level !== 'string')).toEqual([]);
+  expect(lines.filter(({ levelName }) => typeof levelName !== 'string')).toEqual([]);
   expect(lines.filter((line) => JSON.stringify(line).includes('"stack"'))).toEqual([]);
 });
 

@@ -47,6 +47,9 @@ test('none replicates nothing, delayed only the flows that last, and neither cou
   expect(await flowsTo(standby, NONE)).toBe(0);
   expect(explained).toContain('The replication mode of the flow is none');
   expect(await metricOf(active, 'raftwall_coverage_ratio')).toBe(1);
+  expect(await standby.raftwall.command(['status'])).toContain(
+    'would survive a failure now, except those in mode none and new ones in mode delayed.\n',
+  );
   expect(await syncCounts(active)).toEqual({ held: 0, unprotected: 0 });
   await Promise.all([none.close(), delayed.close()]);
 });
@@ -61,6 +64,8 @@ test('the rules of sync come back after a flush, and accept nothing that the ope
   await expect.poll(() => standby.namespace.exec('nft', ['list tables'])).toContain('raftwall');
   await nft('delete table inet raftwall');
   await expect.poll(() => nft('list tables')).toContain('table inet raftwall');
+  await nft('flush chain inet raftwall select');
+  await expect.poll(() => nft('list chain inet raftwall select')).toContain('goto hold');
   await nft(`add table inet late; add chain inet late out { type filter hook postrouting priority 300; };
     add rule inet late out ip daddr ${plan.hostA} drop`);
   const traffic = await open(cluster, SYNC);

@@ -34,7 +34,7 @@ export interface AdministeredNode extends TableNode {
   readonly appliedIndex: number;
   /** Up to which the kernel has the log in every traffic group; on a witness, the table. */
   readonly kernelIndex: number;
-  /** It is drained, or its storage has failed: a quorum would not make it ready. */
+  /** It is drained, its storage has failed, or its kernel cannot take the flows: a quorum would not make it ready. */
   readonly isBarred: boolean;
   readonly parts: {
     readonly consensus: Consensus;

@@ -1,7 +1,9 @@
+import { isSilent } from '../health/assessment.ts';
 import { kindOf } from '../health/problems.ts';
 import type { Logger } from '../ports.ts';
 import { Alarm } from '../tasks.ts';
 import type { Problem } from '../views/health.ts';
+import type { NodeStatus } from '../views/status.ts';
 import type { AdministeredNode } from './administered-node.ts';
 import type { StatusBoard } from './status-board.ts';
 import { TakeoverRecorder } from './takeover-recorder.ts';
@@ -79,16 +81,16 @@ export class HealthWatch {
     const report = JSON.stringify(board.reportOf(status.node));
     if (report !== this.#sent) sendNote();
     this.#sent = report;
-    this.#track(status.health?.problems ?? [], nowMs);
+    this.#track(status, nowMs);
     this.#recorder.check(status);
   }
 
-  #track(problems: readonly Problem[], nowMs: number): void {
-    const logged = problems.filter(({ code }) => !kindOf(code)?.isUnlogged);
+  #track(status: NodeStatus, nowMs: number): void {
+    const logged = (status.health?.problems ?? []).filter(({ code }) => !kindOf(code)?.isUnlogged);
     const present = new Map(logged.map((problem) => [keyOf(problem), problem]));
     for (const key of new Set([...present.keys(), ...this.#tracked.keys()])) {
       const tracked = this.#tracked.get(key) ?? { logged: null, staleSinceMs: null };
-      const isHeld = tracked.logged !== null && isUnknown(tracked.logged, problems);
+      const isHeld = tracked.logged !== null && isUnknown(tracked.logged, status);
       const current = present.get(key) ?? (isHeld ? tracked.logged : null);
       const isStale = current?.code !== tracked.logged?.code;
       tracked.staleSinceMs = isStale ? (tracked.staleSinceMs ?? nowMs) : null;
@@ -126,8 +128,9 @@ function keyOf({ code, member }: Problem): string {
 }
 
 /** A problem that this node can no longer see is not resolved. */
-function isUnknown({ code, member }: Problem, present: readonly Problem[]): boolean {
-  return present.some((it) =>
+function isUnknown({ code, member }: Problem, { members, health }: NodeStatus): boolean {
+  if (members.some((it) => it.id === member && isSilent(it))) return true;
+  return (health?.problems ?? []).some((it) =>
     it.code === 'no-quorum'
       ? kindOf(code)?.needsQuorum
       : it.member === member && kindOf(it.code)?.isConnection,

@@ -3,7 +3,7 @@ import { behindOf } from '../cluster/join-progress.ts';
 import { healthOf, quorumText } from '../health/assessment.ts';
 import { type ConnectionProblem, connectionProblem } from '../health/connection-problem.ts';
 import { problem } from '../health/problems.ts';
-import { decodeReport, encodeReport, type Report } from '../health/report.ts';
+import { decodeReport, encodeReport, lossyModes, type Report } from '../health/report.ts';
 import { isWitness } from '../log/cluster-state.ts';
 import type { VrrpMode } from '../options.ts';
 import type { ConsensusMember, ConsensusStatus } from '../ports.ts';
@@ -120,7 +120,8 @@ export class StatusBoard {
   }
 
   #ownReport({ locals, notReadyReason, kernel, sync }: KernelSide): Report {
-    const { node } = this.#node.options;
+    const { node, replication } = this.#node.options;
+    const modes = [replication?.default, ...(replication?.rules ?? []).map(({ mode }) => mode)];
     const states = [...locals].flatMap(([name, { vrrp }]) => (vrrp ? { name, ...vrrp } : []));
     const problems = [...this.#sources.problems(), ...this.#unprotectedProblems(sync)];
     // In mode strict the track file itself puts a standby into FAULT.
@@ -139,6 +140,7 @@ export class StatusBoard {
       notReadyReason,
       vrrp: Object.fromEntries(states.map(({ name, state }) => [name, state])),
       fenced: states.filter(({ splitVip }) => splitVip).map(({ name }) => name),
+      lossyModes: lossyModes.filter((it) => modes.includes(it)),
       problems,
     };
   }

@@ -72,7 +72,7 @@ export class HooksWatch {
     const lacking = this.#examples.find((it) => it.slot >= 0 && it.isServed(hooks) !== true);
     return lacking === undefined
       ? null
-      : `the table has ${lacking.name} flows and ${lacking.lack}; is the ruleset loaded?`;
+      : `the table has ${lacking.name} flows and ${lacking.lack}; load the firewall's rules`;
   }
 
   async #look(): Promise<void> {
@@ -90,7 +90,6 @@ export class HooksWatch {
     this.#hasLooked = true;
     const now = this.lack;
     if (now === before) return;
-    if (now !== null) logger.warn({}, now);
     this.#dependencies.wake();
   }
 

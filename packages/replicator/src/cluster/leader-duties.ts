@@ -65,7 +65,7 @@ export class LeaderDuties {
     const details = { to: move.target, reason: move.reason };
     try {
       await consensus.transferLeadership(move.target);
-      logger[move.mayReturn ? 'warn' : 'info'](details, 'Transferred leadership');
+      logger[move.mayReturn ? 'warn' : 'info'](details, `Transferred leadership to ${move.target}`);
       this.check({ kind: 'moved', move, isDone: true });
     } catch (error) {
       logger.warn({ ...details, cause: String(error) }, 'Could not transfer leadership');

@@ -15,7 +15,12 @@ export interface Evidence {
 
 const tableShareMax = 0.85;
 /** Reports arrive about twice as often. A firewall that has lost power stays connected for longer than VRRP needs to replace it. */
-const masterSilentMsMax = 1_500;
+const silentMsMax = 1_500;
+
+/** Whether a member's reports have stopped. Its connection may not have timed out yet. */
+export function isSilent({ lastContactMs }: MemberStatus): boolean {
+  return (lastContactMs ?? 0) >= silentMsMax;
+}
 
 /** Derives the health from a node's status. It is a pure function. */
 export function healthOf(status: NodeStatus, evidence: Evidence): Health {
@@ -48,7 +53,7 @@ export function healthOf(status: NodeStatus, evidence: Evidence): Health {
 /** `No quorum: 1 of 3 voters reachable. fw2: connection refused. fw3: no answer.` */
 export function quorumText(members: readonly MemberStatus[]): string {
   const voters = members.filter(({ role }) => role !== 'learner');
-  const lost = voters.filter(({ reachable, connectionError }) => !reachable || connectionError);
+  const lost = voters.filter((it) => !it.reachable || it.connectionError || isSilent(it));
   const reached = voters.length - lost.length;
   return [
     `No quorum: ${reached} of ${voters.length} voters reachable.`,
@@ -64,10 +69,11 @@ function trafficOf(
   able: readonly string[],
 ): GroupTraffic {
   const masters = status.members
-    .filter(({ id, reachable, vrrp, lastContactMs }) => {
+    .filter((member) => {
+      const { id, reachable, vrrp } = member;
       if (!reachable) return false;
       if (vrrp?.[name] === undefined) return id === active && status.quorum;
-      return vrrp[name] === 'MASTER' && (lastContactMs ?? 0) < masterSilentMsMax;
+      return vrrp[name] === 'MASTER' && !isSilent(member);
     })
     .map(({ id }) => id);
   // Two firewalls are MASTER for a moment at every move. With a quorum, the log decides between them and fences the other.
@@ -76,7 +82,8 @@ function trafficOf(
   const isDecided = status.quorum && active !== null && masters.includes(active) && !isFenced;
   const carriers = isDecided ? [active] : masters;
   const standbys = canFailOver(status) ? able.filter((id) => !carriers.includes(id)) : [];
-  return { name, active, carriers, standbys };
+  const lossyModes = reports.get(active ?? '')?.lossyModes ?? [];
+  return { name, active, carriers, standbys, lossyModes };
 }
 
 /** Whether VRRP moves the VIPs without a quorum, or one would be left without the active node. */

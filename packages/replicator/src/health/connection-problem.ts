@@ -52,7 +52,8 @@ export function connectionProblem(
   // A node that has just started connects to this one before it is dialled again.
   const isBlocked = failure !== null && failure.reason !== 'closed' && inboundHost !== null;
   if (!isBlocked) {
-    return found('member-unreachable', error, `${id} is unreachable at ${address}: ${error}.`);
+    const lost = problem('member-unreachable', id, `${id} is unreachable at ${address}: ${error}.`);
+    return { error, problem: { ...lost, cause: likelyCause(failure) ?? lost.cause } };
   }
   if (hasMoved(address, inboundHost)) {
     const text = `${id} connects from ${inboundHost}, but is unreachable at its member address ${address}: ${error}.`;
@@ -92,6 +93,16 @@ function certificateRefusal(code: string): readonly [HealthCode, string] {
     return ['member-certificate-untrusted', 'its certificate is from another CA'];
   }
   return ['member-refused', 'the TLS handshake failed'];
+}
+
+/** An answer from that firewall narrows the general cause. */
+function likelyCause(failure: ConnectionFailure | null): string | null {
+  if (failure?.code === 'ECONNREFUSED') {
+    return 'The firewall is up, but raftwalld is not running there, or a rule rejects the member port.';
+  }
+  return failure?.reason === 'closed'
+    ? "raftwalld has just stopped there, it refuses this node's certificate, or the member port is blocked."
+    : null;
 }
 
 function networkError(failure: ConnectionFailure | null): string {

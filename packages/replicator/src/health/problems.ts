@@ -35,7 +35,7 @@ const members = {
     severity: 'error',
     title: 'A member is unreachable',
     cause:
-      'If the connection is refused, raftwalld is not running there. Without an answer, the firewall is down, raftwalld hangs, or the member port is blocked.',
+      'The firewall is down, raftwalld hangs or is not running there, or the member port is blocked.',
     remedy:
       'Run `systemctl status raftwalld` on that firewall. Check the link, and that both firewalls accept TCP to the member port.',
     alert: 'RaftwallMemberUnreachable',
@@ -120,17 +120,17 @@ const failover = {
     severity: 'error',
     title: 'This node is not ready',
     cause:
-      'Its kernel may lack flows, so its track file tells keepalived to prefer another firewall. This is normal for a few seconds after a start.',
+      'A failover to this firewall could lose sessions, so its track file makes keepalived prefer another one.',
     remedy:
-      'Wait with `raftwall status --wait-ready 60`. If it stays, fix the reason in the message.',
+      'Fix the reason in the message. If the node is only starting or catching up, wait with `raftwall status --wait-ready 60`.',
     alert: 'RaftwallNotReady',
     needsQuorum: true,
   },
   'member-not-ready': {
     severity: 'warning',
     title: 'Another member is not ready',
-    cause: 'It is starting, catching up or drained, or its kernel cannot take the flows.',
-    remedy: 'Run `raftwall doctor` on that firewall.',
+    cause: 'A failover to that firewall could lose sessions, so keepalived prefers another one.',
+    remedy: 'Fix the reason in the message. `raftwall doctor` on that firewall has the details.',
     alert: 'RaftwallNotReady',
     needsQuorum: true,
   },
@@ -149,6 +149,15 @@ const failover = {
     cause:
       'No process on that firewall has a VRRP socket. keepalived is stopped, has crashed, or has no usable vrrp_instance.',
     remedy: 'Run `systemctl start keepalived` there, and read `journalctl -u keepalived`.',
+    isShared: true,
+    blocksTakeover: true,
+  },
+  'keepalived-hung': {
+    severity: 'error',
+    title: 'keepalived hangs',
+    cause:
+      'Its process is stopped by a signal, is blocked, or gets no CPU time. It can neither take nor give up the VIPs.',
+    remedy: 'Run `systemctl restart keepalived` there, and read `journalctl -u keepalived`.',
     isShared: true,
     blocksTakeover: true,
   },
@@ -233,7 +242,7 @@ const flows = {
     cause:
       'Their first reply passed before they were committed, so a failover at that moment could have lost them.',
     remedy:
-      'The log explains each reason. For the reason deadline, check the disks and links, or raise replication.syncDeadlineMs.',
+      'A few are normal at a failover or a restart. For the reason deadline, check the disks and links, or raise replication.syncDeadlineMs.',
     isShared: true,
     isUnlogged: true,
     alert: 'RaftwallSyncUnprotected',
@@ -246,7 +255,7 @@ const files = {
     title: 'The configuration file has changed',
     cause: 'raftwalld still runs with the earlier settings.',
     remedy:
-      'Check the file with `raftwalld --check`. Then send SIGHUP to raftwalld: its log names the keys that need a restart.',
+      'Check the file with `raftwalld --check`, then run `systemctl reload raftwalld`. If this warning stays, the remaining keys need a restart.',
     isShared: true,
   },
   'certificate-expiring': {

@@ -10,9 +10,14 @@ export interface Report {
   readonly vrrp: Readonly<Record<string, VrrpStatus['state']>>;
   /** The groups of which it is MASTER while another node is active. */
   readonly fenced: readonly string[];
+  /** The replication modes in its configuration that leave flows out. */
+  readonly lossyModes?: readonly LossyMode[];
   /** Those that only this node can detect. */
   readonly problems: readonly Problem[];
 }
+
+export const lossyModes = ['none', 'delayed'] as const;
+export type LossyMode = (typeof lossyModes)[number];
 
 const textLengthMax = 300;
 const vrrpStates: readonly unknown[] = ['MASTER', 'BACKUP', 'FAULT', 'STOP', 'UNKNOWN'];
@@ -40,9 +45,14 @@ export function decodeReport(
   bytes: Uint8Array,
 ): { readonly report: Report; readonly index: number } | null {
   try {
-    const { notReadyReason, vrrp, fenced, problems, index } = JSON.parse(
-      Buffer.from(bytes).toString(),
-    );
+    const {
+      notReadyReason,
+      vrrp,
+      fenced,
+      problems,
+      index,
+      lossyModes: modes,
+    } = JSON.parse(Buffer.from(bytes).toString());
     if (!Number.isSafeInteger(index)) return null;
     const states = Object.entries(vrrp).filter(([, state]) => vrrpStates.includes(state));
     const report = {
@@ -51,6 +61,7 @@ export function decodeReport(
         states.map(([group, it]) => [plainText(group), it]),
       ) as Report['vrrp'],
       fenced: (fenced as string[]).map(plainText),
+      ...(modes ? { lossyModes: lossyModes.filter((it) => modes.includes(it)) } : {}),
       problems: (problems as [HealthCode, string][])
         .filter(([code]) => kindOf(code)?.isShared)
         .map(([code, message]) => problem(code, member, plainText(message))),

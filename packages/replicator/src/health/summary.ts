@@ -1,4 +1,5 @@
 import type { NodeStatus } from '../views/status.ts';
+import type { LossyMode } from './report.ts';
 
 /** Where the traffic of one group is. */
 export interface GroupTraffic {
@@ -8,7 +9,14 @@ export interface GroupTraffic {
   /** More than one in a split brain. */
   readonly carriers: readonly string[];
   readonly standbys: readonly string[];
+  /** Those of the active node. */
+  readonly lossyModes: readonly LossyMode[];
 }
+
+const exceptions: Readonly<Record<LossyMode, string>> = {
+  none: 'those in mode none',
+  delayed: 'new ones in mode delayed',
+};
 
 /** `fw1`, `fw1 and fw2`, `fw1, fw2 and fw3`. */
 export function listText(names: readonly string[]): string {
@@ -20,22 +28,35 @@ export function listText(names: readonly string[]): string {
 export function summaryOf(groups: readonly GroupTraffic[], status: NodeStatus): string {
   const sentences = groups.flatMap((group) => {
     const traffic = groups.length > 1 ? `group ${group.name}` : 'the traffic';
-    const { carriers, standbys } = group;
+    const { carriers } = group;
     if (carriers.length === 0) return [vacancyText(group, traffic, status)];
     return [
       `${listText(carriers)} ${carriers.length > 1 ? 'each carry' : 'carries'} ${traffic}.`,
-      standbys.length === 0 ? 'No standby can take over.' : `${listText(standbys)} can take over.`,
+      standbyText(group, status),
     ];
   });
   return [...sentences, survivalText(groups, status)].join(' ');
+}
+
+function standbyText(
+  { carriers, standbys }: GroupTraffic,
+  { quorum, members }: NodeStatus,
+): string {
+  if (standbys.length > 0) return `${listText(standbys)} can take over.`;
+  // A standby that is ready has a quorum, so it is this node that is cut off.
+  const isCutOff = !quorum && members.some(({ id, ready }) => ready && !carriers.includes(id));
+  return isCutOff ? 'This node cannot tell who can take over.' : 'No standby can take over.';
 }
 
 function vacancyText({ active }: GroupTraffic, traffic: string, { members }: NodeStatus): string {
   const unknown = members.filter(({ reachable, witness }) => !reachable && !witness);
   if (unknown.length === 0) return `No firewall is known to carry ${traffic}.`;
   const isLost = unknown.some(({ id }) => id === active);
-  const last = isLost ? ` ${active} did last, and is unreachable.` : '';
-  return `No reachable firewall carries ${traffic}.${last}`;
+  // A firewall forwards without raftwalld.
+  const last = isLost
+    ? `${active} did last, and is unreachable.`
+    : `${listText(unknown.map(({ id }) => id))} cannot be reached, and may have the VIPs.`;
+  return `No reachable firewall carries ${traffic}. ${last}`;
 }
 
 function survivalText(groups: readonly GroupTraffic[], { quorum, coverage }: NodeStatus): string {
@@ -50,9 +71,13 @@ function survivalText(groups: readonly GroupTraffic[], { quorum, coverage }: Nod
     return 'Sessions would not survive a failure now.';
   }
   if (!coverage) return 'Replicated sessions would survive a failure now.';
+  // The coverage does not count the flows that their mode leaves out.
+  const modes = [...new Set(groups.flatMap(({ lossyModes }) => lossyModes))];
+  const except =
+    modes.length === 0 ? '' : `, except ${listText(modes.map((it) => exceptions[it]))}`;
   const { forwarded, replicated } = coverage;
-  if (replicated >= forwarded) return 'Sessions would survive a failure now.';
+  if (replicated >= forwarded) return `Sessions would survive a failure now${except}.`;
   // Rounded down, so that it is never 100 %.
   const percent = Math.floor((1000 * replicated) / forwarded) / 10;
-  return `${percent} % of the sessions would survive a failure now.`;
+  return `${percent} % of the sessions would survive a failure now${except}.`;
 }

@@ -5,6 +5,7 @@ import type { ReconcilerOptions } from '../options.ts';
 import type { ExpectationComparison } from './expectation-comparison.ts';
 import type { Promotion } from './promotion.ts';
 import type { ReconcileResult, Reconciler } from './reconciler.ts';
+import { resyncText } from './resync-text.ts';
 
 export interface ReconcileScheduleDependencies
   extends Pick<NodeContext, 'clock' | 'logger' | 'events'> {
@@ -54,9 +55,7 @@ export class ReconcileSchedule {
     if (this.#stopped) return;
     const { clock, logger } = this.#dependencies;
     this.#lastMs = clock.nowMs();
-    void this.run(reason).catch((error) =>
-      logger.error({ err: error, reason }, 'reconcile failed'),
-    );
+    void this.run(reason).catch((error) => logger.error({ err: error, reason }, 'A resync failed'));
   }
 
   /** A round is due after the usual pause. A node that keeps losing its quorum for lack of CPU must not spend more of it. */
@@ -110,9 +109,10 @@ export class ReconcileSchedule {
     else if (reconciler.last?.isUnclean && mayClean()) this.request('cleaning');
   }
 
-  #announce({ reason, created, updated, deleted, durationMs }: ReconcileResult): void {
+  #announce(result: ReconcileResult): void {
     const { events, group } = this.#dependencies;
-    const message = `kernel and table compared (${reason}): ${created + updated + deleted} repairs`;
+    const { reason, created, updated, deleted } = result;
+    const [message, durationMs] = [resyncText(result), Math.round(result.durationMs)];
     events.add('reconcile', message, { reason, created, updated, deleted, durationMs, group });
   }
 
@@ -127,7 +127,7 @@ export class ReconcileSchedule {
     if (clock.nowMs() - this.#forwardingSinceMs < this.#options.rearmAfterMasterMs) return;
     this.#forwardingSinceMs = Number.POSITIVE_INFINITY;
     reconciler.run('master without an activation', 'endHolds').catch((error) => {
-      logger.error({ err: error }, 'holds could not be ended, and are looked for again');
+      logger.error({ err: error }, 'Could not reset the extended timeouts; trying again');
       this.#forwardingSinceMs &&= clock.nowMs();
     });
   }

@@ -15,6 +15,7 @@ import {
 } from './comparison.ts';
 import { DeadlineMemory } from './deadline-memory.ts';
 import { DifferenceList } from './difference-list.ts';
+import { resyncText } from './resync-text.ts';
 import type { Turns } from './turns.ts';
 
 export interface ReconcileResult {
@@ -225,7 +226,7 @@ export class Reconciler {
     counters.kernelDigestsCompared += 1;
     if (isIdentical) return;
     counters.kernelDigestsDifferent += 1;
-    logger.warn({}, 'the digest of the kernel differs from that of the table');
+    logger.warn({}, 'The kernel and the table have different digests after a resync');
   }
 
   #note(result: ReconcileResult): void {
@@ -234,7 +235,7 @@ export class Reconciler {
     counters.reconciles += 1;
     counters.reconcileRepairs += result.created + result.updated + result.deleted;
     const { reason, created, updated, deleted } = result;
-    if (reason === 'background' && created + updated + deleted === 0) return;
+    if (created + updated + deleted === 0) return;
     const details = {
       reason,
       created,
@@ -242,9 +243,6 @@ export class Reconciler {
       deleted,
       durationMs: Math.round(result.durationMs),
     };
-    logger.info(
-      details,
-      `Resync (${reason}): ${created} flows created, ${updated} updated, ${deleted} deleted`,
-    );
+    logger.info(details, resyncText(result));
   }
 }

@@ -3,6 +3,9 @@ import { describe, expect, it, vi } from 'vitest';
 import { connectionProblem } from '../../src/health/connection-problem.ts';
 import { problem } from '../../src/health/problems.ts';
 import { decodeReport, encodeReport } from '../../src/health/report.ts';
+import { summaryOf } from '../../src/health/summary.ts';
+import { replicationDefaults } from '../../src/options.ts';
+import { flowOf } from '../support/flows.ts';
 import { WatchedNode, watchedCluster } from '../support/watched-cluster.ts';
 
 const failure = (reason: ConnectionFailure['reason'], code = ''): ConnectionFailure => ({
@@ -45,6 +48,7 @@ describe('the health', () => {
     });
     expect(fw2.health.standbys).toEqual(['fw2']);
     fw3.node.connected = true;
+    fw2.contacts.clear();
     fw3.node.catchUp();
     await clock.advance(10_000);
     expect(fw2.log).toEqual([
@@ -66,6 +70,7 @@ describe('the health', () => {
     fw2.contacts.set('fw3', refused);
     await clock.advance(500);
     fw3.node.connected = true;
+    fw2.contacts.clear();
     fw3.node.catchUp();
     await clock.advance(3_000);
     expect(fw2.log.slice(2)).toEqual([
@@ -146,6 +151,66 @@ describe('the health', () => {
       /No standby can take over\. Sessions would not survive a failure now\.$/,
     );
     expect(fw1.admin.status().coverage).toMatchObject({ share: 0, hasStandby: false });
+  });
+
+  it('does not promise survival to the flows that the modes of the active node leave out', async () => {
+    const { clock, fw1, fw2 } = await watchedCluster();
+    Object.assign(fw1.node.replicator.options, {
+      replication: { ...replicationDefaults, default: 'none' },
+    });
+    await clock.advance(1_000);
+    expect(fw2.health.summary).toMatch(/survive a failure now, except those in mode none\.$/);
+  });
+
+  it('allows that a firewall whose raftwalld is dead still has the VIPs', async () => {
+    const { cluster, clock, fw1, fw2 } = await watchedCluster();
+    fw1.node.connected = false;
+    fw2.contacts.set('fw1', refused);
+    cluster.elect('fw2');
+    await clock.advance(5_000);
+    expect(fw2.health.summary).toContain('fw1 cannot be reached, and may have the VIPs.');
+    expect(fw2.health.problems[0]?.cause).toMatch(/^The firewall is up, but raftwalld is not/);
+  });
+
+  it('does not count a silent member towards the quorum, nor its problems as resolved', async () => {
+    const { cluster, clock, fw1, fw3 } = await watchedCluster();
+    fw1.contacts.set('fw3', { isOutboundOnly: true });
+    await clock.advance(2_000);
+    fw1.contacts.set('fw3', { silentMs: 2_000 });
+    await clock.advance(2_000);
+    expect(fw1.log).toEqual([expect.stringContaining('does not connect to it')]);
+    fw3.contacts.set('fw1', { silentMs: 2_000 }).set('fw2', { silentMs: 2_000 });
+    cluster.leader = '';
+    await clock.advance(600);
+    expect(fw3.health.problems[0]?.message).toMatch(/^No quorum: 1 of 3 voters reachable\. fw1: /);
+  });
+
+  it('does not deny a ready standby when it is this node that is cut off', async () => {
+    const { fw3 } = await watchedCluster();
+    const group = {
+      name: 'default',
+      active: 'fw1',
+      carriers: ['fw1'],
+      standbys: [],
+      lossyModes: [],
+    };
+    expect(summaryOf([group], { ...fw3.admin.status(), quorum: false })).toContain(
+      'This node cannot tell who can take over.',
+    );
+  });
+
+  it('keeps a missing ruleset as the reason during an election', async () => {
+    const { cluster, clock, fw1, fw2 } = await watchedCluster();
+    const none = { tracks: false, translates: false };
+    fw2.node.kernel.hooked = { ipv4: none, ipv6: none };
+    fw1.node.kernel.born(flowOf({ sport: 1 }));
+    await clock.advance(2_000);
+    cluster.leader = '';
+    await clock.advance(100);
+    expect(fw2.admin.status()).toMatchObject({
+      quorum: false,
+      notReadyReason: expect.stringMatching(/tracks no IPv4 connections; load the/),
+    });
   });
 
   it('in mode strict, two of three members cannot fail over', async () => {

@@ -123,9 +123,7 @@ describe('events of a member', () => {
     const round = adminOf(fw1).reconcile('by hand');
     await cluster.clock.advance(500);
     await round;
-    expect(told(fw1, 'reconcile').at(-1)).toBe(
-      'reconcile: kernel and table compared (by hand): 0 repairs',
-    );
+    expect(told(fw1, 'reconcile').at(-1)).toBe('reconcile: Resync (by hand): no differences');
   });
 
   it('are remembered up to a bound, the oldest going first', async () => {

@@ -87,7 +87,7 @@ describe('V2 ready is sticky', () => {
     const fw3 = cluster.node('fw3');
     fw3.connected = false;
     await cluster.clock.advance(60_000);
-    const late = fw3.warnings.filter((it) => JSON.stringify(it).includes('not ready in time'));
+    const late = fw3.warnings.filter((it) => JSON.stringify(it).includes('still not ready'));
     expect(late).toMatchObject([{ reason: expect.stringMatching(/waiting for a quorum/) }]);
   });
 });
