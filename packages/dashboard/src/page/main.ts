@@ -1,7 +1,7 @@
 import { AdminClient, FetchTransport, type NodeStatus } from '@raftwall/admin-api/client';
 import { Charts } from './charts.ts';
 import { clusterPicture, type PictureModel } from './cluster-picture.ts';
-import { byId, element, Place, sign } from './dom.ts';
+import { badge, byId, element, Place, sign } from './dom.ts';
 import { failoverRows } from './event-view.ts';
 import { factList, noteList } from './fact-view.ts';
 import { factsOf } from './facts.ts';
@@ -120,15 +120,19 @@ function verdictText({ tone, headline, reasons }: Verdict): HTMLElement[] {
   return [text, element('ul', {}, ...reasons.map(reasonItem))];
 }
 
-function reasonItem({ text, code, advice }: Reason): HTMLElement {
+function reasonItem({ text, code, tone = 'bad', advice = '' }: Reason, at: number): HTMLElement {
   if (code === undefined) return element('li', {}, text);
   const message = element('span', { class: 'message' }, text);
-  return element(
-    'li',
-    { 'data-problem': code },
-    message,
-    element('small', {}, `${advice} [${code}]`),
+  const severity = badge(tone, tone === 'bad' ? 'error' : 'warning');
+  const words = advice.split('`').map((it, i) => (i % 2 === 0 ? it : element('code', {}, it)));
+  // Only the worst problem is open, so that the members stay in view on a phone.
+  const details = element(
+    'details',
+    at === 0 ? { open: '' } : {},
+    element('summary', {}, severity, ' ', message),
+    element('small', {}, ...words, ` [${code}]`),
   );
+  return element('li', { 'data-problem': code }, details);
 }
 
 function pictureModel(status: NodeStatus): PictureModel {

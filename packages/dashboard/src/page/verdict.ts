@@ -12,6 +12,7 @@ export interface Reason {
   readonly text: string;
   /** Of a problem that the node reports. */
   readonly code?: string;
+  readonly tone?: Verdict['tone'];
   readonly advice?: string;
 }
 
@@ -26,8 +27,8 @@ export function verdictOf({ health }: NodeStatus): Verdict {
       reasons: [],
     };
   }
-  const reasons = health.problems.map(({ code, message, cause, remedy }) => {
-    return { text: message, code, advice: `${cause} ${remedy}` };
+  const reasons = health.problems.map(({ code, severity, message, cause, remedy }) => {
+    return { text: message, code, tone: TONES[severity], advice: `${cause} ${remedy}` };
   });
   return { tone: TONES[health.severity], headline: health.summary, reasons };
 }

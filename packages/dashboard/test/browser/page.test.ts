@@ -57,9 +57,10 @@ describe('what the page shows', () => {
     server.node.current = wellStatus('fw2', { members: [first!, second!, { ...third!, ...dead }] });
     await page.locator('#members tr[data-member=fw2][data-state=active]').waitFor();
     expect(await page.locator('#verdict').getAttribute('data-tone')).toBe('bad');
-    expect(await textOf(page, '[data-problem=member-unreachable] .message')).toBe(
-      'fw3 is unreachable.',
-    );
+    const lost = '[data-problem=member-unreachable]';
+    expect(await textOf(page, `${lost} .badge`)).toContain('error');
+    expect(await textOf(page, `${lost} code`)).toBe('systemctl status raftwalld');
+    expect(await textOf(page, `${lost} .message`)).toBe('fw3 is unreachable.');
     expect(await textOf(page, '#announcer')).toMatch(
       /^fw2 carries the traffic\. fw1 can .* fw3 is unreachable\.$/,
     );

@@ -29,6 +29,7 @@ it('the verdict is the health that the node reports', () => {
         {
           code: 'member-unreachable',
           text: 'fw3 is unreachable.',
+          tone: 'bad',
           advice: expect.stringContaining('systemctl'),
         },
         { code: 'no-standby' },
