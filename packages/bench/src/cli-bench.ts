@@ -1,19 +1,33 @@
 import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
+import { Cluster } from '@raftwall/lab';
 import { median } from './report/statistics.ts';
 
 const RAFTWALL = fileURLToPath(new URL('../../cli/bin/raftwall', import.meta.url));
 const run = promisify(execFile);
 const pairs = 31;
+/** Node.js would parse those certificates at every start, which inflates the bare time and flatters the ratio. */
+const { NODE_EXTRA_CA_CERTS: _, ...env } = process.env;
 /** The most that a command may take, in starts of a bare Node.js. */
 const ratioMax = 1.5;
 
 /**
  * `cli [--socket PATH]`: the time of `raftwall --help` and `raftwall status` against `node -e 0`, as the median ratio of alternating
- * runs. It needs a running daemon.
+ * runs. Without options it starts a cluster of its own.
  */
 export async function benchCli(options: readonly string[]): Promise<void> {
+  if (options.length > 0) return measure(options);
+  const cluster = await Cluster.create();
+  try {
+    await cluster.start();
+    await measure(['--socket', cluster.firewall('fw2').raftwall.socket]);
+  } finally {
+    cluster.remove();
+  }
+}
+
+async function measure(options: readonly string[]): Promise<void> {
   for (const command of ['--help', 'status']) {
     const samples: { bareMs: number; ownMs: number }[] = [];
     for (let pair = 0; pair < pairs; pair += 1) {
@@ -29,6 +43,6 @@ export async function benchCli(options: readonly string[]): Promise<void> {
 
 async function timeMs(args: readonly string[]): Promise<number> {
   const startMs = performance.now();
-  await run(process.execPath, args);
+  await run(process.execPath, args, { env });
   return performance.now() - startMs;
 }

@@ -38,9 +38,7 @@ export const ADVICE: Readonly<Record<ProblemCode, string>> = {
 export function adviceOn(error: unknown): string {
   if (error instanceof CommandError) return error.next;
   if (error instanceof UsageError) return ADVICE['bad-request'];
-  if (error instanceof UnreachableError) {
-    return 'Start the service (systemctl start raftwalld) or give its socket with --socket.';
-  }
+  if (error instanceof UnreachableError) return ofUnreachable(error);
   if (error instanceof BadAnswerError) return 'Check that --socket or --url points to a raftwalld.';
   if (error instanceof RefusedError) return ofProblem(error.problem);
   // Of the system, about a file that the person has named.
@@ -48,6 +46,18 @@ export function adviceOn(error: unknown): string {
     return 'Check that the file or directory exists, and that you have access to it.';
   }
   return 'This is a bug in raftwall. Please report it.';
+}
+
+function ofUnreachable({ target, cause }: UnreachableError): string {
+  if (/^https?:\/\//.test(target)) {
+    return 'Check --url and --ca-file, and that raftwalld runs there with api.listen.';
+  }
+  const { code } = (cause ?? {}) as NodeJS.ErrnoException;
+  if (code === 'EACCES') return 'Use sudo, or connect with --url and --token-file.';
+  if (code === 'ENOENT' || code === 'ECONNREFUSED') {
+    return 'Start the service (systemctl start raftwalld) or give its socket with --socket.';
+  }
+  return 'Check systemctl status raftwalld. raftwall status on another firewall shows the cluster.';
 }
 
 function ofProblem(problem: string): string {

@@ -2,10 +2,8 @@ import { readFileSync } from 'node:fs';
 import { AdminClient, type ClientTarget, NodeTransport } from '@raftwall/admin-api/client';
 import { CommandError, UsageError } from './errors.ts';
 import type { ExitCode } from './exit-codes.ts';
+import { defaultSocket } from './socket-path.ts';
 import type { Terminal } from './terminal.ts';
-
-/** Socket of the local daemon unless told otherwise. */
-export const SOCKET_DEFAULT = '/run/raftwall/raftwall.sock';
 
 const NEXT = 'Check that the file exists and is readable.';
 
@@ -58,7 +56,7 @@ function targetOf(
     if (tokenFile !== undefined || caFile !== undefined) {
       throw new UsageError('--token-file and --ca-file need --url');
     }
-    return { socketPath: socket ?? (environment['RAFTWALL_SOCKET'] || SOCKET_DEFAULT) };
+    return { socketPath: socket ?? defaultSocket(environment) };
   }
   if (socket !== undefined) throw new UsageError('--socket and --url cannot be used together');
   if (!/^https?:\/\/./.test(url) || !URL.canParse(url)) {

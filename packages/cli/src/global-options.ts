@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { SOCKET_DEFAULT } from './context.ts';
+import { SOCKET_DEFAULT } from './socket-path.ts';
 
 /** Adds the options that every command takes. */
 export function addGlobalOptions(command: Command): Command {

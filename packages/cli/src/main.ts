@@ -70,6 +70,9 @@ function mute(command: Command, { terminal }: Environment): Command {
   return command.exitOverride().configureOutput({
     writeOut: (text) => void terminal.out(text).catch(() => undefined),
     writeErr: (text) => terminal.err(text),
+    // The defaults would create `process.stdout`.
+    getOutHelpWidth: () => terminal.screen?.size.columns ?? 80,
+    getOutHasColors: () => terminal.isInteractive,
   });
 }
 

@@ -324,16 +324,19 @@ function addMembers(add: Add, choose: Choose): void {
 /** `flows` with the commands below it, and `explain`, which has the same filters. */
 function addFlows(add: Add, choose: Choose): void {
   const list = add('flows', 'list the replicated flows, like conntrack -L; --json prints NDJSON');
+  const chooseListing = (options: FlowFilterOptions & { count?: true }, command: Command): void =>
+    choose((options.count ? countFlows : flows)(onlyFilters(options)), command);
   const listing = addFilters(list)
     .option('--count', 'print only the number of matching flows')
-    .action((options: FlowFilterOptions & { count?: true }, command: Command) =>
-      choose((options.count ? countFlows : flows)(onlyFilters(options)), command),
-    )
+    .action(chooseListing)
     // `flows --count delete` must not pass for a dry run.
     .hook('preSubcommand', (command, below) => {
-      if (!command.opts()['count']) return;
+      if (!command.opts()['count'] || below.name() === 'list') return;
       throw new UsageError(`--count cannot be used with flows ${below.name()}`);
     });
+  addGlobalOptions(listing.command('list').allowExcessArguments(false))
+    .description('the same as `flows`')
+    .action((_options, command: Command) => chooseListing(command.optsWithGlobals(), command));
   addGlobalOptions(listing.command('delete').allowExcessArguments(false))
     .description('delete the flows that match the filters of `flows`; run it on the active node')
     .option('--all', 'select all flows; required without a filter')

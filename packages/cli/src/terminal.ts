@@ -1,4 +1,5 @@
 import { AlternateScreen, type Screen } from './screen.ts';
+import { StandardOutput } from './standard-output.ts';
 
 /** Where a command writes. */
 export interface Terminal {
@@ -26,20 +27,18 @@ export function styled(terminal: Pick<Terminal, 'isInteractive'>, style: Style, 
 export function processTerminal(environment: NodeJS.ProcessEnv): Terminal {
   const stopped = new AbortController();
   const stop = () => stopped.abort();
-  process.stdout.on('error', stop);
+  const output = new StandardOutput(stop);
+  const { terminal } = output;
   let hearsInterrupt = false;
   return {
-    isInteractive: process.stdout.isTTY === true && !environment['NO_COLOR'],
-    screen: process.stdout.isTTY === true ? new AlternateScreen(process.stdout, stop) : null,
+    isInteractive: terminal !== null && !environment['NO_COLOR'],
+    screen: terminal && new AlternateScreen(terminal, stop),
     get stopped() {
       if (!hearsInterrupt) process.once('SIGINT', stop);
       hearsInterrupt = true;
       return stopped.signal;
     },
     err: (text) => void process.stderr.write(text),
-    out: (text) =>
-      new Promise((resolve, reject) => {
-        process.stdout.write(text, (error) => (error ? reject(error) : resolve()));
-      }),
+    out: (text) => output.write(text),
   };
 }

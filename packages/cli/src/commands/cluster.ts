@@ -6,8 +6,12 @@ import { jsonText, table } from '../output/table.ts';
 
 /** `members`. */
 export const members: Run = async ({ client, terminal, json }) => {
-  const list = await client.members();
-  await terminal.out(json ? jsonText(list) : membersText(list));
+  if (json) {
+    await terminal.out(jsonText(await client.members()));
+  } else {
+    const status = await client.status();
+    await terminal.out(membersText(status.members, status.quorum));
+  }
   return EXIT.done;
 };
 

@@ -24,7 +24,7 @@ function findingText(
 ): string {
   const head = `${styled(terminal, styles[severity], severity.padEnd(7))}  ${check}: ${found}${code ? ` [${code}]` : ''}\n`;
   if (severity === 'ok') return head;
-  return `${head}${indent}meaning: ${meaning}\n${indent}remedy:  ${remedy}\n`;
+  return `${head}${indent}${code ? 'cause:  ' : 'meaning:'} ${meaning}\n${indent}remedy:  ${remedy}\n`;
 }
 
 function plural(count = 0, word = ''): string {

@@ -32,7 +32,7 @@ export function statusText(
     ...coverageEntry(status, paint),
     ...(status.witness ? tableSide(status) : kernelSide(status, paint)),
   ];
-  return `${healthText(status, paint, isBrief)}${membersText(status.members)}\n${groupsText(status)}${pairs(entries)}`;
+  return `${healthText(status, paint, isBrief)}${membersText(status.members, status.quorum)}\n${groupsText(status)}${pairs(entries)}`;
 }
 
 /** A daemon of release 0.1.0 reports no health. */
@@ -56,7 +56,11 @@ function coverageEntry({ coverage }: NodeStatus, paint: Paint): [string, string]
   if (!coverage) return [];
   const hint = coverage.classes.length === 0 ? '' : '; `raftwall doctor` names the others';
   return [
-    ['coverage', paint(coverage.share === 1 ? 'good' : 'warn', coverageText(coverage)) + hint],
+    [
+      'coverage',
+      paint(coverage.share === 1 ? 'good' : 'warn', coverageText(coverage)) +
+        `, as of the last resync${hint}`,
+    ],
   ];
 }
 
@@ -106,30 +110,31 @@ function groupsText({ groups }: NodeStatus): string {
 }
 
 /** The members as a table. Of an unreachable one, only the last contact and the error are known. */
-export function membersText(members: readonly MemberStatus[]): string {
+export function membersText(members: readonly MemberStatus[], hasQuorum = true): string {
   return table(
     ['MEMBER', 'ADDRESS', 'RAFT', 'ACTIVE', 'READY', 'VRRP', 'LAG', 'CONNECTION'],
     members.map((member) => {
       const { id, address, role, reachable } = member;
       const unknown = [role === 'learner' ? role : 'voter', 'unknown', 'unknown', 'unknown', '-'];
-      return [id, address, ...(reachable ? stateCells(member) : unknown), connectionText(member)];
+      return [
+        id,
+        address,
+        ...(reachable ? stateCells(member, hasQuorum) : unknown),
+        connectionText(member),
+      ];
     }),
   );
 }
 
-function stateCells({
-  role,
-  state,
-  witness,
-  ready,
-  vrrp = {},
-  lag,
-  behind,
-}: MemberStatus): string[] {
+function stateCells(
+  { role, state, witness, ready, vrrp = {}, lag, behind }: MemberStatus,
+  hasQuorum: boolean,
+): string[] {
+  const active = state === undefined ? '-' : state === 'active' ? 'yes' : 'no';
   const states = Object.entries(vrrp);
   return [
     role,
-    state === undefined ? '-' : state === 'active' ? 'yes' : 'no',
+    hasQuorum || witness ? active : 'unknown',
     witness ? 'witness' : ready ? 'yes' : 'no',
     states.map(([group, it]) => (states.length > 1 ? `${group}:${it}` : it)).join(',') || '-',
     String(lag ?? behind ?? '-'),

@@ -1,6 +1,8 @@
+import { stripVTControlCharacters } from 'node:util';
 import type { NodeEvent, NodeStatus } from '@raftwall/admin-api/client';
 import { eventLine } from '../output/event-line.ts';
 import { statusText } from '../output/status-text.ts';
+import type { ScreenSize } from '../screen.ts';
 import { type Style, styled, type Terminal } from '../terminal.ts';
 import type { Rates } from './look.ts';
 
@@ -19,12 +21,13 @@ export interface ClusterView {
 /** The lines of the live view, the newest events last: as many of them as there is room for. */
 export function clusterViewLines(
   view: ClusterView,
-  { rows, terminal }: { readonly rows: number; readonly terminal: Pick<Terminal, 'isInteractive'> },
+  { rows, columns }: ScreenSize,
+  terminal: Pick<Terminal, 'isInteractive'>,
 ): readonly string[] {
   const paint = (style: Style, text: string) => styled(terminal, style, text);
   const state = [
     ...linkLines(view, paint),
-    ...(view.status === null ? [] : statusText(view.status, terminal, true).trimEnd().split('\n')),
+    ...(view.status === null ? [] : statusLines(view.status, columns, terminal)),
     ...(view.status === null ? [] : ['', ratesLine(view.rates)]),
   ];
   // On a small terminal the details make way for the newest event.
@@ -32,6 +35,28 @@ export function clusterViewLines(
   const room = Math.max(1, rows - head.length);
   const events = view.events.slice(-room).map((event) => eventLine(event, paint));
   return [...head, ...(events.length === 0 ? ['none yet'] : events)];
+}
+
+/** The summary and the problems are wrapped: cut short, "Sessions would not survive" could lose its "not". */
+function statusLines(
+  status: NodeStatus,
+  columns: number,
+  terminal: Pick<Terminal, 'isInteractive'>,
+): string[] {
+  const lines = statusText(status, terminal, true).trimEnd().split('\n');
+  const tableAt = lines.findIndex((line) => line.startsWith('MEMBER '));
+  return lines.flatMap((line, at) => (at < tableAt ? wrap(line, columns) : line));
+}
+
+function wrap(text: string, columns: number): string[] {
+  const [first = '', ...words] = text.split(' ');
+  const lines = [first];
+  for (const word of words) {
+    const longer = `${lines.at(-1)} ${word}`;
+    if (stripVTControlCharacters(longer).length > columns) lines.push(`  ${word}`);
+    else lines[lines.length - 1] = longer;
+  }
+  return lines;
 }
 
 function linkLines(

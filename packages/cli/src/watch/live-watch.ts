@@ -126,7 +126,6 @@ export class LiveWatch {
       events: this.#events,
       lost: this.#lost,
     };
-    const { rows } = this.#screen.size;
-    this.#screen.draw(clusterViewLines(view, { rows, terminal: this.#terminal }));
+    this.#screen.draw(clusterViewLines(view, this.#screen.size, this.#terminal));
   }
 }

@@ -1,9 +1,14 @@
+import { execFile } from 'node:child_process';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
 import { AdminApi, NodeRegistry } from '@raftwall/admin-api';
+import { UnreachableError } from '@raftwall/admin-api/client';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { FakeNode, sampleFlow } from '../../../admin-api/test/fixtures/fake-node.ts';
+import { adviceOn } from '../../src/advice.ts';
 import { VERSION } from '../../src/version.ts';
 import { runMain } from '../support/run-main.ts';
 
@@ -57,4 +62,49 @@ it('flows --count counts across pages', async () => {
   expect((await raftwall('flows --count')).out).toBe('500\n');
   expect((await raftwall('flows --count --mark 1')).out).toBe('250\n');
   expect(JSON.parse((await raftwall('flows --count -p udp --json')).out)).toEqual({ count: 0 });
+});
+
+it('flows list is flows', async () => {
+  expect((await raftwall('flows list --count --mark 1')).out).toBe('250\n');
+  expect(await raftwall('flows list --limit 2')).toEqual(await raftwall('flows --limit 2'));
+});
+
+it.each(['flows -p tpc', 'flows --count --state ESTABLISED', 'flows delete -p tpc'])(
+  '%s is a usage error, and not an empty result',
+  async (line) => {
+    expect(await raftwall(line)).toMatchObject({
+      ...{ code: 2, out: '' },
+      err: expect.stringContaining('must be one of'),
+    });
+  },
+);
+
+it('the advice is to start raftwalld only if it does not run', () => {
+  const advice = (target: string, code?: string): string =>
+    adviceOn(new UnreachableError(target, Object.assign(new Error('failed'), { code })));
+  expect(advice('/s', 'ENOENT')).toContain('systemctl start');
+  expect(advice('/s', 'ABORT_ERR')).toContain('systemctl status');
+  expect(advice('/s', 'EACCES')).toContain('sudo');
+  expect(advice('https://fw1:7680', 'ECONNREFUSED')).toContain('api.listen');
+});
+
+const BIN = fileURLToPath(new URL('../../bin/raftwall', import.meta.url));
+const listModules = `process.on('exit', () => require('fs').writeSync(2, process.moduleLoadList.join()));
+  process.argv.splice(1, 0, 'raftwall'); require(${JSON.stringify(BIN)})`;
+
+it.each([
+  ['--help', 'net'],
+  ['status', 'http'],
+  ['--json status', 'http'],
+])('the program prints %s as main does, without loading node:%s', async (line, slow) => {
+  const argv = ['-e', listModules, '--', '--socket', socket, ...line.split(' ')];
+  const { stdout, stderr } = await promisify(execFile)(process.execPath, argv);
+  expect(stdout).toBe((await raftwall(line)).out);
+  expect(stderr.split(',')).toContain('NativeModule fs');
+  expect(stderr.split(',')).not.toContain(`NativeModule ${slow}`);
+});
+
+it('the program reports a failure of status as main does', async () => {
+  const failed = promisify(execFile)(BIN, ['status', '--socket', `${socket}-none`]);
+  await expect(failed).rejects.toMatchObject({ code: 3, stdout: '' });
 });

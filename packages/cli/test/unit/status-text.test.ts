@@ -2,6 +2,7 @@ import { expect, it } from 'vitest';
 import { sampleStatus, silentReport } from '../../../admin-api/test/fixtures/fake-node.ts';
 import { membersText, statusText } from '../../src/output/status-text.ts';
 import { verifyText } from '../../src/output/verify-text.ts';
+import { clusterViewLines } from '../../src/watch/cluster-view.ts';
 
 it('the status on a terminal is coloured, and says what is wrong', () => {
   const status = sampleStatus({
@@ -63,4 +64,17 @@ it('verify does not call members unequal because one is dead', () => {
   expect(verifyText({ equal: false, reference: 'fw1', rangesCompared: 0, nodes })).toContain(
     '\nincomplete: fw3 did not answer (connection refused). The members that answered are equal.\n',
   );
+});
+
+it('without a quorum it is unknown who is active', () => {
+  const text = statusText(sampleStatus({ quorum: false }), { isInteractive: false });
+  expect(text).toMatch(/^fw1 +\S+ +\w+ +unknown /m);
+});
+
+it('the live view wraps the summary on a narrow terminal', () => {
+  const view = { status: sampleStatus(), rates: null, events: [], lost: null };
+  const lines = clusterViewLines(view, { rows: 24, columns: 40 }, { isInteractive: false });
+  const summary = lines.slice(0, lines.indexOf(''));
+  expect(summary.filter(({ length }) => length > 40)).toEqual([]);
+  expect(summary.map((it) => it.trim()).join(' ')).toBe(view.status.health?.summary);
 });

@@ -1,0 +1,9 @@
+// Runs the most common commands once, so that the code cache has their functions compiled. No daemon is contacted.
+import loadBundle from '../bin/load-bundle.js';
+
+const { main, saveCache } = loadBundle();
+const terminal = { out: async () => undefined, err() {}, isInteractive: false, screen: null };
+for (const argv of [['--help'], ['status', '--socket', '/dev/null']]) {
+  await main(argv, { terminal, variables: {} });
+}
+saveCache();
