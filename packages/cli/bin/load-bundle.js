@@ -11,7 +11,7 @@ const cacheFile = join(dist, 'raftwall-core.cache');
 module.exports = function loadBundle() {
   const source = readFileSync(filename, 'utf8');
   const hasCache = statSync(cacheFile, { throwIfNoEntry: false }) !== undefined;
-  const script = new Script(`(function (exports, require, __filename) {${source}\n})`, {
+  const script = new Script(`(function (exports, require, __filename, __dirname) {${source}\n})`, {
     filename,
     cachedData: hasCache ? readFileSync(cacheFile) : undefined,
   });
@@ -19,7 +19,7 @@ module.exports = function loadBundle() {
   // The chunks that load later require it.
   require.cache[filename] = core;
   const requireInDist = (name) => require(name.startsWith('.') ? join(dist, name) : name);
-  script.runInThisContext()(core.exports, requireInDist, filename);
+  script.runInThisContext()(core.exports, requireInDist, filename, dist);
   const saveCache = () => writeFileSync(cacheFile, script.createCachedData());
   return { ...core.exports, saveCache };
 };

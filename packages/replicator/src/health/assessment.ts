@@ -55,9 +55,11 @@ export function quorumText(members: readonly MemberStatus[]): string {
   const voters = members.filter(({ role }) => role !== 'learner');
   const lost = voters.filter((it) => !it.reachable || it.connectionError || isSilent(it));
   const reached = voters.length - lost.length;
+  const count = `${reached} of ${voters.length} voters`;
   return [
-    `No quorum: ${reached} of ${voters.length} voters reachable.`,
-    ...(2 * reached > voters.length ? ['No leader is in contact with this node.'] : []),
+    2 * reached > voters.length
+      ? `No leader is in contact with this node, although ${count} answer it. An election may be under way.`
+      : `No quorum: ${count} reachable.`,
     ...lost.map(({ id, connectionError }) => `${id}: ${connectionError ?? 'no answer'}.`),
   ].join(' ');
 }

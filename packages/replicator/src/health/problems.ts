@@ -26,7 +26,7 @@ const members = {
     severity: 'error',
     title: 'No quorum',
     cause:
-      'This node cannot reach a majority of the voters. The firewalls keep forwarding, but no flow is replicated.',
+      'This node cannot reach a majority of the voters, or they have no leader yet. The firewalls keep forwarding, but no flow is replicated.',
     remedy:
       'Fix the connection errors of the other members. If a majority is lost permanently, run `raftwall recover` on one survivor.',
     alert: 'RaftwallNoQuorum',

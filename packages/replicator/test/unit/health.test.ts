@@ -108,6 +108,7 @@ describe('the health', () => {
     cluster.leader = '';
     await clock.advance(600);
     expect(fw2.codes).toEqual(['no-quorum']);
+    expect(fw2.health.problems[0]?.message).toMatch(/^No leader is in contact .* 3 of 3 voters/);
     cluster.elect('fw1');
     await clock.advance(5_000);
     expect(fw2.log).toEqual([]);
