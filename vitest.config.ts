@@ -131,6 +131,7 @@ export default defineConfig({
       lab('lab', ['testcase/**/*.test.ts'], [...QUICK_LAB, ...LOAD]),
       lab('load', LOAD),
       lab('failover', ['failover/**/*.test.ts'], SOAK),
+      lab('setup', ['setup/**/*.test.ts']),
       lab('sites', ['sites/**/*.test.ts']),
       lab('soak', SOAK),
       lab('flowtable', ['platform/flowtable.test.ts']),

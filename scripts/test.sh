@@ -31,6 +31,7 @@ LONG=(
   "lab            $VITEST --project lab"
   "load           $VITEST --project load"
   "failover       $VITEST --project failover"
+  "setup          $VITEST --project setup"
   "sites          $VITEST --project sites"
   "soak           $VITEST --project soak"
   "release        $VITEST --project release"

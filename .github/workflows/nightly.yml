@@ -23,6 +23,7 @@ jobs:
           - { part: lab, node: 20 }
           - { part: load, node: 20 }
           - { part: failover, node: 20 }
+          - { part: setup, node: 20 }
           - { part: sites, node: 20 }
           - { part: soak, node: 20 }
           - { part: release, node: 20 }

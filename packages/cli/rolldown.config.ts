@@ -19,8 +19,8 @@ const leanCommander: Plugin = {
 const program = defineConfig({
   input: 'dist/index.js',
   platform: 'node',
-  external: ['@raftwall/daemon/config'],
   plugins: [leanCommander],
+  external: ['@raftwall/daemon/config', '@raftwall/daemon/setup'],
   output: {
     format: 'cjs',
     // Beside the modules, so that paths relative to `import.meta.url` stay the same.

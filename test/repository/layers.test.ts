@@ -165,11 +165,11 @@ describe('layers', () => {
     expect(wrong.map(({ path }) => path)).toEqual([]);
   });
 
-  it('the command line uses nothing of the daemon but its configuration', () => {
+  it('the command line uses nothing of the daemon but its configuration and setup', () => {
     const wrong = files.filter(
       ({ package: name, imports }) =>
         name === '@raftwall/cli' &&
-        imports.some((it) => it.startsWith('@raftwall/daemon') && !it.endsWith('/config')),
+        imports.some((it) => /^@raftwall\/daemon(?!\/(config|setup)$)/.test(it)),
     );
     expect(wrong.map(({ path }) => path)).toEqual([]);
   });

@@ -15,6 +15,7 @@ import {
   type ApiTlsOptions,
   DEFAULT_LIMITS,
 } from './options.ts';
+import type { TokenPort } from './token-port.ts';
 import type { App } from './type-provider.ts';
 import { listenOnUnixSocket } from './unix-socket.ts';
 
@@ -27,6 +28,8 @@ export interface AdminApiDependencies {
   readonly logger: ApiLogger | null;
   /** Has the daemon leave in order; without it, nobody can ask for that here. */
   readonly shutDown?: () => void;
+  /** Without it, the routes that create tokens refuse. */
+  readonly tokens?: TokenPort | undefined;
   /** Give it if `node` waits for turns in it too. Default: a new one. */
   readonly share?: LoopShare;
   /** Reads the tokens file. Default: as UTF-8. */
@@ -141,6 +144,7 @@ export class AdminApi {
       registry,
       config,
       shutDown,
+      tokens: this.#dependencies.tokens,
       limits: this.#limits,
       dashboardFiles: this.#options.dashboardFiles,
       stopping: this.#stopping.signal,

@@ -36,6 +36,7 @@ import { addShutdownRoutes } from './routes/shutdown.ts';
 import { addSnapshotRoutes } from './routes/snapshot.ts';
 import { addStatusRoutes } from './routes/status.ts';
 import { addSurveyRoutes } from './routes/survey.ts';
+import { addTokenRoutes } from './routes/tokens.ts';
 import { addVerifyRoutes } from './routes/verify.ts';
 import { compileSerializer } from './serializer.ts';
 import type { App, TypeProvider } from './type-provider.ts';
@@ -91,6 +92,7 @@ export async function buildApp(given: AppDependencies): Promise<App> {
   addChangeRoutes(app, dependencies);
   addDrillRoutes(app, dependencies);
   addMemberRoutes(app, dependencies);
+  addTokenRoutes(app, dependencies);
   addSnapshotRoutes(app, dependencies);
   addShutdownRoutes(app, dependencies);
   addEventRoutes(app, dependencies);

@@ -16,3 +16,5 @@ export {
   DEFAULT_LIMITS,
 } from './options.ts';
 export type { Problem, ProblemCode } from './problem.ts';
+export { RateLimit } from './rate-limit.ts';
+export type * from './token-port.ts';

@@ -35,6 +35,7 @@ export const PROBLEM_KINDS = {
   'transfer-failed': { status: 409, title: 'The transfer failed' },
   'not-leader': { status: 409, title: 'The node is not the leader' },
   'member-change-failed': { status: 409, title: 'The membership change failed' },
+  'setup-refused': { status: 409, title: 'The node cannot create or revoke the token' },
   'unknown-group': { status: 404, title: 'There is no such traffic group' },
   'not-active': { status: 409, title: 'The node is not the active node' },
   'body-too-large': { status: 413, title: 'The body is too large' },

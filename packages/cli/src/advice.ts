@@ -26,6 +26,7 @@ export const ADVICE: Readonly<Record<ProblemCode, string>> = {
   'not-leader': 'Run the command on the leader, which raftwall status names.',
   'not-active': 'Run the command on the active node, which raftwall status names.',
   'member-change-failed': 'Check raftwall members, and try again when the last change is complete.',
+  'setup-refused': 'See operations/members.md and reference/manual-setup.md in the manual.',
   'body-too-large': 'Send a smaller request.',
   'unsupported-media-type': OTHER_VERSION,
   'rate-limited': 'Wait a second and try again.',

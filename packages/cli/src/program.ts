@@ -21,12 +21,8 @@ import type { Run } from './context.ts';
 import { UsageError } from './errors.ts';
 import { FLOW_FILTERS, type FlowFilterOptions, onlyFilters } from './flow-filters.ts';
 import { addGlobalOptions } from './global-options.ts';
+import { addSetup, keepalivedIdOption, lazy } from './setup-program.ts';
 import { VERSION } from './version.ts';
-
-/** A command whose module is loaded only when it runs, so that the others start fast. */
-function lazy<Module>(load: () => Promise<Module>): (make: (module: Module) => Run) => Run {
-  return (make) => async (context) => make(await load())(context);
-}
 
 const fromDoctor = lazy(() => import('./commands/doctor.ts'));
 const fromImport = lazy(() => import('./commands/import.ts'));
@@ -65,6 +61,7 @@ export function createProgram(choose: Choose): Command {
       choose(printText(script), command);
     },
   );
+  addSetup(add, choose);
   addPki(add, choose);
   add('expectations', 'list the replicated expectations, like conntrack -L expect').action(
     (_options, command: Command) => choose(expectations, command),
@@ -251,10 +248,6 @@ function addHost(add: Add, choose: Choose): void {
 
 const CONFIG_DEFAULT = '/etc/raftwall/raftwall.yaml';
 const KEEPALIVED_DEFAULT = '/etc/keepalived/keepalived.conf';
-const keepalivedIdOption = [
-  '--keepalived-id <id>',
-  "keepalived's --config-id, for @ conditionals (default: the short host name)",
-] as const;
 
 const AFTER_HELP = `
 conntrackd's options -i -e -x -c -f -F -R -B -n -t -s -k are accepted too; see raftwall -s --help.

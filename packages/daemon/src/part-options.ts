@@ -61,6 +61,7 @@ export function raftOptions(config: DaemonConfig): RaftNodeOptions {
     id: config.node.id,
     members: founders(config),
     timing: { heartbeatMs, electionTimeoutMsMin, electionTimeoutMsMax },
+    autoPromote: Boolean(config.peers.tls?.caKey),
     proposalTimeoutMs,
     readTimeoutMs,
     limits: { applyBytesMax },

@@ -30,6 +30,8 @@ import type { DaemonConfig } from './config/options.ts';
 import { changedKeys } from './config/reload-plan.ts';
 import { writtenConfig } from './config/written-config.ts';
 import { ConfigDrift } from './config-drift.ts';
+import { Enrollment } from './enrollment/enrollment.ts';
+import { Renewal } from './enrollment/renewal.ts';
 import { Failure } from './failure.ts';
 import { readFirewallFacts, readWitnessFacts } from './host-facts.ts';
 import { HostHealth } from './host-health.ts';
@@ -53,6 +55,8 @@ import { programOf } from './port-owner.ts';
 import { type NetlinkReplyQueue, openReplyQueue } from './reply-queue.ts';
 import type { RunningNode } from './run.ts';
 import { openSeams, type Seams } from './seams.ts';
+import { certifiedAddresses, type PkiFiles } from './setup/certificates.ts';
+import { SETUP_PROTOCOL } from './setup/exchange.ts';
 import { UdpProbe, udpProbeDefaults } from './udp-probe.ts';
 import { VERSION } from './version.ts';
 import { type JoinedVrrp, joinVrrp } from './vrrp.ts';
@@ -128,6 +132,9 @@ class WiredNode implements RunningNode {
   /** null until the API is served. */
   #admin: Admin | null = null;
   #healthWatch: HealthWatch | null = null;
+  /** Both are null without the CA's key. */
+  #renewal: Renewal | null = null;
+  #enrollment: Enrollment | null = null;
 
   constructor(config: DaemonConfig, logger: Logger, seams: Seams, drift: ConfigDrift | null) {
     this.#drift = drift;
@@ -152,6 +159,7 @@ class WiredNode implements RunningNode {
       counters: member.dependencies.counters,
       listener: member,
     });
+    await this.#startRenewal();
     const { raft, snapshots, tcp } = await this.#joinCluster(stateMachine, member);
     const clusterId = this.#config.cluster.name;
     const consensus = new RaftConsensus(raft, { clusterId, snapshots });
@@ -264,6 +272,32 @@ class WiredNode implements RunningNode {
     return replicator;
   }
 
+  get #pkiFiles(): PkiFiles | null {
+    const { tls } = this.#config.peers;
+    return tls?.caKey ? { ...tls, caKey: tls.caKey } : null;
+  }
+
+  async #startRenewal(): Promise<void> {
+    const files = this.#pkiFiles;
+    if (files === null) return;
+    const { node, cluster } = this.#config;
+    const addresses = () => certifiedAddresses([node.listen.host], cluster.virtualAddresses);
+    const renewal = new Renewal({ id: node.id, files }, { addresses, logger: this.#logger });
+    this.#renewal = renewal;
+    this.#stops.push(() => renewal.stop());
+    await renewal.start();
+  }
+
+  #makeEnrollment(node: Admin): Enrollment | null {
+    const files = this.#pkiFiles;
+    if (files === null) return null;
+    return new Enrollment({
+      ...{ node, files, logger: this.#logger },
+      config: () => this.#config,
+      reloadApiTokens: async () => await this.#api?.reloadTokens(this.#config.api.tokensFile),
+    });
+  }
+
   async #joinCluster(
     stateMachine: ReplicatedStateMachine,
     member: Member,
@@ -285,6 +319,12 @@ class WiredNode implements RunningNode {
       incarnation: () => store.incarnation,
       zoneOf: (peer) => zoneOfPeer(this.#config, peer),
       metrics: metrics.transport,
+      sideProtocol: tls?.caKey
+        ? {
+            name: SETUP_PROTOCOL,
+            onConnection: (socket) => void (this.#enrollment?.serve(socket) ?? socket.destroy()),
+          }
+        : undefined,
       note: () => this.#admin?.board.note(),
       onNote: (peer, note) => this.#admin?.board.onNote(peer, note),
       onPeerRefused: ({ peer, reason, message }) => {
@@ -373,10 +413,12 @@ class WiredNode implements RunningNode {
       const files = [tls.cert, tls.key, ...(tls.ca === null ? [] : [tls.ca])];
       await this.#addCertificates('the API', files, () => api.reloadTls());
     }
+    this.#enrollment = this.#makeEnrollment(node);
     const api: AdminApi = new AdminApi(adminApiOptions(this.#config, dashboardFiles), {
       node,
       share,
       readText: readTokensText,
+      tokens: this.#enrollment ?? undefined,
       config: () => writtenConfig(this.#config),
       registry: this.#metrics.registry,
       logger: this.#logger,
@@ -403,6 +445,7 @@ class WiredNode implements RunningNode {
     const sets = this.#certificates.map((set) => ({
       ...set,
       reload: async () => {
+        await this.#renewal?.check();
         await set.reload();
         await this.#showCertificateEnd();
       },

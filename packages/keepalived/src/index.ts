@@ -14,7 +14,9 @@ export {
   type KeepalivedGroup,
   type KeepalivedMode,
   keepalivedConfig,
+  livenessScript,
   type PlacedAddress,
+  word as keepalivedWord,
 } from './keepalived-config.ts';
 export { KeepalivedProcess } from './keepalived-process.ts';
 export type { Counter, KeepalivedMetrics } from './metrics.ts';

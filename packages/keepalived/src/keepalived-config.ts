@@ -162,21 +162,21 @@ function groupLines(
   ];
 }
 
-/** The file's age is the daemon's sign of life: neither old, nor of the future after the clock was set back. */
 function scriptLines(
   { trackFile }: KeepalivedGroup,
   track: string,
   isStrict: boolean,
 ): readonly string[] {
+  const weighted = isStrict ? [] : [`weight ${weight}`];
+  return block(`vrrp_script alive_${track}`, [...livenessScript(trackFile), ...weighted]);
+}
+
+/** The lines of a `vrrp_script` that fails when the track file is old, or from the future after the clock was set back. */
+export function livenessScript(trackFile: string): readonly string[] {
   const isFresh = `-newermt -${signOfLifeSeconds}seconds ! -newermt +${signOfLifeSeconds}seconds`;
   // keepalived turns \042 into a double quote for the shell. After \" it would take braces in the path for its own.
   const file = isPlainWord(trackFile) ? trackFile : `\\042${checked(trackFile, 'shell')}\\042`;
-  return block(`vrrp_script alive_${track}`, [
-    `script "/bin/sh -c 'find ${file} ${isFresh} | grep -q .'"`,
-    'interval 1',
-    'fall 3',
-    ...(isStrict ? [] : [`weight ${weight}`]),
-  ]);
+  return [`script "/bin/sh -c 'find ${file} ${isFresh} | grep -q .'"`, 'interval 1', 'fall 3'];
 }
 
 function syncGroupLines(
@@ -221,7 +221,7 @@ function instanceLines(
 }
 
 /** `text` as one word of keepalived.conf. */
-function word(text: string): string {
+export function word(text: string): string {
   return isPlainWord(text) ? text : `"${checked(text, 'word')}"`;
 }
 

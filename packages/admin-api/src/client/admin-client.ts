@@ -17,6 +17,7 @@ import type {
   SurveyReport,
   VerifyReport,
 } from '@raftwall/replicator';
+import type { ApiToken, ApiTokenDelivery, JoinToken } from '../token-port.ts';
 import { BadAnswerError, RefusedError } from './errors.ts';
 import { linesOf } from './lines.ts';
 import { SilenceLimit } from './silence-limit.ts';
@@ -155,6 +156,23 @@ export class AdminClient {
   async changeMembers({ kind, ...body }: MemberChange): Promise<readonly MemberStatus[]> {
     const request = { method: 'POST', path: `/v1/members/${kind}`, body } as const;
     return (await this.#array(request)) as MemberStatus[];
+  }
+
+  /** A token with which one node can join, through the asked member. */
+  async createJoinToken(ttlSeconds: number): Promise<JoinToken> {
+    const request = { method: 'POST', path: '/v1/join-tokens', body: { ttlSeconds } } as const;
+    return (await this.#object(request)) as unknown as JoinToken;
+  }
+
+  /** A bearer token for all members. It replaces one of the same name. */
+  async createApiToken(name: string, role: string): Promise<ApiToken> {
+    const request = { method: 'POST', path: '/v1/api-tokens', body: { name, role } } as const;
+    return (await this.#object(request)) as unknown as ApiToken;
+  }
+
+  async revokeApiToken(name: string): Promise<readonly ApiTokenDelivery[]> {
+    const request = { method: 'POST', path: '/v1/api-tokens/revoke', body: { name } } as const;
+    return (await this.#array(request)) as ApiTokenDelivery[];
   }
 
   /** Resolves when the reconcile is done, with what it did. */

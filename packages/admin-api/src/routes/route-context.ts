@@ -3,6 +3,7 @@ import type { Registry } from 'prom-client';
 import type { Turn } from '../load/loop-share.ts';
 import type { TimeBudget } from '../load/time-budget.ts';
 import type { ApiLimits } from '../options.ts';
+import type { TokenPort } from '../token-port.ts';
 
 /** What the routes are made from. */
 export interface RouteContext {
@@ -17,6 +18,7 @@ export interface RouteContext {
   readonly dashboardFiles: Readonly<Record<string, string>>;
   /** Ends the daemon in order; null where there is none. */
   readonly shutDown: (() => void) | null;
+  readonly tokens?: TokenPort | undefined;
   /** Aborted when the API stops; streams then end. */
   readonly stopping: AbortSignal;
 }

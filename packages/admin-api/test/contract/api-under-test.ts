@@ -14,6 +14,11 @@ export const TOKENS = {
   admin: 'admin-1b9e3d4c',
 } as const;
 
+const delivered = [
+  { id: 'fw1', url: 'https://10.77.0.1:7680/', existed: true, error: null },
+  { id: 'fw2', url: null, existed: false, error: 'no answer' },
+];
+
 export interface ApiUnderTest {
   readonly app: App;
   readonly node: FakeNode;
@@ -37,6 +42,13 @@ export async function apiUnderTest(limits: Partial<ApiLimits> = {}): Promise<Api
     limits: { ...DEFAULT_LIMITS, requestsPerSecondMax: 1e9, requestBurstMax: 1e9, ...limits },
     shutDown: () => {
       node.shutDowns += 1;
+    },
+    tokens: {
+      createJoinToken: async () => ({ token: 'rw1', expiresAt: '2030-01-01T00:00:00.000Z' }),
+      createApiToken: async (name, role) => {
+        return { name, role, token: 'secret', ca: 'PEM', caFile: '/ca.pem', members: delivered };
+      },
+      revokeApiToken: async () => delivered,
     },
     config: { api: { tokensFile: '/etc/raftwall/tokens' } },
     access: { kind: 'tokens', tokens: new Tokens(file.join('\n')) },

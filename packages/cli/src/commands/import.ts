@@ -30,7 +30,8 @@ export function importConfig(
 
 const NEXT = 'Check that the file exists and is readable.';
 
-async function conversionOf(file: string, hints: VrrpHints): Promise<Conversion> {
+/** @throws {CommandError} If the file cannot be read, has an error, or has no Sync section. */
+export async function conversionOf(file: string, hints: VrrpHints): Promise<Conversion> {
   const text = await readTextFile(file, FILE_BYTES_MAX).catch((cause: Error) => {
     throw new CommandError(`A file could not be read: ${cause.message}`, NEXT, { cause });
   });

@@ -15,6 +15,7 @@ const priorityMax = 254;
 const priorityUsual = 100;
 /** keepalived's examples stay within this, but for one firewall that shall always be first. */
 const priorityFar = 50;
+const farText = 'or more away from the usual';
 
 /** keepalived's configuration against raftwall's. Nothing is wrong with one that raftwall does not follow. */
 export function keepalivedChecks(conf: KeepalivedConf, config: DaemonConfig): Finding[] {
@@ -27,11 +28,14 @@ export function keepalivedChecks(conf: KeepalivedConf, config: DaemonConfig): Fi
       remedy: 'fix the line, and run keepalived --config-test',
     }),
   );
+  // `raftwall join` has aligned the priorities, so one that is far from the usual says nothing.
+  const isRelevant = ({ found }: Finding): boolean =>
+    !config.peers.tls?.caKey || !found.includes(farText);
   return [
     ...orOk('keepalived.syntax', remarks, 'keepalived.conf could be read'),
     ...addressChecks(conf, config, vrrp),
     fifoCheck(conf, vrrp),
-    ...vrrp.groups.flatMap((group) => groupChecks(conf, vrrp, group)),
+    ...vrrp.groups.flatMap((group) => groupChecks(conf, vrrp, group)).filter(isRelevant),
     ...strayChecks(conf, vrrp),
     ...timerChecks(conf, config, vrrp),
     ...arpChecks(conf),
@@ -336,7 +340,7 @@ function priorityChecks(
 /** The priorities of the others are not to be seen from here; most often one stands out and the rest have the usual one. */
 function farPriority(name: string, priority: number, weight: number): Finding {
   return warning('keepalived.priority', {
-    found: `priority ${priority} of ${name} is ${weight} or more away from the usual ${priorityUsual}, and ${weight} is the weight of readiness`,
+    found: `priority ${priority} of ${name} is ${weight} ${farText} ${priorityUsual}, and ${weight} is the weight of readiness`,
     meaning: `where another firewall has ${priorityUsual}, the higher priority gets the VIPs, ready or not, so readiness has no effect`,
     remedy: `use priorities around ${priorityUsual} on all firewalls, less than ${weight} apart`,
   });

@@ -25,7 +25,11 @@ const destroyHoldMsMax = 60_000;
 
 /** @throws {CommandError} If the file cannot be read, or exceeds a limit. */
 export function importKeepalived(file: string, configId: string | undefined): KeepalivedImport {
-  const conf = read(file, configId);
+  return importOf(read(file, configId), file);
+}
+
+/** @param file For the warnings. */
+export function importOf(conf: KeepalivedConf, file: string): KeepalivedImport {
   const addresses = conf.instances.flatMap((it) => it.addresses);
   const entries = addresses.map(({ address, device }) =>
     /^fe[89ab].:/.test(address) && device !== null ? `${address}%${device}` : address,

@@ -1,5 +1,6 @@
 import { hostname } from 'node:os';
 import { expand } from './expansion.ts';
+import type { Drafts } from './files.ts';
 import { instanceOf, type VrrpInstance } from './instance.ts';
 import { type Remark, Remarks } from './remarks.ts';
 import { all, type Statement, statementsOf } from './statements.ts';
@@ -38,9 +39,29 @@ export interface KeepalivedConf {
  * @throws {KeepalivedConfError} If a file cannot be read, or a limit is exceeded.
  */
 export function readKeepalivedConf(file: string, configId?: string): KeepalivedConf {
+  return readKeepalivedSource(file, configId).conf;
+}
+
+/** A configuration with the statements that it was read from. */
+export interface KeepalivedSource {
+  readonly file: string;
+  readonly configId: string | undefined;
+  readonly conf: KeepalivedConf;
+  readonly top: readonly Statement[];
+  /** The ids that `@` conditionals name, and whether this host's is among them. */
+  readonly conditionalIds: readonly string[];
+  readonly isNamed: boolean;
+}
+
+/** As `readKeepalivedConf`. @param drafts Are read instead of the files on disk. */
+export function readKeepalivedSource(
+  file: string,
+  configId: string | undefined,
+  drafts: Drafts = new Map(),
+): KeepalivedSource {
   const remarks = new Remarks();
   const id = configId ?? hostname().replace(/\..*/, '');
-  const { lines, conditionals } = expand(file, id, remarks);
+  const { lines, conditionals } = expand(file, id, remarks, drafts);
   const [firstConditional] = conditionals.values();
   if (configId === undefined && firstConditional !== undefined && !conditionals.has(id)) {
     const problem = `no @ conditional names this host, ${id}`;
@@ -52,7 +73,9 @@ export function readKeepalivedConf(file: string, configId?: string): KeepalivedC
   const fifos = fifosOf(globals, values, remarks);
   const definitions = definitionsOf(top, globals, values);
   const hasUnsyncedIpvs = all(top, 'virtual_server').length > 0 && !syncsIpvs(top, globals);
-  return { fifos, ...definitions, hasUnsyncedIpvs, remarks: remarks.list() };
+  const conf = { fifos, ...definitions, hasUnsyncedIpvs, remarks: remarks.list() };
+  const conditionalIds = [...conditionals.keys()];
+  return { file, configId, conf, top, conditionalIds, isNamed: conditionals.has(id) };
 }
 
 function syncsIpvs(top: readonly Statement[], globals: readonly Statement[]): boolean {

@@ -1,4 +1,4 @@
-import { type ConfFile, ConfFiles, type Line } from './files.ts';
+import { type ConfFile, ConfFiles, type Drafts, type Line } from './files.ts';
 import { Budget, DEPTH_MAX, LINE_BYTES_MAX } from './limits.ts';
 import { parseLoop } from './loops.ts';
 import { KeepalivedConfError, type Place, type Remarks } from './remarks.ts';
@@ -15,8 +15,13 @@ export interface Expansion {
  * Resolves includes, conditionals, parameters and loops.
  * @throws {KeepalivedConfError}
  */
-export function expand(file: string, configId: string, remarks: Remarks): Expansion {
-  const expander = new Expander(configId, remarks);
+export function expand(
+  file: string,
+  configId: string,
+  remarks: Remarks,
+  drafts: Drafts,
+): Expansion {
+  const expander = new Expander(configId, remarks, drafts);
   expander.readFile(file, null);
   return expander;
 }
@@ -40,10 +45,10 @@ class Expander implements Expansion {
   #continued: string[] | null = null;
   #depth = 0;
 
-  constructor(configId: string, remarks: Remarks) {
+  constructor(configId: string, remarks: Remarks, drafts: Drafts) {
     this.#configId = configId;
     this.#remarks = remarks;
-    this.#files = new ConfFiles(this.#budget, remarks);
+    this.#files = new ConfFiles(this.#budget, remarks, drafts);
     this.#parameters.set('_INSTANCE', [configId]).set('_HASH', ['#']).set('_BANG', ['!']);
   }
 

@@ -17,13 +17,18 @@ export interface ConfFile {
   readonly lines: readonly Line[];
 }
 
+/** New contents of files, by their paths without symbolic links. */
+export type Drafts = ReadonlyMap<string, Buffer>;
+
 /** Finds and reads the files of one configuration. All methods throw `KeepalivedConfError`. */
 export class ConfFiles {
   readonly #budget: Budget;
   readonly #remarks: Remarks;
+  readonly #drafts: Drafts;
   readonly #buffer = Buffer.allocUnsafe(BYTES_MAX + 1);
 
-  constructor(budget: Budget, remarks: Remarks) {
+  constructor(budget: Budget, remarks: Remarks, drafts: Drafts) {
+    this.#drafts = drafts;
     this.#budget = budget;
     this.#remarks = remarks;
   }
@@ -52,7 +57,8 @@ export class ConfFiles {
       if (isExecutable(stats.mode)) {
         this.#remarks.add(start, 'keepalived refuses an executable file: run chmod a-x', 'error');
       }
-      const bytes = this.#bytesOf(file);
+      const draft = this.#drafts.size > 0 ? this.#drafts.get(realpathSync.native(file)) : null;
+      const bytes = draft ?? this.#bytesOf(file);
       this.#budget.spend('bytes', bytes.length, start);
       if (bytes.includes(0)) {
         throw new KeepalivedConfError('the file is UTF-16 or binary: save it as UTF-8', start);

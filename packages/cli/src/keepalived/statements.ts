@@ -26,6 +26,11 @@ export function all(statements: readonly Statement[], ...keywords: readonly stri
   return statements.filter(({ keyword }) => keywords.includes(keyword));
 }
 
+/** The statements, each followed by all that are inside it. */
+export function descendants(statements: readonly Statement[]): readonly Statement[] {
+  return statements.flatMap((it) => [it, ...descendants(it.body)]);
+}
+
 class Nesting {
   readonly #flat: readonly Statement[];
   readonly #remarks: Remarks;

@@ -111,7 +111,7 @@ function termOf({ validFrom, validTo }: X509Certificate): Term {
 }
 
 /** @returns none if one of them cannot be read */
-function certificatesIn(pem: string | null): readonly X509Certificate[] {
+export function certificatesIn(pem: string | null): readonly X509Certificate[] {
   const texts = pem?.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [];
   try {
     return texts.map((text) => new X509Certificate(text));

@@ -58,7 +58,7 @@ export function endpoint(defaultPort: number | null): Reader<Endpoint> {
 }
 
 /** @returns Null when `text` is no IP address, or has a port that is not from 1 to 65535. */
-function parseEndpoint(text: string, defaultPort: number): Endpoint | null {
+export function parseEndpoint(text: string, defaultPort: number): Endpoint | null {
   const match = /^(?:\[([^\]]*:[^\]]*)\]|([^:]+))(?::(\d{1,5}))?$/.exec(text);
   const { address, zone } = splitZone(match?.[1] ?? match?.[2] ?? text);
   const ip = canonicalIp(address.replace(/^localhost$/i, '127.0.0.1'));

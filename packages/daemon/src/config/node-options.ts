@@ -32,6 +32,8 @@ export interface TlsFiles {
   readonly ca: string;
   readonly cert: string;
   readonly key: string;
+  /** With the CA's key the node renews its certificate and admits members. */
+  readonly caKey?: string | null;
 }
 
 /** Links between members: mutual TLS, or plain TCP when the operator says so in words. */
@@ -86,6 +88,10 @@ const tlsFields = {
   ),
   cert: required('Certificate (PEM) of this node.', absolutePath()),
   key: required('Private key (PEM) of the certificate.', absolutePath()),
+  caKey: optional(
+    'Private key (PEM) of the CA. With it the node renews `cert` and `ca`, creates tokens, and as leader promotes learners that have caught up.',
+    absolutePath(),
+  ),
 };
 
 /** Keys of `peers`; exactly one of them counts. */

@@ -32,9 +32,15 @@ export class Conntrackd {
   }
 }
 
-function configuration(directory: string, own: number, peer: number): string {
+/** @param hasCache The standby keeps the flows in the external cache, until `conntrackd -c`. */
+export function configuration(
+  directory: string,
+  own: number,
+  peer: number,
+  hasCache = false,
+): string {
   return `Sync {
-  Mode FTFW { DisableExternalCache On }
+  Mode FTFW { DisableExternalCache ${hasCache ? 'Off' : 'On'} }
   UDP {
     IPv4_address ${firewallAddresses(own).members}
     IPv4_Destination_Address ${firewallAddresses(peer).members}

@@ -11,6 +11,13 @@ interface Pem {
   readonly key: string;
 }
 
+/** A second protocol on the member port, which a TLS client selects by ALPN. */
+export interface SideProtocol {
+  readonly name: string;
+  /** The client is not authenticated unless `socket.authorized`. The handler owns the socket. */
+  readonly onConnection: (socket: tls.TLSSocket) => void;
+}
+
 /** Makes the sockets: plain ones, or with mutual TLS 1.3 where the certificate names the member. */
 export class Credentials {
   readonly #files: TlsFiles | null;
@@ -34,16 +41,24 @@ export class Credentials {
     onConnection: (socket: net.Socket) => void,
     onRefused: (error: Error) => void,
     handshakeTimeoutMs: number,
+    side?: SideProtocol,
   ): net.Server {
     if (this.#pem === null) return net.createServer({ noDelay: true }, onConnection);
     const options = {
       requestCert: true,
-      rejectUnauthorized: true,
+      ...(side === undefined ? { rejectUnauthorized: true } : sideOptions(side)),
       minVersion: 'TLSv1.3',
       handshakeTimeout: handshakeTimeoutMs,
       noDelay: true,
     } as const;
-    const server = tls.createServer({ ...this.#pem, ...options }, onConnection);
+    const server = tls.createServer({ ...this.#pem, ...options }, (socket) => {
+      if (socket.alpnProtocol === side?.name) side.onConnection(socket);
+      else if (socket.authorized) onConnection(socket);
+      else {
+        socket.destroy();
+        onRefused(new Error(String(socket.authorizationError)));
+      }
+    });
     server.on('tlsClientError', (error, socket) => {
       // After its timeout Node leaves it open, and it would count as a connection for ever.
       socket.destroy();
@@ -75,6 +90,11 @@ export class Credentials {
     if (!(socket instanceof tls.TLSSocket)) return false;
     return nameMismatch(socket.getPeerCertificate(), id) === undefined;
   }
+}
+
+/** A client of the side protocol may have no certificate, so the listener rejects the others itself. */
+function sideOptions({ name }: SideProtocol): tls.TlsOptions {
+  return { rejectUnauthorized: false, ALPNProtocols: [name] };
 }
 
 function readPem(files: TlsFiles | null): Pem | null {

@@ -7,7 +7,7 @@ import { formatAddress, isUnspecified, parseAddress, zoneOf } from './address.ts
 import { checksPerIdleTimeout } from './connection.ts';
 import { Contacts, noteBytesMax, type PeerContact } from './contacts.ts';
 import type { TransportContext } from './context.ts';
-import { Credentials } from './credentials.ts';
+import { Credentials, type SideProtocol } from './credentials.ts';
 import { ListenError, PeerRefusedError, SnapshotNotSentError } from './errors.ts';
 import { isSameGeneration } from './handshake.ts';
 import { Inbound } from './inbound.ts';
@@ -42,6 +42,8 @@ export interface TcpTransportDependencies {
   readonly note?: () => Uint8Array | undefined;
   /** The bytes are valid only during the call. Older releases send no notes. */
   readonly onNote?: (peer: NodeId, note: Uint8Array) => void;
+  /** Served only with `tls`. */
+  readonly sideProtocol?: SideProtocol | undefined;
   /** The file of known peers cannot be written. */
   readonly onError?: (error: Error) => void;
   readonly metrics?: TransportMetrics | null;
@@ -107,6 +109,7 @@ export class TcpTransport implements Transport {
       (socket) => this.#accept(socket),
       (error) => refusals.add('accepted', certificateRefusal(error)),
       this.#options.limits.connectTimeoutMs,
+      this.#dependencies.sideProtocol,
     );
     server.on('connection', (socket: net.Socket) => {
       this.#sockets.add(socket);

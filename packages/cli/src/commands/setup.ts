@@ -1,0 +1,227 @@
+import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { type DaemonConfig, isWildcard, readConfigFile } from '@raftwall/daemon/config';
+import {
+  type ClusterSettings,
+  certificatesIn,
+  type Endpoint,
+  endpointOf,
+  parseEndpoint,
+  pinOf,
+  readSettings,
+  settingsFile,
+  stateNames,
+} from '@raftwall/daemon/setup';
+import type { Run } from '../context.ts';
+import { CommandError, UsageError } from '../errors.ts';
+import { EXIT } from '../exit-codes.ts';
+import type { OwnSettings } from '../setup/config-text.ts';
+import { conntrackdSections } from '../setup/conntrackd.ts';
+import { Issuer } from '../setup/issuer.ts';
+import { inspectMachine, type Machine, type MachineOptions } from '../setup/machine.ts';
+import { planFirewall, planNode, readKeepalived } from '../setup/plan.ts';
+import { USUAL_BAND } from '../setup/priorities.ts';
+import { carryOut, type ProcedureOptions, type Setup } from '../setup/procedure.ts';
+import { clientOf } from '../setup/startup.ts';
+import { type VrrpSettings, vipsOf, vrrpSettings } from '../setup/vrrp-settings.ts';
+import { conversionOf } from './import.ts';
+
+export type CommonOptions = MachineOptions & ProcedureOptions;
+
+export interface NodeOptions extends CommonOptions {
+  readonly id: string;
+  readonly address: string;
+  readonly api?: string;
+  readonly witness?: boolean;
+}
+
+export interface InitOptions extends NodeOptions {
+  readonly name: string;
+  readonly vip?: readonly string[];
+}
+
+const [memberPort, apiPort] = [7650, 7680];
+const addOthers =
+  'For each other firewall: run `raftwall token create` here, and `raftwall join` there.';
+const retireOthers =
+  'When a second firewall has joined, run `raftwall retire-conntrackd` on the first one.';
+
+/** `init`: makes this firewall a cluster of one member. */
+export function init(options: InitOptions): Run {
+  return run(options, async (machine) => {
+    const own = ownSettings(options);
+    const present = await presentConfig(machine, own);
+    if (present?.cluster.name === options.name) return await repeated(present, machine);
+    if (present !== null) throw otherNode(present, machine);
+    const vrrp = vrrpOf(options, machine);
+    const isImported =
+      options.conntrackd !== undefined ||
+      (await conntrackdSections(machine.conntrackdFile)).includes('Sync');
+    const virtualAddresses = (vrrp.sections.cluster['virtualAddresses'] ?? []) as string[];
+    const imported = isImported
+      ? await conversionOf(machine.conntrackdFile, { virtualAddresses, instance: null })
+      : { capture: {}, kernel: {}, notes: [] };
+    const sections = {
+      ...vrrp.sections,
+      cluster: { name: options.name, ...vrrp.sections.cluster },
+      capture: { ...imported.capture, ...vrrp.sections.capture },
+      kernel: imported.kernel,
+    };
+    const settings = { sections, bands: vrrp.bands, isKeepalivedGenerated: vrrp.isGenerated };
+    const plan = await planNode(settings, own, machine);
+    const checks = imported.notes
+      .filter(({ verdict }) => verdict === 'check')
+      .map((it) => `${machine.conntrackdFile}:${it.line}: ${it.statement} ${it.text}`);
+    const notes = [...addressNotes(options, machine), ...vrrp.notes, ...plan.notes, ...checks];
+    const next = [addOthers, ...(isImported ? [retireOthers] : [])];
+    return { plan: { ...plan, notes }, machine, newNode: { settings, issuer: null }, next };
+  });
+}
+
+/** `join TOKEN`: adds this machine to the cluster of the member that created the token. */
+export function joinCluster(token: string, options: NodeOptions): Run {
+  return run(options, async (machine) => {
+    const own = ownSettings(options);
+    const issuer = new Issuer(token, own.id, endpointIn('--address', options.address, memberPort));
+    const present = await presentConfig(machine, own);
+    if (present !== null) {
+      const cas = certificatesIn(readFileSync(machine.pki.ca, 'utf8'));
+      if (cas.some((ca) => pinOf(ca) === issuer.caPin)) return await repeated(present, machine);
+      throw otherNode(present, machine);
+    }
+    const addresses = addressNotes(options, machine);
+    const { settings, voters } = await issuer.inspect();
+    const plan = await planNode(settings, { ...own, voters }, machine);
+    const isUnused =
+      plan.config.vrrp === null && !own.isWitness && existsSync(machine.keepalivedFile);
+    const unused = `The cluster does not use keepalived, so ${machine.keepalivedFile} stays as it is.`;
+    const notes = [...addresses, ...(isUnused ? [unused] : []), ...plan.notes];
+    const next = [
+      ...(plan.stopsConntrackd ? ['Run `raftwall retire-conntrackd` on the first firewall.'] : []),
+      ...(voters.length === 1 ? ['Add a third member: a firewall, or `join --witness`.'] : []),
+    ];
+    return { plan: { ...plan, notes }, machine, newNode: { settings, issuer }, next };
+  });
+}
+
+/** `retire-conntrackd`: `init` leaves it running, because nothing else protects the flows until a second firewall has joined. */
+export function retireConntrackd(options: CommonOptions): Run {
+  return run(options, async (machine) => {
+    const { config } = await readConfig(machine);
+    const { members } = await clientOf(config).status();
+    if (members.filter(({ ready, witness }) => ready && !witness).length < 2) {
+      const next = 'Join a second firewall first, and check raftwall status.';
+      throw new CommandError(
+        'fewer than two firewalls are ready, so conntrackd is still needed',
+        next,
+      );
+    }
+    return {
+      plan: await planFirewall(config, null, machine, true),
+      machine,
+      newNode: null,
+      next: [],
+    };
+  });
+}
+
+function run(options: CommonOptions, prepare: (machine: Machine) => Promise<Setup>): Run {
+  return async (context) => {
+    if (options.root === undefined && !options.dryRun && process.getuid?.() !== 0) {
+      throw new CommandError(
+        'this command changes files in /etc',
+        'Run it as root, or use --root.',
+      );
+    }
+    await carryOut(await prepare(await inspectMachine(options)), options, context);
+    return EXIT.done;
+  };
+}
+
+function vrrpOf(
+  { id, vip = [], keepalived }: InitOptions,
+  machine: Machine,
+): VrrpSettings & { readonly isGenerated: boolean } {
+  const source = readKeepalived(machine, id);
+  const file = machine.keepalivedFile;
+  if (source !== null) {
+    const other = vip.find((it) => !vipsOf(source.conf.instances).includes(it.split(/[%/]/)[0]!));
+    if (other === undefined) return { ...vrrpSettings(source, machine), isGenerated: false };
+    throw new CommandError(`${file} exists, and lacks the VIP ${other}`, 'Leave out --vip.');
+  }
+  if (vip.length > 0) {
+    const sections = { cluster: { virtualAddresses: vip }, vrrp: { advertIntervalMs: 300 } };
+    return { sections, bands: [USUAL_BAND], notes: [], isGenerated: true };
+  }
+  if (keepalived !== undefined) {
+    throw new CommandError(
+      `${file} has no VIP`,
+      'Check the file, and --keepalived-id if it has @ lines.',
+    );
+  }
+  const note = `${file} is missing or has no VIP, so the Raft leader will be the active node. To generate the file, add --vip.`;
+  return { sections: { cluster: {} }, bands: [], notes: [note], isGenerated: false };
+}
+
+function ownSettings({ id, address, api, witness }: NodeOptions): OwnSettings {
+  const { host, port, text } = endpointIn('--address', address, memberPort);
+  if (isWildcard(host)) throw new UsageError(`--address must be one address of this machine`);
+  // Several nodes on one address then get different API ports too.
+  const shifted = port + (port > 65_000 ? -1 : 1) * (apiPort - memberPort);
+  const listen = api === undefined ? endpointOf(host, shifted) : endpointIn('--api', api, apiPort);
+  return { id, address: text, apiListen: listen.text, isWitness: witness === true, voters: [] };
+}
+
+function endpointIn(flag: string, text: string, defaultPort: number): Endpoint {
+  const endpoint = parseEndpoint(text, defaultPort);
+  if (endpoint !== null) return endpoint;
+  throw new UsageError(`${flag} must be an IP address with an optional port, not ${text}`);
+}
+
+/** With `--no-start` the files may be for a machine that is not complete yet. */
+function addressNotes({ address, start }: NodeOptions, machine: Machine): readonly string[] {
+  const host = endpointIn('--address', address, memberPort).host.replace(/%.*/, '');
+  if (host.startsWith('127.') || machine.addresses.includes(host)) return [];
+  const problem = `${host} is not on a running interface of this machine`;
+  if (start)
+    throw new CommandError(problem, "Give --address this machine's address on the member link.");
+  return [`${problem}. raftwalld does not start without it.`];
+}
+
+/** @returns Null on a machine that was never set up. @throws {CommandError} If it is another node, or has data of one. */
+async function presentConfig(machine: Machine, own: OwnSettings): Promise<DaemonConfig | null> {
+  if (!existsSync(machine.configFile)) {
+    const state = stateNames.map((name) => join(machine.dataDir, name)).find(existsSync);
+    if (state === undefined) return null;
+    throw new CommandError(`${state} has data of an earlier node`, startOver(machine));
+  }
+  const { config } = await readConfig(machine);
+  const { id, listen, witness } = config.node;
+  const isSame = id === own.id && listen.text === own.address && witness === own.isWitness;
+  if (isSame && existsSync(settingsFile(machine.dataDir))) return config;
+  throw otherNode(config, machine);
+}
+
+async function repeated(config: DaemonConfig, machine: Machine): Promise<Setup> {
+  const settings: ClusterSettings = await readSettings(config);
+  const plan = await planFirewall(config, settings, machine, config.node.join);
+  const note = `This machine is already set up as ${config.node.id} of the cluster ${config.cluster.name}.`;
+  return { plan: { ...plan, notes: [note, ...plan.notes] }, machine, newNode: null, next: [] };
+}
+
+function readConfig({ configFile }: Machine): ReturnType<typeof readConfigFile> {
+  return readConfigFile(configFile).catch((cause: Error) => {
+    throw new CommandError(`${configFile}: ${cause.message}`, 'Fix the file, or move it away.', {
+      cause,
+    });
+  });
+}
+
+function otherNode({ node, cluster }: DaemonConfig, machine: Machine): CommandError {
+  const what = `${node.id} at ${node.listen.text} in a cluster named ${cluster.name}`;
+  return new CommandError(`${machine.configFile} exists, and is for ${what}`, startOver(machine));
+}
+
+function startOver({ configFile, dataDir }: Machine): string {
+  return `Nothing was changed. To start over, stop raftwalld, and remove ${configFile} and, in ${dataDir}, ${stateNames.join(', ')}.`;
+}

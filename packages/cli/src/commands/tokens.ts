@@ -1,0 +1,90 @@
+import type { ApiToken, ApiTokenDelivery } from '@raftwall/admin-api/client';
+import type { CommandContext, Run } from '../context.ts';
+import { CommandError, UsageError } from '../errors.ts';
+import { EXIT, type ExitCode } from '../exit-codes.ts';
+import { jsonText } from '../output/table.ts';
+
+const unitSeconds: Readonly<Record<string, number>> = { '': 1, s: 1, m: 60, h: 3600, d: 86_400 };
+const ttlSecondsMax = 30 * 86_400;
+const prometheusCaFile = '/etc/prometheus/raftwall-ca.pem';
+
+/** `token create`: stdout has only the token, for scripts. */
+export function createJoinToken(ttl: string): Run {
+  return async ({ client, terminal, json }) => {
+    const created = await client.createJoinToken(secondsOf(ttl));
+    await terminal.out(json ? jsonText(created) : `${created.token}\n`);
+    const usage = 'raftwall join TOKEN --id ID --address IP';
+    if (!json)
+      terminal.err(`It works once, until ${created.expiresAt}. On the new member: ${usage}\n`);
+    return EXIT.done;
+  };
+}
+
+/** `api-token create`. */
+export function createApiToken(name: string, role: string): Run {
+  return async (context) => {
+    const created = await context.client.createApiToken(name, role);
+    const { members, token, caFile } = created;
+    const urls = members.flatMap(({ url }) => url ?? []);
+    if (urls.length === 0) return outcome(members, context);
+    const scrapeConfig = scrapeConfigOf(created, urls);
+    const text = `Token ${name}, role ${role}. It cannot be shown again:
+${token}
+
+Dashboard (it asks for the token): ${urls.join(' ')}
+
+For Prometheus, copy ${caFile} to ${prometheusCaFile}, and add to prometheus.yml:
+${scrapeConfig}`;
+    const fields = { ...created, dashboard: urls[0], scrapeConfig };
+    await context.terminal.out(context.json ? jsonText(fields) : text);
+    return outcome(members, context);
+  };
+}
+
+/** `api-token revoke NAME`. */
+export function revokeApiToken(name: string): Run {
+  return async (context) => {
+    const members = await context.client.revokeApiToken(name);
+    if (members.every(({ existed, error }) => !existed && error === null)) {
+      throw new CommandError(
+        `no member has a token named ${name}`,
+        'api.tokensFile has the names.',
+      );
+    }
+    const done = members.filter(({ error }) => error === null).map(({ id }) => id);
+    const text = `${name} is revoked on ${done.join(', ') || 'no member'}\n`;
+    await context.terminal.out(context.json ? jsonText({ name, members }) : text);
+    return outcome(members, context);
+  };
+}
+
+function outcome(members: readonly ApiTokenDelivery[], { terminal }: CommandContext): ExitCode {
+  const failed = members.filter(({ error }) => error !== null);
+  for (const { id, error } of failed) terminal.err(`raftwall: ${id} was not changed: ${error}\n`);
+  if (failed.length === 0) return EXIT.done;
+  terminal.err('Run the command again when that is fixed.\n');
+  return EXIT.refused;
+}
+
+function scrapeConfigOf({ token }: ApiToken, urls: readonly string[]): string {
+  const targets = urls.map((url) => JSON.stringify(url.split('/')[2]));
+  return `scrape_configs:
+  - job_name: raftwall
+    scheme: ${urls[0]?.split(':')[0]}
+    tls_config: { ca_file: ${prometheusCaFile} }
+    authorization: { credentials: "${token}" }
+    static_configs: [{ targets: [${targets.join(', ')}] }]
+`;
+}
+
+/** `90`, `15m` or `1h30m`. */
+function secondsOf(text: string): number {
+  const isDuration = /^(\d+|(\d+(\.\d+)?[smhd])+)$/.test(text);
+  const parts = isDuration ? [...text.matchAll(/([\d.]+)([smhd]?)/g)] : [];
+  const seconds = parts.reduce(
+    (sum, [, count, unit]) => sum + Number(count) * unitSeconds[unit!]!,
+    0,
+  );
+  if (seconds >= 1 && seconds <= ttlSecondsMax) return Math.round(seconds);
+  throw new UsageError(`--ttl must be a duration from 1s to 30d, such as 15m or 2h, not ${text}`);
+}

@@ -1,0 +1,149 @@
+import { readFileSync, realpathSync } from 'node:fs';
+import { KeepalivedConfError } from './remarks.ts';
+import { descendants, type Statement } from './statements.ts';
+
+/** A statement or a brace as it stands in a file. */
+interface Piece {
+  readonly line: number;
+  readonly start: number;
+  readonly text: string;
+}
+
+interface Edit {
+  readonly start: number;
+  readonly end: number;
+  readonly text: string;
+}
+
+/** Texts are Latin-1, so that bytes in any encoding stay as they are. */
+interface Source {
+  readonly text: string;
+  readonly pieces: readonly Piece[];
+  readonly edits: Edit[];
+}
+
+const byteOrderMark = '\xef\xbb\xbf';
+/** A comment, a brace, or a statement. Quoted text and `${NAME}` are part of a statement. */
+const pieceForm = /[#!].*|[{}]|(?:"[^"\n]*"|\$\{[^}\n]*\}|[^{}#!\r\n])+/g;
+/** Conditionals and parameters can stand before a keyword. */
+const prefixForm = /^(?:[@$]\S+[ \t]+)*/;
+
+/** Changes single statements of keepalived.conf and its includes, and keeps all other bytes. */
+export class SourceEditor {
+  readonly #statements: readonly Statement[];
+  readonly #sources = new Map<string, Source>();
+
+  constructor(top: readonly Statement[]) {
+    this.#statements = descendants(top);
+  }
+
+  /** Inserts lines before the first statement of a file and its comment. A byte-order mark is dropped. */
+  prepend(file: string, lines: readonly string[]): void {
+    const source = this.#source(file);
+    const mark = source.text.startsWith(byteOrderMark) ? byteOrderMark.length : 0;
+    const head = source.text.slice(mark, source.pieces[0]?.start);
+    const start = mark + (/^[\s\S]*\n[ \t\r]*\n/.exec(head)?.[0].length ?? 0);
+    if (mark > 0) source.edits.push({ start: 0, end: mark, text: '' });
+    this.#edit(source, start, start, `${lines.join('\n')}\n\n`);
+  }
+
+  /** Inserts lines at the start of a block. Each two leading spaces of a line become one level of the file's indentation. */
+  insert(block: Statement, lines: readonly string[]): void {
+    if (lines.length === 0) return;
+    const { source, piece, index } = this.#find(block);
+    const [brace, first] = source.pieces.slice(index + 1);
+    if (brace?.text !== '{') throw uneditable(block);
+    const outer = indentAt(source, piece);
+    const step = indentAt(source, first ?? piece).slice(outer.length) || '  ';
+    const added = lines.map((it) => outer + step + it.replace(/ {2}/gy, step)).join('\n');
+    const isLineShared = first?.line === brace.line;
+    const at = isLineShared ? brace.start + 1 : lineEnd(source, brace);
+    this.#edit(source, at, at, `\n${added}${isLineShared ? `\n${outer}${step}` : ''}`);
+  }
+
+  replace(statement: Statement, text: string): void {
+    const { source, piece } = this.#find(statement);
+    const start = piece.start + prefixForm.exec(piece.text)![0].length;
+    this.#edit(source, start, piece.start + piece.text.length, text);
+  }
+
+  /** Turns a statement into a comment, or deletes it if it shares its line. */
+  disable(statement: Statement): void {
+    const { source, piece } = this.#find(statement);
+    const isAlone = source.pieces.filter(({ line }) => line === piece.line).length === 1;
+    if (isAlone) this.#edit(source, piece.start, piece.start, '# disabled by raftwall: ');
+    else this.replace(statement, '');
+  }
+
+  /** The new content of each changed file, by its path without symbolic links. */
+  result(): ReadonlyMap<string, Buffer> {
+    const changed = [...this.#sources].filter(([, { edits }]) => edits.length > 0);
+    return new Map(changed.map(([path, source]) => [path, Buffer.from(edited(source), 'latin1')]));
+  }
+
+  /** A file that is included twice gets the same edit twice. */
+  #edit(source: Source, start: number, end: number, plain: string): void {
+    const lines = source.text.includes('\r\n') ? plain.replaceAll('\n', '\r\n') : plain;
+    const text = Buffer.from(lines).toString('latin1');
+    if (source.edits.some((it) => it.start === start && it.text === text)) return;
+    source.edits.push({ start, end, text });
+  }
+
+  #find(statement: Statement): { source: Source; piece: Piece; index: number } {
+    const { file, line, keyword } = statement;
+    const source = this.#source(file);
+    const candidates = source.pieces.filter(
+      (it) => it.line === line && it.text.replace(prefixForm, '').split(/[ \t"]/)[0] === keyword,
+    );
+    const twins = this.#statements.filter(
+      (it) => it.file === file && it.line === line && it.keyword === keyword,
+    );
+    const piece = candidates[twins.indexOf(statement) % candidates.length];
+    if (piece === undefined) throw uneditable(statement);
+    return { source, piece, index: source.pieces.indexOf(piece) };
+  }
+
+  #source(file: string): Source {
+    const path = realpathSync.native(file);
+    const source = this.#sources.get(path) ?? sourceOf(readFileSync(path, 'latin1'));
+    this.#sources.set(path, source);
+    return source;
+  }
+}
+
+function sourceOf(text: string): Source {
+  let offset = 0;
+  const blanked = text.startsWith(byteOrderMark) ? `   ${text.slice(3)}` : text;
+  const pieces = blanked.split('\n').flatMap((line, index) => {
+    const lineStart = offset;
+    offset += line.length + 1;
+    return [...line.matchAll(pieceForm)].flatMap(({ 0: raw, index: column }) => {
+      const start = lineStart + column + raw.search(/[^ \t]/);
+      if (/^[ \t]*([#!]|$)/.test(raw)) return [];
+      return { line: index + 1, start, text: raw.replace(/^[ \t]+|[ \t]+$/g, '') };
+    });
+  });
+  return { text, pieces, edits: [] };
+}
+
+function edited({ text, edits }: Source): string {
+  let [result, position] = ['', 0];
+  for (const edit of edits.toSorted((a, b) => a.start - b.start)) {
+    result += text.slice(position, edit.start) + edit.text;
+    position = Math.max(position, edit.end);
+  }
+  return result + text.slice(position);
+}
+
+function indentAt({ text }: Source, { start }: Piece): string {
+  return /^[ \t]*/.exec(text.slice(text.lastIndexOf('\n', start) + 1, start))![0];
+}
+
+function lineEnd({ text }: Source, { start }: Piece): number {
+  return start + text.slice(start).search(/\r?\n|$/);
+}
+
+function uneditable(statement: Statement): KeepalivedConfError {
+  const problem = `${statement.keyword} comes from a parameter or a loop, or lacks its {, so it cannot be edited`;
+  return new KeepalivedConfError(problem, statement);
+}

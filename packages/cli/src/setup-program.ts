@@ -1,0 +1,116 @@
+import type { Command } from 'commander';
+import type { CommonOptions, InitOptions, NodeOptions } from './commands/setup.ts';
+import type { Run } from './context.ts';
+import { addGlobalOptions } from './global-options.ts';
+
+type Add = (synopsis: string, description: string) => Command;
+type Choose = (run: Run, command: Command) => void;
+
+/** A command whose module is loaded only when it runs, so that the others start fast. */
+export function lazy<Module>(load: () => Promise<Module>): (make: (module: Module) => Run) => Run {
+  return (make) => async (context) => make(await load())(context);
+}
+
+export const keepalivedIdOption = [
+  '--keepalived-id <id>',
+  "keepalived's --config-id, for @ conditionals (default: the short host name)",
+] as const;
+
+const fromSetup = lazy(() => import('./commands/setup.ts'));
+const fromTokens = lazy(() => import('./commands/tokens.ts'));
+
+/** The commands that set a cluster up. */
+export function addSetup(add: Add, choose: Choose): void {
+  const init = add('init', 'set up the first firewall of a new cluster')
+    .requiredOption('--name <name>', 'name of the cluster')
+    .option(
+      '--vip <address>',
+      'generate keepalived.conf with this VIP, if there is none; repeat it for each VIP',
+      (vip: string, others: readonly string[] = []) => [...others, vip],
+    );
+  withNodeOptions(init).action((options: InitOptions, command: Command) =>
+    choose(
+      fromSetup((it) => it.init(options)),
+      command,
+    ),
+  );
+  addTokens(add, choose);
+  const join = add('join <token>', 'set up this machine and add it to a cluster');
+  withNodeOptions(join.option('--witness', 'only vote, and carry no traffic')).action(
+    (token: string, options: NodeOptions, command: Command) =>
+      choose(
+        fromSetup((it) => it.joinCluster(token, options)),
+        command,
+      ),
+  );
+  withCommonOptions(
+    add(
+      'retire-conntrackd',
+      'stop conntrackd on the first firewall, after a second one has joined',
+    ),
+  ).action((options: CommonOptions, command: Command) =>
+    choose(
+      fromSetup((it) => it.retireConntrackd(options)),
+      command,
+    ),
+  );
+}
+
+function addTokens(add: Add, choose: Choose): void {
+  const below = (parent: Command, synopsis: string, description: string): Command =>
+    addGlobalOptions(parent.command(synopsis).description(description)).allowExcessArguments(false);
+  below(add('token', 'create join tokens'), 'create', 'print a token for one `raftwall join`')
+    .option('--ttl <duration>', 'lifetime, from 1s to 30d', '1h')
+    .action(({ ttl }: { ttl: string }, command: Command) =>
+      choose(
+        fromTokens((it) => it.createJoinToken(ttl)),
+        command,
+      ),
+    );
+  const api = add('api-token', 'create or revoke tokens for the dashboard, Prometheus and the API');
+  below(
+    api,
+    'create [name]',
+    "create a token on all members, and print the dashboard's URL and the Prometheus job (default name: prometheus)",
+  )
+    .option('--role <role>', 'reader, operator or admin', 'reader')
+    .action((name: string | undefined, { role }: { role: string }, command: Command) =>
+      choose(
+        fromTokens((it) => it.createApiToken(name ?? 'prometheus', role)),
+        command,
+      ),
+    );
+  below(api, 'revoke <name>', 'revoke a token on all members').action(
+    (name: string, _options, command: Command) =>
+      choose(
+        fromTokens((it) => it.revokeApiToken(name)),
+        command,
+      ),
+  );
+}
+
+function withNodeOptions(command: Command): Command {
+  return withCommonOptions(
+    command
+      .requiredOption('--id <id>', 'member id of this node')
+      .requiredOption(
+        '--address <ip[:port]>',
+        'its address on the member link (default port: 7650)',
+      )
+      .option(
+        '--api <ip[:port]>',
+        'where the API and the dashboard listen (default: the member address, at its port plus 30)',
+      ),
+  );
+}
+
+function withCommonOptions(command: Command): Command {
+  return command
+    .option('--keepalived <file>', 'the file to edit (default: /etc/keepalived/keepalived.conf)')
+    .option(...keepalivedIdOption)
+    .option('--conntrackd <file>', 'the file to read (default: /etc/conntrackd/conntrackd.conf)')
+    .option('--yes', 'do not ask for confirmation')
+    .option('--dry-run', 'show the changes, and make none')
+    .option('--no-start', 'leave the services alone, and print the remaining steps')
+    .option('--root <directory>', 'put every path below this directory; implies --no-start');
+}

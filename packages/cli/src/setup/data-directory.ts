@@ -1,0 +1,49 @@
+import { dirname } from 'node:path';
+import type { DaemonConfig } from '@raftwall/daemon/config';
+import {
+  type ClusterSettings,
+  certifiedAddresses,
+  issueCa,
+  issueNode,
+  newKey,
+  settingsFile,
+} from '@raftwall/daemon/setup';
+import type { FileWriter } from './file-changes.ts';
+import { hasVip, type Machine, vrrpPath } from './machine.ts';
+import { distinctVips } from './vrrp-settings.ts';
+
+/** What a joining node receives from the cluster. */
+export interface ClusterSecrets {
+  readonly ca: string;
+  readonly caKey: string;
+  readonly apiTokens: string;
+}
+
+/** Creates the data directory with the keys, the certificates and the cluster's settings. Without `secrets` it makes a new CA. */
+export async function writeDataDirectory(
+  writer: FileWriter,
+  machine: Machine,
+  node: { readonly config: DaemonConfig; readonly settings: ClusterSettings },
+  secrets: ClusterSecrets | null,
+): Promise<void> {
+  const { pki, owner, dataDir } = machine;
+  const { cluster, vrrp, node: own } = node.config;
+  const [secret, open] = [
+    { mode: 0o600, owner },
+    { mode: 0o644, owner },
+  ];
+  const directories = [dataDir, dirname(pki.ca), vrrpPath(machine, ''), dirname(machine.socket)];
+  for (const path of directories) await writer.makeDirectory(path, { mode: 0o700, owner });
+  await writer.write(pki.caKey, secrets?.caKey ?? newKey(), secret);
+  const caName = `raftwall cluster ${cluster.name}`.slice(0, 64);
+  await writer.write(pki.ca, secrets?.ca ?? (await issueCa(caName, pki.caKey)), open);
+  await writer.write(pki.key, newKey(), secret);
+  const addresses = certifiedAddresses([own.listen.host], cluster.virtualAddresses);
+  await writer.write(pki.cert, await issueNode(pki, own.id, addresses), open);
+  await writer.write(machine.apiTokensFile, secrets?.apiTokens ?? '', secret);
+  await writer.write(settingsFile(dataDir), `${JSON.stringify(node.settings)}\n`, secret);
+  // raftwalld keeps this value on a MASTER while it starts, so an early reload of keepalived does not cost it the VIPs.
+  for (const { trackFile, virtualAddresses } of own.witness ? [] : (vrrp?.groups ?? [])) {
+    if (hasVip(machine, distinctVips(virtualAddresses))) await writer.write(trackFile, '1\n', open);
+  }
+}

@@ -1,0 +1,94 @@
+import { existsSync, readFileSync, statSync } from 'node:fs';
+import { chmod, chown, mkdir, rm, writeFile } from 'node:fs/promises';
+import { basename, dirname, join } from 'node:path';
+import { type FileRights, replaceFile } from '@raftwall/daemon/setup';
+import { createTwoFilesPatch, FILE_HEADERS_ONLY } from 'diff';
+import { CommandError } from '../errors.ts';
+import type { Undo } from './undo.ts';
+
+/** A file that the operator is shown before it is written. */
+export interface FileChange {
+  readonly path: string;
+  /** Null: the file is new. */
+  readonly before: Buffer | null;
+  readonly after: Buffer;
+  readonly rights: FileRights;
+  readonly backup: string | null;
+}
+
+/**
+ * Changes of keepalived's files, which keep their modes and owners. The backups are beside the main file, because an include may
+ * match every file beside an included one.
+ */
+export function keepalivedChanges(
+  contents: ReadonlyMap<string, Buffer>,
+  mainFile: string,
+): readonly FileChange[] {
+  const backups: string[] = [];
+  return [...contents].map(([path, after]) => {
+    if (!existsSync(path))
+      return { path, before: null, after, rights: { mode: 0o644 }, backup: null };
+    const name = join(dirname(mainFile), `${basename(path)}.before-raftwall`);
+    let backup = name;
+    for (let n = 2; existsSync(backup) || backups.includes(backup); n += 1) backup = `${name}.${n}`;
+    backups.push(backup);
+    const { mode, uid, gid } = statSync(path);
+    const rights = { mode: mode & 0o7777, owner: { uid, gid } };
+    return { path, before: readFileSync(path), after, rights, backup };
+  });
+}
+
+/** A unified diff, without VRRP passwords and without control characters for the terminal. */
+export function diffOf({ path, before, after }: FileChange): string {
+  const texts = [before?.toString() ?? '', after.toString()] as const;
+  const options = { context: 3, headerOptions: FILE_HEADERS_ONLY };
+  const old = before === null ? '/dev/null' : path;
+  return createTwoFilesPatch(old, path, ...texts, undefined, undefined, options)
+    .replace(/(auth_pass[ \t]+)\S+/g, '$1(hidden)')
+    .replace(/(?![\n\t])\p{Cc}/gu, '');
+}
+
+/** Writes files and directories, and records how to put each back. */
+export class FileWriter {
+  readonly #undo: Undo;
+
+  constructor(undo: Undo) {
+    this.#undo = undo;
+  }
+
+  async apply({ path, before, after, rights, backup }: FileChange): Promise<void> {
+    if (before?.equals(readFileSync(path)) === false) {
+      throw new CommandError(`${path} was changed in the meantime`, 'Check that change.');
+    }
+    if (before !== null && backup !== null) await this.write(backup, before, rights);
+    await this.write(path, after, rights);
+  }
+
+  async write(path: string, content: string | Buffer, rights: FileRights): Promise<void> {
+    await this.makeDirectory(dirname(path), { mode: 0o755 });
+    const before = existsSync(path) ? readFileSync(path) : null;
+    await put(path, content, rights);
+    this.#undo.add(`restore ${path}`, () =>
+      before === null ? rm(path, { force: true }) : put(path, before, rights),
+    );
+  }
+
+  /** One that exists keeps its mode and owner. */
+  async makeDirectory(path: string, { mode, owner }: FileRights): Promise<void> {
+    if (existsSync(path)) return;
+    await this.makeDirectory(dirname(path), { mode: 0o755 });
+    await mkdir(path, mode);
+    this.#undo.add(`remove ${path}`, () => rm(path, { recursive: true, force: true }));
+    await chmod(path, mode);
+    if (owner !== undefined) await chown(path, owner.uid, owner.gid);
+  }
+}
+
+/** A rename would break a hard link, and cannot replace a bind mount. */
+async function put(path: string, content: string | Buffer, rights: FileRights): Promise<void> {
+  const isLinked = (statSync(path, { throwIfNoEntry: false })?.nlink ?? 1) > 1;
+  if (isLinked) return await writeFile(path, content);
+  await replaceFile(path, content, rights).catch((error: NodeJS.ErrnoException) =>
+    error.code === 'EBUSY' ? writeFile(path, content) : Promise.reject(error),
+  );
+}

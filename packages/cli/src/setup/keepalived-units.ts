@@ -1,0 +1,42 @@
+import type { VrrpInstanceOption } from '@raftwall/daemon/config';
+import { CommandError } from '../errors.ts';
+import type { KeepalivedConf, SyncGroup } from '../keepalived/conf.ts';
+import type { VrrpInstance } from '../keepalived/instance.ts';
+import { distinctVips, vipsOf } from './vrrp-settings.ts';
+
+/** The part of this firewall's keepalived.conf that moves one traffic group. */
+export interface Unit {
+  readonly instances: readonly VrrpInstance[];
+  /** Undefined with one instance, or if the setup has to add the sync group. */
+  readonly syncGroup: SyncGroup | undefined;
+  /** What raftwalld follows. */
+  readonly followed: VrrpInstanceOption;
+}
+
+/** @throws {CommandError} If the file lacks one of the VIPs, or has them in several sync groups. */
+export function unitWith(conf: KeepalivedConf, group: string, vips: readonly string[]): Unit {
+  const next = 'Give keepalived.conf the same VIPs and sync groups as on the other firewalls.';
+  const missing = vips.filter((it) => !vipsOf(conf.instances).includes(it));
+  if (missing.length > 0) {
+    throw new CommandError(`keepalived.conf lacks the cluster's VIP ${missing.join(', ')}`, next);
+  }
+  const wanted = distinctVips(vips);
+  const holders = conf.instances.filter((it) => vipsOf([it]).some((vip) => wanted.includes(vip)));
+  const groups = conf.groups.filter(({ members }) =>
+    holders.some((it) => members.includes(it.name)),
+  );
+  const [syncGroup, second] = groups;
+  if (second !== undefined) {
+    const names = groups.map(({ name }) => name).join(', ');
+    throw new CommandError(`VIPs that move together are in several sync groups: ${names}`, next);
+  }
+  const instances = conf.instances.filter(
+    (it) => holders.includes(it) || syncGroup?.members.includes(it.name),
+  );
+  const newName = group === 'default' ? 'raftwall' : `raftwall_${group}`;
+  const followed: VrrpInstanceOption =
+    syncGroup === undefined && instances.length === 1
+      ? { kind: 'INSTANCE', name: instances[0]!.name }
+      : { kind: 'GROUP', name: syncGroup?.name ?? newName };
+  return { instances, syncGroup, followed };
+}

@@ -1,0 +1,84 @@
+import { existsSync } from 'node:fs';
+import { userInfo } from 'node:os';
+import { join, resolve } from 'node:path';
+import { canonicalIp, type DaemonConfig } from '@raftwall/daemon/config';
+import { type FileRights, KeepalivedProcess, type PkiFiles } from '@raftwall/daemon/setup';
+import { thisHost } from '../doctor/host.ts';
+import { CommandError } from '../errors.ts';
+
+/** The options of `init`, `join` and `retire-conntrackd` that describe this machine. */
+export interface MachineOptions {
+  readonly root?: string;
+  readonly keepalived?: string;
+  readonly keepalivedId?: string;
+  readonly conntrackd?: string;
+}
+
+/** Where the files of this machine are, and its state before the setup. */
+export interface Machine {
+  /** `/` without `--root`. */
+  readonly root: string;
+  readonly configFile: string;
+  readonly dataDir: string;
+  readonly socket: string;
+  readonly pki: PkiFiles;
+  readonly apiTokensFile: string;
+  readonly keepalivedFile: string;
+  readonly keepalivedId: string | undefined;
+  readonly conntrackdFile: string;
+  /** The user of raftwalld. */
+  readonly user: string;
+  /** Undefined if that is the user of this process. */
+  readonly owner: FileRights['owner'];
+  readonly addresses: readonly string[];
+  readonly isKeepalivedRunning: boolean;
+}
+
+/** @throws {CommandError} If a file that the options name is missing. */
+export async function inspectMachine(options: MachineOptions): Promise<Machine> {
+  const root = resolve(options.root ?? '/');
+  const dataDir = join(root, 'var/lib/raftwall');
+  const pki = (name: string): string => join(dataDir, 'pki', name);
+  const fileOf = (program: 'keepalived' | 'conntrackd'): string => {
+    const given = options[program];
+    if (given === undefined) return join(root, 'etc', program, `${program}.conf`);
+    const below = given.startsWith('/') ? [join(root, given)] : [];
+    const found = [...below, resolve(given)].find((path) => existsSync(path));
+    if (found !== undefined) return found;
+    throw new CommandError(`${given} does not exist`, `Check the path after --${program}.`);
+  };
+  return {
+    ...{ root, dataDir, keepalivedId: options.keepalivedId },
+    configFile: join(root, 'etc/raftwall/raftwall.yaml'),
+    socket: join(root, 'run/raftwall/raftwall.sock'),
+    pki: { ca: pki('ca.pem'), cert: pki('node.pem'), key: pki('node.key'), caKey: pki('ca.key') },
+    apiTokensFile: join(dataDir, 'api-tokens'),
+    keepalivedFile: fileOf('keepalived'),
+    conntrackdFile: fileOf('conntrackd'),
+    ...(await daemonUser(root)),
+    addresses: thisHost.addresses().flatMap((it) => canonicalIp(it) ?? []),
+    isKeepalivedRunning: new KeepalivedProcess().isRunning() === true,
+  };
+}
+
+/** The path of a group's track file, or of the FIFO. */
+export function vrrpPath({ dataDir }: Machine, name: string): string {
+  return join(dataDir, 'keepalived', name);
+}
+
+/** Whether this machine has one of the VIPs now. */
+export function hasVip(
+  machine: Machine,
+  vips: DaemonConfig['cluster']['virtualAddresses'],
+): boolean {
+  return vips.some((it) => machine.addresses.includes(it));
+}
+
+/** The packages create the user `raftwall`. Without it, and below `--root`, raftwalld runs as the user of this command. */
+async function daemonUser(root: string): Promise<Pick<Machine, 'user' | 'owner'>> {
+  const isSystem = root === '/' && thisHost.isRoot;
+  const entry = isSystem ? await thisHost.output('getent', ['passwd', 'raftwall']) : null;
+  if (entry === null) return { user: userInfo().username, owner: undefined };
+  const [, , uid, gid] = entry.split(':');
+  return { user: 'raftwall', owner: { uid: Number(uid), gid: Number(gid) } };
+}

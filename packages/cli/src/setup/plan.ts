@@ -1,0 +1,146 @@
+import { existsSync } from 'node:fs';
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import type { DaemonConfig } from '@raftwall/daemon/config';
+import type { ClusterSettings } from '@raftwall/daemon/setup';
+import { CommandError } from '../errors.ts';
+import { type KeepalivedSource, readKeepalivedSource } from '../keepalived/conf.ts';
+import { KeepalivedConfError } from '../keepalived/remarks.ts';
+import { SourceEditor } from '../keepalived/source-editor.ts';
+import { runRaftwalld } from '../raftwalld.ts';
+import { configOf, type Follow, type OwnSettings } from './config-text.ts';
+import { conntrackdSections, disableConntrackdScripts } from './conntrackd.ts';
+import { type FileChange, keepalivedChanges } from './file-changes.ts';
+import { KeepalivedEdits } from './keepalived-edits.ts';
+import { unitWith } from './keepalived-units.ts';
+import type { Machine } from './machine.ts';
+import { vipsOf } from './vrrp-settings.ts';
+
+/** What a command will do on this machine. Making it changes nothing. */
+export interface Plan {
+  readonly config: DaemonConfig;
+  /** Null if raftwall.yaml exists. */
+  readonly configChange: FileChange | null;
+  readonly keepalivedChanges: readonly FileChange[];
+  readonly stopsConntrackd: boolean;
+  readonly notes: readonly string[];
+}
+
+/** This machine's keepalived.conf; null if there is none, or it has no VIP. */
+export function readKeepalived(machine: Machine, id: string): KeepalivedSource | null {
+  const { keepalivedFile: file, keepalivedId } = machine;
+  if (!existsSync(file)) return null;
+  let source = explained(() => readKeepalivedSource(file, keepalivedId));
+  if (keepalivedId === undefined && !source.isNamed && source.conditionalIds.includes(id)) {
+    source = explained(() => readKeepalivedSource(file, id));
+  }
+  return vipsOf(source.conf.instances).length === 0 ? null : source;
+}
+
+/** The plan for a machine without raftwall.yaml. */
+export async function planNode(
+  settings: ClusterSettings,
+  own: OwnSettings,
+  machine: Machine,
+): Promise<Plan> {
+  const hasVrrp = settings.sections.vrrp !== undefined && !own.isWitness;
+  const source = hasVrrp ? readKeepalived(machine, own.id) : null;
+  // raftwalld would take a MASTER for a standby, and delete the flows of its kernel.
+  if (source === null && !own.isWitness && machine.isKeepalivedRunning) {
+    const hasNoFile = hasVrrp || own.voters.length === 0;
+    const cause = hasNoFile
+      ? `${machine.keepalivedFile} is missing or has no VIP`
+      : 'the cluster does not use it';
+    const next = hasNoFile
+      ? 'Name its file with --keepalived.'
+      : 'Run raftwall init with a keepalived.conf.';
+    throw new CommandError(`keepalived is running, but ${cause}`, next);
+  }
+  if (hasVrrp && source === null && !settings.isKeepalivedGenerated) {
+    throw new CommandError(
+      `the cluster uses keepalived, but ${machine.keepalivedFile} is missing or has no VIP`,
+      'Copy the file from another firewall and adapt its interfaces, name it with --keepalived, or join with --witness.',
+    );
+  }
+  const follow: Follow = (group, vips) =>
+    source === null
+      ? { kind: 'GROUP', name: group === 'default' ? 'G1' : group }
+      : unitWith(source.conf, group, vips).followed;
+  const { text, config } = configOf(settings.sections, own, machine, follow);
+  const owner = machine.owner && { uid: 0, gid: machine.owner.gid };
+  const file = { path: machine.configFile, before: null, after: Buffer.from(text), backup: null };
+  const plan = await planFirewall(config, settings, machine, config.node.join);
+  const generated = hasVrrp && source === null ? await generate(text, machine) : [];
+  return {
+    ...plan,
+    configChange: { ...file, rights: { mode: 0o640, owner } },
+    keepalivedChanges: [...plan.keepalivedChanges, ...generated],
+  };
+}
+
+/** The plan for keepalived and conntrackd beside a node with this configuration. */
+export async function planFirewall(
+  config: DaemonConfig,
+  settings: ClusterSettings | null,
+  machine: Machine,
+  retiresConntrackd: boolean,
+): Promise<Plan> {
+  const isFirewall = !config.node.witness;
+  const sections = isFirewall ? await conntrackdSections(machine.conntrackdFile) : [];
+  const stopsConntrackd = retiresConntrackd && sections.includes('Sync');
+  const notes = stopsConntrackd && sections.includes('Helper') ? [helperNote] : [];
+  const plan = { config, configChange: null, keepalivedChanges: [], stopsConntrackd, notes };
+  const source = isFirewall && config.vrrp ? readKeepalived(machine, config.node.id) : null;
+  if (source === null) return plan;
+  requireReadable(source, machine);
+  const editor = new SourceEditor(source.top);
+  const edits = new KeepalivedEdits(source, editor, machine);
+  try {
+    if (retiresConntrackd) notes.push(...(await disableConntrackdScripts(source, editor)));
+    if (settings !== null) edits.apply(config, settings.bands);
+  } catch (error) {
+    throw explanation(error);
+  }
+  notes.push(...source.conf.remarks.map(({ text }) => text), ...edits.notes);
+  return { ...plan, keepalivedChanges: keepalivedChanges(editor.result(), source.file) };
+}
+
+const helperNote =
+  'conntrackd.conf has a Helper section. To keep those helpers, remove the Sync section afterwards and start conntrackd again.';
+
+/** A running keepalived has read such a file differently, and would change its behavior at the reload. */
+function requireReadable({ conf }: KeepalivedSource, { isKeepalivedRunning }: Machine): void {
+  const error = conf.remarks.find(({ severity }) => severity === 'error');
+  // The editor drops a byte-order mark, but needs lines.
+  if (error === undefined || !(isKeepalivedRunning || /lines end with CR/.test(error.text))) return;
+  throw new CommandError(error.text, 'Fix the file, reload keepalived, and try again.');
+}
+
+async function generate(configText: string, machine: Machine): Promise<readonly FileChange[]> {
+  const directory = await mkdtemp(join(tmpdir(), 'raftwall-setup-'));
+  try {
+    const file = join(directory, 'raftwall.yaml');
+    await writeFile(file, configText);
+    const text = await runRaftwalld(['--keepalived-config', '--config', file]);
+    const { keepalivedFile } = machine;
+    return keepalivedChanges(new Map([[keepalivedFile, Buffer.from(text)]]), keepalivedFile);
+  } finally {
+    await rm(directory, { recursive: true });
+  }
+}
+
+function explained<T>(work: () => T): T {
+  try {
+    return work();
+  } catch (error) {
+    throw explanation(error);
+  }
+}
+
+function explanation(cause: unknown): unknown {
+  if (!(cause instanceof KeepalivedConfError)) return cause;
+  const next =
+    'Nothing was changed. Fix keepalived.conf, or edit it by hand as operations/keepalived.md describes, and try again.';
+  return new CommandError(cause.message, next, { cause });
+}

@@ -1,0 +1,164 @@
+import { rm } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { type ClusterSettings, stateNames } from '@raftwall/daemon/setup';
+import type { CommandContext } from '../context.ts';
+import { diagnose } from '../doctor/diagnosis.ts';
+import { findingsText } from '../doctor/findings-text.ts';
+import { thisHost } from '../doctor/host.ts';
+import { CommandError } from '../errors.ts';
+import { jsonText } from '../output/table.ts';
+import { writeDataDirectory } from './data-directory.ts';
+import { diffOf, type FileChange, FileWriter } from './file-changes.ts';
+import type { Issuer } from './issuer.ts';
+import type { Machine } from './machine.ts';
+import type { Plan } from './plan.ts';
+import { Services } from './services.ts';
+import {
+  activateKeepalived,
+  clientOf,
+  type Execution,
+  keepalivedErrors,
+  manualSteps,
+  settle,
+  stopConntrackd,
+  usesKeepalived,
+  waitUntilReady,
+} from './startup.ts';
+import { allOrNothing } from './undo.ts';
+
+/** The options of `init`, `join` and `retire-conntrackd` that decide how much is done. */
+export interface ProcedureOptions {
+  readonly yes?: boolean;
+  readonly dryRun?: boolean;
+  /** False with `--no-start`. */
+  readonly start: boolean;
+}
+
+/** A plan with what it takes to carry it out. */
+export interface Setup {
+  readonly plan: Plan;
+  readonly machine: Machine;
+  /** Null if this node has its data directory already. */
+  readonly newNode: {
+    readonly settings: ClusterSettings;
+    /** Null on the first node. */
+    readonly issuer: Issuer | null;
+  } | null;
+  /** For the operator, after everything else. */
+  readonly next: readonly string[];
+}
+
+/** Shows the plan, asks, carries it out completely or not at all, and runs `doctor`. */
+export async function carryOut(
+  setup: Setup,
+  options: ProcedureOptions,
+  { terminal, json }: CommandContext,
+): Promise<void> {
+  const { plan, machine } = setup;
+  const isDryRun = options.dryRun === true;
+  const services = options.start ? await Services.find(machine.root) : null;
+  const changes = [...plan.keepalivedChanges, ...(plan.configChange ? [plan.configChange] : [])];
+  const asks = !isDryRun && !options.yes && (changes.length > 0 || plan.stopsConntrackd);
+  if (!json) await terminal.out(planText(setup, changes, services));
+  else if (asks) terminal.err(planText(setup, changes, services));
+  if (asks) await confirm(terminal.err);
+  const report = (line: string): void => terminal.err(`${line}\n`);
+  if (!isDryRun) {
+    await allOrNothing((undo, signal) =>
+      execute(setup, services, { ...setup, undo, signal, report }),
+    );
+  }
+  const findings = isDryRun || services === null ? null : await examine(setup);
+  const next = [...(services === null ? manualSteps(plan, machine) : []), ...setup.next];
+  if (json) {
+    const files = changes.map((it) => ({ path: it.path, backup: it.backup, diff: diffOf(it) }));
+    const { cluster, node } = plan.config;
+    const names = { cluster: cluster.name, node: node.id, config: machine.configFile };
+    const outcome = { dryRun: isDryRun, changed: !isDryRun && files.length > 0, files };
+    await terminal.out(jsonText({ ...names, ...outcome, notes: plan.notes, findings, next }));
+  } else if (isDryRun) await terminal.out('Dry run: nothing was changed.\n');
+  else {
+    const steps = next.map((step, i) => `  ${i + 1}. ${step}\n`).join('');
+    const checked = findings === null ? '' : `${findingsText(findings, terminal)}\n`;
+    await terminal.out(`${checked}Done.${steps === '' ? '' : ' Next:'}\n${steps}`);
+  }
+}
+
+function planText(setup: Setup, changes: readonly FileChange[], services: Services | null): string {
+  const { plan, machine, newNode } = setup;
+  const actions = [
+    ...(plan.stopsConntrackd ? ['stop conntrackd'] : []),
+    'start raftwalld',
+    ...(usesKeepalived(plan.config) ? ['reload or start keepalived'] : []),
+  ];
+  const lines = [
+    ...changes.map(diffOf),
+    ...(changes.length === 0 ? ['The files need no change.'] : []),
+    ...changes.flatMap(({ backup }) => (backup === null ? [] : `Backup: ${backup}`)),
+    ...(newNode === null ? [] : [`Keys and certificates: ${dirname(machine.pki.ca)}`]),
+    `Services: ${services === null ? 'left alone' : actions.join(', ')}`,
+    ...plan.notes.map((note) => `Note: ${note}`),
+  ];
+  return `${lines.join('\n')}\n\n`;
+}
+
+async function confirm(write: (text: string) => void): Promise<void> {
+  write('Continue? [y/N] ');
+  const lines = createInterface({ input: process.stdin, terminal: false });
+  const { value = '' } = await lines[Symbol.asyncIterator]().next();
+  lines.close();
+  if (/^\s*y(es)?\s*$/i.test(value)) return;
+  throw new CommandError('not confirmed, so nothing was changed', 'Answer y, or add --yes.');
+}
+
+/** raftwall.yaml is written last: if it exists, so do all other files. */
+async function execute(
+  setup: Setup,
+  services: Services | null,
+  execution: Execution,
+): Promise<void> {
+  const { plan, machine, newNode } = setup;
+  const { undo, signal, report } = execution;
+  const writer = new FileWriter(undo);
+  if (newNode !== null) {
+    // Before the request, because its answer may get lost.
+    newNode.issuer?.withdrawOn(undo);
+    const secrets = (await newNode.issuer?.enroll()) ?? null;
+    await writeDataDirectory(writer, machine, { ...plan, ...newNode }, secrets);
+    undo.add(`remove the data in ${machine.dataDir}`, () => removeState(setup));
+  }
+  const isTested = services !== null && plan.keepalivedChanges.length > 0;
+  const wasValid = isTested && (await keepalivedErrors(machine)) === null;
+  for (const change of plan.keepalivedChanges) await writer.apply(change);
+  const errors = wasValid ? await keepalivedErrors(machine) : null;
+  if (errors !== null)
+    throw new CommandError(`keepalived rejects the edited file: ${errors}`, 'Edit it by hand.');
+  if (plan.configChange !== null) {
+    const rights = { ...plan.configChange.rights, mode: 0o750 };
+    await writer.makeDirectory(dirname(machine.configFile), rights);
+    await writer.apply(plan.configChange);
+  }
+  signal.throwIfAborted();
+  if (services === null) return;
+  if (plan.stopsConntrackd) await stopConntrackd(services, execution);
+  await services.setEnabled('raftwalld', true, undo);
+  if (!(await services.isActive('raftwalld'))) report('Starting raftwalld');
+  await services.setActive('raftwalld', true, undo);
+  // Once this node is a voter, the cluster may need it for the quorum that removes it.
+  newNode?.issuer?.withdrawOn(undo);
+  await waitUntilReady(execution);
+  if (usesKeepalived(plan.config)) await activateKeepalived(services, execution);
+}
+
+async function removeState({ machine, plan }: Setup): Promise<void> {
+  const trackFiles = plan.config.vrrp?.groups.map(({ trackFile }) => trackFile) ?? [];
+  for (const path of [...stateNames.map((name) => join(machine.dataDir, name)), ...trackFiles]) {
+    await rm(path, { recursive: true, force: true });
+  }
+}
+
+async function examine({ plan, machine }: Setup): ReturnType<typeof diagnose> {
+  await settle(plan.config);
+  return await diagnose(machine, { host: thisHost, clientFor: () => clientOf(plan.config) });
+}

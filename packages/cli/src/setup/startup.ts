@@ -1,0 +1,133 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { AdminClient, NodeTransport, UnreachableError } from '@raftwall/admin-api/client';
+import type { DaemonConfig } from '@raftwall/daemon/config';
+import { CommandError } from '../errors.ts';
+import type { Machine } from './machine.ts';
+import type { Plan } from './plan.ts';
+import { failureOf, type Services } from './services.ts';
+import type { Undo } from './undo.ts';
+
+const seeLog = 'See journalctl -u raftwalld.';
+const pollMs = 200;
+const answerTimeoutMs = 30_000;
+const readyTimeoutMs = 600_000;
+
+/** One run of a plan. */
+export interface Execution {
+  readonly plan: Plan;
+  readonly machine: Machine;
+  readonly undo: Undo;
+  readonly signal: AbortSignal;
+  readonly report: (line: string) => void;
+}
+
+export function clientOf({ api }: DaemonConfig): AdminClient {
+  return new AdminClient(new NodeTransport({ socketPath: api.socket }));
+}
+
+export function usesKeepalived({ vrrp, node }: DaemonConfig): boolean {
+  return vrrp !== null && !node.witness;
+}
+
+/** keepalived's own errors about its files; null if it has none. */
+export function keepalivedErrors({
+  keepalivedFile,
+  keepalivedId,
+}: Machine): Promise<string | null> {
+  const id = keepalivedId === undefined ? [] : ['--config-id', keepalivedId];
+  return failureOf('keepalived', ['--config-test', '--use-file', keepalivedFile, ...id]);
+}
+
+/** It would send the flows that raftwalld writes into this kernel back to the MASTER. */
+export async function stopConntrackd(services: Services, execution: Execution): Promise<void> {
+  const { machine, undo, report } = execution;
+  if (await services.isActive('conntrackd')) {
+    report('Stopping conntrackd');
+    undo.add('conntrackd -n', () => failureOf('conntrackd', ['-C', machine.conntrackdFile, '-n']));
+    await services.setActive('conntrackd', false, undo);
+  }
+  await services.setEnabled('conntrackd', false, undo);
+}
+
+/** Resolves when this node is a voter and ready. Until then keepalived has its old configuration, so the VIPs stay. */
+export async function waitUntilReady({ plan, signal, report }: Execution): Promise<void> {
+  const client = clientOf(plan.config);
+  const startMs = performance.now();
+  let [answeredMs, shownMs] = [startMs, startMs];
+  for (;;) {
+    const status = await client.status().catch((error: unknown) => {
+      const isStarting = performance.now() - answeredMs < answerTimeoutMs;
+      if (error instanceof UnreachableError && isStarting) return null;
+      throw new CommandError((error as Error).message, seeLog);
+    });
+    if (status !== null) {
+      const isVoter = status.members.some((it) => it.id === status.node && it.role !== 'learner');
+      if (isVoter && (status.witness ? status.quorum : status.ready)) return;
+      answeredMs = performance.now();
+      const lost = status.members.find((it) => it.connectionError);
+      const connection = lost && `${lost.id}: ${lost.connectionError}`;
+      const reason = connection ?? status.notReadyReason ?? 'it is still a learner';
+      if (answeredMs - startMs > readyTimeoutMs)
+        throw new CommandError(`the node is not ready: ${reason}`, seeLog);
+      if (answeredMs - shownMs > 5_000) {
+        report(`Not ready yet (Ctrl-C undoes the setup): ${reason}`);
+        shownMs = answeredMs;
+      }
+    }
+    await sleep(pollMs, undefined, { signal });
+  }
+}
+
+/** A reload keeps the VRRP state, and a restart would not. This is the last step, so nothing after it can need an undo. */
+export async function activateKeepalived(services: Services, execution: Execution): Promise<void> {
+  const { plan, undo, signal, report } = execution;
+  const isActive = await services.isActive('keepalived');
+  if (!isActive && execution.machine.isKeepalivedRunning) {
+    throw new CommandError('keepalived runs, but not as a service', 'Use --no-start.');
+  }
+  await services.setEnabled('keepalived', true, undo);
+  signal.throwIfAborted();
+  if (!isActive) {
+    report('Starting keepalived');
+    await services.setActive('keepalived', true, undo);
+  } else if (plan.keepalivedChanges.length > 0 || (await isFifoUnused(plan.config))) {
+    report('Reloading keepalived');
+    await services.run('reload', 'keepalived');
+  }
+}
+
+/** As after `--no-start`, or after a setup that was killed. */
+async function isFifoUnused(config: DaemonConfig): Promise<boolean> {
+  const { health, node } = await clientOf(config).status();
+  return health?.problems.some((it) => it.code === 'fifo-unused' && it.member === node) ?? false;
+}
+
+/** Waits, for a limited time, until keepalived's start or reload shows in the health that `doctor` reports. */
+export async function settle(config: DaemonConfig): Promise<void> {
+  const passing = /^(no-active-node|no-standby|not-ready|keepalived-stopped|fifo-unused)$/;
+  const deadlineMs = performance.now() + 4 * (config.vrrp?.advertIntervalMs ?? 0) + 4_000;
+  while (performance.now() < deadlineMs) {
+    const status = await clientOf(config)
+      .status()
+      .catch(() => null);
+    if (!status?.health?.problems.some(({ code }) => passing.test(code))) return;
+    await sleep(pollMs);
+  }
+}
+
+/** What the operator does where no service is started. */
+export function manualSteps(
+  { config, stopsConntrackd, configChange }: Plan,
+  machine: Machine,
+): string[] {
+  const wait = `raftwall --socket ${config.api.socket} status --wait-ready 600`;
+  const reload = 'Reload keepalived (SIGHUP), or start it. Do not restart it: that moves the VIPs.';
+  return [
+    ...(stopsConntrackd ? ['Stop and disable conntrackd.'] : []),
+    ...(configChange === null
+      ? []
+      : [`Start the daemon: raftwalld --config ${machine.configFile}`]),
+    ...(usesKeepalived(config) ? [`Wait until it is ready: ${wait}`, reload] : []),
+    `Check the result: raftwall doctor --config ${machine.configFile} --keepalived ${machine.keepalivedFile}`,
+  ];
+}

@@ -1,0 +1,208 @@
+import {
+  chmodSync,
+  existsSync,
+  linkSync,
+  lstatSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  statSync,
+  symlinkSync,
+} from 'node:fs';
+import { join } from 'node:path';
+import { type DaemonConfig, parseConfig } from '@raftwall/daemon/config';
+import { describe, expect, it } from 'vitest';
+import { keepalivedChecks } from '../../src/doctor/keepalived-checks.ts';
+import { readKeepalivedConf } from '../../src/keepalived/conf.ts';
+import { bandOf, priorityIn } from '../../src/setup/priorities.ts';
+import { directoryWith } from '../support/keepalived-files.ts';
+import { runMain } from '../support/run-main.ts';
+
+const MAIN = 'etc/keepalived/keepalived.conf';
+const CONFIG = 'etc/raftwall/raftwall.yaml';
+
+const instance = (n: number, lines = 'priority 100'): string => `vrrp_instance VI_${n} {
+\tinterface eth${n}
+\tvirtual_router_id 5${n}
+\t${lines}
+\tvirtual_ipaddress {
+\t\t198.18.${n}.1/24
+\t}
+}
+`;
+
+const init = (root: string, ...more: readonly string[]) =>
+  runMain('/nowhere', [
+    ...['init', '--name', 'edge', '--id', 'fw1', '--address', '127.0.0.1', '--root', root],
+    ...['--yes', '--no-start', ...more],
+  ]);
+
+const read = (root: string, name: string): string => readFileSync(join(root, name), 'latin1');
+const configIn = (root: string): DaemonConfig => parseConfig(read(root, CONFIG)).config;
+
+function tree(root: string): Record<string, string> {
+  const names = readdirSync(root, { recursive: true, encoding: 'utf8' });
+  const contentOf = (name: string) => (statSync(join(root, name)).isFile() ? read(root, name) : '');
+  return Object.fromEntries(names.map((name) => [name, contentOf(name)]));
+}
+
+/** Runs `init` twice. `doctor` must have nothing to say, and the second run must change nothing. */
+async function converted(files: Readonly<Record<string, string | Buffer>>): Promise<string> {
+  const root = directoryWith(files);
+  expect(await init(root)).toMatchObject({ code: 0, err: '' });
+  const findings = keepalivedChecks(readKeepalivedConf(join(root, MAIN), 'fw1'), configIn(root));
+  expect(findings.filter(({ severity }) => severity !== 'ok')).toEqual([]);
+  const after = tree(root);
+  expect((await init(root)).code).toBe(0);
+  expect(tree(root)).toEqual(after);
+  return root;
+}
+
+describe('keepalived.conf', () => {
+  it('keeps every byte that needs no change: comments in Latin-1, CRLF, tabs and scripts', async () => {
+    const lines = 'priority 150 ! r\xe9serve\n\tnotify "/usr/local/bin/alert me"';
+    const text = `# caf\xe9\n\n${instance(1, lines)}`.replaceAll('\n', '\r\n').trimEnd();
+    const root = await converted({ [MAIN]: Buffer.from(text, 'latin1') });
+    const [before, after] = [text.split('\r\n'), read(root, MAIN).split('\r\n')];
+    expect(
+      after.filter(
+        (line) => line !== '' && line !== '}' && line !== '\t}' && before.includes(line),
+      ),
+    ).toEqual(before.filter((line) => line !== '' && line !== '}' && line !== '\t}'));
+    expect(after.join('')).not.toMatch(/\n|enable_script_security/);
+    expect(after).toContain('\t\traftwall_ready');
+    expect(read(root, `${MAIN}.before-raftwall`)).toBe(text);
+    expect(configIn(root).vrrp?.groups[0]?.instance).toEqual({ kind: 'INSTANCE', name: 'VI_1' });
+  });
+
+  it('edits one-line blocks, conditionals and a file with a byte-order mark', async () => {
+    const root = await converted({
+      [MAIN]: `\ufeffglobal_defs { router_id a }
+$VIP=198.18.2.1
+vrrp_sync_group "G" { group { VI_1 } }
+vrrp_instance VI_1 { state MASTER
+  @fw1 nopreempt
+  @fw2 priority 90
+  interface eth1 # }
+  virtual_ipaddress { 198.18.1.1 } } vrrp_instance VI_2 { preempt_delay 5
+  priority 255
+  virtual_ipaddress { \${VIP} } }`,
+    });
+    const { groups, instances } = readKeepalivedConf(join(root, MAIN), 'fw1');
+    expect(groups.map(({ members }) => members.toSorted())).toEqual([['VI_1', 'VI_2']]);
+    expect(instances.map(({ priority }) => priority)).toEqual([214, 214]);
+    expect(read(root, MAIN)).toContain('\n  @fw2 priority 90\n');
+  });
+
+  it("leaves the operator's FIFO, track file and script in place", async () => {
+    const root = await converted({
+      [MAIN]: `global_defs {\n vrrp_notify_fifo /run/mine root\n}
+track_file ready {\n file /run/ready\n}
+vrrp_script check {\n script /bin/true\n}
+${instance(1, 'track_file {\n ready\n }\n track_script { check }')}`,
+    });
+    const conf = readKeepalivedConf(join(root, MAIN));
+    expect(conf.fifos.map(({ path }) => path)).toEqual(['/run/mine', configIn(root).vrrp?.fifo]);
+    expect(conf.instances[0]).toMatchObject({
+      trackFiles: [{ name: 'raftwall_ready' }, { name: 'ready', weight: 1 }],
+      trackScripts: [{ name: 'raftwall_ready_alive' }, { name: 'check', weight: 0 }],
+    });
+  });
+
+  it('makes a traffic group of each instance that has its own priority', async () => {
+    const root = await converted({ [MAIN]: instance(1, 'priority 150') + instance(2) });
+    expect(configIn(root).vrrp?.groups).toMatchObject([
+      { instance: { name: 'VI_1' }, select: { prefixes: ['198.18.1.0/24'] } },
+      { instance: { name: 'VI_2' }, select: { prefixes: ['198.18.2.0/24'] } },
+    ]);
+  });
+
+  it('keeps links and modes, and puts no backup where an include would read it', async () => {
+    const root = directoryWith({
+      'git/main': 'include conf.d/*\n',
+      'etc/keepalived/conf.d/lan': instance(1, 'state MASTER\n\tpriority 100'),
+    });
+    const lan = join(root, 'etc/keepalived/conf.d/lan');
+    symlinkSync('../../git/main', join(root, MAIN));
+    linkSync(lan, join(root, 'git/lan'));
+    chmodSync(join(root, 'git/main'), 0o440);
+    expect((await init(root)).code).toBe(0);
+    expect(lstatSync(join(root, MAIN)).isSymbolicLink()).toBe(true);
+    expect(statSync(join(root, 'git/main')).mode & 0o777).toBe(0o440);
+    expect(statSync(join(root, 'etc/keepalived/main.before-raftwall')).mode & 0o777).toBe(0o440);
+    expect(read(root, 'git/lan')).toContain('state BACKUP');
+    expect(readdirSync(join(lan, '..'))).toEqual(['lan']);
+  });
+
+  it('names the line that it cannot edit, and changes nothing', async () => {
+    const root = directoryWith({ [MAIN]: `$HOW=nopreempt\n${instance(1, '$HOW')}` });
+    const before = tree(root);
+    const { code, err } = await init(root);
+    expect(code).toBe(1);
+    expect(err).toContain('keepalived.conf:5: nopreempt comes from a parameter');
+    expect(tree(root)).toEqual(before);
+  });
+});
+
+it("takes conntrackd's filter, and has no section vrrp without a keepalived.conf", async () => {
+  const root = directoryWith({
+    'etc/conntrackd/conntrackd.conf':
+      'Sync { Mode FTFW { } }\nGeneral { Filter From Userspace { Protocol Accept { tcp } } }',
+  });
+  expect((await init(root)).code).toBe(0);
+  expect(configIn(root)).toMatchObject({ vrrp: null, capture: { filter: { protocols: [6] } } });
+});
+
+it('--dry-run shows the diff without the VRRP password, and writes nothing', async () => {
+  const lines = 'state MASTER\n\tauthentication { auth_pass hunter2 }';
+  const root = directoryWith({ [MAIN]: instance(1, lines) });
+  const before = tree(root);
+  const { code, out } = await init(root, '--dry-run');
+  expect(code).toBe(0);
+  expect(out).toMatch(/^-\tstate MASTER\n\+\tstate BACKUP$/m);
+  expect(out).toContain('auth_pass (hidden)');
+  expect(tree(root)).toEqual(before);
+});
+
+it('a failure at the last file puts all others back', async () => {
+  const root = directoryWith({ [MAIN]: instance(1), 'etc/raftwall': 'not a directory' });
+  const before = tree(root);
+  const { code, err } = await init(root);
+  expect(code).toBe(1);
+  expect(err).toContain('Everything is as it was before');
+  expect(tree(root)).toEqual(before);
+});
+
+it('refuses bad options, another node, and the data of an earlier one', async () => {
+  const root = directoryWith();
+  expect(await init(root, '--address', 'fw1.example')).toMatchObject({ code: 2 });
+  expect((await init(root, '--id', 'a b')).err).toMatch(/node\.id: is "a b"/);
+  expect((await init(root, '--keepalived', 'absent')).err).toMatch(/absent does not exist/);
+  expect(existsSync(join(root, 'etc'))).toBe(false);
+  await init(root);
+  const before = tree(root);
+  expect((await init(root, '--name', 'other')).err).toMatch(/exists, and is for fw1/);
+  expect(tree(root)).toEqual(before);
+  const used = directoryWith();
+  mkdirSync(join(used, 'var/lib/raftwall/log'), { recursive: true });
+  expect((await init(used)).err).toMatch(/has data of an earlier node/);
+});
+
+it('for any pair of priorities, the MASTER stays MASTER at each step, and readiness decides at the end', () => {
+  const priorities = [45, 50, 80, 99, 100, 101, 150, 200, 250, 254];
+  const cases = priorities.flatMap((master) => priorities.map((backup) => ({ master, backup })));
+  for (const { master, backup } of cases) {
+    for (const isBackup of [false, true]) {
+      // Only with nopreempt can the BACKUP have the higher priority.
+      const isHeldBack = backup > master;
+      const band = bandOf({ priority: isBackup ? backup : master, isBackup, isHeldBack });
+      const [m, b] = [priorityIn(band, master, true), priorityIn(band, backup, false)];
+      const place = JSON.stringify({ master, backup, isBackup });
+      if (isBackup) expect(b + 2 * band.weight, place).toBeLessThanOrEqual(master);
+      else expect(m + 2 * band.weight, place).toBeGreaterThanOrEqual(master);
+      expect(m, place).toBeGreaterThanOrEqual(b);
+      expect(b + band.weight, place).toBeGreaterThan(m);
+      expect(b >= 1 && m + 2 * band.weight <= 254, place).toBe(true);
+    }
+  }
+});

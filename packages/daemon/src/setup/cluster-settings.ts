@@ -1,0 +1,49 @@
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { DaemonConfig } from '../config/options.ts';
+import { writtenConfig } from '../config/written-config.ts';
+
+/** The VRRP priorities of one traffic group. Every firewall's is at most `priority`, and less than `weight` below it. */
+export interface PriorityBand {
+  readonly priority: number;
+  /** Of the track file, and of the script that checks its age. */
+  readonly weight: number;
+}
+
+type Section = Readonly<Record<string, unknown>>;
+
+/** The keys of raftwall.yaml that are equal on all members, apart from the paths in `vrrp`. */
+export interface SharedSections {
+  readonly cluster: Section;
+  readonly vrrp?: Section;
+  readonly capture?: Section;
+  readonly replication?: Section;
+  readonly kernel?: Section;
+}
+
+/** What `init` decides and each `join` repeats. Every member stores it, so that it can admit the next one. */
+export interface ClusterSettings {
+  readonly sections: SharedSections;
+  /** In the order of the traffic groups. */
+  readonly bands: readonly PriorityBand[];
+  /** `init` generated keepalived.conf, so `join` can generate the same. */
+  readonly isKeepalivedGenerated: boolean;
+}
+
+export function settingsFile(dataDir: string): string {
+  return join(dataDir, 'setup.json');
+}
+
+export function sharedSections(config: DaemonConfig): SharedSections {
+  const { node, peers, api, log, cluster, ...rest } = writtenConfig(config) as Section;
+  const { members, ...shared } = cluster as Section;
+  return { cluster: shared, ...rest };
+}
+
+/** A firewall's running configuration is newer than the stored sections. A witness has only those. */
+export async function readSettings(config: DaemonConfig): Promise<ClusterSettings> {
+  const text = await readFile(settingsFile(config.node.dataDir), 'utf8').catch(() => '{}');
+  const sections = sharedSections(config);
+  const stored = { sections, bands: [], isKeepalivedGenerated: false, ...JSON.parse(text) };
+  return config.node.witness ? stored : { ...stored, sections };
+}

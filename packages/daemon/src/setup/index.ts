@@ -1,0 +1,25 @@
+/** What `raftwall init` and `join` share with the daemon. Nothing native is loaded. */
+export { KeepalivedProcess, keepalivedWord, livenessScript } from '@raftwall/keepalived';
+export { certificatesIn } from '../config/certificate-terms.ts';
+export { overlap } from '../config/ip.ts';
+export { type Endpoint, endpointOf, parseEndpoint } from '../config/net-fields.ts';
+export { stateNames } from '../config/state-names.ts';
+export {
+  certifiedAddresses,
+  issueCa,
+  issueNode,
+  newKey,
+  type PkiFiles,
+  pinOf,
+} from './certificates.ts';
+export {
+  type ClusterSettings,
+  type PriorityBand,
+  readSettings,
+  type SharedSections,
+  settingsFile,
+  sharedSections,
+} from './cluster-settings.ts';
+export { ask, type Contact, type Offer, SetupRefusal } from './exchange.ts';
+export { parseJoinToken } from './join-token.ts';
+export { type FileRights, replaceFile } from './replace-file.ts';

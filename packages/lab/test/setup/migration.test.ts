@@ -1,0 +1,210 @@
+import { once } from 'node:events';
+import { existsSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { expect, it } from 'vitest';
+import { type Cluster, plan, Traffic, waitFor } from '../../src/index.ts';
+import { configuration } from '../support/conntrackd.ts';
+import { withMachines } from '../support/with-cluster.ts';
+import { Machine, vipChanges } from './machine.ts';
+
+const SESSIONS = 200;
+const KEEPALIVED = 'etc/keepalived/keepalived.conf';
+const CONNTRACKD = 'etc/conntrackd/conntrackd.conf';
+const SCRIPT = 'etc/conntrackd/primary-backup.sh';
+/** A BACKUP with a higher priority takes over within four adverts. */
+const TAKEOVER_MS = 5_000;
+
+const instance = (n: number, lines: string): string => `vrrp_instance VI_${n} {
+    interface eth${n}   # the VRRP link
+    virtual_router_id 6${n}
+    advert_int 1
+    ${lines}
+    authentication {
+        auth_type PASS
+        auth_pass secret
+    }
+    virtual_ipaddress {
+        ${n === 1 ? plan.virtualLeft : plan.virtualRight}/24
+    }
+}
+`;
+
+const syncGroup = (script: string): string => `! Configuration File for keepalived
+
+global_defs {
+    script_user root
+    enable_script_security
+}
+vrrp_sync_group G1 {
+    group {
+        VI_0
+        VI_1
+    }
+    notify_master "${script} primary"
+    notify_backup "${script} backup"
+}
+`;
+
+interface Pair {
+  readonly master: Machine;
+  readonly backup: Machine;
+  readonly witness: Machine;
+  readonly traffic: Traffic;
+  readonly moves: readonly string[];
+}
+
+/** keepalived and conntrackd run on both firewalls, and fw1 carries the sessions. */
+async function runningPair(
+  cluster: Cluster,
+  hasCache: boolean,
+  writeKeepalived: (machine: Machine, isMaster: boolean) => void,
+): Promise<Pair> {
+  const [master, backup] = [new Machine(cluster, 1), new Machine(cluster, 2)];
+  const witness = new Machine(cluster, 3, await cluster.topology.addWitness(3));
+  for (const [index, machine] of [master, backup].entries()) {
+    const command = `conntrackd -C ${machine.path(CONNTRACKD)}`;
+    const script = `#!/bin/sh\nif [ "$1" = primary ]; then ${command} -c; ${command} -R; else ${command} -n; fi\n`;
+    machine.write(CONNTRACKD, configuration(machine.root, index + 1, 2 - index, hasCache));
+    machine.write(SCRIPT, script, 0o755);
+    writeKeepalived(machine, index === 0);
+    for (const unit of ['conntrackd', 'keepalived']) {
+      await machine.systemctl('enable', unit);
+      await machine.systemctl('start', unit);
+    }
+    await waitFor('fw1 has the VIPs', () => cluster.holder?.id === 'fw1' || null);
+  }
+  await waitFor(
+    'fw2 is BACKUP',
+    () => /BACKUP STATE/.test(backup.read('run/keepalived.log')) || null,
+  );
+  await sleep(1_000);
+  const { hostA: a, hostB: b } = cluster.topology;
+  const traffic = await Traffic.open({ a, b }, { sessions: SESSIONS });
+  return { master, backup, witness, traffic, moves: vipChanges(cluster) };
+}
+
+async function expectUndisturbed({ traffic, moves }: Pair): Promise<void> {
+  await sleep(TAKEOVER_MS);
+  await traffic.mark();
+  expect(await traffic.settle()).toMatchObject({ survived: SESSIONS, faults: {}, silent: 0 });
+  expect(moves).toEqual([]);
+}
+
+/** `doctor` has no error and nothing to say of keepalived, and the sessions survive the loss of the MASTER. */
+async function expectWorkingCluster(cluster: Cluster, pair: Pair): Promise<void> {
+  const { master, backup, traffic } = pair;
+  await master.waitForVoters(['fw1', 'fw2', 'fw3']);
+  await expectUndisturbed(pair);
+  for (const machine of [master, backup]) {
+    const files = ['--config', machine.path('etc/raftwall/raftwall.yaml')];
+    files.push('--keepalived', machine.path(KEEPALIVED));
+    const { findings } = JSON.parse(await machine.raftwall('doctor', ...files, '--json'));
+    expect(findings).not.toContainEqual(
+      expect.objectContaining({ severity: 'warning', check: expect.stringMatching(/keepalived/) }),
+    );
+    expect(findings).not.toContainEqual(expect.objectContaining({ code: 'fifo-unused' }));
+    expect(await machine.isActive('conntrackd')).toBe(false);
+    expect(machine.read(KEEPALIVED)).not.toMatch(/^\s*notify_master/m);
+  }
+  await cluster.firewall('fw1').powerLoss();
+  await traffic.mark();
+  await cluster.waitTakeover(cluster.firewall('fw1'));
+  expect(await traffic.settle()).toMatchObject({ survived: SESSIONS, faults: {}, silent: 0 });
+  await expect.poll(() => backup.status()).toMatchObject({ active: 'fw2', quorum: true });
+  await traffic.close();
+}
+
+const withPair = (scenario: (cluster: Cluster) => Promise<void>) => () =>
+  withMachines({ firewalls: 2 }, scenario);
+
+it(
+  'init on the MASTER, an interrupted join, and then two joins: no session is lost and no VIP moves',
+  withPair(async (cluster) => {
+    const pair = await runningPair(cluster, true, (machine, isMaster) => {
+      const lines = isMaster ? 'state MASTER\n    priority 150' : 'state BACKUP\n    priority 100';
+      const text = syncGroup(machine.path(SCRIPT)) + instance(0, lines) + instance(1, lines);
+      machine.write(KEEPALIVED, text);
+    });
+    const { master, backup, witness } = pair;
+    expect(await master.raftwall('init', '--name', 'edge', ...master.own)).toMatch(/^Done/m);
+    await expect(
+      master.raftwall('retire-conntrackd', '--root', master.root, '--yes'),
+    ).rejects.toThrow(/conntrackd is still needed/);
+    await expectUndisturbed(pair);
+
+    const token = await master.token();
+    const before = backup.read(KEEPALIVED);
+    const block =
+      'add table inet block; add chain inet block in { type filter hook input priority -5; tcp dport 7650 drop; }';
+    await backup.namespace.exec('nft', [block]);
+    const joining = backup.spawnRaftwall('join', token, ...backup.own);
+    await waitFor('raftwalld runs on fw2', () => backup.status());
+    joining.kill('SIGINT');
+    expect(await once(joining, 'exit')).toEqual([1, null]);
+    expect(backup.read(KEEPALIVED)).toBe(before);
+    expect(['etc/raftwall', 'var'].filter((it) => existsSync(backup.path(it)))).toEqual([]);
+    expect([await backup.isActive('raftwalld'), await backup.isActive('conntrackd')]).toEqual([
+      false,
+      true,
+    ]);
+    expect((await master.status()).members).toHaveLength(1);
+    await backup.namespace.exec('nft', ['delete table inet block']);
+
+    await backup.raftwall('join', token, ...backup.own);
+    await witness.raftwall('join', await backup.token(), ...witness.own, '--witness');
+    await master.raftwall('retire-conntrackd', '--root', master.root, '--yes');
+    const again = await master.raftwall('init', '--name', 'edge', ...master.own, '--json');
+    expect(JSON.parse(again)).toMatchObject({ changed: false, files: [] });
+    expect(master.read(KEEPALIVED)).toMatch(/priority 150/);
+    expect(backup.read(KEEPALIVED)).toMatch(/priority 100/);
+    await expectWorkingCluster(cluster, pair);
+  }),
+);
+
+it(
+  'init on a BACKUP whose priority is the higher one, with nopreempt, no sync group, an include and CRLF',
+  withPair(async (cluster) => {
+    const pair = await runningPair(cluster, false, (machine, isMaster) => {
+      const lines = `state BACKUP\n    nopreempt\n    priority ${isMaster ? 90 : 120}`;
+      machine.write(KEEPALIVED, `${instance(0, lines)}include conf.d/*\n`.replaceAll('\n', '\r\n'));
+      machine.write('etc/keepalived/conf.d/lan', instance(1, lines), 0o600);
+    });
+    const { master, backup, witness } = pair;
+    await backup.raftwall('init', '--name', 'edge', ...backup.own);
+    await witness.raftwall('join', await backup.token(), ...witness.own, '--witness');
+    await expectUndisturbed(pair);
+    await master.raftwall('join', await witness.token(), ...master.own);
+    await backup.raftwall('retire-conntrackd', '--root', backup.root, '--yes');
+    await expectWorkingCluster(cluster, pair);
+  }),
+);
+
+it(
+  'with --no-start and equal priorities, init on the BACKUP, and conntrackd stopped only at the end',
+  withPair(async (cluster) => {
+    const pair = await runningPair(cluster, false, (machine) => {
+      const lines = 'state BACKUP\n    priority 100';
+      const text = syncGroup(machine.path(SCRIPT)) + instance(0, lines) + instance(1, lines);
+      machine.write(KEEPALIVED, text);
+    });
+    const { master, backup, witness } = pair;
+    const byHand = async (machine: Machine, ...command: readonly string[]): Promise<void> => {
+      await machine.raftwall(...command, ...machine.own, '--no-start');
+      expect(await machine.isActive('raftwalld')).toBe(false);
+      await machine.systemctl('start', 'raftwalld');
+      if (machine === witness) return;
+      await machine.raftwall('status', '--wait-ready', '60');
+      await machine.systemctl('reload', 'keepalived');
+    };
+    const elsewhere = ['init', '--name', 'edge', ...backup.own, '--root', witness.root];
+    await expect(backup.raftwall(...elsewhere)).rejects.toThrow(/keepalived is running, but/);
+    await byHand(backup, 'init', '--name', 'edge');
+    await expectUndisturbed(pair);
+    await byHand(master, 'join', await backup.token());
+    await byHand(witness, 'join', await master.token(), '--witness');
+    await expectUndisturbed(pair);
+    await master.systemctl('stop', 'conntrackd');
+    await backup.raftwall('retire-conntrackd', '--root', backup.root, '--yes');
+    await expectWorkingCluster(cluster, pair);
+  }),
+);
