@@ -148,6 +148,15 @@ export default defineConfig({
       },
       {
         test: {
+          name: 'install',
+          include: ['test/install/**/*.test.ts'],
+          pool: 'forks',
+          fileParallelism: false,
+          testTimeout: 900_000,
+        },
+      },
+      {
+        test: {
           name: 'dashboard',
           include: [
             'packages/dashboard/test/browser/**/*.test.ts',

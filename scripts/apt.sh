@@ -5,11 +5,15 @@
 install_packages() {
   local pair missing=()
   for pair in "$@"; do
-    command -v "${pair%%=*}" >/dev/null || missing+=("${pair#*=}")
+    [[ -x $(command -v "${pair%%=*}") ]] || missing+=("${pair#*=}")
   done
   ((${#missing[@]} > 0)) || return 0
   if ! command -v apt-get >/dev/null; then
     echo "[setup] apt-get was not found. Install these packages and run again: ${missing[*]}" >&2
+    return 1
+  fi
+  if [[ ! -w /var/lib/dpkg ]]; then
+    echo "[setup] Some programs are missing. Install them and run again: sudo apt-get install ${missing[*]}" >&2
     return 1
   fi
   echo "[setup] Debian packages: installing ${missing[*]}"

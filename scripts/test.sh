@@ -37,6 +37,7 @@ LONG=(
   "release        $VITEST --project release"
   "dashboard      $VITEST --project dashboard packages/lab"
   "walk           $VITEST --project walk"
+  "install        $VITEST --project install"
   "debian-kernel  scripts/platforms/debian-kernel.sh $VITEST --project kernel packages/netlink packages/keepalived packages/cli"
   "debian-daemon  scripts/platforms/debian-kernel.sh $VITEST --project kernel packages/daemon"
   "flowtable      scripts/platforms/debian-kernel.sh $VITEST --project flowtable"

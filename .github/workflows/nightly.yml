@@ -29,6 +29,7 @@ jobs:
           - { part: release, node: 20 }
           - { part: dashboard, node: 20 }
           - { part: walk, node: 20 }
+          - { part: install, node: 20 }
           - { part: debian-kernel, node: 20 }
           - { part: debian-daemon, node: 20 }
           - { part: flowtable, node: 20 }

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Builds the container by its Containerfile, without a registry, and starts its programs once: `npm run container`.
-# The base is a fresh Debian with the Node.js of this machine. It needs root, buildah, mmdebstrap and Debian's archive.
+# The base is a fresh Debian. It needs root, buildah, mmdebstrap and Debian's archive.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 directory=$(mktemp -d)
@@ -10,15 +10,14 @@ trap 'buildah "${storage[@]}" rm --all >/dev/null 2>&1; rm -rf "$directory"' EXI
 
 make_base() {
   local base
-  mmdebstrap --quiet --variant=apt --include=libstdc++6 bookworm "$directory/base.tar"
+  mmdebstrap --quiet --variant=apt bookworm "$directory/base.tar"
   base=$(buildah "${storage[@]}" from scratch)
   buildah "${storage[@]}" add --quiet "$base" "$directory/base.tar" /
-  buildah "${storage[@]}" copy --quiet "$base" "$(command -v node)" /usr/local/bin/node
   buildah "${storage[@]}" commit --quiet "$base" localhost/base
 }
 
 build() {
-  bash deploy/debian/build.sh "$directory"
+  bash deploy/packages/build.sh --no-build --fast --output "$directory" deb
   dpkg-deb --extract "$directory"/raftwall_*.deb "$directory/context"
   buildah "${storage[@]}" build --format docker --build-arg BASE=localhost/base \
     --file deploy/container/Containerfile --tag raftwall "$directory/context"

@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
-# Prints the copyright file for the modules in a directory: `copyright.sh NODE_MODULES`. Licenses are those that the modules name.
+# Prints the copyright file for the package's lib/raftwall: `copyright.sh DIRECTORY`. Licenses are those that the modules name.
 set -euo pipefail
 node - "$1" <<'NODE'
 const { existsSync, readdirSync, readFileSync } = require('node:fs');
 const { join, relative } = require('node:path');
-const root = process.argv[2];
+const root = join(process.argv[2], 'node_modules');
 
 const indented = (text) =>
   text.trimEnd().split('\n').map((line) => (line.trim() === '' ? ' .' : ` ${line.trimEnd()}`)).join('\n');
@@ -47,6 +47,10 @@ const parts = [
   'Format: https://www.debian.org/doc/packaging-manuals/copyright-format/1.0/\nUpstream-Name: raftwall',
   `Files: *\nCopyright: the authors of raftwall\nLicense: Apache-2.0\n ${APACHE}`,
 ];
+if (existsSync(join(process.argv[2], 'bin/node'))) {
+  const text = ` Node.js ${process.versions.node} and its libraries: see /usr/share/doc/raftwall/LICENSE.node.`;
+  parts.push(`Files: usr/lib/raftwall/bin/node\nCopyright: Node.js contributors\nLicense: MIT-of-node\n${text}`);
+}
 for (const module of manifests(root)) if (!isOwn(module.manifest.name)) parts.push(paragraph(module));
 console.log(parts.join('\n\n'));
 NODE

@@ -15,10 +15,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { expectPages } from './pages.ts';
 import { ScratchRoot } from './scratch-root.ts';
 
 const REPOSITORY = fileURLToPath(new URL('../..', import.meta.url));
-const NODE_MIN = '20.19';
 const CONFIG = '/etc/raftwall/raftwall.yaml';
 const MODULES = '/usr/lib/raftwall/node_modules';
 
@@ -30,7 +30,7 @@ let deb: string;
 
 beforeAll(() => {
   directory = mkdtempSync(join(tmpdir(), 'raftwall-deb-'));
-  run('bash', 'deploy/debian/build.sh', directory);
+  run('bash', 'deploy/packages/build.sh', '--no-build', '--fast', '--output', directory, 'deb');
   deb = join(directory, readdirSync(directory).find((name) => name.endsWith('.deb'))!);
 });
 
@@ -44,18 +44,8 @@ function newer(): string {
   const text = readFileSync(control, 'utf8');
   writeFileSync(control, text.replace(/^Version: (.*)-1$/m, 'Version: $1-2'));
   const file = join(directory, 'newer.deb');
-  run('dpkg-deb', '--root-owner-group', '-Zgzip', '-z1', '--build', unpacked, file);
+  run('dpkg-deb', '--root-owner-group', '-Znone', '--build', unpacked, file);
   return file;
-}
-
-/** dpkg refuses only where Node.js did not come by a package, as on machines with a tarball of it. */
-function dpkgOptions(): string[] {
-  const { stdout } = spawnSync('dpkg', ['--status', 'nodejs'], { encoding: 'utf8' });
-  const version = /^Version: (.*)$/m.exec(stdout)?.[1] ?? '0';
-  const isKnown = spawnSync('dpkg', ['--compare-versions', version, 'ge', NODE_MIN]).status === 0;
-  if (isKnown) return [];
-  console.warn(`dpkg knows no nodejs >= ${NODE_MIN} here: installed with --force-depends`);
-  return ['--force-depends'];
 }
 
 describe('the Debian package', () => {
@@ -72,9 +62,11 @@ describe('the Debian package', () => {
     }
   });
 
-  it('asks for the Node.js that the programs need, and has what runs and nothing that builds or tests', () => {
-    expect(run('dpkg-deb', '--field', deb, 'Depends')).toContain(`nodejs (>= ${NODE_MIN})`);
+  it('has its own Node.js, the dashboard and what else runs, and nothing that builds or tests', () => {
+    expect(run('dpkg-deb', '--field', deb, 'Depends')).not.toContain('nodejs');
     const files = run('dpkg-deb', '--contents', deb);
+    expect(files).toContain('./usr/lib/raftwall/bin/node\n');
+    expect(files).toContain('./usr/share/doc/raftwall/LICENSE.node\n');
     for (const name of [
       '@raftwall/daemon',
       '@raftwall/cli',
@@ -107,16 +99,17 @@ describe('the Debian package', () => {
   });
 });
 
-describe('the Debian package on a machine', () => {
+describe('the Debian package on a machine without Node.js', () => {
   const namespace = `rwp${randomBytes(3).toString('hex')}`;
   let root: ScratchRoot;
   const install = (file: string): string => {
     copyFileSync(file, join(root.path, 'tmp/raftwall.deb'));
-    return root.run('dpkg', ...dpkgOptions(), '--install', '/tmp/raftwall.deb');
+    return root.run('dpkg', '--install', '/tmp/raftwall.deb');
   };
 
   beforeAll(() => {
     root = new ScratchRoot();
+    root.run('sh', '-c', 'rm -f /usr/bin/node /usr/local/bin/node');
     run('ip', 'netns', 'add', namespace);
     run('ip', '-n', namespace, 'link', 'set', 'lo', 'up');
     const rule = '-A FORWARD -m state --state ESTABLISHED -j ACCEPT'.split(' ');
@@ -164,6 +157,7 @@ peers: { insecure: true }
     const ended = once(daemon, 'exit');
     try {
       await expect.poll(readyOf, { timeout: 60_000, interval: 200 }).toBe(true);
+      await expectPages(join(root.path, 'run/raftwall/raftwall.sock'));
     } finally {
       daemon.kill('SIGTERM');
     }

@@ -1,4 +1,4 @@
-import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 /** Who owns which prefix, so that leftovers of a run that died can be told from those of a living one. */
@@ -9,6 +9,12 @@ const PREFIX = /^rw[0-9a-f]{4}-$/;
 export function claimPrefix(prefix: string): void {
   mkdirSync(OWNERS, { recursive: true });
   writeFileSync(join(OWNERS, prefix), `${process.pid} ${startTime(process.pid)}\n`);
+}
+
+/** Whether this is the user namespace of an unprivileged user, where no process can change its user or groups. */
+export function hasOneUser(): boolean {
+  const file = '/proc/self/setgroups';
+  return existsSync(file) && readFileSync(file, 'utf8').trim() === 'deny';
 }
 
 /** Gives `prefix` up. */

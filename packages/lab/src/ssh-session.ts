@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { plan } from './address-plan.ts';
 import { LabError } from './errors.ts';
 import type { Namespace } from './namespace.ts';
+import { hasOneUser } from './owner.ts';
 import { NumberedStream, type StreamReport } from './traffic/numbered-stream.ts';
 import { waitFor } from './wait.ts';
 
@@ -87,13 +88,25 @@ async function startSshd(options: SshOptions): Promise<ChildProcess> {
   const log = join(directory, 'sshd.log');
   writeFileSync(config, sshdConfig(directory));
   writeFileSync(log, '');
-  const child = server.spawn('/usr/sbin/sshd', ['-D', '-E', log, '-f', config], {
-    stdio: 'ignore',
-  });
+  const [file = '', ...args] = [
+    ...(hasOneUser() ? await withoutPrivileges(options) : []),
+    ...['/usr/sbin/sshd', '-D', '-E', log, '-f', config],
+  ];
+  const child = server.spawn(file, args, { stdio: 'ignore' });
   const listening = (): true | null =>
     readFileSync(log, 'utf8').includes('Server listening') ? true : null;
   await waitFor('sshd listens', listening, { intervalMs: 20 });
   return child;
+}
+
+/** sshd as root must change its user, which fails where there is only one. As any other user it stays that user. @returns a command prefix */
+async function withoutPrivileges({ directory, server }: SshOptions): Promise<string[]> {
+  const passwd = join(directory, 'passwd');
+  writeFileSync(passwd, 'root:x:1:1::/:/bin/sh\n');
+  await server.sysctl({ 'net.ipv4.ip_unprivileged_port_start': 0 });
+  // `ip netns exec` has given it a mount namespace of its own.
+  const script = 'mount --bind "$0" /etc/passwd && exec unshare --map-user=1 --map-group=1 "$@"';
+  return ['sh', '-c', script, passwd];
 }
 
 function startSsh(options: SshOptions): ChildProcess {

@@ -4,7 +4,7 @@ import { AdminClient, NodeTransport } from '@raftwall/admin-api/client';
 import { expect, it } from 'vitest';
 import { launchBrowser, WatchedPage } from '../../../dashboard/test/support/watched-page.ts';
 import { type Cluster, type Firewall, Traffic } from '../../src/index.ts';
-import { PageDoor } from '../support/page-door.ts';
+import { PageDoor } from '../../src/page-door.ts';
 import { withCluster } from '../support/with-cluster.ts';
 
 /** With a directory, pictures for the documentation are taken too, which needs a minute of traffic: `npm run screenshots`. */

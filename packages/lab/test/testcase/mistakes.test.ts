@@ -7,7 +7,7 @@ import { launchBrowser, WatchedPage } from '../../../dashboard/test/support/watc
 import { ClusterAuthority } from '../../src/cluster-authority.ts';
 import { dropPackets } from '../../src/faults/dropped-packets.ts';
 import { type Cluster, type Firewall, ManagedProcess, plan, waitFor } from '../../src/index.ts';
-import { PageDoor } from '../support/page-door.ts';
+import { PageDoor } from '../../src/page-door.ts';
 import { sharedCluster, withCluster } from '../support/with-cluster.ts';
 
 const RAFTWALL = fileURLToPath(new URL('../../../cli/bin/raftwall', import.meta.url));

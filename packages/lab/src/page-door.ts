@@ -1,13 +1,21 @@
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net';
 
+/** Listens on a free port. */
+export async function listenOnLoopback(): Promise<Server> {
+  const server = createServer().listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  return server;
+}
+
 /** A port of loopback that leads to a Unix socket: browsers know none, and a firewall's own loopback is in its namespace. */
 export class PageDoor {
   readonly #server: Server;
   readonly #sockets = new Set<Socket>();
 
-  private constructor(socketPath: string) {
-    this.#server = createServer((inner) => {
+  /** @param server one that listens already */
+  constructor(socketPath: string, server: Server) {
+    this.#server = server.on('connection', (inner) => {
       const outer = connect(socketPath);
       for (const socket of [inner, outer]) {
         this.#sockets.add(socket);
@@ -21,10 +29,7 @@ export class PageDoor {
   }
 
   static async open(socketPath: string): Promise<PageDoor> {
-    const door = new PageDoor(socketPath);
-    door.#server.listen(0, '127.0.0.1');
-    await once(door.#server, 'listening');
-    return door;
+    return new PageDoor(socketPath, await listenOnLoopback());
   }
 
   get origin(): string {
