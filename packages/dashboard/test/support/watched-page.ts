@@ -4,10 +4,10 @@ import { type Browser, chromium, type Page } from 'playwright-core';
 /** As `scripts/setup.sh` installs it; nothing is downloaded. */
 const CHROMIUM = '/usr/bin/chromium';
 
-export function launchBrowser(): Promise<Browser> {
+export function launchBrowser(executablePath = CHROMIUM): Promise<Browser> {
   // Root may not use the sandbox, and containers have little shared memory.
   const args = ['--no-sandbox', '--disable-dev-shm-usage'];
-  return chromium.launch({ executablePath: CHROMIUM, args });
+  return chromium.launch({ executablePath, args });
 }
 
 export interface WatchOptions {

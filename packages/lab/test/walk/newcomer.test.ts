@@ -1,120 +1,119 @@
-import { fileURLToPath } from 'node:url';
-import { afterAll, beforeAll, expect, it } from 'vitest';
-import { run } from '../../src/command.ts';
-import { type Namespace, NamespaceSet, plan, Topology, Traffic, waitFor } from '../../src/index.ts';
-import { DebianRoots } from './debian-roots.ts';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, it } from 'vitest';
+import { launchBrowser } from '../../../dashboard/test/support/watched-page.ts';
+import { Traffic } from '../../src/index.ts';
+import type { Machine } from './machine.ts';
 import { type Step, stepsOf } from './readme.ts';
+import { Site, sharedRoots } from './site.ts';
 
-const page = (path: string): string =>
-  fileURLToPath(new URL(`../../../../${path}`, import.meta.url));
-const README = page('README.md');
-const TUTORIAL = page('docs/tutorial.md');
-const FIREWALLS: readonly string[] = ['fw1', 'fw2', 'fw3'];
-const SESSIONS = 50;
-const STEP_MS = 120_000;
+const FIREWALLS = 3;
+const SESSIONS = 200;
+const TYPED_LINES_MAX = 10;
+const CONFIG = '/etc/raftwall/raftwall.yaml';
+/** What a firewall has before raftwall: its rules. The lab has set its addresses and forwarding. */
+const OWN_RULES = `cp /usr/share/doc/raftwall/examples/firewall/testcase.nft /etc/nftables.conf
+  systemctl enable --now nftables`;
 
-/** The firewalls by name; one that is gone is missing. */
-type Machines = Map<string, Namespace>;
+const roots = sharedRoots();
 
-let roots: DebianRoots;
-let namespaces: NamespaceSet;
-
-beforeAll(() => {
-  namespaces = new NamespaceSet();
-  roots = DebianRoots.create();
-}, 600_000);
-
-afterAll(() => {
-  namespaces?.remove();
-  roots?.remove();
-});
-
-async function onMachine(machines: Machines, name: string, script: string): Promise<string> {
-  const command = roots.commandOn(name, script);
-  const args = ['netns', 'exec', machines.get(name)!.name, ...command];
-  return await run('ip', args, { timeoutMs: STEP_MS });
+/** Fresh Debian machines after the step that installs the package. */
+async function installed({ script }: Step): Promise<Site> {
+  roots().download(script);
+  const site = await Site.create(roots(), FIREWALLS);
+  await site.take({ where: 'every', script: `${script}\ntest -z "$(command -v node nodejs)"` });
+  return site;
 }
 
-/** @returns what each machine says, in the order of the firewalls */
-async function take(machines: Machines, { where, script }: Step): Promise<string[]> {
-  const names = where === 'every' ? FIREWALLS : [where];
-  return await Promise.all(names.map((name) => onMachine(machines, name, script)));
+async function openSessions(site: Site): Promise<Traffic> {
+  await site.activeHolder();
+  const { hostA, hostB } = site.topology;
+  const traffic = await Traffic.open({ a: hostA, b: hostB }, { sessions: SESSIONS });
+  await site.everyKernelHas(SESSIONS);
+  return traffic;
 }
 
-/** What the steps so far have left on a firewall: its own certificate and configuration, which the daemon alone may read. */
-async function expectPrepared(machines: Machines, name: string): Promise<void> {
-  const on = (script: string) => onMachine(machines, name, script);
-  const certified = `cd /etc/raftwall && openssl verify -CAfile ca.pem ${name}.pem`;
-  expect(await on(certified)).toBe(`${name}.pem: OK\n`);
-  expect(await on('stat -c "%G %a" /etc/raftwall/*.key')).toBe('raftwall 640\n');
-  expect(await on('grep "^  id:" /etc/raftwall/raftwall.yaml')).toBe(`  id: ${name}\n`);
-}
-
-/** The firewall that has the virtual address and is the active node of a cluster with a quorum. */
-function activeHolder(machines: Machines): Promise<string> {
-  return waitFor(
-    'the firewall with the virtual address is the active node',
-    async () => {
-      for (const [name, namespace] of machines) {
-        const addresses = await namespace.exec('ip', ['-br', 'address', 'show', 'eth1']);
-        if (!addresses.includes(plan.virtualLeft)) continue;
-        const status = JSON.parse(await onMachine(machines, name, 'raftwall status --json'));
-        if (status.quorum && status.active === name) return name;
-      }
-      return null;
-    },
-    { intervalMs: 200 },
-  );
-}
-
-function everyKernelHas(sessions: number, machines: Machines): Promise<true> {
-  const list = ['-L', '-p', 'tcp', '--dport', `${plan.echoPort}`];
-  return waitFor(`every kernel has ${sessions} sessions`, async () => {
-    const kernels = [...machines.values()];
-    const lists = await Promise.all(kernels.map((it) => it.exec('conntrack', list)));
-    const hasAll = lists.every((text) => text.match(/ESTABLISHED/g)?.length === sessions);
-    return hasAll ? true : null;
-  });
-}
-
-it('the README alone leads from fresh Debians to a cluster, and the tutorial through the loss and the return of its active firewall, without the loss of a session', async () => {
-  const [install, certify, configure, ...others] = stepsOf(README);
-  const places = [install, certify, configure, ...others].map((step) => step?.where);
-  expect(places).toEqual(['image', 'fw1', 'every', 'every', 'every', 'every']);
-  roots.runInImage(install!.script);
-
-  const topology = await Topology.create(namespaces);
-  const machines: Machines = new Map();
-  for (const [index, name] of FIREWALLS.entries()) {
-    roots.addMachine(name);
-    machines.set(name, await topology.addFirewall(index + 1));
-  }
-  await take(machines, certify!);
-  const valid = '/etc/raftwall/raftwall.yaml: valid\n';
-  expect(await take(machines, configure!)).toEqual([valid, valid, valid]);
-  for (const name of FIREWALLS) await expectPrepared(machines, name);
-  for (const step of others) await take(machines, step);
-
-  await activeHolder(machines);
-  const hosts = { a: topology.hostA, b: topology.hostB };
-  const traffic = await Traffic.open(hosts, { sessions: SESSIONS });
-  await everyKernelHas(SESSIONS, machines);
-  const lessons = stepsOf(TUTORIAL);
-  const [afterwards, back] = lessons.splice(-2) as [Step, Step];
-  for (const step of lessons) await take(machines, step);
-  expect(await activeHolder(machines)).toBe('fw1');
-  await topology.removeFirewall(1, machines.get('fw1')!);
-  machines.delete('fw1');
+async function expectSurvival(site: Site, traffic: Traffic, loser: string): Promise<void> {
+  await site.powerOff(loser);
   await traffic.mark();
   expect(await traffic.settle()).toMatchObject({ survived: SESSIONS, faults: {}, silent: 0 });
-  expect(['fw2', 'fw3']).toContain(await activeHolder(machines));
-  const [seen] = await take(machines, afterwards);
-  expect(seen).toMatch(/ESTABLISHED/);
+  await site.activeHolder();
+}
 
-  machines.set('fw1', await topology.addFirewall(1));
-  await onMachine(machines, 'fw1', 'systemctl boot');
-  expect(await onMachine(machines, 'fw1', 'nft list ruleset')).toMatch(/snat to 192\.168\.1\.100/);
-  const [compared] = await take(machines, back);
-  expect(compared).toMatch(/^equal$/m);
+/** Opens the first dashboard that `raftwall api-token create` printed, from a workstation on the members' network. */
+async function expectDashboard(site: Site, printed: string): Promise<void> {
+  const workstation = await site.topology.addWitness(FIREWALLS + 1);
+  const program = join(site.on('fw1').root, 'tmp/chromium');
+  const script = `#!/bin/sh\nexec ip netns exec ${workstation.name} chromium "$@"\n`;
+  writeFileSync(program, script, { mode: 0o755 });
+  const browser = await launchBrowser(program);
+  try {
+    // The cluster's own CA is not in the browser.
+    const page = await browser.newPage({ ignoreHTTPSErrors: true });
+    await page.goto(/https:\/\/\S+/.exec(printed)![0]);
+    await page.locator('#token').fill(/credentials: "?([^\s"]+)/.exec(printed)![1]!);
+    await page.keyboard.press('Enter');
+    const holder = await site.activeHolder();
+    await page.locator('#verdict[data-tone=good]', { hasText: `${holder} carries` }).waitFor();
+    await page.locator('#flow-rows tr', { hasText: 'ESTABLISHED' }).first().waitFor();
+  } finally {
+    await browser.close();
+  }
+}
+
+it('the README leads from fresh Debians to a cluster in ten lines, and the tutorial through a power loss that every session survives', async () => {
+  const steps = stepsOf('README.md');
+  const typed = ({ where, script }: Step): number =>
+    script.trim().split('\n').length * (where === 'every' ? FIREWALLS : 1);
+  expect(steps.reduce((sum, step) => sum + typed(step), 0)).toBeLessThanOrEqual(TYPED_LINES_MAX);
+  const site = await installed(steps.shift()!);
+  await site.take({ where: 'every', script: OWN_RULES });
+  const printed: string[] = [];
+  for (const step of steps) printed.push(...(await site.take(step)));
+  const traffic = await openSessions(site);
+  await expectDashboard(site, printed.at(-1)!);
+
+  const lessons = stepsOf('docs/tutorial.md');
+  const [afterwards, back] = lessons.splice(-2) as [Step, Step];
+  for (const step of lessons) await site.take(step);
+  expect(await site.activeHolder()).toBe('fw1');
+  await expectSurvival(site, traffic, 'fw1');
+  expect((await site.take(afterwards))[0]).toMatch(/ESTABLISHED/);
+  await site.powerOn('fw1');
+  expect((await site.take(back))[0]).toMatch(/^equal$/m);
   await traffic.close();
-}, 300_000);
+}, 600_000);
+
+/** `systemctl reload` applies a good file and fails on a bad one. The process stays the same. */
+async function expectReload(machine: Machine): Promise<void> {
+  const pid = (): Promise<string> => machine.run('systemctl show --value -p MainPID raftwalld');
+  const before = await pid();
+  await machine.run(`echo 'log: { level: loud }' >>${CONFIG}`);
+  await expect(machine.run('systemctl reload raftwalld')).rejects.toThrow(/failed/);
+  await machine.run(`sed -i s/loud/debug/ ${CONFIG} && systemctl reload raftwalld`);
+  await expect
+    .poll(() => machine.run('journalctl -u raftwalld -o cat'))
+    .toMatch(/Configuration reloaded.*log\.level/);
+  expect(await pid()).toBe(before);
+}
+
+it('the manual setup gives a cluster too; under the unit, the mode sync, the priority and reload work', async () => {
+  const [install, ...steps] = stepsOf('docs/reference/manual-setup.md');
+  const site = await installed(install!);
+  for (const step of steps) await site.take(step);
+  for (const machine of site.machines.values()) {
+    await machine.run(`echo 'replication: { default: sync }' >>${CONFIG}
+      systemctl restart raftwalld
+      raftwall status --wait-ready 60`);
+  }
+  const traffic = await openSessions(site);
+  const holder = await site.activeHolder();
+  expect(await site.on(holder).run('nft list table inet raftwall')).toContain('queue');
+  const { sync } = (await site.on(holder).status()) as { sync: { protected: number } };
+  expect(sync.protected).toBeGreaterThan(0);
+  const nice = 'ps -o ni= -p "$(systemctl show --value -p MainPID raftwalld)"';
+  expect((await site.on(holder).run(nice)).trim()).toBe('-20');
+  await expectReload(site.on(holder));
+  await expectSurvival(site, traffic, holder);
+  await traffic.close();
+}, 600_000);

@@ -1,0 +1,93 @@
+import { afterAll, beforeAll, onTestFinished } from 'vitest';
+import { NamespaceSet, plan, Topology, waitFor } from '../../src/index.ts';
+import { DebianRoots } from './debian-roots.ts';
+import type { Machine } from './machine.ts';
+import type { Step } from './readme.ts';
+
+/** One fresh Debian for all tests of a file. */
+export function sharedRoots(): () => DebianRoots {
+  let roots: DebianRoots;
+  beforeAll(() => {
+    roots = new DebianRoots();
+    roots.install();
+  }, 600_000);
+  afterAll(() => roots.remove());
+  return () => roots;
+}
+
+/** Fresh Debian machines `fw1`, `fw2`… between the lab's hosts, for one test. */
+export class Site {
+  readonly topology: Topology;
+  /** Those with power. */
+  readonly machines = new Map<string, Machine>();
+  readonly #roots: DebianRoots;
+  #token = '';
+
+  private constructor(roots: DebianRoots, topology: Topology) {
+    this.#roots = roots;
+    this.topology = topology;
+  }
+
+  static async create(roots: DebianRoots, count: number): Promise<Site> {
+    const namespaces = new NamespaceSet();
+    onTestFinished(async ({ task }) => {
+      namespaces.remove();
+      if (task.result?.state === 'fail') console.error(roots.logs());
+      await roots.removeMachines();
+    });
+    const site = new Site(roots, await Topology.create(namespaces));
+    const names = Array.from({ length: count }, (_, at) => `fw${at + 1}`);
+    for (const name of names) roots.add(name);
+    for (const name of names) await site.powerOn(name);
+    return site;
+  }
+
+  on(name: string): Machine {
+    return this.machines.get(name)!;
+  }
+
+  async powerOn(name: string): Promise<void> {
+    const namespace = await this.topology.addFirewall(Number(name.slice(2)));
+    this.machines.set(name, await this.#roots.boot(name, namespace));
+  }
+
+  async powerOff(name: string): Promise<void> {
+    const machine = this.on(name);
+    this.machines.delete(name);
+    await this.topology.removeFirewall(Number(name.slice(2)), machine.namespace);
+    await machine.ended();
+  }
+
+  /** Types a step. The word TOKEN stands for the last token that was created. @returns the output of each machine */
+  async take({ where, script }: Step): Promise<string[]> {
+    const machines = where === 'every' ? [...this.machines.values()] : [this.on(where)];
+    const typed = script.replace(/\bTOKEN\b/, this.#token);
+    const outputs = await Promise.all(machines.map((machine) => machine.run(typed)));
+    if (script.includes('raftwall token create'))
+      this.#token = outputs[0]!.trim().split('\n').at(-1)!;
+    return outputs;
+  }
+
+  /** The firewall that has the VIP and is the active node of a cluster with a quorum. */
+  activeHolder(): Promise<string> {
+    const find = async (): Promise<string | null> => {
+      for (const [name, machine] of this.machines) {
+        const addresses = await machine.namespace.exec('ip', ['-br', 'address', 'show', 'eth1']);
+        if (!addresses.includes(plan.virtualLeft)) continue;
+        const { quorum, active } = await machine.status();
+        if (quorum && active === name) return name;
+      }
+      return null;
+    };
+    return waitFor('the firewall with the VIP is the active node', find, { intervalMs: 200 });
+  }
+
+  everyKernelHas(sessions: number): Promise<true> {
+    const list = ['-L', '-p', 'tcp', '--dport', `${plan.echoPort}`];
+    return waitFor(`every kernel has ${sessions} sessions`, async () => {
+      const machines = [...this.machines.values()];
+      const lists = await Promise.all(machines.map((it) => it.namespace.exec('conntrack', list)));
+      return lists.every((text) => text.match(/ESTABLISHED/g)?.length === sessions) || null;
+    });
+  }
+}
