@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Builds the packages, also in a fresh clone. The same commit and Node.js give the same bytes.
+# Builds the packages, also in a fresh clone. The same commit, directory and Node.js give the same bytes.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 source scripts/apt.sh

@@ -14,7 +14,7 @@ function packagesIn(directory: string): Record<'deb' | 'rpm' | 'tar', string> {
 
 function buildFast(...options: string[]) {
   const directory = scratch();
-  succeed(REPOSITORY, 'bash', BUILD, '--no-build', '--fast', '--output', directory, ...options);
+  succeed(REPOSITORY, 'bash', BUILD, '--fast', '--output', directory, ...options);
   return packagesIn(directory);
 }
 

@@ -1,4 +1,5 @@
 // Runs the most common commands once, so that the code cache has their functions compiled. No daemon is contacted.
+// The build fixes the random seed, which is part of the cache, so that packages are reproducible.
 import loadBundle from '../bin/load-bundle.js';
 
 const { main, saveCache } = loadBundle();

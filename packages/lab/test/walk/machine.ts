@@ -63,10 +63,11 @@ export class Machine {
     return machine;
   }
 
-  /** Runs a script as root. @returns its standard output */
+  /** Runs a script as root, and answers its question with yes. @returns its standard output */
   run(script: string): Promise<string> {
     return run('nsenter', ['--all', '--target', this.#init, ...login(script)], {
       timeoutMs: STEP_MS,
+      input: 'y\n',
     });
   }
 

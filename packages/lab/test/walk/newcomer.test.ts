@@ -51,7 +51,7 @@ async function expectDashboard(site: Site, printed: string): Promise<void> {
     // The cluster's own CA is not in the browser.
     const page = await browser.newPage({ ignoreHTTPSErrors: true });
     await page.goto(/https:\/\/\S+/.exec(printed)![0]);
-    await page.locator('#token').fill(/credentials: "?([^\s"]+)/.exec(printed)![1]!);
+    await page.locator('#token').fill(/\b[0-9a-f]{64}\b/.exec(printed)![0]);
     await page.keyboard.press('Enter');
     const holder = await site.activeHolder();
     await page.locator('#verdict[data-tone=good]', { hasText: `${holder} carries` }).waitFor();

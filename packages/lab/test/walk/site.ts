@@ -63,8 +63,7 @@ export class Site {
     const machines = where === 'every' ? [...this.machines.values()] : [this.on(where)];
     const typed = script.replace(/\bTOKEN\b/, this.#token);
     const outputs = await Promise.all(machines.map((machine) => machine.run(typed)));
-    if (script.includes('raftwall token create'))
-      this.#token = outputs[0]!.trim().split('\n').at(-1)!;
+    this.#token = /^rw1\.\S+/m.exec(outputs[0]!)?.[0] ?? this.#token;
     return outputs;
   }
 
