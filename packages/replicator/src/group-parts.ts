@@ -87,11 +87,14 @@ export function makeGroupParts(
   });
   const capture: Capture = makeCapture(options, context, { domain, applier }, role);
   const injecting = { ...context, domain, room, applier };
-  const earlyCopies: EarlyCopies = new EarlyCopies({ group, node }, injecting);
+  const earlyCopies: EarlyCopies = new EarlyCopies(
+    { group, node },
+    { ...injecting, onOrphan: (flow) => rescue.add(flow) },
+  );
   const shared = { ...injecting, group, capture, earlyCopies, mayClean };
   const { writesKernel } = options.applier;
   const flowsMax = options.reconciler.deletesMax;
-  const rescue = new Rescue({ node, group, flowsMax, writesKernel }, shared);
+  const rescue: Rescue = new Rescue({ node, group, flowsMax, writesKernel }, shared);
   const reconciler: Reconciler = new Reconciler(options.reconciler, {
     ...shared,
     observe: (truth) => {

@@ -14,6 +14,8 @@ import { type Copies, CopyWriter, type CopyWriterDependencies } from './copy-wri
 
 export interface EarlyCopiesDependencies extends CopyWriterDependencies {
   readonly state: Pick<ClusterState, 'group'>;
+  /** The epoch has ended before this flow's commit, and the next active node may lack it. */
+  readonly onOrphan: (flow: FlowFields) => void;
 }
 
 /** Copies that may wait for the log: twice what the active node leaves uncommitted. */
@@ -100,15 +102,24 @@ export class EarlyCopies {
       const left = this.#uncommitted.findIndex(({ sequence }) => sequence >= nextSequence);
       const applied = this.#uncommitted.splice(0, left < 0 ? this.#uncommitted.length : left);
       for (const copies of applied) this.#onApplied(copies);
-    } else if (node !== this.#self.node) this.clear();
+    } else if (node !== this.#self.node) {
+      for (const copies of this.#uncommitted) this.#onOrphaned(copies);
+      this.clear();
+    }
   }
 
-  /** The entries stay in the kernel. The next active node logs those that it has too, and a resync removes the others. */
+  /** The entries stay in the kernel, until they are committed or a resync removes them. */
   clear(): void {
     for (const copies of this.#uncommitted) copies.state = 'applied';
     this.#uncommitted = [];
     for (const hashes of [this.#creates, this.#handshakes, this.#closed]) hashes.clear();
     this.#count = 0;
+  }
+
+  #onOrphaned({ operations }: Copies): void {
+    for (const reader = this.#reader.reset(operations); reader.next(); ) {
+      if (this.#writer.isCreate(reader)) this.#dependencies.onOrphan(reader.fields);
+    }
   }
 
   #onApplied(copies: Copies): void {

@@ -41,8 +41,9 @@ const retryMs = 500;
 const catchUpMs = 1_000;
 
 /**
- * Hands the flows that only a former MASTER has to the active node. Such flows began while there was no quorum, during a split brain, or
- * in the last moments before the VIPs moved. The active node creates them in its kernel and captures them, so it stays the only writer.
+ * Hands the flows that the log never had to the active node. A former MASTER has such flows from a time without a quorum, a split brain, or
+ * the last moments before the VIPs moved. A standby has them as early copies. The active node creates them in its kernel and captures them,
+ * so it stays the only writer.
  */
 export class Rescue {
   readonly #options: RescueOptions;
@@ -68,6 +69,12 @@ export class Rescue {
     this.#found = null;
   }
 
+  /** This kernel may have the flow, and the table may never get it. */
+  add(flow: FlowFields): void {
+    this.#found ??= new FlowKeyList(this.#options.flowsMax);
+    this.#found.add(flow);
+  }
+
   /** A flow is about to leave the table. */
   onFlowRemoved(flow: FlowFields): void {
     if (!this.#wasMaster || this.#dependencies.applier.mode === 'active') return;
@@ -78,18 +85,18 @@ export class Rescue {
   observer(): DumpObserver | null {
     if (!this.#wasMaster) return null;
     const { domain, capture, logger } = this.#dependencies;
-    const found = new FlowKeyList(this.#options.flowsMax);
+    let flows = 0;
     return {
       onEntry: (entry, isInTable) => {
         if (isInTable || isClosedTcp(entry) || !domain.contains(entry)) return;
         const isDeleted = this.#deleted.recall(this.#probe.set(entry)) !== 0;
-        if (!isDeleted && capture.admission.isAdmitted(entry)) found.add(entry);
+        if (isDeleted || !capture.admission.isAdmitted(entry)) return;
+        flows += 1;
+        this.add(entry);
       },
       onEnd: () => {
         this.#wasMaster = false;
         this.#deleted.clear();
-        this.#found = found;
-        const flows = found.count;
         if (flows > 0) logger.info({ flows }, 'handing over flows that only this node has');
         this.check();
       },

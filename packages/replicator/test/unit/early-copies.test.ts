@@ -70,16 +70,16 @@ describe('a new flow', () => {
     expect(fw3.table.find(flowOf())).toBeGreaterThanOrEqual(0);
   });
 
-  it('is removed from a standby if the next active node lacks it', async () => {
+  it('is handed over by a standby if the next active node lacks it', async () => {
     const { clock, fw1, fw2, fw3, stall, failOver } = await site();
     stall();
     fw1.kernel.born(flowOf());
     await clock.advance(1);
     fw2.kernel.vanished(flowOf());
     await failOver();
-    expect(fw3.kernel.has(flowOf())).toBe(true);
     await clock.advance(45_000);
-    expect(fw3.kernel.has(flowOf())).toBe(false);
+    expect([fw2, fw3].map(({ kernel }) => kernel.has(flowOf()))).toEqual([true, true]);
+    expect(fw3.table.find(flowOf())).toBeGreaterThanOrEqual(0);
   });
 
   it('is created by its commit if the copy has gone', async () => {
