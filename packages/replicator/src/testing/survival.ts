@@ -67,7 +67,9 @@ export class Survival {
       const untilMs = isDestroyed || this.#isTakingOver(group) ? movedAtMs : world.nowMs;
       if (untilMs - connection.openedAtMs < lossWindowMs) continue;
       const isSafe = keepsQuorum || untilMs - connection.openedAtMs >= uncommittedMs;
-      (isSafe ? this.#oldConnections : this.#newConnections).add(connection);
+      if (isSafe) this.#oldConnections.add(connection);
+      // The standbys' copies go with their power, and the MASTER's entry with its VIP.
+      else if (!plan.masquerades) this.#newConnections.add(connection);
     }
   }
 
