@@ -85,7 +85,9 @@ export function makeGroupParts(
     isComparing: () => reconciler.isComparing,
     onRepairNeeded: (reason) => schedule.request(reason),
   });
-  const capture: Capture = makeCapture(options, context, { domain, applier }, role);
+  const capture: Capture = makeCapture(options, context, { domain, applier }, role, () =>
+    promotion.forget(),
+  );
   const injecting = { ...context, domain, room, applier };
   const earlyCopies: EarlyCopies = new EarlyCopies(
     { group, node },
@@ -102,7 +104,10 @@ export function makeGroupParts(
       return capture.running ? role.observeDump(truth) : null;
     },
   });
-  const promotion = new Promotion({ group, node, kernelIncarnation }, { ...shared, reconciler });
+  const promotion: Promotion = new Promotion(
+    { group, node, kernelIncarnation },
+    { ...shared, reconciler },
+  );
   const expectations = new ExpectationComparison(shared);
   const schedule: ReconcileSchedule = new ReconcileSchedule(options.reconciler, {
     ...shared,
@@ -121,12 +126,13 @@ function makeCapture(
   context: FirewallContext,
   { domain, applier }: Pick<GroupParts, 'domain' | 'applier'>,
   { dispatch, hasGap }: RolePort,
+  onUnnotedLoss: () => void,
 ): Capture {
   return new Capture(
     { ...options.capture, node: options.node, retryMs: options.activity.retryMs },
     {
       ...context,
-      ...{ domain, hasGap },
+      ...{ domain, hasGap, onUnnotedLoss },
       restore: (slot) => applier.restore(slot),
       flowsMax: () => context.state.flowsMax,
       onLostSequence: () => dispatch({ kind: 'sequence-lost' }),

@@ -18,6 +18,8 @@ export interface DestroysDependencies {
   readonly foreignDeletes: ForeignDeletes;
   /** Brings a flow of the table back into this kernel. */
   readonly restore: (slot: number) => void;
+  /** The kernel may have lost a flow with an address, and there is no row yet to note that on. */
+  readonly onUnnotedLoss: () => void;
 }
 
 /** Times `destroyHoldMs`, which is at least three VRRP adverts. If a lost address moves the traffic at all, it has by then. */
@@ -78,7 +80,7 @@ export class Destroys {
 
   /** Until it is clear that no address has gone with the flow. */
   #defer(probe: FlowKeyProbe, flow: FlowFields): void {
-    this.#mark(probe, SlotFlag.cutShort);
+    if (!this.#mark(probe, SlotFlag.cutShort)) this.#dependencies.onUnnotedLoss();
     if (!this.areSuspended) this.#held.hold(probe.text(), flow);
   }
 
@@ -101,9 +103,11 @@ export class Destroys {
     window.flush();
   }
 
-  #mark(probe: FlowKeyProbe, flag: number): void {
+  /** @returns whether the flow has a row */
+  #mark(probe: FlowKeyProbe, flag: number): boolean {
     const { table } = this.#dependencies;
     const slot = table.findProbe(probe);
     if (slot >= 0) table.setLocalFlags(slot, table.localFlags(slot) | flag);
+    return slot >= 0;
   }
 }

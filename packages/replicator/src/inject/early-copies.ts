@@ -59,7 +59,10 @@ export class EarlyCopies {
 
   /** Whether a standby's entry is ahead of the log, so that it must not be repaired. */
   isEarly(entry: FlowFields): boolean {
-    if (this.#creates.size === 0 || this.#dependencies.applier.mode !== 'standby') return false;
+    const { state, applier } = this.#dependencies;
+    if (this.#creates.size === 0 || applier.mode !== 'standby') return false;
+    // This node has been active since, and the copies' batches will never come.
+    if (state.group(this.#self.group).epoch !== this.#epoch) return false;
     return this.#creates.has(this.#probe.set(entry).hash);
   }
 

@@ -36,6 +36,8 @@ export class Clients {
   readonly forwarders = new Map<Connection, Machine>();
   /** Opened through a firewall whose daemon had not yet been ready for their group since its start. */
   readonly openedEarly = new Set<Connection>();
+  /** The daemon that ran on the firewall through which each connection opened. */
+  readonly openers = new Map<Connection, Machine['daemon']>();
   /** The reply tuples that floods have taken. */
   readonly floodKeys = new Set<string>();
   readonly closed = new Map<Connection, Close>();
@@ -74,6 +76,7 @@ export class Clients {
     };
     if (!connection.open(machine.conntrack, onOpen)) return;
     this.all.push(connection);
+    this.openers.set(connection, machine.daemon);
     if (!machine.daemon?.readyIn.has(groupNameOf(endpoint.group))) this.openedEarly.add(connection);
   }
 

@@ -91,7 +91,9 @@ export class Survival {
     const { clients, plan } = this.#site;
     if (plan.masquerades) return;
     for (const connection of clients.open) {
-      if (!clients.openedEarly.has(connection)) this.#newConnections.add(connection);
+      // The VIP may have moved to the fault's machine meanwhile.
+      const isAlive = clients.openers.get(connection)?.process.isAlive;
+      if (isAlive && !clients.openedEarly.has(connection)) this.#newConnections.add(connection);
     }
   }
 

@@ -82,6 +82,18 @@ describe('a new flow', () => {
     expect(fw3.table.find(flowOf())).toBeGreaterThanOrEqual(0);
   });
 
+  it('is restored like any other when the node that has logged its copy is a standby again', async () => {
+    const { clock, fw1, fw2, stall, failOver } = await site();
+    stall();
+    fw1.kernel.born(flowOf());
+    await clock.advance(1);
+    await failOver();
+    fw2.kernel.cutShort(flowOf());
+    fw2.setVrrp('BACKUP');
+    await clock.advance(500);
+    expect(fw2.kernel.has(flowOf())).toBe(true);
+  });
+
   it('is created by its commit if the copy has gone', async () => {
     const { clock, fw1, fw2 } = await site();
     fw1.kernel.born(flowOf());

@@ -54,6 +54,29 @@ describe('K6 losing an address does not end a flow', () => {
     },
   );
 
+  it('K6 a flow that goes with the address before its commit is back with the next activation', async () => {
+    const cluster = await activeCluster();
+    const fw1 = cluster.node('fw1');
+    fw1.setAddresses([...fw1.addresses, virtual]);
+    await cluster.clock.advance(1_000);
+    cluster.drops = ({ kind }) => kind === CommandKind.batch;
+    fw1.kernel.born(cut(1));
+    await cluster.clock.advance(20);
+    fw1.setAddresses(fw1.addresses.filter((address) => address !== virtual));
+    fw1.kernel.cutShort(cut(1));
+    await cluster.clock.advance(5);
+    cluster.drops = () => false;
+    fw1.kernel.duringDump = () =>
+      new Promise((resolve) => void cluster.clock.setTimer(2_000, resolve));
+    fw1.setVrrp('BACKUP');
+    await cluster.clock.advance(1_500);
+    expect(fw1.table.size).toBe(1);
+    fw1.setAddresses([...fw1.addresses, virtual]);
+    fw1.setVrrp('MASTER');
+    await cluster.clock.advance(30_000);
+    expect(cluster.nodes.map(({ kernel }) => kernel.count())).toEqual([1, 1, 1]);
+  });
+
   it('K6 the VIP leaves while the daemon is down, and returns before another node is active: the flows go on', async () => {
     const cluster = await activeCluster();
     const fw1 = cluster.node('fw1');
