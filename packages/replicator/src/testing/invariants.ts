@@ -203,6 +203,7 @@ export class Invariants implements Observer {
       const connection = clients.all[id - 1];
       text += ` ${operationSigns.get(kind) ?? '~'}${id}`;
       if (connection === undefined) continue;
+      if (kind === OperationKind.create) this.survival.onLogCreate(connection);
       if (kind === OperationKind.delete) {
         this.#deletedAt.set(id, index);
         this.#noReturn.onLogDelete(connection);

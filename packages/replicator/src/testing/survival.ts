@@ -18,6 +18,7 @@ export class Survival {
   /** The connections that must survive the current fault: those from before it, and those that opened during it. */
   readonly #oldConnections = new Set<Connection>();
   readonly #newConnections = new Set<Connection>();
+  readonly #logged = new Set<Connection>();
   /** By group. */
   readonly #vipMovedAtMs: number[] = [];
   /** By group: the node of the newest activation. */
@@ -31,6 +32,10 @@ export class Survival {
     this.#vipMovedAtMs[group] = this.#site.world.nowMs;
     const active = this.#active.get(groupNameOf(group));
     if (active?.node === host.id && !host.instances[group]!.hasVip) active.hasLostVip = true;
+  }
+
+  onLogCreate(connection: Connection): void {
+    this.#logged.add(connection);
   }
 
   onActivation(group: string, node: string): void {
@@ -67,9 +72,7 @@ export class Survival {
       const untilMs = isDestroyed || this.#isTakingOver(group) ? movedAtMs : world.nowMs;
       if (untilMs - connection.openedAtMs < lossWindowMs) continue;
       const isSafe = keepsQuorum || untilMs - connection.openedAtMs >= uncommittedMs;
-      if (isSafe) this.#oldConnections.add(connection);
-      // The standbys' copies go with their power, and the MASTER's entry with its VIP.
-      else if (!plan.masquerades) this.#newConnections.add(connection);
+      (isSafe ? this.#oldConnections : this.#newConnections).add(connection);
     }
   }
 
@@ -106,7 +109,7 @@ export class Survival {
       if (entry !== undefined && !this.#expiresWhenIdle(connection, entry)) continue;
       const isProtected =
         (this.#oldConnections.has(connection) && !this.#hasLostPort(connection)) ||
-        (this.#newConnections.has(connection) && !this.#hasClashed(connection));
+        (this.#newConnections.has(connection) && this.#isRecoverable(connection));
       if (isProtected) world.fail(`survival: ${connection} is lost`);
       world.trace?.('clients', `${connection} is lost`);
       world.coverage.add('new connection lost');
@@ -126,6 +129,12 @@ export class Survival {
   #hasLostPort({ id, replyKey }: Connection): boolean {
     const { all, openedEarly } = this.#site.clients;
     return all.slice(id).some((other) => other.replyKey === replyKey && openedEarly.has(other));
+  }
+
+  /** The standbys' copies go with their power, and a masqueraded entry with its VIP. Then only the log can have the connection. */
+  #isRecoverable(connection: Connection): boolean {
+    const isKept = !this.#site.plan.masquerades || this.#logged.has(connection);
+    return isKept && !this.#hasClashed(connection);
   }
 
   /** Whether another connection has had one of its tuples. */
