@@ -66,7 +66,7 @@ export class EarlyCopies {
     return this.#creates.has(this.#probe.set(entry).hash);
   }
 
-  /** A flow without a row has closed in this kernel, which forwards. Its commit must not create it again. */
+  /** A flow has closed in this kernel, which forwards. If it is an early copy, its commit must not create it again. */
   noteClosed(entry: FlowFields): void {
     const { hash } = this.#probe.set(entry);
     if (this.#creates.has(hash)) this.#closed.add(hash);

@@ -72,10 +72,9 @@ export class KernelEvents {
     const slot = table.find(entry);
     const isEnd = applier.mode === 'addOnly';
     const isSuspect = isSuspectDestroy(entry, portId);
-    if (slot < 0) {
-      if (isEnd && !isSuspect) earlyCopies.noteClosed(entry);
-      return;
-    }
+    // A row may be of the tuple's earlier use.
+    if (isEnd && !isSuspect) earlyCopies.noteClosed(entry);
+    if (slot < 0) return;
     const flags = table.localFlags(slot) & ~SlotFlag.inKernel;
     const noted = isSuspect ? SlotFlag.cutShort : ended;
     table.setLocalFlags(slot, isEnd ? flags | noted : flags);

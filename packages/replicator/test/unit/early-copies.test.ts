@@ -167,6 +167,25 @@ describe('a new flow', () => {
     expect(fw2.kernel.has(flowOf())).toBe(false);
   });
 
+  it("does not return either if the table still had its tuple's earlier use", async () => {
+    const { cluster, clock, fw1, fw2, stall } = await site();
+    fw1.kernel.born(nat(1));
+    await clock.advance(200);
+    stall();
+    fw1.kernel.died(nat(1));
+    fw1.kernel.born(nat(2));
+    await clock.advance(1);
+    fw2.setMastering(true);
+    fw2.kernel.died(nat(2));
+    await clock.advance(1);
+    cluster.drops = () => false;
+    await clock.advance(200);
+    fw1.setVrrp('BACKUP');
+    fw2.setVrrp('MASTER');
+    await clock.advance(30_000);
+    expect(fw2.kernel.has(nat(2))).toBe(false);
+  });
+
   it('gets the NAT port of the log if the copy of a later use of its tuple was lost', async () => {
     const { cluster, clock, fw1, fw2 } = await site();
     fw1.kernel.born(nat(1));
