@@ -1,0 +1,136 @@
+import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
+import { existsSync, mkdtempSync, openSync, readFileSync, rmSync, statSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { AdminClient, NodeTransport } from '@raftwall/admin-api/client';
+import { afterAll, beforeAll, expect, it, vi } from 'vitest';
+import { parse } from 'yaml';
+import { slowdown } from '../../../daemon/test/support/slowdown.ts';
+
+const RAFTWALL = join(import.meta.dirname, '../../bin/raftwall');
+const RAFTWALLD = join(import.meta.dirname, '../../../daemon/bin/raftwalld');
+const wait = { timeout: 60_000 * slowdown, interval: 100 };
+
+const namespace = `rwj${randomBytes(3).toString('hex')}`;
+const directory = mkdtempSync(join(tmpdir(), 'raftwall-join-'));
+const daemons: ChildProcess[] = [];
+
+const path = (n: number, name = ''): string => join(directory, `fw${n}`, name);
+const socket = (n: number): string => path(n, 'run/raftwall/raftwall.sock');
+const client = (n: number) => new AdminClient(new NodeTransport({ socketPath: socket(n) }));
+const log = (n: number): string => readFileSync(path(n, 'log'), 'utf8');
+const inside = (command: readonly string[], input = '') =>
+  spawnSync('ip', ['netns', 'exec', namespace, ...command], { encoding: 'utf8', input });
+const own = (n: number) => ['--id', `fw${n}`, '--address', `127.0.0.${n}`, '--root', path(n)];
+const joinAs = (n: number, token: string, ...more: readonly string[]) =>
+  inside([RAFTWALL, 'join', token, ...own(n), '--no-start', '--yes', ...more]);
+const on = (n: number, ...args: readonly string[]) =>
+  inside([RAFTWALL, '--socket', socket(n), ...args]);
+const tokenOf = (n: number, ...more: readonly string[]): string =>
+  JSON.parse(on(n, 'token', 'create', '--json', ...more).stdout).token;
+
+/** Resolves when it is a voter. */
+async function start(n: number): Promise<void> {
+  const command = [RAFTWALLD, '--config', path(n, 'etc/raftwall/raftwall.yaml')];
+  const stdio = ['ignore', 'ignore', openSync(path(n, 'log'), 'w')] as const;
+  daemons.push(spawn('ip', ['netns', 'exec', namespace, ...command], { stdio: [...stdio] }));
+  const voter = expect.objectContaining({
+    id: `fw${n}`,
+    role: expect.stringMatching(/leader|follower/),
+  });
+  await vi.waitFor(async () => expect(await client(n).members()).toContainEqual(voter), wait);
+}
+
+beforeAll(async () => {
+  execFileSync('ip', ['netns', 'add', namespace]);
+  inside(['ip', 'link', 'set', 'lo', 'up']);
+  const init = [RAFTWALL, 'init', '--name', 'edge', ...own(1)];
+  expect(inside(init, 'n\n')).toMatchObject({ status: 1 });
+  expect(existsSync(path(1))).toBe(false);
+  expect(inside(init, 'y\n')).toMatchObject({ status: 0 });
+  await start(1);
+});
+
+afterAll(() => {
+  for (const daemon of daemons) daemon.kill('SIGKILL');
+  execFileSync('ip', ['netns', 'delete', namespace]);
+  rmSync(directory, { recursive: true, maxRetries: 5 });
+});
+
+it('a token works once, and any voter admits a member without taking the leadership', async () => {
+  const token = tokenOf(1);
+  expect(joinAs(2, token, '--dry-run').status).toBe(0);
+  expect(joinAs(2, token, '--id', 'fw1').stderr).toMatch(
+    /fw1 at 127.0.0.1:7650 is already a member/,
+  );
+  expect(existsSync(path(2))).toBe(false);
+  expect(joinAs(2, token).status).toBe(0);
+  await start(2);
+  expect(JSON.parse(joinAs(2, token, '--json').stdout)).toMatchObject({ changed: false });
+  expect(joinAs(3, token).stderr).toMatch(/The token was already used by fw2/);
+
+  const { term } = await client(1).status();
+  expect(joinAs(3, tokenOf(2), '--witness').status).toBe(0);
+  await start(3);
+  expect(await client(3).status()).toMatchObject({ witness: true, leader: 'fw1', term });
+
+  const backup = join(directory, 'backup');
+  expect(on(1, 'snapshot', 'save', backup).status).toBe(0);
+  const caKey = readFileSync(path(3, 'var/lib/raftwall/pki/ca.key'), 'utf8').split('\n')[2]!;
+  const holders = (secret: string) =>
+    spawnSync('grep', ['-rlF', '--', secret, '.'], { cwd: directory, encoding: 'utf8' }).stdout;
+  const keyFiles = [1, 2, 3].map((n) => `./fw${n}/var/lib/raftwall/pki/ca.key`);
+  expect(holders(caKey).trim().split('\n').sort()).toEqual(keyFiles);
+  expect(keyFiles.map((it) => statSync(join(directory, it)).mode & 0o777)).toEqual([
+    0o600, 0o600, 0o600,
+  ]);
+  expect(holders(token.split('.')[3]!)).toBe('');
+});
+
+it('wrong, foreign and expired tokens are refused, audited and rate-limited', async () => {
+  const token = (await client(3).createJoinToken(1)).token;
+  const [version, address, pin, secret] = token.split('.');
+  const other = '0'.repeat(32);
+  expect(joinAs(4, token.slice(0, -3)).stderr).toMatch(/does not have the form of a join token/);
+  expect(joinAs(4, [version, address, other, secret].join('.')).stderr).toMatch(/has another CA/);
+  await expect
+    .poll(() => joinAs(4, token, '--dry-run').stderr, wait)
+    .toMatch(/The token expired at/);
+  const wrong = () => joinAs(4, [version, address, pin, other].join('.')).stderr;
+  expect(wrong()).toMatch(/The token is wrong/);
+  // An emulated CPU is too slow to exceed the limit.
+  if (slowdown === 1) await expect.poll(wrong, wait).toMatch(/Too many bad tokens/);
+  expect(log(3)).toMatch(
+    /"audit":\{"ip":"127[\d.]+","id":"fw4".*Refused a join: The token is wrong/,
+  );
+  expect(existsSync(path(4))).toBe(false);
+  expect(await client(1).members()).toHaveLength(3);
+});
+
+it('without a certificate, the member port serves only the joining', () => {
+  const connect = ['openssl', 's_client', '-quiet', '-connect', '127.0.0.1:7650'];
+  const request = JSON.stringify({ kind: 'change', request: { kind: 'remove', id: 'fw2' } });
+  const { stdout } = inside([...connect, '-alpn', 'raftwall-setup/1'], `${request}\n`);
+  expect(stdout).toMatch(/needs the certificate of a member/);
+  expect(inside(connect, `${request}\n`).stdout).toBe('');
+  expect(log(1)).toMatch(/A handshake on the member port failed/);
+});
+
+it('one API token and the printed scrape job work on every member, until the token is revoked', () => {
+  const { scrapeConfig, caFile, dashboard } = JSON.parse(
+    on(2, 'api-token', 'create', '--json').stdout,
+  );
+  const [{ scheme, authorization, static_configs }] = parse(scrapeConfig).scrape_configs;
+  const script = `const [token, ...urls] = process.argv.slice(1);
+    const headers = { authorization: 'Bearer ' + token };
+    Promise.all(urls.map((it) => fetch(it, { headers }))).then((all) => console.log(all.map((it) => it.status).join()))`;
+  const metrics = static_configs[0].targets.map((it: string) => `${scheme}://${it}/metrics`);
+  const client = ['env', `NODE_EXTRA_CA_CERTS=${caFile}`, process.execPath, '-e', script];
+  const statuses = () =>
+    inside([...client, authorization.credentials, dashboard, ...metrics]).stdout;
+  expect(dashboard).toBe('https://127.0.0.2:7680/');
+  expect(statuses()).toBe('200,200,200,200\n');
+  expect(on(3, 'api-token', 'revoke', 'prometheus').status).toBe(0);
+  expect(statuses()).toBe('200,401,401,401\n');
+});
