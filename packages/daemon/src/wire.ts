@@ -30,6 +30,7 @@ import type { DaemonConfig } from './config/options.ts';
 import { changedKeys } from './config/reload-plan.ts';
 import { writtenConfig } from './config/written-config.ts';
 import { ConfigDrift } from './config-drift.ts';
+import { blockConntrackd } from './conntrackd-block.ts';
 import { Enrollment } from './enrollment/enrollment.ts';
 import { Renewal } from './enrollment/renewal.ts';
 import { Failure } from './failure.ts';
@@ -220,6 +221,7 @@ class WiredNode implements RunningNode {
   /** Rule V10: a witness has neither kernel nor addresses nor VRRP, and so needs no capability. */
   async #joinHost(): Promise<void> {
     if (this.#config.node.witness || this.#host !== null) return;
+    this.#stops.push(await blockConntrackd(this.#config, this.#logger));
     const kernel = new NetlinkKernel(kernelOptions(this.#config), {
       onFailure: this.#onFailure,
       logger: this.#logger,

@@ -16,12 +16,13 @@ import type { Run } from '../context.ts';
 import { CommandError, UsageError } from '../errors.ts';
 import { EXIT } from '../exit-codes.ts';
 import type { OwnSettings } from '../setup/config-text.ts';
-import { conntrackdSections } from '../setup/conntrackd.ts';
+import { conntrackdPorts, conntrackdSections } from '../setup/conntrackd.ts';
 import { Issuer } from '../setup/issuer.ts';
 import { inspectMachine, type Machine, type MachineOptions } from '../setup/machine.ts';
 import { planFirewall, planNode, readKeepalived } from '../setup/plan.ts';
 import { USUAL_BAND } from '../setup/priorities.ts';
 import { carryOut, type ProcedureOptions, type Setup } from '../setup/procedure.ts';
+import { Services } from '../setup/services.ts';
 import { clientOf } from '../setup/startup.ts';
 import { type VrrpSettings, vipsOf, vrrpSettings } from '../setup/vrrp-settings.ts';
 import { conversionOf } from './import.ts';
@@ -67,7 +68,12 @@ export function init(options: InitOptions): Run {
       capture: { ...imported.capture, ...vrrp.sections.capture },
       kernel: imported.kernel,
     };
-    const settings = { sections, bands: vrrp.bands, isKeepalivedGenerated: vrrp.isGenerated };
+    const settings = {
+      sections,
+      bands: vrrp.bands,
+      isKeepalivedGenerated: vrrp.isGenerated,
+      conntrackdPorts: await conntrackdPorts(machine.conntrackdFile),
+    };
     const plan = await planNode(settings, own, machine);
     const checks = imported.notes
       .filter(({ verdict }) => verdict === 'check')
@@ -91,7 +97,8 @@ export function joinCluster(token: string, options: NodeOptions): Run {
     }
     const addresses = addressNotes(options, machine);
     const { settings, voters } = await issuer.inspect();
-    const plan = await planNode(settings, { ...own, voters }, machine);
+    const blockedPorts = await portsToBlock(options, settings, machine);
+    const plan = await planNode(settings, { ...own, voters, blockedPorts }, machine);
     const isUnused =
       plan.config.vrrp === null && !own.isWitness && existsSync(machine.keepalivedFile);
     const unused = `The cluster does not use keepalived, so ${machine.keepalivedFile} stays as it is.`;
@@ -161,6 +168,18 @@ function vrrpOf(
   }
   const note = `${file} is missing or has no VIP, so the Raft leader will be the active node. To generate the file, add --vip.`;
   return { sections: { cluster: {} }, bands: [], notes: [note], isGenerated: false };
+}
+
+/** Where this command does not stop conntrackd, raftwalld has to keep it from doing harm. */
+async function portsToBlock(
+  { start, witness }: NodeOptions,
+  { conntrackdPorts: known = [] }: ClusterSettings,
+  machine: Machine,
+): Promise<readonly number[]> {
+  if (witness) return [];
+  const own = await conntrackdPorts(machine.conntrackdFile);
+  const isStopped = own.length > 0 && start && (await Services.find(machine.root)) !== null;
+  return isStopped ? [] : [...new Set([...own, ...known])];
 }
 
 function ownSettings({ id, address, api, witness }: NodeOptions): OwnSettings {

@@ -90,7 +90,7 @@ const unmovable: readonly Unmovable[] = [
   },
 ];
 
-const ownTable = new RegExp(`^table inet ${OWN_TABLE} \\{$.*?^\\}$`, 'ms');
+const ownTable = new RegExp(`^table inet ${OWN_TABLE}(?:_conntrackd)? \\{$.*?^\\}$`, 'gms');
 
 /** What the tools print, in one text, without raftwalld's own rules. */
 async function rulesetText(host: Host): Promise<string | null> {

@@ -18,6 +18,7 @@ export interface OwnSettings {
   readonly address: string;
   readonly apiListen: string;
   readonly isWitness: boolean;
+  readonly blockedPorts?: readonly number[];
   /** Empty on the first node. */
   readonly voters: readonly { readonly id: string; readonly address: string }[];
 }
@@ -50,6 +51,7 @@ export function configOf(
       ...{ id, dataDir: machine.dataDir },
       ...(voters.length > 0 ? { join: true } : {}),
       ...(isWitness ? { witness: true } : {}),
+      ...(own.blockedPorts?.length ? { blockConntrackdPorts: own.blockedPorts } : {}),
     },
     peers: { tls: machine.pki },
     api: {

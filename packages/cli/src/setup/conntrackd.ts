@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { readTextFile } from '@raftwall/daemon/config';
 import { CommandError } from '../errors.ts';
-import { FILE_BYTES_MAX, parseConntrackd } from '../import/parser.ts';
+import { FILE_BYTES_MAX, parseConntrackd, type Statement } from '../import/parser.ts';
 import type { KeepalivedSource } from '../keepalived/conf.ts';
 import { placeText } from '../keepalived/remarks.ts';
 import type { SourceEditor } from '../keepalived/source-editor.ts';
@@ -13,9 +13,22 @@ const ownScript = /(^|\/)(primary-backup|multiprimary)\.sh$/;
 
 /** The top-level sections of a conntrackd.conf; none if there is no such file. */
 export async function conntrackdSections(file: string): Promise<readonly string[]> {
+  return (await read(file)).map(({ keyword }) => keyword);
+}
+
+/** The ports of its sync links. */
+export async function conntrackdPorts(file: string): Promise<readonly number[]> {
+  const inside = (list: readonly Statement[], keyword: RegExp): readonly Statement[] =>
+    list.filter((it) => keyword.test(it.keyword)).flatMap(({ body }) => body ?? []);
+  const settings = inside(inside(await read(file), /^Sync$/), /^(Multicast|UDP|TCP)$/);
+  const ports = settings.filter(({ keyword }) => /^(Port|Group)$/.test(keyword));
+  return ports.map(({ words }) => Number(words[0])).filter((it) => it >= 1 && it <= 65_535);
+}
+
+async function read(file: string): Promise<readonly Statement[]> {
   if (!existsSync(file)) return [];
   try {
-    return parseConntrackd(await readTextFile(file, FILE_BYTES_MAX)).map((it) => it.keyword);
+    return parseConntrackd(await readTextFile(file, FILE_BYTES_MAX));
   } catch (cause) {
     const next = 'Fix the file, or name another with --conntrackd.';
     throw new CommandError(`${file}: ${(cause as Error).message}`, next, { cause });

@@ -123,7 +123,9 @@ export function manualSteps(
   const wait = `raftwall --socket ${config.api.socket} status --wait-ready 600`;
   const reload = 'Reload keepalived (SIGHUP), or start it. Do not restart it: that moves the VIPs.';
   return [
-    ...(stopsConntrackd ? ['Stop and disable conntrackd.'] : []),
+    ...(stopsConntrackd
+      ? ['Stop and disable conntrackd. Beside raftwalld it breaks sessions.']
+      : []),
     ...(configChange === null
       ? []
       : [`Start the daemon: raftwalld --config ${machine.configFile}`]),

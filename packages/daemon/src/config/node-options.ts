@@ -1,4 +1,4 @@
-import { defaulted, mapping, optional, required } from './field.ts';
+import { defaulted, list, mapping, optional, required } from './field.ts';
 import { type Endpoint, endpoint } from './net-fields.ts';
 import { absolutePath, flag, identifier, integer, oneOf } from './scalar-fields.ts';
 
@@ -17,6 +17,8 @@ export interface NodeOptions {
    */
   readonly listen: Endpoint;
   readonly raftLog: RaftLogOptions;
+  /** conntrackd's traffic on these ports is dropped while the daemon runs. */
+  readonly blockConntrackdPorts?: readonly number[] | null;
 }
 
 /** The replicated log on this node's disk. */
@@ -77,6 +79,10 @@ export const nodeFields = {
   listen: optional(
     "Listen address for peers. Default: this node's address in `cluster.members`; for a joining node that is not listed, all addresses at the first member's port. An address without a port uses that default port.",
     endpoint(null),
+  ),
+  blockConntrackdPorts: optional(
+    "Ports of conntrackd's sync link. While it runs, raftwalld drops TCP and UDP to them with `nft`: a conntrackd pair beside raftwall breaks sessions. Ignored with `kernel.apply: false`.",
+    list(integer(1, 65_535), { min: 0, max: 64 }),
   ),
   raftLog: defaulted('Storage of the Raft log.', mapping(raftLogFields), {}),
 };

@@ -28,6 +28,8 @@ export interface ClusterSettings {
   readonly bands: readonly PriorityBand[];
   /** `init` generated keepalived.conf, so `join` can generate the same. */
   readonly isKeepalivedGenerated: boolean;
+  /** Of the first firewall's conntrackd.conf. */
+  readonly conntrackdPorts?: readonly number[];
 }
 
 export function settingsFile(dataDir: string): string {

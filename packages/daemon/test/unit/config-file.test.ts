@@ -119,6 +119,7 @@ peers: { insecure: true }
         id: 'a',
         dataDir: '/var/lib/raftwall',
         witness: false,
+        blockConntrackdPorts: null,
         join: false,
         listen: { text: '[fd00::1]:7650', host: 'fd00::1', port: 7650 },
         raftLog: { segmentBytes: 67_108_864, trailingEntries: 4096 },

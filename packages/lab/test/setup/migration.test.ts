@@ -203,8 +203,39 @@ it(
     await byHand(master, 'join', await backup.token());
     await byHand(witness, 'join', await master.token(), '--witness');
     await expectUndisturbed(pair);
+    // Without the blocked port, the two conntrackd and raftwall recreate each other's flows.
+    expect(master.read('run/raftwalld.log')).not.toMatch(/deleted flows/);
     await master.systemctl('stop', 'conntrackd');
     await backup.raftwall('retire-conntrackd', '--root', backup.root, '--yes');
     await expectWorkingCluster(cluster, pair);
+  }),
+);
+
+it(
+  'an active/active pair gets two traffic groups, and each VIP stays on its firewall',
+  withPair(async (cluster) => {
+    const [fw1, fw2] = [new Machine(cluster, 1), new Machine(cluster, 2)];
+    const witness = new Machine(cluster, 3, await cluster.topology.addWitness(3));
+    for (const [machine, own] of [
+      [fw1, 1],
+      [fw2, 0],
+    ] as const) {
+      const lines = (n: number) => (n === own ? 'state MASTER\n    priority 101' : 'priority 100');
+      machine.write(KEEPALIVED, instance(0, lines(0)) + instance(1, lines(1)));
+    }
+    await Promise.all([fw1, fw2].map((it) => it.systemctl('start', 'keepalived')));
+    await waitFor('fw1 has its VIP', () => cluster.holder);
+    await sleep(TAKEOVER_MS);
+    const changes = () =>
+      [fw1, fw2].map((it) => it.read('run/keepalived.log').match(/Entering MASTER/g));
+    const before = changes();
+    await fw1.raftwall('init', '--name', 'edge', ...fw1.own);
+    await witness.raftwall('join', await fw1.token(), ...witness.own, '--witness');
+    await fw2.raftwall('join', await witness.token(), ...fw2.own);
+    await sleep(TAKEOVER_MS);
+    expect(changes()).toEqual(before);
+    expect(await witness.status()).toMatchObject({
+      groups: [{ active: 'fw2' }, { active: 'fw1' }],
+    });
   }),
 );

@@ -6,11 +6,10 @@ import { join } from 'node:path';
 import { AdminClient, NodeTransport } from '@raftwall/admin-api/client';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { parse } from 'yaml';
-import { slowdown } from '../../../daemon/test/support/slowdown.ts';
 
-const RAFTWALL = join(import.meta.dirname, '../../bin/raftwall');
+const RAFTWALL = join(import.meta.dirname, '../../../cli/bin/raftwall');
 const RAFTWALLD = join(import.meta.dirname, '../../../daemon/bin/raftwalld');
-const wait = { timeout: 60_000 * slowdown, interval: 100 };
+const wait = { timeout: 60_000, interval: 100 };
 
 const namespace = `rwj${randomBytes(3).toString('hex')}`;
 const directory = mkdtempSync(join(tmpdir(), 'raftwall-join-'));
@@ -99,8 +98,7 @@ it('wrong, foreign and expired tokens are refused, audited and rate-limited', as
     .toMatch(/The token expired at/);
   const wrong = () => joinAs(4, [version, address, pin, other].join('.')).stderr;
   expect(wrong()).toMatch(/The token is wrong/);
-  // An emulated CPU is too slow to exceed the limit.
-  if (slowdown === 1) await expect.poll(wrong, wait).toMatch(/Too many bad tokens/);
+  await expect.poll(wrong, wait).toMatch(/Too many bad tokens/);
   expect(log(3)).toMatch(
     /"audit":\{"ip":"127[\d.]+","id":"fw4".*Refused a join: The token is wrong/,
   );
