@@ -1,5 +1,5 @@
 export { type ConnectionFailure, noteBytesMax, type PeerContact } from './contacts.ts';
-export { isCertificateOf } from './credentials.ts';
+export { isCertificateOf, type SideProtocol } from './credentials.ts';
 export {
   ListenError,
   PeerRefusedError,

@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import tls from 'node:tls';
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
+import { Credentials } from '../../../src/transport/credentials.ts';
 import type { TlsFiles } from '../../../src/transport/index.ts';
 import { eventually, Member } from './pair.ts';
 import { contentOf, messageOf, metaOf, readerOf, Shelf, send } from './snapshot-ends.ts';
@@ -129,6 +130,40 @@ describe('TcpTransport with mutual TLS', () => {
     await b.until(() => b.refused.length === 1);
     expect(b.refused[0]).toMatchObject({ reason: 'certificate', peer: null });
     expect(b.counts.of('connectionsTotal')).toBe(0);
+  });
+
+  it.each([
+    ['no certificate', null, [], 'refused'],
+    ['a certificate of another CA', 'foreign', [], 'refused'],
+    ['its certificate', 'a', [], 'member'],
+    ['no certificate and the side protocol', null, ['side'], 'stranger on the side'],
+    [
+      'a certificate of another CA and the side protocol',
+      'foreign',
+      ['side'],
+      'stranger on the side',
+    ],
+    ['its certificate and the side protocol', 'a', ['side'], 'member on the side'],
+  ])('beside a side protocol, a client with %s', async (_, name, ALPNProtocols, expected) => {
+    const seen: string[] = [];
+    const server = new Credentials(tlsOf('b')).listen(
+      () => seen.push('member'),
+      () => seen.push('refused'),
+      30_000,
+      {
+        name: 'side',
+        onConnection: (it) => seen.push(`${it.authorized ? 'member' : 'stranger'} on the side`),
+      },
+    );
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    const own = name === null ? {} : { cert: read(`${name}.pem`), key: read(`${name}.key`) };
+    const { port } = server.address() as net.AddressInfo;
+    const target = { host: '127.0.0.1', port, ca: read('ca.pem'), servername: 'b' };
+    const socket = tls.connect({ ...target, ...own, ALPNProtocols }).on('error', () => undefined);
+    await eventually(() => seen.length > 0);
+    expect(seen[0]).toBe(expected);
+    socket.destroy();
+    server.close();
   });
 
   it('closes a connection that does not begin with TLS, or it would take the place of a member for ever', async () => {
