@@ -15,4 +15,11 @@ if [[ ${npm_config_global:-} == true || ${npm_config_location:-} == global ]] &&
     mkdir "$target"
   fi
 fi
-npm run --silent build
+
+# Without the compiler, as after `npm ci --omit=dev`, only packing is an error.
+if [[ -e node_modules/typescript ]]; then
+  npm run --silent build
+elif [[ ${npm_command:-} == pack ]]; then
+  echo 'The dependencies are not installed. Run npm ci, then npm pack.'
+  exit 1
+fi

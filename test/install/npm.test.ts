@@ -1,3 +1,4 @@
+import { spawnSync } from 'node:child_process';
 import { readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
@@ -37,3 +38,12 @@ it.each(['project', 'global'] as const)(
   'the last commit, by its git URL, runs a cluster: %s',
   (place) => expectCluster(install(place, [`git+file://${REPOSITORY}`])),
 );
+
+it('a fresh clone refuses to pack an empty tarball, and installs without the development tools', () => {
+  const cwd = scratch();
+  succeed(cwd, 'git', 'clone', '--quiet', REPOSITORY, '.');
+  const { status, stderr } = spawnSync('npm', ['pack'], { cwd, encoding: 'utf8' });
+  expect(status).toBe(1);
+  expect(stderr).toContain('Run npm ci, then npm pack.');
+  succeed(cwd, 'npm', 'ci', '--omit=dev');
+});

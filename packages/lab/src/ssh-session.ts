@@ -9,6 +9,7 @@ import { NumberedStream, type StreamReport } from './traffic/numbered-stream.ts'
 import { waitFor } from './wait.ts';
 
 const SEND_INTERVAL_MS = 100;
+const USER = hasOneUser() ? 'demo' : 'root';
 
 /** Where an SSH session begins and ends. */
 export interface SshOptions {
@@ -89,7 +90,7 @@ async function startSshd(options: SshOptions): Promise<ChildProcess> {
   writeFileSync(config, sshdConfig(directory));
   writeFileSync(log, '');
   const [file = '', ...args] = [
-    ...(hasOneUser() ? await withoutPrivileges(options) : []),
+    ...(USER !== 'root' ? await withoutPrivileges(options) : []),
     ...['/usr/sbin/sshd', '-D', '-E', log, '-f', config],
   ];
   const child = server.spawn(file, args, { stdio: 'ignore' });
@@ -102,7 +103,7 @@ async function startSshd(options: SshOptions): Promise<ChildProcess> {
 /** sshd as root must change its user, which fails where there is only one. As any other user it stays that user. @returns a command prefix */
 async function withoutPrivileges({ directory, server }: SshOptions): Promise<string[]> {
   const passwd = join(directory, 'passwd');
-  writeFileSync(passwd, 'root:x:1:1::/:/bin/sh\n');
+  writeFileSync(passwd, `${USER}:x:1:1::/:/bin/sh\n`);
   await server.sysctl({ 'net.ipv4.ip_unprivileged_port_start': 0 });
   // `ip netns exec` has given it a mount namespace of its own.
   const script = 'mount --bind "$0" /etc/passwd && exec unshare --map-user=1 --map-group=1 "$@"';
@@ -121,7 +122,7 @@ function startSsh(options: SshOptions): ChildProcess {
   const loop = 'while read -r line; do echo "$line"; done';
   return options.client.spawn(
     'ssh',
-    ['-F', 'none', '-T', ...args, `root@${options.host ?? plan.hostB}`, loop],
+    ['-F', 'none', '-T', ...args, `${USER}@${options.host ?? plan.hostB}`, loop],
     { stdio: ['pipe', 'pipe', 'ignore'] },
   );
 }

@@ -36,6 +36,7 @@ export async function keepRunning(ports: readonly Server[]): Promise<number> {
     print(
       `In another terminal: ${RAFTWALL} --socket ${cluster.firewall('fw2').raftwall.socket} status`,
     );
+    print('These ports need no token, so every user of this machine can control the demo.');
     print(HELP);
     await obey(cluster, load);
     await observer.stop();

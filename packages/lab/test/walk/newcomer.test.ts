@@ -108,7 +108,7 @@ it('the manual setup gives a cluster too; under the unit, the mode sync, the pri
   }
   const traffic = await openSessions(site);
   const holder = await site.activeHolder();
-  expect(await site.on(holder).run('nft list table inet raftwall')).toContain('queue');
+  expect(await site.on(holder).run('nft list table inet raftwall')).toContain('chain hold');
   const { sync } = (await site.on(holder).status()) as { sync: { protected: number } };
   expect(sync.protected).toBeGreaterThan(0);
   const nice = 'ps -o ni= -p "$(systemctl show --value -p MainPID raftwalld)"';
