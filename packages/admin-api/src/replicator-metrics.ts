@@ -46,6 +46,26 @@ const PLAIN: readonly PlainCounter[] = [
     read: (it) => it.earlyCopiesSkipped,
   },
   {
+    name: 'raftwall_relay_reported_flows_total',
+    help: 'Changes of flows that pass this standby, as reported to the active node',
+    read: (it) => it.relayed,
+  },
+  {
+    name: 'raftwall_relay_dropped_flows_total',
+    help: 'Changes of flows that pass this standby and were left to a resync, because too many were waiting',
+    read: (it) => it.relayDropped,
+  },
+  {
+    name: 'raftwall_asymmetric_fetched_flows_total',
+    help: 'Flows that this firewall has fetched from another one for a held packet',
+    read: (it) => it.asymmetricFetched,
+  },
+  {
+    name: 'raftwall_asymmetric_late_flows_total',
+    help: 'Flows whose held packets passed at the deadline, because a firewall did not answer',
+    read: (it) => it.asymmetricLate,
+  },
+  {
     name: 'raftwall_sync_protected_flows_total',
     help: 'Flows in mode sync that were committed before their first reply passed',
     read: (it) => it.syncProtected,
@@ -163,6 +183,12 @@ const PLAIN: readonly PlainCounter[] = [
 ];
 
 const LABELLED: readonly LabelledCounter[] = [
+  {
+    name: 'raftwall_relay_conflicts_total',
+    help: 'Flows of a standby that this active node has refused, by the tuple that another flow had; `reply` is a clash of NAT ports',
+    label: 'tuple',
+    read: (it) => it.relayConflicts,
+  },
   {
     name: 'raftwall_capture_events_total',
     help: 'Conntrack events received, by kind',

@@ -37,6 +37,8 @@ export interface ReplicatorDependencies extends NodeDependencies {
   readonly kernel: Kernel;
   /** Only where a flow's mode may be `sync`. */
   readonly replyQueue?: ReplyQueue | null;
+  /** Only with asymmetric paths. It holds packets before conntrack sees them, and each `key` is the packet's own tuple. */
+  readonly arrivalQueue?: ReplyQueue | null;
   readonly portsOf: (group: string) => GroupPorts;
   readonly addresses: AddressSource;
   readonly errnoName: (errno: number) => string;

@@ -10,12 +10,16 @@ import { addressRoles } from './flows/address-roles.ts';
 import { ReplicationRules } from './flows/replication-rules.ts';
 import { TrafficGroup } from './group.ts';
 import type { FirewallContext } from './group-parts.ts';
-import { CommandKind, decodeCommand } from './log/command.ts';
+import { type Command, CommandKind, decodeCommand } from './log/command.ts';
+import { isAgreed } from './log/feature-level.ts';
+import { countBy } from './metrics.ts';
 import { type ReplicatorOptions, replicationDefaults } from './options.ts';
+import { ArrivalGate } from './relay/arrival-gate.ts';
+import { decodePeerMessage, type PeerMessage, PeerMessageKind } from './relay/messages.ts';
 import { Turns } from './resync/turns.ts';
 import { isCapturing } from './role/state.ts';
 
-type OwnParts = 'rounds' | 'hooksWatch' | 'foreignDeletes' | 'rules' | 'sync';
+type OwnParts = 'rounds' | 'hooksWatch' | 'foreignDeletes' | 'rules' | 'sync' | 'isMasterBeside';
 
 /** The part of a node that a witness lacks: the kernel, its addresses, and the traffic groups. */
 export class Firewall {
@@ -25,17 +29,31 @@ export class Firewall {
   readonly groups: readonly TrafficGroup[];
   readonly ownAddresses: OwnAddresses;
   readonly #sync: SyncGate | null;
+  readonly #arrivals: ArrivalGate | null;
   #addresses: ReadonlySet<string>;
   /** What the address roles were last made from, apart from the other members' announcements. */
   #rolesMadeFrom: readonly unknown[] = [];
 
   constructor(options: ReplicatorOptions, shared: Omit<FirewallContext, OwnParts>) {
     const { replication = replicationDefaults } = options;
-    const { replyQueue = null } = shared;
+    const { replyQueue = null, arrivalQueue = null } = shared;
     const groupOf = (flow: FlowFields): TrafficGroup | undefined => this.groupOfFlow(flow);
     this.#sync =
       replyQueue && new SyncGate(replication.syncDeadlineMs, { ...shared, replyQueue, groupOf });
+    this.#arrivals =
+      arrivalQueue &&
+      new ArrivalGate(
+        { node: options.node, deadlineMs: replication.syncDeadlineMs },
+        {
+          ...{ ...shared, arrivalQueue },
+          isReplicated: (flow) => groupOf(flow)?.domain.contains(flow) ?? false,
+          isAgreed: () => isAgreed(shared.state, CommandKind.question),
+          onChange: (kind, it) => groupOf(it)?.parts.kernelEvents.handle(kind, it, 0),
+        },
+      );
     const context = {
+      isMasterBeside: (name: string): boolean =>
+        this.groups.some((it) => it.name !== name && it.activity.mastering),
       ...shared,
       rules: new ReplicationRules(replication),
       sync: this.#sync,
@@ -70,12 +88,14 @@ export class Firewall {
     addresses.onChange(() => this.#onAddresses());
     await kernel.listen(new EventDispatch({ ...this.context, groups: this.groups }));
     for (const group of this.groups) group.start();
-    consensus.onDirect?.((message) => this.#onEarlyCopies(message));
+    consensus.onDirect?.((message) => this.#onDirect(message));
     this.#sync?.start();
+    this.#arrivals?.start();
   }
 
   stop(): void {
     this.#sync?.stop();
+    this.#arrivals?.stop();
     for (const group of this.groups) group.stop();
     this.context.foreignDeletes.stop();
   }
@@ -100,16 +120,33 @@ export class Firewall {
     return this.groups[this.context.selectors.indexOf(flow)];
   }
 
-  #onEarlyCopies(message: Uint8Array): void {
+  #onDirect(bytes: Uint8Array): void {
     try {
-      const command = decodeCommand(message);
-      if (command.kind !== CommandKind.batch) return;
-      this.groups.find(({ name }) => name === command.group)?.parts.earlyCopies.receive(command);
+      const message = decodePeerMessage(bytes);
+      if (message === null) this.#onEarlyCopies(decodeCommand(bytes));
+      else this.#onPeerMessage(message);
     } catch (error) {
       // A newer release may send what this one cannot read. The log brings the flows anyway.
       if (!(error instanceof CommandFormatError || error instanceof FlowCodecError)) throw error;
       this.context.counters.earlyCopiesSkipped += 1;
     }
+  }
+
+  #onEarlyCopies(command: Command): void {
+    if (command.kind !== CommandKind.batch) return;
+    this.groups.find(({ name }) => name === command.group)?.parts.earlyCopies.receive(command);
+  }
+
+  #onPeerMessage(message: PeerMessage): void {
+    const parts = this.groups.find(({ name }) => name === message.group)?.parts;
+    // The packet that waits for it passes at its deadline.
+    const onError = (): void => countBy(this.context.counters.retries, 'query');
+    if (message.kind === PeerMessageKind.report) parts?.intake.receive(message);
+    else if (message.kind === PeerMessageKind.receipt) parts?.relay.onReceipt(message);
+    else if (message.kind === PeerMessageKind.query)
+      this.#arrivals?.onQuery(message).catch(onError);
+    else if (message.kind === PeerMessageKind.answer)
+      this.#arrivals?.onAnswer(message).catch(onError);
   }
 
   #onAddresses(): void {

@@ -13,8 +13,14 @@ import { Applier } from './inject/applier.ts';
 import { CommittedChanges } from './inject/committed-changes.ts';
 import { EarlyCopies } from './inject/early-copies.ts';
 import { Room } from './inject/room.ts';
+import { CommandKind } from './log/command.ts';
+import { isAgreed } from './log/feature-level.ts';
 import type { Questions } from './log/questions.ts';
 import type { ReplicatorOptions } from './options.ts';
+import { ForwardedFlows } from './relay/forwarded-flows.ts';
+import type { Forwarding } from './relay/forwarding.ts';
+import { Relay } from './relay/relay.ts';
+import { ReportIntake } from './relay/report-intake.ts';
 import type { DumpObserver, Truth } from './resync/comparison.ts';
 import { ExpectationComparison } from './resync/expectation-comparison.ts';
 import { KernelEvents } from './resync/kernel-events.ts';
@@ -36,6 +42,8 @@ export interface FirewallContext extends NodeContext, ReplicatorDependencies {
   readonly hooksWatch: HooksWatch;
   readonly foreignDeletes: ForeignDeletes;
   readonly rules: ReplicationRules;
+  /** Whether this node is MASTER of another group than that. */
+  readonly isMasterBeside: (group: string) => boolean;
   /** null if no flow's mode is `sync`. */
   readonly sync: (SyncEvents & { check(): void }) | null;
 }
@@ -53,6 +61,8 @@ export interface GroupParts {
   readonly schedule: ReconcileSchedule;
   readonly promotion: Promotion;
   readonly rescue: Rescue;
+  readonly relay: Relay;
+  readonly intake: ReportIntake;
   readonly census: CensusDependencies;
 }
 
@@ -61,6 +71,11 @@ export interface RolePort {
   readonly dispatch: (input: Input) => void;
   readonly mayClean: () => boolean;
   readonly hasGap: () => boolean;
+  /** Whether this standby's kernel has what the log has. */
+  readonly isInSync: () => boolean;
+  /** Whether the node is neither MASTER nor active. */
+  readonly isBackup: () => boolean;
+  readonly forwarding: Forwarding;
   /** A dump of the active node's kernel begins. */
   readonly observeDump: (truth: Truth) => DumpObserver;
 }
@@ -73,32 +88,52 @@ export function makeGroupParts(
 ): GroupParts {
   const { node, kernelIncarnation } = options;
   const { selectors } = context;
-  const { mayClean, hasGap } = role;
+  const { mayClean, hasGap, forwarding } = role;
+  const { writesKernel } = options.applier;
+  const mayRelay = (): boolean => writesKernel && isAgreed(context.state, CommandKind.question);
+  const isRelaying = (): boolean => role.isBackup() && mayRelay();
+  const isForwarding = (): boolean => isRelaying() && forwarding.isOn;
+  const isEarly = (entry: FlowFields): boolean =>
+    earlyCopies.isEarly(entry) || relay.isAhead(entry);
   const poll = (): void => role.dispatch({ kind: 'poll' });
   const domain = new Domain(options.domain, (flow) => selectors.isIn(group, flow));
   const room = new Room(options.room, context);
   const applier: Applier = new Applier(options.applier, {
     ...context,
-    ...{ room, domain, onProgress: poll },
+    ...{ room, domain, isEarly, isForwarding, onProgress: poll },
     mayHaveOpened: (flow) => capture.admission.isSync(flow) || earlyCopies.has(flow),
-    isEarly: (entry) => earlyCopies.isEarly(entry),
+    isRelayed: (slot) => applier.mode === 'standby' && relay.isAheadOfRow(slot),
+    sparesEntry: (row) => forwarded.sparesEntry(row),
     isComparing: () => reconciler.isComparing,
     onRepairNeeded: (reason) => schedule.request(reason),
   });
   const capture: Capture = makeCapture(options, context, { domain, applier }, role, () =>
     promotion.forget(),
   );
-  const injecting = { ...context, domain, room, applier };
-  const earlyCopies: EarlyCopies = new EarlyCopies(
-    { group, node },
-    { ...injecting, onOrphan: (flow) => rescue.add(flow) },
-  );
-  const shared = { ...injecting, group, capture, earlyCopies, mayClean };
-  const { writesKernel } = options.applier;
+  const injecting = { ...context, domain, room, applier, isForwarding };
+  const self = { group, node };
+  const { admission } = capture;
+  const relay: Relay = new Relay(self, { ...injecting, admission, mayReport: role.isInSync });
+  const isAhead = (entry: FlowFields): boolean => relay.isAhead(entry);
+  const earlyCopies: EarlyCopies = new EarlyCopies(self, {
+    ...injecting,
+    isAhead,
+    onOrphan: (flow) => rescue.add(flow),
+  });
+  const forwarded: ForwardedFlows = new ForwardedFlows({
+    ...{ ...injecting, admission, relay },
+    notePacket: () => forwarding.notePacket(),
+  });
+  const shared = { ...injecting, group, capture, earlyCopies, forwarded, relay, mayClean };
+  const intake = new ReportIntake(self, {
+    ...shared,
+    onChange: (kind, entry) => kernelEvents.handle(kind, entry, 0),
+  });
   const flowsMax = options.reconciler.deletesMax;
   const rescue: Rescue = new Rescue({ node, group, flowsMax, writesKernel }, shared);
   const reconciler: Reconciler = new Reconciler(options.reconciler, {
-    ...shared,
+    ...{ ...shared, isEarly },
+    isShared: () => (capture.running ? intake.isShared : isForwarding()),
     observe: (truth) => {
       if (truth === 'table') return rescue.observer();
       return capture.running ? role.observeDump(truth) : null;
@@ -113,10 +148,11 @@ export function makeGroupParts(
     ...shared,
     ...{ reconciler, promotion, expectations, hasGap, onRound: poll },
   });
+  const kernelEvents: KernelEvents = new KernelEvents({ ...shared, reconciler, isRelaying });
   return {
+    ...{ relay, intake, kernelEvents },
     ...{ domain, capture, room, applier, earlyCopies, reconciler, schedule, promotion, rescue },
     changes: new CommittedChanges(node, { ...shared, fill: () => promotion.fill() }),
-    kernelEvents: new KernelEvents({ ...shared, reconciler }),
     census: { node, capture, domain, groupOf: (flow) => groupOf(flow, group, options, context) },
   };
 }

@@ -11,6 +11,7 @@ import type { GroupState } from './log/cluster-state.ts';
 import { CaptureState, CommandKind, encodeCommand } from './log/command.ts';
 import type { GroupOptions, ReplicatorOptions } from './options.ts';
 import type { Activity, ReadinessSink } from './ports.ts';
+import { Forwarding } from './relay/forwarding.ts';
 import type { DumpObserver, Truth } from './resync/comparison.ts';
 import { policyOf } from './role/modes/policies.ts';
 import type { ModePolicy } from './role/modes/policy.ts';
@@ -48,6 +49,7 @@ export class TrafficGroup {
   readonly #policy: ModePolicy;
   readonly #context: FirewallContext;
   readonly #heartbeat: Heartbeat;
+  readonly #forwarding: Forwarding;
   readonly #trackFile: TrackFileWriter;
   readonly #tasks: Tasks;
   readonly #alarm: Alarm;
@@ -79,7 +81,14 @@ export class TrafficGroup {
     this.#trackFile = new TrackFileWriter(ports.readinessSink, context);
     this.#tasks = new Tasks(options.activity.retryMs, { clock, counters, poll });
     this.#alarm = new Alarm(clock, poll);
+    this.#forwarding = new Forwarding(
+      { isAsymmetric: options.replication?.asymmetric ?? false, movesVips: this.#policy.movesVips },
+      { ...context, ...ports, carriesOtherGroup: () => context.isMasterBeside(name) },
+    );
     this.parts = makeGroupParts(name, options, context, {
+      forwarding: this.#forwarding,
+      isBackup: () => this.#isBackup,
+      isInSync: () => this.#isBackup && this.#state.hasQuorum && this.applier.mode === 'standby',
       dispatch: (input) => this.dispatch(input),
       mayClean: () => mayClean(this.#state, clock.nowMs(), options.reconciler.cleanAfterBackupMs),
       hasGap: () => this.gap !== 0,
@@ -115,6 +124,12 @@ export class TrafficGroup {
     return isCapturing(this.role) ? this.role.gap : 0;
   }
 
+  get #isBackup(): boolean {
+    return (
+      (this.role.name === 'standby' || this.role.name === 'syncing') && !this.activity.mastering
+    );
+  }
+
   get isReady(): boolean {
     return this.#state.readiness.name === 'ready';
   }
@@ -135,6 +150,7 @@ export class TrafficGroup {
   start(): void {
     const { clock, events } = this.#context;
     const noteVips = (): void => {
+      this.#forwarding.check();
       if (this.activity.mastering) this.parts.rescue.onMaster();
       else if (this.#policy.movesVips) this.parts.promotion.onBackup();
     };
@@ -152,8 +168,8 @@ export class TrafficGroup {
 
   stop(): void {
     this.dispatch({ kind: 'stop' });
-    for (const part of [this.parts.schedule, this.#heartbeat, this.#tasks, this.#alarm])
-      part.stop();
+    const { schedule, relay } = this.parts;
+    for (const part of [schedule, relay, this.#heartbeat, this.#tasks, this.#alarm]) part.stop();
   }
 
   fail(reason: string): void {
@@ -165,6 +181,7 @@ export class TrafficGroup {
   tick(): void {
     const { clock, logger } = this.#context;
     this.#trackFile.renew();
+    this.#forwarding.check();
     if (clock.nowMs() < this.#overdueAtMs) return;
     this.#overdueAtMs = Number.POSITIVE_INFINITY;
     logger.warn(
@@ -187,6 +204,7 @@ export class TrafficGroup {
   onActivation(node: string, index: number, before: GroupState): void {
     if (node === this.#options.node) this.parts.promotion.noteActivation(before);
     this.parts.earlyCopies.follow();
+    this.parts.relay.follow();
     this.dispatch({ kind: 'activation', index, before });
   }
 
@@ -197,6 +215,7 @@ export class TrafficGroup {
     }
     if (!isAccepted) return;
     this.parts.earlyCopies.follow();
+    this.parts.relay.follow();
     this.dispatch({ kind: 'written', index, capture: CaptureState.unknown, asOfIndex: 0 });
   }
 
@@ -280,6 +299,7 @@ export class TrafficGroup {
       },
       'start-capture': ({ epoch }) => {
         this.#coverage = '';
+        this.parts.relay.clear();
         capture.start(this.name, epoch);
       },
       'stop-capture': ({ flushes }) => {

@@ -52,6 +52,14 @@ export class ReplicatorCounters {
   /** New flows that this standby has created ahead of the log, and copies that it was too busy or too full for. */
   earlyCopies = 0;
   earlyCopiesSkipped = 0;
+  /** Changes that packets made in this standby's kernel: reported to the active node, and left to a resync for lack of room. */
+  relayed = 0;
+  relayDropped = 0;
+  /** Reported flows that the active node refused, by the tuple that another flow had. */
+  readonly relayConflicts: Record<string, number> = {};
+  /** Held packets whose flow another firewall sent, and those that passed at the deadline. */
+  asymmetricFetched = 0;
+  asymmetricLate = 0;
   kernelCreates = 0;
   kernelUpdates = 0;
   kernelDeletes = 0;

@@ -62,6 +62,8 @@ export interface ReplicationOptions {
   readonly rules: readonly (Replication & { readonly match: FlowMatch })[];
   /** A held reply is released after this time, committed or not. */
   readonly syncDeadlineMs: number;
+  /** The two directions of a flow may pass different firewalls. It needs an `arrivalQueue`. */
+  readonly asymmetric?: boolean;
 }
 
 export const replicationDefaults: ReplicationOptions = {

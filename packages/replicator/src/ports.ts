@@ -89,6 +89,8 @@ export interface Kernel {
   count(): number;
   /** Entries beyond which a create evicts others (nf_conntrack_max), 0 for no limit. */
   countMax(): number;
+  /** Packets that it has routed, of any flow. */
+  forwardedPackets?(): number;
   /** Its own timeouts, as its settings say now. */
   timeouts(): FlowTimeouts;
   /** Looks whether this kernel tracks and translates, by address family (rule K15); one look at a time. */

@@ -85,6 +85,10 @@ export class CaptureWindow {
     return this.#outbox?.lastProposed ?? 0;
   }
 
+  get lastPending(): number {
+    return this.lastProposed + (this.#isEmpty ? 0 : 1);
+  }
+
   get lastApplied(): number {
     return this.#outbox?.lastApplied ?? 0;
   }

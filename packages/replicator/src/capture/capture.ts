@@ -130,6 +130,11 @@ export class Capture {
     return this.#window.lastProposed;
   }
 
+  /** The batch that has, or will have, the newest change. */
+  get lastPending(): number {
+    return this.#window.lastPending;
+  }
+
   get lastApplied(): number {
     return this.#window.lastApplied;
   }

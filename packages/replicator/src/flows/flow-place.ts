@@ -1,4 +1,9 @@
-import { FlowAttribute, type FlowFields } from '@raftwall/flow-table';
+import {
+  FlowAttribute,
+  type FlowFields,
+  type FlowKeyFields,
+  FlowRecord,
+} from '@raftwall/flow-table';
 import { type Prefix, prefixContains, sameAddress } from './address.ts';
 
 /** Whether the flow is in one of these conntrack zones, in either direction. */
@@ -18,6 +23,25 @@ export function touches(flow: FlowFields, prefixes: readonly Prefix[]): boolean 
         prefixContains(prefix, flow.replySource) ||
         prefixContains(prefix, flow.replyDestination)),
   );
+}
+
+/** Whether two flows that one look-up has matched have the same original tuple. */
+export function sameKey(left: FlowKeyFields, right: FlowKeyFields): boolean {
+  return (
+    left.originalL4 === right.originalL4 &&
+    sameAddress(left.originalSource, right.originalSource) &&
+    sameAddress(left.originalDestination, right.originalDestination)
+  );
+}
+
+/** The reply tuple as a key. */
+export function replyKeyOf(flow: FlowFields): FlowRecord {
+  const key = new FlowRecord();
+  key.copyKeyFrom(flow);
+  key.originalSource.set(flow.replySource);
+  key.originalDestination.set(flow.replyDestination);
+  key.originalL4 = flow.replyL4;
+  return key;
 }
 
 /** Whether two lives of an original tuple are translated alike. */

@@ -10,6 +10,10 @@ function hasTcpState({ attributes }: FlowFields): boolean {
   return (attributes & FlowAttribute.tcp) !== 0;
 }
 
+export function isReplied({ status }: FlowFields): boolean {
+  return (status & seenReply) !== 0;
+}
+
 export function isClosedTcp(flow: FlowFields): boolean {
   return hasTcpState(flow) && closedStates.has(flow.tcpState);
 }

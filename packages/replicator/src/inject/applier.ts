@@ -32,6 +32,12 @@ export interface ApplierDependencies {
   readonly mayHaveOpened?: (flow: FlowFields) => boolean;
   /** Whether a standby's entry is ahead of the log; none is when absent. */
   readonly isEarly?: (entry: FlowFields) => boolean;
+  /** Whether the row's entry is ahead of it. The relay queues the row when it has caught up. */
+  readonly isRelayed?: (slot: number) => boolean;
+  /** Whether packets may use this standby's entries. */
+  readonly isForwarding?: () => boolean;
+  /** Whether the entry of a deleted row stays, because packets may use it. */
+  readonly sparesEntry?: (row: FlowFields) => boolean;
   readonly counters: ReplicatorCounters;
   readonly errnoName: (errno: number) => string;
   /** A dump of the kernel is being compared with the table. */
@@ -179,15 +185,17 @@ export class Applier {
 
   /** A row is another flow now, of the same key. */
   replaced(slot: number): void {
-    const { table } = this.#dependencies;
+    const { table, isForwarding } = this.#dependencies;
     table.setLocalFlags(slot, 0);
-    this.#delete(table.readProbe(slot, this.#probe));
+    // The entry may be the new flow's already. If it is not, the create collides with it.
+    if (!isForwarding?.()) this.#delete(table.readProbe(slot, this.#probe));
   }
 
   /** A row is about to leave the table; what is outside of the domain stays in this kernel (rule K1). */
   removed(flow: FlowFields): void {
-    const { domain } = this.#dependencies;
+    const { domain, sparesEntry } = this.#dependencies;
     if (this.#mode === 'active' || !(domain.contains(flow) || domain.isStranded(flow))) return;
+    if (this.#mode === 'standby' && sparesEntry?.(flow)) return;
     if (this.#mode === 'standby') this.deleteKernelEntry(flow);
     // A flow that has only expired elsewhere may live in a kernel that forwards.
     else if (this.#mode === 'blocked' || isClosedTcp(flow)) this.#noteEnded(flow);
@@ -217,6 +225,7 @@ export class Applier {
   /** Makes the kernel follow the row, once, however often it is called before its turn. */
   enqueue(slot: number): void {
     if (this.#mode !== 'standby' && this.#mode !== 'addOnly') return;
+    if (this.#dependencies.isRelayed?.(slot)) return;
     this.#enqueued += 1;
     this.#enqueue(slot);
   }

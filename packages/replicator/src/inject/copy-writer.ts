@@ -5,6 +5,8 @@ import {
   OperationReader,
 } from '@raftwall/flow-table';
 import type { Domain } from '../flows/domain.ts';
+import { sameKey, sameReply } from '../flows/flow-place.ts';
+import { isClosingTcp } from '../flows/flow-progress.ts';
 import { SlotFlag } from '../flows/local-flag.ts';
 import { copyOfFlow } from '../flows/packed-flows.ts';
 import { countBy, type ReplicatorCounters } from '../metrics.ts';
@@ -22,6 +24,10 @@ export interface CopyWriterDependencies {
   readonly applier: Applier;
   readonly room: Room;
   readonly clock: Clock;
+  /** Whether packets may use this kernel's entries. */
+  readonly isForwarding: () => boolean;
+  /** Whether packets have changed the entry here, and the log does not have that yet. */
+  readonly isAhead: (entry: FlowFields) => boolean;
   readonly counters: ReplicatorCounters;
 }
 
@@ -149,7 +155,8 @@ export class CopyWriter {
       for (const reader = this.#reader.reset(copies.operations); reader.next(); ) {
         if (!this.isCreate(reader)) continue;
         const errno = errnos[position++]!;
-        if (errno !== Errno.none) failed.push({ errno, flow: copyOfFlow(reader.fields), copies });
+        if (errno === Errno.none || this.#dependencies.isAhead(reader.fields)) continue;
+        failed.push({ errno, flow: copyOfFlow(reader.fields), copies });
       }
     }
     return failed;
@@ -162,7 +169,7 @@ export class CopyWriter {
    * @returns the flows that the kernel may still lack
    */
   async #displace(failed: readonly Refused[]): Promise<readonly Refused[]> {
-    const { kernel, table, domain, applier, counters } = this.#dependencies;
+    const { kernel, table, domain, applier, counters, isForwarding, isAhead } = this.#dependencies;
     const tried = failed.filter(({ errno }) => errno === Errno.eexist).slice(0, displacementsMax);
     if (tried.length === 0) return failed;
     const flows = tried.map(({ flow }) => flow);
@@ -176,9 +183,14 @@ export class CopyWriter {
     ]);
     if (applier.mode !== 'standby') return failed;
     const positions = new Map<Refused, number>();
+    const present = new Set<Refused>();
     this.#batch.reset();
     for (const [at, refused] of tried.entries()) {
-      if (refused.copies.state !== 'sent') continue;
+      if (refused.copies.state !== 'sent' || inTheWay[at]!.some(isAhead)) continue;
+      if (isForwarding() && inTheWay[at]!.some((it) => isOpenCopy(it, refused.flow))) {
+        present.add(refused);
+        continue;
+      }
       for (const entry of inTheWay[at]!) {
         const slot = table.find(entry);
         if (slot >= 0) table.setLocalFlags(slot, table.localFlags(slot) & ~SlotFlag.inKernel);
@@ -187,10 +199,15 @@ export class CopyWriter {
       positions.set(refused, this.#batch.count);
       this.#create(refused.flow);
     }
-    if (positions.size === 0) return failed;
-    const errnos = await kernel.execute(this.#batch);
-    const left = failed.filter((it) => errnos[positions.get(it) ?? -1] !== Errno.none);
+    const errnos = positions.size === 0 ? [] : await kernel.execute(this.#batch);
+    const left = failed.filter(
+      (it) => !present.has(it) && errnos[positions.get(it) ?? -1] !== Errno.none,
+    );
     counters.earlyCopies += failed.length - left.length;
     return left;
   }
+}
+
+function isOpenCopy(entry: FlowFields, flow: FlowFields): boolean {
+  return sameKey(entry, flow) && sameReply(entry, flow) && !isClosingTcp(entry);
 }

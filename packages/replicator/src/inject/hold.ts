@@ -104,8 +104,12 @@ export class Hold {
     if (!isTimed(entry)) return false;
     // No hold is that long: the entry got it for being worn.
     if (isHalfOpenTcp(entry) && entry.timeoutSeconds > 2 * this.#options.holdSeconds) return false;
-    const heldSecondsMin = 0.4 * this.#options.holdSeconds;
-    return entry.timeoutSeconds > Math.max(heldSecondsMin, this.rearmedSeconds(row));
+    return this.isExtended(entry) && entry.timeoutSeconds > this.rearmedSeconds(row);
+  }
+
+  /** Whether the entry has as much left as a hold always has. */
+  isExtended(entry: FlowFields): boolean {
+    return !isEstablishedTcp(entry) && entry.timeoutSeconds > 0.4 * this.#options.holdSeconds;
   }
 
   /** Whether the flow's end has moved so far that the others must know: by more than a quarter of its timeout. */

@@ -12,12 +12,17 @@ import type { Domain } from '../flows/domain.ts';
 import { sameReply } from '../flows/flow-place.ts';
 import { SlotFlag } from '../flows/local-flag.ts';
 import { isOffloaded } from '../flows/offload.ts';
-import { checksWindows, hasTrackedPackets, hasUnacknowledgedData } from '../flows/tcp-tracking.ts';
+import {
+  checksWindows,
+  hasTrackedPackets,
+  hasUnacknowledgedData,
+  isOpenTcp,
+} from '../flows/tcp-tracking.ts';
 import type { Applier } from '../inject/applier.ts';
-import type { EarlyCopies } from '../inject/early-copies.ts';
 import { isEstablishedTcp } from '../inject/hold.ts';
 import type { ReconcilerOptions } from '../options.ts';
 import type { Clock, Kernel, KernelEntryCursor } from '../ports.ts';
+import { expiringSeconds, type ForwardedFlows } from '../relay/forwarded-flows.ts';
 import type { DeadlineMemory } from './deadline-memory.ts';
 import { DifferenceKind, type DifferenceList } from './difference-list.ts';
 import { flowDifference } from './flow-difference.ts';
@@ -68,6 +73,8 @@ export interface ComparisonPlan {
   readonly truth: Truth;
   /** Those that this comparison ends. */
   readonly holds: Holds;
+  /** Packets pass this kernel and the active node's, or this active node's and others. */
+  readonly isShared: boolean;
   /** Log index of the table when the comparison begins. */
   readonly startIndex: number;
   /** Where what is found is named one by one, if anybody wants to know. */
@@ -83,7 +90,9 @@ export interface ComparisonDependencies {
   readonly domain: Domain;
   readonly capture: Capture;
   readonly applier: Applier;
-  readonly earlyCopies: Pick<EarlyCopies, 'isEarly'>;
+  /** Whether a standby's entry is ahead of the log. */
+  readonly isEarly: (entry: FlowFields) => boolean;
+  readonly forwarded: ForwardedFlows;
   readonly clock: Clock;
   readonly appliedIndex: () => number;
   /** Flows, by hash of the key, of which an event came since the dump began. */
@@ -226,10 +235,10 @@ export class Comparison {
 
   /** @returns whether the table has the flow, or is about to */
   #onEntry(entry: FlowFields): boolean {
-    const { table, applier, earlyCopies } = this.#dependencies;
+    const { table, applier } = this.#dependencies;
     const slot = table.findProbe(this.#probe.set(entry));
     this.hasTimedFlows ||= slot < 0 || !isEstablishedTcp(entry);
-    const isEarly = earlyCopies.isEarly(entry);
+    const isEarly = this.#dependencies.isEarly(entry);
     if (slot < 0) {
       if (!isEarly) this.#onUnknownEntry(entry);
       return isEarly;
@@ -242,7 +251,8 @@ export class Comparison {
     if (this.#followsOthers && !isExcused && checksWindows(entry)) applier.excuseWindows(entry);
     if (isEarly) this.#passedOver += 1;
     else if (!this.#isFresh(slot)) this.#compare(slot, entry);
-    if (this.#plan.truth === 'table' && hasTrackedPackets(entry)) applier.recreate(slot);
+    const isStale = this.#plan.truth === 'table' && !this.#plan.isShared;
+    if (isStale && hasTrackedPackets(entry)) applier.recreate(slot);
     else if (this.#plan.holds === 'all') this.#thaw(entry);
     return true;
   }
@@ -260,8 +270,12 @@ export class Comparison {
     return truth === 'table' || (truth === 'none' && holds !== 'none');
   }
 
+  get #isRelaying(): boolean {
+    return this.#plan.truth === 'table' && this.#plan.isShared;
+  }
+
   #onUnknownEntry(entry: FlowFields): void {
-    const { touched, capture } = this.#dependencies;
+    const { touched, capture, forwarded } = this.#dependencies;
     if (touched.has(this.#probe.hash)) return;
     if (this.#plan.truth === 'kernel') {
       if (!this.#isAdmitted(entry) || !capture.isDue(entry)) return;
@@ -270,7 +284,8 @@ export class Comparison {
       return;
     }
     // Rule K1: an unreplied entry that the table does not know is left to expire.
-    if ((entry.status & seenReply) === 0 || !this.#extras.add(entry)) return;
+    if ((entry.status & seenReply) === 0) return;
+    if ((this.#isRelaying && forwarded.keepsExtra(entry)) || !this.#extras.add(entry)) return;
     const isWanted = capture.admission.isAdmitted(entry) && capture.isDue(entry);
     if (this.#plan.truth === 'none' && isWanted) this.#plan.found?.add(DifferenceKind.extra, entry);
   }
@@ -289,6 +304,8 @@ export class Comparison {
     const { table, capture, applier } = this.#dependencies;
     const { truth, holds } = this.#plan;
     table.read(slot, this.#flow, this.#pageMs);
+    if (this.#isRelaying && this.#dependencies.forwarded.inspect(slot, this.#flow, entry)) return;
+    if (truth === 'kernel' && this.#plan.isShared) this.#keepIdle(entry);
     const isSameFlow = sameReply(this.#flow, entry);
     const differs = isSameFlow ? flowDifference(truth, this.#flow, entry) : FlowAttribute.reply;
     if (holds !== 'none') this.#endHold(entry, holds);
@@ -303,6 +320,15 @@ export class Comparison {
       if (differs === FlowAttribute.reply) applier.deleteKernelEntry(entry);
       applier.enqueue(slot);
     }
+  }
+
+  /** The acknowledgements may have passed another firewall. This kernel would then let the connection expire after five idle minutes. */
+  #keepIdle(entry: FlowFields): void {
+    const { applier } = this.#dependencies;
+    if (!isOpenTcp(entry) || entry.timeoutSeconds >= expiringSeconds) return;
+    if (!hasUnacknowledgedData(entry) && this.#flow.timeoutSeconds < 4 * expiringSeconds) return;
+    applier.excuseWindows(entry);
+    applier.rearm(entry);
   }
 
   /** This node has begun to see the packets: from now on a flow has here what it has left, and an established one its whole timeout. */
@@ -320,7 +346,8 @@ export class Comparison {
   #compareTimes(slot: number, entry: FlowFields): void {
     const { applier, capture } = this.#dependencies;
     if (this.#plan.truth === 'table') {
-      if (applier.hold.isDue(this.#flow, entry)) applier.restoreHold(slot, entry);
+      const isInUse = this.#isRelaying && isOpenTcp(entry) && hasTrackedPackets(entry);
+      if (!isInUse && applier.hold.isDue(this.#flow, entry)) applier.restoreHold(slot, entry);
     } else if (this.#plan.truth === 'kernel' && entry.attributes & FlowAttribute.timeout) {
       if (applier.hold.hasMoved(this.#flow, entry)) capture.touch(entry);
     }

@@ -4,9 +4,12 @@ import type { Capture } from '../capture/capture.ts';
 import type { ForeignDeletes } from '../capture/foreign-deletes.ts';
 import { isSuspectDestroy } from '../capture/held-destroys.ts';
 import { SlotFlag } from '../flows/local-flag.ts';
+import { isClosedTcp } from '../flows/tcp-tracking.ts';
 import type { Applier } from '../inject/applier.ts';
 import type { EarlyCopies } from '../inject/early-copies.ts';
 import { KernelEventKind } from '../ports.ts';
+import type { ForwardedFlows } from '../relay/forwarded-flows.ts';
+import type { Relay } from '../relay/relay.ts';
 import type { Reconciler } from './reconciler.ts';
 
 /** Rows by key, and the local flags beside each row. */
@@ -23,6 +26,11 @@ export interface KernelEventsDependencies {
   readonly applier: Applier;
   readonly earlyCopies: Pick<EarlyCopies, 'noteClosed'>;
   readonly foreignDeletes: ForeignDeletes;
+  readonly forwarded: ForwardedFlows;
+  readonly relay: Relay;
+  /** Whether the changes that packets make are for the active node. */
+  readonly isRelaying: () => boolean;
+  readonly isForwarding: () => boolean;
 }
 
 /**
@@ -45,14 +53,16 @@ export class KernelEvents {
   /** One event. Call `flush` behind the last of a batch. */
   handle(kind: number, entry: FlowFields, portId: number): void {
     if (entry.status & natClash) return;
-    const { capture, reconciler } = this.#dependencies;
+    const { capture, reconciler, forwarded, isRelaying } = this.#dependencies;
     reconciler.noteEvent(entry);
+    if (portId === 0 && isRelaying()) forwarded.onEvent(kind, entry);
     if (capture.running) capture.handle(kind, entry, portId);
     else if (kind === KernelEventKind.destroy) this.#onDestroyHere(entry, portId);
   }
 
   flush(): void {
     this.#dependencies.capture.flushEvents();
+    this.#dependencies.relay.flush();
   }
 
   /** What helpers expect, between the events of the batch that is being handled. */
@@ -79,6 +89,8 @@ export class KernelEvents {
     const noted = isSuspect ? SlotFlag.cutShort : ended;
     table.setLocalFlags(slot, isEnd ? flags | noted : flags);
     if (portId !== 0) foreignDeletes.note(portId, isEnd ? 'replicated' : 'restored');
-    if (!isEnd) applier.enqueue(slot);
+    // A SYN has ended it, or its own time.
+    const isOver = portId === 0 && isClosedTcp(entry) && this.#dependencies.isForwarding();
+    if (!isEnd && !isOver) applier.enqueue(slot);
   }
 }

@@ -19,6 +19,8 @@ export interface ReconcileScheduleDependencies
   readonly hasGap: () => boolean;
   /** Whether what the table lacks may leave this kernel (rule K10). */
   readonly mayClean: () => boolean;
+  /** Whether packets renew this standby's timeouts. */
+  readonly isForwarding: () => boolean;
   /** A round and its repairs are done. */
   readonly onRound: () => void;
 }
@@ -135,14 +137,15 @@ export class ReconcileSchedule {
   /** The active node has to see a timeout renewed before it runs out elsewhere. Without such flows it resyncs as rarely as a standby. */
   #isBackgroundDue(sinceMs: number): boolean {
     const { intervalMs, activeIntervalMs, unfinishedIntervalMs } = this.#options;
-    const { applier, reconciler, hasGap } = this.#dependencies;
+    const { applier, reconciler, hasGap, isForwarding } = this.#dependencies;
     const { last } = reconciler;
     if (last?.isUnfinished || hasGap()) {
       return sinceMs >= Math.max(unfinishedIntervalMs, last?.durationMs ?? 0);
     }
-    if (applier.mode !== 'active') return sinceMs >= intervalMs;
     const pauseMs = Math.min(this.#pauseMs, activePausesMax * activeIntervalMs);
-    if (sinceMs < Math.max(activeIntervalMs, pauseMs)) return false;
+    const isPaused = sinceMs < Math.max(activeIntervalMs, pauseMs);
+    if (applier.mode !== 'active') return sinceMs >= intervalMs || (!isPaused && isForwarding());
+    if (isPaused) return false;
     return sinceMs >= intervalMs || !reconciler.isAtRest;
   }
 

@@ -2,10 +2,10 @@ import { type FlowFields, FlowKeyProbe } from '@raftwall/flow-table';
 import type { Capture } from '../capture/capture.ts';
 import type { Domain } from '../flows/domain.ts';
 import type { Applier } from '../inject/applier.ts';
-import type { EarlyCopies } from '../inject/early-copies.ts';
 import type { ReplicatorCounters } from '../metrics.ts';
 import type { ReconcilerOptions } from '../options.ts';
 import type { Clock, Kernel, Logger } from '../ports.ts';
+import type { ForwardedFlows } from '../relay/forwarded-flows.ts';
 import {
   type ComparedTable,
   Comparison,
@@ -63,7 +63,10 @@ export interface ReconcilerDependencies {
   readonly selectors: { readonly isWhole: boolean };
   /** Whether what the table lacks may leave this kernel (rule K10). */
   readonly mayClean: () => boolean;
-  readonly earlyCopies: Pick<EarlyCopies, 'isEarly'>;
+  readonly isEarly: (entry: FlowFields) => boolean;
+  readonly forwarded: ForwardedFlows;
+  /** Whether this standby forwards, or standbys do beside this active node. */
+  readonly isShared: () => boolean;
   /** Called when a round begins. */
   readonly observe: (truth: Truth) => DumpObserver | null;
 }
@@ -211,7 +214,10 @@ export class Reconciler {
   ): Comparison {
     const startIndex = this.#dependencies.appliedIndex();
     const observer = this.#dependencies.observe(truth);
-    return new Comparison({ truth, holds, startIndex, found, observer }, this.#options, {
+    const isShared = this.#dependencies.isShared();
+    if (isShared && truth === 'table') this.#dependencies.forwarded.beginDump();
+    const plan = { truth, holds, isShared, startIndex, found, observer };
+    return new Comparison(plan, this.#options, {
       ...this.#dependencies,
       touched: this.#touched,
       deadlines: this.#deadlines,

@@ -68,13 +68,13 @@ export class Connection {
   }
 
   /** The first packet. A SYN ends an entry in TIME_WAIT. @returns undefined if the tuple is in use */
-  begin(conntrack: ConntrackModel): Entry | undefined {
+  begin(conntrack: ConntrackModel, natPort: number = this.endpoint.port): Entry | undefined {
     const old = conntrack.find(this.key);
     if (old !== undefined && old.flow.tcpState !== timeWait) return undefined;
     if (old !== undefined) conntrack.destroy(old);
     const flow = copyOfFlow(this.#flow);
     // SNAT keeps the source port if it is free.
-    flow.replyL4 = (22 << 16) | this.endpoint.port;
+    flow.replyL4 = (22 << 16) | natPort;
     while (conntrack.find(replyKeyOf(flow)) !== undefined) flow.replyL4 += 1;
     return conntrack.insert(flow);
   }
@@ -99,6 +99,7 @@ export class Connection {
     const entry = this.entryIn(conntrack);
     if (entry === undefined) return false;
     const { flow } = entry;
+    conntrack.packets += 2;
     if (this.endpoint.isTcp) flow.tcpFlagsOriginal |= maxAckSet;
     if (flow.status & assured) conntrack.refresh(entry, this.#timeoutSeconds);
     else this.#advance(conntrack, entry, seenReply | assured, established, this.#timeoutSeconds);

@@ -1,4 +1,9 @@
-import { FlowAttribute, type FlowFields, type FlowRecord } from '@raftwall/flow-table';
+import {
+  FlowAttribute,
+  type FlowFields,
+  type FlowKeyFields,
+  type FlowRecord,
+} from '@raftwall/flow-table';
 import { ConntrackStatus, ConntrackTcpFlag, Protocol, TcpState } from '@raftwall/netlink/constants';
 import { ipv4Word } from '../flows/ipv4-set.ts';
 import { mergeFlow } from '../flows/merge-flow.ts';
@@ -55,6 +60,10 @@ export class ConntrackModel {
   /** Receives the changes that packets, timeouts and other programs make. */
   listener: EventListener | null = null;
   holdReply: HoldReply = () => false;
+  /** Queues a packet before conntrack sees it, as `holdReply` does after. */
+  holdArrival: (tuple: FlowKeyFields, pass: () => void) => boolean = () => false;
+  /** Forwarded so far. */
+  packets = 0;
   /** A ruleset with connection tracking and NAT is loaded. */
   hasRuleset = true;
   readonly entries = new Set<Entry>();

@@ -27,6 +27,7 @@ export class Machine implements Host {
   readonly observer: Observer;
   readonly instances: readonly VrrpInstance[];
   boots = 0;
+  hasPower = false;
   disk: Disk;
   conntrack: ConntrackModel;
   daemon: SimDaemon | null = null;
@@ -101,9 +102,11 @@ export class Machine implements Host {
     for (const instance of this.instances) instance.reset();
     this.conntrack = new ConntrackModel(this.world.clock);
     this.boots += 1;
+    this.hasPower = false;
   }
 
   boot(): void {
+    this.hasPower = true;
     this.startDaemon();
     this.startKeepalived();
   }

@@ -15,6 +15,9 @@ export function unrecovered(site: Site): string | null {
     const problem = groupProblem(site, group);
     if (problem !== null) return `${groupNameOf(group)}: ${problem}`;
   }
+  const isActive = ({ daemon }: Machine): boolean =>
+    daemon!.member.groups[0]!.role.name === 'active';
+  if (site.plan.mode === null && !firewalls.some(isActive)) return 'no node is active';
   for (const { id, daemon } of firewalls) {
     const { ready, notReadyReason } = daemon!.member.kernelSide(site.plan.mode);
     if (!ready) return `${id} is not ready: ${notReadyReason}`;

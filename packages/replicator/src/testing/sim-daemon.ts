@@ -10,6 +10,7 @@ import { ReplicatorCounters } from '../metrics.ts';
 import type { Activity, Consensus, Logger, Outcome, VrrpState } from '../ports.ts';
 import { Replicator, Witness } from '../replicator.ts';
 import type { VrrpInstance } from './keepalived-model.ts';
+import { SimArrivalQueue } from './sim-arrival-queue.ts';
 import type { Host } from './sim-host.ts';
 import { SimKernel } from './sim-kernel.ts';
 import { SimProcess } from './sim-process.ts';
@@ -33,6 +34,11 @@ export class SimDaemon {
   /** The groups in which it has been ready. */
   readonly readyIn = new Set<unknown>();
   isExiting = false;
+  /** In any group, as its routing daemon is told. */
+  isReady = false;
+  /** The log as the activity follows it. */
+  #followed: Consensus | null = null;
+  #onLeadership: () => void = () => {};
   readonly #host: Host;
   readonly #logger: Logger;
   readonly #checkpointer: Checkpointer;
@@ -58,7 +64,8 @@ export class SimDaemon {
     if (saved !== null) this.table.apply(saved.flows);
     this.state = saved === null ? new ClusterState() : ClusterState.decode(saved.meta);
     this.member = this.#makeMember(saved?.index ?? 0);
-    this.member.events.onEvent(({ message, details }) => {
+    this.member.events.onEvent(({ kind, message, details }) => {
+      if (kind === 'ready') this.isReady = message === 'ready';
       if (message === 'ready') this.readyIn.add(details['group']);
     });
     this.admin = new Admin({ vrrpMode: plan.mode, transferTimeoutMs: 10_000 }, this.member);
@@ -102,6 +109,8 @@ export class SimDaemon {
     raft.on('failed', (error) => world.fail(error));
     const consensus = new RaftConsensus(raft, { clusterId: 'sim', snapshots: disk.snapshots });
     observer.onStart(this.#host, consensus);
+    this.#followed = consensus;
+    consensus.onChange(() => this.#onLeadership());
     await member.start(consensus);
     this.consensus = consensus;
     this.#checkpointer.start({
@@ -115,6 +124,7 @@ export class SimDaemon {
   async terminate(): Promise<void> {
     if (this.isExiting) return;
     this.isExiting = true;
+    this.isReady = false;
     await this.member.leave();
     await this.#checkpointer.stop();
     this.member.stop();
@@ -152,10 +162,12 @@ export class SimDaemon {
     };
     if (host.isWitness) return new Witness(options, appliedIndex, common);
     const ports = host.instances.map((instance) => this.#portsOf(instance));
+    if (host.plan.mode === null) ports.push(this.#leaderPorts());
     return new Replicator(options, appliedIndex, {
       ...common,
       kernel: this.kernel,
       replyQueue: host.plan.isSync ? new SimReplyQueue(host, this.process) : null,
+      arrivalQueue: host.plan.routes?.isAsymmetric ? new SimArrivalQueue(host, this.process) : null,
       portsOf: (group) => ports[options.groups.findIndex(({ name }) => name === group)]!,
       addresses: {
         current: () => host.addresses(),
@@ -166,6 +178,23 @@ export class SimDaemon {
       errnoName: String,
       programOf: () => null,
     });
+  }
+
+  /** As `LeaderActivity` and `PrivateReadiness` do. */
+  #leaderPorts(): GroupPorts {
+    const isLeader = (): boolean => this.#followed?.status().role === 'leader';
+    const activity: Activity = {
+      get state() {
+        return isLeader() ? 'MASTER' : 'BACKUP';
+      },
+      get mastering() {
+        return isLeader();
+      },
+      onChange: (listener) => {
+        this.#onLeadership = listener;
+      },
+    };
+    return { activity, readinessSink: { value: 0, set: () => {}, renew: () => {} } };
   }
 
   /** As `VrrpFollower` and `TrackFileReadiness` do. */

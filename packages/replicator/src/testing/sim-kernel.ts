@@ -142,6 +142,10 @@ export class SimKernel implements Kernel {
     return 262_144;
   }
 
+  forwardedPackets(): number {
+    return this.#dependencies.conntrack.packets;
+  }
+
   timeouts(): FlowTimeouts {
     return simTimeouts;
   }

@@ -1,13 +1,13 @@
 import { parentPort } from 'node:worker_threads';
 import { emptyTally, type SwarmChunk, type SwarmTally } from 'raft-ts/testing';
-import { Simulation } from './simulation.ts';
+import { simulationOf } from './seeds.ts';
 
 /** Runs the seeds of one chunk, and stops at the first that fails. */
 async function runChunk({ firstSeed, seeds }: SwarmChunk): Promise<SwarmTally> {
   const tally = emptyTally();
   for (let seed = firstSeed; seed < firstSeed + seeds && tally.failures.length === 0; seed += 1) {
     try {
-      const { coverage, recoveryMsMax } = await new Simulation(seed).run();
+      const { coverage, recoveryMsMax } = await simulationOf(seed).run();
       tally.seeds += 1;
       tally.healedAfterMsMax = Math.max(tally.healedAfterMsMax, recoveryMsMax);
       for (const name of coverage) tally.seedsWith[name] = (tally.seedsWith[name] ?? 0) + 1;

@@ -2,17 +2,17 @@ import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
 import { setFlagsFromString } from 'node:v8';
 import { describeCoverage, Swarm } from 'raft-ts/testing';
-import { Simulation } from './simulation.ts';
+import { simulationOf } from './seeds.ts';
 
 const usage = `usage: simulate.js [--seed N] [--seeds N] [--workers N]
-  --seed     the first seed; 1. From 1000001 on, every flow's mode is sync
+  --seed     the first seed; 1. From 1000001 on, every flow's mode is sync; from 2000001 on, the site is routed
   --seeds    how many; without it the one seed is replayed with a trace
   --workers  threads; one a core`;
 
 async function replay(seed: number): Promise<void> {
   // The reader may be `head`.
   process.stdout.on('error', () => process.exit());
-  const simulation = new Simulation(seed, (atMs, source, text) => {
+  const simulation = simulationOf(seed, (atMs, source, text) => {
     console.log(`${(atMs / 1000).toFixed(3).padStart(8)} ${source.padEnd(9)} ${text}`);
   });
   await simulation.run().then(

@@ -18,7 +18,8 @@ import { simTimeouts } from './sim-kernel.ts';
 
 /** How a simulated site is set up. */
 export interface SitePlan {
-  readonly mode: VrrpMode;
+  /** null: there is no VRRP, and the leader is the active node. */
+  readonly mode: VrrpMode | null;
   readonly firewalls: number;
   readonly hasWitness: boolean;
   readonly groups: number;
@@ -34,10 +35,21 @@ export interface SitePlan {
   readonly trailingEntries: number;
   /** Every flow's mode is `sync`, and not `async`. */
   readonly isSync?: boolean;
+  /** Routers send the packets to any firewall. */
+  readonly routes?: { readonly isAsymmetric: boolean; readonly hasPortRanges: boolean };
 }
 
 /** The sites of this seed and all later ones use the mode `sync`. */
 export const firstSyncSeed = 1_000_001;
+
+/** The sites of this seed and all later ones are routed. */
+export const firstRoutedSeed = 2_000_001;
+
+export function drawRoutedPlan(random: Random): SitePlan {
+  const routes = { isAsymmetric: random.chance(0.5), hasPortRanges: random.chance(0.8) };
+  const mode = random.pick([null, null, 'follow'] as const);
+  return { ...drawPlan(random), mode, groups: 1, masquerades: false, routes };
+}
 
 export function drawPlan(random: Random): SitePlan {
   const [firewalls, hasWitness] = random.pick<readonly [number, boolean]>([
@@ -122,7 +134,11 @@ export function replicatorOptionsOf(
       peerAddresses: [],
     },
     capture: captureDefaults,
-    replication: { ...replicationDefaults, default: plan.isSync ? 'sync' : 'async' },
+    replication: {
+      ...replicationDefaults,
+      default: plan.isSync ? 'sync' : 'async',
+      asymmetric: plan.routes?.isAsymmetric ?? false,
+    },
     applier: { ...applierDefaults, ...simTimeouts, batchMessagesMax: 8, batchesInFlightMax: 2 },
     room: roomDefaults,
     hooks: hooksDefaults,

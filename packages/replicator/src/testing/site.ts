@@ -30,7 +30,8 @@ export class Site {
     this.world = world;
     this.plan = plan;
     this.network = new SimNetwork(soundNetwork, world.clock, world.random);
-    this.segments = Array.from({ length: plan.groups }, () => new VrrpSegment());
+    const length = plan.mode === null ? 0 : plan.groups;
+    this.segments = Array.from({ length }, () => new VrrpSegment());
     this.clients = new Clients({
       world,
       groups: plan.groups,

@@ -1,5 +1,5 @@
 import type { Patch } from '../../../raft-ts/test/sim/compiled-sources.ts';
-import { firstSyncSeed } from '../../src/testing/site-plan.ts';
+import { firstRoutedSeed, firstSyncSeed } from '../../src/testing/site-plan.ts';
 
 export interface RemovedGuard {
   readonly guard: string;
@@ -148,6 +148,18 @@ export const removedGuards: readonly RemovedGuard[] = [
     guard: 'a standby creates new flows before they are committed',
     patches: [patch('inject/early-copies.ts', 'this.#writer.add(copies);')],
     found: /survival/,
+  },
+  {
+    guard: 'a standby reports the flows that it forwards',
+    patches: [patch('group-parts.ts', 'role.isBackup() && mayRelay()', 'false')],
+    found: /forwarding|survival|recovery/,
+    firstSeed: firstRoutedSeed,
+  },
+  {
+    guard: 'the firewall that saw the SYN leaves SYN_SENT before the SYN-ACK passes',
+    patches: [patch('relay/arrival-gate.ts', 'stageOf(entry) !== TcpState.synSent ||', 'true ||')],
+    found: /opening/,
+    firstSeed: firstRoutedSeed,
   },
   {
     guard: 'a held reply waits for the commit',

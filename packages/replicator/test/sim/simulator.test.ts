@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 import { matrixFaults, otherFaults } from '../../src/testing/faults.ts';
 import { operations } from '../../src/testing/operations.ts';
 import { Simulation } from '../../src/testing/simulation.ts';
-import { firstSyncSeed } from '../../src/testing/site-plan.ts';
+import { firstRoutedSeed, firstSyncSeed } from '../../src/testing/site-plan.ts';
 
 const seeds = process.env['RAFTWALL_TEST_LONG'] ? 30_000 : 2_000;
 
@@ -50,4 +50,10 @@ it('a seed replays with the same trace', async () => {
     expect(trace.join('\n')).toMatch(/FAULT .* is over[\s\S]*has recovered/);
     expect(await traceOf(seed)).toEqual(trace);
   }
+});
+
+it(`with packets on any firewall, no invariant breaks in ${seeds / 10} seeds`, async () => {
+  const { seedsWith } = await search(firstRoutedSeed, seeds / 10);
+  const wanted = ['asymmetric paths', 'symmetric paths', 'no VRRP', 'mode follow', 'power-loss'];
+  expect(Object.keys(seedsWith)).toEqual(expect.arrayContaining(wanted));
 });

@@ -41,7 +41,7 @@ describe('K1 domain', () => {
     const raft = flowOf({ src: '10.77.0.1', dst: '10.77.0.2', sport: 2 });
     const unreplied = flowOf({ sport: 3, status: Status.confirmed, state: 1 });
     const stale = flowOf({ sport: 4 });
-    for (const flow of [ssh, raft, unreplied, stale]) kernel.born(flow);
+    for (const flow of [ssh, raft, unreplied, stale]) kernel.unobserved(flow);
     await cluster.clock.advance(20_000);
     await cluster.node('fw2').replicator.reconcileNow('test');
     await cluster.clock.advance(100);
@@ -303,7 +303,7 @@ describe('K10, K11, K12', () => {
     const inTheWay = flowOf({ sport: 1, natTo: '192.168.1.100', natPort: 9 });
     fw2.kernel.entries.set('stale', inTheWay);
     fw2.kernel.entries.clear();
-    fw2.kernel.born(inTheWay);
+    fw2.kernel.unobserved(inTheWay);
     fw1.kernel.born(flowOf({ sport: 2, natTo: '192.168.1.100', natPort: 9 }));
     await cluster.clock.advance(100);
     expect(fw2.kernel.has(flowOf({ sport: 2 }))).toBe(true);
@@ -313,7 +313,7 @@ describe('K10, K11, K12', () => {
   it('K12 EEXIST has two causes: an entry of the same original tuple, translated otherwise, is replaced', async () => {
     const cluster = await activeCluster();
     const [fw1, fw2] = [cluster.node('fw1'), cluster.node('fw2')];
-    fw2.kernel.born(flowOf({ natTo: '192.168.1.100', natPort: 1111 }));
+    fw2.kernel.unobserved(flowOf({ natTo: '192.168.1.100', natPort: 1111 }));
     fw1.kernel.born(flowOf({ natTo: '192.168.1.100', natPort: 2222 }));
     await cluster.clock.advance(100);
     expect(fw2.kernel.get(flowOf())!.replyL4 & 0xffff).toBe(2222);

@@ -37,7 +37,7 @@ describe('K12 EEXIST has two causes', () => {
   it('K12 EEXIST has two causes: what does not go out of the way is not deleted for ever', async () => {
     const cluster = await activeCluster();
     const [fw1, fw2] = [cluster.node('fw1'), cluster.node('fw2')];
-    fw2.kernel.born(flowOf({ natTo: '192.168.1.100', natPort: 1111 }));
+    fw2.kernel.unobserved(flowOf({ natTo: '192.168.1.100', natPort: 1111 }));
     let kept = 0;
     fw2.kernel.refuses = (verb) => {
       if (verb !== 'delete' || kept === 5) return 0;

@@ -1,0 +1,42 @@
+import { FlowAttribute, type FlowFields } from '@raftwall/flow-table';
+import {
+  ConntrackStatus,
+  ConntrackTcpFlag,
+  TcpState,
+  tcpClosingStates,
+} from '@raftwall/netlink/constants';
+
+const trafficStatus = ConntrackStatus.seenReply | ConntrackStatus.assured;
+
+/** The kernel numbers the states in the order in which a connection passes them, apart from that of a simultaneous open. */
+export function stageOf({ attributes, tcpState }: FlowFields): number {
+  if ((attributes & FlowAttribute.tcp) === 0) return TcpState.none;
+  return tcpState === TcpState.synSent2 ? TcpState.synSent : tcpState;
+}
+
+/** Whether either end has sent FIN or RST. */
+export function isClosingTcp(flow: FlowFields): boolean {
+  return tcpClosingStates.has(stageOf(flow));
+}
+
+/**
+ * Adds what another kernel has seen of the same connection. The result does not depend on the order, and never goes back. A kernel that
+ * sees one direction never reaches TIME_WAIT by itself, so a FIN from each end counts as that.
+ *
+ * @returns whether `flow` has changed
+ */
+export function addProgress(flow: FlowFields, seen: FlowFields): boolean {
+  const { status, tcpState } = flow;
+  flow.status |= seen.status & trafficStatus;
+  if (seen.attributes & FlowAttribute.tcp) {
+    const { closeInit } = ConntrackTcpFlag;
+    const stage = Math.max(stageOf(flow), stageOf(seen));
+    flow.attributes |= FlowAttribute.tcp;
+    flow.tcpFlagsOriginal |= seen.tcpFlagsOriginal & closeInit;
+    flow.tcpFlagsReply |= seen.tcpFlagsReply & closeInit;
+    const bothClosed = flow.tcpFlagsOriginal & flow.tcpFlagsReply & closeInit;
+    const isOver = stage === TcpState.lastAck || (bothClosed !== 0 && tcpClosingStates.has(stage));
+    flow.tcpState = isOver ? Math.max(stage, TcpState.timeWait) : stage;
+  }
+  return flow.status !== status || flow.tcpState !== tcpState;
+}

@@ -1,0 +1,165 @@
+import { type FlowFields, FlowKeyProbe, FlowRecord } from '@raftwall/flow-table';
+import { TcpState } from '@raftwall/netlink/constants';
+import type { Admission } from '../capture/admission.ts';
+import type { NodeContext } from '../dependencies.ts';
+import type { Domain } from '../flows/domain.ts';
+import { sameReply } from '../flows/flow-place.ts';
+import { isClosingTcp, stageOf } from '../flows/flow-progress.ts';
+import { copyOfFlow } from '../flows/packed-flows.ts';
+import {
+  checksWindows,
+  hasTrackedPackets,
+  hasUnacknowledgedData,
+  isClosedTcp,
+  isHalfOpenTcp,
+  isOpenTcp,
+} from '../flows/tcp-tracking.ts';
+import type { Applier } from '../inject/applier.ts';
+import { type Kernel, KernelEventKind } from '../ports.ts';
+import type { Relay } from './relay.ts';
+
+export interface ForwardedFlowsDependencies extends Pick<NodeContext, 'table' | 'clock'> {
+  readonly kernel: Kernel;
+  readonly domain: Domain;
+  readonly admission: Admission;
+  readonly applier: Applier;
+  readonly isForwarding: () => boolean;
+  readonly notePacket: () => void;
+  readonly relay: Relay;
+}
+
+/** An established connection with less left is about to expire: it is idle, and the kernel has seen only a part of it. */
+export const expiringSeconds = 150;
+/** Less than this may come from rounding. */
+const roundingSeconds = 2;
+/** Of both the flows that wait for a look-up and those that wait for a second dump. */
+const flowsMax = 65_536;
+
+/** Finds the entries of a standby's kernel that packets have made or renewed, gives them to the relay, and keeps them from deletion. */
+export class ForwardedFlows {
+  readonly #dependencies: ForwardedFlowsDependencies;
+  readonly #probe = new FlowKeyProbe();
+  readonly #row = new FlowRecord();
+  /** By key: when the previous and the present dump expected an entry without a row to expire, in seconds. */
+  #deadlinesBefore = new Map<string, number>();
+  #deadlines = new Map<string, number>();
+  #expired: FlowFields[] = [];
+  #examining = 0;
+
+  constructor(dependencies: ForwardedFlowsDependencies) {
+    this.#dependencies = dependencies;
+  }
+
+  /** An event that a packet or a timeout has caused. */
+  onEvent(kind: number, entry: FlowFields): void {
+    const { table, domain, admission, notePacket, relay } = this.#dependencies;
+    if (!domain.contains(entry)) return;
+    if (kind === KernelEventKind.destroy) {
+      relay.onDestroy(entry);
+      return;
+    }
+    notePacket();
+    const slot = table.find(entry);
+    const isKnown = slot >= 0 || relay.isAhead(entry);
+    if (!isKnown && !admission.isAdmitted(entry)) return;
+    if (slot >= 0) table.read(slot, this.#row);
+    // The kernel uses a closing entry again, without a NEW, when a handshake passes it.
+    const isReopened = slot >= 0 && isHalfOpenTcp(entry) && isClosingTcp(this.#row);
+    relay.note(entry, kind === KernelEventKind.new || !isKnown || isReopened);
+  }
+
+  /** The log deletes a row. @returns whether its entry stays, or is deleted later */
+  sparesEntry(row: FlowFields): boolean {
+    const { isForwarding, relay } = this.#dependencies;
+    if (relay.isNew(row)) return true;
+    // The flow has closed, or an operator has deleted it.
+    if (isOpenTcp(row) || isClosedTcp(row) || row.timeoutSeconds > roundingSeconds) {
+      relay.forget(row);
+      return false;
+    }
+    if (relay.isAhead(row)) relay.repeat(row);
+    else if (!isForwarding() || this.#examining >= flowsMax) return false;
+    else {
+      this.#examining += 1;
+      if (this.#expired.push(copyOfFlow(row)) === 1) void this.#examineExpired();
+    }
+    return true;
+  }
+
+  /** A resync of a kernel that forwards begins. */
+  beginDump(): void {
+    [this.#deadlinesBefore, this.#deadlines] = [this.#deadlines, new Map()];
+    this.#dependencies.relay.greet();
+  }
+
+  /** A dump shows an entry without a row. @returns whether it stays */
+  keepsExtra(entry: FlowFields): boolean {
+    const { admission, relay, clock } = this.#dependencies;
+    if (!admission.isAdmitted(entry)) return true;
+    // Each entry that was ever committed is excused from the window check.
+    let isLive = isOpenTcp(entry) ? checksWindows(entry) : this.#isRenewed(entry);
+    if (!isLive && isOpenTcp(entry) && hasTrackedPackets(entry)) {
+      const name = this.#probe.set(entry).text();
+      const deadline = clock.nowMs() / 1000 + entry.timeoutSeconds;
+      const before = this.#deadlinesBefore.get(name);
+      if (this.#deadlines.size < flowsMax) this.#deadlines.set(name, deadline);
+      if (before === undefined) return true;
+      isLive = Math.abs(deadline - before) > roundingSeconds;
+    }
+    if (isLive) relay.note(entry, true);
+    return isLive;
+  }
+
+  /** A dump shows an entry that has a row. @returns whether it is ahead of the row */
+  inspect(slot: number, row: FlowFields, entry: FlowFields): boolean {
+    const { applier, relay } = this.#dependencies;
+    const isSame = sameReply(row, entry);
+    if (!isOpenTcp(entry)) {
+      const isLater = entry.timeoutSeconds > row.timeoutSeconds + roundingSeconds;
+      if (!isSame || stageOf(row) !== stageOf(entry) || !isLater) return false;
+      if (!this.#isRenewed(entry)) return false;
+      relay.note(entry);
+    } else if (isSame && stageOf(row) < TcpState.established) relay.note(entry);
+    else if (checksWindows(entry) && (!isSame || isClosingTcp(row))) relay.note(entry, true);
+    else if (!isSame || isClosingTcp(row) || !hasTrackedPackets(entry)) return false;
+    else if (entry.timeoutSeconds >= expiringSeconds) {
+      // Its packets renew it here alone. Five days later the active node would let it expire.
+      if (2 * row.timeoutSeconds >= applier.hold.rearmedSeconds(row)) return false;
+      relay.note(entry);
+    } else if (hasUnacknowledgedData(entry)) {
+      applier.excuseWindows(entry);
+      relay.note(entry);
+    } else {
+      // A new entry has tracked no packets, so a dead connection is not renewed for ever.
+      applier.recreate(slot);
+      relay.note(entry);
+    }
+    return true;
+  }
+
+  /** A packet replaces a standby's extended timeout by the protocol's own. */
+  #isRenewed(entry: FlowFields): boolean {
+    const { hold } = this.#dependencies.applier;
+    return !isClosedTcp(entry) && entry.timeoutSeconds > 0 && !hold.isExtended(entry);
+  }
+
+  /** These flows have expired on the active node. Packets may have passed here since the last report. */
+  async #examineExpired(): Promise<void> {
+    const { kernel, table, applier, relay } = this.#dependencies;
+    // The rest of the batch follows.
+    await Promise.resolve();
+    const rows = this.#expired;
+    this.#expired = [];
+    const onFound = (position: number, entry: FlowFields): void => {
+      const row = rows[position]!;
+      if (table.find(row) >= 0 || relay.isAhead(row)) return;
+      const isLive = stageOf(entry) >= stageOf(row) && this.#isRenewed(entry);
+      if (isLive) relay.note(entry, true);
+      else applier.deleteKernelEntry(row);
+    };
+    // After a failure the next resync decides.
+    await kernel.lookup(rows, 'original', onFound).catch(() => undefined);
+    this.#examining -= rows.length;
+    relay.flush();
+  }
+}

@@ -1,0 +1,63 @@
+import type { Activity, Clock, Kernel } from '../ports.ts';
+
+export interface ForwardingOptions {
+  readonly isAsymmetric: boolean;
+  /** Whether the traffic leaves a node that stops being MASTER. */
+  readonly movesVips: boolean;
+}
+
+export interface ForwardingDependencies {
+  readonly kernel: Kernel;
+  readonly clock: Clock;
+  readonly activity: Activity;
+  /** Whether this node is MASTER of another group, whose packets the kernel counts too. */
+  readonly carriesOtherGroup: () => boolean;
+}
+
+/** Longer than `nf_conntrack_tcp_timeout_unacknowledged`, so that it outlasts every timeout that packets can shorten. */
+export const quietMsMax = 600_000;
+/** Hosts still send to a former MASTER for so long. */
+const strayMs = 2_000;
+const countAgeMs = 250;
+
+/** Whether packets of a group pass this kernel although it is not the active node's. */
+export class Forwarding {
+  readonly #options: ForwardingOptions;
+  readonly #dependencies: ForwardingDependencies;
+  #packets: number | undefined;
+  #countedAtMs = Number.NEGATIVE_INFINITY;
+  #packetAtMs = Number.NEGATIVE_INFINITY;
+  #strayUntilMs = Number.NEGATIVE_INFINITY;
+
+  constructor(options: ForwardingOptions, dependencies: ForwardingDependencies) {
+    this.#options = options;
+    this.#dependencies = dependencies;
+  }
+
+  get isOn(): boolean {
+    this.check();
+    const quietMs = this.#dependencies.clock.nowMs() - this.#packetAtMs;
+    return this.#options.isAsymmetric || quietMs < quietMsMax;
+  }
+
+  /** Packets of an established flow cause no event, so the kernel's count of forwarded packets is read as well. */
+  check(): void {
+    const { kernel, clock, activity, carriesOtherGroup } = this.#dependencies;
+    const nowMs = clock.nowMs();
+    if (this.#options.movesVips && activity.mastering) {
+      this.#packets = undefined;
+      this.#packetAtMs = Number.NEGATIVE_INFINITY;
+      this.#strayUntilMs = nowMs + strayMs;
+    }
+    if (nowMs < this.#strayUntilMs || nowMs - this.#countedAtMs < countAgeMs) return;
+    const before = this.#packets;
+    this.#packets = carriesOtherGroup() ? undefined : kernel.forwardedPackets?.();
+    this.#countedAtMs = nowMs;
+    if (before !== undefined && (this.#packets ?? before) !== before) this.notePacket();
+  }
+
+  notePacket(): void {
+    const nowMs = this.#dependencies.clock.nowMs();
+    if (nowMs >= this.#strayUntilMs) this.#packetAtMs = nowMs;
+  }
+}

@@ -1,0 +1,60 @@
+import { Packr, Unpackr } from 'msgpackr';
+import { CommandFormatError } from '../errors.ts';
+import { FieldReader } from '../log/field-reader.ts';
+
+/** The numbers are part of the protocol between members. */
+export const PeerMessageKind = { report: 1, receipt: 2, query: 3, answer: 4 } as const;
+
+/** Flows in one message. Each may take three messages of one kernel batch. */
+export const flowsPerMessageMax = 80;
+
+/** A message from one firewall to another, beside the log. It may be lost. */
+export interface PeerMessage {
+  readonly kind: number;
+  readonly node: string;
+  /** A receipt has the id of its report, and an answer that of its query. */
+  readonly id: string;
+  /** Of a report or a receipt. */
+  readonly group: string;
+  readonly epoch: number;
+  /** Of a receipt: the batch that has the report's last change. */
+  readonly sequence: number;
+  /** Packed flow operations. */
+  readonly operations: Uint8Array;
+}
+
+/** An early copy is a command, whose first byte is that of a msgpack array. */
+const firstByte = 1;
+const packr = new Packr({ useRecords: false });
+const unpackr = new Unpackr({ useRecords: false, copyBuffers: true });
+
+export function encodePeerMessage(
+  message: Pick<PeerMessage, 'kind' | 'node' | 'id' | 'operations'> & Partial<PeerMessage>,
+): Uint8Array {
+  const { kind, node, id, group = '', epoch = 0, sequence = 0, operations } = message;
+  const fields = packr.pack([firstByte, kind, node, id, group, epoch, sequence, operations]);
+  return Buffer.concat([Uint8Array.of(firstByte), fields]);
+}
+
+/** @returns null if the bytes are another kind of direct message. @throws {CommandFormatError} */
+export function decodePeerMessage(bytes: Uint8Array): PeerMessage | null {
+  if (bytes[0] !== firstByte) return null;
+  const read = new FieldReader(unpack(bytes.subarray(1)));
+  return {
+    kind: read.integer('kind'),
+    node: read.text('node'),
+    id: read.text('id'),
+    group: read.text('group'),
+    epoch: read.integer('epoch'),
+    sequence: read.integer('sequence'),
+    operations: read.bytes('operations'),
+  };
+}
+
+function unpack(bytes: Uint8Array): readonly unknown[] {
+  try {
+    return [...unpackr.unpack(bytes)];
+  } catch (cause) {
+    throw new CommandFormatError(String(cause));
+  }
+}

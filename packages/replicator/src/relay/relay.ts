@@ -1,0 +1,318 @@
+import {
+  FlowAttribute,
+  type FlowFields,
+  FlowKeyProbe,
+  FlowRecord,
+  OperationWriter,
+} from '@raftwall/flow-table';
+import type { Admission } from '../capture/admission.ts';
+import type { NodeContext } from '../dependencies.ts';
+import { markOf, replyKeyOf, sameReply } from '../flows/flow-place.ts';
+import { isClosingTcp } from '../flows/flow-progress.ts';
+import { SlotFlag } from '../flows/local-flag.ts';
+import { mergeFlow } from '../flows/merge-flow.ts';
+import { copyOfFlow, unpackFlows } from '../flows/packed-flows.ts';
+import { isClosedTcp, isReplied } from '../flows/tcp-tracking.ts';
+import type { Applier } from '../inject/applier.ts';
+import type { Kernel } from '../ports.ts';
+import { Alarm } from '../tasks.ts';
+import { quietMsMax } from './forwarding.ts';
+import {
+  encodePeerMessage,
+  flowsPerMessageMax,
+  type PeerMessage,
+  PeerMessageKind,
+} from './messages.ts';
+
+export interface RelayDependencies extends NodeContext {
+  readonly kernel: Kernel;
+  readonly applier: Applier;
+  readonly admission: Admission;
+  /** Whether this kernel has what the log has, and all members understand reports. */
+  readonly mayReport: () => boolean;
+}
+
+/** A flow of which this kernel knows more than the log. */
+interface Change {
+  readonly name: string;
+  /** As packets left it. An older commit may have overwritten the entry since. */
+  readonly flow: FlowRecord;
+  /** Another connection than the one that the table has under this tuple. */
+  isNew: boolean;
+  notedAtMs: number;
+  /** The batch that commits it; infinite until the active node has named one. */
+  sequence: number;
+}
+
+interface Report {
+  readonly id: string;
+  readonly changes: readonly Change[];
+  bytes: Uint8Array | null;
+  resendAtMs: number;
+}
+
+/** A resync finds the changes beyond it. */
+const changesMax = 65_536;
+const reportsInFlightMax = 4;
+const resendMs = 100;
+/** The tuple may have a new connection on another firewall by then, which a late close would end. */
+const closeAgeMsMax = 10_000;
+
+/** Reports the flows that packets change in a standby's kernel to the active node, and keeps them until they are committed (ADR 16). */
+export class Relay {
+  readonly #self: { readonly group: string; readonly node: string };
+  readonly #dependencies: RelayDependencies;
+  readonly #alarm: Alarm;
+  readonly #probe = new FlowKeyProbe();
+  readonly #row = new FlowRecord();
+  readonly #changes = new Map<string, Change>();
+  /** Each change is in one of these three, and may be unsent again as well. */
+  readonly #unsent = new Set<Change>();
+  readonly #reports = new Map<string, Report>();
+  readonly #received = new Set<Change>();
+  #epoch = 0;
+  #isGreetingDue = false;
+
+  constructor(
+    self: { readonly group: string; readonly node: string },
+    dependencies: RelayDependencies,
+  ) {
+    this.#self = self;
+    this.#dependencies = dependencies;
+    this.#alarm = new Alarm(dependencies.clock, () => this.flush());
+  }
+
+  /** Whether the entry is ahead of the log, so that neither a commit nor a resync may change it. */
+  isAhead(entry: FlowFields): boolean {
+    return this.#changeOf(entry) !== undefined;
+  }
+
+  isAheadOfRow(slot: number): boolean {
+    if (this.#changes.size === 0) return false;
+    return this.#changes.has(this.#dependencies.table.readProbe(slot, this.#probe).text());
+  }
+
+  /** Whether it is of a connection that the table does not have yet. */
+  isNew(entry: FlowFields): boolean {
+    return this.#changeOf(entry)?.isNew ?? false;
+  }
+
+  /** Call `flush` after the last. */
+  note(entry: FlowFields, isNew = false): void {
+    const { clock, counters } = this.#dependencies;
+    const name = this.#probe.set(entry).text();
+    let change = this.#changes.get(name);
+    if (change === undefined) {
+      if (this.#changes.size >= changesMax) {
+        counters.relayDropped += 1;
+        return;
+      }
+      change = { name, flow: copyOfFlow(entry), isNew, notedAtMs: 0, sequence: 0 };
+      this.#changes.set(name, change);
+    } else if (isNew) change.flow.copyFrom(entry);
+    else mergeFlow(change.flow, entry);
+    change.isNew ||= isNew;
+    change.notedAtMs = clock.nowMs();
+    this.repeat(entry);
+  }
+
+  /** Reports a change again. */
+  repeat(entry: FlowFields): void {
+    const change = this.#changeOf(entry)!;
+    change.sequence = Number.POSITIVE_INFINITY;
+    this.#received.delete(change);
+    if (this.#isEarly(change)) this.#unsent.delete(change);
+    else this.#unsent.add(change);
+    this.#alarm.set(this.#dependencies.clock.nowMs() + resendMs);
+  }
+
+  /** The entry has left this kernel. A close is still reported. */
+  onDestroy(entry: FlowFields): void {
+    const change = this.#changeOf(entry);
+    if (change === undefined) return;
+    // The DESTROY of a closed connection may come after the NEW of the next one.
+    const isOfAnother = isClosedTcp(entry) && !isClosingTcp(change.flow) && !isReplied(change.flow);
+    if (!isOfAnother && (this.#isEarly(change) || !isClosingTcp(change.flow))) this.#drop(change);
+  }
+
+  forget(entry: FlowFields): void {
+    const change = this.#changeOf(entry);
+    if (change !== undefined) this.#drop(change);
+  }
+
+  /** Tells the active node that this kernel forwards, even if nothing has changed. */
+  greet(): void {
+    const oldMs = this.#dependencies.clock.nowMs() - quietMsMax;
+    // Their DESTROY was lost.
+    for (const change of this.#changes.values()) if (change.notedAtMs < oldMs) this.#drop(change);
+    this.#isGreetingDue = true;
+    this.flush();
+  }
+
+  /** The kernel has become authoritative, or is about to. Its first resync logs what is left. */
+  clear(): void {
+    for (const changes of [this.#changes, this.#unsent, this.#reports, this.#received]) {
+      changes.clear();
+    }
+  }
+
+  stop(): void {
+    this.clear();
+    this.#alarm.stop();
+  }
+
+  flush(): void {
+    if (this.#changes.size === 0 && !this.#isGreetingDue) return;
+    const { state, clock, newId, mayReport } = this.#dependencies;
+    const { node, released, promoted } = state.group(this.#self.group);
+    const nowMs = clock.nowMs();
+    this.follow();
+    if (this.#unsent.size + this.#reports.size > 0) this.#alarm.set(nowMs + resendMs);
+    if (node === null || node === this.#self.node || released || !promoted || !mayReport()) return;
+    for (const report of this.#reports.values()) {
+      if (report.resendAtMs <= nowMs) this.#send(node, report);
+    }
+    while (this.#reports.size < reportsInFlightMax) {
+      const changes = this.#takeUnsent(nowMs);
+      if (changes.length === 0 && !this.#isGreetingDue) return;
+      this.#isGreetingDue = false;
+      const report = { id: newId(), changes, bytes: null, resendAtMs: Number.POSITIVE_INFINITY };
+      this.#reports.set(report.id, report);
+      void this.#fill(report).then(() => this.#send(node, report));
+    }
+  }
+
+  /** @throws {FlowCodecError} If its operations are malformed. */
+  onReceipt({ id, epoch, sequence, operations }: PeerMessage): void {
+    const report = this.#reports.get(id);
+    if (report === undefined || epoch !== this.#epoch) return;
+    const refused = unpackFlows(operations);
+    this.#reports.delete(id);
+    for (const change of report.changes) {
+      if (this.#changes.get(change.name) !== change) continue;
+      if (this.#unsent.has(change) || this.#isEarly(change)) continue;
+      change.sequence = sequence;
+      this.#received.add(change);
+    }
+    for (const flow of refused) this.#yield(flow);
+    this.flush();
+  }
+
+  /** Call it when a batch or an activation is applied. */
+  follow(): void {
+    const { epoch, nextSequence } = this.#dependencies.state.group(this.#self.group);
+    if (epoch !== this.#epoch) {
+      this.#epoch = epoch;
+      this.#reports.clear();
+      for (const { flow } of this.#changes.values()) this.repeat(flow);
+    }
+    for (const change of this.#received) {
+      if (change.sequence >= nextSequence) return;
+      this.#drop(change);
+      this.#followRow(change.flow);
+    }
+  }
+
+  #changeOf(entry: FlowFields): Change | undefined {
+    return this.#changes.size === 0 ? undefined : this.#changes.get(this.#probe.set(entry).text());
+  }
+
+  /** A new use of a tuple that is not admitted yet. It is only kept from the commits of the earlier use. */
+  #isEarly({ isNew, flow }: Change): boolean {
+    return isNew && !this.#dependencies.admission.isAdmitted(flow);
+  }
+
+  #drop(change: Change): void {
+    this.#changes.delete(change.name);
+    this.#unsent.delete(change);
+    this.#received.delete(change);
+  }
+
+  /** A flow is in one report at a time, so its changes cannot overtake each other. */
+  #takeUnsent(nowMs: number): readonly Change[] {
+    if (this.#unsent.size === 0) return [];
+    const inFlight = new Set([...this.#reports.values()].flatMap((it) => it.changes));
+    const changes: Change[] = [];
+    for (const change of this.#unsent) {
+      if (inFlight.has(change)) continue;
+      this.#unsent.delete(change);
+      if (isClosingTcp(change.flow) && nowMs - change.notedAtMs > closeAgeMsMax) this.#drop(change);
+      else if (changes.push(change) === flowsPerMessageMax) break;
+    }
+    return changes;
+  }
+
+  /** Events lack attributes, so the flows are looked up. One that an older commit has deleted is reported as its events showed it. */
+  async #fill(report: Report): Promise<void> {
+    const { kernel, counters } = this.#dependencies;
+    const { id, changes } = report;
+    const flows = changes.map(({ flow }) => copyOfFlow(flow));
+    const areNew = changes.map(({ isNew }) => isNew);
+    const complete = (position: number, entry: FlowFields): void => {
+      const seen = flows[position]!;
+      if (!sameReply(entry, seen)) return;
+      const whole = copyOfFlow(entry);
+      mergeFlow(whole, seen);
+      flows[position] = whole;
+    };
+    await kernel.lookup(flows, 'original', complete).catch(() => undefined);
+    const writer = new OperationWriter();
+    for (const [at, flow] of flows.entries()) this.#write(writer, flow, areNew[at]!);
+    counters.relayed += flows.length;
+    const message = { ...this.#self, id, epoch: this.#epoch, operations: writer.finish() };
+    report.bytes = encodePeerMessage({ kind: PeerMessageKind.report, ...message });
+  }
+
+  /** `create` for a new connection. Otherwise `update`, whose mark is left out unless packets have changed it. */
+  #write(writer: OperationWriter, flow: FlowRecord, isNew: boolean): void {
+    const { table } = this.#dependencies;
+    const slot = table.find(flow);
+    if (slot >= 0) table.read(slot, this.#row);
+    if (isNew || slot < 0) {
+      writer.create(flow);
+      return;
+    }
+    if (markOf(this.#row) === markOf(flow)) flow.attributes &= ~FlowAttribute.mark;
+    writer.update(flow);
+  }
+
+  #send(to: string, report: Report): void {
+    const { consensus, clock } = this.#dependencies;
+    if (!this.#reports.has(report.id)) return;
+    report.resendAtMs = clock.nowMs() + resendMs;
+    this.#alarm.set(report.resendAtMs);
+    consensus.sendDirect?.(to, report.bytes!);
+  }
+
+  /** The commits of this time were not injected. Without a row the flow is not replicated yet, unless it has closed. */
+  #followRow(flow: FlowRecord): void {
+    const { table, applier } = this.#dependencies;
+    const slot = table.find(flow);
+    if (slot < 0) {
+      if (isClosedTcp(flow)) applier.deleteKernelEntry(flow);
+      return;
+    }
+    const row = this.#row;
+    table.read(slot, row);
+    const isSame = sameReply(row, flow);
+    const flags = table.localFlags(slot) & ~SlotFlag.inKernel;
+    table.setLocalFlags(slot, flags | (isSame ? SlotFlag.inKernel : 0));
+    // The tuple may be in use again, and its event not read yet.
+    if (!(isSame && isClosedTcp(row) && isClosedTcp(flow))) applier.enqueue(slot);
+  }
+
+  /** The cluster has another flow with one of its tuples. */
+  #yield(flow: FlowRecord): void {
+    const { table, applier } = this.#dependencies;
+    const change = this.#changeOf(flow);
+    if (change === undefined || !sameReply(change.flow, flow)) return;
+    this.#drop(change);
+    applier.deleteKernelEntry(flow);
+    const reply = this.#probe.set(replyKeyOf(flow));
+    for (const slot of [table.find(flow), table.findOpposite(reply)]) {
+      if (slot < 0) continue;
+      table.setLocalFlags(slot, table.localFlags(slot) & ~SlotFlag.inKernel);
+      applier.enqueue(slot);
+    }
+  }
+}

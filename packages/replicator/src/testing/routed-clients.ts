@@ -1,0 +1,145 @@
+import type { Endpoint } from './connection.ts';
+import type { Machine } from './machine.ts';
+import { type Direction, RoutedConnection } from './routed-connection.ts';
+import type { Site } from './site.ts';
+import { numberOf } from './site-plan.ts';
+
+/** The firewall of each direction. */
+export type Path = Record<Direction, Machine>;
+
+/** Told of what happens to the connections. */
+export interface ClientsObserver {
+  onOpenFailed(connection: RoutedConnection): void;
+  onDropped(connection: RoutedConnection, machine: Machine): void;
+  onClosed(connection: RoutedConnection): void;
+}
+
+const openMax = 10;
+const portsPerFirewall = 1_000;
+const moveChance = 0.05;
+const directions = ['original', 'reply'] as const;
+
+/** Hosts behind routers that send each flow, or each direction of it, to any firewall that announces its routes. */
+export class RoutedClients {
+  readonly open = new Map<RoutedConnection, Path>();
+  /** All connections by id. */
+  readonly all: RoutedConnection[] = [];
+  /** Whether connections open and close. */
+  isBusy = true;
+  readonly #site: Site;
+  readonly #observer: ClientsObserver;
+  readonly #reusable: { readonly endpoint: Endpoint; readonly path: Path }[] = [];
+
+  constructor(site: Site, observer: ClientsObserver) {
+    this.#site = site;
+    this.#observer = observer;
+  }
+
+  start(): void {
+    const { world } = this.#site;
+    const act = (): void => {
+      world.clock.setTimer(world.random.between(50, 500), act);
+      for (const [connection, path] of this.open) this.#use(connection, path);
+      if (!this.isBusy) return;
+      if (world.random.chance(this.open.size / openMax / 2)) this.#closeOne();
+      else if (this.open.size < openMax) this.openOne();
+    };
+    act();
+  }
+
+  openOne(): void {
+    const { world, plan } = this.#site;
+    const reused = world.random.chance(0.2) ? this.#reusable.pop() : undefined;
+    const path = this.#route(reused?.path ?? null);
+    if (path === null) return;
+    const id = this.all.length + 1;
+    const isTcp = world.random.chance(0.7);
+    const endpoint = reused?.endpoint ?? { group: 0, client: id % 200, port: 2_000 + id, isTcp };
+    const connection = new RoutedConnection(id, endpoint, world.nowMs);
+    const range = plan.routes?.hasPortRanges ? numberOf(path.original.id) : 0;
+    if (!connection.start(path.original.conntrack, 10_000 + portsPerFirewall * range)) return;
+    const earlier = this.all.findLast(({ key }) => key === connection.key);
+    world.trace?.(
+      'clients',
+      `${connection} begins${earlier ? `, with the tuple of ${earlier}` : ''}`,
+    );
+    this.all.push(connection);
+    const onReply = (hasPassed: boolean): void => {
+      const isOpen = hasPassed && connection.send(path.original.conntrack, 'original', 'ack');
+      world.trace?.(
+        'clients',
+        `${connection} ${isOpen ? 'opens' : 'fails'} through ${nameOf(path)}`,
+      );
+      if (isOpen) this.open.set(connection, path);
+      else {
+        connection.giveUp();
+        this.#observer.onOpenFailed(connection);
+      }
+    };
+    const reply = (): void => connection.reply(path.reply.conntrack, onReply);
+    world.clock.setTimer(world.random.between(0, 20), reply);
+  }
+
+  /** The firewalls that are ready. If none is, those that have power. */
+  #announcing(): readonly Machine[] {
+    const powered = this.#site.firewalls.filter((it) => it.hasPower && it.conntrack.hasRuleset);
+    const ready = powered.filter(({ daemon }) => daemon?.isReady);
+    return ready.length > 0 ? ready : powered;
+  }
+
+  /** Keeps what it can of `path`. */
+  #route(path: Path | null): Path | null {
+    const { world, plan } = this.#site;
+    const machines = this.#announcing();
+    if (machines.length === 0) return null;
+    const choose = (direction: Direction): Machine =>
+      path && machines.includes(path[direction]) ? path[direction] : world.random.pick(machines);
+    const original = choose('original');
+    return { original, reply: plan.routes?.isAsymmetric ? choose('reply') : original };
+  }
+
+  #use(connection: RoutedConnection, path: Path): void {
+    const { world } = this.#site;
+    // A third of the TCP connections are idle.
+    if (connection.endpoint.isTcp && connection.id % 3 === 0) return;
+    const isMoved = world.nowMs - connection.openedAtMs > 300 && world.random.chance(moveChance);
+    this.#send(connection, path, isMoved, ['ack', 'ack']);
+  }
+
+  #send(
+    connection: RoutedConnection,
+    path: Path,
+    isMoved: boolean,
+    packets: readonly ('ack' | 'fin')[],
+  ): boolean {
+    const next = this.#route(isMoved ? null : path);
+    if (next === null) return false;
+    if (nameOf(next) !== nameOf(path)) {
+      this.#site.world.trace?.('clients', `${connection} moves to ${nameOf(next)}`);
+    }
+    Object.assign(path, next);
+    return packets.every((packet, at) => {
+      const direction = directions[at % 2]!;
+      const hasPassed = connection.send(path[direction].conntrack, direction, packet);
+      if (!hasPassed) this.#observer.onDropped(connection, path[direction]);
+      return hasPassed;
+    });
+  }
+
+  /** UDP only falls silent. */
+  #closeOne(): void {
+    const { world } = this.#site;
+    const [connection, path] = world.random.pick([...this.open]);
+    if (!this.#send(connection, path, false, ['ack', 'ack'])) return;
+    this.open.delete(connection);
+    world.trace?.('clients', `${connection} closes through ${nameOf(path)}`);
+    if (!connection.endpoint.isTcp) return;
+    this.#send(connection, path, false, ['fin', 'fin', 'ack']);
+    this.#observer.onClosed(connection);
+    this.#reusable.push({ endpoint: connection.endpoint, path });
+  }
+}
+
+function nameOf({ original, reply }: Path): string {
+  return `${original.id} and ${reply.id}`;
+}

@@ -1,0 +1,84 @@
+import { ConntrackStatus, ConntrackTcpFlag, TcpState } from '@raftwall/netlink/constants';
+import { replyKeyOf } from '../flows/flow-place.ts';
+import { KernelEventKind } from '../ports.ts';
+import { Connection } from './connection.ts';
+import type { ConntrackModel, Entry } from './conntrack-model.ts';
+import { simTimeouts } from './sim-kernel.ts';
+
+const { synSent, synReceived, established, finWait, closeWait, lastAck, timeWait } = TcpState;
+const { seenReply, assured } = ConntrackStatus;
+const { closeInit, maxAckSet } = ConntrackTcpFlag;
+
+type Packet = 'syn-ack' | 'ack' | 'fin';
+export type Direction = 'original' | 'reply';
+
+/** The next state, as in nf_conntrack_proto_tcp.c. null: the packet is invalid. A state that is not listed stays. */
+const transitions: Record<Packet, Record<number, number | null>> = {
+  'syn-ack': { [synSent]: synReceived },
+  ack: { [synSent]: null, [synReceived]: established, [finWait]: closeWait, [lastAck]: timeWait },
+  fin: {
+    [synSent]: null,
+    [synReceived]: finWait,
+    [established]: finWait,
+    [finWait]: lastAck,
+    [closeWait]: lastAck,
+  },
+};
+const shortSeconds = 5;
+
+/** A connection whose packets pass firewalls one by one, each where the routers send it. */
+export class RoutedConnection extends Connection {
+  /** The kernel that its first packet passed, and the entry that it made there. */
+  origin: ConntrackModel | null = null;
+  #first: Entry | null = null;
+
+  /** The first packet. @param firstPort of the firewall's range of NAT ports. @returns whether it passed */
+  start(conntrack: ConntrackModel, firstPort: number): boolean {
+    const entry = this.begin(conntrack, firstPort);
+    if (entry === undefined) return false;
+    [this.replyKey, this.origin, this.#first] = [entry.replyKey, conntrack, entry];
+    return true;
+  }
+
+  /** The first reply, which the kernel may hold. */
+  reply(conntrack: ConntrackModel, onDone: (hasPassed: boolean) => void): void {
+    const pass = (): void => onDone(this.send(conntrack, 'reply', 'syn-ack'));
+    if (!conntrack.holdArrival(replyKeyOf(this.#first!.flow), pass)) pass();
+  }
+
+  /** The handshake has failed. The next SYN would end a closed entry. */
+  giveUp(): void {
+    const [origin, first] = [this.origin!, this.#first!];
+    if (origin.entries.has(first) && first.flow.tcpState === timeWait) origin.destroy(first);
+  }
+
+  /** UDP ignores the kind. @returns whether the packet passed */
+  send(conntrack: ConntrackModel, direction: Direction, packet: Packet): boolean {
+    const entry = conntrack.find(this.key);
+    if (entry?.replyKey !== this.replyKey || entry.flow.mark !== this.id) return false;
+    const { flow } = entry;
+    const { status, tcpState } = flow;
+    const isIgnored = packet === 'ack' && direction === 'reply' && tcpState === synReceived;
+    const next = this.endpoint.isTcp && !isIgnored ? transitions[packet][tcpState] : undefined;
+    if (next === null) return false;
+    flow.tcpState = next ?? tcpState;
+    if (direction === 'reply') flow.status |= seenReply;
+    const isStream = this.endpoint.isTcp ? next === established : packet === 'ack';
+    if (isStream && status & seenReply) flow.status |= assured;
+    if (this.endpoint.isTcp) {
+      const flags = maxAckSet | (next === finWait ? closeInit : 0);
+      flow[direction === 'original' ? 'tcpFlagsOriginal' : 'tcpFlagsReply'] |= flags;
+    }
+    conntrack.packets += 1;
+    conntrack.refresh(entry, this.#secondsOf(entry));
+    if (flow.status !== status || flow.tcpState !== tcpState) {
+      conntrack.emit(KernelEventKind.update, entry);
+    }
+    return true;
+  }
+
+  #secondsOf({ flow }: Entry): number {
+    if (!this.endpoint.isTcp) return simTimeouts.udpStreamSeconds;
+    return flow.tcpState === established ? simTimeouts.tcpEstablishedSeconds : shortSeconds;
+  }
+}

@@ -1,0 +1,80 @@
+import { type Fault, matrixFaults, otherFaults } from './faults.ts';
+import { operations } from './operations.ts';
+import { unrecovered } from './recovery.ts';
+import { RoutedInvariants } from './routed-invariants.ts';
+import type { SimulationReport } from './simulation.ts';
+import { Site } from './site.ts';
+import { drawRoutedPlan } from './site-plan.ts';
+import { type Trace, Violation, World } from './world.ts';
+
+const recoveryMsMax = 90_000;
+const allFaults: Readonly<Record<string, Fault>> = {
+  ...matrixFaults,
+  ...otherFaults,
+  ...operations,
+};
+const names = [
+  ...['power-loss', 'power-loss', 'killed-daemon', 'frozen-daemon', 'restarted-daemon'],
+  ...['cut-member-link', 'cut-pair', 'deaf-member', 'mute-member', 'slow-link', 'lost-quorum'],
+  ...['failed-sync', 'stalled-disk', 'event-overrun', 'transfer', 'drain'],
+];
+
+/** One run of a cluster behind routers, whose packets move between the firewalls at random. The seed decides everything. */
+export class RoutedSimulation {
+  readonly #site: Site;
+  readonly #invariants: RoutedInvariants;
+  #recoveryMsMax = 0;
+
+  constructor(seed: number, trace: Trace | null = null) {
+    const world = new World(seed, trace);
+    this.#site = new Site(world, drawRoutedPlan(world.random), (it) => new RoutedInvariants(it));
+    this.#invariants = this.#site.observer as RoutedInvariants;
+  }
+
+  /** @throws {Error} The first violation of an invariant. */
+  async run(): Promise<SimulationReport> {
+    const { world } = this.#site;
+    await world.run(() => this.#script());
+    const recovery = this.#recoveryMsMax;
+    return { coverage: [...world.coverage], recoveryMsMax: recovery, virtualMs: world.nowMs };
+  }
+
+  async #script(): Promise<void> {
+    const site = this.#site;
+    const { world, plan, machines } = site;
+    const { random, coverage } = world;
+    const { clients } = this.#invariants;
+    world.trace?.('site', JSON.stringify(plan));
+    coverage.add(plan.routes?.isAsymmetric ? 'asymmetric paths' : 'symmetric paths');
+    coverage.add(plan.mode === null ? 'no VRRP' : `mode ${plan.mode}`);
+    for (const machine of machines) machine.boot();
+    await this.#recover();
+    clients.start();
+    // Sometimes for longer than a UDP flow's timeout.
+    await world.sleep(random.chance(0.2) ? 40_000 : 3_000);
+    for (let count = 0; count < 3; count += 1) {
+      clients.openOne();
+      await world.sleep(random.between(0, 60));
+    }
+    const [name, machine] = [random.pick(names), random.pick(site.firewalls)];
+    coverage.add(name);
+    world.trace?.(machine.id, `FAULT ${name}`);
+    this.#invariants.onFault();
+    await allFaults[name]!(machine, site, random.between(0, random.pick([1_500, 8_000])));
+    world.trace?.(machine.id, `FAULT ${name} is over`);
+    clients.isBusy = false;
+    await this.#recover();
+  }
+
+  async #recover(): Promise<void> {
+    const { world } = this.#site;
+    const sinceMs = world.nowMs;
+    await world.sleep(500);
+    if (!(await world.until(() => unrecovered(this.#site) === null, recoveryMsMax))) {
+      throw new Violation(`recovery: ${unrecovered(this.#site)}`);
+    }
+    world.trace?.('site', 'has recovered');
+    this.#recoveryMsMax = Math.max(this.#recoveryMsMax, world.nowMs - sinceMs);
+    this.#invariants.onRecovered();
+  }
+}

@@ -1,0 +1,100 @@
+import { describe, expect, it } from 'vitest';
+import { FakeCluster } from '../support/fake-cluster.ts';
+import { flowOf, Status } from '../support/flows.ts';
+
+const [FIN_WAIT, TIME_WAIT] = [4, 7];
+const [CLOSE_INIT, DATA_UNACKNOWLEDGED] = [0x04, 0x10];
+const nat = (sport: number) => flowOf({ sport, natTo: '192.168.1.100', natPort: 5_000 });
+const udp = (timeoutSeconds: number) =>
+  flowOf({ protocol: 17, timeoutSeconds, status: Status.confirmed | Status.seenReply });
+
+/** fw1 is active. */
+async function site(hasOlderMember = false) {
+  const cluster = new FakeCluster(['fw1', 'fw2', 'fw3']);
+  cluster.node('fw3').isOlder = hasOlderMember;
+  cluster.takesDirect = true;
+  for (const node of cluster.nodes) await node.start();
+  const [fw1, fw2, fw3] = [cluster.node('fw1'), cluster.node('fw2'), cluster.node('fw3')];
+  await cluster.clock.advance(500);
+  fw1.setVrrp('MASTER');
+  await cluster.clock.advance(1_000);
+  return { cluster, clock: cluster.clock, fw1, fw2, fw3 };
+}
+
+describe('a flow that passes a standby', () => {
+  it('reaches every kernel, and stays through the resyncs', async () => {
+    const { cluster, clock, fw2 } = await site();
+    fw2.kernel.born(flowOf());
+    await clock.advance(5);
+    expect(cluster.nodes.map(({ kernel }) => kernel.has(flowOf()))).toEqual([true, true, true]);
+    await clock.advance(70_000);
+    expect(cluster.nodes.map(({ table }) => table.size)).toEqual([1, 1, 1]);
+    expect(fw2.kernel.log.filter((it) => it.startsWith('delete'))).toEqual([]);
+  });
+
+  it('is not reported while a member runs an older release', async () => {
+    const { clock, fw1, fw2 } = await site(true);
+    fw2.kernel.born(flowOf());
+    await clock.advance(1_000);
+    expect(fw1.kernel.has(flowOf())).toBe(false);
+  });
+
+  it('is reported to the next active node if none was active', async () => {
+    const { cluster, clock, fw1, fw2, fw3 } = await site();
+    fw1.losePower();
+    fw1.connected = false;
+    fw2.kernel.born(flowOf());
+    await clock.advance(1_000);
+    cluster.elect('fw3');
+    fw3.setVrrp('MASTER');
+    await clock.advance(3_000);
+    expect(fw3.kernel.has(flowOf())).toBe(true);
+  });
+
+  it('returns to the table if it expires on the active node while packets renew it here', async () => {
+    const { clock, fw1, fw2, fw3 } = await site();
+    fw1.kernel.born(udp(3));
+    fw2.kernel.born(flowOf());
+    await clock.advance(3_000);
+    fw2.kernel.unobserved(udp(30));
+    fw1.kernel.died(udp(0));
+    await clock.advance(300);
+    expect(fw3.table.find(udp(0))).toBeGreaterThanOrEqual(0);
+    expect(fw2.kernel.log.filter((it) => it.startsWith('delete'))).toEqual([]);
+  });
+
+  it('is closed when each end has sent its FIN through another firewall', async () => {
+    const { clock, fw1, fw2, fw3 } = await site();
+    fw1.kernel.born(flowOf());
+    await clock.advance(200);
+    const fin = (flags: object) => Object.assign(flowOf({ state: FIN_WAIT }), flags);
+    fw2.kernel.changed(fin({ tcpFlagsOriginal: CLOSE_INIT }));
+    fw3.kernel.changed(fin({ tcpFlagsReply: CLOSE_INIT }));
+    await clock.advance(300);
+    expect([fw1, fw2, fw3].map(({ kernel }) => kernel.get(flowOf())?.tcpState)).toEqual(
+      Array(3).fill(TIME_WAIT),
+    );
+  });
+
+  it('does not expire on the active node for the acknowledgements that it has missed', async () => {
+    const { clock, fw1, fw2 } = await site();
+    fw1.kernel.born(flowOf());
+    fw2.kernel.born(flowOf({ sport: 1 }));
+    await clock.advance(200);
+    const idle = { timeoutSeconds: 100, tcpFlagsOriginal: DATA_UNACKNOWLEDGED };
+    fw1.kernel.unobserved(Object.assign(flowOf(), idle));
+    await clock.advance(31_000);
+    expect(fw1.kernel.get(flowOf())?.timeoutSeconds).toBeGreaterThan(400_000);
+  });
+
+  it("yields to the active node's flow with the same NAT port, which is counted", async () => {
+    const { cluster, clock, fw1, fw2 } = await site();
+    fw1.kernel.born(nat(1));
+    fw2.kernel.born(nat(2));
+    await clock.advance(500);
+    for (const { kernel } of cluster.nodes) {
+      expect([kernel.has(nat(1)), kernel.has(nat(2))]).toEqual([true, false]);
+    }
+    expect(fw1.replicator.dependencies.counters.relayConflicts).toEqual({ reply: 1 });
+  });
+});
