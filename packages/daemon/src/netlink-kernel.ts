@@ -13,6 +13,7 @@ import {
   Dumper,
   EventListener,
   type FilterPrefix,
+  forwardedPackets,
   NetlinkError,
   type Pace,
   SysctlError,
@@ -285,6 +286,10 @@ export class NetlinkKernel implements Kernel {
 
   countMax(): number {
     return this.#sysctls.read('nf_conntrack_max');
+  }
+
+  forwardedPackets(): number {
+    return forwardedPackets(this.#options.namespace);
   }
 
   timeouts(): KernelTimeouts {

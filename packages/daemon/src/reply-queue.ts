@@ -27,39 +27,50 @@ const kernelRemedy =
 class SyncUnsupportedError extends Error {
   override readonly name = 'SyncUnsupportedError';
 
-  constructor({ message, errnoName }: NetlinkError) {
+  constructor({ message, errnoName }: NetlinkError, isSync: boolean) {
     const remedy = remedies[errnoName] ?? kernelRemedy;
-    super(`The replication mode sync cannot work here: ${message}. ${remedy} Or use mode async.`);
+    super(
+      isSync
+        ? `The replication mode sync cannot work here: ${message}. ${remedy} Or use mode async.`
+        : `replication.asymmetric cannot work here: ${message}. ${remedy}`,
+    );
   }
 }
 
-/** @returns null if no flow's mode is `sync`. @throws {SyncUnsupportedError} */
+/** @returns null if no packet has to be held. @throws {SyncUnsupportedError} */
 export async function openReplyQueue(
   options: ReplicationOptions,
   logger: Logger,
   onFailure: (error: Error) => void,
 ): Promise<NetlinkReplyQueue | null> {
   const selectors = queueSelectors(options);
-  if (selectors.length === 0) return null;
+  const { asymmetric = false } = options;
+  if (selectors.length === 0 && !asymmetric) return null;
   const queue = new NetlinkReplyQueue(logger, onFailure);
   try {
-    await queue.open(selectors);
+    await queue.open(selectors, asymmetric);
     return queue;
   } catch (error) {
     await queue.stop();
-    throw error instanceof NetlinkError ? new SyncUnsupportedError(error) : error;
+    throw error instanceof NetlinkError
+      ? new SyncUnsupportedError(error, selectors.length > 0)
+      : error;
   }
 }
 
 /** An NFQUEUE and the rules that fill it. They act from `listen` on, and are installed again when they are gone. */
-export class NetlinkReplyQueue implements ReplyQueue {
+export class NetlinkReplyQueue {
+  /** The packets that are held for the mode `sync`, and for asymmetric paths; null if there are none. */
+  replies: ReplyQueue | null = null;
+  arrivals: ReplyQueue | null = null;
   readonly #logger: Logger;
   readonly #onFailure: (error: Error) => void;
   readonly #stopping = new AbortController();
   #queue: PacketQueue | null = null;
   #rules: QueueRules | null = null;
-  #onReplies: ((replies: readonly HeldReply[]) => void) | null = null;
-  #keeping: Promise<void> = Promise.resolve();
+  /** By whether its packets are arrivals. */
+  readonly #listeners = new Map<boolean, (packets: readonly HeldReply[]) => void>();
+  #keeping: Promise<void> | null = null;
   #rulesError: string | null = null;
 
   constructor(logger: Logger, onFailure: (error: Error) => void) {
@@ -72,27 +83,20 @@ export class NetlinkReplyQueue implements ReplyQueue {
     return this.#rulesError;
   }
 
-  async open(selectors: readonly QueueSelector[]): Promise<void> {
+  async open(selectors: readonly QueueSelector[], holdsArrivals: boolean): Promise<void> {
+    if (selectors.length > 0) this.replies = this.#portOf(false);
+    if (holdsArrivals) this.arrivals = this.#portOf(true);
     const onPackets = (packets: readonly QueuedPacket[]): void => this.#onPackets(packets);
     this.#queue = new PacketQueue({}, { onPackets, onFailure: this.#onFailure });
-    this.#rules = new QueueRules({ queueNumber: this.#queue.number, selectors });
+    this.#rules = new QueueRules({ queueNumber: this.#queue.number, selectors, holdsArrivals });
     if (await this.#rules.install()) return;
     this.#logger.warn(
       'This kernel lacks nft_queue, so a ruleset that is saved with `nft list ruleset` does not load. Remove the table inet raftwall from such a file.',
     );
   }
 
-  listen(onReplies: (replies: readonly HeldReply[]) => void): void {
-    this.#onReplies = onReplies;
-    this.#keeping = this.#keep(this.#rules!).catch(this.#onFailure);
-  }
-
-  release(ids: readonly number[]): void {
-    this.#queue?.accept(ids);
-  }
-
   async stop(): Promise<void> {
-    this.#onReplies = null;
+    this.#listeners.clear();
     this.#stopping.abort();
     await this.#keeping;
     await this.#rules?.remove();
@@ -100,12 +104,24 @@ export class NetlinkReplyQueue implements ReplyQueue {
     await this.#queue?.stop();
   }
 
+  #portOf(isArrival: boolean): ReplyQueue {
+    return {
+      listen: (listener) => {
+        this.#listeners.set(isArrival, listener);
+        this.#keeping ??= this.#keep(this.#rules!).catch(this.#onFailure);
+      },
+      release: (ids) => this.#queue?.accept(ids),
+    };
+  }
+
   #onPackets(packets: readonly QueuedPacket[]): void {
-    const onReplies = this.#onReplies;
     const isHeld = (it: QueuedPacket): it is QueuedPacket & HeldReply =>
-      onReplies !== null && it.key !== null;
-    this.release(packets.filter((it) => !isHeld(it)).map(({ id }) => id));
-    onReplies?.(packets.filter(isHeld));
+      this.#listeners.has(it.isArrival) && it.key !== null;
+    this.#queue?.accept(packets.filter((it) => !isHeld(it)).map(({ id }) => id));
+    for (const [isArrival, listener] of this.#listeners) {
+      const held = packets.filter(isHeld).filter((it) => it.isArrival === isArrival);
+      if (held.length > 0) listener(held);
+    }
   }
 
   async #keep(rules: QueueRules): Promise<void> {

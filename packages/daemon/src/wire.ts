@@ -258,7 +258,8 @@ class WiredNode implements RunningNode {
     );
     const replicator: Replicator = new Replicator(options, storage.applied.index, {
       kernel: this.#seams.kernel(host.kernel),
-      replyQueue: host.replyQueue,
+      replyQueue: host.replyQueue?.replies ?? null,
+      arrivalQueue: host.replyQueue?.arrivals ?? null,
       addresses: host.addresses,
       portsOf: (group) => host.vrrp.portsOf(group),
       clock: this.#clock,

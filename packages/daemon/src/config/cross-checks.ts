@@ -19,6 +19,10 @@ export function checkAcrossKeys(draft: DraftConfig, faults: Faults): void {
   checkVrrp(draft, faults);
   checkOwnPaths(draft, faults);
   checkReplication(draft.replication, faults);
+  if (draft.replication?.asymmetric && draft.kernel?.tcpWindowTracking === 'strict') {
+    const problem = 'is strict, but with replication.asymmetric a kernel sees only one direction';
+    faults.add(['kernel', 'tcpWindowTracking'], problem, 'liberal');
+  }
 }
 
 function checkMembers({ cluster }: DraftConfig, faults: Faults): void {

@@ -15,7 +15,7 @@ import {
   textOf,
 } from './field.ts';
 import { ipPrefix } from './net-fields.ts';
-import { integer, oneOf } from './scalar-fields.ts';
+import { flag, integer, oneOf } from './scalar-fields.ts';
 
 export interface ReplicationRule {
   readonly match: FlowMatch;
@@ -29,6 +29,7 @@ export interface ReplicationConfig {
   readonly afterMs: number;
   readonly rules: readonly ReplicationRule[];
   readonly syncDeadlineMs: number;
+  readonly asymmetric?: boolean;
 }
 
 const mode = oneOf(['async', 'sync', 'delayed', 'none']);
@@ -85,9 +86,14 @@ export const replicationFields = {
     [],
   ),
   syncDeadlineMs: defaulted(
-    'In mode `sync`, a held reply is released after this time, committed or not.',
+    'A held reply is released after this time, in mode `sync` whether it is committed or not.',
     integer(1, 10_000, 'milliseconds'),
     200,
+  ),
+  asymmetric: defaulted(
+    'The two directions of a flow may pass different firewalls. A first reply is then held until this firewall has its flow, at most for `syncDeadlineMs`.',
+    flag,
+    false,
   ),
 };
 

@@ -18,6 +18,13 @@ describe('the section replication', () => {
       - { match: { ports: 80, prefixes: [10.0.0.0/8], zones: 1, marks: 0x10/0xf0 }, mode: delayed }
       - { match: {}, mode: delayed, afterMs: 500 }`;
 
+  it('takes asymmetric paths, unless TCP windows are checked', () => {
+    expect(optionsOf('{ asymmetric: true }').asymmetric).toBe(true);
+    expect(() => configOf('{ asymmetric: true }\nkernel: { tcpWindowTracking: strict }')).toThrow(
+      /kernel\.tcpWindowTracking.*only one direction/,
+    );
+  });
+
   it('reads ports and ranges as people write them, and gives each rule its delay', () => {
     const { rules } = optionsOf(section);
     expect(rules[0]?.match.ports.map(({ first, last }) => [first, last])).toEqual([

@@ -8,12 +8,15 @@ export type Attributes = readonly (number | string | Uint8Array | Attributes | n
 
 const REGISTER = 1;
 const VERDICT_REGISTER = 0;
+/** The same storage as `REGISTER`, counted in words of 32 bits. */
+const FIRST_WORD = 8;
+const NETWORK_HEADER = 1;
 const TRANSPORT_HEADER = 2;
 const NFT_GOTO = -4;
 const NFT_LOOKUP_F_INV = 1;
 const QUEUE_BYPASS = 1;
 
-export const MetaKey = { mark: 3, inputInterface: 4, protocol: 16 } as const;
+export const MetaKey = { mark: 3, inputInterface: 4, family: 15, protocol: 16 } as const;
 export const CtKey = {
   state: 0,
   direction: 1,
@@ -55,8 +58,13 @@ export function ct(key: number, direction?: number): Expression {
   return expression('ct', REGISTER, key, direction === undefined ? null : u8(direction));
 }
 
-export function transportBytes(offset: number, length: number): Expression {
-  return expression('payload', REGISTER, TRANSPORT_HEADER, offset, length);
+/** @param word where the bytes go in a key of several parts */
+export function transportBytes(offset: number, length: number, word = 0): Expression {
+  return expression('payload', FIRST_WORD + word, TRANSPORT_HEADER, offset, length);
+}
+
+export function networkBytes(offset: number, length: number, word: number): Expression {
+  return expression('payload', FIRST_WORD + word, NETWORK_HEADER, offset, length);
 }
 
 export function and(mask: Uint8Array): Expression {

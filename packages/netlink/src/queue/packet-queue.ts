@@ -12,13 +12,15 @@ import {
 } from '../socket/netlink-protocol.ts';
 import { NetlinkSocket } from '../socket/netlink-socket.ts';
 import { firstRefusal, writeFamilyHeader } from '../socket/nfnetlink.ts';
+import { NF_INET_PRE_ROUTING } from './arrival-ruleset.ts';
 import { writeAttributes } from './nft-expressions.ts';
-import { keyOfReply } from './reply-key.ts';
+import { keyOfPacket, keyOfReply } from './reply-key.ts';
 
 // linux/netfilter/nfnetlink_queue.h.
 const SUBSYSTEM_QUEUE = 3;
 const Message = { packet: 0, verdict: 1, config: 2 } as const;
 const NFQA_PACKET_HDR = 1;
+const HOOK_OFFSET = 6;
 const NFQA_VERDICT_HDR = 2;
 const NFQA_PAYLOAD = 10;
 const BIND = Uint8Array.of(1, 0, 0, 0);
@@ -36,7 +38,9 @@ const VERDICTS_PER_SEND = 256;
 
 export interface QueuedPacket {
   readonly id: number;
-  /** The flow that it replies to; null if its headers are incomplete. */
+  /** Conntrack has not seen it yet. */
+  readonly isArrival: boolean;
+  /** The flow that it replies to, or an arrival's own tuple; null if its headers are incomplete. */
   readonly key: ExpectingFlow | null;
 }
 
@@ -119,8 +123,11 @@ export class PacketQueue {
       if (view.getUint16(offset + 4, true) !== ((SUBSYSTEM_QUEUE << 8) | Message.packet)) continue;
       const start = offset + MESSAGE_HEADER_BYTES + NFGEN_HEADER_BYTES;
       const body = Buffer.from(view.buffer, view.byteOffset + start, end - start);
-      const id = attribute(body, NFQA_PACKET_HDR)!.readUInt32BE();
-      packets.push({ id, key: keyOfReply(attribute(body, NFQA_PAYLOAD) ?? Buffer.alloc(0)) });
+      const header = attribute(body, NFQA_PACKET_HDR)!;
+      const isArrival = header[HOOK_OFFSET] === NF_INET_PRE_ROUTING;
+      const payload = attribute(body, NFQA_PAYLOAD) ?? Buffer.alloc(0);
+      const key = (isArrival ? keyOfPacket : keyOfReply)(payload);
+      packets.push({ id: header.readUInt32BE(), isArrival, key });
     }
     return packets;
   }

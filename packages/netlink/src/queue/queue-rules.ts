@@ -14,9 +14,11 @@ import {
 } from '../socket/netlink-protocol.ts';
 import { NetlinkSocket } from '../socket/netlink-socket.ts';
 import { answersOf, firstRefusal, writeFamilyHeader } from '../socket/nfnetlink.ts';
+import { arrivalChains, arrivalSets } from './arrival-ruleset.ts';
 import * as nft from './nft-expressions.ts';
 import {
   aliveSet,
+  KeyType,
   type NftChain,
   type NftSet,
   type QueueSelector,
@@ -46,8 +48,6 @@ const NFTA_SET_TIMEOUT = 11;
 const NFTA_SET_USERDATA = 13;
 /** NFT_SET_TIMEOUT and NFT_SET_EVAL. */
 const SET_FLAGS = 0x30;
-/** Data types of nft(8). */
-const KeyType = { integer: 4, mark: 19 } as const;
 /** `typeof ct id` in the set's user data. Without it, nft lists the set in a form that it cannot read back. */
 const TYPEOF_CT_ID = Buffer.from(
   ['0314', '00040c000000', '010c', '000417000000', '0104ffffffff'].join(''),
@@ -59,6 +59,8 @@ export interface QueueRulesOptions {
   readonly namespace?: string | undefined;
   readonly queueNumber: number;
   readonly selectors: readonly QueueSelector[];
+  /** Whether the packets that may be first replies are also queued before conntrack. */
+  readonly holdsArrivals?: boolean;
 }
 
 /**
@@ -158,14 +160,19 @@ export class QueueRules {
   }
 
   #replace(queue: nft.Expression): Promise<number> {
-    const chains = queueChains(this.#options.selectors, this.#heartbeat.port, queue);
+    const { selectors, holdsArrivals } = this.#options;
+    const sets = [...queueSets, ...(holdsArrivals ? arrivalSets : [])];
+    const chains = [
+      ...queueChains(selectors, this.#heartbeat.port, queue),
+      ...(holdsArrivals ? arrivalChains(queue) : []),
+    ];
     this.#ruleCount = chains.reduce((sum, { rules }) => sum + rules.length, 0);
     return this.#transact(() => {
       // Deleting a table that does not exist would fail the transaction.
       this.#add(Message.newTable, [OWN_TABLE]);
       this.#add(Message.deleteTable, [OWN_TABLE], 0);
       this.#add(Message.newTable, [OWN_TABLE]);
-      for (const [id, set] of queueSets.entries()) this.#addSet(set, id);
+      for (const [id, set] of sets.entries()) this.#addSet(set, id);
       for (const { name, hook } of chains) {
         this.#add(Message.newChain, [OWN_TABLE, null, name, hook]);
       }
@@ -189,13 +196,23 @@ export class QueueRules {
     return firstRefusal(this.#socket);
   }
 
-  #addSet({ name, hasFlows, size, timeoutMs }: NftSet, id: number): void {
+  #addSet({ name, keyType, keyBytes, size, timeoutMs }: NftSet, id: number): void {
     const writer = this.#writer;
-    const keyType = hasFlows ? KeyType.integer : KeyType.mark;
-    this.#add(Message.newSet, [OWN_TABLE, name, SET_FLAGS, keyType, 4, null, null, null, [size]]);
+    this.#add(Message.newSet, [
+      OWN_TABLE,
+      name,
+      SET_FLAGS,
+      keyType,
+      keyBytes,
+      null,
+      null,
+      null,
+      [size],
+    ]);
     writer.attributeU32(NFTA_SET_ID, id);
     writer.attributeU64(NFTA_SET_TIMEOUT, 0, timeoutMs);
-    if (hasFlows) writer.attributeBytes(NFTA_SET_USERDATA, TYPEOF_CT_ID, TYPEOF_CT_ID.length);
+    if (keyType === KeyType.flowId)
+      writer.attributeBytes(NFTA_SET_USERDATA, TYPEOF_CT_ID, TYPEOF_CT_ID.length);
     writer.end();
   }
 

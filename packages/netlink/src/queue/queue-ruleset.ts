@@ -11,10 +11,13 @@ export interface QueueSelector {
   readonly isQueued: boolean;
 }
 
+/** Data types of nft(8). */
+export const KeyType = { flowId: 4, ipv4: 7, ipv6: 8, port: 13, mark: 19 } as const;
+
 export interface NftSet {
   readonly name: string;
-  /** Its keys are conntrack ids; otherwise marks. */
-  readonly hasFlows: boolean;
+  readonly keyType: number;
+  readonly keyBytes: number;
   readonly size: number;
   readonly timeoutMs: number;
 }
@@ -27,11 +30,18 @@ export interface NftChain {
 }
 
 /** Has one element while heartbeats arrive. It expires before TCP's first retransmission, which comes after a second. */
-export const aliveSet: NftSet = { name: 'alive', hasFlows: false, size: 16, timeoutMs: 800 };
+export const aliveSet: NftSet = {
+  name: 'alive',
+  keyType: KeyType.mark,
+  keyBytes: 4,
+  size: 16,
+  timeoutMs: 800,
+};
 /** Selected flows, other than TCP, of which no reply has passed yet. */
 const unrepliedSet: NftSet = {
   name: 'unreplied',
-  hasFlows: true,
+  keyType: KeyType.flowId,
+  keyBytes: 4,
   size: 262_144,
   timeoutMs: 30_000,
 };
@@ -50,8 +60,8 @@ const SYN_ACK = nft.u8(0x12);
 const CT_STATE_ESTABLISHED = 2;
 
 const zero = nft.hostU32(0);
-const is = (value: Uint8Array): Expression => nft.compare('==', value);
-const hasProtocol = (protocol: number): Expression[] => [
+export const is = (value: Uint8Array): Expression => nft.compare('==', value);
+export const hasProtocol = (protocol: number): Expression[] => [
   nft.meta(MetaKey.protocol),
   is(nft.u8(protocol)),
 ];
@@ -60,7 +70,7 @@ const hasDirection = (direction: number): Expression[] => [
   is(nft.u8(direction)),
 ];
 const isTcp = hasProtocol(Protocol.tcp);
-const isSynAck = [nft.transportBytes(TCP_FLAGS_OFFSET, 1), nft.and(SYN_ACK), is(SYN_ACK)];
+export const isSynAck = [nft.transportBytes(TCP_FLAGS_OFFSET, 1), nft.and(SYN_ACK), is(SYN_ACK)];
 const isUnreplied = [
   ...[nft.ct(CtKey.status), nft.and(nft.hostU32(ConntrackStatus.seenReply))],
   is(zero),
@@ -73,6 +83,8 @@ const isReply = [
 const flowId = nft.ct(CtKey.id);
 /** Always 0. nft prints a constant key in a form that it cannot read back. */
 const aliveKey = [nft.meta(MetaKey.mark), nft.and(zero)];
+/** No heartbeat has come. */
+export const isDead = [...aliveKey, nft.isNotIn(aliveSet.name)];
 
 /**
  * The chains that queue the first replies of forwarded flows. They use no mark and no label. A flow's replies are queued until one has
@@ -90,12 +102,14 @@ export function queueChains(
   const renew = [...aliveKey, nft.change('update', aliveSet.name)];
   const select = nft.goTo('select');
   const isNotTcp = [nft.meta(MetaKey.protocol), nft.compare('!=', nft.u8(Protocol.tcp))];
+  const heartbeat = chain(
+    'heartbeat',
+    [NF_INET_LOCAL_OUT, HEARTBEAT_PRIORITY],
+    [[...hasProtocol(Protocol.udp), ...isHeartbeat, ...renew, nft.drop]],
+  );
+  if (selectors.length === 0) return [heartbeat];
   return [
-    chain(
-      'heartbeat',
-      [NF_INET_LOCAL_OUT, HEARTBEAT_PRIORITY],
-      [[...hasProtocol(Protocol.udp), ...isHeartbeat, ...renew, nft.drop]],
-    ),
+    heartbeat,
     chain(
       'first_reply',
       [NF_INET_POST_ROUTING, HOLD_PRIORITY],
@@ -113,7 +127,7 @@ export function queueChains(
       selectors.length > SELECTORS_MAX ? [[nft.goTo('hold')]] : selectors.flatMap(rulesOf),
     ),
     chain('hold', null, [
-      [...aliveKey, nft.isNotIn(aliveSet.name), nft.accept],
+      [...isDead, nft.accept],
       [...hasDirection(Direction.original), flowId, nft.change('update', unrepliedSet.name)],
       [...isReply, queue],
     ]),
@@ -125,7 +139,7 @@ export function queueChains(
   ];
 }
 
-function chain(name: string, hook: NftChain['hook'], rules: NftChain['rules']): NftChain {
+export function chain(name: string, hook: NftChain['hook'], rules: NftChain['rules']): NftChain {
   return { name, hook, rules };
 }
 

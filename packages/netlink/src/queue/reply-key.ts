@@ -13,6 +13,19 @@ const EXTENSION_HEADERS: ReadonlySet<number> = new Set([0, 43, 60]);
  * @returns null if the headers are incomplete
  */
 export function keyOfReply(packet: Buffer): ExpectingFlow | null {
+  const own = keyOfPacket(packet);
+  if (own === null) return null;
+  const { protocol, originalSource, originalDestination, originalL4 } = own;
+  return {
+    ...own,
+    originalSource: originalDestination,
+    originalDestination: originalSource,
+    originalL4: inverseL4(protocol, originalL4),
+  };
+}
+
+/** The packet's own tuple, otherwise as `keyOfReply`. */
+export function keyOfPacket(packet: Buffer): ExpectingFlow | null {
   const isIpv4 = packet[0]! >> 4 === 4;
   if (packet.length < (isIpv4 ? IPV4_HEADER_BYTES : IPV6_HEADER_BYTES)) return null;
   let protocol = packet[isIpv4 ? 9 : 6]!;
@@ -35,9 +48,9 @@ export function keyOfReply(packet: Buffer): ExpectingFlow | null {
     family: isIpv4 ? AF_INET : AF_INET6,
     protocol,
     zone: 0,
-    originalSource: address(sourceAt + length),
-    originalDestination: address(sourceAt),
-    originalL4: inverseL4(protocol, l4),
+    originalSource: address(sourceAt),
+    originalDestination: address(sourceAt + length),
+    originalL4: l4,
   };
 }
 

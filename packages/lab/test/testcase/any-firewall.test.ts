@@ -1,0 +1,97 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { expect, it } from 'vitest';
+import { type Cluster, type Firewall, firewallAddresses, plan, Traffic } from '../../src/index.ts';
+import { expectVerified } from '../support/churn.ts';
+import { metricOf } from '../support/metric.ts';
+import { admitNoNewFlows, ProtocolFlows } from '../support/protocol-flows.ts';
+import { withCluster } from '../support/with-cluster.ts';
+
+const PORT = 7100;
+const UDP_SECONDS = 6;
+const fromInside = ['-A FORWARD -i eth1 -j ACCEPT -m state --state NEW,ESTABLISHED ! -p tcp'];
+const options = {
+  rules: { ipv6: true, extra: fromInside, extra6: fromInside },
+  sysctls: {
+    'net.netfilter.nf_conntrack_udp_timeout': UDP_SECONDS,
+    'net.netfilter.nf_conntrack_udp_timeout_stream': UDP_SECONDS,
+  },
+};
+
+/** Sends A's packets through one firewall, and B's through another or the same. */
+async function route({ topology }: Cluster, out: Firewall, back: Firewall): Promise<void> {
+  const [there, home] = [firewallAddresses(out.index), firewallAddresses(back.index)];
+  await Promise.all([
+    topology.hostA.ip([
+      `route replace ${plan.hostB} via ${there.left}`,
+      `route replace ${plan.hostB6} via ${there.left6}`,
+    ]),
+    topology.hostB.ip([
+      `route replace ${plan.virtualRight} via ${home.right}`,
+      `route replace ${plan.virtualRight6} via ${home.right6}`,
+    ]),
+  ]);
+}
+
+async function open(cluster: Cluster) {
+  const hosts = { a: cluster.topology.hostA, b: cluster.topology.hostB };
+  const ends = [
+    [plan.hostA, plan.hostB],
+    [plan.hostA6, plan.hostB6],
+  ] as const;
+  const specs = ends.flatMap(([source, destination]) =>
+    (['tcp', 'udp', 'icmp'] as const).map((kind) => ({
+      ...{ label: `${kind} ${source}`, kind, source, destination },
+      ...{ localPort: 4_000, port: PORT },
+    })),
+  );
+  const flows = await ProtocolFlows.open(hosts, PORT, specs);
+  const traffic = await Traffic.open(hosts, { sessions: 50 });
+  const expectAllGoOn = async (): Promise<void> => {
+    await traffic.mark();
+    expect(await traffic.settle()).toMatchObject({ survived: 50, faults: {} });
+    await flows.goOn();
+  };
+  return { expectAllGoOn, close: () => traffic.close().finally(() => flows.close()) };
+}
+
+it('sessions that pass a standby are replicated, outlive its resyncs, and survive its crash', () =>
+  withCluster(options, async (cluster) => {
+    const [fw1, fw2, fw3] = cluster.firewalls as [Firewall, Firewall, Firewall];
+    expect(await cluster.waitActive()).toBe(fw1);
+    await route(cluster, fw2, fw2);
+    const sessions = await open(cluster);
+    await admitNoNewFlows(cluster);
+    // A standby cleans its kernel after ten seconds, and the active node sees no packet that renews the UDP flows.
+    await sleep(25_000);
+    await fw2.raftwall.command(['-R']);
+    await sessions.expectAllGoOn();
+    await expectVerified(cluster);
+    await fw2.powerLoss();
+    await route(cluster, fw3, fw3);
+    await sessions.expectAllGoOn();
+    await fw1.powerLoss();
+    await sessions.expectAllGoOn();
+    await sessions.close();
+  }));
+
+it.each(['fw1', 'fw2'])(
+  'with asymmetric paths, sessions open without a retransmission, and survive the crash of %s',
+  (loser) =>
+    withCluster({ ...options, replicationModes: { asymmetric: true } }, async (cluster) => {
+      const [fw1, fw2, fw3] = cluster.firewalls as [Firewall, Firewall, Firewall];
+      expect(await cluster.waitActive()).toBe(fw1);
+      await route(cluster, fw1, fw2);
+      const sessions = await open(cluster);
+      expect(await metricOf(fw2, 'raftwall_asymmetric_fetched_flows_total')).toBeGreaterThan(53);
+      for (const firewall of cluster.firewalls) {
+        expect(await firewall.invalidCounters()).toMatchObject({ forward: 0 });
+      }
+      await admitNoNewFlows(cluster);
+      await sessions.expectAllGoOn();
+      await expectVerified(cluster);
+      await cluster.firewall(loser).powerLoss();
+      await route(cluster, loser === 'fw1' ? fw3 : fw1, loser === 'fw2' ? fw3 : fw2);
+      await sessions.expectAllGoOn();
+      await sessions.close();
+    }),
+);

@@ -1,0 +1,81 @@
+import { AF_INET, AF_INET6, Protocol } from '../constants.ts';
+import * as nft from './nft-expressions.ts';
+import { CtKey, type Expression, MetaKey } from './nft-expressions.ts';
+import {
+  chain,
+  hasProtocol,
+  is,
+  isDead,
+  isSynAck,
+  KeyType,
+  type NftChain,
+  type NftSet,
+} from './queue-ruleset.ts';
+
+export const NF_INET_PRE_ROUTING = 0;
+/** After defragmentation and the operator's raw rules, and before conntrack. */
+const ARRIVAL_PRIORITY = -250;
+const LOOPBACK_INDEX = 1;
+const CT_STATE_UNTRACKED = 64;
+const EchoReply = { icmp: 0, icmpv6: 129 } as const;
+
+const families = [
+  { family: AF_INET, name: 'passed4', type: KeyType.ipv4, sourceAt: 12, bytes: 4 },
+  { family: AF_INET6, name: 'passed6', type: KeyType.ipv6, sourceAt: 8, bytes: 16 },
+] as const;
+
+/** The UDP tuples of which a packet has passed lately. They expire before their conntrack entries do. */
+export const arrivalSets: readonly NftSet[] = families.map(({ name, type, bytes }) => ({
+  name,
+  keyType: [type, type, KeyType.port, KeyType.port].reduce((all, it) => (all << 6) | it, 0),
+  keyBytes: 2 * bytes + 8,
+  size: 262_144,
+  timeoutMs: 10_000,
+}));
+
+/**
+ * The chains that queue the packets which may be first replies, before conntrack sees them: SYN-ACKs, echo replies, and the first UDP
+ * packets of each direction.
+ */
+export function arrivalChains(queue: Expression): readonly NftChain[] {
+  const hold = nft.goTo('hold_arrival');
+  const hasType = (type: number): Expression[] => [nft.transportBytes(0, 1), is(nft.u8(type))];
+  const isUntracked = [
+    ...[nft.ct(CtKey.state), nft.and(nft.hostU32(CT_STATE_UNTRACKED))],
+    nft.compare('!=', nft.hostU32(0)),
+  ];
+  return [
+    chain(
+      'arrival',
+      [NF_INET_PRE_ROUTING, ARRIVAL_PRIORITY],
+      [
+        [...hasProtocol(Protocol.tcp), ...isSynAck, hold],
+        ...families.map((it) => [...udpTupleOf(it), nft.isNotIn(it.name), hold]),
+        [...hasProtocol(Protocol.icmp), ...hasType(EchoReply.icmp), hold],
+        [...hasProtocol(Protocol.icmpv6), ...hasType(EchoReply.icmpv6), hold],
+      ],
+    ),
+    chain('hold_arrival', null, [
+      [nft.meta(MetaKey.inputInterface), is(nft.hostU32(LOOPBACK_INDEX)), nft.accept],
+      [...isUntracked, nft.accept],
+      [...isDead, nft.accept],
+      [queue],
+    ]),
+    chain(
+      'arrived',
+      [NF_INET_PRE_ROUTING, ARRIVAL_PRIORITY + 1],
+      families.map((it) => [...udpTupleOf(it), nft.change('update', it.name)]),
+    ),
+  ];
+}
+
+function udpTupleOf({ family, sourceAt, bytes }: (typeof families)[number]): Expression[] {
+  const words = bytes / 4;
+  return [
+    ...[nft.meta(MetaKey.family), is(nft.u8(family)), ...hasProtocol(Protocol.udp)],
+    nft.networkBytes(sourceAt, bytes, 0),
+    nft.networkBytes(sourceAt + bytes, bytes, words),
+    nft.transportBytes(0, 2, 2 * words),
+    nft.transportBytes(2, 2, 2 * words + 1),
+  ];
+}
