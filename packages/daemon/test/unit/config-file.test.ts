@@ -150,7 +150,13 @@ peers: { insecure: true }
         destroyHoldMs: 1000,
         foreignDeletes: 'replicate',
       },
-      replication: { default: 'async', afterMs: 3000, rules: [], syncDeadlineMs: 200 },
+      replication: {
+        default: 'async',
+        afterMs: 3000,
+        rules: [],
+        syncDeadlineMs: 200,
+        asymmetric: false,
+      },
       kernel: {
         apply: true,
         maxEntries: null,

@@ -13,6 +13,7 @@ import {
   isClosedTcp,
   isHalfOpenTcp,
   isOpenTcp,
+  isReplied,
 } from '../flows/tcp-tracking.ts';
 import type { Applier } from '../inject/applier.ts';
 import { type Kernel, KernelEventKind } from '../ports.ts';
@@ -60,12 +61,14 @@ export class ForwardedFlows {
     }
     notePacket();
     const slot = table.find(entry);
-    const isKnown = slot >= 0 || relay.isAhead(entry);
-    if (!isKnown && !admission.isAdmitted(entry)) return;
     if (slot >= 0) table.read(slot, this.#row);
+    const isAhead = relay.isAhead(entry);
+    const wasClosing = slot >= 0 && isClosingTcp(this.#row);
     // The kernel uses a closing entry again, without a NEW, when a handshake passes it.
-    const isReopened = slot >= 0 && isHalfOpenTcp(entry) && isClosingTcp(this.#row);
-    relay.note(entry, kind === KernelEventKind.new || !isKnown || isReopened);
+    const isNew =
+      kind === KernelEventKind.new || (slot < 0 ? !isAhead : wasClosing && isHalfOpenTcp(entry));
+    // An open row wins over what a stray packet has made in a kernel that lacked the flow.
+    if (!isNew || isAhead || wasClosing || admission.isAdmitted(entry)) relay.note(entry, isNew);
   }
 
   /** The log deletes a row. @returns whether its entry stays, or is deleted later */
@@ -114,6 +117,7 @@ export class ForwardedFlows {
   inspect(slot: number, row: FlowFields, entry: FlowFields): boolean {
     const { applier, relay } = this.#dependencies;
     const isSame = sameReply(row, entry);
+    if (!isSame && !isReplied(entry)) return false;
     if (!isOpenTcp(entry)) {
       const isLater = entry.timeoutSeconds > row.timeoutSeconds + roundingSeconds;
       if (!isSame || stageOf(row) !== stageOf(entry) || !isLater) return false;

@@ -63,6 +63,16 @@ describe('a flow that passes a standby', () => {
     expect(fw2.kernel.log.filter((it) => it.startsWith('delete'))).toEqual([]);
   });
 
+  it('gets the NAT port of the table if its packet came before its entry', async () => {
+    const { clock, fw1, fw2 } = await site();
+    fw1.kernel.born(nat(1));
+    await clock.advance(200);
+    fw2.kernel.vanished(nat(1));
+    fw2.kernel.born(flowOf({ sport: 1, natTo: '192.168.1.100', status: Status.confirmed }));
+    await clock.advance(31_000);
+    expect(fw2.kernel.get(nat(1))?.replyL4).toBe(nat(1).replyL4);
+  });
+
   it('is closed when each end has sent its FIN through another firewall', async () => {
     const { clock, fw1, fw2, fw3 } = await site();
     fw1.kernel.born(flowOf());
