@@ -118,6 +118,7 @@ export function makeGroupParts(
   const earlyCopies: EarlyCopies = new EarlyCopies(self, {
     ...injecting,
     isAhead,
+    onOvertaken: (copy) => relay.completeHandshake(copy),
     onOrphan: (flow) => rescue.add(flow),
   });
   const forwarded: ForwardedFlows = new ForwardedFlows({

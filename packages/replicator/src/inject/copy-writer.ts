@@ -28,6 +28,8 @@ export interface CopyWriterDependencies {
   readonly isForwarding: () => boolean;
   /** Whether packets have changed the entry here, and the log does not have that yet. */
   readonly isAhead: (entry: FlowFields) => boolean;
+  /** The kernel has refused this copy for such an entry. */
+  readonly onOvertaken: (copy: FlowFields) => void;
   readonly counters: ReplicatorCounters;
 }
 
@@ -155,8 +157,10 @@ export class CopyWriter {
       for (const reader = this.#reader.reset(copies.operations); reader.next(); ) {
         if (!this.isCreate(reader)) continue;
         const errno = errnos[position++]!;
-        if (errno === Errno.none || this.#dependencies.isAhead(reader.fields)) continue;
-        failed.push({ errno, flow: copyOfFlow(reader.fields), copies });
+        if (errno === Errno.none) continue;
+        if (this.#dependencies.isAhead(reader.fields))
+          this.#dependencies.onOvertaken(reader.fields);
+        else failed.push({ errno, flow: copyOfFlow(reader.fields), copies });
       }
     }
     return failed;

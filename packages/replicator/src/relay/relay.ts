@@ -8,13 +8,13 @@ import {
 import type { Admission } from '../capture/admission.ts';
 import type { NodeContext } from '../dependencies.ts';
 import { markOf, replyKeyOf, sameReply } from '../flows/flow-place.ts';
-import { isClosingTcp } from '../flows/flow-progress.ts';
+import { addProgress, isClosingTcp } from '../flows/flow-progress.ts';
 import { SlotFlag } from '../flows/local-flag.ts';
 import { mergeFlow } from '../flows/merge-flow.ts';
 import { copyOfFlow, unpackFlows } from '../flows/packed-flows.ts';
-import { isClosedTcp, isReplied } from '../flows/tcp-tracking.ts';
+import { isClosedTcp, isHalfOpenTcp, isOpenTcp, isReplied } from '../flows/tcp-tracking.ts';
 import type { Applier } from '../inject/applier.ts';
-import type { Kernel } from '../ports.ts';
+import type { Kernel, KernelBatch } from '../ports.ts';
 import { Alarm } from '../tasks.ts';
 import { quietMsMax } from './forwarding.ts';
 import {
@@ -70,6 +70,8 @@ export class Relay {
   readonly #unsent = new Set<Change>();
   readonly #reports = new Map<string, Report>();
   readonly #received = new Set<Change>();
+  /** For the copies of one kernel batch. */
+  #handshakes: KernelBatch | null = null;
   #epoch = 0;
   #isGreetingDue = false;
 
@@ -124,6 +126,25 @@ export class Relay {
     if (this.#isEarly(change)) this.#unsent.delete(change);
     else this.#unsent.add(change);
     this.#alarm.set(this.#dependencies.clock.nowMs() + resendMs);
+  }
+
+  /** The client's ACK has passed another firewall. If this node took over with the entry in SYN_RECV, an idle connection would expire. */
+  completeHandshake(copy: FlowFields): void {
+    const { kernel, applier } = this.#dependencies;
+    const flow = this.#changeOf(copy)?.flow;
+    if (!flow || !isHalfOpenTcp(flow) || !isOpenTcp(copy) || !sameReply(flow, copy)) return;
+    addProgress(flow, copy);
+    if (this.#handshakes === null) {
+      const batch = kernel.newBatch();
+      this.#handshakes = batch;
+      queueMicrotask(() => {
+        this.#handshakes = null;
+        // After a failure the commits do it.
+        kernel.execute(batch).catch(() => undefined);
+      });
+    }
+    const timeoutSeconds = applier.hold.timeoutSeconds(flow);
+    this.#handshakes.update(copyOfFlow(flow), { timeoutSeconds, withStatus: true });
   }
 
   /** The entry has left this kernel. A close is still reported. */

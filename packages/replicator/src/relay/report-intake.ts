@@ -185,7 +185,6 @@ export class ReportIntake {
   }
 
   #write({ flow, isNew, same, other }: Reported, hasRoom: boolean): readonly Step[] {
-    const { capture } = this.#dependencies;
     const isSame = same !== undefined && sameReply(same, flow);
     const isReopened = isNew && same !== undefined && isClosingTcp(same) && !isClosingTcp(flow);
     if (isSame && !isReopened) return this.#merge(same, flow);
@@ -193,7 +192,9 @@ export class ReportIntake {
     const steps: Step[] = [];
     for (const entry of [same, other]) {
       if (entry === undefined) continue;
-      steps.push({ position: this.#batch.count, onTaken: () => capture.deleted(entry) });
+      // With time left, its end would be deferred.
+      entry.timeoutSeconds = 0;
+      steps.push(this.#stepOf(KernelEventKind.destroy, entry));
       this.#batch.delete(entry);
     }
     flow.timeoutSeconds = this.#timeoutOf(flow);

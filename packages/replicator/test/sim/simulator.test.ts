@@ -52,6 +52,13 @@ it('a seed replays with the same trace', async () => {
   }
 });
 
+it.each([
+  [2_000_588, 'a dump of the active node shows an entry that a report has replaced'],
+  [2_000_950, 'the firewall that has seen only the SYN-ACK takes over before the commit'],
+])('routed seed %i is clean: %s', async (seed) => {
+  await search(seed, 1);
+});
+
 it(`with packets on any firewall, no invariant breaks in ${seeds / 10} seeds`, async () => {
   const { seedsWith } = await search(firstRoutedSeed, seeds / 10);
   const wanted = ['asymmetric paths', 'symmetric paths', 'no VRRP', 'mode follow', 'power-loss'];
