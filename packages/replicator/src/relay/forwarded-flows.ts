@@ -117,6 +117,8 @@ export class ForwardedFlows {
   inspect(slot: number, row: FlowFields, entry: FlowFields): boolean {
     const { applier, relay } = this.#dependencies;
     const isSame = sameReply(row, entry);
+    // The tuple's next handshake, whose events are still on their way.
+    if (isClosingTcp(row) && stageOf(entry) < TcpState.established) return true;
     if (!isSame && !isReplied(entry)) return false;
     if (!isOpenTcp(entry)) {
       const isLater = entry.timeoutSeconds > row.timeoutSeconds + roundingSeconds;
