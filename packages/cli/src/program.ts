@@ -14,6 +14,7 @@ import { explain } from './commands/explain.ts';
 import { failovers } from './commands/failovers.ts';
 import { countFlows, deleteFlows, flows, limitFlows, markFlows } from './commands/flows.ts';
 import { addMemberAndWait } from './commands/joining.ts';
+import type { NatRulesOptions } from './commands/nat-rules.ts';
 import { printText, status, statusWhenReady } from './commands/status.ts';
 import { version } from './commands/version.ts';
 import { completionScript } from './completion.ts';
@@ -27,6 +28,7 @@ import { VERSION } from './version.ts';
 const fromDoctor = lazy(() => import('./commands/doctor.ts'));
 const fromImport = lazy(() => import('./commands/import.ts'));
 const fromKeepalivedConfig = lazy(() => import('./commands/keepalived-config.ts'));
+const fromNatRules = lazy(() => import('./commands/nat-rules.ts'));
 const fromPki = lazy(() => import('./commands/pki.ts'));
 const fromSnapshot = lazy(() => import('./commands/snapshot.ts'));
 const fromVerify = lazy(() => import('./commands/verify.ts'));
@@ -93,6 +95,7 @@ export function createProgram(choose: Choose): Command {
     );
   addSnapshots(add, choose);
   addHost(add, choose);
+  addNatRules(add, choose);
   add('watch', 'show the cluster live; in a pipe or with --json, print one line per event')
     .option('--recent <count>', 'start the event lines with this many past events')
     .action(({ recent }: { recent?: string }, command: Command) =>
@@ -243,6 +246,31 @@ function addHost(add: Add, choose: Choose): void {
           fromImport((it) => it.importConfig(file, keepalived, keepalivedId)),
           command,
         ),
+    );
+}
+
+function addNatRules(add: Add, choose: Choose): void {
+  add(
+    'nat-rules <interface> [addresses...]',
+    'give each firewall its own NAT ports, and print the SNAT rules for an outgoing interface; takes one address or FIRST-LAST for each family',
+  )
+    .requiredOption(
+      '--source <prefix>',
+      'the clients that get NAT; repeat it for each prefix',
+      (prefix: string, others: readonly string[] = []) => [...others, prefix],
+    )
+    .option('--masquerade', "use the interface's address, instead of given ones")
+    .option('--format <format>', 'nft, a file for nft -f, or iptables, a shell script', 'nft')
+    .option('--node <id>', 'print the rules of this firewall (default: the one that is asked)')
+    .option(
+      '--ranges <count>',
+      'divide the ports again, into this many ranges (default: keep the loaded ranges, and give out eighths)',
+    )
+    .action((name: string, addresses: string[], options: NatRulesOptions, command: Command) =>
+      choose(
+        fromNatRules((it) => it.natRules(name, addresses, options)),
+        command,
+      ),
     );
 }
 

@@ -1,10 +1,12 @@
 import { execFile } from 'node:child_process';
 import { readdir, readFile } from 'node:fs/promises';
+import { networkInterfaces } from 'node:os';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { HostFacts } from '@raftwall/replicator';
 import type { DaemonConfig } from './config/options.ts';
 import { replicationOptions } from './part-options.ts';
 import { type RulesetTexts, rulesetDigests } from './ruleset-digest.ts';
+import { sourceNatFacts } from './source-nat-facts.ts';
 
 type Facts = Readonly<Record<string, string>>;
 
@@ -51,6 +53,7 @@ export async function readFirewallFacts(
       ...sysctls,
       ...helpers,
       ...rulesetDigests(texts, own),
+      ...sourceNatFacts(texts, networkInterfaces()),
       'eventBuffer configuredBytes': String(config.kernel.eventBufferBytes),
       'eventBuffer grantedBytes': String(kernel.eventBufferBytes),
     },

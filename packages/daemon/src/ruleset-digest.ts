@@ -10,6 +10,10 @@ export interface RulesetTexts {
   readonly saved: Readonly<Record<string, string>>;
 }
 
+/** Each firewall has its own port range for source NAT. */
+const sourceNatPorts =
+  /(-j SNAT --to-source \S*?|-j MASQUERADE --to-ports|\b(?:snat|masquerade) (?:ip6? )?to .*?)(?::|(?<=--to-ports) )\d+-\d+(?!\S)/g;
+
 /**
  * Digests of the rules by table, such that members with the same rules have the same digests (rule K15): what packets change and what
  * is each member's own is taken out.
@@ -35,7 +39,8 @@ export function rulesetDigests(
   const own = ownPattern(ownAddresses);
   return Object.fromEntries(
     [...tables].map(([name, rules]) => {
-      const text = own === null ? rules : rules.replace(own, 'OWN');
+      const shared = rules.replace(sourceNatPorts, '$1 PORTS');
+      const text = own === null ? shared : shared.replace(own, 'OWN');
       return [`ruleset ${name}`, createHash('sha256').update(text).digest('hex').slice(0, 16)];
     }),
   );

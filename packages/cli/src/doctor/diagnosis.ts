@@ -17,6 +17,7 @@ import { keepalivedChecks } from './keepalived-checks.ts';
 import { keepalivedUserChecks } from './keepalived-user-checks.ts';
 import { grantedBufferChecks, kernelChecks } from './kernel-checks.ts';
 import { surveyChecks } from './member-checks.ts';
+import { natPortChecks } from './nat-port-checks.ts';
 import { rulesetChecks } from './ruleset-checks.ts';
 
 export interface DiagnosisOptions {
@@ -147,6 +148,7 @@ async function daemonChecks(
       ...healthChecks(status),
       ...coverageChecks(status),
       ...surveyFindings(report, witnesses),
+      ...(report === null ? [] : natPortChecks(report, status)),
     ];
     return { findings, status };
   } catch (cause) {

@@ -1,4 +1,4 @@
-/** What `raftwall init` and `join` share with the daemon. Nothing native is loaded. */
+/** What `raftwall init`, `join`, `nat-rules` and `doctor` share with the daemon. Nothing native is loaded. */
 export { KeepalivedProcess, keepalivedWord, livenessScript } from '@raftwall/keepalived';
 export { certificatesIn } from '../config/certificate-terms.ts';
 export { overlap } from '../config/ip.ts';
@@ -23,3 +23,4 @@ export {
 export { ask, type Contact, type Offer, SetupRefusal } from './exchange.ts';
 export { parseJoinToken } from './join-token.ts';
 export { type FileRights, replaceFile } from './replace-file.ts';
+export * from './source-nat.ts';

@@ -55,6 +55,27 @@ describe('K15 rulesets by digest', () => {
     expect(saved(six('fd00::1'), ['fd00::1'])).toEqual(saved(six('fd00::2'), ['fd00::2']));
   });
 
+  it('ignores the port ranges of source NAT, and nothing else of its rules', () => {
+    const digest = (rule: string) =>
+      rule.startsWith('-') ? saved(save(0, rule)) : nft(inTable(chain(rule)));
+    for (const rule of [
+      '-A POSTROUTING -p tcp -j SNAT --to-source 192.0.2.1:RANGE --random',
+      '-A POSTROUTING -p tcp -j SNAT --to-source [2001:db8::1-2001:db8::9]:RANGE',
+      '-A POSTROUTING -s 10.0.0.1/32 -p udp -j MASQUERADE --to-ports RANGE',
+      'meta l4proto tcp snat ip to 192.0.2.1:RANGE persistent',
+      'ip saddr 10.0.0.1 meta l4proto udp masquerade to :RANGE',
+    ]) {
+      const first = digest(rule.replace('RANGE', '2000-2999'));
+      expect(digest(rule.replace('RANGE', '3000-3999'))).toEqual(first);
+      expect(digest(rule.replace('1', '2').replace('RANGE', '2000-2999'))).not.toEqual(first);
+    }
+    for (const rule of ['tcp dport RANGE snat to 192.0.2.1', 'dnat to 10.0.0.1:RANGE']) {
+      expect(digest(rule.replace('RANGE', '1-2'))).not.toEqual(
+        digest(rule.replace('RANGE', '3-4')),
+      );
+    }
+  });
+
   it("leaves keepalived's own table out, which differs between MASTER and BACKUP", () => {
     const table = `table ip keepalived {\n${chain('drop')}}\n`;
     expect(rulesetDigests({ ...none, nft: table }, [])).toEqual({});
