@@ -130,6 +130,26 @@ tests:
         }
     alert_rule_test:
       - { eval_time: 10m, alertname: RaftwallSyncUnprotected, exp_alerts: [] }
+  - name: RaftwallAsymmetricTraffic fires
+    interval: 30s
+    input_series:
+      - { series: 'raftwall_problem{instance="fw1",code="asymmetric-traffic",severity="error",member="fw2"}', values: "1x40" }
+      - { series: 'raftwall_problem{instance="fw2",code="asymmetric-traffic",severity="error",member="fw2"}', values: "1x40" }
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: RaftwallAsymmetricTraffic
+        exp_alerts:
+          - exp_labels: { severity: critical, level: error, member: fw2 }
+            exp_annotations:
+              summary: "Asymmetric traffic passes fw2, but replication.asymmetric is not set"
+              description: "New sessions on such paths do not open. `raftwall status` names an example."
+              runbook: docs/operations/runbook.md#raftwallasymmetrictraffic
+  - name: RaftwallAsymmetricTraffic is silent on a healthy cluster
+    interval: 30s
+    input_series:
+      - { series: 'raftwall_forwarding{instance="fw2"}', values: "1x40" }
+    alert_rule_test:
+      - { eval_time: 10m, alertname: RaftwallAsymmetricTraffic, exp_alerts: [] }
   - name: RaftwallNotReady fires
     interval: 30s
     input_series:

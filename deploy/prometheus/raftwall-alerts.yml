@@ -49,6 +49,15 @@ groups:
           summary: "{{ $labels.instance }} opened flows in mode sync before they were committed"
           description: "A failover could have lost them. The reason is {{ $labels.reason }}."
           runbook: docs/operations/runbook.md#raftwallsyncunprotected
+      - alert: RaftwallAsymmetricTraffic
+        # Each node reports it, so the instance is left out.
+        expr: 'max by (member, level) (label_replace(raftwall_problem{code=~"asymmetric-traffic|asymmetric-connections"}, "level", "$1", "severity", "(.*)"))'
+        labels:
+          severity: '{{ if eq $labels.level "error" }}critical{{ else }}warning{{ end }}'
+        annotations:
+          summary: "Asymmetric traffic passes {{ $labels.member }}, but replication.asymmetric is not set"
+          description: "New sessions on such paths do not open. `raftwall status` names an example."
+          runbook: docs/operations/runbook.md#raftwallasymmetrictraffic
       - alert: RaftwallNotReady
         expr: raftwall_ready == 0 and raftwall_witness == 0
         for: 2m
@@ -76,7 +85,7 @@ groups:
           runbook: docs/operations/runbook.md#raftwallcertificateexpires
       - alert: RaftwallProblem
         # Every problem of `raftwall status` that has no alert of its own. Each node reports it, so the instance is left out.
-        expr: 'max by (code, member, level) (label_replace(raftwall_problem{code!~"no-quorum|member-unreachable|no-active-node|not-ready|member-not-ready|split-brain|flows-not-replicated|table-nearly-full|table-full|tables-differ|sync-unprotected|certificate-expiring|certificate-expired"}, "level", "$1", "severity", "(.*)"))'
+        expr: 'max by (code, member, level) (label_replace(raftwall_problem{code!~"no-quorum|member-unreachable|no-active-node|not-ready|member-not-ready|split-brain|flows-not-replicated|table-nearly-full|table-full|tables-differ|sync-unprotected|asymmetric-traffic|asymmetric-connections|certificate-expiring|certificate-expired"}, "level", "$1", "severity", "(.*)"))'
         for: 1m
         labels:
           severity: '{{ if eq $labels.level "error" }}critical{{ else }}warning{{ end }}'

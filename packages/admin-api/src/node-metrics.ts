@@ -1,10 +1,14 @@
-import type { AdminPort, GroupStatus, NodeStatus } from '@raftwall/replicator';
+import type { AdminPort, GroupStatus, MemberTraffic, NodeStatus } from '@raftwall/replicator';
 import { Gauge, type Registry } from 'prom-client';
 
 interface NodeGauge {
   readonly name: string;
   readonly help: string;
   readonly read: (status: NodeStatus) => number;
+}
+
+function ownTraffic({ node, members }: NodeStatus): MemberTraffic | null {
+  return members.find(({ id }) => id === node)?.traffic ?? null;
 }
 
 const GAUGES: readonly NodeGauge[] = [
@@ -18,6 +22,21 @@ const GAUGES: readonly NodeGauge[] = [
     name: 'raftwall_ready',
     help: "1 if this node's kernel is in sync and the node can take over",
     read: (it) => Number(it.ready),
+  },
+  {
+    name: 'raftwall_forwarding',
+    help: '1 if this firewall has forwarded a packet in the last 30 s',
+    read: (it) => Number(ownTraffic(it)?.forwards ?? false),
+  },
+  {
+    name: 'raftwall_forwarded_packets_per_second',
+    help: 'Packets that this firewall forwards, over the last 2 s',
+    read: (it) => ownTraffic(it)?.packetsPerSecond ?? 0,
+  },
+  {
+    name: 'raftwall_carried_tcp_flows',
+    help: 'Replicated TCP connections of which this firewall forwarded a packet in the 30 s before its last resync',
+    read: (it) => ownTraffic(it)?.tcpFlows ?? 0,
   },
   {
     name: 'raftwall_witness',

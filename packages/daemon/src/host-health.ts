@@ -4,7 +4,7 @@ import { type CertificateFile, termTroubles } from './config/certificate-terms.t
 /** The parts of this machine that can have a problem. A witness lacks the first two. */
 export interface HostHealthDependencies {
   readonly keepalivedProblems: () => readonly Problem[];
-  /** Why the rules of mode sync do not act. */
+  /** Why the rules that hold packets do not act. */
   readonly syncRulesError: () => string | null;
   /** As they were last loaded. */
   readonly certificates: () => readonly CertificateFile[];
@@ -33,7 +33,7 @@ export class HostHealth {
     const problems = [...keepalivedProblems()];
     const [rulesError, drift] = [syncRulesError(), configDrift()];
     if (rulesError !== null) {
-      const text = `The rules of mode sync do not act on ${node}, so new flows are unprotected: ${rulesError}`;
+      const text = `The rules that hold packets do not act on ${node}: ${rulesError}`;
       problems.push(problem('sync-rules-missing', node, text));
     }
     for (const { found, isRefused } of termTroubles(certificates())) {

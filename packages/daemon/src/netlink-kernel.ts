@@ -17,6 +17,7 @@ import {
   NetlinkError,
   type Pace,
   SysctlError,
+  undeliveredPackets,
 } from '@raftwall/netlink';
 import type {
   InjectOptions,
@@ -290,6 +291,10 @@ export class NetlinkKernel implements Kernel {
 
   forwardedPackets(): number {
     return forwardedPackets(this.#options.namespace);
+  }
+
+  undeliveredPackets(): number {
+    return undeliveredPackets(this.#options.namespace);
   }
 
   timeouts(): KernelTimeouts {

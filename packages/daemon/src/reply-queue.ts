@@ -23,7 +23,7 @@ const remedies: Readonly<Record<string, string>> = {
 const kernelRemedy =
   'The kernel needs the modules nfnetlink_queue, nf_tables and nft_ct, and either nft_queue or nft_compat with xt_NFQUEUE.';
 
-/** Thrown when the configuration asks for the mode `sync`, and the kernel cannot hold packets. */
+/** Thrown when the configuration asks for the mode `sync` or asymmetric paths, and the kernel cannot hold packets. */
 class SyncUnsupportedError extends Error {
   override readonly name = 'SyncUnsupportedError';
 
@@ -140,7 +140,9 @@ export class NetlinkReplyQueue {
     });
     const isActing = rules.renew();
     if (isActing)
-      this.#logger.info('The rules of mode sync were missing or changed, and are installed again.');
+      this.#logger.info(
+        'The rules that hold packets were missing or changed, and are installed again.',
+      );
     else this.#rulesError = cause;
     return isActing;
   }

@@ -36,7 +36,7 @@ export {
   type AddressMonitorDependencies,
   type InterfaceAddress,
 } from './host/address-monitor.ts';
-export { forwardedPackets } from './host/forwarded-packets.ts';
+export { forwardedPackets, undeliveredPackets } from './host/forwarded-packets.ts';
 export { kernelIncarnation } from './host/kernel-incarnation.ts';
 export { type NatChains, NatProbe } from './host/nat-probe.ts';
 export type { AddressScope } from './host/route-message.ts';

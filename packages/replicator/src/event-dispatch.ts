@@ -3,12 +3,14 @@ import type { GroupSelectors } from './flows/group-selectors.ts';
 import type { TrafficGroup } from './group.ts';
 import type { ReplicatorCounters } from './metrics.ts';
 import { type KernelEventCursor, KernelEventKind, type KernelHandlers } from './ports.ts';
+import type { AsymmetryProbe } from './traffic/asymmetry-probe.ts';
 
 export interface EventDispatchDependencies {
   readonly groups: readonly TrafficGroup[];
   readonly selectors: GroupSelectors;
   readonly table: FlowTable;
   readonly counters: ReplicatorCounters;
+  readonly asymmetry: Pick<AsymmetryProbe, 'onEvent'>;
 }
 
 /** Gives each event of the one kernel to the traffic group of its flow (rule A6). */
@@ -21,13 +23,16 @@ export class EventDispatch implements KernelHandlers {
   }
 
   readonly onEvents = (events: KernelEventCursor): void => {
-    const { groups, selectors, counters } = this.#dependencies;
+    const { groups, selectors, counters, asymmetry } = this.#dependencies;
     while (events.next()) {
       const { kind, entry, portId } = events;
       this.#count(kind);
       const group = groups[selectors.indexOf(entry)];
       if (group === undefined) counters.outsideGroups += 1;
       else group.parts.kernelEvents.handle(kind, entry, portId);
+      if (portId !== 0) continue;
+      asymmetry.onEvent(kind, entry);
+      group?.parts.carried.onEvent(kind, entry);
     }
     if (!this.#isFlushDue) queueMicrotask(this.#flush);
     this.#isFlushDue = true;

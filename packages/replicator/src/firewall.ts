@@ -17,7 +17,10 @@ import { type ReplicatorOptions, replicationDefaults } from './options.ts';
 import { ArrivalGate } from './relay/arrival-gate.ts';
 import { decodePeerMessage, type PeerMessage, PeerMessageKind } from './relay/messages.ts';
 import { Turns } from './resync/turns.ts';
+import { policyOf } from './role/modes/policies.ts';
 import { isCapturing } from './role/state.ts';
+import { AsymmetryProbe } from './traffic/asymmetry-probe.ts';
+import { PacketMeter } from './traffic/packet-meter.ts';
 
 type OwnParts = 'rounds' | 'hooksWatch' | 'foreignDeletes' | 'rules' | 'sync' | 'isMasterBeside';
 
@@ -28,6 +31,8 @@ export class Firewall {
   /** In the order of the configuration. */
   readonly groups: readonly TrafficGroup[];
   readonly ownAddresses: OwnAddresses;
+  readonly meter: PacketMeter;
+  readonly asymmetry: AsymmetryProbe;
   readonly #sync: SyncGate | null;
   readonly #arrivals: ArrivalGate | null;
   #addresses: ReadonlySet<string>;
@@ -66,12 +71,20 @@ export class Firewall {
     this.context = context;
     this.groups = groups;
     this.#addresses = new Set(shared.addresses.current());
+    const isMastering = (): boolean => groups.some(({ activity }) => activity.mastering);
+    const { movesVips } = policyOf(options.vrrpMode);
+    this.meter = new PacketMeter({ ...shared, hasVips: () => movesVips && isMastering() });
+    this.asymmetry = this.#makeAsymmetryProbe();
     this.ownAddresses = new OwnAddresses(
       { node: options.node, virtualAddresses: options.domain.virtualAddresses },
-      { ...shared, isMastering: () => groups.some(({ activity }) => activity.mastering) },
+      { ...shared, isMastering },
     );
     const active = (): TrafficGroup[] => groups.filter(({ role }) => isCapturing(role));
-    serveExplain({ ...shared, activeGroups: () => active().map(({ parts }) => parts.census) });
+    serveExplain({
+      ...shared,
+      activeGroups: () => active().map(({ parts }) => parts.census),
+      seenIn: (entry) => groupOf(entry)?.parts.carried.seenIn(entry) ?? 0,
+    });
   }
 
   /** It could take over every group that has an active node, or that it is in sync with. */
@@ -86,7 +99,8 @@ export class Firewall {
     const { addresses, kernel, consensus } = this.context;
     this.#onAddresses();
     addresses.onChange(() => this.#onAddresses());
-    await kernel.listen(new EventDispatch({ ...this.context, groups: this.groups }));
+    const { groups, asymmetry } = this;
+    await kernel.listen(new EventDispatch({ ...this.context, groups, asymmetry }));
     for (const group of this.groups) group.start();
     consensus.onDirect?.((message) => this.#onDirect(message));
     this.#sync?.start();
@@ -104,6 +118,8 @@ export class Firewall {
     this.#checkAddresses();
     for (const group of this.groups) group.dispatch({ kind: 'poll' });
     this.context.hooksWatch.check();
+    this.meter.check();
+    this.asymmetry.check();
   }
 
   /** The members or their addresses may have changed. */
@@ -118,6 +134,31 @@ export class Firewall {
 
   groupOfFlow(flow: FlowFields): TrafficGroup | undefined {
     return this.groups[this.context.selectors.indexOf(flow)];
+  }
+
+  #makeAsymmetryProbe(): AsymmetryProbe {
+    const { context, groups, options } = this;
+    const { state } = context;
+    const isSteady = ({ role, activity }: TrafficGroup): boolean =>
+      role.name === (activity.mastering ? 'active' : 'standby');
+    const asks = options.applier.writesKernel && !options.replication?.asymmetric;
+    return new AsymmetryProbe(
+      { node: options.node, asks },
+      {
+        ...context,
+        isCandidate: (flow) => {
+          const domain = this.groupOfFlow(flow)?.domain;
+          return domain ? domain.contains(flow) && domain.isForwarded(flow) : false;
+        },
+        epochs: () =>
+          isAgreed(state, CommandKind.question) && groups.every(isSteady)
+            ? groups.reduce((sum, { name }) => sum + state.group(name).epoch, 0)
+            : null,
+        isStandby: () => groups.some(({ role }) => role.name === 'standby'),
+        forwards: () => this.meter.forwards,
+        capacity: () => groups[0]!.parts.room.capacity,
+      },
+    );
   }
 
   #onDirect(bytes: Uint8Array): void {
@@ -139,7 +180,7 @@ export class Firewall {
 
   #onPeerMessage(message: PeerMessage): void {
     const parts = this.groups.find(({ name }) => name === message.group)?.parts;
-    // The packet that waits for it passes at its deadline.
+    // A packet that waits for it passes at its deadline, and a sample is requested again.
     const onError = (): void => countBy(this.context.counters.retries, 'query');
     if (message.kind === PeerMessageKind.report) parts?.intake.receive(message);
     else if (message.kind === PeerMessageKind.receipt) parts?.relay.onReceipt(message);
@@ -147,6 +188,10 @@ export class Firewall {
       this.#arrivals?.onQuery(message).catch(onError);
     else if (message.kind === PeerMessageKind.answer)
       this.#arrivals?.onAnswer(message).catch(onError);
+    else if (message.kind === PeerMessageKind.sampleRequest)
+      this.asymmetry.onRequest(message).catch(onError);
+    else if (message.kind === PeerMessageKind.sample)
+      this.asymmetry.onSample(message).catch(onError);
   }
 
   #onAddresses(): void {

@@ -30,6 +30,7 @@ import { Reconciler } from './resync/reconciler.ts';
 import { Rescue } from './resync/rescue.ts';
 import type { Turns } from './resync/turns.ts';
 import { activeOf, type Input } from './role/state.ts';
+import { CarriedFlows } from './traffic/carried-flows.ts';
 
 /** What the traffic groups of a firewall share. */
 export interface FirewallContext extends NodeContext, ReplicatorDependencies {
@@ -64,6 +65,7 @@ export interface GroupParts {
   readonly relay: Relay;
   readonly intake: ReportIntake;
   readonly census: CensusDependencies;
+  readonly carried: CarriedFlows;
 }
 
 /** All that the data path knows of the role. */
@@ -132,12 +134,18 @@ export function makeGroupParts(
   });
   const flowsMax = options.reconciler.deletesMax;
   const rescue: Rescue = new Rescue({ node, group, flowsMax, writesKernel }, shared);
+  const isActive = (): boolean => capture.running;
+  const carried = new CarriedFlows(options.replication?.asymmetric ?? false, {
+    ...injecting,
+    hold: applier.hold,
+    isActive,
+  });
   const reconciler: Reconciler = new Reconciler(options.reconciler, {
     ...{ ...shared, isEarly },
     isShared: () => (capture.running ? intake.isShared : isForwarding()),
     observe: (truth) => {
-      if (truth === 'table') return rescue.observer();
-      return capture.running ? role.observeDump(truth) : null;
+      if (truth === 'table') return carried.observe(rescue.observer());
+      return carried.observe(capture.running ? role.observeDump(truth) : null);
     },
   });
   const promotion: Promotion = new Promotion(
@@ -151,7 +159,7 @@ export function makeGroupParts(
   });
   const kernelEvents: KernelEvents = new KernelEvents({ ...shared, reconciler, isRelaying });
   return {
-    ...{ relay, intake, kernelEvents },
+    ...{ relay, intake, kernelEvents, carried },
     ...{ domain, capture, room, applier, earlyCopies, reconciler, schedule, promotion, rescue },
     changes: new CommittedChanges(node, { ...shared, fill: () => promotion.fill() }),
     census: { node, capture, domain, groupOf: (flow) => groupOf(flow, group, options, context) },

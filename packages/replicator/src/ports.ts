@@ -91,6 +91,8 @@ export interface Kernel {
   countMax(): number;
   /** Packets that it has routed, of any flow. */
   forwardedPackets?(): number;
+  /** Packets that it has received and not delivered to a local protocol: forwarded and dropped ones. */
+  undeliveredPackets?(): number;
   /** Its own timeouts, as its settings say now. */
   timeouts(): FlowTimeouts;
   /** Looks whether this kernel tracks and translates, by address family (rule K15); one look at a time. */

@@ -27,7 +27,7 @@ export function registerCoverageMetrics(registry: Registry, node: Pick<AdminPort
   add(
     {
       name: 'raftwall_forwarded_flows',
-      help: 'Open flows that pass through the active nodes, replicated or not',
+      help: "Open, forwarded flows in the active nodes' kernels, replicated or not",
     },
     (gauge, { forwarded }) => gauge.set(forwarded),
   );

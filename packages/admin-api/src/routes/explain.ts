@@ -23,6 +23,16 @@ const ExplanationSchema = schemaOf<Explanation>()(
           members: Type.Array(Type.String(), {
             description: 'Members that have the flow in their kernel.',
           }),
+          path: Type.Optional(
+            Type.Object(
+              {
+                original: Type.Array(Type.String()),
+                reply: Type.Array(Type.String()),
+                either: Type.Array(Type.String(), { description: 'The direction is not known.' }),
+              },
+              { description: 'The firewalls that its packets pass; only in a routed cluster.' },
+            ),
+          ),
           reason: Type.Unsafe<LossReason | null>(textOrNull),
           cause: textOrNull,
           remedy: textOrNull,

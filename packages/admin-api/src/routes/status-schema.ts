@@ -55,6 +55,23 @@ const GroupSchema = Type.Object({
   }),
 });
 
+export const TrafficField = Type.Optional(
+  Type.Union(
+    [
+      Type.Object({
+        forwards: Type.Boolean({ description: 'It has forwarded a packet in the last 30 s.' }),
+        packetsPerSecond: Type.Number({ description: 'Forwarded packets, over the last 2 s.' }),
+        tcpFlows: Type.Number({
+          description:
+            'Replicated TCP connections of which it forwarded a packet in the 30 s before its last resync.',
+        }),
+      }),
+      Type.Null(),
+    ],
+    { description: 'What passes this firewall; null if that is not known.' },
+  ),
+);
+
 export const MemberSchema = schemaOf<MemberStatus>()(
   Type.Object(
     {
@@ -117,6 +134,7 @@ export const MemberSchema = schemaOf<MemberStatus>()(
       connectionError: Type.Optional(
         Nullable(Type.String({ description: 'Why this node cannot exchange messages with it.' })),
       ),
+      traffic: TrafficField,
     },
     { $id: 'Member' },
   ),
@@ -235,6 +253,11 @@ export const StatusSchema = schemaOf<NodeStatus>()(
       sync: Type.Optional(Type.Union([SyncSchema, Type.Null()])),
       groups: Type.Array(GroupSchema),
       members: Type.Array(MemberSchema),
+      routed: Type.Optional(
+        Type.Boolean({
+          description: 'A standby forwards packets, or replication.asymmetric is set.',
+        }),
+      ),
       verifying: Type.Union([VerifyingSchema, Type.Null()]),
       kernel: KernelSchema,
     },

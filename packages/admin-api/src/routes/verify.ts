@@ -5,6 +5,7 @@ import { CoverageField } from './coverage-schema.ts';
 import { FlowSchema } from './flows.ts';
 import type { RouteContext } from './route-context.ts';
 import { schemaOf } from './schema-check.ts';
+import { TrafficField } from './status-schema.ts';
 
 const DifferenceSchema = Type.Object({
   place: Type.Union([Type.Literal('kernel'), Type.Literal('table')]),
@@ -23,6 +24,7 @@ const NodeSchema = Type.Object({
       description: 'Why it did not answer, if it is unreachable.',
     }),
   ),
+  traffic: TrafficField,
   missing: Type.Number({ description: 'Flows that the table has and the kernel lacks.' }),
   extra: Type.Number({ description: 'Flows that the kernel has and the table lacks.' }),
   different: Type.Number(),

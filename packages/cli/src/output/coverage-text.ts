@@ -39,11 +39,25 @@ export function explanationText({ matched, flows, unanswered }: Explanation): st
   return `${lines.join('\n')}\n`;
 }
 
-function explanationLines({ flow, survives, members, cause, remedy }: FlowExplanation): string[] {
+function explanationLines(explanation: FlowExplanation): string[] {
+  const { flow, survives, members, path, cause, remedy } = explanation;
   return [
     flowLine(flow),
     `  survives:  ${survives ? 'yes' : `no. ${cause}`}`,
     `  in kernel: ${members.join(', ') || 'none'}`,
+    ...(path ? [`  path:      ${pathText(path)}`] : []),
     ...(survives ? [] : [`  remedy:    ${remedy}`]),
   ];
+}
+
+function pathText({ original, reply, either }: NonNullable<FlowExplanation['path']>): string {
+  const via = (ids: readonly string[]): string =>
+    ids.length === 0 ? 'unknown' : `via ${ids.join(', ')}`;
+  const parts = [
+    ...(original.length + reply.length > 0
+      ? [`original ${via(original)}`, `reply ${via(reply)}`]
+      : []),
+    ...(either.length > 0 ? [`${via(either)} (direction unknown)`] : []),
+  ];
+  return parts.join('; ') || 'unknown';
 }

@@ -32,7 +32,7 @@ export function statusText(
     ...coverageEntry(status, paint),
     ...(status.witness ? tableSide(status) : kernelSide(status, paint)),
   ];
-  return `${healthText(status, paint, isBrief)}${membersText(status.members, status.quorum)}\n${groupsText(status)}${pairs(entries)}`;
+  return `${healthText(status, paint, isBrief)}${membersText(status.members, status.quorum)}\n${trafficText(status)}${groupsText(status)}${pairs(entries)}`;
 }
 
 /** A daemon of release 0.1.0 reports no health. */
@@ -94,6 +94,24 @@ function syncEntry({ sync }: NodeStatus, paint: Paint): [string, string][] {
 
 function flowsText(flows: number, flowsMax: number): string {
   return `${flows} of at most ${flowsMax}`;
+}
+
+/** What passes each firewall, unless only active nodes forward. */
+function trafficText({ routed, members }: NodeStatus): string {
+  if (!routed) return '';
+  const rows = members
+    .filter(({ witness }) => !witness)
+    .map(({ id, traffic }) =>
+      traffic
+        ? [
+            id,
+            traffic.forwards ? 'yes' : 'no',
+            `${traffic.packetsPerSecond}`,
+            `${traffic.tcpFlows}`,
+          ]
+        : [id, 'unknown', '-', '-'],
+    );
+  return `${table(['FIREWALL', 'FORWARDS', 'PACKETS/S', 'TCP FLOWS'], rows)}\n`;
 }
 
 /** The traffic groups as a table, where there are several. */

@@ -6,22 +6,32 @@ import { table } from './table.ts';
 type NodeReport = VerifyReport['nodes'][number];
 type Difference = NodeReport['differences'][number];
 
-const HEADING = ['NODE', 'KERNEL:', 'MISSING', 'EXTRA', 'DIFFERENT', 'TABLE:', 'RANGES'];
-
 /** The counts of each member, then its differences flow by flow, then the coverage, then the verdict. */
 export function verifyText(report: VerifyReport): string {
-  const rows = report.nodes.map((it) => [it.node, '', ...countsOf(it)]);
-  const heading = [...HEADING, 'MISSING', 'EXTRA', 'DIFFERENT', ''];
+  const isRouted = report.nodes.some(({ traffic }) => traffic);
+  const rows = report.nodes.map((it) => [
+    it.node,
+    ...(it.answered ? [countsText(it), tableText(it)] : ['did not answer', '-']),
+    ...(isRouted ? [String(it.traffic?.tcpFlows ?? '-')] : []),
+  ]);
+  const heading = ['NODE', 'KERNEL', 'TABLE', ...(isRouted ? ['TCP FLOWS CARRIED'] : [])];
   const lines = report.nodes.flatMap((it) => differenceLines(it));
   if (report.coverage) lines.push(...coverageLines(report.coverage));
   return `${[table(heading, rows).trimEnd(), ...lines, verdict(report)].join('\n')}\n`;
 }
 
-function countsOf({ answered, table: other, ...own }: NodeReport): string[] {
-  if (!answered) return ['-', '-', '-', '', '-', '-', '-', '-', 'did not answer'];
-  const kernel = [own.missing, own.extra, own.different].map(String);
-  const ranges = String(own.tableRanges);
-  return [...kernel, '', ranges, ...[other.missing, other.extra, other.different].map(String)];
+/** `ok`, or `1 missing, 3 different`. */
+function countsText(counts: NodeReport['table']): string {
+  const kinds = (['missing', 'extra', 'different'] as const).filter((kind) => counts[kind] > 0);
+  return kinds.map((kind) => `${counts[kind]} ${kind}`).join(', ') || 'ok';
+}
+
+/** The flows of a key range that differs are not always compared. */
+function tableText({ tableRanges, table: counts }: NodeReport): string {
+  if (tableRanges === 0) return 'ok';
+  const ranges = `differs in ${tableRanges} key ${tableRanges === 1 ? 'range' : 'ranges'}`;
+  const flows = countsText(counts);
+  return flows === 'ok' ? ranges : `${ranges}: ${flows}`;
 }
 
 function differenceLines(report: NodeReport): string[] {

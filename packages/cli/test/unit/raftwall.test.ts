@@ -276,9 +276,9 @@ describe('the cluster', () => {
     expect(await raftwall('verify')).toEqual({
       code: 1,
       stderr: '',
-      stdout: `NODE  KERNEL:  MISSING  EXTRA  DIFFERENT  TABLE:  RANGES  MISSING  EXTRA  DIFFERENT
-fw2            1        0      3                  2       0        1      1
-fw3            -        -      -                  -       -        -      -          did not answer
+      stdout: `NODE  KERNEL                  TABLE
+fw2   1 missing, 3 different  differs in 2 key ranges: 1 extra, 1 different
+fw3   did not answer          -
 fw2 kernel missing: ${line}
 fw2 table different (mark, tcp): ${line}
 fw2 and 4 more

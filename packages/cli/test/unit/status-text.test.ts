@@ -19,6 +19,17 @@ it('the status on a terminal is coloured, and says what is wrong', () => {
   expect(text).toContain('\u001b[31m, split brain: another MASTER is the active node\u001b[0m\n');
 });
 
+it('the status shows what passes each firewall, in a routed cluster only', () => {
+  const traffic = { forwards: true, packetsPerSecond: 1200, tcpFlows: 70 };
+  const members = sampleStatus().members.map((it) => (it.id === 'fw1' ? { ...it, traffic } : it));
+  const text = (routed: boolean) =>
+    statusText(sampleStatus({ members, routed }), { isInteractive: false });
+  expect(text(true)).toMatch(
+    /^FIREWALL +FORWARDS +PACKETS\/S +TCP FLOWS\nfw1 +yes +1200 +70\nfw2 +unknown/m,
+  );
+  expect(text(false)).not.toContain('FORWARDS');
+});
+
 it('the status without VRRP says what that means', () => {
   const text = statusText(sampleStatus({ vrrp: null }), { isInteractive: false });
   expect(text).toContain('vrrp     none: the leader is the active node\n');

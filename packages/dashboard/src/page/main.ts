@@ -9,7 +9,7 @@ import { FlowsPanel } from './flows-panel.ts';
 import { clockText } from './format.ts';
 import { kernelNotes } from './kernel-facts.ts';
 import { trafficOf } from './member-state.ts';
-import { groupTable, memberRows } from './member-view.ts';
+import { groupTable, memberRows, trafficTable } from './member-view.ts';
 import { type FeedListener, type Link, NodeFeed } from './node-feed.ts';
 import { type Look, SampleWindow, sampleOf } from './samples.ts';
 import { Shortcuts } from './shortcuts.ts';
@@ -31,6 +31,7 @@ class Page implements FeedListener {
   readonly #facts = new Place(byId('facts', HTMLElement), factList);
   readonly #picture = new Place(byId('picture', HTMLElement), clusterPicture);
   readonly #members = new Place(byId('members', HTMLElement), memberRows);
+  readonly #traffic = new Place(byId('traffic', HTMLElement), trafficTable);
   readonly #groups = new Place(byId('groups', HTMLElement), groupTable);
   readonly #kernel = new Place(byId('kernel', HTMLElement), noteList);
   readonly #link = byId('link', HTMLElement);
@@ -70,6 +71,7 @@ class Page implements FeedListener {
     this.#facts.show(factsOf(status));
     this.#picture.show(pictureModel(status));
     this.#members.show(status);
+    this.#traffic.show(status);
     this.#groups.show(status);
     this.#kernel.show(kernelNotes(status));
   }
@@ -136,8 +138,8 @@ function reasonItem({ text, code, tone = 'bad', advice = '' }: Reason, at: numbe
 }
 
 function pictureModel(status: NodeStatus): PictureModel {
-  // Without the age of the last contact, which would redraw the picture every second.
-  const members = status.members.map(({ lastContactMs: _, ...member }) => member);
+  // Without the age of the last contact and the packet rate, which would redraw the picture every second.
+  const members = status.members.map(({ lastContactMs: _, traffic: __, ...member }) => member);
   return { members, leader: status.leader, ...trafficOf(status) };
 }
 

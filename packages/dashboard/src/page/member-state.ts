@@ -14,7 +14,11 @@ export function memberState(
 ): { readonly tone: Tone; readonly text: string } {
   if (!reachable) return { tone: 'bad', text: 'unknown' };
   if (state === 'active') return { tone: 'active', text: 'active' };
-  if (carriers.includes(id)) return { tone: 'warning', text: 'forwarding only' };
+  if (carriers.includes(id)) {
+    return standbys.includes(id)
+      ? { tone: 'good', text: 'standby, forwarding' }
+      : { tone: 'warning', text: 'forwarding only' };
+  }
   if (witness) return { tone: 'plain', text: 'witness' };
   if (standbys.includes(id)) return { tone: 'good', text: 'standby, ready' };
   return { tone: 'warning', text: ready ? 'cannot take over' : 'not ready' };

@@ -39,6 +39,34 @@ function connectionText({
   return `${address}: ${connectionError}${reachable ? '' : `; ${age}`}`;
 }
 
+/** What passes each firewall, unless only active nodes forward. */
+export function trafficTable({ routed, members }: NodeStatus): HTMLElement[] {
+  if (!routed) return [];
+  const count = (label: string, value: number | undefined): HTMLTableCellElement =>
+    element(
+      'td',
+      { 'data-label': label, class: 'number' },
+      value === undefined ? '–' : countText(value),
+    );
+  const firewalls = members.filter(({ witness }) => !witness);
+  const rows = firewalls.map(({ id, traffic }) =>
+    row(
+      element('th', { scope: 'row' }, id),
+      element(
+        'td',
+        { 'data-label': 'Forwards' },
+        !traffic ? 'unknown' : traffic.forwards ? 'yes' : 'no',
+      ),
+      count('Packets/s', traffic?.packetsPerSecond),
+      count('TCP flows', traffic?.tcpFlows),
+    ),
+  );
+  const head = ['Firewall', 'Forwards', 'Packets/s', 'TCP flows'].map((name, at) =>
+    element('th', { scope: 'col', class: at < 2 ? '' : 'number' }, name),
+  );
+  return [labelledTable('Traffic by firewall', head, rows)];
+}
+
 /** Traffic groups, where there are several. */
 export function groupTable({ groups }: NodeStatus): HTMLElement[] {
   if (groups.length < 2) return [];
@@ -55,12 +83,18 @@ export function groupTable({ groups }: NodeStatus): HTMLElement[] {
         : badge(local.ready ? 'good' : 'warning', local.notReadyReason ?? 'ready'),
     ),
   );
-  return [
-    element(
-      'table',
-      { 'aria-label': 'Traffic groups' },
-      element('thead', {}, element('tr', {}, ...head)),
-      element('tbody', {}, ...rows),
-    ),
-  ];
+  return [labelledTable('Traffic groups', head, rows)];
+}
+
+function labelledTable(
+  label: string,
+  head: readonly HTMLElement[],
+  rows: readonly HTMLElement[],
+): HTMLElement {
+  return element(
+    'table',
+    { 'aria-label': label },
+    element('thead', {}, element('tr', {}, ...head)),
+    element('tbody', {}, ...rows),
+  );
 }

@@ -70,6 +70,23 @@ describe('what the page shows', () => {
     expect(faults).toEqual([]);
   });
 
+  it('what passes each firewall, in a routed cluster only', async () => {
+    const { page, faults } = await open();
+    expect(await textOf(page, '#traffic')).toBe('');
+    const traffic = { forwards: true, packetsPerSecond: 12_000, tcpFlows: 70 };
+    const members = wellStatus('fw1').members.map((it) =>
+      it.id === 'fw3' ? it : { ...it, traffic },
+    );
+    server.node.current = { ...wellStatus('fw1', { members }), routed: true };
+    await page.locator('tr[data-member=fw2][data-state="standby, forwarding"]').waitFor();
+    expect(await page.locator('#traffic tbody tr').allTextContents()).toEqual([
+      'fw1yes12,00070',
+      'fw2yes12,00070',
+      'fw3unknown––',
+    ]);
+    expect(faults).toEqual([]);
+  });
+
   it('events as they happen, and the history with its times', async () => {
     const { page, faults } = await open();
     await expect.poll(() => server.node.listeners.size).toBe(1);

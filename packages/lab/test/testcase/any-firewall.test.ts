@@ -1,9 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
-import { type Cluster, type Firewall, firewallAddresses, plan, Traffic } from '../../src/index.ts';
+import { type Cluster, type Firewall, plan, Traffic } from '../../src/index.ts';
 import { expectVerified } from '../support/churn.ts';
 import { metricOf } from '../support/metric.ts';
 import { admitNoNewFlows, ProtocolFlows } from '../support/protocol-flows.ts';
+import { route } from '../support/routes.ts';
 import { withCluster } from '../support/with-cluster.ts';
 
 const PORT = 7100;
@@ -16,21 +17,6 @@ const options = {
     'net.netfilter.nf_conntrack_udp_timeout_stream': UDP_SECONDS,
   },
 };
-
-/** Sends A's packets through one firewall, and B's through another or the same. */
-async function route({ topology }: Cluster, out: Firewall, back: Firewall): Promise<void> {
-  const [there, home] = [firewallAddresses(out.index), firewallAddresses(back.index)];
-  await Promise.all([
-    topology.hostA.ip([
-      `route replace ${plan.hostB} via ${there.left}`,
-      `route replace ${plan.hostB6} via ${there.left6}`,
-    ]),
-    topology.hostB.ip([
-      `route replace ${plan.virtualRight} via ${home.right}`,
-      `route replace ${plan.virtualRight6} via ${home.right6}`,
-    ]),
-  ]);
-}
 
 async function open(cluster: Cluster) {
   const hosts = { a: cluster.topology.hostA, b: cluster.topology.hostB };

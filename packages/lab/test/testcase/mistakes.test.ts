@@ -332,7 +332,7 @@ test('configuration changed on disk', async (cluster) => {
 test('the rules of mode sync do not act', async (cluster) => {
   const [observer, fw3] = [cluster.firewall('fw1'), cluster.firewall('fw3')];
   const make = () => fw3.namespace.ip(['address del 127.0.0.1/8 dev lo']);
-  const names = /The rules of mode sync do not act on fw3, so new flows are unprotected/;
+  const names = /The rules that hold packets do not act on fw3: /;
   await expectNamed(cluster, { observer, code: 'sync-rules-missing', names, make });
   await fw3.namespace.ip(['address add 127.0.0.1/8 dev lo']);
   await untilHealthy(cluster);

@@ -5,12 +5,24 @@ const [IPV4, IPV6] = ['/proc/thread-self/net/snmp', '/proc/thread-self/net/snmp6
 
 /** The packets that the kernel has routed, IPv4 and IPv6 together. Bridged packets are not counted. */
 export function forwardedPackets(namespace?: string): number {
+  return readCounters(namespace)('ForwDatagrams', 'Ip6OutForwDatagrams');
+}
+
+/** The IP packets that the kernel has received and not delivered to a local protocol: it has forwarded or dropped them. */
+export function undeliveredPackets(namespace?: string): number {
+  const sum = readCounters(namespace);
+  return sum('InReceives', 'Ip6InReceives') - sum('InDelivers', 'Ip6InDelivers');
+}
+
+function readCounters(namespace?: string): (ipv4: string, ipv6: string) => number {
   return withNamespace(namespace, () => {
     const [names = [], values = []] = readFileSync(IPV4, 'latin1')
       .split('\n', 2)
       .map((line) => line.split(' '));
-    const ipv6 = existsSync(IPV6) ? readFileSync(IPV6, 'latin1') : '';
-    const forwarded6 = /^Ip6OutForwDatagrams\s+(\d+)/m.exec(ipv6)?.[1];
-    return Number(values[names.indexOf('ForwDatagrams')] ?? 0) + Number(forwarded6 ?? 0);
+    const text6 = existsSync(IPV6) ? readFileSync(IPV6, 'latin1') : '';
+    return (ipv4, ipv6) => {
+      const value6 = new RegExp(`^${ipv6}\\s+(\\d+)`, 'm').exec(text6)?.[1];
+      return Number(values[names.indexOf(ipv4)] ?? 0) + Number(value6 ?? 0);
+    };
   });
 }

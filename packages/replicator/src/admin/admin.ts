@@ -38,6 +38,8 @@ export type AdminOptions = SwitchoverOptions;
 
 /** Between two questions for what is committed. */
 const readRetryMs = 50;
+/** By then each member has reported the flows that it counted for a verification. */
+const reportMs = 600;
 
 /** What people may ask of a running node and have it do. */
 export class Admin implements AdminPort {
@@ -60,7 +62,7 @@ export class Admin implements AdminPort {
     this.board = new StatusBoard(options.vrrpMode, node, sources);
     this.#options = options;
     this.#node = node;
-    this.#explainer = new Explainer(node);
+    this.#explainer = new Explainer(node, () => this.status().routed === true);
     this.#listing = new FlowListing(node, nextTurn);
     this.#switchover = new Switchover(options, node);
     this.#memberChanges = new MemberChanges(options, node);
@@ -160,10 +162,12 @@ export class Admin implements AdminPort {
   async verify(repair: boolean): Promise<VerifyReport> {
     await this.#requireQuorum();
     const report = await throughLog(this.#node.parts.verification.run(repair));
-    const { members, coverage = null } = this.status();
+    if (this.status().routed) await pause(this.#node.dependencies.clock, reportMs);
+    const { members, coverage = null, routed } = this.status();
     const nodes = report.nodes.map((it) => {
-      const connectionError = members.find(({ id }) => id === it.node)?.connectionError;
-      return it.answered || !connectionError ? it : { ...it, connectionError };
+      const { connectionError, traffic = null } = members.find(({ id }) => id === it.node) ?? {};
+      const known = routed ? { ...it, traffic } : it;
+      return it.answered || !connectionError ? known : { ...known, connectionError };
     });
     return { ...report, nodes, coverage };
   }

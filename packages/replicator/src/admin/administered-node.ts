@@ -11,9 +11,18 @@ import type { ReplicatorCounters } from '../metrics.ts';
 import type { VrrpMode } from '../options.ts';
 import type { Consensus } from '../ports.ts';
 import type { EventLog } from '../views/event-log.ts';
-import type { LocalGroupStatus, NodeStatus } from '../views/status.ts';
+import type { Problem } from '../views/health.ts';
+import type { LocalGroupStatus, MemberTraffic, NodeStatus } from '../views/status.ts';
 import type { FlowFeed } from './flow-feed.ts';
 import type { TableNode } from './table-node.ts';
+
+/** What a firewall knows of the packets that pass it. */
+export interface TrafficReport {
+  readonly traffic: MemberTraffic;
+  /** Whether `replication.asymmetric` is set. */
+  readonly asymmetric: boolean;
+  readonly problems: readonly Problem[];
+}
 
 /** What of a node's status depends on whether it carries traffic at all. */
 export interface KernelSide
@@ -23,6 +32,8 @@ export interface KernelSide
   > {
   /** Its part in each traffic group, by name; none on a witness. */
   readonly locals: ReadonlyMap<string, LocalGroupStatus>;
+  /** null on a witness. */
+  readonly packets: TrafficReport | null;
 }
 
 /** A member that people may ask and command: a firewall, or a witness. */

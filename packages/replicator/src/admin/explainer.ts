@@ -7,8 +7,9 @@ import { isWitness } from '../log/cluster-state.ts';
 import { CommandKind } from '../log/command.ts';
 import { requireAgreed } from '../log/feature-level.ts';
 import { Turns } from '../resync/turns.ts';
+import { Seen } from '../traffic/carried-flows.ts';
 import type { FlowQuery, FlowView } from '../views/admin-port.ts';
-import type { Explanation, FlowExplanation } from '../views/coverage.ts';
+import type { Explanation, FlowExplanation, FlowPath } from '../views/coverage.ts';
 import { compileQuery, viewFlow } from '../views/flow-view.ts';
 import { adviceOn, type LossReason } from '../views/reasons.ts';
 import type { AdministeredNode } from './administered-node.ts';
@@ -23,10 +24,12 @@ const requestsMax = 4;
 /** Asks the active nodes for the flows that match, and then all firewalls whether they have them. */
 export class Explainer {
   readonly #node: AdministeredNode;
+  readonly #isRouted: () => boolean;
   readonly #turns = new Turns();
   #requests = 0;
 
-  constructor(node: AdministeredNode) {
+  constructor(node: AdministeredNode, isRouted: () => boolean) {
+    this.#isRouted = isRouted;
     this.#node = node;
   }
 
@@ -74,10 +77,13 @@ export class Explainer {
       packFlows(listed.map((it) => it.flow)),
     );
     const status = consensus.status();
+    const isRouted = this.#isRouted();
     const flows = listed.map(({ active, flow, reason }, at) => {
-      const holders = asked.filter((id) => has.get(id)?.[at] === 1);
+      const holders = asked.filter((id) => has.get(id)?.[at]);
+      const seenBy = (id: string): number => has.get(id)![at]! >> 1;
       const standbys = standbysOf(active, status, state);
-      return explained(viewFlow(flow, active), holders, reason ?? shortfall(standbys, holders));
+      const it = explained(viewFlow(flow, active), holders, reason ?? shortfall(standbys, holders));
+      return isRouted ? { ...it, path: pathOf(holders, seenBy) } : it;
     });
     return {
       matched: matches.reduce((sum, { count }) => sum + count, 0),
@@ -103,6 +109,17 @@ export class Explainer {
       throw new RefusalError('not-ready', `the active node ${active} did not answer in time`);
     });
   }
+}
+
+/** A kernel remembers the packets of an earlier path too. These count only for a direction without recent ones. */
+function pathOf(holders: readonly string[], seenBy: (id: string) => number): FlowPath {
+  const either = holders.filter((id) => seenBy(id) & Seen.either);
+  const via = (direction: number): readonly string[] => {
+    const ever = holders.filter((id) => seenBy(id) & direction);
+    const recent = ever.filter((id) => seenBy(id) & Seen.recently);
+    return recent.length + either.length > 0 ? recent : ever;
+  };
+  return { original: via(Seen.original), reply: via(Seen.reply), either };
 }
 
 function shortfall(standbys: readonly string[], holders: readonly string[]): LossReason | null {

@@ -3,6 +3,7 @@ import type { Firewall } from '../firewall.ts';
 import type { TrafficGroup } from '../group.ts';
 import type { KernelStatus, LocalGroupStatus, SyncStatus, VrrpStatus } from '../views/status.ts';
 import type { KernelSide } from './administered-node.ts';
+import { trafficReportOf } from './traffic-report.ts';
 
 interface StatusParts {
   readonly firewall: Firewall | null;
@@ -36,6 +37,7 @@ export function kernelSideOf(
     sync: syncStatus(parts.firewall),
     kernel: kernelStatus(parts),
     locals: new Map(groups.map(({ name, local }) => [name, local])),
+    packets: parts.firewall && trafficReportOf(parts.firewall),
   };
 }
 

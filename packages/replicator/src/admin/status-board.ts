@@ -1,6 +1,6 @@
 import type { PeerContact } from 'raft-ts';
 import { behindOf } from '../cluster/join-progress.ts';
-import { healthOf, quorumText } from '../health/assessment.ts';
+import { forwardingStandbys, healthOf, quorumText } from '../health/assessment.ts';
 import { type ConnectionProblem, connectionProblem } from '../health/connection-problem.ts';
 import { problem } from '../health/problems.ts';
 import { decodeReport, encodeReport, lossyModes, type Report } from '../health/report.ts';
@@ -76,8 +76,8 @@ export class StatusBoard {
     const consensus = parts.consensus.status();
     const { role, leader, term, commitIndex, quorum } = consensus;
     const first = state.group(options.groups[0]!.name);
-    const { locals, ...kernelSide } = this.#node.kernelSide(this.#mode);
-    this.#own = this.#ownReport({ locals, ...kernelSide });
+    const { locals, packets, ...kernelSide } = this.#node.kernelSide(this.#mode);
+    this.#own = this.#ownReport({ locals, packets, ...kernelSide });
     const peers = consensus.members.map((member) => this.#memberStatus(member, consensus));
     this.#forgetUnreachable(peers.map(({ member }) => member));
     const status = {
@@ -114,16 +114,18 @@ export class StatusBoard {
     return {
       ...status,
       health,
+      routed: forwardingStandbys(status).length > 0 || this.#own?.asymmetric === true,
       ...(lacksStandby ? { coverage: { ...coverage, share: 0, hasStandby: false } } : {}),
       ...(waitsForQuorum ? { notReadyReason: quorumText(members) } : {}),
     };
   }
 
-  #ownReport({ locals, notReadyReason, kernel, sync }: KernelSide): Report {
+  #ownReport({ locals, packets, notReadyReason, kernel, sync }: KernelSide): Report {
     const { node, replication } = this.#node.options;
     const modes = [replication?.default, ...(replication?.rules ?? []).map(({ mode }) => mode)];
     const states = [...locals].flatMap(([name, { vrrp }]) => (vrrp ? { name, ...vrrp } : []));
     const problems = [...this.#sources.problems(), ...this.#unprotectedProblems(sync)];
+    problems.push(...(packets?.problems ?? []));
     // In mode strict the track file itself puts a standby into FAULT.
     const isFaulty = states.some(
       ({ state, mode, trackFileValue }) =>
@@ -141,6 +143,7 @@ export class StatusBoard {
       vrrp: Object.fromEntries(states.map(({ name, state }) => [name, state])),
       fenced: states.filter(({ splitVip }) => splitVip).map(({ name }) => name),
       lossyModes: lossyModes.filter((it) => modes.includes(it)),
+      ...(packets && { traffic: packets.traffic, asymmetric: packets.asymmetric }),
       problems,
     };
   }
@@ -215,6 +218,7 @@ export class StatusBoard {
       lag: reachable ? (lag ?? progress?.behind ?? null) : null,
       lastContactMs: isSelf ? 0 : (contact?.silentMs ?? null),
       connectionError: connection?.error ?? null,
+      traffic: report?.traffic ?? null,
     } as const;
     return { member: status, connection };
   }

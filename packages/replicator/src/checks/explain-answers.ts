@@ -9,7 +9,7 @@ import { compileQuery } from '../views/flow-view.ts';
 import type { LossReason } from '../views/reasons.ts';
 import { type CensusDependencies, reasonAgainst } from './census.ts';
 
-/** `match` asks an active node for the flows of its kernel that a query selects. `has` asks any firewall which of some flows it has. */
+/** `match` asks an active node for the flows of its kernel that a query selects. `has` asks any firewall which of some flows it has: a byte for each, with bit 0 and above it the bits of `Seen`. */
 export const ExplainTopic = { match: 'match', has: 'has' } as const;
 
 /** The body of an answer to `match`. */
@@ -28,11 +28,12 @@ export interface ExplainAnswersDependencies {
   readonly questions: Questions;
   /** Of the groups in which this node is active. */
   readonly activeGroups: () => readonly CensusDependencies[];
+  readonly seenIn: (entry: FlowFields) => number;
 }
 
 /** Makes a firewall answer the questions of `Explainer`. */
 export function serveExplain(dependencies: ExplainAnswersDependencies): void {
-  const { questions, kernel } = dependencies;
+  const { questions, kernel, seenIn } = dependencies;
   questions.serve(ExplainTopic.match, async (body) =>
     pack(await match(unpack(body), dependencies)),
   );
@@ -40,7 +41,7 @@ export function serveExplain(dependencies: ExplainAnswersDependencies): void {
     const flows = unpackFlows(body);
     const has = new Uint8Array(flows.length);
     await kernel.lookup(flows, 'original', (position, entry) => {
-      has[position] = Number(sameReply(flows[position]!, entry));
+      if (sameReply(flows[position]!, entry)) has[position] = 1 | (seenIn(entry) << 1);
     });
     return has;
   });

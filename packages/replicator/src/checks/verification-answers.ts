@@ -140,13 +140,15 @@ export class VerificationAnswers {
     });
   }
 
+  /** Under load, each dump finds other changes that are on their way. */
   async #inspect(): Promise<DifferenceList> {
     const { inspect, clock } = this.#dependencies;
     const { differencesMax, settleMs } = this.#options;
-    const first = (await inspect(differencesMax)) ?? new DifferenceList(0);
+    const first = (await inspect(Number.POSITIVE_INFINITY)) ?? new DifferenceList(0);
     if (first.count === 0) return first;
     await new Promise<void>((resolve) => clock.setTimer(settleMs, resolve));
-    return (await inspect(differencesMax)) ?? first;
+    const second = (await inspect(Number.POSITIVE_INFINITY)) ?? first;
+    return second.lasting(first, differencesMax);
   }
 
   async #list(request: string, ranges: KeyRanges, index: number): Promise<void> {

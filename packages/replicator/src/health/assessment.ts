@@ -36,18 +36,49 @@ export function healthOf(status: NodeStatus, evidence: Evidence): Health {
     ...evidence.connections,
     ...groups.flatMap((group) => groupProblems(group, status)),
     ...reported,
+    ...mismatchProblems(status, evidence),
     ...readinessProblems(status, evidence),
     ...capacityProblems(status),
   ];
   const errors = found.filter(({ severity }) => severity === 'error');
   const problems = [...errors, ...found.filter(({ severity }) => severity !== 'error')];
+  const forwarders = forwardingStandbys(status);
+  const carriers = carriersOf(groups, forwarders, status);
+  const dropsReplies = errors.some(({ code }) => code === 'asymmetric-traffic');
   return {
     severity: problems[0]?.severity ?? 'ok',
-    summary: summaryOf(groups, status),
-    carriers: [...new Set(groups.flatMap(({ carriers }) => carriers))],
+    summary: [
+      summaryOf(groups, status, forwarders.length > 0 ? carriers : []),
+      ...(dropsReplies ? ['New sessions fail on asymmetric paths.'] : []),
+    ].join(' '),
+    carriers,
     standbys: [...new Set(groups.flatMap(({ standbys }) => standbys))],
     problems,
   };
+}
+
+/** The firewalls that forward packets although they are neither active nor MASTER. */
+export function forwardingStandbys({ members, groups }: NodeStatus): string[] {
+  return members
+    .filter((it) => it.traffic?.forwards && !isSilent(it))
+    .filter(({ vrrp = {} }) => !Object.values(vrrp).includes('MASTER'))
+    .filter(({ id }) => !groups.some(({ active }) => active === id))
+    .map(({ id }) => id);
+}
+
+/** Where routes lead the traffic through standbys, the active node may have none. */
+function carriersOf(
+  groups: readonly GroupTraffic[],
+  forwarders: readonly string[],
+  { members }: NodeStatus,
+): string[] {
+  const masters = [...new Set(groups.flatMap(({ carriers }) => carriers))];
+  if (forwarders.length === 0) return masters;
+  return members
+    .filter(
+      ({ id, traffic }) => [...masters, ...forwarders].includes(id) && traffic?.forwards !== false,
+    )
+    .map(({ id }) => id);
 }
 
 /** `No quorum: 1 of 3 voters reachable. fw2: connection refused. fw3: no answer.` */
@@ -126,6 +157,19 @@ function readinessProblems(status: NodeStatus, { reports }: Evidence): Problem[]
       problem('member-not-ready', id, text(id, reports.get(id)?.notReadyReason)),
     ),
   ];
+}
+
+/** Release 0.1.0 has feature level 1, and sends no report. */
+function mismatchProblems({ members }: NodeStatus, { reports }: Evidence): Problem[] {
+  const firewalls = members.filter(({ reachable, witness }) => reachable && !witness);
+  const set = firewalls.filter(({ id }) => reports.get(id)?.asymmetric);
+  const unset = firewalls.filter(
+    ({ id, featureLevel }) => !(reports.get(id)?.asymmetric ?? featureLevel !== 1),
+  );
+  if (set.length === 0 || unset.length === 0) return [];
+  const [on, off] = [set, unset].map((some) => listText(some.map(({ id }) => id)));
+  const text = `replication.asymmetric is set on ${on}, but not on ${off}.`;
+  return [problem('asymmetric-mismatch', null, text)];
 }
 
 function capacityProblems({ members, flows, flowsMax, coverage }: NodeStatus): Problem[] {

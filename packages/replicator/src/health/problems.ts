@@ -2,7 +2,7 @@ import type { Problem, ProblemSeverity } from '../views/health.ts';
 
 /** One kind of problem. Everything that shows a problem takes its words from here. */
 export interface ProblemKind {
-  /** `error`: a failover now could lose sessions, or a member is lost. `warning`: the cluster works, but needs attention. */
+  /** `error`: sessions fail, a failover now could lose some, or a member is lost. `warning`: the cluster works, but needs attention. */
   readonly severity: ProblemSeverity;
   readonly title: string;
   readonly cause: string;
@@ -228,11 +228,38 @@ const flows = {
     isShared: true,
     alert: 'RaftwallTablesDiffer',
   },
+  'asymmetric-traffic': {
+    severity: 'error',
+    title: 'Traffic is asymmetric',
+    cause:
+      'The routes lead the two directions of a flow through different firewalls. The second one lacks the flow and drops its replies, so new sessions do not open.',
+    remedy:
+      'Set `replication.asymmetric: true` on every firewall and restart raftwalld. Or route both directions through one firewall; this problem then ends after 5 minutes.',
+    isShared: true,
+    alert: 'RaftwallAsymmetricTraffic',
+  },
+  'asymmetric-connections': {
+    severity: 'warning',
+    title: 'Established connections take asymmetric paths',
+    cause:
+      'Their other direction passes another firewall, or none. They go on, but new sessions on this path would not open.',
+    remedy:
+      'Set `replication.asymmetric: true` on every firewall and restart raftwalld, or route both directions through one firewall.',
+    isShared: true,
+    alert: 'RaftwallAsymmetricTraffic',
+  },
+  'asymmetric-mismatch': {
+    severity: 'error',
+    title: 'The firewalls differ in replication.asymmetric',
+    cause:
+      'A firewall without the key, or with release 0.1.0, neither fetches flows nor answers the others. Sessions on asymmetric paths are delayed or do not open.',
+    remedy: 'Set the same value on every firewall, and restart raftwalld.',
+  },
   'sync-rules-missing': {
     severity: 'error',
-    title: 'The rules of mode sync are not installed',
+    title: 'The rules that hold packets are not installed',
     cause:
-      'raftwalld cannot install or renew the nftables table inet raftwall. New flows in mode sync are replicated as in mode async.',
+      'raftwalld cannot install or renew the nftables table inet raftwall. New flows in mode sync are replicated as in mode async, and sessions on asymmetric paths do not open.',
     remedy: 'Fix the error in the message. raftwalld tries again every 5 seconds.',
     isShared: true,
   },

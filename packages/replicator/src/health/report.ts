@@ -1,6 +1,6 @@
 import { noteBytesMax } from 'raft-ts';
 import type { Problem } from '../views/health.ts';
-import type { VrrpStatus } from '../views/status.ts';
+import type { MemberTraffic, VrrpStatus } from '../views/status.ts';
 import { type HealthCode, kindOf, problem } from './problems.ts';
 
 /** What a node reports of itself to each member that is connected to it. It bypasses the log, so it needs no quorum. */
@@ -12,6 +12,9 @@ export interface Report {
   readonly fenced: readonly string[];
   /** The replication modes in its configuration that leave flows out. */
   readonly lossyModes?: readonly LossyMode[];
+  /** A witness reports neither its traffic nor whether `replication.asymmetric` is set. */
+  readonly traffic?: MemberTraffic;
+  readonly asymmetric?: boolean;
   /** Those that only this node can detect. */
   readonly problems: readonly Problem[];
 }
@@ -52,6 +55,8 @@ export function decodeReport(
       problems,
       index,
       lossyModes: modes,
+      traffic,
+      asymmetric,
     } = JSON.parse(Buffer.from(bytes).toString());
     if (!Number.isSafeInteger(index)) return null;
     const states = Object.entries(vrrp).filter(([, state]) => vrrpStates.includes(state));
@@ -62,6 +67,7 @@ export function decodeReport(
       ) as Report['vrrp'],
       fenced: (fenced as string[]).map(plainText),
       ...(modes ? { lossyModes: lossyModes.filter((it) => modes.includes(it)) } : {}),
+      ...(traffic ? { traffic: trafficOf(traffic), asymmetric: asymmetric === true } : {}),
       problems: (problems as [HealthCode, string][])
         .filter(([code]) => kindOf(code)?.isShared)
         .map(([code, message]) => problem(code, member, plainText(message))),
@@ -70,4 +76,13 @@ export function decodeReport(
   } catch {
     return null;
   }
+}
+
+function trafficOf({ forwards, packetsPerSecond, tcpFlows }: MemberTraffic): MemberTraffic {
+  const count = (value: number): number => (Number.isSafeInteger(value) ? value : 0);
+  return {
+    forwards: forwards === true,
+    packetsPerSecond: count(packetsPerSecond),
+    tcpFlows: count(tcpFlows),
+  };
 }

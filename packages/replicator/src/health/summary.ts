@@ -24,18 +24,38 @@ export function listText(names: readonly string[]): string {
   return `${names.slice(0, -1).join(', ')} and ${names.at(-1)}`;
 }
 
-/** Who carries the traffic, who can take over, and whether sessions would survive a failure now. */
-export function summaryOf(groups: readonly GroupTraffic[], status: NodeStatus): string {
+/**
+ * Who carries the traffic, who can take over, and whether sessions would survive a failure now.
+ *
+ * @param routed All firewalls that forward packets, if a standby is among them.
+ */
+export function summaryOf(
+  groups: readonly GroupTraffic[],
+  status: NodeStatus,
+  routed: readonly string[] = [],
+): string {
   const sentences = groups.flatMap((group) => {
     const traffic = groups.length > 1 ? `group ${group.name}` : 'the traffic';
     const { carriers } = group;
+    if (routed.length > 0) return [activeText(group, groups.length), standbyText(group, status)];
     if (carriers.length === 0) return [vacancyText(group, traffic, status)];
     return [
       `${listText(carriers)} ${carriers.length > 1 ? 'each carry' : 'carries'} ${traffic}.`,
       standbyText(group, status),
     ];
   });
+  if (routed.length > 0) {
+    sentences.unshift(
+      `${listText(routed)} ${routed.length > 1 ? 'carry' : 'carries'} the traffic.`,
+    );
+  }
   return [...sentences, survivalText(groups, status)].join(' ');
+}
+
+function activeText({ name, active, carriers }: GroupTraffic, groups: number): string {
+  const of = groups > 1 ? ` of group ${name}` : '';
+  const isKnown = active !== null && carriers.includes(active);
+  return isKnown ? `${active} is the active node${of}.` : `No active node${of} is known.`;
 }
 
 function standbyText(

@@ -15,7 +15,7 @@ Below it are the current problems, each with a code from this page. \`raftwall d
 | the log | one line when a problem has lasted a second, and one when it is resolved; the field \`problem\` has the code. None in the first 3 seconds, and none during a shutdown |
 | \`/metrics\` | \`raftwall_problem{code,severity,member}\` |
 
-An *error* means that a failover now could lose sessions, or that a member is lost. A *warning* means that the cluster works, but needs attention.
+An *error* means that sessions fail, that a failover now could lose some, or that a member is lost. A *warning* means that the cluster works, but needs attention.
 A node reports only what it can know: the state of a member that it cannot reach is \`unknown\`.
 `;
 

@@ -17,7 +17,7 @@ export interface ForwardingDependencies {
 /** Longer than `nf_conntrack_tcp_timeout_unacknowledged`, so that it outlasts every timeout that packets can shorten. */
 export const quietMsMax = 600_000;
 /** Hosts still send to a former MASTER for so long. */
-const strayMs = 2_000;
+export const strayMs = 2_000;
 const countAgeMs = 250;
 
 /** Whether packets of a group pass this kernel although it is not the active node's. */

@@ -3,7 +3,14 @@ import { CommandFormatError } from '../errors.ts';
 import { FieldReader } from '../log/field-reader.ts';
 
 /** The numbers are part of the protocol between members. */
-export const PeerMessageKind = { report: 1, receipt: 2, query: 3, answer: 4 } as const;
+export const PeerMessageKind = {
+  report: 1,
+  receipt: 2,
+  query: 3,
+  answer: 4,
+  sampleRequest: 5,
+  sample: 6,
+} as const;
 
 /** Flows in one message. Each may take three messages of one kernel batch. */
 export const flowsPerMessageMax = 80;

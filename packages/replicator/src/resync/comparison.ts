@@ -16,6 +16,7 @@ import {
   checksWindows,
   hasTrackedPackets,
   hasUnacknowledgedData,
+  isClosedTcp,
   isOpenTcp,
 } from '../flows/tcp-tracking.ts';
 import type { Applier } from '../inject/applier.ts';
@@ -386,7 +387,7 @@ export class Comparison {
       if (this.#plan.truth === 'kernel') this.#onOutsider();
       return;
     }
-    if (this.#isFresh(slot)) this.#passedOver += 1;
+    if (this.#isFresh(slot) || this.#hasEndedHere) this.#passedOver += 1;
     else if (this.#plan.truth === 'kernel') this.#onGoneFromKernel(slot, flags);
     else this.#onMissingInKernel(slot, flags);
   }
@@ -404,6 +405,11 @@ export class Comparison {
       this.deleted += 1;
     } else if (domain.isStranded(this.#flow)) this.#stranded.add(this.#flow);
     else if (exclusion === 'address' && this.#isOverdue) this.#gone.add(this.#flow);
+  }
+
+  /** Each kernel that forwards a closed connection's packets expires it at its own time, which is no difference. */
+  get #hasEndedHere(): boolean {
+    return this.#plan.truth === 'none' && this.#plan.isShared && isClosedTcp(this.#flow);
   }
 
   get #isOverdue(): boolean {

@@ -1,5 +1,6 @@
 import {
   type FlowFields,
+  FlowKeyProbe,
   FlowRecord,
   OperationReader,
   OperationWriter,
@@ -55,6 +56,21 @@ export class DifferenceList {
     this.extra += other.extra;
     this.different += other.different;
     this.named.push(...other.named.slice(0, this.#namedMax - this.named.length));
+  }
+
+  /** Those of flows that differed in `earlier` too. All of them, if either list lacks names. */
+  lasting(earlier: DifferenceList, namedMax: number): DifferenceList {
+    const lasting = new DifferenceList(namedMax);
+    if (this.named.length < this.count || earlier.named.length < earlier.count) {
+      lasting.addAll(this);
+      return lasting;
+    }
+    const probe = new FlowKeyProbe();
+    const names = new Set(earlier.named.map(({ flow }) => probe.set(flow).text()));
+    for (const { kind, flow, attributes } of this.named) {
+      if (names.has(probe.set(flow).text())) lasting.add(kind, flow, attributes);
+    }
+    return lasting;
   }
 
   /** The named ones, less than 256 bytes each, for `decodeDifferences`. */

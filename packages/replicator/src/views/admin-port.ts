@@ -2,7 +2,7 @@ import type { FlowView, TupleView } from '../flows/flow-views.ts';
 import type { Backup, BackupInfo, MemberChange } from '../ports.ts';
 import type { Coverage, Explanation } from './coverage.ts';
 import type { Failover } from './health.ts';
-import type { NodeStatus } from './status.ts';
+import type { MemberTraffic, NodeStatus } from './status.ts';
 
 export type { FlowView, TupleView };
 
@@ -96,6 +96,8 @@ export interface VerifyNodeReport extends DifferenceCounts {
   readonly answered: boolean;
   /** Why it did not answer, if it is unreachable. */
   readonly connectionError?: string | null;
+  /** What passes it; only in a routed cluster. */
+  readonly traffic?: MemberTraffic | null;
   /** Key ranges, of 256, in which its table differs from that of the reference, at one log index. */
   readonly tableRanges: number;
   /** Its table against that of the reference, in the ranges that were compared flow by flow. */

@@ -23,6 +23,14 @@ export interface Coverage {
   readonly classes: readonly (FlowClass & Advice)[];
 }
 
+/** The firewalls that a flow's packets pass, as far as their kernels show it. */
+export interface FlowPath {
+  readonly original: readonly string[];
+  readonly reply: readonly string[];
+  /** Those of which the direction is not known. */
+  readonly either: readonly string[];
+}
+
 /** Whether one connection would survive a failover now. */
 export interface FlowExplanation {
   /** As the active node's kernel has it. */
@@ -31,6 +39,8 @@ export interface FlowExplanation {
   readonly survives: boolean;
   /** The members whose kernels have it. */
   readonly members: readonly string[];
+  /** Only in a routed cluster. */
+  readonly path?: FlowPath;
   /** The next three are null if it survives. */
   readonly reason: LossReason | null;
   readonly cause: string | null;

@@ -18,7 +18,7 @@ export interface Health {
   readonly severity: ProblemSeverity | 'ok';
   /** Who carries the traffic, who can take over, and whether sessions would survive a failure now. */
   readonly summary: string;
-  /** The members that are known to carry traffic. */
+  /** The members that are known to carry traffic, standbys that forward included. */
   readonly carriers: readonly string[];
   /** The members that could take over from one of them. */
   readonly standbys: readonly string[];

@@ -44,6 +44,8 @@ export interface NodeStatus {
   readonly sync?: SyncStatus | null;
   readonly groups: readonly GroupStatus[];
   readonly members: readonly MemberStatus[];
+  /** A standby forwards packets, or `replication.asymmetric` is set. Absent in release 0.1.0. */
+  readonly routed?: boolean;
   /** How far the verification has come that this node was asked for; null while there is none. */
   readonly verifying: {
     /** Kernels are compared with their tables, or tables with one another. */
@@ -133,6 +135,18 @@ export interface MemberStatus {
   readonly lastContactMs?: number | null;
   /** Why this node cannot exchange messages with it; null if it can. */
   readonly connectionError?: string | null;
+  /** null if it is unreachable, a witness, or runs release 0.1.0. */
+  readonly traffic?: MemberTraffic | null;
+}
+
+/** The packets that pass one firewall. */
+export interface MemberTraffic {
+  /** Whether it has forwarded a packet in the last 30 s. */
+  readonly forwards: boolean;
+  /** Over the last 2 s. */
+  readonly packetsPerSecond: number;
+  /** Replicated TCP connections of which it forwarded a packet in the 30 s before its last resync. */
+  readonly tcpFlows: number;
 }
 
 export interface KernelStatus {

@@ -151,6 +151,18 @@ export class FakeKernel implements Kernel {
     return this.entries.size;
   }
 
+  /** Packets for other hosts. */
+  forwarded = 0;
+  dropped = 0;
+
+  forwardedPackets(): number {
+    return this.forwarded;
+  }
+
+  undeliveredPackets(): number {
+    return this.forwarded + this.dropped;
+  }
+
   countMax(): number {
     return this.entriesMax;
   }

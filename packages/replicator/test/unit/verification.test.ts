@@ -55,6 +55,18 @@ describe('verify', () => {
     }
   });
 
+  it('counts only the flows that differ in both of its dumps', async () => {
+    const cluster = await clusterWithFlows();
+    const { kernel } = cluster.node('fw1');
+    const [early, late, lasting] = [101, 102, 103].map((sport) => flowOf({ sport }));
+    for (const flow of [early!, lasting!]) kernel.unobserved(flow);
+    kernel.duringDump = () => {
+      kernel.vanished(early!);
+      kernel.unobserved(late!);
+    };
+    expect(named(await verify(cluster, 'fw1'), 'fw1')).toEqual(['kernel extra 103']);
+  });
+
   it('is answered by a member that has just started, and knows only later what in the log is history', async () => {
     const cluster = await clusterWithFlows();
     const fw2 = cluster.node('fw2');

@@ -1,0 +1,29 @@
+import type { Firewall } from '../firewall.ts';
+import { problem } from '../health/problems.ts';
+import type { Problem } from '../views/health.ts';
+import type { TrafficReport } from './administered-node.ts';
+
+/** What a firewall reports of the packets that pass it. */
+export function trafficReportOf(firewall: Firewall): TrafficReport {
+  const { forwards, packetsPerSecond } = firewall.meter;
+  const flows = firewall.groups.reduce((sum, { parts }) => sum + parts.carried.tcpFlows, 0);
+  const asymmetric = firewall.options.replication?.asymmetric ?? false;
+  return {
+    traffic: { forwards, packetsPerSecond, tcpFlows: forwards ? flows : 0 },
+    asymmetric,
+    problems: asymmetric ? [] : asymmetryProblems(firewall),
+  };
+}
+
+function asymmetryProblems({ options: { node }, asymmetry, groups, meter }: Firewall): Problem[] {
+  const { found } = asymmetry;
+  const unset = 'but replication.asymmetric is not set';
+  if (found !== null) {
+    const text = `Traffic is asymmetric: requests pass ${found.requestsVia} and their replies reach ${node}, ${unset}. Example: ${found.example}.`;
+    return [problem('asymmetric-traffic', node, text)];
+  }
+  const [oneWay] = groups.flatMap(({ parts }) => parts.carried.oneWay ?? []);
+  if (oneWay === undefined || !meter.forwards) return [];
+  const text = `${node} forwards only the ${oneWay.isReply ? 'reply' : 'original'} direction of established connections, ${unset}. Example: ${oneWay.example}.`;
+  return [problem('asymmetric-connections', node, text)];
+}
