@@ -185,7 +185,7 @@ const PLAIN: readonly PlainCounter[] = [
 const LABELLED: readonly LabelledCounter[] = [
   {
     name: 'raftwall_relay_conflicts_total',
-    help: 'Flows of a standby that this active node has refused, by the tuple that another flow had; `reply` is a clash of NAT ports',
+    help: 'Flows that this node has refused because another flow had one of their tuples; `reply` is a clash of NAT ports',
     label: 'tuple',
     read: (it) => it.relayConflicts,
   },

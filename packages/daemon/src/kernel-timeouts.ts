@@ -6,6 +6,8 @@ export interface KernelTimeouts {
   readonly tcpEstablishedSeconds: number;
   /** nf_conntrack_udp_timeout_stream, in seconds. */
   readonly udpStreamSeconds: number;
+  /** nf_conntrack_generic_timeout, in seconds. */
+  readonly genericSeconds?: number;
   /** The shortest timeout whose renewal emits no event, in seconds: the active node must dump well within it. */
   readonly shortestSeconds: number;
 }
@@ -24,6 +26,7 @@ export function readKernelTimeouts(sysctls: ConntrackSysctls): KernelTimeouts {
   return {
     tcpEstablishedSeconds: sysctls.read('nf_conntrack_tcp_timeout_established'),
     udpStreamSeconds: sysctls.read('nf_conntrack_udp_timeout_stream'),
+    genericSeconds: sysctls.read('nf_conntrack_generic_timeout'),
     shortestSeconds: Math.min(...silent.flatMap((setting) => readIfThere(sysctls, setting))),
   };
 }

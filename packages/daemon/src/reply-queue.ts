@@ -6,7 +6,7 @@ import {
   QueueRules,
   type QueueSelector,
 } from '@raftwall/netlink';
-import type { HeldReply, ReplicationOptions, ReplyQueue } from '@raftwall/replicator';
+import type { ArrivalQueue, HeldReply, ReplicationOptions, ReplyQueue } from '@raftwall/replicator';
 import type { Logger } from './logger.ts';
 import { queueSelectors } from './queue-selectors.ts';
 
@@ -62,7 +62,7 @@ export async function openReplyQueue(
 export class NetlinkReplyQueue {
   /** The packets that are held for the mode `sync`, and for asymmetric paths; null if there are none. */
   replies: ReplyQueue | null = null;
-  arrivals: ReplyQueue | null = null;
+  arrivals: ArrivalQueue | null = null;
   readonly #logger: Logger;
   readonly #onFailure: (error: Error) => void;
   readonly #stopping = new AbortController();
@@ -104,13 +104,14 @@ export class NetlinkReplyQueue {
     await this.#queue?.stop();
   }
 
-  #portOf(isArrival: boolean): ReplyQueue {
+  #portOf(isArrival: boolean): ArrivalQueue {
     return {
       listen: (listener) => {
         this.#listeners.set(isArrival, listener);
         this.#keeping ??= this.#keep(this.#rules!).catch(this.#onFailure);
       },
       release: (ids) => this.#queue?.accept(ids),
+      drop: (ids) => this.#queue?.drop(ids),
     };
   }
 

@@ -4,6 +4,7 @@ import type { ReplicatorCounters } from './metrics.ts';
 import type {
   Activity,
   AddressSource,
+  ArrivalQueue,
   Clock,
   Consensus,
   HostFacts,
@@ -38,7 +39,7 @@ export interface ReplicatorDependencies extends NodeDependencies {
   /** Only where a flow's mode may be `sync`. */
   readonly replyQueue?: ReplyQueue | null;
   /** Only with asymmetric paths. It holds packets before conntrack sees them, and each `key` is the packet's own tuple. */
-  readonly arrivalQueue?: ReplyQueue | null;
+  readonly arrivalQueue?: ArrivalQueue | null;
   readonly portsOf: (group: string) => GroupPorts;
   readonly addresses: AddressSource;
   readonly errnoName: (errno: number) => string;

@@ -14,6 +14,7 @@ import { type Command, CommandKind, decodeCommand } from './log/command.ts';
 import { isAgreed } from './log/feature-level.ts';
 import { countBy } from './metrics.ts';
 import { type ReplicatorOptions, replicationDefaults } from './options.ts';
+import { ArrivalAnswers } from './relay/arrival-answers.ts';
 import { ArrivalGate } from './relay/arrival-gate.ts';
 import { decodePeerMessage, type PeerMessage, PeerMessageKind } from './relay/messages.ts';
 import { Turns } from './resync/turns.ts';
@@ -35,6 +36,7 @@ export class Firewall {
   readonly asymmetry: AsymmetryProbe;
   readonly #sync: SyncGate | null;
   readonly #arrivals: ArrivalGate | null;
+  readonly #answers: ArrivalAnswers | null;
   #addresses: ReadonlySet<string>;
   /** What the address roles were last made from, apart from the other members' announcements. */
   #rolesMadeFrom: readonly unknown[] = [];
@@ -45,17 +47,18 @@ export class Firewall {
     const groupOf = (flow: FlowFields): TrafficGroup | undefined => this.groupOfFlow(flow);
     this.#sync =
       replyQueue && new SyncGate(replication.syncDeadlineMs, { ...shared, replyQueue, groupOf });
-    this.#arrivals =
-      arrivalQueue &&
-      new ArrivalGate(
-        { node: options.node, deadlineMs: replication.syncDeadlineMs },
-        {
-          ...{ ...shared, arrivalQueue },
-          isReplicated: (flow) => groupOf(flow)?.domain.contains(flow) ?? false,
-          isAgreed: () => isAgreed(shared.state, CommandKind.question),
-          onChange: (kind, it) => groupOf(it)?.parts.kernelEvents.handle(kind, it, 0),
-        },
-      );
+    const arrivals = {
+      ...shared,
+      isReplicated: (flow: FlowFields): boolean => groupOf(flow)?.domain.contains(flow) ?? false,
+      isAgreed: (): boolean => isAgreed(shared.state, CommandKind.question),
+      isInSync: (): boolean => this.groups.every(({ isReady }) => isReady),
+      onChange: (kind: number, flow: FlowFields): void =>
+        groupOf(flow)?.parts.kernelEvents.handle(kind, flow, 0),
+      onCopy: (flow: FlowFields): void => groupOf(flow)?.parts.kernelEvents.handleCopy(flow),
+    };
+    const gate = { node: options.node, deadlineMs: replication.syncDeadlineMs };
+    this.#arrivals = arrivalQueue && new ArrivalGate(gate, { ...arrivals, arrivalQueue });
+    this.#answers = arrivalQueue && new ArrivalAnswers(options.node, arrivals);
     const context = {
       isMasterBeside: (name: string): boolean =>
         this.groups.some((it) => it.name !== name && it.activity.mastering),
@@ -184,8 +187,8 @@ export class Firewall {
     const onError = (): void => countBy(this.context.counters.retries, 'query');
     if (message.kind === PeerMessageKind.report) parts?.intake.receive(message);
     else if (message.kind === PeerMessageKind.receipt) parts?.relay.onReceipt(message);
-    else if (message.kind === PeerMessageKind.query)
-      this.#arrivals?.onQuery(message).catch(onError);
+    else if (message.kind === PeerMessageKind.query || message.kind === PeerMessageKind.claim)
+      this.#answers?.answer(message).catch(onError);
     else if (message.kind === PeerMessageKind.answer)
       this.#arrivals?.onAnswer(message).catch(onError);
     else if (message.kind === PeerMessageKind.sampleRequest)

@@ -114,12 +114,19 @@ export interface ReplyQueue {
   release(ids: readonly number[]): void;
 }
 
+/** Holds the packets that may be first replies on asymmetric paths, before conntrack sees them. */
+export interface ArrivalQueue extends ReplyQueue {
+  drop(ids: readonly number[]): void;
+}
+
 /** How long a kernel keeps flows without packets, in seconds. */
 export interface FlowTimeouts {
   /** ESTABLISHED TCP: nf_conntrack_tcp_timeout_established. */
   readonly tcpEstablishedSeconds: number;
   /** UDP in both directions for a while: nf_conntrack_udp_timeout_stream. */
   readonly udpStreamSeconds: number;
+  /** Protocols that conntrack does not know, such as ESP: nf_conntrack_generic_timeout. */
+  readonly genericSeconds?: number;
 }
 
 /** What the kernel does with the packets of one address family. */

@@ -28,6 +28,7 @@ const BIND = Uint8Array.of(1, 0, 0, 0);
 const COPY_HEADERS = Uint8Array.of(0, 0, 1, 0, 2);
 /** NFQA_CFG_F_FAIL_OPEN and NFQA_CFG_F_GSO. */
 const QUEUE_FLAGS = 0b101;
+const NF_DROP = 0;
 const NF_ACCEPT = 1;
 
 /** The first free one of these is used. */
@@ -45,7 +46,7 @@ export interface QueuedPacket {
 }
 
 export interface PacketQueueDependencies {
-  /** The kernel holds each packet until `accept` names it. */
+  /** The kernel holds each packet until `accept` or `drop` names it. */
   readonly onPackets: (packets: QueuedPacket[]) => void;
   readonly onFailure: (error: Error) => void;
 }
@@ -86,19 +87,27 @@ export class PacketQueue {
 
   /** Lets packets go on to the next chain, in this order. It is harmless if the kernel has dropped them meanwhile. */
   accept(ids: readonly number[]): void {
-    for (let start = 0; start < ids.length; start += VERDICTS_PER_SEND) {
-      for (const id of ids.slice(start, start + VERDICTS_PER_SEND)) {
-        this.#begin(Message.verdict, this.number);
-        this.#writer.attributeU64(NFQA_VERDICT_HDR, NF_ACCEPT, id);
-        this.#writer.end();
-      }
-      this.#send();
-    }
+    this.#decide(ids, NF_ACCEPT);
+  }
+
+  drop(ids: readonly number[]): void {
+    this.#decide(ids, NF_DROP);
   }
 
   /** The kernel drops the packets that are still queued. */
   stop(): Promise<void> {
     return this.#reader.stop();
+  }
+
+  #decide(ids: readonly number[], verdict: number): void {
+    for (let start = 0; start < ids.length; start += VERDICTS_PER_SEND) {
+      for (const id of ids.slice(start, start + VERDICTS_PER_SEND)) {
+        this.#begin(Message.verdict, this.number);
+        this.#writer.attributeU64(NFQA_VERDICT_HDR, verdict, id);
+        this.#writer.end();
+      }
+      this.#send();
+    }
   }
 
   #bind(): number {

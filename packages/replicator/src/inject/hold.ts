@@ -13,6 +13,9 @@ const quietSecondsMax = 10_800;
 /** Less than this may come from rounding. */
 const movedSecondsMin = 2;
 
+/** Apart from established TCP, which has no hold. */
+const shortLived: ReadonlySet<number> = new Set([Protocol.tcp, Protocol.icmp, Protocol.icmpv6]);
+
 export type HoldOptions = Pick<
   ApplierOptions,
   'holdSeconds' | 'tcpEstablishedSeconds' | 'udpStreamSeconds' | 'rearmedSecondsMin'
@@ -41,12 +44,19 @@ export class Hold {
   /** Timeout with which a standby injects the flow: the protocol's own for ESTABLISHED TCP, else longer than it has left. */
   timeoutSeconds(flow: FlowFields): number {
     if (isEstablishedTcp(flow)) return this.#timeouts.tcpEstablishedSeconds;
-    return leftSeconds(flow) + this.#options.holdSeconds;
+    return leftSeconds(flow) + this.#lengthOf(flow);
+  }
+
+  /** At least three of the protocol's own timeouts, so that a timeout that a packet has set never looks like a hold. */
+  #lengthOf({ protocol }: FlowFields): number {
+    const { udpStreamSeconds, genericSeconds = 0 } = this.#timeouts;
+    const own = protocol === Protocol.udp ? udpStreamSeconds : genericSeconds;
+    return Math.max(this.#options.holdSeconds, shortLived.has(protocol) ? 0 : 3 * own);
   }
 
   /** A hold that ran down, or was undone by a packet, is due to be restored. */
   isDue(row: FlowFields, entry: FlowFields): boolean {
-    const wanted = Math.min(this.timeoutSeconds(row), this.#options.holdSeconds);
+    const wanted = Math.min(this.timeoutSeconds(row), this.#lengthOf(row));
     const own = isEstablishedTcp(row) ? 0 : leftSeconds(row);
     return isTimed(entry) && entry.timeoutSeconds < Math.max(wanted / 2, own);
   }
@@ -109,7 +119,12 @@ export class Hold {
 
   /** Whether the entry has as much left as a hold always has. */
   isExtended(entry: FlowFields): boolean {
-    return !isEstablishedTcp(entry) && entry.timeoutSeconds > 0.4 * this.#options.holdSeconds;
+    return !isEstablishedTcp(entry) && entry.timeoutSeconds > 0.4 * this.#lengthOf(entry);
+  }
+
+  /** Whether the entry of an expired flow has more left than its hold, as after a packet of a protocol with a timeout of hours. */
+  outlastsHold(entry: FlowFields): boolean {
+    return entry.protocol !== Protocol.tcp && entry.timeoutSeconds > 2 * this.#lengthOf(entry);
   }
 
   /** Whether the flow's end has moved so far that the others must know: by more than a quarter of its timeout. */

@@ -4,16 +4,17 @@ import {
   FlowKeyProbe,
   FlowRecord,
 } from '@raftwall/flow-table';
-import { ConntrackStatus, TcpState } from '@raftwall/netlink/constants';
 import type { NodeContext } from '../dependencies.ts';
 import { replyKeyOf, sameKey } from '../flows/flow-place.ts';
-import { isClosingTcp, stageOf } from '../flows/flow-progress.ts';
+import { isClosingTcp } from '../flows/flow-progress.ts';
 import { copyOfFlow, packFlows, unpackFlows } from '../flows/packed-flows.ts';
-import { checksWindows, isReplied } from '../flows/tcp-tracking.ts';
+import { isReplied } from '../flows/tcp-tracking.ts';
 import { isInjectable } from '../inject/refused-attributes.ts';
 import { isWitness } from '../log/cluster-state.ts';
-import { type HeldReply, type Kernel, KernelEventKind, type ReplyQueue } from '../ports.ts';
+import { countBy } from '../metrics.ts';
+import { type ArrivalQueue, type HeldReply, type Kernel, KernelEventKind } from '../ports.ts';
 import { Alarm } from '../tasks.ts';
+import { afterReply, BatchPool, isBegunHere, needsClaim } from './first-replies.ts';
 import {
   encodePeerMessage,
   flowsPerMessageMax,
@@ -28,7 +29,7 @@ export interface ArrivalGateOptions {
 
 export interface ArrivalGateDependencies extends NodeContext {
   readonly kernel: Kernel;
-  readonly arrivalQueue: ReplyQueue;
+  readonly arrivalQueue: ArrivalQueue;
   readonly isReplicated: (flow: FlowFields) => boolean;
   /** Whether all members understand queries. */
   readonly isAgreed: () => boolean;
@@ -44,38 +45,46 @@ interface Held {
   readonly deadlineMs: number;
   /** The entry that this kernel has under the tuple, which may be of an earlier use. */
   local: FlowRecord | null;
-  fetched: FlowRecord | null;
+  /** The flow that the packets belong to. */
+  flow: FlowRecord | null;
+  /** Two flows have the tuple, so nobody knows whose packets these are. */
+  hasClash: boolean;
 }
 
-interface Query {
+interface Question {
   /** Those that still wait. */
   held: readonly Held[];
   readonly awaited: Set<string>;
+  readonly isClaim: boolean;
 }
 
-/** Further queries get no answer, and their packets pass at the deadline. */
-const answeringMax = 256;
 /** The packet that follows sets the protocol's own timeout. */
 const timeoutSeconds = 30;
+/** The server may answer the deleted flow of a clash for so long. */
+const blockedMs = 5_000;
+const blockedMax = 4_096;
 
 /**
  * Asymmetric paths: holds a packet that may be the first reply of a flow which another firewall has begun, and asks the others for the flow.
- * It needs neither the log nor an active node (ADR 16). The kernel's queue limits the number of packets.
+ * A flow with SNAT then claims its port on all of them. This needs neither the log nor an active node (ADR 16). The kernel's queue limits
+ * the number of packets.
  */
 export class ArrivalGate {
   readonly #options: ArrivalGateOptions;
   readonly #dependencies: ArrivalGateDependencies;
   readonly #alarm: Alarm;
+  readonly #batches: BatchPool;
   readonly #probe = new FlowKeyProbe();
   /** By the packets' tuple, oldest first. */
   readonly #held = new Map<string, Held>();
-  readonly #queries = new Map<string, Query>();
-  #answering = 0;
+  readonly #blockedUntilMs = new Map<string, number>();
+  readonly #questions = new Map<string, Question>();
 
   constructor(options: ArrivalGateOptions, dependencies: ArrivalGateDependencies) {
     this.#options = options;
     this.#dependencies = dependencies;
     this.#alarm = new Alarm(dependencies.clock, () => this.#releaseLate());
+    this.#batches = new BatchPool(dependencies.kernel);
   }
 
   start(): void {
@@ -87,49 +96,28 @@ export class ArrivalGate {
     this.#release([...this.#held.values()]);
   }
 
-  /** The client's ACK is invalid in SYN_SENT, so the entry here leaves that state before the SYN-ACK passes there. */
-  async onQuery({ node, id, operations }: PeerMessage): Promise<void> {
-    const { kernel, consensus, isReplicated, onChange } = this.#dependencies;
-    if (this.#answering >= answeringMax) return;
-    const keys = unpackFlows(operations).slice(0, flowsPerMessageMax);
-    const found: FlowRecord[] = [];
-    const batch = kernel.newBatch();
-    const onFound = (position: number, entry: FlowFields): void => {
-      if (isClosingTcp(entry) || !isReplicated(entry)) return;
-      found.push(copyOfFlow(entry));
-      if (stageOf(entry) !== TcpState.synSent || sameKey(entry, keys[position]!)) return;
-      const replied = afterReply(entry);
-      onChange(KernelEventKind.update, replied);
-      batch.update(replied, { timeoutSeconds: entry.timeoutSeconds, withStatus: true });
-    };
-    this.#answering += 1;
-    try {
-      await kernel.lookup(keys, 'original', onFound);
-      if (batch.count > 0) await kernel.execute(batch);
-    } finally {
-      this.#answering -= 1;
-    }
-    const answer = { node: this.#options.node, id, operations: packFlows(found) };
-    consensus.sendDirect?.(node, encodePeerMessage({ kind: PeerMessageKind.answer, ...answer }));
-  }
-
   /** Only the firewall that has begun a flow is sure to have its newest use. What others send counts when all have answered. */
-  async onAnswer({ node, id, operations }: PeerMessage): Promise<void> {
-    const query = this.#queries.get(id);
-    if (!query?.awaited.delete(node)) return;
+  async onAnswer({ node, id, operations, isInSync }: PeerMessage): Promise<void> {
+    const question = this.#questions.get(id);
+    if (!question?.awaited.delete(node)) return;
     for (const flow of unpackFlows(operations)) {
       const held = this.#heldOf(replyKeyOf(flow)) ?? this.#heldOf(flow);
-      if (held === undefined || !isInjectable(flow)) continue;
-      if (held.fetched === null || rankOf(flow) > rankOf(held.fetched)) held.fetched = flow;
+      if (held === undefined || !question.held.includes(held)) continue;
+      if (question.isClaim || (!isInSync && hasLiveRival(held, flow))) held.hasClash = true;
+      else if (isInjectable(flow) && rankOf(flow) > rankOf(held.flow)) held.flow = flow;
     }
-    const isOver = query.awaited.size === 0;
-    if (isOver) this.#queries.delete(id);
-    const decided = query.held.filter(({ fetched }) => isOver || (fetched && isBegunHere(fetched)));
-    query.held = query.held.filter((it) => !decided.includes(it));
+    const isOver = question.awaited.size === 0;
+    if (isOver) this.#questions.delete(id);
+    if (question.isClaim) {
+      if (isOver) this.#release(question.held);
+      return;
+    }
+    const decided = question.held.filter(({ flow }) => isOver || (flow && isBegunHere(flow)));
+    question.held = question.held.filter((it) => !decided.includes(it));
     try {
       await this.#create(decided);
     } finally {
-      this.#release(decided);
+      this.#claim(decided);
     }
   }
 
@@ -138,15 +126,21 @@ export class ArrivalGate {
   }
 
   #onPackets(packets: readonly HeldReply[]): void {
-    const deadlineMs = this.#dependencies.clock.nowMs() + this.#options.deadlineMs;
+    const { clock, arrivalQueue } = this.#dependencies;
+    const nowMs = clock.nowMs();
+    const deadlineMs = nowMs + this.#options.deadlineMs;
     const added: Held[] = [];
     for (const { id, key: tuple } of packets) {
       const name = this.#probe.set(tuple).text();
+      if ((this.#blockedUntilMs.get(name) ?? nowMs) > nowMs) {
+        arrivalQueue.drop([id]);
+        continue;
+      }
       let held = this.#held.get(name);
       if (held === undefined) {
         const key = new FlowRecord();
         key.copyKeyFrom(tuple);
-        held = { name, key, packets: [], deadlineMs, local: null, fetched: null };
+        held = { name, key, packets: [], deadlineMs, local: null, flow: null, hasClash: false };
         this.#held.set(name, held);
         added.push(held);
       }
@@ -160,45 +154,52 @@ export class ArrivalGate {
 
   /** The kernel looks among the tuples of both directions. */
   async #lookUp(flows: readonly Held[]): Promise<void> {
-    const known = new Set<Held>();
     const onFound = (position: number, entry: FlowFields): void => {
-      const held = flows[position]!;
-      if (isBegunHere(entry)) known.add(held);
-      else held.local = copyOfFlow(entry);
+      flows[position]![isBegunHere(entry) ? 'flow' : 'local'] = copyOfFlow(entry);
     };
     const keys = flows.map(({ key }) => key);
     await this.#dependencies.kernel.lookup(keys, 'original', onFound).catch(() => undefined);
-    this.#release([...known]);
-    this.#ask(flows.filter((held) => !known.has(held)));
+    const unknown = flows.filter(({ flow }) => flow === null);
+    this.#claim(flows.filter(({ flow }) => flow !== null));
+    this.#ask(PeerMessageKind.query, unknown, ({ key }) => key);
   }
 
-  #ask(held: readonly Held[]): void {
+  /** The packets of flows without SNAT pass at once. */
+  #claim(found: readonly Held[]): void {
+    const { isReplicated } = this.#dependencies;
+    const isClaimed = ({ flow, key, hasClash }: Held): boolean =>
+      flow !== null && !hasClash && needsClaim(flow, key) && isReplicated(flow);
+    this.#release(found.filter((it) => !isClaimed(it)));
+    this.#ask(PeerMessageKind.claim, found.filter(isClaimed), ({ flow }) => flow!);
+  }
+
+  #ask(kind: number, held: readonly Held[], subjectOf: (held: Held) => FlowRecord): void {
     const { state, consensus, newId, isAgreed } = this.#dependencies;
     if (held.length === 0) return;
     const [{ node }, id] = [this.#options, newId()];
-    const operations = packFlows(held.map(({ key }) => key));
-    const query = encodePeerMessage({ kind: PeerMessageKind.query, node, id, operations });
+    const bytes = encodePeerMessage({ kind, node, id, operations: packFlows(held.map(subjectOf)) });
     const others = isAgreed() ? state.members().filter((it) => it.id !== node) : [];
-    const asked = others.filter((it) => !isWitness(it) && consensus.sendDirect?.(it.id, query));
-    if (asked.length === 0) this.#release(held);
-    else this.#queries.set(id, { held, awaited: new Set(asked.map((it) => it.id)) });
+    const asked = others.filter((it) => !isWitness(it) && consensus.sendDirect?.(it.id, bytes));
+    const awaited = new Set(asked.map((it) => it.id));
+    if (awaited.size === 0) this.#release(held);
+    else this.#questions.set(id, { held, awaited, isClaim: kind === PeerMessageKind.claim });
   }
 
   /** A replied flow only fills a gap: the log is about to bring it, or has a newer one. */
   async #create(decided: readonly Held[]): Promise<void> {
-    const { kernel, counters, onChange } = this.#dependencies;
-    const batch = kernel.newBatch();
-    for (const { local, fetched } of decided) {
-      if (fetched === null || (isReplied(fetched) && local !== null && !isClosingTcp(local)))
-        continue;
-      counters.asymmetricFetched += 1;
-      // From now on the delete of the tuple's earlier use spares the entry.
-      if (!isReplied(fetched)) onChange(KernelEventKind.new, afterReply(fetched));
-      if (local !== null) batch.delete(local);
-      if (!isReplied(fetched)) batch.delete(fetched);
-      batch.create(fetched, { timeoutSeconds, withStatus: true });
-    }
-    if (batch.count > 0) await kernel.execute(batch);
+    const { counters, onChange } = this.#dependencies;
+    await this.#batches.execute((batch) => {
+      for (const { local, flow, hasClash } of decided) {
+        if (flow === null || hasClash || (isReplied(flow) && local && !isClosingTcp(local)))
+          continue;
+        counters.asymmetricFetched += 1;
+        // From now on the delete of the tuple's earlier use spares the entry.
+        if (!isReplied(flow)) onChange(KernelEventKind.new, afterReply(flow));
+        if (local !== null) batch.delete(local);
+        if (!isReplied(flow)) batch.delete(flow);
+        batch.create(flow, { timeoutSeconds, withStatus: true });
+      }
+    });
   }
 
   #releaseLate(): void {
@@ -214,30 +215,38 @@ export class ArrivalGate {
     }
     counters.asymmetricLate += late.length;
     this.#release(late);
-    for (const [id, { held }] of this.#queries) {
-      if (held.every(({ deadlineMs }) => deadlineMs <= nowMs)) this.#queries.delete(id);
+    for (const [id, { held }] of this.#questions) {
+      if (held.every(({ deadlineMs }) => deadlineMs <= nowMs)) this.#questions.delete(id);
     }
   }
 
   #release(flows: readonly Held[]): void {
-    const held = flows.filter((it) => this.#held.get(it.name) === it);
-    for (const { name } of held) this.#held.delete(name);
-    if (held.length > 0) this.#dependencies.arrivalQueue.release(held.flatMap((it) => it.packets));
+    const passing: number[] = [];
+    for (const held of flows) {
+      if (this.#held.get(held.name) !== held) continue;
+      this.#held.delete(held.name);
+      if (held.hasClash) this.#block(held);
+      else passing.push(...held.packets);
+    }
+    if (passing.length > 0) this.#dependencies.arrivalQueue.release(passing);
+  }
+
+  #block({ name, packets }: Held): void {
+    const { clock, counters, arrivalQueue } = this.#dependencies;
+    const blocked = this.#blockedUntilMs;
+    countBy(counters.relayConflicts, 'reply');
+    arrivalQueue.drop(packets);
+    blocked.delete(name);
+    blocked.set(name, clock.nowMs() + blockedMs);
+    if (blocked.size > blockedMax) blocked.delete(blocked.keys().next().value!);
   }
 }
 
-/** Whether packets have made the entry, and no reply has passed. An entry that raftwall wrote is excused from the window check. */
-function isBegunHere(entry: FlowFields): boolean {
-  return !isReplied(entry) && (stageOf(entry) === TcpState.none || checksWindows(entry));
+/** A firewall that lacks flows may hand out the port of an open one. If it lacks none, the open one has just expired. */
+function hasLiveRival({ local, key }: Held, flow: FlowFields): boolean {
+  return local !== null && !isClosingTcp(local) && !sameKey(local, flow) && needsClaim(flow, key);
 }
 
-function afterReply(flow: FlowFields): FlowRecord {
-  const replied = copyOfFlow(flow);
-  replied.status |= ConntrackStatus.seenReply;
-  if (stageOf(flow) === TcpState.synSent) replied.tcpState = TcpState.synReceived;
-  return replied;
-}
-
-function rankOf(flow: FlowFields): number {
-  return Number(isBegunHere(flow)) + Number(!isReplied(flow));
+function rankOf(flow: FlowFields | null): number {
+  return flow === null ? -1 : Number(isBegunHere(flow)) + Number(!isReplied(flow));
 }

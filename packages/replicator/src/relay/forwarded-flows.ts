@@ -159,7 +159,8 @@ export class ForwardedFlows {
     const onFound = (position: number, entry: FlowFields): void => {
       const row = rows[position]!;
       if (table.find(row) >= 0 || relay.isAhead(row)) return;
-      const isLive = stageOf(entry) >= stageOf(row) && this.#isRenewed(entry);
+      const isRenewed = this.#isRenewed(entry) || applier.hold.outlastsHold(entry);
+      const isLive = stageOf(entry) >= stageOf(row) && isRenewed;
       if (isLive) relay.note(entry, true);
       else applier.deleteKernelEntry(row);
     };

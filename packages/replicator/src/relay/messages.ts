@@ -10,6 +10,7 @@ export const PeerMessageKind = {
   answer: 4,
   sampleRequest: 5,
   sample: 6,
+  claim: 7,
 } as const;
 
 /** Flows in one message. Each may take three messages of one kernel batch. */
@@ -19,7 +20,7 @@ export const flowsPerMessageMax = 80;
 export interface PeerMessage {
   readonly kind: number;
   readonly node: string;
-  /** A receipt has the id of its report, and an answer that of its query. */
+  /** A receipt has the id of its report, and an answer that of its query or claim. */
   readonly id: string;
   /** Of a report or a receipt. */
   readonly group: string;
@@ -28,6 +29,8 @@ export interface PeerMessage {
   readonly sequence: number;
   /** Packed flow operations. */
   readonly operations: Uint8Array;
+  /** Of an answer: its sender's kernel has every flow of the table that still lives. */
+  readonly isInSync: boolean;
 }
 
 /** An early copy is a command, whose first byte is that of a msgpack array. */
@@ -39,8 +42,8 @@ export function encodePeerMessage(
   message: Pick<PeerMessage, 'kind' | 'node' | 'id' | 'operations'> & Partial<PeerMessage>,
 ): Uint8Array {
   const { kind, node, id, group = '', epoch = 0, sequence = 0, operations } = message;
-  const fields = packr.pack([firstByte, kind, node, id, group, epoch, sequence, operations]);
-  return Buffer.concat([Uint8Array.of(firstByte), fields]);
+  const fields = [kind, node, id, group, epoch, sequence, operations, message.isInSync ? 1 : 0];
+  return Buffer.concat([Uint8Array.of(firstByte), packr.pack([firstByte, ...fields])]);
 }
 
 /** @returns null if the bytes are another kind of direct message. @throws {CommandFormatError} */
@@ -55,6 +58,7 @@ export function decodePeerMessage(bytes: Uint8Array): PeerMessage | null {
     epoch: read.integer('epoch'),
     sequence: read.integer('sequence'),
     operations: read.bytes('operations'),
+    isInSync: read.integer('isInSync', 1) === 1,
   };
 }
 

@@ -111,11 +111,20 @@ export class ReportIntake {
 
   async #takeAll(): Promise<void> {
     for (let report = this.#waiting[0]; report !== undefined; report = this.#waiting[0]) {
-      await this.#take(report).catch(() => {
-        countBy(this.#dependencies.counters.retries, 'report');
-        this.#receipts.delete(nameOf(report));
-      });
+      // Its sender repeats it after a second failure.
+      const isTaken = (await this.#try(report)) || (await this.#try(report));
+      if (!isTaken) this.#receipts.delete(nameOf(report));
       this.#waiting.shift();
+    }
+  }
+
+  async #try(report: PeerMessage): Promise<boolean> {
+    try {
+      await this.#take(report);
+      return true;
+    } catch {
+      countBy(this.#dependencies.counters.retries, 'report');
+      return false;
     }
   }
 

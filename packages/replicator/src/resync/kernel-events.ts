@@ -60,6 +60,15 @@ export class KernelEvents {
     else if (kind === KernelEventKind.destroy) this.#onDestroyHere(entry, portId);
   }
 
+  /** A new flow of other firewalls, which this daemon has written. The active node logs it, and a standby leaves that to them. */
+  handleCopy(flow: FlowFields): void {
+    const { capture, reconciler } = this.#dependencies;
+    reconciler.noteEvent(flow);
+    if (!capture.running) return;
+    capture.handle(KernelEventKind.new, flow, 0);
+    capture.flushEvents();
+  }
+
   flush(): void {
     this.#dependencies.capture.flushEvents();
     this.#dependencies.relay.flush();

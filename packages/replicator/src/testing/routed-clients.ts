@@ -10,6 +10,8 @@ export type Path = Record<Direction, Machine>;
 /** Told of what happens to the connections. */
 export interface ClientsObserver {
   onOpenFailed(connection: RoutedConnection): void;
+  /** A reply has gone to another client. */
+  onMisdelivered(connection: RoutedConnection, other: RoutedConnection): void;
   onDropped(connection: RoutedConnection, machine: Machine): void;
   onClosed(connection: RoutedConnection): void;
 }
@@ -64,7 +66,9 @@ export class RoutedClients {
       `${connection} begins${earlier ? `, with the tuple of ${earlier}` : ''}`,
     );
     this.all.push(connection);
-    const onReply = (hasPassed: boolean): void => {
+    const onReply = (hasPassed: boolean, takenFor: number = id): void => {
+      const other = this.all[takenFor - 1]!;
+      if (other.key !== connection.key) this.#observer.onMisdelivered(connection, other);
       const isOpen = hasPassed && connection.send(path.original.conntrack, 'original', 'ack');
       world.trace?.(
         'clients',
@@ -78,6 +82,10 @@ export class RoutedClients {
     };
     const reply = (): void => connection.reply(path.reply.conntrack, onReply);
     world.clock.setTimer(world.random.between(0, 20), reply);
+    // Firewalls without port ranges give the same port to connections that begin together.
+    if (plan.routes?.isAsymmetric && !plan.routes.hasPortRanges && world.random.chance(0.3)) {
+      world.clock.setTimer(world.random.between(0, 25), () => this.openOne());
+    }
   }
 
   /** The firewalls that are ready. If none is, those that have power. */

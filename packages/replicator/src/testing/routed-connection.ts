@@ -40,9 +40,10 @@ export class RoutedConnection extends Connection {
     return true;
   }
 
-  /** The first reply, which the kernel may hold. */
-  reply(conntrack: ConntrackModel, onDone: (hasPassed: boolean) => void): void {
-    const pass = (): void => onDone(this.send(conntrack, 'reply', 'syn-ack'));
+  /** The first reply, which the kernel may hold or drop. `onDone` gets the id of the connection that the kernel takes it for. */
+  reply(conntrack: ConntrackModel, onDone: (hasPassed: boolean, takenFor?: number) => void): void {
+    const pass = (): void =>
+      onDone(this.send(conntrack, 'reply', 'syn-ack'), conntrack.find(this.replyKey)?.flow.mark);
     if (!conntrack.holdArrival(replyKeyOf(this.#first!.flow), pass)) pass();
   }
 

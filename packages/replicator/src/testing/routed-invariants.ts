@@ -53,12 +53,19 @@ export class RoutedInvariants implements Observer, ClientsObserver {
   }
 
   onOpenFailed(connection: RoutedConnection): void {
-    if (!this.#isCalm(connection.openedAtMs) || this.#hasClashed(connection)) return;
+    const mayClash = !this.#site.plan.routes?.hasPortRanges;
+    if (!this.#isCalm(connection.openedAtMs) || this.#hasClashed(connection, mayClash)) return;
     // A commit of the earlier connection's close may overwrite the new entry, before its event is read.
     const isHasty = ([{ key }, atMs]: [RoutedConnection, number]): boolean =>
       key === connection.key && connection.openedAtMs - atMs < closeWindowMs;
     if ([...this.#closedAtMs].some(isHasty)) return;
     this.#site.world.fail(`opening: ${connection} needs a retransmission`);
+  }
+
+  onMisdelivered(connection: RoutedConnection, other: RoutedConnection): void {
+    const { plan, world } = this.#site;
+    if (!plan.routes?.isAsymmetric || !this.#isCalm(connection.openedAtMs)) return;
+    world.fail(`delivery: a reply to ${connection} reaches the client of ${other}`);
   }
 
   onDropped(connection: RoutedConnection, { id }: Machine): void {
@@ -109,9 +116,14 @@ export class RoutedInvariants implements Observer, ClientsObserver {
     return !isKept || this.#atRisk.has(connection);
   }
 
+  /** Whether a connection can open with the NAT port of another. With asymmetric paths it claims its port first. */
+  get #mayOpenWithClash(): boolean {
+    const { routes } = this.#site.plan;
+    return !routes?.hasPortRanges && !routes?.isAsymmetric;
+  }
+
   /** Whether its NAT port was given away twice, by two firewalls or by one that had just booted, or its tuple was reused around a fault. */
-  #hasClashed(connection: RoutedConnection): boolean {
-    const mayClash = !this.#site.plan.routes?.hasPortRanges;
+  #hasClashed(connection: RoutedConnection, mayClash: boolean = this.#mayOpenWithClash): boolean {
     const isUnsure = ({ openedAtMs }: RoutedConnection): boolean =>
       !this.#isCalm(openedAtMs) && openedAtMs >= this.#faultAtMs - closeWindowMs;
     return this.clients.all.some((other) => {

@@ -1,9 +1,9 @@
-import type { HeldReply, ReplyQueue } from '../ports.ts';
+import type { ArrivalQueue, HeldReply } from '../ports.ts';
 import type { Host } from './sim-host.ts';
 import type { SimProcess } from './sim-process.ts';
 
 /** One daemon's NFQUEUE before conntrack. Its packets are dropped with the daemon, and its rules expire while the daemon is frozen. */
-export class SimArrivalQueue implements ReplyQueue {
+export class SimArrivalQueue implements ArrivalQueue {
   readonly #host: Host;
   readonly #process: SimProcess;
   readonly #packets = new Map<number, () => void>();
@@ -32,5 +32,10 @@ export class SimArrivalQueue implements ReplyQueue {
       if (!this.#packets.delete(id)) this.#host.world.fail(`packet ${id} is released twice`);
       if (this.#process.isAlive) pass?.();
     }
+  }
+
+  drop(ids: readonly number[]): void {
+    this.#host.world.coverage.add('NAT clash');
+    for (const id of ids) this.#packets.delete(id);
   }
 }

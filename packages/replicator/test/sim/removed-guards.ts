@@ -157,8 +157,14 @@ export const removedGuards: readonly RemovedGuard[] = [
   },
   {
     guard: 'the firewall that saw the SYN leaves SYN_SENT before the SYN-ACK passes',
-    patches: [patch('relay/arrival-gate.ts', 'stageOf(entry) !== TcpState.synSent ||', 'true ||')],
+    patches: [patch('relay/arrival-answers.ts', 'stageOf(entry) !== TcpState.synSent', 'true')],
     found: /opening/,
+    firstSeed: firstRoutedSeed,
+  },
+  {
+    guard: 'a flow with SNAT claims its port on all firewalls before its first reply passes',
+    patches: [patch('relay/first-replies.ts', 'return hasNat &&', 'return false &&')],
+    found: /delivery/,
     firstSeed: firstRoutedSeed,
   },
   {

@@ -63,6 +63,27 @@ describe('a flow that passes a standby', () => {
     expect(fw2.kernel.log.filter((it) => it.startsWith('delete'))).toEqual([]);
   });
 
+  it.each([
+    ['ESP', 50, 600],
+    ['UDP with a long timeout', 17, 300],
+    ['a protocol with a timeout of hours', 33, 43_200],
+  ])('is kept alive by its packets if it is %s', async (_, protocol, seconds) => {
+    const flow = (timeoutSeconds: number) =>
+      flowOf({ protocol, timeoutSeconds, status: Status.confirmed | Status.seenReply });
+    const { cluster, clock, fw1, fw2, fw3 } = await site();
+    for (const { kernel } of cluster.nodes) {
+      kernel.flowTimeouts = { ...kernel.flowTimeouts, udpStreamSeconds: 300, genericSeconds: 600 };
+    }
+    await clock.advance(31_000);
+    fw1.kernel.born(flow(3));
+    fw2.kernel.born(flowOf());
+    await clock.advance(3_000);
+    fw2.kernel.unobserved(flow(seconds));
+    fw1.kernel.died(flow(0));
+    await clock.advance(300);
+    expect([fw2.kernel.has(flow(0)), fw3.kernel.has(flow(0))]).toEqual([true, true]);
+  });
+
   it('gets the NAT port of the table if its packet came before its entry', async () => {
     const { clock, fw1, fw2 } = await site();
     fw1.kernel.born(nat(1));

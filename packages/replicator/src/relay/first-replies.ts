@@ -1,0 +1,47 @@
+import type { FlowFields, FlowRecord } from '@raftwall/flow-table';
+import { ConntrackStatus, TcpState } from '@raftwall/netlink/constants';
+import { sameKey } from '../flows/flow-place.ts';
+import { stageOf } from '../flows/flow-progress.ts';
+import { copyOfFlow } from '../flows/packed-flows.ts';
+import { checksWindows, isReplied } from '../flows/tcp-tracking.ts';
+import type { Kernel, KernelBatch } from '../ports.ts';
+
+/** Whether packets have made the entry, and no reply has passed. An entry that raftwall wrote is excused from the window check. */
+export function isBegunHere(entry: FlowFields): boolean {
+  return !isReplied(entry) && (stageOf(entry) === TcpState.none || checksWindows(entry));
+}
+
+/** Whether the packet is a first reply to a NAT port, which another firewall may have handed out as well. */
+export function needsClaim(flow: FlowFields, packet: FlowFields): boolean {
+  const hasNat = (flow.status & ConntrackStatus.sourceNat) !== 0;
+  return hasNat && !isReplied(flow) && !sameKey(flow, packet);
+}
+
+export function afterReply(flow: FlowFields): FlowRecord {
+  const replied = copyOfFlow(flow);
+  replied.status |= ConntrackStatus.seenReply;
+  if (stageOf(flow) === TcpState.synSent) replied.tcpState = TcpState.synReceived;
+  return replied;
+}
+
+const idleBatchesMax = 8;
+
+/** Kernel batches for work that overlaps. A new one costs 64 KiB. */
+export class BatchPool {
+  readonly #kernel: Kernel;
+  readonly #idle: KernelBatch[] = [];
+
+  constructor(kernel: Kernel) {
+    this.#kernel = kernel;
+  }
+
+  /** @returns the errno of each message that `fill` has written */
+  async execute(fill: (batch: KernelBatch) => void): Promise<readonly number[]> {
+    const batch = this.#idle.pop() ?? this.#kernel.newBatch();
+    batch.reset();
+    fill(batch);
+    const errnos = batch.count === 0 ? [] : [...(await this.#kernel.execute(batch))];
+    if (this.#idle.length < idleBatchesMax) this.#idle.push(batch);
+    return errnos;
+  }
+}
