@@ -12,7 +12,7 @@ import { isReplied } from '../flows/tcp-tracking.ts';
 import { isInjectable } from '../inject/refused-attributes.ts';
 import { isWitness } from '../log/cluster-state.ts';
 import { countBy } from '../metrics.ts';
-import { type ArrivalQueue, type HeldReply, type Kernel, KernelEventKind } from '../ports.ts';
+import { type ArrivalQueue, Errno, type HeldReply, type Kernel, KernelEventKind } from '../ports.ts';
 import { Alarm } from '../tasks.ts';
 import { afterReply, BatchPool, isBegunHere, needsClaim } from './first-replies.ts';
 import {
@@ -188,8 +188,10 @@ export class ArrivalGate {
   /** A replied flow only fills a gap: the log is about to bring it, or has a newer one. */
   async #create(decided: readonly Held[]): Promise<void> {
     const { counters, onChange } = this.#dependencies;
-    await this.#batches.execute((batch) => {
-      for (const { local, flow, hasClash } of decided) {
+    const claimed = new Map<number, Held>();
+    const errnos = await this.#batches.execute((batch) => {
+      for (const held of decided) {
+        const { key, local, flow, hasClash } = held;
         if (flow === null || hasClash || (isReplied(flow) && local && !isClosingTcp(local)))
           continue;
         counters.asymmetricFetched += 1;
@@ -197,9 +199,12 @@ export class ArrivalGate {
         if (!isReplied(flow)) onChange(KernelEventKind.new, afterReply(flow));
         if (local !== null) batch.delete(local);
         if (!isReplied(flow)) batch.delete(flow);
+        if (needsClaim(flow, key)) claimed.set(batch.count, held);
         batch.create(flow, { timeoutSeconds, withStatus: true });
       }
     });
+    // This kernel has handed out the port since the look-up.
+    for (const [position, held] of claimed) held.hasClash ||= errnos[position] === Errno.eexist;
   }
 
   #releaseLate(): void {

@@ -33,6 +33,8 @@ export interface ForwardedFlowsDependencies extends Pick<NodeContext, 'table' | 
 export const expiringSeconds = 150;
 /** Less than this may come from rounding. */
 const roundingSeconds = 2;
+/** A row has the timeout of the active node's last dump. The pause between two dumps is at most 20 s. */
+const expiredRowSecondsMax = 22;
 /** Of both the flows that wait for a look-up and those that wait for a second dump. */
 const flowsMax = 65_536;
 
@@ -76,7 +78,7 @@ export class ForwardedFlows {
     const { isForwarding, relay } = this.#dependencies;
     if (relay.isNew(row)) return true;
     // The flow has closed, or an operator has deleted it.
-    if (isOpenTcp(row) || isClosedTcp(row) || row.timeoutSeconds > roundingSeconds) {
+    if (isOpenTcp(row) || isClosedTcp(row) || row.timeoutSeconds > expiredRowSecondsMax) {
       relay.forget(row);
       return false;
     }

@@ -9,7 +9,7 @@ import type { Capture } from '../capture/capture.ts';
 import type { NodeContext } from '../dependencies.ts';
 import type { Domain } from '../flows/domain.ts';
 import { markOf, sameKey, sameReply } from '../flows/flow-place.ts';
-import { addProgress, isClosingTcp } from '../flows/flow-progress.ts';
+import { addProgress, isClosingTcp, stageOf } from '../flows/flow-progress.ts';
 import { mergeFlow } from '../flows/merge-flow.ts';
 import { copyOfFlow, packFlows } from '../flows/packed-flows.ts';
 import { isClosedTcp, isOpenTcp, isReplied } from '../flows/tcp-tracking.ts';
@@ -175,7 +175,7 @@ export class ReportIntake {
     ]);
     // An older event of this kernel would undo the reported change in the log.
     const mayHaveEvents = ({ flow, same }: Reported): boolean =>
-      same === undefined ? table.find(flow) >= 0 : same.tcpState !== flow.tcpState;
+      same === undefined ? table.find(flow) >= 0 : stageOf(same) !== stageOf(flow);
     if (reported.some(mayHaveEvents)) {
       await Promise.race([kernel.caughtUp(), pause(clock, catchUpMsMax)]);
     }
@@ -218,7 +218,7 @@ export class ReportIntake {
     const { tcpState } = entry;
     const hasProgress = addProgress(entry, flow);
     const hasNewState = entry.tcpState !== tcpState;
-    if (hasNewState || entry.tcpState === flow.tcpState) {
+    if (hasNewState || stageOf(entry) === stageOf(flow)) {
       entry.timeoutSeconds = Math.max(
         this.#timeoutOf(flow),
         hasNewState ? 0 : entry.timeoutSeconds,

@@ -1,6 +1,7 @@
 import type { Endpoint } from './connection.ts';
 import type { Machine } from './machine.ts';
 import { type Direction, RoutedConnection } from './routed-connection.ts';
+import { simTimeouts } from './sim-kernel.ts';
 import type { Site } from './site.ts';
 import { numberOf } from './site-plan.ts';
 
@@ -19,6 +20,7 @@ export interface ClientsObserver {
 const openMax = 10;
 const portsPerFirewall = 1_000;
 const moveChance = 0.05;
+const keepaliveMs = 750 * simTimeouts.udpStreamSeconds;
 const directions = ['original', 'reply'] as const;
 
 /** Hosts behind routers that send each flow, or each direction of it, to any firewall that announces its routes. */
@@ -30,6 +32,8 @@ export class RoutedClients {
   isBusy = true;
   readonly #site: Site;
   readonly #observer: ClientsObserver;
+  /** By reply tuple: the path of its newest connection. */
+  readonly #begun = new Map<string, Path>();
   readonly #reusable: { readonly endpoint: Endpoint; readonly path: Path }[] = [];
 
   constructor(site: Site, observer: ClientsObserver) {
@@ -66,6 +70,12 @@ export class RoutedClients {
       `${connection} begins${earlier ? `, with the tuple of ${earlier}` : ''}`,
     );
     this.all.push(connection);
+    // Routers hash the tuple, so the replies to one NAT port take one path.
+    const rival = this.#begun.get(connection.replyKey);
+    if (rival && plan.routes?.isAsymmetric && this.#announcing().includes(rival.reply)) {
+      path.reply = rival.reply;
+    }
+    this.#begun.set(connection.replyKey, path);
     const onReply = (hasPassed: boolean, takenFor: number = id): void => {
       const other = this.all[takenFor - 1]!;
       if (other.key !== connection.key) this.#observer.onMisdelivered(connection, other);
@@ -108,9 +118,12 @@ export class RoutedClients {
 
   #use(connection: RoutedConnection, path: Path): void {
     const { world } = this.#site;
-    // A third of the TCP connections are idle.
-    if (connection.endpoint.isTcp && connection.id % 3 === 0) return;
-    const isMoved = world.nowMs - connection.openedAtMs > 300 && world.random.chance(moveChance);
+    if (isQuiet(connection)) {
+      if (connection.endpoint.isTcp || world.nowMs < connection.keepaliveAtMs) return;
+      connection.keepaliveAtMs = world.nowMs + keepaliveMs;
+    }
+    const chance = isQuiet(connection) ? 0.5 : moveChance;
+    const isMoved = world.nowMs - connection.openedAtMs > 300 && world.random.chance(chance);
     this.#send(connection, path, isMoved, ['ack', 'ack']);
   }
 
@@ -138,6 +151,7 @@ export class RoutedClients {
   #closeOne(): void {
     const { world } = this.#site;
     const [connection, path] = world.random.pick([...this.open]);
+    if (isQuiet(connection) && !connection.endpoint.isTcp && world.random.chance(0.8)) return;
     if (!this.#send(connection, path, false, ['ack', 'ack'])) return;
     this.open.delete(connection);
     world.trace?.('clients', `${connection} closes through ${nameOf(path)}`);
@@ -146,6 +160,11 @@ export class RoutedClients {
     this.#observer.onClosed(connection);
     this.#reusable.push({ endpoint: connection.endpoint, path });
   }
+}
+
+/** A third of the connections: TCP is idle, and UDP sends only keepalives. */
+function isQuiet({ id }: RoutedConnection): boolean {
+  return id % 3 === 0;
 }
 
 function nameOf({ original, reply }: Path): string {

@@ -30,6 +30,7 @@ const shortSeconds = 5;
 export class RoutedConnection extends Connection {
   /** The kernel that its first packet passed, and the entry that it made there. */
   origin: ConntrackModel | null = null;
+  keepaliveAtMs = 0;
   #first: Entry | null = null;
 
   /** The first packet. @param firstPort of the firewall's range of NAT ports. @returns whether it passed */

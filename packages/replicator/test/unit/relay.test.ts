@@ -53,7 +53,8 @@ describe('a flow that passes a standby', () => {
 
   it('returns to the table if it expires on the active node while packets renew it here', async () => {
     const { clock, fw1, fw2, fw3 } = await site();
-    fw1.kernel.born(udp(3));
+    // No dump shows the active node's last nine seconds.
+    fw1.kernel.born(udp(9));
     fw2.kernel.born(flowOf());
     await clock.advance(3_000);
     fw2.kernel.unobserved(udp(30));
