@@ -21,6 +21,7 @@ import { ForwardedFlows } from './relay/forwarded-flows.ts';
 import type { Forwarding } from './relay/forwarding.ts';
 import { Relay } from './relay/relay.ts';
 import { ReportIntake } from './relay/report-intake.ts';
+import { UnseenPackets } from './relay/unseen-packets.ts';
 import type { DumpObserver, Truth } from './resync/comparison.ts';
 import { ExpectationComparison } from './resync/expectation-comparison.ts';
 import { KernelEvents } from './resync/kernel-events.ts';
@@ -142,6 +143,7 @@ export function makeGroupParts(
   });
   const reconciler: Reconciler = new Reconciler(options.reconciler, {
     ...{ ...shared, isEarly },
+    unseen: new UnseenPackets({ ...shared, intake }),
     isShared: () => (capture.running ? intake.isShared : isForwarding()),
     observe: (truth) => {
       if (truth === 'table') return carried.observe(rescue.observer());

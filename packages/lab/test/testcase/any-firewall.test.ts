@@ -60,6 +60,26 @@ it('sessions that pass a standby are replicated, outlive its resyncs, and surviv
     await sessions.close();
   }));
 
+it('an idle connection on asymmetric paths outlives the short timeout that each kernel gives it', () => {
+  const sysctls = {
+    'net.netfilter.nf_conntrack_tcp_timeout_max_retrans': 15,
+    'net.netfilter.nf_conntrack_tcp_timeout_unacknowledged': 15,
+  };
+  return withCluster({ sysctls, replicationModes: { asymmetric: true } }, async (cluster) => {
+    const [fw1, fw2] = cluster.firewalls as [Firewall, Firewall];
+    expect(await cluster.waitActive()).toBe(fw1);
+    await route(cluster, fw1, fw2);
+    const hosts = { a: cluster.topology.hostA, b: cluster.topology.hostB };
+    const ends = { source: plan.hostA, destination: plan.hostB, localPort: 4_000, port: PORT };
+    const flows = await ProtocolFlows.open(hosts, PORT, [{ label: 'idle', kind: 'tcp', ...ends }]);
+    await flows.send('none');
+    await sleep(25_000);
+    await flows.send('all');
+    await flows.goOn();
+    flows.close();
+  });
+});
+
 it.each(['fw1', 'fw2'])(
   'with asymmetric paths, sessions open without a retransmission, and survive the crash of %s',
   (loser) =>

@@ -30,4 +30,6 @@ export const SlotFlag = {
   cutShort: 1 << 14,
   /** The entry is to be deleted and created again: it has stale TCP state from packets that it saw, or is of the tuple's earlier use. */
   frozen: 1 << 15,
+  /** This active node has given the idle connection its whole timeout, and has seen no packet of it since. */
+  keptIdle: 1 << 16,
 } as const;

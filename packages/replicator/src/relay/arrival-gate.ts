@@ -12,7 +12,13 @@ import { isReplied } from '../flows/tcp-tracking.ts';
 import { isInjectable } from '../inject/refused-attributes.ts';
 import { isWitness } from '../log/cluster-state.ts';
 import { countBy } from '../metrics.ts';
-import { type ArrivalQueue, Errno, type HeldReply, type Kernel, KernelEventKind } from '../ports.ts';
+import {
+  type ArrivalQueue,
+  Errno,
+  type HeldReply,
+  type Kernel,
+  KernelEventKind,
+} from '../ports.ts';
 import { Alarm } from '../tasks.ts';
 import { afterReply, BatchPool, isBegunHere, needsClaim } from './first-replies.ts';
 import {

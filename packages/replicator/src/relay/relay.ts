@@ -163,9 +163,12 @@ export class Relay {
 
   /** Tells the active node that this kernel forwards, even if nothing has changed. */
   greet(): void {
-    const oldMs = this.#dependencies.clock.nowMs() - quietMsMax;
-    // Their DESTROY was lost.
-    for (const change of this.#changes.values()) if (change.notedAtMs < oldMs) this.#drop(change);
+    const nowMs = this.#dependencies.clock.nowMs();
+    for (const change of this.#changes.values()) {
+      // Its DESTROY was lost, or this daemon has deleted the entry.
+      const lifeMs = this.#isEarly(change) ? 1000 * (change.flow.timeoutSeconds + 1) : quietMsMax;
+      if (nowMs - change.notedAtMs > lifeMs) this.#drop(change);
+    }
     this.#isGreetingDue = true;
     this.flush();
   }

@@ -67,6 +67,8 @@ const learnt =
 
 /** Writes the standbys' reports into the active node's kernel, one by one, and captures them there (ADR 16). */
 export class ReportIntake {
+  /** The members that have sent a report. */
+  readonly reporters = new Set<string>();
   readonly #self: { readonly group: string; readonly node: string };
   readonly #dependencies: ReportIntakeDependencies;
   readonly #batch: KernelBatch;
@@ -93,6 +95,7 @@ export class ReportIntake {
     const { consensus, clock } = this.#dependencies;
     if (!this.#isCurrent(report)) return;
     this.#reportAtMs = clock.nowMs();
+    this.reporters.add(report.node);
     const receipt = this.#receipts.get(nameOf(report));
     if (receipt) consensus.sendDirect?.(report.node, receipt);
     if (receipt !== undefined || this.#waiting.length >= waitingMax) return;

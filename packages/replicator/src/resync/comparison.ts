@@ -23,7 +23,8 @@ import type { Applier } from '../inject/applier.ts';
 import { isEstablishedTcp } from '../inject/hold.ts';
 import type { ReconcilerOptions } from '../options.ts';
 import type { Clock, Kernel, KernelEntryCursor } from '../ports.ts';
-import { expiringSeconds, type ForwardedFlows } from '../relay/forwarded-flows.ts';
+import type { ForwardedFlows } from '../relay/forwarded-flows.ts';
+import type { UnseenPackets } from '../relay/unseen-packets.ts';
 import type { DeadlineMemory } from './deadline-memory.ts';
 import { DifferenceKind, type DifferenceList } from './difference-list.ts';
 import { flowDifference } from './flow-difference.ts';
@@ -94,6 +95,7 @@ export interface ComparisonDependencies {
   /** Whether a standby's entry is ahead of the log. */
   readonly isEarly: (entry: FlowFields) => boolean;
   readonly forwarded: ForwardedFlows;
+  readonly unseen: UnseenPackets;
   readonly clock: Clock;
   readonly appliedIndex: () => number;
   /** Flows, by hash of the key, of which an event came since the dump began. */
@@ -302,11 +304,11 @@ export class Comparison {
   }
 
   #compare(slot: number, entry: FlowFields): void {
-    const { table, capture, applier } = this.#dependencies;
+    const { table, capture, applier, unseen } = this.#dependencies;
     const { truth, holds } = this.#plan;
     table.read(slot, this.#flow, this.#pageMs);
     if (this.#isRelaying && this.#dependencies.forwarded.inspect(slot, this.#flow, entry)) return;
-    if (truth === 'kernel' && this.#plan.isShared) this.#keepIdle(entry);
+    if (truth === 'kernel' && this.#plan.isShared) unseen.inspect(slot, this.#flow, entry);
     const isSameFlow = sameReply(this.#flow, entry);
     const differs = isSameFlow ? flowDifference(truth, this.#flow, entry) : FlowAttribute.reply;
     if (holds !== 'none') this.#endHold(entry, holds);
@@ -321,15 +323,6 @@ export class Comparison {
       if (differs === FlowAttribute.reply) applier.deleteKernelEntry(entry);
       applier.enqueue(slot);
     }
-  }
-
-  /** The acknowledgements may have passed another firewall. This kernel would then let the connection expire after five idle minutes. */
-  #keepIdle(entry: FlowFields): void {
-    const { applier } = this.#dependencies;
-    if (!isOpenTcp(entry) || entry.timeoutSeconds >= expiringSeconds) return;
-    if (!hasUnacknowledgedData(entry) && this.#flow.timeoutSeconds < 4 * expiringSeconds) return;
-    applier.excuseWindows(entry);
-    applier.rearm(entry);
   }
 
   /** This node has begun to see the packets: from now on a flow has here what it has left, and an established one its whole timeout. */

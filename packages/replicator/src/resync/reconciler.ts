@@ -6,6 +6,7 @@ import type { ReplicatorCounters } from '../metrics.ts';
 import type { ReconcilerOptions } from '../options.ts';
 import type { Clock, Kernel, Logger } from '../ports.ts';
 import type { ForwardedFlows } from '../relay/forwarded-flows.ts';
+import type { UnseenPackets } from '../relay/unseen-packets.ts';
 import {
   type ComparedTable,
   Comparison,
@@ -65,6 +66,7 @@ export interface ReconcilerDependencies {
   readonly mayClean: () => boolean;
   readonly isEarly: (entry: FlowFields) => boolean;
   readonly forwarded: ForwardedFlows;
+  readonly unseen: UnseenPackets;
   /** Whether this standby forwards, or standbys do beside this active node. */
   readonly isShared: () => boolean;
   /** Called when a round begins. */
@@ -216,6 +218,7 @@ export class Reconciler {
     const observer = this.#dependencies.observe(truth);
     const isShared = this.#dependencies.isShared();
     if (isShared && truth === 'table') this.#dependencies.forwarded.beginDump();
+    if (isShared && truth === 'kernel') this.#dependencies.unseen.beginDump();
     const plan = { truth, holds, isShared, startIndex, found, observer };
     return new Comparison(plan, this.#options, {
       ...this.#dependencies,

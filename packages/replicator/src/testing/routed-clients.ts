@@ -20,7 +20,7 @@ export interface ClientsObserver {
 const openMax = 10;
 const portsPerFirewall = 1_000;
 const moveChance = 0.05;
-const keepaliveMs = 750 * simTimeouts.udpStreamSeconds;
+const keepaliveMs = 600 * simTimeouts.udpStreamSeconds;
 const directions = ['original', 'reply'] as const;
 
 /** Hosts behind routers that send each flow, or each direction of it, to any firewall that announces its routes. */
@@ -163,7 +163,7 @@ export class RoutedClients {
 }
 
 /** A third of the connections: TCP is idle, and UDP sends only keepalives. */
-function isQuiet({ id }: RoutedConnection): boolean {
+export function isQuiet({ id }: RoutedConnection): boolean {
   return id % 3 === 0;
 }
 

@@ -1,7 +1,7 @@
 import { TcpState } from '@raftwall/netlink/constants';
 import type { Entry } from './conntrack-model.ts';
 import type { Machine } from './machine.ts';
-import { type ClientsObserver, RoutedClients } from './routed-clients.ts';
+import { type ClientsObserver, isQuiet, RoutedClients } from './routed-clients.ts';
 import type { RoutedConnection } from './routed-connection.ts';
 import type { Host, Observer } from './sim-host.ts';
 import type { Site } from './site.ts';
@@ -26,8 +26,13 @@ export class RoutedInvariants implements Observer, ClientsObserver {
     this.clients = new RoutedClients(site, this);
   }
 
-  onFault(): void {
+  onFault(machine: Machine): void {
     this.#faultAtMs = this.#site.world.nowMs;
+    for (const [connection, { original, reply }] of this.clients.open) {
+      // Its last keepalive may be lost with the machine, and the simulated timeout ends before the active node notices that.
+      const isSparse = isQuiet(connection) && !connection.endpoint.isTcp;
+      if (isSparse && [original, reply].includes(machine)) this.clients.open.delete(connection);
+    }
     for (const [connection, atMs] of this.#closedAtMs) {
       if (atMs > this.#faultAtMs - closeWindowMs) this.#closedAtMs.delete(connection);
     }

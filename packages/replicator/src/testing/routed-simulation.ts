@@ -59,7 +59,7 @@ export class RoutedSimulation {
     const [name, machine] = [random.pick(names), random.pick(site.firewalls)];
     coverage.add(name);
     world.trace?.(machine.id, `FAULT ${name}`);
-    this.#invariants.onFault();
+    this.#invariants.onFault(machine);
     await allFaults[name]!(machine, site, random.between(0, random.pick([1_500, 8_000])));
     world.trace?.(machine.id, `FAULT ${name} is over`);
     clients.isBusy = false;

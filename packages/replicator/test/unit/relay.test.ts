@@ -119,6 +119,40 @@ describe('a flow that passes a standby', () => {
     expect(fw1.kernel.get(flowOf())?.timeoutSeconds).toBeGreaterThan(400_000);
   });
 
+  it('is renewed once if the kernel shows no reason for its short timeout, and then expires', async () => {
+    const { clock, fw1, fw2 } = await site();
+    for (const { kernel } of [fw1, fw2]) {
+      kernel.flowTimeouts = { ...kernel.flowTimeouts, tcpEstablishedSeconds: 400 };
+    }
+    fw1.kernel.born(flowOf({ timeoutSeconds: 100 }));
+    fw2.kernel.born(flowOf({ sport: 1 }));
+    const left = async (seconds: number) => {
+      for (let at = 0; at < seconds; at += 10) {
+        fw2.kernel.changed(flowOf({ sport: 1 }));
+        await clock.advance(10_000);
+      }
+      return fw1.kernel.get(flowOf())?.timeoutSeconds;
+    };
+    expect(await left(20)).toBe(400);
+    // The fake kernel's timeouts do not run down by themselves.
+    for (let seconds = 380; seconds > 100; seconds -= 10) {
+      fw1.kernel.unobserved(flowOf({ timeoutSeconds: seconds }));
+      expect(await left(10)).toBe(seconds);
+    }
+  });
+
+  it('gets its whole timeout when the standby that saw its last packets is lost', async () => {
+    const { clock, fw1, fw2 } = await site();
+    const stream = flowOf({ protocol: 17, timeoutSeconds: 40 });
+    fw2.kernel.born(stream);
+    await clock.advance(11_000);
+    expect(fw1.kernel.get(stream)?.timeoutSeconds).toBeLessThan(60);
+    fw2.losePower();
+    fw2.connected = false;
+    await clock.advance(11_000);
+    expect(fw1.kernel.get(stream)?.timeoutSeconds).toBe(120);
+  });
+
   it("yields to the active node's flow with the same NAT port, which is counted", async () => {
     const { cluster, clock, fw1, fw2 } = await site();
     fw1.kernel.born(nat(1));
