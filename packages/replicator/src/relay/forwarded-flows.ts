@@ -18,6 +18,7 @@ import {
 import type { Applier } from '../inject/applier.ts';
 import { type Kernel, KernelEventKind } from '../ports.ts';
 import type { Relay } from './relay.ts';
+import { graceSeconds } from './report-intake.ts';
 
 export interface ForwardedFlowsDependencies extends Pick<NodeContext, 'table' | 'clock'> {
   readonly kernel: Kernel;
@@ -123,7 +124,8 @@ export class ForwardedFlows {
     if (isClosingTcp(row) && stageOf(entry) < TcpState.established) return true;
     if (!isSame && !isReplied(entry)) return false;
     if (!isOpenTcp(entry)) {
-      const isLater = entry.timeoutSeconds > row.timeoutSeconds + roundingSeconds;
+      // The row may have a grace that a packet has since taken from the active node's entry.
+      const isLater = entry.timeoutSeconds + graceSeconds > row.timeoutSeconds + roundingSeconds;
       if (!isSame || stageOf(row) !== stageOf(entry) || !isLater) return false;
       if (!this.#isRenewed(entry)) return false;
       relay.note(entry);

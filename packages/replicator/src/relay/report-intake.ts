@@ -55,7 +55,7 @@ interface Step {
 const waitingMax = 64;
 const receiptsRemembered = 256;
 /** A standby reports a renewed timeout only with its next resync. */
-const graceSeconds = 15;
+export const graceSeconds = 15;
 const catchUpMsMax = 500;
 /** Besides the state and the mark, an update can change only these. */
 const learnt =
