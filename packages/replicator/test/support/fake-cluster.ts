@@ -426,7 +426,7 @@ export class FakeNode implements Consensus {
       kernelIncarnation: this.kernelIncarnation,
       vrrpMode: 'follow',
       domain: {
-        protocols: [1, 6, 17, 33, 50],
+        protocols: [1, 6, 17, 33, 51],
         ignorePrefixes: ['127.0.0.0/8'],
         onlyPrefixes: [],
         zones: [],

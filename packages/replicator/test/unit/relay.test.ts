@@ -65,7 +65,7 @@ describe('a flow that passes a standby', () => {
   });
 
   it.each([
-    ['ESP', 50, 600],
+    ['IPsec', 51, 600],
     ['UDP with a long timeout', 17, 300],
     ['a protocol with a timeout of hours', 33, 43_200],
   ])('is kept alive by its packets if it is %s', async (_, protocol, seconds) => {
