@@ -1,4 +1,4 @@
-import { randomBytes } from 'node:crypto';
+import { randomUUID } from 'node:crypto';
 import type { ExpectationFields, FlowFields } from '@raftwall/flow-table';
 import type { AdministeredNode, KernelSide } from './admin/administered-node.ts';
 import { FlowFeed } from './admin/flow-feed.ts';
@@ -69,7 +69,8 @@ export class ClusterNode<Options extends NodeOptions, Dependencies extends NodeD
       tasks: this.#tasks,
       replayedUntil: () => this.#replayedUntil,
       appliedIndex: () => this.#appliedIndex,
-      newId: () => randomBytes(8).toString('hex'),
+      // Unlike `randomBytes`, it draws on a buffer.
+      newId: () => randomUUID().replaceAll('-', '').slice(-16),
       wake: () => this.#wake(),
     };
     this.parts = makeNodeParts(options, context, this.selectors, firewall);

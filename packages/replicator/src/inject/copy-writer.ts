@@ -52,8 +52,6 @@ interface Refused {
 
 /** Each takes up to three messages of one batch. The log brings the others. */
 const displacementsMax = 80;
-/** Reading the kernel's free capacity costs as much as several flows. */
-const capacityAgeMs = 100;
 
 /** Creates early copies in a standby's kernel, one batch at a time. */
 export class CopyWriter {
@@ -62,8 +60,6 @@ export class CopyWriter {
   readonly #reader = new OperationReader();
   readonly #queued: Copies[] = [];
   #isWriting = false;
-  #capacity = 0;
-  #capacityAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(dependencies: CopyWriterDependencies) {
     this.#dependencies = dependencies;
@@ -109,7 +105,7 @@ export class CopyWriter {
 
   /** @returns the messages whose flows are in the batch */
   #fillBatch(): readonly Copies[] {
-    const { applier, counters } = this.#dependencies;
+    const { applier, counters, room, clock } = this.#dependencies;
     const sent: Copies[] = [];
     let taken = 0;
     this.#batch.reset();
@@ -119,7 +115,7 @@ export class CopyWriter {
       if (
         copies.state !== 'queued' ||
         applier.mode !== 'standby' ||
-        !this.#takeRoom(copies.count)
+        !room.takeRoughly(copies.count, clock.nowMs())
       ) {
         counters.earlyCopiesSkipped += copies.count;
         continue;
@@ -138,16 +134,6 @@ export class CopyWriter {
   #create(flow: FlowFields): void {
     const timeoutSeconds = this.#dependencies.applier.hold.rearmedSeconds(flow);
     this.#batch.create(flow, { timeoutSeconds, withStatus: true });
-  }
-
-  #takeRoom(flows: number): boolean {
-    const { room, clock } = this.#dependencies;
-    const nowMs = clock.nowMs();
-    if (nowMs - this.#capacityAtMs >= capacityAgeMs) {
-      [this.#capacity, this.#capacityAtMs] = [room.capacity, nowMs];
-    }
-    this.#capacity -= flows;
-    return this.#capacity >= 0;
   }
 
   #failedOf(sent: readonly Copies[], errnos: Int32Array): readonly Refused[] {

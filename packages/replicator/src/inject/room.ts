@@ -20,6 +20,8 @@ export class Room {
   /** Places taken by creates that the kernel has not answered: its count may lack them. */
   #unanswered = 0;
   #entriesMax = Number.POSITIVE_INFINITY;
+  #rough = 0;
+  #roughAtMs = Number.NEGATIVE_INFINITY;
   #isShort = false;
   #refusedInRound = false;
 
@@ -42,6 +44,13 @@ export class Room {
   get capacity(): number {
     const limit = Math.floor(this.entriesMax * this.#options.createShare);
     return Math.max(0, limit - this.#kernel.count());
+  }
+
+  /** Takes the places of flows that come a few at a time, from a capacity that is measured ten times a second. */
+  takeRoughly(flows: number, nowMs: number): boolean {
+    if (nowMs - this.#roughAtMs >= 100) [this.#rough, this.#roughAtMs] = [this.capacity, nowMs];
+    this.#rough -= flows;
+    return this.#rough >= 0;
   }
 
   /** A batch begins: its first create looks how full the kernel is. */

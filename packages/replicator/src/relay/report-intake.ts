@@ -132,11 +132,12 @@ export class ReportIntake {
   }
 
   async #take(report: PeerMessage): Promise<void> {
-    const { kernel, capture, consensus, room } = this.#dependencies;
+    const { kernel, capture, consensus, room, clock } = this.#dependencies;
     const reported = await this.#lookUp(this.#read(report));
     if (!this.#isCurrent(report)) return;
     const refused = reported.filter((it) => this.#conflicts(it));
-    const fitting = reported.length <= room.capacity;
+    const missing = reported.filter(({ isNew, same }) => isNew && same === undefined);
+    const fitting = room.takeRoughly(missing.length, clock.nowMs());
     this.#batch.reset();
     const steps = reported.flatMap((it) => (refused.includes(it) ? [] : this.#write(it, fitting)));
     const errnos = steps.length > 0 ? await kernel.execute(this.#batch) : [];
