@@ -1,6 +1,7 @@
 import { execFile } from 'node:child_process';
+import { existsSync } from 'node:fs';
 import { access, chmod, mkdir, rm, writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { CommandError, UsageError } from './errors.ts';
 
@@ -34,7 +35,7 @@ export class ClusterPki {
    */
   async create(cluster: string, days: number): Promise<PemFiles> {
     checkName(cluster);
-    await mkdir(this.#directory, { recursive: true, mode: 0o700 });
+    await makeDirectory(this.#directory);
     const files = await this.#newFiles('ca');
     await this.#openssl(
       ...['req', '-x509', ...NEW_KEY, '-keyout', files.key, '-out', files.certificate],
@@ -135,6 +136,12 @@ export class ClusterPki {
       throw new CommandError(what, NEXT, { cause: error });
     }
   }
+}
+
+/** Node's recursive mkdir never returns for a path in /proc. */
+async function makeDirectory(path: string): Promise<void> {
+  if (!existsSync(dirname(path))) await makeDirectory(dirname(path));
+  if (!existsSync(path)) await mkdir(path, 0o700);
 }
 
 /** Names stand in file names and in certificates. @throws {UsageError} */

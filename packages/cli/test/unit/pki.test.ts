@@ -76,6 +76,9 @@ describe('the keys of a cluster', () => {
     expect(await read('ca.key')).toEqual(before);
   });
 
+  it('cannot be in /proc, where a recursive mkdir hangs', () =>
+    expect(new ClusterPki('/proc/raftwall/pki').create('edge', 10)).rejects.toThrow('ENOENT'));
+
   it('end with the authority at the latest', async () => {
     await pki.create('edge', 10);
     await pki.issue('fw1', 825);
