@@ -9,6 +9,7 @@ import { ConfigError, formatFault, type LoadedConfig, parseConfig } from '@raftw
 import { readKeepalivedConf } from '../keepalived/conf.ts';
 import { KeepalivedConfError } from '../keepalived/remarks.ts';
 import { certificateChecks } from './certificate-checks.ts';
+import { conntrackdChecks } from './conntrackd-checks.ts';
 import { coverageChecks } from './coverage-checks.ts';
 import { error, type Finding, ok, warning } from './finding.ts';
 import { healthChecks } from './health-checks.ts';
@@ -107,6 +108,7 @@ async function machineChecks(
     ...(await kernelChecks(host, config)),
     ...(await rulesetChecks(host, config && { config, elsewhere })),
     ...(vrrp?.findings ?? []),
+    ...(config === null ? [] : await conntrackdChecks(host, config)),
   ];
 }
 

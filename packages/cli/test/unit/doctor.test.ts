@@ -49,6 +49,22 @@ describe('doctor', () => {
   );
 
   const cases: readonly Case[] = [
+    [
+      'conntrackd',
+      { tools: { pgrep: '77 conntrackd -d\n' } },
+      ['error conntrackd.running'],
+      /pid 77/,
+    ],
+    [
+      'conntrackd that is blocked',
+      {
+        tools: { pgrep: '77 conntrackd\n' },
+        config: edit('id: fw1 }', 'id: fw1, blockConntrackdPorts: [3780] }'),
+      },
+      ['warning conntrackd.running'],
+    ],
+    ['conntrackd without Sync', { tools: { pgrep: '77 conntrackd -C /config\n' } }, []],
+    ['the wrapper', { tools: { pgrep: '77 conntrackd -d /raftwalld.js --config /config\n' } }, []],
     // The kernel.
     ['no tracking', sysctl('max', null), ['error kernel.conntrack']],
     ['no events', sysctl('events', 0), ['error kernel.events'], /emit no events,/],
