@@ -6,7 +6,7 @@ import type { MemberChange } from '@raftwall/replicator';
 import { parseEndpoint } from '../config/net-fields.ts';
 import { messageOf } from '../failure-text.ts';
 import { pinOf, readSigner } from '../setup/certificates.ts';
-import { readSettings } from '../setup/cluster-settings.ts';
+import { type ClusterSettings, readSettings } from '../setup/cluster-settings.ts';
 import {
   type Applicant,
   ask,
@@ -50,7 +50,7 @@ export class Admission {
     const { members } = this.#context.node.status();
     const voters = members.filter(({ role }) => role !== 'learner');
     return {
-      settings: await readSettings(this.#context.config()),
+      settings: await this.#settings(),
       voters: voters.map(({ id, address }) => ({ id, address })),
     };
   }
@@ -87,6 +87,18 @@ export class Admission {
       this.#context.logger.info({ audit: { id, ip } }, `The join of ${id} was undone`);
       return null;
     });
+  }
+
+  /** A witness has the settings only as they were at its own join, so it asks a firewall. */
+  async #settings(): Promise<ClusterSettings> {
+    const { config, node } = this.#context;
+    const firewalls = node.status().members.filter((it) => it.reachable && !it.witness);
+    for (const member of config().node.witness ? firewalls : []) {
+      const contact = await contactOf(this.#context, member);
+      const settings = await ask(contact, 'settings', {}).catch(() => null);
+      if (settings !== null) return settings;
+    }
+    return await readSettings(config());
   }
 
   /** A node that has just joined can be ready a moment before it is promoted. */

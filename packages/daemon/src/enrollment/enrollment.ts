@@ -9,6 +9,7 @@ import {
 } from '@raftwall/admin-api';
 import { isCertificateOf } from 'raft-ts';
 import { messageOf } from '../failure-text.ts';
+import { readSettings } from '../setup/cluster-settings.ts';
 import { type Applicant, readLine, SetupRefusal } from '../setup/exchange.ts';
 import { Admission } from './admission.ts';
 import { ApiTokens } from './api-tokens.ts';
@@ -80,6 +81,7 @@ export class Enrollment implements TokenPort {
       return await this.#admission.enroll({ ...applicant(), receipt: text('receipt') }, ip);
     }
     if (!isMember) throw new SetupRefusal('This request needs the certificate of a member.');
+    if (kind === 'settings') return await readSettings(this.#context.config());
     if (kind === 'apiToken') return await this.#apiTokens.store(request);
     if (kind !== 'change') throw new SetupRefusal('This version does not know the request.');
     this.#context.logger.info({ audit: { ip, body: request } }, 'Change requested by a member');

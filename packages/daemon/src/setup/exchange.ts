@@ -36,6 +36,8 @@ export interface Exchanges {
   ];
   /** Undoes the `enroll` that had this receipt. */
   readonly withdraw: [request: { readonly receipt: string }, answer: null];
+  /** From a witness to a firewall. */
+  readonly settings: [request: object, answer: ClusterSettings];
   /** From a member to the leader. */
   readonly change: [request: MemberChange, answer: null];
   /** From a member. A null `entry` revokes the token. */
