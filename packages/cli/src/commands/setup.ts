@@ -1,6 +1,11 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type DaemonConfig, isWildcard, readConfigFile } from '@raftwall/daemon/config';
+import {
+  canonicalIp,
+  type DaemonConfig,
+  isWildcard,
+  readConfigFile,
+} from '@raftwall/daemon/config';
 import {
   type ClusterSettings,
   certificatesIn,
@@ -52,8 +57,9 @@ export function init(options: InitOptions): Run {
   return run(options, async (machine) => {
     const own = ownSettings(options);
     const present = await presentConfig(machine, own);
-    if (present?.cluster.name === options.name) return await repeated(present, machine);
+    if (present?.cluster.name === options.name) return await repeated(present, options, machine);
     if (present !== null) throw otherNode(present, machine);
+    const addresses = await addressNotes(options, machine);
     const vrrp = vrrpOf(options, machine);
     const isImported =
       options.conntrackd !== undefined ||
@@ -78,7 +84,7 @@ export function init(options: InitOptions): Run {
     const checks = imported.notes
       .filter(({ verdict }) => verdict === 'check')
       .map((it) => `${machine.conntrackdFile}:${it.line}: ${it.statement} ${it.text}`);
-    const notes = [...addressNotes(options, machine), ...vrrp.notes, ...plan.notes, ...checks];
+    const notes = [...addresses, ...vrrp.notes, ...plan.notes, ...checks];
     const next = [addOthers, ...(isImported ? [retireOthers] : [])];
     return { plan: { ...plan, notes }, machine, newNode: { settings, issuer: null }, next };
   });
@@ -92,10 +98,10 @@ export function joinCluster(token: string, options: NodeOptions): Run {
     const present = await presentConfig(machine, own);
     if (present !== null) {
       const cas = certificatesIn(readFileSync(machine.pki.ca, 'utf8'));
-      if (cas.some((ca) => pinOf(ca) === issuer.caPin)) return await repeated(present, machine);
-      throw otherNode(present, machine);
+      if (!cas.some((ca) => pinOf(ca) === issuer.caPin)) throw otherNode(present, machine);
+      return await repeated(present, options, machine);
     }
-    const addresses = addressNotes(options, machine);
+    const addresses = await addressNotes(options, machine);
     const { settings, voters } = await issuer.inspect();
     const blockedPorts = await portsToBlock(options, settings, machine);
     const plan = await planNode(settings, { ...own, voters, blockedPorts }, machine);
@@ -152,9 +158,10 @@ function vrrpOf(
   const source = readKeepalived(machine, id);
   const file = machine.keepalivedFile;
   if (source !== null) {
-    const other = vip.find((it) => !vipsOf(source.conf.instances).includes(it.split(/[%/]/)[0]!));
+    const other = missingVip(vip, vipsOf(source.conf.instances));
     if (other === undefined) return { ...vrrpSettings(source, machine), isGenerated: false };
-    throw new CommandError(`${file} exists, and lacks the VIP ${other}`, 'Leave out --vip.');
+    const next = 'To use that file, leave out --vip. To generate a new one, move it away.';
+    throw new CommandError(`${file} exists, and lacks the VIP ${other}`, next);
   }
   if (vip.length > 0) {
     const sections = { cluster: { virtualAddresses: vip }, vrrp: { advertIntervalMs: 300 } };
@@ -168,6 +175,10 @@ function vrrpOf(
   }
   const note = `${file} is missing or has no VIP, so the Raft leader will be the active node. To generate the file, add --vip.`;
   return { sections: { cluster: {} }, bands: [], notes: [note], isGenerated: false };
+}
+
+function missingVip(given: readonly string[], present: readonly string[]): string | undefined {
+  return given.find((it) => !present.includes(canonicalIp(it.split(/[%/]/)[0]!) ?? it));
 }
 
 /** Where this command does not stop conntrackd, raftwalld has to keep it from doing harm. */
@@ -197,12 +208,15 @@ function endpointIn(flag: string, text: string, defaultPort: number): Endpoint {
   throw new UsageError(`${flag} must be an IP address with an optional port, not ${text}`);
 }
 
-/** With `--no-start` the files may be for a machine that is not complete yet. */
-function addressNotes({ address, start }: NodeOptions, machine: Machine): readonly string[] {
+/** If no service is started, the files may be for a machine that is not complete yet. */
+async function addressNotes(
+  { address, start }: NodeOptions,
+  machine: Machine,
+): Promise<readonly string[]> {
   const host = endpointIn('--address', address, memberPort).host.replace(/%.*/, '');
   if (host.startsWith('127.') || machine.addresses.includes(host)) return [];
   const problem = `${host} is not on a running interface of this machine`;
-  if (start)
+  if (start && (await Services.find(machine.root)) !== null)
     throw new CommandError(problem, "Give --address this machine's address on the member link.");
   return [`${problem}. raftwalld does not start without it.`];
 }
@@ -221,11 +235,31 @@ async function presentConfig(machine: Machine, own: OwnSettings): Promise<Daemon
   throw otherNode(config, machine);
 }
 
-async function repeated(config: DaemonConfig, machine: Machine): Promise<Setup> {
+/** @throws {CommandError} If the options ask for something that the first run did not set up. */
+async function repeated(
+  config: DaemonConfig,
+  { vip = [], api, keepalived }: NodeOptions & Pick<InitOptions, 'vip'>,
+  machine: Machine,
+): Promise<Setup> {
+  const exists = `${machine.configFile} exists`;
+  const { cluster, node, vrrp } = config;
+  const other = missingVip(vip, cluster.virtualAddresses);
+  if (other !== undefined) {
+    throw new CommandError(`${exists}, and lacks the VIP ${other}`, startOver(machine));
+  }
+  if (keepalived !== undefined && vrrp === null && !node.join) {
+    throw new CommandError(`${exists}, and does not use keepalived`, startOver(machine));
+  }
+  if (api !== undefined && endpointIn('--api', api, apiPort).text !== config.api.listen?.text) {
+    const next = 'Nothing was changed. Set api.listen in that file, and restart raftwalld.';
+    throw new CommandError(`${exists}, and has another api.listen than ${api}`, next);
+  }
   const settings: ClusterSettings = await readSettings(config);
-  const plan = await planFirewall(config, settings, machine, config.node.join);
-  const note = `This machine is already set up as ${config.node.id} of the cluster ${config.cluster.name}.`;
-  return { plan: { ...plan, notes: [note, ...plan.notes] }, machine, newNode: null, next: [] };
+  const plan = await planFirewall(config, settings, machine, node.join);
+  const note = `This machine is already set up as ${node.id} of the cluster ${cluster.name}.`;
+  const removed = `If the member was removed, it does not join again with these files. ${startOver(machine)}`;
+  const notes = [note, ...(node.join ? [removed] : []), ...plan.notes];
+  return { plan: { ...plan, notes }, machine, newNode: null, next: [] };
 }
 
 function readConfig({ configFile }: Machine): ReturnType<typeof readConfigFile> {
@@ -242,5 +276,5 @@ function otherNode({ node, cluster }: DaemonConfig, machine: Machine): CommandEr
 }
 
 function startOver({ configFile, dataDir }: Machine): string {
-  return `Nothing was changed. To start over, stop raftwalld, and remove ${configFile} and, in ${dataDir}, ${stateNames.join(', ')}.`;
+  return `To start over, stop raftwalld, and remove ${configFile} and, in ${dataDir}, ${stateNames.join(', ')}.`;
 }

@@ -37,6 +37,11 @@ For Prometheus, copy ${caFile} to ${prometheusCaFile}, and add to prometheus.yml
 ${scrapeConfig}`;
     const fields = { ...created, dashboard: urls[0], scrapeConfig };
     await context.terminal.out(context.json ? jsonText(fields) : text);
+    if (members.some(({ existed }) => existed)) {
+      context.terminal.err(
+        `The earlier token ${name} no longer works. For an additional one, run raftwall api-token create NAME.\n`,
+      );
+    }
     return outcome(members, context);
   };
 }

@@ -65,12 +65,14 @@ class Nesting {
       this.#remarks.add(head, `keepalived ignores ${head.words.join(' ')} after ${head.keyword}`);
     }
     if (form !== 'foreign') return this.block(form, head);
+    // Without a grammar, its statements are not nested.
+    const start = this.#next;
     for (let depth = hasBrace ? 1 : 0; depth > 0; ) {
       const keyword = this.#take(head)?.keyword;
       if (keyword === undefined) break;
       depth += Number(keyword === '{') - Number(keyword === '}');
     }
-    return [];
+    return this.#flat.slice(start, this.#next).filter(({ keyword }) => !/^[{}]$/.test(keyword));
   }
 
   #take(head: Statement | null): Statement | undefined {

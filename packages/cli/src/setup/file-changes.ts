@@ -1,4 +1,4 @@
-import { existsSync, readFileSync, statSync } from 'node:fs';
+import { existsSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { chmod, chown, mkdir, rm, writeFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { type FileRights, replaceFile } from '@raftwall/daemon/setup';
@@ -18,7 +18,7 @@ export interface FileChange {
 
 /**
  * Changes of keepalived's files, which keep their modes and owners. The backups are beside the main file, because an include may
- * match every file beside an included one.
+ * match every file beside an included one. For a file that is included from there too, a leading dot hides the backup from wildcards.
  */
 export function keepalivedChanges(
   contents: ReadonlyMap<string, Buffer>,
@@ -28,7 +28,9 @@ export function keepalivedChanges(
   return [...contents].map(([path, after]) => {
     if (!existsSync(path))
       return { path, before: null, after, rights: { mode: 0o644 }, backup: null };
-    const name = join(dirname(mainFile), `${basename(path)}.before-raftwall`);
+    const isBeside = dirname(path) === realpathSync(dirname(mainFile));
+    const dot = isBeside && path !== realpathSync(mainFile) ? '.' : '';
+    const name = join(dirname(mainFile), `${dot}${basename(path)}.before-raftwall`);
     let backup = name;
     for (let n = 2; existsSync(backup) || backups.includes(backup); n += 1) backup = `${name}.${n}`;
     backups.push(backup);

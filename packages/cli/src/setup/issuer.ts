@@ -24,8 +24,10 @@ export class Issuer {
   #contact: Contact;
 
   /** @throws {CommandError} If `token` is no join token. */
-  constructor(token: string, id: string, own: Endpoint) {
-    const fields = parseJoinToken(token.trim());
+  constructor(pasted: string, id: string, own: Endpoint) {
+    // A terminal or a chat may break the line.
+    const token = pasted.replace(/[\s\p{Cf}]/gu, '');
+    const fields = parseJoinToken(token);
     if (fields === null) {
       throw new CommandError(
         'the token is wrong: it does not have the form of a join token',
@@ -34,7 +36,7 @@ export class Issuer {
     }
     const { host, port, text } = fields.issuer;
     this.caPin = fields.caPin;
-    this.#applicant = { token: token.trim(), id, address: own.text };
+    this.#applicant = { token, id, address: own.text };
     this.#name = text;
     // The interface of a link-local address has another name on each machine.
     const local = host.replace(/%.*/, (zone) => /%.*/.exec(own.host)?.[0] ?? zone);

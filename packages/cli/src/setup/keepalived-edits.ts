@@ -16,7 +16,7 @@ import { distinctVips } from './vrrp-settings.ts';
 const fifoKeywords = ['vrrp_notify_fifo', 'notify_fifo'];
 /** With `enable_script_security`, keepalived might stop running such a script of the operator. */
 const scriptKeyword =
-  /^(notify(?!_fifo$|_priority_changes$)\w*|(?!track_)\w+_script|virtual_server)$/;
+  /^(notify(?!_fifo$|_priority_changes$)\w*|(?!track_)\w+_script|quorum_(up|down)|misc_path)$/;
 /** The findings of `doctor` that the edits must have fixed. */
 const fixedChecks = /^keepalived\.(track-file|liveness|preempt|state|instance)$/;
 
@@ -124,7 +124,8 @@ export class KeepalivedEdits {
 
   #editInstance(instance: VrrpInstance, priority: number): void {
     const head = this.#block('vrrp_instance', instance.name)!;
-    const states = all(head.body, 'state').filter(({ words }) => words[0] === 'MASTER');
+    // conntrackd's example has `state SLAVE`, which keepalived's test rejects.
+    const states = all(head.body, 'state').filter(({ words }) => words[0] !== 'BACKUP');
     for (const it of states) this.#editor.replace(it, 'state BACKUP');
     for (const it of all(head.body, 'nopreempt', 'preempt_delay')) this.#editor.disable(it);
     this.#priorities.set(instance.name, priority);
@@ -156,7 +157,11 @@ export class KeepalivedEdits {
         .map(({ name }) => `${name} shares its priority line with another instance`),
     ];
     if (problems.length === 0) return;
-    throw new KeepalivedConfError(`${file} cannot be edited safely: ${problems.join('; ')}`, null);
+    const isStrict = config.vrrp?.mode === 'strict';
+    const verdict = isStrict
+      ? 'must be edited by hand for the mode strict'
+      : 'cannot be edited safely';
+    throw new KeepalivedConfError(`${file} ${verdict}: ${problems.join('; ')}`, null);
   }
 }
 

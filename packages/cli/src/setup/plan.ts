@@ -1,12 +1,12 @@
-import { existsSync } from 'node:fs';
+import { existsSync, realpathSync } from 'node:fs';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import type { DaemonConfig } from '@raftwall/daemon/config';
 import type { ClusterSettings } from '@raftwall/daemon/setup';
 import { CommandError } from '../errors.ts';
 import { type KeepalivedSource, readKeepalivedSource } from '../keepalived/conf.ts';
-import { KeepalivedConfError } from '../keepalived/remarks.ts';
+import { KeepalivedConfError, placeText } from '../keepalived/remarks.ts';
 import { SourceEditor } from '../keepalived/source-editor.ts';
 import { runRaftwalld } from '../raftwalld.ts';
 import { configOf, type Follow, type OwnSettings } from './config-text.ts';
@@ -16,6 +16,10 @@ import { KeepalivedEdits } from './keepalived-edits.ts';
 import { unitWith } from './keepalived-units.ts';
 import type { Machine } from './machine.ts';
 import { vipsOf } from './vrrp-settings.ts';
+
+/** After such a mistake, statements are in other blocks than they seem to be. */
+const braceError =
+  / has no closing \}$|: \{ is missing after |unknown keyword (vrrp_instance|vrrp_sync_group|virtual_ipaddress) /;
 
 /** What a command will do on this machine. Making it changes nothing. */
 export interface Plan {
@@ -27,7 +31,7 @@ export interface Plan {
   readonly notes: readonly string[];
 }
 
-/** This machine's keepalived.conf; null if there is none, or it has no VIP. */
+/** This machine's keepalived.conf; null if there is none, or it has no VIP. @throws {CommandError} If it may be misread. */
 export function readKeepalived(machine: Machine, id: string): KeepalivedSource | null {
   const { keepalivedFile: file, keepalivedId } = machine;
   if (!existsSync(file)) return null;
@@ -35,7 +39,13 @@ export function readKeepalived(machine: Machine, id: string): KeepalivedSource |
   if (keepalivedId === undefined && !source.isNamed && source.conditionalIds.includes(id)) {
     source = explained(() => readKeepalivedSource(file, id));
   }
-  return vipsOf(source.conf.instances).length === 0 ? null : source;
+  const { instances, remarks } = source.conf;
+  const hasVips = vipsOf(instances).length > 0;
+  // Without a VIP, any mistake may be the cause.
+  const errors = remarks.map(({ text }) => text).filter((it) => !hasVips || braceError.test(it));
+  if (errors.length === 0) return hasVips ? source : null;
+  const lines = [...(hasVips ? [] : [`${file} has no VIP`]), ...errors];
+  throw new CommandError(lines.join('\n'), 'Nothing was changed. Fix the file, and try again.');
 }
 
 /** The plan for a machine without raftwall.yaml. */
@@ -103,7 +113,22 @@ export async function planFirewall(
     throw explanation(error);
   }
   notes.push(...source.conf.remarks.map(({ text }) => text), ...edits.notes);
-  return { ...plan, keepalivedChanges: keepalivedChanges(editor.result(), source.file) };
+  const contents = editor.result();
+  requireBelowRoot([...contents.keys()], machine);
+  return { ...plan, keepalivedChanges: keepalivedChanges(contents, source.file) };
+}
+
+/** With `--root`, an absolute include must not lead to an edit of the system's own files. */
+function requireBelowRoot(paths: readonly string[], { root, keepalivedFile }: Machine): void {
+  if (root === '/') return;
+  const places = [root, dirname(keepalivedFile), dirname(realpathSync(keepalivedFile))];
+  const allowed = places.filter(existsSync).map((it) => join(realpathSync(it), '/'));
+  const outside = paths.find((path) => !allowed.some((it) => path.startsWith(it)));
+  if (outside === undefined) return;
+  throw new CommandError(
+    `${keepalivedFile} includes ${outside}, which needs a change but is not below ${root}`,
+    'Nothing was changed. Make the include relative, or leave out --root.',
+  );
 }
 
 const helperNote =
@@ -118,12 +143,22 @@ function requireReadable({ conf }: KeepalivedSource, { isKeepalivedRunning }: Ma
 }
 
 async function generate(configText: string, machine: Machine): Promise<readonly FileChange[]> {
+  const { keepalivedFile, keepalivedId } = machine;
+  const present = existsSync(keepalivedFile)
+    ? readKeepalivedSource(keepalivedFile, keepalivedId).top
+    : [];
+  const lost = present.find(({ keyword }) => keyword !== 'global_defs');
+  if (lost !== undefined) {
+    throw new CommandError(
+      `${placeText(lost)}: a generated keepalived.conf would drop this ${lost.keyword}`,
+      'Nothing was changed. Add the VIPs to the file, or move it away.',
+    );
+  }
   const directory = await mkdtemp(join(tmpdir(), 'raftwall-setup-'));
   try {
     const file = join(directory, 'raftwall.yaml');
     await writeFile(file, configText);
     const text = await runRaftwalld(['--keepalived-config', '--config', file]);
-    const { keepalivedFile } = machine;
     return keepalivedChanges(new Map([[keepalivedFile, Buffer.from(text)]]), keepalivedFile);
   } finally {
     await rm(directory, { recursive: true });

@@ -25,9 +25,11 @@ export interface FirstFirewall {
  */
 export function bandOf({ priority, isBackup, isHeldBack }: FirstFirewall): PriorityBand {
   if (!isBackup) {
-    const kept = Math.min(priority, priorityMax - 2 * weightUsual);
+    // In the mode lead, the leader needs a step above a ready node.
+    const top = priority < priorityMax ? priorityMax - 1 : priorityMax;
+    const kept = Math.min(priority, top - 2 * weightUsual);
     // A wide band lets more firewalls keep their priorities.
-    return { priority: kept, weight: Math.min(weightMax, Math.floor((priorityMax - kept) / 2)) };
+    return { priority: kept, weight: Math.min(weightMax, Math.floor((top - kept) / 2)) };
   }
   const ready = Math.min(priority, isHeldBack ? priorityLow + 2 * weightUsual : priorityMax);
   const weight = Math.max(1, Math.min(weightUsual, Math.floor((ready - 1) / 2)));

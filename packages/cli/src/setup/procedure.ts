@@ -69,7 +69,9 @@ export async function carryOut(
       execute(setup, services, { ...setup, undo, signal, report }),
     );
   }
-  const findings = isDryRun || services === null ? null : await examine(setup);
+  const isStarted = !isDryRun && services !== null;
+  if (isStarted) report('The setup is complete. Running doctor');
+  const findings = isStarted ? await examine(setup) : null;
   const next = [...(services === null ? manualSteps(plan, machine) : []), ...setup.next];
   if (json) {
     const files = changes.map((it) => ({ path: it.path, backup: it.backup, diff: diffOf(it) }));

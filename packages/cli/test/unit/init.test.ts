@@ -109,6 +109,18 @@ ${instance(1, 'track_file {\n ready\n }\n track_script { check }')}`,
     });
   });
 
+  it.each([
+    ['TCP_CHECK {\n connect_port 80', true],
+    ['MISC_CHECK {\n misc_path /home/me/check', false],
+  ])(
+    'enables script security unless a load balancer has a script: %j',
+    async (check, isEnabled) => {
+      const server = `virtual_server 198.18.1.1 80 {\n real_server 198.18.2.2 80 {\n ${check}\n}\n}\n}\n`;
+      const { out } = await init(directoryWith({ [MAIN]: instance(1) + server }), '--dry-run');
+      expect(out.includes('enable_script_security')).toBe(isEnabled);
+    },
+  );
+
   it('makes a traffic group of each instance that has its own priority', async () => {
     const root = await converted({ [MAIN]: instance(1, 'priority 150') + instance(2) });
     expect(configIn(root).vrrp?.groups).toMatchObject([
@@ -134,13 +146,35 @@ ${instance(1, 'track_file {\n ready\n }\n track_script { check }')}`,
     expect(readdirSync(join(lan, '..'))).toEqual(['lan']);
   });
 
-  it('names the line that it cannot edit, and changes nothing', async () => {
-    const root = directoryWith({ [MAIN]: `$HOW=nopreempt\n${instance(1, '$HOW')}` });
+  it("replaces the state SLAVE of conntrackd's example, and hides a backup from an include beside it", async () => {
+    const lan = 'etc/keepalived/vrrp_lan';
+    const root = await converted({ [MAIN]: 'include vrrp_*\n', [lan]: instance(1, 'state SLAVE') });
+    expect(read(root, lan)).toContain('state BACKUP');
+    expect(read(root, 'etc/keepalived/.vrrp_lan.before-raftwall')).toContain('state SLAVE');
+  });
+
+  it.each([
+    [`$HOW=nopreempt\n${instance(1, '$HOW')}`, 'conf:5: nopreempt comes from a parameter', []],
+    [instance(1).slice(0, -2), 'conf:1: vrrp_instance has no closing }', []],
+    [instance(1).slice(0, -2) + instance(2), 'keyword vrrp_instance in vrrp_instance', []],
+    [instance(1).replace('ipaddress', 'ipadress'), 'conf:5: keepalived 2.2.7 ignores', []],
+    ['include absent/*.conf\n', 'conf:1: no file matches absent/*.conf', []],
+    ['virtual_server 198.18.1.1 80 {\n}\n', 'conf:1: a generated', ['--vip', '127.0.0.9']],
+  ])('names the line and changes nothing: case %#', async (text, message, options) => {
+    const root = directoryWith({ [MAIN]: text });
     const before = tree(root);
-    const { code, err } = await init(root);
+    const { code, err } = await init(root, ...options);
     expect(code).toBe(1);
-    expect(err).toContain('keepalived.conf:5: nopreempt comes from a parameter');
+    expect(err).toContain(message);
     expect(tree(root)).toEqual(before);
+  });
+
+  it('edits no included file outside --root', async () => {
+    const system = directoryWith({ lan: instance(1) });
+    const { code, err } = await init(directoryWith({ [MAIN]: `include ${system}/lan\n` }));
+    expect(code).toBe(1);
+    expect(err).toContain(`includes ${system}/lan, which needs a change but is not below`);
+    expect(read(system, 'lan')).toBe(instance(1));
   });
 });
 
@@ -164,6 +198,13 @@ it('--dry-run shows the diff without the VRRP password, and writes nothing', asy
   expect(tree(root)).toEqual(before);
 });
 
+it('--root starts nothing, so an address that this machine lacks is only noted', async () => {
+  const own = ['--id', 'fw1', '--address', '198.18.9.9', '--root', directoryWith()];
+  const { code, out } = await runMain('/nowhere', ['init', '--name', 'edge', ...own, '--dry-run']);
+  expect(code).toBe(0);
+  expect(out).toContain('Note: 198.18.9.9 is not on a running interface');
+});
+
 it('a failure at the last file puts all others back', async () => {
   const root = directoryWith({ [MAIN]: instance(1), 'etc/raftwall': 'not a directory' });
   const before = tree(root);
@@ -182,6 +223,9 @@ it('refuses bad options, another node, and the data of an earlier one', async ()
   await init(root);
   const before = tree(root);
   expect((await init(root, '--name', 'other')).err).toMatch(/exists, and is for fw1/);
+  expect((await init(root, '--vip', '198.18.1.1')).err).toMatch(/exists, and lacks the VIP/);
+  expect((await init(root, '--keepalived', '/plain.conf')).err).toMatch(/does not use keepalived/);
+  expect((await init(root, '--api', '0.0.0.0')).err).toMatch(/has another api.listen/);
   expect(tree(root)).toEqual(before);
   const used = directoryWith();
   mkdirSync(join(used, 'var/lib/raftwall/log'), { recursive: true });
@@ -203,6 +247,8 @@ it('for any pair of priorities, the MASTER stays MASTER at each step, and readin
       expect(m, place).toBeGreaterThanOrEqual(b);
       expect(b + band.weight, place).toBeGreaterThan(m);
       expect(b >= 1 && m + 2 * band.weight <= 254, place).toBe(true);
+      // In the mode lead, the leader has to outrank a ready node.
+      if (Math.max(master, backup) < 254) expect(m + 2 * band.weight, place).toBeLessThan(254);
     }
   }
 });

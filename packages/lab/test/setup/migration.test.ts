@@ -90,7 +90,7 @@ async function expectUndisturbed({ traffic, moves }: Pair): Promise<void> {
   expect(moves).toEqual([]);
 }
 
-/** `doctor` has no error and nothing to say of keepalived, and the sessions survive the loss of the MASTER. */
+/** `doctor` has no error and no warning about keepalived or conntrackd, and the sessions survive the loss of the MASTER. */
 async function expectWorkingCluster(cluster: Cluster, pair: Pair): Promise<void> {
   const { master, backup, traffic } = pair;
   await master.waitForVoters(['fw1', 'fw2', 'fw3']);
@@ -100,7 +100,10 @@ async function expectWorkingCluster(cluster: Cluster, pair: Pair): Promise<void>
     files.push('--keepalived', machine.path(KEEPALIVED));
     const { findings } = JSON.parse(await machine.raftwall('doctor', ...files, '--json'));
     expect(findings).not.toContainEqual(
-      expect.objectContaining({ severity: 'warning', check: expect.stringMatching(/keepalived/) }),
+      expect.objectContaining({
+        severity: 'warning',
+        check: expect.stringMatching(/keepalived|conntrackd/),
+      }),
     );
     expect(findings).not.toContainEqual(expect.objectContaining({ code: 'fifo-unused' }));
     expect(await machine.isActive('conntrackd')).toBe(false);
@@ -126,7 +129,9 @@ it(
       machine.write(KEEPALIVED, text);
     });
     const { master, backup, witness } = pair;
-    expect(await master.raftwall('init', '--name', 'edge', ...master.own)).toMatch(/^Done/m);
+    expect(await master.raftwall('init', '--name', 'edge', ...master.own)).toMatch(
+      /conntrackd is running.*^Done/ms,
+    );
     await expect(
       master.raftwall('retire-conntrackd', '--root', master.root, '--yes'),
     ).rejects.toThrow(/conntrackd is still needed/);

@@ -1,6 +1,14 @@
 import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { existsSync, mkdtempSync, openSync, readFileSync, rmSync, statSync } from 'node:fs';
+import {
+  appendFileSync,
+  existsSync,
+  mkdtempSync,
+  openSync,
+  readFileSync,
+  rmSync,
+  statSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { AdminClient, NodeTransport } from '@raftwall/admin-api/client';
@@ -66,7 +74,10 @@ it('a token works once, and any voter admits a member without taking the leaders
   expect(existsSync(path(2))).toBe(false);
   expect(joinAs(2, token).status).toBe(0);
   await start(2);
-  expect(JSON.parse(joinAs(2, token, '--json').stdout)).toMatchObject({ changed: false });
+  expect(JSON.parse(joinAs(2, token, '--json').stdout)).toMatchObject({
+    changed: false,
+    notes: expect.arrayContaining([expect.stringMatching(/If the member was removed/)]),
+  });
   expect(joinAs(3, token).stderr).toMatch(/The token was already used by fw2/);
 
   const { term } = await client(1).status();
@@ -85,6 +96,18 @@ it('a token works once, and any voter admits a member without taking the leaders
     0o600, 0o600, 0o600,
   ]);
   expect(holders(token.split('.')[3]!)).toBe('');
+});
+
+it("a token may be pasted in two lines, and a witness passes on the firewalls' present settings", async () => {
+  for (const n of [1, 2]) {
+    const filter = 'capture: { filter: { ignoreEndpoints: [198.18.7.0/24] } }\n';
+    appendFileSync(path(n, 'etc/raftwall/raftwall.yaml'), filter);
+    daemons[n - 1]!.kill('SIGHUP');
+    await expect.poll(() => log(n), wait).toMatch(/Configuration reloaded/);
+  }
+  const token = tokenOf(3);
+  const pasted = ` ${token.slice(0, 50)}\r\n${token.slice(50)}\r\n`;
+  expect(joinAs(4, pasted, '--dry-run').stdout).toContain('198.18.7.0/24');
 });
 
 it('wrong, foreign and expired tokens are refused, audited and rate-limited', async () => {
@@ -128,6 +151,10 @@ it('one API token and the printed scrape job work on every member, until the tok
   const statuses = () =>
     inside([...client, authorization.credentials, dashboard, ...metrics]).stdout;
   expect(dashboard).toBe('https://127.0.0.2:7680/');
+  expect(statuses()).toBe('200,200,200,200\n');
+  expect(on(1, 'api-token', 'create').stderr).toMatch(/earlier token prometheus no longer works/);
+  expect(statuses()).toBe('200,401,401,401\n');
+  authorization.credentials = JSON.parse(on(1, 'api-token', 'create', '--json').stdout).token;
   expect(statuses()).toBe('200,200,200,200\n');
   expect(on(3, 'api-token', 'revoke', 'prometheus').status).toBe(0);
   expect(statuses()).toBe('200,401,401,401\n');
