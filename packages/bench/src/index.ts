@@ -7,6 +7,7 @@ import { benchConntrackd } from './conntrackd/conntrackd-bench.ts';
 import { benchCrash } from './conntrackd/crash-bench.ts';
 import { benchDisk } from './conntrackd/disk-bench.ts';
 import { benchIdle } from './conntrackd/idle-bench.ts';
+import { benchRouted } from './conntrackd/routed-bench.ts';
 import { benchShortFlows } from './conntrackd/short-flows-bench.ts';
 import { benchTakeover } from './conntrackd/takeover-bench.ts';
 import { benchEtcd } from './etcd/etcd-bench.ts';
@@ -42,6 +43,7 @@ const benches: Record<string, (options: readonly string[]) => void | Promise<voi
   pipeline: benchPipeline,
   raft: benchRaft,
   restart: benchRestart,
+  routed: benchRouted,
   'short-flows': benchShortFlows,
   table: benchTable,
   takeover: benchTakeover,

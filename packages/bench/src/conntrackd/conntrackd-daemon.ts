@@ -1,6 +1,12 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { ManagedProcess, type Namespace, waitFor } from '@raftwall/lab';
+import {
+  type Firewall,
+  firewallAddresses,
+  ManagedProcess,
+  type Namespace,
+  waitFor,
+} from '@raftwall/lab';
 import { type ConntrackdSetting, conntrackdConfig } from './conntrackd-config.ts';
 import { type NetworkStatistics, parseStatistics } from './conntrackd-output.ts';
 
@@ -24,6 +30,17 @@ export class ConntrackdDaemon {
       name: `conntrackd in ${namespace.name}`,
       logFile: join(setting.directory, 'output.log'),
     });
+  }
+
+  /** Starts it on one of two firewalls, with FT-FW and DisableExternalCache, and waits until it answers. */
+  static async ofPair({ namespace, directory, index }: Firewall): Promise<ConntrackdDaemon> {
+    const daemon = new ConntrackdDaemon(namespace, {
+      ...{ mode: 'ftfw', disableExternalCache: true, directory: join(directory, 'conntrackd') },
+      address: firewallAddresses(index).members,
+      peer: firewallAddresses(3 - index).members,
+    });
+    await daemon.waitReady();
+    return daemon;
   }
 
   get pid(): number {

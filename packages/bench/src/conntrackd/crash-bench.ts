@@ -1,8 +1,7 @@
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { Cluster, Disk, firewallAddresses, type OpeningsReport, Traffic } from '@raftwall/lab';
+import { Cluster, Disk, type OpeningsReport, Traffic } from '@raftwall/lab';
 import { type FigureRow, reportFigures } from '../report/figures.ts';
 import { machineFacts } from '../report/machine.ts';
 import { median } from '../report/statistics.ts';
@@ -162,13 +161,7 @@ async function startRaftwall(cluster: Cluster): Promise<void> {
 }
 
 async function startConntrackd(cluster: Cluster): Promise<void> {
-  for (const { namespace, directory, index } of cluster.firewalls) {
-    await new ConntrackdDaemon(namespace, {
-      ...{ mode: 'ftfw', disableExternalCache: true, directory: join(directory, 'conntrackd') },
-      address: firewallAddresses(index).members,
-      peer: firewallAddresses(3 - index).members,
-    }).waitReady();
-  }
+  for (const firewall of cluster.firewalls) await ConntrackdDaemon.ofPair(firewall);
   await cluster.start();
 }
 

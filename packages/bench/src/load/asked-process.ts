@@ -6,9 +6,16 @@ import { endProcess } from './end-process.ts';
 export class AskedProcess<Request extends { kind: string }, Answer extends { kind: string }> {
   readonly #child: ChildProcess;
 
-  /** @param program Name of the compiled file, beside this one. */
-  constructor(program: string, args: readonly string[]) {
-    this.#child = fork(fileURLToPath(new URL(program, import.meta.url)), [...args]);
+  /**
+   * @param program Name of the compiled file, beside this one.
+   * @param namespace Name of the network namespace in which it runs; by default this process's.
+   */
+  constructor(program: string, args: readonly string[], namespace?: string) {
+    const options =
+      namespace === undefined
+        ? {}
+        : { execPath: 'ip', execArgv: ['netns', 'exec', namespace, process.execPath] };
+    this.#child = fork(fileURLToPath(new URL(program, import.meta.url)), [...args], options);
   }
 
   get pid(): number {

@@ -12,7 +12,7 @@ export interface ComparedRow {
   readonly ours: readonly number[];
   /** Absent where only our side was measured. */
   readonly theirs?: readonly number[];
-  /** What is wanted of the ratio ours / theirs, or of ours alone, as `>= 5` or `<= 0.5`; absent where there is no goal. */
+  /** What is wanted of the ratio ours / theirs, or of ours alone, as `>= 5` or `<= 0.5`. With a unit, as `<= 20 ms`, always of ours. Absent where there is no goal. */
   readonly goal?: string;
 }
 
@@ -35,14 +35,15 @@ export const benchmarksDirectory = fileURLToPath(
 
 /** Median of the ratios of the pairs: what the machine did to both in the same minute cancels out. */
 function ratioOf({ ours, theirs }: ComparedRow): number | undefined {
-  return theirs && median(ours.map((value, pair) => value / theirs[pair]!));
+  if (theirs === undefined || theirs.includes(0)) return undefined;
+  return median(ours.map((value, pair) => value / theirs[pair]!));
 }
 
 /** The goal and whether it is reached; empty where there is none. */
 function verdictOf(row: ComparedRow): string {
   if (row.goal === undefined) return '';
-  const [relation, limit] = row.goal.split(' ');
-  const value = ratioOf(row) ?? median(row.ours);
+  const [relation, limit, unit] = row.goal.split(' ');
+  const value = (unit === undefined ? ratioOf(row) : undefined) ?? median(row.ours);
   const isReached = relation === '>=' ? value >= Number(limit) : value <= Number(limit);
   return `${row.goal} ${isReached ? 'reached' : '**not reached**'}`;
 }

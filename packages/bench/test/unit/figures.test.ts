@@ -88,6 +88,16 @@ describe('a comparison', () => {
     expect(text).toContain('| paired | ms | 2.00 | 4.00 | 0.50 | <= 0.6 reached |');
     expect(text).toContain('| alone | ms | 2.00 |  |  | <= 1.5 **not reached** |');
   });
+
+  it('applies a goal with a unit to our value, and has no ratio to zero', () => {
+    const rows = [
+      { what: 'absolute', unit: 'ms', ours: [30], theirs: [1000], goal: '<= 20 ms' },
+      { what: 'failed', unit: '%', ours: [0], theirs: [0] },
+    ];
+    const text = comparisonText({ ...comparison, rows });
+    expect(text).toContain('| 0.03 | <= 20 ms **not reached** |');
+    expect(text).toContain('| failed | % | 0.00 | 0.00 |  |  |');
+  });
 });
 
 describe('the commit that was measured', () => {

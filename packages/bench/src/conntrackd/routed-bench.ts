@@ -1,0 +1,179 @@
+import { tmpdir } from 'node:os';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { Cluster, firewallAddresses, plan, Traffic } from '@raftwall/lab';
+import { AskedProcess } from '../load/asked-process.ts';
+import {
+  type ConnectionLoad,
+  type ConnectionsReport,
+  retransmissionMsMin,
+} from '../load/connections.ts';
+import { cpuUsOfAll } from '../load/process-cpu.ts';
+import { parseRuns } from '../load/runs.ts';
+import { type ComparedRow, report } from '../report/comparison.ts';
+import { machineFacts } from '../report/machine.ts';
+import { ConntrackdDaemon } from './conntrackd-daemon.ts';
+import { prefer } from './raftwall-side.ts';
+
+/** Firewalls by number; the first is raftwall's active node. */
+const paths = {
+  plain: { title: 'asymmetric', out: 1, back: 2, hasSnat: false },
+  snat: { title: 'asymmetric, SNAT', out: 1, back: 2, hasSnat: true },
+  standby: { title: 'through a standby', out: 2, back: 2, hasSnat: false },
+} as const;
+type PathName = keyof typeof paths;
+
+interface Measured extends ConnectionsReport {
+  readonly cpuUsPerFlow: number;
+  /** Segments, by the count of the client's and the server's kernels. */
+  readonly retransmitted: number;
+}
+
+type Run = Partial<Record<PathName, Measured>>;
+type Client = AskedProcess<{ kind: 'run' } & ConnectionLoad, { kind: 'run' } & ConnectionsReport>;
+
+const perSecond = 1_000;
+const warmUpCount = 5_000;
+const count = 3_000;
+const limitMs = 4_000;
+/** The daemons replicate the last closes in this time. */
+const tailMs = 500;
+/** As in `deploy/firewall/sysctl.conf`. */
+const sysctls = {
+  'net.netfilter.nf_conntrack_events': 1,
+  'net.netfilter.nf_conntrack_tcp_be_liberal': 1,
+};
+
+/** Real TCP connections on paths that do not pass only the active node. */
+export async function benchRouted(args: readonly string[]): Promise<void> {
+  const runs = parseRuns('routed', args);
+  const machine = machineFacts(tmpdir());
+  const [ours, theirs]: [Run[], Run[]] = [[], []];
+  const turns = [
+    async () =>
+      ours.push({
+        ...(await raftwall(true, ['snat', 'plain'])),
+        ...(await raftwall(false, ['standby'])),
+      }),
+    async () => theirs.push(await conntrackd(['standby', 'plain', 'snat'])),
+  ];
+  for (let run = 0; run < runs; run += 1) {
+    for (const turn of run % 2 === 0 ? turns : turns.toReversed()) await turn();
+    console.error(`run ${run + 1} of ${runs}: ${JSON.stringify([ours.at(-1), theirs.at(-1)])}`);
+  }
+  const all = ours.flatMap((run) => Object.values(run));
+  const total = (key: 'late' | 'failed' | 'retransmitted'): number =>
+    all.reduce((sum, it) => sum + it[key], 0);
+  const text = (value: number): string => value.toLocaleString('en');
+  report({
+    ...{ name: 'routed', title: 'Asymmetric paths, and paths through a standby', machine },
+    ...{ ours: 'raftwall, 3 nodes', theirs: 'conntrackd, 2 nodes' },
+    rows: (Object.keys(paths) as PathName[]).flatMap((path) => rowsOf(path, ours, theirs)),
+    notes: [
+      `${text(perSecond)} TCP connections a second, ${text(count)} on each path. Each sends a byte, waits for the echo and closes. Each lab is first warmed up with ${text(warmUpCount)}.`,
+      'Asymmetric: out through the active node and back through a standby, with `replication.asymmetric`. Through a standby: both directions, with the default configuration. conntrackd runs FT-FW with DisableExternalCache. The firewalls drop INVALID packets.',
+      `A connection counts as retransmitted if its echo took ${retransmissionMsMin} ms or more, TCP's shortest timeout. It has failed without an echo after ${limitMs / 1000} s, and then counts with that time. The kernels of client and server count the retransmitted segments, including those of the close.`,
+      `Over all runs and paths, raftwall carried ${text(all.length * count)} connections: ${total('late')} retransmitted, ${total('failed')} failed, ${total('retransmitted')} retransmitted segments.`,
+      `CPU is that of all daemons until ${tailMs / 1000} s after the last close. It includes their idle work, but not the expiry of the closed entries.`,
+      'Client, server and all firewalls share the cores, so times include the wait for a core. The links have no delay: conntrackd does better where the server is farther away than the other firewall.',
+    ],
+  });
+}
+
+function rowsOf(path: PathName, ours: readonly Run[], theirs: readonly Run[]): ComparedRow[] {
+  const row = (what: string, unit: string, read: (it: Measured) => number): ComparedRow => ({
+    ...{ what: `${paths[path].title}: ${what}`, unit },
+    ...{ ours: ours.map((it) => read(it[path]!)), theirs: theirs.map((it) => read(it[path]!)) },
+  });
+  return [
+    row('connect time, p50', 'ms', (it) => it.connect.p50Ms),
+    { ...row('connect time, p99', 'ms', (it) => it.connect.p99Ms), goal: '<= 20 ms' },
+    row('time to the echo, p99', 'ms', (it) => it.echo.p99Ms),
+    row('retransmitted', '%', (it) => (100 * it.late) / count),
+    row('failed', '%', (it) => (100 * it.failed) / count),
+    row('retransmitted segments', 'per 100 flows', (it) => (100 * it.retransmitted) / count),
+    row('CPU', 'µs/flow', (it) => it.cpuUsPerFlow),
+  ];
+}
+
+async function raftwall(asymmetric: boolean, names: readonly PathName[]): Promise<Run> {
+  const cluster = await Cluster.create({ sysctls, replicationModes: { asymmetric } });
+  return await measureLab(cluster, names, async () => {
+    await cluster.start();
+    const pids = cluster.firewalls.map((firewall) => firewall.raftwall.pid);
+    for (const pid of pids) prefer(pid);
+    return pids;
+  });
+}
+
+async function conntrackd(names: readonly PathName[]): Promise<Run> {
+  const cluster = await Cluster.create({ sysctls, firewalls: 2, replication: false });
+  return await measureLab(cluster, names, () =>
+    Promise.all(
+      cluster.firewalls.map(async (firewall) => (await ConntrackdDaemon.ofPair(firewall)).pid),
+    ),
+  );
+}
+
+/** Warms up on the first path, and removes the lab at the end. @param start Starts the daemons, and returns their pids. */
+async function measureLab(
+  cluster: Cluster,
+  names: readonly PathName[],
+  start: () => Promise<readonly number[]>,
+): Promise<Run> {
+  const { hostA: a, hostB: b } = cluster.topology;
+  const client: Client = new AskedProcess('connections-process.js', [], a.name);
+  const load = { kind: 'run', host: plan.hostB, port: plan.echoPort, perSecond, limitMs } as const;
+  const run: Run = {};
+  try {
+    const pids = await start();
+    await Traffic.open({ a, b }, { sessions: 0 });
+    for (const name of names) {
+      await route(cluster, paths[name]);
+      if (name === names[0]) {
+        await client.ask({ ...load, count: warmUpCount });
+        await sleep(tailMs);
+      }
+      const [before, startUs] = [await retransmitted(cluster), cpuUsOfAll(pids)];
+      const connections = await client.ask({ ...load, count });
+      await sleep(tailMs);
+      const cpuUsPerFlow = (cpuUsOfAll(pids) - startUs) / count;
+      run[name] = {
+        ...connections,
+        cpuUsPerFlow,
+        retransmitted: (await retransmitted(cluster)) - before,
+      };
+    }
+    return run;
+  } finally {
+    await client.end();
+    cluster.remove();
+  }
+}
+
+async function route(
+  { topology, firewalls }: Cluster,
+  path: (typeof paths)[PathName],
+): Promise<void> {
+  await topology.hostA.ip([`route replace ${plan.hostB} via ${firewallAddresses(path.out).left}`]);
+  const { right } = firewallAddresses(path.back);
+  await topology.hostB.ip(
+    [plan.hostA, plan.virtualRight].map((it) => `route replace ${it} via ${right}`),
+  );
+  for (const { namespace, index } of firewalls) {
+    const ports = `${16_000 * index}-${16_000 * index + 15_999}`;
+    const action = path.hasSnat ? `SNAT --to-source ${plan.virtualRight}:${ports}` : 'ACCEPT';
+    await namespace.exec(
+      'iptables',
+      `-t nat -R POSTROUTING 1 -o eth0 -p tcp -j ${action}`.split(' '),
+    );
+  }
+}
+
+async function retransmitted({ topology }: Cluster): Promise<number> {
+  let sum = 0;
+  for (const host of [topology.hostA, topology.hostB]) {
+    const text = await host.exec('nstat', ['--ignore', '--noupdate', '--zeros', 'TcpRetransSegs']);
+    sum += Number(/^TcpRetransSegs +(\d+)/m.exec(text)![1]);
+  }
+  return sum;
+}
