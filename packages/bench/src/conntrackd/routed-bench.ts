@@ -14,15 +14,20 @@ import { machineFacts } from '../report/machine.ts';
 import { ConntrackdDaemon } from './conntrackd-daemon.ts';
 import { prefer } from './raftwall-side.ts';
 
+const steadyRate = 250;
+const busyRate = 1_000;
+
 /** Firewalls by number; the first is raftwall's active node. */
 const paths = {
-  plain: { title: 'asymmetric', out: 1, back: 2, hasSnat: false },
-  snat: { title: 'asymmetric, SNAT', out: 1, back: 2, hasSnat: true },
-  standby: { title: 'through a standby', out: 2, back: 2, hasSnat: false },
+  plain: { title: 'asymmetric', out: 1, back: 2, hasSnat: false, perSecond: steadyRate },
+  snat: { title: 'asymmetric, SNAT', out: 1, back: 2, hasSnat: true, perSecond: steadyRate },
+  standby: { title: 'through a standby', out: 2, back: 2, hasSnat: false, perSecond: steadyRate },
+  busy: { title: 'asymmetric, SNAT, busy', out: 1, back: 2, hasSnat: true, perSecond: busyRate },
 } as const;
 type PathName = keyof typeof paths;
 
 interface Measured extends ConnectionsReport {
+  readonly count: number;
   readonly cpuUsPerFlow: number;
   /** Segments, by the count of the client's and the server's kernels. */
   readonly retransmitted: number;
@@ -31,9 +36,9 @@ interface Measured extends ConnectionsReport {
 type Run = Partial<Record<PathName, Measured>>;
 type Client = AskedProcess<{ kind: 'run' } & ConnectionLoad, { kind: 'run' } & ConnectionsReport>;
 
-const perSecond = 1_000;
-const warmUpCount = 5_000;
-const count = 3_000;
+const seconds = 3;
+/** conntrackd compiles nothing, so its warm-up is only for client and server. */
+const warmUpSeconds = { raftwall: 5, conntrackd: 1 };
 const limitMs = 4_000;
 /** The daemons replicate the last closes in this time. */
 const tailMs = 500;
@@ -51,17 +56,17 @@ export async function benchRouted(args: readonly string[]): Promise<void> {
   const turns = [
     async () =>
       ours.push({
-        ...(await raftwall(true, ['snat', 'plain'])),
+        ...(await raftwall(true, ['snat', 'plain', 'busy'])),
         ...(await raftwall(false, ['standby'])),
       }),
-    async () => theirs.push(await conntrackd(['standby', 'plain', 'snat'])),
+    async () => theirs.push(await conntrackd(['standby', 'snat', 'plain', 'busy'])),
   ];
   for (let run = 0; run < runs; run += 1) {
     for (const turn of run % 2 === 0 ? turns : turns.toReversed()) await turn();
     console.error(`run ${run + 1} of ${runs}: ${JSON.stringify([ours.at(-1), theirs.at(-1)])}`);
   }
   const all = ours.flatMap((run) => Object.values(run));
-  const total = (key: 'late' | 'failed' | 'retransmitted'): number =>
+  const total = (key: 'count' | 'failed' | 'retransmitted'): number =>
     all.reduce((sum, it) => sum + it[key], 0);
   const text = (value: number): string => value.toLocaleString('en');
   report({
@@ -69,10 +74,10 @@ export async function benchRouted(args: readonly string[]): Promise<void> {
     ...{ ours: 'raftwall, 3 nodes', theirs: 'conntrackd, 2 nodes' },
     rows: (Object.keys(paths) as PathName[]).flatMap((path) => rowsOf(path, ours, theirs)),
     notes: [
-      `${text(perSecond)} TCP connections a second, ${text(count)} on each path. Each sends a byte, waits for the echo and closes. Each lab is first warmed up with ${text(warmUpCount)}.`,
+      `${steadyRate} TCP connections a second for ${seconds} s on each path; busy: ${text(busyRate)} a second. Each sends a byte, waits for the echo and closes. The busy rate warms up raftwall's labs for ${warmUpSeconds.raftwall} s, and conntrackd's for ${warmUpSeconds.conntrackd} s.`,
       'Asymmetric: out through the active node and back through a standby, with `replication.asymmetric`. Through a standby: both directions, with the default configuration. conntrackd runs FT-FW with DisableExternalCache. The firewalls drop INVALID packets.',
-      `A connection counts as retransmitted if its echo took ${retransmissionMsMin} ms or more, TCP's shortest timeout. It has failed without an echo after ${limitMs / 1000} s, and then counts with that time. The kernels of client and server count the retransmitted segments, including those of the close.`,
-      `Over all runs and paths, raftwall carried ${text(all.length * count)} connections: ${total('late')} retransmitted, ${total('failed')} failed, ${total('retransmitted')} retransmitted segments.`,
+      `Retransmitted: connections whose echo took at least ${retransmissionMsMin} ms, TCP's shortest timeout, but no more than the segments that the kernels of client and server retransmitted. A connection without an echo after ${limitMs / 1000} s has failed, and counts with that time.`,
+      `Over all runs and paths, raftwall carried ${text(total('count'))} connections. ${total('failed')} failed, and ${total('retransmitted')} segments were retransmitted.`,
       `CPU is that of all daemons until ${tailMs / 1000} s after the last close. It includes their idle work, but not the expiry of the closed entries.`,
       'Client, server and all firewalls share the cores, so times include the wait for a core. The links have no delay: conntrackd does better where the server is farther away than the other firewall.',
     ],
@@ -88,16 +93,15 @@ function rowsOf(path: PathName, ours: readonly Run[], theirs: readonly Run[]): C
     row('connect time, p50', 'ms', (it) => it.connect.p50Ms),
     { ...row('connect time, p99', 'ms', (it) => it.connect.p99Ms), goal: '<= 20 ms' },
     row('time to the echo, p99', 'ms', (it) => it.echo.p99Ms),
-    row('retransmitted', '%', (it) => (100 * it.late) / count),
-    row('failed', '%', (it) => (100 * it.failed) / count),
-    row('retransmitted segments', 'per 100 flows', (it) => (100 * it.retransmitted) / count),
+    row('retransmitted', '%', (it) => (100 * Math.min(it.late, it.retransmitted)) / it.count),
+    row('failed', '%', (it) => (100 * it.failed) / it.count),
     row('CPU', 'µs/flow', (it) => it.cpuUsPerFlow),
   ];
 }
 
 async function raftwall(asymmetric: boolean, names: readonly PathName[]): Promise<Run> {
   const cluster = await Cluster.create({ sysctls, replicationModes: { asymmetric } });
-  return await measureLab(cluster, names, async () => {
+  return await measureLab(cluster, names, warmUpSeconds.raftwall, async () => {
     await cluster.start();
     const pids = cluster.firewalls.map((firewall) => firewall.raftwall.pid);
     for (const pid of pids) prefer(pid);
@@ -107,7 +111,7 @@ async function raftwall(asymmetric: boolean, names: readonly PathName[]): Promis
 
 async function conntrackd(names: readonly PathName[]): Promise<Run> {
   const cluster = await Cluster.create({ sysctls, firewalls: 2, replication: false });
-  return await measureLab(cluster, names, () =>
+  return await measureLab(cluster, names, warmUpSeconds.conntrackd, () =>
     Promise.all(
       cluster.firewalls.map(async (firewall) => (await ConntrackdDaemon.ofPair(firewall)).pid),
     ),
@@ -118,11 +122,12 @@ async function conntrackd(names: readonly PathName[]): Promise<Run> {
 async function measureLab(
   cluster: Cluster,
   names: readonly PathName[],
+  warmSeconds: number,
   start: () => Promise<readonly number[]>,
 ): Promise<Run> {
   const { hostA: a, hostB: b } = cluster.topology;
   const client: Client = new AskedProcess('connections-process.js', [], a.name);
-  const load = { kind: 'run', host: plan.hostB, port: plan.echoPort, perSecond, limitMs } as const;
+  const load = { kind: 'run', host: plan.hostB, port: plan.echoPort, limitMs } as const;
   const run: Run = {};
   try {
     const pids = await start();
@@ -130,15 +135,18 @@ async function measureLab(
     for (const name of names) {
       await route(cluster, paths[name]);
       if (name === names[0]) {
-        await client.ask({ ...load, count: warmUpCount });
+        await client.ask({ ...load, perSecond: busyRate, count: warmSeconds * busyRate });
         await sleep(tailMs);
       }
+      const { perSecond } = paths[name];
+      const count = seconds * perSecond;
       const [before, startUs] = [await retransmitted(cluster), cpuUsOfAll(pids)];
-      const connections = await client.ask({ ...load, count });
+      const connections = await client.ask({ ...load, perSecond, count });
       await sleep(tailMs);
       const cpuUsPerFlow = (cpuUsOfAll(pids) - startUs) / count;
       run[name] = {
         ...connections,
+        count,
         cpuUsPerFlow,
         retransmitted: (await retransmitted(cluster)) - before,
       };
