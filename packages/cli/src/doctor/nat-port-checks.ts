@@ -20,14 +20,8 @@ interface Rule extends SourceNatRule {
 }
 
 /** Whether two firewalls can give out the same NAT address and port. Any ranges will do that do not overlap. */
-export function natPortChecks(
-  { nodes }: SurveyReport,
-  status: NodeStatus & { routed?: boolean },
-): Finding[] {
-  const isAsymmetric = nodes.some(({ facts }) =>
-    facts['config replication']?.includes('"asymmetric":true'),
-  );
-  if (!isAsymmetric && status.routed !== true) {
+export function natPortChecks({ nodes }: SurveyReport, status: NodeStatus): Finding[] {
+  if (status.routed !== true) {
     return [ok(check, 'only one firewall at a time gives out the ports of a NAT address')];
   }
   const firewalls = nodes

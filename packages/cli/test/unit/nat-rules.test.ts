@@ -17,16 +17,10 @@ const rule = (more: Partial<SourceNatRule> = {}): SourceNatRule => ({
 const ports = (first: number, last: number): { ports: PortRange } => ({ ports: { first, last } });
 
 /** Of fw1, fw2 and so on; null: a member of release 0.1.0. */
-function survey(
-  all: readonly (readonly SourceNatRule[] | null)[],
-  asymmetric = true,
-): SurveyReport {
+function survey(all: readonly (readonly SourceNatRule[] | null)[]): SurveyReport {
   const nodes = all.map((rules, at) => ({
     ...{ node: `fw${at + 1}`, answered: true, wallClockMs: 0 },
-    facts: {
-      'config replication': JSON.stringify({ asymmetric }),
-      ...(rules && { sourceNat: JSON.stringify({ rules, omitted: 0 }) }),
-    },
+    facts: rules === null ? {} : { sourceNat: JSON.stringify({ rules, omitted: 0 }) },
   }));
   return { durationMs: 1, nodes };
 }
@@ -127,6 +121,7 @@ describe('nat-rules', async () => {
 });
 
 describe('doctor on NAT ports', () => {
+  const routed = { ...sampleStatus(), routed: true };
   const client = { client: '10.0.0.3' };
   it.each<readonly [string, Partial<SourceNatRule>, Partial<SourceNatRule> | null, string]>([
     ['no ranges', {}, {}, 'error'],
@@ -145,13 +140,11 @@ describe('doctor on NAT ports', () => {
     ['an older member', {}, null, 'warning'],
   ])('%s', (_name, first, second, severity) => {
     const report = survey([[rule(first)], second && [rule(second)]]);
-    expect(natPortChecks(report, sampleStatus()).map((it) => it.severity)).toEqual([severity]);
+    expect(natPortChecks(report, routed).map((it) => it.severity)).toEqual([severity]);
   });
 
   it('accepts an overlap while only the active node forwards', () => {
-    const report = survey([[rule()], [rule()]], false);
+    const report = survey([[rule()], [rule()]]);
     expect(natPortChecks(report, sampleStatus())).toMatchObject([{ severity: 'ok' }]);
-    const routed = { ...sampleStatus(), routed: true };
-    expect(natPortChecks(report, routed)).toMatchObject([{ severity: 'error' }]);
   });
 });

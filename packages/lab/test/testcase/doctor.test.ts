@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import type { Firewall } from '../../src/index.ts';
+import { type Firewall, firewallAddresses, plan, Traffic } from '../../src/index.ts';
 import { diagnose, troubles } from '../support/doctor.ts';
 import { withCluster } from '../support/with-cluster.ts';
 
@@ -75,5 +75,25 @@ it('doctor finds what is wrong in keepalived.conf, and works when the daemon is 
     expect(troubles(await diagnose(cluster, fw1))).toContain(
       'members.survey: fw3 did not report its settings',
     );
+  });
+});
+
+it('doctor reports NAT ports that overlap only when a standby forwards', async () => {
+  const extra = [`-t nat -A POSTROUTING -s 192.168.0.0/28 -j SNAT --to ${plan.virtualRight}`];
+  await withCluster({ rules: { extra } }, async (cluster) => {
+    const [fw1, fw2] = cluster.firewalls as [Firewall, Firewall];
+    const { hostA: a, hostB: b } = cluster.topology;
+    const traffic = await Traffic.open({ a, b }, { sessions: 5 });
+    const found = async (): Promise<readonly string[]> => troubles(await diagnose(cluster, fw1));
+    expect(await found()).toEqual([]);
+    const { left, right } = firewallAddresses(fw2.index);
+    await a.ip([`route replace ${plan.hostB} via ${left}`]);
+    await b.ip([`route replace ${plan.virtualRight} via ${right}`]);
+    await expect
+      .poll(found)
+      .toContainEqual(
+        expect.stringMatching(/^members\.nat-ports: .* same ports of 192\.168\.1\.100 /),
+      );
+    await traffic.close();
   });
 });
