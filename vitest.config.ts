@@ -133,6 +133,7 @@ export default defineConfig({
       lab('failover', ['failover/**/*.test.ts'], SOAK),
       lab('setup', ['setup/**/*.test.ts']),
       lab('sites', ['sites/**/*.test.ts']),
+      lab('routed', ['routed/**/*.test.ts']),
       lab('soak', SOAK),
       lab('flowtable', ['platform/flowtable.test.ts']),
       lab('walk', ['walk/**/*.test.ts']),

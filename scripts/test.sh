@@ -33,6 +33,7 @@ LONG=(
   "failover       $VITEST --project failover"
   "setup          $VITEST --project setup"
   "sites          $VITEST --project sites"
+  "routed         scripts/platforms/routing-daemons.sh $VITEST --project routed"
   "soak           $VITEST --project soak"
   "release        $VITEST --project release"
   "dashboard      $VITEST --project dashboard packages/lab"

@@ -25,6 +25,7 @@ jobs:
           - { part: failover, node: 20 }
           - { part: setup, node: 20 }
           - { part: sites, node: 20 }
+          - { part: routed, node: 20 }
           - { part: soak, node: 20 }
           - { part: release, node: 20 }
           - { part: dashboard, node: 20 }

@@ -73,7 +73,7 @@ documents() {
   gzip -9n <CHANGELOG.md >"$doc/changelog.gz"
   cp -r LICENSE docs/operations docs/reference docs/*.md "$doc"
   cp README.md "$doc"
-  cp -r deploy/keepalived deploy/firewall deploy/prometheus deploy/grafana "$doc/examples"
+  cp -r deploy/keepalived deploy/routing deploy/firewall deploy/prometheus deploy/grafana "$doc/examples"
   chmod -R a=,u+rwX,go+rX "$doc"
 }
 

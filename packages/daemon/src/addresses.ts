@@ -1,5 +1,6 @@
 import type { AddressSource } from '@raftwall/keepalived';
 import { AddressMonitor } from '@raftwall/netlink';
+import { SIGNAL_INTERFACE } from './route-signals.ts';
 
 /** A virtual IP, and its interface if the configuration names one. */
 interface PlacedVip {
@@ -7,7 +8,7 @@ interface PlacedVip {
   readonly device: string | null;
 }
 
-/** The addresses of this node that others could mean: not those of loopback and link scope. */
+/** The addresses of this node that others could mean: not those of loopback and link scope, nor the signals to a routing daemon. */
 export class LocalAddresses {
   readonly #monitor: AddressMonitor;
   readonly #listeners = new Set<() => void>();
@@ -27,7 +28,9 @@ export class LocalAddresses {
   current(): readonly string[] {
     return this.#monitor
       .current()
-      .filter(({ scope }) => scope === 'global')
+      .filter(
+        ({ scope, interfaceName }) => scope === 'global' && interfaceName !== SIGNAL_INTERFACE,
+      )
       .map(({ address }) => address);
   }
 

@@ -16,7 +16,6 @@ import {
   Witness,
 } from '@raftwall/replicator';
 import { FileSnapshotStore, RaftNode, SegmentLogStore, SystemClock, TcpTransport } from 'raft-ts';
-import { LocalAddresses } from './addresses.ts';
 import { type CertificateSet, CertificateWatch, signatureOf } from './certificate-watch.ts';
 import { openCheckpoint } from './checkpoint-opening.ts';
 import {
@@ -30,14 +29,13 @@ import type { DaemonConfig } from './config/options.ts';
 import { changedKeys } from './config/reload-plan.ts';
 import { writtenConfig } from './config/written-config.ts';
 import { ConfigDrift } from './config-drift.ts';
-import { blockConntrackd } from './conntrackd-block.ts';
 import { Enrollment } from './enrollment/enrollment.ts';
 import { Renewal } from './enrollment/renewal.ts';
 import { Failure } from './failure.ts';
+import { type Host, joinHost } from './host.ts';
 import { readFirewallFacts, readWitnessFacts } from './host-facts.ts';
 import { HostHealth } from './host-health.ts';
 import type { Logger } from './logger.ts';
-import { NetlinkKernel } from './netlink-kernel.ts';
 import {
   adminApiOptions,
   adminOptions,
@@ -45,7 +43,6 @@ import {
   filterOptions,
   kernelOptions,
   raftOptions,
-  replicationOptions,
   replicatorOptions,
   segmentLogOptions,
   snapshotOptions,
@@ -53,14 +50,12 @@ import {
   witnessOptions,
 } from './part-options.ts';
 import { programOf } from './port-owner.ts';
-import { type NetlinkReplyQueue, openReplyQueue } from './reply-queue.ts';
 import type { RunningNode } from './run.ts';
 import { openSeams, type Seams } from './seams.ts';
 import { certifiedAddresses, type PkiFiles } from './setup/certificates.ts';
 import { SETUP_PROTOCOL } from './setup/exchange.ts';
 import { UdpProbe, udpProbeDefaults } from './udp-probe.ts';
 import { VERSION } from './version.ts';
-import { type JoinedVrrp, joinVrrp } from './vrrp.ts';
 
 const certificateLookMs = 2_000;
 
@@ -97,13 +92,6 @@ interface Storage {
   readonly checkpoint: Checkpoint;
   /** What the checkpoint contains; the log is replayed behind it. */
   readonly applied: { readonly index: number; readonly term: number };
-}
-
-interface Host {
-  readonly kernel: NetlinkKernel;
-  readonly addresses: LocalAddresses;
-  readonly vrrp: JoinedVrrp;
-  readonly replyQueue: NetlinkReplyQueue | null;
 }
 
 /** What this node is in its cluster. */
@@ -221,22 +209,8 @@ class WiredNode implements RunningNode {
   /** Rule V10: a witness has neither kernel nor addresses nor VRRP, and so needs no capability. */
   async #joinHost(): Promise<void> {
     if (this.#config.node.witness || this.#host !== null) return;
-    this.#stops.push(await blockConntrackd(this.#config, this.#logger));
-    const kernel = new NetlinkKernel(kernelOptions(this.#config), {
-      onFailure: this.#onFailure,
-      logger: this.#logger,
-    });
-    this.#stops.push(() => kernel.close());
-    // In shadow mode the node leaves the traffic alone.
-    const replyQueue = this.#config.kernel.apply
-      ? await openReplyQueue(replicationOptions(this.#config), this.#logger, this.#onFailure)
-      : null;
-    this.#stops.push(async () => replyQueue?.stop());
-    const addresses = new LocalAddresses(this.#onFailure);
-    this.#stops.push(() => addresses.stop());
-    const vrrp = await joinVrrp(this.#config, addresses, this.#logger);
-    this.#stops.push(() => vrrp.stop());
-    this.#host = { kernel, addresses, vrrp, replyQueue };
+    const parts = { logger: this.#logger, onFailure: this.#onFailure, stops: this.#stops };
+    this.#host = await joinHost(this.#config, parts);
   }
 
   #makeWitness(storage: Storage): Witness {
@@ -260,6 +234,7 @@ class WiredNode implements RunningNode {
       kernel: this.#seams.kernel(host.kernel),
       replyQueue: host.replyQueue?.replies ?? null,
       arrivalQueue: host.replyQueue?.arrivals ?? null,
+      routeSink: host.routeSink,
       addresses: host.addresses,
       portsOf: (group) => host.vrrp.portsOf(group),
       clock: this.#clock,

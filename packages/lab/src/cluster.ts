@@ -48,6 +48,8 @@ export interface ClusterOptions {
   readonly node?: object;
   /** More of section `api`. Default: nothing. */
   readonly api?: object;
+  /** Whole sections that are added to the configuration of each firewall; `undefined` removes one. */
+  readonly sections?: object;
   /** Default: a new one, silent. */
   readonly timeline?: Timeline;
 }
@@ -281,6 +283,7 @@ export class Cluster {
         sysctls: options.sysctls ?? {},
         node: options.node ?? {},
         api: options.api ?? {},
+        sections: options.sections ?? {},
         replication: this.#replication,
       },
       this.topology,

@@ -52,6 +52,8 @@ export interface FirewallOptions {
   readonly node: object;
   /** More of its section `api`. */
   readonly api?: object;
+  /** Whole sections that are added to its configuration; `undefined` removes one. */
+  readonly sections?: object;
   /** Without it the firewall keeps its flows to itself. */
   readonly replication: boolean;
 }
@@ -100,6 +102,7 @@ export class Firewall extends EventEmitter<FirewallEvents> {
     this.raftwall = new RaftwallDaemon({
       ...{ index, members, ipv6, twoPairs, capture: options.capture, kernel: options.kernel },
       api: options.api ?? {},
+      sections: options.sections ?? {},
       replicationModes: options.replicationModes,
       ...{ node: options.node, witness: false, join: isJoining, mode, timing, tls },
       environment: options.environment(options.directory),

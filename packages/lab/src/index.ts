@@ -34,6 +34,12 @@ export {
 export { Namespace, NamespaceSet, sweepOrphans } from './namespace.ts';
 export { buildOlderTree, hasCommit } from './older-tree.ts';
 export type { StatusView, VrrpMode } from './raftwall-daemon.ts';
+export {
+  type Paths,
+  RoutedSite,
+  type RoutedSiteOptions,
+  routedPlan,
+} from './routed/routed-site.ts';
 export { applyRuleset, type InvalidCounters, type RulesetOptions } from './ruleset.ts';
 export { schedule } from './soak/schedule.ts';
 export { type SoakOptions, type SoakReport, soak } from './soak/soak.ts';

@@ -58,6 +58,8 @@ export interface RaftwallOptions {
   readonly cluster?: object;
   /** What its section `api` has beside the socket. */
   readonly api?: object;
+  /** Whole sections that are added; `undefined` removes one. */
+  readonly sections?: object;
 }
 
 /** What the lab reads of `status --json`; the rest is in the API's own description. */
@@ -92,6 +94,7 @@ export interface StatusView {
     readonly protected: number;
     readonly unprotected: Readonly<Record<string, number>>;
   } | null;
+  readonly routing?: { readonly announces: string; readonly missingRouters: string[] } | null;
   /** Absent in versions before there were levels. */
   readonly featureLevel?: number;
   readonly members: readonly {
@@ -280,6 +283,7 @@ function raftwallConfig(options: RaftwallOptions, socket: string): object {
     replication: options.replicationModes,
     kernel: options.kernel,
     ...(options.witness && !options.twoPairs ? {} : { vrrp: vrrpConfig(options) }),
+    ...options.sections,
   };
 }
 

@@ -40,6 +40,7 @@ export { forwardedPackets, undeliveredPackets } from './host/forwarded-packets.t
 export { kernelIncarnation } from './host/kernel-incarnation.ts';
 export { type NatChains, NatProbe } from './host/nat-probe.ts';
 export type { AddressScope } from './host/route-message.ts';
+export { SignalLink } from './host/signal-link.ts';
 export { type ConntrackSetting, ConntrackSysctls } from './host/sysctl.ts';
 export { TrackingProbe } from './host/tracking-probe.ts';
 export type { NetlinkCounter, NetlinkErrnoCounter, NetlinkMetrics } from './metrics.ts';

@@ -12,6 +12,7 @@ import type {
   Logger,
   ReadinessSink,
   ReplyQueue,
+  RouteSink,
 } from './ports.ts';
 import type { Tasks } from './tasks.ts';
 import type { EventLog } from './views/event-log.ts';
@@ -40,6 +41,8 @@ export interface ReplicatorDependencies extends NodeDependencies {
   readonly replyQueue?: ReplyQueue | null;
   /** Only with asymmetric paths. It holds packets before conntrack sees them, and each `key` is the packet's own tuple. */
   readonly arrivalQueue?: ArrivalQueue | null;
+  /** Only beside a routing daemon. */
+  readonly routeSink?: RouteSink | null;
   readonly portsOf: (group: string) => GroupPorts;
   readonly addresses: AddressSource;
   readonly errnoName: (errno: number) => string;

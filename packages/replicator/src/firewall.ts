@@ -4,6 +4,7 @@ import { SyncGate } from './capture/sync-gate.ts';
 import { serveExplain } from './checks/explain-answers.ts';
 import { HooksWatch } from './checks/hooks-watch.ts';
 import { OwnAddresses } from './cluster/own-addresses.ts';
+import { RouteAnnouncer } from './cluster/route-announcer.ts';
 import { CommandFormatError } from './errors.ts';
 import { EventDispatch } from './event-dispatch.ts';
 import { addressRoles } from './flows/address-roles.ts';
@@ -34,6 +35,8 @@ export class Firewall {
   readonly ownAddresses: OwnAddresses;
   readonly meter: PacketMeter;
   readonly asymmetry: AsymmetryProbe;
+  /** null without a routing daemon. */
+  readonly routes: RouteAnnouncer | null;
   readonly #sync: SyncGate | null;
   readonly #arrivals: ArrivalGate | null;
   readonly #answers: ArrivalAnswers | null;
@@ -82,6 +85,7 @@ export class Firewall {
       { node: options.node, virtualAddresses: options.domain.virtualAddresses },
       { ...shared, isMastering },
     );
+    this.routes = this.#makeRoutes();
     const active = (): TrafficGroup[] => groups.filter(({ role }) => isCapturing(role));
     serveExplain({
       ...shared,
@@ -123,6 +127,7 @@ export class Firewall {
     this.context.hooksWatch.check();
     this.meter.check();
     this.asymmetry.check();
+    this.routes?.check();
   }
 
   /** The members or their addresses may have changed. */
@@ -161,6 +166,23 @@ export class Firewall {
         forwards: () => this.meter.forwards,
         capacity: () => groups[0]!.parts.room.capacity,
       },
+    );
+  }
+
+  #makeRoutes(): RouteAnnouncer | null {
+    const { options, context, groups } = this;
+    const { routeSink } = context;
+    if (!routeSink) return null;
+    const facts = () => ({
+      isReady: this.isReady,
+      isBarred: groups.some(({ isBarred }) => isBarred),
+      mayRelay: isAgreed(context.state, CommandKind.question),
+      isMaster: groups[0]!.activity.mastering,
+    });
+    const hasUnreported = (): boolean => groups.some(({ parts }) => parts.relay.hasUnreported);
+    return new RouteAnnouncer(
+      { ...options.activity, movesVips: policyOf(options.vrrpMode).movesVips },
+      { ...context, routeSink, facts, hasUnreported },
     );
   }
 

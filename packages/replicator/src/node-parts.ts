@@ -84,7 +84,7 @@ export function makeNodeParts(
     ),
     departure: new Departure(
       { ...activity, node },
-      { ...context, policy, groups, preparation, hurry },
+      { ...context, policy, groups, preparation, hurry, routes: firewall?.routes ?? null },
     ),
     survey: new Survey(
       { ...checks, node },

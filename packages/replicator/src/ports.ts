@@ -270,6 +270,36 @@ export interface ReadinessSink {
   readonly value: TrackValue;
 }
 
+/** What a routing daemon learns of this node. The first signal that is on decides; with none, the firewall is a last resort. */
+export interface RouteSignals {
+  /** It is MASTER. Without VRRP, it is the leader and ready. */
+  readonly active: boolean;
+  readonly ready: boolean;
+  /** It has been ready since it started or withdrew, so its kernel is likely to have the flows. */
+  readonly wasReady: boolean;
+  /** Any other firewall is better. This one alone outlasts the daemon. */
+  readonly withdrawn: boolean;
+}
+
+export interface RoutingStatus {
+  /** The best signal that the routing daemon gets. */
+  readonly announces: 'active' | 'ready' | 'was-ready' | 'last-resort' | 'withdrawn';
+  /** Those of `routing.routers` without a host route. While there is one, the firewall attracts no traffic. */
+  readonly missingRouters: readonly string[];
+  /** Why the signals cannot be set. */
+  readonly error: string | null;
+}
+
+/** Tells a routing daemon how much the routers should prefer this firewall. */
+export interface RouteSink {
+  set(signals: RouteSignals): void;
+  /** As last set; at first, what an earlier run has left. */
+  readonly signals: RouteSignals;
+  readonly status: RoutingStatus;
+  /** How long the routers may take to follow. */
+  readonly withdrawMs: number;
+}
+
 /** This node's own addresses (rule K1). */
 export interface AddressSource {
   current(): readonly string[];

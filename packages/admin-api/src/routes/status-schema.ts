@@ -28,6 +28,19 @@ const VrrpSchema = Type.Object({
   trackFileValue: Type.Number(),
 });
 
+const RoutingSchema = Type.Object({
+  announces: Type.Union(
+    (['active', 'ready', 'was-ready', 'last-resort', 'withdrawn'] as const).map((it) =>
+      Type.Literal(it),
+    ),
+    { description: 'The best signal that the routing daemon gets.' },
+  ),
+  missingRouters: Type.Array(Type.String(), {
+    description: 'Those of routing.routers to which the kernel has no host route.',
+  }),
+  error: Nullable(Type.String({ description: 'Why the signals cannot be set.' })),
+});
+
 const CaptureSchema = Type.Object({
   lastProposed: Type.Number({ description: 'Newest batch proposed in the current epoch.' }),
   lastApplied: Type.Number({ description: 'Newest own batch applied.' }),
@@ -251,6 +264,7 @@ export const StatusSchema = schemaOf<NodeStatus>()(
       vrrp: Type.Union([VrrpSchema, Type.Null()]),
       capture: CaptureSchema,
       sync: Type.Optional(Type.Union([SyncSchema, Type.Null()])),
+      routing: Type.Optional(Type.Union([RoutingSchema, Type.Null()])),
       groups: Type.Array(GroupSchema),
       members: Type.Array(MemberSchema),
       routed: Type.Optional(

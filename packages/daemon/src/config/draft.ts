@@ -5,6 +5,7 @@ import { type Draft, defaulted, mapping, optional, required } from './field.ts';
 import { kernelFields } from './kernel-options.ts';
 import { logFields, nodeFields, peersFields } from './node-options.ts';
 import { replicationFields } from './replication-options.ts';
+import { routingFields } from './routing-options.ts';
 import { vrrpFields } from './vrrp-options.ts';
 
 /** The sections of the file, in the order of the reference. */
@@ -16,6 +17,10 @@ export const configFields = {
   vrrp: optional(
     'keepalived; without this section the Raft leader is the active node.',
     mapping(vrrpFields),
+  ),
+  routing: optional(
+    'BIRD or FRR; with this section raftwalld signals its state to a [routing daemon](../operations/routing-daemons.md).',
+    mapping(routingFields),
   ),
   capture: defaulted('Which flows are replicated, and when.', mapping(captureFields), {}),
   replication: defaulted(

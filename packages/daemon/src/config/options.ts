@@ -4,6 +4,7 @@ import type { ClusterOptions } from './cluster-options.ts';
 import type { KernelOptions } from './kernel-options.ts';
 import type { LogOptions, NodeOptions, PeersOptions } from './node-options.ts';
 import type { ReplicationConfig } from './replication-options.ts';
+import type { RoutingOptions } from './routing-options.ts';
 import type { VrrpOptions } from './vrrp-options.ts';
 
 export type { ApiOptions, ApiTlsFiles } from './api-options.ts';
@@ -41,6 +42,8 @@ export interface DaemonConfig {
   readonly api: ApiOptions;
   /** Null: no VRRP, the Raft leader is the active node. */
   readonly vrrp: VrrpOptions | null;
+  /** Null or absent: no routing daemon follows this node. */
+  readonly routing?: RoutingOptions | null;
   readonly capture: CaptureOptions;
   /** Every flow is `async` when absent. */
   readonly replication?: ReplicationConfig;

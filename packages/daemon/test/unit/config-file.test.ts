@@ -127,6 +127,7 @@ peers: { insecure: true }
       peers: { insecure: true, tls: null },
       api: { socket: '/run/raftwall/raftwall.sock', listen: null, tls: null, tokensFile: null },
       vrrp: null,
+      routing: null,
       capture: {
         admit: 'replied',
         filter: {

@@ -1,5 +1,6 @@
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { NumberedStream } from './numbered-stream.ts';
 import type { TrafficReport } from './protocol.ts';
 
@@ -19,6 +20,7 @@ export interface EchoSessionsOptions {
   readonly port: number;
   readonly sessions: number;
   readonly intervalMs: number;
+  readonly openingMs: number;
 }
 
 /** TCP sessions that send a number each interval and check that it comes back. */
@@ -34,7 +36,11 @@ export class EchoSessions {
 
   /** @throws {Error} If a session cannot be opened. */
   static async open(options: EchoSessionsOptions): Promise<EchoSessions> {
-    const opened = Array.from({ length: options.sessions }, () => openSession(options));
+    const { sessions, openingMs } = options;
+    const opened = Array.from({ length: sessions }, async (_, at) => {
+      if (openingMs > 0) await sleep((at * openingMs) / sessions);
+      return openSession(options);
+    });
     return new EchoSessions(await Promise.all(opened), options.intervalMs);
   }
 

@@ -6,6 +6,7 @@ export type TrafficCommand =
       readonly port: number;
       readonly sessions: number;
       readonly intervalMs: number;
+      readonly openingMs: number;
     }
   | { readonly verb: 'mark' }
   /** Answers when every session has survived or failed, or when the time is over. */

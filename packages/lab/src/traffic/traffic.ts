@@ -25,6 +25,8 @@ export interface TrafficOptions {
   readonly echoPort?: number;
   /** How often each session sends, in milliseconds. Default 100. */
   readonly intervalMs?: number;
+  /** The sessions open evenly over this time. Default 0: all at once. */
+  readonly openingMs?: number;
 }
 
 /** TCP sessions from host A through the firewalls to an echo server on host B. */
@@ -55,13 +57,13 @@ export class Traffic {
     hosts: { readonly a: Namespace; readonly b: Namespace },
     options: TrafficOptions = {},
   ): Promise<Traffic> {
-    const { sessions = 200, host = plan.hostB, intervalMs = 100 } = options;
+    const { sessions = 200, host = plan.hostB, intervalMs = 100, openingMs = 0 } = options;
     const { echoPort = plan.echoPort, port = echoPort } = options;
     const server = await startEchoServer(hosts.b, echoPort);
     const client = startNode(hosts.a, 'echo-client', []);
     const lines = createInterface({ input: client.stdout! });
     const traffic = new Traffic({ sessions, address: { host, port }, server, client, lines });
-    await traffic.#command({ verb: 'open', host, port, sessions, intervalMs });
+    await traffic.#command({ verb: 'open', host, port, sessions, intervalMs, openingMs });
     return traffic;
   }
 

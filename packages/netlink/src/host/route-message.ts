@@ -15,18 +15,18 @@ import {
 /** Numbers of rtnetlink (linux/rtnetlink.h, if_link.h, if_addr.h, if.h). */
 export const RTM_GETLINK = 18;
 export const RTM_GETADDR = 22;
-const RTM_NEWLINK = 16;
+export const RTM_NEWLINK = 16;
 const RTM_DELLINK = 17;
-const RTM_NEWADDR = 20;
-const RTM_DELADDR = 21;
+export const RTM_NEWADDR = 20;
+export const RTM_DELADDR = 21;
 export const RouteGroup = { link: 1, ipv4Address: 5, ipv6Address: 9 } as const;
 
-const IFLA_IFNAME = 3;
+export const IFLA_IFNAME = 3;
 const IFLA_LINK = 5;
 const IFLA_LINK_NETNSID = 37;
 const IFA_ADDRESS = 1;
-const IFA_LOCAL = 2;
-const IFF_UP = 0x1;
+export const IFA_LOCAL = 2;
+export const IFF_UP = 0x1;
 const IFF_LOOPBACK = 0x8;
 const IFF_NOARP = 0x80;
 const IFF_LOWER_UP = 0x10000;

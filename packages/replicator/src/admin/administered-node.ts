@@ -28,7 +28,15 @@ export interface TrafficReport {
 export interface KernelSide
   extends Pick<
     NodeStatus,
-    'witness' | 'kernelIndex' | 'ready' | 'notReadyReason' | 'vrrp' | 'capture' | 'sync' | 'kernel'
+    | 'witness'
+    | 'kernelIndex'
+    | 'ready'
+    | 'notReadyReason'
+    | 'vrrp'
+    | 'capture'
+    | 'sync'
+    | 'routing'
+    | 'kernel'
   > {
   /** Its part in each traffic group, by name; none on a witness. */
   readonly locals: ReadonlyMap<string, LocalGroupStatus>;

@@ -35,6 +35,7 @@ export function kernelSideOf(
     vrrp: groups[0]?.local.vrrp ?? null,
     capture: groups[0]?.local.capture ?? noCapture,
     sync: syncStatus(parts.firewall),
+    routing: parts.firewall?.context.routeSink?.status ?? null,
     kernel: kernelStatus(parts),
     locals: new Map(groups.map(({ name, local }) => [name, local])),
     packets: parts.firewall && trafficReportOf(parts.firewall),

@@ -5,6 +5,7 @@ import { heirs } from '../role/heirs.ts';
 import type { ModePolicy } from '../role/modes/policy.ts';
 import { pause, until } from '../until.ts';
 import type { MovingGroup, Preparation } from './preparation.ts';
+import type { RouteAnnouncer } from './route-announcer.ts';
 
 export interface DepartureOptions extends ActivityOptions {
   readonly node: string;
@@ -14,6 +15,8 @@ export interface DepartureDependencies extends NodeContext {
   readonly policy: ModePolicy;
   readonly groups: readonly MovingGroup[];
   readonly preparation: Pick<Preparation, 'run'>;
+  /** null without a routing daemon. */
+  readonly routes: RouteAnnouncer | null;
   /** Has the kernel's events delivered without delay. */
   readonly hurry: () => void;
 }
@@ -35,11 +38,13 @@ export class Departure {
 
   /** Waits only while another node could take over. */
   async leave(): Promise<void> {
-    const { groups, consensus } = this.#dependencies;
+    const { groups, consensus, routes } = this.#dependencies;
     const { leaveMs, settleMs } = this.#options;
     this.#begin();
     if (consensus.isGuest) return this.#leaveWithoutStorage();
     await this.#until(() => !this.#isSuccessorComing, leaveMs);
+    // The last firewall keeps the traffic, because only its kernel stays up to date.
+    if (routes && this.#hasSuccessor()) await routes.withdraw('exit');
     await this.#moveLeaseFirst(await this.#prepareSuccessors());
     this.#dispatch('yield');
     // A node that is about to become active waits too: no other node knows its new flows.
@@ -49,6 +54,7 @@ export class Departure {
     this.#dispatch('resign');
     await this.#until(() => !groups.some(({ isActive }) => isActive), settleMs);
     await this.#handLeadershipOver();
+    await routes?.settle();
   }
 
   /**
@@ -57,15 +63,17 @@ export class Departure {
    * @throws {RefusalError} If no node could take over, or none did. Then nothing has changed.
    */
   async drain(): Promise<void> {
-    const { groups, consensus } = this.#dependencies;
+    const { groups, consensus, routes } = this.#dependencies;
     const { leaveMs } = this.#options;
     const undrains = this.#undrains;
     if (this.#isSuccessorComing) await this.#until(() => !this.#isSuccessorComing, leaveMs);
     const active = (): MovingGroup | undefined => groups.find(({ isActive }) => isActive);
-    if (active() !== undefined && !(consensus.status().quorum && this.#hasSuccessor())) {
+    const carries = active() !== undefined || routes?.attractsTraffic;
+    if (carries && !(consensus.status().quorum && this.#hasSuccessor())) {
       throw new RefusalError('not-ready', 'no other member in contact is ready to take over');
     }
     this.#begin();
+    if (routes && undrains === this.#undrains) await routes.withdraw('drain');
     await this.#moveLeaseFirst(await this.#prepareSuccessors());
     if (undrains !== this.#undrains) {
       throw new RefusalError('transfer-failed', 'the drain was taken back before it began');
@@ -78,11 +86,13 @@ export class Departure {
     }
     await this.#handLeadershipOver();
     this.#dispatch('drained');
+    await routes?.settle();
   }
 
   undrain(): void {
     this.#undrains += 1;
     this.#dispatch('undrain');
+    this.#dependencies.routes?.undrain();
   }
 
   #begin(): void {
@@ -137,11 +147,11 @@ export class Departure {
     return false;
   }
 
-  /** Where only the leader may have the VIPs, the next leader must be eligible before this one is not. */
+  /** Where only the leader may have the VIPs, the next leader must be eligible before this one is not. Without VRRP, nothing else makes another node active. */
   async #moveLeaseFirst(isPrepared: boolean): Promise<void> {
-    const { policy, groups, clock, consensus } = this.#dependencies;
+    const { policy, groups, clock, consensus, routes } = this.#dependencies;
     const { settleMs, leaveMs, handoverGraceMs } = this.#options;
-    if (!policy.needsLease) return;
+    if (!policy.needsLease && (policy.movesVips || routes === null)) return;
     // The next leader activates within milliseconds, and later batches are refused.
     if (isPrepared) await this.#untilTwice(() => groups.every(isSettled), settleMs);
     // One transfer may fail on a busy machine.
@@ -179,9 +189,11 @@ export class Departure {
   /** This node applies nothing, so it never sees the next activation. It waits until VRRP has moved and the leader has its batches. */
   async #leaveWithoutStorage(): Promise<void> {
     if (this.#others('ready').length === 0) return;
+    const moved = this.#dependencies.routes?.withdraw('exit');
     const carries = (group: MovingGroup): boolean =>
       group.isActive && (group.activity.state === 'MASTER' || !isSettled(group));
     await this.#untilTwice(() => !this.#dependencies.groups.some(carries), this.#options.leaveMs);
+    await moved;
   }
 
   /** A missing leader does not count against it: there is none whenever leadership moves. */
@@ -192,10 +204,10 @@ export class Departure {
     return (quorum || canElect) && this.#others('ready').length > 0;
   }
 
-  /** The reachable members that VRRP could choose, and that are ready, or have been in sync. */
+  /** The reachable members that VRRP or the routers could choose, and that are ready, or have been in sync. */
   #others(quality: 'ready' | 'level'): readonly string[] {
-    const { consensus, state, policy } = this.#dependencies;
-    if (!policy.movesVips) return [];
+    const { consensus, state, policy, routes } = this.#dependencies;
+    if (!policy.movesVips && routes === null) return [];
     const { members } = consensus.status();
     const ids = members.flatMap(({ id, reachable }) => (reachable ? id : []));
     return ids.filter((id) => id !== this.#options.node && state.member(id)?.[quality]);

@@ -84,6 +84,11 @@ export class Relay {
     this.#alarm = new Alarm(dependencies.clock, () => this.flush());
   }
 
+  /** Whether a change that is due for the log is not committed yet. */
+  get hasUnreported(): boolean {
+    return this.#unsent.size + this.#reports.size + this.#received.size > 0;
+  }
+
   /** Whether the entry is ahead of the log, so that neither a commit nor a resync may change it. */
   isAhead(entry: FlowFields): boolean {
     return this.#changeOf(entry) !== undefined;

@@ -1,4 +1,5 @@
 import type { VrrpMode } from '../options.ts';
+import type { RoutingStatus } from '../ports.ts';
 import type { Coverage } from './coverage.ts';
 import type { Health } from './health.ts';
 
@@ -42,6 +43,8 @@ export interface NodeStatus {
   readonly capture: CaptureStatus;
   /** null if no flow's mode is `sync`. */
   readonly sync?: SyncStatus | null;
+  /** null without the section `routing`. */
+  readonly routing?: RoutingStatus | null;
   readonly groups: readonly GroupStatus[];
   readonly members: readonly MemberStatus[];
   /** A standby forwards packets, or `replication.asymmetric` is set. Absent in release 0.1.0. */

@@ -31,6 +31,7 @@ import type {
   HostFacts,
   MemberChange,
   Outcome,
+  RouteSink,
   VrrpState,
 } from '../../src/ports.ts';
 import { Replicator, Witness } from '../../src/replicator.ts';
@@ -127,6 +128,7 @@ export class FakeNode implements Consensus {
   readonly trackFiles = new Map<string, 0 | 1 | 2>();
   /** What VRRP says of single groups; of the others it says `vrrp`. */
   readonly #roles = new Map<string, VrrpState>();
+  routeSink: RouteSink | null = null;
   kernelIncarnation = 'boot-1';
   addresses: string[] = [];
   /** What its machine says of itself; null: it cannot be read. */
@@ -218,6 +220,7 @@ export class FakeNode implements Consensus {
     this.replicator = new Replicator(this.#options(overrides), this.machine?.appliedIndex ?? 0, {
       kernel: this.kernel,
       replyQueue: overrides.replication ? this.kernel.replyQueue : null,
+      routeSink: this.routeSink,
       portsOf: (group) => ({
         activity: this.#activity(group),
         readinessSink: this.#sink(group),

@@ -1,0 +1,55 @@
+import { SignalLink } from '@raftwall/netlink';
+import { afterEach, beforeEach, expect, it } from 'vitest';
+import { TestNamespace } from '../support/namespace.ts';
+
+const [LEASED, KEPT] = [
+  ['169.254.76.1/30', 'fd72::1/126'],
+  ['169.254.76.5/30', 'fd72::5/126'],
+] as const;
+let namespace: TestNamespace;
+let link: SignalLink;
+
+beforeEach(() => {
+  namespace = new TestNamespace('signal');
+  link = new SignalLink('signal0', { namespace: namespace.path });
+});
+
+afterEach(() => {
+  link.close();
+  namespace.dispose();
+});
+
+const addresses = () => namespace.run('ip -br address show signal0').match(/(169|fd72)\S+/g);
+
+it('the kernel removes an address that is not renewed, and keeps a permanent one', async () => {
+  expect(await link.raise()).toBe(true);
+  for (const prefix of LEASED) await link.add(prefix, 1);
+  for (const prefix of KEPT) await link.add(prefix, null);
+  expect(addresses()).toHaveLength(4);
+  await expect.poll(addresses).toEqual(KEPT);
+  for (const prefix of [...LEASED, ...KEPT]) await link.remove(prefix);
+  expect(addresses()).toBeNull();
+});
+
+it('sets an existing interface up, and works without IPv6', async () => {
+  await link.raise();
+  namespace.run('ip link set signal0 down');
+  namespace.run('sysctl -w net.ipv6.conf.signal0.disable_ipv6=1');
+  expect(await link.raise()).toBe(false);
+  for (const prefix of KEPT) await link.add(prefix, null);
+  for (const prefix of LEASED) await link.remove(prefix);
+  expect(addresses()).toEqual([KEPT[0]]);
+  expect(namespace.run('ip link show signal0')).toContain('LOWER_UP');
+});
+
+it('only a host route counts as one', async () => {
+  await link.raise();
+  for (const route of ['10.9.0.1/32', '10.9.0.0/24', 'fd09::1/128', '::/0']) {
+    namespace.run(`ip route add ${route} dev signal0`);
+  }
+  const found = [];
+  for (const address of ['10.9.0.1', 'fd09::1', '10.9.0.2', 'fd09::2', '10.8.0.1']) {
+    found.push(await link.hasHostRoute(address));
+  }
+  expect(found).toEqual([true, true, false, false, false]);
+});
