@@ -75,12 +75,17 @@ function tableSide({ flows, flowsMax, commitIndex, appliedIndex }: NodeStatus): 
 function kernelSide(status: NodeStatus, paint: Paint): [string, string][] {
   return [
     ['vrrp', vrrpText(status, paint)],
+    ...routingEntry(status),
     ['flows', flowsText(status.flows, status.flowsMax)],
     ['index', indexText(status)],
     ['capture', captureText(status)],
     ...syncEntry(status, paint),
     ['kernel', kernelText(status)],
   ];
+}
+
+function routingEntry({ routing }: NodeStatus): [string, string][] {
+  return routing ? [['routing', `the signal to the routing daemon is ${routing.announces}`]] : [];
 }
 
 function syncEntry({ sync }: NodeStatus, paint: Paint): [string, string][] {

@@ -30,6 +30,12 @@ it('the status shows what passes each firewall, in a routed cluster only', () =>
   expect(text(false)).not.toContain('FORWARDS');
 });
 
+it('the status shows the signal to a routing daemon', () => {
+  const routing = { announces: 'withdrawn', missingRouters: [], error: null } as const;
+  const text = statusText(sampleStatus({ routing }), { isInteractive: false });
+  expect(text).toMatch(/^routing +the signal to the routing daemon is withdrawn$/m);
+});
+
 it('the status without VRRP says what that means', () => {
   const text = statusText(sampleStatus({ vrrp: null }), { isInteractive: false });
   expect(text).toContain('vrrp     none: the leader is the active node\n');

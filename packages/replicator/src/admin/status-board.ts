@@ -120,12 +120,13 @@ export class StatusBoard {
     };
   }
 
-  #ownReport({ locals, packets, notReadyReason, kernel, sync }: KernelSide): Report {
+  #ownReport(side: KernelSide): Report {
+    const { locals, packets, notReadyReason, kernel, sync, routing } = side;
     const { node, replication } = this.#node.options;
     const modes = [replication?.default, ...(replication?.rules ?? []).map(({ mode }) => mode)];
     const states = [...locals].flatMap(([name, { vrrp }]) => (vrrp ? { name, ...vrrp } : []));
     const problems = [...this.#sources.problems(), ...this.#unprotectedProblems(sync)];
-    problems.push(...(packets?.problems ?? []));
+    problems.push(...(packets?.problems ?? []), ...routingProblems(node, routing));
     // In mode strict the track file itself puts a standby into FAULT.
     const isFaulty = states.some(
       ({ state, mode, trackFileValue }) =>
@@ -222,4 +223,14 @@ export class StatusBoard {
     } as const;
     return { member: status, connection };
   }
+}
+
+function routingProblems(node: string, routing: KernelSide['routing']): Problem[] {
+  if (routing?.error) {
+    const text = `${node} cannot signal to its routing daemon: ${routing.error}`;
+    return [problem('route-signal-failed', node, text)];
+  }
+  if (!routing?.missingRouters.length) return [];
+  const text = `${node} has no route to ${routing.missingRouters.join(', ')}, so it attracts no traffic.`;
+  return [problem('router-unreachable', node, text)];
 }

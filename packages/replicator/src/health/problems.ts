@@ -9,7 +9,7 @@ export interface ProblemKind {
   readonly remedy: string;
   /** Only the node itself can detect it, so it reports it to the other members. */
   readonly isShared?: true;
-  /** A node with this problem cannot take the VIPs. */
+  /** A node with this problem cannot take the traffic. */
   readonly blocksTakeover?: true;
   /** It explains why a member is lost. A member has one of these at a time. */
   readonly isConnection?: true;
@@ -166,6 +166,25 @@ const failover = {
     title: 'VRRP is in state FAULT',
     cause: 'An interface of the VRRP instance is down, or something that it tracks has failed.',
     remedy: 'Run `ip link` on that firewall, and read `journalctl -u keepalived`.',
+    isShared: true,
+    blocksTakeover: true,
+  },
+  'router-unreachable': {
+    severity: 'error',
+    title: 'A firewall has no route to a router',
+    cause:
+      'The link or the BGP session to that router is down, or the routing daemon is not running. The firewall attracts no traffic on either side.',
+    remedy:
+      'Check the link, the routing daemon and its sessions on that firewall, and routing.routers.',
+    isShared: true,
+    blocksTakeover: true,
+  },
+  'route-signal-failed': {
+    severity: 'error',
+    title: 'raftwalld cannot signal to the routing daemon',
+    cause:
+      'It cannot set the addresses of the interface raftwall0, so the routers do not follow the state of this firewall.',
+    remedy: 'Fix the error in the message. raftwalld keeps trying.',
     isShared: true,
     blocksTakeover: true,
   },

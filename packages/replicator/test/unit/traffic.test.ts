@@ -121,6 +121,23 @@ it('members that differ in replication.asymmetric are an error', async () => {
   ]);
 });
 
+it.each([
+  ['router-unreachable', { missingRouters: ['10.255.0.1'], error: null }],
+  ['route-signal-failed', { missingRouters: [], error: 'EPERM' }],
+])('a firewall with the problem %s cannot take over', async (code, status) => {
+  const { clock, fw1, fw2, fw3 } = await site();
+  fw3.watch.stop();
+  fw3.node.kill();
+  fw3.node.routeSink = {
+    ...{ withdrawMs: 0, set() {}, status: { announces: 'last-resort', ...status } },
+    signals: { active: false, ready: false, wasReady: false, withdrawn: false },
+  };
+  await fw3.node.start();
+  new WatchedNode(fw3.node, 'follow', () => [fw1, fw2]);
+  await clock.advance(3_000);
+  expect(fw1.health).toMatchObject({ standbys: ['fw2'], problems: [{ code, member: 'fw3' }] });
+});
+
 describe('the views', () => {
   it('name a standby that forwards, with its packets and flows', async () => {
     const { fw1, fw2, fw3, forward, answer } = await site();
