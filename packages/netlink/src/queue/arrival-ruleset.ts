@@ -15,8 +15,12 @@ import {
 export const NF_INET_PRE_ROUTING = 0;
 /** After defragmentation and the operator's raw rules, and before conntrack. */
 const ARRIVAL_PRIORITY = -250;
+/** After conntrack, and before DNAT. */
+const ARRIVED_PRIORITY = -199;
+/** A reply that has passed without its flow is dropped, and so are the next ones until one is held again. */
+const UNREPLIED_MS = 1_000;
 const LOOPBACK_INDEX = 1;
-const CT_STATE_UNTRACKED = 64;
+const CtState = { established: 2, untracked: 64 } as const;
 const EchoReply = { icmp: 0, icmpv6: 129 } as const;
 
 const families = [
@@ -40,8 +44,8 @@ export const arrivalSets: readonly NftSet[] = families.map(({ name, type, bytes 
 export function arrivalChains(queue: Expression): readonly NftChain[] {
   const hold = nft.goTo('hold_arrival');
   const hasType = (type: number): Expression[] => [nft.transportBytes(0, 1), is(nft.u8(type))];
-  const isUntracked = [
-    ...[nft.ct(CtKey.state), nft.and(nft.hostU32(CT_STATE_UNTRACKED))],
+  const hasState = (state: number): Expression[] => [
+    ...[nft.ct(CtKey.state), nft.and(nft.hostU32(state))],
     nft.compare('!=', nft.hostU32(0)),
   ];
   return [
@@ -57,14 +61,22 @@ export function arrivalChains(queue: Expression): readonly NftChain[] {
     ),
     chain('hold_arrival', null, [
       [nft.meta(MetaKey.inputInterface), is(nft.hostU32(LOOPBACK_INDEX)), nft.accept],
-      [...isUntracked, nft.accept],
+      [...hasState(CtState.untracked), nft.accept],
       [...isDead, nft.accept],
       [queue],
     ]),
     chain(
       'arrived',
-      [NF_INET_PRE_ROUTING, ARRIVAL_PRIORITY + 1],
-      families.map((it) => [...udpTupleOf(it), nft.change('update', it.name)]),
+      [NF_INET_PRE_ROUTING, ARRIVED_PRIORITY],
+      [
+        ...families.map((it) => [
+          ...hasState(CtState.established),
+          ...udpTupleOf(it),
+          nft.change('update', it.name),
+          nft.accept,
+        ]),
+        ...families.map((it) => [...udpTupleOf(it), nft.change('add', it.name, UNREPLIED_MS)]),
+      ],
     ),
   ];
 }

@@ -27,7 +27,7 @@ export const CtKey = {
 } as const;
 export const Direction = { original: 0, reply: 1 } as const;
 const Comparison = { '==': 0, '!=': 1, '<=': 3, '>=': 5 } as const;
-const SetOperation = { update: 1, delete: 2 } as const;
+const SetOperation = { add: 0, update: 1, delete: 2 } as const;
 
 export function writeAttributes(writer: MessageWriter, attributes: Attributes): void {
   for (const [at, value] of attributes.entries()) {
@@ -84,8 +84,15 @@ export function isNotIn(set: string): Expression {
   return expression('lookup', set, REGISTER, null, null, NFT_LOOKUP_F_INV);
 }
 
-export function change(operation: keyof typeof SetOperation, set: string): Expression {
-  return expression('dynset', set, null, SetOperation[operation], REGISTER);
+/** @param timeoutMs Of the element, instead of the set's own. */
+export function change(
+  operation: keyof typeof SetOperation,
+  set: string,
+  timeoutMs?: number,
+): Expression {
+  const timeout = timeoutMs === undefined ? null : Buffer.alloc(8);
+  timeout?.writeUInt32BE(timeoutMs!, 4);
+  return expression('dynset', set, null, SetOperation[operation], REGISTER, null, timeout);
 }
 
 function verdict(...data: Attributes): Expression {

@@ -1,4 +1,6 @@
+import { execFile } from 'node:child_process';
 import { setTimeout as delay } from 'node:timers/promises';
+import { promisify } from 'node:util';
 import { formatAddress, PacketQueue, type QueuedPacket, QueueRules } from '@raftwall/netlink';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, it } from 'vitest';
 import { TestRouter } from '../support/namespace.ts';
@@ -75,6 +77,32 @@ it("lets the flows pass that an earlier selector excludes, and the firewall's ow
   expect(await net.client.ask('udp-ask', 'udp4', '4002', '10.2.0.2', '5001')).toHaveLength(1);
   expect(await net.client.ask('tcp-ask', '4003', '10.1.0.1', '22')).toHaveLength(1);
   expect(held).toEqual([]);
+});
+
+it('holds an arriving UDP stream again while it has no flow, and one with replies once a direction', async () => {
+  rules.close();
+  const options = { namespace: net.router.path, queueNumber: queue.number };
+  rules = new QueueRules({ ...options, selectors: [], holdsArrivals: true });
+  clearInterval(heartbeat);
+  await rules.install();
+  rules.renew();
+  net.router.nft(
+    'table ip guard { chain own { type filter hook forward priority 0; udp dport 9 drop; }; }',
+  );
+  const counts = { dropped: 0, answered: 0 };
+  heartbeat = setInterval(() => {
+    rules.renew();
+    for (const { id, key } of held.splice(0)) {
+      counts[(key!.originalL4 & 0xffff) === 9 ? 'dropped' : 'answered'] += 1;
+      queue.accept([id]);
+    }
+  }, 10);
+  const streams = `exec 3>/dev/udp/10.2.0.2/9 4>/dev/udp/10.2.0.2/5001
+    for _ in {1..6}; do echo >&3; echo >&4; sleep 0.25; done`;
+  await promisify(execFile)('ip', ['netns', 'exec', net.client.name, 'bash', '-c', streams]);
+  expect(counts.dropped).toBeGreaterThan(1);
+  expect(counts.dropped).toBeLessThan(6);
+  expect(counts.answered).toBe(2);
 });
 
 it('holds nothing when the heartbeats have stopped', async () => {
