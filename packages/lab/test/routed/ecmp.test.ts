@@ -12,11 +12,13 @@ import {
 
 const counts = { tcp: 1_000, udp: 200 };
 const FLOWS = counts.tcp + counts.udp;
-/** Flows expire during the test. FIN_WAIT and TIME_WAIT last equally long, as they do by default. */
+/** Flows expire during the test. A TIME_WAIT that is made of two kernels' states keeps the timeout of one of them. */
 const sysctls = {
   'net.netfilter.nf_conntrack_udp_timeout': 10,
   'net.netfilter.nf_conntrack_udp_timeout_stream': 10,
   'net.netfilter.nf_conntrack_tcp_timeout_fin_wait': 15,
+  'net.netfilter.nf_conntrack_tcp_timeout_close_wait': 15,
+  'net.netfilter.nf_conntrack_tcp_timeout_last_ack': 15,
   'net.netfilter.nf_conntrack_tcp_timeout_time_wait': 15,
 };
 

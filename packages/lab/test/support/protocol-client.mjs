@@ -147,12 +147,12 @@ const flows = JSON.parse(process.argv[2]).map((options) => {
   const send = kinds[options.kind](options, (sequence) => {
     flow.echoed = Math.max(flow.echoed, sequence);
   });
-  return { flow, send, quiet: options.quiet };
+  return { flow, send, quiet: options.quiet, startMs: performance.now() + (options.delayMs ?? 0) };
 });
 let senders = 'all';
 setInterval(() => {
-  for (const { flow, send, quiet } of flows) {
-    if (senders === 'none' || (senders === 'busy' && quiet)) continue;
+  for (const { flow, send, quiet, startMs } of flows) {
+    if (senders === 'none' || (senders === 'busy' && quiet) || performance.now() < startMs) continue;
     flow.sent += 1;
     send(flow.sent);
   }

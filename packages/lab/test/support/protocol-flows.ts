@@ -22,6 +22,8 @@ export interface ProtocolFlow {
   readonly port: number;
   /** Type of service of its packets, by which rules can tell flows of equal tuples apart; `other` and `markedUdp`. */
   readonly tos?: number;
+  /** It begins to send after this time. */
+  readonly delayMs?: number;
   /** It sends nothing while only the `busy` flows do. */
   readonly quiet?: boolean;
 }
