@@ -38,7 +38,7 @@ type Client = AskedProcess<{ kind: 'run' } & ConnectionLoad, { kind: 'run' } & C
 
 const seconds = 3;
 /** conntrackd compiles nothing, so its warm-up is only for client and server. */
-const warmUpSeconds = { raftwall: 5, conntrackd: 1 };
+const warmUpSeconds = { raftwall: 7, conntrackd: 1 };
 const limitMs = 4_000;
 /** The daemons replicate the last closes in this time. */
 const tailMs = 500;
