@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { type RoutedSite, routedPlan } from '../../src/index.ts';
+import { type Firewall, type RoutedSite, routedPlan } from '../../src/index.ts';
 import {
   activeOf,
   admitNoNewFlows,
@@ -34,6 +34,11 @@ async function expectIndependentPaths(site: RoutedSite): Promise<void> {
   const symmetric = all.flatMap(({ out, back }) => [...out].filter((flow) => back.has(flow)));
   expect(symmetric.length).toBeLessThan(1.3 * share);
   site.cluster.timeline.note(`${FLOWS - symmetric.length} of ${FLOWS} flows are asymmetric`);
+}
+
+/** Connections in which both ends have sent FIN. The last ACK causes no event in a kernel that has missed the second FIN. */
+async function closedCountOf(firewall: Firewall): Promise<number> {
+  return (await flowsOf(firewall)).filter((it) => /^tcp (TIME_WAIT|LAST_ACK) /.test(it)).length;
 }
 
 it.each([
@@ -83,12 +88,8 @@ it.each([
       const hasNat = (flow: string) => routedPlan.nat.some((it) => flow.includes(`dst=${it} `));
       expect(flows.filter(hasNat)).toHaveLength(snat ? FLOWS : 0);
       await sessions.close();
-      const closedCounts = async () =>
-        (await Promise.all(all.map(flowsOf))).map(
-          (kernel) => kernel.filter((flow) => flow.startsWith('tcp TIME_WAIT')).length,
-        );
       await expect
-        .poll(closedCounts, { interval: 500, timeout: 8_000 })
+        .poll(() => Promise.all(all.map(closedCountOf)), { interval: 500, timeout: 8_000 })
         .toEqual(all.map(() => counts.tcp));
       await expectAgreement(site, 0);
     }),
