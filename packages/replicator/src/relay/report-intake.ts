@@ -218,14 +218,16 @@ export class ReportIntake {
 
   /** Only what has changed is written, since packets may be changing the entry too. */
   #merge(entry: FlowRecord, flow: FlowRecord): readonly Step[] {
-    const { table, capture } = this.#dependencies;
+    const { table, capture, applier } = this.#dependencies;
     const { tcpState } = entry;
+    // A new active node still has a standby's extended timeouts, until its first resync.
+    const isHeld = applier.hold.isHeld(flow, entry);
     const hasProgress = addProgress(entry, flow);
     const hasNewState = entry.tcpState !== tcpState;
     if (hasNewState || stageOf(entry) === stageOf(flow)) {
       entry.timeoutSeconds = Math.max(
         this.#timeoutOf(flow),
-        hasNewState ? 0 : entry.timeoutSeconds,
+        hasNewState || isHeld ? 0 : entry.timeoutSeconds,
       );
     }
     const news = copyOfFlow(flow);

@@ -1,3 +1,4 @@
+import { FlowRecord } from '@raftwall/flow-table';
 import { describe, expect, it } from 'vitest';
 import { FakeCluster } from '../support/fake-cluster.ts';
 import { flowOf, Status } from '../support/flows.ts';
@@ -49,6 +50,18 @@ describe('a flow that passes a standby', () => {
     fw3.setVrrp('MASTER');
     await clock.advance(3_000);
     expect(fw3.kernel.has(flowOf())).toBe(true);
+  });
+
+  it('does not keep the extended timeout that a new active node still has for it', async () => {
+    const { clock, fw1, fw2 } = await site();
+    fw1.kernel.born(udp(30));
+    await clock.advance(500);
+    fw1.kernel.unobserved(udp(630));
+    fw2.kernel.born(udp(30));
+    await clock.advance(500);
+    const row = new FlowRecord();
+    fw2.table.read(fw2.table.find(udp(30)), row);
+    expect(row.timeoutSeconds).toBeLessThanOrEqual(45);
   });
 
   it('returns to the table if it expires on the active node while packets renew it here', async () => {
