@@ -19,7 +19,6 @@ GATE=(
   "cluster    $VITEST --project cluster"
   "release    $VITEST --project release"
   "dashboard  $VITEST --project dashboard packages/dashboard"
-  "package    $VITEST --project package"
 )
 
 # Each must take less than 25 minutes. RAFTWALL_TEST_LONG raises the numbers of seeds, kills and rounds.
@@ -37,6 +36,7 @@ LONG=(
   "soak           $VITEST --project soak"
   "release        $VITEST --project release"
   "dashboard      $VITEST --project dashboard packages/lab"
+  "package        $VITEST --project package"
   "walk           $VITEST --project walk"
   "install        $VITEST --project install"
   "debian-kernel  scripts/platforms/debian-kernel.sh $VITEST --project kernel packages/netlink packages/keepalived packages/cli"
@@ -79,10 +79,10 @@ usage() {
   echo "npm run test:long [PART...]  ${LONG[*]%% *}"
 }
 
-# Prints the line of the part with this name.
+# Prints the line of the part with this name. `npm test` takes long parts too.
 find_part() {
   local part
-  for part in "${parts[@]}"; do
+  for part in "${parts[@]}" "${LONG[@]}"; do
     if [[ ${part%% *} == "$1" ]]; then echo "$part" && return; fi
   done
   echo "There is no part \"$1\" here." >&2

@@ -29,6 +29,7 @@ jobs:
           - { part: soak, node: 20 }
           - { part: release, node: 20 }
           - { part: dashboard, node: 20 }
+          - { part: package, node: 20 }
           - { part: walk, node: 20 }
           - { part: install, node: 20 }
           - { part: debian-kernel, node: 20 }

@@ -112,8 +112,9 @@ const failover = {
   'no-standby': {
     severity: 'error',
     title: 'No standby can take over',
-    cause: 'Every other firewall is unreachable, not ready, or without a working keepalived.',
-    remedy: 'Fix the other problems that `raftwall status` lists.',
+    cause:
+      'Every other firewall is unreachable, not ready, or without a working keepalived. Or a takeover needs a quorum, and none would remain.',
+    remedy: 'Fix the other problems that `raftwall status` lists. With two voters, add a witness.',
     needsQuorum: true,
   },
   'not-ready': {
