@@ -122,6 +122,8 @@ export class ForwardedFlows {
     const isSame = sameReply(row, entry);
     // The tuple's next handshake, whose events are still on their way.
     if (isClosingTcp(row) && stageOf(entry) < TcpState.established) return true;
+    // That handshake may have begun since the dump, and a write would close it.
+    if (isSame && isClosedTcp(row) && isClosedTcp(entry)) return true;
     if (!isSame && !isReplied(entry)) return false;
     if (!isOpenTcp(entry)) {
       // The row may have a grace that a packet has since taken from the active node's entry.
