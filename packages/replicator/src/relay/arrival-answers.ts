@@ -89,17 +89,23 @@ export class ArrivalAnswers {
   async #grant(claimed: readonly FlowRecord[]): Promise<readonly FlowRecord[]> {
     const { kernel, isReplicated } = this.#dependencies;
     const flows = claimed.filter((it) => isReplicated(it) && isInjectable(it));
-    const taken = await this.#write((batch) => flows.map((flow) => this.#create(flow, batch)));
-    const refused = flows.filter((_, at) => !taken[at]).map((flow): Refused => ({ flow }));
-    if (refused.length === 0) return [];
-    const keys = refused.map(({ flow }) => flow);
-    const note = (position: number, entry: FlowFields): void => {
-      const it = refused[position]!;
-      it[sameKey(entry, it.flow) ? 'same' : 'other'] = copyOfFlow(entry);
-    };
-    await Promise.all([kernel.lookup(keys, 'original', note), kernel.lookup(keys, 'reply', note)]);
-    await this.#write((batch) => refused.map((it) => this.#displace(it, batch)));
-    return refused.flatMap(({ other }) => (other && !isReplied(other) ? [other] : []));
+    const rivals: FlowRecord[] = [];
+    let refused = await this.#write((batch) => flows.map((flow) => this.#create(flow, batch)));
+    // A packet may take the port between the look-up and the write.
+    for (let tries = 0; tries < 3 && refused.length > 0; tries += 1) {
+      const found = refused.map((flow): Refused => ({ flow }));
+      const note = (position: number, entry: FlowFields): void => {
+        const it = found[position]!;
+        it[sameKey(entry, it.flow) ? 'same' : 'other'] = copyOfFlow(entry);
+      };
+      await Promise.all([
+        kernel.lookup(refused, 'original', note),
+        kernel.lookup(refused, 'reply', note),
+      ]);
+      rivals.push(...found.flatMap(({ other }) => (other && !isReplied(other) ? [other] : [])));
+      refused = await this.#write((batch) => found.flatMap((it) => this.#displace(it, batch) ?? []));
+    }
+    return rivals;
   }
 
   /** A replied flow that has the port keeps it from being handed out as well. The log decides about that one. */
@@ -126,17 +132,15 @@ export class ArrivalAnswers {
     return copy;
   }
 
-  /** @returns for each of `fill`'s results whether the kernel has taken the copy */
-  async #write(fill: (batch: KernelBatch) => readonly (Copy | null)[]): Promise<boolean[]> {
-    let copies: readonly (Copy | null)[] = [];
+  /** @returns the copies that the kernel has refused */
+  async #write(fill: (batch: KernelBatch) => readonly Copy[]): Promise<readonly FlowRecord[]> {
+    let copies: readonly Copy[] = [];
     const errnos = await this.#batches.execute((batch) => {
       copies = fill(batch);
     });
-    return copies.map((copy) => {
-      const isTaken = copy !== null && errnos[copy.position] === Errno.none;
-      if (isTaken) this.#dependencies.onCopy(copy.flow);
-      return isTaken;
-    });
+    const isTaken = ({ position }: Copy): boolean => errnos[position] === Errno.none;
+    for (const { flow } of copies.filter(isTaken)) this.#dependencies.onCopy(flow);
+    return copies.filter((it) => !isTaken(it)).map(({ flow }) => flow);
   }
 
   /** The client's ACK is invalid in SYN_SENT, so the entry here leaves that state before the SYN-ACK passes there. */

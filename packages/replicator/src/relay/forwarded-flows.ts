@@ -122,7 +122,10 @@ export class ForwardedFlows {
     const isSame = sameReply(row, entry);
     // The tuple's next handshake, whose events are still on their way.
     if (isClosingTcp(row) && stageOf(entry) < TcpState.established) return true;
-    // That handshake may have begun since the dump, and a write would close it.
+    // Packets have closed it, and its events may be unread.
+    const isCloser = isClosingTcp(entry) && stageOf(entry) > stageOf(row);
+    if (isSame && isCloser && !applier.hold.isExtended(entry)) return true;
+    // The tuple's next handshake may have begun since the dump, and a write would close it.
     if (isSame && isClosedTcp(row) && isClosedTcp(entry)) return true;
     if (!isSame && !isReplied(entry)) return false;
     if (!isOpenTcp(entry)) {
