@@ -103,7 +103,9 @@ export class ArrivalAnswers {
         kernel.lookup(refused, 'reply', note),
       ]);
       rivals.push(...found.flatMap(({ other }) => (other && !isReplied(other) ? [other] : [])));
-      refused = await this.#write((batch) => found.flatMap((it) => this.#displace(it, batch) ?? []));
+      refused = await this.#write((batch) =>
+        found.flatMap((it) => this.#displace(it, batch) ?? []),
+      );
     }
     return rivals;
   }
