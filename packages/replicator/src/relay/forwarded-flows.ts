@@ -125,8 +125,6 @@ export class ForwardedFlows {
     // Packets have closed it, and its events may be unread.
     const isCloser = isClosingTcp(entry) && stageOf(entry) > stageOf(row);
     if (isSame && isCloser && !applier.hold.isExtended(entry)) return true;
-    // The tuple's next handshake may have begun since the dump, and a write would close it.
-    if (isSame && isClosedTcp(row) && isClosedTcp(entry)) return true;
     if (!isSame && !isReplied(entry)) return false;
     if (!isOpenTcp(entry)) {
       // The row may have a grace that a packet has since taken from the active node's entry.

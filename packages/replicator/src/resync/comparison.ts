@@ -340,7 +340,9 @@ export class Comparison {
   #compareTimes(slot: number, entry: FlowFields): void {
     const { applier, capture } = this.#dependencies;
     if (this.#plan.truth === 'table') {
-      const isInUse = this.#isRelaying && isOpenTcp(entry) && hasTrackedPackets(entry);
+      // A closed tuple's next handshake may have begun since the dump, and a write would close it.
+      const isInUse =
+        this.#isRelaying && (isClosedTcp(entry) || (isOpenTcp(entry) && hasTrackedPackets(entry)));
       if (!isInUse && applier.hold.isDue(this.#flow, entry)) applier.restoreHold(slot, entry);
     } else if (this.#plan.truth === 'kernel' && entry.attributes & FlowAttribute.timeout) {
       if (applier.hold.hasMoved(this.#flow, entry)) capture.touch(entry);

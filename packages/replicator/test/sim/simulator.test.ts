@@ -58,7 +58,7 @@ it.each([
   [2_000_537, 'a standby sees a keepalive while the row has more time than the active kernel'],
   [2_001_662, "a tuple's next handshake begins after a standby's dump has shown it closed"],
   [2_002_536, "a standby's dump shows a close before its event"],
-  [2_002_804, 'a firewall hands out a port while it answers the claim for it'],
+  [2_002_804, 'a claim meets the failed handshake of an earlier clash'],
   [2_000_950, 'the firewall that has seen only the SYN-ACK takes over before the commit'],
 ])('routed seed %i is clean: %s', async (seed) => {
   await search(seed, 1);
