@@ -15,6 +15,7 @@ const movedSecondsMin = 2;
 
 /** Apart from established TCP, which has no hold. */
 const shortLived: ReadonlySet<number> = new Set([Protocol.tcp, Protocol.icmp, Protocol.icmpv6]);
+const longLived: ReadonlySet<number> = new Set([Protocol.sctp, Protocol.dccp]);
 
 export type HoldOptions = Pick<
   ApplierOptions,
@@ -124,7 +125,7 @@ export class Hold {
 
   /** Whether the entry of an expired flow has more left than its hold, as after a packet of a protocol with a timeout of hours. */
   outlastsHold(entry: FlowFields): boolean {
-    return entry.protocol !== Protocol.tcp && entry.timeoutSeconds > 2 * this.#lengthOf(entry);
+    return longLived.has(entry.protocol) && entry.timeoutSeconds > 2 * this.#lengthOf(entry);
   }
 
   /** Whether the flow's end has moved so far that the others must know: by more than a quarter of its timeout. */
