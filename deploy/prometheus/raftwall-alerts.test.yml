@@ -133,8 +133,14 @@ tests:
   - name: RaftwallAsymmetricTraffic fires
     interval: 30s
     input_series:
-      - { series: 'raftwall_problem{instance="fw1",code="asymmetric-traffic",severity="error",member="fw2"}', values: "1x40" }
-      - { series: 'raftwall_problem{instance="fw2",code="asymmetric-traffic",severity="error",member="fw2"}', values: "1x40" }
+      - {
+          series: 'raftwall_problem{instance="fw1",code="asymmetric-traffic",severity="error",member="fw2"}',
+          values: "1x40",
+        }
+      - {
+          series: 'raftwall_problem{instance="fw2",code="asymmetric-traffic",severity="error",member="fw2"}',
+          values: "1x40",
+        }
     alert_rule_test:
       - eval_time: 10m
         alertname: RaftwallAsymmetricTraffic

@@ -152,7 +152,8 @@ const flows = JSON.parse(process.argv[2]).map((options) => {
 let senders = 'all';
 setInterval(() => {
   for (const { flow, send, quiet, startMs } of flows) {
-    if (senders === 'none' || (senders === 'busy' && quiet) || performance.now() < startMs) continue;
+    if (senders === 'none' || (senders === 'busy' && quiet) || performance.now() < startMs)
+      continue;
     flow.sent += 1;
     send(flow.sent);
   }
