@@ -1,7 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
-import { type Cluster, type Firewall, plan, Traffic } from '../../src/index.ts';
+import { type Cluster, type Firewall, plan, Traffic, waitFor } from '../../src/index.ts';
 import { expectVerified } from '../support/churn.ts';
+import { LineProcess } from '../support/line-process.ts';
 import { metricOf } from '../support/metric.ts';
 import { admitNoNewFlows, ProtocolFlows } from '../support/protocol-flows.ts';
 import { route } from '../support/routes.ts';
@@ -79,6 +80,44 @@ it('an idle connection on asymmetric paths outlives the short timeout that each 
     flows.close();
   });
 });
+
+it('on asymmetric paths, a connection that reuses the port of a half-closed one is established in every kernel', () =>
+  withCluster({ replicationModes: { asymmetric: true } }, async (cluster) => {
+    const [fw1, fw2, fw3] = cluster.firewalls as [Firewall, Firewall, Firewall];
+    const { hostA, hostB } = cluster.topology;
+    // The server aborts after the client's FIN, and its RST is lost. The client then forgets the connection.
+    await hostB.exec('iptables', '-A OUTPUT -p tcp --tcp-flags RST RST -j DROP'.split(' '));
+    await hostA.sysctl({ 'net.ipv4.tcp_max_tw_buckets': 0, 'net.ipv4.tcp_fin_timeout': 1 });
+    await new LineProcess(hostB, 'reused-port-server', [String(PORT)]).line();
+    const expectStates = (port: string, state: RegExp) =>
+      waitFor(`every kernel has ${state}`, async () => {
+        for (const { namespace } of cluster.firewalls) {
+          const entries = await namespace.exec('conntrack', ['-L', '-p', 'tcp', '--sport', port]);
+          expect(entries).toMatch(state);
+        }
+        return true;
+      });
+    for (const [out, back] of [
+      [fw1, fw2],
+      [fw2, fw1],
+      [fw2, fw3],
+    ] as const) {
+      await route(cluster, out, back);
+      const port = `40${out.index}${back.index}`;
+      const client = new LineProcess(hostA, 'reused-port-client', [plan.hostB, `${PORT}`, port]);
+      await client.ask('connect');
+      await expectStates(port, /ESTABLISHED/);
+      await client.ask('close');
+      await expectStates(port, /FIN_WAIT|CLOSE_WAIT/);
+      await waitFor('the client has forgotten the connection', async () => {
+        return (await hostA.exec('ss', ['-Htan', `sport = :${port}`])) === '' || null;
+      });
+      await sleep(200);
+      await client.ask('connect');
+      await expectStates(port, /ESTABLISHED/);
+      await client.ask('echo');
+    }
+  }));
 
 it.each(['fw1', 'fw2'])(
   'with asymmetric paths, sessions open without a retransmission, and survive the crash of %s',

@@ -20,7 +20,7 @@ import {
   KernelEventKind,
 } from '../ports.ts';
 import { Alarm } from '../tasks.ts';
-import { afterReply, BatchPool, isBegunHere, needsClaim } from './first-replies.ts';
+import { afterReply, BatchPool, isBegunHere, needsClaim, reopened } from './first-replies.ts';
 import {
   encodePeerMessage,
   flowsPerMessageMax,
@@ -55,6 +55,8 @@ interface Held {
   flow: FlowRecord | null;
   /** Two flows have the tuple, so nobody knows whose packets these are. */
   hasClash: boolean;
+  /** Its SYN has made no entry, so every firewall must replace that of the earlier connection. */
+  isReopened: boolean;
 }
 
 interface Question {
@@ -120,11 +122,25 @@ export class ArrivalGate {
     }
     const decided = question.held.filter(({ flow }) => isOver || (flow && isBegunHere(flow)));
     question.held = question.held.filter((it) => !decided.includes(it));
+    for (const held of decided) this.#reopen(held);
     try {
       await this.#create(decided);
     } finally {
       this.#claim(decided);
     }
+  }
+
+  /**
+   * Until TIME_WAIT a kernel ignores a SYN, and starts the entry again only if it sees the SYN-ACK too. On asymmetric paths the new
+   * connection would keep the closing entry and its short timeout.
+   */
+  #reopen(held: Held): void {
+    const { key, local, flow } = held;
+    if (local === null || !isClosingTcp(local) || sameKey(local, key)) return;
+    if (flow !== null && !(isReplied(flow) && sameKey(flow, local))) return;
+    if (!this.#dependencies.isReplicated(local) || !isInjectable(local)) return;
+    held.flow = reopened(local, timeoutSeconds);
+    held.isReopened = true;
   }
 
   #heldOf(key: FlowKeyFields): Held | undefined {
@@ -146,7 +162,8 @@ export class ArrivalGate {
       if (held === undefined) {
         const key = new FlowRecord();
         key.copyKeyFrom(tuple);
-        held = { name, key, packets: [], deadlineMs, local: null, flow: null, hasClash: false };
+        const unknown = { local: null, flow: null, hasClash: false, isReopened: false };
+        held = { name, key, packets: [], deadlineMs, ...unknown };
         this.#held.set(name, held);
         added.push(held);
       }
@@ -170,11 +187,11 @@ export class ArrivalGate {
     this.#ask(PeerMessageKind.query, unknown, ({ key }) => key);
   }
 
-  /** The packets of flows without SNAT pass at once. */
+  /** The packets of new flows without SNAT pass at once. */
   #claim(found: readonly Held[]): void {
     const { isReplicated } = this.#dependencies;
-    const isClaimed = ({ flow, key, hasClash }: Held): boolean =>
-      flow !== null && !hasClash && needsClaim(flow, key) && isReplicated(flow);
+    const isClaimed = ({ flow, key, hasClash, isReopened }: Held): boolean =>
+      flow !== null && !hasClash && (isReopened || needsClaim(flow, key)) && isReplicated(flow);
     this.#release(found.filter((it) => !isClaimed(it)));
     this.#ask(PeerMessageKind.claim, found.filter(isClaimed), ({ flow }) => flow!);
   }

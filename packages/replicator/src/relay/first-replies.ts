@@ -1,5 +1,5 @@
 import type { FlowFields, FlowRecord } from '@raftwall/flow-table';
-import { ConntrackStatus, TcpState } from '@raftwall/netlink/constants';
+import { ConntrackStatus, ConntrackTcpFlag, TcpState } from '@raftwall/netlink/constants';
 import { sameKey } from '../flows/flow-place.ts';
 import { stageOf } from '../flows/flow-progress.ts';
 import { copyOfFlow } from '../flows/packed-flows.ts';
@@ -22,6 +22,17 @@ export function afterReply(flow: FlowFields): FlowRecord {
   replied.status |= ConntrackStatus.seenReply;
   if (stageOf(flow) === TcpState.synSent) replied.tcpState = TcpState.synReceived;
   return replied;
+}
+
+/** The next connection with a closing entry's tuples, as its SYN would have made it. */
+export function reopened(entry: FlowFields, timeoutSeconds: number): FlowRecord {
+  const flow = copyOfFlow(entry);
+  flow.status &= ~(ConntrackStatus.seenReply | ConntrackStatus.assured);
+  flow.tcpState = TcpState.synSent;
+  flow.tcpFlagsOriginal &= ~ConntrackTcpFlag.closeInit;
+  flow.tcpFlagsReply &= ~ConntrackTcpFlag.closeInit;
+  flow.timeoutSeconds = timeoutSeconds;
+  return flow;
 }
 
 const idleBatchesMax = 8;

@@ -128,9 +128,12 @@ export class ForwardedFlows {
     if (!isSame && !isReplied(entry)) return false;
     if (!isOpenTcp(entry)) {
       // The row may have a grace that a packet has since taken from the active node's entry.
-      const isLater = entry.timeoutSeconds + graceSeconds > row.timeoutSeconds + roundingSeconds;
+      const grace = isClosedTcp(entry) ? 0 : graceSeconds;
+      const isLater = entry.timeoutSeconds + grace > row.timeoutSeconds + roundingSeconds;
       if (!isSame || stageOf(row) !== stageOf(entry) || !isLater) return false;
-      if (!this.#isRenewed(entry)) return false;
+      // A repeated FIN takes a half-closed connection to TIME_WAIT, where its data still passes.
+      const isInUse = stageOf(entry) === TcpState.timeWait && !applier.hold.isExtended(entry);
+      if (!isInUse && !this.#isRenewed(entry)) return false;
       relay.note(entry);
     } else if (isSame && stageOf(row) < TcpState.established) relay.note(entry);
     else if (checksWindows(entry) && (!isSame || isClosingTcp(row))) relay.note(entry, true);

@@ -121,6 +121,22 @@ describe('a flow that passes a standby', () => {
     );
   });
 
+  it('is renewed in TIME_WAIT, which a half-closed connection reaches by a repeated FIN', async () => {
+    const { clock, fw1, fw2 } = await site();
+    const closed = (timeoutSeconds: number) => flowOf({ state: TIME_WAIT, timeoutSeconds });
+    fw2.kernel.born(flowOf());
+    await clock.advance(200);
+    fw2.kernel.changed(closed(120));
+    await clock.advance(200);
+    for (let seconds = 110; seconds > 70; seconds -= 10) {
+      fw1.kernel.unobserved(closed(seconds));
+      fw2.kernel.unobserved(closed(120));
+      await clock.advance(10_000);
+    }
+    await clock.advance(31_000);
+    expect(fw1.kernel.get(flowOf())?.timeoutSeconds).toBeGreaterThanOrEqual(120);
+  });
+
   it('does not expire on the active node for the acknowledgements that it has missed', async () => {
     const { clock, fw1, fw2 } = await site();
     fw1.kernel.born(flowOf());
