@@ -113,6 +113,9 @@ it('on asymmetric paths, a connection that reuses the port of a half-closed one 
         return (await hostA.exec('ss', ['-Htan', `sport = :${port}`])) === '' || null;
       });
       await sleep(200);
+      // A late copy of the handshake can overwrite the close in the kernel that gets the SYN-ACK.
+      const overwrite = `-U -p tcp --sport ${port} --state ESTABLISHED`.split(' ');
+      if (back === fw3) await back.namespace.exec('conntrack', overwrite);
       await client.ask('connect');
       await expectStates(port, /ESTABLISHED/);
       await client.ask('echo');

@@ -70,7 +70,7 @@ export class ArrivalAnswers {
     const found: FlowRecord[] = [];
     const replied: FlowRecord[] = [];
     await kernel.lookup(packets, 'original', (position, entry) => {
-      if (isClosingTcp(entry) || !isReplicated(entry)) return;
+      if (!isReplicated(entry)) return;
       const [flow, packet] = [copyOfFlow(entry), packets[position]!];
       found.push(flow);
       if (!sameKey(flow, packet) && !needsClaim(flow, packet)) replied.push(flow);

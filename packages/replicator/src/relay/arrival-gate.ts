@@ -53,6 +53,8 @@ interface Held {
   local: FlowRecord | null;
   /** The flow that the packets belong to. */
   flow: FlowRecord | null;
+  /** A closing entry that another firewall has under the tuple. */
+  closing?: FlowRecord;
   /** Two flows have the tuple, so nobody knows whose packets these are. */
   hasClash: boolean;
   /** Its SYN has made no entry, so every firewall must replace that of the earlier connection. */
@@ -111,7 +113,8 @@ export class ArrivalGate {
     for (const flow of unpackFlows(operations)) {
       const held = this.#heldOf(replyKeyOf(flow)) ?? this.#heldOf(flow);
       if (held === undefined || !question.held.includes(held)) continue;
-      if (question.isClaim || (!isInSync && hasLiveRival(held, flow))) held.hasClash = true;
+      if (!question.isClaim && isClosingTcp(flow)) held.closing = flow;
+      else if (question.isClaim || (!isInSync && hasLiveRival(held, flow))) held.hasClash = true;
       else if (isInjectable(flow) && rankOf(flow) > rankOf(held.flow)) held.flow = flow;
     }
     const isOver = question.awaited.size === 0;
@@ -136,10 +139,11 @@ export class ArrivalGate {
    */
   #reopen(held: Held): void {
     const { key, local, flow } = held;
-    if (local === null || !isClosingTcp(local) || sameKey(local, key)) return;
-    if (flow !== null && !(isReplied(flow) && sameKey(flow, local))) return;
-    if (!this.#dependencies.isReplicated(local) || !isInjectable(local)) return;
-    held.flow = reopened(local, timeoutSeconds);
+    const closing = local !== null && isClosingTcp(local) ? local : held.closing;
+    if (closing === undefined || sameKey(closing, key)) return;
+    if ([local, flow].some((it) => it !== null && !(isReplied(it) && sameKey(it, closing)))) return;
+    if (!this.#dependencies.isReplicated(closing) || !isInjectable(closing)) return;
+    held.flow = reopened(closing, timeoutSeconds);
     held.isReopened = true;
   }
 
