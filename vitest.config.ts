@@ -154,6 +154,7 @@ export default defineConfig({
           pool: 'forks',
           fileParallelism: false,
           testTimeout: 900_000,
+          hookTimeout: 240_000,
         },
       },
       {
