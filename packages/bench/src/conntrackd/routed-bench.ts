@@ -79,7 +79,7 @@ export async function benchRouted(args: readonly string[]): Promise<void> {
       `Retransmitted: connections whose echo took at least ${retransmissionMsMin} ms, TCP's shortest timeout, but no more than the segments that the kernels of client and server retransmitted. A connection without an echo after ${limitMs / 1000} s has failed, and counts with that time.`,
       `Over all runs and paths, raftwall carried ${text(total('count'))} connections. ${total('failed')} failed, and ${total('retransmitted')} segments were retransmitted.`,
       `CPU is that of all daemons until ${tailMs / 1000} s after the last close. It includes their idle work, but not the expiry of the closed entries.`,
-      "raftwall's steady paths with SNAT and through a standby are measured first after a warm-up, while V8 may still compile.",
+      "raftwall's steady paths with SNAT and through a standby are measured first after a warm-up, while the JavaScript engine may still compile.",
       'Client, server and all firewalls share the cores, so times include the wait for a core. The links have no delay: conntrackd does better where the server is farther away than the other firewall.',
     ],
   });

@@ -36,7 +36,9 @@ export const expiringSeconds = 150;
 const roundingSeconds = 2;
 /** A row has the timeout of the active node's last dump. The pause between two dumps is at most 20 s. */
 const expiredRowSecondsMax = 22;
-/** Of both the flows that wait for a look-up and those that wait for a second dump. */
+/** By then a claimed flow has its early copy or its row. */
+const copyMs = 1_000;
+/** Of the flows that wait for a look-up, of those that wait for a second dump, and of claimed ones. */
 const flowsMax = 65_536;
 
 /** Finds the entries of a standby's kernel that packets have made or renewed, gives them to the relay, and keeps them from deletion. */
@@ -47,6 +49,8 @@ export class ForwardedFlows {
   /** By key: when the previous and the present dump expected an entry without a row to expire, in seconds. */
   #deadlinesBefore = new Map<string, number>();
   #deadlines = new Map<string, number>();
+  /** By key, oldest first. */
+  readonly #copiedAtMs = new Map<string, number>();
   #expired: FlowFields[] = [];
   #examining = 0;
 
@@ -77,7 +81,7 @@ export class ForwardedFlows {
   /** The log deletes a row. @returns whether its entry stays, or is deleted later */
   sparesEntry(row: FlowFields): boolean {
     const { isForwarding, relay } = this.#dependencies;
-    if (relay.isNew(row)) return true;
+    if (relay.isNew(row) || (isClosedTcp(row) && this.#hasCopy(row))) return true;
     // The flow has closed, or an operator has deleted it.
     if (isOpenTcp(row) || isClosedTcp(row) || row.timeoutSeconds > expiredRowSecondsMax) {
       relay.forget(row);
@@ -90,6 +94,26 @@ export class ForwardedFlows {
       if (this.#expired.push(copyOfFlow(row)) === 1) void this.#examineExpired();
     }
     return true;
+  }
+
+  /** A claim has put the tuple's next connection into this kernel, ahead of the delete of the earlier one. */
+  noteCopy(flow: FlowFields): void {
+    const { table, clock } = this.#dependencies;
+    if (table.find(flow) < 0) return;
+    const nowMs = clock.nowMs();
+    for (const [name, atMs] of this.#copiedAtMs) {
+      if (nowMs - atMs < copyMs && this.#copiedAtMs.size < flowsMax) break;
+      this.#copiedAtMs.delete(name);
+    }
+    const name = this.#probe.set(flow).text();
+    this.#copiedAtMs.delete(name);
+    this.#copiedAtMs.set(name, nowMs);
+  }
+
+  #hasCopy(row: FlowFields): boolean {
+    if (this.#copiedAtMs.size === 0) return false;
+    const atMs = this.#copiedAtMs.get(this.#probe.set(row).text());
+    return atMs !== undefined && this.#dependencies.clock.nowMs() - atMs < copyMs;
   }
 
   /** A resync of a kernel that forwards begins. */

@@ -62,8 +62,9 @@ export class KernelEvents {
 
   /** A new flow of other firewalls, which this daemon has written. The active node logs it, and a standby leaves that to them. */
   handleCopy(flow: FlowFields): void {
-    const { capture, reconciler, relay } = this.#dependencies;
+    const { capture, reconciler, forwarded, relay } = this.#dependencies;
     reconciler.noteEvent(flow);
+    forwarded.noteCopy(flow);
     // The close of the tuple's earlier use is on its way, and would end this connection.
     if (relay.isAhead(flow)) {
       relay.note(flow, true);
