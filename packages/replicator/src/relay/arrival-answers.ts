@@ -4,7 +4,7 @@ import type { NodeContext } from '../dependencies.ts';
 import { sameKey } from '../flows/flow-place.ts';
 import { isClosingTcp, stageOf } from '../flows/flow-progress.ts';
 import { copyOfFlow, packFlows, unpackFlows } from '../flows/packed-flows.ts';
-import { isHalfOpenTcp, isReplied } from '../flows/tcp-tracking.ts';
+import { isClosedTcp, isHalfOpenTcp, isReplied } from '../flows/tcp-tracking.ts';
 import { isInjectable } from '../inject/refused-attributes.ts';
 import { Errno, type Kernel, type KernelBatch, KernelEventKind } from '../ports.ts';
 import { afterReply, BatchPool, needsClaim } from './first-replies.ts';
@@ -110,10 +110,11 @@ export class ArrivalAnswers {
     return rivals;
   }
 
-  /** An open flow that has the port keeps it from being handed out as well, and the log decides. A handshake that has failed gives way. */
+  /** An open flow that has the port keeps it from being handed out as well, and the log decides. A closed connection and a failed handshake give way. */
   #displace({ flow, same, other }: Refused, batch: KernelBatch): Copy | null {
     const { onChange } = this.#dependencies;
-    const hasRival = other !== undefined && (!isReplied(other) || isHalfOpenTcp(other));
+    const hasRival =
+      other !== undefined && (!isReplied(other) || isHalfOpenTcp(other) || isClosedTcp(other));
     if (hasRival) {
       other.timeoutSeconds = 0;
       onChange(KernelEventKind.destroy, other);

@@ -60,6 +60,7 @@ it.each([
   [2_002_536, "a standby's dump shows a close before its event"],
   [2_002_804, 'a claim meets the failed handshake of an earlier clash'],
   [2_002_974, "the delete of a tuple's earlier use comes after the claim of its port"],
+  [2_001_991, 'a claimed port is held by a closed connection that is about to be deleted'],
   [2_000_950, 'the firewall that has seen only the SYN-ACK takes over before the commit'],
 ])('routed seed %i is clean: %s', async (seed) => {
   await search(seed, 1);
