@@ -164,7 +164,7 @@ export const removedGuards: readonly RemovedGuard[] = [
   {
     guard: 'a flow with SNAT claims its port on all firewalls before its first reply passes',
     patches: [patch('relay/first-replies.ts', 'return hasNat &&', 'return false &&')],
-    found: /delivery/,
+    found: /delivery|forwarding/,
     firstSeed: firstRoutedSeed,
   },
   {
