@@ -1,13 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
-import {
-  type Cluster,
-  type Firewall,
-  firewallAddresses,
-  plan,
-  Traffic,
-  waitFor,
-} from '../../src/index.ts';
+import { type Cluster, type Firewall, plan, Traffic, waitFor } from '../../src/index.ts';
 import { expectVerified } from '../support/churn.ts';
 import { LineProcess } from '../support/line-process.ts';
 import { metricOf } from '../support/metric.ts';
@@ -110,11 +103,6 @@ it('on asymmetric paths, a connection that reuses the port of a half-closed one 
       [fw2, fw3],
     ] as const) {
       await route(cluster, out, back);
-      if (back === fw3) {
-        // `conntrack -U` cannot change an entry with NAT.
-        await out.namespace.exec('iptables', ['-w', '-t', 'nat', '-F']);
-        await hostB.ip([`route replace ${plan.hostA} via ${firewallAddresses(back.index).right}`]);
-      }
       const port = `40${out.index}${back.index}`;
       const client = new LineProcess(hostA, 'reused-port-client', [plan.hostB, `${PORT}`, port]);
       await client.ask('connect');
@@ -125,9 +113,6 @@ it('on asymmetric paths, a connection that reuses the port of a half-closed one 
         return (await hostA.exec('ss', ['-Htan', `sport = :${port}`])) === '' || null;
       });
       await sleep(200);
-      // A late copy of the handshake can overwrite the close in the kernel that gets the SYN-ACK.
-      const overwrite = `-U -p tcp --sport ${port} --state ESTABLISHED`.split(' ');
-      if (back === fw3) await back.namespace.exec('conntrack', overwrite);
       await client.ask('connect');
       await expectStates(port, /ESTABLISHED/);
       await client.ask('echo');
