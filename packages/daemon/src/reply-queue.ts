@@ -63,13 +63,13 @@ export class NetlinkReplyQueue {
   /** The packets that are held for the mode `sync`, and for asymmetric paths; null if there are none. */
   replies: ReplyQueue | null = null;
   arrivals: ArrivalQueue | null = null;
+  refusals: ReplyQueue | null = null;
   readonly #logger: Logger;
   readonly #onFailure: (error: Error) => void;
   readonly #stopping = new AbortController();
   #queue: PacketQueue | null = null;
   #rules: QueueRules | null = null;
-  /** By whether its packets are arrivals. */
-  readonly #listeners = new Map<boolean, (packets: readonly HeldReply[]) => void>();
+  readonly #listeners = new Map<QueuedPacket['kind'], (packets: readonly HeldReply[]) => void>();
   #keeping: Promise<void> | null = null;
   #rulesError: string | null = null;
 
@@ -84,8 +84,9 @@ export class NetlinkReplyQueue {
   }
 
   async open(selectors: readonly QueueSelector[], holdsArrivals: boolean): Promise<void> {
-    if (selectors.length > 0) this.replies = this.#portOf(false);
-    if (holdsArrivals) this.arrivals = this.#portOf(true);
+    if (selectors.length > 0) this.replies = this.#portOf('reply');
+    if (holdsArrivals) this.arrivals = this.#portOf('arrival');
+    if (holdsArrivals) this.refusals = this.#portOf('refusal');
     const onPackets = (packets: readonly QueuedPacket[]): void => this.#onPackets(packets);
     this.#queue = new PacketQueue({}, { onPackets, onFailure: this.#onFailure });
     this.#rules = new QueueRules({ queueNumber: this.#queue.number, selectors, holdsArrivals });
@@ -104,10 +105,10 @@ export class NetlinkReplyQueue {
     await this.#queue?.stop();
   }
 
-  #portOf(isArrival: boolean): ArrivalQueue {
+  #portOf(kind: QueuedPacket['kind']): ArrivalQueue {
     return {
       listen: (listener) => {
-        this.#listeners.set(isArrival, listener);
+        this.#listeners.set(kind, listener);
         this.#keeping ??= this.#keep(this.#rules!).catch(this.#onFailure);
       },
       release: (ids) => this.#queue?.accept(ids),
@@ -117,10 +118,10 @@ export class NetlinkReplyQueue {
 
   #onPackets(packets: readonly QueuedPacket[]): void {
     const isHeld = (it: QueuedPacket): it is QueuedPacket & HeldReply =>
-      this.#listeners.has(it.isArrival) && it.key !== null;
+      this.#listeners.has(it.kind) && it.key !== null;
     this.#queue?.accept(packets.filter((it) => !isHeld(it)).map(({ id }) => id));
-    for (const [isArrival, listener] of this.#listeners) {
-      const held = packets.filter(isHeld).filter((it) => it.isArrival === isArrival);
+    for (const [kind, listener] of this.#listeners) {
+      const held = packets.filter(isHeld).filter((it) => it.kind === kind);
       if (held.length > 0) listener(held);
     }
   }

@@ -234,6 +234,7 @@ class WiredNode implements RunningNode {
       kernel: this.#seams.kernel(host.kernel),
       replyQueue: host.replyQueue?.replies ?? null,
       arrivalQueue: host.replyQueue?.arrivals ?? null,
+      refusalQueue: host.replyQueue?.refusals ?? null,
       routeSink: host.routeSink,
       addresses: host.addresses,
       portsOf: (group) => host.vrrp.portsOf(group),

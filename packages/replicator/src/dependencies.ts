@@ -41,6 +41,8 @@ export interface ReplicatorDependencies extends NodeDependencies {
   readonly replyQueue?: ReplyQueue | null;
   /** Only with asymmetric paths. It holds packets before conntrack sees them, and each `key` is the packet's own tuple. */
   readonly arrivalQueue?: ArrivalQueue | null;
+  /** The same for RSTs that answer a SYN, and for ICMP errors, whose `key` is the inverse of the packet that they quote. */
+  readonly refusalQueue?: ReplyQueue | null;
   /** Only beside a routing daemon. */
   readonly routeSink?: RouteSink | null;
   readonly portsOf: (group: string) => GroupPorts;

@@ -17,7 +17,13 @@ import { countBy } from './metrics.ts';
 import { type ReplicatorOptions, replicationDefaults } from './options.ts';
 import { ArrivalAnswers } from './relay/arrival-answers.ts';
 import { ArrivalGate } from './relay/arrival-gate.ts';
-import { decodePeerMessage, type PeerMessage, PeerMessageKind } from './relay/messages.ts';
+import {
+  decodePeerMessage,
+  type PeerMessage,
+  PeerMessageKind,
+  questionKinds,
+} from './relay/messages.ts';
+import { RefusalGate } from './relay/refusal-gate.ts';
 import { Turns } from './resync/turns.ts';
 import { policyOf } from './role/modes/policies.ts';
 import { isCapturing } from './role/state.ts';
@@ -39,6 +45,7 @@ export class Firewall {
   readonly routes: RouteAnnouncer | null;
   readonly #sync: SyncGate | null;
   readonly #arrivals: ArrivalGate | null;
+  readonly #refusals: RefusalGate | null;
   readonly #answers: ArrivalAnswers | null;
   #addresses: ReadonlySet<string>;
   /** What the address roles were last made from, apart from the other members' announcements. */
@@ -46,7 +53,7 @@ export class Firewall {
 
   constructor(options: ReplicatorOptions, shared: Omit<FirewallContext, OwnParts>) {
     const { replication = replicationDefaults } = options;
-    const { replyQueue = null, arrivalQueue = null } = shared;
+    const { replyQueue = null, arrivalQueue = null, refusalQueue = null } = shared;
     const groupOf = (flow: FlowFields): TrafficGroup | undefined => this.groupOfFlow(flow);
     this.#sync =
       replyQueue && new SyncGate(replication.syncDeadlineMs, { ...shared, replyQueue, groupOf });
@@ -61,6 +68,7 @@ export class Firewall {
     };
     const gate = { node: options.node, deadlineMs: replication.syncDeadlineMs };
     this.#arrivals = arrivalQueue && new ArrivalGate(gate, { ...arrivals, arrivalQueue });
+    this.#refusals = refusalQueue && new RefusalGate(gate, { ...arrivals, refusalQueue });
     this.#answers = arrivalQueue && new ArrivalAnswers(options.node, arrivals);
     const context = {
       isMasterBeside: (name: string): boolean =>
@@ -112,11 +120,13 @@ export class Firewall {
     consensus.onDirect?.((message) => this.#onDirect(message));
     this.#sync?.start();
     this.#arrivals?.start();
+    this.#refusals?.start();
   }
 
   stop(): void {
     this.#sync?.stop();
     this.#arrivals?.stop();
+    this.#refusals?.stop();
     for (const group of this.groups) group.stop();
     this.context.foreignDeletes.stop();
   }
@@ -209,11 +219,11 @@ export class Firewall {
     const onError = (): void => countBy(this.context.counters.retries, 'query');
     if (message.kind === PeerMessageKind.report) parts?.intake.receive(message);
     else if (message.kind === PeerMessageKind.receipt) parts?.relay.onReceipt(message);
-    else if (message.kind === PeerMessageKind.query || message.kind === PeerMessageKind.claim)
-      this.#answers?.answer(message).catch(onError);
-    else if (message.kind === PeerMessageKind.answer)
+    else if (questionKinds.has(message.kind)) this.#answers?.answer(message).catch(onError);
+    else if (message.kind === PeerMessageKind.answer) {
       this.#arrivals?.onAnswer(message).catch(onError);
-    else if (message.kind === PeerMessageKind.sampleRequest)
+      this.#refusals?.onAnswer(message).catch(onError);
+    } else if (message.kind === PeerMessageKind.sampleRequest)
       this.asymmetry.onRequest(message).catch(onError);
     else if (message.kind === PeerMessageKind.sample)
       this.asymmetry.onSample(message).catch(onError);

@@ -4,6 +4,7 @@ import { CtKey, type Expression, MetaKey } from './nft-expressions.ts';
 import {
   chain,
   hasProtocol,
+  hasTcpFlags,
   is,
   isDead,
   isSynAck,
@@ -11,6 +12,7 @@ import {
   type NftChain,
   type NftSet,
 } from './queue-ruleset.ts';
+import { icmpErrorTypes } from './reply-key.ts';
 
 export const NF_INET_PRE_ROUTING = 0;
 /** After defragmentation and the operator's raw rules, and before conntrack. */
@@ -22,6 +24,8 @@ const UNREPLIED_MS = 1_000;
 const LOOPBACK_INDEX = 1;
 const CtState = { established: 2, untracked: 64 } as const;
 const EchoReply = { icmp: 0, icmpv6: 129 } as const;
+/** RST and ACK with the sequence number 0. The RST of an open connection has that connection's number. */
+const refusesSyn = [...hasTcpFlags(0x14), nft.transportBytes(4, 4), is(nft.hostU32(0))];
 
 const families = [
   { family: AF_INET, name: 'passed4', type: KeyType.ipv4, sourceAt: 12, bytes: 4 },
@@ -38,8 +42,8 @@ export const arrivalSets: readonly NftSet[] = families.map(({ name, type, bytes 
 }));
 
 /**
- * The chains that queue the packets which may be first replies, before conntrack sees them: SYN-ACKs, echo replies, and the first UDP
- * packets of each direction.
+ * The chains that queue the packets which may be first replies, before conntrack sees them: SYN-ACKs, echo replies, the first UDP
+ * packets of each direction, and refusals.
  */
 export function arrivalChains(queue: Expression): readonly NftChain[] {
   const hold = nft.goTo('hold_arrival');
@@ -57,6 +61,10 @@ export function arrivalChains(queue: Expression): readonly NftChain[] {
         ...families.map((it) => [...udpTupleOf(it), nft.isNotIn(it.name), hold]),
         [...hasProtocol(Protocol.icmp), ...hasType(EchoReply.icmp), hold],
         [...hasProtocol(Protocol.icmpv6), ...hasType(EchoReply.icmpv6), hold],
+        [...hasProtocol(Protocol.tcp), ...refusesSyn, hold],
+        ...[...icmpErrorTypes].flatMap(([protocol, types]) =>
+          types.map((type) => [...hasProtocol(protocol), ...hasType(type), hold]),
+        ),
       ],
     ),
     chain('hold_arrival', null, [

@@ -1,5 +1,4 @@
 import { constants } from 'node:os';
-import type { ExpectingFlow } from '../conntrack/conntrack-expectation.ts';
 import { NetlinkError } from '../errors.ts';
 import { attribute } from '../host/nftables-reader.ts';
 import { DatagramReader, IDLE_RECEIVE_TIMEOUT_MS } from '../reading/datagram-reader.ts';
@@ -14,7 +13,7 @@ import { NetlinkSocket } from '../socket/netlink-socket.ts';
 import { firstRefusal, writeFamilyHeader } from '../socket/nfnetlink.ts';
 import { NF_INET_PRE_ROUTING } from './arrival-ruleset.ts';
 import { writeAttributes } from './nft-expressions.ts';
-import { keyOfPacket, keyOfReply } from './reply-key.ts';
+import { keyOfReply, type PacketKey, readArrival } from './reply-key.ts';
 
 // linux/netfilter/nfnetlink_queue.h.
 const SUBSYSTEM_QUEUE = 3;
@@ -37,12 +36,8 @@ const QUEUE_NUMBERS = Array.from({ length: 16 }, (_, at) => 7650 + at);
 const PACKETS_MAX = 4096;
 const VERDICTS_PER_SEND = 256;
 
-export interface QueuedPacket {
+export interface QueuedPacket extends PacketKey {
   readonly id: number;
-  /** Conntrack has not seen it yet. */
-  readonly isArrival: boolean;
-  /** The flow that it replies to, or an arrival's own tuple; null if its headers are incomplete. */
-  readonly key: ExpectingFlow | null;
 }
 
 export interface PacketQueueDependencies {
@@ -133,10 +128,11 @@ export class PacketQueue {
       const start = offset + MESSAGE_HEADER_BYTES + NFGEN_HEADER_BYTES;
       const body = Buffer.from(view.buffer, view.byteOffset + start, end - start);
       const header = attribute(body, NFQA_PACKET_HDR)!;
-      const isArrival = header[HOOK_OFFSET] === NF_INET_PRE_ROUTING;
       const payload = attribute(body, NFQA_PAYLOAD) ?? Buffer.alloc(0);
-      const key = (isArrival ? keyOfPacket : keyOfReply)(payload);
-      packets.push({ id: header.readUInt32BE(), isArrival, key });
+      const id = header.readUInt32BE();
+      if (header[HOOK_OFFSET] === NF_INET_PRE_ROUTING)
+        packets.push({ id, ...readArrival(payload) });
+      else packets.push({ id, kind: 'reply', key: keyOfReply(payload) });
     }
     return packets;
   }

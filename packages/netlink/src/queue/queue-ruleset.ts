@@ -1,6 +1,7 @@
 import { ConntrackStatus, Protocol } from '../constants.ts';
 import * as nft from './nft-expressions.ts';
 import { CtKey, Direction, type Expression, MetaKey } from './nft-expressions.ts';
+import { TCP_FLAGS_OFFSET } from './reply-key.ts';
 
 /** Some flows, and whether their first replies are queued. The first selector that matches decides; without one nothing is queued. */
 export interface QueueSelector {
@@ -55,8 +56,6 @@ const NF_INET_POST_ROUTING = 4;
 const HOLD_PRIORITY = 200;
 /** Before connection tracking and the operator's rules. */
 const HEARTBEAT_PRIORITY = -500;
-const TCP_FLAGS_OFFSET = 13;
-const SYN_ACK = nft.u8(0x12);
 const CT_STATE_ESTABLISHED = 2;
 
 const zero = nft.hostU32(0);
@@ -70,7 +69,11 @@ const hasDirection = (direction: number): Expression[] => [
   is(nft.u8(direction)),
 ];
 const isTcp = hasProtocol(Protocol.tcp);
-export const isSynAck = [nft.transportBytes(TCP_FLAGS_OFFSET, 1), nft.and(SYN_ACK), is(SYN_ACK)];
+export const hasTcpFlags = (flags: number): Expression[] => [
+  ...[nft.transportBytes(TCP_FLAGS_OFFSET, 1), nft.and(nft.u8(flags))],
+  is(nft.u8(flags)),
+];
+export const isSynAck = hasTcpFlags(0x12);
 const isUnreplied = [
   ...[nft.ct(CtKey.status), nft.and(nft.hostU32(ConntrackStatus.seenReply))],
   is(zero),

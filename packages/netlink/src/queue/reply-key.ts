@@ -4,8 +4,34 @@ import { AF_INET, AF_INET6, Protocol } from '../constants.ts';
 
 const IPV4_HEADER_BYTES = 20;
 const IPV6_HEADER_BYTES = 40;
-/** Hop-by-hop options, routing and destination options. Conntrack has removed a fragment header. */
-const EXTENSION_HEADERS: ReadonlySet<number> = new Set([0, 43, 60]);
+/** Hop-by-hop options, routing, fragment and destination options. Only a packet inside an ICMP error still has a fragment header. */
+const EXTENSION_HEADERS: ReadonlySet<number> = new Set([0, 43, 44, 60]);
+const ICMP_HEADER_BYTES = 8;
+export const TCP_FLAGS_OFFSET = 13;
+const TCP_RST = 0x04;
+
+/** The types that quote the packet which has caused them, by protocol. */
+export const icmpErrorTypes: ReadonlyMap<number, readonly number[]> = new Map([
+  [Protocol.icmp, [3, 11, 12]],
+  [Protocol.icmpv6, [1, 2, 3, 4]],
+]);
+
+export interface PacketKey {
+  /** Conntrack has seen only a `reply`. A `refusal` is an RST or an ICMP error. */
+  readonly kind: 'reply' | 'arrival' | 'refusal';
+  /** For a reply the flow's original tuple, otherwise the tuple under which conntrack will search. null if the headers are incomplete. */
+  readonly key: ExpectingFlow | null;
+}
+
+/** Reads an IP packet that conntrack has not seen yet. */
+export function readArrival(packet: Buffer): PacketKey {
+  const { protocol = -1, header = packet } = transportOf(packet) ?? {};
+  if (icmpErrorTypes.get(protocol)?.includes(header[0]!)) {
+    return { kind: 'refusal', key: keyOfReply(header.subarray(ICMP_HEADER_BYTES)) };
+  }
+  const isReset = protocol === Protocol.tcp && (header[TCP_FLAGS_OFFSET]! & TCP_RST) !== 0;
+  return { kind: isReset ? 'refusal' : 'arrival', key: keyOfPacket(packet) };
+}
 
 /**
  * The original tuple of the flow that an IP packet replies to, after NAT. A packet does not show its zone, so that is 0.
@@ -25,18 +51,11 @@ export function keyOfReply(packet: Buffer): ExpectingFlow | null {
 }
 
 /** The packet's own tuple, otherwise as `keyOfReply`. */
-export function keyOfPacket(packet: Buffer): ExpectingFlow | null {
-  const isIpv4 = packet[0]! >> 4 === 4;
-  if (packet.length < (isIpv4 ? IPV4_HEADER_BYTES : IPV6_HEADER_BYTES)) return null;
-  let protocol = packet[isIpv4 ? 9 : 6]!;
-  let at = isIpv4 ? 4 * (packet[0]! & 0xf) : IPV6_HEADER_BYTES;
-  while (!isIpv4 && (EXTENSION_HEADERS.has(protocol) || protocol === Protocol.ah)) {
-    if (at + 2 > packet.length) return null;
-    const length = protocol === Protocol.ah ? 4 * (packet[at + 1]! + 2) : 8 * (packet[at + 1]! + 1);
-    protocol = packet[at]!;
-    at += length;
-  }
-  const l4 = l4Of(protocol, packet.subarray(at));
+function keyOfPacket(packet: Buffer): ExpectingFlow | null {
+  const transport = transportOf(packet);
+  if (transport === null) return null;
+  const { isIpv4, protocol, header } = transport;
+  const l4 = l4Of(protocol, header);
   if (l4 === null) return null;
   const [sourceAt, length] = isIpv4 ? [12, 4] : [8, 16];
   const address = (from: number): Uint8Array => {
@@ -52,6 +71,20 @@ export function keyOfPacket(packet: Buffer): ExpectingFlow | null {
     originalDestination: address(sourceAt + length),
     originalL4: l4,
   };
+}
+
+function transportOf(packet: Buffer): { isIpv4: boolean; protocol: number; header: Buffer } | null {
+  const isIpv4 = packet[0]! >> 4 === 4;
+  if (packet.length < (isIpv4 ? IPV4_HEADER_BYTES : IPV6_HEADER_BYTES)) return null;
+  let protocol = packet[isIpv4 ? 9 : 6]!;
+  let at = isIpv4 ? 4 * (packet[0]! & 0xf) : IPV6_HEADER_BYTES;
+  while (!isIpv4 && (EXTENSION_HEADERS.has(protocol) || protocol === Protocol.ah)) {
+    if (at + 2 > packet.length) return null;
+    const length = protocol === Protocol.ah ? 4 * (packet[at + 1]! + 2) : 8 * (packet[at + 1]! + 1);
+    protocol = packet[at]!;
+    at += length;
+  }
+  return { isIpv4, protocol, header: packet.subarray(at) };
 }
 
 /** Conntrack has keys for PPTP's GRE only, whose tunnels are not replicated. */

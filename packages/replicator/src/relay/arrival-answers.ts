@@ -49,14 +49,16 @@ export class ArrivalAnswers {
     this.#batches = new BatchPool(dependencies.kernel);
   }
 
-  /** @param message a query or a claim */
+  /** @param message a query, a claim or a refusal */
   async answer({ kind, node, id, operations }: PeerMessage): Promise<void> {
     const { consensus, isInSync } = this.#dependencies;
     if (this.#answering >= answeringMax) return;
     const flows = unpackFlows(operations).slice(0, flowsPerMessageMax);
     this.#answering += 1;
     try {
-      const found = await (kind === PeerMessageKind.claim ? this.#grant(flows) : this.#find(flows));
+      const found = await (kind === PeerMessageKind.claim
+        ? this.#grant(flows)
+        : this.#find(flows, kind === PeerMessageKind.query));
       const answer = { node: this.#node, id, isInSync: isInSync(), operations: packFlows(found) };
       consensus.sendDirect?.(node, encodePeerMessage({ kind: PeerMessageKind.answer, ...answer }));
     } finally {
@@ -65,7 +67,7 @@ export class ArrivalAnswers {
   }
 
   /** @returns the flows of these packets */
-  async #find(packets: readonly FlowRecord[]): Promise<readonly FlowRecord[]> {
+  async #find(packets: readonly FlowRecord[], mayReply: boolean): Promise<readonly FlowRecord[]> {
     const { kernel, isReplicated } = this.#dependencies;
     const found: FlowRecord[] = [];
     const replied: FlowRecord[] = [];
@@ -73,7 +75,7 @@ export class ArrivalAnswers {
       if (!isReplicated(entry)) return;
       const [flow, packet] = [copyOfFlow(entry), packets[position]!];
       found.push(flow);
-      if (!sameKey(flow, packet) && !needsClaim(flow, packet)) replied.push(flow);
+      if (mayReply && !sameKey(flow, packet) && !needsClaim(flow, packet)) replied.push(flow);
     });
     await this.#batches.execute((batch) => {
       for (const entry of replied) this.#leaveSynSent(entry, batch);

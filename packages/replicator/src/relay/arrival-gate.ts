@@ -4,41 +4,28 @@ import {
   FlowKeyProbe,
   FlowRecord,
 } from '@raftwall/flow-table';
-import type { NodeContext } from '../dependencies.ts';
 import { replyKeyOf, sameKey } from '../flows/flow-place.ts';
 import { isClosingTcp } from '../flows/flow-progress.ts';
-import { copyOfFlow, packFlows, unpackFlows } from '../flows/packed-flows.ts';
+import { copyOfFlow, unpackFlows } from '../flows/packed-flows.ts';
 import { isReplied } from '../flows/tcp-tracking.ts';
 import { isInjectable } from '../inject/refused-attributes.ts';
-import { isWitness } from '../log/cluster-state.ts';
 import { countBy } from '../metrics.ts';
-import {
-  type ArrivalQueue,
-  Errno,
-  type HeldReply,
-  type Kernel,
-  KernelEventKind,
-} from '../ports.ts';
+import { type ArrivalQueue, Errno, type HeldReply, KernelEventKind } from '../ports.ts';
 import { Alarm } from '../tasks.ts';
-import { afterReply, BatchPool, isBegunHere, needsClaim, reopened } from './first-replies.ts';
 import {
-  encodePeerMessage,
-  flowsPerMessageMax,
-  type PeerMessage,
-  PeerMessageKind,
-} from './messages.ts';
+  afterReply,
+  askFirewalls,
+  BatchPool,
+  type GateDependencies,
+  type GateOptions,
+  isBegunHere,
+  needsClaim,
+  reopened,
+} from './first-replies.ts';
+import { flowsPerMessageMax, type PeerMessage, PeerMessageKind } from './messages.ts';
 
-export interface ArrivalGateOptions {
-  readonly node: string;
-  readonly deadlineMs: number;
-}
-
-export interface ArrivalGateDependencies extends NodeContext {
-  readonly kernel: Kernel;
+export interface ArrivalGateDependencies extends GateDependencies {
   readonly arrivalQueue: ArrivalQueue;
-  readonly isReplicated: (flow: FlowFields) => boolean;
-  /** Whether all members understand queries. */
-  readonly isAgreed: () => boolean;
   /** Takes a change as if a packet had made it in this kernel. */
   readonly onChange: (kind: number, entry: FlowFields) => void;
 }
@@ -80,7 +67,7 @@ const blockedMax = 4_096;
  * the number of packets.
  */
 export class ArrivalGate {
-  readonly #options: ArrivalGateOptions;
+  readonly #options: GateOptions;
   readonly #dependencies: ArrivalGateDependencies;
   readonly #alarm: Alarm;
   readonly #batches: BatchPool;
@@ -90,7 +77,7 @@ export class ArrivalGate {
   readonly #blockedUntilMs = new Map<string, number>();
   readonly #questions = new Map<string, Question>();
 
-  constructor(options: ArrivalGateOptions, dependencies: ArrivalGateDependencies) {
+  constructor(options: GateOptions, dependencies: ArrivalGateDependencies) {
     this.#options = options;
     this.#dependencies = dependencies;
     this.#alarm = new Alarm(dependencies.clock, () => this.#releaseLate());
@@ -201,13 +188,9 @@ export class ArrivalGate {
   }
 
   #ask(kind: number, held: readonly Held[], subjectOf: (held: Held) => FlowRecord): void {
-    const { state, consensus, newId, isAgreed } = this.#dependencies;
     if (held.length === 0) return;
-    const [{ node }, id] = [this.#options, newId()];
-    const bytes = encodePeerMessage({ kind, node, id, operations: packFlows(held.map(subjectOf)) });
-    const others = isAgreed() ? state.members().filter((it) => it.id !== node) : [];
-    const asked = others.filter((it) => !isWitness(it) && consensus.sendDirect?.(it.id, bytes));
-    const awaited = new Set(asked.map((it) => it.id));
+    const question = { node: this.#options.node, kind, flows: held.map(subjectOf) };
+    const { id, awaited } = askFirewalls(question, this.#dependencies);
     if (awaited.size === 0) this.#release(held);
     else this.#questions.set(id, { held, awaited, isClaim: kind === PeerMessageKind.claim });
   }

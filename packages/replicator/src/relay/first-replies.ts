@@ -1,10 +1,37 @@
 import type { FlowFields, FlowRecord } from '@raftwall/flow-table';
 import { ConntrackStatus, ConntrackTcpFlag, TcpState } from '@raftwall/netlink/constants';
+import type { NodeContext } from '../dependencies.ts';
 import { sameKey } from '../flows/flow-place.ts';
 import { stageOf } from '../flows/flow-progress.ts';
-import { copyOfFlow } from '../flows/packed-flows.ts';
+import { copyOfFlow, packFlows } from '../flows/packed-flows.ts';
 import { checksWindows, isReplied } from '../flows/tcp-tracking.ts';
+import { isWitness } from '../log/cluster-state.ts';
 import type { Kernel, KernelBatch } from '../ports.ts';
+import { encodePeerMessage } from './messages.ts';
+
+export interface GateOptions {
+  readonly node: string;
+  readonly deadlineMs: number;
+}
+
+export interface GateDependencies extends NodeContext {
+  readonly kernel: Kernel;
+  readonly isReplicated: (flow: FlowFields) => boolean;
+  /** Whether all members understand queries. */
+  readonly isAgreed: () => boolean;
+}
+
+/** @returns the message's id, and the firewalls that it was sent to */
+export function askFirewalls(
+  { node, kind, flows }: { node: string; kind: number; flows: readonly FlowRecord[] },
+  { state, consensus, newId, isAgreed }: GateDependencies,
+): { readonly id: string; readonly awaited: Set<string> } {
+  const id = newId();
+  const bytes = encodePeerMessage({ kind, node, id, operations: packFlows(flows) });
+  const others = isAgreed() ? state.members().filter((it) => it.id !== node) : [];
+  const asked = others.filter((it) => !isWitness(it) && consensus.sendDirect?.(it.id, bytes));
+  return { id, awaited: new Set(asked.map((it) => it.id)) };
+}
 
 /** Whether packets have made the entry, and no reply has passed. An entry that raftwall wrote is excused from the window check. */
 export function isBegunHere(entry: FlowFields): boolean {

@@ -11,7 +11,15 @@ export const PeerMessageKind = {
   sampleRequest: 5,
   sample: 6,
   claim: 7,
+  refusal: 8,
 } as const;
+
+/** The kinds that get an `answer`. */
+export const questionKinds: ReadonlySet<number> = new Set([
+  PeerMessageKind.query,
+  PeerMessageKind.claim,
+  PeerMessageKind.refusal,
+]);
 
 /** Flows in one message. Each may take three messages of one kernel batch. */
 export const flowsPerMessageMax = 80;
@@ -20,7 +28,7 @@ export const flowsPerMessageMax = 80;
 export interface PeerMessage {
   readonly kind: number;
   readonly node: string;
-  /** A receipt has the id of its report, and an answer that of its query or claim. */
+  /** A receipt has the id of its report, and an answer that of its query, claim or refusal. */
   readonly id: string;
   /** Of a report or a receipt. */
   readonly group: string;

@@ -35,6 +35,7 @@ import type {
   VrrpState,
 } from '../../src/ports.ts';
 import { Replicator, Witness } from '../../src/replicator.ts';
+import { FakeArrivals } from './fake-arrivals.ts';
 import { FakeKernel } from './fake-kernel.ts';
 import { ManualClock, settle } from './manual-clock.ts';
 
@@ -111,6 +112,8 @@ export class FakeNode implements Consensus {
   readonly id: string;
   readonly isWitness: boolean;
   readonly kernel = new FakeKernel();
+  readonly arrivals = new FakeArrivals();
+  readonly refusals = new FakeArrivals();
   readonly outcomes = new Map<number, Outcome>();
   #connected = true;
   /** What it proposes reaches the log, and nothing of the log reaches it. */
@@ -220,6 +223,8 @@ export class FakeNode implements Consensus {
     this.replicator = new Replicator(this.#options(overrides), this.machine?.appliedIndex ?? 0, {
       kernel: this.kernel,
       replyQueue: overrides.replication ? this.kernel.replyQueue : null,
+      arrivalQueue: overrides.replication?.asymmetric ? this.arrivals : null,
+      refusalQueue: overrides.replication?.asymmetric ? this.refusals : null,
       routeSink: this.routeSink,
       portsOf: (group) => ({
         activity: this.#activity(group),

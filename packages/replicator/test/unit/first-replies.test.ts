@@ -1,0 +1,100 @@
+import { describe, expect, it } from 'vitest';
+import { replicationDefaults } from '../../src/options.ts';
+import { FakeCluster } from '../support/fake-cluster.ts';
+import { type FlowSpec, flowOf, Status } from '../support/flows.ts';
+
+const [SYN_SENT, SYN_RECV, FIN_WAIT] = [1, 2, 4];
+const request = (spec: FlowSpec = {}) =>
+  flowOf({ status: Status.confirmed, state: SYN_SENT, ...spec });
+const natRequest = (sport: number) =>
+  request({ sport, natTo: '192.168.1.100', natPort: 5_000, status: Status.srcNat });
+
+/** fw1 is active. */
+async function site() {
+  const cluster = new FakeCluster(['fw1', 'fw2', 'fw3']);
+  cluster.takesDirect = true;
+  const replication = { ...replicationDefaults, asymmetric: true };
+  for (const node of cluster.nodes) await node.start({ replication });
+  const [fw1, fw2, fw3] = [cluster.node('fw1'), cluster.node('fw2'), cluster.node('fw3')];
+  await cluster.clock.advance(500);
+  fw1.setVrrp('MASTER');
+  await cluster.clock.advance(1_000);
+  return { cluster, clock: cluster.clock, fw1, fw2, fw3 };
+}
+
+describe('a SYN-ACK on asymmetric paths', () => {
+  it('starts an entry again that is closing only on the firewall that has ignored the SYN', async () => {
+    const { clock, fw1, fw2, fw3 } = await site();
+    fw3.kernel.unobserved(flowOf({ state: FIN_WAIT }));
+    const id = fw2.arrivals.holdReplyTo(flowOf());
+    await clock.advance(1);
+    expect(fw2.arrivals.released).toEqual([id]);
+    expect([fw1, fw3].map(({ kernel }) => kernel.get(flowOf())?.tcpState)).toEqual([
+      SYN_RECV,
+      SYN_RECV,
+    ]);
+  });
+
+  it("starts it again if the holder's own entry is still that of the open connection", async () => {
+    const { cluster, clock, fw1, fw2, fw3 } = await site();
+    fw1.kernel.born(flowOf());
+    await clock.advance(200);
+    // The report of this close is still on its way.
+    fw3.kernel.unobserved(flowOf({ state: FIN_WAIT }));
+    fw2.arrivals.holdReplyTo(flowOf());
+    await clock.advance(1);
+    expect(fw3.kernel.get(flowOf())?.tcpState).toBe(SYN_RECV);
+    await clock.advance(500);
+    expect(cluster.nodes.map(({ kernel }) => kernel.has(flowOf()))).toEqual([true, true, true]);
+  });
+});
+
+describe('a refusal on asymmetric paths', () => {
+  it('gets a short-lived copy of its flow, and changes no other kernel and no table', async () => {
+    const { cluster, clock, fw1, fw2, fw3 } = await site();
+    fw3.kernel.born(natRequest(1));
+    const id = fw1.refusals.holdReplyTo(natRequest(1));
+    await clock.advance(1);
+    expect(fw1.refusals.released).toEqual([id]);
+    expect(fw1.kernel.get(natRequest(1))).toMatchObject({ tcpState: SYN_SENT, timeoutSeconds: 1 });
+    await clock.advance(500);
+    expect([fw2.kernel.log, fw3.kernel.log]).toEqual([[], []]);
+    expect(cluster.nodes.map(({ table }) => table.size)).toEqual([0, 0, 0]);
+  });
+
+  it('passes without a question if this kernel has the flow', async () => {
+    const { clock, fw1, fw2 } = await site();
+    fw2.kill();
+    fw1.kernel.born(request());
+    const id = fw1.refusals.holdReplyTo(request());
+    await clock.advance(1);
+    expect(fw1.refusals.released).toEqual([id]);
+  });
+
+  it('gets no copy if two firewalls have handed out its port', async () => {
+    const { clock, fw1, fw2, fw3 } = await site();
+    fw1.kernel.born(natRequest(1));
+    fw2.kernel.born(natRequest(2));
+    const id = fw3.refusals.holdReplyTo(natRequest(1));
+    await clock.advance(1);
+    expect([fw3.refusals.released, fw3.kernel.log]).toEqual([[id], []]);
+  });
+
+  it('gets no copy of a replied flow', async () => {
+    const { clock, fw1, fw2 } = await site();
+    fw2.kernel.unobserved(flowOf());
+    fw1.refusals.holdReplyTo(flowOf());
+    await clock.advance(1);
+    expect(fw1.kernel.log).toEqual([]);
+  });
+
+  it('is released at the deadline if a firewall does not answer', async () => {
+    const { clock, fw1, fw2 } = await site();
+    fw2.kill();
+    const id = fw1.refusals.holdReplyTo(request());
+    await clock.advance(replicationDefaults.syncDeadlineMs - 1);
+    expect(fw1.refusals.released).toEqual([]);
+    await clock.advance(2);
+    expect(fw1.refusals.released).toEqual([id]);
+  });
+});
