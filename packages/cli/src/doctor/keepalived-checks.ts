@@ -320,11 +320,12 @@ function priorityChecks(
   const check = 'keepalived.priority';
   const most = weight * (mode === 'lead' ? 2 : 1);
   const troubles = instances.flatMap(({ name, priority }) => {
-    if (priority + most > priorityMax) {
+    // The script's weight lifts every running node, so one step above the sum must be left.
+    if (priority + most >= priorityMax) {
       const trouble = {
-        found: `priority ${priority} of ${name} and a weight of up to ${most} are more than ${priorityMax}`,
+        found: `priority ${priority} of ${name} and a weight of up to ${most} reach ${priorityMax}`,
         meaning: 'keepalived caps the sum, so a ready firewall may not outrank the others',
-        remedy: `set a priority of at most ${priorityMax - most}`,
+        remedy: `set a priority of at most ${priorityMax - most - 1}`,
       };
       return [warning(check, trouble)];
     }

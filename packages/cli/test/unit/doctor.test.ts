@@ -309,6 +309,12 @@ describe('doctor', () => {
       ['warning keepalived.priority'],
     ],
     [
+      'a priority that leaves the leader no step above a ready node',
+      keepalived('priority 100', 'priority 214', 'lead'),
+      ['warning keepalived.priority'],
+      /reach 254/,
+    ],
+    [
       'a priority that readiness does not outweigh',
       keepalived('priority 100', 'priority 150'),
       ['warning keepalived.priority'],
