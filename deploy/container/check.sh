@@ -1,12 +1,24 @@
 #!/usr/bin/env bash
-# Builds the container by its Containerfile, without a registry, and starts its programs once: `npm run container`.
+# Builds the container by its Containerfile, without a registry, and sets up a cluster of two containers: `npm run container`.
 # The base is a fresh Debian. It needs root, buildah, mmdebstrap and Debian's archive.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 directory=$(mktemp -d)
 export STORAGE_DRIVER=vfs BUILDAH_ISOLATION=chroot
 storage=(--root "$directory/store" --runroot "$directory/run")
-trap 'buildah "${storage[@]}" rm --all >/dev/null 2>&1; rm -rf "$directory"' EXIT
+namespace=raftwall-container-$$
+
+clean_up() {
+  local node
+  for node in fw1 fw2; do
+    ip netns pids "$namespace-$node" | xargs --no-run-if-empty kill -KILL || true
+    ip netns delete "$namespace-$node" || true
+  done
+  wait
+  buildah "${storage[@]}" rm --all || true
+  rm -rf "$directory"
+}
+trap 'clean_up >/dev/null 2>&1' EXIT
 
 make_base() {
   local base
@@ -23,15 +35,48 @@ build() {
     --file deploy/container/Containerfile --tag raftwall "$directory/context"
 }
 
-try() {
-  local container version
-  container=$(buildah "${storage[@]}" from localhost/raftwall)
-  for program in raftwalld raftwall; do
-    version=$(buildah "${storage[@]}" run "$container" -- "$program" --version)
-    printf '%s in the container: version %s\n' "$program" "$version"
+# inside NODE COMMAND...: the mounts and the capability are those of README.md.
+inside() {
+  local node=$1 mounts=() path
+  shift
+  for path in /etc/raftwall /etc/keepalived /var/lib/raftwall /run/raftwall; do
+    mkdir -p "$directory/$node$path"
+    mounts+=(--volume "$directory/$node$path:$path")
   done
+  nsenter --net="/run/netns/$namespace-$node" \
+    buildah "${storage[@]}" run --cap-drop all --cap-add CAP_NET_ADMIN "${mounts[@]}" "$node" -- "$@"
+}
+
+make_network() {
+  local index
+  ip netns add "$namespace-fw1"
+  ip netns add "$namespace-fw2"
+  ip -n "$namespace-fw1" link add eth0 type veth peer eth0 netns "$namespace-fw2"
+  for index in 1 2; do
+    ip -n "$namespace-fw$index" -batch - <<<"link set lo up
+      link set eth0 up
+      address add 10.77.0.$index/24 dev eth0"
+    ip netns exec "$namespace-fw$index" nft 'table inet filter { chain forward { type filter hook forward priority 0; ct state new accept; }; }'
+    buildah "${storage[@]}" from --quiet --name "fw$index" localhost/raftwall
+  done
+}
+
+start() {
+  inside "$1" timeout 120 raftwalld >"$directory/$1.log" 2>&1 &
+  for _ in {1..30}; do
+    inside "$1" raftwall status --wait-ready 5 >/dev/null 2>&1 && return
+    sleep 1
+  done
+  cat "$directory/$1.log" >&2
+  return 1
 }
 
 make_base
 build
-try
+make_network
+inside fw1 raftwall init --name edge --id fw1 --address 10.77.0.1 --vip 10.77.0.100 --yes
+start fw1
+token=$(inside fw1 raftwall token create)
+inside fw2 raftwall join "$token" --id fw2 --address 10.77.0.2 --yes
+start fw2
+inside fw2 raftwall status

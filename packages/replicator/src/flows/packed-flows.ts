@@ -12,9 +12,11 @@ export function copyOfFlow(flow: FlowFields): FlowRecord {
   return copy;
 }
 
+const writer = new OperationWriter();
+
 /** Whole flows as bytes, for a question or an answer; at most a thousand. */
 export function packFlows(flows: readonly FlowFields[]): Uint8Array {
-  const writer = new OperationWriter();
+  writer.reset();
   for (const flow of flows) writer.create(flow);
   return writer.finish();
 }

@@ -14,8 +14,9 @@ import { mergeFlow } from '../flows/merge-flow.ts';
 import { copyOfFlow, unpackFlows } from '../flows/packed-flows.ts';
 import { isClosedTcp, isHalfOpenTcp, isOpenTcp, isReplied } from '../flows/tcp-tracking.ts';
 import type { Applier } from '../inject/applier.ts';
-import type { Kernel, KernelBatch } from '../ports.ts';
+import type { Kernel } from '../ports.ts';
 import { Alarm } from '../tasks.ts';
+import { BatchPool } from './first-replies.ts';
 import { quietMsMax } from './forwarding.ts';
 import {
   encodePeerMessage,
@@ -70,8 +71,10 @@ export class Relay {
   readonly #unsent = new Set<Change>();
   readonly #reports = new Map<string, Report>();
   readonly #received = new Set<Change>();
-  /** For the copies of one kernel batch. */
-  #handshakes: KernelBatch | null = null;
+  readonly #writer = new OperationWriter();
+  readonly #batches: BatchPool;
+  /** Of the copies of one kernel batch. */
+  readonly #handshakes: FlowRecord[] = [];
   #epoch = 0;
   #isGreetingDue = false;
 
@@ -82,6 +85,7 @@ export class Relay {
     this.#self = self;
     this.#dependencies = dependencies;
     this.#alarm = new Alarm(dependencies.clock, () => this.flush());
+    this.#batches = new BatchPool(dependencies.kernel);
   }
 
   /** Whether a change that is due for the log is not committed yet. */
@@ -135,21 +139,10 @@ export class Relay {
 
   /** The client's ACK has passed another firewall. If this node took over with the entry in SYN_RECV, an idle connection would expire. */
   completeHandshake(copy: FlowFields): void {
-    const { kernel, applier } = this.#dependencies;
     const flow = this.#changeOf(copy)?.flow;
     if (!flow || !isHalfOpenTcp(flow) || !isOpenTcp(copy) || !sameReply(flow, copy)) return;
     addProgress(flow, copy);
-    if (this.#handshakes === null) {
-      const batch = kernel.newBatch();
-      this.#handshakes = batch;
-      queueMicrotask(() => {
-        this.#handshakes = null;
-        // After a failure the commits do it.
-        kernel.execute(batch).catch(() => undefined);
-      });
-    }
-    const timeoutSeconds = applier.hold.timeoutSeconds(flow);
-    this.#handshakes.update(copyOfFlow(flow), { timeoutSeconds, withStatus: true });
+    if (this.#handshakes.push(copyOfFlow(flow)) === 1) queueMicrotask(() => this.#writeHandshakes());
   }
 
   /** The entry has left this kernel. A close is still reported. */
@@ -242,6 +235,17 @@ export class Relay {
     }
   }
 
+  #writeHandshakes(): void {
+    const { hold } = this.#dependencies.applier;
+    const written = this.#batches.execute((batch) => {
+      for (const flow of this.#handshakes.splice(0)) {
+        batch.update(flow, { timeoutSeconds: hold.timeoutSeconds(flow), withStatus: true });
+      }
+    });
+    // After a failure the commits do it.
+    written.catch(() => undefined);
+  }
+
   #changeOf(entry: FlowFields): Change | undefined {
     return this.#changes.size === 0 ? undefined : this.#changes.get(this.#probe.set(entry).text());
   }
@@ -285,7 +289,8 @@ export class Relay {
       flows[position] = whole;
     };
     await kernel.lookup(flows, 'original', complete).catch(() => undefined);
-    const writer = new OperationWriter();
+    const writer = this.#writer;
+    writer.reset();
     for (const [at, flow] of flows.entries()) this.#write(writer, flow, areNew[at]!);
     counters.relayed += flows.length;
     const message = { ...this.#self, id, epoch: this.#epoch, operations: writer.finish() };
