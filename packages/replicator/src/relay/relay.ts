@@ -5,6 +5,7 @@ import {
   FlowRecord,
   OperationWriter,
 } from '@raftwall/flow-table';
+import { TcpState } from '@raftwall/netlink/constants';
 import type { Admission } from '../capture/admission.ts';
 import type { NodeContext } from '../dependencies.ts';
 import { markOf, replyKeyOf, sameReply } from '../flows/flow-place.ts';
@@ -71,6 +72,8 @@ export class Relay {
   readonly #unsent = new Set<Change>();
   readonly #reports = new Map<string, Report>();
   readonly #received = new Set<Change>();
+  /** Closes whose tuple has a new connection with another NAT port. They go first, or the active node would refuse that as a rival. */
+  readonly #superseded = new Set<Change>();
   readonly #writer = new OperationWriter();
   readonly #batches: BatchPool;
   /** Of the copies of one kernel batch. */
@@ -90,7 +93,7 @@ export class Relay {
 
   /** Whether a change that is due for the log is not committed yet. */
   get hasUnreported(): boolean {
-    return this.#unsent.size + this.#reports.size + this.#received.size > 0;
+    return this.#unreceived + this.#received.size > 0;
   }
 
   /** Whether the entry is ahead of the log, so that neither a commit nor a resync may change it. */
@@ -114,14 +117,16 @@ export class Relay {
     const name = this.#probe.set(entry).text();
     let change = this.#changes.get(name);
     if (change === undefined) {
-      if (this.#changes.size >= changesMax) {
+      if (this.#isFull) {
         counters.relayDropped += 1;
         return;
       }
       change = { name, flow: copyOfFlow(entry), isNew, notedAtMs: 0, sequence: 0 };
       this.#changes.set(name, change);
-    } else if (isNew) change.flow.copyFrom(entry);
-    else mergeFlow(change.flow, entry);
+    } else if (isNew) {
+      if (isClosingTcp(change.flow) && !sameReply(change.flow, entry)) this.#supersede(change);
+      change.flow.copyFrom(entry);
+    } else mergeFlow(change.flow, entry);
     change.isNew ||= isNew;
     change.notedAtMs = clock.nowMs();
     this.repeat(entry);
@@ -142,7 +147,8 @@ export class Relay {
     const flow = this.#changeOf(copy)?.flow;
     if (!flow || !isHalfOpenTcp(flow) || !isOpenTcp(copy) || !sameReply(flow, copy)) return;
     addProgress(flow, copy);
-    if (this.#handshakes.push(copyOfFlow(flow)) === 1) queueMicrotask(() => this.#writeHandshakes());
+    if (this.#handshakes.push(copyOfFlow(flow)) === 1)
+      queueMicrotask(() => this.#writeHandshakes());
   }
 
   /** The entry has left this kernel. A close is still reported. */
@@ -173,7 +179,13 @@ export class Relay {
 
   /** The kernel has become authoritative, or is about to. Its first resync logs what is left. */
   clear(): void {
-    for (const changes of [this.#changes, this.#unsent, this.#reports, this.#received]) {
+    for (const changes of [
+      this.#changes,
+      this.#unsent,
+      this.#reports,
+      this.#received,
+      this.#superseded,
+    ]) {
       changes.clear();
     }
   }
@@ -184,12 +196,12 @@ export class Relay {
   }
 
   flush(): void {
-    if (this.#changes.size === 0 && !this.#isGreetingDue) return;
+    if (this.#changes.size + this.#superseded.size === 0 && !this.#isGreetingDue) return;
     const { state, clock, newId, mayReport } = this.#dependencies;
     const { node, released, promoted } = state.group(this.#self.group);
     const nowMs = clock.nowMs();
     this.follow();
-    if (this.#unsent.size + this.#reports.size > 0) this.#alarm.set(nowMs + resendMs);
+    if (this.#unreceived > 0) this.#alarm.set(nowMs + resendMs);
     if (node === null || node === this.#self.node || released || !promoted || !mayReport()) return;
     for (const report of this.#reports.values()) {
       if (report.resendAtMs <= nowMs) this.#send(node, report);
@@ -211,6 +223,7 @@ export class Relay {
     const refused = unpackFlows(operations);
     this.#reports.delete(id);
     for (const change of report.changes) {
+      this.#superseded.delete(change);
       if (this.#changes.get(change.name) !== change) continue;
       if (this.#unsent.has(change) || this.#isEarly(change)) continue;
       change.sequence = sequence;
@@ -233,6 +246,20 @@ export class Relay {
       this.#drop(change);
       this.#followRow(change.flow);
     }
+  }
+
+  get #unreceived(): number {
+    return this.#superseded.size + this.#unsent.size + this.#reports.size;
+  }
+
+  get #isFull(): boolean {
+    return this.#changes.size + this.#superseded.size >= changesMax;
+  }
+
+  #supersede(change: Change): void {
+    const flow = copyOfFlow(change.flow);
+    flow.tcpState = Math.max(flow.tcpState, TcpState.timeWait);
+    if (!this.#isFull) this.#superseded.add({ ...change, flow, isNew: false });
   }
 
   #writeHandshakes(): void {
@@ -263,11 +290,18 @@ export class Relay {
 
   /** A flow is in one report at a time, so its changes cannot overtake each other. */
   #takeUnsent(nowMs: number): readonly Change[] {
-    if (this.#unsent.size === 0) return [];
-    const inFlight = new Set([...this.#reports.values()].flatMap((it) => it.changes));
+    if (this.#unsent.size + this.#superseded.size === 0) return [];
+    const reports = [...this.#reports.values()];
+    const inFlight = new Set(reports.flatMap((it) => it.changes.map(({ name }) => name)));
     const changes: Change[] = [];
+    for (const close of this.#superseded) {
+      if (inFlight.has(close.name)) continue;
+      if (nowMs - close.notedAtMs > closeAgeMsMax) this.#superseded.delete(close);
+      else if (changes.push(close) === flowsPerMessageMax) return changes;
+    }
+    for (const { name } of changes) inFlight.add(name);
     for (const change of this.#unsent) {
-      if (inFlight.has(change)) continue;
+      if (inFlight.has(change.name)) continue;
       this.#unsent.delete(change);
       if (isClosingTcp(change.flow) && nowMs - change.notedAtMs > closeAgeMsMax) this.#drop(change);
       else if (changes.push(change) === flowsPerMessageMax) break;

@@ -182,6 +182,22 @@ describe('a flow that passes a standby', () => {
     expect(fw1.kernel.get(stream)?.timeoutSeconds).toBe(120);
   });
 
+  it('replaces the connection that has just closed on its tuple, which had another NAT port', async () => {
+    const { cluster, clock, fw2 } = await site();
+    const use = (natPort: number, state = 3) => flowOf({ natTo: '192.168.1.100', natPort, state });
+    fw2.kernel.born(use(5_001));
+    await clock.advance(200);
+    for (const port of [5_001, 5_002]) {
+      fw2.kernel.changed(use(port, TIME_WAIT));
+      fw2.kernel.cutShort(use(port, TIME_WAIT));
+      fw2.kernel.born(use(port + 1));
+    }
+    await clock.advance(500);
+    const ports = cluster.nodes.map(({ kernel }) => kernel.get(flowOf())!.replyL4 & 0xffff);
+    expect(ports).toEqual([5_003, 5_003, 5_003]);
+    expect(fw2.kernel.log.filter((it) => it.startsWith('delete'))).toEqual([]);
+  });
+
   it("yields to the active node's flow with the same NAT port, which is counted", async () => {
     const { cluster, clock, fw1, fw2 } = await site();
     fw1.kernel.born(nat(1));
