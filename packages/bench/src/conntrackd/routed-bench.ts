@@ -14,15 +14,16 @@ import { machineFacts } from '../report/machine.ts';
 import { ConntrackdDaemon } from './conntrackd-daemon.ts';
 import { prefer } from './raftwall-side.ts';
 
-const steadyRate = 250;
-const busyRate = 1_000;
+/** Ten seconds always include a resync, which makes the slowest connections. */
+const steady = { perSecond: 250, seconds: 10 };
+const busy = { perSecond: 1_000, seconds: 3 };
 
 /** Firewalls by number; the first is raftwall's active node. */
 const paths = {
-  plain: { title: 'asymmetric', out: 1, back: 2, hasSnat: false, perSecond: steadyRate },
-  snat: { title: 'asymmetric, SNAT', out: 1, back: 2, hasSnat: true, perSecond: steadyRate },
-  standby: { title: 'through a standby', out: 2, back: 2, hasSnat: false, perSecond: steadyRate },
-  busy: { title: 'asymmetric, SNAT, busy', out: 1, back: 2, hasSnat: true, perSecond: busyRate },
+  plain: { title: 'asymmetric', out: 1, back: 2, hasSnat: false, ...steady },
+  snat: { title: 'asymmetric, SNAT', out: 1, back: 2, hasSnat: true, ...steady },
+  standby: { title: 'through a standby', out: 2, back: 2, hasSnat: false, ...steady },
+  busy: { title: 'asymmetric, SNAT, busy', out: 1, back: 2, hasSnat: true, ...busy },
 } as const;
 type PathName = keyof typeof paths;
 
@@ -36,7 +37,6 @@ interface Measured extends ConnectionsReport {
 type Run = Partial<Record<PathName, Measured>>;
 type Client = AskedProcess<{ kind: 'run' } & ConnectionLoad, { kind: 'run' } & ConnectionsReport>;
 
-const seconds = 3;
 /** conntrackd compiles nothing, so its warm-up is only for client and server. */
 const warmUpSeconds = { raftwall: 7, conntrackd: 1 };
 const limitMs = 4_000;
@@ -74,7 +74,7 @@ export async function benchRouted(args: readonly string[]): Promise<void> {
     ...{ ours: 'raftwall, 3 nodes', theirs: 'conntrackd, 2 nodes' },
     rows: (Object.keys(paths) as PathName[]).flatMap((path) => rowsOf(path, ours, theirs)),
     notes: [
-      `${steadyRate} TCP connections a second for ${seconds} s on each path; busy: ${text(busyRate)} a second. Each sends a byte, waits for the echo and closes. The busy rate warms up raftwall's labs for ${warmUpSeconds.raftwall} s, and conntrackd's for ${warmUpSeconds.conntrackd} s.`,
+      `${steady.perSecond} TCP connections a second on each path for ${steady.seconds} s, which include a resync of every node; busy: ${text(busy.perSecond)} a second for ${busy.seconds} s. Each sends a byte, waits for the echo and closes. The busy rate warms up raftwall's labs for ${warmUpSeconds.raftwall} s, and conntrackd's for ${warmUpSeconds.conntrackd} s.`,
       'Asymmetric: out through the active node and back through a standby, with `replication.asymmetric`. Through a standby: both directions, with the default configuration. conntrackd runs FT-FW with DisableExternalCache. The firewalls drop INVALID packets.',
       `Retransmitted: connections whose echo took at least ${retransmissionMsMin} ms, TCP's shortest timeout, but no more than the segments that the kernels of client and server retransmitted. A connection without an echo after ${limitMs / 1000} s has failed, and counts with that time.`,
       `Over all runs and paths, raftwall carried ${text(total('count'))} connections. ${total('failed')} failed, and ${total('retransmitted')} segments were retransmitted.`,
@@ -131,15 +131,17 @@ async function measureLab(
   const load = { kind: 'run', host: plan.hostB, port: plan.echoPort, limitMs } as const;
   const run: Run = {};
   try {
+    // connect() becomes slow when half of the ports are in TIME_WAIT.
+    await a.sysctl({ 'net.ipv4.ip_local_port_range': '10000 65000' });
     const pids = await start();
     await Traffic.open({ a, b }, { sessions: 0 });
     for (const name of names) {
       await route(cluster, paths[name]);
       if (name === names[0]) {
-        await client.ask({ ...load, perSecond: busyRate, count: warmSeconds * busyRate });
+        await client.ask({ ...load, ...busy, count: warmSeconds * busy.perSecond });
         await sleep(tailMs);
       }
-      const { perSecond } = paths[name];
+      const { perSecond, seconds } = paths[name];
       const count = seconds * perSecond;
       const [before, startUs] = [await retransmitted(cluster), cpuUsOfAll(pids)];
       const connections = await client.ask({ ...load, perSecond, count });
