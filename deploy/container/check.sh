@@ -7,6 +7,9 @@ directory=$(mktemp -d)
 export STORAGE_DRIVER=vfs BUILDAH_ISOLATION=chroot
 storage=(--root "$directory/store" --runroot "$directory/run")
 namespace=raftwall-container-$$
+# buildah's `--cap-drop all` drops the added ones too.
+capabilities=(--cap-add=CAP_NET_ADMIN --cap-drop=CAP_{CHOWN,DAC_OVERRIDE,FOWNER,FSETID,KILL,NET_BIND_SERVICE}
+  --cap-drop=CAP_{SETFCAP,SETGID,SETPCAP,SETUID,SYS_CHROOT})
 
 clean_up() {
   local node
@@ -44,7 +47,7 @@ inside() {
     mounts+=(--volume "$directory/$node$path:$path")
   done
   nsenter --net="/run/netns/$namespace-$node" \
-    buildah "${storage[@]}" run --cap-drop all --cap-add CAP_NET_ADMIN "${mounts[@]}" "$node" -- "$@"
+    buildah "${storage[@]}" run "${capabilities[@]}" "${mounts[@]}" "$node" -- "$@"
 }
 
 make_network() {
@@ -56,6 +59,7 @@ make_network() {
     ip -n "$namespace-fw$index" -batch - <<<"link set lo up
       link set eth0 up
       address add 10.77.0.$index/24 dev eth0"
+    ip netns exec "$namespace-fw$index" sysctl -q net.netfilter.nf_conntrack_{events,tcp_be_liberal}=1
     ip netns exec "$namespace-fw$index" nft 'table inet filter { chain forward { type filter hook forward priority 0; ct state new accept; }; }'
     buildah "${storage[@]}" from --quiet --name "fw$index" localhost/raftwall
   done
@@ -63,7 +67,7 @@ make_network() {
 
 start() {
   inside "$1" timeout 120 raftwalld >"$directory/$1.log" 2>&1 &
-  for _ in {1..30}; do
+  while kill -0 $! 2>/dev/null; do
     inside "$1" raftwall status --wait-ready 5 >/dev/null 2>&1 && return
     sleep 1
   done
