@@ -29,7 +29,8 @@ const REMEDIES: Readonly<Record<string, string>> = {
   ERR_RAFT_BOOTSTRAP_MISMATCH: 'Restore cluster.members, then use raftwall members add or remove.',
   CHECKPOINT_VERSION: OTHER_RELEASE,
   CHECKPOINT_OPEN: 'Check that node.dataDir is a directory that raftwalld may write to.',
-  NETLINK_SYSCTL_DENIED: NO_PERMISSION,
+  NETLINK_SYSCTL_DENIED:
+    'Set net.netfilter.nf_conntrack_events to 1 on the host, in /etc/sysctl.d, or start raftwalld as root.',
   NETLINK_SYSCTL_MISSING: 'Load the kernel module: modprobe nf_conntrack_netlink.',
   RAFTWALL_API_SOCKET_IN_USE: 'Stop that process, or change api.socket.',
   RAFTWALL_API_NOT_A_SOCKET: 'Remove the file, or change api.socket.',
@@ -49,8 +50,10 @@ export function messageOf(error: unknown): string {
 /** @returns Problem, cause and next step if an operator can fix the failure; null if it needs a stack trace. */
 export function operatorText(error: unknown): string | null {
   const text = messageOf(error).replace(/\.$/, '');
-  // The innermost cause is the most specific.
-  for (const cause of causesOf(error).reverse()) {
+  // The innermost cause is the most specific, but a setting is not a file that an operator can move.
+  const causes = causesOf(error);
+  const settings = causes.filter(({ name }) => name === 'SysctlError');
+  for (const cause of [...settings, ...causes.reverse()]) {
     // Its message has the next step.
     if (cause.name === 'SyncUnsupportedError') return `${text}.`;
     const { code, errnoName } = cause as { code?: string; errnoName?: string };

@@ -1,4 +1,5 @@
 import { CheckpointOpenError } from '@raftwall/flow-table';
+import { SysctlError } from '@raftwall/netlink';
 import { expect, it } from 'vitest';
 import { operatorText } from '../../src/failure-text.ts';
 
@@ -15,6 +16,12 @@ it('gives the problem, its causes, and the remedy of the innermost cause', () =>
 it('knows a missing capability by the errno of a netlink error', () => {
   const error = errorOf('bind: EPERM (1)', { code: 'NETLINK_SYSTEM_CALL', errnoName: 'EPERM' });
   expect(operatorText(error)).toMatch(/^bind: EPERM \(1\)\. .*CAP_NET_ADMIN/);
+});
+
+it('does not take a read-only /proc/sys, as in a container, for a directory of the configuration', () => {
+  const cause = errorOf('read-only file system', { code: 'EROFS' });
+  const error = new SysctlError('NETLINK_SYSCTL_DENIED', 'nf_conntrack_events', 'no', { cause });
+  expect(operatorText(error)).toMatch(/ on the host, in \/etc\/sysctl.d/);
 });
 
 it('leaves a bug to the stack trace', () => {
