@@ -64,6 +64,7 @@ export class Firewall {
       isInSync: (): boolean => this.groups.every(({ isReady }) => isReady),
       onChange: (kind: number, flow: FlowFields): void =>
         groupOf(flow)?.parts.kernelEvents.handle(kind, flow, 0),
+      onClaim: (flow: FlowFields): void => groupOf(flow)?.parts.kernelEvents.handleClaim(flow),
       onCopy: (flow: FlowFields): void => groupOf(flow)?.parts.kernelEvents.handleCopy(flow),
     };
     const gate = { node: options.node, deadlineMs: replication.syncDeadlineMs };

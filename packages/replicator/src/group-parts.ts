@@ -32,6 +32,7 @@ import { Rescue } from './resync/rescue.ts';
 import type { Turns } from './resync/turns.ts';
 import { activeOf, type Input } from './role/state.ts';
 import { CarriedFlows } from './traffic/carried-flows.ts';
+import { readEvents } from './until.ts';
 
 /** What the traffic groups of a firewall share. */
 export interface FirewallContext extends NodeContext, ReplicatorDependencies {
@@ -83,6 +84,9 @@ export interface RolePort {
   readonly observeDump: (truth: Truth) => DumpObserver;
 }
 
+/** A backlog of events must not keep the commits from a standby's kernel. */
+const readEventsMsMax = 50;
+
 export function makeGroupParts(
   group: string,
   options: ReplicatorOptions,
@@ -98,6 +102,7 @@ export function makeGroupParts(
   const isForwarding = (): boolean => isRelaying() && forwarding.isOn;
   const isEarly = (entry: FlowFields): boolean =>
     earlyCopies.isEarly(entry) || relay.isAhead(entry);
+  const catchUp = (): Promise<void> => readEvents(context.kernel, context.clock, readEventsMsMax);
   const poll = (): void => role.dispatch({ kind: 'poll' });
   const domain = new Domain(options.domain, (flow) => selectors.isIn(group, flow));
   const room = new Room(options.room, context);
@@ -106,6 +111,8 @@ export function makeGroupParts(
     ...{ room, domain, isEarly, isForwarding, onProgress: poll },
     mayHaveOpened: (flow) => capture.admission.isSync(flow) || earlyCopies.has(flow),
     isRelayed: (slot) => applier.mode === 'standby' && relay.isAheadOfRow(slot),
+    readEvents: catchUp,
+    onAhead: (entry) => forwarded.noteAhead(entry),
     sparesEntry: (row) => forwarded.sparesEntry(row),
     isComparing: () => reconciler.isComparing,
     onRepairNeeded: (reason) => schedule.request(reason),
@@ -121,7 +128,8 @@ export function makeGroupParts(
   const earlyCopies: EarlyCopies = new EarlyCopies(self, {
     ...injecting,
     isAhead,
-    onOvertaken: (copy) => relay.completeHandshake(copy),
+    readEvents: catchUp,
+    onOvertaken: (copy) => relay.repairs.completeHandshake(copy),
     onOrphan: (flow) => rescue.add(flow),
   });
   const forwarded: ForwardedFlows = new ForwardedFlows({

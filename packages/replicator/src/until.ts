@@ -1,4 +1,4 @@
-import type { Clock } from './ports.ts';
+import type { Clock, Kernel } from './ports.ts';
 
 /** Looks again and again whether something is so; resolves with whether it was within `timeoutMs`. */
 export async function until(
@@ -12,6 +12,15 @@ export async function until(
     await pause(clock, lookMs);
   }
   return true;
+}
+
+/** Resolves when the kernel's events so far are handled, or after `timeoutMs`: a socket that overruns may drop the barrier. */
+export function readEvents(
+  kernel: Pick<Kernel, 'caughtUp'>,
+  clock: Clock,
+  timeoutMs: number,
+): Promise<void> {
+  return Promise.race([kernel.caughtUp().catch(() => undefined), pause(clock, timeoutMs)]);
 }
 
 export function pause(clock: Clock, delayMs: number): Promise<void> {

@@ -1,5 +1,5 @@
 import type { Clock, Kernel, RouteSignals, RouteSink } from '../ports.ts';
-import { pause, until } from '../until.ts';
+import { pause, readEvents, until } from '../until.ts';
 
 export interface RouteAnnouncerOptions {
   /** Whether VRRP decides which node is active. */
@@ -91,7 +91,7 @@ export class RouteAnnouncer {
     const leftMs = this.#loweredAtMs + routeSink.withdrawMs - clock.nowMs();
     if (leftMs < 0) return;
     await pause(clock, leftMs);
-    await Promise.race([kernel.caughtUp().catch(() => undefined), pause(clock, settleMs)]);
+    await readEvents(kernel, clock, settleMs);
     await until(clock, () => !hasUnreported(), { timeoutMs: settleMs });
   }
 }

@@ -36,6 +36,10 @@ export interface ApplierDependencies {
   readonly isRelayed?: (slot: number) => boolean;
   /** Whether packets may use this standby's entries. */
   readonly isForwarding?: () => boolean;
+  /** Resolves when the events so far are handled. Without it, they are not awaited. */
+  readonly readEvents?: () => Promise<void>;
+  /** A create has met an entry that is ahead of its row. */
+  readonly onAhead?: (entry: FlowFields) => void;
   /** Whether the entry of a deleted row stays, because packets may use it. */
   readonly sparesEntry?: (row: FlowFields) => boolean;
   readonly counters: ReplicatorCounters;
@@ -376,6 +380,8 @@ export class Applier {
     const expectations = this.expectations.take();
     // First: packets that come meanwhile are dropped.
     if (excuses > 0) await this.#drainQueue(this.#excuses, excuses, addExcuse);
+    // An unread event may show that an entry is ahead of its row.
+    if (this.#dependencies.isForwarding?.()) await this.#dependencies.readEvents?.();
     await this.#drainQueue(this.#deletes, this.#deletes.count, addDelete);
     await this.#drainQueue(this.#upserts, upserts, addUpsert);
     await this.expectations.send(expectations);

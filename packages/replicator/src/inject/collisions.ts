@@ -2,7 +2,7 @@ import type { FlowFields, FlowRecord } from '@raftwall/flow-table';
 import type { Domain } from '../flows/domain.ts';
 import { sameReply } from '../flows/flow-place.ts';
 import { SlotFlag } from '../flows/local-flag.ts';
-import { isClosedTcp, isEarlierUse } from '../flows/tcp-tracking.ts';
+import { isClosedTcp, isEarlierUse, isHalfOpenTcp, isOpenTcp } from '../flows/tcp-tracking.ts';
 import { countBy, type ReplicatorCounters } from '../metrics.ts';
 import type { Kernel } from '../ports.ts';
 
@@ -24,6 +24,10 @@ export interface CollisionsDependencies {
   readonly mayDelete: () => boolean;
   /** Whether the entry is ahead of the log. */
   readonly isEarly?: (entry: FlowFields) => boolean;
+  /** Whether packets may use this standby's entries. */
+  readonly isForwarding?: () => boolean;
+  /** The entry is ahead of its row. */
+  readonly onAhead?: (entry: FlowFields) => void;
   readonly isAddOnly: () => boolean;
   /** This kernel is the truth: what it cannot have has ended. */
   readonly isTruth: () => boolean;
@@ -78,6 +82,8 @@ export class Collisions {
     else if (this.#dependencies.isAddOnly() && isEarlierUse(entry, flow)) this.#replace(slot);
     else if (sameReply(flow, entry)) {
       onFound(slot);
+      // Its handshake ended while this node was active, so nobody has reported that.
+      if (isHalfOpenTcp(flow) && isOpenTcp(entry)) this.#dependencies.onAhead?.(entry);
       if (mayDelete()) enqueue(slot);
     } else {
       // Another life of the tuple, translated otherwise: it cannot be changed into this one.
@@ -90,6 +96,8 @@ export class Collisions {
     const { table, domain, isTruth, isEarly } = this.#dependencies;
     const slot = table.find(flow);
     if (slot < 0) return;
+    // The entry has expired here, and packets have taken its port.
+    if (isClosedTcp(flow) && !isClosedTcp(entry) && this.#dependencies.isForwarding?.()) return;
     const other = table.find(entry);
     const isNewer =
       other < 0 ? !isEarly?.(entry) : table.localIndex(slot) > table.localIndex(other);

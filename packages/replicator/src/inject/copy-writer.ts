@@ -9,6 +9,7 @@ import { sameKey, sameReply } from '../flows/flow-place.ts';
 import { isClosingTcp } from '../flows/flow-progress.ts';
 import { SlotFlag } from '../flows/local-flag.ts';
 import { copyOfFlow } from '../flows/packed-flows.ts';
+import { checksWindows, isReplied } from '../flows/tcp-tracking.ts';
 import { countBy, type ReplicatorCounters } from '../metrics.ts';
 import { copiesPerMessageMax } from '../options.ts';
 import { type Clock, Errno, type Kernel, type KernelBatch } from '../ports.ts';
@@ -26,6 +27,8 @@ export interface CopyWriterDependencies {
   readonly clock: Clock;
   /** Whether packets may use this kernel's entries. */
   readonly isForwarding: () => boolean;
+  /** Resolves when the kernel's events so far are handled. */
+  readonly readEvents: () => Promise<void>;
   /** Whether packets have changed the entry here, and the log does not have that yet. */
   readonly isAhead: (entry: FlowFields) => boolean;
   /** The kernel has refused this copy for such an entry. */
@@ -171,12 +174,17 @@ export class CopyWriter {
       kernel.lookup(flows, 'original', note),
       kernel.lookup(flows, 'reply', note),
     ]);
+    // Packets have made it, and its events may be unread.
+    if (isForwarding() && inTheWay.flat().some(checksWindows))
+      await this.#dependencies.readEvents();
     if (applier.mode !== 'standby') return failed;
     const positions = new Map<Refused, number>();
     const present = new Set<Refused>();
     this.#batch.reset();
     for (const [at, refused] of tried.entries()) {
       if (refused.copies.state !== 'sent' || inTheWay[at]!.some(isAhead)) continue;
+      // The claim of the port has yet to find this clash.
+      if (isForwarding() && inTheWay[at]!.some((it) => isRival(it, refused.flow))) continue;
       if (isForwarding() && inTheWay[at]!.some((it) => isOpenCopy(it, refused.flow))) {
         present.add(refused);
         continue;
@@ -196,6 +204,10 @@ export class CopyWriter {
     counters.earlyCopies += failed.length - left.length;
     return left;
   }
+}
+
+function isRival(entry: FlowFields, flow: FlowFields): boolean {
+  return !isReplied(entry) && !sameKey(entry, flow);
 }
 
 function isOpenCopy(entry: FlowFields, flow: FlowFields): boolean {

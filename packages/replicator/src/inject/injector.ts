@@ -49,6 +49,9 @@ export interface InjectorDependencies {
   /** A dump of the kernel is being compared with the table. */
   readonly isComparing: () => boolean;
   readonly isEarly?: (entry: FlowFields) => boolean;
+  /** Whether packets may use this standby's entries. */
+  readonly isForwarding?: () => boolean;
+  readonly onAhead?: (entry: FlowFields) => void;
   /** The flow is to be sent once more, in its turn. */
   readonly enqueue: (slot: number) => void;
   readonly restore: (slot: number) => void;
@@ -156,6 +159,7 @@ export class Injector {
     }
     const isUpdate = exists && !isReplaced;
     this.#note(isUpdate ? Verb.update : Verb.create, key);
+    if (isUpdate && this.#dependencies.isForwarding?.()) nameByReply(sent);
     if (isUpdate) this.#batch.update(withMark(sent), inject);
     else this.#batch.create(sent, inject);
   }
@@ -314,6 +318,14 @@ export class Injector {
     const ended = SlotFlag.destroyedHere | SlotFlag.cutShort;
     table.setLocalFlags(slot, present ? (kept | found) & ~ended : kept);
   }
+}
+
+/** The kernel finds an entry by either tuple. The reply tuple misses the client's next connection, if that has another NAT port. */
+function nameByReply(flow: FlowRecord): void {
+  if (flow.attributes & FlowAttribute.zoneDirection) return;
+  flow.originalSource.set(flow.replySource);
+  flow.originalDestination.set(flow.replyDestination);
+  flow.originalL4 = flow.replyL4;
 }
 
 /** A row without a mark has the mark 0, which an update must say to take another one away. */

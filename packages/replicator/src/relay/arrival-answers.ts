@@ -22,7 +22,9 @@ export interface ArrivalAnswersDependencies extends NodeContext {
   readonly isInSync: () => boolean;
   /** Takes a change as if a packet had made it in this kernel. */
   readonly onChange: (kind: number, entry: FlowFields) => void;
-  /** This kernel has a copy of a flow that passes other firewalls. */
+  /** This kernel is about to get a copy of a flow that passes other firewalls. */
+  readonly onClaim: (flow: FlowFields) => void;
+  /** It has the copy. */
   readonly onCopy: (flow: FlowFields) => void;
 }
 
@@ -92,6 +94,7 @@ export class ArrivalAnswers {
     const { kernel, isReplicated } = this.#dependencies;
     const flows = claimed.filter((it) => isReplicated(it) && isInjectable(it));
     const rivals: FlowRecord[] = [];
+    for (const flow of flows) this.#dependencies.onClaim(flow);
     let refused = await this.#write((batch) => flows.map((flow) => this.#create(flow, batch)));
     // A packet may take the port between the look-up and the write.
     for (let tries = 0; tries < 3 && refused.length > 0; tries += 1) {

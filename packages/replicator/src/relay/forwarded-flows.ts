@@ -1,6 +1,7 @@
 import { type FlowFields, FlowKeyProbe, FlowRecord } from '@raftwall/flow-table';
 import { TcpState } from '@raftwall/netlink/constants';
 import type { Admission } from '../capture/admission.ts';
+import { Tombstones } from '../capture/tombstones.ts';
 import type { NodeContext } from '../dependencies.ts';
 import type { Domain } from '../flows/domain.ts';
 import { sameReply } from '../flows/flow-place.ts';
@@ -51,11 +52,14 @@ export class ForwardedFlows {
   #deadlines = new Map<string, number>();
   /** By key, oldest first. */
   readonly #copiedAtMs = new Map<string, number>();
+  /** Closed connections that have just left this kernel. */
+  readonly #closed: Tombstones;
   #expired: FlowFields[] = [];
   #examining = 0;
 
   constructor(dependencies: ForwardedFlowsDependencies) {
     this.#dependencies = dependencies;
+    this.#closed = new Tombstones(dependencies.clock);
   }
 
   /** An event that a packet or a timeout has caused. */
@@ -63,6 +67,7 @@ export class ForwardedFlows {
     const { table, domain, admission, notePacket, relay } = this.#dependencies;
     if (!domain.contains(entry)) return;
     if (kind === KernelEventKind.destroy) {
+      if (isClosedTcp(entry)) this.#closed.add(this.#probe.set(entry));
       relay.onDestroy(entry);
       return;
     }
@@ -75,7 +80,15 @@ export class ForwardedFlows {
     const isNew =
       kind === KernelEventKind.new || (slot < 0 ? !isAhead : wasClosing && isHalfOpenTcp(entry));
     // An open row wins over what a stray packet has made in a kernel that lacked the flow.
-    if (!isNew || isAhead || wasClosing || admission.isAdmitted(entry)) relay.note(entry, isNew);
+    const isDue = !isNew || isAhead || wasClosing || admission.isAdmitted(entry);
+    // The delete of the tuple's earlier use may be queued.
+    if (isDue || this.#closed.has(this.#probe.set(entry))) relay.note(entry, isNew);
+  }
+
+  /** An entry is ahead of its row, although this standby has had no event of it. */
+  noteAhead(entry: FlowFields): void {
+    const { isForwarding, relay } = this.#dependencies;
+    if (isForwarding()) relay.note(entry);
   }
 
   /** The log deletes a row. @returns whether its entry stays, or is deleted later */
@@ -96,8 +109,8 @@ export class ForwardedFlows {
     return true;
   }
 
-  /** A claim has put the tuple's next connection into this kernel, ahead of the delete of the earlier one. */
-  noteCopy(flow: FlowFields): void {
+  /** A claim is about to put the tuple's next connection into this kernel, ahead of the delete of the earlier one. */
+  noteClaim(flow: FlowFields): void {
     const { table, clock } = this.#dependencies;
     if (table.find(flow) < 0) return;
     const nowMs = clock.nowMs();
@@ -195,8 +208,9 @@ export class ForwardedFlows {
       if (table.find(row) >= 0 || relay.isAhead(row)) return;
       const isRenewed = this.#isRenewed(entry) || applier.hold.outlastsHold(entry);
       const isLive = stageOf(entry) >= stageOf(row) && isRenewed;
-      if (isLive) relay.note(entry, true);
-      else applier.deleteKernelEntry(row);
+      if (!isLive) applier.deleteKernelEntry(row);
+      // It may be the copy that a claim has made. The end of a handshake causes an event.
+      else if (!isHalfOpenTcp(entry)) relay.note(entry, true);
     };
     // After a failure the next resync decides.
     await kernel.lookup(rows, 'original', onFound).catch(() => undefined);

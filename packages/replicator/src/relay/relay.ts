@@ -9,16 +9,16 @@ import { TcpState } from '@raftwall/netlink/constants';
 import type { Admission } from '../capture/admission.ts';
 import type { NodeContext } from '../dependencies.ts';
 import { markOf, replyKeyOf, sameReply } from '../flows/flow-place.ts';
-import { addProgress, isClosingTcp } from '../flows/flow-progress.ts';
+import { isClosingTcp } from '../flows/flow-progress.ts';
 import { SlotFlag } from '../flows/local-flag.ts';
 import { mergeFlow } from '../flows/merge-flow.ts';
 import { copyOfFlow, unpackFlows } from '../flows/packed-flows.ts';
-import { isClosedTcp, isHalfOpenTcp, isOpenTcp, isReplied } from '../flows/tcp-tracking.ts';
+import { isClosedTcp, isReplied } from '../flows/tcp-tracking.ts';
 import type { Applier } from '../inject/applier.ts';
 import type { Kernel } from '../ports.ts';
 import { Alarm } from '../tasks.ts';
-import { BatchPool } from './first-replies.ts';
 import { quietMsMax } from './forwarding.ts';
+import { isOverwritten, KernelRepairs } from './kernel-repairs.ts';
 import {
   encodePeerMessage,
   flowsPerMessageMax,
@@ -62,6 +62,7 @@ const closeAgeMsMax = 10_000;
 
 /** Reports the flows that packets change in a standby's kernel to the active node, and keeps them until they are committed (ADR 16). */
 export class Relay {
+  readonly repairs: KernelRepairs;
   readonly #self: { readonly group: string; readonly node: string };
   readonly #dependencies: RelayDependencies;
   readonly #alarm: Alarm;
@@ -75,9 +76,6 @@ export class Relay {
   /** Closes whose tuple has a new connection with another NAT port. They go first, or the active node would refuse that as a rival. */
   readonly #superseded = new Set<Change>();
   readonly #writer = new OperationWriter();
-  readonly #batches: BatchPool;
-  /** Of the copies of one kernel batch. */
-  readonly #handshakes: FlowRecord[] = [];
   #epoch = 0;
   #isGreetingDue = false;
 
@@ -88,7 +86,11 @@ export class Relay {
     this.#self = self;
     this.#dependencies = dependencies;
     this.#alarm = new Alarm(dependencies.clock, () => this.flush());
-    this.#batches = new BatchPool(dependencies.kernel);
+    this.repairs = new KernelRepairs({
+      ...dependencies,
+      seenOf: (flow) => this.#changeOf(flow)?.flow,
+      onRepaired: (flow) => this.repeat(flow),
+    });
   }
 
   /** Whether a change that is due for the log is not committed yet. */
@@ -113,7 +115,7 @@ export class Relay {
 
   /** Call `flush` after the last. */
   note(entry: FlowFields, isNew = false): void {
-    const { clock, counters } = this.#dependencies;
+    const { clock, counters, table } = this.#dependencies;
     const name = this.#probe.set(entry).text();
     let change = this.#changes.get(name);
     if (change === undefined) {
@@ -129,7 +131,21 @@ export class Relay {
     } else mergeFlow(change.flow, entry);
     change.isNew ||= isNew;
     change.notedAtMs = clock.nowMs();
+    if (isNew && table.find(entry) >= 0) this.repairs.check(change.flow);
     this.repeat(entry);
+  }
+
+  /** A claim has put another firewall's new connection into this kernel. */
+  noteCopy(flow: FlowFields): void {
+    const change = this.#changeOf(flow);
+    if (change === undefined) return;
+    // The close of the tuple's earlier use is on its way, and would end this connection.
+    if (sameReply(change.flow, flow)) this.note(flow, true);
+    else {
+      this.#drop(change);
+      if (isClosingTcp(change.flow)) this.#supersede(change);
+    }
+    this.flush();
   }
 
   /** Reports a change again. */
@@ -140,15 +156,6 @@ export class Relay {
     if (this.#isEarly(change)) this.#unsent.delete(change);
     else this.#unsent.add(change);
     this.#alarm.set(this.#dependencies.clock.nowMs() + resendMs);
-  }
-
-  /** The client's ACK has passed another firewall. If this node took over with the entry in SYN_RECV, an idle connection would expire. */
-  completeHandshake(copy: FlowFields): void {
-    const flow = this.#changeOf(copy)?.flow;
-    if (!flow || !isHalfOpenTcp(flow) || !isOpenTcp(copy) || !sameReply(flow, copy)) return;
-    addProgress(flow, copy);
-    if (this.#handshakes.push(copyOfFlow(flow)) === 1)
-      queueMicrotask(() => this.#writeHandshakes());
   }
 
   /** The entry has left this kernel. A close is still reported. */
@@ -262,17 +269,6 @@ export class Relay {
     if (!this.#isFull) this.#superseded.add({ ...change, flow, isNew: false });
   }
 
-  #writeHandshakes(): void {
-    const { hold } = this.#dependencies.applier;
-    const written = this.#batches.execute((batch) => {
-      for (const flow of this.#handshakes.splice(0)) {
-        batch.update(flow, { timeoutSeconds: hold.timeoutSeconds(flow), withStatus: true });
-      }
-    });
-    // After a failure the commits do it.
-    written.catch(() => undefined);
-  }
-
   #changeOf(entry: FlowFields): Change | undefined {
     return this.#changes.size === 0 ? undefined : this.#changes.get(this.#probe.set(entry).text());
   }
@@ -318,6 +314,7 @@ export class Relay {
     const complete = (position: number, entry: FlowFields): void => {
       const seen = flows[position]!;
       if (!sameReply(entry, seen)) return;
+      if (isOverwritten(entry, seen)) this.repairs.check(changes[position]!.flow);
       const whole = copyOfFlow(entry);
       mergeFlow(whole, seen);
       flows[position] = whole;
@@ -352,14 +349,11 @@ export class Relay {
     consensus.sendDirect?.(to, report.bytes!);
   }
 
-  /** The commits of this time were not injected. Without a row the flow is not replicated yet, unless it has closed. */
+  /** The commits of this time were not injected. Without a row the flow is not replicated yet, or has closed and is left to the resync. */
   #followRow(flow: FlowRecord): void {
     const { table, applier } = this.#dependencies;
     const slot = table.find(flow);
-    if (slot < 0) {
-      if (isClosedTcp(flow)) applier.deleteKernelEntry(flow);
-      return;
-    }
+    if (slot < 0) return;
     const row = this.#row;
     table.read(slot, row);
     const isSame = sameReply(row, flow);

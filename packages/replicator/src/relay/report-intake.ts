@@ -12,13 +12,14 @@ import { markOf, sameKey, sameReply } from '../flows/flow-place.ts';
 import { addProgress, isClosingTcp, stageOf } from '../flows/flow-progress.ts';
 import { mergeFlow } from '../flows/merge-flow.ts';
 import { copyOfFlow, packFlows } from '../flows/packed-flows.ts';
-import { isClosedTcp, isOpenTcp, isReplied } from '../flows/tcp-tracking.ts';
+import { isClosedTcp, isHalfOpenTcp, isOpenTcp, isReplied } from '../flows/tcp-tracking.ts';
 import type { Applier } from '../inject/applier.ts';
 import { isInjectable } from '../inject/refused-attributes.ts';
 import type { Room } from '../inject/room.ts';
 import { countBy } from '../metrics.ts';
 import { Errno, type Kernel, type KernelBatch, KernelEventKind } from '../ports.ts';
-import { pause } from '../until.ts';
+import { readEvents } from '../until.ts';
+import { isBegunHere } from './first-replies.ts';
 import { quietMsMax } from './forwarding.ts';
 import {
   encodePeerMessage,
@@ -180,9 +181,7 @@ export class ReportIntake {
     // An older event of this kernel would undo the reported change in the log.
     const mayHaveEvents = ({ flow, same }: Reported): boolean =>
       same === undefined ? table.find(flow) >= 0 : stageOf(same) !== stageOf(flow);
-    if (reported.some(mayHaveEvents)) {
-      await Promise.race([kernel.caughtUp(), pause(clock, catchUpMsMax)]);
-    }
+    if (reported.some(mayHaveEvents)) await readEvents(kernel, clock, catchUpMsMax);
     return reported;
   }
 
@@ -202,6 +201,8 @@ export class ReportIntake {
     const isReopened = isNew && same !== undefined && isClosingTcp(same) && !isClosingTcp(flow);
     if (isSame && !isReopened) return this.#merge(same, flow);
     if (!isNew || isClosedTcp(flow) || !hasRoom) return [];
+    // Of two handshakes with one tuple, the one that completes stays.
+    if (isHalfOpenTcp(flow) && same !== undefined && isBegunHere(same)) return [];
     const steps: Step[] = [];
     for (const entry of [same, other]) {
       if (entry === undefined) continue;

@@ -287,7 +287,7 @@ export class Comparison {
       return;
     }
     // Rule K1: an unreplied entry that the table does not know is left to expire.
-    if ((entry.status & seenReply) === 0) return;
+    if ((entry.status & seenReply) === 0 || this.#hasEnded(entry)) return;
     if ((this.#isRelaying && forwarded.keepsExtra(entry)) || !this.#extras.add(entry)) return;
     const isWanted = capture.admission.isAdmitted(entry) && capture.isDue(entry);
     if (this.#plan.truth === 'none' && isWanted) this.#plan.found?.add(DifferenceKind.extra, entry);
@@ -382,7 +382,7 @@ export class Comparison {
       if (this.#plan.truth === 'kernel') this.#onOutsider();
       return;
     }
-    if (this.#isFresh(slot) || this.#hasEndedHere) this.#passedOver += 1;
+    if (this.#isFresh(slot) || this.#hasEnded(this.#flow)) this.#passedOver += 1;
     else if (this.#plan.truth === 'kernel') this.#onGoneFromKernel(slot, flags);
     else this.#onMissingInKernel(slot, flags);
   }
@@ -403,8 +403,8 @@ export class Comparison {
   }
 
   /** Each kernel that forwards a closed connection's packets expires it at its own time, which is no difference. */
-  get #hasEndedHere(): boolean {
-    return this.#plan.truth === 'none' && this.#plan.isShared && isClosedTcp(this.#flow);
+  #hasEnded(flow: FlowFields): boolean {
+    return this.#plan.truth === 'none' && this.#plan.isShared && isClosedTcp(flow);
   }
 
   get #isOverdue(): boolean {

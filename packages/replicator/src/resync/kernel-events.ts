@@ -60,16 +60,15 @@ export class KernelEvents {
     else if (kind === KernelEventKind.destroy) this.#onDestroyHere(entry, portId);
   }
 
+  handleClaim(flow: FlowFields): void {
+    this.#dependencies.forwarded.noteClaim(flow);
+  }
+
   /** A new flow of other firewalls, which this daemon has written. The active node logs it, and a standby leaves that to them. */
   handleCopy(flow: FlowFields): void {
-    const { capture, reconciler, forwarded, relay } = this.#dependencies;
+    const { capture, reconciler, relay } = this.#dependencies;
     reconciler.noteEvent(flow);
-    forwarded.noteCopy(flow);
-    // The close of the tuple's earlier use is on its way, and would end this connection.
-    if (relay.isAhead(flow)) {
-      relay.note(flow, true);
-      relay.flush();
-    }
+    relay.noteCopy(flow);
     if (!capture.running) return;
     capture.handle(KernelEventKind.new, flow, 0);
     capture.flushEvents();

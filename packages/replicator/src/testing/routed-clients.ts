@@ -53,9 +53,9 @@ export class RoutedClients {
     act();
   }
 
-  openOne(): void {
+  openOne(reuses: boolean = this.#site.world.random.chance(0.2)): void {
     const { world, plan } = this.#site;
-    const reused = world.random.chance(0.2) ? this.#reusable.pop() : undefined;
+    const reused = reuses ? this.#reusable.pop() : undefined;
     const path = this.#route(reused?.path ?? null);
     if (path === null) return;
     const id = this.all.length + 1;
@@ -63,12 +63,17 @@ export class RoutedClients {
     const endpoint = reused?.endpoint ?? { group: 0, client: id % 200, port: 2_000 + id, isTcp };
     const connection = new RoutedConnection(id, endpoint, world.nowMs);
     const range = plan.routes?.hasPortRanges ? numberOf(path.original.id) : 0;
-    if (!connection.start(path.original.conntrack, 10_000 + portsPerFirewall * range)) return;
+    // With a port range, the kernel picks at random. Without NAT, the next connection has the same tuples.
+    const isRandom = plan.routes?.isHasty && world.random.chance(0.5);
+    const offset = isRandom ? Math.floor(world.random.between(0, 100)) : 0;
+    const firstPort = 10_000 + portsPerFirewall * range + offset;
+    if (!connection.start(path.original.conntrack, firstPort)) return;
     const earlier = this.all.findLast(({ key }) => key === connection.key);
     world.trace?.(
       'clients',
       `${connection} begins${earlier ? `, with the tuple of ${earlier}` : ''}`,
     );
+    if (plan.routes?.isHasty) for (const other of this.all) connection.shareMarks(other);
     this.all.push(connection);
     // Routers hash the tuple, so the replies to one NAT port take one path.
     const rival = this.#begun.get(connection.replyKey);
@@ -84,7 +89,7 @@ export class RoutedClients {
         'clients',
         `${connection} ${isOpen ? 'opens' : 'fails'} through ${nameOf(path)}`,
       );
-      if (isOpen) this.open.set(connection, path);
+      if (isOpen) this.#onOpen(connection, path);
       else {
         connection.giveUp();
         this.#observer.onOpenFailed(connection);
@@ -96,6 +101,16 @@ export class RoutedClients {
     if (plan.routes?.isAsymmetric && !plan.routes.hasPortRanges && world.random.chance(0.3)) {
       world.clock.setTimer(world.random.between(0, 25), () => this.openOne());
     }
+  }
+
+  #onOpen(connection: RoutedConnection, path: Path): void {
+    const { world, plan } = this.#site;
+    this.open.set(connection, path);
+    if (!plan.routes?.isHasty || !connection.endpoint.isTcp || world.random.chance(0.3)) return;
+    world.clock.setTimer(world.random.between(0, 15), () => {
+      if (!this.isBusy || !this.open.has(connection) || !this.#close(connection, path)) return;
+      world.clock.setTimer(world.random.between(0, 10), () => this.openOne(true));
+    });
   }
 
   /** The firewalls that are ready. If none is, those that have power. */
@@ -147,18 +162,23 @@ export class RoutedClients {
     });
   }
 
-  /** UDP only falls silent. */
   #closeOne(): void {
     const { world } = this.#site;
     const [connection, path] = world.random.pick([...this.open]);
     if (isQuiet(connection) && !connection.endpoint.isTcp && world.random.chance(0.8)) return;
-    if (!this.#send(connection, path, false, ['ack', 'ack'])) return;
+    this.#close(connection, path);
+  }
+
+  /** UDP only falls silent. @returns whether its endpoint can be reused */
+  #close(connection: RoutedConnection, path: Path): boolean {
+    if (!this.#send(connection, path, false, ['ack', 'ack'])) return false;
     this.open.delete(connection);
-    world.trace?.('clients', `${connection} closes through ${nameOf(path)}`);
-    if (!connection.endpoint.isTcp) return;
+    this.#site.world.trace?.('clients', `${connection} closes through ${nameOf(path)}`);
+    if (!connection.endpoint.isTcp) return false;
     this.#send(connection, path, false, ['fin', 'fin', 'ack']);
     this.#observer.onClosed(connection);
     this.#reusable.push({ endpoint: connection.endpoint, path });
+    return true;
   }
 }
 

@@ -31,7 +31,15 @@ export class RoutedConnection extends Connection {
   /** The kernel that its first packet passed, and the entry that it made there. */
   origin: ConntrackModel | null = null;
   keepaliveAtMs = 0;
+  /** Its own id, and those of a hasty client's other connections with both of its tuples. A kernel cannot tell them apart. */
+  readonly marks = new Set<number>([this.id]);
   #first: Entry | null = null;
+
+  shareMarks(other: RoutedConnection): void {
+    if (other.key !== this.key || other.replyKey !== this.replyKey) return;
+    this.marks.add(other.id);
+    other.marks.add(this.id);
+  }
 
   /** The first packet. @param firstPort of the firewall's range of NAT ports. @returns whether it passed */
   start(conntrack: ConntrackModel, firstPort: number): boolean {
@@ -57,7 +65,7 @@ export class RoutedConnection extends Connection {
   /** UDP ignores the kind. @returns whether the packet passed */
   send(conntrack: ConntrackModel, direction: Direction, packet: Packet): boolean {
     const entry = conntrack.find(this.key);
-    if (entry?.replyKey !== this.replyKey || entry.flow.mark !== this.id) return false;
+    if (entry?.replyKey !== this.replyKey || !this.marks.has(entry.flow.mark)) return false;
     const { flow } = entry;
     const { status, tcpState } = flow;
     const isIgnored = packet === 'ack' && direction === 'reply' && tcpState === synReceived;

@@ -26,13 +26,10 @@ export class RoutedInvariants implements Observer, ClientsObserver {
     this.clients = new RoutedClients(site, this);
   }
 
-  onFault(machine: Machine): void {
+  /** @param failing the firewalls that the fault hits */
+  onFault(failing: readonly Host[]): void {
     this.#faultAtMs = this.#site.world.nowMs;
-    for (const [connection, { original, reply }] of this.clients.open) {
-      // Its last keepalive may be lost with the machine, and the simulated timeout ends before the active node notices that.
-      const isSparse = isQuiet(connection) && !connection.endpoint.isTcp;
-      if (isSparse && [original, reply].includes(machine)) this.clients.open.delete(connection);
-    }
+    for (const host of failing) this.#excuseSparse(host);
     for (const [connection, atMs] of this.#closedAtMs) {
       if (atMs > this.#faultAtMs - closeWindowMs) this.#closedAtMs.delete(connection);
     }
@@ -43,12 +40,13 @@ export class RoutedInvariants implements Observer, ClientsObserver {
     const { world, firewalls } = this.#site;
     const { conntrack } = firewalls[0]!;
     for (const connection of this.clients.open.keys()) {
-      if (connection.entryIn(conntrack)?.flow.mark === connection.id) continue;
+      if (connection.marks.has(connection.entryIn(conntrack)?.flow.mark ?? 0)) continue;
       if (!this.#isExcused(connection)) world.fail(`survival: ${connection} is lost`);
       world.coverage.add('new connection lost');
       this.clients.open.delete(connection);
     }
     for (const connection of this.#closedAtMs.keys()) {
+      if (Math.max(...connection.marks) > connection.id) continue;
       const { flow } = connection.entryIn(conntrack) ?? {};
       if (flow?.mark !== connection.id || flow.tcpState !== TcpState.established) continue;
       world.fail(`no return: ${connection} is open again`);
@@ -108,6 +106,14 @@ export class RoutedInvariants implements Observer, ClientsObserver {
   onReleased(): void {}
   onVip(): void {}
   onPowerLoss(): void {}
+
+  /** The last keepalive may be lost with the machine, and the simulated timeout ends before the active node notices that. */
+  #excuseSparse(host: Host): void {
+    for (const [connection, { original, reply }] of this.clients.open) {
+      const isSparse = isQuiet(connection) && !connection.endpoint.isTcp;
+      if (isSparse && (original === host || reply === host)) this.clients.open.delete(connection);
+    }
+  }
 
   #isCalm(sinceMs: number): boolean {
     return this.#faultAtMs === Number.POSITIVE_INFINITY && sinceMs > this.#calmAtMs;

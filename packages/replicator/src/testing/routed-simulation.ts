@@ -1,10 +1,11 @@
+import { strayMs } from '../relay/forwarding.ts';
 import { type Fault, matrixFaults, otherFaults } from './faults.ts';
 import { operations } from './operations.ts';
 import { unrecovered } from './recovery.ts';
 import { RoutedInvariants } from './routed-invariants.ts';
 import type { SimulationReport } from './simulation.ts';
 import { Site } from './site.ts';
-import { drawRoutedPlan } from './site-plan.ts';
+import { drawRoutedPlan, firstHastySeed } from './site-plan.ts';
 import { type Trace, Violation, World } from './world.ts';
 
 const recoveryMsMax = 90_000;
@@ -27,7 +28,11 @@ export class RoutedSimulation {
 
   constructor(seed: number, trace: Trace | null = null) {
     const world = new World(seed, trace);
-    this.#site = new Site(world, drawRoutedPlan(world.random), (it) => new RoutedInvariants(it));
+    this.#site = new Site(
+      world,
+      drawRoutedPlan(world.random, seed >= firstHastySeed),
+      (it) => new RoutedInvariants(it),
+    );
     this.#invariants = this.#site.observer as RoutedInvariants;
   }
 
@@ -49,6 +54,8 @@ export class RoutedSimulation {
     coverage.add(plan.mode === null ? 'no VRRP' : `mode ${plan.mode}`);
     for (const machine of machines) machine.boot();
     await this.#recover();
+    // A firewall that was MASTER during the startup takes its first packets for strays.
+    if (plan.routes?.isHasty) await world.sleep(strayMs);
     clients.start();
     // Sometimes for longer than a UDP flow's timeout.
     await world.sleep(random.chance(0.2) ? 40_000 : 3_000);
@@ -59,7 +66,7 @@ export class RoutedSimulation {
     const [name, machine] = [random.pick(names), random.pick(site.firewalls)];
     coverage.add(name);
     world.trace?.(machine.id, `FAULT ${name}`);
-    this.#invariants.onFault(machine);
+    this.#invariants.onFault(name === 'lost-quorum' ? site.firewalls : [machine]);
     await allFaults[name]!(machine, site, random.between(0, random.pick([1_500, 8_000])));
     world.trace?.(machine.id, `FAULT ${name} is over`);
     clients.isBusy = false;

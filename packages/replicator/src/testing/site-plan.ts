@@ -36,7 +36,12 @@ export interface SitePlan {
   /** Every flow's mode is `sync`, and not `async`. */
   readonly isSync?: boolean;
   /** Routers send the packets to any firewall. */
-  readonly routes?: { readonly isAsymmetric: boolean; readonly hasPortRanges: boolean };
+  readonly routes?: {
+    readonly isAsymmetric: boolean;
+    readonly hasPortRanges: boolean;
+    /** Clients close at once and reuse their ports within milliseconds. */
+    readonly isHasty: boolean;
+  };
 }
 
 /** The sites of this seed and all later ones use the mode `sync`. */
@@ -45,8 +50,12 @@ export const firstSyncSeed = 1_000_001;
 /** The sites of this seed and all later ones are routed. */
 export const firstRoutedSeed = 2_000_001;
 
-export function drawRoutedPlan(random: Random): SitePlan {
-  const routes = { isAsymmetric: random.chance(0.5), hasPortRanges: random.chance(0.8) };
+/** From this seed on, their clients are hasty. */
+export const firstHastySeed = 3_000_001;
+
+export function drawRoutedPlan(random: Random, isHasty: boolean): SitePlan {
+  const isAsymmetric = random.chance(0.5);
+  const routes = { isAsymmetric, hasPortRanges: random.chance(0.8) || isHasty, isHasty };
   const mode = random.pick([null, null, 'follow'] as const);
   return { ...drawPlan(random), mode, groups: 1, masquerades: false, routes };
 }

@@ -1,5 +1,5 @@
 import type { Patch } from '../../../raft-ts/test/sim/compiled-sources.ts';
-import { firstRoutedSeed, firstSyncSeed } from '../../src/testing/site-plan.ts';
+import { firstHastySeed, firstRoutedSeed, firstSyncSeed } from '../../src/testing/site-plan.ts';
 
 export interface RemovedGuard {
   readonly guard: string;
@@ -166,6 +166,26 @@ export const removedGuards: readonly RemovedGuard[] = [
     patches: [patch('relay/first-replies.ts', 'return hasNat &&', 'return false &&')],
     found: /delivery|forwarding/,
     firstSeed: firstRoutedSeed,
+  },
+  {
+    guard: 'a close is reported although its tuple has a new connection',
+    patches: [
+      patch('relay/relay.ts', 'if (!this.#isFull) this.#superseded', 'if (false) this.#superseded'),
+    ],
+    found: /forwarding|survival|recovery|no return/,
+    firstSeed: firstHastySeed,
+  },
+  {
+    guard: 'an entry that a commit has overwritten is repaired',
+    patches: [patch('relay/kernel-repairs.ts', 'if (!this.#isChecking)', 'if (false)')],
+    found: /forwarding|survival|recovery|no return/,
+    firstSeed: firstHastySeed,
+  },
+  {
+    guard: "an update misses the client's next connection, which has another NAT port",
+    patches: [patch('inject/injector.ts', ') nameByReply(sent);', ') void 0;')],
+    found: /forwarding|opening|survival|no return/,
+    firstSeed: firstHastySeed,
   },
   {
     guard: 'a held reply waits for the commit',

@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 import { matrixFaults, otherFaults } from '../../src/testing/faults.ts';
 import { operations } from '../../src/testing/operations.ts';
 import { Simulation } from '../../src/testing/simulation.ts';
-import { firstRoutedSeed, firstSyncSeed } from '../../src/testing/site-plan.ts';
+import { firstHastySeed, firstRoutedSeed, firstSyncSeed } from '../../src/testing/site-plan.ts';
 
 const seeds = process.env['RAFTWALL_TEST_LONG'] ? 30_000 : 2_000;
 
@@ -62,6 +62,11 @@ it.each([
   [2_002_974, "the delete of a tuple's earlier use comes after the claim of its port"],
   [2_001_991, 'a claimed port is held by a closed connection that is about to be deleted'],
   [2_000_950, 'the firewall that has seen only the SYN-ACK takes over before the commit'],
+  [2_000_819, 'a new flow has taken the port of a closed row that has expired in its kernel'],
+  [2_001_487, "the delete of a tuple's earlier use is committed while its claim is written"],
+  [2_002_491, 'a deaf active node sees the handshake end, and its successor logs the claim'],
+  [2_002_721, 'an early copy reaches the rival of a clash before the claim'],
+  [3_001_749, "the copy of an earlier connection's claim is found when its row is deleted"],
 ])('routed seed %i is clean: %s', async (seed) => {
   await search(seed, 1);
 });
@@ -70,4 +75,8 @@ it(`with packets on any firewall, no invariant breaks in ${seeds / 10} seeds`, a
   const { seedsWith } = await search(firstRoutedSeed, seeds / 10);
   const wanted = ['asymmetric paths', 'symmetric paths', 'no VRRP', 'mode follow', 'power-loss'];
   expect(Object.keys(seedsWith)).toEqual(expect.arrayContaining(wanted));
+});
+
+it(`with clients that reuse their ports within milliseconds, no invariant breaks in ${seeds / 20} seeds`, async () => {
+  await search(firstHastySeed, seeds / 20);
 });
