@@ -20,7 +20,7 @@ it('on asymmetric paths, the RST or ICMP error of a closed port reaches the clie
       await hostB.exec(...reject('iptables', 'icmp-port-unreachable'));
       await hostB.exec(...reject('ip6tables', 'icmp6-port-unreachable'));
       await hostB.sysctl({ 'net.ipv4.icmp_ratelimit': 0, 'net.ipv6.icmp.ratelimit': 0 });
-      const client = new LineProcess(hostA, 'first-packet', []);
+      const client = new LineProcess(hostA, 'first-packet-client', []);
       const attempts = [plan.hostB, plan.hostB6].flatMap((host) => [
         `tcp ${host} ${CLOSED_PORT}`,
         `udp ${host} ${CLOSED_PORT}`,
