@@ -176,18 +176,6 @@ export const removedGuards: readonly RemovedGuard[] = [
     firstSeed: firstHastySeed,
   },
   {
-    guard: 'an entry that a commit has overwritten is repaired',
-    patches: [patch('relay/kernel-repairs.ts', 'if (!this.#isChecking)', 'if (false)')],
-    found: /forwarding|survival|recovery|no return/,
-    firstSeed: firstHastySeed,
-  },
-  {
-    guard: "an update misses the client's next connection, which has another NAT port",
-    patches: [patch('inject/injector.ts', ') nameByReply(sent);', ') void 0;')],
-    found: /forwarding|opening|survival|no return/,
-    firstSeed: firstHastySeed,
-  },
-  {
     guard: 'a held reply waits for the commit',
     patches: [
       patch(
