@@ -4,7 +4,7 @@ import { FakeCluster } from '../support/fake-cluster.ts';
 import { flowOf, Status } from '../support/flows.ts';
 
 const [FIN_WAIT, TIME_WAIT] = [4, 7];
-const [CLOSE_INIT, DATA_UNACKNOWLEDGED] = [0x04, 0x10];
+const [CLOSE_INIT, BE_LIBERAL, DATA_UNACKNOWLEDGED] = [0x04, 0x08, 0x10];
 const nat = (sport: number) => flowOf({ sport, natTo: '192.168.1.100', natPort: 5_000 });
 const udp = (timeoutSeconds: number) =>
   flowOf({ protocol: 17, timeoutSeconds, status: Status.confirmed | Status.seenReply });
@@ -196,6 +196,33 @@ describe('a flow that passes a standby', () => {
     const ports = cluster.nodes.map(({ kernel }) => kernel.get(flowOf())!.replyL4 & 0xffff);
     expect(ports).toEqual([5_003, 5_003, 5_003]);
     expect(fw2.kernel.log.filter((it) => it.startsWith('delete'))).toEqual([]);
+  });
+
+  it("is established if a commit has overwritten its handshake with the earlier connection's close", async () => {
+    const { cluster, clock, fw2 } = await site();
+    const closed = flowOf({ state: TIME_WAIT });
+    fw2.kernel.born(flowOf());
+    await clock.advance(200);
+    fw2.kernel.changed(closed);
+    await clock.advance(200);
+    fw2.kernel.cutShort(closed);
+    fw2.kernel.born(flowOf({ state: 1, status: Status.confirmed }));
+    const written = { tcpFlagsOriginal: BE_LIBERAL, tcpFlagsReply: BE_LIBERAL };
+    fw2.kernel.unobserved(Object.assign(closed, written));
+    await clock.advance(500);
+    expect(cluster.nodes.map(({ kernel }) => kernel.get(flowOf())?.tcpState)).toEqual([3, 3, 3]);
+  });
+
+  it('is not updated by a commit of the earlier connection, which had another NAT port', async () => {
+    const { clock, fw1, fw2 } = await site();
+    const use = (natPort: number, state = 3) => flowOf({ natTo: '192.168.1.100', natPort, state });
+    fw2.kernel.born(use(5_001));
+    await clock.advance(200);
+    fw2.kernel.unobserved(use(5_002));
+    const entry = fw2.kernel.get(flowOf())!;
+    fw1.kernel.changed(use(5_001, FIN_WAIT));
+    await clock.advance(200);
+    expect(entry.tcpState).toBe(3);
   });
 
   it("yields to the active node's flow with the same NAT port, which is counted", async () => {
