@@ -113,6 +113,8 @@ it('holds nothing when the heartbeats have stopped', async () => {
 });
 
 it('notices that its rules are gone, and takes the next queue number if one is in use', async () => {
+  // A heartbeat during `install` would overwrite its transaction.
+  clearInterval(heartbeat);
   net.router.nft('flush table inet raftwall');
   expect(rules.renew()).toBe(false);
   await rules.install();
