@@ -67,6 +67,22 @@ describe('verify', () => {
     expect(named(await verify(cluster, 'fw1'), 'fw1')).toEqual(['kernel extra 103']);
   });
 
+  it('ignores a closed connection that the table lacks, but only on a standby that forwards', async () => {
+    const cluster = await clusterWithFlows();
+    cluster.takesDirect = true;
+    await cluster.clock.advance(3_000);
+    cluster.node('fw2').kernel.born(flowOf({ sport: 50 }));
+    await cluster.clock.advance(1_000);
+    const TIME_WAIT = 7;
+    for (const id of ['fw2', 'fw3']) {
+      cluster.node(id).kernel.unobserved(flowOf({ sport: 98, state: TIME_WAIT }));
+      cluster.node(id).kernel.unobserved(flowOf({ sport: 99 }));
+    }
+    const report = await verify(cluster, 'fw1');
+    expect(named(report, 'fw2')).toEqual(['kernel extra 99']);
+    expect(named(report, 'fw3')).toEqual(['kernel extra 98', 'kernel extra 99']);
+  });
+
   it('is answered by a member that has just started, and knows only later what in the log is history', async () => {
     const cluster = await clusterWithFlows();
     const fw2 = cluster.node('fw2');
