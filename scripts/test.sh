@@ -14,7 +14,7 @@ GATE=(
   "unit       $VITEST --project unit --project contract"
   "core       $VITEST --project core --coverage"
   "sim        $VITEST --project sim"
-  "process    $VITEST --project process"
+  "process    $VITEST --project process chaos-of-three partitions snapshots"
   "kernel     $VITEST --project kernel"
   "cluster    $VITEST --project cluster"
   "release    $VITEST --project release"
