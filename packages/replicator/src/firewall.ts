@@ -15,22 +15,22 @@ import { type Command, CommandKind, decodeCommand } from './log/command.ts';
 import { isAgreed } from './log/feature-level.ts';
 import { countBy } from './metrics.ts';
 import { type ReplicatorOptions, replicationDefaults } from './options.ts';
-import { ArrivalAnswers } from './relay/arrival-answers.ts';
-import { ArrivalGate } from './relay/arrival-gate.ts';
-import {
-  decodePeerMessage,
-  type PeerMessage,
-  PeerMessageKind,
-  questionKinds,
-} from './relay/messages.ts';
-import { RefusalGate } from './relay/refusal-gate.ts';
+import { AsymmetricPaths } from './relay/asymmetric-paths.ts';
+import { decodePeerMessage, type PeerMessage, PeerMessageKind } from './relay/messages.ts';
 import { Turns } from './resync/turns.ts';
 import { policyOf } from './role/modes/policies.ts';
 import { isCapturing } from './role/state.ts';
 import { AsymmetryProbe } from './traffic/asymmetry-probe.ts';
 import { PacketMeter } from './traffic/packet-meter.ts';
 
-type OwnParts = 'rounds' | 'hooksWatch' | 'foreignDeletes' | 'rules' | 'sync' | 'isMasterBeside';
+type OwnParts =
+  | 'rounds'
+  | 'peerWrites'
+  | 'hooksWatch'
+  | 'foreignDeletes'
+  | 'rules'
+  | 'sync'
+  | 'isMasterBeside';
 
 /** The part of a node that a witness lacks: the kernel, its addresses, and the traffic groups. */
 export class Firewall {
@@ -44,9 +44,7 @@ export class Firewall {
   /** null without a routing daemon. */
   readonly routes: RouteAnnouncer | null;
   readonly #sync: SyncGate | null;
-  readonly #arrivals: ArrivalGate | null;
-  readonly #refusals: RefusalGate | null;
-  readonly #answers: ArrivalAnswers | null;
+  readonly #paths: AsymmetricPaths | null;
   #addresses: ReadonlySet<string>;
   /** What the address roles were last made from, apart from the other members' announcements. */
   #rolesMadeFrom: readonly unknown[] = [];
@@ -57,20 +55,17 @@ export class Firewall {
     const groupOf = (flow: FlowFields): TrafficGroup | undefined => this.groupOfFlow(flow);
     this.#sync =
       replyQueue && new SyncGate(replication.syncDeadlineMs, { ...shared, replyQueue, groupOf });
-    const arrivals = {
-      ...shared,
-      isReplicated: (flow: FlowFields): boolean => groupOf(flow)?.domain.contains(flow) ?? false,
-      isAgreed: (): boolean => isAgreed(shared.state, CommandKind.question),
-      isInSync: (): boolean => this.groups.every(({ isReady }) => isReady),
-      onChange: (kind: number, flow: FlowFields): void =>
-        groupOf(flow)?.parts.kernelEvents.handle(kind, flow, 0),
-      onClaim: (flow: FlowFields): void => groupOf(flow)?.parts.kernelEvents.handleClaim(flow),
-      onCopy: (flow: FlowFields): void => groupOf(flow)?.parts.kernelEvents.handleCopy(flow),
-    };
-    const gate = { node: options.node, deadlineMs: replication.syncDeadlineMs };
-    this.#arrivals = arrivalQueue && new ArrivalGate(gate, { ...arrivals, arrivalQueue });
-    this.#refusals = refusalQueue && new RefusalGate(gate, { ...arrivals, refusalQueue });
-    this.#answers = arrivalQueue && new ArrivalAnswers(options.node, arrivals);
+    const peerWrites = new Turns();
+    this.#paths =
+      arrivalQueue &&
+      new AsymmetricPaths(
+        { node: options.node, deadlineMs: replication.syncDeadlineMs },
+        {
+          ...{ ...shared, arrivalQueue, refusalQueue, peerWrites },
+          partsOf: (flow) => groupOf(flow)?.parts,
+          isInSync: () => this.groups.every(({ isReady }) => isReady),
+        },
+      );
     const context = {
       isMasterBeside: (name: string): boolean =>
         this.groups.some((it) => it.name !== name && it.activity.mastering),
@@ -78,6 +73,7 @@ export class Firewall {
       rules: new ReplicationRules(replication),
       sync: this.#sync,
       rounds: new Turns(),
+      peerWrites,
       hooksWatch: new HooksWatch(options.hooks, shared),
       foreignDeletes: new ForeignDeletes(shared),
     };
@@ -120,14 +116,12 @@ export class Firewall {
     for (const group of this.groups) group.start();
     consensus.onDirect?.((message) => this.#onDirect(message));
     this.#sync?.start();
-    this.#arrivals?.start();
-    this.#refusals?.start();
+    this.#paths?.start();
   }
 
   stop(): void {
     this.#sync?.stop();
-    this.#arrivals?.stop();
-    this.#refusals?.stop();
+    this.#paths?.stop();
     for (const group of this.groups) group.stop();
     this.context.foreignDeletes.stop();
   }
@@ -145,6 +139,14 @@ export class Firewall {
   onMembers(): void {
     this.#rolesMadeFrom = [];
     this.#checkAddresses();
+  }
+
+  /** A row is about to leave the table. */
+  onFlowRemoved(flow: FlowFields): void {
+    const group = this.groupOfFlow(flow);
+    group?.parts.rescue.onFlowRemoved(flow);
+    group?.applier.removed(flow);
+    this.#paths?.onFlowRemoved(flow);
   }
 
   groupOfRow(slot: number): TrafficGroup | undefined {
@@ -220,14 +222,11 @@ export class Firewall {
     const onError = (): void => countBy(this.context.counters.retries, 'query');
     if (message.kind === PeerMessageKind.report) parts?.intake.receive(message);
     else if (message.kind === PeerMessageKind.receipt) parts?.relay.onReceipt(message);
-    else if (questionKinds.has(message.kind)) this.#answers?.answer(message).catch(onError);
-    else if (message.kind === PeerMessageKind.answer) {
-      this.#arrivals?.onAnswer(message).catch(onError);
-      this.#refusals?.onAnswer(message).catch(onError);
-    } else if (message.kind === PeerMessageKind.sampleRequest)
+    else if (message.kind === PeerMessageKind.sampleRequest)
       this.asymmetry.onRequest(message).catch(onError);
     else if (message.kind === PeerMessageKind.sample)
       this.asymmetry.onSample(message).catch(onError);
+    else this.#paths?.onMessage(message).catch(onError);
   }
 
   #onAddresses(): void {

@@ -39,6 +39,8 @@ export interface FirewallContext extends NodeContext, ReplicatorDependencies {
   readonly selectors: GroupSelectors;
   /** Resyncs run one at a time, because they mark the same rows. */
   readonly rounds: Turns;
+  /** Reports and restarts write an entry that they have looked up, so they run one at a time. */
+  readonly peerWrites: Turns;
   readonly questions: Questions;
   readonly announcer: Announcer;
   readonly rollCall: RollCall;

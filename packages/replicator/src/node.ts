@@ -264,9 +264,7 @@ export class ClusterNode<Options extends NodeOptions, Dependencies extends NodeD
   onFlowRemoved(flow: FlowFields): void {
     this.flowFeed.noteRemoved(flow);
     this.parts.verification.noteRemoved(flow);
-    const group = this.parts.firewall?.groupOfFlow(flow);
-    group?.parts.rescue.onFlowRemoved(flow);
-    group?.applier.removed(flow);
+    this.parts.firewall?.onFlowRemoved(flow);
   }
 
   onExpectation(expectation: ExpectationFields, change: 'expected' | 'gone', source: string): void {

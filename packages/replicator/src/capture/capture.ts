@@ -281,6 +281,17 @@ export class Capture {
     this.#window.hurry();
   }
 
+  /** Whether a change of the flow is not applied yet. */
+  isPending(flow: FlowFields): boolean {
+    return this.running && this.#window.pendingKind(this.#probe.set(flow)) >= 0;
+  }
+
+  /** Whether the log has a flow with this key, is about to have one, or has just lost one. */
+  hasLogged(flow: FlowFields): boolean {
+    const probe = this.#probe.set(flow);
+    return this.#window.isKnown(probe) || this.isPending(flow) || this.#tombstones.has(probe);
+  }
+
   /** Whether the flow's row is about to be deleted or replaced. */
   isEnding(flow: FlowFields): boolean {
     const pending = this.#window.pendingKind(this.#probe.set(flow));

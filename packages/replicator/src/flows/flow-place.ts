@@ -44,6 +44,14 @@ export function replyKeyOf(flow: FlowFields): FlowRecord {
   return key;
 }
 
+/** The kernel finds an entry by either tuple. The reply tuple misses the client's next connection, if that has another NAT port. */
+export function nameByReply(flow: FlowRecord): void {
+  if (flow.attributes & FlowAttribute.zoneDirection) return;
+  flow.originalSource.set(flow.replySource);
+  flow.originalDestination.set(flow.replyDestination);
+  flow.originalL4 = flow.replyL4;
+}
+
 /** Whether two lives of an original tuple are translated alike. */
 export function sameReply(left: FlowFields, right: FlowFields): boolean {
   return (

@@ -156,6 +156,11 @@ export class Applier {
     return this.#mode === 'active' ? this.#appliedIndex : this.#kernelIndex;
   }
 
+  /** Whether the commits up to this index are about to change the kernel, or some of them. */
+  isWriting(index: number): boolean {
+    return this.#mode === 'standby' && !this.#isBehind && this.#kernelIndex < index;
+  }
+
   /** Takes effect for what is sent from now on; keys that wait are kept only where the new mode can use them. */
   setMode(mode: InjectionMode): void {
     if (this.#mode === mode) return;

@@ -7,6 +7,7 @@ import {
 } from '@raftwall/flow-table';
 import { Protocol } from '@raftwall/netlink/constants';
 import type { Domain } from '../flows/domain.ts';
+import { nameByReply } from '../flows/flow-place.ts';
 import { SlotFlag } from '../flows/local-flag.ts';
 import { copyOfFlow } from '../flows/packed-flows.ts';
 import { countBy, type ReplicatorCounters } from '../metrics.ts';
@@ -257,7 +258,7 @@ export class Injector {
   }
 
   #onDone(verb: number, slot: number): void {
-    const { counters } = this.#dependencies;
+    const { counters, table } = this.#dependencies;
     if (verb === Verb.create) counters.kernelCreates += 1;
     else if (verb === Verb.update) counters.kernelUpdates += 1;
     else if (verb === Verb.rearm) counters.rearmed += 1;
@@ -265,6 +266,9 @@ export class Injector {
     else counters.kernelDeletes += 1;
     if (slot < 0) return;
     this.#markInKernel(slot, verb !== Verb.delete);
+    // The row may catch up with the entry, or the tuple's next connection may need a status.
+    if (verb <= Verb.update)
+      table.setLocalFlags(slot, table.localFlags(slot) & ~SlotFlag.statusRefused);
     if (verb <= Verb.update || verb === Verb.excuse) this.#markExcused(slot, verb);
   }
 
@@ -318,14 +322,6 @@ export class Injector {
     const ended = SlotFlag.destroyedHere | SlotFlag.cutShort;
     table.setLocalFlags(slot, present ? (kept | found) & ~ended : kept);
   }
-}
-
-/** The kernel finds an entry by either tuple. The reply tuple misses the client's next connection, if that has another NAT port. */
-function nameByReply(flow: FlowRecord): void {
-  if (flow.attributes & FlowAttribute.zoneDirection) return;
-  flow.originalSource.set(flow.replySource);
-  flow.originalDestination.set(flow.replyDestination);
-  flow.originalL4 = flow.replyL4;
 }
 
 /** A row without a mark has the mark 0, which an update must say to take another one away. */

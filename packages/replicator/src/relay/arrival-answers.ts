@@ -1,7 +1,7 @@
 import type { FlowFields, FlowRecord } from '@raftwall/flow-table';
 import { TcpState } from '@raftwall/netlink/constants';
 import type { NodeContext } from '../dependencies.ts';
-import { sameKey } from '../flows/flow-place.ts';
+import { sameKey, sameReply } from '../flows/flow-place.ts';
 import { isClosingTcp, stageOf } from '../flows/flow-progress.ts';
 import { copyOfFlow, packFlows, unpackFlows } from '../flows/packed-flows.ts';
 import { isClosedTcp, isHalfOpenTcp, isReplied } from '../flows/tcp-tracking.ts';
@@ -59,7 +59,7 @@ export class ArrivalAnswers {
     this.#answering += 1;
     try {
       const found = await (kind === PeerMessageKind.claim
-        ? this.#grant(flows)
+        ? this.grant(flows)
         : this.#find(flows, kind === PeerMessageKind.query));
       const answer = { node: this.#node, id, isInSync: isInSync(), operations: packFlows(found) };
       consensus.sendDirect?.(node, encodePeerMessage({ kind: PeerMessageKind.answer, ...answer }));
@@ -90,7 +90,7 @@ export class ArrivalAnswers {
    *
    * @returns the other flows to which this kernel had handed out these ports
    */
-  async #grant(claimed: readonly FlowRecord[]): Promise<readonly FlowRecord[]> {
+  async grant(claimed: readonly FlowRecord[]): Promise<readonly FlowRecord[]> {
     const { kernel, isReplicated } = this.#dependencies;
     const flows = claimed.filter((it) => isReplicated(it) && isInjectable(it));
     const rivals: FlowRecord[] = [];
@@ -125,7 +125,7 @@ export class ArrivalAnswers {
       onChange(KernelEventKind.destroy, other);
       batch.delete(other);
     }
-    if (same !== undefined && !isClosingTcp(same)) this.#leaveSynSent(same, batch);
+    if (same !== undefined && !isEarlierTry(same, flow)) this.#leaveSynSent(same, batch);
     else if (other === undefined || hasRival) {
       if (same !== undefined) batch.delete(same);
       return this.#create(flow, batch);
@@ -158,6 +158,11 @@ export class ArrivalAnswers {
     this.#dependencies.onChange(KernelEventKind.update, replied);
     batch.update(replied, { timeoutSeconds: entry.timeoutSeconds, withStatus: true });
   }
+}
+
+/** Whether the entry is closing, or is a handshake that has got another NAT port. */
+function isEarlierTry(entry: FlowFields, flow: FlowFields): boolean {
+  return isClosingTcp(entry) || (isHalfOpenTcp(entry) && !sameReply(entry, flow));
 }
 
 /** A create in a batch. */

@@ -4,13 +4,15 @@ import {
   FlowKeyProbe,
   FlowRecord,
 } from '@raftwall/flow-table';
+import { TcpState } from '@raftwall/netlink/constants';
 import { replyKeyOf, sameKey } from '../flows/flow-place.ts';
-import { isClosingTcp } from '../flows/flow-progress.ts';
+import { isClosingTcp, stageOf } from '../flows/flow-progress.ts';
 import { copyOfFlow, unpackFlows } from '../flows/packed-flows.ts';
 import { isReplied } from '../flows/tcp-tracking.ts';
 import { isInjectable } from '../inject/refused-attributes.ts';
 import { countBy } from '../metrics.ts';
 import { type ArrivalQueue, Errno, type HeldReply, KernelEventKind } from '../ports.ts';
+import type { Turns } from '../resync/turns.ts';
 import { Alarm } from '../tasks.ts';
 import {
   afterReply,
@@ -23,9 +25,12 @@ import {
   reopened,
 } from './first-replies.ts';
 import { flowsPerMessageMax, type PeerMessage, PeerMessageKind } from './messages.ts';
+import type { Restarts } from './restarts.ts';
 
 export interface ArrivalGateDependencies extends GateDependencies {
   readonly arrivalQueue: ArrivalQueue;
+  readonly restarts: Restarts;
+  readonly peerWrites: Turns;
   /** Takes a change as if a packet had made it in this kernel. */
   readonly onChange: (kind: number, entry: FlowFields) => void;
 }
@@ -35,7 +40,8 @@ interface Held {
   readonly name: string;
   readonly key: FlowRecord;
   readonly packets: number[];
-  readonly deadlineMs: number;
+  /** null during a restart, whose rounds have their own. */
+  deadlineMs: number | null;
   /** The entry that this kernel has under the tuple, which may be of an earlier use. */
   local: FlowRecord | null;
   /** The flow that the packets belong to. */
@@ -113,10 +119,11 @@ export class ArrivalGate {
     const decided = question.held.filter(({ flow }) => isOver || (flow && isBegunHere(flow)));
     question.held = question.held.filter((it) => !decided.includes(it));
     for (const held of decided) this.#reopen(held);
+    const fresh = this.#restartReused(decided, true);
     try {
-      await this.#create(decided);
+      await this.#create(fresh);
     } finally {
-      this.#claim(decided);
+      this.#claim(fresh);
     }
   }
 
@@ -174,17 +181,43 @@ export class ArrivalGate {
     const keys = flows.map(({ key }) => key);
     await this.#dependencies.kernel.lookup(keys, 'original', onFound).catch(() => undefined);
     const unknown = flows.filter(({ flow }) => flow === null);
-    this.#claim(flows.filter(({ flow }) => flow !== null));
+    const begunHere = flows.filter(({ flow }) => flow !== null);
+    this.#claim(this.#restartReused(begunHere, false));
     this.#ask(PeerMessageKind.query, unknown, ({ key }) => key);
   }
 
   /** The packets of new flows without SNAT pass at once. */
   #claim(found: readonly Held[]): void {
     const { isReplicated } = this.#dependencies;
-    const isClaimed = ({ flow, key, hasClash, isReopened }: Held): boolean =>
-      flow !== null && !hasClash && (isReopened || needsClaim(flow, key)) && isReplicated(flow);
+    const isClaimed = ({ flow, key, hasClash }: Held): boolean =>
+      flow !== null && !hasClash && needsClaim(flow, key) && isReplicated(flow);
     this.#release(found.filter((it) => !isClaimed(it)));
     this.#ask(PeerMessageKind.claim, found.filter(isClaimed), ({ flow }) => flow!);
+  }
+
+  /** Restarts the connections that reuse a tuple. @returns the other flows */
+  #restartReused(found: readonly Held[], isFetched: boolean): readonly Held[] {
+    const { isReplicated, restarts } = this.#dependencies;
+    const reused = found.filter(({ flow, hasClash, isReopened }) => {
+      if (flow === null || hasClash || stageOf(flow) !== TcpState.synSent) return false;
+      return isReplicated(flow) && (restarts.isReused(flow) || isReopened);
+    });
+    if (reused.length === 0) return found;
+    for (const held of reused) held.deadlineMs = null;
+    void this.#restart(reused, isFetched)
+      .catch(() => countBy(this.#dependencies.counters.retries, 'query'))
+      .then(() => this.#release(reused));
+    return found.filter((it) => !reused.includes(it));
+  }
+
+  async #restart(reused: readonly Held[], isFetched: boolean): Promise<void> {
+    const { restarts, peerWrites } = this.#dependencies;
+    if (isFetched) await peerWrites.take(() => this.#create(reused));
+    const flows = reused.filter(({ hasClash }) => !hasClash).map(({ flow }) => flow!);
+    for (const rival of await restarts.run(flows)) {
+      const held = this.#heldOf(replyKeyOf(rival));
+      if (held !== undefined && reused.includes(held)) held.hasClash = true;
+    }
   }
 
   #ask(kind: number, held: readonly Held[], subjectOf: (held: Held) => FlowRecord): void {
@@ -222,6 +255,7 @@ export class ArrivalGate {
     const nowMs = clock.nowMs();
     const late: Held[] = [];
     for (const held of this.#held.values()) {
+      if (held.deadlineMs === null) continue;
       if (held.deadlineMs > nowMs) {
         this.#alarm.set(held.deadlineMs);
         break;
@@ -231,7 +265,8 @@ export class ArrivalGate {
     counters.asymmetricLate += late.length;
     this.#release(late);
     for (const [id, { held }] of this.#questions) {
-      if (held.every(({ deadlineMs }) => deadlineMs <= nowMs)) this.#questions.delete(id);
+      if (held.every(({ deadlineMs }) => (deadlineMs ?? nowMs) <= nowMs))
+        this.#questions.delete(id);
     }
   }
 

@@ -21,14 +21,21 @@ export interface GateDependencies extends NodeContext {
   readonly isAgreed: () => boolean;
 }
 
+interface Question {
+  readonly node: string;
+  readonly kind: number;
+  readonly flows: readonly FlowRecord[];
+  readonly sequence?: number;
+}
+
 /** @returns the message's id, and the firewalls that it was sent to */
 export function askFirewalls(
-  { node, kind, flows }: { node: string; kind: number; flows: readonly FlowRecord[] },
+  { flows, ...question }: Question,
   { state, consensus, newId, isAgreed }: GateDependencies,
 ): { readonly id: string; readonly awaited: Set<string> } {
   const id = newId();
-  const bytes = encodePeerMessage({ kind, node, id, operations: packFlows(flows) });
-  const others = isAgreed() ? state.members().filter((it) => it.id !== node) : [];
+  const bytes = encodePeerMessage({ ...question, id, operations: packFlows(flows) });
+  const others = isAgreed() ? state.members().filter((it) => it.id !== question.node) : [];
   const asked = others.filter((it) => !isWitness(it) && consensus.sendDirect?.(it.id, bytes));
   return { id, awaited: new Set(asked.map((it) => it.id)) };
 }

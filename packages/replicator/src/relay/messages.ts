@@ -12,9 +12,10 @@ export const PeerMessageKind = {
   sample: 6,
   claim: 7,
   refusal: 8,
+  restart: 9,
 } as const;
 
-/** The kinds that get an `answer`. */
+/** The kinds that get an `answer` at once. A restart gets its own later. */
 export const questionKinds: ReadonlySet<number> = new Set([
   PeerMessageKind.query,
   PeerMessageKind.claim,
@@ -28,12 +29,12 @@ export const flowsPerMessageMax = 80;
 export interface PeerMessage {
   readonly kind: number;
   readonly node: string;
-  /** A receipt has the id of its report, and an answer that of its query, claim or refusal. */
+  /** A receipt has the id of its report, and an answer that of its question. */
   readonly id: string;
   /** Of a report or a receipt. */
   readonly group: string;
   readonly epoch: number;
-  /** Of a receipt: the batch that has the report's last change. */
+  /** Of a receipt: the batch that has the report's last change. Of a restart and its answer: a log index. */
   readonly sequence: number;
   /** Packed flow operations. */
   readonly operations: Uint8Array;

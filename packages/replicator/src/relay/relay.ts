@@ -41,6 +41,8 @@ interface Change {
   readonly flow: FlowRecord;
   /** Another connection than the one that the table has under this tuple. */
   isNew: boolean;
+  /** An earlier connection has closed here, which the table may not show yet. */
+  followsClose?: boolean;
   notedAtMs: number;
   /** The batch that commits it; infinite until the active node has named one. */
   sequence: number;
@@ -103,6 +105,15 @@ export class Relay {
     return this.#changeOf(entry) !== undefined;
   }
 
+  /** Whether a change of the tuple has yet to reach the active node. */
+  isUnreceived(entry: FlowFields): boolean {
+    const name = this.#probe.set(entry).text();
+    const change = this.#changes.get(name);
+    if (change !== undefined && this.#unsent.has(change)) return true;
+    const lists = [[...this.#superseded], ...[...this.#reports.values()].map((it) => it.changes)];
+    return lists.some((changes) => changes.some((it) => it.name === name));
+  }
+
   isAheadOfRow(slot: number): boolean {
     if (this.#changes.size === 0) return false;
     return this.#changes.has(this.#dependencies.table.readProbe(slot, this.#probe).text());
@@ -126,6 +137,7 @@ export class Relay {
       change = { name, flow: copyOfFlow(entry), isNew, notedAtMs: 0, sequence: 0 };
       this.#changes.set(name, change);
     } else if (isNew) {
+      change.followsClose ||= isClosingTcp(change.flow);
       if (isClosingTcp(change.flow) && !sameReply(change.flow, entry)) this.#supersede(change);
       change.flow.copyFrom(entry);
     } else mergeFlow(change.flow, entry);
@@ -310,7 +322,7 @@ export class Relay {
     const { kernel, counters } = this.#dependencies;
     const { id, changes } = report;
     const flows = changes.map(({ flow }) => copyOfFlow(flow));
-    const areNew = changes.map(({ isNew }) => isNew);
+    const asNoted = changes.map((it) => ({ ...it }));
     const complete = (position: number, entry: FlowFields): void => {
       const seen = flows[position]!;
       if (!sameReply(entry, seen)) return;
@@ -322,18 +334,22 @@ export class Relay {
     await kernel.lookup(flows, 'original', complete).catch(() => undefined);
     const writer = this.#writer;
     writer.reset();
-    for (const [at, flow] of flows.entries()) this.#write(writer, flow, areNew[at]!);
+    for (const [at, flow] of flows.entries()) this.#write(writer, flow, asNoted[at]!);
     counters.relayed += flows.length;
     const message = { ...this.#self, id, epoch: this.#epoch, operations: writer.finish() };
     report.bytes = encodePeerMessage({ kind: PeerMessageKind.report, ...message });
   }
 
-  /** `create` for a new connection. Otherwise `update`, whose mark is left out unless packets have changed it. */
-  #write(writer: OperationWriter, flow: FlowRecord, isNew: boolean): void {
+  /**
+   * `create` for a new connection, after a `delete` if an earlier one has closed. Otherwise `update`, whose mark is left out unless
+   * packets have changed it.
+   */
+  #write(writer: OperationWriter, flow: FlowRecord, { isNew, followsClose }: Change): void {
     const { table } = this.#dependencies;
     const slot = table.find(flow);
     if (slot >= 0) table.read(slot, this.#row);
     if (isNew || slot < 0) {
+      if (followsClose || (slot >= 0 && isClosingTcp(this.#row))) writer.delete(flow);
       writer.create(flow);
       return;
     }

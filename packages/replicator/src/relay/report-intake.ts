@@ -8,7 +8,7 @@ import {
 import type { Capture } from '../capture/capture.ts';
 import type { NodeContext } from '../dependencies.ts';
 import type { Domain } from '../flows/domain.ts';
-import { markOf, sameKey, sameReply } from '../flows/flow-place.ts';
+import { markOf, nameByReply, sameKey, sameReply } from '../flows/flow-place.ts';
 import { addProgress, isClosingTcp, stageOf } from '../flows/flow-progress.ts';
 import { mergeFlow } from '../flows/merge-flow.ts';
 import { copyOfFlow, packFlows } from '../flows/packed-flows.ts';
@@ -18,6 +18,7 @@ import { isInjectable } from '../inject/refused-attributes.ts';
 import type { Room } from '../inject/room.ts';
 import { countBy } from '../metrics.ts';
 import { Errno, type Kernel, type KernelBatch, KernelEventKind } from '../ports.ts';
+import type { Turns } from '../resync/turns.ts';
 import { readEvents } from '../until.ts';
 import { isBegunHere } from './first-replies.ts';
 import { quietMsMax } from './forwarding.ts';
@@ -34,6 +35,7 @@ export interface ReportIntakeDependencies extends NodeContext {
   readonly capture: Capture;
   readonly applier: Applier;
   readonly room: Room;
+  readonly peerWrites: Turns;
   /** Takes a change as if packets had made it in this kernel, which sends no events for this daemon's own messages. */
   readonly onChange: (kind: number, entry: FlowFields) => void;
 }
@@ -42,8 +44,10 @@ export interface ReportIntakeDependencies extends NodeContext {
 interface Reported {
   readonly flow: FlowRecord;
   readonly isNew: boolean;
-  same?: FlowRecord;
-  other?: FlowRecord;
+  /** Its sender knows that an earlier connection with the tuple has closed. */
+  readonly followsClose: boolean;
+  same?: FlowRecord | undefined;
+  other?: FlowRecord | undefined;
 }
 
 /** A message of the batch, and what capture learns if the kernel takes it. */
@@ -124,7 +128,7 @@ export class ReportIntake {
 
   async #try(report: PeerMessage): Promise<boolean> {
     try {
-      await this.#take(report);
+      await this.#dependencies.peerWrites.take(() => this.#take(report));
       return true;
     } catch {
       countBy(this.#dependencies.counters.retries, 'report');
@@ -159,17 +163,38 @@ export class ReportIntake {
 
   #read({ operations }: PeerMessage): readonly Reported[] {
     const reported: Reported[] = [];
-    for (const reader = new OperationReader(operations); reader.next(); ) {
+    const reader = new OperationReader(operations);
+    while (reader.next()) {
+      const followsClose = reader.kind === OperationKind.delete && reader.next();
       const { kind, fields } = reader;
       if (!this.#dependencies.domain.contains(fields) || !isInjectable(fields)) continue;
-      reported.push({ flow: copyOfFlow(fields), isNew: kind === OperationKind.create });
+      reported.push({
+        flow: copyOfFlow(fields),
+        isNew: kind === OperationKind.create,
+        followsClose,
+      });
     }
     return reported.slice(0, flowsPerMessageMax);
   }
 
   async #lookUp(reported: readonly Reported[]): Promise<readonly Reported[]> {
     const { kernel, table, clock } = this.#dependencies;
+    await this.#findEntries(reported);
+    // An older event of this kernel would undo the reported change in the log.
+    const mayHaveEvents = ({ flow, same }: Reported): boolean =>
+      same === undefined ? table.find(flow) >= 0 : stageOf(same) !== stageOf(flow);
+    if (!reported.some(mayHaveEvents)) return reported;
+    await readEvents(kernel, clock, catchUpMsMax);
+    // The handshake may have ended meanwhile, and a write would take the entry back.
+    await this.#findEntries(reported.filter((it) => isHalfOpenTcp(it.flow) && mayHaveEvents(it)));
+    return reported;
+  }
+
+  async #findEntries(reported: readonly Reported[]): Promise<void> {
+    if (reported.length === 0) return;
+    const { kernel } = this.#dependencies;
     const flows = reported.map(({ flow }) => flow);
+    for (const it of reported) [it.same, it.other] = [undefined, undefined];
     const note = (position: number, entry: FlowFields): void => {
       const found = reported[position]!;
       found[sameKey(entry, found.flow) ? 'same' : 'other'] = copyOfFlow(entry);
@@ -178,11 +203,6 @@ export class ReportIntake {
       kernel.lookup(flows, 'original', note),
       kernel.lookup(flows, 'reply', note),
     ]);
-    // An older event of this kernel would undo the reported change in the log.
-    const mayHaveEvents = ({ flow, same }: Reported): boolean =>
-      same === undefined ? table.find(flow) >= 0 : stageOf(same) !== stageOf(flow);
-    if (reported.some(mayHaveEvents)) await readEvents(kernel, clock, catchUpMsMax);
-    return reported;
   }
 
   /** Of two open flows with one tuple, the one that this kernel had first stays. */
@@ -196,13 +216,20 @@ export class ReportIntake {
     return isClash || isTaken;
   }
 
-  #write({ flow, isNew, same, other }: Reported, hasRoom: boolean): readonly Step[] {
+  /** A connection may close here before another firewall's report of its handshake arrives. */
+  #reopens({ flow, isNew, followsClose, same }: Reported): boolean {
+    if (!isNew || same === undefined || !isClosingTcp(same) || isClosingTcp(flow)) return false;
+    return followsClose || !this.#dependencies.capture.hasLogged(flow);
+  }
+
+  #write(reported: Reported, hasRoom: boolean): readonly Step[] {
+    const { flow, isNew, same, other } = reported;
     const isSame = same !== undefined && sameReply(same, flow);
-    const isReopened = isNew && same !== undefined && isClosingTcp(same) && !isClosingTcp(flow);
-    if (isSame && !isReopened) return this.#merge(same, flow);
+    if (isSame && !this.#reopens(reported)) return this.#merge(same, flow);
     if (!isNew || isClosedTcp(flow) || !hasRoom) return [];
-    // Of two handshakes with one tuple, the one that completes stays.
-    if (isHalfOpenTcp(flow) && same !== undefined && isBegunHere(same)) return [];
+    // Of two handshakes with one tuple, the one that completes stays. A late report of the tuple's earlier use is not one of them.
+    const isLate = isOpenTcp(flow) && this.#dependencies.capture.hasLogged(flow);
+    if ((isHalfOpenTcp(flow) || isLate) && same !== undefined && isBegunHere(same)) return [];
     const steps: Step[] = [];
     for (const entry of [same, other]) {
       if (entry === undefined) continue;
@@ -235,11 +262,12 @@ export class ReportIntake {
     news.attributes &= markOf(flow) === markOf(entry) ? learnt : learnt | FlowAttribute.mark;
     mergeFlow(entry, news);
     const step = this.#stepOf(KernelEventKind.update, entry);
+    const change = copyOfFlow(entry);
+    nameByReply(change);
     if (!hasProgress && news.attributes === 0) {
-      this.#batch.touch(entry, entry.timeoutSeconds);
+      this.#batch.touch(change, entry.timeoutSeconds);
       return [table.find(entry) < 0 ? step : { ...step, onTaken: () => capture.touch(entry) }];
     }
-    const change = copyOfFlow(entry);
     if (!hasNewState) change.attributes &= ~FlowAttribute.tcp;
     this.#batch.update(change, { timeoutSeconds: entry.timeoutSeconds, withStatus: true });
     return [step];

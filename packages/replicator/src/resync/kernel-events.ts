@@ -74,6 +74,15 @@ export class KernelEvents {
     capture.flushEvents();
   }
 
+  /** Sends the flow's changes on at once. @returns whether the active node has them all, and has committed its own */
+  settle(flow: FlowFields): boolean {
+    const { capture, relay } = this.#dependencies;
+    this.flush();
+    if (!capture.isPending(flow)) return !relay.isUnreceived(flow);
+    capture.hurry();
+    return false;
+  }
+
   flush(): void {
     this.#dependencies.capture.flushEvents();
     this.#dependencies.relay.flush();

@@ -2,6 +2,7 @@ import { FlowAttribute, FlowRecord } from '@raftwall/flow-table';
 import { ConntrackStatus, ConntrackTcpFlag, Protocol, TcpState } from '@raftwall/netlink/constants';
 import { parseAddress } from '../flows/address.ts';
 import { copyOfFlow } from '../flows/packed-flows.ts';
+import { isClosedTcp } from '../flows/tcp-tracking.ts';
 import { KernelEventKind } from '../ports.ts';
 import { type ConntrackModel, type Entry, originalKeyOf, replyKeyOf } from './conntrack-model.ts';
 import { simTimeouts } from './sim-kernel.ts';
@@ -70,7 +71,7 @@ export class Connection {
   /** The first packet. A SYN ends an entry in TIME_WAIT. @returns undefined if the tuple is in use */
   begin(conntrack: ConntrackModel, natPort: number = this.endpoint.port): Entry | undefined {
     const old = conntrack.find(this.key);
-    if (old !== undefined && old.flow.tcpState !== timeWait) return undefined;
+    if (old !== undefined && !isClosedTcp(old.flow)) return undefined;
     if (old !== undefined) conntrack.destroy(old);
     const flow = copyOfFlow(this.#flow);
     // SNAT keeps the source port if it is free.

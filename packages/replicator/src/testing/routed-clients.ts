@@ -1,6 +1,6 @@
 import type { Endpoint } from './connection.ts';
 import type { Machine } from './machine.ts';
-import { type Direction, RoutedConnection } from './routed-connection.ts';
+import { type Direction, type Packet, RoutedConnection } from './routed-connection.ts';
 import { simTimeouts } from './sim-kernel.ts';
 import type { Site } from './site.ts';
 import { numberOf } from './site-plan.ts';
@@ -146,7 +146,7 @@ export class RoutedClients {
     connection: RoutedConnection,
     path: Path,
     isMoved: boolean,
-    packets: readonly ('ack' | 'fin')[],
+    packets: readonly Packet[],
   ): boolean {
     const next = this.#route(isMoved ? null : path);
     if (next === null) return false;
@@ -175,7 +175,8 @@ export class RoutedClients {
     this.open.delete(connection);
     this.#site.world.trace?.('clients', `${connection} closes through ${nameOf(path)}`);
     if (!connection.endpoint.isTcp) return false;
-    this.#send(connection, path, false, ['fin', 'fin', 'ack']);
+    const isAborted = this.#site.plan.routes?.isHasty && connection.id % 2 === 0;
+    this.#send(connection, path, false, isAborted ? ['rst'] : ['fin', 'fin', 'ack']);
     this.#observer.onClosed(connection);
     this.#reusable.push({ endpoint: connection.endpoint, path });
     return true;

@@ -1,5 +1,6 @@
 import { ConntrackStatus, ConntrackTcpFlag, TcpState } from '@raftwall/netlink/constants';
 import { replyKeyOf } from '../flows/flow-place.ts';
+import { isClosedTcp } from '../flows/tcp-tracking.ts';
 import { KernelEventKind } from '../ports.ts';
 import { Connection } from './connection.ts';
 import type { ConntrackModel, Entry } from './conntrack-model.ts';
@@ -9,7 +10,7 @@ const { synSent, synReceived, established, finWait, closeWait, lastAck, timeWait
 const { seenReply, assured } = ConntrackStatus;
 const { closeInit, maxAckSet } = ConntrackTcpFlag;
 
-type Packet = 'syn-ack' | 'ack' | 'fin';
+export type Packet = 'syn-ack' | 'ack' | 'fin' | 'rst';
 export type Direction = 'original' | 'reply';
 
 /** The next state, as in nf_conntrack_proto_tcp.c. null: the packet is invalid. A state that is not listed stays. */
@@ -23,6 +24,7 @@ const transitions: Record<Packet, Record<number, number | null>> = {
     [finWait]: lastAck,
     [closeWait]: lastAck,
   },
+  rst: { [synReceived]: TcpState.close, [established]: TcpState.close },
 };
 const shortSeconds = 5;
 
@@ -59,7 +61,7 @@ export class RoutedConnection extends Connection {
   /** The handshake has failed. The next SYN would end a closed entry. */
   giveUp(): void {
     const [origin, first] = [this.origin!, this.#first!];
-    if (origin.entries.has(first) && first.flow.tcpState === timeWait) origin.destroy(first);
+    if (origin.entries.has(first) && isClosedTcp(first.flow)) origin.destroy(first);
   }
 
   /** UDP ignores the kind. @returns whether the packet passed */

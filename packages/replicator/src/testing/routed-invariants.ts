@@ -1,4 +1,5 @@
 import { TcpState } from '@raftwall/netlink/constants';
+import { isClosingTcp } from '../flows/flow-progress.ts';
 import type { Entry } from './conntrack-model.ts';
 import type { Machine } from './machine.ts';
 import { type ClientsObserver, isQuiet, RoutedClients } from './routed-clients.ts';
@@ -40,7 +41,11 @@ export class RoutedInvariants implements Observer, ClientsObserver {
     const { world, firewalls } = this.#site;
     const { conntrack } = firewalls[0]!;
     for (const connection of this.clients.open.keys()) {
-      if (connection.marks.has(connection.entryIn(conntrack)?.flow.mark ?? 0)) continue;
+      const { flow } = connection.entryIn(conntrack) ?? {};
+      // It would expire as soon as the connection is idle.
+      if (flow && isClosingTcp(flow) && !this.#isExcused(connection))
+        world.fail(`survival: ${connection} is closing`);
+      if (connection.marks.has(flow?.mark ?? 0)) continue;
       if (!this.#isExcused(connection)) world.fail(`survival: ${connection} is lost`);
       world.coverage.add('new connection lost');
       this.clients.open.delete(connection);

@@ -369,8 +369,10 @@ class FakeBatch implements KernelBatch {
     this.#add('create', flow, timeoutSeconds);
   }
 
-  update(flow: FlowFields, { timeoutSeconds }: InjectOptions): void {
-    this.#add('update', flow, timeoutSeconds);
+  update(flow: FlowFields, { timeoutSeconds, withStatus }: InjectOptions): void {
+    const sent = copyOf(flow);
+    if (!withStatus) sent.attributes &= ~FlowAttribute.status;
+    this.#add('update', sent, timeoutSeconds);
   }
 
   touch(flow: FlowFields, timeoutSeconds: number): void {

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { replicationDefaults } from '../../src/options.ts';
+import { KernelEventKind } from '../../src/ports.ts';
 import { FakeCluster } from '../support/fake-cluster.ts';
 import { type FlowSpec, flowOf, Status } from '../support/flows.ts';
 
@@ -27,7 +28,7 @@ describe('a SYN-ACK on asymmetric paths', () => {
     const { clock, fw1, fw2, fw3 } = await site();
     fw3.kernel.unobserved(flowOf({ state: FIN_WAIT }));
     const id = fw2.arrivals.holdReplyTo(flowOf());
-    await clock.advance(1);
+    await clock.advance(20);
     expect(fw2.arrivals.released).toEqual([id]);
     expect([fw1, fw3].map(({ kernel }) => kernel.get(flowOf())?.tcpState)).toEqual([
       SYN_RECV,
@@ -46,6 +47,57 @@ describe('a SYN-ACK on asymmetric paths', () => {
     expect(fw3.kernel.get(flowOf())?.tcpState).toBe(SYN_RECV);
     await clock.advance(500);
     expect(cluster.nodes.map(({ kernel }) => kernel.has(flowOf()))).toEqual([true, true, true]);
+  });
+});
+
+describe('a SYN-ACK of a connection that reuses a tuple', () => {
+  const statesOf = ({ nodes }: FakeCluster) =>
+    nodes.map(({ kernel }) => kernel.get(flowOf())?.tcpState);
+
+  it("waits for the earlier connection's close, which would end the new one", async () => {
+    const { cluster, clock, fw1, fw2, fw3 } = await site();
+    fw1.kernel.born(flowOf());
+    await clock.advance(200);
+    // fw3 has seen the close, and reads its event late.
+    const closed = flowOf({ state: FIN_WAIT });
+    fw3.kernel.unobserved(closed);
+    fw3.kernel.late = new Promise((resolve) => void clock.setTimer(50, resolve));
+    clock.setTimer(49, () => fw3.kernel.emit(KernelEventKind.update, closed));
+    fw1.kernel.born(request());
+    const id = fw2.arrivals.holdReplyTo(request());
+    await clock.advance(45);
+    expect(fw2.arrivals.released).toEqual([]);
+    await clock.advance(50);
+    expect([fw2.arrivals.released, statesOf(cluster)]).toEqual([[id], Array(3).fill(SYN_RECV)]);
+    fw1.kernel.changed(flowOf());
+    await clock.advance(500);
+    expect(statesOf(cluster)).toEqual([3, 3, 3]);
+  });
+
+  it('replaces a handshake with another NAT port, whose close no firewall has reported', async () => {
+    const { cluster, clock, fw2, fw3 } = await site();
+    const use = (natPort: number) =>
+      request({ natTo: '192.168.1.100', natPort, status: Status.srcNat });
+    for (const natPort of [5_001, 5_002]) {
+      fw2.kernel.born(use(natPort));
+      fw3.arrivals.holdReplyTo(use(natPort));
+      await clock.advance(50);
+    }
+    await clock.advance(500);
+    const ports = cluster.nodes.map(({ kernel }) => kernel.get(flowOf())!.replyL4 & 0xffff);
+    expect(ports).toEqual([5_002, 5_002, 5_002]);
+  });
+
+  it('is released after three deadlines if a firewall does not answer', async () => {
+    const { clock, fw1, fw2, fw3 } = await site();
+    fw1.kernel.born(flowOf({ state: FIN_WAIT }));
+    await clock.advance(200);
+    fw3.kill();
+    fw1.kernel.born(request());
+    const id = fw2.arrivals.holdReplyTo(request());
+    await clock.advance(3 * replicationDefaults.syncDeadlineMs + 10);
+    expect(fw2.arrivals.released).toEqual([id]);
+    expect(fw2.kernel.get(flowOf())?.tcpState).toBe(SYN_RECV);
   });
 });
 

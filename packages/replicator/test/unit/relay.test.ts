@@ -5,6 +5,7 @@ import { flowOf, Status } from '../support/flows.ts';
 
 const [FIN_WAIT, TIME_WAIT] = [4, 7];
 const [CLOSE_INIT, BE_LIBERAL, DATA_UNACKNOWLEDGED] = [0x04, 0x08, 0x10];
+const EBUSY = 16;
 const nat = (sport: number) => flowOf({ sport, natTo: '192.168.1.100', natPort: 5_000 });
 const udp = (timeoutSeconds: number) =>
   flowOf({ protocol: 17, timeoutSeconds, status: Status.confirmed | Status.seenReply });
@@ -223,6 +224,20 @@ describe('a flow that passes a standby', () => {
     fw1.kernel.changed(use(5_001, FIN_WAIT));
     await clock.advance(200);
     expect(entry.tcpState).toBe(3);
+  });
+
+  it('becomes ASSURED in a kernel that has refused an earlier status', async () => {
+    const { clock, fw2, fw3 } = await site();
+    const status = Status.confirmed | Status.seenReply;
+    fw2.kernel.born(flowOf({ state: 2, status }));
+    await clock.advance(200);
+    const refusals = [EBUSY];
+    fw3.kernel.refuses = () => refusals.pop() ?? 0;
+    fw2.kernel.changed(flowOf({ status }));
+    await clock.advance(200);
+    fw2.kernel.changed(flowOf());
+    await clock.advance(200);
+    expect([refusals, fw3.kernel.get(flowOf())!.status]).toEqual([[], flowOf().status]);
   });
 
   it("yields to the active node's flow with the same NAT port, which is counted", async () => {
