@@ -17,11 +17,11 @@ import { countBy } from './metrics.ts';
 import { type ReplicatorOptions, replicationDefaults } from './options.ts';
 import { AsymmetricPaths } from './relay/asymmetric-paths.ts';
 import { decodePeerMessage, type PeerMessage, PeerMessageKind } from './relay/messages.ts';
-import { Turns } from './resync/turns.ts';
 import { policyOf } from './role/modes/policies.ts';
 import { isCapturing } from './role/state.ts';
 import { AsymmetryProbe } from './traffic/asymmetry-probe.ts';
 import { PacketMeter } from './traffic/packet-meter.ts';
+import { Turns } from './turns.ts';
 
 type OwnParts =
   | 'rounds'

@@ -29,9 +29,9 @@ import { Promotion } from './resync/promotion.ts';
 import { ReconcileSchedule } from './resync/reconcile-schedule.ts';
 import { Reconciler } from './resync/reconciler.ts';
 import { Rescue } from './resync/rescue.ts';
-import type { Turns } from './resync/turns.ts';
 import { activeOf, type Input } from './role/state.ts';
 import { CarriedFlows } from './traffic/carried-flows.ts';
+import type { Turns } from './turns.ts';
 import { readEvents } from './until.ts';
 
 /** What the traffic groups of a firewall share. */

@@ -12,8 +12,8 @@ import { isReplied } from '../flows/tcp-tracking.ts';
 import { isInjectable } from '../inject/refused-attributes.ts';
 import { countBy } from '../metrics.ts';
 import { type ArrivalQueue, Errno, type HeldReply, KernelEventKind } from '../ports.ts';
-import type { Turns } from '../resync/turns.ts';
 import { Alarm } from '../tasks.ts';
+import type { Turns } from '../turns.ts';
 import {
   afterReply,
   askFirewalls,

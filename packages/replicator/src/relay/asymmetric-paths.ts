@@ -5,7 +5,7 @@ import type { Applier } from '../inject/applier.ts';
 import { CommandKind } from '../log/command.ts';
 import { isAgreed } from '../log/feature-level.ts';
 import type { ArrivalQueue, Kernel, ReplyQueue } from '../ports.ts';
-import type { Turns } from '../resync/turns.ts';
+import type { Turns } from '../turns.ts';
 import { ArrivalAnswers } from './arrival-answers.ts';
 import { ArrivalGate } from './arrival-gate.ts';
 import type { GateOptions } from './first-replies.ts';

@@ -18,7 +18,7 @@ import { isInjectable } from '../inject/refused-attributes.ts';
 import type { Room } from '../inject/room.ts';
 import { countBy } from '../metrics.ts';
 import { Errno, type Kernel, type KernelBatch, KernelEventKind } from '../ports.ts';
-import type { Turns } from '../resync/turns.ts';
+import type { Turns } from '../turns.ts';
 import { readEvents } from '../until.ts';
 import { isBegunHere } from './first-replies.ts';
 import { quietMsMax } from './forwarding.ts';

@@ -7,6 +7,7 @@ import type { ReconcilerOptions } from '../options.ts';
 import type { Clock, Kernel, Logger } from '../ports.ts';
 import type { ForwardedFlows } from '../relay/forwarded-flows.ts';
 import type { UnseenPackets } from '../relay/unseen-packets.ts';
+import type { Turns } from '../turns.ts';
 import {
   type ComparedTable,
   Comparison,
@@ -17,7 +18,6 @@ import {
 import { DeadlineMemory } from './deadline-memory.ts';
 import { DifferenceList } from './difference-list.ts';
 import { resyncText } from './resync-text.ts';
-import type { Turns } from './turns.ts';
 
 export interface ReconcileResult {
   readonly reason: string;
