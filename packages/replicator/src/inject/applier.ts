@@ -156,7 +156,7 @@ export class Applier {
     return this.#mode === 'active' ? this.#appliedIndex : this.#kernelIndex;
   }
 
-  /** Whether the commits up to this index are about to change the kernel, or some of them. */
+  /** Whether a standby in sync has yet to write some commit up to this index. */
   isWriting(index: number): boolean {
     return this.#mode === 'standby' && !this.#isBehind && this.#kernelIndex < index;
   }

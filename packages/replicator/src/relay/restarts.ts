@@ -72,11 +72,14 @@ export class Restarts {
   /** Each round ends at the deadline, whatever is missing. @returns the other flows that had these NAT ports */
   async run(flows: readonly FlowRecord[]): Promise<readonly FlowRecord[]> {
     const rivals: FlowRecord[] = [];
+    let isLate = false;
     for (let left = rounds, index = 0; left > 0; left -= 1) {
       const round = await this.#runRound(flows, index);
       rivals.push(...round.rivals);
       index = round.index;
+      isLate ||= round.awaited.size > 0;
     }
+    if (isLate) this.#dependencies.counters.asymmetricLate += flows.length;
     return rivals;
   }
 
@@ -103,18 +106,17 @@ export class Restarts {
   }
 
   async #runRound(flows: readonly FlowRecord[], index: number): Promise<Round> {
-    const { clock, counters, appliedIndex } = this.#dependencies;
+    const { clock, appliedIndex } = this.#dependencies;
     const { node, deadlineMs } = this.#options;
     const question = { node, kind: PeerMessageKind.restart, flows, sequence: index };
     const { id, awaited } = askFirewalls(question, this.#dependencies);
     const round: Round = { awaited, rivals: [], index };
     this.#rounds.set(id, round);
     try {
-      const [rivals, isAnswered] = await Promise.all([
+      const [rivals] = await Promise.all([
         this.#takeTurn(flows, index),
         until(clock, () => awaited.size === 0, { timeoutMs: deadlineMs, lookMs }),
       ]);
-      if (!isAnswered) counters.asymmetricLate += flows.length;
       round.rivals.push(...rivals);
       round.index = Math.max(round.index, appliedIndex());
       return round;

@@ -74,6 +74,20 @@ describe('a SYN-ACK of a connection that reuses a tuple', () => {
     expect(statesOf(cluster)).toEqual([3, 3, 3]);
   });
 
+  it('waits for the commit of the new connection', async () => {
+    const { cluster, clock, fw1, fw2, fw3 } = await site();
+    fw1.kernel.born(flowOf({ state: FIN_WAIT }));
+    await clock.advance(200);
+    cluster.drops = () => true;
+    fw3.kernel.born(request());
+    const id = fw2.arrivals.holdReplyTo(request());
+    await clock.advance(100);
+    expect(fw2.arrivals.released).toEqual([]);
+    cluster.drops = () => false;
+    await clock.advance(500);
+    expect(fw2.arrivals.released).toEqual([id]);
+  });
+
   it('replaces a handshake with another NAT port, whose close no firewall has reported', async () => {
     const { cluster, clock, fw2, fw3 } = await site();
     const use = (natPort: number) =>
@@ -98,6 +112,7 @@ describe('a SYN-ACK of a connection that reuses a tuple', () => {
     await clock.advance(3 * replicationDefaults.syncDeadlineMs + 10);
     expect(fw2.arrivals.released).toEqual([id]);
     expect(fw2.kernel.get(flowOf())?.tcpState).toBe(SYN_RECV);
+    expect(fw2.counters.asymmetricLate).toBe(1);
   });
 });
 
