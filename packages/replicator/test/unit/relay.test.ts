@@ -23,6 +23,60 @@ async function site(hasOlderMember = false) {
   return { cluster, clock: cluster.clock, fw1, fw2, fw3 };
 }
 
+describe('a report that comes late', () => {
+  const [SYN_SENT, SYN_RECV, CLOSE] = [1, 2, 8];
+  const syn = { state: SYN_SENT, status: Status.confirmed };
+  const use = (natPort: number, spec = {}) => flowOf({ natTo: '192.168.1.100', natPort, ...spec });
+
+  /** The active node looks the reported flow up, and `meanwhile` changes its entry before the write. */
+  async function report({ clock, fw1, fw2 }, flow: FlowRecord, meanwhile: () => void) {
+    fw1.kernel.late = new Promise((resolve) => void clock.setTimer(20, resolve));
+    fw2.kernel.born(flow);
+    await clock.advance(10);
+    meanwhile();
+    await clock.advance(300);
+  }
+
+  it('does not reopen a connection that has closed on the active node', async () => {
+    const { cluster, clock, fw1, fw2 } = await site();
+    // The standby does not know of the close.
+    cluster.drops = () => true;
+    fw1.kernel.born(flowOf());
+    fw1.kernel.changed(flowOf({ state: CLOSE }));
+    fw2.kernel.born(flowOf());
+    await clock.advance(20);
+    cluster.drops = () => false;
+    await clock.advance(500);
+    expect(fw1.kernel.get(flowOf())?.tcpState).toBe(CLOSE);
+  });
+
+  it("does not replace the tuple's next handshake", async () => {
+    const { clock, fw1, fw2 } = await site();
+    fw1.kernel.born(use(5_001));
+    fw1.kernel.died(use(5_001, { state: CLOSE }));
+    fw1.kernel.born(use(5_002, syn));
+    fw2.kernel.born(use(5_001));
+    await clock.advance(500);
+    expect(fw1.kernel.get(flowOf())?.replyL4).toBe(use(5_002).replyL4);
+  });
+
+  it('does not take back a handshake that has ended since the look-up', async () => {
+    const nodes = await site();
+    const { kernel } = nodes.fw1;
+    kernel.born(flowOf(syn));
+    await report(nodes, flowOf({ state: SYN_RECV }), () => kernel.changed(flowOf()));
+    expect(kernel.get(flowOf())?.tcpState).toBe(3);
+  });
+
+  it('does not update a connection with another NAT port that has begun since the look-up', async () => {
+    const nodes = await site();
+    const { kernel } = nodes.fw1;
+    kernel.born(use(5_001, syn));
+    await report(nodes, use(5_001), () => kernel.born(use(5_002, syn)));
+    expect(kernel.get(flowOf())?.tcpState).toBe(SYN_SENT);
+  });
+});
+
 describe('a flow that passes a standby', () => {
   it('reaches every kernel, and stays through the resyncs', async () => {
     const { cluster, clock, fw2 } = await site();
