@@ -12,6 +12,9 @@ const patient = {
 /** By itself vitest leaves a core to itself, of two. */
 const onAllCores = { maxWorkers: '100%' };
 
+/** Node.js loads built packages by itself, which is faster than through Vite. */
+const builtAsIs = { server: { deps: { external: [/\/packages\/[^/]+\/dist\//] } } };
+
 /** Each file may use all cores. */
 const simulated = { fileParallelism: false, testTimeout: 900_000 };
 
@@ -20,11 +23,31 @@ const CORE = [
   'packages/raft-ts/test/{paper,golden,bugs}/**/*.test.ts',
   'packages/raft-ts/test/unit/core-!(alone).test.ts',
 ];
+/** Whole clusters in memory, without sockets or real timers. */
+const IN_MEMORY = ['packages/replicator/test/unit/**/*.test.ts'];
+/** Several daemons start several times in these. */
+const SLOW_KERNEL = ['packages/{daemon,cli}/test/kernel/{backup,link-local,pki}.test.ts'];
 /** The variants of the test case that run in the gate: they cover the most for their time. */
 const QUICK_LAB = ['testcase/{protocols,helpers,replication-modes}.test.ts', 'deploy/**/*.test.ts'];
 const LOAD = ['testcase/{api-load,churn,overload,standby-stopped,failover-100k}.test.ts'];
 const SOAK = ['failover/soak.test.ts'];
 const BROKEN_RULES = ['packages/*/test/sim/{broken-rules,removed-guards}.test.ts'];
+
+/** Tests against the real kernel, one file at a time. */
+function kernel(name: string, include: string[], exclude: string[] = []): TestProjectConfiguration {
+  return {
+    test: {
+      name,
+      include,
+      exclude,
+      ...patient,
+      ...builtAsIs,
+      pool: 'forks',
+      fileParallelism: false,
+      testTimeout: 120_000 * slowdown,
+    },
+  };
+}
 
 /** Tests with whole firewalls, one file at a time. The patterns are below `packages/lab/test`. */
 function lab(
@@ -65,9 +88,21 @@ export default defineConfig({
         test: {
           name: 'unit',
           include: ['packages/*/test/unit/**/*.test.ts', 'test/repository/**/*.test.ts'],
-          exclude: CORE,
+          exclude: [...CORE, ...IN_MEMORY],
           ...patient,
           ...onAllCores,
+          ...builtAsIs,
+        },
+      },
+      {
+        test: {
+          name: 'in-memory',
+          include: IN_MEMORY,
+          // The files share their processes: to load and compile the code again for each takes half of the time.
+          isolate: false,
+          ...patient,
+          ...onAllCores,
+          ...builtAsIs,
         },
       },
       { test: { name: 'core', include: CORE, ...patient, ...onAllCores } },
@@ -77,6 +112,7 @@ export default defineConfig({
           include: ['packages/*/test/contract/**/*.test.ts'],
           ...patient,
           ...onAllCores,
+          ...builtAsIs,
         },
       },
       {
@@ -115,16 +151,8 @@ export default defineConfig({
           hookTimeout: 120_000,
         },
       },
-      {
-        test: {
-          name: 'kernel',
-          include: ['packages/*/test/kernel/**/*.test.ts'],
-          ...patient,
-          pool: 'forks',
-          fileParallelism: false,
-          testTimeout: 120_000 * slowdown,
-        },
-      },
+      kernel('kernel', ['packages/*/test/kernel/**/*.test.ts'], SLOW_KERNEL),
+      kernel('slow-kernel', SLOW_KERNEL),
       lab('cluster', ['{gate,namespace}/**/*.test.ts', ...QUICK_LAB]),
       lab('release', ['release/**/*.test.ts']),
       lab('record-release', ['release/record.ts']),
@@ -165,6 +193,7 @@ export default defineConfig({
             'packages/lab/test/dashboard/**/*.test.ts',
           ],
           ...patient,
+          ...builtAsIs,
           pool: 'forks',
           fileParallelism: false,
           testTimeout: 300_000,

@@ -11,7 +11,7 @@ VITEST='node node_modules/vitest/vitest.mjs run'
 
 # Each line is a name and a command. Together they must take less than 20 minutes on 2 cores.
 GATE=(
-  "unit       $VITEST --project unit --project contract"
+  "unit       $VITEST --project unit --project in-memory --project contract"
   "core       $VITEST --project core --coverage"
   "sim        $VITEST --project sim"
   "process    $VITEST --project process chaos-of-three partitions snapshots"
@@ -26,6 +26,7 @@ LONG=(
   "sim            $VITEST --project sim --project broken-rules packages/raft-ts"
   "histories      $VITEST --project sim --project broken-rules packages/replicator"
   "process        $VITEST --project process"
+  "kernel         $VITEST --project kernel --project slow-kernel"
   "mutation       $VITEST --project guards --project mutants"
   "lab            $VITEST --project lab"
   "load           $VITEST --project load"
@@ -39,8 +40,8 @@ LONG=(
   "package        $VITEST --project package"
   "walk           $VITEST --project walk"
   "install        $VITEST --project install"
-  "debian-kernel  scripts/platforms/debian-kernel.sh $VITEST --project kernel packages/netlink packages/keepalived packages/cli"
-  "debian-daemon  scripts/platforms/debian-kernel.sh $VITEST --project kernel packages/daemon"
+  "debian-kernel  scripts/platforms/debian-kernel.sh $VITEST --project kernel --project slow-kernel packages/netlink packages/keepalived packages/cli"
+  "debian-daemon  scripts/platforms/debian-kernel.sh $VITEST --project kernel --project slow-kernel packages/daemon"
   "flowtable      scripts/platforms/debian-kernel.sh $VITEST --project flowtable"
   "node-22        scripts/platforms/node.sh 22 $VITEST --project cluster test-case"
   "node-24        scripts/platforms/node.sh 24 $VITEST --project cluster test-case"

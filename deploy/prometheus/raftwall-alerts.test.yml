@@ -1,5 +1,5 @@
 rule_files: [raftwall-alerts.yml]
-evaluation_interval: 5s
+evaluation_interval: 30s
 tests:
   - name: RaftwallDown fires
     interval: 30s

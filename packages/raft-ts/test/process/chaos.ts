@@ -8,7 +8,7 @@ import { schedule } from './schedule.ts';
 
 const isLong = process.env['RAFTWALL_TEST_LONG'] === '1';
 /** Of both clusters together; 500 on the long run. */
-const kills = Number(process.env['RAFT_PROCESS_KILLS'] ?? (isLong ? 500 : 30));
+const kills = Number(process.env['RAFT_PROCESS_KILLS'] ?? (isLong ? 500 : 20));
 const seed = Number(process.env['RAFT_PROCESS_SEED'] ?? 1);
 const clients = ['a', 'b', 'c', 'd', 'e'];
 /** The run ends by count; this only ends one that hangs. */

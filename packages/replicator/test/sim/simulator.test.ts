@@ -3,6 +3,7 @@ import { Swarm } from 'raft-ts/testing';
 import { expect, it } from 'vitest';
 import { matrixFaults, otherFaults } from '../../src/testing/faults.ts';
 import { operations } from '../../src/testing/operations.ts';
+import { simulationOf } from '../../src/testing/seeds.ts';
 import { Simulation } from '../../src/testing/simulation.ts';
 import { firstHastySeed, firstRoutedSeed, firstSyncSeed } from '../../src/testing/site-plan.ts';
 
@@ -68,7 +69,7 @@ it.each([
   [2_002_721, 'an early copy reaches the rival of a clash before the claim'],
   [3_001_749, "the copy of an earlier connection's claim is found when its row is deleted"],
 ])('routed seed %i is clean: %s', async (seed) => {
-  await search(seed, 1);
+  await expect(simulationOf(seed).run()).resolves.toHaveProperty('coverage');
 });
 
 it(`with packets on any firewall, no invariant breaks in ${seeds / 10} seeds`, async () => {
