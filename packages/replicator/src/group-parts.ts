@@ -96,8 +96,8 @@ export function makeGroupParts(
   role: RolePort,
 ): GroupParts {
   const { node, kernelIncarnation } = options;
-  const { selectors } = context;
-  const { mayClean, hasGap, forwarding } = role;
+  const { hasGap, forwarding } = role;
+  const mayClean = (): boolean => role.mayClean() && !rescue.isPending;
   const { writesKernel } = options.applier;
   const mayRelay = (): boolean => writesKernel && isAgreed(context.state, CommandKind.question);
   const isRelaying = (): boolean => role.isBackup() && mayRelay();
@@ -106,7 +106,7 @@ export function makeGroupParts(
     earlyCopies.isEarly(entry) || relay.isAhead(entry);
   const catchUp = (): Promise<void> => readEvents(context.kernel, context.clock, readEventsMsMax);
   const poll = (): void => role.dispatch({ kind: 'poll' });
-  const domain = new Domain(options.domain, (flow) => selectors.isIn(group, flow));
+  const domain = new Domain(options.domain, (flow) => context.selectors.isIn(group, flow));
   const room = new Room(options.room, context);
   const applier: Applier = new Applier(options.applier, {
     ...context,

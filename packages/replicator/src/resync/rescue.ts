@@ -36,7 +36,7 @@ export interface RescueDependencies extends NodeContext {
 /** Flows in one question: the active node creates them with one send. */
 const pageFlows = 250;
 const deletedRemembered = 1 << 16;
-/** A page is tried until it is taken, or until a resync has deleted its flows from this kernel. */
+/** A page is tried until it is taken, or its flows have expired. */
 const retryMs = 500;
 const catchUpMs = 1_000;
 
@@ -61,6 +61,11 @@ export class Rescue {
     this.#options = options;
     this.#dependencies = dependencies;
     dependencies.questions.serve(this.#topic, (body) => this.#adopt(body));
+  }
+
+  /** Whether flows wait to be handed over. They look like stale ones, so no resync may clean this kernel meanwhile. */
+  get isPending(): boolean {
+    return this.#isSending || (this.#found?.count ?? 0) > 0;
   }
 
   /** This node may have the VIPs, whether or not keepalived has reported it. */

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { Admin } from '../../src/admin/admin.ts';
 import { CommandKind } from '../../src/log/command.ts';
+import { pause } from '../../src/until.ts';
 import { activeCluster, type FakeCluster, type FakeNode } from '../support/fake-cluster.ts';
 import { flowOf } from '../support/flows.ts';
 import { files } from '../support/modes.ts';
@@ -265,6 +266,18 @@ describe('K18 a deposed node hands over the flows that only it has', () => {
     fw1.readIndex = readIndex;
     await cluster.clock.advance(60_000);
     expect(counts(cluster)).toEqual([1, 1, 1]);
+  });
+
+  it('K18: no resync deletes the flows that still wait for their turn', async () => {
+    const cluster = await activeCluster();
+    const [fw1, fw2] = nodesOf(cluster);
+    const readIndex = fw1.readIndex.bind(fw1);
+    fw1.readIndex = () => pause(cluster.clock, 2_000).then(readIndex);
+    for (let sport = 1; sport <= 3_000; sport += 1) fw1.kernel.unobserved(flowOf({ sport }));
+    fw1.setVrrp('BACKUP');
+    fw2.setVrrp('MASTER');
+    await cluster.clock.advance(60_000);
+    expect(counts(cluster)).toEqual([3_000, 3_000, 3_000]);
   });
 
   it('K18: a standby that was never MASTER hands over nothing', async () => {
