@@ -91,7 +91,7 @@ export const replicationFields = {
     200,
   ),
   asymmetric: defaulted(
-    'The two directions of a flow may pass different firewalls. A first reply is then held until this firewall has its flow, at most for `syncDeadlineMs`. A reused TCP port can take four times as long.',
+    'The two directions of a flow may pass different firewalls. A first reply is then held until this firewall has its flow: at most for `syncDeadlineMs`, or a second if the release would drop it. A reused TCP port can take four times as long.',
     flag,
     false,
   ),

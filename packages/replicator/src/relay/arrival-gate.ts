@@ -4,7 +4,7 @@ import {
   FlowKeyProbe,
   FlowRecord,
 } from '@raftwall/flow-table';
-import { TcpState } from '@raftwall/netlink/constants';
+import { Protocol, TcpState } from '@raftwall/netlink/constants';
 import { replyKeyOf, sameKey } from '../flows/flow-place.ts';
 import { isClosingTcp, stageOf } from '../flows/flow-progress.ts';
 import { copyOfFlow, unpackFlows } from '../flows/packed-flows.ts';
@@ -21,6 +21,7 @@ import {
   type GateDependencies,
   type GateOptions,
   isBegunHere,
+  longDeadlineMs,
   needsClaim,
   reopened,
 } from './first-replies.ts';
@@ -40,8 +41,8 @@ interface Held {
   readonly name: string;
   readonly key: FlowRecord;
   readonly packets: number[];
-  /** null during a restart, whose rounds have their own. */
-  deadlineMs: number | null;
+  /** Infinite during a restart, whose rounds have their own. */
+  deadlineMs: number;
   /** The entry that this kernel has under the tuple, which may be of an earlier use. */
   local: FlowRecord | null;
   /** The flow that the packets belong to. */
@@ -78,7 +79,7 @@ export class ArrivalGate {
   readonly #alarm: Alarm;
   readonly #batches: BatchPool;
   readonly #probe = new FlowKeyProbe();
-  /** By the packets' tuple, oldest first. */
+  /** By the packets' tuple. */
   readonly #held = new Map<string, Held>();
   readonly #blockedUntilMs = new Map<string, number>();
   readonly #questions = new Map<string, Question>();
@@ -148,7 +149,6 @@ export class ArrivalGate {
   #onPackets(packets: readonly HeldReply[]): void {
     const { clock, arrivalQueue } = this.#dependencies;
     const nowMs = clock.nowMs();
-    const deadlineMs = nowMs + this.#options.deadlineMs;
     const added: Held[] = [];
     for (const { id, key: tuple } of packets) {
       const name = this.#probe.set(tuple).text();
@@ -161,13 +161,15 @@ export class ArrivalGate {
         const key = new FlowRecord();
         key.copyKeyFrom(tuple);
         const unknown = { local: null, flow: null, hasClash: false, isReopened: false };
-        held = { name, key, packets: [], deadlineMs, ...unknown };
+        held = { name, key, packets: [], deadlineMs: Number.POSITIVE_INFINITY, ...unknown };
+        // A SYN-ACK or an echo reply is invalid without its flow, but a UDP packet may begin one.
+        const isUdp = key.protocol === Protocol.udp;
+        this.#limit(held, isUdp ? this.#options.deadlineMs : longDeadlineMs(this.#options));
         this.#held.set(name, held);
         added.push(held);
       }
       held.packets.push(id);
     }
-    this.#alarm.set(deadlineMs);
     for (let start = 0; start < added.length; start += flowsPerMessageMax) {
       void this.#lookUp(added.slice(start, start + flowsPerMessageMax));
     }
@@ -192,7 +194,15 @@ export class ArrivalGate {
     const isClaimed = ({ flow, key, hasClash }: Held): boolean =>
       flow !== null && !hasClash && needsClaim(flow, key) && isReplicated(flow);
     this.#release(found.filter((it) => !isClaimed(it)));
-    this.#ask(PeerMessageKind.claim, found.filter(isClaimed), ({ flow }) => flow!);
+    const claimed = found.filter(isClaimed);
+    for (const held of claimed) this.#limit(held, this.#options.deadlineMs);
+    this.#ask(PeerMessageKind.claim, claimed, ({ flow }) => flow!);
+  }
+
+  /** The packets are released after this time at the latest. */
+  #limit(held: Held, waitMs: number): void {
+    held.deadlineMs = Math.min(held.deadlineMs, this.#dependencies.clock.nowMs() + waitMs);
+    this.#alarm.set(held.deadlineMs);
   }
 
   /** Restarts the connections that reuse a tuple. @returns the other flows */
@@ -203,7 +213,7 @@ export class ArrivalGate {
       return isReplicated(flow) && (restarts.isReused(flow) || isReopened);
     });
     if (reused.length === 0) return found;
-    for (const held of reused) held.deadlineMs = null;
+    for (const held of reused) held.deadlineMs = Number.POSITIVE_INFINITY;
     void this.#restart(reused, isFetched)
       .catch(() => countBy(this.#dependencies.counters.retries, 'query'))
       .then(() => this.#release(reused));
@@ -255,18 +265,13 @@ export class ArrivalGate {
     const nowMs = clock.nowMs();
     const late: Held[] = [];
     for (const held of this.#held.values()) {
-      if (held.deadlineMs === null) continue;
-      if (held.deadlineMs > nowMs) {
-        this.#alarm.set(held.deadlineMs);
-        break;
-      }
-      late.push(held);
+      if (held.deadlineMs > nowMs) this.#alarm.set(held.deadlineMs);
+      else late.push(held);
     }
     counters.asymmetricLate += late.length;
     this.#release(late);
     for (const [id, { held }] of this.#questions) {
-      if (held.every(({ deadlineMs }) => (deadlineMs ?? nowMs) <= nowMs))
-        this.#questions.delete(id);
+      if (held.every((it) => this.#held.get(it.name) !== it)) this.#questions.delete(id);
     }
   }
 

@@ -14,6 +14,11 @@ export interface GateOptions {
   readonly deadlineMs: number;
 }
 
+/** The deadline where a release would drop the packet or endanger its connection. TCP takes a second to retransmit a handshake. */
+export function longDeadlineMs({ deadlineMs }: GateOptions): number {
+  return Math.max(deadlineMs, 1_000);
+}
+
 export interface GateDependencies extends NodeContext {
   readonly kernel: Kernel;
   readonly isReplicated: (flow: FlowFields) => boolean;

@@ -3,7 +3,12 @@ import { Protocol } from '@raftwall/netlink/constants';
 import { Tombstones } from '../capture/tombstones.ts';
 import { packFlows, unpackFlows } from '../flows/packed-flows.ts';
 import { readEvents, until } from '../until.ts';
-import { askFirewalls, type GateDependencies, type GateOptions } from './first-replies.ts';
+import {
+  askFirewalls,
+  type GateDependencies,
+  type GateOptions,
+  longDeadlineMs,
+} from './first-replies.ts';
 import {
   encodePeerMessage,
   flowsPerMessageMax,
@@ -22,10 +27,18 @@ export interface RestartsDependencies extends GateDependencies {
 
 /** What the firewalls have answered in one round. */
 interface Round {
+  /** The firewalls that have not finished their turns, with this one. */
   readonly awaited: Set<string>;
   readonly rivals: FlowRecord[];
   /** The newest log index that one of them has applied. */
   index: number;
+}
+
+/** One firewall's part of a round. */
+interface Turn {
+  readonly rivals: readonly FlowRecord[];
+  /** Whether none of its waits has reached the deadline. */
+  readonly isFinished: boolean;
 }
 
 /**
@@ -69,12 +82,17 @@ export class Restarts {
     return isReused;
   }
 
-  /** Each round ends at the deadline, whatever is missing. @returns the other flows that had these NAT ports */
+  /**
+   * Each round ends at its deadline, whatever is missing. After a late round the others hurry, since a firewall may be dead.
+   *
+   * @returns the other flows that had these NAT ports
+   */
   async run(flows: readonly FlowRecord[]): Promise<readonly FlowRecord[]> {
     const rivals: FlowRecord[] = [];
     let isLate = false;
     for (let left = rounds, index = 0; left > 0; left -= 1) {
-      const round = await this.#runRound(flows, index);
+      const waitMs = isLate ? this.#options.deadlineMs : longDeadlineMs(this.#options);
+      const round = await this.#runRound(flows, index, waitMs);
       rivals.push(...round.rivals);
       index = round.index;
       isLate ||= round.awaited.size > 0;
@@ -89,7 +107,9 @@ export class Restarts {
     const flows = unpackFlows(operations).slice(0, flowsPerMessageMax);
     this.#answering += 1;
     try {
-      const rivals = packFlows(await this.#takeTurn(flows, sequence));
+      const turn = await this.#takeTurn(flows, sequence, longDeadlineMs(this.#options));
+      if (!turn.isFinished) return;
+      const rivals = packFlows(turn.rivals);
       const answer = { node: this.#options.node, id, sequence: appliedIndex(), operations: rivals };
       consensus.sendDirect?.(node, encodePeerMessage({ kind: PeerMessageKind.answer, ...answer }));
     } finally {
@@ -105,18 +125,19 @@ export class Restarts {
     round.index = Math.max(round.index, sequence);
   }
 
-  async #runRound(flows: readonly FlowRecord[], index: number): Promise<Round> {
+  async #runRound(flows: readonly FlowRecord[], index: number, waitMs: number): Promise<Round> {
     const { clock, appliedIndex } = this.#dependencies;
-    const { node, deadlineMs } = this.#options;
+    const { node } = this.#options;
     const question = { node, kind: PeerMessageKind.restart, flows, sequence: index };
     const { id, awaited } = askFirewalls(question, this.#dependencies);
     const round: Round = { awaited, rivals: [], index };
     this.#rounds.set(id, round);
     try {
-      const [rivals] = await Promise.all([
-        this.#takeTurn(flows, index),
-        until(clock, () => awaited.size === 0, { timeoutMs: deadlineMs, lookMs }),
+      const [{ rivals, isFinished }] = await Promise.all([
+        this.#takeTurn(flows, index, waitMs),
+        until(clock, () => awaited.size === 0, { timeoutMs: waitMs, lookMs }),
       ]);
+      if (!isFinished) awaited.add(node);
       round.rivals.push(...rivals);
       round.index = Math.max(round.index, appliedIndex());
       return round;
@@ -125,16 +146,15 @@ export class Restarts {
     }
   }
 
-  /** This firewall's part of a round. */
-  async #takeTurn(flows: readonly FlowRecord[], index: number): Promise<readonly FlowRecord[]> {
+  async #takeTurn(flows: readonly FlowRecord[], index: number, waitMs: number): Promise<Turn> {
     const { kernel, clock, grant, hasFollowed, settle } = this.#dependencies;
-    const endMs = clock.nowMs() + this.#options.deadlineMs;
+    const endMs = clock.nowMs() + waitMs;
     const untilAll = (isSo: (flow: FlowFields) => boolean): Promise<boolean> =>
       until(clock, () => flows.every(isSo), { timeoutMs: endMs - clock.nowMs(), lookMs });
-    await readEvents(kernel, clock, this.#options.deadlineMs);
+    await readEvents(kernel, clock, waitMs);
     await untilAll((flow) => hasFollowed(flow, index));
     const rivals = await grant(flows);
-    await untilAll(settle);
-    return rivals;
+    const isSettled = await untilAll(settle);
+    return { rivals, isFinished: isSettled && clock.nowMs() < endMs };
   }
 }

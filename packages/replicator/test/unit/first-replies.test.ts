@@ -24,6 +24,32 @@ async function site() {
 }
 
 describe('a SYN-ACK on asymmetric paths', () => {
+  it('waits past the deadline for its flow, without which it would be dropped', async () => {
+    const { clock, fw2, fw3 } = await site();
+    fw3.kernel.born(request());
+    fw3.kernel.pause();
+    const id = fw2.arrivals.holdReplyTo(request());
+    await clock.advance(900);
+    expect(fw2.arrivals.released).toEqual([]);
+    fw3.kernel.resume();
+    await clock.advance(50);
+    expect([fw2.arrivals.released, fw2.kernel.has(request())]).toEqual([[id], true]);
+  });
+
+  it('is released after a second if its flow is not found, and at the deadline if it can pass', async () => {
+    const { clock, fw1, fw2, fw3 } = await site();
+    fw3.kill();
+    fw1.kernel.born(natRequest(1));
+    const [unknown, claimed, datagram] = [request(), natRequest(1), flowOf({ protocol: 17 })].map(
+      (flow) => fw2.arrivals.holdReplyTo(flow),
+    );
+    await clock.advance(replicationDefaults.syncDeadlineMs + 1);
+    expect(fw2.arrivals.released).toEqual([claimed, datagram]);
+    await clock.advance(1_000 - replicationDefaults.syncDeadlineMs);
+    expect(fw2.arrivals.released).toEqual([claimed, datagram, unknown]);
+    expect(fw2.counters.asymmetricLate).toBe(3);
+  });
+
   it('starts an entry again that is closing only on the firewall that has ignored the SYN', async () => {
     const { clock, fw1, fw2, fw3 } = await site();
     fw3.kernel.unobserved(flowOf({ state: FIN_WAIT }));
@@ -102,14 +128,40 @@ describe('a SYN-ACK of a connection that reuses a tuple', () => {
     expect(ports).toEqual([5_002, 5_002, 5_002]);
   });
 
-  it('is released after three deadlines if a firewall does not answer', async () => {
+  it('waits for a firewall that is slower than the deadline', async () => {
+    const { cluster, clock, fw1, fw2, fw3 } = await site();
+    fw1.kernel.born(flowOf({ state: FIN_WAIT }));
+    await clock.advance(200);
+    fw3.kernel.late = new Promise((resolve) => void clock.setTimer(900, resolve));
+    fw1.kernel.born(request());
+    const id = fw2.arrivals.holdReplyTo(request());
+    await clock.advance(899);
+    expect(fw2.arrivals.released).toEqual([]);
+    await clock.advance(50);
+    expect([fw2.arrivals.released, statesOf(cluster)]).toEqual([[id], Array(3).fill(SYN_RECV)]);
+    expect(fw2.counters.asymmetricLate).toBe(0);
+  });
+
+  it.each(['fw1', 'fw2'])('is counted as late on %s if nothing is committed', async (holder) => {
+    const { cluster, clock, fw1, fw3 } = await site();
+    fw1.kernel.born(flowOf({ state: FIN_WAIT }));
+    await clock.advance(200);
+    cluster.drops = () => true;
+    fw3.kernel.born(request());
+    const { arrivals, counters } = cluster.node(holder);
+    const id = arrivals.holdReplyTo(request());
+    await clock.advance(1_500);
+    expect([arrivals.released, counters.asymmetricLate]).toEqual([[id], 1]);
+  });
+
+  it('is released after a second and two deadlines if a firewall does not answer', async () => {
     const { clock, fw1, fw2, fw3 } = await site();
     fw1.kernel.born(flowOf({ state: FIN_WAIT }));
     await clock.advance(200);
     fw3.kill();
     fw1.kernel.born(request());
     const id = fw2.arrivals.holdReplyTo(request());
-    await clock.advance(3 * replicationDefaults.syncDeadlineMs + 10);
+    await clock.advance(1_000 + 2 * replicationDefaults.syncDeadlineMs + 10);
     expect(fw2.arrivals.released).toEqual([id]);
     expect(fw2.kernel.get(flowOf())?.tcpState).toBe(SYN_RECV);
     expect(fw2.counters.asymmetricLate).toBe(1);
