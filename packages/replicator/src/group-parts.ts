@@ -112,7 +112,7 @@ export function makeGroupParts(
     ...context,
     ...{ room, domain, isEarly, isForwarding, onProgress: poll },
     mayHaveOpened: (flow) => capture.admission.isSync(flow) || earlyCopies.has(flow),
-    isRelayed: (slot) => applier.mode === 'standby' && relay.isAheadOfRow(slot),
+    isRelayed: (slot) => applier.mode === 'standby' && relay.deferRow(slot),
     readEvents: catchUp,
     onAhead: (entry) => forwarded.noteAhead(entry),
     sparesEntry: (row) => forwarded.sparesEntry(row),

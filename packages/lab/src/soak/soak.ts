@@ -149,8 +149,7 @@ class Course {
     await waitFor(
       'the kernels agree, and raftwall verify says equal',
       async () => {
-        // What nobody has answered is not replicated, and expires in the kernel that saw it (rules K1, K4).
-        const found = (await tableDifferences(cluster)).filter((it) => !it.includes('[UNREPLIED]'));
+        const found = withoutUnreplied(await tableDifferences(cluster));
         found.push(...(await tableDifferences(cluster, SEEDED_SOURCE)));
         if (found.length > 0) throw new Error(found.slice(0, 6).join('\n'));
         return cluster.firewalls[0]!.raftwall.command(['verify']);
@@ -160,6 +159,19 @@ class Course {
     const [conflict] = await this.#writers.conflicts();
     if (conflict !== undefined) throw new LabError('LAB_COMMAND_FAILED', conflict);
   }
+}
+
+/**
+ * What nobody has answered is not replicated, and expires in the kernel that saw it (rules K1, K4). A SYN takes the place of a closed
+ * connection there.
+ */
+function withoutUnreplied(differences: readonly string[]): string[] {
+  const placeOf = (line: string): string => line.replace(/ .*? (src=.*?dport=\d+) .*/, ' $1');
+  const isUnreplied = (line: string): boolean => line.includes('[UNREPLIED]');
+  const taken = new Set(differences.filter(isUnreplied).map(placeOf));
+  return differences.filter(
+    (line) => !isUnreplied(line) && !(/ (TIME_WAIT|CLOSE) /.test(line) && taken.has(placeOf(line))),
+  );
 }
 
 const seededFlows = ({ namespace }: Firewall): Promise<string[]> =>

@@ -13,10 +13,11 @@ import { isClosingTcp } from '../flows/flow-progress.ts';
 import { SlotFlag } from '../flows/local-flag.ts';
 import { mergeFlow } from '../flows/merge-flow.ts';
 import { copyOfFlow, unpackFlows } from '../flows/packed-flows.ts';
-import { isClosedTcp, isReplied } from '../flows/tcp-tracking.ts';
+import { isClosedTcp, isHalfOpenTcp, isReplied } from '../flows/tcp-tracking.ts';
 import type { Applier } from '../inject/applier.ts';
 import type { Kernel } from '../ports.ts';
 import { Alarm } from '../tasks.ts';
+import { Contests } from './contests.ts';
 import { quietMsMax } from './forwarding.ts';
 import { isOverwritten, KernelRepairs } from './kernel-repairs.ts';
 import {
@@ -68,6 +69,7 @@ export class Relay {
   readonly #self: { readonly group: string; readonly node: string };
   readonly #dependencies: RelayDependencies;
   readonly #alarm: Alarm;
+  readonly #contests: Contests<Change>;
   readonly #probe = new FlowKeyProbe();
   readonly #row = new FlowRecord();
   readonly #changes = new Map<string, Change>();
@@ -88,6 +90,7 @@ export class Relay {
     this.#self = self;
     this.#dependencies = dependencies;
     this.#alarm = new Alarm(dependencies.clock, () => this.flush());
+    this.#contests = new Contests(dependencies.clock, (change) => this.#decide(change));
     this.repairs = new KernelRepairs({
       ...dependencies,
       seenOf: (flow) => this.#changeOf(flow)?.flow,
@@ -114,9 +117,12 @@ export class Relay {
     return lists.some((changes) => changes.some((it) => it.name === name));
   }
 
-  isAheadOfRow(slot: number): boolean {
+  /** The row is due for the kernel. @returns whether its entry is ahead; the row is then queued later */
+  deferRow(slot: number): boolean {
     if (this.#changes.size === 0) return false;
-    return this.#changes.has(this.#dependencies.table.readProbe(slot, this.#probe).text());
+    const change = this.#changes.get(this.#dependencies.table.readProbe(slot, this.#probe).text());
+    if (change !== undefined && this.#isEarly(change)) this.#contests.add(change);
+    return change !== undefined;
   }
 
   /** Whether it is of a connection that the table does not have yet. */
@@ -204,6 +210,7 @@ export class Relay {
       this.#reports,
       this.#received,
       this.#superseded,
+      this.#contests,
     ]) {
       changes.clear();
     }
@@ -212,6 +219,7 @@ export class Relay {
   stop(): void {
     this.clear();
     this.#alarm.stop();
+    this.#contests.stop();
   }
 
   flush(): void {
@@ -294,6 +302,17 @@ export class Relay {
     this.#changes.delete(change.name);
     this.#unsent.delete(change);
     this.#received.delete(change);
+    this.#contests.delete(change);
+  }
+
+  /** An open connection in the table wins over a handshake that has not ended here. */
+  #decide(change: Change): void {
+    const { table } = this.#dependencies;
+    const { flow } = change;
+    const slot = table.find(flow);
+    if (slot < 0 || !this.#isEarly(change) || (isReplied(flow) && !isHalfOpenTcp(flow))) return;
+    table.read(slot, this.#row);
+    if (!isClosingTcp(this.#row)) this.#yield(flow);
   }
 
   /** A flow is in one report at a time, so its changes cannot overtake each other. */

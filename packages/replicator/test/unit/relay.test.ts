@@ -23,6 +23,47 @@ async function site(hasOlderMember = false) {
   return { cluster, clock: cluster.clock, fw1, fw2, fw3 };
 }
 
+describe('an unanswered SYN on a standby, for the tuple of a closed connection', () => {
+  const [SYN_SENT, ESTABLISHED] = [1, 3];
+  const use = (natPort: number, spec = {}) => flowOf({ natTo: '192.168.1.100', natPort, ...spec });
+
+  async function strayed() {
+    const it = await site();
+    it.fw1.kernel.born(use(5_000, { state: TIME_WAIT }));
+    await it.clock.advance(200);
+    it.fw2.kernel.died(use(5_000, { state: TIME_WAIT }));
+    it.fw2.kernel.born(use(5_000, { state: SYN_SENT, status: Status.confirmed | Status.srcNat }));
+    return it;
+  }
+
+  it.each([
+    { afterMs: 1_000, natPort: 5_000 },
+    { afterMs: 1_000, natPort: 5_001 },
+    { afterMs: 10, natPort: 5_000 },
+  ])(
+    'gives way to the connection that opens on the active node: %o',
+    async ({ afterMs, natPort }) => {
+      const { clock, fw1, fw2 } = await strayed();
+      await clock.advance(afterMs);
+      fw1.kernel.died(use(5_000, { state: TIME_WAIT }));
+      fw1.kernel.born(use(natPort));
+      await clock.advance(1_100 - afterMs);
+      const { replyL4 } = use(natPort);
+      expect(fw2.kernel.get(flowOf())).toMatchObject({ tcpState: ESTABLISHED, replyL4 });
+    },
+  );
+
+  it('outlasts the late commits of a connection that has opened and closed elsewhere', async () => {
+    const { clock, fw1, fw2 } = await strayed();
+    fw1.kernel.died(use(5_000, { state: TIME_WAIT }));
+    fw1.kernel.born(use(5_001));
+    await clock.advance(200);
+    fw1.kernel.changed(use(5_001, { state: TIME_WAIT }));
+    await clock.advance(40_000);
+    expect(fw2.kernel.get(flowOf())?.tcpState).toBe(SYN_SENT);
+  });
+});
+
 describe('a report that comes late', () => {
   const [SYN_SENT, SYN_RECV, CLOSE] = [1, 2, 8];
   const syn = { state: SYN_SENT, status: Status.confirmed };
