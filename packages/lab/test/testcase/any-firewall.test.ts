@@ -41,6 +41,16 @@ async function open(cluster: Cluster) {
   return { expectAllGoOn, close: () => traffic.close().finally(() => flows.close()) };
 }
 
+function expectStates(firewalls: readonly Firewall[], port: string, state: RegExp) {
+  return waitFor(`each kernel has ${state}`, async () => {
+    for (const { namespace } of firewalls) {
+      const entries = await namespace.exec('conntrack', ['-L', '-p', 'tcp', '--sport', port]);
+      expect(entries).toMatch(state);
+    }
+    return true;
+  });
+}
+
 it('sessions that pass a standby are replicated, outlive its resyncs, and survive its crash', () =>
   withCluster(options, async (cluster) => {
     const [fw1, fw2, fw3] = cluster.firewalls as [Firewall, Firewall, Firewall];
@@ -89,14 +99,6 @@ it('on asymmetric paths, a connection that reuses the port of a half-closed one 
     await hostB.exec('iptables', '-A OUTPUT -p tcp --tcp-flags RST RST -j DROP'.split(' '));
     await hostA.sysctl({ 'net.ipv4.tcp_max_tw_buckets': 0, 'net.ipv4.tcp_fin_timeout': 1 });
     await new LineProcess(hostB, 'reused-port-server', [String(PORT)]).line();
-    const expectStates = (port: string, state: RegExp) =>
-      waitFor(`every kernel has ${state}`, async () => {
-        for (const { namespace } of cluster.firewalls) {
-          const entries = await namespace.exec('conntrack', ['-L', '-p', 'tcp', '--sport', port]);
-          expect(entries).toMatch(state);
-        }
-        return true;
-      });
     for (const [out, back] of [
       [fw1, fw2],
       [fw2, fw1],
@@ -106,17 +108,42 @@ it('on asymmetric paths, a connection that reuses the port of a half-closed one 
       const port = `40${out.index}${back.index}`;
       const client = new LineProcess(hostA, 'reused-port-client', [plan.hostB, `${PORT}`, port]);
       await client.ask('connect');
-      await expectStates(port, /ESTABLISHED/);
+      await expectStates(cluster.firewalls, port, /ESTABLISHED/);
       await client.ask('close');
-      await expectStates(port, /FIN_WAIT|CLOSE_WAIT/);
+      await expectStates(cluster.firewalls, port, /FIN_WAIT|CLOSE_WAIT/);
       await waitFor('the client has forgotten the connection', async () => {
         return (await hostA.exec('ss', ['-Htan', `sport = :${port}`])) === '' || null;
       });
       await sleep(200);
       await client.ask('connect');
-      await expectStates(port, /ESTABLISHED/);
+      await expectStates(cluster.firewalls, port, /ESTABLISHED/);
       await client.ask('echo');
     }
+  }));
+
+it('a connection that reuses a port, and whose lost first SYN has passed a standby, survives there', () =>
+  withCluster({}, async (cluster) => {
+    const [fw1, fw2] = cluster.firewalls as [Firewall, Firewall];
+    const { hostA, hostB } = cluster.topology;
+    expect(await cluster.waitActive()).toBe(fw1);
+    await new LineProcess(hostB, 'reused-port-server', [String(PORT)]).line();
+    const port = '4012';
+    const client = new LineProcess(hostA, 'reused-port-client', [plan.hostB, `${PORT}`, port]);
+    await client.ask('connect');
+    await client.ask('close');
+    await expectStates(cluster.firewalls, port, /CLOSE /);
+    await route(cluster, fw2, fw1);
+    await hostB.exec('iptables', '-A INPUT -p tcp --syn -j DROP'.split(' '));
+    const connected = client.ask('connect');
+    await expectStates([fw2], port, /SYN_SENT/);
+    await route(cluster, fw1, fw1);
+    await hostB.exec('iptables', ['-F', 'INPUT']);
+    await connected;
+    await expectStates(cluster.firewalls, port, /ESTABLISHED/);
+    await admitNoNewFlows(cluster);
+    await fw1.powerLoss();
+    await route(cluster, fw2, fw2);
+    await client.ask('echo');
   }));
 
 it.each(['fw1', 'fw2'])(
