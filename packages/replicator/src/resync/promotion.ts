@@ -25,6 +25,8 @@ export interface PromotionDependencies {
 const pageRows = 5_000;
 /** Of one turn of the loop: heartbeats and timers wait meanwhile. */
 const sliceMs = 5;
+/** A refused create is sent again in the next pass: after a collision, and without each attribute that the kernel refuses. */
+const retriesMax = 4;
 
 /** Rule K8: everything up to the own activation is brought into the kernel before the kernel is the truth. */
 export class Promotion {
@@ -92,6 +94,7 @@ export class Promotion {
     await this.#compare();
     const continued = this.#continuesOwnEpoch();
     await this.#prepareAll(continued);
+    for (let left = retriesMax; left > 0; left -= 1) await applier.drained();
     if (isBehind && !continued) await this.#prepareExpectations();
     this.#hasCarried = true;
     this.#wasBackup = false;

@@ -108,6 +108,26 @@ describe('K13 one bad attribute loses no flow', () => {
     },
   );
 
+  it('K13 a promotion waits for the creates that are sent again', async () => {
+    const cluster = await activeCluster();
+    const [fw1, fw2] = [cluster.node('fw1'), cluster.node('fw2')];
+    const flow = flowOf({ helper: 'ftp' });
+    flow.attributes |= labels;
+    fw1.kernel.born(flow);
+    await cluster.clock.advance(100);
+    fw2.setMastering(true);
+    fw2.kernel.cutShort(flow);
+    fw2.kernel.refuses = (_, { attributes }) => {
+      if (attributes & helper) return EOPNOTSUPP;
+      return attributes & labels ? ENOSPC : 0;
+    };
+    fw1.setVrrp('BACKUP');
+    fw2.setVrrp('MASTER');
+    await cluster.clock.advance(200);
+    expect(fw2.replicator.first.role.name).toBe('active');
+    expect(fw2.kernel.has(flow)).toBe(true);
+  });
+
   it('K13 one bad attribute loses no flow: an errno that no attribute explains is counted', async () => {
     const cluster = await activeCluster();
     const [fw1, fw2] = [cluster.node('fw1'), cluster.node('fw2')];
