@@ -292,7 +292,10 @@ export class TrafficGroup {
     return {
       role: ({ from, to }) => this.#onRole(from, to),
       ready: ({ isReady }) => this.#onReady(isReady),
-      inject: ({ mode }) => applier.setMode(mode),
+      inject: ({ mode }) => {
+        applier.setMode(mode);
+        if (mode === 'addOnly') this.parts.relay.dropHandshakes();
+      },
       track: ({ value }) => {
         this.#trackFile.set(value);
         wake();

@@ -26,8 +26,14 @@ export function isHalfOpenTcp(flow: FlowFields): boolean {
   return hasTcpState(flow) && flow.tcpState === TcpState.synReceived;
 }
 
-/** Whether the entry is of an earlier connection with the row's tuple, and no packets use it: it is closed, or has another NAT port. */
+/** Whether the entry is of a SYN whose retransmission has opened the flow through another firewall. It would drop the flow's packets. */
+export function isStraySyn(entry: FlowFields, flow: FlowFields): boolean {
+  return hasTcpState(entry) && entry.tcpState === TcpState.synSent && isOpenTcp(flow);
+}
+
+/** Whether the entry is of an earlier use of the row's tuple, and no packets use it: it is a stray SYN, is closed, or has another NAT port. */
 export function isEarlierUse(entry: FlowFields, row: FlowFields): boolean {
+  if (isStraySyn(entry, row)) return true;
   if (!hasTcpState(entry) || isClosedTcp(row) || hasTrackedPackets(entry)) return false;
   return isClosedTcp(entry) || (!sameReply(entry, row) && (entry.status & seenReply) !== 0);
 }

@@ -150,7 +150,9 @@ export class EarlyCopies {
     const { table, applier } = this.#dependencies;
     const { inKernel, seenInKernel, destroyedHere } = SlotFlag;
     table.read(slot, this.#row);
-    const known = hasClosed ? seenInKernel | destroyedHere : inKernel;
+    // A handshake here may have kept the copy out, and only a standby would update that entry.
+    const present = applier.mode === 'standby' ? inKernel : 0;
+    const known = hasClosed ? seenInKernel | destroyedHere : present;
     const isKnown = isWritten && sameReply(this.#row, copy);
     table.setLocalFlags(slot, (table.localFlags(slot) & ~inKernel) | (isKnown ? known : 0));
     applier.enqueue(slot);

@@ -202,6 +202,15 @@ export class Relay {
     this.flush();
   }
 
+  /** This node may have the VIPs. A commit that an unanswered handshake kept out now would never reach its kernel. */
+  dropHandshakes(): void {
+    for (const change of this.#changes.values()) {
+      if (!this.#isUnanswered(change)) continue;
+      this.#drop(change);
+      this.#injectAgain(this.#dependencies.table.find(change.flow));
+    }
+  }
+
   /** The kernel has become authoritative, or is about to. Its first resync logs what is left. */
   clear(): void {
     for (const changes of [
@@ -298,6 +307,10 @@ export class Relay {
     return isNew && !this.#dependencies.admission.isAdmitted(flow);
   }
 
+  #isUnanswered(change: Change): boolean {
+    return this.#isEarly(change) && (!isReplied(change.flow) || isHalfOpenTcp(change.flow));
+  }
+
   #drop(change: Change): void {
     this.#changes.delete(change.name);
     this.#unsent.delete(change);
@@ -310,7 +323,7 @@ export class Relay {
     const { table } = this.#dependencies;
     const { flow } = change;
     const slot = table.find(flow);
-    if (slot < 0 || !this.#isEarly(change) || (isReplied(flow) && !isHalfOpenTcp(flow))) return;
+    if (slot < 0 || !this.#isUnanswered(change)) return;
     table.read(slot, this.#row);
     if (!isClosingTcp(this.#row)) this.#yield(flow);
   }
@@ -406,10 +419,13 @@ export class Relay {
     this.#drop(change);
     applier.deleteKernelEntry(flow);
     const reply = this.#probe.set(replyKeyOf(flow));
-    for (const slot of [table.find(flow), table.findOpposite(reply)]) {
-      if (slot < 0) continue;
-      table.setLocalFlags(slot, table.localFlags(slot) & ~SlotFlag.inKernel);
-      applier.enqueue(slot);
-    }
+    for (const slot of [table.find(flow), table.findOpposite(reply)]) this.#injectAgain(slot);
+  }
+
+  #injectAgain(slot: number): void {
+    const { table, applier } = this.#dependencies;
+    if (slot < 0) return;
+    table.setLocalFlags(slot, table.localFlags(slot) & ~SlotFlag.inKernel);
+    applier.enqueue(slot);
   }
 }

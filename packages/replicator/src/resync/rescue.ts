@@ -2,9 +2,10 @@ import { type FlowFields, FlowKeyProbe, FlowRecord } from '@raftwall/flow-table'
 import type { Capture } from '../capture/capture.ts';
 import type { NodeContext } from '../dependencies.ts';
 import type { Domain } from '../flows/domain.ts';
+import { sameKey } from '../flows/flow-place.ts';
 import { KeyMemory } from '../flows/key-memory.ts';
 import { copyOfFlow, packFlows, unpackFlows } from '../flows/packed-flows.ts';
-import { isClosedTcp } from '../flows/tcp-tracking.ts';
+import { isClosedTcp, isStraySyn } from '../flows/tcp-tracking.ts';
 import type { Applier } from '../inject/applier.ts';
 import { isInjectable } from '../inject/refused-attributes.ts';
 import type { Room } from '../inject/room.ts';
@@ -161,18 +162,36 @@ export class Rescue {
     await applier.drained();
   }
 
-  /** On the active node. A flow that its kernel has already is newer there. @returns one byte: 1 if this node is active */
+  /** On the active node. An entry that its kernel has already is newer, unless it is a stray SYN. @returns one byte: 1 if this node is active */
   async #adopt(body: Uint8Array): Promise<Uint8Array> {
     const { kernel, table, domain, capture } = this.#dependencies;
     if (!capture.running) return Uint8Array.of(0);
     const flows = unpackFlows(body).filter(
       (flow) => domain.contains(flow) && table.find(flow) < 0 && isInjectable(flow),
     );
-    const created = await this.#create(flows);
+    const taken = new Set(await this.#create(flows));
+    const freed = await this.#deleteStraySyns(flows.filter((flow) => !taken.has(flow)));
+    const created = [...taken, ...(await this.#create(freed))];
     // The kernel sends this node no events for its own changes.
     await kernel.lookup(created, 'original', (_, entry) => capture.report(entry, false));
     capture.flush();
     return Uint8Array.of(1);
+  }
+
+  /** @returns the flows that they kept out of the kernel */
+  async #deleteStraySyns(flows: readonly FlowRecord[]): Promise<readonly FlowRecord[]> {
+    const { kernel } = this.#dependencies;
+    if (flows.length === 0 || !this.#options.writesKernel) return [];
+    const blocked: FlowRecord[] = [];
+    await kernel.lookup(flows, 'original', (position, entry) => {
+      const flow = flows[position]!;
+      if (sameKey(entry, flow) && isStraySyn(entry, flow)) blocked.push(flow);
+    });
+    if (blocked.length === 0) return [];
+    const batch = kernel.newBatch();
+    for (const flow of blocked) batch.delete(flow);
+    await kernel.execute(batch);
+    return blocked;
   }
 
   /** @returns the flows that the kernel has taken */

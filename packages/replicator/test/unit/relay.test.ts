@@ -53,6 +53,38 @@ describe('an unanswered SYN on a standby, for the tuple of a closed connection',
     },
   );
 
+  const takeovers = ['applied before', 'applied after', 'handed over'].flatMap((flow) =>
+    [5_000, 5_001].map((natPort) => ({ flow, natPort })),
+  );
+
+  it.each(takeovers)('gives way at once at a takeover: %o', async ({ flow, natPort }) => {
+    const { clock, fw1, fw2, fw3 } = await strayed();
+    await clock.advance(10);
+    fw2.deaf = flow === 'applied after';
+    fw1.kernel.died(use(5_000, { state: TIME_WAIT }));
+    fw1.kernel.born(use(natPort));
+    if (flow !== 'handed over') await clock.advance(100);
+    fw1.setVrrp('BACKUP');
+    fw2.setVrrp('MASTER');
+    await clock.advance(10);
+    fw2.deaf = false;
+    fw2.catchUp();
+    await clock.advance(700);
+    const open = { tcpState: ESTABLISHED, replyL4: use(natPort).replyL4 };
+    expect(fw2.kernel.get(flowOf())).toMatchObject(open);
+    await clock.advance(5_000);
+    for (const { kernel } of [fw2, fw3]) expect(kernel.get(flowOf())).toMatchObject(open);
+  });
+
+  it('stays at a takeover if no connection has opened elsewhere', async () => {
+    const { clock, fw1, fw2 } = await strayed();
+    await clock.advance(10);
+    fw1.setVrrp('BACKUP');
+    fw2.setVrrp('MASTER');
+    await clock.advance(5_000);
+    expect(fw2.kernel.get(flowOf())?.tcpState).toBe(SYN_SENT);
+  });
+
   it('outlasts the late commits of a connection that has opened and closed elsewhere', async () => {
     const { clock, fw1, fw2 } = await strayed();
     fw1.kernel.died(use(5_000, { state: TIME_WAIT }));
