@@ -1,14 +1,8 @@
-import {
-  FlowAttribute,
-  type FlowFields,
-  FlowKeyProbe,
-  FlowRecord,
-  OperationWriter,
-} from '@raftwall/flow-table';
+import { type FlowFields, FlowKeyProbe, FlowRecord } from '@raftwall/flow-table';
 import { TcpState } from '@raftwall/netlink/constants';
 import type { Admission } from '../capture/admission.ts';
 import type { NodeContext } from '../dependencies.ts';
-import { markOf, replyKeyOf, sameReply } from '../flows/flow-place.ts';
+import { replyKeyOf, sameReply } from '../flows/flow-place.ts';
 import { isClosingTcp } from '../flows/flow-progress.ts';
 import { SlotFlag } from '../flows/local-flag.ts';
 import { mergeFlow } from '../flows/merge-flow.ts';
@@ -19,13 +13,14 @@ import type { Kernel } from '../ports.ts';
 import { Alarm } from '../tasks.ts';
 import { Contests } from './contests.ts';
 import { quietMsMax } from './forwarding.ts';
-import { isOverwritten, KernelRepairs } from './kernel-repairs.ts';
+import { KernelRepairs } from './kernel-repairs.ts';
 import {
   encodePeerMessage,
   flowsPerMessageMax,
   type PeerMessage,
   PeerMessageKind,
 } from './messages.ts';
+import { type Change, ReportWriter } from './report-writer.ts';
 
 export interface RelayDependencies extends NodeContext {
   readonly kernel: Kernel;
@@ -33,20 +28,6 @@ export interface RelayDependencies extends NodeContext {
   readonly admission: Admission;
   /** Whether this kernel has what the log has, and all members understand reports. */
   readonly mayReport: () => boolean;
-}
-
-/** A flow of which this kernel knows more than the log. */
-interface Change {
-  readonly name: string;
-  /** As packets left it. An older commit may have overwritten the entry since. */
-  readonly flow: FlowRecord;
-  /** Another connection than the one that the table has under this tuple. */
-  isNew: boolean;
-  /** An earlier connection has closed here, which the table may not show yet. */
-  followsClose?: boolean;
-  notedAtMs: number;
-  /** The batch that commits it; infinite until the active node has named one. */
-  sequence: number;
 }
 
 interface Report {
@@ -79,7 +60,7 @@ export class Relay {
   readonly #received = new Set<Change>();
   /** Closes whose tuple has a new connection with another NAT port. They go first, or the active node would refuse that as a rival. */
   readonly #superseded = new Set<Change>();
-  readonly #writer = new OperationWriter();
+  readonly #writer: ReportWriter;
   #epoch = 0;
   #isGreetingDue = false;
 
@@ -96,6 +77,7 @@ export class Relay {
       seenOf: (flow) => this.#changeOf(flow)?.flow,
       onRepaired: (flow) => this.repeat(flow),
     });
+    this.#writer = new ReportWriter({ ...dependencies, repairs: this.repairs });
   }
 
   /** Whether a change that is due for the log is not committed yet. */
@@ -349,44 +331,10 @@ export class Relay {
     return changes;
   }
 
-  /** Events lack attributes, so the flows are looked up. One that an older commit has deleted is reported as its events showed it. */
   async #fill(report: Report): Promise<void> {
-    const { kernel, counters } = this.#dependencies;
-    const { id, changes } = report;
-    const flows = changes.map(({ flow }) => copyOfFlow(flow));
-    const asNoted = changes.map((it) => ({ ...it }));
-    const complete = (position: number, entry: FlowFields): void => {
-      const seen = flows[position]!;
-      if (!sameReply(entry, seen)) return;
-      if (isOverwritten(entry, seen)) this.repairs.check(changes[position]!.flow);
-      const whole = copyOfFlow(entry);
-      mergeFlow(whole, seen);
-      flows[position] = whole;
-    };
-    await kernel.lookup(flows, 'original', complete).catch(() => undefined);
-    const writer = this.#writer;
-    writer.reset();
-    for (const [at, flow] of flows.entries()) this.#write(writer, flow, asNoted[at]!);
-    counters.relayed += flows.length;
-    const message = { ...this.#self, id, epoch: this.#epoch, operations: writer.finish() };
+    const operations = await this.#writer.write(report.changes);
+    const message = { ...this.#self, id: report.id, epoch: this.#epoch, operations };
     report.bytes = encodePeerMessage({ kind: PeerMessageKind.report, ...message });
-  }
-
-  /**
-   * `create` for a new connection, after a `delete` if an earlier one has closed. Otherwise `update`, whose mark is left out unless
-   * packets have changed it.
-   */
-  #write(writer: OperationWriter, flow: FlowRecord, { isNew, followsClose }: Change): void {
-    const { table } = this.#dependencies;
-    const slot = table.find(flow);
-    if (slot >= 0) table.read(slot, this.#row);
-    if (isNew || slot < 0) {
-      if (followsClose || (slot >= 0 && isClosingTcp(this.#row))) writer.delete(flow);
-      writer.create(flow);
-      return;
-    }
-    if (markOf(this.#row) === markOf(flow)) flow.attributes &= ~FlowAttribute.mark;
-    writer.update(flow);
   }
 
   #send(to: string, report: Report): void {
