@@ -11,11 +11,13 @@ const natRequest = (sport: number) =>
   request({ sport, natTo: '192.168.1.100', natPort: 5_000, status: Status.srcNat });
 
 /** fw1 is active. */
-async function site() {
+async function site(deadlinesMs: Record<string, number> = {}) {
   const cluster = new FakeCluster(['fw1', 'fw2', 'fw3']);
   cluster.takesDirect = true;
-  const replication = { ...replicationDefaults, asymmetric: true };
-  for (const node of cluster.nodes) await node.start({ replication });
+  for (const node of cluster.nodes) {
+    const syncDeadlineMs = deadlinesMs[node.id] ?? replicationDefaults.syncDeadlineMs;
+    await node.start({ replication: { ...replicationDefaults, asymmetric: true, syncDeadlineMs } });
+  }
   const [fw1, fw2, fw3] = [cluster.node('fw1'), cluster.node('fw2'), cluster.node('fw3')];
   await cluster.clock.advance(500);
   fw1.setVrrp('MASTER');
@@ -152,6 +154,17 @@ describe('a SYN-ACK of a connection that reuses a tuple', () => {
     const id = arrivals.holdReplyTo(request());
     await clock.advance(1_500);
     expect([arrivals.released, counters.asymmetricLate]).toEqual([[id], 1]);
+  });
+
+  it('is counted as late if the firewalls with a shorter deadline have given up', async () => {
+    const { cluster, clock, fw1, fw2, fw3 } = await site({ fw2: 1_500 });
+    fw1.kernel.born(flowOf({ state: FIN_WAIT }));
+    await clock.advance(200);
+    cluster.drops = () => true;
+    fw3.kernel.born(request());
+    const id = fw2.arrivals.holdReplyTo(request());
+    await clock.advance(5_000);
+    expect([fw2.arrivals.released, fw2.counters.asymmetricLate]).toEqual([[id], 1]);
   });
 
   it('is released after a second and two deadlines if a firewall does not answer', async () => {
