@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { type AdminClient, RefusedError } from '@raftwall/admin-api/client';
 import {
   addressSpan,
@@ -24,6 +25,8 @@ export interface NatRulesOptions {
 
 const rangesDefault = 8;
 const rangesMax = 64;
+/** Unlike /sys/class/net, it shows this process's network namespace. */
+const interfacesDirectory = '/proc/sys/net/ipv4/conf';
 
 /** `nat-rules`: changes nothing, and stores nothing. */
 export function natRules(
@@ -36,7 +39,7 @@ export function natRules(
   if (format !== 'nft' && format !== 'iptables') {
     throw new UsageError(`--format must be nft or iptables, not ${JSON.stringify(format)}`);
   }
-  return async ({ client, terminal, json }) => {
+  return async ({ client, terminal, json, isOnThisMachine }) => {
     const status = await client.status();
     const firewalls = status.members.filter(({ witness }) => !witness).map(({ id }) => id);
     const node = options.node ?? status.node;
@@ -66,6 +69,12 @@ export function natRules(
       iptables: head + iptablesRules(request, own),
     };
     await terminal.out(json ? jsonText({ node, ranges, rules }) : rules[format]);
+    // It may come up later, like a PPP link.
+    if (isOnThisMachine && node === status.node && !existsSync(`${interfacesDirectory}/${name}`)) {
+      terminal.err(
+        `raftwall: ${node} has no interface ${name}, so these rules match no packet now\n`,
+      );
+    }
     const pending = ranges.filter((it) => !it.loaded && it !== own).map((it) => it.node);
     if (pending.length > 0 && !json) {
       terminal.err(

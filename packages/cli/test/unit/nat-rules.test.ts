@@ -61,7 +61,7 @@ describe('nat-rules', async () => {
     { socket, listen: null, tls: null, tokensFile: null, dashboardFiles: {} },
     { node, registry: new NodeRegistry().registry, config: {}, logger: null },
   );
-  const good = 'eth0 192.0.2.1 --source 10.0.0.7/8';
+  const good = 'lo 192.0.2.1 --source 10.0.0.7/8';
   const run = (line: string): ReturnType<typeof runMain> =>
     runMain(socket, ['nat-rules', ...line.split(' ')]);
   beforeAll(() => api.start());
@@ -78,10 +78,22 @@ describe('nat-rules', async () => {
       { node: 'fw2', first: 2_000, last: 2_999, loaded: true },
     ]);
     expect(rules.iptables).toContain(
-      '-s 10.0.0.0/8 -o eth0 -p icmp -j SNAT --to-source 192.0.2.1:9088-17151\n',
+      '-s 10.0.0.0/8 -o lo -p icmp -j SNAT --to-source 192.0.2.1:9088-17151\n',
     );
     expect(await run(good)).toEqual({ code: 0, out: rules.nft, err: '' });
     expect(await run(`${good} --node fw3`)).toMatchObject({ code: 1, out: '' });
+  });
+
+  it('warns of an interface that this firewall lacks, and prints the rules', async () => {
+    node.current = sampleStatus();
+    node.surveyed = survey([[], [], []]);
+    const line = 'missing0 192.0.2.1 --source 10.0.0.0/8';
+    expect(await run(line)).toMatchObject({
+      code: 0,
+      out: expect.stringContaining('missing0'),
+      err: expect.stringContaining('fw1 has no interface missing0'),
+    });
+    expect((await run(`${line} --node fw2`)).err).not.toContain('no interface');
   });
 
   it("refuses while a firewall's rules are unknown, unless it divides the ports again", async () => {
