@@ -1,5 +1,6 @@
 import {
   type FlowFields,
+  FlowKeyProbe,
   type FlowRecord,
   OperationKind,
   OperationReader,
@@ -42,8 +43,10 @@ export interface Copies {
   readonly sequence: number;
   readonly operations: Uint8Array;
   readonly count: number;
-  /** `sent`: the kernel may have some of them. `written`: it has taken all. `applied`: the log has overtaken them. */
+  /** `sent`: the kernel may have some of them. `written`: it has taken all but `overtaken`. `applied`: the log has overtaken them. */
   state: 'queued' | 'sent' | 'written' | 'applied';
+  /** By the hash of their keys: the flows that an entry made by packets has kept out. */
+  overtaken?: Set<number>;
 }
 
 /** A flow that the kernel has not taken. */
@@ -61,6 +64,7 @@ export class CopyWriter {
   readonly #dependencies: CopyWriterDependencies;
   readonly #batch: KernelBatch;
   readonly #reader = new OperationReader();
+  readonly #probe = new FlowKeyProbe();
   readonly #queued: Copies[] = [];
   #isWriting = false;
 
@@ -147,9 +151,11 @@ export class CopyWriter {
         if (!this.isCreate(reader)) continue;
         const errno = errnos[position++]!;
         if (errno === Errno.none) continue;
-        if (this.#dependencies.isAhead(reader.fields))
+        if (this.#dependencies.isAhead(reader.fields)) {
+          copies.overtaken ??= new Set();
+          copies.overtaken.add(this.#probe.set(reader.fields).hash);
           this.#dependencies.onOvertaken(reader.fields);
-        else failed.push({ errno, flow: copyOfFlow(reader.fields), copies });
+        } else failed.push({ errno, flow: copyOfFlow(reader.fields), copies });
       }
     }
     return failed;

@@ -139,7 +139,8 @@ export class EarlyCopies {
       if (!isNewest || !this.#writer.isCreate(reader)) continue;
       const hasClosed = this.#closed.size > 0 && this.#closed.delete(probe.hash);
       const slot = table.findProbe(probe);
-      if (slot >= 0) this.#markRow(slot, flow, state === 'written', hasClosed);
+      const isWritten = state === 'written' && !copies.overtaken?.has(probe.hash);
+      if (slot >= 0) this.#markRow(slot, flow, isWritten, hasClosed);
       // It has opened and closed within one window.
       else applier.deleteKernelEntry(flow);
     }
@@ -150,9 +151,7 @@ export class EarlyCopies {
     const { table, applier } = this.#dependencies;
     const { inKernel, seenInKernel, destroyedHere } = SlotFlag;
     table.read(slot, this.#row);
-    // A handshake here may have kept the copy out, and only a standby would update that entry.
-    const present = applier.mode === 'standby' ? inKernel : 0;
-    const known = hasClosed ? seenInKernel | destroyedHere : present;
+    const known = hasClosed ? seenInKernel | destroyedHere : inKernel;
     const isKnown = isWritten && sameReply(this.#row, copy);
     table.setLocalFlags(slot, (table.localFlags(slot) & ~inKernel) | (isKnown ? known : 0));
     applier.enqueue(slot);
