@@ -139,8 +139,9 @@ export class EarlyCopies {
       if (!isNewest || !this.#writer.isCreate(reader)) continue;
       const hasClosed = this.#closed.size > 0 && this.#closed.delete(probe.hash);
       const slot = table.findProbe(probe);
-      const isWritten = state === 'written' && !copies.overtaken?.has(probe.hash);
-      if (slot >= 0) this.#markRow(slot, flow, isWritten, hasClosed);
+      // A standby updates the entry that has kept a copy out. A MASTER only creates.
+      const isMissing = applier.mode !== 'standby' && copies.overtaken?.has(probe.hash) === true;
+      if (slot >= 0) this.#markRow(slot, flow, state === 'written' && !isMissing, hasClosed);
       // It has opened and closed within one window.
       else applier.deleteKernelEntry(flow);
     }
