@@ -91,6 +91,8 @@ export class Promotion {
   async run(): Promise<void> {
     const { applier } = this.#dependencies;
     const { isBehind } = applier;
+    // A dump can take seconds, in which new flows would take the NAT ports of those that went with the VIPs.
+    if (!this.#compared) await this.#visitRows((slot) => this.#restoreCutShort(slot));
     await this.#compare();
     const continued = this.#continuesOwnEpoch();
     await this.#prepareAll(continued);
@@ -113,11 +115,15 @@ export class Promotion {
     this.#compared = true;
   }
 
-  async #prepareAll(continued: boolean): Promise<void> {
+  #prepareAll(continued: boolean): Promise<void> {
+    return this.#visitRows((slot) => this.#prepare(slot, continued));
+  }
+
+  async #visitRows(visit: (slot: number) => void): Promise<void> {
     const { table, applier, clock } = this.#dependencies;
     const slice = new TimeSlice(sliceMs, clock);
     for (let cursor = 0; cursor >= 0; ) {
-      cursor = table.forEachPage(cursor, pageRows, (slot) => this.#prepare(slot, continued));
+      cursor = table.forEachPage(cursor, pageRows, visit);
       await applier.drained();
       if (slice.isOver) await slice.next();
     }
@@ -135,19 +141,25 @@ export class Promotion {
 
   #prepare(slot: number, continued: boolean): void {
     const { table, applier } = this.#dependencies;
+    if (this.#restoreCutShort(slot)) return;
     const flags = table.localFlags(slot);
-    const isThere = (flags & (SlotFlag.cutShort | SlotFlag.inKernel)) === SlotFlag.inKernel;
+    const isThere = (flags & SlotFlag.inKernel) !== 0;
     // Most rows of a standby, and whose they are takes longer to say.
     if ((isThere && !continued) || !this.#isOwn(slot)) return;
-    if (flags & SlotFlag.cutShort) {
-      table.setLocalFlags(slot, flags & ~(SlotFlag.cutShort | SlotFlag.inKernel));
-      applier.enqueue(slot);
-      return;
-    }
     // This kernel was the truth and lived on: what it lacks has ended while nobody looked. A process that has looked all the while
     // knows what it never had, as for want of room.
     if (!continued) applier.enqueue(slot);
     else if (!this.#hasCarried) table.setLocalFlags(slot, flags | SlotFlag.seenInKernel);
+  }
+
+  /** @returns whether the kernel has destroyed the flow with an address; it is then queued */
+  #restoreCutShort(slot: number): boolean {
+    const { table, applier } = this.#dependencies;
+    const flags = table.localFlags(slot);
+    if ((flags & SlotFlag.cutShort) === 0 || !this.#isOwn(slot)) return false;
+    table.setLocalFlags(slot, flags & ~(SlotFlag.cutShort | SlotFlag.inKernel));
+    applier.enqueue(slot);
+    return true;
   }
 
   #isOwn(slot: number): boolean {

@@ -28,6 +28,26 @@ describe('K6 losing an address does not end a flow', () => {
     expect(fw2.kernel.count()).toBe(5);
   });
 
+  it('K6 a promotion restores those flows before it waits for a dump', async () => {
+    const cluster = await activeCluster();
+    const fw1 = cluster.node('fw1');
+    fw1.setAddresses([...fw1.addresses, virtual]);
+    fw1.kernel.born(cut(1));
+    await cluster.clock.advance(1_000);
+    fw1.setAddresses(fw1.addresses.filter((address) => address !== virtual));
+    fw1.kernel.cutShort(cut(1));
+    fw1.kernel.duringDump = () =>
+      new Promise((resolve) => void cluster.clock.setTimer(2_000, resolve));
+    fw1.setVrrp('BACKUP');
+    await cluster.clock.advance(1_500);
+    // After lost events, the promotion has to dump the kernel.
+    fw1.kernel.overrun();
+    fw1.setAddresses([...fw1.addresses, virtual]);
+    fw1.setVrrp('MASTER');
+    await cluster.clock.advance(100);
+    expect([fw1.replicator.first.role.name, fw1.kernel.has(cut(1))]).toEqual(['promoting', true]);
+  });
+
   it.each([
     ['at once', 0, 0],
     ['after the kernel was repaired', 20, 0],
