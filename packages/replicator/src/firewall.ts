@@ -239,7 +239,10 @@ export class Firewall {
     // The kernel destroys masqueraded flows with their address. An address of no group concerns all groups.
     const isVip = (address: string): boolean =>
       this.groups.some(({ virtualAddresses }) => virtualAddresses.has(address));
-    for (const { virtualAddresses, parts } of this.groups) {
+    const added = [...this.#addresses].filter((address) => !before.has(address));
+    for (const group of this.groups) {
+      const { virtualAddresses, parts } = group;
+      if (added.some((it) => virtualAddresses.has(it))) group.onVipAdded();
       if (lost.some((it) => virtualAddresses.has(it) || !isVip(it))) parts.capture.onAddressLost();
     }
     this.ownAddresses.check();

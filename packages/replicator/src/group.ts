@@ -239,6 +239,12 @@ export class TrafficGroup {
     this.parts.schedule.request('overrun');
   }
 
+  /** A VIP may leave and return before VRRP reports either. Only a promotion restores the masqueraded flows that went with it. */
+  onVipAdded(): void {
+    if (this.role.name !== 'active' || !this.parts.capture.hasLostAddress) return;
+    this.dispatch({ kind: 'sequence-lost' });
+  }
+
   /** The active node resyncs when it has missed flows with NAT to an address of its own, or has copies of flows that are stranded now. */
   setAddressRoles(roles: AddressRoles): void {
     const { isWider, isNarrower } = this.domain.setAddressRoles(roles);

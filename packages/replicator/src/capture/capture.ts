@@ -179,6 +179,11 @@ export class Capture {
     this.#window.acknowledge(nextSequence);
   }
 
+  /** Whether an address has left recently, and no activation has followed. */
+  get hasLostAddress(): boolean {
+    return this.#destroys.areSuspended;
+  }
+
   /**
    * Rule K6: from now on until the next activation nothing is said to have ended. When there is none, the traffic has stayed here,
    * and it was another address: what it took with it has ended.

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { CommandKind } from '../../src/log/command.ts';
-import { activeCluster } from '../support/fake-cluster.ts';
+import { activeCluster, FakeCluster } from '../support/fake-cluster.ts';
 import { flowOf } from '../support/flows.ts';
 
 const virtual = '192.168.1.100';
@@ -26,6 +26,26 @@ describe('K6 losing an address does not end a flow', () => {
     await cluster.clock.advance(5_000);
     expect(fw2.table.size).toBe(5);
     expect(fw2.kernel.count()).toBe(5);
+  });
+
+  it('K6 the flows return with a VIP whose absence VRRP has not reported', async () => {
+    const groups = [{ name: 'default', select: null, virtualAddresses: [virtual] }];
+    const cluster = await new FakeCluster(['fw1', 'fw2', 'fw3'], [], groups).start();
+    const [fw1, fw2] = [cluster.node('fw1'), cluster.node('fw2')];
+    fw1.setVrrp('MASTER');
+    await cluster.clock.advance(300);
+    const fixed = fw1.addresses;
+    fw1.setAddresses([...fixed, virtual]);
+    fw1.kernel.born(cut(1));
+    await cluster.clock.advance(1_000);
+    fw1.setAddresses(fixed);
+    fw1.kernel.cutShort(cut(1));
+    await cluster.clock.advance(5);
+    fw1.setAddresses([...fixed, virtual]);
+    await cluster.clock.advance(200);
+    expect(fw1.kernel.has(cut(1))).toBe(true);
+    await cluster.clock.advance(30_000);
+    expect([fw1.kernel.count(), fw2.kernel.count()]).toEqual([1, 1]);
   });
 
   it('K6 a promotion restores those flows before it waits for a dump', async () => {
