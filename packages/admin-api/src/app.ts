@@ -73,7 +73,7 @@ export async function buildApp(given: AppDependencies): Promise<App> {
   }).withTypeProvider<TypeProvider>();
   app.setValidatorCompiler(newValidator());
   app.setSerializerCompiler(compileSerializer);
-  answerProblems(app, dependencies.logger);
+  answerProblems(app, dependencies);
   audit(app, dependencies);
   guard(app, dependencies);
   measure(app, dependencies.registry);
@@ -115,10 +115,13 @@ function send(reply: FastifyReply, problem: Problem): FastifyReply {
   return reply.code(problem.status).type(PROBLEM_TYPE).send(JSON.stringify(problem));
 }
 
-function answerProblems(app: App, logger: ApiLogger | null): void {
+function answerProblems(app: App, { logger, stopping }: AppDependencies): void {
   app.setErrorHandler((error: FastifyError, request, reply) => {
     const problem = problemOfError(error);
     if (problem !== null) return send(reply, problem);
+    if (stopping.aborted && error.name === 'AbortError') {
+      return send(reply, problemOf('not-ready', 'This node is shutting down.'));
+    }
     logger?.error({ err: error, url: request.url }, 'A request failed unexpectedly');
     return send(reply, problemOf('internal-error', 'Internal error. See the log of this node.'));
   });

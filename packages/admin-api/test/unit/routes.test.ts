@@ -30,6 +30,7 @@ interface Setup {
   readonly registry?: Registry;
   readonly log?: unknown[];
   readonly config?: object;
+  readonly stopping?: AbortSignal;
 }
 
 async function appOf(setup: Setup = {}) {
@@ -44,7 +45,7 @@ async function appOf(setup: Setup = {}) {
     config: setup.config ?? {},
     shutDown: null,
     dashboardFiles: {},
-    stopping: new AbortController().signal,
+    stopping: setup.stopping ?? new AbortController().signal,
     logger: { info: write, warn: write, error: write },
     nowMs: () => 0,
     serverFactory: null,
@@ -442,6 +443,12 @@ describe('problems', () => {
     expect(status).toBe(500);
     expect(body).not.toContain('secret');
     expect(log).toMatchObject([{ url: '/v1/verify', message: 'A request failed unexpectedly' }]);
+  });
+
+  it('a listing that a shutdown cuts off is refused, and no error is logged', async () => {
+    const log: unknown[] = [];
+    const { status, body } = await get('/v1/flows', {}, { log, stopping: AbortSignal.abort() });
+    expect([status, JSON.parse(body).code, log]).toEqual([503, 'not-ready', []]);
   });
 
   it('requests beyond the rate are refused, but not probes', async () => {
