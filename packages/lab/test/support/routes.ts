@@ -1,20 +1,22 @@
 import { ownFeatureLevel } from '../../../replicator/src/log/feature-level.ts';
 import { type Cluster, type Firewall, firewallAddresses, plan, waitFor } from '../../src/index.ts';
 
-/**
- * Sends A's packets through one firewall, and B's through another or the same. Like a routing daemon it first waits for the feature level,
- * which a new cluster raises a moment after its members are ready.
- */
+/** A new cluster raises its feature level a moment after its members are ready. A routing daemon waits for that too. */
+export async function waitFeatureLevel(firewalls: readonly Firewall[]): Promise<void> {
+  await waitFor('the firewalls have the newest feature level', async () => {
+    const all = await Promise.all(firewalls.map(({ raftwall }) => raftwall.status()));
+    return all.every(({ featureLevel }) => featureLevel === ownFeatureLevel) || null;
+  });
+}
+
+/** Sends A's packets through one firewall, and B's through another or the same. */
 export async function route(
   { topology }: Cluster,
   out: Firewall,
   back: Firewall,
   family?: 4 | 6,
 ): Promise<void> {
-  await waitFor('both firewalls have the newest feature level', async () => {
-    const both = await Promise.all([out, back].map(({ raftwall }) => raftwall.status()));
-    return both.every(({ featureLevel }) => featureLevel === ownFeatureLevel) || null;
-  });
+  await waitFeatureLevel([out, back]);
   const [there, home] = [firewallAddresses(out.index), firewallAddresses(back.index)];
   const lines = (ipv4: string, ipv6: string): string[] =>
     [...(family === 6 ? [] : [ipv4]), ...(family === 4 ? [] : [ipv6])].map(
