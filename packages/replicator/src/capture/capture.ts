@@ -419,6 +419,8 @@ export class Capture {
     const kind = admitted ? PendingKind.replace : PendingKind.delete;
     this.#window.put(probe, kind, flow, admitted && this.#isAsync(flow));
     if (!admitted) this.#newborns.remember(probe, Newborn.special);
+    // A dump may have logged this very flow. If its reply has passed another firewall, no event will show that.
+    if (!this.admission.isAdmitted(flow)) this.#lookups.add(probe, flow);
   }
 
   #create(probe: FlowKeyProbe, flow: FlowFields, isCopied = this.#isAsync(flow)): void {

@@ -181,8 +181,10 @@ export class ReportIntake {
     const { kernel, table, clock } = this.#dependencies;
     await this.#findEntries(reported);
     // An older event of this kernel would undo the reported change in the log.
-    const mayHaveEvents = ({ flow, same }: Reported): boolean =>
-      same === undefined ? table.find(flow) >= 0 : stageOf(same) !== stageOf(flow);
+    const mayHaveEvents = ({ flow, same }: Reported): boolean => {
+      const hasRow = table.find(flow) >= 0;
+      return same === undefined ? hasRow : !hasRow || stageOf(same) !== stageOf(flow);
+    };
     if (!reported.some(mayHaveEvents)) return reported;
     await readEvents(kernel, clock, catchUpMsMax);
     // The handshake may have ended meanwhile, and a write would take the entry back.

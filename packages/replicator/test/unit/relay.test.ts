@@ -1,5 +1,6 @@
 import { FlowRecord } from '@raftwall/flow-table';
 import { describe, expect, it } from 'vitest';
+import { KernelEventKind } from '../../src/ports.ts';
 import { FakeCluster } from '../support/fake-cluster.ts';
 import { flowOf, Status } from '../support/flows.ts';
 
@@ -93,6 +94,31 @@ describe('an unanswered SYN on a standby, for the tuple of a closed connection',
     fw1.kernel.changed(use(5_001, { state: TIME_WAIT }));
     await clock.advance(40_000);
     expect(fw2.kernel.get(flowOf())?.tcpState).toBe(SYN_SENT);
+  });
+});
+
+describe("a UDP flow whose reply passes a standby before the active node reads the request's event", () => {
+  const request = flowOf({ protocol: 17, timeoutSeconds: 30, status: Status.confirmed });
+
+  it('is not deleted by that event after its report', async () => {
+    const { clock, fw1, fw2 } = await site();
+    fw1.kernel.unobserved(request);
+    fw1.kernel.late = new Promise((resolve) => void clock.setTimer(6, resolve));
+    clock.setTimer(5, () => fw1.kernel.emit(KernelEventKind.new, request));
+    fw2.kernel.born(udp(30));
+    await clock.advance(500);
+    expect(fw2.table.size).toBe(1);
+    expect(fw2.kernel.log.filter((it) => it.startsWith('delete'))).toEqual([]);
+    expect(fw1.counters.operationsProposed).toBe(1);
+  });
+
+  it('stays in the log if a resync has found it first', async () => {
+    const { clock, fw1, fw2 } = await site();
+    fw1.kernel.unobserved(udp(30));
+    fw1.replicator.first.parts.capture.report(udp(30), false);
+    fw1.kernel.emit(KernelEventKind.new, request);
+    await clock.advance(500);
+    expect([fw2.table.size, fw2.kernel.has(request)]).toEqual([1, true]);
   });
 });
 
