@@ -75,14 +75,16 @@ describe('rule L3, what a damaged log means', () => {
   it('L3: a group that was written up to any byte is whole or is cut with the torn mark', async () => {
     for (let cut = body + 1; cut < end; cut++) {
       const disk = await twoGroups();
-      disk.images().get(segment(1))!.fill(0, cut);
+      const image = disk.images().get(segment(1))!.fill(0, cut);
+      // The first bytes of a record differ from log to log. If they are zero, they leave no trace.
+      const hasTrace = image.subarray(body, cut).some((byte) => byte !== 0);
       const { tornLog, log } = await restoreFrom(disk);
       // Trailing zeros are part of what was written: such a cut changes nothing.
       if (log.length === 5) {
         expect(cut).toBeGreaterThanOrEqual(footer - 4);
       } else {
         expect(log).toEqual(groups[0]);
-        expect(tornLog).toBe(true);
+        expect(tornLog).toBe(hasTrace);
       }
     }
   });
