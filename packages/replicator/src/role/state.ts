@@ -134,7 +134,7 @@ export type Input =
   | { readonly kind: 'activation'; readonly index: number; readonly before: GroupState }
   | ({ readonly kind: 'written' } & ActiveReport)
   | { readonly kind: 'restoring' | 'restored' }
-  // Capture has missed events, or can no longer continue its sequence.
+  // Capture has missed events, or needs a new epoch: its sequence is broken, or a VIP has left and returned.
   | { readonly kind: 'events-lost' | 'sequence-lost' }
   // The results of effects.
   | { readonly kind: 'refused'; readonly attempt: string }
