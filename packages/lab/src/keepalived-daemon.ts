@@ -116,14 +116,19 @@ export class KeepalivedDaemon {
     );
   }
 
+  /** Sends the signal to all its processes. */
+  signal(name: 'SIGSTOP' | 'SIGCONT' | 'SIGKILL'): void {
+    const pids = ['vrrp.pid', 'keepalived.pid'].map((file) =>
+      Number(readFileSync(join(this.#options.runDirectory, file), 'utf8')),
+    );
+    killNow(pids, name);
+  }
+
   /** SIGKILL to all its processes, as a crash: the addresses stay. */
   async kill(): Promise<void> {
-    const pids = ['vrrp.pid', 'keepalived.pid'].map((name) =>
-      Number(readFileSync(join(this.#options.runDirectory, name), 'utf8')),
-    );
     // Frozen first: a parent that sees its child die starts another, which outlives it and clears up behind both.
-    killNow(pids, 'SIGSTOP');
-    killNow(pids);
+    this.signal('SIGSTOP');
+    this.signal('SIGKILL');
     await this.#process?.end('SIGKILL');
     this.#process = null;
   }

@@ -51,6 +51,11 @@ const FAMILIES = [
   },
 ];
 
+/** Makes the own addresses of all firewalls the last choice of MASQUERADE. */
+const preparation = (own: (index: number) => string[]) => async (cluster: Cluster) => {
+  for (const { index, namespace } of cluster.firewalls) await namespace.ip(own(index));
+};
+
 /** No session was cut, and the tables are equal. @returns the active node */
 async function surviveOne(cluster: Cluster, sessions: Sessions, source: string): Promise<Firewall> {
   await sessions.mark();
@@ -65,9 +70,6 @@ async function surviveOne(cluster: Cluster, sessions: Sessions, source: string):
 it.each(FAMILIES)(
   'K6 MASQUERADE over the virtual address, $name: a planned switchover, the address removed by hand, the interface down',
   async ({ host, source, virtual, prefixLength, rules, own }) => {
-    const prepare = async (cluster: Cluster) => {
-      for (const { index, namespace } of cluster.firewalls) await namespace.ip(own(index));
-    };
     const scenario = async (cluster: Cluster) => {
       const first = cluster.holder!;
       const sessions = await Sessions.open(cluster, { sessions: SESSIONS, host });
@@ -101,6 +103,30 @@ it.each(FAMILIES)(
       expect(fourth).not.toBe(third);
       await sessions.close();
     };
-    await withCluster({ rules }, scenario, prepare);
+    await withCluster({ rules }, scenario, preparation(own));
+  },
+);
+
+it.each(FAMILIES.flatMap((family) => [false, true].map((isPaused) => ({ ...family, isPaused }))))(
+  'K6 MASQUERADE over a VIP that returns before keepalived reports its loss, $name, raftwalld paused: $isPaused',
+  async ({ host, source, virtual, prefixLength, rules, own, isPaused }) => {
+    const scenario = async (cluster: Cluster) => {
+      const master = cluster.holder!;
+      const sessions = await Sessions.open(cluster, { sessions: SESSIONS, host });
+      const before = await metricOf(master, DESTROYED);
+      const address = `${virtual}/${prefixLength} dev eth0`;
+      for (const { keepalived } of cluster.firewalls) keepalived.signal('SIGSTOP');
+      // A paused daemon receives the address events and the DESTROY events together, in any order.
+      if (isPaused) master.raftwall.signal('SIGSTOP');
+      await master.namespace.ip([`address del ${address}`, `address add ${address} nodad`]);
+      if (isPaused) master.raftwall.signal('SIGCONT');
+      await waitFor('the kernel has destroyed the flows', async () =>
+        (await metricOf(master, DESTROYED)) - before >= SESSIONS ? true : null,
+      );
+      expect(await surviveOne(cluster, sessions, source)).toBe(master);
+      for (const { keepalived } of cluster.firewalls) keepalived.signal('SIGCONT');
+      await sessions.close();
+    };
+    await withCluster({ rules }, scenario, preparation(own));
   },
 );
