@@ -306,6 +306,7 @@ export class TrafficGroup {
         this.#trackFile.set(value);
         wake();
       },
+      'lease-expired': () => this.#onLeaseExpired(),
       'start-capture': ({ epoch }) => {
         this.#coverage = '';
         this.parts.relay.clear();
@@ -351,6 +352,14 @@ export class TrafficGroup {
       ready ? 'This node is ready' : `This node is not ready: ${this.notReadyReason}`,
     );
     wake();
+  }
+
+  #onLeaseExpired(): void {
+    const { leaseMs } = this.#options.activity;
+    this.#context.logger.warn(
+      { leaseMs, group: this.name },
+      `No quorum has answered this leader for ${leaseMs} ms, so the mode strict releases its VIPs. Check the CPU load and the links to the other members.`,
+    );
   }
 
   async #claim({ attempt, expectedEpoch }: Extract<Effect, { kind: 'claim' }>): Promise<void> {

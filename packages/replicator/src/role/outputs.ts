@@ -5,7 +5,7 @@ import { epochOf, isCapturing, type Role, type RoleState, type Turn } from './st
 
 /** Capture, injection and the track file are functions of the state. This sends their changes. */
 export function emitOutputs(turn: Turn, policy: ModePolicy, before: Readonly<RoleState>): void {
-  const { state, effects } = turn;
+  const { state, facts, effects } = turn;
   emitDataPath(turn, before);
   if (state.role.name === 'stopped') return;
   const isReady = state.readiness.name === 'ready';
@@ -14,6 +14,10 @@ export function emitOutputs(turn: Turn, policy: ModePolicy, before: Readonly<Rol
   state.trackValue = trackValueOf(turn, policy);
   if (state.trackValue !== before.trackValue || before.role.name === 'starting') {
     effects.push({ kind: 'track', value: state.trackValue });
+  }
+  const hasExpired = facts.cluster.role === 'leader' && facts.nowMs >= state.leaseEndMs;
+  if (policy.needsLease && hasExpired && state.trackValue < before.trackValue) {
+    effects.push({ kind: 'lease-expired' });
   }
 }
 

@@ -148,6 +148,7 @@ export type Effect =
   | { readonly kind: 'ready'; readonly isReady: boolean }
   | { readonly kind: 'inject'; readonly mode: InjectionMode }
   | { readonly kind: 'track'; readonly value: TrackValue }
+  | { readonly kind: 'lease-expired' }
   | { readonly kind: 'start-capture'; readonly epoch: number }
   | { readonly kind: 'stop-capture'; readonly flushes: boolean }
   | { readonly kind: 'resync'; readonly reason: string }

@@ -19,6 +19,21 @@ describe('V8 strict has a lease', () => {
     expect(files(cluster)).toEqual([0, 0, 0]);
   });
 
+  it('V8 strict has a lease: the leader logs its expiry once, and a hand-over logs none', async () => {
+    const cluster = await clusterIn('strict');
+    const fw1 = cluster.node('fw1');
+    const expiries = () => fw1.warnings.filter((it) => 'leaseMs' in it);
+    for (const quorumAge of [10, activityDefaults.leaseMs, 10]) {
+      fw1.quorumAge = quorumAge;
+      await cluster.clock.advance(300);
+    }
+    expect(expiries()).toMatchObject([{ message: expect.stringContaining('releases its VIPs') }]);
+    cluster.elect('fw2');
+    await cluster.clock.advance(300);
+    expect(fw1.trackFile).toBe(0);
+    expect(expiries()).toHaveLength(1);
+  });
+
   it('V8 strict has a lease: it ends by the clock, without any event and between two looks', async () => {
     const cluster = await clusterIn('strict');
     const { clock } = cluster;
