@@ -90,7 +90,7 @@ export class RaftwallSide implements Side {
   }
 }
 
-/** Gives a daemon the priority of its service. On Linux each thread has its own. */
+/** Gives a process the priority of raftwalld's service. On Linux each thread has its own. */
 export function prefer(pid: number): void {
   for (const thread of readdirSync(`/proc/${pid}/task`).map(Number)) {
     setPriority(thread, thread === pid ? nice.mainThread : nice.otherThreads);

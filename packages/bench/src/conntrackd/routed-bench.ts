@@ -80,7 +80,7 @@ export async function benchRouted(args: readonly string[]): Promise<void> {
       `Over all runs and paths, raftwall carried ${text(total('count'))} connections. ${total('failed')} failed, and ${total('retransmitted')} segments were retransmitted.`,
       `CPU is that of all daemons until ${tailMs / 1000} s after the last close. It includes their idle work, but not the expiry of the closed entries.`,
       "raftwall's steady paths with SNAT and through a standby are measured first after a warm-up, while the JavaScript engine may still compile.",
-      'Client, server and all firewalls share the cores, so times include the wait for a core. The links have no delay: conntrackd does better where the server is farther away than the other firewall.',
+      'Client, server and all firewalls share the cores, so times include the wait for a core. In both labs, client and server have the priority of raftwalld. The links have no delay: conntrackd does better where the server is farther away than the other firewall.',
     ],
   });
 }
@@ -135,6 +135,8 @@ async function measureLab(
     await a.sysctl({ 'net.ipv4.ip_local_port_range': '10000 65000' });
     const pids = await start();
     await Traffic.open({ a, b }, { sessions: 0 });
+    // At a lower priority than the daemons, client and server would mostly measure their own wait for a core.
+    for (const host of [a, b]) for (const pid of await host.pids()) prefer(pid);
     for (const name of names) {
       await route(cluster, paths[name]);
       if (name === names[0]) {
