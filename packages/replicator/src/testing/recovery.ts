@@ -31,6 +31,15 @@ export function unrecovered(site: Site): string | null {
   return null;
 }
 
+/** An expired entry stays in a kernel until its next look-up, so the kernels only seem equal. null if there is none. */
+export function expiredEntry({ firewalls, world }: Site): string | null {
+  for (const { id, conntrack } of firewalls) {
+    const entry = [...conntrack.entries].find(({ expiresAtMs }) => expiresAtMs <= world.nowMs);
+    if (entry !== undefined) return `${id}: #${entry.flow.mark} has expired`;
+  }
+  return null;
+}
+
 function groupProblem(site: Site, group: number): string | null {
   const owners = site.owners(group);
   if (owners.length !== 1) return `${owners.length} firewalls have the VIP`;

@@ -1,7 +1,7 @@
 import { strayMs } from '../relay/forwarding.ts';
 import { type Fault, matrixFaults, otherFaults } from './faults.ts';
 import { operations } from './operations.ts';
-import { unrecovered } from './recovery.ts';
+import { expiredEntry, unrecovered } from './recovery.ts';
 import { RoutedInvariants } from './routed-invariants.ts';
 import type { SimulationReport } from './simulation.ts';
 import { Site } from './site.ts';
@@ -76,9 +76,10 @@ export class RoutedSimulation {
   async #recover(): Promise<void> {
     const { world } = this.#site;
     const sinceMs = world.nowMs;
+    const problem = (): string | null => unrecovered(this.#site) ?? expiredEntry(this.#site);
     await world.sleep(500);
-    if (!(await world.until(() => unrecovered(this.#site) === null, recoveryMsMax))) {
-      throw new Violation(`recovery: ${unrecovered(this.#site)}`);
+    if (!(await world.until(() => problem() === null, recoveryMsMax))) {
+      throw new Violation(`recovery: ${problem()}`);
     }
     world.trace?.('site', 'has recovered');
     this.#recoveryMsMax = Math.max(this.#recoveryMsMax, world.nowMs - sinceMs);
