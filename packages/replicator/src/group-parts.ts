@@ -131,7 +131,7 @@ export function makeGroupParts(
     ...injecting,
     isAhead,
     readEvents: catchUp,
-    onOvertaken: (copy) => relay.repairs.completeHandshake(copy),
+    onOvertaken: (copy) => relay.onOvertaken(copy),
     onOrphan: (flow) => rescue.add(flow),
   });
   const forwarded: ForwardedFlows = new ForwardedFlows({

@@ -3,7 +3,7 @@ import { ConntrackStatus, TcpState } from '@raftwall/netlink/constants';
 import { sameReply } from '../flows/flow-place.ts';
 import { addProgress, isClosingTcp, stageOf } from '../flows/flow-progress.ts';
 import { copyOfFlow } from '../flows/packed-flows.ts';
-import { checksWindows, isClosedTcp, isHalfOpenTcp, isOpenTcp } from '../flows/tcp-tracking.ts';
+import { checksWindows, isClosedTcp } from '../flows/tcp-tracking.ts';
 import type { Applier } from '../inject/applier.ts';
 import type { Clock, Kernel } from '../ports.ts';
 import { readEvents } from '../until.ts';
@@ -37,9 +37,7 @@ export class KernelRepairs {
   }
 
   /** The client's ACK has passed another firewall. If this node took over with the entry in SYN_RECV, an idle connection would expire. */
-  completeHandshake(copy: FlowFields): void {
-    const flow = this.#dependencies.seenOf(copy);
-    if (!flow || !isHalfOpenTcp(flow) || !isOpenTcp(copy) || !sameReply(flow, copy)) return;
+  completeHandshake(flow: FlowRecord, copy: FlowFields): void {
     addProgress(flow, copy);
     this.#write(flow);
   }

@@ -7,7 +7,7 @@ import { isClosingTcp } from '../flows/flow-progress.ts';
 import { SlotFlag } from '../flows/local-flag.ts';
 import { mergeFlow } from '../flows/merge-flow.ts';
 import { copyOfFlow, unpackFlows } from '../flows/packed-flows.ts';
-import { isClosedTcp, isHalfOpenTcp, isReplied } from '../flows/tcp-tracking.ts';
+import { isClosedTcp, isHalfOpenTcp, isOpenTcp, isReplied } from '../flows/tcp-tracking.ts';
 import type { Applier } from '../inject/applier.ts';
 import type { Kernel } from '../ports.ts';
 import { Alarm } from '../tasks.ts';
@@ -122,9 +122,11 @@ export class Relay {
         counters.relayDropped += 1;
         return;
       }
-      change = { name, flow: copyOfFlow(entry), isNew, notedAtMs: 0, sequence: 0 };
+      const isFirstUse = isNew && table.find(entry) < 0;
+      change = { name, flow: copyOfFlow(entry), isNew, isFirstUse, notedAtMs: 0, sequence: 0 };
       this.#changes.set(name, change);
     } else if (isNew) {
+      change.isFirstUse = false;
       change.followsClose ||= isClosingTcp(change.flow);
       if (isClosingTcp(change.flow) && !sameReply(change.flow, entry)) this.#supersede(change);
       change.flow.copyFrom(entry);
@@ -148,6 +150,16 @@ export class Relay {
     this.flush();
   }
 
+  /** The active node has sent an early copy of a flow whose entry is ahead of the log. */
+  onOvertaken(copy: FlowFields): void {
+    const change = this.#changeOf(copy);
+    if (change === undefined || !sameReply(change.flow, copy)) return;
+    if (!isHalfOpenTcp(change.flow) || !isOpenTcp(copy)) return;
+    this.repairs.completeHandshake(change.flow, copy);
+    // The row that follows is of this connection. If it shows a close, a report must not reopen it.
+    if (change.isFirstUse) change.isNew = false;
+  }
+
   /** Reports a change again. */
   repeat(entry: FlowFields): void {
     const change = this.#changeOf(entry)!;
@@ -162,8 +174,9 @@ export class Relay {
   onDestroy(entry: FlowFields): void {
     const change = this.#changeOf(entry);
     if (change === undefined) return;
-    // The DESTROY of a closed connection may come after the NEW of the next one.
-    const isOfAnother = isClosedTcp(entry) && !isClosingTcp(change.flow) && !isReplied(change.flow);
+    // The DESTROY of a closed connection may come after the first events of the next one.
+    const isNext = !isReplied(change.flow) || !sameReply(change.flow, entry);
+    const isOfAnother = isClosedTcp(entry) && !isClosingTcp(change.flow) && isNext;
     if (!isOfAnother && (this.#isEarly(change) || !isClosingTcp(change.flow))) this.#drop(change);
   }
 

@@ -187,8 +187,10 @@ export class ReportIntake {
     };
     if (!reported.some(mayHaveEvents)) return reported;
     await readEvents(kernel, clock, catchUpMsMax);
-    // The handshake may have ended meanwhile, and a write would take the entry back.
-    await this.#findEntries(reported.filter((it) => isHalfOpenTcp(it.flow) && mayHaveEvents(it)));
+    // Meanwhile a handshake may have ended, or taken the place of a closing entry. A write would undo that.
+    const mayBeStale = ({ flow, isNew, same }: Reported): boolean =>
+      isHalfOpenTcp(flow) || (isNew && same !== undefined && isClosingTcp(same));
+    await this.#findEntries(reported.filter((it) => mayBeStale(it) && mayHaveEvents(it)));
     return reported;
   }
 
@@ -226,12 +228,14 @@ export class ReportIntake {
 
   #write(reported: Reported, hasRoom: boolean): readonly Step[] {
     const { flow, isNew, same, other } = reported;
+    const hasHandshake = same !== undefined && isBegunHere(same);
+    // A late report of the tuple's earlier use.
+    if (hasHandshake && isOpenTcp(flow) && this.#dependencies.capture.hasLogged(flow)) return [];
     const isSame = same !== undefined && sameReply(same, flow);
     if (isSame && !this.#reopens(reported)) return this.#merge(same, flow);
     if (!isNew || isClosedTcp(flow) || !hasRoom) return [];
-    // Of two handshakes with one tuple, the one that completes stays. A late report of the tuple's earlier use is not one of them.
-    const isLate = isOpenTcp(flow) && this.#dependencies.capture.hasLogged(flow);
-    if ((isHalfOpenTcp(flow) || isLate) && same !== undefined && isBegunHere(same)) return [];
+    // Of two handshakes with one tuple, the one that completes stays.
+    if (hasHandshake && isHalfOpenTcp(flow)) return [];
     const steps: Step[] = [];
     for (const entry of [same, other]) {
       if (entry === undefined) continue;

@@ -16,6 +16,8 @@ export interface Change {
   isNew: boolean;
   /** An earlier connection has closed here, which the table may not show yet. */
   followsClose?: boolean;
+  /** The only connection with its tuple that this node knows of. */
+  isFirstUse: boolean;
   notedAtMs: number;
   /** The batch that commits it; infinite until the active node has named one. */
   sequence: number;

@@ -149,6 +149,48 @@ describe('a report that comes late', () => {
     expect(fw1.kernel.get(flowOf())?.tcpState).toBe(CLOSE);
   });
 
+  it('does not reopen a connection whose ACK and RST have passed the active node meanwhile', async () => {
+    const { cluster, clock, fw1, fw2 } = await site();
+    const replied = flowOf({ state: SYN_RECV, status: Status.confirmed | Status.seenReply });
+    fw1.kernel.born(flowOf(syn));
+    fw1.kernel.late = new Promise((resolve) => void clock.setTimer(300, resolve));
+    fw2.kernel.born(replied);
+    await clock.advance(10);
+    fw2.kernel.changed(replied);
+    // The standby gets the early copy, and then the commit of the close, while its first report waits.
+    cluster.drops = () => true;
+    fw1.kernel.changed(flowOf());
+    await clock.advance(10);
+    expect(fw2.kernel.get(flowOf())?.tcpState).toBe(3);
+    fw1.kernel.changed(flowOf({ state: CLOSE }));
+    cluster.drops = () => false;
+    await clock.advance(1_000);
+    const states = cluster.nodes.map(({ kernel }) => kernel.get(flowOf())?.tcpState);
+    expect(states).toEqual([CLOSE, CLOSE, CLOSE]);
+  });
+
+  it('does not replace a handshake that has taken the place of a closed entry since the look-up', async () => {
+    const nodes = await site();
+    const { kernel } = nodes.fw1;
+    kernel.born(use(5_001, { state: CLOSE }));
+    await nodes.clock.advance(200);
+    await report(nodes, use(5_001), () => {
+      kernel.died(use(5_001, { state: CLOSE }));
+      kernel.born(use(5_002, syn));
+    });
+    expect(kernel.get(flowOf())?.replyL4).toBe(use(5_002).replyL4);
+  });
+
+  it("does not complete the tuple's next handshake, which has the same NAT port", async () => {
+    const nodes = await site();
+    const { kernel } = nodes.fw1;
+    kernel.born(flowOf());
+    kernel.died(flowOf({ state: CLOSE }));
+    kernel.born(flowOf(syn));
+    await report(nodes, flowOf(), () => {});
+    expect(kernel.get(flowOf())?.tcpState).toBe(SYN_SENT);
+  });
+
   it("does not replace the tuple's next handshake", async () => {
     const { clock, fw1, fw2 } = await site();
     fw1.kernel.born(use(5_001));
@@ -334,6 +376,23 @@ describe('a flow that passes a standby', () => {
     fw2.connected = false;
     await clock.advance(11_000);
     expect(fw1.kernel.get(stream)?.timeoutSeconds).toBe(120);
+  });
+
+  it("is reported if the earlier connection's DESTROY comes after its SYN-ACK", async () => {
+    const { clock, fw1, fw2 } = await site();
+    const use = (natPort: number, spec = {}) =>
+      flowOf({ natTo: '192.168.1.100', natPort, ...spec });
+    fw2.kernel.born(use(5_001));
+    await clock.advance(300);
+    fw2.kernel.changed(use(5_001, { state: TIME_WAIT }));
+    fw2.kernel.born(use(5_002, { state: 1, status: Status.confirmed }));
+    fw2.kernel.changed(use(5_002, { state: 2, status: Status.confirmed | Status.seenReply }));
+    fw2.kernel.emit(KernelEventKind.destroy, use(5_001, { state: TIME_WAIT }));
+    fw2.kernel.changed(use(5_002));
+    await clock.advance(500);
+    for (const { kernel } of [fw1, fw2]) {
+      expect(kernel.get(flowOf())).toMatchObject({ replyL4: use(5_002).replyL4, tcpState: 3 });
+    }
   });
 
   it('replaces the connection that has just closed on its tuple, which had another NAT port', async () => {
