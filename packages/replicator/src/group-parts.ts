@@ -128,9 +128,8 @@ export function makeGroupParts(
   const relay: Relay = new Relay(self, { ...injecting, admission, mayReport: role.isInSync });
   const isAhead = (entry: FlowFields): boolean => relay.isAhead(entry);
   const earlyCopies: EarlyCopies = new EarlyCopies(self, {
-    ...injecting,
-    isAhead,
-    readEvents: catchUp,
+    ...{ ...injecting, isAhead, readEvents: catchUp },
+    isReused: (flow) => relay.isNew(flow),
     onOvertaken: (copy) => relay.onOvertaken(copy),
     onOrphan: (flow) => rescue.add(flow),
   });

@@ -14,6 +14,8 @@ import { type Copies, CopyWriter, type CopyWriterDependencies } from './copy-wri
 
 export interface EarlyCopiesDependencies extends CopyWriterDependencies {
   readonly state: Pick<ClusterState, 'group'>;
+  /** Whether packets have begun another connection with the flow's tuple in this kernel. */
+  readonly isReused: (flow: FlowFields) => boolean;
   /** The epoch has ended before this flow's commit, and the next active node may lack it. */
   readonly onOrphan: (flow: FlowFields) => void;
 }
@@ -143,7 +145,7 @@ export class EarlyCopies {
       const isMissing = applier.mode !== 'standby' && copies.overtaken?.has(probe.hash) === true;
       if (slot >= 0) this.#markRow(slot, flow, state === 'written' && !isMissing, hasClosed);
       // It has opened and closed within one window.
-      else applier.deleteKernelEntry(flow);
+      else if (!this.#dependencies.isReused(flow)) applier.deleteKernelEntry(flow);
     }
   }
 

@@ -88,7 +88,8 @@ export class ForwardedFlows {
   /** An entry is ahead of its row, although this standby has had no event of it. */
   noteAhead(entry: FlowFields): void {
     const { isForwarding, relay } = this.#dependencies;
-    if (isForwarding()) relay.note(entry);
+    // Events that have come since the look-up are newer.
+    if (isForwarding() && !relay.isAhead(entry)) relay.note(entry);
   }
 
   /** The log deletes a row. @returns whether its entry stays, or is deleted later */

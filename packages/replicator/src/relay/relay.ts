@@ -297,6 +297,10 @@ export class Relay {
     return this.#changes.size === 0 ? undefined : this.#changes.get(this.#probe.set(entry).text());
   }
 
+  #replyNameOf({ flow }: Change): string {
+    return this.#probe.set(replyKeyOf(flow)).text();
+  }
+
   /** A new use of a tuple that is not admitted yet. It is only kept from the commits of the earlier use. */
   #isEarly({ isNew, flow }: Change): boolean {
     return isNew && !this.#dependencies.admission.isAdmitted(flow);
@@ -335,8 +339,11 @@ export class Relay {
       else if (changes.push(close) === flowsPerMessageMax) return changes;
     }
     for (const { name } of changes) inFlight.add(name);
+    // The active node would refuse a flow that has got the NAT port of one of these closes.
+    const closing = new Set([...this.#superseded].map((it) => this.#replyNameOf(it)));
     for (const change of this.#unsent) {
       if (inFlight.has(change.name)) continue;
+      if (closing.size > 0 && closing.has(this.#replyNameOf(change))) continue;
       this.#unsent.delete(change);
       if (isClosingTcp(change.flow) && nowMs - change.notedAtMs > closeAgeMsMax) this.#drop(change);
       else if (changes.push(change) === flowsPerMessageMax) break;

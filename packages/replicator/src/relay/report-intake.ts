@@ -144,7 +144,10 @@ export class ReportIntake {
     const missing = reported.filter(({ isNew, same }) => isNew && same === undefined);
     const fitting = room.takeRoughly(missing.length, clock.nowMs());
     this.#batch.reset();
-    const steps = reported.flatMap((it) => (refused.includes(it) ? [] : this.#write(it, fitting)));
+    const deleted: FlowRecord[] = [];
+    const steps = reported.flatMap((it) =>
+      refused.includes(it) ? [] : this.#write(it, fitting, deleted),
+    );
     const errnos = steps.length > 0 ? await kernel.execute(this.#batch) : [];
     if (!this.#isCurrent(report)) return;
     const taken = steps.filter(({ position }) => errnos[position] === Errno.none);
@@ -226,7 +229,8 @@ export class ReportIntake {
     return followsClose || !this.#dependencies.capture.hasLogged(flow);
   }
 
-  #write(reported: Reported, hasRoom: boolean): readonly Step[] {
+  /** @param deleted the entries that the batch deletes so far. A second delete would hit the tuple's next connection. */
+  #write(reported: Reported, hasRoom: boolean, deleted: FlowRecord[]): readonly Step[] {
     const { flow, isNew, same, other } = reported;
     const hasHandshake = same !== undefined && isBegunHere(same);
     // A late report of the tuple's earlier use.
@@ -238,7 +242,8 @@ export class ReportIntake {
     if (hasHandshake && isHalfOpenTcp(flow)) return [];
     const steps: Step[] = [];
     for (const entry of [same, other]) {
-      if (entry === undefined) continue;
+      if (entry === undefined || deleted.some((it) => sameKey(it, entry))) continue;
+      deleted.push(entry);
       // With time left, its end would be deferred.
       entry.timeoutSeconds = 0;
       steps.push(this.#stepOf(KernelEventKind.destroy, entry));

@@ -395,6 +395,78 @@ describe('a flow that passes a standby', () => {
     }
   });
 
+  it('stays when the early copy of an earlier connection with its tuple is withdrawn', async () => {
+    const { clock, fw1, fw2 } = await site();
+    const use = (natPort: number, state = 3) => flowOf({ natTo: '192.168.1.100', natPort, state });
+    // A batch has just been proposed, so the next one has both the create and the delete.
+    fw1.kernel.born(flowOf({ sport: 9 }));
+    await clock.advance(1);
+    fw1.kernel.born(use(5_001));
+    fw1.kernel.born(flowOf({ sport: 8 }));
+    await clock.advance(1);
+    fw1.kernel.died(use(5_001, TIME_WAIT));
+    // Capture looks the reported flow up, and that batch is applied meanwhile.
+    const lookup = fw1.kernel.lookup.bind(fw1.kernel);
+    fw1.kernel.lookup = async (...args) => {
+      if (fw1.kernel.has(flowOf())) await new Promise((resolve) => clock.setTimer(300, resolve));
+      return lookup(...args);
+    };
+    fw2.kernel.born(use(5_002));
+    await clock.advance(1_000);
+    expect(fw2.kernel.log.filter((it) => it.startsWith('delete'))).toEqual([]);
+    expect(fw1.kernel.get(flowOf())?.replyL4).toBe(use(5_002).replyL4);
+  });
+
+  it('keeps the NAT port of a connection whose close is still being reported', async () => {
+    const { cluster, clock, fw2 } = await site();
+    const use = (sport: number, natPort: number, state = 3) =>
+      flowOf({ sport, natTo: '192.168.1.100', natPort, state });
+    fw2.kernel.born(use(1, 5_001));
+    await clock.advance(200);
+    fw2.kernel.born(use(3, 5_003));
+    fw2.kernel.changed(use(1, 5_001));
+    fw2.kernel.changed(use(1, 5_001, TIME_WAIT));
+    fw2.kernel.cutShort(use(1, 5_001, TIME_WAIT));
+    fw2.kernel.born(use(1, 5_002));
+    fw2.kernel.born(use(2, 5_001));
+    await clock.advance(500);
+    for (const { kernel } of cluster.nodes) expect(kernel.has(use(2, 5_001))).toBe(true);
+  });
+
+  it("stays if another flow of its report has got the NAT port of its tuple's earlier use", async () => {
+    const { clock, fw1, fw2 } = await site();
+    const use = (sport: number, natPort: number, state = 3) =>
+      flowOf({ sport, natTo: '192.168.1.100', natPort, state });
+    fw1.kernel.born(use(1, 5_001, TIME_WAIT));
+    await clock.advance(200);
+    // Four reports are in flight, so the next two flows share one.
+    for (const sport of [11, 12, 13, 14]) fw2.kernel.born(use(sport, 6_000 + sport));
+    const flows = [use(1, 5_002), use(2, 5_001)];
+    for (const flow of flows) fw2.kernel.born(flow);
+    await clock.advance(500);
+    const ports = flows.map((flow) => fw1.kernel.get(flow)?.replyL4);
+    expect(ports).toEqual(flows.map(({ replyL4 }) => replyL4));
+  });
+
+  it('stays closed if a look-up from before its close shows it open', async () => {
+    const { cluster, clock, fw1, fw2 } = await site();
+    fw2.kernel.born(flowOf({ sport: 9 }));
+    await clock.advance(200);
+    fw2.kernel.unobserved(flowOf());
+    const lookup = fw2.kernel.lookup.bind(fw2.kernel);
+    fw2.kernel.lookup = (flows, by, found) =>
+      lookup(flows, by, (position, entry) => {
+        if (entry.tcpState === 3) fw2.kernel.changed(flowOf({ state: TIME_WAIT }));
+        found(position, entry);
+      });
+    cluster.takesDirect = false;
+    fw1.kernel.born(flowOf({ state: 2, status: Status.confirmed | Status.seenReply }));
+    await clock.advance(150);
+    cluster.takesDirect = true;
+    await clock.advance(500);
+    for (const { kernel } of cluster.nodes) expect(kernel.get(flowOf())?.tcpState).toBe(TIME_WAIT);
+  });
+
   it('replaces the connection that has just closed on its tuple, which had another NAT port', async () => {
     const { cluster, clock, fw2 } = await site();
     const use = (natPort: number, state = 3) => flowOf({ natTo: '192.168.1.100', natPort, state });
