@@ -7,7 +7,8 @@ import type { TrafficReport } from './protocol.ts';
 /** Sessions are served in so many turns per interval, so that they do not all send at once. */
 const TURNS = 10;
 const CONNECT_TIMEOUT_MS = 10_000;
-const CLOSE_TIMEOUT_MS = 1000;
+/** A thousand closes on busy cores can take more than a second. A socket that is destroyed with an unread echo sends an RST. */
+const CLOSE_TIMEOUT_MS = 5000;
 
 interface EchoSession {
   readonly socket: Socket;
