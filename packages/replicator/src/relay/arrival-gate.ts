@@ -47,6 +47,8 @@ interface Held {
   local: FlowRecord | null;
   /** The flow that the packets belong to. */
   flow: FlowRecord | null;
+  /** The firewall that has the flow in SYN_SENT, where the client's ACK is invalid. */
+  origin?: string;
   /** A closing entry that another firewall has under the tuple. */
   closing?: FlowRecord;
   /** Two flows have the tuple, so nobody knows whose packets these are. */
@@ -109,12 +111,16 @@ export class ArrivalGate {
       if (held === undefined || !question.held.includes(held)) continue;
       if (!question.isClaim && isClosingTcp(flow)) held.closing = flow;
       else if (question.isClaim || (!isInSync && hasLiveRival(held, flow))) held.hasClash = true;
-      else if (isInjectable(flow) && rankOf(flow) > rankOf(held.flow)) held.flow = flow;
+      else if (isInjectable(flow) && rankOf(flow) > rankOf(held.flow)) {
+        held.flow = flow;
+        if (stageOf(flow) === TcpState.synSent) held.origin = node;
+      }
     }
     const isOver = question.awaited.size === 0;
     if (isOver) this.#questions.delete(id);
     if (question.isClaim) {
       if (isOver) this.#release(question.held);
+      else this.#hurry(question.held.filter(({ origin }) => origin === node));
       return;
     }
     const decided = question.held.filter(({ flow }) => isOver || (flow && isBegunHere(flow)));
@@ -195,8 +201,13 @@ export class ArrivalGate {
       flow !== null && !hasClash && needsClaim(flow, key) && isReplicated(flow);
     this.#release(found.filter((it) => !isClaimed(it)));
     const claimed = found.filter(isClaimed);
-    for (const held of claimed) this.#limit(held, this.#options.deadlineMs);
+    this.#hurry(claimed.filter(({ origin }) => origin === undefined));
     this.#ask(PeerMessageKind.claim, claimed, ({ flow }) => flow!);
+  }
+
+  /** The connections can open now, so their claims wait for the other firewalls only until the deadline. */
+  #hurry(claimed: readonly Held[]): void {
+    for (const held of claimed) this.#limit(held, this.#options.deadlineMs);
   }
 
   /** The packets are released after this time at the latest. */

@@ -52,6 +52,25 @@ describe('a SYN-ACK on asymmetric paths', () => {
     expect(fw2.counters.asymmetricLate).toBe(3);
   });
 
+  it('with SNAT waits past the deadline for the firewall whose entry would drop the ACK', async () => {
+    const { clock, fw2, fw3 } = await site();
+    fw3.kernel.born(natRequest(1));
+    // The query only reads, so fw3 answers it. The claim has to write.
+    fw3.kernel.pause();
+    const id = fw2.arrivals.holdReplyTo(natRequest(1));
+    await clock.advance(900);
+    expect([fw2.arrivals.released, fw3.kernel.get(natRequest(1))?.tcpState]).toEqual([
+      [],
+      SYN_SENT,
+    ]);
+    fw3.kernel.resume();
+    await clock.advance(1);
+    expect([fw2.arrivals.released, fw3.kernel.get(natRequest(1))?.tcpState]).toEqual([
+      [id],
+      SYN_RECV,
+    ]);
+  });
+
   it('starts an entry again that is closing only on the firewall that has ignored the SYN', async () => {
     const { clock, fw1, fw2, fw3 } = await site();
     fw3.kernel.unobserved(flowOf({ state: FIN_WAIT }));
