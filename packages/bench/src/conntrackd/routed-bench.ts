@@ -18,12 +18,12 @@ import { prefer } from './raftwall-side.ts';
 const steady = { perSecond: 250, seconds: 10 };
 const busy = { perSecond: 1_000, seconds: 3 };
 
-/** Firewalls by number; the first is raftwall's active node. */
+/** Firewalls by position; the first is raftwall's active node. */
 const paths = {
-  plain: { title: 'asymmetric', out: 1, back: 2, hasSnat: false, ...steady },
-  snat: { title: 'asymmetric, SNAT', out: 1, back: 2, hasSnat: true, ...steady },
-  standby: { title: 'through a standby', out: 2, back: 2, hasSnat: false, ...steady },
-  busy: { title: 'asymmetric, SNAT, busy', out: 1, back: 2, hasSnat: true, ...busy },
+  plain: { title: 'asymmetric', out: 0, back: 1, hasSnat: false, ...steady },
+  snat: { title: 'asymmetric, SNAT', out: 0, back: 1, hasSnat: true, ...steady },
+  standby: { title: 'through a standby', out: 1, back: 1, hasSnat: false, ...steady },
+  busy: { title: 'asymmetric, SNAT, busy', out: 0, back: 1, hasSnat: true, ...busy },
 } as const;
 type PathName = keyof typeof paths;
 
@@ -37,8 +37,15 @@ interface Measured extends ConnectionsReport {
 type Run = Partial<Record<PathName, Measured>>;
 type Client = AskedProcess<{ kind: 'run' } & ConnectionLoad, { kind: 'run' } & ConnectionsReport>;
 
-/** conntrackd compiles nothing, so its warm-up is only for client and server. */
-const warmUpSeconds = { raftwall: 7, conntrackd: 1 };
+type Rate = typeof steady;
+/** The busy rate overloads daemons that still compile. conntrackd compiles nothing, so its warm-up is only for client and server. */
+const warmUps = {
+  raftwall: [
+    { ...steady, seconds: 8 },
+    { ...busy, seconds: 5 },
+  ],
+  conntrackd: [{ ...busy, seconds: 1 }],
+};
 const limitMs = 4_000;
 /** The daemons replicate the last closes in this time. */
 const tailMs = 500;
@@ -69,12 +76,14 @@ export async function benchRouted(args: readonly string[]): Promise<void> {
   const total = (key: 'count' | 'failed' | 'retransmitted'): number =>
     all.reduce((sum, it) => sum + it[key], 0);
   const text = (value: number): string => value.toLocaleString('en');
+  const describe = (rates: readonly Rate[]): string =>
+    rates.map((it) => `${it.seconds} s at ${text(it.perSecond)} a second`).join(' and then ');
   report({
     ...{ name: 'routed', title: 'Asymmetric paths, and paths through a standby', machine },
     ...{ ours: 'raftwall, 3 nodes', theirs: 'conntrackd, 2 nodes' },
     rows: (Object.keys(paths) as PathName[]).flatMap((path) => rowsOf(path, ours, theirs)),
     notes: [
-      `${steady.perSecond} TCP connections a second on each path for ${steady.seconds} s, which include a resync of every node; busy: ${text(busy.perSecond)} a second for ${busy.seconds} s. Each sends a byte, waits for the echo and closes. The busy rate warms up raftwall's labs for ${warmUpSeconds.raftwall} s, and conntrackd's for ${warmUpSeconds.conntrackd} s.`,
+      `${steady.perSecond} TCP connections a second on each path for ${steady.seconds} s, which include a resync of every node; busy: ${text(busy.perSecond)} a second for ${busy.seconds} s. Each sends a byte, waits for the echo and closes. The warm-up is ${describe(warmUps.raftwall)} for raftwall, and ${describe(warmUps.conntrackd)} for conntrackd.`,
       'Asymmetric: out through the active node and back through a standby, with `replication.asymmetric`. Through a standby: both directions, with the default configuration. conntrackd runs FT-FW with DisableExternalCache. The firewalls drop INVALID packets.',
       `Retransmitted: connections whose echo took at least ${retransmissionMsMin} ms, TCP's shortest timeout, but no more than the segments that the kernels of client and server retransmitted. A connection without an echo after ${limitMs / 1000} s has failed, and counts with that time.`,
       `Over all runs and paths, raftwall carried ${text(total('count'))} connections. ${total('failed')} failed, and ${total('retransmitted')} segments were retransmitted.`,
@@ -102,7 +111,7 @@ function rowsOf(path: PathName, ours: readonly Run[], theirs: readonly Run[]): C
 
 async function raftwall(asymmetric: boolean, names: readonly PathName[]): Promise<Run> {
   const cluster = await Cluster.create({ sysctls, replicationModes: { asymmetric } });
-  return await measureLab(cluster, names, warmUpSeconds.raftwall, async () => {
+  return await measureLab(cluster, names, warmUps.raftwall, async () => {
     await cluster.start();
     const pids = cluster.firewalls.map((firewall) => firewall.raftwall.pid);
     for (const pid of pids) prefer(pid);
@@ -112,7 +121,7 @@ async function raftwall(asymmetric: boolean, names: readonly PathName[]): Promis
 
 async function conntrackd(names: readonly PathName[]): Promise<Run> {
   const cluster = await Cluster.create({ sysctls, firewalls: 2, replication: false });
-  return await measureLab(cluster, names, warmUpSeconds.conntrackd, () =>
+  return await measureLab(cluster, names, warmUps.conntrackd, () =>
     Promise.all(
       cluster.firewalls.map(async (firewall) => (await ConntrackdDaemon.ofPair(firewall)).pid),
     ),
@@ -123,7 +132,7 @@ async function conntrackd(names: readonly PathName[]): Promise<Run> {
 async function measureLab(
   cluster: Cluster,
   names: readonly PathName[],
-  warmSeconds: number,
+  warmUp: readonly Rate[],
   start: () => Promise<readonly number[]>,
 ): Promise<Run> {
   const { hostA: a, hostB: b } = cluster.topology;
@@ -137,12 +146,13 @@ async function measureLab(
     await Traffic.open({ a, b }, { sessions: 0 });
     // At a lower priority than the daemons, client and server would mostly measure their own wait for a core.
     for (const host of [a, b]) for (const pid of await host.pids()) prefer(pid);
+    await route(cluster, paths[names[0]!]);
+    for (const { perSecond, seconds } of warmUp) {
+      await client.ask({ ...load, perSecond, count: seconds * perSecond });
+    }
+    await sleep(tailMs);
     for (const name of names) {
       await route(cluster, paths[name]);
-      if (name === names[0]) {
-        await client.ask({ ...load, ...busy, count: warmSeconds * busy.perSecond });
-        await sleep(tailMs);
-      }
       const { perSecond, seconds } = paths[name];
       const count = seconds * perSecond;
       const [before, startUs] = [await retransmitted(cluster), cpuUsOfAll(pids)];
@@ -163,12 +173,15 @@ async function measureLab(
   }
 }
 
+/** An overload may have caused a failover, so the path begins with the firewall that is MASTER now. */
 async function route(
-  { topology, firewalls }: Cluster,
+  { topology, firewalls, holder }: Cluster,
   path: (typeof paths)[PathName],
 ): Promise<void> {
-  await topology.hostA.ip([`route replace ${plan.hostB} via ${firewallAddresses(path.out).left}`]);
-  const { right } = firewallAddresses(path.back);
+  const ordered = firewalls.toSorted((a, b) => Number(b === holder) - Number(a === holder));
+  const { left } = firewallAddresses(ordered[path.out]!.index);
+  const { right } = firewallAddresses(ordered[path.back]!.index);
+  await topology.hostA.ip([`route replace ${plan.hostB} via ${left}`]);
   await topology.hostB.ip(
     [plan.hostA, plan.virtualRight].map((it) => `route replace ${it} via ${right}`),
   );
