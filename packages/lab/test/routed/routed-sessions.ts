@@ -17,8 +17,8 @@ import { withMachines } from '../support/with-cluster.ts';
 
 const { inside, outside } = routedPlan;
 const UDP_PORT = 7200;
-/** Between two new sessions. All firewalls share this machine's CPU, and their code is not compiled yet. */
-const GAP_MS = 20;
+/** Between two new sessions. Each is work for every firewall, and all share this machine's CPU. Without idle time, replies miss their deadline. */
+const GAP_MS_PER_FIREWALL = 10;
 
 export function withSite(
   { sysctls = {}, ...options }: RoutedSiteOptions & Pick<ClusterOptions, 'sysctls'>,
@@ -43,8 +43,9 @@ export class Sessions {
 
   /** @param round Each set of sessions on a site has its own. */
   static async open(site: RoutedSite, counts: { tcp: number; udp: number }, round = 0) {
+    const gapMs = GAP_MS_PER_FIREWALL * site.cluster.firewalls.length;
     const flows = Array.from({ length: counts.udp }, (_, at) => ({
-      delayMs: GAP_MS * at,
+      delayMs: gapMs * at,
       ...{ label: `udp ${at}`, kind: 'udp' as const, localPort: 4_000 + 500 * round + at },
       ...{
         source: inside.host[at % 2]!,
@@ -52,7 +53,7 @@ export class Sessions {
         port: UDP_PORT + round,
       },
     }));
-    const pace = { sessions: counts.tcp / 2, intervalMs: 1_000, openingMs: GAP_MS * counts.tcp };
+    const pace = { sessions: counts.tcp / 2, intervalMs: 1_000, openingMs: gapMs * counts.tcp };
     const tcp = await Promise.all(
       outside.host.map((host, at) =>
         Traffic.open(site.hosts, { ...pace, host, echoPort: 7_000 + 2 * round + at }),
