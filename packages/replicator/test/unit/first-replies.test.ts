@@ -71,6 +71,17 @@ describe('a SYN-ACK on asymmetric paths', () => {
     ]);
   });
 
+  it('with SNAT is released at the deadline if the holder saw the SYN itself', async () => {
+    const { clock, fw2, fw3 } = await site();
+    fw3.kill();
+    fw2.kernel.born(natRequest(1));
+    const id = fw2.arrivals.holdReplyTo(natRequest(1));
+    await clock.advance(replicationDefaults.syncDeadlineMs - 1);
+    expect(fw2.arrivals.released).toEqual([]);
+    await clock.advance(2);
+    expect(fw2.arrivals.released).toEqual([id]);
+  });
+
   it('starts an entry again that is closing only on the firewall that has ignored the SYN', async () => {
     const { clock, fw1, fw2, fw3 } = await site();
     fw3.kernel.unobserved(flowOf({ state: FIN_WAIT }));
