@@ -6,8 +6,7 @@ import {
   UnreachableError,
 } from '@raftwall/admin-api/client';
 import { ConfigError, formatFault, type LoadedConfig, parseConfig } from '@raftwall/daemon/config';
-import { readKeepalivedConf } from '../keepalived/conf.ts';
-import { KeepalivedConfError } from '../keepalived/remarks.ts';
+import { KeepalivedConfError, readKeepalivedConf } from '@raftwall/daemon/keepalived-conf';
 import { certificateChecks } from './certificate-checks.ts';
 import { conntrackdChecks } from './conntrackd-checks.ts';
 import { coverageChecks } from './coverage-checks.ts';

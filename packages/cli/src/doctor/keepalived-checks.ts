@@ -1,11 +1,15 @@
 import type { DaemonConfig, VrrpOptions } from '@raftwall/daemon/config';
-import type { KeepalivedConf, SyncGroup } from '../keepalived/conf.ts';
-import type { VrrpInstance } from '../keepalived/instance.ts';
-import { placeText } from '../keepalived/remarks.ts';
-import type { Tracker, TrackFile } from '../keepalived/tracking.ts';
+import {
+  type KeepalivedConf,
+  placeText,
+  type SyncGroup,
+  scriptsReading,
+  type Tracker,
+  type TrackFile,
+  type VrrpInstance,
+} from '@raftwall/daemon/keepalived-conf';
 import { error, type Finding, ok, orOk, warning } from './finding.ts';
 import { timerChecks } from './keepalived-timer-checks.ts';
-import { scriptsReading } from './keepalived-user-checks.ts';
 
 type Group = VrrpOptions['groups'][number];
 

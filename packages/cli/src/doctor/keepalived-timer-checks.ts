@@ -4,8 +4,7 @@ import {
   timingMisfit,
   type VrrpOptions,
 } from '@raftwall/daemon/config';
-import type { KeepalivedConf } from '../keepalived/conf.ts';
-import type { VrrpInstance } from '../keepalived/instance.ts';
+import type { KeepalivedConf, VrrpInstance } from '@raftwall/daemon/keepalived-conf';
 import { error, type Finding, orOk, warning } from './finding.ts';
 
 /** VRRP version 2 counts adverts in whole seconds. */

@@ -1,7 +1,10 @@
 import { dirname } from 'node:path';
 import type { VrrpOptions } from '@raftwall/daemon/config';
-import type { KeepalivedConf } from '../keepalived/conf.ts';
-import type { VrrpScript } from '../keepalived/tracking.ts';
+import {
+  type KeepalivedConf,
+  scriptsReading,
+  type VrrpScript,
+} from '@raftwall/daemon/keepalived-conf';
 import { error, type Finding, ok, warning } from './finding.ts';
 import type { Host } from './host.ts';
 
@@ -21,12 +24,6 @@ export async function keepalivedUserChecks(
     }
   }
   return findings;
-}
-
-/** The scripts that have `file` as an argument, or as a word of a shell command. */
-export function scriptsReading({ scripts }: KeepalivedConf, file: string): readonly VrrpScript[] {
-  const spaced = (text: string): string => ` ${text.replace(/[\s'"]/g, ' ')} `;
-  return scripts.filter(({ command }) => spaced(command.join(' ')).includes(spaced(file)));
 }
 
 async function fifoChecks({ fifos }: KeepalivedConf, path: string, host: Host): Promise<Finding[]> {

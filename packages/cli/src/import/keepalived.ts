@@ -1,7 +1,12 @@
 import { TIMING_PROFILES, timingMisfit } from '@raftwall/daemon/config';
+import {
+  type KeepalivedConf,
+  KeepalivedConfError,
+  placeText,
+  readKeepalivedConf,
+  visible,
+} from '@raftwall/daemon/keepalived-conf';
 import { CommandError } from '../errors.ts';
-import { type KeepalivedConf, readKeepalivedConf } from '../keepalived/conf.ts';
-import { KeepalivedConfError, placeText, visible } from '../keepalived/remarks.ts';
 
 /** The settings that follow from a keepalived.conf. */
 export interface KeepalivedImport {

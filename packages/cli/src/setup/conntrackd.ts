@@ -1,12 +1,14 @@
 import { existsSync } from 'node:fs';
 import { readTextFile } from '@raftwall/daemon/config';
+import {
+  descendants,
+  type KeepalivedSource,
+  placeText,
+  scriptWordsOf,
+} from '@raftwall/daemon/keepalived-conf';
 import { CommandError } from '../errors.ts';
 import { FILE_BYTES_MAX, parseConntrackd, type Statement } from '../import/parser.ts';
-import type { KeepalivedSource } from '../keepalived/conf.ts';
-import { placeText } from '../keepalived/remarks.ts';
-import type { SourceEditor } from '../keepalived/source-editor.ts';
-import { descendants } from '../keepalived/statements.ts';
-import { scriptWordsOf } from '../keepalived/words.ts';
+import type { SourceEditor } from './source-editor.ts';
 
 /** The scripts that come with conntrackd. They start it again at the next change to BACKUP. */
 const ownScript = /(^|\/)(primary-backup|multiprimary)\.sh$/;

@@ -1,16 +1,21 @@
 import { basename } from 'node:path';
 import type { DaemonConfig, TrafficGroupOptions } from '@raftwall/daemon/config';
+import {
+  all,
+  descendants,
+  KeepalivedConfError,
+  type KeepalivedSource,
+  readKeepalivedSource,
+  type Statement,
+  scriptsReading,
+  type VrrpInstance,
+} from '@raftwall/daemon/keepalived-conf';
 import { keepalivedWord, livenessScript, type PriorityBand } from '@raftwall/daemon/setup';
 import { keepalivedChecks } from '../doctor/keepalived-checks.ts';
-import { scriptsReading } from '../doctor/keepalived-user-checks.ts';
-import { type KeepalivedSource, readKeepalivedSource } from '../keepalived/conf.ts';
-import type { VrrpInstance } from '../keepalived/instance.ts';
-import { KeepalivedConfError } from '../keepalived/remarks.ts';
-import type { SourceEditor } from '../keepalived/source-editor.ts';
-import { all, descendants, type Statement } from '../keepalived/statements.ts';
 import { type Unit, unitWith } from './keepalived-units.ts';
 import { hasVip, type Machine } from './machine.ts';
 import { priorityIn, USUAL_BAND } from './priorities.ts';
+import type { SourceEditor } from './source-editor.ts';
 import { distinctVips } from './vrrp-settings.ts';
 
 const fifoKeywords = ['vrrp_notify_fifo', 'notify_fifo'];

@@ -1,7 +1,6 @@
 import type { VrrpInstanceOption } from '@raftwall/daemon/config';
+import type { KeepalivedConf, SyncGroup, VrrpInstance } from '@raftwall/daemon/keepalived-conf';
 import { CommandError } from '../errors.ts';
-import type { KeepalivedConf, SyncGroup } from '../keepalived/conf.ts';
-import type { VrrpInstance } from '../keepalived/instance.ts';
 import { distinctVips, vipsOf } from './vrrp-settings.ts';
 
 /** The part of this firewall's keepalived.conf that moves one traffic group. */

@@ -3,11 +3,14 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import type { DaemonConfig } from '@raftwall/daemon/config';
+import {
+  KeepalivedConfError,
+  type KeepalivedSource,
+  placeText,
+  readKeepalivedSource,
+} from '@raftwall/daemon/keepalived-conf';
 import type { ClusterSettings } from '@raftwall/daemon/setup';
 import { CommandError } from '../errors.ts';
-import { type KeepalivedSource, readKeepalivedSource } from '../keepalived/conf.ts';
-import { KeepalivedConfError, placeText } from '../keepalived/remarks.ts';
-import { SourceEditor } from '../keepalived/source-editor.ts';
 import { runRaftwalld } from '../raftwalld.ts';
 import { configOf, type Follow, type OwnSettings } from './config-text.ts';
 import { conntrackdSections, disableConntrackdScripts } from './conntrackd.ts';
@@ -15,6 +18,7 @@ import { type FileChange, keepalivedChanges } from './file-changes.ts';
 import { KeepalivedEdits } from './keepalived-edits.ts';
 import { unitWith } from './keepalived-units.ts';
 import type { Machine } from './machine.ts';
+import { SourceEditor } from './source-editor.ts';
 import { vipsOf } from './vrrp-settings.ts';
 
 /** After such a mistake, statements are in other blocks than they seem to be. */

@@ -1,9 +1,12 @@
 import { canonicalPrefix, isLinkLocal, parsePrefix } from '@raftwall/daemon/config';
+import {
+  all,
+  type KeepalivedConf,
+  type KeepalivedSource,
+  type VrrpInstance,
+} from '@raftwall/daemon/keepalived-conf';
 import { overlap, type PriorityBand, type SharedSections } from '@raftwall/daemon/setup';
 import { importOf } from '../import/keepalived.ts';
-import type { KeepalivedConf, KeepalivedSource } from '../keepalived/conf.ts';
-import type { VrrpInstance } from '../keepalived/instance.ts';
-import { all } from '../keepalived/statements.ts';
 import { hasVip, type Machine, vrrpPath } from './machine.ts';
 import { bandOf } from './priorities.ts';
 

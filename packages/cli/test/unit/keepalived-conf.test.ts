@@ -2,10 +2,13 @@ import { execFileSync } from 'node:child_process';
 import { readFileSync, symlinkSync, truncateSync, writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
+import {
+  type KeepalivedConf,
+  KeepalivedConfError,
+  readKeepalivedConf,
+} from '@raftwall/daemon/keepalived-conf';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { type KeepalivedConf, readKeepalivedConf } from '../../src/keepalived/conf.ts';
-import { KeepalivedConfError } from '../../src/keepalived/remarks.ts';
 import { confSummary } from '../support/keepalived-dump.ts';
 import { directoryWith, FIXTURES } from '../support/keepalived-files.ts';
 

@@ -1,6 +1,5 @@
 import { readFileSync, realpathSync } from 'node:fs';
-import { KeepalivedConfError } from './remarks.ts';
-import { descendants, type Statement } from './statements.ts';
+import { descendants, KeepalivedConfError, type Statement } from '@raftwall/daemon/keepalived-conf';
 
 /** A statement or a brace as it stands in a file. */
 interface Piece {

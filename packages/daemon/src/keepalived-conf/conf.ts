@@ -175,3 +175,9 @@ function withoutSharedMembers(groups: Iterable<SyncGroup>, values: Values): read
     return { ...group, members };
   });
 }
+
+/** The scripts that have `file` as an argument, or as a word of a shell command. */
+export function scriptsReading({ scripts }: KeepalivedConf, file: string): readonly VrrpScript[] {
+  const spaced = (text: string): string => ` ${text.replace(/[\s'"]/g, ' ')} `;
+  return scripts.filter(({ command }) => spaced(command.join(' ')).includes(spaced(file)));
+}

@@ -1,4 +1,4 @@
-import { canonicalIp } from '@raftwall/daemon/config';
+import { canonicalIp } from '../config/ip.ts';
 import type { Place, Remarks } from './remarks.ts';
 import type { Statement } from './statements.ts';
 

@@ -1,0 +1,15 @@
+// The reader of keepalived.conf. It loads no native code.
+
+export {
+  type KeepalivedConf,
+  type KeepalivedSource,
+  readKeepalivedConf,
+  readKeepalivedSource,
+  type SyncGroup,
+  scriptsReading,
+} from './conf.ts';
+export type { VrrpInstance } from './instance.ts';
+export { KeepalivedConfError, placeText, visible } from './remarks.ts';
+export { all, descendants, type Statement } from './statements.ts';
+export type { Tracker, TrackFile, VrrpScript, Weighted } from './tracking.ts';
+export { scriptWordsOf } from './words.ts';
