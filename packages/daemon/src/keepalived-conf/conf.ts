@@ -9,8 +9,10 @@ import { Values } from './values.ts';
 
 export interface SyncGroup extends Tracker {
   readonly members: readonly string[];
-  /** `sync_group_tracking_weight`: without it keepalived ignores weights on the group and on its members. */
+  /** `sync_group_tracking_weight`: without it keepalived ignores most weighted checks of the members. */
   readonly isWeighted: boolean;
+  /** `notify_priority_changes`; null if it is not set. */
+  readonly notifiesPriority: boolean | null;
 }
 
 /** A `vrrp_notify_fifo` or `notify_fifo`. */
@@ -27,6 +29,8 @@ export interface KeepalivedConf {
   readonly scripts: readonly VrrpScript[];
   readonly groups: readonly SyncGroup[];
   readonly instances: readonly VrrpInstance[];
+  /** `vrrp_notify_priority_changes`. A group or an instance can override it. */
+  readonly notifiesPriority: boolean;
   /** Whether it has a `virtual_server` but no IPVS sync daemon. */
   readonly hasUnsyncedIpvs: boolean;
   readonly remarks: readonly Remark[];
@@ -134,6 +138,9 @@ function definitionsOf(
       define(tracking.files, (name) => tracking.defineFile(name, block));
     } else if (keyword === 'vrrp_script') {
       define(tracking.scripts, (name) => tracking.defineScript(name, block, scriptUser));
+    } else if (keyword === 'vrrp_track_process' || keyword === 'bfd_instance') {
+      const known = keyword === 'bfd_instance' ? tracking.bfds : tracking.processes;
+      define(known, (name) => tracking.defineIn(known, name, block));
     } else if (keyword === 'vrrp_sync_group') {
       define(groups, (name) =>
         groups.set(name, groupOf(tracking.tracker(name, block), body, values)),
@@ -145,6 +152,7 @@ function definitionsOf(
     }
   }
   return {
+    notifiesPriority: values.switch(all(globals, 'vrrp_notify_priority_changes').at(-1)) ?? false,
     trackFiles: [...tracking.files.values()],
     scripts: [...tracking.scripts.values()],
     groups: withoutSharedMembers(groups.values(), values),
@@ -158,6 +166,7 @@ function groupOf(tracker: Tracker, body: readonly Statement[], values: Values): 
   return {
     ...tracker,
     members: (list?.body ?? []).flatMap(({ keyword, words }) => [keyword, ...words]),
+    notifiesPriority: values.switch(all(body, 'notify_priority_changes').at(-1)),
     isWeighted: all(body, 'sync_group_tracking_weight', 'global_tracking').length > 0,
   };
 }

@@ -9,6 +9,7 @@ export {
   scriptsReading,
 } from './conf.ts';
 export type { VrrpInstance } from './instance.ts';
+export { type PriorityRule, priorityRuleOf } from './priority-rule.ts';
 export { KeepalivedConfError, placeText, visible } from './remarks.ts';
 export { all, descendants, type Statement } from './statements.ts';
 export type { Tracker, TrackFile, VrrpScript, Weighted } from './tracking.ts';

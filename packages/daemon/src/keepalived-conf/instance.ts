@@ -17,6 +17,10 @@ export interface VrrpInstance extends Tracker {
   /** `higher_prio_send_advert`, unless keepalived's strict mode forbids it: as MASTER it answers the advert that it yields to. */
   readonly answersHigherPriority: boolean;
   readonly addresses: readonly VirtualAddress[];
+  /** Its `interface`. */
+  readonly device: string | null;
+  /** `notify_priority_changes`; null if it is not set. */
+  readonly notifiesPriority: boolean | null;
 }
 
 /** The settings of `global_defs` that instances inherit. */
@@ -26,7 +30,8 @@ export interface InstanceDefaults {
   readonly answersHigherPriority: boolean;
 }
 
-const ownerPriority = 255;
+/** The priority of the address owner, which no weight changes. */
+export const OWNER_PRIORITY = 255;
 const version3AdvertMsMax = 40_950;
 
 export function instanceOf(
@@ -37,14 +42,15 @@ export function instanceOf(
 ): VrrpInstance {
   const last = (...keywords: readonly string[]): Statement | undefined =>
     all(body, ...keywords).at(-1);
-  const { isIPv6, addresses } = addressesOf(body, values.only(last('interface')), values);
+  const device = values.only(last('interface'));
+  const { isIPv6, addresses } = addressesOf(body, device, values);
   const version = values.number('version', last('version')) ?? (isIPv6 ? 3 : defaults.version);
   const isStrict = values.switch(last('strict_mode')) ?? defaults.isStrict;
   const written = stateOf(body, values);
   const priority =
     values.number('priority', last('priority')) ??
-    (written === 'MASTER' && !last('priority') ? ownerPriority : 100);
-  const isOwner = priority === ownerPriority;
+    (written === 'MASTER' && !last('priority') ? OWNER_PRIORITY : 100);
+  const isOwner = priority === OWNER_PRIORITY;
   const state = (isStrict ? null : written) ?? (isOwner ? 'MASTER' : 'BACKUP');
   const nopreempt =
     last('preempt', 'nopreempt')?.keyword === 'nopreempt' && state === 'BACKUP' && !isOwner;
@@ -53,7 +59,8 @@ export function instanceOf(
   const answers = values.switch(last('higher_prio_send_advert')) ?? defaults.answersHigherPriority;
   return {
     ...tracker,
-    ...{ state, priority, version, nopreempt, addresses },
+    ...{ state, priority, version, nopreempt, addresses, device },
+    notifiesPriority: values.switch(last('notify_priority_changes')),
     writtenAdvertMs: advertMs,
     advertIntervalMs:
       version === 2

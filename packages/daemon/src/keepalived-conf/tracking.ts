@@ -23,18 +23,30 @@ export interface VrrpScript extends Weighted {
   readonly runsAs: readonly string[];
 }
 
+const checkKinds = ['file', 'script', 'interface', 'process', 'bfd'] as const;
+
+/** A line of `track_file`, `track_script`, `track_interface`, `track_process` or `track_bfd`. */
+export interface Check extends Weighted {
+  readonly kind: (typeof checkKinds)[number];
+  readonly statement: Statement;
+}
+
 /** What a group and an instance have in common. */
 export interface Tracker {
   readonly name: string;
   readonly place: Place;
+  /** As written. `checksInForce` has what keepalived makes of them. */
+  readonly checks: readonly Check[];
   readonly trackFiles: readonly Weighted[];
   readonly trackScripts: readonly Weighted[];
 }
 
-/** The track files and scripts defined so far. keepalived does not find one that is defined after its use. */
+/** The checks defined so far. keepalived does not find one that is defined after its use. */
 export class Tracking {
   readonly files = new Map<string, TrackFile>();
   readonly scripts = new Map<string, VrrpScript>();
+  readonly processes = new Map<string, Weighted>();
+  readonly bfds = new Map<string, Weighted>();
   readonly #values: Values;
 
   constructor(values: Values) {
@@ -72,27 +84,42 @@ export class Tracking {
     });
   }
 
+  /** A `vrrp_track_process` or a `bfd_instance`. */
+  defineIn(known: Map<string, Weighted>, name: string, block: Statement): void {
+    const [weight] = all(block.body, 'weight');
+    known.set(name, this.#weighted(weight, weight?.words, { name, weight: 0, reverse: false }));
+  }
+
   tracker(name: string, block: Statement): Tracker {
+    const checks = checkKinds.flatMap((kind) => this.#uses(block, kind));
     return {
       name,
       place: { file: block.file, line: block.line },
-      trackFiles: this.#uses(block, 'track_file', this.files),
-      trackScripts: this.#uses(block, 'track_script', this.scripts),
+      checks,
+      trackFiles: checks.filter(({ kind }) => kind === 'file'),
+      trackScripts: checks.filter(({ kind }) => kind === 'script'),
     };
   }
 
+  #definition(kind: Check['kind'], name: string): Weighted | undefined {
+    if (kind === 'interface') return { name, weight: 0, reverse: false };
+    const { files: file, scripts: script, processes: process, bfds: bfd } = this;
+    return { file, script, process, bfd }[kind].get(name);
+  }
+
   /** Lines of the form `NAME [weight N [reverse|noreverse]]`. */
-  #uses(block: Statement, list: string, known: ReadonlyMap<string, Weighted>): readonly Weighted[] {
-    const uses = new Map<string, Weighted>();
+  #uses(block: Statement, kind: Check['kind']): readonly Check[] {
+    const list = `track_${kind}`;
+    const uses = new Map<string, Check>();
     for (const it of all(block.body, list).flatMap(({ body }) => body)) {
-      const defined = known.get(it.keyword);
+      const defined = this.#definition(kind, it.keyword);
       const [option, ...rest] = it.words;
       const what = `${list} ${it.keyword}`;
       if (defined === undefined) this.#values.ignore(it, `${what}, which is not defined above`);
       else if (uses.has(it.keyword)) this.#values.ignore(it, `a second ${what}`);
       else if (option !== undefined && (option !== 'weight' || rest.length === 0)) {
         this.#values.ignore(it, `${what}: only weight NUMBER may follow the name`);
-      } else uses.set(it.keyword, this.#weighted(it, rest, defined));
+      } else uses.set(it.keyword, { ...this.#weighted(it, rest, defined), kind, statement: it });
     }
     return [...uses.values()];
   }

@@ -8,6 +8,8 @@ export interface VirtualAddress {
   readonly address: string;
   /** Its `dev`, else the instance's `interface`. With `use_vmac`, the address is on a macvlan of this device. */
   readonly device: string | null;
+  /** `no_track`: the instance does not go to FAULT with this device. */
+  readonly isUntracked?: true;
 }
 
 /** The ranges that keepalived accepts, and whether fractions are allowed. */
@@ -98,6 +100,7 @@ export class Values {
       if (isInvalid) return this.ignore(it, `the address ${host} because of its invalid ${word}`);
       if (word === 'dev') device = value;
     }
-    return { address, device: device ?? instanceDevice };
+    const placed = { address, device: device ?? instanceDevice };
+    return it.words.includes('no_track') ? { ...placed, isUntracked: true } : placed;
   }
 }
