@@ -20,6 +20,8 @@ export const plan = Object.freeze({
   forwardedPort: 2222,
   /** Port of the echo server on B. */
   echoPort: 7000,
+  /** Port on B for the connections that keep opening. */
+  arrivalsPort: 7100,
 });
 
 /** The own addresses of the n-th firewall (1 to 99). */

@@ -47,6 +47,7 @@ export { type SshOptions, SshSession } from './ssh-session.ts';
 export { tableDifferences } from './table-agreement.ts';
 export { Timeline, type TimelineEvent, type TimelineOutput, type Tone } from './timeline.ts';
 export { Topology } from './topology.ts';
+export { Arrivals, type ArrivalsOptions, type ArrivalsReport } from './traffic/arrivals.ts';
 export { NumberedStream, type StreamReport } from './traffic/numbered-stream.ts';
 export type { OpeningsReport, TrafficReport } from './traffic/protocol.ts';
 export { Traffic, type TrafficOptions } from './traffic/traffic.ts';

@@ -1,10 +1,9 @@
-import { type ChildProcess, spawn } from 'node:child_process';
-import { once } from 'node:events';
+import type { ChildProcess } from 'node:child_process';
 import { createInterface, type Interface } from 'node:readline';
-import { fileURLToPath } from 'node:url';
 import { plan } from '../address-plan.ts';
 import { LabError } from '../errors.ts';
 import type { Namespace } from '../namespace.ts';
+import { endProcess, startNode, startServer } from './host-process.ts';
 import type {
   OpeningsReport,
   TrafficAnswer,
@@ -59,7 +58,7 @@ export class Traffic {
   ): Promise<Traffic> {
     const { sessions = 200, host = plan.hostB, intervalMs = 100, openingMs = 0 } = options;
     const { echoPort = plan.echoPort, port = echoPort } = options;
-    const server = await startEchoServer(hosts.b, echoPort);
+    const server = await startServer(hosts.b, 'echo-server', [echoPort]);
     const client = startNode(hosts.a, 'echo-client', []);
     const lines = createInterface({ input: client.stdout! });
     const traffic = new Traffic({ sessions, address: { host, port }, server, client, lines });
@@ -133,27 +132,4 @@ export class Traffic {
     }
     return answer;
   }
-}
-
-async function endProcess(child: ChildProcess): Promise<void> {
-  if (child.exitCode !== null || child.signalCode !== null) return;
-  const ended = once(child, 'exit');
-  child.kill('SIGKILL');
-  await ended;
-}
-
-async function startEchoServer(host: Namespace, port: number): Promise<ChildProcess> {
-  const server = startNode(host, 'echo-server', [String(port)]);
-  await new Promise<void>((resolve, reject) => {
-    server.stdout!.once('data', () => resolve());
-    server.once('exit', () => reject(new LabError('LAB_PROCESS_ENDED', 'the echo server ended')));
-  });
-  return server;
-}
-
-/** The processes run as built: they are started by Node alone. */
-function startNode(host: Namespace, name: string, args: readonly string[]): ChildProcess {
-  const script = fileURLToPath(new URL(`../../dist/traffic/${name}.js`, import.meta.url));
-  const options = { stdio: ['pipe', 'pipe', 'inherit'] as ['pipe', 'pipe', 'inherit'] };
-  return spawn('ip', ['netns', 'exec', host.name, process.execPath, script, ...args], options);
 }
