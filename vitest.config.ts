@@ -30,6 +30,7 @@ const SLOW_KERNEL = ['packages/{daemon,cli}/test/kernel/{backup,link-local,pki}.
 /** The variants of the test case that run in the gate: they cover the most for their time. */
 const QUICK_LAB = ['testcase/{protocols,helpers,replication-modes}.test.ts', 'deploy/**/*.test.ts'];
 const LOAD = ['testcase/{api-load,churn,overload,standby-stopped,failover-100k}.test.ts'];
+const FAULTS = ['failover/faults.test.ts'];
 const SOAK = ['failover/soak.test.ts'];
 const BROKEN_RULES = ['packages/*/test/sim/{broken-rules,removed-guards}.test.ts'];
 
@@ -158,7 +159,8 @@ export default defineConfig({
       lab('record-release', ['release/record.ts']),
       lab('lab', ['testcase/**/*.test.ts'], [...QUICK_LAB, ...LOAD]),
       lab('load', LOAD),
-      lab('failover', ['failover/**/*.test.ts'], SOAK),
+      lab('failover', ['failover/**/*.test.ts'], [...SOAK, ...FAULTS]),
+      lab('faults', FAULTS),
       lab('setup', ['setup/**/*.test.ts']),
       lab('sites', ['sites/**/*.test.ts']),
       lab('routed', ['routed/**/*.test.ts']),

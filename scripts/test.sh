@@ -31,6 +31,7 @@ LONG=(
   "lab            $VITEST --project lab"
   "load           $VITEST --project load"
   "failover       $VITEST --project failover"
+  "faults         $VITEST --project faults"
   "setup          $VITEST --project setup"
   "sites          $VITEST --project sites"
   "routed         scripts/platforms/routing-daemons.sh $VITEST --project routed"

@@ -24,6 +24,7 @@ jobs:
           - { part: lab, node: 20 }
           - { part: load, node: 20 }
           - { part: failover, node: 20 }
+          - { part: faults, node: 20 }
           - { part: setup, node: 20 }
           - { part: sites, node: 20 }
           - { part: routed, node: 20 }

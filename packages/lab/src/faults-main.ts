@@ -3,18 +3,29 @@ import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { LabError } from './errors.ts';
 import { faults } from './faults/catalogue.ts';
-import { type CellOptions, measureCell, shortcomings } from './matrix/cell.ts';
-import { faultsReport } from './matrix/report.ts';
+import { type CellOptions, type CellResult, measureCell, shortcomings } from './matrix/cell.ts';
+import { measureControl } from './matrix/control.ts';
+import { faultsReport, trafficSummary } from './matrix/report.ts';
 import { cellName, ResultFile } from './matrix/result-file.ts';
 import type { VrrpMode } from './raftwall-daemon.ts';
 
-/** `npm run faults`: every fault in every mode, on the active firewall and on a standby; writes docs/operations/faults.md. */
+/** `npm run faults`: measures the faults, and writes docs/operations/faults.md. */
 const DOCUMENT = fileURLToPath(new URL('../../../docs/operations/faults.md', import.meta.url));
 const RESULTS = fileURLToPath(new URL('../../../docs/operations/faults.json', import.meta.url));
 const MODES: readonly VrrpMode[] = ['follow', 'lead', 'strict'];
+/** One for each way in which the modes and roles differ. */
+const MAIN_FAULTS: readonly string[] = [
+  'power-loss',
+  'killed-daemon',
+  'split-vrrp',
+  'cut-member-link',
+  'lost-quorum',
+];
 
-const USAGE = `npm run faults -- [--fault NAME]... [--mode follow|lead|strict]... [--role active|standby]... [--continue]
-All cells are measured, or the named ones again. --continue goes on with a run that was ended: it passes over what is in docs/operations/faults.json.
+const USAGE = `npm run faults -- [--fault NAME]... [--mode follow|lead|strict]... [--role active|standby]... [--all] [--continue]
+By default each fault is measured in the mode follow, and the main ones also on a standby and in the other modes.
+--all and --fault measure every mode and role.
+--continue goes on with a run that was ended: it passes over what is in docs/operations/faults.json.
 Faults: ${faults.map(({ name }) => name).join(', ')}
 `;
 
@@ -22,6 +33,7 @@ interface Selection {
   readonly faults: readonly string[];
   readonly modes: readonly string[];
   readonly roles: readonly string[];
+  readonly all: boolean;
   readonly continues: boolean;
 }
 
@@ -33,6 +45,7 @@ function parseSelection(argv: readonly string[]): Selection {
       fault: { type: 'string', multiple: true, default: [] },
       mode: { type: 'string', multiple: true, default: [] },
       role: { type: 'string', multiple: true, default: [] },
+      all: { type: 'boolean', default: false },
       continue: { type: 'boolean', default: false },
     },
   });
@@ -41,13 +54,27 @@ function parseSelection(argv: readonly string[]): Selection {
   if (stranger !== undefined) {
     throw new LabError('LAB_COMMAND_FAILED', `there is no "${stranger}"\n${USAGE}`);
   }
-  const { fault, mode, role, continue: continues } = values;
-  return { faults: fault, modes: mode, roles: role, continues };
+  const { fault, mode, role, all, continue: continues } = values;
+  return { faults: fault, modes: mode, roles: role, all, continues };
 }
 
 /** Whether every cell is measured anew, so that nothing of an earlier run is left. */
 function isWhole({ faults: names, modes, roles, continues }: Selection): boolean {
   return !continues && [...names, ...modes, ...roles].length === 0;
+}
+
+function isDefault({ fault, mode, role }: CellOptions): boolean {
+  if (MAIN_FAULTS.includes(fault.name)) return mode === 'follow' || role === 'active';
+  return mode === 'follow' && role === (fault.roles?.[0] ?? 'active');
+}
+
+/** The control needs little CPU, so it runs at the same time. conntrackd has no modes, and `follow` is the closest. */
+async function measureBoth(cell: CellOptions): Promise<CellResult> {
+  const runs = [measureCell(cell), cell.mode === 'follow' ? measureControl(cell) : null] as const;
+  // If one fails, the other must still end before the next cell begins.
+  await Promise.allSettled(runs);
+  const [result, control] = await Promise.all(runs);
+  return control === null ? result : { ...result, control };
 }
 
 function cellsOf(selection: Selection): CellOptions[] {
@@ -59,7 +86,8 @@ function cellsOf(selection: Selection): CellOptions[] {
       .flatMap((fault) =>
         (fault.roles ?? (['active', 'standby'] as const))
           .filter((role) => isChosen(selection.roles, role))
-          .map((role) => ({ fault, mode, role })),
+          .map((role) => ({ fault, mode, role }))
+          .filter((cell) => selection.all || selection.faults.length > 0 || isDefault(cell)),
       ),
   );
 }
@@ -67,12 +95,12 @@ function cellsOf(selection: Selection): CellOptions[] {
 /** @returns whether all was well */
 async function runCell(cell: CellOptions, file: ResultFile, progress: string): Promise<boolean> {
   process.stdout.write(`${progress} ${cellName({ ...cell, fault: cell.fault.name })}: `);
-  const result = await measureCell(cell);
+  const result = await measureBoth(cell);
   file.put(result);
   writeFileSync(DOCUMENT, faultsReport(file.results));
   const wrong = shortcomings(result);
-  const { survived, sessions, longestGapMs, readyAfterMs } = result;
-  const summary = `${survived} of ${sessions}, gap ${longestGapMs} ms, ready after ${readyAfterMs} ms`;
+  const control = result.control ? ` (conntrackd: ${trafficSummary(result.control)})` : '';
+  const summary = `${trafficSummary(result)}, ready after ${result.readyAfterMs} ms${control}`;
   process.stdout.write(`${[summary, ...wrong].join('; ')}\n`);
   return wrong.length === 0;
 }

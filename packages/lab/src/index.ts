@@ -31,6 +31,8 @@ export {
   measureFault,
   shortcomings,
 } from './matrix/cell.ts';
+export { everyReplicationMode } from './matrix/cell-traffic.ts';
+export { measureControl } from './matrix/control.ts';
 export { Namespace, NamespaceSet, sweepOrphans } from './namespace.ts';
 export { buildOlderTree, hasCommit } from './older-tree.ts';
 export type { StatusView, VrrpMode } from './raftwall-daemon.ts';

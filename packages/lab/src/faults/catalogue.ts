@@ -1,4 +1,4 @@
-import { cutLeftLink, cutMemberLink } from './cut-link.ts';
+import { cutLeftLink, cutMemberLink, lostQuorum } from './cut-link.ts';
 import { downedInterface } from './downed-interface.ts';
 import { cutPair, deafMember, muteMember, splitVrrp } from './dropped-packets.ts';
 import { earlyAddresses } from './early-addresses.ts';
@@ -26,7 +26,7 @@ import { wipedDisk } from './wiped-disk.ts';
 export const faultFamilies: Readonly<Record<string, readonly Fault[]>> = {
   process: [powerLoss, killedDaemon, frozenDaemon, frozenMachine, killedKeepalived],
   vrrp: [cutLeftLink, downedInterface, removedAddress, splitVrrp],
-  'member link': [cutMemberLink, cutPair, deafMember, muteMember, slowLink],
+  'member link': [cutMemberLink, cutPair, deafMember, muteMember, slowLink, lostQuorum],
   storage: [failedSync, fullDisk, flippedBit, wipedDisk],
   host: [exhaustedMemory, jumpedClock, expiredCertificate],
   'kernel state': [flushedTable, flushedRuleset, earlyAddresses],

@@ -2,17 +2,16 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { LinkName } from '../topology.ts';
 import type { Fault } from './fault.ts';
 
-/** Longer than readiness lasts without a quorum. */
-const CUT_MS = 5000;
-
 function cutLink(link: LinkName, name: string, title: string): Fault {
   return {
     name,
     title,
-    async inject({ cluster: { topology }, victim }) {
+    isOwnPart: link === 'members',
+    control: 'same',
+    async inject({ cluster: { topology }, victim, outageMs }) {
       await topology.setLink(victim.index, link, 'down');
       return async () => {
-        await sleep(CUT_MS);
+        await sleep(outageMs);
         await topology.setLink(victim.index, link, 'up');
       };
     },
@@ -20,15 +19,27 @@ function cutLink(link: LinkName, name: string, title: string): Fault {
 }
 
 /** The cable towards A is pulled. */
-export const cutLeftLink = cutLink(
-  'left',
-  'cut-left-link',
-  'the cable towards A is pulled for 5 s',
-);
+export const cutLeftLink = cutLink('left', 'cut-left-link', 'the cable towards A is pulled');
 
 /** A minority partition of one, while VRRP is whole. */
 export const cutMemberLink = cutLink(
   'members',
   'cut-member-link',
-  'the member link is cut for 5 s; VRRP works',
+  'the member link is cut; VRRP works',
 );
+
+/** No member reaches another, so there is no quorum anywhere. */
+export const lostQuorum: Fault = {
+  name: 'lost-quorum',
+  title: 'the switch of the member links fails, and the quorum is lost',
+  roles: ['active'],
+  isOwnPart: true,
+  control: 'same',
+  async inject(scene) {
+    const cuts = scene.cluster.powered.map((victim) => cutMemberLink.inject({ ...scene, victim }));
+    const mends = await Promise.all(cuts);
+    return async () => {
+      await Promise.all(mends.map((mend) => mend()));
+    };
+  },
+};

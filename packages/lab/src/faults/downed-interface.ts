@@ -7,6 +7,7 @@ const DOWN_MS = 3000;
 export const downedInterface: Fault = {
   name: 'downed-interface',
   title: 'its interface towards A is taken down for 3 s (`ip link set eth1 down`)',
+  control: 'same',
   async inject({ victim }) {
     await victim.namespace.ip(['link set eth1 down']);
     return async () => {

@@ -3,8 +3,6 @@ import { firewallAddresses } from '../address-plan.ts';
 import type { Namespace } from '../namespace.ts';
 import type { Fault } from './fault.ts';
 
-const DROP_MS = 5000;
-
 /** Rules of iptables' raw table, where the wire ends: nothing behind it sees the packets.
  * @returns takes them out again */
 export async function dropPackets(
@@ -24,10 +22,11 @@ function droppedPackets(name: string, title: string, rules: readonly string[]): 
   return {
     name,
     title,
-    async inject({ victim }) {
+    control: 'same',
+    async inject({ victim, outageMs }) {
       const restore = await dropPackets(victim.namespace, rules);
       return async () => {
-        await sleep(DROP_MS);
+        await sleep(outageMs);
         await restore();
       };
     },
@@ -35,22 +34,23 @@ function droppedPackets(name: string, title: string, rules: readonly string[]): 
 }
 
 /** It is heard by the other members and hears none of them. */
-export const deafMember = droppedPackets(
-  'deaf-member',
-  'receives nothing from other members for 5 s',
-  ['PREROUTING -i eth2'],
-);
+export const deafMember: Fault = {
+  ...droppedPackets('deaf-member', 'receives nothing from other members', ['PREROUTING -i eth2']),
+  isOwnPart: true,
+};
 
 /** It hears the other members and is heard by none. */
-export const muteMember = droppedPackets('mute-member', 'sends nothing to other members for 5 s', [
-  'OUTPUT -o eth2',
-]);
+export const muteMember: Fault = {
+  ...droppedPackets('mute-member', 'sends nothing to other members', ['OUTPUT -o eth2']),
+  isOwnPart: true,
+};
 
 /** Both have a quorum with the third, but neither has the other. */
 export const cutPair: Fault = {
   name: 'cut-pair',
-  title: 'is cut off from one member for 5 s; the third reaches both',
-  async inject({ cluster, victim }) {
+  title: 'is cut off from one member; the third reaches both',
+  isOwnPart: true,
+  async inject({ cluster, victim, outageMs }) {
     const other = cluster.firewalls.find((it) => it !== victim && it !== cluster.holder)!;
     const { members } = firewallAddresses(other.index);
     const restore = await dropPackets(victim.namespace, [
@@ -58,15 +58,14 @@ export const cutPair: Fault = {
       `OUTPUT -d ${members}`,
     ]);
     return async () => {
-      await sleep(DROP_MS);
+      await sleep(outageMs);
       await restore();
     };
   },
 };
 
 /** Two VRRP masters, or one too many, while the member link is whole. */
-export const splitVrrp = droppedPackets(
-  'split-vrrp',
-  'VRRP is split for 5 s; the member link works',
-  ['PREROUTING -p 112', 'OUTPUT -p 112'],
-);
+export const splitVrrp = droppedPackets('split-vrrp', 'VRRP is split; the member link works', [
+  'PREROUTING -p 112',
+  'OUTPUT -p 112',
+]);

@@ -11,6 +11,7 @@ export const earlyAddresses: Fault = {
   title: 'loses power, and keepalived runs again long before raftwalld',
   isAlone: true,
   roles: ['active'],
+  control: 'same',
   async inject({ cluster, victim }) {
     await victim.powerLoss();
     await cluster.waitTakeover(victim);

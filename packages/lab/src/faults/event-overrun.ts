@@ -22,4 +22,8 @@ export const eventOverrun: Fault = {
       );
     };
   },
+  async control({ cluster: { directory }, victim }) {
+    await seedFlows(victim.namespace, { count: BURST, first: FIRST, directory });
+    return () => Promise.resolve();
+  },
 };

@@ -22,11 +22,13 @@ const GROUPS = [
 export const exhaustedMemory: Fault = {
   name: 'exhausted-memory',
   title: 'raftwalld runs out of memory, is killed and restarted',
-  async inject({ victim }) {
+  isOwnPart: true,
+  async inject({ victim, outageMs }) {
     const release = await limitMemory(victim.raftwall.pid);
     return async () => {
       await untilStarved(victim);
       await release();
+      await sleep(outageMs);
       victim.startRaftwall();
     };
   },

@@ -1,5 +1,6 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { LabError } from '../errors.ts';
 import type { Firewall } from '../firewall.ts';
 import type { Fault } from './fault.ts';
@@ -10,12 +11,14 @@ import { waitForStorageExit } from './storage-exit.ts';
 export const flippedBit: Fault = {
   name: 'flipped-bit',
   title: 'a bit of its log is flipped; it refuses to start, is removed and added again by hand',
-  async inject({ cluster, victim }) {
+  isOwnPart: true,
+  async inject({ cluster, victim, outageMs }) {
     await victim.killDaemon();
     flipBit(victim);
     victim.startRaftwall();
     return async () => {
       await waitForStorageExit(victim);
+      await sleep(outageMs);
       await readmit(cluster, victim);
     };
   },

@@ -9,6 +9,7 @@ export const flushedRuleset: Fault = {
   name: 'flushed-ruleset',
   title: 'its rules are flushed by hand (`nft flush ruleset`) and loaded again after 3 s',
   roles: ['standby'],
+  control: 'same',
   async inject({ victim }) {
     await victim.namespace.exec('nft', ['flush', 'ruleset']);
     return async () => {

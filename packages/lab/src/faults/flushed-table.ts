@@ -5,6 +5,7 @@ export const flushedTable: Fault = {
   name: 'flushed-table',
   title: 'its connection-tracking table is flushed by hand (`conntrack -F`)',
   roles: ['standby'],
+  control: 'same',
   async inject({ victim }) {
     await victim.namespace.exec('conntrack', ['-F']);
     return async () => undefined;

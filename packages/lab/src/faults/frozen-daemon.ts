@@ -1,18 +1,23 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Fault } from './fault.ts';
 
-/** Longer than any election timeout and than readiness lasts without a quorum. */
-const FROZEN_MS = 5000;
-
-/** raftwalld stands still for five seconds while the kernel forwards and keepalived speaks. */
+/** raftwalld stands still while the kernel forwards and keepalived speaks. */
 export const frozenDaemon: Fault = {
   name: 'frozen-daemon',
-  title: 'raftwalld is frozen for 5 s (SIGSTOP)',
-  async inject({ victim }) {
+  title: 'the daemon is frozen (SIGSTOP)',
+  isOwnPart: true,
+  async inject({ victim, outageMs }) {
     victim.raftwall.signal('SIGSTOP');
     return async () => {
-      await sleep(FROZEN_MS);
+      await sleep(outageMs);
       victim.raftwall.signal('SIGCONT');
+    };
+  },
+  async control({ outageMs }, conntrackd) {
+    conntrackd.signal('SIGSTOP');
+    return async () => {
+      await sleep(outageMs);
+      conntrackd.signal('SIGCONT');
     };
   },
 };

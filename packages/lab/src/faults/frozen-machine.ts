@@ -8,6 +8,7 @@ const FROZEN_MS = 5000;
 export const frozenMachine: Fault = {
   name: 'frozen-machine',
   title: 'the machine is frozen for 5 s: nothing runs and nothing is forwarded',
+  control: 'same',
   async inject({ cluster: { topology }, victim }) {
     const pids = await victim.namespace.pids();
     await topology.setLinks(victim.index, 'down');

@@ -1,5 +1,6 @@
 import { appendFileSync, mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { run, runQuietly } from '../command.ts';
 import type { Firewall } from '../firewall.ts';
 import type { Fault } from './fault.ts';
@@ -21,10 +22,12 @@ export const fullDisk: Fault = {
       cluster.onRemove(() => runQuietly('umount', ['--lazy', dataDirectory]));
     }
   },
-  async inject({ victim }) {
+  isOwnPart: true,
+  async inject({ victim, outageMs }) {
     const ballast = fillDisk(victim);
     return async () => {
       await waitForStorageExit(victim);
+      await sleep(outageMs);
       rmSync(ballast);
       victim.startRaftwall();
     };

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { LabError } from '../errors.ts';
 import type { Firewall } from '../firewall.ts';
 import { waitFor } from '../wait.ts';
-import type { Fault } from './fault.ts';
+import type { Fault, Mend } from './fault.ts';
 
 const LIBRARY = '/usr/lib/x86_64-linux-gnu/faketime/libfaketimeMT.so.1';
 const NAME = 'clock';
@@ -32,15 +32,20 @@ export const jumpedClock: Fault = {
     }
   },
   async inject({ victim }) {
-    const set = (offset: string): void => writeFileSync(join(victim.directory, NAME), offset);
-    set('+86400\n');
+    const mend = jump(victim);
     await waitFor('its clock is a day ahead', () => isAhead(victim));
-    return async () => {
-      await sleep(APART_MS);
-      set('-3600\n');
-    };
+    return mend;
   },
+  control: async ({ victim }) => jump(victim),
 };
+
+function jump({ directory }: Firewall): Mend {
+  writeFileSync(join(directory, NAME), '+86400\n');
+  return async () => {
+    await sleep(APART_MS);
+    writeFileSync(join(directory, NAME), '-3600\n');
+  };
+}
 
 /** Whether the daemon's clock is at least half a day ahead of this one; null if not. */
 async function isAhead({ raftwall }: Firewall): Promise<true | null> {

@@ -4,6 +4,7 @@ import type { Fault } from './fault.ts';
 export const killedKeepalived: Fault = {
   name: 'killed-keepalived',
   title: 'keepalived is killed (SIGKILL) and restarted',
+  control: 'same',
   async inject({ victim }) {
     await victim.keepalived.kill();
     return async () => victim.startKeepalived();

@@ -4,6 +4,7 @@ import type { Fault } from './fault.ts';
 export const powerLoss: Fault = {
   name: 'power-loss',
   title: 'loses power, and boots again with an empty kernel',
+  control: 'same',
   async inject({ victim }) {
     await victim.powerLoss();
     return async () => {

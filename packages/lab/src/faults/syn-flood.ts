@@ -9,6 +9,7 @@ export const synFlood: Fault = {
   title: `${FLOWS.toLocaleString('en')} unanswered connections open at once`,
   isAlone: true,
   roles: ['active'],
+  control: 'same',
   async inject({ cluster: { directory }, victim }) {
     await floodFlows(victim.namespace, { count: FLOWS, directory });
     return () => Promise.resolve();

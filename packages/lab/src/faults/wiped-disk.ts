@@ -1,4 +1,5 @@
 import { rmSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { Fault } from './fault.ts';
 import { readmit } from './readmission.ts';
 
@@ -6,10 +7,14 @@ import { readmit } from './readmission.ts';
 export const wipedDisk: Fault = {
   name: 'wiped-disk',
   title: 'loses its data directory; it is removed and added again by hand',
-  async inject({ cluster, victim }) {
+  isOwnPart: true,
+  async inject({ cluster, victim, outageMs }) {
     await victim.killDaemon();
     rmSync(victim.dataDirectory, { recursive: true, force: true });
     victim.startRaftwall();
-    return () => readmit(cluster, victim);
+    return async () => {
+      await sleep(outageMs);
+      await readmit(cluster, victim);
+    };
   },
 };

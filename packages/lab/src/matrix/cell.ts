@@ -1,14 +1,19 @@
 import { Cluster } from '../cluster.ts';
 import { conntrackView } from '../conntrack-view.ts';
 import { CommandFailedError, LabError } from '../errors.ts';
-import type { Fault, VictimRole } from '../faults/fault.ts';
+import { type Fault, OUTAGE_MS, type VictimRole } from '../faults/fault.ts';
 import type { Firewall } from '../firewall.ts';
 import { seedFlows } from '../flow-seeder.ts';
 import type { VrrpMode } from '../raftwall-daemon.ts';
 import { tableDifferences } from '../table-agreement.ts';
 import { Timeline } from '../timeline.ts';
-import { Traffic } from '../traffic/traffic.ts';
 import { waitFor } from '../wait.ts';
+import {
+  CellTraffic,
+  everyReplicationMode,
+  isComparable,
+  type TrafficResult,
+} from './cell-traffic.ts';
 import { WriterWatch } from './writers.ts';
 
 /** One fault, in one mode, at a firewall in one role. */
@@ -16,21 +21,21 @@ export interface CellOptions {
   readonly fault: Fault;
   readonly mode: VrrpMode;
   readonly role: VictimRole;
-  /** TCP sessions through the firewalls. Default 200. */
-  readonly sessions?: number;
+  /** Default 10,000. */
+  readonly outageMs?: number;
+  /** Whether the new connections use all replication modes, or only `async`. Default: all, where none of them may be lost. */
+  readonly usesEveryMode?: boolean;
   /** Default: a new one, silent. */
   readonly timeline?: Timeline;
 }
 
 /** What came of it. */
-export interface CellResult {
+export interface CellResult extends TrafficResult {
   readonly fault: string;
   readonly mode: VrrpMode;
   readonly role: VictimRole;
-  readonly sessions: number;
-  readonly survived: number;
-  /** Longest time without an answer of any session that survived, in milliseconds. */
-  readonly longestGapMs: number;
+  /** The same fault with conntrackd, if it was measured. */
+  readonly control?: TrafficResult;
   /** From the end of the fault until all members were ready, in milliseconds; null: they were not. */
   readonly readyAfterMs: number | null;
   /** Flows that the active kernel had before the fault and lacks after it. */
@@ -45,11 +50,9 @@ export interface CellResult {
   readonly error: string | null;
 }
 
-const SESSIONS = 200;
-const SEEDED_FLOWS = 1000;
+export const SEEDED_FLOWS = 1000;
 /** The source of the flows that are seeded. */
 const SEEDED_SOURCE = '10.50.0.1';
-const SETTLE_MS = 30_000;
 const READY_SECONDS = 60;
 
 /** @returns what is wrong with a result, one sentence each; empty when all is well */
@@ -57,6 +60,7 @@ export function shortcomings(result: CellResult): readonly string[] {
   const lost = result.sessions - result.survived;
   return [
     ...(lost > 0 ? [`${lost} sessions were lost`] : []),
+    ...result.newConnections.violations,
     ...(result.flowsLost > 0 ? [`${result.flowsLost} flows were lost`] : []),
     ...(result.equalTables ? [] : ['the tables differ']),
     ...result.writerConflicts,
@@ -64,10 +68,19 @@ export function shortcomings(result: CellResult): readonly string[] {
   ];
 }
 
+function mustLoseNothing({ fault, mode }: CellOptions): boolean {
+  return fault.isOwnPart === true && mode !== 'strict';
+}
+
+function usesEveryMode(options: CellOptions): boolean {
+  return options.usesEveryMode ?? mustLoseNothing(options);
+}
+
 /** Lets one fault happen to a cluster of its own, with sessions, and measures what comes of it. */
 export async function measureCell(options: CellOptions): Promise<CellResult> {
   const { fault, mode, timeline = new Timeline() } = options;
-  const cluster = await Cluster.create({ ...fault.cluster, mode, timeline });
+  const modes = usesEveryMode(options) ? everyReplicationMode : {};
+  const cluster = await Cluster.create({ ...fault.cluster, ...modes, mode, timeline });
   const writers = new WriterWatch(cluster);
   let isKept = true;
   try {
@@ -83,7 +96,7 @@ export async function measureCell(options: CellOptions): Promise<CellResult> {
   }
 }
 
-/** The same on a running cluster, which must have what the fault needs and no flows of an earlier measurement. */
+/** The same on a running cluster, which must have what the fault needs, `everyReplicationMode`, and no flows of an earlier measurement. */
 export async function measureFault(cluster: Cluster, options: CellOptions): Promise<CellResult> {
   const writers = new WriterWatch(cluster);
   try {
@@ -106,34 +119,30 @@ class Measurement {
   }
 
   async run(): Promise<CellResult> {
-    const { fault, mode, role, sessions = SESSIONS } = this.#options;
+    const { fault, mode, role, outageMs = OUTAGE_MS } = this.#options;
     const cluster = this.#cluster;
-    const { hostA: a, hostB: b } = cluster.topology;
-    const traffic = await Traffic.open({ a, b }, { sessions });
+    const traffic = await CellTraffic.open(cluster);
     const { namespace } = await cluster.waitActive();
     await seedFlows(namespace, { count: SEEDED_FLOWS, directory: cluster.directory });
     await this.#waitAgreement();
+    const before = await flowsOf(await cluster.waitActive());
+    await traffic.keepOpening(usesEveryMode(this.#options));
     // Only now: on a busy machine the addresses may have moved meanwhile.
     const holder = await cluster.waitActive();
-    const before = await flowsOf(holder);
     const invalidBefore = await cluster.invalidPackets();
 
     const victim = role === 'active' ? holder : cluster.firewalls.find((it) => it !== holder)!;
     cluster.timeline.note(`${victim.id} (${role}) ${fault.title}`, 'fault');
-    const mend = await fault.inject({ cluster, victim });
-    await traffic.mark();
+    const mend = await traffic.suffer(() => fault.inject({ cluster, victim, outageMs }));
     const mended = this.#try('the fault could not be ended', mend);
     const readyAfterMs = await mended.then(() => this.#timeUntilReady());
-    const during = await traffic.settle(SETTLE_MS);
+    await traffic.settle();
     const equalTables = await this.#areTablesEqual();
-    // Who has come through the fault may still be cut by the recovery.
-    await traffic.mark();
-    const afterwards = await traffic.settle(SETTLE_MS);
+    const outcome = await traffic.result(mustLoseNothing(this.#options));
     const after = await this.#flowsAfter();
     const result = {
-      ...{ fault: fault.name, mode, role, sessions },
-      survived: afterwards.survived,
-      longestGapMs: Math.max(during.longestGapMs, afterwards.longestGapMs),
+      ...{ fault: fault.name, mode, role },
+      ...outcome,
       readyAfterMs,
       flowsLost: before.filter((flow) => !after.has(flow)).length,
       equalTables,
@@ -175,7 +184,7 @@ class Measurement {
     return waitFor<boolean>(
       'the kernels agree',
       async () => {
-        const found = await tableDifferences(this.#cluster);
+        const found = (await tableDifferences(this.#cluster)).filter(isComparable);
         found.push(...(await tableDifferences(this.#cluster, SEEDED_SOURCE)));
         if (found.length === 0) return true;
         throw new Error(`${found.length} differences:\n${found.slice(0, 6).join('\n')}`);

@@ -1,6 +1,6 @@
 import type { ClusterOptions } from '../cluster.ts';
 import { faults } from '../faults/catalogue.ts';
-import type { Fault, VictimRole } from '../faults/fault.ts';
+import { type Fault, OUTAGE_MS, type VictimRole } from '../faults/fault.ts';
 import { breakableCluster } from '../faults/injected-faults-file.ts';
 
 /** What happens in one round of a soak. */
@@ -9,6 +9,7 @@ export interface Round {
   readonly role: VictimRole;
   /** Which of the standbys it is, counted round them. */
   readonly standby: number;
+  readonly outageMs: number;
   /** Pause before the fault, in milliseconds. */
   readonly pauseMs: number;
   /** Other flows that begin before the fault. */
@@ -33,6 +34,7 @@ export function* schedule(seed: number): Generator<Round, never> {
     const roles = fault.roles ?? (['active', 'standby'] as const);
     yield {
       fault,
+      outageMs: below(OUTAGE_MS),
       role: roles[below(roles.length)]!,
       standby: below(64),
       pauseMs: below(PAUSE_MS_MAX),

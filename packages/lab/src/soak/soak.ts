@@ -121,7 +121,7 @@ class Course {
     const before = await Promise.all([holder, ...standbys].map(seededFlows));
     cluster.timeline.note(`${victim.id} (${round.role}) ${round.fault.title}`, 'fault');
     await this.#traffic.visit(VISITS_PER_SECOND);
-    const mend = await round.fault.inject({ cluster, victim });
+    const mend = await round.fault.inject({ cluster, victim, outageMs: round.outageMs });
     await mend();
     await cluster.waitReady(READY_SECONDS);
     const { made, served } = await this.#traffic.leave();

@@ -45,7 +45,7 @@ it('the active raftwalld is frozen for 5 s: no session is cut, and it commits wh
   await withCluster({ checksLiveness: false }, async (cluster) => {
     const victim = cluster.holder!;
     const sessions = await Sessions.open(cluster, { sessions: 50 });
-    const mend = await frozenDaemon.inject({ cluster, victim });
+    const mend = await frozenDaemon.inject({ cluster, victim, outageMs: 5000 });
     await sessions.mark();
     // Flows that begin while nobody listens.
     await seedFlows(victim.namespace, { count: MISSED, directory: cluster.directory });

@@ -2,6 +2,7 @@ import { expect, it } from 'vitest';
 import {
   breakableCluster,
   type Cluster,
+  everyReplicationMode,
   faultFamilies,
   measureFault,
   plan,
@@ -12,13 +13,18 @@ import { SEEDED_SOURCE } from '../support/flows.ts';
 import { tablesAgree } from '../support/tables.ts';
 import { sharedCluster } from '../support/with-cluster.ts';
 
-/** The flood is last, because its flows stay in the kernel for a while. */
-const CASES: readonly (readonly [family: string, fault: string, role: VictimRole])[] = [
+/** Each outage is just long enough to move the VIPs, if they move. The flood is last, because its flows stay in the kernel for a while. */
+const CASES: readonly (readonly [
+  family: string,
+  fault: string,
+  role: VictimRole,
+  outageMs?: number,
+])[] = [
   ['process', 'frozen-machine', 'active'],
-  ['vrrp', 'split-vrrp', 'active'],
-  ['member link', 'mute-member', 'active'],
-  ['storage', 'failed-sync', 'active'],
-  ['host', 'expired-certificate', 'standby'],
+  ['vrrp', 'split-vrrp', 'active', 3000],
+  ['member link', 'mute-member', 'active', 6000],
+  ['storage', 'failed-sync', 'active', 2000],
+  ['host', 'expired-certificate', 'standby', 3000],
   ['kernel state', 'flushed-table', 'standby'],
   ['overload', 'syn-flood', 'active'],
 ];
@@ -35,14 +41,14 @@ async function deleteFlows(cluster: Cluster): Promise<void> {
   }
 }
 
-const step = sharedCluster({ ...breakableCluster, tls: true });
+const step = sharedCluster({ ...breakableCluster, ...everyReplicationMode, tls: true });
 
-for (const [family, name, role] of CASES) {
+for (const [family, name, role, outageMs = 0] of CASES) {
   step(
     `${family}: ${name} of the ${role} firewall costs no session and no flow`,
     async (cluster) => {
       const fault = faultFamilies[family]!.find((one) => one.name === name)!;
-      const result = await measureFault(cluster, { fault, mode: 'follow', role });
+      const result = await measureFault(cluster, { fault, mode: 'follow', role, outageMs });
       expect(shortcomings(result), JSON.stringify(result, null, 2)).toEqual([]);
       expect(result.survived).toBe(200);
       await deleteFlows(cluster);

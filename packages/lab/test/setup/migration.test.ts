@@ -2,8 +2,8 @@ import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
+import { configuration } from '../../src/conntrackd.ts';
 import { type Cluster, plan, Traffic, waitFor } from '../../src/index.ts';
-import { configuration } from '../support/conntrackd.ts';
 import { withMachines } from '../support/with-cluster.ts';
 import { Machine, vipChanges } from './machine.ts';
 

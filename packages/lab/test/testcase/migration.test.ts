@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { Conntrackd } from '../../src/conntrackd.ts';
 import {
   Cluster,
   CommandFailedError,
@@ -7,7 +8,6 @@ import {
   Traffic,
   waitFor,
 } from '../../src/index.ts';
-import { Conntrackd } from '../support/conntrackd.ts';
 
 const SESSIONS = 50;
 

@@ -1,7 +1,8 @@
 import { expect, it } from 'vitest';
-import { matrixFaults } from '../../../replicator/src/testing/faults.ts';
+import { matrixFaults, otherFaults } from '../../../replicator/src/testing/faults.ts';
 import { faults } from '../../src/faults/catalogue.ts';
 
 it('the cluster simulator has every fault of the matrix', () => {
-  expect(Object.keys(matrixFaults)).toEqual(faults.map(({ name }) => name));
+  const names = faults.map(({ name }) => name);
+  expect(Object.keys(matrixFaults)).toEqual(names.filter((name) => !(name in otherFaults)));
 });
