@@ -169,7 +169,7 @@ describe('layers', () => {
     const wrong = files.filter(
       ({ package: name, imports }) =>
         name === '@raftwall/cli' &&
-        imports.some((it) => /^@raftwall\/daemon(?!\/(config|setup)$)/.test(it)),
+        imports.some((it) => /^@raftwall\/daemon(?!\/(config|setup|keepalived-conf)$)/.test(it)),
     );
     expect(wrong.map(({ path }) => path)).toEqual([]);
   });

@@ -1,8 +1,16 @@
 import type { VrrpFollower } from '@raftwall/keepalived';
-import type { Activity, Consensus, ReadinessSink, VrrpState } from '@raftwall/replicator';
+import type {
+  Activity,
+  Consensus,
+  ReadinessSink,
+  VrrpPriority,
+  VrrpState,
+} from '@raftwall/replicator';
 
 /** VRRP decides who carries the traffic (rule A5). */
 export class VrrpActivity implements Activity {
+  advertIntervalMs: number | null = null;
+  priority: VrrpPriority | null = null;
   readonly #follower: VrrpFollower;
 
   constructor(follower: VrrpFollower) {

@@ -1,13 +1,18 @@
 import type { KeepalivedProcess, VrrpFifo } from '@raftwall/keepalived';
 import { type Problem, problem } from '@raftwall/replicator';
+import type { PriorityRule } from './keepalived-conf/index.ts';
+import type { KeepalivedWatch } from './keepalived-watch.ts';
 
 export interface KeepalivedHealthOptions {
   readonly node: string;
   readonly fifo: string;
+  /** The mode ranks the firewalls by weights, and not by FAULT. */
+  readonly usesWeights: boolean;
 }
 
 export interface KeepalivedHealthDependencies {
-  readonly process: Pick<KeepalivedProcess, 'isRunning' | 'isHung' | 'configWithout'>;
+  readonly process: Pick<KeepalivedProcess, 'isHung' | 'configWithout'>;
+  readonly watch: Pick<KeepalivedWatch, 'isRunning' | 'error' | 'ruleOf'>;
   readonly fifo: Pick<VrrpFifo, 'hasWriter'>;
   readonly groups: readonly {
     readonly trackFile: string;
@@ -18,8 +23,8 @@ export interface KeepalivedHealthDependencies {
 
 /** Checks that keepalived runs, and that it is connected to this node in both directions. */
 export function keepalivedProblems(
-  { node, fifo: fifoPath }: KeepalivedHealthOptions,
-  { process, fifo, groups }: KeepalivedHealthDependencies,
+  { node, fifo: fifoPath, usesWeights }: KeepalivedHealthOptions,
+  { process, watch, fifo, groups }: KeepalivedHealthDependencies,
 ): Problem[] {
   const unwritable = groups.flatMap(({ writeError }) => {
     const error = writeError();
@@ -27,7 +32,7 @@ export function keepalivedProblems(
     const { code = 'error' } = (error.cause ?? {}) as NodeJS.ErrnoException;
     return problem('track-file-unwritable', node, `On ${node}, ${error.message} (${code}).`);
   });
-  const isRunning = process.isRunning();
+  const { isRunning } = watch;
   if (isRunning === null) return unwritable;
   if (!isRunning) {
     return [
@@ -53,5 +58,22 @@ export function keepalivedProblems(
         ),
       ]
     : [];
-  return [...hung, ...untracked, ...silent, ...unwritable];
+  const defect =
+    watch.error ?? groups.map((it) => defectOf(watch.ruleOf(it.trackFile))).find(Boolean);
+  const outdated =
+    usesWeights && defect ? [problem('keepalived-outdated', node, `On ${node}, ${defect}.`)] : [];
+  return [...hung, ...untracked, ...silent, ...outdated, ...unwritable];
+}
+
+function defectOf(rule: PriorityRule | null): string | null {
+  if (rule === null) return null;
+  const { fileWeight, scriptWeight, hasWeightedChecks, notifiesPriority } = rule;
+  if (fileWeight <= 0) return 'the track file does not raise the VRRP priority';
+  if (scriptWeight === null)
+    return 'keepalived.conf has no script that checks the age of the track file';
+  if (scriptWeight !== fileWeight) {
+    return `the track file has the weight ${fileWeight}, but its script has ${scriptWeight}`;
+  }
+  if (!hasWeightedChecks || notifiesPriority) return null;
+  return 'keepalived.conf lacks vrrp_notify_priority_changes, so a failed check may not move the VIPs while no standby is ready';
 }

@@ -1,5 +1,5 @@
 import type { TrackFile } from '@raftwall/keepalived';
-import type { ReadinessSink } from '@raftwall/replicator';
+import { type ReadinessSink, TrackAge } from '@raftwall/replicator';
 
 export interface TrackFileReadinessOptions {
   /** This node carries the traffic, and VRRP is to keep its opinion of it while it starts (rule V3). */
@@ -12,24 +12,29 @@ export interface TrackFileReadinessOptions {
 
 export interface TrackFileReadinessDependencies {
   readonly file: TrackFile;
+  /** Whether a failure of the liveness script only lowers the priority. If not, the file is always fresh. */
+  readonly mayAge: () => boolean;
 }
 
 /**
  * keepalived's track file. The replicator writes it when the storage is open and the log replayed, which may take many seconds; until
- * then it says what rule V3 wants of a node that starts, and that the daemon lives.
+ * then a MASTER keeps its rank, and any other firewall has the lowest.
  */
 export class TrackFileReadiness implements ReadinessSink {
   readonly #file: TrackFile;
+  readonly #mayAge: () => boolean;
   #starting: NodeJS.Timeout | null;
   #error: Error | null = null;
 
   constructor(options: TrackFileReadinessOptions, dependencies: TrackFileReadinessDependencies) {
     const { file } = dependencies;
     this.#file = file;
+    this.#mayAge = dependencies.mayAge;
+    const ageMs = options.keepsValue ? TrackAge.ahead : TrackAge.old;
     const sinceMs = performance.now();
     const signLife = (): void => {
       if (performance.now() - sinceMs >= options.deadlineMs) this.stopStarting();
-      else this.#attempt(() => file.renew());
+      else this.#attempt(() => file.renew(this.#mayAge() ? ageMs : 0));
     };
     this.#starting = setInterval(signLife, options.signOfLifeMs);
     this.#attempt(() => file.set(options.keepsValue ? file.value() : 0));
@@ -45,8 +50,8 @@ export class TrackFileReadiness implements ReadinessSink {
     this.#write(() => this.#file.set(value));
   }
 
-  renew(): void {
-    this.#write(() => this.#file.renewInBackground());
+  renew(ageMs = 0): void {
+    this.#write(() => this.#file.renewInBackground(this.#mayAge() ? ageMs : 0));
   }
 
   /** Why the last write failed; null if it succeeded. */

@@ -17,8 +17,10 @@ import { LeaderActivity, PrivateReadiness, VrrpActivity } from './activity.ts';
 import type { LocalAddresses } from './addresses.ts';
 import type { DaemonConfig, TrafficGroupOptions, VrrpOptions } from './config/options.ts';
 import { keepalivedProblems } from './keepalived-health.ts';
+import { KeepalivedWatch } from './keepalived-watch.ts';
 import type { Logger } from './logger.ts';
 import { TrackFileReadiness } from './track-file-readiness.ts';
+import { PriorityMeter } from './vrrp-priority.ts';
 
 /** Who says, for each traffic group, which node carries the traffic, and who is told whether this one may. */
 export interface JoinedVrrp {
@@ -35,6 +37,8 @@ interface JoinedGroup {
   readonly ports: GroupPorts;
   readonly trackFile: string;
   readonly writeError: () => Error | null;
+  /** After each poll of keepalived. */
+  poll(): void;
   stop(): void;
 }
 
@@ -46,7 +50,7 @@ export async function joinVrrp(
   const { vrrp } = config;
   if (vrrp === null) return withoutVrrp();
   const fifo = new VrrpFifo({ path: vrrp.fifo });
-  fifo.setMaxListeners(vrrp.groups.length + 3);
+  fifo.setMaxListeners(2 * vrrp.groups.length + 3);
   fifo.on('badLine', (line) => logger.warn({ line }, 'Could not parse a line in the notify FIFO'));
   // It is opened again every second.
   let lastError = '';
@@ -58,9 +62,21 @@ export async function joinVrrp(
     lastError = err.message;
   });
   await fifo.start();
-  const host = { fifo, addresses, logger, placements: config.cluster.virtualAddressPlacements };
+  const process = new KeepalivedProcess();
+  const watch = new KeepalivedWatch(
+    vrrp.groups.map(({ trackFile }) => trackFile),
+    process,
+  );
+  watch.poll();
+  const host = {
+    fifo,
+    watch,
+    addresses,
+    logger,
+    placements: config.cluster.virtualAddressPlacements,
+  };
   const groups = new Map(vrrp.groups.map((group) => [group.name, joinGroup(group, vrrp, host)]));
-  const checked = { process: new KeepalivedProcess(), fifo, groups: [...groups.values()] };
+  const checked = { process, watch, fifo, groups: [...groups.values()] };
   return {
     portsOf: (name) => {
       const group = groups.get(name);
@@ -68,7 +84,12 @@ export async function joinVrrp(
       return group.ports;
     },
     follow: () => undefined,
-    problems: () => keepalivedProblems({ node: config.node.id, fifo: vrrp.fifo }, checked),
+    problems: () => {
+      watch.poll();
+      for (const group of groups.values()) group.poll();
+      const usesWeights = policyOf(vrrp.mode).electsWithoutQuorum;
+      return keepalivedProblems({ node: config.node.id, fifo: vrrp.fifo, usesWeights }, checked);
+    },
     stop: async () => {
       for (const group of groups.values()) group.stop();
       await fifo.stop();
@@ -78,16 +99,17 @@ export async function joinVrrp(
 
 function joinGroup(
   group: TrafficGroupOptions,
-  { mode, groups }: VrrpOptions,
+  { mode, groups, advertIntervalMs }: VrrpOptions,
   host: {
     readonly fifo: VrrpFifo;
+    readonly watch: KeepalivedWatch;
     readonly addresses: LocalAddresses;
     readonly placements: DaemonConfig['cluster']['virtualAddressPlacements'];
     readonly logger: Logger;
   },
 ): JoinedGroup {
   const { virtualAddresses } = group;
-  const { fifo: lines, addresses, logger } = host;
+  const { fifo: lines, watch, addresses, logger } = host;
   const vips = host.placements.filter(({ address }) => virtualAddresses.includes(address));
   const instance = vrrpName(group, groups.length === 1);
   const present = addresses.virtual(vips);
@@ -96,13 +118,30 @@ function joinGroup(
   const trackFile = new TrackFile({ path: group.trackFile });
   follower.start();
   // In `strict` only a lease counts, which nobody has who has just started (rule V8).
-  const keepsValue = policyOf(mode).electsWithoutQuorum && follower.state === 'MASTER';
+  const { electsWithoutQuorum } = policyOf(mode);
+  const keepsValue = (): boolean => electsWithoutQuorum && follower.state === 'MASTER';
   const readinessSink = new TrackFileReadiness(
-    { ...readinessDefaults, keepsValue },
-    { file: trackFile },
+    { ...readinessDefaults, keepsValue: keepsValue() },
+    { file: trackFile, mayAge: () => electsWithoutQuorum && watch.mayAge(group.trackFile) },
   );
+  const [activity, meter] = [new VrrpActivity(follower), new PriorityMeter()];
+  lines.on('line', (line) => meter.onLine(line, performance.now()));
+  const poll = (): void => {
+    const rule = watch.ruleOf(group.trackFile);
+    const file = { value: trackFile.value(), ageMs: trackFile.ageMs() };
+    meter.poll(
+      rule,
+      file,
+      watch.isRunning === true && follower.state !== 'FAULT',
+      performance.now(),
+    );
+    activity.advertIntervalMs = rule?.advertIntervalMs ?? advertIntervalMs;
+    activity.priority = meter.priority;
+  };
+  poll();
   return {
-    ports: { activity: new VrrpActivity(follower), readinessSink },
+    ports: { activity, readinessSink },
+    poll,
     trackFile: group.trackFile,
     writeError: () => readinessSink.error,
     stop: () => {
@@ -110,7 +149,8 @@ function joinGroup(
       follower.stop();
       readinessSink.stopStarting();
       try {
-        trackFile.close();
+        // A MASTER that could not hand its flows over keeps the VIPs.
+        if (!keepsValue()) trackFile.close();
       } catch (err) {
         logger.error({ err, group: group.name }, 'Could not set the track file to 0');
       }

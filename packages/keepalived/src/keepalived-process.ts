@@ -21,7 +21,8 @@ export class KeepalivedProcess {
   readonly #proc: string;
   /** The inodes of the VRRP sockets at the last check. They change when keepalived restarts. */
   #sockets = '';
-  #configFile: string | null = null;
+  /** Its arguments; empty if its files are not visible here. */
+  #commandLine = '';
   /** By inode. */
   #backlogs = new Map<string, Backlog>();
 
@@ -38,9 +39,19 @@ export class KeepalivedProcess {
     this.#noteBacklogs(found, nowMs);
     const sockets = found.map(({ inode }) => inode).join();
     if (sockets !== this.#sockets)
-      this.#configFile = sockets === '' ? null : this.#findConfigFile();
+      this.#commandLine = sockets === '' ? '' : this.#findCommandLine();
     this.#sockets = sockets;
     return sockets !== '';
+  }
+
+  /** As of the last `isRunning`; null if it is not known. */
+  get configFile(): string | null {
+    return configFileOf(this.#commandLine);
+  }
+
+  /** Its `--config-id`. */
+  get configId(): string | undefined {
+    return /\0(?:-[a-eh-oqs-zA-Z]*?i\0?|--config-id[\0=])([^\0]+)/.exec(this.#commandLine)?.[1];
   }
 
   /** Whether adverts keep arriving and are not read. Call it after `isRunning`. Without adverts it cannot tell, and gives false. */
@@ -57,7 +68,7 @@ export class KeepalivedProcess {
    * includes or variables, gives null: only a full parser could tell.
    */
   configWithout(trackFile: string): string | null {
-    const file = this.#configFile;
+    const file = this.configFile;
     const text = file === null ? null : readText(file)?.replace(/(^|\s)[#!].*/g, '');
     if (!text || /^\s*(?:@\S+\s+)?(?:include|\$|~)|\$\{/m.test(text)) return null;
     const words = text.replace(/["{}]/g, ' ').replace(/\s+/g, ' ');
@@ -78,19 +89,19 @@ export class KeepalivedProcess {
   }
 
   /** The files below `net` have one inode for each network namespace, and everybody may read them. */
-  #findConfigFile(): string | null {
+  #findCommandLine(): string {
     const namespaceOf = (pid: string): number | undefined =>
       inodeOf(`${this.#proc}/${pid}/net/raw`);
     for (const pid of readdirSync(this.#proc).filter((name) => /^\d+$/.test(name))) {
       if (readText(`${this.#proc}/${pid}/comm`) !== 'keepalived\n') continue;
       if (namespaceOf(pid) !== namespaceOf('self')) continue;
-      const file = configFileOf(readText(`${this.#proc}/${pid}/cmdline`) ?? '');
+      const commandLine = readText(`${this.#proc}/${pid}/cmdline`) ?? '';
       // A keepalived in a container has other files under the same names.
       const mountsOf = (of: string): string | undefined =>
         readText(`${this.#proc}/${of}/mountinfo`)?.match(/^\S+ \S+ (\S+ \S+) \/ /m)?.[1];
-      return mountsOf(pid) === mountsOf('self') ? file : null;
+      return mountsOf(pid) === mountsOf('self') ? commandLine : '';
     }
-    return null;
+    return '';
   }
 }
 

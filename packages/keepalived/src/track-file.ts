@@ -2,6 +2,7 @@ import {
   mkdirSync,
   readFileSync,
   renameSync,
+  statSync,
   unlinkSync,
   utimes,
   utimesSync,
@@ -43,6 +44,15 @@ export class TrackFile {
     }
   }
 
+  /** Infinite if the file is not there. */
+  ageMs(): number {
+    try {
+      return Date.now() - statSync(this.#path).mtimeMs;
+    } catch {
+      return Number.POSITIVE_INFINITY;
+    }
+  }
+
   /** Writes the value unless it is there already.
    * @throws {TrackFileError} If the file cannot be written; it reads as 0 all the same if that was the value and it could be removed. */
   set(value: TrackValue): void {
@@ -67,11 +77,12 @@ export class TrackFile {
 
   /** Renews the file's age, the daemon's sign of life for a `vrrp_script` (rule V3). What somebody else wrote into it gets none, but
    * goes: keepalived's `init_file` may write any number, and each counts (5 is five times the weight, `1x` is 1).
+   * @param ageMs The age that it gets. One that fails the script lowers the priority further than the value 0 does.
    * @throws {TrackFileError} If the file is not there, or cannot be written. */
-  renew(): void {
+  renew(ageMs = 0): void {
     if (this.#restore()) return;
     try {
-      const now = new Date();
+      const now = new Date(Date.now() - ageMs);
       utimesSync(this.#path, now, now);
     } catch (cause) {
       throw new TrackFileError(this.#path, 'cannot renew its age', cause);
@@ -80,13 +91,13 @@ export class TrackFile {
 
   /** As `renew`, but a stalled disk does not block the caller.
    * @throws {TrackFileError} If the renewal before this one has failed. */
-  renewInBackground(): void {
+  renewInBackground(ageMs = 0): void {
     const cause = this.#renewalError;
     this.#renewalError = null;
     if (cause !== null) throw new TrackFileError(this.#path, 'cannot renew its age', cause);
     if (this.#isRenewing || this.#restore()) return;
     this.#isRenewing = true;
-    const now = new Date();
+    const now = new Date(Date.now() - ageMs);
     utimes(this.#path, now, now, (error) => {
       this.#isRenewing = false;
       this.#renewalError = error;

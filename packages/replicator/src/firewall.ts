@@ -217,10 +217,12 @@ export class Firewall {
   }
 
   #onPeerMessage(message: PeerMessage): void {
-    const parts = this.groups.find(({ name }) => name === message.group)?.parts;
+    const group = this.groups.find(({ name }) => name === message.group);
+    const parts = group?.parts;
     // A packet that waits for it passes at its deadline, and a sample is requested again.
     const onError = (): void => countBy(this.context.counters.retries, 'query');
     if (message.kind === PeerMessageKind.report) parts?.intake.receive(message);
+    else if (message.kind === PeerMessageKind.beacon) group?.beacons.receive(message);
     else if (message.kind === PeerMessageKind.receipt) parts?.relay.onReceipt(message);
     else if (message.kind === PeerMessageKind.sampleRequest)
       this.asymmetry.onRequest(message).catch(onError);

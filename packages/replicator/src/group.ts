@@ -1,10 +1,12 @@
 import { Heartbeat } from './capture/heartbeat.ts';
 import { settle } from './capture/settle.ts';
 import { Census } from './checks/census.ts';
+import { type Beacon, Beacons } from './cluster/beacons.ts';
 import { TrackFileWriter } from './cluster/track-file-writer.ts';
 import type { AddressRoles } from './flows/address-roles.ts';
 import type { Domain } from './flows/domain.ts';
 import { type FirewallContext, type GroupParts, makeGroupParts } from './group-parts.ts';
+import { lossyModesOf } from './health/report.ts';
 import type { Applier } from './inject/applier.ts';
 import { excuseWindows } from './inject/window-excuses.ts';
 import type { GroupState } from './log/cluster-state.ts';
@@ -31,6 +33,9 @@ import {
 import { initialState, step } from './role/step.ts';
 import { Alarm, Tasks } from './tasks.ts';
 
+/** A disk that hangs stops the track file's renewal too. The standbys have to step back before keepalived notices that. */
+const stuckMs = 2_000;
+
 type EffectHandlers = {
   readonly [Kind in Effect['kind']]: (effect: Effect & { kind: Kind }) => void;
 };
@@ -44,6 +49,7 @@ export class TrafficGroup {
   readonly parts: GroupParts;
   readonly domain: Domain;
   readonly applier: Applier;
+  readonly beacons: Beacons;
   readonly #options: ReplicatorOptions;
   readonly #roleOptions: RoleOptions;
   readonly #policy: ModePolicy;
@@ -75,7 +81,14 @@ export class TrafficGroup {
     this.readinessSink = ports.readinessSink;
     this.#options = options;
     const { writesKernel } = options.applier;
-    this.#roleOptions = { ...options, group: name, writesKernel, runId: context.newId() };
+    const isLossless = lossyModesOf(options.replication).length === 0;
+    this.#roleOptions = {
+      ...options,
+      group: name,
+      writesKernel,
+      isLossless,
+      runId: context.newId(),
+    };
     this.#policy = policyOf(options.vrrpMode);
     this.#context = context;
     this.#trackFile = new TrackFileWriter(ports.readinessSink, context);
@@ -97,6 +110,7 @@ export class TrafficGroup {
     this.domain = this.parts.domain;
     this.applier = this.parts.applier;
     this.#effects = this.#makeEffects();
+    this.beacons = new Beacons({ node: options.node, group: name }, context, () => this.#beacon());
     const heartbeat = { ...options.activity, node: options.node, group: name };
     this.#heartbeat = new Heartbeat(heartbeat, context, () => ({
       epoch: isCapturing(this.role) ? this.role.epoch : 0,
@@ -164,12 +178,14 @@ export class TrafficGroup {
     noteVips();
     this.#overdueAtMs = clock.nowMs() + this.#options.readiness.deadlineMs;
     this.dispatch({ kind: 'start', trackValue: this.readinessSink.value });
+    if (this.#policy.electsWithoutQuorum) this.beacons.send();
   }
 
   stop(): void {
     this.dispatch({ kind: 'stop' });
     const { schedule, relay } = this.parts;
-    for (const part of [schedule, relay, this.#heartbeat, this.#tasks, this.#alarm]) part.stop();
+    for (const part of [schedule, relay, this.beacons, this.#heartbeat, this.#tasks, this.#alarm])
+      part.stop();
   }
 
   fail(reason: string): void {
@@ -258,11 +274,21 @@ export class TrafficGroup {
     return settle(this.parts.capture, this.#context, timeoutMs);
   }
 
+  #beacon(): Beacon {
+    const { mastering: isMaster, priority = null } = this.activity;
+    const isStuck = this.parts.capture.oldestUncommittedMs >= stuckMs;
+    return { isMaster, priority, replicates: this.isActive && this.#state.hasQuorum && !isStuck };
+  }
+
   #facts(): Facts {
-    const { clock, consensus, state, table, hooksWatch } = this.#context;
+    const { clock, consensus, state, table, hooksWatch, routeSink } = this.#context;
+    const { mastering, advertIntervalMs = null, priority = null } = this.activity;
     return {
       nowMs: clock.nowMs(),
-      vrrp: { state: this.activity.state, mastering: this.activity.mastering },
+      vrrp: { state: this.activity.state, mastering, advertIntervalMs, priority },
+      peers: this.beacons.peers,
+      needsActiveNode: Boolean(routeSink) || this.#forwarding.isOnAsymmetricPath,
+      isGuest: consensus.isGuest,
       cluster: consensus.status(),
       quorumAgeMs: consensus.quorumAgeMs(),
       log: state,
@@ -271,6 +297,7 @@ export class TrafficGroup {
       replayedUntil: this.#context.replayedUntil(),
       isTableEmpty: table.size === 0,
       missingHooks: hooksWatch.lack,
+      areHooksChecked: hooksWatch.isChecked,
       shortage: this.parts.room.shortage,
     };
   }
@@ -302,8 +329,8 @@ export class TrafficGroup {
         applier.setMode(mode);
         if (mode === 'addOnly') this.parts.relay.dropHandshakes();
       },
-      track: ({ value }) => {
-        this.#trackFile.set(value);
+      track: ({ value, ageMs }) => {
+        this.#trackFile.set(value, ageMs);
         wake();
       },
       'lease-expired': () => this.#onLeaseExpired(),

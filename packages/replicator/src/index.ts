@@ -25,6 +25,7 @@ export * from './ports.ts';
 export { Replicator, Witness, type WitnessOptions } from './replicator.ts';
 export { heirs } from './role/heirs.ts';
 export { policyOf } from './role/modes/policies.ts';
+export { TrackAge } from './role/rank.ts';
 export type * from './views/admin-port.ts';
 export type * from './views/coverage.ts';
 export { compileQuery, viewFlow } from './views/flow-view.ts';

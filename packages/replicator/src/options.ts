@@ -268,7 +268,7 @@ export interface ReadinessOptions {
   /** A kernel that is more entries than this behind the commit index, and for longer than that, is not ready (rule V2). */
   readonly lagEntriesMax: number;
   readonly lagMsMax: number;
-  /** A node that starts as MASTER keeps VRRP's opinion of it for so long (rule V3); who is not ready by then says why in its log. */
+  /** A node that is not ready for so long logs the reason. */
   readonly deadlineMs: number;
   /** Pause between two signs of life of the daemon, by which keepalived knows that it runs (rule V3). */
   readonly signOfLifeMs: number;

@@ -250,11 +250,24 @@ export interface Consensus {
 
 export type VrrpState = 'MASTER' | 'BACKUP' | 'FAULT' | 'STOP' | 'UNKNOWN';
 
+/** A firewall's VRRP priority while it is ready. Each number is 0 to 255. */
+export interface VrrpPriority {
+  /** When all checks of the operator pass. */
+  readonly ready: number;
+  /** With the present results of those checks; 0 while keepalived is stopped or in FAULT. */
+  readonly current: number;
+  /** A firewall that is not ready has so much less. */
+  readonly weight: number;
+}
+
 /** Who carries the traffic, as a level (rule A5): VRRP's word, or without VRRP the leader's role. */
 export interface Activity {
   readonly state: VrrpState;
   /** First sign of MASTER: an instance of the group, or a virtual address on this node (rule K8). */
   readonly mastering: boolean;
+  /** Absent or null if it is not known. */
+  readonly advertIntervalMs?: number | null;
+  readonly priority?: VrrpPriority | null;
   onChange(listener: () => void): void;
 }
 
@@ -264,8 +277,8 @@ export type TrackValue = 0 | 1 | 2;
 /** Tells VRRP whether this node may hold the virtual address. */
 export interface ReadinessSink {
   set(value: TrackValue): void;
-  /** Says that the daemon runs (rule V3). */
-  renew(): void;
+  /** Sets the file's age, by which VRRP checks that the daemon runs. It is 0 by default. */
+  renew(ageMs?: number): void;
   /** As VRRP reads it now. */
   readonly value: TrackValue;
 }

@@ -19,6 +19,17 @@ const VrrpStateSchema = Type.Union([
   Type.Literal('UNKNOWN'),
 ]);
 
+const VrrpPrioritySchema = Type.Object({
+  ready: Type.Number({
+    description: 'The VRRP priority while the node is ready and all checks pass.',
+  }),
+  current: Type.Number({
+    description:
+      "The same with the present results of the operator's checks; 0 while keepalived is stopped or in FAULT.",
+  }),
+  weight: Type.Number({ description: 'The weight of the track file.' }),
+});
+
 const VrrpSchema = Type.Object({
   mode: Type.Union([Type.Literal('follow'), Type.Literal('lead'), Type.Literal('strict')]),
   state: VrrpStateSchema,
@@ -26,6 +37,7 @@ const VrrpSchema = Type.Object({
     description: 'Split brain: this node is MASTER, and another is active.',
   }),
   trackFileValue: Type.Number(),
+  priority: Type.Optional(VrrpPrioritySchema),
 });
 
 const RoutingSchema = Type.Object({
@@ -136,6 +148,11 @@ export const MemberSchema = schemaOf<MemberStatus>()(
       vrrp: Type.Optional(
         Type.Record(Type.String(), VrrpStateSchema, {
           description: 'Its VRRP state by traffic group; empty if that is not known.',
+        }),
+      ),
+      vrrpPriorities: Type.Optional(
+        Type.Record(Type.String(), VrrpPrioritySchema, {
+          description: 'By traffic group, where it is known.',
         }),
       ),
       lag: Type.Optional(

@@ -38,9 +38,18 @@ it.each([
   [{ isHung: true }, ['keepalived hangs on fw1: it does not read VRRP adverts.']],
   [{ hasWriter: false }, ['keepalived on fw1 has not opened the FIFO /fifo.']],
   [{ conf: '/conf' }, ['On fw1, /conf does not track /ready.']],
+  [{ unreadable: '/conf cannot be read' }, ['On fw1, /conf cannot be read.']],
+  [{ rule: { fileWeight: 0 } }, [expect.stringContaining('does not raise')]],
+  [{ rule: { scriptWeight: null } }, [expect.stringContaining('has no script')]],
+  [{ rule: { scriptWeight: 0 } }, [expect.stringContaining('its script has 0')]],
+  [
+    { rule: { hasWeightedChecks: true } },
+    [expect.stringContaining('lacks vrrp_notify_priority_changes')],
+  ],
+  [{ rule: { hasWeightedChecks: true, notifiesPriority: true } }, []],
   [{ error: full }, ['On fw1, track file /ready: cannot write 1 (ENOSPC).']],
 ])('keepalived with %j', (changes, messages) => {
-  const { isRunning, isHung, hasWriter, conf, error } = {
+  const { isRunning, isHung, hasWriter, conf, error, unreadable, rule } = {
     isRunning: true,
     isHung: false,
     hasWriter: true,
@@ -49,9 +58,14 @@ it.each([
     ...changes,
   };
   const problems = keepalivedProblems(
-    { node: 'fw1', fifo: '/fifo' },
+    { node: 'fw1', fifo: '/fifo', usesWeights: true },
     {
-      process: { isRunning: () => isRunning, isHung: () => isHung, configWithout: () => conf },
+      watch: {
+        isRunning,
+        error: unreadable,
+        ruleOf: () => ({ fileWeight: 20, scriptWeight: 20, ...rule }),
+      },
+      process: { isHung: () => isHung, configWithout: () => conf },
       fifo: { hasWriter: () => hasWriter },
       groups: [{ trackFile: '/ready', writeError: () => error }],
     },

@@ -26,8 +26,8 @@ describe('V3 liveness: while a daemon opens its storage', () => {
     rmSync(directory, { recursive: true });
   });
 
-  const start = (keepsValue: boolean): TrackFileReadiness =>
-    new TrackFileReadiness({ ...times, keepsValue }, { file });
+  const start = (keepsValue: boolean, mayAge = false): TrackFileReadiness =>
+    new TrackFileReadiness({ ...times, keepsValue }, { file, mayAge: () => mayAge });
   /** Whether the file's age was renewed since the last look. */
   const isRenewed = (): boolean => {
     const { mtimeMs } = statSync(path);
@@ -41,6 +41,13 @@ describe('V3 liveness: while a daemon opens its storage', () => {
     vi.advanceTimersByTime(times.signOfLifeMs);
     expect([file.value(), isRenewed()]).toEqual([1, true]);
     readiness.stopStarting();
+  });
+
+  it('a standby has the lowest rank, unless an old file could cause FAULT', () => {
+    start(false, true).stopStarting();
+    expect(file.ageMs()).toBeGreaterThan(3_000);
+    start(false, false).stopStarting();
+    expect(Math.abs(file.ageMs())).toBeLessThan(1);
   });
 
   it('keeps the error of a write until the next one succeeds', () => {

@@ -71,6 +71,8 @@ export class Admin implements AdminPort {
       probe,
       status: () => this.status(),
       // It measures the move, so that it waits itself for a target that is not ready.
+      requireLasting: (target, group) =>
+        this.#switchover.requireLasting(target, group, this.status()),
       transfer: (target, group) => throughLog(this.#switchover.run(target, group, 0)),
     });
   }
@@ -132,9 +134,10 @@ export class Admin implements AdminPort {
     return failoversOf(this.#node.dependencies.state.activations.decided);
   }
 
-  transfer(target: string, group: string | null = null): Promise<void> {
+  async transfer(target: string, group: string | null = null): Promise<void> {
     const { transferTimeoutMs } = this.#options;
-    return throughLog(this.#switchover.run(target, group, transferTimeoutMs));
+    this.#switchover.requireLasting(target, group, this.status());
+    await throughLog(this.#switchover.run(target, group, transferTimeoutMs));
   }
 
   drill(request: DrillRequest): Promise<DrillReport> {
@@ -185,8 +188,10 @@ export class Admin implements AdminPort {
     return this.#node.reconcileNow(reason);
   }
 
-  changeMembers(change: MemberChange): Promise<void> {
-    return this.#memberChanges.run(change);
+  async changeMembers(change: MemberChange): Promise<void> {
+    if (change.kind === 'remove')
+      await throughLog(this.#switchover.relieve(change.id, this.status()));
+    await this.#memberChanges.run(change);
   }
 
   onEvent(listener: (event: NodeEvent) => void): () => void {

@@ -31,6 +31,8 @@ export interface DrillDependencies {
   readonly status: () => NodeStatus;
   /** Rejects with a `RefusalError`. */
   readonly transfer: (target: string, group: string) => Promise<void>;
+  /** @throws {RefusalError} If the VIPs would not stay on the target. */
+  readonly requireLasting: (target: string, group: string) => void;
 }
 
 const lookMs = 2;
@@ -65,6 +67,7 @@ export class Drill {
     if (this.#isRunning) throw new RefusalError('busy', 'a drill is already running');
     const target = request.target ?? this.#anyReady();
     this.#requireActive(name, target);
+    if (!request.returns) this.#dependencies.requireLasting(target, name);
     this.#isRunning = true;
     try {
       const address = group.virtualAddresses[0] ?? null;

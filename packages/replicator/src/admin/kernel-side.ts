@@ -52,13 +52,22 @@ function whyNot(
 function localStatus(group: TrafficGroup, mode: VrrpStatus['mode'] | null): LocalGroupStatus {
   const { activity, readinessSink, applier } = group;
   const { capture } = group.parts;
-  const { state } = activity;
+  const { state, priority } = activity;
   const splitVip = group.role.name === 'fenced';
   return {
     ready: group.isReady,
     notReadyReason: group.notReadyReason,
     kernelIndex: applier.kernelIndex,
-    vrrp: mode === null ? null : { mode, state, splitVip, trackFileValue: readinessSink.value },
+    vrrp:
+      mode === null
+        ? null
+        : {
+            mode,
+            state,
+            splitVip,
+            trackFileValue: readinessSink.value,
+            ...(priority && { priority }),
+          },
     capture: {
       lastProposed: capture.lastProposed,
       lastApplied: capture.lastApplied,

@@ -3,7 +3,7 @@ import { behindOf } from '../cluster/join-progress.ts';
 import { forwardingStandbys, healthOf, quorumText } from '../health/assessment.ts';
 import { type ConnectionProblem, connectionProblem } from '../health/connection-problem.ts';
 import { problem } from '../health/problems.ts';
-import { decodeReport, encodeReport, lossyModes, type Report } from '../health/report.ts';
+import { decodeReport, encodeReport, lossyModesOf, type Report } from '../health/report.ts';
 import { isWitness } from '../log/cluster-state.ts';
 import type { VrrpMode } from '../options.ts';
 import type { ConsensusMember, ConsensusStatus } from '../ports.ts';
@@ -123,7 +123,6 @@ export class StatusBoard {
   #ownReport(side: KernelSide): Report {
     const { locals, packets, notReadyReason, kernel, sync, routing } = side;
     const { node, replication } = this.#node.options;
-    const modes = [replication?.default, ...(replication?.rules ?? []).map(({ mode }) => mode)];
     const states = [...locals].flatMap(([name, { vrrp }]) => (vrrp ? { name, ...vrrp } : []));
     const problems = [...this.#sources.problems(), ...this.#unprotectedProblems(sync)];
     problems.push(...(packets?.problems ?? []), ...routingProblems(node, routing));
@@ -143,7 +142,10 @@ export class StatusBoard {
       notReadyReason,
       vrrp: Object.fromEntries(states.map(({ name, state }) => [name, state])),
       fenced: states.filter(({ splitVip }) => splitVip).map(({ name }) => name),
-      lossyModes: lossyModes.filter((it) => modes.includes(it)),
+      lossyModes: lossyModesOf(replication),
+      priorities: Object.fromEntries(
+        states.flatMap((it) => (it.priority ? [[it.name, it.priority]] : [])),
+      ),
       ...(packets && { traffic: packets.traffic, asymmetric: packets.asymmetric }),
       problems,
     };
@@ -216,6 +218,7 @@ export class StatusBoard {
       featureLevel: known?.featureLevel ?? 0,
       state: reachable ? part : 'unknown',
       vrrp: report?.vrrp ?? {},
+      vrrpPriorities: report?.priorities ?? {},
       lag: reachable ? (lag ?? progress?.behind ?? null) : null,
       lastContactMs: isSelf ? 0 : (contact?.silentMs ?? null),
       connectionError: connection?.error ?? null,

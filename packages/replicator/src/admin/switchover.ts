@@ -1,10 +1,12 @@
 import { RefusalError } from '../errors.ts';
+import { listText } from '../health/summary.ts';
 import { isWitness } from '../log/cluster-state.ts';
 import { CommandKind } from '../log/command.ts';
 import { proposeRequest } from '../log/propose-request.ts';
 import type { VrrpMode } from '../options.ts';
 import { policyOf } from '../role/modes/policies.ts';
 import { pause, until } from '../until.ts';
+import type { NodeStatus } from '../views/status.ts';
 import type { AdministeredNode } from './administered-node.ts';
 import { unknownGroup } from './drill.ts';
 import { requireQuorum } from './quorum.ts';
@@ -55,6 +57,38 @@ export class Switchover {
       await this.#move(groups, target);
     } finally {
       this.#isRunning = false;
+    }
+  }
+
+  /** @throws {RefusalError} If VRRP would take the VIPs from `target` again, as soon as the others have stopped stepping back. */
+  requireLasting(target: string, group: string | null, { members, groups }: NodeStatus): void {
+    const { followsLeader } = policyOf(this.#options.vrrpMode);
+    for (const { name } of groups.filter(({ name }) => (group ?? name) === name)) {
+      const own = members.find(({ id }) => id === target)?.vrrpPriorities?.[name];
+      if (!own?.current) continue;
+      const priority = own.current + (followsLeader ? own.weight : 0);
+      const rivals = members.filter(
+        ({ ready, vrrpPriorities }) => ready && (vrrpPriorities?.[name]?.current ?? 0) > priority,
+      );
+      if (rivals.length === 0) continue;
+      const names = listText(rivals.map(({ id }) => id));
+      throw new RefusalError(
+        'transfer-failed',
+        `the VIPs would not stay on ${target}, because the VRRP priority is higher on ${names}; nothing was moved. Run \`raftwall drain\` on ${names}, or give the firewalls equal priorities`,
+      );
+    }
+  }
+
+  /** Before a member is removed. Afterwards it could not hand its flows over, so it would keep the VIPs. */
+  async relieve(member: string, { members, groups }: NodeStatus): Promise<void> {
+    if (policyOf(this.#options.vrrpMode).followsLeader) return;
+    if (!members.some(({ id, reachable }) => id === member && reachable)) return;
+    for (const { name } of groups.filter(({ active }) => active === member)) {
+      const target = members.find(
+        ({ id, ready, vrrpPriorities }) =>
+          id !== member && ready && vrrpPriorities?.[name]?.current !== 0,
+      );
+      if (target !== undefined) await this.run(target.id, name, 0);
     }
   }
 

@@ -64,6 +64,10 @@ export class HooksWatch {
     void this.#look();
   }
 
+  get isChecked(): boolean {
+    return this.#hasLooked;
+  }
+
   /** What the kernel lacks for the flows of the table, in words, or null. */
   get lack(): string | null {
     if (!this.#hasLooked) return 'connection tracking in the kernel has not been checked yet';

@@ -2,11 +2,12 @@ import type { NodeContext } from '../dependencies.ts';
 import { countBy } from '../metrics.ts';
 import type { ReadinessSink, TrackValue } from '../ports.ts';
 
-/** Keeps a track file at the wanted value and its age fresh. A write that fails is repeated at each renewal; the sink reports the problem. */
+/** Keeps a track file at the wanted value and age. A write that fails is repeated at each renewal; the sink reports the problem. */
 export class TrackFileWriter {
   readonly #sink: ReadinessSink;
   readonly #context: Pick<NodeContext, 'counters'>;
   #wanted: TrackValue | null = null;
+  #ageMs = 0;
   #isBroken = false;
 
   constructor(sink: ReadinessSink, context: Pick<NodeContext, 'counters'>) {
@@ -14,17 +15,23 @@ export class TrackFileWriter {
     this.#context = context;
   }
 
-  set(value: TrackValue): void {
+  set(value: TrackValue, ageMs = 0): void {
+    const wasAged = this.#ageMs !== 0;
+    const isWritten = value === this.#wanted && value === this.#sink.value && !this.#isBroken;
     this.#wanted = value;
-    this.#attempt(() => this.#sink.set(value));
+    this.#ageMs = ageMs;
+    this.#attempt(() => {
+      if (!isWritten) this.#sink.set(value);
+      if (wasAged || ageMs !== 0) this.#sink.renew(ageMs);
+    });
   }
 
   /** keepalived takes the file's age as proof that the daemon runs. */
   renew(): void {
     if (this.#wanted === null) return;
     const isWrong = this.#isBroken || this.#sink.value !== this.#wanted;
-    if (isWrong) this.set(this.#wanted);
-    else this.#attempt(() => this.#sink.renew());
+    if (isWrong) this.set(this.#wanted, this.#ageMs);
+    else this.#attempt(() => this.#sink.renew(this.#ageMs));
   }
 
   #attempt(action: () => void): void {

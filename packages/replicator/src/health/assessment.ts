@@ -1,6 +1,7 @@
 import { policyOf } from '../role/modes/policies.ts';
 import type { Health, Problem } from '../views/health.ts';
 import type { GroupStatus, MemberStatus, NodeStatus } from '../views/status.ts';
+import { priorityProblems } from './priority-problems.ts';
 import { kindOf, problem } from './problems.ts';
 import type { Report } from './report.ts';
 import { type GroupTraffic, listText, summaryOf } from './summary.ts';
@@ -38,6 +39,7 @@ export function healthOf(status: NodeStatus, evidence: Evidence): Health {
     ...reported,
     ...mismatchProblems(status, evidence),
     ...readinessProblems(status, evidence),
+    ...priorityProblems(status),
     ...capacityProblems(status),
   ];
   const errors = found.filter(({ severity }) => severity === 'error');

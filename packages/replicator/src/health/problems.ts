@@ -104,8 +104,10 @@ const failover = {
   'no-active-node': {
     severity: 'error',
     title: 'No node is active',
-    cause: 'No firewall with a running raftwalld is VRRP MASTER, so no flow is replicated.',
-    remedy: 'Start keepalived and raftwalld on the firewall that should have the VIPs.',
+    cause:
+      'No firewall with a running raftwalld is VRRP MASTER, so no flow is replicated. A MASTER whose raftwalld is down or cut off keeps the VIPs, because only it has the newest flows.',
+    remedy:
+      'Start keepalived and raftwalld on the firewall that has the VIPs, or should have them, and check its member link.',
     alert: 'RaftwallNoActiveNode',
     needsQuorum: true,
   },
@@ -205,6 +207,21 @@ const failover = {
       'keepalived.conf has no track_file with this path, or nothing tracks it. keepalived can give the VIPs to a firewall that is not ready.',
     remedy: 'Copy the track_file blocks from `raftwall keepalived-config`, and reload keepalived.',
     isShared: true,
+  },
+  'keepalived-outdated': {
+    severity: 'warning',
+    title: 'keepalived.conf needs an update',
+    cause:
+      'raftwalld cannot read the file, or the file lacks lines that rank the firewalls by their flows. After several faults, the VIPs can be on the wrong firewall.',
+    remedy: 'Run `raftwall keepalived-update` on that firewall.',
+    isShared: true,
+  },
+  'vrrp-priorities': {
+    severity: 'warning',
+    title: 'VRRP priorities outweigh readiness',
+    cause:
+      'The weight of the track file must be equal on all firewalls, and greater than any difference between their priorities. Otherwise a firewall that lacks flows can take the VIPs.',
+    remedy: 'Run `raftwall keepalived-update` on each firewall, the MASTER first.',
   },
   'track-file-unwritable': {
     severity: 'error',

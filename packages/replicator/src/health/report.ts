@@ -1,4 +1,6 @@
 import { noteBytesMax } from 'raft-ts';
+import type { ReplicationOptions } from '../options.ts';
+import type { VrrpPriority } from '../ports.ts';
 import type { Problem } from '../views/health.ts';
 import type { MemberTraffic, VrrpStatus } from '../views/status.ts';
 import { type HealthCode, kindOf, problem } from './problems.ts';
@@ -8,6 +10,8 @@ export interface Report {
   readonly notReadyReason: string | null;
   /** By traffic group. */
   readonly vrrp: Readonly<Record<string, VrrpStatus['state']>>;
+  /** By traffic group, where it is known. */
+  readonly priorities?: Readonly<Record<string, VrrpPriority>>;
   /** The groups of which it is MASTER while another node is active. */
   readonly fenced: readonly string[];
   /** The replication modes in its configuration that leave flows out. */
@@ -19,8 +23,13 @@ export interface Report {
   readonly problems: readonly Problem[];
 }
 
-export const lossyModes = ['none', 'delayed'] as const;
+const lossyModes = ['none', 'delayed'] as const;
 export type LossyMode = (typeof lossyModes)[number];
+
+export function lossyModesOf(replication: ReplicationOptions | undefined): LossyMode[] {
+  const modes = [replication?.default, ...(replication?.rules ?? []).map(({ mode }) => mode)];
+  return lossyModes.filter((it) => modes.includes(it));
+}
 
 const textLengthMax = 300;
 const vrrpStates: readonly unknown[] = ['MASTER', 'BACKUP', 'FAULT', 'STOP', 'UNKNOWN'];
@@ -52,6 +61,7 @@ export function decodeReport(
       notReadyReason,
       vrrp,
       fenced,
+      priorities,
       problems,
       index,
       lossyModes: modes,
@@ -66,6 +76,7 @@ export function decodeReport(
         states.map(([group, it]) => [plainText(group), it]),
       ) as Report['vrrp'],
       fenced: (fenced as string[]).map(plainText),
+      ...(priorities ? { priorities: prioritiesOf(priorities) } : {}),
       ...(modes ? { lossyModes: lossyModes.filter((it) => modes.includes(it)) } : {}),
       ...(traffic ? { traffic: trafficOf(traffic), asymmetric: asymmetric === true } : {}),
       problems: (problems as [HealthCode, string][])
@@ -79,10 +90,22 @@ export function decodeReport(
 }
 
 function trafficOf({ forwards, packetsPerSecond, tcpFlows }: MemberTraffic): MemberTraffic {
-  const count = (value: number): number => (Number.isSafeInteger(value) ? value : 0);
   return {
     forwards: forwards === true,
     packetsPerSecond: count(packetsPerSecond),
     tcpFlows: count(tcpFlows),
   };
+}
+
+function prioritiesOf(all: Record<string, VrrpPriority>): Record<string, VrrpPriority> {
+  return Object.fromEntries(
+    Object.entries(all).map(([group, { ready, current, weight }]) => [
+      plainText(group),
+      { ready: count(ready), current: count(current), weight: count(weight) },
+    ]),
+  );
+}
+
+function count(value: number): number {
+  return Number.isSafeInteger(value) ? value : 0;
 }

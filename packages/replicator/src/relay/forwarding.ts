@@ -36,8 +36,16 @@ export class Forwarding {
 
   get isOn(): boolean {
     this.check();
-    const quietMs = this.#dependencies.clock.nowMs() - this.#packetAtMs;
-    return this.#options.isAsymmetric || quietMs < quietMsMax;
+    return this.#options.isAsymmetric || this.#hasPackets;
+  }
+
+  /** As of the last check, packets pass here whose replies may pass another firewall. */
+  get isOnAsymmetricPath(): boolean {
+    return this.#options.isAsymmetric && this.#hasPackets;
+  }
+
+  get #hasPackets(): boolean {
+    return this.#dependencies.clock.nowMs() - this.#packetAtMs < quietMsMax;
   }
 
   /** Packets of an established flow cause no event, so the kernel's count of forwarded packets is read as well. */

@@ -13,6 +13,7 @@ export const PeerMessageKind = {
   claim: 7,
   refusal: 8,
   restart: 9,
+  beacon: 10,
 } as const;
 
 /** The kinds that get an `answer` at once. A restart gets its own later. */
@@ -36,7 +37,7 @@ export interface PeerMessage {
   readonly epoch: number;
   /** Of a receipt: the batch that has the report's last change. Of a restart and its answer: a log index. */
   readonly sequence: number;
-  /** Packed flow operations. */
+  /** Packed flow operations, or the fields of a beacon. */
   readonly operations: Uint8Array;
   /** Of an answer: its sender's kernel has every flow of the table that still lives. */
   readonly isInSync: boolean;

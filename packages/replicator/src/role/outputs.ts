@@ -1,5 +1,6 @@
-import type { InjectionMode, TrackValue } from '../ports.ts';
+import type { InjectionMode } from '../ports.ts';
 import type { ModePolicy } from './modes/policy.ts';
+import { rankOf } from './rank.ts';
 import { resetReadiness } from './readiness.ts';
 import { epochOf, isCapturing, type Role, type RoleState, type Turn } from './state.ts';
 
@@ -11,9 +12,15 @@ export function emitOutputs(turn: Turn, policy: ModePolicy, before: Readonly<Rol
   const isReady = state.readiness.name === 'ready';
   if (isReady !== (before.readiness.name === 'ready')) effects.push({ kind: 'ready', isReady });
   state.isEligible = isReady || policy.isLastResort(turn);
-  state.trackValue = trackValueOf(turn, policy);
-  if (state.trackValue !== before.trackValue || before.role.name === 'starting') {
-    effects.push({ kind: 'track', value: state.trackValue });
+  const { value, ageMs } = rankOf(turn, policy);
+  state.trackValue = value;
+  state.trackAgeMs = ageMs;
+  if (
+    value !== before.trackValue ||
+    ageMs !== before.trackAgeMs ||
+    before.role.name === 'starting'
+  ) {
+    effects.push({ kind: 'track', value, ageMs });
   }
   const hasExpired = facts.cluster.role === 'leader' && facts.nowMs >= state.leaseEndMs;
   if (policy.needsLease && hasExpired && state.trackValue < before.trackValue) {
@@ -63,16 +70,6 @@ function injectionOf({ options, state, facts }: Turn): InjectionMode {
   if (facts.vrrp.mastering) return 'addOnly';
   if (role.name === 'syncing') return 'blocked';
   return role.name === 'standby' ? 'standby' : 'addOnly';
-}
-
-function trackValueOf(turn: Turn, policy: ModePolicy): TrackValue {
-  const { state, time } = turn;
-  // A second MASTER yields as soon as it receives an advert of the first.
-  const yields = state.role.name === 'fenced' || state.exit !== 'none' || state.failure !== null;
-  const value = yields ? 0 : policy.trackValue(turn);
-  if (value === 0 || state.isEligible) state.keepsTrackUntilMs = 0;
-  if (!time.hasPassed(state.keepsTrackUntilMs)) return state.trackValue;
-  return state.isEligible ? value : 0;
 }
 
 /** Whether entries that the table lacks may be deleted: the node has been BACKUP and in sync for a while, and has a quorum. */

@@ -1,4 +1,5 @@
 import { CaptureState } from '../log/command.ts';
+import { isInContact, isMasterReturning } from './contact.ts';
 import type { ModePolicy } from './modes/policy.ts';
 import {
   type ActiveReport,
@@ -32,7 +33,7 @@ export function noteActiveReport({ state, facts, group }: Turn, report: ActiveRe
 export function stepReadiness(turn: Turn, policy: ModePolicy, mayAdvance: boolean): void {
   const { options, state, facts, time } = turn;
   const isBarred = state.failure !== null || state.isDrained || state.table === 'replacing';
-  const isWaiting = isBarred || state.isCutOff || gapOf(options, state, facts) !== null;
+  const isWaiting = isBarred || isBehind(turn, policy) || gapOf(options, state, facts) !== null;
   if (isWaiting || isSpoiled(turn)) resetReadiness(turn);
   while (mayAdvance && !isWaiting) {
     const next = nextReadiness(turn, policy);
@@ -45,6 +46,14 @@ export function stepReadiness(turn: Turn, policy: ModePolicy, mayAdvance: boolea
   const lacksOnlyCapacity = isFull && facts.shortage !== null && facts.missingHooks === null;
   const isInSync = readiness.name === 'ready' || lacksOnlyCapacity;
   state.inSyncSinceMs = time.since(isInSync, state.inSyncSinceMs);
+}
+
+/** A standby stays ready for as long as VRRP needs to replace a MASTER. If the silence lasts, a MASTER forwards flows that it lacks. */
+function isBehind(turn: Turn, policy: ModePolicy): boolean {
+  const { state, facts } = turn;
+  if (!policy.electsWithoutQuorum || facts.vrrp.mastering) return state.isCutOff;
+  const isResuming = state.readiness.name !== 'ready' && isMasterReturning(turn);
+  return state.contact.isLost || isResuming;
 }
 
 /** Readiness is sticky: a short election or a short lag does not move the VIPs. */
@@ -89,7 +98,7 @@ function isActivationLikely(turn: Turn, policy: ModePolicy): boolean {
   const { options, state, facts, group, time } = turn;
   if (!policy.electsWithoutQuorum || facts.vrrp.mastering || group.epoch === 0) return false;
   const { rollCallMs, holderLostMs } = options.activity;
-  return !time.hasPassed(state.quorumSinceMs + rollCallMs + holderLostMs);
+  return !isInContact(turn) || !time.hasPassed(state.quorumSinceMs + rollCallMs + holderLostMs);
 }
 
 /** One sentence that names what is missing; null when the node is ready. */
@@ -107,7 +116,9 @@ export function notReadyReason(
   if (readiness.name === 'catching-up') {
     return `the kernel has caught up to index ${facts.kernelIndex} of ${readiness.index}`;
   }
-  if (readiness.name !== 'confirming') return 'waiting for a quorum to confirm the commit index';
+  if (readiness.name !== 'confirming' && (readiness.name === 'asking' || !state.hasQuorum)) {
+    return 'waiting for a quorum to confirm the commit index';
+  }
   const active = otherActiveOf(options, facts);
   if (active === null) return 'no node is active; waiting for a MASTER to activate';
   return `waiting for the active node ${active} to confirm that all its flows are in the log`;

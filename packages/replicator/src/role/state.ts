@@ -1,6 +1,12 @@
 import type { ClusterState, GroupState } from '../log/cluster-state.ts';
 import type { ReplicatorOptions } from '../options.ts';
-import type { ConsensusStatus, InjectionMode, TrackValue, VrrpState } from '../ports.ts';
+import type {
+  ConsensusStatus,
+  InjectionMode,
+  TrackValue,
+  VrrpPriority,
+  VrrpState,
+} from '../ports.ts';
 import type { Deadlines } from './deadlines.ts';
 
 /** A node's part in one traffic group. */
@@ -51,6 +57,32 @@ export interface ActiveReport {
   readonly asOfIndex: number;
 }
 
+/** Another firewall, as of its last beacon. */
+export interface Peer {
+  readonly atMs: number;
+  readonly isMaster: boolean;
+  /** When it last reported that it is active and that its flows reach the log. */
+  readonly replicatedAtMs: number;
+  readonly priority: VrrpPriority | null;
+}
+
+/** Whether replication connects a node with the MASTER, or the MASTER with a quorum. Only `follow` and `lead` use it. */
+export interface Contact {
+  /** The last evidence of it, or the node's start. */
+  readonly atMs: number;
+  readonly sinceMs: number;
+  /** When the node last asked for a heartbeat in place of a beacon. */
+  readonly askedAtMs: number;
+  /** Shortly after the end of the last long break, and the epoch before that break. */
+  readonly resumesAtMs: number;
+  readonly epoch: number;
+  /** It has been missing for longer than a failover takes, so a MASTER may be forwarding flows that are not replicated. */
+  readonly isLost: boolean;
+  /** When the other reachable voters were last a majority by themselves, and whether that held until the quorum ended. */
+  readonly majorityAtMs: number;
+  readonly hadMajority: boolean;
+}
+
 /** Each `…SinceMs` is `never` while its condition does not hold. */
 export interface RoleState {
   role: Role;
@@ -60,7 +92,7 @@ export interface RoleState {
   /** Source of attempt, request and gap numbers. */
   serial: number;
 
-  /** `yielding`: the daemon is exiting, and its track file is 0. `resigned`: it gives up its epoch too. */
+  /** `yielding`: the daemon is exiting, and offers the VIPs to a ready node. `resigned`: it gives up its epoch too. */
   exit: 'none' | 'yielding' | 'resigned';
   /** During a drain or an exit, capture goes on until another node is active. */
   keepsEpoch: boolean;
@@ -90,12 +122,17 @@ export interface RoleState {
   inSyncSinceMs: number;
   /** No node is active. Time without a quorum does not count. */
   vacantSinceMs: number;
-  /** A daemon that starts on the MASTER leaves the track file as it is until then, or until it is ready. */
-  keepsTrackUntilMs: number;
+  masterSinceMs: number;
+  contact: Contact;
+  /** The kernel had all flows when the contact ended. */
+  wasComplete: boolean;
+  /** The highest `VrrpPriority.current` since the firewalls last had equal weights. */
+  checkedPriority: number;
 
   /** The outputs, as last sent in an effect. */
   injection: InjectionMode;
   trackValue: TrackValue;
+  trackAgeMs: number;
   /** Whether VRRP may give this node the VIPs. */
   isEligible: boolean;
 }
@@ -106,7 +143,17 @@ export type LogView = Pick<ClusterState, 'group' | 'groups' | 'member' | 'member
 /** The node's surroundings at the time of a step. The machine compares them with its state, so a missed notification only delays it. */
 export interface Facts {
   readonly nowMs: number;
-  readonly vrrp: { readonly state: VrrpState; readonly mastering: boolean };
+  readonly vrrp: {
+    readonly state: VrrpState;
+    readonly mastering: boolean;
+    readonly advertIntervalMs: number | null;
+    readonly priority: VrrpPriority | null;
+  };
+  readonly peers: ReadonlyMap<string, Peer>;
+  /** Routes lead packets through standbys too. Such traffic fails without an active node, so a silent MASTER cannot do its job. */
+  readonly needsActiveNode: boolean;
+  /** The log's storage has failed, and the leader still takes this node's batches. */
+  readonly isGuest: boolean;
   readonly cluster: ConsensusStatus;
   readonly quorumAgeMs: number;
   readonly log: LogView;
@@ -117,6 +164,7 @@ export interface Facts {
   readonly isTableEmpty: boolean;
   /** Why the kernel cannot forward the table's flows, or null. */
   readonly missingHooks: string | null;
+  readonly areHooksChecked: boolean;
   /** Why the kernel has no capacity for all flows, or null. */
   readonly shortage: string | null;
 }
@@ -147,7 +195,7 @@ export type Effect =
   | { readonly kind: 'role'; readonly from: Role; readonly to: Role }
   | { readonly kind: 'ready'; readonly isReady: boolean }
   | { readonly kind: 'inject'; readonly mode: InjectionMode }
-  | { readonly kind: 'track'; readonly value: TrackValue }
+  | { readonly kind: 'track'; readonly value: TrackValue; readonly ageMs: number }
   | { readonly kind: 'lease-expired' }
   | { readonly kind: 'start-capture'; readonly epoch: number }
   | { readonly kind: 'stop-capture'; readonly flushes: boolean }
@@ -163,6 +211,8 @@ export interface RoleOptions
   extends Pick<ReplicatorOptions, 'node' | 'kernelIncarnation' | 'activity' | 'readiness'> {
   readonly group: string;
   readonly writesKernel: boolean;
+  /** No replication rule keeps flows from the standbys. */
+  readonly isLossless: boolean;
   /** Differs in each run of the daemon: the log that is replayed has the attempts of earlier runs. */
   readonly runId: string;
 }

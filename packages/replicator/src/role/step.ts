@@ -1,8 +1,10 @@
 import type { GroupState } from '../log/cluster-state.ts';
 import { CaptureState } from '../log/command.ts';
+import { noContact, observeContact } from './contact.ts';
 import { Deadlines, never } from './deadlines.ts';
 import type { ModePolicy } from './modes/policy.ts';
 import { emitOutputs } from './outputs.ts';
+import { TrackAge } from './rank.ts';
 import { noteActiveReport, resetReadiness, stepReadiness } from './readiness.ts';
 import {
   activeOf,
@@ -49,9 +51,13 @@ export const initialState: Readonly<RoleState> = {
   laggingSinceMs: never,
   inSyncSinceMs: never,
   vacantSinceMs: never,
-  keepsTrackUntilMs: 0,
+  masterSinceMs: never,
+  contact: noContact,
+  wasComplete: false,
+  checkedPriority: 0,
   injection: 'blocked',
   trackValue: 0,
+  trackAgeMs: TrackAge.old,
   isEligible: false,
 };
 
@@ -71,6 +77,7 @@ export function step(
   if (state.role.name !== 'starting') {
     observeQuorum(turn);
     observeLeadership(turn);
+    observeContact(turn, policy, input.kind === 'written' && input.index > facts.replayedUntil);
     for (let next = nextRole(turn); next !== null; next = nextRole(turn)) become(turn, next);
     // The kernel's index depends on the role, so the facts are stale after a change.
     stepReadiness(turn, policy, state.role.name === before.role.name);
@@ -148,7 +155,9 @@ function takeInput(turn: Turn, policy: ModePolicy, input: Input): void {
     case 'start':
       state.quorumSeenMs = facts.nowMs;
       if (facts.vrrp.state === 'MASTER' && policy.electsWithoutQuorum) {
-        state.keepsTrackUntilMs = facts.nowMs + options.readiness.deadlineMs;
+        // It has won the VIPs in an earlier run, and keeps its rank.
+        state.contact = { ...noContact, hadMajority: input.trackValue === 0 };
+        state.trackAgeMs = TrackAge.fresh;
         state.trackValue = input.trackValue;
       }
       become(turn, passive(turn));

@@ -9,6 +9,7 @@ import { isEstablishedTcp } from '../inject/hold.ts';
 import { type BatchCommand, type Command, CommandKind, decodeCommand } from '../log/command.ts';
 import { replicationDefaults } from '../options.ts';
 import type { Consensus, Outcome } from '../ports.ts';
+import type { Connection } from './connection.ts';
 import { type Entry, originalKeyOf } from './conntrack-model.ts';
 import { NoReturn } from './no-return.ts';
 import type { Host, Observer } from './sim-host.ts';
@@ -16,6 +17,7 @@ import { eventDelayMsMax } from './sim-kernel.ts';
 import type { Site } from './site.ts';
 import { groupNameOf } from './site-plan.ts';
 import { Survival } from './survival.ts';
+import { VipMoves } from './vip-moves.ts';
 
 const kindNames = new Map(Object.entries(CommandKind).map(([name, kind]) => [kind, name]));
 
@@ -25,6 +27,7 @@ export class Invariants implements Observer {
   isSingleFault = true;
   readonly survival: Survival;
   readonly #noReturn: NoReturn;
+  readonly #vipMoves: VipMoves;
   readonly #site: Site;
   /** By log index: how the first member that applied the entry decided it. */
   readonly #outcomes = new Map<number, Outcome>();
@@ -43,6 +46,7 @@ export class Invariants implements Observer {
     this.#site = site;
     this.survival = new Survival(site);
     this.#noReturn = new NoReturn(site);
+    this.#vipMoves = new VipMoves(site, (id, connection) => this.#sinceMs(id, connection));
   }
 
   onStart(host: Host, consensus: Consensus): void {
@@ -136,12 +140,19 @@ export class Invariants implements Observer {
 
   onVip(host: Host, group: number): void {
     this.survival.onVip(host, group);
-    if (host.instances[group]!.hasVip) return;
+    if (host.instances[group]!.hasVip) {
+      this.#vipMoves.onVip(this.#site.machine(host.id), group);
+      return;
+    }
     this.#noReturn.onVipLost(host, groupNameOf(group));
     const { forwarders } = this.#site.clients;
     for (const [connection, machine] of forwarders) {
       if (machine === host && connection.endpoint.group === group) forwarders.delete(connection);
     }
+  }
+
+  #sinceMs(id: string, connection: Connection): number {
+    return this.#createdAtMs.get(`${id} ${connection.id}`) ?? connection.openedAtMs;
   }
 
   #checkWriter(command: Command): void {
@@ -158,8 +169,7 @@ export class Invariants implements Observer {
     const { node, released } = this.#site.machine(host.id).daemon!.state.group(groupNameOf(group));
     if (released || node === host.id) return;
     for (const [connection, { id, conntrack }] of clients.forwarders) {
-      const sinceMs = this.#createdAtMs.get(`${id} ${connection.id}`) ?? connection.openedAtMs;
-      const isOld = sinceMs < askedAtMs - eventDelayMsMax;
+      const isOld = this.#sinceMs(id, connection) < askedAtMs - eventDelayMsMax;
       if (id !== node || !isOld || connection.endpoint.group !== group) continue;
       if (connection.entryIn(host.conntrack) || !connection.entryIn(conntrack)) continue;
       world.fail(`readiness: ${host.id} is ready without ${connection}, which ${node} forwards`);

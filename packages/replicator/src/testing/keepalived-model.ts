@@ -1,8 +1,8 @@
-import type { VrrpState } from '../ports.ts';
+import type { VrrpPriority, VrrpState } from '../ports.ts';
 import type { SimProcess } from './sim-process.ts';
 import type { World } from './world.ts';
 
-const advertMs = 300;
+export const advertMs = 300;
 const weight = 20;
 const scriptMs = 1_000;
 const scriptFall = 3;
@@ -33,6 +33,8 @@ export class VrrpInstance {
   isLinkUp = true;
   /** Adverts neither leave nor arrive, and other traffic does. */
   isSplit = false;
+  /** Negative while a check of the operator fails. */
+  checkWeight = 0;
   trackValue: 0 | 1 | 2 = 0;
   renewedAtMs = Number.NEGATIVE_INFINITY;
   onVip: () => void = () => {};
@@ -42,6 +44,7 @@ export class VrrpInstance {
   readonly #world: World;
   #process: SimProcess | null = null;
   #scriptFailures = 0;
+  #ignored = { address: 0, atMs: 0 };
   #cancelTimer: () => void = () => {};
 
   constructor(options: InstanceOptions, segment: VrrpSegment, world: World) {
@@ -59,10 +62,12 @@ export class VrrpInstance {
     this.#runScript(process);
   }
 
-  /** The machine is off. */
+  /** The machine is off. The package removes the track file at the next boot. */
   reset(): void {
     this.state = 'STOP';
     this.hasVip = false;
+    this.trackValue = 0;
+    this.renewedAtMs = Number.NEGATIVE_INFINITY;
   }
 
   setTrackValue(value: 0 | 1 | 2): void {
@@ -82,13 +87,26 @@ export class VrrpInstance {
     this.#process?.setTimer(1, () => this.state === 'MASTER' && this.#enter('BACKUP'));
   }
 
+  get readyPriority(): VrrpPriority | null {
+    if (this.options.isGated) return null;
+    const ready = this.options.priority + 2 * weight;
+    return { ready, weight, current: this.state === 'FAULT' ? 0 : ready + this.checkWeight };
+  }
+
+  /** Whether it has ignored the last advert of this MASTER, because that had a lower priority. */
+  preempts(master: VrrpInstance): boolean {
+    const { address, atMs } = this.#ignored;
+    return address === master.options.address && this.#world.nowMs - atMs <= advertMs;
+  }
+
   get #isAlive(): boolean {
     return this.#scriptFailures < scriptFall;
   }
 
   get #priority(): number {
     const { priority, isGated } = this.options;
-    return isGated ? priority : priority + weight * (this.trackValue + Number(this.#isAlive));
+    if (isGated) return priority;
+    return priority + this.checkWeight + weight * (this.trackValue + Number(this.#isAlive));
   }
 
   #runScript(process: SimProcess): void {
@@ -154,6 +172,7 @@ export class VrrpInstance {
     if (this.state === 'BACKUP') {
       if (priority === 0) this.#expectAdvert(0);
       else if (priority >= own || this.options.isGated) this.#expectAdvert(3);
+      else this.#ignored = { address, atMs: this.#world.nowMs };
     } else if (this.state === 'MASTER') {
       const loses = priority > own || (priority === own && address > this.options.address);
       if (loses) this.#enter('BACKUP');

@@ -95,7 +95,6 @@ export class Machine implements Host {
     this.keepalived = null;
   }
 
-  /** The track files are on the disk, and stay. */
   losePower(): void {
     this.killDaemon();
     this.killKeepalived();
@@ -114,7 +113,7 @@ export class Machine implements Host {
   #makeInstance(segment: VrrpSegment, group: number): VrrpInstance {
     const { id, plan } = this;
     const isGated = plan.mode === 'strict';
-    const priority = isGated ? 254 - numberOf(id) : 100 + Number(plan.preferred === id);
+    const priority = isGated ? 254 - numberOf(id) : (plan.priorities[id] ?? 100);
     const name = plan.groups === 1 ? id : `${id}/${groupNameOf(group)}`;
     const options = { name, address: numberOf(id), priority, isGated };
     const instance = new VrrpInstance(options, segment, this.world);

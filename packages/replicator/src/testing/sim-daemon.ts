@@ -9,7 +9,7 @@ import { ReplicatedStateMachine } from '../log/state-machine.ts';
 import { ReplicatorCounters } from '../metrics.ts';
 import type { Activity, Consensus, Logger, Outcome, VrrpState } from '../ports.ts';
 import { Replicator, Witness } from '../replicator.ts';
-import type { VrrpInstance } from './keepalived-model.ts';
+import { advertMs, type VrrpInstance } from './keepalived-model.ts';
 import { SimArrivalQueue } from './sim-arrival-queue.ts';
 import type { Host } from './sim-host.ts';
 import { SimKernel } from './sim-kernel.ts';
@@ -128,7 +128,7 @@ export class SimDaemon {
     await this.member.leave();
     await this.#checkpointer.stop();
     this.member.stop();
-    for (const instance of this.#host.instances) instance.setTrackValue(0);
+    for (const instance of this.#host.instances) resetUnlessMaster(instance);
     this.#host.killDaemon();
   }
 
@@ -203,6 +203,10 @@ export class SimDaemon {
     const activity = {
       state: (instance.hasVip ? 'MASTER' : 'BACKUP') as VrrpState,
       mastering: instance.hasVip,
+      advertIntervalMs: advertMs,
+      get priority() {
+        return instance.readyPriority;
+      },
       onChange: (listener: () => void) => void listeners.push(listener),
     } satisfies Activity;
     const update = (state: VrrpState, hasVip = instance.hasVip): void => {
@@ -221,16 +225,18 @@ export class SimDaemon {
       this.process.setTimer(settleMs, onState);
     };
     this.#followers.push({ onVip, onState });
-    const keepsValue = activity.mastering && !instance.options.isGated;
-    instance.setTrackValue(keepsValue ? instance.trackValue : 0);
+    resetUnlessMaster(instance);
     const readinessSink = {
       set: (value: 0 | 1 | 2): void => {
         if (!this.process.isAlive) return;
         this.#host.world.trace?.(instance.options.name, `track file is ${value}`);
         instance.setTrackValue(value);
       },
-      renew: (): void => {
-        instance.renewedAtMs = this.process.nowMs();
+      renew: (ageMs = 0): void => {
+        const renewedAtMs = this.process.nowMs() - ageMs;
+        if (ageMs > 0 && renewedAtMs < instance.renewedAtMs)
+          this.#host.world.trace?.(instance.options.name, 'track file is old');
+        instance.renewedAtMs = renewedAtMs;
       },
       get value() {
         return instance.trackValue;
@@ -297,6 +303,13 @@ export class SimDaemon {
     this.member.fail(`this member has stopped: ${error.message}`);
     void this.terminate();
   }
+}
+
+/** At the daemon's start and exit. */
+function resetUnlessMaster(instance: VrrpInstance): void {
+  if (instance.hasVip && !instance.options.isGated) return;
+  instance.setTrackValue(0);
+  if (!instance.options.isGated) instance.renewedAtMs = Number.NEGATIVE_INFINITY;
 }
 
 function loggerOf({ world, id }: Host): Logger {

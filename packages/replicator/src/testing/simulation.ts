@@ -2,6 +2,7 @@ import { type Fault, matrixFaults, otherFaults } from './faults.ts';
 import { Invariants } from './invariants.ts';
 import type { Machine } from './machine.ts';
 import { operations } from './operations.ts';
+import { rankFaults } from './rank-faults.ts';
 import { unrecovered } from './recovery.ts';
 import { Site } from './site.ts';
 import { drawPlan, firstSyncSeed } from './site-plan.ts';
@@ -13,6 +14,7 @@ const recoveryMsMax = 60_000;
 const allFaults: Readonly<Record<string, Fault>> = {
   ...matrixFaults,
   ...otherFaults,
+  ...rankFaults,
   ...operations,
 };
 /** Those that move the VIPs are drawn more often. */
@@ -31,6 +33,7 @@ const solitary = new Set([
   'wiped-disk',
   'add-member',
   'stalled-disks-and-power-loss',
+  ...Object.keys(rankFaults),
 ]);
 
 /** What a clean run has covered. */
@@ -85,7 +88,8 @@ export class Simulation {
     const first = random.pick(names);
     const second = random.pick(names);
     const isPair = random.chance(0.25) && ![first, second].some((it) => solitary.has(it));
-    this.#invariants.isSingleFault &&= !isPair;
+    const isSingle = !isPair && !(first in rankFaults);
+    this.#invariants.isSingleFault &&= isSingle;
     await this.#openAtLastMoment();
     this.#invariants.survival.protect();
     if (isPair) coverage.add('overlapping faults');
@@ -100,7 +104,7 @@ export class Simulation {
       await this.#inflict(second);
     }
     await running;
-    if (!isPair && runs.every(([machine, daemon]) => machine.daemon === daemon)) {
+    if (isSingle && runs.every(([machine, daemon]) => machine.daemon === daemon)) {
       this.#invariants.survival.protectNew();
     }
   }
@@ -108,7 +112,7 @@ export class Simulation {
   async #inflict(name: string): Promise<void> {
     const { random, coverage, trace } = this.#world;
     const machine = this.#drawTarget(name);
-    const ms = random.chance(0.5) ? random.between(0, 1_500) : random.between(1_500, 8_000);
+    const ms = random.chance(0.5) ? random.between(0, 1_500) : random.between(1_500, 11_000);
     coverage.add(name);
     trace?.(machine.id, `FAULT ${name} for ${Math.round(ms)} ms`);
     await allFaults[name]!(machine, this.#site, ms);

@@ -23,8 +23,8 @@ export interface SitePlan {
   readonly firewalls: number;
   readonly hasWitness: boolean;
   readonly groups: number;
-  /** The firewall whose VRRP priority is one higher, or null. */
-  readonly preferred: string | null;
+  /** By firewall: its VRRP priority, if that is not 100. */
+  readonly priorities: Readonly<Record<string, number>>;
   /** The kernel destroys its own NAT entries when their VIP is removed. */
   readonly masquerades: boolean;
   /** keepalived's notifications arrive late, and some are lost. */
@@ -57,10 +57,18 @@ export function drawRoutedPlan(random: Random, isHasty: boolean): SitePlan {
   const isAsymmetric = random.chance(0.5);
   const routes = { isAsymmetric, hasPortRanges: random.chance(0.8) || isHasty, isHasty };
   const mode = random.pick([null, null, 'follow'] as const);
-  return { ...drawPlan(random), mode, groups: 1, masquerades: false, routes };
+  return { ...drawSite(random), mode, groups: 1, masquerades: false, routes };
 }
 
+/** In half of the sites, the priorities differ by up to just under one weight. */
 export function drawPlan(random: Random): SitePlan {
+  const plan = drawSite(random);
+  if (random.chance(0.5)) return plan;
+  const priorities = foundersOf(plan).map((id) => [id, random.integer(100, 119)]);
+  return { ...plan, priorities: Object.fromEntries(priorities) };
+}
+
+function drawSite(random: Random): SitePlan {
   const [firewalls, hasWitness] = random.pick<readonly [number, boolean]>([
     ...Array.from({ length: 6 }, () => [3, false] as const),
     ...Array.from({ length: 3 }, () => [2, true] as const),
@@ -71,7 +79,7 @@ export function drawPlan(random: Random): SitePlan {
     firewalls,
     hasWitness,
     groups: random.chance(0.25) ? 2 : 1,
-    preferred: random.chance(0.4) ? `fw${random.integer(1, firewalls)}` : null,
+    priorities: random.chance(0.4) ? { [`fw${random.integer(1, firewalls)}`]: 101 } : {},
     masquerades: random.chance(0.2),
     hasSlowFifo: random.chance(0.75),
     dumpMs: random.pick([3, 3, 30, 300, 1_500]),

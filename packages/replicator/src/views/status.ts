@@ -1,5 +1,5 @@
 import type { VrrpMode } from '../options.ts';
-import type { RoutingStatus } from '../ports.ts';
+import type { RoutingStatus, VrrpPriority } from '../ports.ts';
 import type { Coverage } from './coverage.ts';
 import type { Health } from './health.ts';
 
@@ -61,6 +61,8 @@ export interface NodeStatus {
 }
 
 export interface VrrpStatus {
+  /** Absent in `strict`, and if keepalived.conf could not be read. */
+  readonly priority?: VrrpPriority;
   readonly mode: VrrpMode;
   readonly state: 'MASTER' | 'BACKUP' | 'FAULT' | 'STOP' | 'UNKNOWN';
   /** Another node that is MASTER too holds the epoch (rule A3). */
@@ -132,6 +134,8 @@ export interface MemberStatus {
   readonly state?: 'active' | 'standby' | 'not-ready' | 'witness' | 'unknown';
   /** Its VRRP state by traffic group; empty if that is not known. */
   readonly vrrp?: Readonly<Record<string, VrrpStatus['state']>>;
+  /** Its VRRP priority by traffic group, where that is known. */
+  readonly vrrpPriorities?: Readonly<Record<string, VrrpPriority>>;
   /** Committed entries that its kernel lacks, or the table of a witness; null if that is not known. */
   readonly lag?: number | null;
   /** Milliseconds since it last answered this node; null if it has not since this node started. */

@@ -91,6 +91,33 @@ export const removedGuards: readonly RemovedGuard[] = [
     ],
     found: /recovery/,
   },
+  ...[
+    [
+      'a MASTER keeps its value without a quorum',
+      'role/rank.ts',
+      'offered, state.trackValue, Number(hasWon)',
+      'offered',
+    ],
+    [
+      'standbys step back for a silent MASTER',
+      'role/readiness.ts',
+      'state.contact.isLost ||',
+      'state.isCutOff ||',
+    ],
+    [
+      'a standby that is behind ranks below a silent MASTER',
+      'role/rank.ts',
+      'wasFresh && isNext(turn)',
+      'true',
+    ],
+    ["the MASTER's liveness script fails last", 'role/rank.ts', 'ahead: -2_500', 'ahead: 0'],
+    [
+      'a failed check moves the VIPs although no standby is ready',
+      'role/rank.ts',
+      'if (hasFailedCheck(turn))',
+      'if (false)',
+    ],
+  ].map(([guard, file, from, to]) => ({ guard, patches: [patch(file, from, to)], found: /rank/ })),
   {
     guard: 'a witness passes leadership on',
     patches: [patch('role/placement.ts', '=== 0 ? leadershipToFirewall(turn)', '=== 0 ? null')],

@@ -3,6 +3,7 @@ import { Swarm } from 'raft-ts/testing';
 import { expect, it } from 'vitest';
 import { matrixFaults, otherFaults } from '../../src/testing/faults.ts';
 import { operations } from '../../src/testing/operations.ts';
+import { rankFaults } from '../../src/testing/rank-faults.ts';
 import { simulationOf } from '../../src/testing/seeds.ts';
 import { Simulation } from '../../src/testing/simulation.ts';
 import { firstHastySeed, firstRoutedSeed, firstSyncSeed } from '../../src/testing/site-plan.ts';
@@ -23,9 +24,9 @@ it(`no invariant breaks in ${seeds} seeds, which cover every fault`, {
 }, async () => {
   const tally = await search(1, seeds);
   const wanted = [
-    ...Object.keys({ ...matrixFaults, ...otherFaults, ...operations }),
+    ...Object.keys({ ...matrixFaults, ...otherFaults, ...rankFaults, ...operations }),
     ...['mode follow', 'mode lead', 'mode strict', 'two groups', 'witness'],
-    ...['overlapping faults', 'snapshot installed'],
+    ...['overlapping faults', 'snapshot installed', 'preemption'],
   ];
   expect(wanted.filter((name) => (tally.seedsWith[name] ?? 0) < 20)).toEqual([]);
 });

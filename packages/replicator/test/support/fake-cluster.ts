@@ -34,6 +34,7 @@ import type {
   RouteSink,
   VrrpState,
 } from '../../src/ports.ts';
+import { decodePeerMessage, PeerMessageKind } from '../../src/relay/messages.ts';
 import { Replicator, Witness } from '../../src/replicator.ts';
 import { FakeArrivals } from './fake-arrivals.ts';
 import { FakeKernel } from './fake-kernel.ts';
@@ -335,7 +336,9 @@ export class FakeNode implements Consensus {
 
   sendDirect(to: string, data: Uint8Array): boolean {
     const peer = this.#cluster.node(to);
-    if (!this.#cluster.takesDirect || !this.connected || !peer.connected) return false;
+    const isTaken =
+      this.#cluster.takesDirect || decodePeerMessage(data)?.kind === PeerMessageKind.beacon;
+    if (!isTaken || !this.connected || !peer.connected) return false;
     queueMicrotask(() => peer.#running && peer.#onDirect(data));
     return true;
   }

@@ -39,7 +39,7 @@ export async function runScenario(script: string): Promise<string> {
   const plan = {
     ...{ mode: commands[0]![1] as VrrpMode, firewalls: 3, hasWitness: false, groups: 1 },
     ...{
-      preferred: commands[0]![2] ?? null,
+      priorities: { [commands[0]![2] ?? '']: 101 },
       masquerades: false,
       hasSlowFifo: false,
       dumpMs: 100,

@@ -380,7 +380,7 @@ describe('V6 and holds', () => {
     expect(kernel.get(flowOf({ sport: 1, protocol: 17 }))?.timeoutSeconds).toBeGreaterThan(600);
   });
 
-  it('V3 a node that starts as MASTER keeps its track file until it could be ready, any other says 0 at once', async () => {
+  it('V3 a node that starts as MASTER keeps its track file, any other says 0 at once', async () => {
     const cluster = await activeCluster();
     const [fw1, fw2] = [cluster.node('fw1'), cluster.node('fw2')];
     for (const node of [fw1, fw2]) {
@@ -392,6 +392,6 @@ describe('V6 and holds', () => {
     await cluster.clock.advance(2_000);
     expect([fw1.trackFile, fw2.trackFile]).toEqual([1, 0]);
     await cluster.clock.advance(15_000);
-    expect(fw1.trackFile).toBe(0);
+    expect(fw1.trackFile).toBe(1);
   });
 });

@@ -139,7 +139,7 @@ describe('drain before maintenance', () => {
 });
 
 describe('V5 no quorum', () => {
-  it('V5 no quorum: the holder serves and captures, says 0 after three seconds, and activates anew when the quorum is back', async () => {
+  it('V5 no quorum: the holder serves and captures, keeps its track file while it is not ready, and activates anew when the quorum is back', async () => {
     const cluster = await activeCluster();
     const fw1 = cluster.node('fw1');
     const { epoch } = fw1.state.group('default');
@@ -148,7 +148,7 @@ describe('V5 no quorum', () => {
     expect(fw1.trackFile).toBe(1);
     fw1.kernel.born(flowOf({ sport: 1 }));
     await cluster.clock.advance(2_000);
-    expect(fw1.trackFile).toBe(0);
+    expect([fw1.trackFile, fw1.replicator.first.isReady]).toEqual([1, false]);
     expect(fw1.replicator.first.applier.mode).toBe('active');
     fw1.connected = true;
     fw1.catchUp();

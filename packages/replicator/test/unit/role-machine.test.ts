@@ -59,7 +59,8 @@ function* walk(seeds: number) {
         ...{ nowMs, log, quorumAgeMs: 0, appliedIndex: 1, kernelIndex: 1 },
         replayedUntil: state.role.name === 'starting' ? Number.POSITIVE_INFINITY : 10,
         ...{ isTableEmpty: false, missingHooks: null, shortage: null },
-        vrrp: { state: isMaster ? 'MASTER' : 'BACKUP', mastering: isMaster },
+        vrrp: { state: isMaster ? 'MASTER' : 'BACKUP', mastering: isMaster, advertIntervalMs: 300 },
+        peers: new Map(),
         cluster: {
           ...{ role: 'follower', leader: 'fw2', term: 1, commitIndex: 1, appliedIndex: 1 },
           ...{ quorum: true, members: [] },

@@ -1,0 +1,80 @@
+import { statSync } from 'node:fs';
+import type { KeepalivedProcess } from '@raftwall/keepalived';
+import {
+  descendants,
+  KeepalivedConfError,
+  type PriorityRule,
+  priorityRuleOf,
+  readKeepalivedSource,
+} from './keepalived-conf/index.ts';
+
+/** Finds a new file that an `include` pattern matches, and a directory that has become readable. */
+const rereadMs = 10_000;
+
+/** The running keepalived and its configuration, as of the last poll. */
+export class KeepalivedWatch {
+  /** null if the kernel does not show it. */
+  isRunning: boolean | null = null;
+  /** Why its configuration cannot be read. */
+  error: string | null = null;
+  readonly #trackFiles: readonly string[];
+  readonly #process: Pick<KeepalivedProcess, 'isRunning' | 'configFile' | 'configId'>;
+  #rules = new Map<string, PriorityRule | null>();
+  #includes: readonly string[] = [];
+  #signature = '';
+  #readAtMs = 0;
+
+  constructor(
+    trackFiles: readonly string[],
+    process: Pick<KeepalivedProcess, 'isRunning' | 'configFile' | 'configId'>,
+  ) {
+    this.#trackFiles = trackFiles;
+    this.#process = process;
+  }
+
+  /** @returns null if that is not known, or if keepalived does not use the file */
+  ruleOf(trackFile: string): PriorityRule | null {
+    return this.#rules.get(trackFile) ?? null;
+  }
+
+  /** Whether an old track file costs one weight. With another script it could put the only MASTER into FAULT. */
+  mayAge(trackFile: string): boolean {
+    const rule = this.ruleOf(trackFile);
+    if (rule === null) return this.isRunning === false;
+    return rule.fileWeight > 0 && rule.scriptWeight === rule.fileWeight;
+  }
+
+  poll(nowMs: number = performance.now()): void {
+    this.isRunning = this.#process.isRunning();
+    if (!this.isRunning) return;
+    const { configFile, configId } = this.#process;
+    const files = configFile === null ? [] : [configFile, ...this.#includes];
+    const signature = [configId, ...files.map(signatureOf)].join();
+    if (signature === this.#signature && nowMs - this.#readAtMs < rereadMs) return;
+    this.#signature = signature;
+    this.#readAtMs = nowMs;
+    this.#rules.clear();
+    this.error = null;
+    if (configFile !== null) this.#read(configFile, configId);
+  }
+
+  #read(file: string, configId: string | undefined): void {
+    try {
+      const { conf, top } = readKeepalivedSource(file, configId);
+      this.#includes = [...new Set(descendants(top).map((it) => it.file))];
+      this.#rules = new Map(this.#trackFiles.map((it) => [it, priorityRuleOf(conf, it)]));
+    } catch (error) {
+      if (!(error instanceof KeepalivedConfError)) throw error;
+      this.error = error.message;
+    }
+  }
+}
+
+function signatureOf(file: string): string {
+  try {
+    const { ino, ctimeMs, size } = statSync(file);
+    return `${file} ${ino} ${ctimeMs} ${size}`;
+  } catch {
+    return file;
+  }
+}

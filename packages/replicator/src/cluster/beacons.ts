@@ -1,0 +1,73 @@
+import type { NodeContext } from '../dependencies.ts';
+import { isWitness } from '../log/cluster-state.ts';
+import type { VrrpPriority } from '../ports.ts';
+import { encodePeerMessage, type PeerMessage, PeerMessageKind } from '../relay/messages.ts';
+import { beaconMs } from '../role/contact.ts';
+import type { Peer } from '../role/state.ts';
+import { Alarm } from '../tasks.ts';
+
+export interface BeaconsOptions {
+  readonly node: string;
+  readonly group: string;
+}
+
+/** What a firewall reports of itself in one traffic group. */
+export interface Beacon {
+  readonly isMaster: boolean;
+  /** It is the active node, and its flows reach the log. */
+  readonly replicates: boolean;
+  readonly priority: VrrpPriority | null;
+}
+
+/**
+ * Exchanges beacons with the other firewalls, on the connections that carry flows. They need no disk, so they are frequent enough for a
+ * standby to notice a silent MASTER before keepalived does.
+ */
+export class Beacons {
+  /** By member, as of its last beacon. */
+  readonly peers = new Map<string, Peer>();
+  readonly #options: BeaconsOptions;
+  readonly #context: NodeContext;
+  readonly #own: () => Beacon;
+  readonly #alarm: Alarm;
+
+  constructor(options: BeaconsOptions, context: NodeContext, own: () => Beacon) {
+    this.#options = options;
+    this.#context = context;
+    this.#own = own;
+    this.#alarm = new Alarm(context.clock, () => this.send());
+  }
+
+  /** Sends one now, and then regularly. */
+  send(): void {
+    const { clock, consensus, state } = this.#context;
+    this.#alarm.set(clock.nowMs() + beaconMs);
+    const { isMaster, replicates, priority } = this.#own();
+    const numbers = priority ? [priority.ready, priority.current, priority.weight] : [];
+    const operations = Uint8Array.of(Number(isMaster), Number(replicates), ...numbers);
+    const kind = PeerMessageKind.beacon;
+    const bytes = encodePeerMessage({ ...this.#options, kind, id: '', operations });
+    for (const { id } of consensus.status().members) {
+      if (id !== this.#options.node && !isWitness(state.member(id)))
+        consensus.sendDirect?.(id, bytes);
+    }
+  }
+
+  receive({ node, operations }: PeerMessage): void {
+    const { clock, state } = this.#context;
+    if (!state.member(node)) return;
+    const [isMaster, replicates, ready = 0, current = 0, weight] = operations;
+    const atMs = clock.nowMs();
+    const beforeMs = this.peers.get(node)?.replicatedAtMs ?? Number.NEGATIVE_INFINITY;
+    this.peers.set(node, {
+      atMs,
+      isMaster: isMaster === 1,
+      replicatedAtMs: replicates === 1 ? atMs : beforeMs,
+      priority: weight === undefined ? null : { ready, current, weight },
+    });
+  }
+
+  stop(): void {
+    this.#alarm.stop();
+  }
+}

@@ -1,0 +1,137 @@
+import { isWitness } from '../log/cluster-state.ts';
+import type { TrackValue } from '../ports.ts';
+import { hasLasted, isInContact, isIsolated, takeoverMsOf } from './contact.ts';
+import type { ModePolicy } from './modes/policy.ts';
+import { activeOf, isCapturing, type Turn } from './state.ts';
+
+/** What keepalived reads of a node. It adds one weight for each unit of the value, and one while the file is fresh. */
+export interface Rank {
+  readonly value: TrackValue;
+  readonly ageMs: number;
+}
+
+/** The liveness script accepts three seconds in either direction. */
+export const TrackAge = {
+  /** When all daemons die together, the MASTER's script fails last. */
+  ahead: -2_500,
+  fresh: 0,
+  old: 3_600_000,
+} as const;
+
+/** The other daemons may have died. Their scripts fail within 6 s, and that of an old file after 2 s at the earliest. */
+const isolatedAfterMs = 4_000;
+
+/**
+ * The VIPs never move to a firewall that has fewer flows, unless the MASTER cannot do its job.
+ *
+ * | weights | MASTER | standby |
+ * |---|---|---|
+ * | 2 | its daemon runs | ready |
+ * | 1 | its daemon is dead or isolated; it yields | not ready; or it had all flows when the MASTER's daemon fell silent |
+ * | 0 | | out of contact, and another standby may have more |
+ *
+ * A silent MASTER ties with the standbys, so it stays until the operator's own checks move the VIPs. It loses to a MASTER with a quorum.
+ */
+export function rankOf(turn: Turn, policy: ModePolicy): Rank {
+  const { state, facts, time } = turn;
+  const isOut = state.role.name === 'fenced' || state.exit !== 'none' || state.failure !== null;
+  const offered = isOut || !state.isEligible ? 0 : policy.trackValue(turn);
+  if (!policy.electsWithoutQuorum) return { value: offered, ageMs: TrackAge.fresh };
+  state.masterSinceMs = time.since(facts.vrrp.mastering, state.masterSinceMs);
+  if (hasFailedCheck(turn)) return { value: 0, ageMs: TrackAge.old };
+  return facts.vrrp.mastering ? masterRank(turn, offered) : standbyRank(turn, offered);
+}
+
+function masterRank(turn: Turn, offered: TrackValue): Rank {
+  const { state, facts, group, time } = turn;
+  state.wasComplete = state.trackValue > 0;
+  if (cannotCarry(turn) || isHandingOver(turn)) return { value: offered, ageMs: TrackAge.fresh };
+  // Several standbys are MASTER for a moment in a failover. One that is behind must not win by that.
+  const hasWon = group.epoch > 0 && time.hasPassed(state.masterSinceMs + takeoverMsOf(turn));
+  const value = Math.max(offered, state.trackValue, Number(hasWon)) as TrackValue;
+  if (group.epoch === 0) return { value, ageMs: TrackAge.fresh };
+  if (value === 0) return { value, ageMs: state.trackAgeMs };
+  const isSilent =
+    isIsolated(turn) &&
+    (state.trackAgeMs === TrackAge.old || time.hasPassed(state.contact.atMs + isolatedAfterMs));
+  if (isSilent) return { value, ageMs: TrackAge.old };
+  return { value, ageMs: facts.needsActiveNode ? TrackAge.fresh : TrackAge.ahead };
+}
+
+function standbyRank(turn: Turn, offered: TrackValue): Rank {
+  const { state, group } = turn;
+  if (state.isEligible || isInContact(turn)) state.wasComplete = state.isEligible;
+  if (state.isEligible || group.epoch === 0) return { value: offered, ageMs: TrackAge.fresh };
+  const wasFresh = state.trackAgeMs !== TrackAge.old;
+  const isFresh = isInContact(turn) ? wasFresh || hasLasted(turn) : wasFresh && isNext(turn);
+  return { value: 0, ageMs: isFresh ? TrackAge.fresh : TrackAge.old };
+}
+
+/** No standby has more flows, and this one can tie with the silent MASTER. */
+function isNext(turn: Turn): boolean {
+  const { state, facts } = turn;
+  const isBarred = state.isDrained || facts.missingHooks !== null;
+  return state.wasComplete && !isBarred && !isIsolated(turn) && !outranksLastActive(turn);
+}
+
+/** A newer MASTER has the traffic, its rules are gone, or an operator has removed it. In shadow mode, conntrackd has the flows. */
+function cannotCarry(turn: Turn): boolean {
+  const { options, state, facts } = turn;
+  const isDeposed = state.role.name === 'fenced' && isOtherActive(turn);
+  const lacksRules = facts.areHooksChecked && facts.missingHooks !== null;
+  const isRemoved =
+    isCapturing(state.role) && !facts.cluster.members.some(({ id }) => id === options.node);
+  return isDeposed || lacksRules || isRemoved || !options.writesKernel;
+}
+
+function isHandingOver(turn: Turn): boolean {
+  const { options, state, facts, time } = turn;
+  // The value that it leaves behind was decided while it still captured.
+  if (state.exit === 'resigned') return state.trackValue === 0 || isOnlyFirewall(turn);
+  if (state.failure !== null)
+    return (options.isLossless || facts.needsActiveNode) && hasSuccessor(turn);
+  const isPlanned =
+    state.exit !== 'none' || state.isDrained || !time.hasPassed(state.stepBackUntilMs);
+  return (isPlanned || facts.shortage !== null) && hasSuccessor(turn);
+}
+
+/** Another firewall has this kernel's flows, and gets the new ones. */
+function hasSuccessor(turn: Turn): boolean {
+  const { options, state, facts } = turn;
+  if (!isCapturing(state.role) || state.role.gap !== 0) return false;
+  if (!facts.isGuest && !isInContact(turn)) return false;
+  return facts.cluster.members.some(
+    ({ id, reachable }) => id !== options.node && reachable && facts.log.member(id)?.ready,
+  );
+}
+
+function isOtherActive({ options, group }: Turn): boolean {
+  return (activeOf(group) ?? options.node) !== options.node;
+}
+
+function isOnlyFirewall({ options, facts }: Turn): boolean {
+  const { cluster, log } = facts;
+  return cluster.members.every(({ id }) => id === options.node || isWitness(log.member(id)));
+}
+
+/** With equal weights this firewall would preempt the other. */
+function outranksLastActive({ facts, group }: Turn): boolean {
+  const [own, other] = [facts.vrrp.priority, facts.peers.get(group.node ?? '')?.priority];
+  return own != null && other != null && own.ready > other.current;
+}
+
+/**
+ * An operator's check has failed since the firewalls last had equal weights, and without raftwall another firewall would get the VIPs now.
+ * Our weights must not keep them on a firewall that cannot forward.
+ */
+function hasFailedCheck(turn: Turn): boolean {
+  const { state, facts } = turn;
+  const own = facts.vrrp.priority?.current;
+  if (own === undefined) return false;
+  const isStandby = isOtherActive(turn) && isInContact(turn);
+  if (own >= state.checkedPriority || isStandby || hasSuccessor(turn)) state.checkedPriority = own;
+  if (own === state.checkedPriority) return false;
+  return facts.cluster.members.some(
+    ({ id }) => (facts.peers.get(id)?.priority?.current ?? 0) > own,
+  );
+}
