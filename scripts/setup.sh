@@ -17,7 +17,7 @@ TESTS=(
   conntrackd=conntrackd openssl=openssl perl=perl promtool=prometheus faketime=faketime
   chromium=chromium prlimit=util-linux mkfs.ext4=e2fsprogs tc=iproute2
   systemd-analyze=systemd strace=strace lintian=lintian groff=groff-base mmdebstrap=mmdebstrap shellcheck=shellcheck
-  dpkg-deb=dpkg adduser=adduser rpmbuild=rpm rpmlint=rpmlint systemd-nspawn=systemd-container
+  dpkg-deb=dpkg adduser=adduser rpmbuild=rpm rpmlint=rpmlint secilc=secilc systemd-nspawn=systemd-container
 )
 PATH="$PATH:/usr/sbin:/sbin"
 

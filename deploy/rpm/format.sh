@@ -7,6 +7,7 @@ build_rpm() {
   place_tree "$1" "$top/usr" /usr
   link_programs "$top/usr" sbin
   add_systemd_files "$top/usr"
+  install -D -m 644 deploy/rpm/raftwall.cil "$top/usr/share/selinux/packages/raftwall.cil"
   set_dates "$top"
   if $is_fast; then payload=w1.gzdio; fi
   $has_runtime || options=(--with system_node)

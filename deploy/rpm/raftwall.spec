@@ -22,6 +22,8 @@ Requires: openssl, procps, systemd
 Requires: nodejs(engine) >= 20.19
 %endif
 Requires(post): systemd
+Requires(post): (policycoreutils if selinux-policy-base)
+OrderWithRequires: selinux-policy-base
 Recommends: keepalived, conntrack-tools, nftables, kmod
 
 %description
@@ -37,6 +39,11 @@ hardlink --quiet %{buildroot}/usr/lib/raftwall/node_modules
 
 %post
 systemd-sysusers raftwall.conf
+# Also while SELinux is disabled, since it may be enabled later. `raftwall doctor` reports a failure.
+if [ -e /etc/selinux/config ] && command -v semodule >/dev/null; then
+  semodule -X 200 -i /usr/share/selinux/packages/raftwall.cil || :
+  restorecon -R -i /var/lib/raftwall/keepalived || :
+fi
 # The FIFO must exist and belong to the daemon before keepalived starts.
 systemd-tmpfiles --create raftwall.conf
 # These fail in a container, where the host owns the kernel settings.
@@ -46,6 +53,12 @@ modprobe -q nf_conntrack_netlink 2>/dev/null || :
 %preun
 if [ "$1" = 0 ] && [ -d /run/systemd/system ]; then
   systemctl disable --now raftwalld.service || :
+fi
+
+%postun
+if [ "$1" = 0 ] && [ -e /etc/selinux/config ] && command -v semodule >/dev/null; then
+  semodule -X 200 -r raftwall || :
+  restorecon -R -i /var/lib/raftwall/keepalived || :
 fi
 
 %posttrans
@@ -65,6 +78,7 @@ fi
 /usr/lib/tmpfiles.d/raftwall.conf
 /usr/share/bash-completion/completions/raftwall
 /usr/share/fish/vendor_completions.d/raftwall.fish
+/usr/share/selinux/packages/raftwall.cil
 /usr/share/zsh/site-functions/_raftwall
 %doc /usr/share/doc/raftwall
 %doc /usr/share/man/man8/*

@@ -64,6 +64,17 @@ it('--system-node builds packages that require Node.js and carry none', async ()
   await expectCluster(join(top, 'bin'));
 });
 
+it('H14 the RPM has the SELinux module, and installs it before the FIFO is created', () => {
+  const directory = scratch();
+  succeed(REPOSITORY, 'bash', BUILD, '--fast', '--system-node', '--output', directory, 'rpm');
+  const query = (what: string): string =>
+    succeed(directory, 'rpm', '--query', what, '--package', '*.rpm');
+  const [, file] = /semodule -X 200 -i (\S+).*restorecon.*systemd-tmpfiles/s.exec(
+    query('--scripts'),
+  )!;
+  expect(query('--list').split('\n')).toContain(file);
+});
+
 it('two builds give the same bytes', () => {
   const [first, second] = [buildFast(), buildFast()];
   for (const format of ['deb', 'rpm', 'tar'] as const)

@@ -19,6 +19,7 @@ import { grantedBufferChecks, kernelChecks } from './kernel-checks.ts';
 import { surveyChecks } from './member-checks.ts';
 import { natPortChecks } from './nat-port-checks.ts';
 import { rulesetChecks } from './ruleset-checks.ts';
+import { selinuxChecks } from './selinux-checks.ts';
 
 export interface DiagnosisOptions {
   readonly configFile: string;
@@ -122,6 +123,10 @@ async function vrrpChecks(
     const findings = [
       ...keepalivedChecks(conf, config),
       ...(await keepalivedUserChecks(conf, config.vrrp, host)),
+      ...(await selinuxChecks(
+        [config.vrrp.fifo, ...config.vrrp.groups.map((it) => it.trackFile)],
+        host,
+      )),
     ];
     const vips = conf.instances.flatMap(({ addresses }) => addresses.map(({ address }) => address));
     return { findings, vips };
