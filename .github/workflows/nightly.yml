@@ -28,6 +28,9 @@ jobs:
           - { part: setup, node: 20 }
           - { part: sites, node: 20 }
           - { part: routed, node: 20 }
+          - { part: debian-13, node: 20 }
+          - { part: bird-3, node: 20 }
+          - { part: new-nft, node: 20 }
           - { part: soak, node: 20 }
           - { part: release, node: 20 }
           - { part: dashboard, node: 20 }

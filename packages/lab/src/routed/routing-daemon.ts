@@ -36,14 +36,18 @@ export async function startBird(host: Namespace, directory: string, config: stri
   new ManagedProcess(child, { name: 'bird', logFile: join(directory, 'bird.log') });
 }
 
-/** The daemons share a private /run and /var/tmp, where their sockets and crash logs have fixed names. */
+/** The daemons share private directories, in which their configuration, sockets, state and crash logs have fixed names. */
 async function startFrr(host: Namespace, directory: string, config: string): Promise<void> {
   const file = join(directory, 'frr.conf');
   writeFileSync(file, config);
   const script = [
     'exec 3<"$0"; mount -t tmpfs none /run; mount -t tmpfs none /var/tmp',
     'install -d -o frr -g frr /run/frr; cat <&3 >/run/frr.conf',
-    ...FRR_DAEMONS.map((it) => `/usr/lib/frr/${it} -d -P 0 -f /dev/null --log stdout`),
+    'mount -t tmpfs none /var/lib; install -d -o frr -g frr /var/lib/frr; PATH=$PATH:/usr/lib/frr',
+    'mount -t tmpfs none /etc/frr; touch /etc/frr/vtysh.conf /etc/frr/frr.conf',
+    // From FRR 9 on, static routes are configured through mgmtd.
+    'zebra --version; if command -v mgmtd; then mgmtd -d -P 0 --log stdout; fi',
+    ...FRR_DAEMONS.map((it) => `${it} -d -P 0 --log stdout`),
     'vtysh -f /run/frr.conf; echo configured',
   ].join('\n');
   let isConfigured = false;

@@ -26,7 +26,7 @@ async function expectRoutes(site: RoutedSite, sessions: Sessions, over: readonly
 }
 
 it.each(['bird-ecmp', 'frr-ecmp'] as const)(
-  '%s: routes leave a firewall that stops, hangs or loses a router, and traffic goes on without any raftwalld',
+  'H10 %s: routes leave a firewall that stops, hangs or loses a router, and traffic goes on without any raftwalld',
   (config) =>
     withSite({ firewalls: 3, snat: true, config }, async (site) => {
       const { topology, firewalls: all } = site.cluster;
@@ -89,7 +89,7 @@ it.each([
   { config: 'bird-standby', vrrp: false },
   { config: 'frr-standby', vrrp: true },
 ] as const)(
-  '$config, VRRP $vrrp: the routes follow the active node through a drain, a lost link and power loss',
+  'H10 $config, VRRP $vrrp: the routes follow the active node through a drain, a lost link and power loss',
   (options) =>
     withSite({ firewalls: 3, snat: true, ...options }, async (site) => {
       const { topology, firewalls: all } = site.cluster;
