@@ -13,6 +13,7 @@ export class HookProbes {
   readonly #nat: NatProbe;
   readonly #ipv4: TrackingProbe | null;
   readonly #ipv6: TrackingProbe | null;
+  #hadIpv6Rules = false;
 
   constructor(options: { readonly namespace?: string }, commands: CommandChannel) {
     this.#nat = new NatProbe(options);
@@ -23,9 +24,14 @@ export class HookProbes {
   /** @throws {NetlinkError} If the kernel does not answer. */
   async look(): Promise<KernelHooks> {
     const chains = this.#nat.probe();
+    const ipv4 = (await this.#ipv4?.probe()) ?? null;
+    const ipv6 = (await this.#ipv6?.probe()) ?? null;
+    this.#hadIpv6Rules ||= ipv6 === true;
+    // Many firewalls have stateful rules for IPv4 only. Our table makes their kernels track IPv6 too, and those flows lack no rule.
+    const isIpv4Only = this.#ipv6?.hasSeenOwnTable === true && !this.#hadIpv6Rules;
     return {
-      ipv4: { tracks: (await this.#ipv4?.probe()) ?? null, translates: chains.ipv4 },
-      ipv6: { tracks: (await this.#ipv6?.probe()) ?? null, translates: chains.ipv6 },
+      ipv4: { tracks: ipv4, translates: chains.ipv4 },
+      ipv6: { tracks: isIpv4Only ? ipv4 : ipv6, translates: chains.ipv6 },
     };
   }
 

@@ -3,6 +3,7 @@ import type { DaemonConfig } from './config/options.ts';
 import { blockConntrackd } from './conntrackd-block.ts';
 import type { Logger } from './logger.ts';
 import { NetlinkKernel } from './netlink-kernel.ts';
+import { removeStaleTables } from './own-tables.ts';
 import { kernelOptions, replicationOptions } from './part-options.ts';
 import { type NetlinkReplyQueue, openReplyQueue } from './reply-queue.ts';
 import { AddressSignals } from './route-signals.ts';
@@ -33,6 +34,7 @@ export async function joinHost(
   const routeSink = apply && config.routing ? new AddressSignals(config.routing, logger) : null;
   stops.push(async () => routeSink?.stop());
   await routeSink?.start();
+  await removeStaleTables(logger);
   stops.push(await blockConntrackd(config, logger));
   const kernel = new NetlinkKernel(kernelOptions(config), { onFailure, logger });
   stops.push(() => kernel.close());

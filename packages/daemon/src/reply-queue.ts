@@ -92,7 +92,7 @@ export class NetlinkReplyQueue {
     this.#rules = new QueueRules({ queueNumber: this.#queue.number, selectors, holdsArrivals });
     if (await this.#rules.install()) return;
     this.#logger.warn(
-      'This kernel lacks nft_queue, so a ruleset that is saved with `nft list ruleset` does not load. Remove the table inet raftwall from such a file.',
+      'This kernel lacks nft_queue, so a ruleset that is saved as JSON does not load. Save it as text, with `nft list ruleset`.',
     );
   }
 

@@ -1,6 +1,5 @@
 import { createHash } from 'node:crypto';
-import { OWN_TABLE } from '@raftwall/netlink/constants';
-import { CONNTRACKD_TABLE } from './conntrackd-block.ts';
+import { OWN_TABLES } from '@raftwall/netlink/constants';
 
 /** What the tools of a firewall say of its rules; empty where a tool is missing. */
 export interface RulesetTexts {
@@ -31,8 +30,7 @@ export function rulesetDigests(
   }
   for (const [name, rules] of nftTables(texts.nft)) {
     // keepalived and raftwalld write their own tables.
-    if (name.endsWith(' keepalived') || [`inet ${OWN_TABLE}`, CONNTRACKD_TABLE].includes(name))
-      continue;
+    if (name.endsWith(' keepalived') || OWN_TABLES.some((own) => name === `inet ${own}`)) continue;
     // The same rules again, without what nft does not know of iptables' matches.
     if (!tables.has(iptablesName(name))) tables.set(`nft ${name}`, rules);
   }

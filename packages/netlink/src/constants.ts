@@ -18,6 +18,10 @@ export const NFPROTO_BRIDGE = 7;
 
 /** The nftables table, of the family inet, that has raftwalld's own rules. */
 export const OWN_TABLE = 'raftwall';
+/** The table with which raftwalld blocks conntrackd. */
+export const CONNTRACKD_TABLE = 'raftwall_conntrackd';
+/** All nftables tables of raftwalld. Their family is inet. */
+export const OWN_TABLES: readonly string[] = [OWN_TABLE, CONNTRACKD_TABLE];
 
 /** IPPROTO_* of linux/in.h and linux/in6.h. */
 export const Protocol = {

@@ -55,6 +55,7 @@ export {
   eventListenerDefaults,
 } from './options.ts';
 export { type Pace, pauseMs } from './pace.ts';
+export { deleteInetTable } from './queue/nft-transaction.ts';
 export { PacketQueue, type QueuedPacket } from './queue/packet-queue.ts';
 export { QueueRules } from './queue/queue-rules.ts';
 export type { QueueSelector } from './queue/queue-ruleset.ts';

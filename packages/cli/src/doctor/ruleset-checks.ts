@@ -1,4 +1,4 @@
-import { OWN_TABLE } from '@raftwall/netlink/constants';
+import { OWN_TABLES } from '@raftwall/netlink/constants';
 import { error, type Finding, ok, orOk, warning } from './finding.ts';
 import type { Host } from './host.ts';
 import { type NatContext, natChecks } from './nat-checks.ts';
@@ -90,7 +90,7 @@ const unmovable: readonly Unmovable[] = [
   },
 ];
 
-const ownTable = new RegExp(`^table inet ${OWN_TABLE}(?:_conntrackd)? \\{$.*?^\\}$`, 'gms');
+const ownTable = new RegExp(`^table inet (?:${OWN_TABLES.join('|')}) \\{$.*?^\\}$`, 'gms');
 
 /** What the tools print, in one text, without raftwalld's own rules. */
 async function rulesetText(host: Host): Promise<string | null> {

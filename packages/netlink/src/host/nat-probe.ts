@@ -24,12 +24,10 @@ export class NatProbe {
   /** @throws {NetlinkError} If the kernel refuses the dump, or the ruleset changes during every attempt. */
   probe(): NatChains {
     const [ipv4, ipv6] = [isNatChainOf(AF_INET), isNatChainOf(AF_INET6)];
-    const search = this.#chains.search([ipv4, ipv6]);
-    let step = search.next();
-    while (!step.done) step = search.next();
+    const found = this.#chains.searchNow([ipv4, ipv6]);
     return {
-      ipv4: step.value.has(ipv4) || new LegacyIptables(AF_INET, this.#namespace).hasNat(),
-      ipv6: step.value.has(ipv6) || new LegacyIptables(AF_INET6, this.#namespace).hasNat(),
+      ipv4: found.has(ipv4) || new LegacyIptables(AF_INET, this.#namespace).hasNat(),
+      ipv6: found.has(ipv6) || new LegacyIptables(AF_INET6, this.#namespace).hasNat(),
     };
   }
 

@@ -16,7 +16,7 @@ import {
 import { NetlinkSocket } from '../socket/netlink-socket.ts';
 
 // linux/netfilter/nfnetlink.h and nf_tables.h.
-const DUMP_MESSAGE = { chains: 4, rules: 7 } as const;
+const DUMP_MESSAGE = { tables: 1, chains: 4, rules: 7 } as const;
 const NFT_MSG_GETGEN = 16;
 const NFTA_GEN_ID = 1;
 
@@ -26,7 +26,7 @@ const DUMP_ATTEMPTS_MAX = 10;
 
 type Subject = keyof typeof DUMP_MESSAGE;
 
-/** Tests a chain or rule, given the family of its table and its netlink attributes. */
+/** Tests a table, chain or rule, given the family of its table and its netlink attributes. */
 export type NftablesTest = (family: number, attributes: Buffer) => boolean;
 
 interface Message {
@@ -35,7 +35,7 @@ interface Message {
   readonly body: Buffer;
 }
 
-/** Reads the chains or the rules of nftables, which iptables-nft uses too. */
+/** Reads the tables, chains or rules of nftables, which iptables-nft uses too. */
 export class NftablesReader {
   readonly #subject: Subject;
   readonly #namespace: string | undefined;
@@ -70,6 +70,14 @@ export class NftablesReader {
       if (passed !== null && this.generation() === generation) return passed;
     }
     throw this.#error(constants.errno.EINTR);
+  }
+
+  /** `search` without pauses, for a dump that is small. */
+  searchNow(tests: readonly NftablesTest[]): ReadonlySet<NftablesTest> {
+    const search = this.search(tests);
+    let step = search.next();
+    while (!step.done) step = search.next();
+    return step.value;
   }
 
   close(): void {

@@ -20,6 +20,8 @@ type SocketPair = readonly [sender: LoopbackSocket, receiver: LoopbackSocket];
  * A datagram over loopback that leaves an entry proves tracking. One that leaves none proves nothing: loopback may be down,
  * filtered, exempt by `notrack` or in another zone. Then the ruleset decides.
  *
+ * The table of `QueueRules` enables tracking too, but filters nothing. Once it has been seen, only the operator's rules decide.
+ *
  * The entry is deleted by the command thread: ctnetlink has one lock for all namespaces (`nfnl_lock` of nfnetlink.c), which a
  * `conntrack -F` holds for seconds.
  */
@@ -30,6 +32,7 @@ export class TrackingProbe {
   readonly #sockets: SocketPair | null;
   readonly #batch = new CommandBatch();
   readonly #entry = new ConntrackEntry();
+  #hasSeenOwnTable = false;
   #closed = false;
 
   /**
@@ -47,22 +50,37 @@ export class TrackingProbe {
     if (this.#sockets !== null) this.#fill(family, this.#sockets);
   }
 
+  /** Whether a probe has found the table of `QueueRules`. It stays true, because that table returns after a flush. */
+  get hasSeenOwnTable(): boolean {
+    return this.#hasSeenOwnTable;
+  }
+
   /**
    * Whether the kernel tracks connections now; one call at a time.
    *
    * @throws {NetlinkError} If the kernel refuses a request. @throws {ChannelClosedError} If the probe or its channel is closed.
    */
   async probe(): Promise<boolean> {
-    if (await this.#leavesEntry()) return true;
+    if (await this.#isProven()) return true;
     if (this.#closed) throw new ChannelClosedError('tracking probe is closed');
     // A flush may have deleted the first entry, and tracking can be enabled without a rule, for example by Open vSwitch.
-    return (await this.#rules.exist()) || (await this.#leavesEntry());
+    return (await this.#rules.exist()) || (await this.#isProven());
   }
 
   close(): void {
     this.#closed = true;
     for (const socket of this.#sockets ?? []) socket.close();
     this.#rules.close();
+  }
+
+  /** The table may come or go while the datagram is under way. */
+  async #isProven(): Promise<boolean> {
+    return !this.#checkOwnTable() && (await this.#leavesEntry()) && !this.#checkOwnTable();
+  }
+
+  #checkOwnTable(): boolean {
+    if (!this.#closed) this.#hasSeenOwnTable ||= this.#rules.hasOwnTable();
+    return this.#hasSeenOwnTable;
   }
 
   async #leavesEntry(): Promise<boolean> {

@@ -1,9 +1,11 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { NFPROTO_BRIDGE, NFPROTO_INET } from '../constants.ts';
+import { NFPROTO_BRIDGE, NFPROTO_INET, OWN_TABLE } from '../constants.ts';
 import { LegacyIptables, NAT_TARGETS } from './legacy-iptables.ts';
 import { attribute, attributes, NftablesReader, textAttribute } from './nftables-reader.ts';
 
 // linux/netfilter/nf_tables.h and nf_tables_compat.h.
+/** NFTA_TABLE_NAME and NFTA_RULE_TABLE. */
+const NFTA_TABLE = 1;
 const NFTA_RULE_EXPRESSIONS = 4;
 const NFTA_LIST_ELEM = 1;
 const NFTA_EXPR_NAME = 1;
@@ -28,16 +30,18 @@ interface Result {
   readonly isFound: boolean;
 }
 
-/** Checks the ruleset for a rule that needs connection tracking. The kernel tracks an address family as long as there is one. */
+/** Checks the operator's rules for one that needs connection tracking. The kernel tracks an address family as long as there is one. */
 export class TrackingRules {
   readonly #family: number;
   readonly #rules: NftablesReader;
+  readonly #tables: NftablesReader;
   readonly #legacy: LegacyIptables;
   #last: Result | null = null;
 
   constructor(family: number, namespace: string | undefined) {
     this.#family = family;
     this.#rules = new NftablesReader('rules', namespace);
+    this.#tables = new NftablesReader('tables', namespace);
     this.#legacy = new LegacyIptables(family, namespace);
   }
 
@@ -46,7 +50,13 @@ export class TrackingRules {
     return (await this.#existInNftables()) || this.#legacy.uses(EXTENSIONS);
   }
 
+  /** Whether the table of `QueueRules` exists, which enables tracking too. @throws {NetlinkError} */
+  hasOwnTable(): boolean {
+    return this.#tables.searchNow([isOwn]).size > 0;
+  }
+
   close(): void {
+    this.#tables.close();
     this.#rules.close();
   }
 
@@ -65,7 +75,7 @@ export class TrackingRules {
   }
 
   #enablesTracking(family: number, rule: Buffer): boolean {
-    if (!this.#isCoveredBy(family)) return false;
+    if (!this.#isCoveredBy(family) || isOwn(family, rule)) return false;
     const expressions = attributes(attribute(rule, NFTA_RULE_EXPRESSIONS), NFTA_LIST_ELEM);
     return [...expressions].some((expression) => {
       const name = textAttribute(expression, NFTA_EXPR_NAME);
@@ -82,4 +92,8 @@ export class TrackingRules {
   #isCoveredBy(family: number): boolean {
     return family === this.#family || family === NFPROTO_INET || family === NFPROTO_BRIDGE;
   }
+}
+
+function isOwn(family: number, tableOrRule: Buffer): boolean {
+  return family === NFPROTO_INET && textAttribute(tableOrRule, NFTA_TABLE) === OWN_TABLE;
 }

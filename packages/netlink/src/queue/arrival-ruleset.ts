@@ -7,6 +7,7 @@ import {
   hasTcpFlags,
   is,
   isDead,
+  isLoopback,
   isSynAck,
   KeyType,
   type NftChain,
@@ -21,25 +22,40 @@ const ARRIVAL_PRIORITY = -250;
 const ARRIVED_PRIORITY = -199;
 /** A reply that has passed without its flow is dropped, and so are the next ones until one is held again. */
 const UNREPLIED_MS = 1_000;
-const LOOPBACK_INDEX = 1;
+const ESTABLISHED_MS = 10_000;
 const CtState = { established: 2, untracked: 64 } as const;
 const EchoReply = { icmp: 0, icmpv6: 129 } as const;
 /** RST and ACK with the sequence number 0. The RST of an open connection has that connection's number. */
 const refusesSyn = [...hasTcpFlags(0x14), nft.transportBytes(4, 4), is(nft.hostU32(0))];
 
 const families = [
-  { family: AF_INET, name: 'passed4', type: KeyType.ipv4, sourceAt: 12, bytes: 4 },
-  { family: AF_INET6, name: 'passed6', type: KeyType.ipv6, sourceAt: 8, bytes: 16 },
+  {
+    family: AF_INET,
+    passed: 'passed4',
+    tried: 'tried4',
+    type: KeyType.ipv4,
+    sourceAt: 12,
+    bytes: 4,
+  },
+  {
+    family: AF_INET6,
+    passed: 'passed6',
+    tried: 'tried6',
+    type: KeyType.ipv6,
+    sourceAt: 8,
+    bytes: 16,
+  },
 ] as const;
 
-/** The UDP tuples of which a packet has passed lately. They expire before their conntrack entries do. */
-export const arrivalSets: readonly NftSet[] = families.map(({ name, type, bytes }) => ({
-  name,
-  keyType: [type, type, KeyType.port, KeyType.port].reduce((all, it) => (all << 6) | it, 0),
-  keyBytes: 2 * bytes + 8,
-  size: 262_144,
-  timeoutMs: 10_000,
-}));
+/** The UDP tuples of which a packet has passed lately, with an established flow or without. They expire before their conntrack entries do. */
+export const arrivalSets: readonly NftSet[] = families.flatMap(({ passed, tried, type, bytes }) => {
+  const keyType = [type, type, KeyType.port, KeyType.port].reduce((all, it) => (all << 6) | it, 0);
+  const tuples = { keyType, keyBytes: 2 * bytes + 8, size: 262_144 };
+  return [
+    { ...tuples, name: passed, timeoutMs: ESTABLISHED_MS },
+    { ...tuples, name: tried, timeoutMs: UNREPLIED_MS },
+  ];
+});
 
 /**
  * The chains that queue the packets which may be first replies, before conntrack sees them: SYN-ACKs, echo replies, the first UDP
@@ -58,7 +74,12 @@ export function arrivalChains(queue: Expression): readonly NftChain[] {
       [NF_INET_PRE_ROUTING, ARRIVAL_PRIORITY],
       [
         [...hasProtocol(Protocol.tcp), ...isSynAck, hold],
-        ...families.map((it) => [...udpTupleOf(it), nft.isNotIn(it.name), hold]),
+        ...families.map((it) => [
+          ...udpTupleOf(it),
+          nft.isNotIn(it.passed),
+          nft.isNotIn(it.tried),
+          hold,
+        ]),
         [...hasProtocol(Protocol.icmp), ...hasType(EchoReply.icmp), hold],
         [...hasProtocol(Protocol.icmpv6), ...hasType(EchoReply.icmpv6), hold],
         [...hasProtocol(Protocol.tcp), ...refusesSyn, hold],
@@ -68,7 +89,7 @@ export function arrivalChains(queue: Expression): readonly NftChain[] {
       ],
     ),
     chain('hold_arrival', null, [
-      [nft.meta(MetaKey.inputInterface), is(nft.hostU32(LOOPBACK_INDEX)), nft.accept],
+      [nft.meta(MetaKey.inputInterface), isLoopback, nft.accept],
       [...hasState(CtState.untracked), nft.accept],
       [...isDead, nft.accept],
       [queue],
@@ -80,10 +101,10 @@ export function arrivalChains(queue: Expression): readonly NftChain[] {
         ...families.map((it) => [
           ...hasState(CtState.established),
           ...udpTupleOf(it),
-          nft.change('update', it.name),
+          nft.change('update', it.passed),
           nft.accept,
         ]),
-        ...families.map((it) => [...udpTupleOf(it), nft.change('add', it.name, UNREPLIED_MS)]),
+        ...families.map((it) => [...udpTupleOf(it), nft.change('add', it.tried)]),
       ],
     ),
   ];

@@ -15,8 +15,16 @@ const TRANSPORT_HEADER = 2;
 const NFT_GOTO = -4;
 const NFT_LOOKUP_F_INV = 1;
 const QUEUE_BYPASS = 1;
+const INTERFACE_NAME_BYTES = 16;
 
-export const MetaKey = { mark: 3, inputInterface: 4, family: 15, protocol: 16 } as const;
+export const MetaKey = {
+  mark: 3,
+  inputInterface: 4,
+  outputInterface: 5,
+  inputName: 6,
+  family: 15,
+  protocol: 16,
+} as const;
 export const CtKey = {
   state: 0,
   direction: 1,
@@ -84,15 +92,9 @@ export function isNotIn(set: string): Expression {
   return expression('lookup', set, REGISTER, null, null, NFT_LOOKUP_F_INV);
 }
 
-/** @param timeoutMs Of the element, instead of the set's own. */
-export function change(
-  operation: keyof typeof SetOperation,
-  set: string,
-  timeoutMs?: number,
-): Expression {
-  const timeout = timeoutMs === undefined ? null : Buffer.alloc(8);
-  timeout?.writeUInt32BE(timeoutMs!, 4);
-  return expression('dynset', set, null, SetOperation[operation], REGISTER, null, timeout);
+/** The element gets the set's timeout. With one of its own, an update could exceed it, and a saved ruleset would not load. */
+export function change(operation: keyof typeof SetOperation, set: string): Expression {
+  return expression('dynset', set, null, SetOperation[operation], REGISTER);
 }
 
 function verdict(...data: Attributes): Expression {
@@ -109,8 +111,21 @@ export function queue(number: number): Expression {
   return expression('queue', networkU16(number), networkU16(1), networkU16(QUEUE_BYPASS));
 }
 
-/** The same by iptables' NFQUEUE target, revision 3, which needs CONFIG_NFT_COMPAT. */
+/**
+ * The same by iptables' NFQUEUE target, revision 3, which needs CONFIG_NFT_COMPAT.
+ *
+ * nft lists the target as the statement that this kernel lacks, so a saved ruleset would not load. A match that is always true comes
+ * first, since no interface has a slash in its name. nft prints that name unescaped, which makes the rest of the line a comment.
+ */
 export function queueTarget(number: number): Expression {
   const info = new Uint8Array(Uint16Array.of(number, 1, QUEUE_BYPASS, 0).buffer);
-  return expression('target', 'NFQUEUE', 3, info);
+  const name = Buffer.from('/" # "xtables'.padEnd(INTERFACE_NAME_BYTES, '\0'));
+  const parts = [
+    meta(MetaKey.inputName),
+    compare('!=', name),
+    expression('target', 'NFQUEUE', 3, info),
+  ];
+  return (writer) => {
+    for (const write of parts) write(writer);
+  };
 }

@@ -1,7 +1,6 @@
 import { constants } from 'node:os';
-import { AF_INET, NFPROTO_INET, OWN_TABLE } from '../constants.ts';
+import { AF_INET, OWN_TABLE } from '../constants.ts';
 import { NetlinkError } from '../errors.ts';
-import { sendInBackground } from '../socket/libc.ts';
 import { LoopbackSocket } from '../socket/loopback-socket.ts';
 import { MessageWriter } from '../socket/message-writer.ts';
 import { withNamespace } from '../socket/namespace.ts';
@@ -9,13 +8,13 @@ import {
   NETLINK_NETFILTER,
   NLM_F_CREATE,
   NLM_F_DUMP,
-  NLM_F_REQUEST,
   SUBSYSTEM_NFTABLES,
 } from '../socket/netlink-protocol.ts';
 import { NetlinkSocket } from '../socket/netlink-socket.ts';
-import { answersOf, firstRefusal, writeFamilyHeader } from '../socket/nfnetlink.ts';
+import { answersOf, firstRefusal } from '../socket/nfnetlink.ts';
 import { arrivalChains, arrivalSets } from './arrival-ruleset.ts';
 import * as nft from './nft-expressions.ts';
+import { Message, transact, writeRequest } from './nft-transaction.ts';
 import {
   aliveSet,
   KeyType,
@@ -26,23 +25,14 @@ import {
   queueSets,
 } from './queue-ruleset.ts';
 
-// linux/netfilter/nfnetlink.h and nf_tables.h.
-const Batch = { begin: 16, end: 17 } as const;
-const Message = {
-  newTable: 0,
-  deleteTable: 2,
-  newChain: 3,
-  newRule: 6,
-  getRules: 7,
-  newSet: 9,
-  getElements: 13,
-  newGeneration: 15,
-  getGeneration: 16,
-} as const;
+// linux/netlink.h and linux/netfilter/nf_tables.h.
 const NLM_F_APPEND = 0x800;
 /** After the netlink header, the nfgenmsg and the header of NFTA_GEN_ID. */
 const GENERATION_OFFSET = 24;
 const NFTA_RULE_EXPRESSIONS = 4;
+const NFTA_RULE_USERDATA = 7;
+/** User data of each rule: type, length and value. nft does not list this type, so a rule from a saved ruleset lacks it. */
+const STAMP = Buffer.from('\x7f\x09raftwalld');
 const NFTA_SET_ID = 10;
 const NFTA_SET_TIMEOUT = 11;
 const NFTA_SET_USERDATA = 13;
@@ -134,13 +124,17 @@ export class QueueRules {
     const generation = this.#generation();
     if (generation !== null && generation === this.#completeAt) return true;
     let count = 0;
+    let isStamped = true;
     for (const answer of this.#ask(Message.getRules, [OWN_TABLE], NLM_F_DUMP)) {
-      if (isOfType(answer, Message.newRule)) count += 1;
+      if (!isOfType(answer, Message.newRule)) continue;
+      count += 1;
+      isStamped &&= answer.includes(STAMP);
     }
     // A change during the dump spoils the count. The next heartbeat counts again.
     if (generation !== this.#generation()) return true;
-    if (count === this.#ruleCount) this.#completeAt = generation;
-    return count === this.#ruleCount;
+    const isComplete = isStamped && count === this.#ruleCount;
+    if (isComplete) this.#completeAt = generation;
+    return isComplete;
   }
 
   #generation(): number | null {
@@ -161,7 +155,7 @@ export class QueueRules {
 
   #replace(queue: nft.Expression): Promise<number> {
     const { selectors, holdsArrivals } = this.#options;
-    const sets = [...queueSets, ...(holdsArrivals ? arrivalSets : [])];
+    const sets = [...queueSets(selectors), ...(holdsArrivals ? arrivalSets : [])];
     const chains = [
       ...queueChains(selectors, this.#heartbeat.port, queue),
       ...(holdsArrivals ? arrivalChains(queue) : []),
@@ -180,20 +174,8 @@ export class QueueRules {
     });
   }
 
-  /** A transaction waits while another program loads its ruleset, which can take seconds. @returns the errno */
-  async #transact(write: () => void): Promise<number> {
-    const writer = this.#writer;
-    const mark = (type: number): void => {
-      writer.begin(type, NLM_F_REQUEST, 0);
-      writeFamilyHeader(writer, 0, SUBSYSTEM_NFTABLES);
-      writer.end();
-    };
-    writer.clear();
-    mark(Batch.begin);
-    write();
-    mark(Batch.end);
-    await sendInBackground(this.#socket.fd, writer.bytes, writer.length);
-    return firstRefusal(this.#socket);
+  #transact(write: () => void): Promise<number> {
+    return transact(this.#socket, this.#writer, write);
   }
 
   #addSet({ name, keyType, keyBytes, size, timeoutMs }: NftSet, id: number): void {
@@ -223,17 +205,13 @@ export class QueueRules {
       const nest = writer.openNest(NFTA_RULE_EXPRESSIONS);
       for (const write of rule) write(writer);
       writer.closeNest(nest);
+      writer.attributeBytes(NFTA_RULE_USERDATA, STAMP, STAMP.length);
       writer.end();
     }
   }
 
-  /** More attributes may follow; `end` the message again after them. */
   #add(message: number, attributes: nft.Attributes, flags: number = NLM_F_CREATE): void {
-    const writer = this.#writer;
-    writer.begin((SUBSYSTEM_NFTABLES << 8) | message, NLM_F_REQUEST | flags, 0);
-    writeFamilyHeader(writer, NFPROTO_INET, 0);
-    nft.writeAttributes(writer, attributes);
-    writer.end();
+    writeRequest(this.#writer, message, attributes, flags);
   }
 }
 

@@ -46,7 +46,10 @@ const unrepliedSet: NftSet = {
   size: 262_144,
   timeoutMs: 30_000,
 };
-export const queueSets: readonly NftSet[] = [aliveSet, unrepliedSet];
+
+export function queueSets(selectors: readonly QueueSelector[]): readonly NftSet[] {
+  return selectors.length === 0 ? [aliveSet] : [aliveSet, unrepliedSet];
+}
 
 /** More selectors than this queue every flow: a packet would pass them one by one. */
 const SELECTORS_MAX = 200;
@@ -60,6 +63,8 @@ const CT_STATE_ESTABLISHED = 2;
 
 const zero = nft.hostU32(0);
 export const is = (value: Uint8Array): Expression => nft.compare('==', value);
+/** Compares an interface index. */
+export const isLoopback = is(nft.hostU32(1));
 export const hasProtocol = (protocol: number): Expression[] => [
   nft.meta(MetaKey.protocol),
   is(nft.u8(protocol)),
@@ -101,14 +106,17 @@ export function queueChains(
   queue: Expression,
 ): readonly NftChain[] {
   const port = nft.networkU16(heartbeatPort);
-  const isHeartbeat = [nft.transportBytes(0, 4), is(Uint8Array.of(...port, ...port))];
+  const isHeartbeat = [
+    ...[nft.meta(MetaKey.outputInterface), isLoopback, ...hasProtocol(Protocol.udp)],
+    ...[nft.transportBytes(0, 4), is(Uint8Array.of(...port, ...port))],
+  ];
   const renew = [...aliveKey, nft.change('update', aliveSet.name)];
   const select = nft.goTo('select');
   const isNotTcp = [nft.meta(MetaKey.protocol), nft.compare('!=', nft.u8(Protocol.tcp))];
   const heartbeat = chain(
     'heartbeat',
     [NF_INET_LOCAL_OUT, HEARTBEAT_PRIORITY],
-    [[...hasProtocol(Protocol.udp), ...isHeartbeat, ...renew, nft.drop]],
+    [[...isHeartbeat, ...renew, nft.drop]],
   );
   if (selectors.length === 0) return [heartbeat];
   return [

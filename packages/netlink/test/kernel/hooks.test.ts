@@ -141,6 +141,15 @@ describe('TrackingProbe', () => {
     for (const probe of probes) probe.close();
   });
 
+  it("H9 raftwalld's own table does not count, and the operator's rules beside it do", async () => {
+    place.nft(trackIpv4.replace('ip track', 'inet raftwall'));
+    const probe = open(AF_INET);
+    expect(await probe.probe()).toBe(false);
+    place.run(`iptables-legacy ${stateRule}`);
+    expect(await probe.probe()).toBe(true);
+    probe.close();
+  });
+
   it('cannot be opened for IPv6 where IPv6 is disabled', () => {
     place.run('sysctl -qw net.ipv6.conf.all.disable_ipv6=1');
     expect(() => open(AF_INET6)).toThrow('EADDRNOTAVAIL');

@@ -149,13 +149,3 @@ it('counts rules that fill many datagrams', async () => {
   net.router.nft('add rule inet raftwall select accept');
   expect(rules.renew()).toBe(false);
 });
-
-it('is listed in a form that nft loads again, so that a saved ruleset works', () => {
-  // A kernel without nft_queue gets the xtables target, which nft lists as the statement.
-  const listed = net.router
-    .run('nft list table inet raftwall')
-    .replace(/queue (num|flags) .*/, 'accept');
-  expect(listed).toContain('ct id @unreplied');
-  net.client.nft(listed);
-  net.client.nft('flush ruleset');
-});
