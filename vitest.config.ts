@@ -162,6 +162,7 @@ export default defineConfig({
       lab('failover', ['failover/**/*.test.ts'], [...SOAK, ...FAULTS]),
       lab('faults', FAULTS),
       lab('setup', ['setup/**/*.test.ts']),
+      lab('remedies', ['remedies/**/*.test.ts']),
       lab('sites', ['sites/**/*.test.ts']),
       lab('routed', ['routed/**/*.test.ts']),
       lab('soak', SOAK),

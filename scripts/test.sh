@@ -33,6 +33,7 @@ LONG=(
   "failover       $VITEST --project failover"
   "faults         $VITEST --project faults"
   "setup          $VITEST --project setup"
+  "remedies       $VITEST --project remedies"
   "sites          $VITEST --project sites"
   "routed         scripts/platforms/routing-daemons.sh $VITEST --project routed"
   "debian-13      scripts/platforms/routing-daemons.sh scripts/platforms/debian-13.sh frr,bird2 $VITEST --project routed routing-daemons"

@@ -30,6 +30,7 @@ const fromImport = lazy(() => import('./commands/import.ts'));
 const fromKeepalivedConfig = lazy(() => import('./commands/keepalived-config.ts'));
 const fromNatRules = lazy(() => import('./commands/nat-rules.ts'));
 const fromPki = lazy(() => import('./commands/pki.ts'));
+const fromReset = lazy(() => import('./commands/reset.ts'));
 const fromSnapshot = lazy(() => import('./commands/snapshot.ts'));
 const fromVerify = lazy(() => import('./commands/verify.ts'));
 const fromWatch = lazy(() => import('./commands/watch.ts'));
@@ -192,6 +193,15 @@ function addSnapshots(add: Add, choose: Choose): void {
         command,
       ),
     );
+  add('reset', "move this member's data aside, so that it can join again; stop raftwalld first")
+    .option('--config <file>', "raftwalld's configuration", CONFIG_DEFAULT)
+    .option('--yes', 'confirm that the other members have a quorum')
+    .action(({ config, yes }: { config: string; yes?: true }, command: Command) =>
+      choose(
+        fromReset((it) => it.reset(config, yes === true)),
+        command,
+      ),
+    );
 }
 
 /** What looks at this machine and its files, and works without a daemon. */
@@ -333,7 +343,7 @@ function addMembers(add: Add, choose: Choose): void {
     );
   const changes = {
     promote: 'promote a learner that has caught up to voter',
-    remove: 'remove a member; it can rejoin only with an empty data directory',
+    remove: 'remove a member; it can rejoin only after `raftwall reset`',
   };
   for (const [kind, description] of Object.entries(changes)) {
     below(`${kind} <node>`, description).action((id: string, _options, command: Command) =>

@@ -26,7 +26,10 @@ const REMEDIES: Readonly<Record<string, string>> = {
   ERR_RAFT_STORAGE_LOCKED: ALREADY_RUNNING,
   ERR_RAFT_STORAGE_IDENTITY: 'Correct cluster.name or node.dataDir.',
   ERR_RAFT_STORAGE_FORMAT: OTHER_RELEASE,
-  ERR_RAFT_BOOTSTRAP_MISMATCH: 'Restore cluster.members, then use raftwall members add or remove.',
+  ERR_RAFT_BOOTSTRAP_MISMATCH:
+    'Restore cluster.members, which lists only the initial voters. To change the members, see operations/members.md in the manual.',
+  ERR_RAFT_STORAGE_CORRUPTION:
+    'Check the disk. If the other members have a quorum, run `raftwall reset --yes`, and follow the steps that it prints. Otherwise see operations/backup.md in the manual.',
   CHECKPOINT_VERSION: OTHER_RELEASE,
   CHECKPOINT_OPEN: 'Check that node.dataDir is a directory that raftwalld may write to.',
   NETLINK_SYSCTL_DENIED:

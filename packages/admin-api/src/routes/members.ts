@@ -43,7 +43,7 @@ export function addMemberRoutes(app: App, { node }: RouteContext): void {
   );
   const summaries = {
     promote: 'Promote a learner that has caught up to voter',
-    remove: 'Remove a member; it can rejoin only with an empty data directory',
+    remove: 'Remove a member; it can rejoin only after `raftwall reset`',
   };
   for (const kind of ['promote', 'remove'] as const) {
     const schema = { summary: summaries[kind], body: OneSchema, response };

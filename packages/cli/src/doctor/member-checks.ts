@@ -19,7 +19,7 @@ const kinds: readonly Kind[] = [
     prefix: 'config ',
     severity: 'error',
     meaning: 'the members treat the same flows differently, so a failover loses some',
-    remedy: 'set the same value on all members, and restart raftwalld',
+    remedy: 'set the same value on all members, and restart raftwalld on one at a time',
   },
   {
     check: 'members.sysctl',

@@ -12,7 +12,7 @@ const check = 'members.nat-ports';
 /** Of each kind; the next run shows further ones. */
 const findingsMax = 5;
 const remedy =
-  'give each firewall its own ports with raftwall nat-rules, and remove the rules that those replace';
+  'on each firewall, load the output of raftwall nat-rules INTERFACE ADDRESS --source PREFIX with nft -f, and remove the rules that it replaces';
 
 interface Rule extends SourceNatRule {
   readonly node: string;

@@ -28,7 +28,8 @@ export interface TermTrouble {
   readonly isRefused: boolean;
 }
 
-export const TERM_REMEDY = 'replace the file; raftwalld reloads it without a restart';
+export const TERM_REMEDY =
+  'check the clock. With peers.tls.caKey, raftwalld renews its own certificate, or logs "Could not renew". Otherwise replace the file; raftwalld reloads it without a restart';
 
 /**
  * Reads when the certificates of a configuration can be used.

@@ -6,6 +6,9 @@ import { giveToOwner } from './ownership.ts';
 import { recover } from './recover.ts';
 import { restore } from './restore.ts';
 
+const addOthers =
+  'Run `systemctl start raftwalld` here. Then, on one other node at a time, run `systemctl stop raftwalld` and `raftwall reset --yes`, and follow the steps that it prints.';
+
 /** What is to be done to the data directory of a daemon that does not run. */
 export type OfflineCommand =
   | { readonly kind: 'restore'; readonly file: string; readonly alone: boolean }
@@ -37,9 +40,10 @@ async function restored(
 ): Promise<string> {
   const { snapshot, recovery } = await restore(config, options);
   const { voters, generation } = recovery.config;
-  const next = options.alone
-    ? 'Start raftwalld here. Then add each other node with an empty data directory, node.join: true and raftwall members add.'
-    : `Restore the same file on each of ${voters.join(', ')}, then start raftwalld on all of them.`;
+  const next =
+    voters.length === 1
+      ? addOthers
+      : `Restore the same file on each of ${voters.join(', ')}, with the same cluster.members. Then start raftwalld on all of them.`;
   return `restored the snapshot of log index ${snapshot.lastIndex}; voters ${voters.join(', ')}, generation ${generation}\n${next}\n`;
 }
 
@@ -49,6 +53,6 @@ async function recovered(config: DaemonConfig): Promise<string> {
     ? 'the end of the log was torn by a crash: an acknowledged entry may be missing\n'
     : '';
   return `${torn}${now.voters.join(', ')} is a one-node cluster from log index ${lastIndex}, generation ${now.generation}
-Start raftwalld here. Then add each other node with an empty data directory, node.join: true and raftwall members add.
+${addOthers}
 `;
 }

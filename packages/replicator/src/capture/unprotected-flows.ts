@@ -18,7 +18,7 @@ const causes: Readonly<Record<UnprotectedReason, string>> = {
     'The commit took longer than replication.syncDeadlineMs. Check the disks and the links between the members.',
   'no-quorum': 'There is no quorum. Run `raftwall status` to find the unreachable members.',
   'not-active': 'This firewall forwards traffic, but its node is not the active one.',
-  'table-full': 'The replicated table is full. Raise the limit with `raftwall flows limit`.',
+  'table-full': 'The replicated table is full. Raise the limit with `raftwall flows limit COUNT`.',
   'not-held':
     'Their replies were not held: raftwalld was stopped or overloaded, or its rules were missing, or a flood has filled its queue or set.',
 };

@@ -21,6 +21,13 @@ export interface ProblemKind {
   readonly alert?: string;
 }
 
+const rejoin =
+  'run `systemctl stop raftwalld` and `raftwall reset --yes` there, and follow the steps that it prints';
+const renew =
+  'Check the clocks. With peers.tls.caKey, raftwalld renews its own certificate: fix the error "Could not renew" in its log, and run `systemctl reload raftwalld`. Otherwise replace the file; that needs no restart.';
+const allowAsymmetry =
+  'Set `replication.asymmetric: true` and run `systemctl restart raftwalld` on every firewall, one at a time.';
+
 const members = {
   'no-quorum': {
     severity: 'error',
@@ -28,7 +35,7 @@ const members = {
     cause:
       'This node cannot reach a majority of the voters, or they have no leader yet. The firewalls keep forwarding, but no flow is replicated.',
     remedy:
-      'Fix the connection errors of the other members. If a majority is lost permanently, run `raftwall recover` on one survivor.',
+      'Fix the connection errors of the other members. If a majority is lost permanently, run `systemctl stop raftwalld` on all survivors. Then run `raftwall recover --yes` on one of them, the MASTER if possible, and follow the steps that it prints.',
     alert: 'RaftwallNoQuorum',
   },
   'member-unreachable': {
@@ -54,16 +61,14 @@ const members = {
     title: "A member's address has changed",
     cause:
       'The cluster keeps the address with which the member was added. Editing cluster.members does not change it.',
-    remedy:
-      'Restore the old address. Or run `raftwall members remove ID`, empty its data directory, and add it with the new address.',
+    remedy: `Restore the old address of that firewall. To keep the new one, ${rejoin}.`,
     isConnection: true,
   },
   'cluster-name-mismatch': {
     severity: 'error',
     title: 'A member has another cluster name',
     cause: 'cluster.name differs between the two nodes, so they refuse each other.',
-    remedy:
-      'Set the same cluster.name on all members. Empty the data directory that was created with the wrong name, and restart raftwalld.',
+    remedy: `Correct cluster.name on the firewall that differs from the majority. Then ${rejoin}.`,
     isConnection: true,
   },
   'member-certificate-untrusted': {
@@ -71,7 +76,7 @@ const members = {
     title: "A member's certificate is from another CA",
     cause: 'The CA in peers.tls.ca of this node did not sign the certificate of that member.',
     remedy:
-      "Issue its certificate from the cluster's CA with `raftwall pki issue`, and use the same peers.tls.ca on all members.",
+      "Copy the files of peers.tls.ca and peers.tls.caKey from a working member to the firewall that differs, and run `systemctl reload raftwalld` there. Without peers.tls.caKey, also issue its certificate from the cluster's CA.",
     isConnection: true,
   },
   'member-certificate-expired': {
@@ -79,8 +84,7 @@ const members = {
     title: "A member's certificate is expired or not valid yet",
     cause:
       'The certificate is outside its validity period, or the clock of this firewall is wrong.',
-    remedy:
-      'Check the clocks. Issue a new certificate with `raftwall pki issue`. raftwalld reads it without a restart.',
+    remedy: renew,
     isConnection: true,
   },
   'member-refused': {
@@ -88,8 +92,7 @@ const members = {
     title: 'The handshake with a member fails',
     cause:
       'The two nodes differ in peers.tls, node.id, vrrp.groups or version, or a data directory was emptied or recovered.',
-    remedy:
-      'Correct the setting that the message names. Remove a member whose data directory was emptied, and add it again.',
+    remedy: `Correct the setting that the message names. If a firewall has lost its data, or has data from before a recovery, ${rejoin}.`,
     isConnection: true,
   },
   'two-voters': {
@@ -270,8 +273,7 @@ const flows = {
     title: 'Traffic is asymmetric',
     cause:
       'The routes lead the two directions of a flow through different firewalls. The second one lacks the flow and drops its replies, so new sessions do not open.',
-    remedy:
-      'Set `replication.asymmetric: true` on every firewall and restart raftwalld. Or route both directions through one firewall; this problem then ends after 5 minutes.',
+    remedy: `${allowAsymmetry} Or route both directions through one firewall; this problem then ends after 5 minutes.`,
     isShared: true,
     alert: 'RaftwallAsymmetricTraffic',
   },
@@ -280,8 +282,7 @@ const flows = {
     title: 'Established connections take asymmetric paths',
     cause:
       'Their other direction passes another firewall, or none. They go on, but new sessions on this path would not open.',
-    remedy:
-      'Set `replication.asymmetric: true` on every firewall and restart raftwalld, or route both directions through one firewall.',
+    remedy: `${allowAsymmetry} Or route both directions through one firewall.`,
     isShared: true,
     alert: 'RaftwallAsymmetricTraffic',
   },
@@ -290,7 +291,7 @@ const flows = {
     title: 'The firewalls differ in replication.asymmetric',
     cause:
       'A firewall without the key, or with release 0.1.0, neither fetches flows nor answers the others. Sessions on asymmetric paths are delayed or do not open.',
-    remedy: 'Set the same value on every firewall, and restart raftwalld.',
+    remedy: 'Set the same value on every firewall, and restart raftwalld on one at a time.',
   },
   'sync-rules-missing': {
     severity: 'error',
@@ -325,8 +326,9 @@ const files = {
   'certificate-expiring': {
     severity: 'warning',
     title: 'A certificate expires within 30 days',
-    cause: 'Certificates that were issued together expire together, on all members.',
-    remedy: 'Replace the file. raftwalld reads it without a restart.',
+    cause:
+      'It has not been renewed. Certificates that were issued together expire together, on all members.',
+    remedy: renew,
     isShared: true,
     alert: 'RaftwallCertificateExpires',
   },
@@ -334,7 +336,7 @@ const files = {
     severity: 'error',
     title: 'A certificate of this node is expired or not valid yet',
     cause: 'Open connections continue, but new ones are refused.',
-    remedy: 'Check the clock, and replace the file. raftwalld reads it without a restart.',
+    remedy: renew,
     isShared: true,
     alert: 'RaftwallCertificateExpires',
   },

@@ -16,11 +16,13 @@ export function isUncounted(reason: string): reason is UncountedReason {
 /** Why a flow would not survive a failover now. */
 export type LossReason = UnreplicatedReason | UncountedReason | 'no-standby' | 'not-on-standby';
 
-/** One sentence each. */
+/** Whole sentences. */
 export interface Advice {
   readonly cause: string;
   readonly remedy: string;
 }
+
+const reloadAll = 'Do that on every firewall, and run `systemctl reload raftwalld`.';
 
 const advice: Readonly<Record<LossReason, (flow: FlowView) => Advice>> = {
   'ends-on-firewall': () => ({
@@ -35,24 +37,24 @@ const advice: Readonly<Record<LossReason, (flow: FlowView) => Advice>> = {
   }),
   protocol: ({ protocol }) => ({
     cause: `Protocol ${protocol} is not replicated.`,
-    remedy: 'Add it to capture.filter.protocols, or remove it from capture.filter.ignoreProtocols.',
+    remedy: `Remove it from capture.filter.ignoreProtocols. If capture.filter.protocols is set, add it there. ${reloadAll}`,
   }),
   'ignored-address': () => ({
     cause:
       'An address of the flow is in capture.filter.ignoreAddresses, where NAT addresses count too.',
-    remedy: 'Narrow the prefix, or move it to capture.filter.ignoreEndpoints.',
+    remedy: `Narrow the prefix. If only the NAT address is in it, move it to capture.filter.ignoreEndpoints instead. ${reloadAll}`,
   }),
   'ignored-endpoint': () => ({
     cause: 'The client or the server is in capture.filter.ignoreEndpoints.',
-    remedy: 'Narrow or remove the prefix.',
+    remedy: `Narrow or remove the prefix. ${reloadAll}`,
   }),
   'address-not-selected': () => ({
     cause: 'No address of the flow is in capture.filter.addresses.',
-    remedy: 'Add its prefix to that list.',
+    remedy: `Add its prefix to that list. ${reloadAll}`,
   }),
   'zone-not-selected': ({ zone }) => ({
     cause: `Conntrack zone ${zone} is not in capture.filter.zones.`,
-    remedy: 'Add the zone to that list.',
+    remedy: `Add the zone to that list. ${reloadAll}`,
   }),
   'no-group': () => ({
     cause: 'No traffic group selects the flow.',
@@ -60,7 +62,7 @@ const advice: Readonly<Record<LossReason, (flow: FlowView) => Advice>> = {
   }),
   'table-full': () => ({
     cause: 'The replicated table is full.',
-    remedy: 'Raise the limit with `raftwall flows limit`.',
+    remedy: 'Raise the limit with `raftwall flows limit COUNT`.',
   }),
   'not-admitted': () => ({
     cause: 'The status, TCP state or mark of the flow does not qualify it for replication.',

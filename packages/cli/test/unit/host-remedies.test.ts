@@ -1,0 +1,55 @@
+import type { SurveyReport } from '@raftwall/admin-api/client';
+import { parseConfig } from '@raftwall/daemon/config';
+import { expect, it } from 'vitest';
+import type { Finding } from '../../src/doctor/finding.ts';
+import type { Host } from '../../src/doctor/host.ts';
+import { grantedBufferChecks, kernelChecks } from '../../src/doctor/kernel-checks.ts';
+
+type Settings = Record<string, string | null>;
+
+const { config } = parseConfig(`cluster: { name: a, members: [{ id: a, address: 127.0.0.1 }] }
+node: { id: a }
+peers: { insecure: true }
+kernel: { maxEntries: 1000000 }`);
+const [max, buckets, buffer] = [
+  'net.netfilter.nf_conntrack_max',
+  'net.netfilter.nf_conntrack_buckets',
+  'net.core.rmem_max',
+] as const;
+const healthy = { [max]: '1000000', [buckets]: '262144', [buffer]: '1000000000', ntp: 'yes' };
+
+async function troublesOf(settings: Settings): Promise<readonly Finding[]> {
+  const host: Host = {
+    isRoot: true,
+    addresses: () => [],
+    read: async (file) => settings[file.replace('/proc/sys/', '').replaceAll('/', '.')] ?? null,
+    output: async (program) => (program === 'timedatectl' ? settings['ntp']! : null),
+  };
+  const facts = {
+    'eventBuffer configuredBytes': `${config.kernel.eventBufferBytes}`,
+    'eventBuffer grantedBytes': settings[buffer],
+  };
+  const report = { nodes: [{ node: 'a', facts }] } as unknown as SurveyReport;
+  return [...(await kernelChecks(host, config)), ...grantedBufferChecks(report)].filter(
+    ({ severity }) => severity !== 'ok',
+  );
+}
+
+function effectOf(remedy: string): Settings {
+  if (/^modprobe nf_conntrack\b/.test(remedy)) return { [max]: healthy[max] };
+  if (/^timedatectl set-ntp true\b/.test(remedy)) return { ntp: 'yes' };
+  const [, name = '', value = ''] = /^sysctl -w (\S+)=(\d+)/.exec(remedy) ?? [];
+  return { [name]: value };
+}
+
+it.each<[string, Settings]>([
+  ['kernel.room', { [max]: '65536' }],
+  ['kernel.buckets', { [buckets]: '4096' }],
+  ['kernel.event-buffer', { [buffer]: '212992' }],
+  ['kernel.conntrack', { [max]: null }],
+  ['kernel.clock', { ntp: 'no' }],
+])('the command for %s leaves a mock host without findings', async (check, wrong) => {
+  const found = await troublesOf({ ...healthy, ...wrong });
+  expect(found).toMatchObject([{ check }]);
+  expect(await troublesOf({ ...healthy, ...wrong, ...effectOf(found[0]!.remedy) })).toEqual([]);
+});

@@ -1,0 +1,12 @@
+import { routedCases, tableCases } from './flow-cases.ts';
+import { hostCases } from './host-cases.ts';
+import { memberCases } from './member-cases.ts';
+import type { RemedyCase } from './site.ts';
+
+/** They run in this order, on one cluster. */
+export const remedyCases: Readonly<Record<string, readonly RemedyCase[]>> = {
+  host: hostCases,
+  table: tableCases,
+  members: memberCases,
+  routed: routedCases,
+};

@@ -1,0 +1,81 @@
+import { configuration } from '../support/conntrackd.ts';
+import type { RemedyCase } from './site.ts';
+
+const typeOnFw3: RemedyCase['apply'] = ({ fw3 }, ...commands) => fw3.type(...commands);
+
+function sysctlCase(check: string, wrong: string, remedy: RegExp): RemedyCase {
+  return {
+    name: check,
+    cause: ({ fw3 }) => fw3.type(`sysctl -w ${wrong}`).then(() => fw3.finding(check)),
+    remedy,
+    apply: typeOnFw3,
+  };
+}
+
+/** The services, sysctls and configuration of one firewall. */
+export const hostCases: readonly RemedyCase[] = [
+  sysctlCase('kernel.events', 'net.netfilter.nf_conntrack_events=0', /(sysctl -w \S+_events=\d)/),
+  sysctlCase(
+    'kernel.tcp-loose',
+    'net.netfilter.nf_conntrack_tcp_loose=1',
+    /(sysctl -w \S+_loose=\d)/,
+  ),
+  sysctlCase(
+    'kernel.tcp-be-liberal',
+    'net.netfilter.nf_conntrack_tcp_be_liberal=0',
+    /(sysctl -w \S+_liberal=\d)/,
+  ),
+  sysctlCase('kernel.forwarding', 'net.ipv4.ip_forward=0', /(sysctl -w (?:\S+_forward|0)=\d)/),
+  {
+    name: 'daemon.reachable',
+    cause: ({ fw3 }) =>
+      fw3.type('systemctl stop raftwalld').then(() => fw3.finding('daemon.reachable')),
+    remedy: /(systemctl \w+ \w+)[,)] or give its socket/,
+    apply: typeOnFw3,
+  },
+  {
+    name: 'not-ready after a drain',
+    cause: async ({ fw3 }) => {
+      await fw3.type('raftwall drain');
+      const { message, remedy } = await fw3.reported('not-ready');
+      return `${message} ${remedy}`;
+    },
+    remedy: /run `(.+?)` to end that.* wait with `(.+?)`/,
+    apply: typeOnFw3,
+  },
+  {
+    name: 'config-changed',
+    cause: ({ fw3 }) => {
+      fw3.set('log.level: warn');
+      return fw3.problem('config-changed');
+    },
+    remedy: /Check the file with `(.+?)`, then run `(.+?)`/,
+    apply: typeOnFw3,
+  },
+  {
+    name: 'keepalived-stopped',
+    cause: ({ fw3 }) =>
+      fw3.type('systemctl stop keepalived').then(() => fw3.problem('keepalived-stopped')),
+    remedy: /Run `(systemctl \w+ keepalived)` there/,
+    apply: typeOnFw3,
+  },
+  {
+    name: 'keepalived-hung',
+    cause: ({ fw3 }) => {
+      process.kill(Number(fw3.read('run/vrrp.pid')), 'SIGSTOP');
+      return fw3.problem('keepalived-hung');
+    },
+    remedy: /Run `(systemctl \w+ keepalived)` there/,
+    apply: typeOnFw3,
+  },
+  {
+    name: 'conntrackd.running',
+    cause: async ({ fw3 }) => {
+      fw3.write('etc/conntrackd/conntrackd.conf', configuration(fw3.root, 3, 2, true));
+      await fw3.type('systemctl start conntrackd');
+      return await fw3.finding('conntrackd.running');
+    },
+    remedy: /run (raftwall retire-\S+)/,
+    apply: typeOnFw3,
+  },
+];
