@@ -1,4 +1,4 @@
-import { configuration } from '../support/conntrackd.ts';
+import { configuration } from '../../src/conntrackd.ts';
 import type { RemedyCase } from './site.ts';
 
 const typeOnFw3: RemedyCase['apply'] = ({ fw3 }, ...commands) => fw3.type(...commands);
