@@ -81,12 +81,14 @@ export class TrafficGroup {
     this.readinessSink = ports.readinessSink;
     this.#options = options;
     const { writesKernel } = options.applier;
+    const isAsymmetric = options.replication?.asymmetric ?? false;
     const isLossless = lossyModesOf(options.replication).length === 0;
     this.#roleOptions = {
       ...options,
       group: name,
       writesKernel,
       isLossless,
+      isAsymmetric,
       runId: context.newId(),
     };
     this.#policy = policyOf(options.vrrpMode);
@@ -95,7 +97,7 @@ export class TrafficGroup {
     this.#tasks = new Tasks(options.activity.retryMs, { clock, counters, poll });
     this.#alarm = new Alarm(clock, poll);
     this.#forwarding = new Forwarding(
-      { isAsymmetric: options.replication?.asymmetric ?? false, movesVips: this.#policy.movesVips },
+      { isAsymmetric, movesVips: this.#policy.movesVips },
       { ...context, ...ports, carriesOtherGroup: () => context.isMasterBeside(name) },
     );
     this.parts = makeGroupParts(name, options, context, {

@@ -119,20 +119,13 @@ it('all raftwalld are dead: traffic and VRRP go on, and recovery needs no hand',
   });
 });
 
-it('V3 all raftwalld are dead for long, and keepalived looks for their signs of life: no session is cut, and recovery needs no hand', async ({
-  skip,
-}) => {
+it('V3 all raftwalld are dead for long, and keepalived looks for their signs of life: no session is cut, and recovery needs no hand', async () => {
   await withCluster({}, async (cluster) => {
     const first = cluster.holder!;
     const sessions = await Sessions.open(cluster, { sessions: SESSIONS });
-    // Who has lost them has nobody who would excuse its windows: they may move on, but not back.
-    let isBack = false;
-    first.on('virtualAddress', (present) => {
-      isBack ||= present;
-    });
     await Promise.all(cluster.firewalls.map((firewall) => firewall.killDaemon()));
     await sleep(DEAD_MS);
-    if (isBack) skip('keepalived stood still for so long that the addresses went back');
+    expect(cluster.holder).toBe(first);
     await sessions.mark();
     await sessions.expectAllSurvive([cluster.holder!]);
     for (const firewall of cluster.firewalls) firewall.startRaftwall();

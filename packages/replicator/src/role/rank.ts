@@ -43,7 +43,7 @@ export function rankOf(turn: Turn, policy: ModePolicy): Rank {
 }
 
 function masterRank(turn: Turn, offered: TrackValue): Rank {
-  const { state, facts, group, time } = turn;
+  const { options, state, facts, group, time } = turn;
   state.wasComplete = state.trackValue > 0;
   if (cannotCarry(turn) || isHandingOver(turn)) return { value: offered, ageMs: TrackAge.fresh };
   // Several standbys are MASTER for a moment in a failover. One that is behind must not win by that.
@@ -51,11 +51,13 @@ function masterRank(turn: Turn, offered: TrackValue): Rank {
   const value = Math.max(offered, state.trackValue, Number(hasWon)) as TrackValue;
   if (group.epoch === 0) return { value, ageMs: TrackAge.fresh };
   if (value === 0) return { value, ageMs: state.trackAgeMs };
+  // Its route signal brings both directions here while the daemon runs, unless the paths are asymmetric.
+  if (facts.needsActiveNode)
+    return { value: options.isAsymmetric && isIsolated(turn) ? 0 : value, ageMs: TrackAge.fresh };
   const isSilent =
     isIsolated(turn) &&
     (state.trackAgeMs === TrackAge.old || time.hasPassed(state.contact.atMs + isolatedAfterMs));
-  if (isSilent) return { value, ageMs: TrackAge.old };
-  return { value, ageMs: facts.needsActiveNode ? TrackAge.fresh : TrackAge.ahead };
+  return { value, ageMs: isSilent ? TrackAge.old : TrackAge.ahead };
 }
 
 function standbyRank(turn: Turn, offered: TrackValue): Rank {
@@ -95,13 +97,17 @@ function isHandingOver(turn: Turn): boolean {
   return (isPlanned || facts.shortage !== null) && hasSuccessor(turn);
 }
 
-/** Another firewall has this kernel's flows, and gets the new ones. */
+/** Another firewall has this kernel's flows, gets the new ones, and has a working keepalived. */
 function hasSuccessor(turn: Turn): boolean {
   const { options, state, facts } = turn;
   if (!isCapturing(state.role) || state.role.gap !== 0) return false;
   if (!facts.isGuest && !isInContact(turn)) return false;
   return facts.cluster.members.some(
-    ({ id, reachable }) => id !== options.node && reachable && facts.log.member(id)?.ready,
+    ({ id, reachable }) =>
+      id !== options.node &&
+      reachable &&
+      facts.log.member(id)?.ready &&
+      facts.peers.get(id)?.priority?.current !== 0,
   );
 }
 

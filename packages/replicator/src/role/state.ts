@@ -213,6 +213,7 @@ export interface RoleOptions
   readonly writesKernel: boolean;
   /** No replication rule keeps flows from the standbys. */
   readonly isLossless: boolean;
+  readonly isAsymmetric: boolean;
   /** Differs in each run of the daemon: the log that is replayed has the attempts of earlier runs. */
   readonly runId: string;
 }

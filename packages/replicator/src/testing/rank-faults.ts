@@ -54,6 +54,14 @@ export const rankFaults: Readonly<Record<string, Fault>> = {
       site.machines.map((it) => matrixFaults['killed-daemon']!(it, site, noticedMs + ms)),
     ),
   ),
+  // It reaches no other firewall on any link. VRRP returns first.
+  'isolated-master': ofMaster(async (master, _, site, ms) => {
+    const cut = matrixFaults['cut-member-link']!(master, site, 11_000 + ms);
+    await matrixFaults['split-vrrp']!(master, site, 9_000 + ms);
+    await site.world.sleep(1_500);
+    forbidOwner(master, site, 'although the others have gone on without it');
+    await cut;
+  }),
   'silent-master-and-reboot': ofMaster(async (master, standby, site, ms) => {
     const silent = silence(master, site, noticedMs + ms);
     await matrixFaults['power-loss']!(standby, site, ms);

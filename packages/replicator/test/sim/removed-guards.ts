@@ -93,6 +93,12 @@ export const removedGuards: readonly RemovedGuard[] = [
   },
   ...[
     [
+      'an isolated MASTER loses to one with a quorum',
+      'role/rank.ts',
+      'isSilent ? TrackAge.old',
+      'false ? TrackAge.old',
+    ],
+    [
       'a MASTER keeps its value without a quorum',
       'role/rank.ts',
       'offered, state.trackValue, Number(hasWon)',
