@@ -180,7 +180,6 @@ export class TrafficGroup {
     noteVips();
     this.#overdueAtMs = clock.nowMs() + this.#options.readiness.deadlineMs;
     this.dispatch({ kind: 'start', trackValue: this.readinessSink.value });
-    if (this.#policy.electsWithoutQuorum) this.beacons.send();
   }
 
   stop(): void {
@@ -279,7 +278,12 @@ export class TrafficGroup {
   #beacon(): Beacon {
     const { mastering: isMaster, priority = null } = this.activity;
     const isStuck = this.parts.capture.oldestUncommittedMs >= stuckMs;
-    return { isMaster, priority, replicates: this.isActive && this.#state.hasQuorum && !isStuck };
+    return {
+      isMaster,
+      priority,
+      isEligible: this.#state.trackValue > 0,
+      replicates: this.isActive && this.#state.hasQuorum && !isStuck,
+    };
   }
 
   #facts(): Facts {
@@ -333,6 +337,7 @@ export class TrafficGroup {
       },
       track: ({ value, ageMs }) => {
         this.#trackFile.set(value, ageMs);
+        if (this.#policy.electsWithoutQuorum) this.beacons.send();
         wake();
       },
       'lease-expired': () => this.#onLeaseExpired(),

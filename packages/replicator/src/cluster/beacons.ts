@@ -14,6 +14,7 @@ export interface BeaconsOptions {
 /** What a firewall reports of itself in one traffic group. */
 export interface Beacon {
   readonly isMaster: boolean;
+  readonly isEligible: boolean;
   /** It is the active node, and its flows reach the log. */
   readonly replicates: boolean;
   readonly priority: VrrpPriority | null;
@@ -42,9 +43,9 @@ export class Beacons {
   send(): void {
     const { clock, consensus, state } = this.#context;
     this.#alarm.set(clock.nowMs() + beaconMs);
-    const { isMaster, replicates, priority } = this.#own();
+    const { isMaster, isEligible, replicates, priority } = this.#own();
     const numbers = priority ? [priority.ready, priority.current, priority.weight] : [];
-    const operations = Uint8Array.of(Number(isMaster), Number(replicates), ...numbers);
+    const operations = Uint8Array.of(...[isMaster, isEligible, replicates].map(Number), ...numbers);
     const kind = PeerMessageKind.beacon;
     const bytes = encodePeerMessage({ ...this.#options, kind, id: '', operations });
     for (const { id } of consensus.status().members) {
@@ -56,12 +57,13 @@ export class Beacons {
   receive({ node, operations }: PeerMessage): void {
     const { clock, state } = this.#context;
     if (!state.member(node)) return;
-    const [isMaster, replicates, ready = 0, current = 0, weight] = operations;
+    const [isMaster, isEligible, replicates, ready = 0, current = 0, weight] = operations;
     const atMs = clock.nowMs();
     const beforeMs = this.peers.get(node)?.replicatedAtMs ?? Number.NEGATIVE_INFINITY;
     this.peers.set(node, {
       atMs,
       isMaster: isMaster === 1,
+      isEligible: isEligible === 1,
       replicatedAtMs: replicates === 1 ? atMs : beforeMs,
       priority: weight === undefined ? null : { ready, current, weight },
     });

@@ -6,8 +6,10 @@ import { proposeRequest } from '../log/propose-request.ts';
 import { countBy } from '../metrics.ts';
 import type { ActivityOptions } from '../options.ts';
 import type { Activity } from '../ports.ts';
+import { hasStaleRival, noticedMs } from '../role/contact.ts';
 import { activeOf, type Input, type RoleState } from '../role/state.ts';
 import { until } from '../until.ts';
+import type { Beacons } from './beacons.ts';
 
 export interface PreparationOptions extends Pick<ActivityOptions, 'prepareMs'> {
   readonly node: string;
@@ -20,6 +22,7 @@ export interface MovingGroup {
   readonly activity: Activity;
   readonly isActive: boolean;
   readonly gap: number;
+  readonly beacons: Pick<Beacons, 'peers'>;
   readonly applier: { readonly kernelIndex: number };
   readonly parts: { readonly capture: { readonly oldestUncommittedMs: number } };
   dispatch(input: Input): void;
@@ -55,7 +58,7 @@ export class Preparation {
    * @throws {Error} If the log does not take the question.
    */
   async run(group: string, targets: readonly string[]): Promise<readonly string[]> {
-    const { state, clock } = this.#dependencies;
+    const { state, clock, groups } = this.#dependencies;
     if (!isAgreed(state, CommandKind.prepare)) return targets;
     const request = this.#dependencies.newId();
     const prepared = new Set<string>();
@@ -65,6 +68,9 @@ export class Preparation {
     await until(clock, () => this.#rivals(group).every((id) => prepared.has(id)), {
       timeoutMs: this.#options.prepareMs,
     });
+    const isSafe = (): boolean =>
+      !groups.some(({ beacons }) => hasStaleRival(beacons.peers, clock.nowMs()));
+    if (!isSafe()) await until(clock, isSafe, { timeoutMs: noticedMs });
     return targets.filter((id) => prepared.has(id));
   }
 

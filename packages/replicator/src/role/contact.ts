@@ -10,6 +10,9 @@ const silentMs = 4 * beaconMs;
 /** keepalived runs the liveness script once a second, so a firewall's priority is back this long after its track file is fresh. */
 const scriptMs = 1_100;
 
+/** By then the liveness script of a standby without a daemon has failed. */
+export const noticedMs = 6_000;
+
 export const noContact: Contact = {
   atMs: never,
   sinceMs: never,
@@ -84,6 +87,14 @@ export function isIsolated({ state }: Turn): boolean {
   return state.contact.isLost && !state.hasQuorum && state.contact.hadMajority;
 }
 
+/** A standby's daemon may have died so recently that keepalived still ranks it as ready. It could win a planned move. */
+export function hasStaleRival(peers: ReadonlyMap<string, Peer>, nowMs: number): boolean {
+  return [...peers.values()].some(
+    ({ atMs, isEligible, isMaster }) =>
+      isEligible && !isMaster && nowMs - atMs >= 2 * beaconMs && nowMs - atMs < noticedMs,
+  );
+}
+
 /** The last time at which no flow could bypass this kernel and the log. */
 function evidenceAtMs(turn: Turn): number {
   const { options, state, facts, group } = turn;
@@ -94,9 +105,13 @@ function evidenceAtMs(turn: Turn): number {
   return group.epoch === 0 || hasNoMaster(turn) ? facts.nowMs : Number.NEGATIVE_INFINITY;
 }
 
-/** A silent firewall may have the VIPs. So may the last active one, even if it is no longer a member. */
+/** A silent firewall may have the VIPs, even if it is no longer a member. */
 function hasNoMaster({ options, facts, group }: Turn): boolean {
-  const ids = [...facts.cluster.members.map(({ id }) => id), group.node ?? options.node];
+  const ids = [
+    ...facts.cluster.members.map(({ id }) => id),
+    ...facts.peers.keys(),
+    group.node ?? options.node,
+  ];
   return ids.every((id) => {
     if (id === options.node || isWitness(facts.log.member(id))) return true;
     const peer = facts.peers.get(id);

@@ -1,6 +1,6 @@
 import { isWitness } from '../log/cluster-state.ts';
 import type { TrackValue } from '../ports.ts';
-import { hasLasted, isInContact, isIsolated, takeoverMsOf } from './contact.ts';
+import { hasLasted, hasStaleRival, isInContact, isIsolated, takeoverMsOf } from './contact.ts';
 import type { ModePolicy } from './modes/policy.ts';
 import { activeOf, isCapturing, type Turn } from './state.ts';
 
@@ -90,11 +90,15 @@ function isHandingOver(turn: Turn): boolean {
   const { options, state, facts, time } = turn;
   // The value that it leaves behind was decided while it still captured.
   if (state.exit === 'resigned') return state.trackValue === 0 || isOnlyFirewall(turn);
-  if (state.failure !== null)
-    return (options.isLossless || facts.needsActiveNode) && hasSuccessor(turn);
   const isPlanned =
     state.exit !== 'none' || state.isDrained || !time.hasPassed(state.stepBackUntilMs);
-  return (isPlanned || facts.shortage !== null) && hasSuccessor(turn);
+  const isWanted =
+    state.failure === null
+      ? isPlanned || facts.shortage !== null
+      : options.isLossless || facts.needsActiveNode;
+  if (!isWanted || !hasSuccessor(turn)) return false;
+  // A node without storage receives no beacons, so it cannot check again.
+  return (facts.isGuest && state.trackValue === 0) || !hasStaleRival(facts.peers, facts.nowMs);
 }
 
 /** Another firewall has this kernel's flows, gets the new ones, and has a working keepalived. */

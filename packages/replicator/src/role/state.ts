@@ -61,6 +61,8 @@ export interface ActiveReport {
 export interface Peer {
   readonly atMs: number;
   readonly isMaster: boolean;
+  /** Its track file is above 0. */
+  readonly isEligible: boolean;
   /** When it last reported that it is active and that its flows reach the log. */
   readonly replicatedAtMs: number;
   readonly priority: VrrpPriority | null;

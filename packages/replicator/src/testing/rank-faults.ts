@@ -62,6 +62,13 @@ export const rankFaults: Readonly<Record<string, Fault>> = {
     forbidOwner(master, site, 'although the others have gone on without it');
     await cut;
   }),
+  'silent-standby-and-drain': ofMaster(async (master, standby, site, ms) => {
+    const silent = silence(standby, site, noticedMs + ms);
+    await site.world.sleep(2_000);
+    await drain(master);
+    await silent;
+    await undrain(master);
+  }),
   'silent-master-and-reboot': ofMaster(async (master, standby, site, ms) => {
     const silent = silence(master, site, noticedMs + ms);
     await matrixFaults['power-loss']!(standby, site, ms);

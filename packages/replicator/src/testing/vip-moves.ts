@@ -22,6 +22,12 @@ export class VipMoves {
     const own = target.instances[group]!;
     const master = this.#site.owners(group).find((it) => own.preempts(it.instances[group]!));
     if (!master?.conntrack.hasRuleset || master.instances[group]!.checkWeight < 0) return;
+    // In a split brain the older MASTER is fenced, and hands its flows over afterwards.
+    if (
+      master.daemon?.member.groups[group]?.role.name === 'fenced' &&
+      this.#site.owners(group).length > 2
+    )
+      return;
     world.coverage.add('preemption');
     for (const [connection, forwarder] of clients.forwarders) {
       if (forwarder !== master || connection.endpoint.group !== group) continue;

@@ -93,6 +93,12 @@ export const removedGuards: readonly RemovedGuard[] = [
   },
   ...[
     [
+      'a planned move waits until keepalived has noticed a dead standby',
+      'role/contact.ts',
+      'noticedMs = 6_000',
+      'noticedMs = 0',
+    ],
+    [
       'an isolated MASTER loses to one with a quorum',
       'role/rank.ts',
       'isSilent ? TrackAge.old',

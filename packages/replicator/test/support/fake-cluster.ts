@@ -338,7 +338,7 @@ export class FakeNode implements Consensus {
     const peer = this.#cluster.node(to);
     const isTaken =
       this.#cluster.takesDirect || decodePeerMessage(data)?.kind === PeerMessageKind.beacon;
-    if (!isTaken || !this.connected || !peer.connected) return false;
+    if (!isTaken || !this.connected || !peer?.connected) return false;
     queueMicrotask(() => peer.#running && peer.#onDirect(data));
     return true;
   }

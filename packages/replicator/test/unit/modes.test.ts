@@ -197,6 +197,15 @@ describe('V9 lead is calm', () => {
     expect(files(cluster)).toEqual([0, 1, 2]);
   });
 
+  it('V11 a leader that has just lost the VIPs does not take them back', async () => {
+    const cluster = await clusterIn('lead');
+    cluster.node('fw1').setVrrp('MASTER');
+    await cluster.clock.advance(4_000);
+    cluster.node('fw1').setVrrp('BACKUP');
+    await cluster.clock.advance(1_000);
+    expect(files(cluster)[0]).toBe(1);
+  });
+
   it('V9 lead is calm: but a person who moves the address waits for nothing', async () => {
     const cluster = await clusterIn('lead');
     cluster.node('fw1').setVrrp('MASTER');

@@ -55,6 +55,16 @@ describe('the signals to a routing daemon', () => {
     expect(signalsOf(fw3)).toBe('wasReady');
   });
 
+  it('V11 a MASTER that is cut off keeps routes and VIPs; the standbys stay ready in case its daemon is dead', async () => {
+    const { cluster, clock, fw1 } = await site('follow');
+    cluster.leader = 'fw2';
+    fw1.connected = false;
+    await clock.advance(10_000);
+    expect(signalsOf(fw1)).toBe('active wasReady');
+    expect(cluster.nodes.map(({ trackFile }) => trackFile)).toEqual([1, 1, 1]);
+    expect(fw1.replicator.first.state.trackAgeMs).toBe(0);
+  });
+
   it.each([true, false])(
     'stay as they were left until the node is ready: withdrawn %s',
     async (withdrawn) => {

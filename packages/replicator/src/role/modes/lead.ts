@@ -18,7 +18,12 @@ export const lead: ModePolicy = {
 function trackValue({ options, state, facts, time }: Turn): TrackValue {
   const { readiness, leaderSinceMs } = state;
   if (readiness.name !== 'ready' || leaderSinceMs > facts.nowMs) return 1;
-  const sinceMs = Math.max(leaderSinceMs, readiness.sinceMs);
+  // A leader that has just lost the VIPs does not take them back: the new MASTER has newer flows.
+  const sinceMs = Math.max(
+    leaderSinceMs,
+    readiness.sinceMs,
+    facts.vrrp.mastering ? 0 : state.backupSinceMs,
+  );
   const hasLasted = time.hasPassed(sinceMs + options.activity.leadershipAfterMs);
   return hasLasted || !time.hasPassed(state.targetUntilMs) ? 2 : 1;
 }
