@@ -158,6 +158,12 @@ export const MemberSchema = schemaOf<MemberStatus>()(
       lag: Type.Optional(
         Nullable(Type.Number({ description: 'Committed entries that its kernel lacks.' })),
       ),
+      version: Type.Optional(
+        Type.Union([Type.String(), Type.Null()], {
+          description:
+            'The release that it runs; null if it is unreachable or has not reported yet.',
+        }),
+      ),
       lastContactMs: Type.Optional(
         Nullable(Type.Number({ description: 'Milliseconds since it last answered this node.' })),
       ),

@@ -135,7 +135,7 @@ function groupsText({ groups }: NodeStatus): string {
 /** The members as a table. Of an unreachable one, only the last contact and the error are known. */
 export function membersText(members: readonly MemberStatus[], hasQuorum = true): string {
   return table(
-    ['MEMBER', 'ADDRESS', 'RAFT', 'ACTIVE', 'READY', 'VRRP', 'LAG', 'CONNECTION'],
+    ['MEMBER', 'ADDRESS', 'RAFT', 'ACTIVE', 'READY', 'VRRP', 'LAG', 'VERSION', 'CONNECTION'],
     members.map((member) => {
       const { id, address, role, reachable } = member;
       const unknown = [role === 'learner' ? role : 'voter', 'unknown', 'unknown', 'unknown', '-'];
@@ -143,6 +143,7 @@ export function membersText(members: readonly MemberStatus[], hasQuorum = true):
         id,
         address,
         ...(reachable ? stateCells(member, hasQuorum) : unknown),
+        member.version ?? '-',
         connectionText(member),
       ];
     }),

@@ -80,8 +80,8 @@ const raftwall = (...args: string[]) => collect(start(...args));
 describe('status', () => {
   it('is a compact table for people', async () => {
     const more = [
-      { state: 'active', vrrp: { default: 'MASTER' }, lag: 0 },
-      { state: 'standby', vrrp: { default: 'BACKUP' }, lag: 1 },
+      { state: 'active', vrrp: { default: 'MASTER' }, lag: 0, version: '0.3.0' },
+      { state: 'standby', vrrp: { default: 'BACKUP' }, lag: 1, version: '0.2.0' },
       { state: 'unknown', connectionError: 'connection refused', lastContactMs: 12_300 },
     ] as const;
     const members = node.current.members.map((member, at) => ({ ...member, ...more[at] }));
@@ -95,12 +95,12 @@ error    fw3 is unreachable. [member-unreachable]
          cause:  ${node.current.health?.problems[0]?.cause}
          remedy: ${node.current.health?.problems[0]?.remedy}
 
-MEMBER  ADDRESS         RAFT      ACTIVE   READY    VRRP     LAG  CONNECTION
-fw1     10.77.0.1:7650  leader    yes      yes      MASTER   0    ok
-fw2     10.77.0.2:7650  follower  no       yes      BACKUP   1    ok
-fw3     10.77.0.3:7650  voter     unknown  unknown  unknown  -    connection refused; last contact 12 s ago
+MEMBER  ADDRESS         RAFT      ACTIVE   READY    VRRP     LAG  VERSION  CONNECTION
+fw1     10.77.0.1:7650  leader    yes      yes      MASTER   0    0.3.0    ok
+fw2     10.77.0.2:7650  follower  no       yes      BACKUP   1    0.2.0    ok
+fw3     10.77.0.3:7650  voter     unknown  unknown  unknown  -    -        connection refused; last contact 12 s ago
 
-node     fw1 (leader, cluster edge, version 0.1.0)
+node     fw1 (leader, cluster edge, version 0.3.0)
 ready    yes
 quorum   yes
 leader   fw1 (term 3)

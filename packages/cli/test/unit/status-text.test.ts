@@ -56,9 +56,9 @@ it('V10 the members say who the witness is', () => {
 
 it('nobody is behind of whom a new leader has not heard yet', () => {
   const members = sampleStatus().members.map((it) => ({ ...it, matchIndex: null, behind: null }));
-  expect(membersText(members)).toMatch(/^fw2 .* - +ok$/m);
+  expect(membersText(members)).toMatch(/^fw2 .* - +- +ok$/m);
   const heard = members.map((it) => ({ ...it, matchIndex: 1, behind: 119 }));
-  expect(membersText(heard)).toMatch(/^fw2 .* 119 +ok$/m);
+  expect(membersText(heard)).toMatch(/^fw2 .* 119 +- +ok$/m);
 });
 
 it('A6 several traffic groups are told apart', () => {

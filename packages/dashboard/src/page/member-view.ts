@@ -17,6 +17,7 @@ export function memberRows(status: NodeStatus): HTMLTableRowElement[] {
       cell('Raft', !reachable ? '–' : id === status.leader ? '★ leader' : role),
       cell('VRRP', Object.values(vrrp).join(', ') || '–'),
       cell('Lag', lag === null ? '–' : countText(lag), 'number'),
+      cell('Version', member.version ?? '–'),
       element('td', { class: 'prose quiet' }, connectionText(member)),
     );
     made.dataset['member'] = id;

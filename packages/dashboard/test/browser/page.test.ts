@@ -54,9 +54,12 @@ describe('what the page shows', () => {
     );
     const [first, second, third] = wellStatus('fw2').members;
     const dead = { reachable: false, connectionError: '<i>refused</i>', lastContactMs: 12_000 };
-    server.node.current = wellStatus('fw2', { members: [first!, second!, { ...third!, ...dead }] });
+    server.node.current = wellStatus('fw2', {
+      members: [{ ...first!, version: '0.2.0' }, second!, { ...third!, ...dead }],
+    });
     await page.locator('#members tr[data-member=fw2][data-state=active]').waitFor();
     expect(await page.locator('#verdict').getAttribute('data-tone')).toBe('bad');
+    expect(await textOf(page, 'tr[data-member=fw1] [data-label=Version]')).toBe('0.2.0');
     const lost = '[data-problem=member-unreachable]';
     expect(await textOf(page, `${lost} .badge`)).toContain('error');
     expect(await textOf(page, `${lost} code`)).toBe('systemctl status raftwalld');

@@ -1,7 +1,9 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
+import { VERSION } from '../../../daemon/src/version.ts';
 import { ownFeatureLevel } from '../../../replicator/src/log/feature-level.ts';
+import type { NodeStatus } from '../../../replicator/src/views/status.ts';
 import {
   buildOlderTree,
   type Cluster,
@@ -17,14 +19,19 @@ import { releases } from './releases.ts';
 /** The last version that knew none of the commands that came with feature level 1. */
 const BEFORE_LEVELS = '6faa90eb3302b3fc44d21a0ee2cdf5788ec29fd9';
 
-const starts = releases.map(({ version, commit }) => ({
-  name: `release ${version}`,
-  commit,
-  checksLiveness: true,
-}));
-// It writes no heartbeat into the track file, so a check of that would move the VIPs.
-if (process.env['RAFTWALL_TEST_LONG'] === '1')
-  starts.push({ name: 'feature level 0', commit: BEFORE_LEVELS, checksLiveness: false });
+const OPENINGS_PER_SECOND = 50;
+
+const allStarts = [
+  // It writes no heartbeat into the track file, so a check of that would move the VIPs.
+  { name: 'feature level 0', version: null, commit: BEFORE_LEVELS, checksLiveness: false },
+  ...releases.map((it) => ({ ...it, name: `release ${it.version}`, checksLiveness: true })),
+];
+const starts = process.env['RAFTWALL_TEST_LONG'] === '1' ? allStarts : allStarts.slice(-1);
+
+async function versions({ raftwall }: Firewall): Promise<Record<string, unknown>> {
+  const { members } = JSON.parse(await raftwall.read('/v1/status')) as NodeStatus;
+  return Object.fromEntries(members.map(({ id, version }) => [id, version]));
+}
 
 async function levels(cluster: Cluster): Promise<(number | undefined)[]> {
   return [...(await cluster.statuses()).values()].map(({ featureLevel }) => featureLevel);
@@ -42,9 +49,18 @@ async function upgrade(cluster: Cluster, firewall: Firewall): Promise<void> {
   cluster.timeline.note(`${firewall.id} runs the new version`);
 }
 
+/** Connections open throughout the step, and each must work after it. The tables can be compared only between steps. */
+async function amidOpenings({ traffic }: Sessions, step: () => Promise<void>): Promise<void> {
+  await traffic.openIdle(OPENINGS_PER_SECOND);
+  await step();
+  const { established, dead } = await traffic.probe();
+  expect(established).toBeGreaterThan(OPENINGS_PER_SECOND / 2);
+  expect(dead, `of ${established} new connections`).toBe(0);
+}
+
 it.for(starts)(
   'from $name, members are upgraded one after the other, the active one last, and no session is lost',
-  async ({ commit, checksLiveness }, { skip }) => {
+  async ({ commit, version, checksLiveness }, { skip }) => {
     skip(!(await hasCommit(commit)), `this checkout lacks commit ${commit}`);
     const prepare = async (cluster: Cluster) => {
       const older = join(cluster.directory, 'older');
@@ -61,16 +77,19 @@ it.for(starts)(
         const last = await cluster.waitActive();
         const { featureLevel: olderLevel = 0 } = await last.raftwall.status();
         const others = cluster.firewalls.filter((firewall) => firewall !== last);
+        const running = Object.fromEntries(cluster.firewalls.map(({ id }) => [id, version]));
         for (const firewall of others) {
-          await upgrade(cluster, firewall);
+          await amidOpenings(sessions, () => upgrade(cluster, firewall));
           await tablesAgree(cluster);
+          running[firewall.id] = VERSION;
+          await expect.poll(() => versions(firewall)).toEqual(running);
           // Whoever is asked: what only the new ones know is not used while one is older.
           expect((await firewall.raftwall.status()).featureLevel).toBe(olderLevel);
           await firewall.raftwall.command(['verify']);
           await sessions.mark();
           await sessions.expectAllSurvive([await cluster.waitActive()]);
         }
-        await upgrade(cluster, last);
+        await amidOpenings(sessions, () => upgrade(cluster, last));
         await waitFor('all members have agreed on the new level', async () =>
           (await levels(cluster)).every((level) => level === ownFeatureLevel) ? true : null,
         );

@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { readFileSync, rmSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { type Cluster, waitFor } from '../../src/index.ts';
@@ -51,12 +51,16 @@ describe.each(releases)('data written by release $version', (release) => {
     ['a checkpoint and a compacted log', 'stopped', ['snapshots']],
     ['a snapshot and a compacted log', 'stopped', ['table']],
   ])('%s: every member has the whole state', async (_, name, removed) => {
-    await withData(name, async (cluster, { featureLevel, ...expected }) => {
+    await withData(name, async (cluster, common) => {
       for (const { dataDirectory } of cluster.firewalls) {
         for (const part of removed)
           rmSync(join(dataDirectory, part), { recursive: true, force: true });
       }
-      for (const state of await open(cluster)) {
+      for (const [at, state] of (await open(cluster)).entries()) {
+        const own = join(fixturesOf(release), `${name}.${cluster.firewalls[at]!.id}.json`);
+        const { featureLevel, ...expected }: StoredState = existsSync(own)
+          ? JSON.parse(readFileSync(own, 'utf8'))
+          : common;
         expect(state).toMatchObject(expected);
         expect(state.featureLevel).toBeGreaterThanOrEqual(featureLevel);
       }

@@ -4,8 +4,6 @@ import { dirname, join } from 'node:path';
 import { type Cluster, firewallAddresses, type Namespace, waitFor } from '../../src/index.ts';
 import type { StatusView } from '../../src/raftwall-daemon.ts';
 
-const packages = join(import.meta.dirname, '../../..');
-const RAFTWALL = join(packages, 'cli/bin/raftwall');
 const SYSTEMCTL = join(import.meta.dirname, 'systemctl');
 
 /** A machine of the lab as an operator uses it: with `raftwall`, `systemctl` and files below its own root. */
@@ -14,6 +12,8 @@ export class Machine {
   readonly address: string;
   readonly root: string;
   readonly namespace: Namespace;
+  /** The built checkout whose programs it runs. */
+  tree: string = join(import.meta.dirname, '../../../..');
 
   constructor(
     cluster: Cluster,
@@ -45,13 +45,13 @@ export class Machine {
   }
 
   raftwall(...args: readonly string[]): Promise<string> {
-    return this.namespace.exec('env', [...this.#variables, RAFTWALL, ...args], {
+    return this.namespace.exec('env', [...this.#variables, this.#cli, ...args], {
       timeoutMs: 90_000,
     });
   }
 
   spawnRaftwall(...args: readonly string[]): ChildProcess {
-    return this.namespace.spawn('env', [...this.#variables, RAFTWALL, ...args]);
+    return this.namespace.spawn('env', [...this.#variables, this.#cli, ...args]);
   }
 
   systemctl(command: string, unit: string): Promise<string> {
@@ -85,10 +85,14 @@ export class Machine {
     });
   }
 
+  get #cli(): string {
+    return join(this.tree, 'packages/cli/bin/raftwall');
+  }
+
   get #variables(): readonly string[] {
     return [
       `LAB_ROOT=${this.root}`,
-      `LAB_RAFTWALLD=${join(packages, 'daemon/bin/raftwalld')}`,
+      `LAB_RAFTWALLD=${join(this.tree, 'packages/daemon/bin/raftwalld')}`,
       `RAFTWALL_SYSTEMCTL=${SYSTEMCTL}`,
       `RAFTWALL_SOCKET=${this.path('run/raftwall/raftwall.sock')}`,
     ];

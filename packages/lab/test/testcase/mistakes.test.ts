@@ -184,8 +184,8 @@ test('a healthy cluster: every node gives the same answer, and logs how it came 
     expect(text.split('\n')[0]).toBe(
       'fw1 carries the traffic. fw2 and fw3 can take over. Sessions would survive a failure now.',
     );
-    expect(text).toMatch(/^fw1 +\S+ +\w+ +yes +yes +MASTER +\d+ +ok$/m);
-    expect(text).toMatch(/^fw3 +\S+ +\w+ +no +yes +BACKUP +\d+ +ok$/m);
+    expect(text).toMatch(/^fw1 +\S+ +\w+ +yes +yes +MASTER +\d+ +[\d.]+ +ok$/m);
+    expect(text).toMatch(/^fw3 +\S+ +\w+ +no +yes +BACKUP +\d+ +[\d.]+ +ok$/m);
   }
   const messages = logOf(cluster.firewall('fw1')).map(({ msg }) => msg);
   expect(messages).toContain('The VRRP state is MASTER');

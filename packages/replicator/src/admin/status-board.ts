@@ -3,7 +3,13 @@ import { behindOf } from '../cluster/join-progress.ts';
 import { forwardingStandbys, healthOf, quorumText } from '../health/assessment.ts';
 import { type ConnectionProblem, connectionProblem } from '../health/connection-problem.ts';
 import { problem } from '../health/problems.ts';
-import { decodeReport, encodeReport, lossyModesOf, type Report } from '../health/report.ts';
+import {
+  decodeReport,
+  encodeReport,
+  lossyModesOf,
+  type Report,
+  versionOf,
+} from '../health/report.ts';
 import { isWitness } from '../log/cluster-state.ts';
 import type { VrrpMode } from '../options.ts';
 import type { ConsensusMember, ConsensusStatus } from '../ports.ts';
@@ -122,7 +128,7 @@ export class StatusBoard {
 
   #ownReport(side: KernelSide): Report {
     const { locals, packets, notReadyReason, kernel, sync, routing } = side;
-    const { node, replication } = this.#node.options;
+    const { node, replication, version } = this.#node.options;
     const states = [...locals].flatMap(([name, { vrrp }]) => (vrrp ? { name, ...vrrp } : []));
     const problems = [...this.#sources.problems(), ...this.#unprotectedProblems(sync)];
     problems.push(...(packets?.problems ?? []), ...routingProblems(node, routing));
@@ -139,6 +145,7 @@ export class StatusBoard {
       problems.push(problem('tables-differ', node, text));
     }
     return {
+      version,
       notReadyReason,
       vrrp: Object.fromEntries(states.map(({ name, state }) => [name, state])),
       fenced: states.filter(({ splitVip }) => splitVip).map(({ name }) => name),
@@ -216,6 +223,7 @@ export class StatusBoard {
       level: reachable && known?.level === true,
       addresses: known?.addresses ?? [],
       featureLevel: known?.featureLevel ?? 0,
+      version: reachable ? versionOf(report, known?.featureLevel) : null,
       state: reachable ? part : 'unknown',
       vrrp: report?.vrrp ?? {},
       vrrpPriorities: report?.priorities ?? {},

@@ -7,6 +7,8 @@ import { type HealthCode, kindOf, problem } from './problems.ts';
 
 /** What a node reports of itself to each member that is connected to it. It bypasses the log, so it needs no quorum. */
 export interface Report {
+  /** Release 0.2.0 lacks it. */
+  readonly version?: string;
   readonly notReadyReason: string | null;
   /** By traffic group. */
   readonly vrrp: Readonly<Record<string, VrrpStatus['state']>>;
@@ -58,6 +60,7 @@ export function decodeReport(
 ): { readonly report: Report; readonly index: number } | null {
   try {
     const {
+      version,
       notReadyReason,
       vrrp,
       fenced,
@@ -71,6 +74,7 @@ export function decodeReport(
     if (!Number.isSafeInteger(index)) return null;
     const states = Object.entries(vrrp).filter(([, state]) => vrrpStates.includes(state));
     const report = {
+      ...(typeof version === 'string' ? { version: plainText(version) } : {}),
       notReadyReason: notReadyReason === null ? null : plainText(notReadyReason),
       vrrp: Object.fromEntries(
         states.map(([group, it]) => [plainText(group), it]),
@@ -87,6 +91,12 @@ export function decodeReport(
   } catch {
     return null;
   }
+}
+
+/** The version of a reachable member. The first two releases do not send it: 0.2.0 has a report without it, and 0.1.0 has no report. */
+export function versionOf(report: Report | null, featureLevel: number | undefined): string | null {
+  if (report !== null) return report.version ?? '0.2.0';
+  return featureLevel === 1 ? '0.1.0' : null;
 }
 
 function trafficOf({ forwards, packetsPerSecond, tcpFlows }: MemberTraffic): MemberTraffic {

@@ -144,6 +144,8 @@ export interface MemberStatus {
   readonly connectionError?: string | null;
   /** null if it is unreachable, a witness, or runs release 0.1.0. */
   readonly traffic?: MemberTraffic | null;
+  /** The release that it runs; null if it is unreachable or has not reported yet. Absent before release 0.3.0. */
+  readonly version?: string | null;
 }
 
 /** The packets that pass one firewall. */

@@ -37,6 +37,18 @@ describe('the health', () => {
     }
   });
 
+  it('shows the version of each reachable member, also of release 0.2.0, which sends none', async () => {
+    const { clock, fw1, fw2, fw3 } = await watchedCluster();
+    const versions = () => fw1.admin.status().members.map(({ version }) => version);
+    const own = fw1.admin.status().version;
+    expect(versions()).toEqual([own, own, own]);
+    fw3.node.connected = false;
+    await clock.advance(2_500);
+    const { version: _, ...older } = fw2.admin.board.reportOf('fw2')!;
+    fw1.admin.board.onNote('fw2', encodeReport(older, 0));
+    expect(versions()).toEqual([own, '0.2.0', null]);
+  });
+
   it('shows a dead member as unknown, and logs its loss and its return once', async () => {
     const { clock, fw2, fw3 } = await watchedCluster();
     fw3.node.connected = false;

@@ -16,10 +16,12 @@ export async function outputNames(cluster: Cluster): Promise<string[]> {
   const ofActive = (name: string) => join(active.directory, 'run', name);
   const runs: [command: string, ...rest: string[]][] = [
     ['status'],
+    ['version'],
     ['members'],
     ['activations'],
     ['verify'],
     ['flows'],
+    ['explain', '--src', SEEDED_SOURCE],
     ['-R'],
     ['doctor', '--config', ofActive('raftwall.yaml'), '--keepalived', ofActive('keepalived.conf')],
     ['import', CONNTRACKD_CONF],
@@ -31,6 +33,7 @@ export async function outputNames(cluster: Cluster): Promise<string[]> {
     ['flows mark', '7', '--src', SEEDED_SOURCE],
     ['flows delete', '--src', SEEDED_SOURCE],
     ['transfer', standby.id],
+    ['failovers'],
     ['drain'],
     ['undrain'],
   ];

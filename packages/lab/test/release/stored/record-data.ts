@@ -1,6 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import { FlowAttribute } from '@raftwall/flow-table';
 import { CommandBatch, CommandChannel } from '@raftwall/netlink';
 import { expect } from 'vitest';
@@ -65,12 +66,16 @@ export async function recordStoredData(tree: string, fixtures: string): Promise<
         await waitApplied(cluster);
         await stopAll(cluster);
       }
-      const state = await readStoredState(tree, firewalls[0]!.dataDirectory);
-      expect([state.flows.length, state.expectations.length]).toEqual([samples.length, 3]);
-      writeFileSync(
-        join(fixtures, `${name}.json`),
-        JSON.stringify(state).replaceAll('},{', '},\n{'),
+      const states = await Promise.all(
+        firewalls.map((it) => readStoredState(tree, it.dataDirectory)),
       );
+      for (const [at, state] of states.entries()) {
+        expect([state.flows.length, state.expectations.length]).toEqual([samples.length, 3]);
+        // A member that got a snapshot at feature level 0 lacks the activations before it.
+        if (at > 0 && isDeepStrictEqual(state, states[0])) continue;
+        const file = at === 0 ? `${name}.json` : `${name}.${firewalls[at]!.id}.json`;
+        writeFileSync(join(fixtures, file), JSON.stringify(state).replaceAll('},{', '},\n{'));
+      }
     };
     await withCluster(
       { capture, node: { raftLog }, checksLiveness: false },
@@ -107,6 +112,8 @@ async function makeHistory(cluster: Cluster): Promise<Firewall> {
   await inject(second);
   await waitForFlows(cluster, samples.length);
   await second.raftwall.command(['flows', 'mark', '77', '--proto', 'udp']);
+  // Questions and answers, which are entries of feature level 2.
+  await first.raftwall.command(['explain', '--proto', 'udp']);
   await second.raftwall.command(['-R']);
   await second.raftwall.command(['verify']);
   return second;
