@@ -5,6 +5,7 @@ import {
   discardCheckpoint,
   type FlowTable,
   type LoadedCheckpoint,
+  repairCheckpoint,
 } from '@raftwall/flow-table';
 import type { Logger } from './logger.ts';
 
@@ -40,14 +41,29 @@ export async function openCheckpoint(
   }
 }
 
+/** A repair needs no other member, so it also helps a single node, or all nodes after the same accident. */
+async function openOrRepair(
+  directory: string,
+  { metrics, logger }: CheckpointParts,
+): Promise<Checkpoint> {
+  try {
+    return await Checkpoint.open(directory, {}, { metrics });
+  } catch (error) {
+    if (!(error instanceof CheckpointDamagedError)) throw error;
+    logger.error({ err: error, directory }, 'the checkpoint is damaged and is being repaired');
+    await repairCheckpoint(directory);
+    return await Checkpoint.open(directory, {}, { metrics });
+  }
+}
+
 async function openAndLoad(
   directory: string,
   table: FlowTable,
-  { metrics, onOpened }: CheckpointParts,
+  parts: CheckpointParts,
 ): Promise<OpenedCheckpoint> {
-  const store = await Checkpoint.open(directory, {}, { metrics });
+  const store = await openOrRepair(directory, parts);
   try {
-    await onOpened();
+    await parts.onOpened();
     return { store, position: await store.load(table) };
   } catch (error) {
     await store.close();

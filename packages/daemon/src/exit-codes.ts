@@ -8,6 +8,8 @@ export const EXIT = Object.freeze({
   software: 70,
   /** EX_IOERR: the storage failed; a restart on the same disk does not help. */
   storage: 74,
+  /** EX_TEMPFAIL: the checkpoint was damaged while the node ran; the next start rebuilds it. */
+  restart: 75,
   /** EX_CONFIG: the configuration has faults. */
   config: 78,
 } as const);
@@ -36,6 +38,8 @@ export function exitCodeOf(error: unknown): ExitCode {
   for (const cause of causesOf(error)) {
     if (cause.name === 'TokensFileError' || cause.name === 'SyncUnsupportedError')
       return EXIT.config;
+    const isDamage = (cause.cause as Error | undefined)?.name === 'CheckpointDamagedError';
+    if (cause.name === 'CheckpointWriteError' && isDamage) return EXIT.restart;
     const byErrno = 'code' in cause && STORAGE_ERRNOS.has(cause.code);
     if (byErrno || STORAGE_ERRORS.has(cause.name)) return EXIT.storage;
   }

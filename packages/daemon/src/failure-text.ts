@@ -5,6 +5,8 @@ const NO_PERMISSION =
   'Start raftwalld with systemctl or as root. It needs CAP_NET_ADMIN and write access to its directories.';
 const BAD_PATH = 'Check this path in the configuration.';
 const OTHER_RELEASE = 'Install the release of raftwall that wrote the data directory.';
+const JOIN_AGAIN =
+  'Check the disk. If the other members have a quorum, run `raftwall reset --yes`, and follow the steps that it prints. Otherwise see operations/backup.md in the manual.';
 
 /** The next step after a failure that an operator can fix, by the error's code. */
 const REMEDIES: Readonly<Record<string, string>> = {
@@ -25,11 +27,11 @@ const REMEDIES: Readonly<Record<string, string>> = {
   LEVEL_LOCKED: ALREADY_RUNNING,
   ERR_RAFT_STORAGE_LOCKED: ALREADY_RUNNING,
   ERR_RAFT_STORAGE_IDENTITY: 'Correct cluster.name or node.dataDir.',
+  ERR_RAFT_STORAGE_CORRUPTION: JOIN_AGAIN,
+  ERR_RAFT_APPLIED_BEYOND_LOG: JOIN_AGAIN,
   ERR_RAFT_STORAGE_FORMAT: OTHER_RELEASE,
   ERR_RAFT_BOOTSTRAP_MISMATCH:
     'Restore cluster.members, which lists only the initial voters. To change the members, see operations/members.md in the manual.',
-  ERR_RAFT_STORAGE_CORRUPTION:
-    'Check the disk. If the other members have a quorum, run `raftwall reset --yes`, and follow the steps that it prints. Otherwise see operations/backup.md in the manual.',
   CHECKPOINT_VERSION: OTHER_RELEASE,
   CHECKPOINT_OPEN: 'Check that node.dataDir is a directory that raftwalld may write to.',
   NETLINK_SYSCTL_DENIED:

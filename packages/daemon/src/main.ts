@@ -7,6 +7,7 @@ import { ConfigError } from './config/fault.ts';
 import { listenWarnings } from './config/listen-address.ts';
 import { checkNamedFiles } from './config/named-files.ts';
 import type { DaemonConfig } from './config/options.ts';
+import { repairCredentials } from './enrollment/credentials.ts';
 import { EXIT, type ExitCode } from './exit-codes.ts';
 import { keepalivedFile } from './keepalived-file.ts';
 import { deviceInterfaces, fifoUser } from './keepalived-host.ts';
@@ -47,7 +48,8 @@ export async function main(
   if (typeof options === 'number') return options;
   const offline = offlineCommandOf(options);
   const startsNode = offline === null && !options.keepalivedConfig;
-  const loaded = await load(options.config, options.check || startsNode);
+  const read = options.check ? readWithNamedFiles : startsNode ? readForStart : readConfigFile;
+  const loaded = await orPrintErrors(read(options.config));
   if (loaded === null) return EXIT.config;
   if (options.check) {
     for (const warning of loaded.warnings) process.stderr.write(`warning: ${warning}\n`);
@@ -116,10 +118,9 @@ function parseArguments(argv: readonly string[]): Arguments | ExitCode {
   }
 }
 
-/** @param withNamedFiles Also looks into certificates, keys and tokens. */
-async function load(file: string, withNamedFiles: boolean): Promise<LoadedConfig | null> {
+async function orPrintErrors(loading: Promise<LoadedConfig>): Promise<LoadedConfig | null> {
   try {
-    return await (withNamedFiles ? readWithNamedFiles : readConfigFile)(file);
+    return await loading;
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
     process.stderr.write(`${error.message}\n`);
@@ -129,7 +130,23 @@ async function load(file: string, withNamedFiles: boolean): Promise<LoadedConfig
 
 /** @throws {ConfigError} If the configuration, or a certificate, key or tokens file that it names, cannot be used. */
 async function readWithNamedFiles(file: string): Promise<LoadedConfig> {
+  return await withNamedFiles(await readConfigFile(file));
+}
+
+/** As `readWithNamedFiles`, after rebuilding the files that can be rebuilt. */
+async function readForStart(file: string): Promise<LoadedConfig> {
   const { config, warnings } = await readConfigFile(file);
+  const repairs: string[] = [];
+  await repairCredentials(config, (message) => repairs.push(message));
+  try {
+    return await withNamedFiles({ config, warnings: [...warnings, ...repairs] });
+  } catch (error) {
+    for (const message of repairs) process.stderr.write(`peers.tls: ${message}\n`);
+    throw error;
+  }
+}
+
+async function withNamedFiles({ config, warnings }: LoadedConfig): Promise<LoadedConfig> {
   await checkNamedFiles(config);
   const more = [...listenWarnings(config), ...(await certificateWarnings(config))];
   return { config, warnings: [...warnings, ...more] };

@@ -15,7 +15,7 @@ import {
   ReplicatorCounters,
   Witness,
 } from '@raftwall/replicator';
-import { FileSnapshotStore, RaftNode, SegmentLogStore, SystemClock, TcpTransport } from 'raft-ts';
+import { RaftNode, SegmentLogStore, SystemClock, TcpTransport } from 'raft-ts';
 import { type CertificateSet, CertificateWatch, signatureOf } from './certificate-watch.ts';
 import { openCheckpoint } from './checkpoint-opening.ts';
 import {
@@ -29,6 +29,7 @@ import type { DaemonConfig } from './config/options.ts';
 import { changedKeys } from './config/reload-plan.ts';
 import { writtenConfig } from './config/written-config.ts';
 import { ConfigDrift } from './config-drift.ts';
+import { ownAddresses, pkiOptions } from './enrollment/credentials.ts';
 import { Enrollment } from './enrollment/enrollment.ts';
 import { Renewal } from './enrollment/renewal.ts';
 import { Failure } from './failure.ts';
@@ -52,8 +53,8 @@ import {
 import { programOf } from './port-owner.ts';
 import type { RunningNode } from './run.ts';
 import { openSeams, type Seams } from './seams.ts';
-import { certifiedAddresses, type PkiFiles } from './setup/certificates.ts';
 import { SETUP_PROTOCOL } from './setup/exchange.ts';
+import { discardDamagedPeers, RepairingSnapshotStore } from './storage-repair.ts';
 import { UdpProbe, udpProbeDefaults } from './udp-probe.ts';
 import { VERSION } from './version.ts';
 
@@ -149,7 +150,10 @@ class WiredNode implements RunningNode {
       listener: member,
     });
     await this.#startRenewal();
+    await discardDamagedPeers(transportOptions(this.#config), this.#logger);
     const { raft, snapshots, tcp } = await this.#joinCluster(stateMachine, member);
+    // The snapshot keeps the members in case the checkpoint is lost too. `snapshotFailed` logs a failure.
+    if (snapshots.wasDiscarded) raft.snapshot().catch(() => undefined);
     const clusterId = this.#config.cluster.name;
     const consensus = new RaftConsensus(raft, { clusterId, snapshots });
     host?.vrrp.follow(consensus);
@@ -251,25 +255,22 @@ class WiredNode implements RunningNode {
     return replicator;
   }
 
-  get #pkiFiles(): PkiFiles | null {
-    const { tls } = this.#config.peers;
-    return tls?.caKey ? { ...tls, caKey: tls.caKey } : null;
-  }
-
   async #startRenewal(): Promise<void> {
-    const files = this.#pkiFiles;
-    if (files === null) return;
-    const { node, cluster } = this.#config;
-    const addresses = () => certifiedAddresses([node.listen.host], cluster.virtualAddresses);
-    const renewal = new Renewal({ id: node.id, files }, { addresses, logger: this.#logger });
+    const options = pkiOptions(this.#config);
+    if (options === null) return;
+    const renewal = new Renewal(options, {
+      addresses: () => ownAddresses(this.#config),
+      logger: this.#logger,
+      onRenewed: () => void this.#certificateWatch?.reload(),
+    });
     this.#renewal = renewal;
     this.#stops.push(() => renewal.stop());
     await renewal.start();
   }
 
   #makeEnrollment(node: Admin): Enrollment | null {
-    const files = this.#pkiFiles;
-    if (files === null) return null;
+    const files = pkiOptions(this.#config)?.files;
+    if (files === undefined) return null;
     return new Enrollment({
       ...{ node, files, logger: this.#logger },
       config: () => this.#config,
@@ -280,7 +281,7 @@ class WiredNode implements RunningNode {
   async #joinCluster(
     stateMachine: ReplicatedStateMachine,
     member: Member,
-  ): Promise<{ raft: RaftNode<Outcome>; snapshots: FileSnapshotStore; tcp: TcpTransport }> {
+  ): Promise<{ raft: RaftNode<Outcome>; snapshots: RepairingSnapshotStore; tcp: TcpTransport }> {
     const { fileSystem } = this.#seams;
     const metrics = this.#metrics;
     const store = new SegmentLogStore(segmentLogOptions(this.#config), {
@@ -316,9 +317,11 @@ class WiredNode implements RunningNode {
         this.#logger.error({ err }, 'The connections to the other members have an error'),
     });
     const transport = this.#seams.transport(tcp);
-    const snapshots = new FileSnapshotStore(snapshotOptions(this.#config), {
+    const snapshots = new RepairingSnapshotStore(snapshotOptions(this.#config), {
       fileSystem,
       metrics: metrics.snapshots,
+      logger: this.#logger,
+      isDispensable: () => stateMachine.appliedIndex >= store.firstIndex - 1,
     });
     const parts = { store, snapshots, transport, stateMachine, metrics: metrics.raft };
     const raft = await RaftNode.open<Outcome>(raftOptions(this.#config), parts);

@@ -4,6 +4,7 @@ export {
   type CheckpointRound,
   discardCheckpoint,
   type LoadedCheckpoint,
+  repairCheckpoint,
 } from './checkpoint/checkpoint.ts';
 export type { CheckpointPosition } from './checkpoint/checkpoint-position.ts';
 export { packFlowTable, unpackFlowTable } from './checkpoint/flow-snapshot.ts';

@@ -21,6 +21,7 @@ const EXIT_CODES = {
     ['64', 'usage error'],
     ['70', 'any other failure; see the log'],
     ['74', 'the storage failed; a restart on the same disk does not help'],
+    ['75', 'the checkpoint was damaged while raftwalld ran; a restart rebuilds it'],
     ['78', 'invalid configuration; each error is printed on one line'],
   ],
 } as const;

@@ -61,8 +61,12 @@ async function tlsFaults(key: string, files: object | null): Promise<readonly Fa
   const faults: Fault[] = [];
   for (const [name, file] of Object.entries(files ?? {})) {
     if (file === null) continue;
-    const fault = await faultOf(`${key}.${name}`, 'a readable file', async () => {
+    const isCaKey = name === 'caKey';
+    const wanted = isCaKey ? 'a readable file; copy it from another member' : 'a readable file';
+    const fault = await faultOf(`${key}.${name}`, wanted, async () => {
       pem[name] = await readFile(file, 'utf8');
+      // The node works without the CA's key until its certificate expires.
+      if (pem[name] === '' && !isCaKey) throw new Error(`${file} is empty`);
     });
     faults.push(...fault);
   }

@@ -1,5 +1,4 @@
 import { readFile } from 'node:fs/promises';
-import { DAY_MS } from '../setup/certificates.ts';
 import { SetupRefusal } from '../setup/exchange.ts';
 import { hashOf } from '../setup/join-token.ts';
 import { replaceFile } from '../setup/replace-file.ts';
@@ -11,14 +10,17 @@ interface Use {
 
 interface Entry {
   readonly hash: string;
+  /** Release 0.2.0 did not record it. */
+  readonly createdAtMs?: number;
   readonly expiresAtMs: number;
   readonly use: Use | null;
 }
 
 const openTokensMax = 100;
-/** Used and expired tokens are remembered for a clear error message. */
+/** Used and expired tokens are remembered for a clear error message, and because the clock may be ahead. */
 const entriesMax = 1_000;
-const rememberedMs = 30 * DAY_MS;
+/** A correction of the clock by less than this does not affect a new token. */
+const clockSlackMs = 3_600_000;
 
 /** The join tokens that this member has created, as hashes in a file. Callers run one change at a time. */
 export class JoinTokens {
@@ -36,8 +38,8 @@ export class JoinTokens {
     if (open.length >= openTokensMax) {
       throw new SetupRefusal(`This member has ${openTokensMax} unused join tokens already.`);
     }
-    const past = entries.filter((it) => !isOpen(it) && it.expiresAtMs > Date.now() - rememberedMs);
-    const entry = { hash: hashOf(token), expiresAtMs, use: null };
+    const past = entries.filter((it) => !isOpen(it));
+    const entry = { hash: hashOf(token), createdAtMs: Date.now(), expiresAtMs, use: null };
     await this.#write([...past, ...open, entry].slice(-entriesMax));
   }
 
@@ -47,6 +49,10 @@ export class JoinTokens {
     const entry = (await this.#read()).find(({ hash }) => hash === wanted);
     if (entry === undefined) return 'The token is wrong: this member did not create it.';
     if (entry.use !== null) return `The token was already used by ${entry.use.id}.`;
+    // A clock that was ahead then, or is behind now, would extend the token's life.
+    if ((entry.createdAtMs ?? 0) > Date.now() + clockSlackMs) {
+      return "This member's clock was set back after it created the token. Check the clock, or create a new token.";
+    }
     if (entry.expiresAtMs > Date.now()) return null;
     return `The token expired at ${new Date(entry.expiresAtMs).toJSON()}.`;
   }
@@ -72,7 +78,7 @@ export class JoinTokens {
     const entries: unknown = await readFile(this.#file, 'utf8')
       .then(JSON.parse)
       .catch(() => null);
-    return Array.isArray(entries) ? entries : [];
+    return Array.isArray(entries) ? entries.filter((it) => it?.hash && it.use !== undefined) : [];
   }
 
   #write(entries: readonly Entry[]): Promise<void> {

@@ -3,42 +3,48 @@ import { readFile } from 'node:fs/promises';
 import { certificatesIn } from '../config/certificate-terms.ts';
 import { messageOf } from '../failure-text.ts';
 import type { Logger } from '../logger.ts';
-import { DAY_MS, issueCa, issueNode, type PkiFiles, readSigner } from '../setup/certificates.ts';
+import { DAY_MS, issueCa, issueNode, readSigner } from '../setup/certificates.ts';
 import { replaceFile } from '../setup/replace-file.ts';
+import { type RepairOptions, repairPki } from './pki-repair.ts';
 
 /** The warning about an expiry starts at 30 days, so it means that renewal has failed for a month. */
 const nodeRenewalMs = 60 * DAY_MS;
 /** Longer than the life of a node's certificate. */
 const caRenewalMs = 400 * DAY_MS;
 const checkIntervalMs = 60_000;
-
-export interface RenewalOptions {
-  readonly id: string;
-  readonly files: PkiFiles;
-}
+const clockPollMs = 500;
 
 export interface RenewalDependencies {
   /** Those that the certificate must name. */
   readonly addresses: () => readonly string[];
-  readonly logger: Pick<Logger, 'info' | 'error'>;
+  readonly logger: Pick<Logger, 'info' | 'warn' | 'error'>;
+  /** A certificate was renewed, and should be loaded now. */
+  readonly onRenewed: () => void;
 }
 
-/** Renews this node's certificate and its copy of the CA's with the CA's key. It needs no other member. */
+/**
+ * Renews this node's certificate and its copy of the CA's with the CA's key. It needs no other member.
+ * The clock may be wrong, so a new certificate is valid at every time at which the old one was.
+ */
 export class Renewal {
-  readonly #options: RenewalOptions;
+  readonly #options: RepairOptions;
   readonly #dependencies: RenewalDependencies;
   #timer: NodeJS.Timeout | undefined;
   #tail: Promise<void> = Promise.resolve();
   #lastError = '';
+  /** By the wall clock, so that a check follows at once when that is set. */
+  #checkedAtMs = 0;
 
-  constructor(options: RenewalOptions, dependencies: RenewalDependencies) {
+  constructor(options: RepairOptions, dependencies: RenewalDependencies) {
     this.#options = options;
     this.#dependencies = dependencies;
   }
 
   /** Resolves after the first check, so that a certificate that expired while the node was down is never used. */
   start(): Promise<void> {
-    this.#timer = setInterval(() => void this.check(), checkIntervalMs);
+    this.#timer = setInterval(() => {
+      if (Math.abs(Date.now() - this.#checkedAtMs) >= checkIntervalMs) void this.check();
+    }, clockPollMs);
     return this.check();
   }
 
@@ -49,13 +55,16 @@ export class Renewal {
 
   /** Never rejects: a failure is logged, and the next check tries again. */
   check(): Promise<void> {
+    const { addresses, logger } = this.#dependencies;
+    this.#checkedAtMs = Date.now();
     this.#tail = this.#tail.then(async () => {
       try {
+        await repairPki(this.#options, addresses(), (message) => logger.warn(message));
         await this.#renewNode(await this.#renewCa());
         this.#lastError = '';
       } catch (error) {
         const text = `Could not renew the certificate: ${messageOf(error)}`;
-        if (text !== this.#lastError) this.#dependencies.logger.error(text);
+        if (text !== this.#lastError) logger.error(text);
         this.#lastError = text;
       }
     });
@@ -69,11 +78,12 @@ export class Renewal {
     const name = /^CN=(raftwall cluster [\w.-]+)$/.exec(signer.subject)?.[1];
     const isDue = Date.parse(signer.validTo) - Date.now() < caRenewalMs;
     if (name === undefined || !isDue) return signer;
-    const renewed = await issueCa(name, files.caKey, Date.parse(signer.validFrom));
+    const renewed = await issueCa(name, files.caKey);
     const bundle = certificatesIn(await readFile(files.ca, 'utf8'));
     const others = bundle.filter((it) => !it.raw.equals(signer.raw));
     await replaceFile(files.ca, [renewed, ...others].join(''), { mode: 0o644 });
     this.#dependencies.logger.info({ file: files.ca }, "Renewed the CA's certificate");
+    this.#dependencies.onRenewed();
     return await readSigner(files);
   }
 
@@ -83,8 +93,10 @@ export class Renewal {
     const [own] = certificatesIn(await readFile(files.cert, 'utf8'));
     const reason = own === undefined ? 'it is unreadable' : renewalReason(own, signer, addresses);
     if (reason === null) return;
-    await replaceFile(files.cert, await issueNode(files, id, addresses), { mode: 0o644 });
+    const toMsMin = own?.verify(signer.publicKey) ? Date.parse(own.validTo) : 0;
+    await replaceFile(files.cert, await issueNode(files, id, addresses, toMsMin), { mode: 0o644 });
     this.#dependencies.logger.info({ file: files.cert }, `Renewed the certificate: ${reason}`);
+    this.#dependencies.onRenewed();
   }
 }
 
@@ -95,7 +107,9 @@ function renewalReason(
 ): string | null {
   const endMs = Date.parse(own.validTo);
   if (endMs - Date.now() < nodeRenewalMs) return `it is valid until ${new Date(endMs).toJSON()}`;
-  if (Date.parse(own.validFrom) > Date.now()) return 'it is not valid yet';
+  const hasBegun = ({ validFrom }: X509Certificate): boolean => Date.parse(validFrom) <= Date.now();
+  // Before the CA's start, no certificate would be accepted.
+  if (!hasBegun(own) && hasBegun(signer)) return 'it is not valid yet';
   if (!own.verify(signer.publicKey)) return 'it is from another CA';
   const missing = addresses.find((address) => own.checkIP(address) === undefined);
   return missing === undefined ? null : `it lacks the address ${missing}`;

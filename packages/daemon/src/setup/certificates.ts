@@ -3,6 +3,7 @@ import {
   createHash,
   createPrivateKey,
   generateKeyPairSync,
+  type KeyObject,
   type X509Certificate,
 } from 'node:crypto';
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
@@ -15,6 +16,8 @@ import { canonicalIp, isLinkLocal } from '../config/ip.ts';
 export const DAY_MS = 86_400_000;
 const caDays = 3650;
 const nodeDays = 365;
+/** Certificates are valid from 1970, so that neither a slow clock of the reader nor a fast one of the issuer makes them invalid. */
+const earliestMs = 0;
 const addressesMax = 64;
 const opensslTimeoutMs = 30_000;
 
@@ -38,9 +41,25 @@ export function pinOf({ publicKey }: X509Certificate): string {
   return createHash('sha256').update(der).digest('hex').slice(0, 32);
 }
 
+/** The private key in a PEM text; null if there is none. */
+export function keyIn(pem: string): KeyObject | null {
+  try {
+    return createPrivateKey(pem);
+  } catch {
+    return null;
+  }
+}
+
+/** @throws {Error} If the file has no key. */
+export async function readCaKey(file: string): Promise<KeyObject> {
+  const key = keyIn(await readFile(file, 'utf8'));
+  if (key === null) throw new Error(`${file} has no private key. Copy it from another member.`);
+  return key;
+}
+
 /** The certificate in `ca` that belongs to `caKey`. @throws {Error} If there is none. */
 export async function readSigner({ ca, caKey }: PkiFiles): Promise<X509Certificate> {
-  const key = createPrivateKey(await readFile(caKey));
+  const key = await readCaKey(caKey);
   const signer = certificatesIn(await readFile(ca, 'utf8')).find((it) => it.checkPrivateKey(key));
   if (signer === undefined) throw new Error(`${caKey} is not the key of a certificate in ${ca}`);
   return signer;
@@ -56,17 +75,21 @@ export function certifiedAddresses(first: readonly string[], vips: readonly stri
 }
 
 /** A self-signed CA certificate for ten years, in PEM. */
-export function issueCa(commonName: string, keyFile: string, fromMs = Date.now()): Promise<string> {
+export function issueCa(commonName: string, keyFile: string, fromMs = earliestMs): Promise<string> {
   const extensions = ['basicConstraints=critical,CA:TRUE', 'keyUsage=critical,keyCertSign,cRLSign'];
   const term = { fromMs, toMs: Date.now() + caDays * DAY_MS };
   return sign({ commonName, keyFile, extensions, ...term }, keyFile, null);
 }
 
-/** A certificate for a year, in PEM, for the member port and the API. */
+/**
+ * A certificate for a year, in PEM, for the member port and the API.
+ * @param toMsMin It does not expire before this time.
+ */
 export async function issueNode(
   files: PkiFiles,
   id: string,
   addresses: readonly string[],
+  toMsMin = 0,
 ): Promise<string> {
   const extensions = [
     'basicConstraints=critical,CA:FALSE',
@@ -76,7 +99,7 @@ export async function issueNode(
     // No host name: a DNS name counts as a member id.
     `subjectAltName=${[`DNS:${id}`, ...addresses.map((it) => `IP:${it}`)].join(',')}`,
   ];
-  const term = { fromMs: Date.now(), toMs: Date.now() + nodeDays * DAY_MS };
+  const term = { fromMs: earliestMs, toMs: Math.max(toMsMin, Date.now() + nodeDays * DAY_MS) };
   const subject = { commonName: id, keyFile: files.key, extensions, ...term };
   return await sign(subject, files.caKey, await readSigner(files));
 }
@@ -122,7 +145,7 @@ async function sign(
     return await openssl(cwd, 'ca', [
       ...['-batch', '-notext', '-in', 'request', '-keyfile', caKeyFile],
       ...(signer === null ? ['-selfsign'] : ['-cert', 'signer']),
-      ...['-startdate', dateOf(fromMs - DAY_MS), '-enddate', dateOf(toMs)],
+      ...['-startdate', dateOf(Math.max(earliestMs, fromMs - DAY_MS)), '-enddate', dateOf(toMs)],
     ]);
   } finally {
     await rm(cwd, { recursive: true, force: true });

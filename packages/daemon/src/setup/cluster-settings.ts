@@ -44,8 +44,20 @@ export function sharedSections(config: DaemonConfig): SharedSections {
 
 /** A firewall's running configuration is newer than the stored sections. A witness has only those. */
 export async function readSettings(config: DaemonConfig): Promise<ClusterSettings> {
-  const text = await readFile(settingsFile(config.node.dataDir), 'utf8').catch(() => '{}');
+  const found = await readStored(settingsFile(config.node.dataDir));
   const sections = sharedSections(config);
-  const stored = { sections, bands: [], isKeepalivedGenerated: false, ...JSON.parse(text) };
+  const stored = { sections, bands: [], isKeepalivedGenerated: false, ...found };
   return config.node.witness ? stored : { ...stored, sections };
+}
+
+/** A cluster that was set up by hand has no such file. */
+async function readStored(file: string): Promise<Partial<ClusterSettings>> {
+  const text = await readFile(file, 'utf8').catch(() => '{}');
+  try {
+    return JSON.parse(text);
+  } catch {
+    throw new Error(
+      `${file} is damaged on the member that created the token. Copy it from another member.`,
+    );
+  }
 }

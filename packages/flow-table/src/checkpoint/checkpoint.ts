@@ -165,7 +165,10 @@ export class Checkpoint {
     try {
       return await this.#writing;
     } catch (error) {
-      this.#failure = new CheckpointWriteError(this.directory, { cause: error });
+      const isGone = (error as NodeJS.ErrnoException).code === 'ENOENT' || isFileLost(error);
+      const isDamage = isGone || levelCode(error) === 'LEVEL_CORRUPTION';
+      const cause = isDamage ? this.#damaged('a file was changed or removed', error) : error;
+      this.#failure = new CheckpointWriteError(this.directory, { cause });
       throw this.#failure;
     } finally {
       this.#writing = null;
@@ -419,6 +422,19 @@ export async function discardCheckpoint(directory: string): Promise<void> {
   await rm(directory, { recursive: true, force: true });
 }
 
+/**
+ * Rebuilds LevelDB's MANIFEST and CURRENT from its data files. It must not be open. `load` detects flows that are lost.
+ * @throws {CheckpointDamagedError} If that fails.
+ */
+export async function repairCheckpoint(directory: string): Promise<void> {
+  // The types of `level` leave out the methods that browsers lack.
+  const native = Level as unknown as { repair(location: string): Promise<void> };
+  await native.repair(directory).catch((cause: unknown) => {
+    throw new CheckpointDamagedError(directory, 'LevelDB cannot repair it', { cause });
+  });
+  await rm(join(directory, 'lost'), { recursive: true, force: true });
+}
+
 async function longestJournalBytes(directory: string): Promise<number> {
   const names = (await readdir(directory)).filter((name) => /^(LOG|MANIFEST-\d+)$/.test(name));
   const sizes = names.map(async (name) => (await stat(join(directory, name))).size);
@@ -444,10 +460,18 @@ async function openDatabase(
 
 function openError(directory: string, error: unknown): Error {
   const code = levelCode(error);
-  if (code === 'LEVEL_LOCKED' || code === 'LEVEL_IO_ERROR') {
+  if (code === 'LEVEL_LOCKED' || (code === 'LEVEL_IO_ERROR' && !isFileLost(error))) {
     return new CheckpointOpenError(directory, { cause: error });
   }
   return new CheckpointDamagedError(directory, 'LevelDB cannot open it', { cause: error });
+}
+
+/** LevelDB reports a file that is missing, empty or misnamed in CURRENT like a failed disk. Only the text of the errno differs. */
+function isFileLost(error: unknown): boolean {
+  const { message } = ((error as Error).cause ?? error) as Error;
+  return /: (No such file or directory|Is a directory|Invalid argument|File name too long)$/.test(
+    message,
+  );
 }
 
 /** The code of an error of LevelDB, its cause's if that has one; undefined if it is none. */

@@ -14,6 +14,8 @@ export class Machine {
   readonly namespace: Namespace;
   /** The built checkout whose programs it runs. */
   tree: string = join(import.meta.dirname, '../../../..');
+  /** More environment of its programs, as `NAME=VALUE`. */
+  environment: readonly string[] = [];
 
   constructor(
     cluster: Cluster,
@@ -91,6 +93,7 @@ export class Machine {
 
   get #variables(): readonly string[] {
     return [
+      ...this.environment,
       `LAB_ROOT=${this.root}`,
       `LAB_RAFTWALLD=${join(this.tree, 'packages/daemon/bin/raftwalld')}`,
       `RAFTWALL_SYSTEMCTL=${SYSTEMCTL}`,

@@ -18,4 +18,5 @@ export {
   type TlsFiles,
   type TransportLimits,
 } from './options.ts';
+export { isPeersFileDamaged } from './peers-file.ts';
 export { TcpTransport, type TcpTransportDependencies } from './tcp-transport.ts';

@@ -44,6 +44,19 @@ export async function readPeersFile(file: string): Promise<KnownPeers> {
   return decode(file, text);
 }
 
+/** Whether the content of the file is damaged. False for one that is missing, cannot be read, or has another format version. */
+export async function isPeersFileDamaged(file: string): Promise<boolean> {
+  const text = await readFile(file, 'utf8').catch(() => null);
+  if (text === null) return false;
+  try {
+    const { version }: Content = JSON.parse(text);
+    if (typeof version !== 'number' || version === formatVersion) decode(file, text);
+    return false;
+  } catch {
+    return true;
+  }
+}
+
 /**
  * Replaces the file in one step, durably.
  *
