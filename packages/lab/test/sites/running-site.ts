@@ -1,13 +1,25 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import { CommandFailedError, NamespaceSet, seedFlows, Topology, waitFor } from '../../src/index.ts';
+import {
+  Arrivals,
+  type ArrivalsReport,
+  CommandFailedError,
+  type Namespace,
+  NamespaceSet,
+  plan,
+  seedFlows,
+  Topology,
+  waitFor,
+} from '../../src/index.ts';
 import { ProtocolFlows } from '../support/protocol-flows.ts';
-import { SERVER_PORT, type Session, type Site, sessionsOf } from './site.ts';
+import { ARRIVAL_PORTS, SERVER_PORT, type Session, type Site, sessionsOf } from './site.ts';
 import { SiteFirewall, type SiteState } from './site-firewall.ts';
 
 /** Flows that begin during an outage beside the sessions: their resync takes longer than VRRP needs to preempt. */
 const OUTAGE_FLOWS = 40_000;
+/** In `async`, a crash may lose a connection that is younger than this. */
+const REPLICATION_MS = 100;
 const RAFTWALL = join(import.meta.dirname, '../../../cli/bin/raftwall');
 
 /** A site with its firewalls and sessions, and the steps that every site goes through. */
@@ -54,7 +66,6 @@ export class RunningSite {
     if (site.reloadAdds.length > 0) await this.#addVips();
     if (site.event === 'outage') return this.#openDuringOutage();
     await this.#open();
-    if (site.event === 'restart-daemons') await this.#restartDaemons(first);
   }
 
   /** Waits until all firewalls with power are ready, and agree that the only MASTER is active. @returns that one */
@@ -133,13 +144,41 @@ export class RunningSite {
     return this.#sessions.some(({ lost }) => lost);
   }
 
-  async #open(): Promise<void> {
+  /** Connections keep opening on the paths of the site's TCP sessions; on the default path if it has none. */
+  keepOpening(): Promise<Arrivals> {
+    const paths = this.#sessions.filter(({ kind }) => kind === 'tcp');
+    const targets = ARRIVAL_PORTS.map((port, at) => {
+      const path = paths[at % paths.length];
+      return {
+        port,
+        host: path?.destination ?? plan.hostB,
+        localAddress: path?.source ?? plan.hostA,
+      };
+    });
+    return Arrivals.start(this.#hosts, { targets, perSecond: 10 });
+  }
+
+  /** None is dead, except those that the crash overtook. A site that declares its TCP sessions as lost must lose these too. */
+  expectArrivals({ dead }: ArrivalsReport, crash: { fromMs: number; toMs: number }): void {
+    const lost = dead.filter(
+      ({ establishedAtMs: atMs }) => atMs! < crash.fromMs - REPLICATION_MS || atMs! > crash.toMs,
+    );
+    if (this.#sessions.some((it) => it.kind === 'tcp' && it.lost)) expect(lost).not.toEqual([]);
+    else expect(lost, `dead: ${JSON.stringify({ crash, lost })}`).toEqual([]);
+  }
+
+  get #hosts(): { a: Namespace; b: Namespace } {
     const { topology, site } = this.#state;
-    const hosts = {
-      a: topology.hostA,
-      b: site.serverHost === 'A' ? topology.hostA : topology.hostB,
-    };
-    this.#flows = await ProtocolFlows.open(hosts, SERVER_PORT, this.#sessions, site.servers);
+    return { a: topology.hostA, b: site.serverHost === 'A' ? topology.hostA : topology.hostB };
+  }
+
+  async #open(): Promise<void> {
+    this.#flows = await ProtocolFlows.open(
+      this.#hosts,
+      SERVER_PORT,
+      this.#sessions,
+      this.#state.site.servers,
+    );
     await this.#flows.send('busy');
     this.#state.admitsNewFlows = false;
     // With `flush ruleset`, as a reload of nftables does it.
@@ -169,7 +208,7 @@ export class RunningSite {
     }
   }
 
-  async #restartDaemons({ keepalived, raftwall, namespace }: SiteFirewall): Promise<void> {
+  async restartDaemons({ keepalived, raftwall, namespace }: SiteFirewall): Promise<void> {
     await this.expectVerified(await this.settled());
     await Promise.all([keepalived.stop(), raftwall.stop()]);
     raftwall.start(namespace);

@@ -5,7 +5,7 @@ import { firewallAddresses, type Namespace, type Topology } from '../../src/inde
 import { KeepalivedDaemon } from '../../src/keepalived-daemon.ts';
 import { killNow } from '../../src/namespace.ts';
 import { RaftwallDaemon } from '../../src/raftwall-daemon.ts';
-import type { Site } from './site.ts';
+import { ARRIVAL_PORTS, type Site } from './site.ts';
 
 /** What all firewalls of a running site share. */
 export interface SiteState {
@@ -13,7 +13,7 @@ export interface SiteState {
   readonly topology: Topology;
   readonly directory: string;
   vips: readonly string[];
-  /** Once the sessions are open, new flows are dropped: a session goes on only if its entry was replicated. */
+  /** Once the sessions are open, new flows are dropped, except SYNs to `ARRIVAL_PORTS`: a session goes on only if its entry was replicated. */
   admitsNewFlows: boolean;
 }
 
@@ -75,7 +75,8 @@ export class SiteFirewall {
     const states = `established,related${admitsNewFlows ? ',new' : ''}`;
     const input = `flush ruleset
       table inet site {
-        chain forward { type filter hook forward priority filter; policy drop; ct state ${states} accept; }
+        chain forward { type filter hook forward priority filter; policy drop; ct state ${states} accept;
+          tcp dport { ${ARRIVAL_PORTS.join(', ')} } tcp flags == syn ct state new accept; }
         ${this.#filled(site.rules)}
       }`;
     await this.namespace.exec('nft', ['-f', '-'], { input });

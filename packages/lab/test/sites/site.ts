@@ -38,6 +38,11 @@ interface Traffic {
 export type Session = ProtocolFlow & { readonly lost?: string };
 
 export const SERVER_PORT = 7000;
+/** For the connections that keep opening. There are many, because a site may have only a few NAT ports for each. */
+export const ARRIVAL_PORTS: readonly number[] = Array.from(
+  { length: 32 },
+  (_, at) => plan.arrivalsPort + at,
+);
 const DIRECTORY = join(import.meta.dirname, '../../sites');
 
 const defaults: Omit<Site, 'name'> = {

@@ -2,36 +2,51 @@ import { it } from 'vitest';
 import { RunningSite } from './running-site.ts';
 import { readSites } from './site.ts';
 
-it.for(readSites().map((site) => [site.name, site] as const))('site %s', async ([, site]) => {
-  await RunningSite.run(site, async (running) => {
-    await running.start();
-    const first = await running.settled();
-    const second = running.firewalls.find((firewall) => firewall !== first)!;
-    await running.expectSessions();
-    await running.expectChecksTellTheTruth(first);
+it.for(readSites().map((site) => [site.name, site] as const))(
+  'site %s',
+  async ([, site], { annotate }) => {
+    await RunningSite.run(site, async (running) => {
+      await running.start();
+      await running.expectSessions();
+      await running.expectChecksTellTheTruth(await running.settled());
 
-    await first.raftwall.command(['transfer', second.id]);
-    await running.expectSessions();
-    // A firewall with a higher priority takes the VIPs back by itself.
-    if (new Set(site.priorities).size === 1) {
-      await running.settled(second);
-      await second.raftwall.command(['transfer', first.id]);
-    }
-    await running.settled(first);
-    await running.expectSessions();
-    await running.expectIdleTimeouts(first);
-    await running.expectSessions();
+      const arrivals = await running.keepOpening();
+      if (site.event === 'restart-daemons') {
+        await running.restartDaemons(await running.settled());
+        await running.expectSessions();
+      }
+      const first = await running.settled();
+      const second = running.firewalls.find((firewall) => firewall !== first)!;
+      await first.raftwall.command(['transfer', second.id]);
+      await running.expectSessions();
+      // A firewall with a higher priority takes the VIPs back by itself.
+      if (new Set(site.priorities).size === 1) {
+        await running.settled(second);
+        await second.raftwall.command(['transfer', first.id]);
+      }
+      await running.settled(first);
+      await running.expectSessions();
+      await running.expectIdleTimeouts(first);
+      await running.expectSessions();
 
-    await first.powerLoss();
-    await running.settled();
-    await running.expectSessions();
+      const fromMs = Date.now();
+      await first.powerLoss();
+      const crash = { fromMs, toMs: Date.now() };
+      await running.settled();
+      await running.expectSessions();
 
-    await first.boot();
-    first.startDaemons();
-    await (await running.settled()).raftwall.command(['transfer', first.id]);
-    await running.settled(first);
-    await running.expectSessions();
-    if (running.losesSessions) await running.expectVerified(first);
-    else await running.expectChecksTellTheTruth(first);
-  });
-});
+      await first.boot();
+      first.startDaemons();
+      await (await running.settled()).raftwall.command(['transfer', first.id]);
+      await running.settled(first);
+      await running.expectSessions();
+      const report = await arrivals.settle();
+      await annotate(
+        `new connections: ${report.dead.length} of ${report.established} dead, ${report.neverOpened} never opened`,
+      );
+      running.expectArrivals(report, crash);
+      if (running.losesSessions) await running.expectVerified(first);
+      else await running.expectChecksTellTheTruth(first);
+    });
+  },
+);
