@@ -53,7 +53,12 @@ it('H8 a saved ruleset loads, and holds nothing without heartbeats', async () =>
 
 it('H8 no element has its own timeout, which an update could exceed', async () => {
   await install([]);
-  expect(net.router.run('nft list ruleset')).not.toMatch(/\S timeout \d/);
+  const [sets, ...chains] = net.router.run('nft list ruleset').split('\tchain ');
+  expect(chains.join('')).not.toContain('timeout');
+  // Linux 6.1 repeats the set's timeout in each element.
+  for (const set of sets!.split('\tset ').slice(1)) {
+    expect(new Set(set.match(/timeout \w+/g)).size, set).toBe(1);
+  }
 });
 
 it('H8 a saved copy is not taken for the installed table', async () => {
