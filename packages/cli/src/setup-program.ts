@@ -54,6 +54,17 @@ export function addSetup(add: Add, choose: Choose): void {
       command,
     ),
   );
+  withEditOptions(
+    add(
+      'keepalived-update',
+      "add what raftwall needs to this member's keepalived.conf, and reload keepalived",
+    ).option('--config <file>', "raftwalld's configuration (default: /etc/raftwall/raftwall.yaml)"),
+  ).action((options: CommonOptions, command: Command) =>
+    choose(
+      fromSetup((it) => it.updateKeepalived(options)),
+      command,
+    ),
+  );
 }
 
 function addTokens(add: Add, choose: Choose): void {
@@ -105,10 +116,16 @@ function withNodeOptions(command: Command): Command {
 }
 
 function withCommonOptions(command: Command): Command {
+  return withEditOptions(command).option(
+    '--conntrackd <file>',
+    'the file to read (default: /etc/conntrackd/conntrackd.conf)',
+  );
+}
+
+function withEditOptions(command: Command): Command {
   return command
     .option('--keepalived <file>', 'the file to edit (default: /etc/keepalived/keepalived.conf)')
     .option(...keepalivedIdOption)
-    .option('--conntrackd <file>', 'the file to read (default: /etc/conntrackd/conntrackd.conf)')
     .option('--yes', 'do not ask for confirmation')
     .option('--dry-run', 'show the changes, and make none')
     .option('--no-start', 'leave the services alone, and print the remaining steps')

@@ -23,12 +23,14 @@ import { EXIT } from '../exit-codes.ts';
 import type { OwnSettings } from '../setup/config-text.ts';
 import { conntrackdPorts, conntrackdSections } from '../setup/conntrackd.ts';
 import { Issuer } from '../setup/issuer.ts';
-import { inspectMachine, type Machine, type MachineOptions } from '../setup/machine.ts';
-import { planFirewall, planNode, readKeepalived } from '../setup/plan.ts';
-import { USUAL_BAND } from '../setup/priorities.ts';
+import { asMember, inspectMachine, type Machine, type MachineOptions } from '../setup/machine.ts';
+import { USUAL_BAND } from '../setup/placement.ts';
+import { explained, planFirewall, planNode, readKeepalived } from '../setup/plan.ts';
 import { carryOut, type ProcedureOptions, type Setup } from '../setup/procedure.ts';
+import { placeAgain } from '../setup/realignment.ts';
 import { Services } from '../setup/services.ts';
 import { clientOf } from '../setup/startup.ts';
+import { planUpdate } from '../setup/update-plan.ts';
 import { type VrrpSettings, vipsOf, vrrpSettings } from '../setup/vrrp-settings.ts';
 import { conversionOf } from './import.ts';
 
@@ -76,7 +78,7 @@ export function init(options: InitOptions): Run {
     };
     const settings = {
       sections,
-      bands: vrrp.bands,
+      bands: vrrp.isGenerated ? [USUAL_BAND] : [],
       isKeepalivedGenerated: vrrp.isGenerated,
       conntrackdPorts: await conntrackdPorts(machine.conntrackdFile),
     };
@@ -138,6 +140,20 @@ export function retireConntrackd(options: CommonOptions): Run {
   });
 }
 
+/** `keepalived-update`: gives a member's keepalived.conf what raftwall needs, with the weight of the cluster. */
+export function updateKeepalived(options: CommonOptions): Run {
+  return run(options, async (inspected) => {
+    if (!existsSync(inspected.configFile)) {
+      const next = 'Name it with --config. On a new firewall, run raftwall init or raftwall join.';
+      throw new CommandError(`${inspected.configFile} does not exist`, next);
+    }
+    const { config } = await readConfig(inspected);
+    const machine = await asMember(inspected, config);
+    const reloads = options.start && (await Services.find(machine.root)) !== null;
+    return { ...(await planUpdate(config, machine, reloads)), machine, newNode: null };
+  });
+}
+
 function run(options: CommonOptions, prepare: (machine: Machine) => Promise<Setup>): Run {
   return async (context) => {
     if (options.root === undefined && !options.dryRun && process.getuid?.() !== 0) {
@@ -159,13 +175,14 @@ function vrrpOf(
   const file = machine.keepalivedFile;
   if (source !== null) {
     const other = missingVip(vip, vipsOf(source.conf.instances));
-    if (other === undefined) return { ...vrrpSettings(source, machine), isGenerated: false };
+    if (other === undefined)
+      return { ...explained(() => vrrpSettings(source, machine)), isGenerated: false };
     const next = 'To use that file, leave out --vip. To generate a new one, move it away.';
     throw new CommandError(`${file} exists, and lacks the VIP ${other}`, next);
   }
   if (vip.length > 0) {
     const sections = { cluster: { virtualAddresses: vip }, vrrp: { advertIntervalMs: 300 } };
-    return { sections, bands: [USUAL_BAND], notes: [], isGenerated: true };
+    return { sections, notes: [], isGenerated: true };
   }
   if (keepalived !== undefined) {
     throw new CommandError(
@@ -174,7 +191,7 @@ function vrrpOf(
     );
   }
   const note = `${file} is missing or has no VIP, so the Raft leader will be the active node. To generate the file, add --vip.`;
-  return { sections: { cluster: {} }, bands: [], notes: [note], isGenerated: false };
+  return { sections: { cluster: {} }, notes: [note], isGenerated: false };
 }
 
 function missingVip(given: readonly string[], present: readonly string[]): string | undefined {
@@ -254,8 +271,8 @@ async function repeated(
     const next = 'Nothing was changed. Set api.listen in that file, and restart raftwalld.';
     throw new CommandError(`${exists}, and has another api.listen than ${api}`, next);
   }
-  const settings: ClusterSettings = await readSettings(config);
-  const plan = await planFirewall(config, settings, machine, node.join);
+  const { bands } = await readSettings(config);
+  const plan = await planFirewall(config, { bands, place: placeAgain }, machine, node.join);
   const note = `This machine is already set up as ${node.id} of the cluster ${cluster.name}.`;
   const removed = `If the member was removed, it does not join again with these files. ${startOver(machine)}`;
   const notes = [note, ...(node.join ? [removed] : []), ...plan.notes];

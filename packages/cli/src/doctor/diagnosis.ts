@@ -101,7 +101,7 @@ async function machineChecks(
   config: LoadedConfig['config'] | null,
   status: NodeStatus | null,
 ): Promise<Finding[]> {
-  const vrrp = config === null ? null : await vrrpChecks(options, host, config);
+  const vrrp = config === null ? null : await vrrpChecks(options, host, config, status);
   const others = status?.members.filter(({ id }) => id !== status.node) ?? [];
   const elsewhere = [...(vrrp?.vips ?? []), ...others.flatMap(({ addresses = [] }) => addresses)];
   return [
@@ -116,12 +116,16 @@ async function vrrpChecks(
   { keepalivedFile, keepalivedId }: DiagnosisOptions,
   host: Host,
   config: LoadedConfig['config'],
+  status: NodeStatus | null,
 ): Promise<{ readonly findings: readonly Finding[]; readonly vips: readonly string[] }> {
   if (config.vrrp === null) return { findings: [], vips: [] };
+  const arePrioritiesKnown = status?.members.every(
+    ({ witness, vrrpPriorities = {} }) => witness || Object.keys(vrrpPriorities).length > 0,
+  );
   try {
     const conf = readKeepalivedConf(keepalivedFile, keepalivedId);
     const findings = [
-      ...keepalivedChecks(conf, config),
+      ...keepalivedChecks(conf, config, arePrioritiesKnown),
       ...(await keepalivedUserChecks(conf, config.vrrp, host)),
       ...(await selinuxChecks(
         [config.vrrp.fifo, ...config.vrrp.groups.map((it) => it.trackFile)],

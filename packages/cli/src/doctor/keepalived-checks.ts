@@ -1,7 +1,9 @@
 import type { DaemonConfig, VrrpOptions } from '@raftwall/daemon/config';
 import {
   type KeepalivedConf,
+  type PriorityRule,
   placeText,
+  priorityRuleOf,
   type SyncGroup,
   scriptsReading,
   type Tracker,
@@ -20,9 +22,17 @@ const priorityUsual = 100;
 /** keepalived's examples stay within this, but for one firewall that shall always be first. */
 const priorityFar = 50;
 const farText = 'or more away from the usual';
+const update = 'run raftwall keepalived-update';
 
-/** keepalived's configuration against raftwall's. Nothing is wrong with one that raftwall does not follow. */
-export function keepalivedChecks(conf: KeepalivedConf, config: DaemonConfig): Finding[] {
+/**
+ * keepalived's configuration against raftwall's. Nothing is wrong with one that raftwall does not follow.
+ * @param arePrioritiesKnown raftwalld compares the priorities of all firewalls, so no guess is needed.
+ */
+export function keepalivedChecks(
+  conf: KeepalivedConf,
+  config: DaemonConfig,
+  arePrioritiesKnown = false,
+): Finding[] {
   const { vrrp } = config;
   if (vrrp === null) return [];
   const remarks = conf.remarks.map(({ severity, text }) =>
@@ -34,7 +44,7 @@ export function keepalivedChecks(conf: KeepalivedConf, config: DaemonConfig): Fi
   );
   // `raftwall join` has aligned the priorities, so one that is far from the usual says nothing.
   const isRelevant = ({ found }: Finding): boolean =>
-    !config.peers.tls?.caKey || !found.includes(farText);
+    !(arePrioritiesKnown || config.peers.tls?.caKey) || !found.includes(farText);
   return [
     ...orOk('keepalived.syntax', remarks, 'keepalived.conf could be read'),
     ...addressChecks(conf, config, vrrp),
@@ -136,7 +146,7 @@ function fifoCheck({ fifos }: KeepalivedConf, { fifo }: VrrpOptions): Finding {
     found: `vrrp_notify_fifo is ${paths.join(', ') || 'missing'}, vrrp.fifo ${fifo}`,
     meaning:
       'raftwalld receives no VRRP notifications. It follows the VIPs instead, and cannot see the state FAULT',
-    remedy: `set vrrp_notify_fifo ${fifo} USER in global_defs, as raftwall keepalived-config prints it`,
+    remedy: update,
   });
 }
 
@@ -214,11 +224,12 @@ function trackChecks(
     const trouble = {
       found: what,
       meaning: 'keepalived can give the VIPs to this firewall while it is not ready',
-      remedy: `see deploy/keepalived/${mode}.conf`,
+      remedy: update,
     };
     return [error(check, trouble)];
   }
   const { weight, reverse } = use;
+  const isScriptAdded = scriptsReading(conf, group.trackFile).some((it) => it.weight > 0);
   const troubles = weightTroubles({ mode, weight, reverse, defined });
   if (weight !== 0 && syncGroup?.isWeighted === false) {
     troubles.push(
@@ -232,7 +243,7 @@ function trackChecks(
   return [
     ...orOk(check, troubles, `keepalived tracks ${group.trackFile}`),
     livenessCheck(conf, { mode, weight, group }, trackers),
-    ...priorityChecks(instances, mode, weight),
+    ...priorityChecks(instances, mode, priorityRuleOf(conf, group.trackFile), isScriptAdded),
   ];
 }
 
@@ -251,7 +262,7 @@ function livenessCheck(
     return warning(check, {
       found: `no track_script of ${instance.name} checks the age of ${trackFile}`,
       meaning: 'a firewall whose raftwalld hangs or was killed stays ready, and keeps the VIPs',
-      remedy: `add vrrp_script alive_ready and its track_script, as in deploy/keepalived/${mode}.conf`,
+      remedy: update,
     });
   }
   const { name, weight: own, reverse } = script;
@@ -309,7 +320,7 @@ function weightTroubles({ mode, weight, reverse, defined }: Weighing): Finding[]
       weight === 0
         ? 'with weight 0, the value 1 means FAULT, so every ready firewall drops out'
         : 'a ready firewall gets a lower priority than one that is not',
-    remedy: `set weight 20; see deploy/keepalived/${mode}.conf`,
+    remedy: update,
   };
   return [error('keepalived.track-file', trouble)];
 }
@@ -317,19 +328,23 @@ function weightTroubles({ mode, weight, reverse, defined }: Weighing): Finding[]
 function priorityChecks(
   instances: readonly VrrpInstance[],
   mode: VrrpOptions['mode'],
-  weight: number,
+  rule: PriorityRule | null,
+  isScriptAdded: boolean,
 ): Finding[] {
+  const weight = rule?.fileWeight ?? 0;
   // What weight 0 means, and a negative one, is said where the track file is looked at.
   if (mode === 'strict' || weight <= 0) return [];
   const check = 'keepalived.priority';
-  const most = weight * (mode === 'lead' ? 2 : 1);
+  // With a script that subtracts, a ready firewall has the operator's own priority, which may be capped by design.
+  const mayBeCapped = !(isScriptAdded && rule?.hasWeightedChecks);
+  const readyMax = priorityMax + (mode === 'lead' ? -1 : Number(mayBeCapped) * (weight - 1));
   const troubles = instances.flatMap(({ name, priority }) => {
-    // The script's weight lifts every running node, so one step above the sum must be left.
-    if (priority + most >= priorityMax) {
+    const ready = rule?.readyPriorities.get(name) ?? priority;
+    if (ready > readyMax) {
       const trouble = {
-        found: `priority ${priority} of ${name} and a weight of up to ${most} reach ${priorityMax}`,
-        meaning: 'keepalived caps the sum, so a ready firewall may not outrank the others',
-        remedy: `set a priority of at most ${priorityMax - most - 1}`,
+        found: `priority ${priority} of ${name} and its weights reach ${ready}`,
+        meaning: `keepalived caps the sum at ${priorityMax}, so readiness or a failed check may not move the VIPs`,
+        remedy: `${update} on each firewall, the MASTER first`,
       };
       return [warning(check, trouble)];
     }

@@ -1,4 +1,6 @@
+import { existsSync, readFileSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import type { DaemonConfig } from '@raftwall/daemon/config';
 import {
   type ClusterSettings,
@@ -10,6 +12,7 @@ import {
 } from '@raftwall/daemon/setup';
 import type { FileWriter } from './file-changes.ts';
 import { hasVip, type Machine, vrrpPath } from './machine.ts';
+import type { Plan } from './plan.ts';
 import { distinctVips } from './vrrp-settings.ts';
 
 /** What a joining node receives from the cluster. */
@@ -46,4 +49,15 @@ export async function writeDataDirectory(
   for (const { trackFile, virtualAddresses } of own.witness ? [] : (vrrp?.groups ?? [])) {
     if (hasVip(machine, distinctVips(virtualAddresses))) await writer.write(trackFile, '1\n', open);
   }
+}
+
+/** Keeps the stored priorities of a member up to date. One that was set up by hand stores none. */
+export async function storeBands(writer: FileWriter, { config, bands }: Plan): Promise<void> {
+  const file = settingsFile(config.node.dataDir);
+  if (bands.length === 0 || !existsSync(file)) return;
+  const stored: ClusterSettings = JSON.parse(readFileSync(file, 'utf8'));
+  if (isDeepStrictEqual(stored.bands, bands)) return;
+  const { uid, gid } = statSync(file);
+  const text = `${JSON.stringify({ ...stored, bands })}\n`;
+  await writer.write(file, text, { mode: 0o600, owner: { uid, gid } });
 }

@@ -1,4 +1,4 @@
-import { existsSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
 import { userInfo } from 'node:os';
 import { join, resolve } from 'node:path';
 import { canonicalIp, type DaemonConfig } from '@raftwall/daemon/config';
@@ -6,9 +6,10 @@ import { type FileRights, KeepalivedProcess, type PkiFiles } from '@raftwall/dae
 import { thisHost } from '../doctor/host.ts';
 import { CommandError } from '../errors.ts';
 
-/** The options of `init`, `join` and `retire-conntrackd` that describe this machine. */
+/** The options of the setup commands that describe this machine. */
 export interface MachineOptions {
   readonly root?: string;
+  readonly config?: string;
   readonly keepalived?: string;
   readonly keepalivedId?: string;
   readonly conntrackd?: string;
@@ -49,7 +50,7 @@ export async function inspectMachine(options: MachineOptions): Promise<Machine> 
   };
   return {
     ...{ root, dataDir, keepalivedId: options.keepalivedId },
-    configFile: join(root, 'etc/raftwall/raftwall.yaml'),
+    configFile: options.config ?? join(root, 'etc/raftwall/raftwall.yaml'),
     socket: join(root, 'run/raftwall/raftwall.sock'),
     pki: { ca: pki('ca.pem'), cert: pki('node.pem'), key: pki('node.key'), caKey: pki('ca.key') },
     apiTokensFile: join(dataDir, 'api-tokens'),
@@ -74,11 +75,23 @@ export function hasVip(
   return vips.some((it) => machine.addresses.includes(it));
 }
 
+/** A member's raftwalld runs as the owner of its data directory. */
+export async function asMember(machine: Machine, { node }: DaemonConfig): Promise<Machine> {
+  const uid = statSync(node.dataDir, { throwIfNoEntry: false })?.uid;
+  return { ...machine, ...(uid === undefined ? null : await accountOf(String(uid))) };
+}
+
 /** The packages create the user `raftwall`. Without it, and below `--root`, raftwalld runs as the user of this command. */
 async function daemonUser(root: string): Promise<Pick<Machine, 'user' | 'owner'>> {
   const isSystem = root === '/' && thisHost.isRoot;
-  const entry = isSystem ? await thisHost.output('getent', ['passwd', 'raftwall']) : null;
-  if (entry === null) return { user: userInfo().username, owner: undefined };
-  const [, , uid, gid] = entry.split(':');
-  return { user: 'raftwall', owner: { uid: Number(uid), gid: Number(gid) } };
+  const account = isSystem ? await accountOf('raftwall') : null;
+  return account ?? { user: userInfo().username, owner: undefined };
+}
+
+async function accountOf(nameOrUid: string): Promise<Pick<Machine, 'user' | 'owner'> | null> {
+  const entry = await thisHost.output('getent', ['passwd', nameOrUid]);
+  if (entry === null) return null;
+  const [user = '', , uid, gid] = entry.split(':');
+  const isSelf = Number(uid) === process.getuid?.();
+  return { user, owner: isSelf ? undefined : { uid: Number(uid), gid: Number(gid) } };
 }

@@ -9,15 +9,17 @@ import {
   placeText,
   readKeepalivedSource,
 } from '@raftwall/daemon/keepalived-conf';
-import type { ClusterSettings } from '@raftwall/daemon/setup';
+import type { ClusterSettings, PriorityBand } from '@raftwall/daemon/setup';
 import { CommandError } from '../errors.ts';
 import { runRaftwalld } from '../raftwalld.ts';
 import { configOf, type Follow, type OwnSettings } from './config-text.ts';
 import { conntrackdSections, disableConntrackdScripts } from './conntrackd.ts';
 import { type FileChange, keepalivedChanges } from './file-changes.ts';
-import { KeepalivedEdits } from './keepalived-edits.ts';
+import { KeepalivedEdits, type Tuning } from './keepalived-edits.ts';
 import { unitWith } from './keepalived-units.ts';
 import type { Machine } from './machine.ts';
+import { placeFirst, placeJoiner } from './placement.ts';
+import { type Grant, readAccessFor } from './read-access.ts';
 import { SourceEditor } from './source-editor.ts';
 import { vipsOf } from './vrrp-settings.ts';
 
@@ -31,6 +33,9 @@ export interface Plan {
   /** Null if raftwall.yaml exists. */
   readonly configChange: FileChange | null;
   readonly keepalivedChanges: readonly FileChange[];
+  readonly grants: readonly Grant[];
+  /** The priorities to store for later joins. */
+  readonly bands: readonly PriorityBand[];
   readonly stopsConntrackd: boolean;
   readonly notes: readonly string[];
 }
@@ -84,7 +89,8 @@ export async function planNode(
   const { text, config } = configOf(settings.sections, own, machine, follow);
   const owner = machine.owner && { uid: 0, gid: machine.owner.gid };
   const file = { path: machine.configFile, before: null, after: Buffer.from(text), backup: null };
-  const plan = await planFirewall(config, settings, machine, config.node.join);
+  const tuning = { bands: settings.bands, place: config.node.join ? placeJoiner : placeFirst };
+  const plan = await planFirewall(config, tuning, machine, config.node.join);
   const generated = hasVrrp && source === null ? await generate(text, machine) : [];
   return {
     ...plan,
@@ -96,7 +102,7 @@ export async function planNode(
 /** The plan for keepalived and conntrackd beside a node with this configuration. */
 export async function planFirewall(
   config: DaemonConfig,
-  settings: ClusterSettings | null,
+  tuning: Tuning | null,
   machine: Machine,
   retiresConntrackd: boolean,
 ): Promise<Plan> {
@@ -104,7 +110,16 @@ export async function planFirewall(
   const sections = isFirewall ? await conntrackdSections(machine.conntrackdFile) : [];
   const stopsConntrackd = retiresConntrackd && sections.includes('Sync');
   const notes = stopsConntrackd && sections.includes('Helper') ? [helperNote] : [];
-  const plan = { config, configChange: null, keepalivedChanges: [], stopsConntrackd, notes };
+  let bands = tuning?.bands ?? [];
+  const plan = {
+    config,
+    configChange: null,
+    keepalivedChanges: [],
+    grants: [],
+    bands,
+    stopsConntrackd,
+    notes,
+  };
   const source = isFirewall && config.vrrp ? readKeepalived(machine, config.node.id) : null;
   if (source === null) return plan;
   requireReadable(source, machine);
@@ -112,14 +127,15 @@ export async function planFirewall(
   const edits = new KeepalivedEdits(source, editor, machine);
   try {
     if (retiresConntrackd) notes.push(...(await disableConntrackdScripts(source, editor)));
-    if (settings !== null) edits.apply(config, settings.bands);
+    if (tuning !== null) bands = edits.apply(config, tuning);
   } catch (error) {
     throw explanation(error);
   }
-  notes.push(...source.conf.remarks.map(({ text }) => text), ...edits.notes);
+  const { grants, notes: closed } = readAccessFor(source, machine);
+  notes.push(...source.conf.remarks.map(({ text }) => text), ...edits.notes, ...closed);
   const contents = editor.result();
-  requireBelowRoot([...contents.keys()], machine);
-  return { ...plan, keepalivedChanges: keepalivedChanges(contents, source.file) };
+  requireBelowRoot([...contents.keys(), ...grants.map(({ path }) => path)], machine);
+  return { ...plan, grants, bands, keepalivedChanges: keepalivedChanges(contents, source.file) };
 }
 
 /** With `--root`, an absolute include must not lead to an edit of the system's own files. */
@@ -127,7 +143,7 @@ function requireBelowRoot(paths: readonly string[], { root, keepalivedFile }: Ma
   if (root === '/') return;
   const places = [root, dirname(keepalivedFile), dirname(realpathSync(keepalivedFile))];
   const allowed = places.filter(existsSync).map((it) => join(realpathSync(it), '/'));
-  const outside = paths.find((path) => !allowed.some((it) => path.startsWith(it)));
+  const outside = paths.find((path) => !allowed.some((it) => `${path}/`.startsWith(it)));
   if (outside === undefined) return;
   throw new CommandError(
     `${keepalivedFile} includes ${outside}, which needs a change but is not below ${root}`,
@@ -169,7 +185,8 @@ async function generate(configText: string, machine: Machine): Promise<readonly 
   }
 }
 
-function explained<T>(work: () => T): T {
+/** Turns an error about keepalived.conf into one for the operator. */
+export function explained<T>(work: () => T): T {
   try {
     return work();
   } catch (error) {

@@ -1,43 +1,112 @@
-import type { PriorityBand } from '@raftwall/daemon/setup';
+// The arithmetic of VRRP priorities. The track file adds one weight, which the `priority` line gives up, and a failed liveness script
+// subtracts one. So a ready firewall advertises what it did without raftwall, unless that is too far from the other firewalls.
+import type { FirewallRank } from '@raftwall/daemon/setup';
 
-/** keepalived caps the sum of priority and weights at this. */
-const priorityMax = 254;
-const weightUsual = 20;
-const weightMax = 60;
-/** A ready node with this priority stays below any MASTER that has 45 or more. */
-const priorityLow = 5;
+/** keepalived caps the sum of priority and weights at this, and at 1. */
+export const PRIORITY_MAX = 254;
+/** The largest weight of a script. */
+export const WEIGHT_MAX = 253;
+/** A firewall that cannot keep its priority leaves this many free for later ones. */
+const sparePriorities = 2;
 
-/** The band of the files that `raftwall keepalived-config` generates. */
-export const USUAL_BAND: PriorityBand = { priority: 100, weight: weightUsual };
+export type Rank = Omit<FirewallRank, 'id'>;
 
-/** One traffic group on the first firewall, before the setup. */
-export interface FirstFirewall {
-  readonly priority: number;
-  /** keepalived runs, and the VIPs are on another firewall. */
-  readonly isBackup: boolean;
-  /** `nopreempt` or `preempt_delay`: the MASTER's priority may be lower than this one. */
-  readonly isHeldBack: boolean;
+/** This firewall in one traffic group, before the change. */
+export interface Standing extends Omit<Rank, 'ready'> {
+  /** The part of its priority that passing checks add. */
+  readonly bonus: number;
+  /** In the mode lead, the leader needs a step above a ready firewall. */
+  readonly isLead: boolean;
+}
+
+/** The priority of a ready firewall whose checks pass, and the weight of both the track file and the liveness script. */
+export interface Placement {
+  readonly ready: number;
+  readonly weight: number;
+}
+
+export function hasWeights({ checkWeights, fileWeights }: Standing): boolean {
+  return checkWeights.length + fileWeights.length > 0;
+}
+
+export function range(first: number, last: number): number[] {
+  return Array.from({ length: last - first + 1 }, (_, i) => first + i);
 }
 
 /**
- * A ready node has its priority plus two weights. On a MASTER that only rises, so it stays MASTER among firewalls that have not joined.
- * A BACKUP is ready without any of the MASTER's flows, because it is the only member. So its sum must not rise.
+ * The weight for a cluster whose other priorities are unknown. Half the priority lets the most firewalls keep theirs. A smaller weight
+ * lets the checks work below both weights too, but it has to cover every difference that they can bridge.
  */
-export function bandOf({ priority, isBackup, isHeldBack }: FirstFirewall): PriorityBand {
-  if (!isBackup) {
-    // In the mode lead, the leader needs a step above a ready node.
-    const top = priority < priorityMax ? priorityMax - 1 : priorityMax;
-    const kept = Math.min(priority, top - 2 * weightUsual);
-    // A wide band lets more firewalls keep their priorities.
-    return { priority: kept, weight: Math.min(weightMax, Math.floor((top - kept) / 2)) };
-  }
-  const ready = Math.min(priority, isHeldBack ? priorityLow + 2 * weightUsual : priorityMax);
-  const weight = Math.max(1, Math.min(weightUsual, Math.floor((ready - 1) / 2)));
-  return { priority: Math.max(1, ready - 2 * weight), weight };
+export function weightFor(own: Standing, ready: number): number {
+  const widest = Math.floor((ready - own.bonus) / 2) + 1;
+  const bridged = own.fileWeights.length > 0 ? widest : own.checkWeights.reduce((a, b) => a + b, 0);
+  const wanted = Math.max(bridged + 2, Math.floor((ready - bridged - 2) / 2));
+  return Math.max(2, ready - PRIORITY_MAX + 1, Math.min(widest, wanted));
 }
 
-/** The MASTER gets the top of the band, so no member outranks it. Inside the band, readiness outweighs any difference. */
-export function priorityIn(band: PriorityBand, priority: number, isMaster: boolean): number {
-  if (isMaster) return band.priority;
-  return Math.max(band.priority - band.weight + 1, Math.min(band.priority, priority));
+/** Whether the placement can be written, and each weight outweighs the differences to `peers`, within keepalived's caps. */
+export function fits(own: Standing, { ready, weight }: Placement, peers: readonly Rank[]): boolean {
+  const readies = [ready, ...peers.map((it) => it.ready)];
+  const [low, high] = [Math.min(...readies), Math.max(...readies)];
+  const line = ready - own.bonus - weight;
+  const isAbove = (level: number): boolean =>
+    capped(low + level * weight) > capped(high + (level - 1) * weight);
+  const isWritable = line === capped(line) && weight <= WEIGHT_MAX;
+  return isWritable && isAbove(0) && isAbove(-1) && (!own.isLead || ready < PRIORITY_MAX);
+}
+
+/** Whether, for all results of the checks on both firewalls, one takes the VIPs from the other exactly when it did before. */
+function keepsOrder(own: Rank, peer: Rank): boolean {
+  const theirs = outcomesOf(peer);
+  return outcomesOf(own).every((a) =>
+    theirs.every((b) => {
+      const preempts = (a.before > b.before ? own : peer).preempts;
+      return Math.sign(a.after - b.after) === (preempts ? Math.sign(a.before - b.before) : 0);
+    }),
+  );
+}
+
+/**
+ * The first of `wanted`, or else a priority near the last, that fits beside `anchors` and keeps the order with all `peers`.
+ * @returns Null if there is none.
+ */
+export function placeAmong(
+  own: Standing,
+  weight: number,
+  wanted: readonly number[],
+  peers: readonly Rank[],
+  anchors: readonly Rank[] = peers,
+): Placement | null {
+  const isValid = (ready: number): boolean =>
+    fits(own, { ready, weight }, anchors) && peers.every((it) => keepsOrder({ ...own, ready }, it));
+  const exact = wanted.find(isValid);
+  if (exact !== undefined) return { ready: exact, weight };
+  const distance = (ready: number): number => Math.abs(ready - wanted.at(-1)!);
+  const valid = range(1, PRIORITY_MAX).filter(isValid);
+  valid.sort((a, b) => distance(a) - distance(b));
+  const ready = valid[Math.min(sparePriorities, Math.floor(valid.length / 2))];
+  return ready === undefined ? null : { ready, weight };
+}
+
+/** The advertised priority for each result of the checks. */
+function outcomesOf(rank: Rank): readonly { readonly before: number; readonly after: number }[] {
+  const reach = PRIORITY_MAX + Math.max(rank.before, rank.ready);
+  // A track file can hold any number.
+  const step = rank.fileWeights.reduce(greatestCommonDivisor, 0);
+  let changes = step === 0 ? [0] : range(-reach, reach).filter((it) => it % step === 0);
+  for (const weight of rank.checkWeights) {
+    changes = [...new Set(changes.flatMap((it) => [it, it - weight]))];
+  }
+  return changes.map((change) => ({
+    before: rank.isOwner ? rank.before : capped(rank.before + change),
+    after: capped(rank.ready + change),
+  }));
+}
+
+function capped(priority: number): number {
+  return Math.max(1, Math.min(PRIORITY_MAX, priority));
+}
+
+function greatestCommonDivisor(a: number, b: number): number {
+  return b === 0 ? a : greatestCommonDivisor(b, a % b);
 }

@@ -8,11 +8,12 @@ import { findingsText } from '../doctor/findings-text.ts';
 import { thisHost } from '../doctor/host.ts';
 import { CommandError } from '../errors.ts';
 import { jsonText } from '../output/table.ts';
-import { writeDataDirectory } from './data-directory.ts';
+import { storeBands, writeDataDirectory } from './data-directory.ts';
 import { diffOf, type FileChange, FileWriter } from './file-changes.ts';
 import type { Issuer } from './issuer.ts';
 import type { Machine } from './machine.ts';
 import type { Plan } from './plan.ts';
+import { applyGrant, grantText } from './read-access.ts';
 import { Services } from './services.ts';
 import {
   activateKeepalived,
@@ -27,7 +28,7 @@ import {
 } from './startup.ts';
 import { allOrNothing } from './undo.ts';
 
-/** The options of `init`, `join` and `retire-conntrackd` that decide how much is done. */
+/** The options of the setup commands that decide how much is done. */
 export interface ProcedureOptions {
   readonly yes?: boolean;
   readonly dryRun?: boolean;
@@ -59,7 +60,8 @@ export async function carryOut(
   const isDryRun = options.dryRun === true;
   const services = options.start ? await Services.find(machine.root) : null;
   const changes = [...plan.keepalivedChanges, ...(plan.configChange ? [plan.configChange] : [])];
-  const asks = !isDryRun && !options.yes && (changes.length > 0 || plan.stopsConntrackd);
+  const hasChanges = changes.length + plan.grants.length > 0;
+  const asks = !isDryRun && !options.yes && (hasChanges || plan.stopsConntrackd);
   if (!json) await terminal.out(planText(setup, changes, services));
   else if (asks) terminal.err(planText(setup, changes, services));
   if (asks) await confirm(terminal.err);
@@ -77,7 +79,8 @@ export async function carryOut(
     const files = changes.map((it) => ({ path: it.path, backup: it.backup, diff: diffOf(it) }));
     const { cluster, node } = plan.config;
     const names = { cluster: cluster.name, node: node.id, config: machine.configFile };
-    const outcome = { dryRun: isDryRun, changed: !isDryRun && files.length > 0, files };
+    const readAccess = plan.grants.map(({ path }) => path);
+    const outcome = { dryRun: isDryRun, changed: !isDryRun && hasChanges, files, readAccess };
     await terminal.out(jsonText({ ...names, ...outcome, notes: plan.notes, findings, next }));
   } else if (isDryRun) await terminal.out('Dry run: nothing was changed.\n');
   else {
@@ -96,7 +99,8 @@ function planText(setup: Setup, changes: readonly FileChange[], services: Servic
   ];
   const lines = [
     ...changes.map(diffOf),
-    ...(changes.length === 0 ? ['The files need no change.'] : []),
+    ...plan.grants.map((it) => grantText(it, machine)),
+    ...(changes.length + plan.grants.length === 0 ? ['The files need no change.'] : []),
     ...changes.flatMap(({ backup }) => (backup === null ? [] : `Backup: ${backup}`)),
     ...(newNode === null ? [] : [`Keys and certificates: ${dirname(machine.pki.ca)}`]),
     `Services: ${services === null ? 'left alone' : actions.join(', ')}`,
@@ -127,15 +131,12 @@ async function execute(
     // Before the request, because its answer may get lost.
     newNode.issuer?.withdrawOn(undo);
     const secrets = (await newNode.issuer?.enroll()) ?? null;
-    await writeDataDirectory(writer, machine, { ...plan, ...newNode }, secrets);
+    const settings = { ...newNode.settings, bands: plan.bands };
+    await writeDataDirectory(writer, machine, { config: plan.config, settings }, secrets);
     undo.add(`remove the data in ${machine.dataDir}`, () => removeState(setup));
-  }
-  const isTested = services !== null && plan.keepalivedChanges.length > 0;
-  const wasValid = isTested && (await keepalivedErrors(machine)) === null;
-  for (const change of plan.keepalivedChanges) await writer.apply(change);
-  const errors = wasValid ? await keepalivedErrors(machine) : null;
-  if (errors !== null)
-    throw new CommandError(`keepalived rejects the edited file: ${errors}`, 'Edit it by hand.');
+  } else await storeBands(writer, plan);
+  await editKeepalived(writer, setup);
+  for (const grant of plan.grants) await applyGrant(grant, undo);
   if (plan.configChange !== null) {
     const rights = { ...plan.configChange.rights, mode: 0o750 };
     await writer.makeDirectory(dirname(machine.configFile), rights);
@@ -151,6 +152,24 @@ async function execute(
   newNode?.issuer?.withdrawOn(undo);
   await waitUntilReady(execution);
   if (usesKeepalived(plan.config)) await activateKeepalived(services, execution);
+}
+
+/** @throws {CommandError} If keepalived's own test has a complaint that it did not have before. */
+async function editKeepalived(writer: FileWriter, { plan, machine }: Setup): Promise<void> {
+  const isTested = plan.keepalivedChanges.some(({ before }) => before !== null);
+  const known = isTested ? await keepalivedErrors(machine) : [];
+  for (const change of plan.keepalivedChanges) await writer.apply(change);
+  const unplaced = (text: string): string => text.replace(/Line \d+/, '');
+  const isKnown = (text: string): boolean =>
+    known.some((it) => unplaced(it) === unplaced(text)) ||
+    // keepalived reports this for the operator's scripts too, once it finds and uses one.
+    (known.length > 0 && text.includes('script_security not enabled'));
+  const errors = isTested ? (await keepalivedErrors(machine)).filter((it) => !isKnown(it)) : [];
+  if (errors.length === 0) return;
+  throw new CommandError(
+    `keepalived rejects the edited file: ${errors.join('\n')}`,
+    'Edit it by hand.',
+  );
 }
 
 async function removeState({ machine, plan }: Setup): Promise<void> {

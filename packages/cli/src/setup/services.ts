@@ -4,6 +4,7 @@ import { CommandError } from '../errors.ts';
 import type { Undo } from './undo.ts';
 
 const programTimeoutMs = 150_000;
+const errorBytesMax = 1 << 20;
 
 /** Runs a program in its own session, so that Ctrl-C does not end it halfway. @returns its errors, or null if it succeeds */
 export function failureOf(program: string, args: readonly string[]): Promise<string | null> {
@@ -12,7 +13,7 @@ export function failureOf(program: string, args: readonly string[]): Promise<str
   const child = spawn(program, args, { ...options, stdio: ['ignore', 'ignore', 'pipe'] });
   let errors = '';
   child.stderr.on('data', (chunk) => {
-    errors = `${errors}${chunk}`.slice(-4096);
+    errors = `${errors}${chunk}`.slice(-errorBytesMax);
   });
   return new Promise((resolve) => {
     child.on('error', ({ message }) => resolve(message));

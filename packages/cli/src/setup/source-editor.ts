@@ -1,5 +1,10 @@
 import { readFileSync, realpathSync } from 'node:fs';
-import { descendants, KeepalivedConfError, type Statement } from '@raftwall/daemon/keepalived-conf';
+import {
+  all,
+  descendants,
+  KeepalivedConfError,
+  type Statement,
+} from '@raftwall/daemon/keepalived-conf';
 
 /** A statement or a brace as it stands in a file. */
 interface Piece {
@@ -66,6 +71,13 @@ export class SourceEditor {
     this.#edit(source, start, piece.start + piece.text.length, text);
   }
 
+  /** Replaces the block's last statement with the keyword of `text`, or inserts one. */
+  set(head: Statement, text: string): void {
+    const present = all(head.body, text.split(' ')[0]!).at(-1);
+    if (present === undefined) this.insert(head, [text]);
+    else this.replace(present, text);
+  }
+
   /** Turns a statement into a comment, or deletes it if it shares its line. */
   disable(statement: Statement): void {
     const { source, piece } = this.#find(statement);
@@ -108,6 +120,10 @@ export class SourceEditor {
     this.#sources.set(path, source);
     return source;
   }
+}
+
+export function block(head: string, body: readonly string[]): readonly string[] {
+  return [`${head} {`, ...body.map((line) => `  ${line}`), '}'];
 }
 
 function sourceOf(text: string): Source {

@@ -29,13 +29,14 @@ export function usesKeepalived({ vrrp, node }: DaemonConfig): boolean {
   return vrrp !== null && !node.witness;
 }
 
-/** keepalived's own errors about its files; null if it has none. */
-export function keepalivedErrors({
+/** keepalived's own errors about its files, line by line. */
+export async function keepalivedErrors({
   keepalivedFile,
   keepalivedId,
-}: Machine): Promise<string | null> {
+}: Machine): Promise<readonly string[]> {
   const id = keepalivedId === undefined ? [] : ['--config-id', keepalivedId];
-  return failureOf('keepalived', ['--config-test', '--use-file', keepalivedFile, ...id]);
+  const args = ['--config-test', '--use-file', keepalivedFile, ...id];
+  return (await failureOf('keepalived', args))?.split('\n') ?? [];
 }
 
 /** It would send the flows that raftwalld writes into this kernel back to the MASTER. */
@@ -90,21 +91,26 @@ export async function activateKeepalived(services: Services, execution: Executio
   if (!isActive) {
     report('Starting keepalived');
     await services.setActive('keepalived', true, undo);
-  } else if (plan.keepalivedChanges.length > 0 || (await isFifoUnused(plan.config))) {
+  } else if (plan.keepalivedChanges.length > 0 || (await isReloadDue(plan.config))) {
     report('Reloading keepalived');
     await services.run('reload', 'keepalived');
   }
 }
 
 /** As after `--no-start`, or after a setup that was killed. */
-async function isFifoUnused(config: DaemonConfig): Promise<boolean> {
+async function isReloadDue(config: DaemonConfig): Promise<boolean> {
   const { health, node } = await clientOf(config).status();
-  return health?.problems.some((it) => it.code === 'fifo-unused' && it.member === node) ?? false;
+  return (
+    health?.problems.some(
+      (it) => /^(fifo|track-file)-unused$/.test(it.code) && it.member === node,
+    ) ?? false
+  );
 }
 
 /** Waits, for a limited time, until keepalived's start or reload shows in the health that `doctor` reports. */
 export async function settle(config: DaemonConfig): Promise<void> {
-  const passing = /^(no-active-node|no-standby|not-ready|keepalived-stopped|fifo-unused)$/;
+  const passing =
+    /^(no-active-node|no-standby|not-ready|keepalived-stopped|fifo-unused|track-file-unused)$/;
   const deadlineMs = performance.now() + 4 * (config.vrrp?.advertIntervalMs ?? 0) + 4_000;
   while (performance.now() < deadlineMs) {
     const status = await clientOf(config)

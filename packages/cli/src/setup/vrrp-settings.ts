@@ -1,19 +1,19 @@
-import { canonicalPrefix, isLinkLocal, parsePrefix } from '@raftwall/daemon/config';
+import { isLinkLocal } from '@raftwall/daemon/config';
 import {
-  all,
+  type Check,
+  checksInForce,
   type KeepalivedConf,
   type KeepalivedSource,
   type VrrpInstance,
 } from '@raftwall/daemon/keepalived-conf';
-import { overlap, type PriorityBand, type SharedSections } from '@raftwall/daemon/setup';
+import type { SharedSections } from '@raftwall/daemon/setup';
 import { importOf } from '../import/keepalived.ts';
-import { hasVip, type Machine, vrrpPath } from './machine.ts';
-import { bandOf } from './priorities.ts';
+import { selectionsOf } from './group-selectors.ts';
+import { hasVip, type Machine } from './machine.ts';
 
 /** What `init` takes from keepalived.conf. */
 export interface VrrpSettings {
   readonly sections: Pick<SharedSections, 'cluster' | 'vrrp' | 'capture'>;
-  readonly bands: readonly PriorityBand[];
   readonly notes: readonly string[];
 }
 
@@ -40,25 +40,13 @@ export function vrrpSettings(source: KeepalivedSource, machine: Machine): VrrpSe
   const { conf } = source;
   const { addressEntries, advertIntervalMs, destroyHoldMs, timing } = importOf(conf, '');
   const units = unitsOf(conf, machine);
-  const names = units.map((_, i) => (units.length === 1 ? 'default' : `group${i + 1}`));
-  const groups = selectorsOf(units, source).map((prefixes, i) => {
-    return {
-      name: names[i],
-      select: { prefixes },
-      virtualAddresses: distinctVips(vipsOf(units[i]!)),
-    };
+  const selections =
+    units.length > 1 ? selectionsOf(units, source, areTogether(units, machine)) : [];
+  const groups = selections.map(({ instances, select }, i) => {
+    return { name: `group${i + 1}`, select, virtualAddresses: distinctVips(vipsOf(instances)) };
   });
   const isBackup = (unit: Unit): boolean =>
     machine.isKeepalivedRunning && !hasVip(machine, distinctVips(vipsOf(unit)));
-  const bands = units.map(
-    (unit, i) =>
-      presentBand(conf, unit, vrrpPath(machine, trackName(names[i]!))) ??
-      bandOf({
-        priority: Math.max(...unit.map(({ priority }) => priority)),
-        isBackup: isBackup(unit),
-        isHeldBack: unit.some((it) => it.nopreempt || it.preemptDelayMs > 0),
-      }),
-  );
   const sections = {
     cluster: { virtualAddresses: addressEntries, ...(timing ? { timing } : {}) },
     vrrp: { mode: 'follow', advertIntervalMs, ...(units.length > 1 ? { groups } : {}) },
@@ -69,47 +57,47 @@ export function vrrpSettings(source: KeepalivedSource, machine: Machine): VrrpSe
     ...(units.some(isBackup) ? [backupNote] : []),
     ...(machine.isKeepalivedRunning ? [] : [stoppedNote]),
   ];
-  return { sections, bands, notes };
+  return { sections, notes };
 }
 
 const severalGroupsNote =
-  'The VIPs can move separately, so vrrp.groups has several traffic groups. A flow is replicated only if the select of a group matches it. Check those prefixes before other firewalls join.';
+  'The VIPs can move separately, so vrrp.groups has several traffic groups. A flow is replicated only if the select of a group matches it. Check each select before other firewalls join.';
 const backupNote =
-  'This firewall is BACKUP. Its priority is lowered, so that it does not take the VIPs when it is ready. Join the firewall that has the VIPs last.';
+  "This firewall is BACKUP. It does not get the MASTER's flows from raftwall until the MASTER has joined. Join the firewall that has the VIPs last.";
 const stoppedNote =
-  'keepalived is not running here. Once it runs, this firewall takes the VIPs. If another firewall has them now, run init there instead.';
+  'keepalived is not running here. Once it runs, this firewall may take the VIPs. If another firewall has them now, run init there instead.';
 
-/** Instances outside a sync group are put into one, unless their priorities or states show that they are meant to be apart. */
-function unitsOf({ groups, instances }: KeepalivedConf, machine: Machine): readonly Unit[] {
+/** Equal for checks with the same effect on instances that move together, where the link of one counts for all. */
+export function checksText(checks: readonly Check[], together: Unit): string {
+  const links = together.flatMap((it) => [it.device, ...it.addresses.map(({ device }) => device)]);
+  const isLink = ({ kind, name, weight, reverse }: Check): boolean =>
+    kind === 'interface' && weight === 0 && !reverse && links.includes(name);
+  const others = checks.filter((it) => !isLink(it));
+  return others
+    .map((it) => `${it.kind} ${it.name} ${it.weight} ${it.reverse}`)
+    .sort()
+    .join();
+}
+
+/** Instances outside a sync group are put into one only if they move together anyway: with the same checks, priority and state. */
+function unitsOf(conf: KeepalivedConf, machine: Machine): readonly Unit[] {
+  const { groups, instances } = conf;
   const grouped = groups.map(({ members }) => instances.filter((it) => members.includes(it.name)));
   const loose = instances.filter((it) => !grouped.flat().includes(it)).map((it) => [it]);
   const units = [...grouped, ...loose].filter((unit) => vipsOf(unit).length > 0);
+  const checksOf = (unit: Unit, together: Unit): string =>
+    [...new Set(unit.map((it) => checksText(checksInForce(conf, it), together)))].join(';');
+  return [...new Set(units.map((it) => checksOf(it, instances)))].flatMap((checks) => {
+    const alike = units.filter((it) => checksOf(it, instances) === checks);
+    const kinds = alike.map((it) => `${it[0]?.nopreempt} ${checksOf(it, alike.flat())}`);
+    const isOne = new Set(kinds).size === 1 && areTogether(alike, machine);
+    return isOne && alike.filter((it) => grouped.includes(it)).length <= 1 ? [alike.flat()] : alike;
+  });
+}
+
+function areTogether(units: readonly Unit[], machine: Machine): boolean {
   const kinds = units.map(
     (it) => `${it[0]?.priority} ${hasVip(machine, distinctVips(vipsOf(it)))}`,
   );
-  return groups.length <= 1 && new Set(kinds).size === 1 ? [units.flat()] : units;
-}
-
-/** The networks of each unit's VIPs. If units share a network, the VIPs themselves, which match flows with NAT to them. */
-function selectorsOf(units: readonly Unit[], { top }: KeepalivedSource): readonly string[][] {
-  const lists = all(top, 'vrrp_instance').flatMap(({ body }) =>
-    all(body, 'virtual_ipaddress', 'virtual_ipaddress_excluded'),
-  );
-  const written = lists.flatMap(({ body }) => body.map(({ keyword }) => keyword));
-  const hosts = units.map((unit) => distinctVips(vipsOf(unit)).map((it) => canonicalPrefix(it)!));
-  const networks = hosts.map((own) => {
-    const entries = written.filter((it) => own.includes(canonicalPrefix(it.split('/')[0]!) ?? ''));
-    return [...new Set(entries.flatMap((it) => canonicalPrefix(it) ?? []))];
-  });
-  const touches = (a: string, b: string): boolean => overlap(parsePrefix(a)!, parsePrefix(b)!);
-  const isShared = networks.some((own, i) =>
-    networks.slice(0, i).some((other) => own.some((a) => other.some((b) => touches(a, b)))),
-  );
-  return isShared ? hosts : networks;
-}
-
-/** A file that already has raftwall's track file keeps its priorities. */
-function presentBand(conf: KeepalivedConf, unit: Unit, trackFile: string): PriorityBand | null {
-  const weight = conf.trackFiles.find(({ file }) => file === trackFile)?.weight;
-  return weight === undefined ? null : { priority: unit[0]!.priority, weight };
+  return new Set(kinds).size === 1;
 }

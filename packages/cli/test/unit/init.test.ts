@@ -14,7 +14,6 @@ import { type DaemonConfig, parseConfig } from '@raftwall/daemon/config';
 import { readKeepalivedConf } from '@raftwall/daemon/keepalived-conf';
 import { describe, expect, it } from 'vitest';
 import { keepalivedChecks } from '../../src/doctor/keepalived-checks.ts';
-import { bandOf, priorityIn } from '../../src/setup/priorities.ts';
 import { directoryWith } from '../support/keepalived-files.ts';
 import { runMain } from '../support/run-main.ts';
 
@@ -60,7 +59,7 @@ async function converted(files: Readonly<Record<string, string | Buffer>>): Prom
 
 describe('keepalived.conf', () => {
   it('keeps every byte that needs no change: comments in Latin-1, CRLF, tabs and scripts', async () => {
-    const lines = 'priority 150 ! r\xe9serve\n\tnotify "/usr/local/bin/alert me"';
+    const lines = 'advert_int 1 ! r\xe9serve\n\tnotify "/usr/local/bin/alert me"';
     const text = `# caf\xe9\n\n${instance(1, lines)}`.replaceAll('\n', '\r\n').trimEnd();
     const root = await converted({ [MAIN]: Buffer.from(text, 'latin1') });
     const [before, after] = [text.split('\r\n'), read(root, MAIN).split('\r\n')];
@@ -90,7 +89,7 @@ vrrp_instance VI_1 { state MASTER
     });
     const { groups, instances } = readKeepalivedConf(join(root, MAIN), 'fw1');
     expect(groups.map(({ members }) => members.toSorted())).toEqual([['VI_1', 'VI_2']]);
-    expect(instances.map(({ priority }) => priority)).toEqual([214, 214]);
+    expect(instances.map(({ priority }) => priority)).toEqual([128, 128]);
     expect(read(root, MAIN)).toContain('\n  @fw2 priority 90\n');
   });
 
@@ -128,6 +127,40 @@ ${instance(1, 'track_file {\n ready\n }\n track_script { check }')}`,
       { instance: { name: 'VI_2' }, select: { prefixes: ['198.18.2.0/24'] } },
     ]);
   });
+
+  it('H5: keeps an instance with its own check apart, and gives the gateway all other flows', async () => {
+    const proxy = instance(2, 'nopreempt\n\ttrack_script { runs }').replace('18.2.1', '18.1.80');
+    const gateway = instance(0, 'nopreempt') + instance(1, 'nopreempt');
+    const root = await converted({
+      [MAIN]: `vrrp_script runs {\n script /bin/true\n}\n${gateway}${proxy}`,
+    });
+    expect(readKeepalivedConf(join(root, MAIN)).groups).toMatchObject([
+      { members: ['VI_0', 'VI_1'] },
+    ]);
+    expect(configIn(root).vrrp?.groups).toMatchObject([
+      { instance: { name: 'VI_2' }, select: { prefixes: ['198.18.1.80/32'] } },
+      { instance: { kind: 'GROUP' }, select: { zones: [0], prefixes: [] } },
+    ]);
+  });
+
+  it.each([
+    ['169.254.9.', ['198.51.100.0/25', '198.51.100.128/25']],
+    ['fe80::', ['2001:db8:1::/64', '2001:db8:2::/64']],
+  ])(
+    'H6: selects the NAT pools behind the next hops %s, or names the instance without one',
+    async (hop, pools) => {
+      const routed = (pool: string, n: number): string =>
+        instance(n, `priority 1${n}0\n\tvirtual_routes { blackhole ${pool} no_track }`).replace(
+          /198.18.*/,
+          `${hop}${n + 1}`,
+        );
+      const text = pools.map(routed).join('');
+      const { vrrp } = configIn(await converted({ [MAIN]: text }));
+      expect(vrrp?.groups.map(({ select }) => select?.prefixes)).toEqual(pools.map((it) => [it]));
+      const { err } = await init(directoryWith({ [MAIN]: text.replace(/virtual_routes.*/, '') }));
+      expect(err).toMatch(/conf:1: VI_0 moves by itself.* only link-local VIPs/);
+    },
+  );
 
   it('keeps links and modes, and puts no backup where an include would read it', async () => {
     const root = directoryWith({
@@ -230,25 +263,4 @@ it('refuses bad options, another node, and the data of an earlier one', async ()
   const used = directoryWith();
   mkdirSync(join(used, 'var/lib/raftwall/log'), { recursive: true });
   expect((await init(used)).err).toMatch(/has data of an earlier node/);
-});
-
-it('for any pair of priorities, the MASTER stays MASTER at each step, and readiness decides at the end', () => {
-  const priorities = [45, 50, 80, 99, 100, 101, 150, 200, 250, 254];
-  const cases = priorities.flatMap((master) => priorities.map((backup) => ({ master, backup })));
-  for (const { master, backup } of cases) {
-    for (const isBackup of [false, true]) {
-      // Only with nopreempt can the BACKUP have the higher priority.
-      const isHeldBack = backup > master;
-      const band = bandOf({ priority: isBackup ? backup : master, isBackup, isHeldBack });
-      const [m, b] = [priorityIn(band, master, true), priorityIn(band, backup, false)];
-      const place = JSON.stringify({ master, backup, isBackup });
-      if (isBackup) expect(b + 2 * band.weight, place).toBeLessThanOrEqual(master);
-      else expect(m + 2 * band.weight, place).toBeGreaterThanOrEqual(master);
-      expect(m, place).toBeGreaterThanOrEqual(b);
-      expect(b + band.weight, place).toBeGreaterThan(m);
-      expect(b >= 1 && m + 2 * band.weight <= 254, place).toBe(true);
-      // In the mode lead, the leader has to outrank a ready node.
-      if (Math.max(master, backup) < 254) expect(m + 2 * band.weight, place).toBeLessThan(254);
-    }
-  }
 });

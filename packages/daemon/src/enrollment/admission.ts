@@ -6,7 +6,7 @@ import type { MemberChange } from '@raftwall/replicator';
 import { parseEndpoint } from '../config/net-fields.ts';
 import { messageOf } from '../failure-text.ts';
 import { pinOf, readSigner } from '../setup/certificates.ts';
-import { type ClusterSettings, readSettings } from '../setup/cluster-settings.ts';
+import { type ClusterSettings, readSettings, withRanksOf } from '../setup/cluster-settings.ts';
 import {
   type Applicant,
   ask,
@@ -92,13 +92,17 @@ export class Admission {
   /** A witness has the settings only as they were at its own join, so it asks a firewall. */
   async #settings(): Promise<ClusterSettings> {
     const { config, node } = this.#context;
-    const firewalls = node.status().members.filter((it) => it.reachable && !it.witness);
-    for (const member of config().node.witness ? firewalls : []) {
-      const contact = await contactOf(this.#context, member);
-      const settings = await ask(contact, 'settings', {}).catch(() => null);
-      if (settings !== null) return settings;
-    }
-    return await readSettings(config());
+    const { node: ownId, members } = node.status();
+    const firewalls = members.filter(({ witness }) => !witness);
+    const answers = await Promise.all(
+      firewalls.map(async (member) => {
+        if (!member.reachable || member.id === ownId) return null;
+        return await ask(await contactOf(this.#context, member), 'settings', {}).catch(() => null);
+      }),
+    );
+    const borrowed = config().node.witness ? answers.find((it) => it !== null) : null;
+    const byId = new Map(firewalls.map(({ id }, i) => [id, answers[i] ?? null]));
+    return withRanksOf(borrowed ?? (await readSettings(config())), byId);
   }
 
   /** A node that has just joined can be ready a moment before it is promoted. */

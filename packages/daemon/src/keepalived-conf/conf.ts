@@ -49,6 +49,8 @@ export function readKeepalivedConf(file: string, configId?: string): KeepalivedC
 /** A configuration with the statements that it was read from. */
 export interface KeepalivedSource {
   readonly file: string;
+  /** The main file and all that it includes. */
+  readonly files: readonly string[];
   readonly configId: string | undefined;
   readonly conf: KeepalivedConf;
   readonly top: readonly Statement[];
@@ -65,7 +67,7 @@ export function readKeepalivedSource(
 ): KeepalivedSource {
   const remarks = new Remarks();
   const id = configId ?? hostname().replace(/\..*/, '');
-  const { lines, conditionals } = expand(file, id, remarks, drafts);
+  const { lines, files, conditionals } = expand(file, id, remarks, drafts);
   const [firstConditional] = conditionals.values();
   if (configId === undefined && firstConditional !== undefined && !conditionals.has(id)) {
     const problem = `no @ conditional names this host, ${id}`;
@@ -79,7 +81,7 @@ export function readKeepalivedSource(
   const hasUnsyncedIpvs = all(top, 'virtual_server').length > 0 && !syncsIpvs(top, globals);
   const conf = { fifos, ...definitions, hasUnsyncedIpvs, remarks: remarks.list() };
   const conditionalIds = [...conditionals.keys()];
-  return { file, configId, conf, top, conditionalIds, isNamed: conditionals.has(id) };
+  return { file, files, configId, conf, top, conditionalIds, isNamed: conditionals.has(id) };
 }
 
 function syncsIpvs(top: readonly Statement[], globals: readonly Statement[]): boolean {

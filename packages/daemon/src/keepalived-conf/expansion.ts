@@ -7,6 +7,8 @@ import { firstStatement, trimBlanks, withoutComment } from './words.ts';
 export interface Expansion {
   /** One statement or one brace each, without comments. */
   readonly lines: readonly Line[];
+  /** The main file and all that it includes. */
+  readonly files: readonly string[];
   /** The ids that `@` conditionals name, each with its first place. */
   readonly conditionals: ReadonlyMap<string, Place>;
 }
@@ -33,6 +35,7 @@ const referenceForm = /\$(?:\{([A-Za-z_]\w*)( [ \d]*)?\}|([A-Za-z_]\w*)(?=[ \t,)
 
 class Expander implements Expansion {
   readonly lines: Line[] = [];
+  readonly files: string[] = [];
   readonly conditionals = new Map<string, Place>();
   readonly #configId: string;
   readonly #remarks: Remarks;
@@ -57,6 +60,7 @@ class Expander implements Expansion {
     if (this.#open.some(({ identity }) => identity === file.identity)) {
       throw new KeepalivedConfError(`include loop: ${path} is already being read`, from);
     }
+    this.files.push(path);
     this.#open.push(file);
     for (const line of file.lines) {
       // keepalived's VRRP process reads a copy without comments and strips them again, so `\#` starts a comment too.

@@ -1,5 +1,6 @@
 // The reader of keepalived.conf. It loads no native code.
 
+export { bonusOf, checksInForce } from './checks.ts';
 export {
   type KeepalivedConf,
   type KeepalivedSource,
@@ -8,9 +9,9 @@ export {
   type SyncGroup,
   scriptsReading,
 } from './conf.ts';
-export type { VrrpInstance } from './instance.ts';
-export { type PriorityRule, priorityRuleOf } from './priority-rule.ts';
+export { OWNER_PRIORITY, type VrrpInstance } from './instance.ts';
+export { isRaftwallCheck, type PriorityRule, priorityRuleOf } from './priority-rule.ts';
 export { KeepalivedConfError, placeText, visible } from './remarks.ts';
 export { all, descendants, type Statement } from './statements.ts';
-export type { Tracker, TrackFile, VrrpScript, Weighted } from './tracking.ts';
+export type { Check, Tracker, TrackFile, VrrpScript, Weighted } from './tracking.ts';
 export { scriptWordsOf } from './words.ts';

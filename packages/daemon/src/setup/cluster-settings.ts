@@ -3,11 +3,30 @@ import { join } from 'node:path';
 import type { DaemonConfig } from '../config/options.ts';
 import { writtenConfig } from '../config/written-config.ts';
 
-/** The VRRP priorities of one traffic group. Every firewall's is at most `priority`, and less than `weight` below it. */
+/** One firewall in one traffic group. The priorities are those with passing checks, and are not capped at 254. */
+export interface FirewallRank {
+  readonly id: string;
+  /** The priority without raftwall. */
+  readonly before: number;
+  /** The priority with raftwall, while the firewall is ready. */
+  readonly ready: number;
+  /** It had `priority 255`. */
+  readonly isOwner: boolean;
+  /** It did not have `nopreempt`. */
+  readonly preempts: boolean;
+  /** The cost of a failure, for each weighted check of the operator but the track files. */
+  readonly checkWeights: readonly number[];
+  readonly fileWeights: readonly number[];
+}
+
+/** The VRRP priorities of one traffic group. */
 export interface PriorityBand {
+  /** Without `ranks`: every firewall's `priority` line has at most this, and less than `weight` below it. */
   readonly priority: number;
   /** Of the track file, and of the script that checks its age. */
   readonly weight: number;
+  /** This firewall and those that joined before it. Missing for generated files, and from release 0.2.0. */
+  readonly ranks?: readonly FirewallRank[];
 }
 
 type Section = Readonly<Record<string, unknown>>;
@@ -60,4 +79,24 @@ async function readStored(file: string): Promise<Partial<ClusterSettings>> {
       `${file} is damaged on the member that created the token. Copy it from another member.`,
     );
   }
+}
+
+/**
+ * `settings` with the ranks of today's members. Each knows its own best.
+ * @param members The settings of each member; null if it did not answer.
+ */
+export function withRanksOf(
+  settings: ClusterSettings,
+  members: ReadonlyMap<string, ClusterSettings | null>,
+): ClusterSettings {
+  const bands = settings.bands.map((band, i) => {
+    if (band.ranks === undefined) return band;
+    const ranks = new Map(band.ranks.map((it) => [it.id, it]));
+    for (const [id, theirs] of members) {
+      const own = theirs?.bands[i]?.ranks?.find((it) => it.id === id);
+      if (own !== undefined) ranks.set(id, own);
+    }
+    return { ...band, ranks: [...ranks.values()].filter(({ id }) => members.has(id)) };
+  });
+  return { ...settings, bands };
 }

@@ -14,6 +14,7 @@ export {
 } from './certificates.ts';
 export {
   type ClusterSettings,
+  type FirewallRank,
   type PriorityBand,
   readSettings,
   type SharedSections,

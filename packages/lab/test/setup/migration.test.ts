@@ -160,8 +160,11 @@ it(
     await master.raftwall('retire-conntrackd', '--root', master.root, '--yes');
     const again = await master.raftwall('init', '--name', 'edge', ...master.own, '--json');
     expect(JSON.parse(again)).toMatchObject({ changed: false, files: [] });
-    expect(master.read(KEEPALIVED)).toMatch(/priority 150/);
-    expect(backup.read(KEEPALIVED)).toMatch(/priority 100/);
+    expect((await master.status()).members).toMatchObject([
+      { vrrpPriorities: { default: { ready: 150 } } },
+      { vrrpPriorities: { default: { ready: 100 } } },
+      { witness: true },
+    ]);
     await expectWorkingCluster(cluster, pair);
   }),
 );

@@ -199,8 +199,7 @@ const failover = {
     title: 'keepalived does not write to the notify FIFO',
     cause:
       'vrrp_notify_fifo in keepalived.conf is missing, has another path than vrrp.fifo, or names the wrong user. raftwalld follows the VIPs instead, and cannot see the state FAULT.',
-    remedy:
-      'Copy the vrrp_notify_fifo line from `raftwall keepalived-config`, and reload keepalived.',
+    remedy: 'Run `raftwall keepalived-update` on that firewall.',
     isShared: true,
   },
   'track-file-unused': {
@@ -208,7 +207,7 @@ const failover = {
     title: 'keepalived does not use the track file',
     cause:
       'keepalived.conf has no track_file with this path, or nothing tracks it. keepalived can give the VIPs to a firewall that is not ready.',
-    remedy: 'Copy the track_file blocks from `raftwall keepalived-config`, and reload keepalived.',
+    remedy: 'Run `raftwall keepalived-update` on that firewall.',
     isShared: true,
   },
   'keepalived-outdated': {

@@ -1,0 +1,132 @@
+import { basename } from 'node:path';
+import type { TrafficGroupOptions, VrrpOptions } from '@raftwall/daemon/config';
+import {
+  all,
+  bonusOf,
+  type Check,
+  checksInForce,
+  isRaftwallCheck,
+  type KeepalivedConf,
+  KeepalivedConfError,
+  type KeepalivedSource,
+  OWNER_PRIORITY,
+  priorityRuleOf,
+  type Statement,
+  scriptsReading,
+  type VrrpInstance,
+} from '@raftwall/daemon/keepalived-conf';
+import { type Unit, unitWith } from './keepalived-units.ts';
+import { hasVip, type Machine } from './machine.ts';
+import { hasWeights, type Standing } from './priorities.ts';
+import { distinctVips } from './vrrp-settings.ts';
+
+/** What keepalived.conf says about one traffic group, with the operator's checks told apart from raftwall's. */
+export class UnitReading {
+  readonly group: TrafficGroupOptions;
+  readonly unit: Unit;
+  /** The name for a new `track_file`. */
+  readonly trackName: string;
+  readonly isMaster: boolean;
+  /** keepalived runs, and the VIPs are on another firewall. */
+  readonly isBackup: boolean;
+  /** The weight of the track file; 0 if it has no positive one. */
+  readonly weight: number;
+  /** The weight of the liveness script, as written; 0 without one. */
+  readonly scriptWeight: number;
+  /** The priority with passing checks, without anything of raftwall. */
+  readonly plain: number;
+  readonly standing: Standing;
+  readonly #source: KeepalivedSource;
+  /** The path of the track file in keepalived.conf. */
+  readonly #path: string;
+  /** The instance with the lowest priority, which stands for all. */
+  readonly #lowest: VrrpInstance;
+
+  /** @throws {CommandError} If the file lacks a VIP of the group. */
+  constructor(source: KeepalivedSource, vrrp: VrrpOptions, index: number, machine: Machine) {
+    const { conf } = source;
+    this.#source = source;
+    this.group = vrrp.groups[index]!;
+    const { name, trackFile, virtualAddresses, instance } = this.group;
+    this.unit = unitWith(conf, name, virtualAddresses, instance);
+    const { instances } = this.unit;
+    this.trackName = `raftwall_${basename(trackFile).replace(/\W/g, '_')}`;
+    this.#path = this.#stalePath(vrrp) ?? trackFile;
+    this.isMaster = hasVip(machine, distinctVips(virtualAddresses));
+    this.isBackup = machine.isKeepalivedRunning && !this.isMaster;
+    this.weight = Math.max(0, priorityRuleOf(conf, this.#path)?.fileWeight ?? 0);
+    this.#lowest = instances.toSorted((a, b) => this.readyOf(a) - this.readyOf(b))[0]!;
+    const ours = checksInForce(conf, this.#lowest).filter((it) => this.isOurs(it));
+    this.scriptWeight = ours.find(({ kind }) => kind === 'script')?.weight ?? 0;
+    this.plain = this.#lowest.priority + bonusOf(this.operatorChecks(this.#lowest));
+    const checks = instances.flatMap((it) => this.operatorChecks(it));
+    const distinct = [...new Map(checks.map((it) => [`${it.kind} ${it.name}`, it])).values()];
+    const weights = (isFile: boolean): number[] =>
+      distinct
+        .filter(({ kind, weight }) => weight !== 0 && (kind === 'file') === isFile)
+        .map(({ weight }) => Math.abs(weight));
+    this.standing = {
+      before: this.readyOf(this.#lowest),
+      isOwner: this.#lowest.priority === OWNER_PRIORITY,
+      preempts: instances.every(({ nopreempt }) => !nopreempt),
+      checkWeights: weights(false),
+      fileWeights: weights(true),
+      bonus: Math.max(...instances.map((it) => bonusOf(this.operatorChecks(it)))),
+      isLead: vrrp.mode === 'lead',
+    };
+  }
+
+  isOurs(check: Check, conf: KeepalivedConf = this.#source.conf): boolean {
+    return [this.group.trackFile, this.#path].some((path) => isRaftwallCheck(conf, path, check));
+  }
+
+  operatorChecks(
+    instance: VrrpInstance,
+    conf: KeepalivedConf = this.#source.conf,
+  ): readonly Check[] {
+    return checksInForce(conf, instance).filter((it) => !this.isOurs(it, conf));
+  }
+
+  /** Its priority now, while this firewall is ready and the checks pass. */
+  readyOf(instance: VrrpInstance): number {
+    const rule = this.weight > 0 ? priorityRuleOf(this.#source.conf, this.#path) : null;
+    const plain = instance.priority + bonusOf(this.operatorChecks(instance));
+    return rule?.readyPriorities.get(instance.name) ?? plain;
+  }
+
+  block(name: string, ...keywords: readonly string[]): Statement | undefined {
+    return all(this.#source.top, ...keywords).find(({ words }) => words[0] === name);
+  }
+
+  /** An error at the `priority` line. */
+  refusal(problem: string): KeepalivedConfError {
+    const { name, priority } = this.#lowest;
+    const text = `priority ${priority} of ${name} ${problem}`;
+    return new KeepalivedConfError(text, this.#line(this.#lowest, 'priority'));
+  }
+
+  /** Equal priorities stand in for `nopreempt`, but not once a check changes them. */
+  requirePreemptible(): void {
+    const held = this.unit.instances.find(({ nopreempt }) => nopreempt);
+    if (held === undefined || !hasWeights(this.standing)) return;
+    const problem = `nopreempt keeps the weighted checks of ${held.name} from moving the VIPs, and raftwall needs preemption. Remove nopreempt if they should move the VIPs, or else stop tracking them`;
+    throw new KeepalivedConfError(problem, this.#line(held, 'nopreempt'));
+  }
+
+  #line({ name }: VrrpInstance, keyword: string): Statement {
+    const head = this.block(name, 'vrrp_instance')!;
+    return all(head.body, keyword).at(-1) ?? head;
+  }
+
+  /** A track file that raftwall wrote, by its name or its script, but whose path is not in raftwall.yaml. */
+  #stalePath({ groups }: VrrpOptions): string | undefined {
+    const { conf } = this.#source;
+    const used = this.unit.instances.flatMap((it) => checksInForce(conf, it));
+    return conf.trackFiles.find(({ name, file }) => {
+      const scripts = [file, this.group.trackFile].flatMap((it) => scriptsReading(conf, it));
+      const isOurs = name === this.trackName || scripts.some((it) => it.name === `alive_${name}`);
+      const isUsed = used.some((it) => it.kind === 'file' && it.name === name);
+      return isOurs && isUsed && groups.every(({ trackFile }) => trackFile !== file);
+    })?.file;
+  }
+}

@@ -1,0 +1,145 @@
+import fc from 'fast-check';
+import { expect, it } from 'vitest';
+import { directoryWith } from '../support/keepalived-files.ts';
+import { type PlannedFirewall, plannedFirewalls } from '../support/planned-cluster.ts';
+import {
+  KeepalivedModel,
+  type Results,
+  type Site,
+  sites,
+  siteText,
+} from '../support/vrrp-sites.ts';
+
+interface Conversion {
+  readonly before: KeepalivedModel;
+  readonly after: KeepalivedModel;
+}
+
+/** @param bits One for each check of the operator. */
+const resultsOf =
+  (bits: number, file = 1, alive = 1): Results =>
+  (name) => {
+    if (name.startsWith('raftwall')) return name.endsWith('alive') ? alive : file;
+    return (bits >> Number(name.slice(1))) & 1;
+  };
+const combinations = [0, 1, 2, 3, 4, 5, 6, 7];
+
+/** The owner of each VIP after `master` had it, for each combination of the checks on both firewalls. */
+function owners(site: Site, master: KeepalivedModel, backup: KeepalivedModel): string {
+  const owner = (name: string, own: number, other: number): string => {
+    if (other > own && (own === 0 || backup.preempts(name))) return 'B';
+    return own === 0 ? '-' : 'M';
+  };
+  return (site.layout === 'single' ? ['VI_0'] : ['VI_0', 'VI_1'])
+    .flatMap((name) => {
+      const all = (it: KeepalivedModel): number[] =>
+        combinations.map((bits) => it.priority(name, resultsOf(bits)));
+      const others = all(backup);
+      return all(master).flatMap((own) => others.map((other) => owner(name, own, other)));
+    })
+    .join('');
+}
+
+/** Runs `init` and each `join`, up to a refusal. */
+async function convert(
+  site: Site,
+  firewalls: readonly PlannedFirewall[],
+  isBackup = false,
+): Promise<Conversion[]> {
+  const done: Conversion[] = [];
+  for (const [i, priority] of site.priorities.entries()) {
+    const [firewall, text] = [firewalls[i]!, siteText(site, priority, '/run')];
+    firewall.text = text;
+    try {
+      await firewall.setUp(firewalls[i - 1], isBackup);
+    } catch (error) {
+      const { message } = error as Error;
+      const line = Number(/keepalived\.conf:(\d+): /.exec(message)?.[1]);
+      expect(text.split('\n')[line - 1], message).toMatch(/^(priority|nopreempt|vrrp_instance)/);
+      break;
+    }
+    done.push({ before: new KeepalivedModel(text), after: new KeepalivedModel(firewall.text) });
+  }
+  return done;
+}
+
+function pairsOf<T>(all: readonly T[]): (readonly [T, T])[] {
+  return all.flatMap((a) => all.filter((b) => b !== a).map((b) => [a, b] as const));
+}
+
+function expectSameOwners(site: Site, done: readonly Conversion[]): void {
+  for (const [a, b] of pairsOf(done)) {
+    expect(owners(site, a.after, b.after)).toBe(owners(site, a.before, b.before));
+  }
+}
+
+function expectReadinessDecides(site: Site, done: readonly Conversion[]): void {
+  if (site.checks.some(({ kind }) => kind === 'file')) return;
+  const best = ({ after }: Conversion, file: number, alive: number): number =>
+    Math.max(...combinations.map((bits) => after.priority('VI_0', resultsOf(bits, file, alive))));
+  for (const [a, b] of pairsOf(done)) {
+    expect(best(a, 1, 0)).toBe(best(a, 0, 1));
+    expect(best(a, 1, 1)).toBeGreaterThan(best(b, 0, 1));
+    expect(best(a, 0, 1)).toBeGreaterThan(best(b, 0, 0));
+    expect(best(a, 0, 0)).toBeGreaterThan(0);
+  }
+}
+
+it('H4, H5: init and join keep the VIP owners for all results of the checks, or name a line', async () => {
+  const firewalls = await plannedFirewalls(directoryWith(), 3);
+  const numRuns = 100;
+  let complete = 0;
+  const property = fc.asyncProperty(sites, fc.boolean(), async (site, isBackup) => {
+    const done = await convert(site, firewalls, isBackup);
+    complete += Number(done.length === site.priorities.length);
+    expectSameOwners(site, done);
+    expectReadinessDecides(site, done);
+    // Beside a firewall that has not joined, whatever its priority.
+    const [first, priority] = [done[0], site.priorities[0]!];
+    if (first === undefined || site.nopreempt || priority < 10 || priority === 255) return;
+    const other = new KeepalivedModel(siteText(site, site.priorities[1]!, '/run'));
+    expectSameOwners(site, [first, { before: other, after: other }]);
+  });
+  await fc.assert(property, { numRuns });
+  expect(complete).toBeGreaterThan(numRuns / 3);
+}, 60_000);
+
+it.each([
+  [
+    [150, 140],
+    [50, 50],
+  ],
+  [[150, 100], []],
+  [
+    [150, 100],
+    [-60, 0],
+  ],
+  [[100, 150], [-60]],
+  [[100, 50], [-60]],
+  [[101, 100], [2]],
+  [[80, 80], []],
+  [[200, 150, 100], []],
+  [[200, 100, 150], [0]],
+  [[200, 150, 100], [-120]],
+  [[255, 100], [-20]],
+  [
+    [250, 240],
+    [20, -30],
+  ],
+])(
+  'H4: priorities %j with weights %j are accepted, and keep the owners at each step',
+  async (priorities, weights) => {
+    const script = { kind: 'script', reverse: false, isInline: false, on: 'both' } as const;
+    const checks = weights.map((weight) => ({ ...script, weight }));
+    const site: Site = { layout: 'single', nopreempt: false, checks, priorities };
+    const done = await convert(site, await plannedFirewalls(directoryWith(), 3));
+    expect(done).toHaveLength(priorities.length);
+    expectReadinessDecides(site, done);
+    for (const last of done.keys()) {
+      expectSameOwners(
+        site,
+        done.map((it, i) => (i > last ? { ...it, after: it.before } : it)),
+      );
+    }
+  },
+);
