@@ -64,7 +64,8 @@ function ipvsChecks({ hasUnsyncedIpvs }: KeepalivedConf): Finding[] {
       found: 'keepalived.conf has a virtual_server, but no lvs_sync_daemon',
       meaning:
         'IPVS has its own connection table, which raftwall does not replicate. A failover loses the balanced connections',
-      remedy: 'add lvs_sync_daemon to global_defs on all firewalls',
+      remedy:
+        'add lvs_sync_daemon INTERFACE to global_defs on all firewalls, with the interface of the member link',
     }),
   ];
 }
@@ -270,7 +271,7 @@ function livenessCheck(
     return error(check, {
       found: `track_script ${name} has reverse`,
       meaning: 'a firewall whose raftwalld is dead is preferred to one that works',
-      remedy: `remove reverse from the weight of ${name}`,
+      remedy: update,
     });
   }
   const meaning = scriptTrouble(mode, own, weight);
@@ -278,7 +279,7 @@ function livenessCheck(
   return warning(check, {
     found: `track_script ${name} has weight ${own}, the track file ${weight}`,
     meaning,
-    remedy: `set weight ${mode === 'strict' ? 0 : weight} for ${name}`,
+    remedy: update,
   });
 }
 

@@ -34,7 +34,8 @@ export function timerChecks(
       error('keepalived.advert-interval', {
         found: `vrrp_instance ${name} adverts every ${writtenAdvertMs} ms, with VRRP version 2`,
         meaning: 'version 2 supports only whole seconds',
-        remedy: 'set vrrp_version 3 in global_defs',
+        remedy:
+          'if the other firewalls use version 3, set vrrp_version 3 in global_defs. Otherwise use whole seconds: firewalls with different versions both become MASTER',
       }),
     );
   }
@@ -84,7 +85,7 @@ function advertChecks(
         found: `capture.destroyHoldMs is ${capture.destroyHoldMs}, less than three adverts (${3 * ms} ms)`,
         meaning:
           'when a VIP is removed, the kernel deletes its masqueraded flows, and those deletes may be replicated',
-        remedy: `set capture.destroyHoldMs: ${3 * ms}, or a shorter advert_int`,
+        remedy: `set capture.destroyHoldMs: ${3 * ms}, or a shorter advert_int, on all firewalls`,
       }),
     );
   }

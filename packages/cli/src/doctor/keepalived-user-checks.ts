@@ -58,7 +58,7 @@ async function scriptChecks(
   const ids = await idsOf([user, ...runsAs.slice(1)], host);
   // Without its default user, keepalived runs scripts as root.
   if (ids === null ? runsAs.length === 0 : ids.uid === '0') return [];
-  const remedy = `add user root to vrrp_script ${name}`;
+  const remedy = `set user root in vrrp_script ${name}`;
   if (ids === null) {
     const found = `vrrp_script ${name} runs as ${runsAs.join(':')}, which does not exist`;
     const meaning =

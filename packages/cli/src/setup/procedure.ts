@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
@@ -26,7 +27,7 @@ import {
   usesKeepalived,
   waitUntilReady,
 } from './startup.ts';
-import { allOrNothing } from './undo.ts';
+import { allOrNothing, type Undo } from './undo.ts';
 
 /** The options of the setup commands that decide how much is done. */
 export interface ProcedureOptions {
@@ -133,7 +134,7 @@ async function execute(
     const secrets = (await newNode.issuer?.enroll()) ?? null;
     const settings = { ...newNode.settings, bands: plan.bands };
     await writeDataDirectory(writer, machine, { config: plan.config, settings }, secrets);
-    undo.add(`remove the data in ${machine.dataDir}`, () => removeState(setup));
+    removeStateOn(undo, setup);
   } else await storeBands(writer, plan);
   await editKeepalived(writer, setup);
   for (const grant of plan.grants) await applyGrant(grant, undo);
@@ -172,11 +173,14 @@ async function editKeepalived(writer: FileWriter, { plan, machine }: Setup): Pro
   );
 }
 
-async function removeState({ machine, plan }: Setup): Promise<void> {
+/** A track file from before a reset stays: keepalived reads it, and a MASTER would lose the VIPs without it. */
+function removeStateOn(undo: Undo, { machine, plan }: Setup): void {
   const trackFiles = plan.config.vrrp?.groups.map(({ trackFile }) => trackFile) ?? [];
-  for (const path of [...stateNames.map((name) => join(machine.dataDir, name)), ...trackFiles]) {
-    await rm(path, { recursive: true, force: true });
-  }
+  const paths = [...stateNames.map((name) => join(machine.dataDir, name)), ...trackFiles];
+  const created = paths.filter((path) => !existsSync(path));
+  undo.add(`remove the data in ${machine.dataDir}`, async () => {
+    for (const path of created) await rm(path, { recursive: true, force: true });
+  });
 }
 
 async function examine({ plan, machine }: Setup): ReturnType<typeof diagnose> {

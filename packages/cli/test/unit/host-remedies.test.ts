@@ -1,9 +1,14 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import type { SurveyReport } from '@raftwall/admin-api/client';
 import { parseConfig } from '@raftwall/daemon/config';
+import { readKeepalivedConf } from '@raftwall/daemon/keepalived-conf';
 import { expect, it } from 'vitest';
 import type { Finding } from '../../src/doctor/finding.ts';
 import type { Host } from '../../src/doctor/host.ts';
+import { keepalivedChecks } from '../../src/doctor/keepalived-checks.ts';
 import { grantedBufferChecks, kernelChecks } from '../../src/doctor/kernel-checks.ts';
+import { directoryWith } from '../support/keepalived-files.ts';
 
 type Settings = Record<string, string | null>;
 
@@ -53,3 +58,38 @@ it.each<[string, Settings]>([
   expect(found).toMatchObject([{ check }]);
   expect(await troublesOf({ ...healthy, ...wrong, ...effectOf(found[0]!.remedy) })).toEqual([]);
 });
+
+const strictConf = readFileSync(
+  join(import.meta.dirname, '../../../../deploy/keepalived/strict.conf'),
+  'utf8',
+).replace(/#.*/g, '');
+const strict = parseConfig(`cluster:
+  name: a
+  members: [{ id: a, address: 127.0.0.1 }]
+  virtualAddresses: [192.168.0.100, 192.168.1.100]
+node: { id: a }
+peers: { insecure: true }
+vrrp: { mode: strict, instance: { group: G1 } }`).config;
+
+function remediesFor(text: string): readonly string[] {
+  const conf = readKeepalivedConf(join(directoryWith({ conf: text }), 'conf'), 'a');
+  return keepalivedChecks(conf, strict).flatMap(({ remedy }) => remedy || []);
+}
+
+it.each([
+  ['no nopreempt', strictConf.replace('nopreempt', '')],
+  ['a weighted track file', strictConf.replace('weight 0 reverse', 'weight 7')],
+  ['IPVS without its sync daemon', `${strictConf}virtual_server 192.168.0.100 80 {\n}\n`],
+])(
+  'the line for %s leaves a keepalived.conf of the mode strict without findings',
+  (_name, text) => {
+    const [, verb, line = '', block] = /^(add|set) (.+?)(?: to (\w+)|;)/.exec(
+      remediesFor(text)[0]!,
+    )!;
+    const fixed =
+      verb === 'set'
+        ? text.replace('weight 7', line)
+        : text.replace(`${block} {`, `$&\n${line.replace('INTERFACE', 'eth2')}`);
+    expect(remediesFor(fixed)).toEqual([]);
+  },
+);

@@ -61,3 +61,19 @@ it('after a manual setup, refuses a node that could form a second cluster', asyn
   });
   expect(missing()).toEqual(['data/setup.json']);
 });
+
+it('a setup that fails after a reset keeps the track file', async () => {
+  const trackFile = 'var/lib/raftwall/keepalived/ready';
+  const conf =
+    'vrrp_instance A {\ninterface lo\nvirtual_router_id 5\nvirtual_ipaddress {\n198.18.0.1/24\n}\n}\n';
+  const root = directoryWith({
+    [trackFile]: '1\n',
+    'etc/keepalived/keepalived.conf': conf,
+    'etc/raftwall': 'not a directory',
+  });
+  const init = `init --name edge --id fw1 --address 127.0.0.1 --yes --root ${root}`;
+  expect((await runMain(join(root, 'sock'), init.split(' '))).err).toContain(
+    'Everything is as it was',
+  );
+  expect(readFileSync(join(root, trackFile), 'utf8')).toBe('1\n');
+});

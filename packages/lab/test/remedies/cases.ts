@@ -1,5 +1,6 @@
 import { routedCases, tableCases } from './flow-cases.ts';
 import { hostCases } from './host-cases.ts';
+import { keepalivedCases } from './keepalived-cases.ts';
 import { memberCases } from './member-cases.ts';
 import type { RemedyCase } from './site.ts';
 
@@ -9,4 +10,5 @@ export const remedyCases: Readonly<Record<string, readonly RemedyCase[]>> = {
   table: tableCases,
   members: memberCases,
   routed: routedCases,
+  keepalived: keepalivedCases,
 };

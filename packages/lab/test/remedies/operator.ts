@@ -55,7 +55,7 @@ export class Operator extends Machine {
       if (found === undefined) throw new Error(problems.map((it) => it.message).join(' '));
       return found;
     };
-    return waitFor(`${this.id} reports ${code}`, probe, { intervalMs: 200, timeoutMs: 40_000 });
+    return waitFor(`${this.id} reports ${code}`, probe, { intervalMs: 200 });
   }
 
   /** The warnings and errors of `doctor`, without those about the host that runs the lab. */

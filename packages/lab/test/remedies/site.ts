@@ -113,7 +113,7 @@ export class Site {
       if (found.length > 0) throw new Error(found.slice(0, 5).join('; '));
       return true;
     };
-    await waitFor('the cluster is healthy', probe, { intervalMs: 200, timeoutMs: 40_000 });
+    await waitFor('the cluster is healthy', probe, { intervalMs: 200 });
     await this.expectSessions();
   }
 

@@ -1,0 +1,103 @@
+import { CONFIG, KEEPALIVED } from './operator.ts';
+import type { RemedyCase } from './site.ts';
+
+type Edit = (text: string, ...printed: string[]) => string;
+
+const addTo: Edit = (text, line, block) =>
+  text.replace(new RegExp(`${block} \\{`), `$&\n  ${line}`);
+const without: Edit = (text, keyword) => text.replace(new RegExp(`^\\s*${keyword}\\b.*`, 'm'), '');
+/** Replaces the lines that have the same keyword. */
+const set: Edit = (text, line) => text.replace(new RegExp(`${line.split(' ')[0]} .*`, 'g'), line);
+const weigh: Edit = (text, block, weight) =>
+  text.replace(new RegExp(`(${block} \\w+ \\{[^}]*)weight .*`), `$1weight ${weight}`);
+
+/** `doctor` finds a mistake in keepalived.conf of fw3, and the operator edits the file. */
+function edited(check: string, spoil: Edit, remedy: RegExp, fix: Edit): RemedyCase {
+  return {
+    name: `keepalived.${check}`,
+    cause: ({ fw3 }) => {
+      fw3.write(KEEPALIVED, spoil(fw3.read(KEEPALIVED)));
+      return fw3.finding(`keepalived.${check}`);
+    },
+    remedy,
+    apply: ({ fw3 }, ...printed) => {
+      fw3.write(KEEPALIVED, fix(fw3.read(KEEPALIVED), ...printed));
+      return fw3.type('systemctl reload keepalived');
+    },
+  };
+}
+
+/** The same, where a command edits the file. */
+function updated(check: string, spoil: Edit): RemedyCase {
+  return {
+    ...edited(check, spoil, /run (raftwall keepalived-update)/, (text) => text),
+    apply: ({ fw3 }, command) => fw3.type(command),
+  };
+}
+
+/** A key of raftwall.yaml does not fit keepalived.conf. */
+function timer(check: string, key: string, wrong: number): RemedyCase {
+  return {
+    name: `keepalived.${check} with ${key}`,
+    cause: ({ fw3 }) => {
+      fw3.set(`${key}: ${wrong}`);
+      return fw3.finding(`keepalived.${check}`);
+    },
+    remedy: new RegExp(`set (${key}: \\d+)`),
+    apply: (site, line) =>
+      site.onEach(async (firewall) => {
+        const before = firewall.read(CONFIG);
+        firewall.set(line);
+        if (firewall.read(CONFIG) !== before) await firewall.type('systemctl restart raftwalld');
+      }),
+  };
+}
+
+/** The findings of `doctor` about keepalived.conf. */
+export const keepalivedCases: readonly RemedyCase[] = [
+  edited(
+    'gratuitous-arp',
+    (it) => without(it, 'vrrp_higher_prio_send_advert'),
+    /set (vrrp_higher.+) in (global_defs)/,
+    addTo,
+  ),
+  edited(
+    'track-file',
+    (it) => without(it, 'sync_group_tracking_weight'),
+    /add (sync_\w+) to (vrrp_sync_group \w+)/,
+    addTo,
+  ),
+  edited('preempt', (it) => addTo(it, 'nopreempt', 'VI_0'), /remove (nopreempt) from/, without),
+  edited(
+    'preempt',
+    (it) => addTo(it, 'preempt_delay 5', 'VI_0'),
+    /remove (preempt_delay) from/,
+    without,
+  ),
+  edited('state', (it) => set(it, 'state MASTER'), /set (state \w+) in/, set),
+  edited(
+    'sync-group',
+    (it) => addTo(it, 'VI_9', ' group'),
+    /add vrrp_instance (\w+), or remove it/,
+    without,
+  ),
+  edited(
+    'fifo-user',
+    (it) => it.replace(/(\/fifo"?) root/, '$1 no-such-user'),
+    /: (vrrp_notify_fifo .+)/,
+    set,
+  ),
+  edited('script-user', (it) => set(it, 'user nobody'), /set (user \w+) in vrrp_script/, set),
+  edited(
+    'advert-interval',
+    (it) => without(it, 'vrrp_version'),
+    /set (vrrp_version \d) in (global_defs)/,
+    addTo,
+  ),
+  updated('fifo', (it) => without(it, 'vrrp_notify_fifo')),
+  updated('track-file', (it) => weigh(it, 'track_file', '0')),
+  updated('liveness', (it) => weigh(it, 'vrrp_script', '-5')),
+  updated('liveness', (it) => weigh(it, 'vrrp_script', '-20 reverse')),
+  timer('advert-interval', 'vrrp.advertIntervalMs', 500),
+  timer('destroy-hold', 'capture.destroyHoldMs', 500),
+];
