@@ -35,6 +35,7 @@ export function observeContact(turn: Turn, policy: ModePolicy, hasWritten: boole
   const { nowMs } = facts;
   const contact = { ...state.contact, atMs: Math.min(state.contact.atMs, nowMs) };
   state.contact = contact;
+  const beforeMs = contact.atMs;
   const atMs = hasWritten ? nowMs : evidenceAtMs(turn);
   if (atMs >= contact.atMs) {
     const wasLong = atMs - contact.atMs >= options.readiness.quorumLostMs;
@@ -44,7 +45,9 @@ export function observeContact(turn: Turn, policy: ModePolicy, hasWritten: boole
     contact.sinceMs = Math.min(contact.sinceMs, nowMs);
   }
   if (time.hasPassed(contact.atMs + silentMs)) contact.sinceMs = never;
-  contact.isLost = time.hasPassed(contact.atMs + takeoverMsOf(turn));
+  const graceMs = isFailingBack(turn) ? 3 * beaconMs : takeoverMsOf(turn);
+  contact.isLost =
+    time.hasPassed(contact.atMs + graceMs) || (contact.isLost && contact.atMs === beforeMs);
   if (!state.hasQuorum) return;
   if (othersAreMajority(turn)) contact.majorityAtMs = nowMs;
   contact.hadMajority = nowMs - contact.majorityAtMs < options.activity.holderLostMs;
@@ -93,6 +96,20 @@ export function hasStaleRival(peers: ReadonlyMap<string, Peer>, nowMs: number): 
     ({ atMs, isEligible, isMaster }) =>
       isEligible && !isMaster && nowMs - atMs >= 2 * beaconMs && nowMs - atMs < noticedMs,
   );
+}
+
+/** With equal weights this firewall would preempt the other. */
+export function outranksLastActive({ facts, group }: Turn): boolean {
+  const [own, other] = [facts.vrrp.priority, facts.peers.get(group.node ?? '')?.priority];
+  return own != null && other != null && own.ready > other.current;
+}
+
+/** It has just become ready, and VRRP is about to give it the VIPs of a MASTER that works. */
+function isFailingBack(turn: Turn): boolean {
+  const { readiness } = turn.state;
+  if (readiness.name !== 'ready' || turn.facts.vrrp.mastering || !outranksLastActive(turn))
+    return false;
+  return turn.facts.nowMs - readiness.sinceMs < scriptMs + takeoverMsOf(turn);
 }
 
 /** The last time at which no flow could bypass this kernel and the log. */

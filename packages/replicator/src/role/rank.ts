@@ -1,6 +1,13 @@
 import { isWitness } from '../log/cluster-state.ts';
 import type { TrackValue } from '../ports.ts';
-import { hasLasted, hasStaleRival, isInContact, isIsolated, takeoverMsOf } from './contact.ts';
+import {
+  hasLasted,
+  hasStaleRival,
+  isInContact,
+  isIsolated,
+  outranksLastActive,
+  takeoverMsOf,
+} from './contact.ts';
 import type { ModePolicy } from './modes/policy.ts';
 import { activeOf, isCapturing, type Turn } from './state.ts';
 
@@ -122,12 +129,6 @@ function isOtherActive({ options, group }: Turn): boolean {
 function isOnlyFirewall({ options, facts }: Turn): boolean {
   const { cluster, log } = facts;
   return cluster.members.every(({ id }) => id === options.node || isWitness(log.member(id)));
-}
-
-/** With equal weights this firewall would preempt the other. */
-function outranksLastActive({ facts, group }: Turn): boolean {
-  const [own, other] = [facts.vrrp.priority, facts.peers.get(group.node ?? '')?.priority];
-  return own != null && other != null && own.ready > other.current;
 }
 
 /**

@@ -141,7 +141,7 @@ export class Invariants implements Observer {
   onVip(host: Host, group: number): void {
     this.survival.onVip(host, group);
     if (host.instances[group]!.hasVip) {
-      this.#vipMoves.onVip(this.#site.machine(host.id), group);
+      this.#vipMoves.onVip(this.#site.machine(host.id), group, this.isSingleFault);
       return;
     }
     this.#noReturn.onVipLost(host, groupNameOf(group));

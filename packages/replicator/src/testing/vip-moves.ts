@@ -1,9 +1,12 @@
 import type { Connection } from './connection.ts';
+import type { Entry } from './conntrack-model.ts';
 import type { Machine } from './machine.ts';
 import type { Site } from './site.ts';
 
 /** VRRP takes up to four adverts to preempt. A fault that begins in that time cannot stop the move. */
 const preemptionMs = 1_200;
+/** Several standbys may be MASTER for so long, until the best one's advert arrives. */
+const electionMs = 50;
 
 /** The invariant that the VIPs never move to a firewall that has less, unless the MASTER cannot do its job. */
 export class VipMoves {
@@ -17,23 +20,39 @@ export class VipMoves {
   }
 
   /** `target` has just added the VIP. */
-  onVip(target: Machine, group: number): void {
+  onVip(target: Machine, group: number, isSingleFault: boolean): void {
     const { world, clients } = this.#site;
     const own = target.instances[group]!;
     const master = this.#site.owners(group).find((it) => own.preempts(it.instances[group]!));
-    if (!master?.conntrack.hasRuleset || master.instances[group]!.checkWeight < 0) return;
-    // In a split brain the older MASTER is fenced, and hands its flows over afterwards.
-    if (
-      master.daemon?.member.groups[group]?.role.name === 'fenced' &&
-      this.#site.owners(group).length > 2
-    )
-      return;
+    if (master === undefined || !this.#mustStay(master, group, isSingleFault)) return;
     world.coverage.add('preemption');
     for (const [connection, forwarder] of clients.forwarders) {
       if (forwarder !== master || connection.endpoint.group !== group) continue;
       if (world.nowMs - this.#sinceMs(master.id, connection) < preemptionMs) continue;
-      if (connection.entryIn(target.conntrack) || !connection.entryIn(master.conntrack)) continue;
-      world.fail(`rank: ${target.id} takes the VIP from ${master.id} without ${connection}`);
+      const entry = connection.entryIn(master.conntrack);
+      if (!entry || connection.entryIn(target.conntrack) || this.#restores(target, entry)) continue;
+      const text = `rank: ${target.id} takes the VIP from ${master.id} without ${connection}`;
+      world.clock.setTimer(electionMs, () => own.hasVip && world.fail(text));
     }
+  }
+
+  #mustStay(
+    { conntrack, instances, daemon }: Machine,
+    group: number,
+    isSingleFault: boolean,
+  ): boolean {
+    const { checkWeight, trackValue } = instances[group]!;
+    if (!conntrack.hasRuleset || checkWeight < 0) return false;
+    // It got the VIP although its daemon had given up its rank, and no daemon is there to take it back.
+    if (!daemon?.consensus) return trackValue > 0 || isSingleFault;
+    // In a split brain the older MASTER is fenced, and hands its flows over afterwards.
+    return (
+      daemon.member.groups[group]!.role.name !== 'fenced' || this.#site.owners(group).length <= 2
+    );
+  }
+
+  /** A former MASTER's kernel has destroyed its masqueraded flows. Its daemon restores them at the first sign of MASTER. */
+  #restores({ daemon }: Machine, { flow }: Entry): boolean {
+    return this.#site.plan.masquerades && daemon !== null && daemon.table.find(flow) >= 0;
   }
 }

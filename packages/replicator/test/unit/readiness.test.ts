@@ -138,6 +138,22 @@ describe('drain before maintenance', () => {
   });
 });
 
+it('V11 a failback is called off when the MASTER falls silent, before VRRP completes it', async () => {
+  const cluster = await activeCluster();
+  const [fw1, fw2, fw3] = cluster.nodes;
+  fw2.kill();
+  await fw2.start();
+  for (const node of cluster.nodes) {
+    const ready = node === fw2 ? 150 : 140;
+    node.replicator.first.activity.priority = { ready, current: ready, weight: 20 };
+  }
+  await cluster.clock.advance(500);
+  expect(fw2.trackFile).toBe(1);
+  fw1.kill();
+  await cluster.clock.advance(800);
+  expect([fw2.trackFile, fw3.trackFile]).toEqual([0, 1]);
+});
+
 describe('V5 no quorum', () => {
   it('V5 no quorum: the holder serves and captures, keeps its track file while it is not ready, and activates anew when the quorum is back', async () => {
     const cluster = await activeCluster();
