@@ -7,7 +7,6 @@ import { withCluster } from '../support/with-cluster.ts';
 import { publicNames } from './names/public-names.ts';
 import { fixturesOf, releases } from './releases.ts';
 import { recordStoredData } from './stored/record-data.ts';
-import { recordSetupFiles } from './stored/setup-files.ts';
 
 // `npm run record-release`: builds each release that has no directory here from its commit, runs it, and records its names and data.
 
@@ -29,6 +28,5 @@ it.for(releases)('records release $version', async (release, { skip, onTestFinis
     },
   );
   await recordStoredData(tree, fixtures);
-  await recordSetupFiles(tree, fixtures);
   cpSync(fixtures, fixturesOf(release), { recursive: true });
 });
