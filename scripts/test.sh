@@ -33,6 +33,7 @@ LONG=(
   "failover       $VITEST --project failover"
   "faults         $VITEST --project faults"
   "setup          $VITEST --project setup"
+  "meaning        $VITEST --project unit keepalived-meaning"
   "remedies       $VITEST --project remedies"
   "sites          $VITEST --project sites"
   "routed         scripts/platforms/routing-daemons.sh $VITEST --project routed"

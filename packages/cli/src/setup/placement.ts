@@ -31,9 +31,8 @@ const priorityTiny = 10;
 export const placeFirst: Placer = (reading, _band, id) => {
   const own = reading.standing;
   const ready = firstReady(reading);
-  const placement = [reading.weight, weightFor(own, ready)]
-    .map((weight) => ({ ready, weight }))
-    .find((it) => fits(own, it, []));
+  const kept = [reading.weight, weightFor(own, ready)].map((weight) => ({ ready, weight }));
+  const placement = [...raised(reading, ready), ...kept].find((it) => fits(own, it, []));
   if (placement !== undefined) return decided(reading, placement, undefined, id);
   throw reading.refusal(
     ready >= PRIORITY_MAX
@@ -41,6 +40,14 @@ export const placeFirst: Placer = (reading, _band, id) => {
       : 'leaves no lower priorities for a firewall that is not ready. Raise the priorities of all firewalls by the same number',
   );
 };
+
+/** A MASTER whose daemon is dead then still has its old priority, so no firewall that has yet to join takes the VIPs. Weighted checks forbid it. */
+function raised({ standing, isMaster, weight: present }: UnitReading, ready: number): Placement[] {
+  if (!isMaster || present > 0 || hasWeights(standing) || !standing.preempts) return [];
+  const capacity = PRIORITY_MAX - 1 - ready;
+  const weight = Math.min(weightFor(standing, ready), capacity);
+  return capacity < USUAL_BAND.weight ? [] : [{ ready: ready + weight, weight }];
+}
 
 function firstReady({ standing, isBackup, weight }: UnitReading): number {
   const ready = keptReady(standing);

@@ -223,10 +223,18 @@ export class UnitEdits {
     }
   }
 
-  /** The instances of a sync group keep their different priorities only if the lowest keeps its own. */
+  /** The instances of a sync group keep their distances, where checks depend on them or the lowest keeps its priority. */
   #readyOf(instance: VrrpInstance, { ready }: Placement): number {
-    const { before, preempts } = this.#reading.standing;
-    return ready === before && preempts ? this.#reading.readyOf(instance) : ready;
+    const reading = this.#reading;
+    const { before, preempts } = reading.standing;
+    if (!preempts || (ready !== before && !hasWeights(reading.standing))) return ready;
+    const distance = reading.readyOf(instance) - before;
+    // The placement has allowed for keepalived's cap only on the lowest instance.
+    if (distance === 0 || Math.max(ready, before) + distance <= PRIORITY_MAX)
+      return ready + distance;
+    throw reading.refusal(
+      `differs from that of ${instance.name}, which exceeds ${PRIORITY_MAX} with its checks, so readiness could have no effect. Lower the priorities or the weights on all firewalls`,
+    );
   }
 }
 

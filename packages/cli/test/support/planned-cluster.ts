@@ -49,8 +49,12 @@ export class PlannedFirewall {
   }
 
   /** `join`, or without an issuer `init`. */
-  async setUp(issuer?: PlannedFirewall, isBackup = false): Promise<void> {
-    const machine = { ...this.machine, isKeepalivedRunning: isBackup };
+  async setUp(
+    issuer?: PlannedFirewall,
+    isBackup = false,
+    addresses = this.machine.addresses,
+  ): Promise<void> {
+    const machine = { ...this.machine, addresses, isKeepalivedRunning: isBackup };
     const found = issuer
       ? issuer.#sections
       : vrrpSettings(readKeepalived(machine, this.id)!, machine).sections;

@@ -45,13 +45,15 @@ async function convert(
   site: Site,
   firewalls: readonly PlannedFirewall[],
   isBackup = false,
+  isMaster = false,
 ): Promise<Conversion[]> {
   const done: Conversion[] = [];
   for (const [i, priority] of site.priorities.entries()) {
     const [firewall, text] = [firewalls[i]!, siteText(site, priority, '/run')];
     firewall.text = text;
     try {
-      await firewall.setUp(firewalls[i - 1], isBackup);
+      const vips = isMaster && i === 0 ? text.match(/\d+\.\d+\.\d+\.\d+/g) : [];
+      await firewall.setUp(firewalls[i - 1], isBackup, vips);
     } catch (error) {
       const { message } = error as Error;
       const line = Number(/keepalived\.conf:(\d+): /.exec(message)?.[1]);
@@ -87,22 +89,30 @@ function expectReadinessDecides(site: Site, done: readonly Conversion[]): void {
 
 it('H4, H5: init and join keep the VIP owners for all results of the checks, or name a line', async () => {
   const firewalls = await plannedFirewalls(directoryWith(), 3);
-  const numRuns = 100;
+  // The long run draws a new seed, and prints it at a failure.
+  const { numRuns, seed } = process.env['RAFTWALL_TEST_LONG']
+    ? { numRuns: 1_000 }
+    : { numRuns: 100, seed: -1_679_070_763 };
   let complete = 0;
-  const property = fc.asyncProperty(sites, fc.boolean(), async (site, isBackup) => {
-    const done = await convert(site, firewalls, isBackup);
-    complete += Number(done.length === site.priorities.length);
-    expectSameOwners(site, done);
-    expectReadinessDecides(site, done);
-    // Beside a firewall that has not joined, whatever its priority.
-    const [first, priority] = [done[0], site.priorities[0]!];
-    if (first === undefined || site.nopreempt || priority < 10 || priority === 255) return;
-    const other = new KeepalivedModel(siteText(site, site.priorities[1]!, '/run'));
-    expectSameOwners(site, [first, { before: other, after: other }]);
-  });
-  await fc.assert(property, { numRuns });
+  const property = fc.asyncProperty(
+    sites,
+    fc.constantFrom('stopped', 'BACKUP', 'MASTER'),
+    async (site, state) => {
+      const done = await convert(site, firewalls, state === 'BACKUP', state === 'MASTER');
+      complete += Number(done.length === site.priorities.length);
+      expectSameOwners(site, done);
+      expectReadinessDecides(site, done);
+      // Beside a firewall that has not joined, whatever its priority. A MASTER has the higher one.
+      const [first, priority] = [done[0], site.priorities[0]!];
+      if (first === undefined || site.nopreempt || priority < 10 || priority === 255) return;
+      if (state === 'MASTER' && priority <= site.priorities[1]) return;
+      const other = new KeepalivedModel(siteText(site, site.priorities[1]!, '/run'));
+      expectSameOwners(site, [first, { before: other, after: other }]);
+    },
+  );
+  await fc.assert(property, { numRuns, seed });
   expect(complete).toBeGreaterThan(numRuns / 3);
-}, 60_000);
+}, 600_000);
 
 it.each([
   [
@@ -141,5 +151,16 @@ it.each([
         done.map((it, i) => (i > last ? { ...it, after: it.before } : it)),
       );
     }
+  },
+);
+
+it.each([[[150, 100]], [[100, 100]], [[200, 150, 100]]])(
+  'after init on the MASTER of %j, a dead daemon leaves it its old priority',
+  async (priorities) => {
+    const site: Site = { layout: 'single', nopreempt: false, checks: [], priorities };
+    const done = await convert(site, await plannedFirewalls(directoryWith(), 3), false, true);
+    expect(done).toHaveLength(priorities.length);
+    expectSameOwners(site, done);
+    expect(done[0].after.priority('VI_0', resultsOf(0, 1, 0))).toBe(priorities[0]);
   },
 );

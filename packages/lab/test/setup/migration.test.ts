@@ -161,8 +161,8 @@ it(
     const again = await master.raftwall('init', '--name', 'edge', ...master.own, '--json');
     expect(JSON.parse(again)).toMatchObject({ changed: false, files: [] });
     expect((await master.status()).members).toMatchObject([
-      { vrrpPriorities: { default: { ready: 150 } } },
-      { vrrpPriorities: { default: { ready: 100 } } },
+      { vrrpPriorities: { default: { ready: 224 } } },
+      { vrrpPriorities: { default: { ready: 174 } } },
       { witness: true },
     ]);
     await expectWorkingCluster(cluster, pair);

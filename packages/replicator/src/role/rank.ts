@@ -96,7 +96,7 @@ function cannotCarry(turn: Turn): boolean {
 function isHandingOver(turn: Turn): boolean {
   const { options, state, facts, time } = turn;
   // The value that it leaves behind was decided while it still captured.
-  if (state.exit === 'resigned') return state.trackValue === 0 || isOnlyFirewall(turn);
+  if (state.exit === 'resigned') return state.trackValue === 0 || hasNoRival(turn);
   const isPlanned =
     state.exit !== 'none' || state.isDrained || !time.hasPassed(state.stepBackUntilMs);
   const isWanted =
@@ -126,8 +126,10 @@ function isOtherActive({ options, group }: Turn): boolean {
   return (activeOf(group) ?? options.node) !== options.node;
 }
 
-function isOnlyFirewall({ options, facts }: Turn): boolean {
-  const { cluster, log } = facts;
+/** No member could take the VIPs, and no keepalived reads the file beside firewalls that have yet to join. */
+function hasNoRival({ options, facts }: Turn): boolean {
+  const { cluster, log, vrrp } = facts;
+  if (vrrp.priority !== null) return false;
   return cluster.members.every(({ id }) => id === options.node || isWitness(log.member(id)));
 }
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { readinessDefaults } from '../../src/options.ts';
-import { activeCluster, type FakeNode } from '../support/fake-cluster.ts';
+import { activeCluster, FakeCluster, type FakeNode } from '../support/fake-cluster.ts';
 import { flowOf } from '../support/flows.ts';
 
 const reasonOf = (node: FakeNode): string | null => node.replicator.groups[0]!.notReadyReason;
@@ -153,6 +153,25 @@ it('V11 a failback is called off when the MASTER falls silent, before VRRP compl
   await cluster.clock.advance(800);
   expect([fw2.trackFile, fw3.trackFile]).toEqual([0, 1]);
 });
+
+it.each([
+  [null, 0],
+  [{ ready: 140, current: 140, weight: 20 }, 1],
+])(
+  'V11 the only member, MASTER with the priority %j, leaves %i at its exit',
+  async (priority, value) => {
+    const {
+      nodes: [fw1],
+      clock,
+    } = new FakeCluster(['fw1']);
+    await fw1.start();
+    fw1.replicator.first.activity.priority = priority;
+    fw1.setVrrp('MASTER');
+    await clock.advance(1_000);
+    await Promise.all([fw1.replicator.leave(), clock.advance(10_000)]);
+    expect(fw1.trackFile).toBe(value);
+  },
+);
 
 describe('V5 no quorum', () => {
   it('V5 no quorum: the holder serves and captures, keeps its track file while it is not ready, and activates anew when the quorum is back', async () => {
