@@ -11,7 +11,7 @@ import {
   type Weighted,
 } from '@raftwall/daemon/keepalived-conf';
 import { keepalivedWord, livenessScript } from '@raftwall/daemon/setup';
-import { hasWeights, type Placement } from './priorities.ts';
+import { hasWeights, type Placement, PRIORITY_MAX } from './priorities.ts';
 import { block, type SourceEditor } from './source-editor.ts';
 import type { UnitReading } from './unit-reading.ts';
 import { checksText } from './vrrp-settings.ts';
