@@ -2,8 +2,8 @@ import { existsSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { expect } from 'vitest';
 import { jumpedClock } from '../../src/faults/jumped-clock.ts';
 import { Traffic, waitFor } from '../../src/index.ts';
-import { fixturesOf, releases } from '../release/releases.ts';
-import { restoreSetupFiles } from '../release/stored/setup-files.ts';
+import { setUpWith } from '../release/release-setup.ts';
+import { releases } from '../release/releases.ts';
 import { sharedCluster } from '../support/with-cluster.ts';
 import type { Machine } from './machine.ts';
 
@@ -32,7 +32,7 @@ async function expectFlowsKept(): Promise<void> {
 
 // The certificates of release 0.2.0 have a start date, which makes them the harder case.
 const test = sharedCluster({}, async (cluster) => {
-  machines = restoreSetupFiles(cluster, fixturesOf(releases[1]!));
+  machines = await setUpWith(releases[1]!.commit, cluster);
   await onAll('start', 'raftwalld');
   await waitReady();
   await onAll('start', 'keepalived');
@@ -71,6 +71,7 @@ for (const offset of ['-400d', '+400d']) {
   test(`H12 all nodes start with their clocks at ${offset}, and are ready within 5 s after they are set`, async () => {
     const certificates = (): string[] => machines.map((it) => it.read(`${DATA}/pki/node.pem`));
     await onAll('stop', 'raftwalld');
+    const good = certificates();
     setClocks(offset);
     for (const machine of machines) {
       const variables = Object.entries(jumpedClock.cluster!.environment!(machine.root));
@@ -80,6 +81,8 @@ for (const offset of ['-400d', '+400d']) {
     }
     await Promise.all(machines.map((it) => waitFor('its status', () => it.status())));
     const before = certificates();
+    // By a clock that is ahead they have expired, and are renewed.
+    if (offset === '-400d') expect(before).toEqual(good);
     setClocks('+0');
     await Promise.all(machines.map((it) => it.raftwall('status', '--wait-ready', '5')));
     expect(certificates()).toEqual(before);
