@@ -46,13 +46,26 @@ export function weightFor(own: Standing, ready: number): number {
 
 /** Whether the placement can be written, and each weight outweighs the differences to `peers`, within keepalived's caps. */
 export function fits(own: Standing, { ready, weight }: Placement, peers: readonly Rank[]): boolean {
-  const readies = [ready, ...peers.map((it) => it.ready)];
-  const [low, high] = [Math.min(...readies), Math.max(...readies)];
   const line = ready - own.bonus - weight;
-  const isAbove = (level: number): boolean =>
-    capped(low + level * weight) > capped(high + (level - 1) * weight);
-  const isWritable = line === capped(line) && weight <= WEIGHT_MAX;
-  return isWritable && isAbove(0) && isAbove(-1) && (!own.isLead || ready < PRIORITY_MAX);
+  if (line !== capped(line) || weight > WEIGHT_MAX) return false;
+  return byInstance([{ ...own, ready }, ...peers]).every((ranks) => {
+    const readies = ranks.map((it) => it.ready);
+    const [low, high] = [Math.min(...readies), Math.max(...readies)];
+    const isAbove = (level: number): boolean =>
+      capped(low + level * weight) > capped(high + (level - 1) * weight);
+    return isAbove(0) && isAbove(-1) && (!own.isLead || readies[0]! < PRIORITY_MAX);
+  });
+}
+
+/** Each instance of a sync group has its own election. @returns The ranks in each of the first firewall's. */
+function byInstance(ranks: readonly Rank[]): readonly (readonly Rank[])[] {
+  const own = ranks[0]!.distances ?? [0];
+  return own.map((usual, i) =>
+    ranks.map((it) => {
+      const distance = it.distances?.[i] ?? usual;
+      return { ...it, before: it.before + distance, ready: it.ready + distance };
+    }),
+  );
 }
 
 /** Whether, for all results of the checks on both firewalls, one takes the VIPs from the other exactly when it did before. */
@@ -78,7 +91,10 @@ export function placeAmong(
   anchors: readonly Rank[] = peers,
 ): Placement | null {
   const isValid = (ready: number): boolean =>
-    fits(own, { ready, weight }, anchors) && peers.every((it) => keepsOrder({ ...own, ready }, it));
+    fits(own, { ready, weight }, anchors) &&
+    byInstance([{ ...own, ready }, ...peers]).every(([first, ...others]) =>
+      others.every((it) => keepsOrder(first!, it)),
+    );
   const exact = wanted.find(isValid);
   if (exact !== undefined) return { ready: exact, weight };
   const distance = (ready: number): number => Math.abs(ready - wanted.at(-1)!);

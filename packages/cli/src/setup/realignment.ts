@@ -130,11 +130,13 @@ class Realignment {
     return fits(own, placement, []) ? placement : null;
   }
 
-  /** The priority that a file had before it lost raftwall's lines, or got them with another weight. */
+  /** The priority that a file had before it lost raftwall's lines, got them with another weight, or got its old `priority` line back. */
   #restored(): Placement | null {
     const { standing: own, plain, scriptWeight, isMaster } = this.#reading;
     const [weight, stored, band] = [this.#weight, this.#stored, this.#band];
-    if (this.#reading.weight === weight && scriptWeight !== 0) return null;
+    const hidesChecks =
+      hasWeights(own) && own.before > Math.max(PRIORITY_MAX, stored?.ready ?? own.before);
+    if (this.#reading.weight === weight && scriptWeight !== 0 && !hidesChecks) return null;
     const isFit = (ready: number): boolean => fits(own, { ready, weight }, this.#anchors);
     const readies: number[] = [];
     if (stored !== undefined && [stored.before, stored.ready - weight].includes(plain)) {

@@ -11,7 +11,7 @@ import {
   type Weighted,
 } from '@raftwall/daemon/keepalived-conf';
 import { keepalivedWord, livenessScript } from '@raftwall/daemon/setup';
-import { hasWeights, type Placement, PRIORITY_MAX } from './priorities.ts';
+import { hasWeights, type Placement } from './priorities.ts';
 import { block, type SourceEditor } from './source-editor.ts';
 import type { UnitReading } from './unit-reading.ts';
 import { checksText } from './vrrp-settings.ts';
@@ -223,18 +223,9 @@ export class UnitEdits {
     }
   }
 
-  /** The instances of a sync group keep their distances, where checks depend on them or the lowest keeps its priority. */
   #readyOf(instance: VrrpInstance, { ready }: Placement): number {
-    const reading = this.#reading;
-    const { before, preempts } = reading.standing;
-    if (!preempts || (ready !== before && !hasWeights(reading.standing))) return ready;
-    const distance = reading.readyOf(instance) - before;
-    // The placement has allowed for keepalived's cap only on the lowest instance.
-    if (distance === 0 || Math.max(ready, before) + distance <= PRIORITY_MAX)
-      return ready + distance;
-    throw reading.refusal(
-      `differs from that of ${instance.name}, which exceeds ${PRIORITY_MAX} with its checks, so readiness could have no effect. Lower the priorities or the weights on all firewalls`,
-    );
+    const { before, preempts } = this.#reading.standing;
+    return preempts ? ready + this.#reading.readyOf(instance) - before : ready;
   }
 }
 

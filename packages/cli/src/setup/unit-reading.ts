@@ -65,10 +65,19 @@ export class UnitReading {
       distinct
         .filter(({ kind, weight }) => weight !== 0 && (kind === 'file') === isFile)
         .map(({ weight }) => Math.abs(weight));
+    const before = this.readyOf(this.#lowest);
+    const preempts = instances.every(({ nopreempt }) => !nopreempt);
+    const vipsOf = ({ addresses }: VrrpInstance): string =>
+      addresses
+        .map((it) => it.address)
+        .sort()
+        .join();
+    const sorted = instances.toSorted((a, b) => (vipsOf(a) < vipsOf(b) ? -1 : 1));
     this.standing = {
-      before: this.readyOf(this.#lowest),
+      before,
+      distances: sorted.map((it) => (preempts ? this.readyOf(it) - before : 0)),
       isOwner: this.#lowest.priority === OWNER_PRIORITY,
-      preempts: instances.every(({ nopreempt }) => !nopreempt),
+      preempts,
       checkWeights: weights(false),
       fileWeights: weights(true),
       bonus: Math.max(...instances.map((it) => bonusOf(this.operatorChecks(it)))),

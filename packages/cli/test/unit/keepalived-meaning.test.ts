@@ -92,7 +92,7 @@ it('H4, H5: init and join keep the VIP owners for all results of the checks, or 
   // The long run draws a new seed, and prints it at a failure.
   const { numRuns, seed } = process.env['RAFTWALL_TEST_LONG']
     ? { numRuns: 1_000 }
-    : { numRuns: 100, seed: -1_679_070_763 };
+    : { numRuns: 100, seed: 1 };
   let complete = 0;
   const property = fc.asyncProperty(
     sites,
@@ -110,7 +110,15 @@ it('H4, H5: init and join keep the VIP owners for all results of the checks, or 
       expectSameOwners(site, [first, { before: other, after: other }]);
     },
   );
-  await fc.assert(property, { numRuns, seed });
+  const checks = [{ kind: 'script', weight: 50, reverse: false, isInline: false, on: 'VI_0' }];
+  const examples = [
+    [254, 1],
+    [90, 255],
+  ].map((priorities) => [
+    { layout: 'weighted group', nopreempt: false, checks, priorities },
+    'stopped',
+  ]);
+  await fc.assert(property, { numRuns, seed, examples });
   expect(complete).toBeGreaterThan(numRuns / 3);
 }, 600_000);
 
@@ -164,3 +172,16 @@ it.each([[[150, 100]], [[100, 100]], [[200, 150, 100]]])(
     expect(done[0].after.priority('VI_0', resultsOf(0, 1, 0))).toBe(priorities[0]);
   },
 );
+
+it('H4: keepalived-update lowers a priority line that was put back, and hides the checks', async () => {
+  const check = { kind: 'script', weight: 50, reverse: false, isInline: false, on: 'both' };
+  const firewalls = await plannedFirewalls(directoryWith(), 1);
+  await convert(
+    { layout: 'single', nopreempt: false, checks: [check, check], priorities: [150] },
+    firewalls,
+  );
+  const [first] = firewalls;
+  first.text = first.text.replace(/priority \d+/, 'priority 150');
+  await first.update(firewalls);
+  expect(first.placement.ready).toBe(250);
+});

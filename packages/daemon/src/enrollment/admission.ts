@@ -92,7 +92,7 @@ export class Admission {
   /** A witness has the settings only as they were at its own join, so it asks a firewall. */
   async #settings(): Promise<ClusterSettings> {
     const { config, node } = this.#context;
-    const { node: ownId, members } = node.status();
+    const { node: ownId, members, groups } = node.status();
     const firewalls = members.filter(({ witness }) => !witness);
     const answers = await Promise.all(
       firewalls.map(async (member) => {
@@ -102,7 +102,9 @@ export class Admission {
     );
     const borrowed = config().node.witness ? answers.find((it) => it !== null) : null;
     const byId = new Map(firewalls.map(({ id }, i) => [id, answers[i] ?? null]));
-    return withRanksOf(borrowed ?? (await readSettings(config())), byId);
+    const readyOf = (id: string, group: number): number | undefined =>
+      members.find((it) => it.id === id)?.vrrpPriorities?.[groups[group]?.name ?? '']?.ready;
+    return withRanksOf(borrowed ?? (await readSettings(config())), byId, readyOf);
   }
 
   /** A node that has just joined can be ready a moment before it is promoted. */

@@ -10,6 +10,8 @@ export interface FirewallRank {
   readonly before: number;
   /** The priority with raftwall, while the firewall is ready. */
   readonly ready: number;
+  /** How far each instance of a sync group is above the lowest, in the order of their VIPs. */
+  readonly distances?: readonly number[];
   /** It had `priority 255`. */
   readonly isOwner: boolean;
   /** It did not have `nopreempt`. */
@@ -84,10 +86,12 @@ async function readStored(file: string): Promise<Partial<ClusterSettings>> {
 /**
  * `settings` with the ranks of today's members. Each knows its own best.
  * @param members The settings of each member; null if it did not answer.
+ * @param readyOf A member's priority in the group with this index, as it is now. An operator may have edited it.
  */
 export function withRanksOf(
   settings: ClusterSettings,
   members: ReadonlyMap<string, ClusterSettings | null>,
+  readyOf: (id: string, group: number) => number | undefined,
 ): ClusterSettings {
   const bands = settings.bands.map((band, i) => {
     if (band.ranks === undefined) return band;
@@ -96,7 +100,14 @@ export function withRanksOf(
       const own = theirs?.bands[i]?.ranks?.find((it) => it.id === id);
       if (own !== undefined) ranks.set(id, own);
     }
-    return { ...band, ranks: [...ranks.values()].filter(({ id }) => members.has(id)) };
+    const present = [...ranks.values()].filter(({ id }) => members.has(id));
+    return { ...band, ranks: present.map((it) => movedTo(it, readyOf(it.id, i))) };
   });
   return { ...settings, bands };
+}
+
+/** @param ready As keepalived caps it. */
+function movedTo(rank: FirewallRank, ready: number | undefined): FirewallRank {
+  if (ready === undefined || ready === Math.min(254, rank.ready)) return rank;
+  return { ...rank, ready, before: rank.before + ready - rank.ready };
 }

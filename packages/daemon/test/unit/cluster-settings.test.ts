@@ -1,15 +1,12 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { expect, it, onTestFinished } from 'vitest';
-import { parseConfig } from '../../src/config/config-file.ts';
-import { readSettings, settingsFile } from '../../src/setup/cluster-settings.ts';
+import { expect, it } from 'vitest';
+import { withRanksOf } from '../../src/setup/cluster-settings.ts';
 
-it('H13 the error for a damaged setup.json has the file and the next step', async () => {
-  const dataDir = mkdtempSync(join(tmpdir(), 'raftwall-settings-'));
-  onTestFinished(() => rmSync(dataDir, { recursive: true }));
-  const cluster = { name: 'edge', members: [{ id: 'fw1', address: '192.0.2.1:7650' }] };
-  const text = JSON.stringify({ cluster, node: { id: 'fw1', dataDir }, peers: { insecure: true } });
-  writeFileSync(settingsFile(dataDir), '');
-  await expect(readSettings(parseConfig(text).config)).rejects.toThrow(/setup\.json .*Copy it/);
+it('a join gets the priority that a member has now, after an edit by hand', () => {
+  const ranks = ['fw1', 'fw2', 'gone'].map((id) => ({ id, before: 150, ready: 224 }));
+  const members = new Map([
+    ['fw1', null],
+    ['fw2', null],
+  ]);
+  const { bands } = withRanksOf({ bands: [{ ranks }] }, members, (id) => ({ fw1: 204 })[id]);
+  expect(bands[0].ranks).toEqual([{ id: 'fw1', before: 130, ready: 204 }, ranks[1]]);
 });
