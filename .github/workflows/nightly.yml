@@ -26,6 +26,7 @@ jobs:
           - { part: failover, node: 20 }
           - { part: faults, node: 20 }
           - { part: setup, node: 20 }
+          - { part: meaning, node: 20 }
           - { part: remedies, node: 20 }
           - { part: sites, node: 20 }
           - { part: routed, node: 20 }
