@@ -49,20 +49,21 @@ it('V6 A3 VRRP is split and the member link whole: two masters, one writer, and 
   });
 });
 
-it('V5 K10 the holder is cut off from the members and VRRP is whole: a ready node takes over, and no session is cut', async () => {
+it('V5 V11 the MASTER is cut off from the members and VRRP is whole: it keeps the VIPs, and no session is cut', async () => {
   await withCluster({}, async (cluster) => {
     const first = cluster.holder!;
     const sessions = await Sessions.open(cluster, { sessions: SESSIONS });
     await sessions.mark();
     await cut('-I', first, MEMBERS_IN, MEMBERS_OUT);
-    await cluster.waitTakeover(first);
+    await sleep(DEAD_MS);
+    expect(cluster.holder).toBe(first);
     await sessions.mark();
     const { quorum, notReadyReason } = await first.raftwall.status();
     expect(quorum).toBe(false);
     expect(notReadyReason).not.toBeNull();
     await cut('-D', first, MEMBERS_IN, MEMBERS_OUT);
     const active = await oneWriter(cluster);
-    expect(active).not.toBe(first);
+    expect(active).toBe(first);
     await cluster.waitReady();
     await sessions.expectAllSurvive([active]);
     await sameActivations(cluster);

@@ -17,13 +17,14 @@ it.for(readSites().map((site) => [site.name, site] as const))(
       }
       const first = await running.settled();
       const second = running.firewalls.find((firewall) => firewall !== first)!;
-      await first.raftwall.command(['transfer', second.id]);
+      // A transfer from a firewall with a higher priority is refused.
+      const isEven = new Set(site.priorities).size === 1;
+      await first.raftwall.command(isEven ? ['transfer', second.id] : ['drain']);
       await running.expectSessions();
-      // A firewall with a higher priority takes the VIPs back by itself.
-      if (new Set(site.priorities).size === 1) {
+      if (isEven) {
         await running.settled(second);
         await second.raftwall.command(['transfer', first.id]);
-      }
+      } else await first.raftwall.command(['undrain']);
       await running.settled(first);
       await running.expectSessions();
       await running.expectIdleTimeouts(first);
