@@ -16,7 +16,9 @@ async function leaderOf(cluster: Cluster): Promise<Firewall> {
   const id = await waitFor('all members agree on a leader', async () => {
     const leaders = [...(await cluster.statuses()).values()].map(({ leader }) => leader);
     const [first] = leaders;
-    return first && leaders.every((it) => it === first) ? first : null;
+    // A leader that has just lost power is named until the next election.
+    const isUp = cluster.powered.some(({ id }) => id === first);
+    return isUp && leaders.every((it) => it === first) ? first : null;
   });
   return cluster.firewall(id);
 }
