@@ -17,7 +17,7 @@ GATE=(
   "process    $VITEST --project process chaos-of-three partitions snapshots"
   "kernel     $VITEST --project kernel"
   "cluster    $VITEST --project cluster"
-  "release    $VITEST --project release"
+  "release    $VITEST --project release public-names stored-data rolling-upgrade"
   "dashboard  $VITEST --project dashboard packages/dashboard"
 )
 

@@ -34,7 +34,9 @@ async function open(cluster: Cluster): Promise<StoredState[]> {
   return await Promise.all(firewalls.map((it) => readStoredState(ROOT, it.dataDirectory)));
 }
 
-describe.each(releases)('data written by release $version', (release) => {
+const checked = process.env['RAFTWALL_TEST_LONG'] === '1' ? releases : releases.slice(-1);
+
+describe.each(checked)('data written by release $version', (release) => {
   const withData = (
     name: string,
     scenario: (cluster: Cluster, expected: StoredState) => Promise<void>,
