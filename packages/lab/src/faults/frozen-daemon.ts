@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Fault } from './fault.ts';
 
-/** raftwalld stands still while the kernel forwards and keepalived speaks. */
+/** raftwalld hangs while the kernel forwards and keepalived sends adverts. */
 export const frozenDaemon: Fault = {
   name: 'frozen-daemon',
   title: 'the daemon is frozen (SIGSTOP)',
