@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto';
 import { firewallAddresses, plan } from './address-plan.ts';
 import type { Namespace, NamespaceSet } from './namespace.ts';
 
@@ -44,6 +45,8 @@ const FIREWALL_SYSCTLS = {
 export class Topology {
   readonly #namespaces: NamespaceSet;
   readonly #switch: Namespace;
+  /** By switch port. A machine keeps its MAC addresses when it boots, so its neighbors' ARP entries stay valid. */
+  readonly #macAddresses = new Map<string, string>();
   readonly hostA: Namespace;
   readonly hostB: Namespace;
 
@@ -174,8 +177,10 @@ export class Topology {
     namespace: Namespace,
     link: { name: string; port: string; bridge: string },
   ): Promise<void> {
+    const mac = this.#macAddresses.get(link.port) ?? randomMacAddress();
+    this.#macAddresses.set(link.port, mac);
     await this.#switch.ip([
-      `link add ${link.port} type veth peer name ${link.name} netns ${namespace.name}`,
+      `link add ${link.port} type veth peer name ${link.name} address ${mac} netns ${namespace.name}`,
       `link set ${link.port} master ${link.bridge} up`,
     ]);
     await namespace.ip([`link set ${link.name} up`]);
@@ -184,4 +189,8 @@ export class Topology {
 
 function portName(index: number, bridge: string): string {
   return `fw${index}-${bridge}`;
+}
+
+function randomMacAddress(): string {
+  return `02${randomBytes(5).toString('hex').replace(/../g, ':$&')}`;
 }

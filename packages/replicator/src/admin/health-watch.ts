@@ -1,4 +1,4 @@
-import { isSilent } from '../health/assessment.ts';
+import { isSilent, silentMsMax } from '../health/assessment.ts';
 import { kindOf } from '../health/problems.ts';
 import type { Logger } from '../ports.ts';
 import { Alarm } from '../tasks.ts';
@@ -94,7 +94,9 @@ export class HealthWatch {
       const current = present.get(key) ?? (isHeld ? tracked.logged : null);
       const isStale = current?.code !== tracked.logged?.code;
       tracked.staleSinceMs = isStale ? (tracked.staleSinceMs ?? nowMs) : null;
-      const hasLasted = nowMs - (tracked.staleSinceMs ?? nowMs) >= lastingMs;
+      // The message names the lost members, so they must count as silent by then.
+      const waitMs = current?.code === 'no-quorum' ? silentMsMax : lastingMs;
+      const hasLasted = nowMs - (tracked.staleSinceMs ?? nowMs) >= waitMs;
       if (hasLasted && nowMs >= this.#quietUntilMs) {
         if (current === null) this.#logEnd(tracked.logged!);
         else this.#logStart(current);

@@ -16,7 +16,7 @@ export interface Evidence {
 
 const tableShareMax = 0.85;
 /** Reports arrive about twice as often. A firewall that has lost power stays connected for longer than VRRP needs to replace it. */
-const silentMsMax = 1_500;
+export const silentMsMax = 1_500;
 
 /** Whether a member's reports have stopped. Its connection may not have timed out yet. */
 export function isSilent({ lastContactMs }: MemberStatus): boolean {

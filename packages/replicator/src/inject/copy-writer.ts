@@ -73,6 +73,12 @@ export class CopyWriter {
     this.#batch = dependencies.kernel.newBatch();
   }
 
+  /** Also while the VIPs arrive: the last flows of the former MASTER are the first whose replies come here. */
+  get mayCreate(): boolean {
+    const { mode } = this.#dependencies.applier;
+    return mode === 'standby' || mode === 'addOnly';
+  }
+
   add(copies: Copies): void {
     this.#queued.push(copies);
     if (!this.#isWriting) void this.#write();
@@ -112,7 +118,7 @@ export class CopyWriter {
 
   /** @returns the messages whose flows are in the batch */
   #fillBatch(): readonly Copies[] {
-    const { applier, counters, room, clock } = this.#dependencies;
+    const { counters, room, clock } = this.#dependencies;
     const sent: Copies[] = [];
     let taken = 0;
     this.#batch.reset();
@@ -121,7 +127,7 @@ export class CopyWriter {
       taken += 1;
       if (
         copies.state !== 'queued' ||
-        applier.mode !== 'standby' ||
+        !this.mayCreate ||
         !room.takeRoughly(copies.count, clock.nowMs())
       ) {
         counters.earlyCopiesSkipped += copies.count;

@@ -76,10 +76,10 @@ export class EarlyCopies {
 
   /** @throws {FlowCodecError} If the operations are malformed. */
   receive({ epoch, node, sequence, operations }: BatchCommand): void {
-    const { state, applier, counters } = this.#dependencies;
+    const { state, counters } = this.#dependencies;
     const group = state.group(this.#self.group);
     const isCurrent = epoch === group.epoch && node === group.node && !group.released;
-    if (!isCurrent || sequence < group.nextSequence || applier.mode !== 'standby') return;
+    if (!isCurrent || sequence < group.nextSequence || !this.#writer.mayCreate) return;
     const reader = this.#reader.reset(operations);
     const { count } = reader;
     if (count === 0 || count > copiesPerMessageMax || this.#count + count > copiesMax) {

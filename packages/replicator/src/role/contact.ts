@@ -45,7 +45,8 @@ export function observeContact(turn: Turn, policy: ModePolicy, hasWritten: boole
     contact.sinceMs = Math.min(contact.sinceMs, nowMs);
   }
   if (time.hasPassed(contact.atMs + silentMs)) contact.sinceMs = never;
-  const graceMs = isFailingBack(turn) ? 3 * beaconMs : takeoverMsOf(turn);
+  const graceMs =
+    isFailingBack(turn) || hasLostToSilentMaster(turn) ? 3 * beaconMs : takeoverMsOf(turn);
   contact.isLost =
     time.hasPassed(contact.atMs + graceMs) || (contact.isLost && contact.atMs === beforeMs);
   if (!state.hasQuorum) return;
@@ -110,6 +111,11 @@ function isFailingBack(turn: Turn): boolean {
   if (readiness.name !== 'ready' || turn.facts.vrrp.mastering || !outranksLastActive(turn))
     return false;
   return turn.facts.nowMs - readiness.sinceMs < scriptMs + takeoverMsOf(turn);
+}
+
+/** Its last evidence is from its own time as MASTER. The firewall that has taken the VIPs is alive, and replicates nothing. */
+function hasLostToSilentMaster({ options, facts, group }: Turn): boolean {
+  return group.node === options.node && group.released && !facts.vrrp.mastering;
 }
 
 /** The last time at which no flow could bypass this kernel and the log. */

@@ -202,6 +202,8 @@ export class Invariants implements Observer {
   #follow({ operations, node }: BatchCommand, index: number): string {
     const { clients } = this.#site;
     let text = '';
+    // A replacement is a delete and a create in one batch.
+    const deleted = new Set<Connection>();
     for (const reader = new OperationReader(operations); reader.next(); ) {
       const { kind, fields } = reader;
       const key = originalKeyOf(fields);
@@ -213,14 +215,18 @@ export class Invariants implements Observer {
       const connection = clients.all[id - 1];
       text += ` ${operationSigns.get(kind) ?? '~'}${id}`;
       if (connection === undefined) continue;
-      if (kind === OperationKind.create) this.survival.onLogCreate(connection);
+      if (kind === OperationKind.create) {
+        this.survival.onLogCreate(connection);
+        deleted.delete(connection);
+      }
       if (kind === OperationKind.delete) {
         this.#deletedAt.set(id, index);
-        this.#noReturn.onLogDelete(connection);
+        deleted.add(connection);
       } else if (kind === OperationKind.create && isEstablishedTcp(fields) && this.isSingleFault) {
         this.#noReturn.onLogCreate(node, connection);
       }
     }
+    for (const connection of deleted) this.#noReturn.onLogDelete(connection);
     return text;
   }
 }

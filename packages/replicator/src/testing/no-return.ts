@@ -76,8 +76,9 @@ export class NoReturn {
     const group = groupNameOf(connection.endpoint.group);
     const later = this.#activations.filter(({ atMs }) => atMs > close.atMs);
     if (later.some((it) => it.group === group && it.node !== host.id)) return;
-    // A snapshot may hide which node was active meanwhile.
-    if ((this.#restoredAtMs.get(host) ?? 0) > close.atMs) return;
+    // A snapshot may hide which node was active meanwhile, or that the log has had a flow that a former MASTER hands over.
+    const holders = this.#site.machines.filter(({ conntrack }) => connection.entryIn(conntrack));
+    if ([host, ...holders].some((it) => (this.#restoredAtMs.get(it) ?? 0) > close.atMs)) return;
     // A daemon that started later can tell a closed flow from a lost one only if its kernel has been authoritative throughout.
     const tenure = this.#tenures.get(group);
     const isObserved = close.listener === host.conntrack.listener;

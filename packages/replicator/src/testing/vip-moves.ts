@@ -31,6 +31,8 @@ export class VipMoves {
       if (world.nowMs - this.#sinceMs(master.id, connection) < preemptionMs) continue;
       const entry = connection.entryIn(master.conntrack);
       if (!entry || connection.entryIn(target.conntrack) || this.#restores(target, entry)) continue;
+      // A link has flapped before keepalived noticed the dead daemon, which can neither restore the flows nor lower the rank.
+      if (this.#site.plan.masquerades && !target.daemon?.consensus && !isSingleFault) continue;
       const text = `rank: ${target.id} takes the VIP from ${master.id} without ${connection}`;
       world.clock.setTimer(electionMs, () => own.hasVip && world.fail(text));
     }

@@ -156,6 +156,17 @@ describe('a new flow', () => {
     expect(fw2.kernel.get(nat(1))?.tcpState).toBe(ESTABLISHED);
   });
 
+  it('reaches a firewall that has just got the VIPs, and survives its activation', async () => {
+    const { clock, fw1, fw2, fw3, stall, failOver } = await site();
+    stall();
+    fw2.setMastering(true);
+    fw1.kernel.born(flowOf());
+    await clock.advance(1);
+    expect(fw2.kernel.has(flowOf())).toBe(true);
+    await failOver();
+    expect(fw3.table.size).toBe(2);
+  });
+
   it('does not return with its commit if it has closed on the next MASTER', async () => {
     const { clock, fw1, fw2 } = await site();
     fw1.kernel.born(flowOf());
