@@ -222,6 +222,7 @@ export class Firewall {
     // A packet that waits for it passes at its deadline, and a sample is requested again.
     const onError = (): void => countBy(this.context.counters.retries, 'query');
     if (message.kind === PeerMessageKind.report) parts?.intake.receive(message);
+    else if (message.kind === PeerMessageKind.strays) parts?.strays.receive(message);
     else if (message.kind === PeerMessageKind.beacon) group?.beacons.receive(message);
     else if (message.kind === PeerMessageKind.receipt) parts?.relay.onReceipt(message);
     else if (message.kind === PeerMessageKind.sampleRequest)

@@ -21,6 +21,7 @@ import { ForwardedFlows } from './relay/forwarded-flows.ts';
 import type { Forwarding } from './relay/forwarding.ts';
 import { Relay } from './relay/relay.ts';
 import { ReportIntake } from './relay/report-intake.ts';
+import { StrayFlows } from './relay/stray-flows.ts';
 import { UnseenPackets } from './relay/unseen-packets.ts';
 import type { DumpObserver, Truth } from './resync/comparison.ts';
 import { ExpectationComparison } from './resync/expectation-comparison.ts';
@@ -68,6 +69,7 @@ export interface GroupParts {
   readonly rescue: Rescue;
   readonly relay: Relay;
   readonly intake: ReportIntake;
+  readonly strays: StrayFlows;
   readonly census: CensusDependencies;
   readonly carried: CarriedFlows;
 }
@@ -81,6 +83,7 @@ export interface RolePort {
   readonly isInSync: () => boolean;
   /** Whether the node is neither MASTER nor active. */
   readonly isBackup: () => boolean;
+  readonly hasStrays: () => boolean;
   readonly forwarding: Forwarding;
   /** A dump of the active node's kernel begins. */
   readonly observeDump: (truth: Truth) => DumpObserver;
@@ -142,14 +145,11 @@ export function makeGroupParts(
     ...shared,
     onChange: (kind, entry) => kernelEvents.handle(kind, entry, 0),
   });
+  const hasStrays = (): boolean => mayRelay() && role.hasStrays();
+  const strays = new StrayFlows(self, { ...shared, intake, hasStrays });
   const flowsMax = options.reconciler.deletesMax;
   const rescue: Rescue = new Rescue({ node, group, flowsMax, writesKernel }, shared);
-  const isActive = (): boolean => capture.running;
-  const carried = new CarriedFlows(options.replication?.asymmetric ?? false, {
-    ...injecting,
-    hold: applier.hold,
-    isActive,
-  });
+  const carried = makeCarried(options, { ...injecting, capture });
   const reconciler: Reconciler = new Reconciler(options.reconciler, {
     ...{ ...shared, isEarly },
     unseen: new UnseenPackets({ ...shared, intake }),
@@ -168,13 +168,30 @@ export function makeGroupParts(
     ...shared,
     ...{ reconciler, promotion, expectations, hasGap, onRound: poll },
   });
-  const kernelEvents: KernelEvents = new KernelEvents({ ...shared, reconciler, isRelaying });
+  const kernelEvents: KernelEvents = new KernelEvents({
+    ...shared,
+    reconciler,
+    strays,
+    isRelaying,
+  });
   return {
-    ...{ relay, intake, kernelEvents, carried },
+    ...{ relay, intake, strays, kernelEvents, carried },
     ...{ domain, capture, room, applier, earlyCopies, reconciler, schedule, promotion, rescue },
     changes: new CommittedChanges(node, { ...shared, fill: () => promotion.fill() }),
     census: { node, capture, domain, groupOf: (flow) => groupOf(flow, group, options, context) },
   };
+}
+
+function makeCarried(
+  { replication }: ReplicatorOptions,
+  parts: FirewallContext &
+    Pick<GroupParts, 'domain' | 'applier' | 'capture'> & { readonly isForwarding: () => boolean },
+): CarriedFlows {
+  return new CarriedFlows(replication?.asymmetric ?? false, {
+    ...parts,
+    hold: parts.applier.hold,
+    isActive: () => parts.capture.running,
+  });
 }
 
 function makeCapture(

@@ -103,6 +103,7 @@ export class TrafficGroup {
     this.parts = makeGroupParts(name, options, context, {
       forwarding: this.#forwarding,
       isBackup: () => this.#isBackup,
+      hasStrays: () => this.#hasStrays,
       isInSync: () => this.#isBackup && this.#state.hasQuorum && this.applier.mode === 'standby',
       dispatch: (input) => this.dispatch(input),
       mayClean: () => mayClean(this.#state, clock.nowMs(), options.reconciler.cleanAfterBackupMs),
@@ -144,6 +145,15 @@ export class TrafficGroup {
     return (
       (this.role.name === 'standby' || this.role.name === 'syncing') && !this.activity.mastering
     );
+  }
+
+  /** Without a quorum no resync would remove the copies. In a routed cluster the traffic does not follow the VIPs. */
+  get #hasStrays(): boolean {
+    const { state, routeSink } = this.#context;
+    if (!this.#forwarding.isGateway || this.#state.isCutOff) return false;
+    if (routeSink || this.#roleOptions.isAsymmetric) return false;
+    const { node, released, promoted } = state.group(this.name);
+    return !this.#isBackup || released || !promoted || node === this.#options.node;
   }
 
   get isReady(): boolean {

@@ -16,6 +16,8 @@ export interface ArrivalOutcome {
   readonly port: number;
   /** As `Date.now()` on the client; null: it never opened. */
   readonly establishedAtMs: number | null;
+  /** Whether the server has ever echoed a number. */
+  readonly wasAnswered: boolean;
   /** An error code, or `silent`; null: it works. */
   readonly failure: string | null;
 }
@@ -54,9 +56,14 @@ export class Arrival {
   }
 
   outcome(): ArrivalOutcome {
-    const { survived, fault } = this.#stream.report();
+    const { survived, fault, echoed } = this.#stream.report();
     const failure = survived ? null : (fault ?? 'silent');
-    return { port: this.#port, establishedAtMs: this.#establishedAtMs, failure };
+    return {
+      port: this.#port,
+      establishedAtMs: this.#establishedAtMs,
+      wasAnswered: echoed > 0,
+      failure,
+    };
   }
 
   #establish(): void {

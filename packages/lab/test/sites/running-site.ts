@@ -131,7 +131,11 @@ export class RunningSite {
     const { classes, forwarded, replicated } = verify.coverage;
     expect([...new Set(classes.map(({ reason }) => reason))].sort()).toEqual(reasons);
     expect(forwarded - replicated).toBe(lost.length);
-    const doomed = explain.flows.filter(({ survives }) => !survives);
+    // A connection that never opened has left an entry without a reply.
+    const doomed = explain.flows.filter(
+      ({ survives, reason, flow }) =>
+        !survives && !(reason === 'unreplied' && ARRIVAL_PORTS.includes(flow.original.dport)),
+    );
     expect(doomed.map(({ reason }) => reason).sort()).toEqual(lost.map((it) => it.lost).sort());
   }
 

@@ -39,7 +39,7 @@ export interface CopyWriterDependencies {
 
 /** One message of the active node. */
 export interface Copies {
-  /** Of the batch that will have these flows. */
+  /** Of the batch that will have these flows; 0 if there is none. */
   readonly sequence: number;
   readonly operations: Uint8Array;
   readonly count: number;
@@ -77,6 +77,10 @@ export class CopyWriter {
   get mayCreate(): boolean {
     const { mode } = this.#dependencies.applier;
     return mode === 'standby' || mode === 'addOnly';
+  }
+
+  get waiting(): number {
+    return this.#queued.length;
   }
 
   add(copies: Copies): void {
@@ -156,7 +160,7 @@ export class CopyWriter {
       for (const reader = this.#reader.reset(copies.operations); reader.next(); ) {
         if (!this.isCreate(reader)) continue;
         const errno = errnos[position++]!;
-        if (errno === Errno.none) continue;
+        if (errno === Errno.none || copies.sequence === 0) continue;
         if (this.#dependencies.isAhead(reader.fields)) {
           copies.overtaken ??= new Set();
           copies.overtaken.add(this.#probe.set(reader.fields).hash);

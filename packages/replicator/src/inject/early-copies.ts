@@ -7,6 +7,7 @@ import {
 } from '@raftwall/flow-table';
 import { sameReply } from '../flows/flow-place.ts';
 import { SlotFlag } from '../flows/local-flag.ts';
+import { packFlows } from '../flows/packed-flows.ts';
 import type { ClusterState } from '../log/cluster-state.ts';
 import type { BatchCommand } from '../log/command.ts';
 import { copiesPerMessageMax } from '../options.ts';
@@ -22,6 +23,8 @@ export interface EarlyCopiesDependencies extends CopyWriterDependencies {
 
 /** Copies that may wait for the log: twice what the active node leaves uncommitted. */
 const copiesMax = 131_072;
+/** Messages that may wait for the kernel. */
+const straysMax = 256;
 
 /**
  * The new flows that a standby has ahead of the log (ADR 14). Nothing relies on a copy: its commit updates the entry, and creates it if
@@ -97,6 +100,13 @@ export class EarlyCopies {
     this.#count += count;
     this.#uncommitted.push(copies);
     this.#writer.add(copies);
+  }
+
+  /** Flows of a MASTER that is not active. No batch is known to commit them, so they displace no entry. */
+  addStrays(flows: readonly FlowFields[]): void {
+    const count = flows.length;
+    if (count === 0 || count > copiesPerMessageMax || this.#writer.waiting >= straysMax) return;
+    this.#writer.add({ sequence: 0, operations: packFlows(flows), count, state: 'queued' });
   }
 
   /** Call it when a batch or an activation is applied, before the applier takes the changed rows. */

@@ -44,6 +44,11 @@ export class Forwarding {
     return this.#options.isAsymmetric && this.#hasPackets;
   }
 
+  /** This firewall has the VIPs, or has just had them. */
+  get isGateway(): boolean {
+    return this.#dependencies.clock.nowMs() < this.#strayUntilMs;
+  }
+
   get #hasPackets(): boolean {
     return this.#dependencies.clock.nowMs() - this.#packetAtMs < quietMsMax;
   }

@@ -14,6 +14,7 @@ export const PeerMessageKind = {
   refusal: 8,
   restart: 9,
   beacon: 10,
+  strays: 11,
 } as const;
 
 /** The kinds that get an `answer` at once. A restart gets its own later. */

@@ -10,6 +10,7 @@ import type { EarlyCopies } from '../inject/early-copies.ts';
 import { KernelEventKind } from '../ports.ts';
 import type { ForwardedFlows } from '../relay/forwarded-flows.ts';
 import type { Relay } from '../relay/relay.ts';
+import type { StrayFlows } from '../relay/stray-flows.ts';
 import type { Reconciler } from './reconciler.ts';
 
 /** Rows by key, and the local flags beside each row. */
@@ -28,6 +29,7 @@ export interface KernelEventsDependencies {
   readonly foreignDeletes: ForeignDeletes;
   readonly forwarded: ForwardedFlows;
   readonly relay: Relay;
+  readonly strays: StrayFlows;
   /** Whether the changes that packets make are for the active node. */
   readonly isRelaying: () => boolean;
   readonly isForwarding: () => boolean;
@@ -53,11 +55,12 @@ export class KernelEvents {
   /** One event. Call `flush` behind the last of a batch. */
   handle(kind: number, entry: FlowFields, portId: number): void {
     if (entry.status & natClash) return;
-    const { capture, reconciler, forwarded, isRelaying } = this.#dependencies;
+    const { capture, reconciler, forwarded, strays, isRelaying } = this.#dependencies;
     reconciler.noteEvent(entry);
     if (portId === 0 && isRelaying()) forwarded.onEvent(kind, entry);
     if (capture.running) capture.handle(kind, entry, portId);
     else if (kind === KernelEventKind.destroy) this.#onDestroyHere(entry, portId);
+    else if (portId === 0) strays.onEvent(entry);
   }
 
   handleClaim(flow: FlowFields): void {
@@ -86,6 +89,7 @@ export class KernelEvents {
   flush(): void {
     this.#dependencies.capture.flushEvents();
     this.#dependencies.relay.flush();
+    this.#dependencies.strays.flush();
   }
 
   /** What helpers expect, between the events of the batch that is being handled. */

@@ -294,3 +294,39 @@ it.each([
   await clock.advance(200);
   expect(fw2.kernel.get(earlier)).toMatchObject({ tcpState: ESTABLISHED, replyL4: nat(2).replyL4 });
 });
+
+describe('a flow of a MASTER that is not active', () => {
+  it('is at once in the kernel of the rival that wins the takeover', async () => {
+    const { clock, fw1, fw2, fw3, failOver } = await site();
+    fw1.losePower();
+    for (const node of [fw2, fw3]) node.setMastering(true);
+    fw3.kernel.born(nat(1));
+    await clock.advance(5);
+    expect(fw2.kernel.has(nat(1))).toBe(true);
+    fw3.setMastering(false);
+    await failOver();
+    expect(fw3.table.size).toBe(2);
+  });
+
+  it('is replicated when no firewall has the VIPs, and hosts still send to the last one', async () => {
+    const { clock, fw1, fw2 } = await site();
+    fw1.setVrrp('BACKUP');
+    await clock.advance(700);
+    fw1.kernel.born(nat(1));
+    await clock.advance(5);
+    expect(fw2.kernel.has(nat(1))).toBe(true);
+  });
+
+  it('is committed during a split brain, and so is its close', async () => {
+    const { clock, fw1, fw2, fw3 } = await site();
+    fw2.setVrrp('MASTER');
+    await clock.advance(5_000);
+    fw1.kernel.born(flowOf());
+    await clock.advance(300);
+    expect(fw2.kernel.get(flowOf())?.tcpState).toBe(ESTABLISHED);
+    expect(fw3.table.size).toBe(2);
+    fw1.kernel.changed(flowOf({ state: TIME_WAIT, timeoutSeconds: 120 }));
+    await clock.advance(300);
+    expect(fw3.kernel.get(flowOf())?.tcpState).toBe(TIME_WAIT);
+  });
+});
