@@ -98,7 +98,7 @@ export function makeGroupParts(
   context: FirewallContext,
   role: RolePort,
 ): GroupParts {
-  const { node, kernelIncarnation } = options;
+  const { node } = options;
   const { hasGap, forwarding } = role;
   const mayClean = (): boolean => role.mayClean() && !rescue.isPending;
   const { writesKernel } = options.applier;
@@ -125,9 +125,9 @@ export function makeGroupParts(
   const capture: Capture = makeCapture(options, context, { domain, applier }, role, () =>
     promotion.forget(),
   );
+  const { admission } = capture;
   const injecting = { ...context, domain, room, applier, isForwarding };
   const self = { group, node };
-  const { admission } = capture;
   const relay: Relay = new Relay(self, { ...injecting, admission, mayReport: role.isInSync });
   const isAhead = (entry: FlowFields): boolean => relay.isAhead(entry);
   const earlyCopies: EarlyCopies = new EarlyCopies(self, {
@@ -148,7 +148,7 @@ export function makeGroupParts(
   const hasStrays = (): boolean => mayRelay() && role.hasStrays();
   const strays = new StrayFlows(self, { ...shared, intake, hasStrays });
   const flowsMax = options.reconciler.deletesMax;
-  const rescue: Rescue = new Rescue({ node, group, flowsMax, writesKernel }, shared);
+  const rescue: Rescue = new Rescue({ ...self, flowsMax, writesKernel }, shared);
   const carried = makeCarried(options, { ...injecting, capture });
   const reconciler: Reconciler = new Reconciler(options.reconciler, {
     ...{ ...shared, isEarly },
@@ -159,10 +159,7 @@ export function makeGroupParts(
       return carried.observe(capture.running ? role.observeDump(truth) : null);
     },
   });
-  const promotion: Promotion = new Promotion(
-    { group, node, kernelIncarnation },
-    { ...shared, reconciler },
-  );
+  const promotion: Promotion = new Promotion({ ...options, group }, { ...shared, reconciler });
   const expectations = new ExpectationComparison(shared);
   const schedule: ReconcileSchedule = new ReconcileSchedule(options.reconciler, {
     ...shared,
