@@ -2,6 +2,7 @@ import { Heartbeat } from './capture/heartbeat.ts';
 import { settle } from './capture/settle.ts';
 import { Census } from './checks/census.ts';
 import { type Beacon, Beacons } from './cluster/beacons.ts';
+import { RoleLog } from './cluster/role-log.ts';
 import { TrackFileWriter } from './cluster/track-file-writer.ts';
 import type { AddressRoles } from './flows/address-roles.ts';
 import type { Domain } from './flows/domain.ts';
@@ -19,7 +20,6 @@ import { policyOf } from './role/modes/policies.ts';
 import type { ModePolicy } from './role/modes/policy.ts';
 import { mayClean } from './role/outputs.ts';
 import { notReadyReason } from './role/readiness.ts';
-import { roleTexts } from './role/role-texts.ts';
 import {
   type Effect,
   epochOf,
@@ -57,6 +57,7 @@ export class TrafficGroup {
   readonly #heartbeat: Heartbeat;
   readonly #forwarding: Forwarding;
   readonly #trackFile: TrackFileWriter;
+  readonly #log: RoleLog;
   readonly #tasks: Tasks;
   readonly #alarm: Alarm;
   readonly #effects: EffectHandlers;
@@ -67,8 +68,6 @@ export class TrafficGroup {
   #coverage = '';
   /** Changes that were captured until then may be outdated by events that were lost. */
   #outdatedUntilMs = Number.NEGATIVE_INFINITY;
-  /** When to log that the node is still not ready. */
-  #overdueAtMs = Number.POSITIVE_INFINITY;
 
   constructor(group: GroupOptions, options: ReplicatorOptions, context: FirewallContext) {
     const { name } = group;
@@ -94,6 +93,7 @@ export class TrafficGroup {
     this.#policy = policyOf(options.vrrpMode);
     this.#context = context;
     this.#trackFile = new TrackFileWriter(ports.readinessSink, context);
+    this.#log = new RoleLog(this.#roleOptions, context, () => this.notReadyReason);
     this.#tasks = new Tasks(options.activity.retryMs, { clock, counters, poll });
     this.#alarm = new Alarm(clock, poll);
     this.#forwarding = new Forwarding(
@@ -174,7 +174,7 @@ export class TrafficGroup {
 
   /** Call it when kernel events arrive. From then on the node may become active. */
   start(): void {
-    const { clock, events } = this.#context;
+    const { events } = this.#context;
     const noteVips = (): void => {
       this.#forwarding.check();
       if (this.activity.mastering) this.parts.rescue.onMaster();
@@ -188,7 +188,7 @@ export class TrafficGroup {
       this.#context.wake();
     });
     noteVips();
-    this.#overdueAtMs = clock.nowMs() + this.#options.readiness.deadlineMs;
+    this.#log.awaitReadiness();
     this.dispatch({ kind: 'start', trackValue: this.readinessSink.value });
   }
 
@@ -206,15 +206,9 @@ export class TrafficGroup {
 
   /** Twice a second. */
   tick(): void {
-    const { clock, logger } = this.#context;
     this.#trackFile.renew();
     this.#forwarding.check();
-    if (clock.nowMs() < this.#overdueAtMs) return;
-    this.#overdueAtMs = Number.POSITIVE_INFINITY;
-    logger.warn(
-      { reason: this.notReadyReason },
-      `This node is still not ready: ${this.notReadyReason}`,
-    );
+    this.#log.check();
   }
 
   dispatch(input: Input): void {
@@ -339,8 +333,15 @@ export class TrafficGroup {
     const { table, clock, announcer, wake } = this.#context;
     const tasks = this.#tasks;
     return {
-      role: ({ from, to }) => this.#onRole(from, to),
-      ready: ({ isReady }) => this.#onReady(isReady),
+      role: ({ from, to }) => {
+        this.#log.onRole(from, to);
+        this.dispatch({ kind: 'poll' });
+        wake();
+      },
+      ready: ({ isReady }) => {
+        this.#log.onReady(isReady);
+        wake();
+      },
       inject: ({ mode }) => {
         applier.setMode(mode);
         if (mode === 'addOnly') this.parts.relay.dropHandshakes();
@@ -350,7 +351,7 @@ export class TrafficGroup {
         if (this.#policy.electsWithoutQuorum) this.beacons.send();
         wake();
       },
-      'lease-expired': () => this.#onLeaseExpired(),
+      'lease-expired': () => this.#log.onLeaseExpired(),
       'start-capture': ({ epoch }) => {
         this.#coverage = '';
         this.parts.relay.clear();
@@ -373,37 +374,6 @@ export class TrafficGroup {
       'ask-commit-index': ({ request }) =>
         tasks.run('readIndex', () => this.#ask(request), request),
     };
-  }
-
-  #onRole(from: Role, to: Role): void {
-    const { logger, state, wake } = this.#context;
-    const { node: active, epoch } = state.group(this.name);
-    const details = { role: to.name, from: from.name, epoch, group: this.name };
-    if (to.name === 'fenced' && active !== this.#options.node) {
-      logger.warn({ ...details, active }, `This node is MASTER, but ${active} is the active node`);
-    } else logger.info(details, roleTexts[to.name]);
-    this.dispatch({ kind: 'poll' });
-    wake();
-  }
-
-  #onReady(ready: boolean): void {
-    const { clock, events, logger, wake } = this.#context;
-    const { deadlineMs } = this.#options.readiness;
-    this.#overdueAtMs = ready ? Number.POSITIVE_INFINITY : clock.nowMs() + deadlineMs;
-    events.add('ready', ready ? 'ready' : 'not ready', { group: this.name });
-    logger.info(
-      { ready, reason: this.notReadyReason, group: this.name },
-      ready ? 'This node is ready' : `This node is not ready: ${this.notReadyReason}`,
-    );
-    wake();
-  }
-
-  #onLeaseExpired(): void {
-    const { leaseMs } = this.#options.activity;
-    this.#context.logger.warn(
-      { leaseMs, group: this.name },
-      `No quorum has answered this leader for ${leaseMs} ms, so the mode strict releases its VIPs. Check the CPU load and the links to the other members.`,
-    );
   }
 
   async #claim({ attempt, expectedEpoch }: Extract<Effect, { kind: 'claim' }>): Promise<void> {

@@ -54,6 +54,10 @@ it('a seed replays with the same trace', async () => {
   }
 });
 
+it('a former MASTER does not preempt the cut-off firewall that has won a split brain', async () => {
+  await expect(simulationOf(4_878).run()).resolves.toHaveProperty('coverage');
+});
+
 it.each([
   [2_000_588, 'a dump of the active node shows an entry that a report has replaced'],
   [2_002_548, "a standby's dump shows a tuple's next use before its event"],
