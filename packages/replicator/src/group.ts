@@ -149,11 +149,8 @@ export class TrafficGroup {
 
   /** Without a quorum no resync would remove the copies. In a routed cluster the traffic does not follow the VIPs. */
   get #hasStrays(): boolean {
-    const { state, routeSink } = this.#context;
-    if (!this.#forwarding.isGateway || this.#state.isCutOff) return false;
-    if (routeSink || this.#roleOptions.isAsymmetric) return false;
-    const { node, released, promoted } = state.group(this.name);
-    return !this.#isBackup || released || !promoted || node === this.#options.node;
+    const isRouted = Boolean(this.#context.routeSink) || this.#roleOptions.isAsymmetric;
+    return this.#forwarding.isGateway && !this.#state.isCutOff && !isRouted;
   }
 
   get isReady(): boolean {

@@ -14,6 +14,7 @@ import type { InjectionMode, Kernel } from '../ports.ts';
 import { ExpectationInjector } from './expectation-injector.ts';
 import { Hold } from './hold.ts';
 import { type InjectedTable, Injector } from './injector.ts';
+import { OutlivedEntries } from './outlived-entries.ts';
 import type { Room } from './room.ts';
 
 /** What the applier needs of the replicated table. */
@@ -67,6 +68,7 @@ const addRearm: Add = (injector, key) => injector.addRearm(key);
 export class Applier {
   readonly hold: Hold;
   readonly expectations: ExpectationInjector;
+  readonly outlived = new OutlivedEntries();
   readonly #options: ApplierOptions;
   readonly #dependencies: ApplierDependencies;
   readonly #deletes: KeyQueue;
@@ -107,10 +109,13 @@ export class Applier {
     const injected = {
       ...dependencies,
       hold: this.hold,
+      isOutlived: (entry: FlowFields) => this.outlived.has(entry),
       mode: () => this.#mode,
       enqueue: (slot: number) => this.enqueue(slot),
       restore: (slot: number) => this.restore(slot),
-      deleteKernelEntry: (flow: FlowFields) => this.deleteKernelEntry(flow),
+      deleteKernelEntry: (flow: FlowFields) => {
+        if (this.#push(this.#deletes, this.#probe.set(flow))) this.#run();
+      },
     };
     const { batchesInFlightMax } = options;
     this.#injectors = Array.from(
@@ -170,6 +175,7 @@ export class Applier {
     this.#mode = mode;
     this.#modeChanges += 1;
     this.expectations.clear();
+    if (this.truth !== null) this.outlived.clear();
     if (mode === 'standby') this.#deleteEnded();
     else if (mode === 'active') this.#ended.clear();
     if (mode === 'standby' || mode === 'addOnly') this.#run();
@@ -195,6 +201,7 @@ export class Applier {
   /** A row is another flow now, of the same key. */
   replaced(slot: number): void {
     const { table, isForwarding } = this.#dependencies;
+    if (this.truth === null) this.#noteOutlived(slot);
     table.setLocalFlags(slot, 0);
     // The entry may be the new flow's already. If it is not, the create collides with it.
     if (!isForwarding?.()) this.#delete(table.readProbe(slot, this.#probe));
@@ -204,10 +211,18 @@ export class Applier {
   removed(flow: FlowFields): void {
     const { domain, sparesEntry } = this.#dependencies;
     if (this.#mode === 'active' || !(domain.contains(flow) || domain.isStranded(flow))) return;
+    if (this.truth === null) this.#noteOutlived(this.#dependencies.table.find(flow));
     if (this.#mode === 'standby' && sparesEntry?.(flow)) return;
     if (this.#mode === 'standby') this.deleteKernelEntry(flow);
     // A flow that has only expired elsewhere may live in a kernel that forwards.
     else if (this.#mode === 'blocked' || isClosedTcp(flow)) this.#noteEnded(flow);
+  }
+
+  /** Only if this process knows the entry: a replayed delete may be of an earlier use of its tuple. */
+  #noteOutlived(slot: number): void {
+    const { table } = this.#dependencies;
+    if (slot < 0 || (table.localFlags(slot) & SlotFlag.inKernel) === 0) return;
+    this.outlived.add(table.readProbe(slot, this.#probe));
   }
 
   /** What a node has missed ends here as soon as it follows: else it would be the truth again at the next promotion. */

@@ -28,6 +28,8 @@ export interface CollisionsDependencies {
   readonly isForwarding?: () => boolean;
   /** The entry is ahead of its row. */
   readonly onAhead?: (entry: FlowFields) => void;
+  /** Whether the log has deleted the entry's flow while this node was MASTER. */
+  readonly isOutlived: (entry: FlowFields) => boolean;
   readonly isAddOnly: () => boolean;
   /** This kernel is the truth: what it cannot have has ended. */
   readonly isTruth: () => boolean;
@@ -87,7 +89,7 @@ export class Collisions {
       if (mayDelete()) enqueue(slot);
     } else {
       // Another life of the tuple, translated otherwise: it cannot be changed into this one.
-      this.#clearTheWay(slot, entry);
+      this.#clearTheWay(slot, entry, !isClosedTcp(flow));
     }
   }
 
@@ -108,7 +110,7 @@ export class Collisions {
       const ended = SlotFlag.seenInKernel | SlotFlag.destroyedHere;
       table.setLocalFlags(slot, table.localFlags(slot) | ended);
     } else if (!isNewer || !domain.contains(entry)) this.#giveUp(slot);
-    else this.#clearTheWay(slot, entry);
+    else this.#clearTheWay(slot, entry, other < 0 && !isClosedTcp(flow));
   }
 
   /** A kernel that is only added to has missed the delete of the tuple's earlier use. It would drop the new connection's packets. */
@@ -120,8 +122,10 @@ export class Collisions {
     this.#createOnceMore(slot, null);
   }
 
-  #clearTheWay(slot: number, entry: FlowFields): void {
-    if (this.#dependencies.mayDelete()) this.#createOnceMore(slot, entry);
+  /** @param isSuperseded the row is of an open flow, and no row is the entry's */
+  #clearTheWay(slot: number, entry: FlowFields, isSuperseded: boolean): void {
+    const { mayDelete, isOutlived } = this.#dependencies;
+    if (mayDelete() || (isSuperseded && isOutlived(entry))) this.#createOnceMore(slot, entry);
     else this.#giveUp(slot);
   }
 

@@ -53,6 +53,7 @@ export interface InjectorDependencies {
   /** Whether packets may use this standby's entries. */
   readonly isForwarding?: () => boolean;
   readonly onAhead?: (entry: FlowFields) => void;
+  readonly isOutlived: (entry: FlowFields) => boolean;
   /** The flow is to be sent once more, in its turn. */
   readonly enqueue: (slot: number) => void;
   readonly restore: (slot: number) => void;
@@ -115,8 +116,10 @@ export class Injector {
   }
 
   addDelete(key: FlowKeyProbe): void {
-    if (this.#dependencies.mode() !== 'standby' || this.#isOtherWay(key)) return;
+    const { mode, isOutlived } = this.#dependencies;
     key.unpack(this.#flow);
+    const mayDelete = mode() === 'standby' || (mode() === 'addOnly' && isOutlived(this.#flow));
+    if (!mayDelete || this.#isOtherWay(key)) return;
     // The entry is of the tuple's next use already.
     if (this.#dependencies.isEarly?.(this.#flow)) return;
     this.#flow.attributes = 0;

@@ -23,7 +23,7 @@ export interface StrayFlowsDependencies extends NodeContext {
   readonly capture: Capture;
   readonly earlyCopies: EarlyCopies;
   readonly intake: ReportIntake;
-  /** Whether hosts may be sending to this firewall, and neither capture nor the relay takes its flows. */
+  /** Whether hosts may be sending to this firewall, because it has the VIPs or has just had them. */
   readonly hasStrays: () => boolean;
 }
 

@@ -55,8 +55,9 @@ export class KernelEvents {
   /** One event. Call `flush` behind the last of a batch. */
   handle(kind: number, entry: FlowFields, portId: number): void {
     if (entry.status & natClash) return;
-    const { capture, reconciler, forwarded, strays, isRelaying } = this.#dependencies;
+    const { applier, capture, reconciler, forwarded, strays, isRelaying } = this.#dependencies;
     reconciler.noteEvent(entry);
+    if (kind === KernelEventKind.new && applier.truth === null) applier.outlived.noteNew(entry);
     if (portId === 0 && isRelaying()) forwarded.onEvent(kind, entry);
     if (capture.running) capture.handle(kind, entry, portId);
     else if (kind === KernelEventKind.destroy) this.#onDestroyHere(entry, portId);

@@ -1,9 +1,11 @@
 import { FlowRecord, type FlowTable } from '@raftwall/flow-table';
 import type { GroupSelectors } from '../flows/group-selectors.ts';
 import { SlotFlag } from '../flows/local-flag.ts';
+import { isClosedTcp } from '../flows/tcp-tracking.ts';
 import type { Applier } from '../inject/applier.ts';
 import type { ClusterState, GroupState } from '../log/cluster-state.ts';
 import type { Clock } from '../ports.ts';
+import { FlowKeyList } from './flow-key-list.ts';
 import type { Reconciler } from './reconciler.ts';
 import { TimeSlice } from './time-slice.ts';
 
@@ -27,12 +29,15 @@ const pageRows = 5_000;
 const sliceMs = 5;
 /** A refused create is sent again in the next pass: after a collision, and without each attribute that the kernel refuses. */
 const retriesMax = 4;
+const closedMax = 65_536;
 
 /** Rule K8: everything up to the own activation is brought into the kernel before the kernel is the truth. */
 export class Promotion {
   readonly #self: PromotionOptions;
   readonly #dependencies: PromotionDependencies;
   readonly #flow = new FlowRecord();
+  /** Connections that were closed when a snapshot replaced the table. Their entries look like those of the tuples' next connections. */
+  #closed = new FlowKeyList(closedMax);
   /** The kernel was compared with the table since the start: `inKernel` flags can be believed. */
   #compared = false;
   #losses = 0;
@@ -55,7 +60,9 @@ export class Promotion {
 
   /** @param losses When the comparison was asked for: it may have read the kernel before the last one. */
   noteCompared(losses: number): void {
-    if (losses === this.#losses) this.#compared = true;
+    if (losses !== this.#losses) return;
+    this.#compared = true;
+    if (this.#closed.count > 0) this.#closed = new FlowKeyList(closedMax);
   }
 
   /** A snapshot is about to replace the table. The log has deleted the rows that it lacks, so they have to leave the kernel too. */
@@ -67,6 +74,7 @@ export class Promotion {
       cursor = table.forEachPage(cursor, pageRows, (slot) => {
         table.read(slot, this.#flow);
         applier.removed(this.#flow);
+        if (isClosedTcp(this.#flow)) this.#closed.add(this.#flow);
       });
       if (slice.isOver) await slice.next();
     }
@@ -113,6 +121,13 @@ export class Promotion {
     if (this.#compared) return;
     await this.#dependencies.reconciler.run('promotion', 'inspect');
     this.#compared = true;
+    const { table } = this.#dependencies;
+    while (this.#closed.count > 0) {
+      this.#closed.takeInto(this.#flow);
+      const slot = table.find(this.#flow);
+      // Its create then collides with the closed entry, and replaces it.
+      if (slot >= 0) table.setLocalFlags(slot, table.localFlags(slot) & ~SlotFlag.inKernel);
+    }
   }
 
   #prepareAll(continued: boolean): Promise<void> {

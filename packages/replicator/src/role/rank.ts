@@ -70,9 +70,11 @@ function masterRank(turn: Turn, offered: TrackValue): Rank {
 function standbyRank(turn: Turn, offered: TrackValue): Rank {
   const { state, group } = turn;
   if (state.isEligible || isInContact(turn)) state.wasComplete = state.isEligible;
-  if (state.isEligible || group.epoch === 0) return { value: offered, ageMs: TrackAge.fresh };
+  if (state.isEligible) return { value: offered, ageMs: TrackAge.fresh };
   const wasFresh = state.trackAgeMs !== TrackAge.old;
-  const isFresh = isInContact(turn) ? wasFresh || hasLasted(turn) : wasFresh && isNext(turn);
+  // The epoch is 0 in a new cluster, but also on a node that has yet to learn what is committed.
+  const isFresh =
+    isInContact(turn) || group.epoch === 0 ? wasFresh || hasLasted(turn) : wasFresh && isNext(turn);
   return { value: 0, ageMs: isFresh ? TrackAge.fresh : TrackAge.old };
 }
 

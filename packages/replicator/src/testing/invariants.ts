@@ -190,6 +190,8 @@ export class Invariants implements Observer {
         world.fail(`one writer: ${command.node} writes after ${successor}`);
     }
     const isBatch = command.kind === CommandKind.batch;
+    if ((isBatch || command.kind === CommandKind.alive) && outcome.kind === 'accepted')
+      this.#noReturn.onPromoted(command.group);
     const changes = isBatch && outcome.kind === 'accepted' ? this.#follow(command, index) : '';
     if (world.trace === null) return;
     const fields = Object.entries(command).filter(([name]) => !hiddenFields.has(name));

@@ -15,6 +15,7 @@ export class NoReturn {
   readonly #activations: Activation[] = [];
   /** By group: the activation since which one node has been active and has had the VIP. */
   readonly #tenures = new Map<string, Activation>();
+  readonly #promoted = new Set<string>();
   readonly #restoredAtMs = new Map<Host, number>();
   /** The closed connections that the log has deleted, and whether any kernel had missed the close by then. */
   readonly #deleted = new Map<Connection, boolean>();
@@ -28,7 +29,13 @@ export class NoReturn {
   onActivation(group: string, node: string): void {
     const activation = { group, node, atMs: this.#site.world.nowMs };
     this.#activations.push(activation);
-    if (this.#tenures.get(group)?.node !== node) this.#tenures.set(group, activation);
+    const continues = this.#promoted.delete(group) && this.#tenures.get(group)?.node === node;
+    if (!continues) this.#tenures.set(group, activation);
+  }
+
+  /** The active node has written, so its kernel is authoritative. */
+  onPromoted(group: string): void {
+    this.#promoted.add(group);
   }
 
   onVipLost({ id }: Host, group: string): void {

@@ -67,6 +67,10 @@ export class SimDaemon {
     this.member.events.onEvent(({ kind, message, details }) => {
       if (kind === 'ready') this.isReady = message === 'ready';
       if (message === 'ready') this.readyIn.add(details['group']);
+      const group = this.member.groups.find(({ name }) => name === details['group']);
+      // A standby that is cut off lacks the newest NAT ports, like one that has just booted.
+      if (message === 'not ready' && group?.state.contact.isLost && !group.activity.mastering)
+        this.readyIn.delete(group.name);
     });
     this.admin = new Admin({ vrrpMode: plan.mode, transferTimeoutMs: 10_000 }, this.member);
     const options = { lookIntervalMs: 1_000, logBytesMax: 1 << 20, intervalMsMax: 3_000 };

@@ -7,6 +7,8 @@ import type { Site } from './site.ts';
 const preemptionMs = 1_200;
 /** Several standbys may be MASTER for so long, until the best one's advert arrives. */
 const electionMs = 50;
+/** A MASTER that is not ready raises its rank after this time. */
+const riseMs = 1_700;
 
 /** The invariant that the VIPs never move to a firewall that has less, unless the MASTER cannot do its job. */
 export class VipMoves {
@@ -47,10 +49,14 @@ export class VipMoves {
     if (!conntrack.hasRuleset || checkWeight < 0) return false;
     // It got the VIP although its daemon had given up its rank, and no daemon is there to take it back.
     if (!daemon?.consensus) return trackValue > 0 || isSingleFault;
+    const { role, state, notReadyReason } = daemon.member.groups[group]!;
+    // The rules are back too late to stop the move.
+    if (notReadyReason?.includes('the kernel tracks no')) return false;
+    // After two faults, an election among firewalls that are not ready is still open.
+    const isNew = this.#site.world.nowMs - state.masterSinceMs < riseMs;
+    if (!isSingleFault && trackValue === 0 && isNew) return false;
     // In a split brain the older MASTER is fenced, and hands its flows over afterwards.
-    return (
-      daemon.member.groups[group]!.role.name !== 'fenced' || this.#site.owners(group).length <= 2
-    );
+    return role.name !== 'fenced' || this.#site.owners(group).length <= 2;
   }
 
   /** A former MASTER's kernel has destroyed its masqueraded flows. Its daemon restores them at the first sign of MASTER. */

@@ -54,8 +54,12 @@ it('a seed replays with the same trace', async () => {
   }
 });
 
-it('a former MASTER does not preempt the cut-off firewall that has won a split brain', async () => {
-  await expect(simulationOf(4_878).run()).resolves.toHaveProperty('coverage');
+it.each([
+  [4_878, 'a former MASTER does not preempt the cut-off firewall that has won a split brain'],
+  [1_000_341, 'a thawed MASTER has a closed entry with the NAT port of a committed flow'],
+  [1_001_222, "a snapshot brings a new MASTER the next connection of a closed entry's tuple"],
+])('seed %i is clean: %s', async (seed) => {
+  await expect(simulationOf(seed).run()).resolves.toHaveProperty('coverage');
 });
 
 it.each([

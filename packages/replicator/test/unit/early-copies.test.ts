@@ -296,17 +296,21 @@ it.each([
 });
 
 describe('a flow of a MASTER that is not active', () => {
-  it('is at once in the kernel of the rival that wins the takeover', async () => {
-    const { clock, fw1, fw2, fw3, failOver } = await site();
-    fw1.losePower();
-    for (const node of [fw2, fw3]) node.setMastering(true);
-    fw3.kernel.born(nat(1));
-    await clock.advance(5);
-    expect(fw2.kernel.has(nat(1))).toBe(true);
-    fw3.setMastering(false);
-    await failOver();
-    expect(fw3.table.size).toBe(2);
-  });
+  it.each([true, false])(
+    'is at once in the kernel of the rival that wins the takeover (still MASTER: %s)',
+    async (isMaster) => {
+      const { clock, fw1, fw2, fw3, failOver } = await site();
+      fw1.losePower();
+      for (const node of [fw2, fw3]) node.setMastering(true);
+      fw3.setMastering(isMaster);
+      fw3.kernel.born(nat(1));
+      await clock.advance(5);
+      expect(fw2.kernel.has(nat(1))).toBe(true);
+      fw3.setMastering(false);
+      await failOver();
+      expect(fw3.table.size).toBe(2);
+    },
+  );
 
   it('is replicated when no firewall has the VIPs, and hosts still send to the last one', async () => {
     const { clock, fw1, fw2 } = await site();
@@ -329,4 +333,22 @@ describe('a flow of a MASTER that is not active', () => {
     await clock.advance(300);
     expect(fw3.kernel.get(flowOf())?.tcpState).toBe(TIME_WAIT);
   });
+});
+
+it.each([
+  ['yields its NAT port to a committed flow', false],
+  ['stays if packets have begun it again', true],
+])("a new MASTER's entry that the log has deleted %s", async (_, isReborn) => {
+  const { clock, fw1, fw2 } = await site();
+  fw1.kernel.born(nat(1));
+  await clock.advance(200);
+  fw2.setMastering(true);
+  fw1.kernel.died(nat(1));
+  await clock.advance(3_000);
+  expect([fw2.table.size, fw2.kernel.has(nat(1))]).toEqual([1, true]);
+  fw1.kernel.born(nat(1, 50_000));
+  if (isReborn) fw2.kernel.born(nat(1));
+  await clock.advance(200);
+  expect(fw2.kernel.has(nat(1))).toBe(isReborn);
+  expect(fw2.kernel.has(nat(1, 50_000))).toBe(!isReborn);
 });

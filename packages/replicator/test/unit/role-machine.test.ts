@@ -6,6 +6,7 @@ import { ClusterState } from '../../src/log/cluster-state.ts';
 import { CommandKind } from '../../src/log/command.ts';
 import { activityDefaults, readinessDefaults } from '../../src/options.ts';
 import { policyOf } from '../../src/role/modes/policies.ts';
+import { TrackAge } from '../../src/role/rank.ts';
 import { epochOf, type Facts, type Input, type RoleState } from '../../src/role/state.ts';
 import { initialState, step } from '../../src/role/step.ts';
 
@@ -87,6 +88,21 @@ describe('the role state machine', () => {
     }
     const drawn = readFileSync(join(root, 'README.md'), 'utf8').match(/\w+ --> \w+(?=:)/g);
     expect([...made].sort()).toEqual(drawn?.sort());
+  });
+
+  it('H3 gives no weight to a standby that has booted and does not know the committed epoch yet', () => {
+    const facts = (nowMs, quorum) => ({
+      ...{ nowMs, log: new ClusterState(), appliedIndex: 0, kernelIndex: 0, peers: new Map() },
+      ...{ missingHooks: null, shortage: null, vrrp: { state: 'BACKUP', advertIntervalMs: 300 } },
+      cluster: { role: 'follower', commitIndex: 0, quorum, members: [] },
+    });
+    const next = (state, input, ...rest) =>
+      step(options, policyOf('follow'), state, input, facts(...rest)).state;
+    let state = next(initialState, { kind: 'start', trackValue: 0 }, 0, false);
+    expect(state.trackAgeMs).toBe(TrackAge.old);
+    for (const nowMs of [500, 1_000, 1_500, 2_000])
+      state = next(state, { kind: 'poll' }, nowMs, true);
+    expect(state.trackAgeMs).toBe(TrackAge.fresh);
   });
 
   it('gives the same step for the same arguments', () => {

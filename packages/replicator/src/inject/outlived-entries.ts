@@ -1,0 +1,31 @@
+import { type FlowFields, FlowKeyProbe } from '@raftwall/flow-table';
+import { KeyMemory } from '../flows/key-memory.ts';
+
+const remembered = 1 << 16;
+const Note = { outlived: 1, reborn: 2 } as const;
+
+/**
+ * The entries of a MASTER's kernel whose rows the log has deleted. A firewall that got the VIPs while it was behind has many. They stay,
+ * because packets may use them, unless the log has given one of their tuples to a newer flow.
+ */
+export class OutlivedEntries {
+  readonly #notes = new KeyMemory(remembered);
+  readonly #probe = new FlowKeyProbe();
+
+  add(key: FlowKeyProbe): void {
+    if (this.#notes.recall(key) !== Note.reborn) this.#notes.remember(key, Note.outlived);
+  }
+
+  /** Packets have begun another flow with this key. */
+  noteNew(entry: FlowFields): void {
+    this.#notes.remember(this.#probe.set(entry), Note.reborn);
+  }
+
+  has(entry: FlowFields): boolean {
+    return this.#notes.recall(this.#probe.set(entry)) === Note.outlived;
+  }
+
+  clear(): void {
+    this.#notes.clear();
+  }
+}
