@@ -24,7 +24,8 @@ GATE=(
 # Each must take less than 25 minutes. RAFTWALL_TEST_LONG raises the numbers of seeds, kills and rounds.
 LONG=(
   "sim            $VITEST --project sim --project broken-rules packages/raft-ts"
-  "histories      $VITEST --project sim --project broken-rules packages/replicator"
+  "histories      $VITEST --project sim replicator/test/sim/simulator"
+  "routed-sim     $VITEST --project sim --project broken-rules sim/routed removed-guards"
   "process        $VITEST --project process"
   "kernel         $VITEST --project kernel --project slow-kernel"
   "mutation       $VITEST --project guards --project mutants"

@@ -20,6 +20,8 @@ import { SiteFirewall, type SiteState } from './site-firewall.ts';
 const OUTAGE_FLOWS = 40_000;
 /** In `async`, a crash may lose a connection that is younger than this. */
 const REPLICATION_MS = 100;
+/** In `async`, a VIP that moves between a handshake and its first answer is faster than the flow. These firewalls then send a reset. */
+const OVERTAKEN_MAX = 2;
 const RAFTWALL = join(import.meta.dirname, '../../../cli/bin/raftwall');
 
 /** A site with its firewalls and sessions, and the steps that every site goes through. */
@@ -162,13 +164,18 @@ export class RunningSite {
     return Arrivals.start(this.#hosts, { targets, perSecond: 10 });
   }
 
-  /** None is dead, except those that the crash overtook. A site that declares its TCP sessions as lost must lose these too. */
+  /** None is dead, except those that the crash or a move overtook. A site that declares its TCP sessions as lost must lose these too. */
   expectArrivals({ dead }: ArrivalsReport, crash: { fromMs: number; toMs: number }): void {
     const lost = dead.filter(
       ({ establishedAtMs: atMs }) => atMs! < crash.fromMs - REPLICATION_MS || atMs! > crash.toMs,
     );
     if (this.#sessions.some((it) => it.kind === 'tcp' && it.lost)) expect(lost).not.toEqual([]);
-    else expect(lost, `dead: ${JSON.stringify({ crash, lost })}`).toEqual([]);
+    else {
+      const overtaken = lost.filter((it) => !it.wasAnswered && it.failure === 'ECONNRESET');
+      expect(lost, `dead: ${JSON.stringify({ crash, lost })}`).toEqual(
+        overtaken.slice(0, OVERTAKEN_MAX),
+      );
+    }
   }
 
   get #hosts(): { a: Namespace; b: Namespace } {
