@@ -17,7 +17,8 @@ jobs:
       matrix:
         include:
           - { part: sim, node: 20 }
-          - { part: histories, routed-sim, node: 20 }
+          - { part: histories, node: 20 }
+          - { part: routed-sim, node: 20 }
           - { part: process, node: 20 }
           - { part: kernel, node: 20 }
           - { part: mutation, node: 20 }
