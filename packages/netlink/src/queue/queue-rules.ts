@@ -38,11 +38,15 @@ const NFTA_SET_TIMEOUT = 11;
 const NFTA_SET_USERDATA = 13;
 /** NFT_SET_TIMEOUT and NFT_SET_EVAL. */
 const SET_FLAGS = 0x30;
-/** `typeof ct id` in the set's user data. Without it, nft lists the set in a form that it cannot read back. */
-const TYPEOF_CT_ID = Buffer.from(
-  ['0314', '00040c000000', '010c', '000417000000', '0104ffffffff'].join(''),
-  'hex',
-);
+/** `typeof ct id`. Without it, nft lists the set in a form that it cannot read back. */
+const TYPEOF_CT_ID = ['0314', '00040c000000', '010c', '000417000000', '0104ffffffff'].join('');
+/** The key's byte order. Without it, nft 1.1 aborts when it loads a rule that uses the installed set. */
+const [HOST_ORDER, NETWORK_ORDER] = ['000401000000', '000402000000'];
+/** By key type. */
+const SET_USER_DATA: ReadonlyMap<number, Buffer> = new Map([
+  [KeyType.mark, Buffer.from(HOST_ORDER, 'hex')],
+  [KeyType.flowId, Buffer.from(NETWORK_ORDER + TYPEOF_CT_ID, 'hex')],
+]);
 const SEND_BUFFER_BYTES = 256 * 1024;
 
 export interface QueueRulesOptions {
@@ -193,8 +197,8 @@ export class QueueRules {
     ]);
     writer.attributeU32(NFTA_SET_ID, id);
     writer.attributeU64(NFTA_SET_TIMEOUT, 0, timeoutMs);
-    if (keyType === KeyType.flowId)
-      writer.attributeBytes(NFTA_SET_USERDATA, TYPEOF_CT_ID, TYPEOF_CT_ID.length);
+    const userData = SET_USER_DATA.get(keyType);
+    if (userData) writer.attributeBytes(NFTA_SET_USERDATA, userData, userData.length);
     writer.end();
   }
 
