@@ -71,6 +71,7 @@ export type {
   SnapshotStore,
   SnapshotWriter,
   StateMachine,
+  StrangerPolicy,
   Transport,
 } from './ports.ts';
 export * from './sessions/index.ts';

@@ -156,6 +156,17 @@ export type SnapshotOffered = (
   answer: (result: SnapshotWriter | null | Error) => void,
 ) => void;
 
+/** Decides on strangers: nodes that are not in this member's configuration. */
+export interface StrangerPolicy {
+  /** Index of the entry that added this member, for peers to which it is a stranger; 0 if there is none. */
+  readonly ownJoinedAt: Index;
+  /**
+   * Whether messages from the stranger are accepted now. The answer changes over time.
+   * @param joinedAt Its `ownJoinedAt`; null if its release does not send that.
+   */
+  admits(peer: NodeId, joinedAt: Index | null): boolean;
+}
+
 /** Fire and forget between members: may drop, delay, repeat and reorder. */
 export interface Transport {
   /** `onSnapshot` is what to do when a member sends a snapshot; absent when this member cannot take one. */
@@ -173,6 +184,8 @@ export interface Transport {
    * from now on. Told before `start` and when it changes.
    */
   setGeneration?(generation: number | null): void;
+  /** Called before `start`. A transport without it delivers the messages of every node that can connect. */
+  setStrangerPolicy?(policy: StrangerPolicy): void;
   /** Whether a message that is sent now has a way to the peer. A hint: it may be wrong by the time it matters. */
   isReachable(peer: NodeId): boolean;
   /** Whether the peer can read a direct message, and one would not wait behind much else. A transport without it carries none. */

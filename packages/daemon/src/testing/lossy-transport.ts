@@ -4,6 +4,7 @@ import type {
   SnapshotMessage,
   SnapshotOffered,
   SnapshotReader,
+  StrangerPolicy,
   Transport,
 } from 'raft-ts';
 import type { DroppedPeer } from './fault-plan.ts';
@@ -41,6 +42,10 @@ export class LossyTransport implements Transport {
 
   setGeneration(generation: number | null): void {
     this.#real.setGeneration?.(generation);
+  }
+
+  setStrangerPolicy(policy: StrangerPolicy): void {
+    this.#real.setStrangerPolicy?.(policy);
   }
 
   isReachable(peer: string): boolean {

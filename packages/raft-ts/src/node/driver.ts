@@ -34,6 +34,7 @@ import { Requests } from './requests.ts';
 import type { SnapshotContext } from './snapshot-context.ts';
 import { Snapshots, snapshotOptions, snapshotParts } from './snapshots.ts';
 import { nodeStatus, type RaftStatus } from './status.ts';
+import { Strangers } from './strangers.ts';
 import { SystemClock } from './system-clock.ts';
 import { Ticker, ticksUntilDue } from './ticker.ts';
 
@@ -83,6 +84,7 @@ export class Driver<R> {
   readonly #snapshots: Snapshots | null;
   readonly #ticker: Ticker;
   readonly #contact: Contact;
+  readonly #strangers: Strangers;
   #config: ClusterConfig | null = null;
   #generation: number | null = null;
   #soft: SoftState = { role: 'follower', leader: null, term: 0 };
@@ -121,6 +123,7 @@ export class Driver<R> {
     );
     this.#core = core;
     this.#contact = new Contact(core, transport);
+    this.#strangers = new Strangers(options.timing, { core, clock });
     const parts = { core, transport, clock, random, metrics };
     this.#snapshots = snapshotting && this.#makeSnapshots({ ...parts, ...snapshotting });
     this.compactionLimit = new CompactionLimit(options.compactionTrailingEntries, {
@@ -164,6 +167,7 @@ export class Driver<R> {
 
   start(): Promise<void> {
     this.#transport.setGeneration?.(this.#noteGeneration());
+    this.#transport.setStrangerPolicy?.(this.#strangers);
     this.#ticker.start();
     this.schedule();
     return this.#transport.start((message) => this.#receive(message), this.#snapshots?.offered);
@@ -348,7 +352,9 @@ export class Driver<R> {
   }
 
   #checkContact(): void {
-    if (this.#contact.update(this.#stopped !== null)) this.#emit('contact');
+    if (!this.#contact.update(this.#stopped !== null)) return;
+    this.#strangers.noteQuorum(this.#stopped === null && this.#core.hasQuorum);
+    this.#emit('contact');
   }
 
   #onApplied(entries: readonly Entry[], results: readonly (R | undefined)[], tookMs: number): void {

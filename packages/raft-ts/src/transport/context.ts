@@ -2,6 +2,7 @@ import type { NodeId } from '../core/types.ts';
 import type { Contacts } from './contacts.ts';
 import type { Credentials } from './credentials.ts';
 import { PeerRefusedError } from './errors.ts';
+import type { Gate } from './gate.ts';
 import type { Hello, Identity, Refusal } from './handshake.ts';
 import type { TransportMetrics } from './metrics.ts';
 import type { TransportLimits } from './options.ts';
@@ -18,6 +19,7 @@ export interface TransportContext {
   readonly zoneOf: (peer: string) => string | null;
   readonly credentials: Credentials;
   readonly registry: PeerRegistry;
+  readonly gate: Gate;
   readonly refusals: RefusalLog;
   readonly contacts: Contacts;
   /** See `TcpTransportDependencies`. */

@@ -14,6 +14,8 @@ export type RefusalReason =
   | 'own-id'
   /** The peer's data directory is another one than before: it was wiped or replaced. */
   | 'incarnation'
+  /** The dialling node is not in the other one's configuration. */
+  | 'not-member'
   /** No feature level in common. */
   | 'feature-level'
   /** Options that must be equal on all members differ. */
@@ -28,6 +30,7 @@ export const refusalReasons: readonly RefusalReason[] = [
   'wrong-peer',
   'own-id',
   'incarnation',
+  'not-member',
   'feature-level',
   'options',
   'certificate',

@@ -19,6 +19,8 @@ export const FrameType = {
   snapshotChunk: 9,
   snapshotDone: 10,
   snapshotRefusal: 11,
+  /** Between hello and welcome: the accepting end asks a stranger, which answers with the same type. */
+  joinedAt: 12,
 } as const;
 export type FrameType = (typeof FrameType)[keyof typeof FrameType];
 

@@ -1,5 +1,5 @@
 import type { Buffer } from 'node:buffer';
-import type { NodeId } from '../core/types.ts';
+import type { Index, NodeId } from '../core/types.ts';
 import { ProtocolError, type RefusalReason, refusalReasons } from './errors.ts';
 import { decodeFlat, encodeFlat } from './flat-codec.ts';
 import type { FeatureLevels } from './options.ts';
@@ -17,6 +17,8 @@ export type LaneName = MessageLane | 'snapshot';
 export const snapshotFeatureLevel = 1;
 /** A member that has this feature level reads direct messages. */
 export const directFeatureLevel = 2;
+/** A member that has this feature level knows the frame `joinedAt` and the refusal `not-member`. */
+export const strangerFeatureLevel = 3;
 
 /** What the two ends of a connection tell each other first. */
 export interface Hello {
@@ -108,6 +110,19 @@ export function decodeRefusal(body: Buffer): Refusal {
   const known = refusalReasons.find((one) => one === reason);
   if (known === undefined || typeof detail !== 'string') throw new ProtocolError('no refusal');
   return { reason: known, detail };
+}
+
+/** @throws {ProtocolError} If it is no index. */
+export function decodeJoinedAt(body: Buffer): Index {
+  const [index] = decodeFlat(body);
+  if (typeof index === 'number' && Number.isSafeInteger(index)) return index;
+  throw new ProtocolError('no index');
+}
+
+/** An older release would discard the text together with a reason that it does not know. */
+export function refusalFor({ featureLevels }: Hello, refusal: Refusal): Refusal {
+  const isUnknown = refusal.reason === 'not-member' && featureLevels.max < strangerFeatureLevel;
+  return isUnknown ? { ...refusal, reason: 'wrong-peer' } : refusal;
 }
 
 /** Whether members of these generations may talk: an empty log fits to every one. */

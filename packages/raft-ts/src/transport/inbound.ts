@@ -1,7 +1,7 @@
 import type { Buffer } from 'node:buffer';
 import type { Socket } from 'node:net';
 import type { Message } from '../core/message.ts';
-import type { NodeId } from '../core/types.ts';
+import type { Index, NodeId } from '../core/types.ts';
 import type { SnapshotOffered } from '../ports.ts';
 import { Connection } from './connection.ts';
 import { helloTo, refusedBySelf, type TransportContext } from './context.ts';
@@ -9,11 +9,14 @@ import { PeerRefusedError, ProtocolError, ProtocolVersionError } from './errors.
 import { FrameType } from './frame.ts';
 import {
   decodeHello,
+  decodeJoinedAt,
   encodeHello,
   encodeRefusal,
   type Hello,
   judgeHello,
   type Refusal,
+  refusalFor,
+  strangerFeatureLevel,
 } from './handshake.ts';
 import { decodeMessage } from './message-codec.ts';
 import { type SnapshotRefusal, snapshotFrameBytesMax } from './snapshot-codec.ts';
@@ -23,6 +26,7 @@ import { SnapshotReceiver } from './snapshot-receiver.ts';
 export interface InboundEvents {
   /** The handshake succeeded. */
   onAccepted(inbound: Inbound): void;
+  onStrangerRefused(peer: NodeId, host: string): void;
   onMessage(message: Message): void;
   /** Whether a snapshot can be taken now. */
   judgeOffer(inbound: Inbound): SnapshotRefusal | null;
@@ -30,7 +34,7 @@ export interface InboundEvents {
   onClose(inbound: Inbound): void;
 }
 
-type Stage = 'waiting' | 'judging' | 'ready' | 'refused';
+type Stage = 'waiting' | 'judging' | 'asking' | 'ready' | 'refused';
 
 /** A connection that a peer dialled: it says hello, and from then on only it sends messages, or a snapshot. */
 export class Inbound {
@@ -42,6 +46,8 @@ export class Inbound {
   readonly remoteHost: string;
   #stage: Stage = 'waiting';
   #hello: Hello | null = null;
+  /** As a stranger has answered; null if its release cannot be asked. */
+  #joinedAt: Index | null = 0;
   /** On the snapshot lane, after the handshake. */
   #receiver: SnapshotReceiver | null = null;
 
@@ -96,7 +102,7 @@ export class Inbound {
 
   /** Gives the connection up when the peer has been silent: it pings more often than that. Else lets it know that it is heard. */
   checkAlive(): void {
-    if (this.#connection.checkSilence()) {
+    if (this.#connection.checkSilence() || this.#isExpelled) {
       this.destroy();
       return;
     }
@@ -113,14 +119,24 @@ export class Inbound {
   }
 
   get #carriesNotes(): boolean {
-    return this.hello?.lane === 'control';
+    const { hello } = this;
+    return hello?.lane === 'control' && !this.#context.gate.isStranger(hello.from);
+  }
+
+  /** A stranger is admitted only while the reason for it lasts. */
+  get #isExpelled(): boolean {
+    const { peer } = this;
+    return peer !== null && !this.#context.gate.admits(peer, this.#joinedAt);
   }
 
   #onFrame(type: number, body: Buffer): void {
-    if (this.#receiver !== null) this.#receiver.onFrame(type, body);
+    if (this.#isExpelled) this.destroy();
+    else if (this.#receiver !== null) this.#receiver.onFrame(type, body);
     else if (this.#stage === 'ready' && type === FrameType.message) this.#onMessage(body);
     else if (this.#stage === 'waiting' && type === FrameType.hello)
       this.#onHello(decodeHello(body));
+    else if (this.#stage === 'asking' && type === FrameType.joinedAt)
+      this.#onJoinedAt(this.#hello!, decodeJoinedAt(body));
     else throw new ProtocolError(`frame type ${type} while ${this.#stage}`);
   }
 
@@ -139,27 +155,45 @@ export class Inbound {
     if (message.from !== this.#hello?.from || message.to !== this.#hello.to) {
       throw new ProtocolError(`a message from ${message.from} to ${message.to}`);
     }
+    if (message.kind === 'direct' && this.#context.gate.isStranger(message.from)) return;
     this.#events.onMessage(message);
   }
 
   #onHello(hello: Hello): void {
+    const { identity, credentials, gate } = this.#context;
     this.#hello = hello;
+    const refusal: Refusal | null = credentials.speaksFor(this.#socket, hello.from)
+      ? judgeHello(identity, hello)
+      : { reason: 'certificate', detail: `the certificate is not for ${hello.from}` };
+    if (refusal !== null) this.#conclude(hello, refusal);
+    else if (!gate.isStranger(hello.from)) this.#checkIncarnation(hello);
+    else if (hello.featureLevels.max < strangerFeatureLevel) this.#onJoinedAt(hello, null);
+    else {
+      this.#stage = 'asking';
+      this.#connection.writeFrame(FrameType.joinedAt);
+    }
+  }
+
+  #onJoinedAt(hello: Hello, joinedAt: Index | null): void {
+    this.#joinedAt = joinedAt;
+    if (this.#context.gate.admits(hello.from, joinedAt)) {
+      this.#checkIncarnation(hello);
+      return;
+    }
+    this.#events.onStrangerRefused(hello.from, this.remoteHost);
+    const detail = `${hello.from} is not among the members that ${hello.to} knows`;
+    this.#conclude(hello, { reason: 'not-member', detail });
+  }
+
+  #checkIncarnation(hello: Hello): void {
     this.#stage = 'judging';
-    this.#judge(hello).then(
+    this.#context.registry.check(hello.from, hello.incarnation).then(
       (refusal) => this.#conclude(hello, refusal),
       (error: Error) => {
         this.#context.onError(error);
         this.destroy();
       },
     );
-  }
-
-  async #judge(hello: Hello): Promise<Refusal | null> {
-    const { identity, credentials, registry } = this.#context;
-    if (!credentials.speaksFor(this.#socket, hello.from)) {
-      return { reason: 'certificate', detail: `the certificate is not for ${hello.from}` };
-    }
-    return judgeHello(identity, hello) ?? (await registry.check(hello.from, hello.incarnation));
   }
 
   #conclude(hello: Hello, refusal: Refusal | null): void {
@@ -169,7 +203,7 @@ export class Inbound {
       this.#stage = 'refused';
       metrics.refusalsTotal.inc();
       refusals.add('accepted', refusedBySelf(hello.from, refusal));
-      this.#connection.writeFrame(FrameType.refusal, encodeRefusal(refusal));
+      this.#connection.writeFrame(FrameType.refusal, encodeRefusal(refusalFor(hello, refusal)));
       this.#connection.end();
       return;
     }

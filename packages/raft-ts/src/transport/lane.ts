@@ -110,8 +110,9 @@ export class Lane {
     this.#outbound = null;
     this.#hello = null;
     if (this.#isClosed) return;
-    // What is refused now will be refused in a moment too.
-    if (error instanceof PeerRefusedError) this.#failures = Number.POSITIVE_INFINITY;
+    // What is refused now will be refused in a moment too. But a peer may be about to learn that this node was added.
+    if (error instanceof PeerRefusedError && error.reason !== 'not-member')
+      this.#failures = Number.POSITIVE_INFINITY;
     this.#dialLater();
   }
 

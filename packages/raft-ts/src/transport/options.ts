@@ -33,7 +33,7 @@ export interface TcpTransportOptions {
   readonly peersFile?: string | null;
   /** Until `setGeneration` tells another one, as `RaftNode` does; 0. */
   readonly clusterGeneration?: number | null;
-  /** Levels 0 to 1: a member below 1 is sent no snapshots. */
+  /** Levels 0 to 3: a member below 1 is sent no snapshots. */
   readonly featureLevels?: FeatureLevels;
   /** Digest of the options that must be equal on all members; opaque. */
   readonly optionsDigest?: string;
@@ -95,8 +95,8 @@ export interface ResolvedTransportOptions {
 
 const nameBytesMax = 255;
 
-/** What this version can do: 1 is snapshots. */
-const defaultFeatureLevels: FeatureLevels = { min: 0, max: 2 };
+/** What this version can do: 1 is snapshots, 2 direct messages, 3 the frame `joinedAt`. */
+const defaultFeatureLevels: FeatureLevels = { min: 0, max: 3 };
 
 /** @throws {InvalidOptionError} If a value cannot work. */
 export function resolveTransportOptions(options: TcpTransportOptions): ResolvedTransportOptions {

@@ -5,6 +5,7 @@ import { Connection } from './connection.ts';
 import { type ConnectionFailure, failureOf, isCertificateError, noteBytesMax } from './contacts.ts';
 import { helloTo, refusedBySelf, type TransportContext } from './context.ts';
 import { PeerRefusedError, ProtocolError } from './errors.ts';
+import { encodeFlat } from './flat-codec.ts';
 import { FrameType } from './frame.ts';
 import {
   decodeHello,
@@ -114,6 +115,7 @@ export class Outbound {
     const { peer, lane } = this.#destination;
     if (!this.#isReady || lane !== 'control') return;
     this.#context.contacts.onAnswer(peer);
+    if (this.#context.gate.isStranger(peer)) return;
     if (body.length > 0 && body.length <= noteBytesMax) this.#context.onNote(peer, body);
   }
 
@@ -124,6 +126,8 @@ export class Outbound {
         this.#context.onError(error);
         this.destroy(error);
       });
+    } else if (type === FrameType.joinedAt) {
+      this.writeFrame(type, encodeFlat([this.#context.gate.policy?.ownJoinedAt ?? 0]));
     } else if (type === FrameType.refusal) {
       const { reason, detail } = decodeRefusal(body);
       this.#refuse(new PeerRefusedError(this.#destination.peer, 'peer', reason, detail));

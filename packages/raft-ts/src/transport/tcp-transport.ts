@@ -2,13 +2,14 @@ import type net from 'node:net';
 import type { Message, SnapshotMessage } from '../core/message.ts';
 import type { Index, NodeId } from '../core/types.ts';
 import { InvalidOptionError } from '../errors.ts';
-import type { Done, SnapshotOffered, SnapshotReader, Transport } from '../ports.ts';
+import type { Done, SnapshotOffered, SnapshotReader, StrangerPolicy, Transport } from '../ports.ts';
 import { formatAddress, isUnspecified, parseAddress, zoneOf } from './address.ts';
 import { checksPerIdleTimeout } from './connection.ts';
 import { Contacts, noteBytesMax, type PeerContact } from './contacts.ts';
 import type { TransportContext } from './context.ts';
 import { Credentials, type SideProtocol } from './credentials.ts';
 import { ListenError, PeerRefusedError, SnapshotNotSentError } from './errors.ts';
+import { Gate } from './gate.ts';
 import { isSameGeneration } from './handshake.ts';
 import { Inbound } from './inbound.ts';
 import { noMetrics, type TransportMetrics } from './metrics.ts';
@@ -35,6 +36,13 @@ export interface TcpTransportDependencies {
   readonly zoneOf?: (peer: NodeId) => string | null;
   /** Once for each cause, and again when it returns after a connection succeeded. */
   readonly onPeerRefused?: (refusal: PeerRefusedError) => void;
+  /** At each attempt of a node that has valid credentials and is not a member. */
+  readonly onStrangerRefused?: (peer: NodeId, host: string) => void;
+  /**
+   * Whether a member may run a release below feature level 3, which does not send when it was added. If so, a member without a leader
+   * admits every stranger of such a release. True when absent.
+   */
+  readonly mayHaveOlderMembers?: () => boolean;
   /**
    * The application's note to its peers, such as its health; one above `noteBytesMax` is not sent. It travels with the answers to
    * pings, three times in each idle timeout, so it needs neither a leader nor a quorum.
@@ -62,6 +70,7 @@ export class TcpTransport implements Transport {
   readonly #options: ResolvedTransportOptions;
   readonly #dependencies: TcpTransportDependencies;
   readonly #registry: PeerRegistry;
+  readonly #gate: Gate;
   readonly #contacts: Contacts;
   readonly #inbound = new Set<Inbound>();
   /** Accepted sockets, those in the middle of a TLS handshake too. */
@@ -86,6 +95,10 @@ export class TcpTransport implements Transport {
     this.#dependencies = dependencies;
     this.#generation = this.#options.clusterGeneration;
     this.#registry = new PeerRegistry(this.#options.peersFile);
+    this.#gate = new Gate({
+      isMember: (peer) => this.#members.has(peer),
+      mayHaveOlderMembers: dependencies.mayHaveOlderMembers ?? (() => true),
+    });
     this.#contacts = new Contacts(this.#options.limits.idleTimeoutMs);
   }
 
@@ -185,6 +198,10 @@ export class TcpTransport implements Transport {
     }
   }
 
+  setStrangerPolicy(policy: StrangerPolicy): void {
+    this.#gate.policy = policy;
+  }
+
   isReachable(peer: NodeId): boolean {
     return this.#links.get(peer)?.isReachable ?? false;
   }
@@ -243,6 +260,7 @@ export class TcpTransport implements Transport {
       zoneOf: this.#dependencies.zoneOf ?? (() => zoneOf(host)),
       credentials,
       registry: this.#registry,
+      gate: this.#gate,
       refusals,
       contacts: this.#contacts,
       note: () => {
@@ -271,6 +289,7 @@ export class TcpTransport implements Transport {
     }
     const inbound = new Inbound(context, socket, {
       onAccepted: (accepted) => this.#onAccepted(accepted),
+      onStrangerRefused: (peer, host) => this.#dependencies.onStrangerRefused?.(peer, host),
       onMessage: (message) => this.#receive(message),
       judgeOffer: (asking) => this.#judgeOffer(asking),
       onSnapshot: (message, answer) => this.#onSnapshot?.(message, answer),
@@ -327,6 +346,9 @@ export class TcpTransport implements Transport {
   #checkAlive(): void {
     for (const link of this.#links.values()) link.checkAlive();
     for (const inbound of this.#inbound) inbound.checkAlive();
+    for (const peer of this.#strangers.keys()) {
+      if (![...this.#inbound].some((it) => it.peer === peer)) this.#reconnect(peer);
+    }
   }
 }
 

@@ -65,6 +65,7 @@ export async function start(
   directory: string,
   addresses: Readonly<Record<string, string>>,
   founders = addresses,
+  timing: 'default' | 'slow' = 'slow',
 ): Promise<Member> {
   const store = new SegmentLogStore({
     directory: path.join(directory, id),
@@ -84,7 +85,7 @@ export async function start(
   );
   const journal = new Journal();
   const node = await RaftNode.open<number>(
-    { id, members: founders, timing: 'slow' },
+    { id, members: founders, timing },
     { store, transport, stateMachine: journal },
   );
   const member = { node, journal, store, refused };
