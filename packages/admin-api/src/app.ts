@@ -1,4 +1,3 @@
-import { isIP } from 'node:net';
 import AjvCompiler from '@fastify/ajv-compiler';
 import {
   type FastifyError,
@@ -10,7 +9,9 @@ import {
   fastify,
 } from 'fastify';
 import type { Registry } from 'prom-client';
-import { includesRole, type Requester, type Role, type Tokens } from './auth.ts';
+import { type Access, authorize } from './access.ts';
+import { addAudit } from './audit.ts';
+import { LimitedLog, shortened } from './limited-log.ts';
 import { LoopShare } from './load/loop-share.ts';
 import type { ApiLogger } from './logger.ts';
 import { apiMetrics } from './metrics/api-metrics.ts';
@@ -41,11 +42,7 @@ import { addVerifyRoutes } from './routes/verify.ts';
 import { compileSerializer } from './serializer.ts';
 import type { App, TypeProvider } from './type-provider.ts';
 
-/** How requesters of one listener are known: all are the administrator, or by token, or nobody knows them. */
-export type Access =
-  | { readonly kind: 'administrator' }
-  | { readonly kind: 'tokens'; readonly tokens: Tokens }
-  | { readonly kind: 'anonymous' };
+const urlLengthMax = 200;
 
 export interface AppDependencies extends Omit<RouteContext, 'turn' | 'flowEventBudget'> {
   /** Default: a new one. */
@@ -74,7 +71,7 @@ export async function buildApp(given: AppDependencies): Promise<App> {
   app.setValidatorCompiler(newValidator());
   app.setSerializerCompiler(compileSerializer);
   answerProblems(app, dependencies);
-  audit(app, dependencies);
+  addAudit(app, access, given.logger);
   guard(app, dependencies);
   measure(app, dependencies.registry);
   await addOpenApi(app);
@@ -116,41 +113,20 @@ function send(reply: FastifyReply, problem: Problem): FastifyReply {
 }
 
 function answerProblems(app: App, { logger, stopping }: AppDependencies): void {
+  const failures = new LimitedLog('failed requests', logger);
   app.setErrorHandler((error: FastifyError, request, reply) => {
     const problem = problemOfError(error);
     if (problem !== null) return send(reply, problem);
     if (stopping.aborted && error.name === 'AbortError') {
       return send(reply, problemOf('not-ready', 'This node is shutting down.'));
     }
-    logger?.error({ err: error, url: request.url }, 'A request failed unexpectedly');
+    const details = { err: error, url: shortened(request.url, urlLengthMax) };
+    failures.write('error', request.ip ?? null, details, 'A request failed unexpectedly');
     return send(reply, problemOf('internal-error', 'Internal error. See the log of this node.'));
   });
   app.setNotFoundHandler((request, reply) => {
     const detail = `${request.method} ${request.url.split('?')[0]} does not exist. GET /openapi.json lists the routes.`;
     return send(reply, problemOf('unknown-route', detail));
-  });
-}
-
-/** A line for each change asked, also when whoever asked hangs up before it is answered: it may go on all the same. */
-function audit(app: App, { access, logger }: AppDependencies): void {
-  const note = (request: FastifyRequest, status: number | null) => {
-    const by = requesterOf(access, request)?.name ?? 'nobody';
-    const { method, url, body, ip } = request;
-    logger?.info(
-      { audit: { by, ip, method, url, body, status } },
-      `${by} requested ${method} ${url}`,
-    );
-  };
-  app.addHook('onRequest', async (request, { raw: response }) => {
-    if (request.method === 'GET' || request.method === 'HEAD') return;
-    let isAnswered = false;
-    response.once('finish', () => {
-      isAnswered = true;
-      note(request, response.statusCode);
-    });
-    response.once('close', () => {
-      if (!isAnswered) note(request, null);
-    });
   });
 }
 
@@ -191,39 +167,4 @@ function measure(app: App, registry: Registry): void {
     const labels = { method: request.method, route, status: String(reply.statusCode) };
     requestSeconds.observe(labels, reply.elapsedTime / 1000);
   });
-}
-
-function authorize(access: Access, request: FastifyRequest): void {
-  const needed = request.routeOptions.config.role ?? 'reader';
-  if (access.kind === 'anonymous') checkHost(request.headers.host);
-  if (needed === 'open' || request.is404) return;
-  const requester = requesterOf(access, request);
-  if (requester === null) {
-    throw new ProblemError('unauthorized', 'Send a valid token as "Authorization: Bearer TOKEN"');
-  }
-  if (!includesRole(requester.role, needed)) {
-    throw new ProblemError('forbidden', forbidden(access, requester.role, needed));
-  }
-}
-
-function requesterOf(access: Access, request: FastifyRequest): Requester | null {
-  if (access.kind === 'administrator') return { name: 'local administrator', role: 'admin' };
-  if (access.kind === 'anonymous') return { name: 'anonymous', role: 'reader' };
-  return access.tokens.find(request.headers.authorization);
-}
-
-function forbidden(access: Access, role: Role, needed: Role): string {
-  if (access.kind === 'tokens')
-    return `The token's role is ${role}, but this request needs ${needed}`;
-  return 'Changes over TCP need api.tokensFile; use the Unix socket instead';
-}
-
-/** Without tokens, a name that a web page had resolved to this machine must not open the API to that page. */
-function checkHost(header: string | undefined): void {
-  const host = (header ?? '').replace(/:\d+$/, '').replace(/^\[(.*)\]$/, '$1');
-  if (host === 'localhost' || isIP(host) !== 0) return;
-  throw new ProblemError(
-    'forbidden',
-    `The Host header is ${JSON.stringify(host)}. Without api.tokensFile it must be an IP address or localhost.`,
-  );
 }

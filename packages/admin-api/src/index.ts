@@ -6,6 +6,7 @@ export {
   TokensFileError,
   UnprotectedListenError,
 } from './errors.ts';
+export { LimitedLog } from './limited-log.ts';
 export { LoopShare } from './load/loop-share.ts';
 export type { ApiLogger } from './logger.ts';
 export { NodeRegistry } from './metrics/node-registry.ts';
