@@ -2,6 +2,7 @@ import { writeSync } from 'node:fs';
 import { type Logger, pino } from 'pino';
 import pretty from 'pino-pretty';
 import type { LogLevel } from './config/options.ts';
+import { withPriority } from './journal.ts';
 
 export type { Logger } from 'pino';
 
@@ -10,6 +11,8 @@ export interface LoggerOptions {
   readonly level: LogLevel;
   /** Lines for people instead of JSON. */
   readonly isTerminal: boolean;
+  /** Each line starts with its priority. Default: false. */
+  readonly isJournal?: boolean;
 }
 
 const STDERR_FD = 2;
@@ -30,7 +33,7 @@ const standardError = {
  * that the last lines before an exit are not lost.
  */
 export function createLogger(
-  { level, isTerminal }: LoggerOptions,
+  { level, isTerminal, isJournal = false }: LoggerOptions,
   destination: { write(line: string): void } = standardError,
 ): Logger {
   const options = {
@@ -41,6 +44,10 @@ export function createLogger(
     formatters: { level: (levelName: string, level: number) => ({ level, levelName }) },
     serializers: { err: serializeError },
   };
+  if (isJournal) {
+    const levelOf = (line: string): string => /"levelName":"(\w+)"/.exec(line)?.[1] ?? 'info';
+    return pino(options, { write: (line) => destination.write(withPriority(levelOf(line), line)) });
+  }
   if (!isTerminal) return pino(options, destination);
   return pino(options, pretty({ destination, colorize: true, ignore: 'levelName' }));
 }

@@ -9,6 +9,7 @@ import { checkNamedFiles } from './config/named-files.ts';
 import type { DaemonConfig } from './config/options.ts';
 import { repairCredentials } from './enrollment/credentials.ts';
 import { EXIT, type ExitCode } from './exit-codes.ts';
+import { isJournal, printProblem } from './journal.ts';
 import { keepalivedFile } from './keepalived-file.ts';
 import { deviceInterfaces, fifoUser } from './keepalived-host.ts';
 import { createLogger, type Logger } from './logger.ts';
@@ -52,7 +53,7 @@ export async function main(
   const loaded = await orPrintErrors(read(options.config));
   if (loaded === null) return EXIT.config;
   if (options.check) {
-    for (const warning of loaded.warnings) process.stderr.write(`warning: ${warning}\n`);
+    for (const warning of loaded.warnings) printProblem('warn', `warning: ${warning}`);
     process.stdout.write(`${options.config}: valid\n`);
     return EXIT.ok;
   }
@@ -77,7 +78,7 @@ function printKeepalivedConfig({ config }: LoadedConfig): ExitCode {
     return EXIT.ok;
   } catch (error) {
     if (!(error instanceof KeepalivedConfigError)) throw error;
-    process.stderr.write(`${error.message}\n`);
+    printProblem('error', error.message);
     return EXIT.config;
   }
 }
@@ -89,7 +90,7 @@ async function runDaemon(
 ): Promise<ExitCode> {
   const { config, warnings } = loaded;
   const isTerminal = process.stderr.isTTY === true;
-  const logger = createLogger({ level: config.log.level, isTerminal });
+  const logger = createLogger({ level: config.log.level, isTerminal, isJournal: isJournal() });
   endOnTheUnforeseen(logger);
   for (const warning of warnings) logger.warn(warning);
   const notifier = new SystemdNotifier(process.env, {
@@ -123,7 +124,7 @@ async function orPrintErrors(loading: Promise<LoadedConfig>): Promise<LoadedConf
     return await loading;
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
-    process.stderr.write(`${error.message}\n`);
+    printProblem('error', error.message);
     return null;
   }
 }
@@ -141,7 +142,7 @@ async function readForStart(file: string): Promise<LoadedConfig> {
   try {
     return await withNamedFiles({ config, warnings: [...warnings, ...repairs] });
   } catch (error) {
-    for (const message of repairs) process.stderr.write(`peers.tls: ${message}\n`);
+    for (const message of repairs) printProblem('warn', `peers.tls: ${message}`);
     throw error;
   }
 }

@@ -1,5 +1,5 @@
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
-import { closeSync, openSync } from 'node:fs';
+import { closeSync, fstatSync, openSync, readFileSync } from 'node:fs';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -92,6 +92,36 @@ describe('raftwalld as a program', () => {
         expect.stringMatching(/^peers: has neither/),
       ]);
     }
+  });
+
+  it('gives each line its priority if stderr is the journal, and only then', async () => {
+    const file = join(directory, 'journal');
+    const fd = openSync(file, 'w');
+    const { dev, ino } = fstatSync(fd, { bigint: true });
+    const env = { ...process.env, NOTIFY_SOCKET: '', JOURNAL_STREAM: `${dev}:${ino}` };
+    const start = (config: string, stderr: number | 'pipe'): ChildProcess =>
+      spawn(process.execPath, [FAKE, '--config', config], {
+        env,
+        stdio: ['ignore', 'ignore', stderr],
+      });
+    const journal = (): string => readFileSync(file, 'utf8');
+    const daemon = start(valid, fd);
+    try {
+      await expect.poll(journal).toContain('"info"');
+    } finally {
+      daemon.kill('SIGKILL');
+    }
+    expect(journal()).toMatch(/^<4>\{"level":40.*two voters/m);
+    expect(journal()).toMatch(/^<6>\{"level":30/m);
+    const faulty = join(directory, 'two-errors.yaml');
+    await writeFile(faulty, 'node: { id: a, one: 1, two: 2 }\n');
+    const [{ stderr }] = await Promise.all([
+      collect(start(faulty, 'pipe')),
+      collect(start(faulty, fd)),
+    ]);
+    closeSync(fd);
+    expect(stderr).toMatch(/^node\.two/m);
+    expect(journal()).toContain(stderr.replace(/^(?=.)/gm, '<3>'));
   });
 
   it('exits 78 for certificates and tokens that cannot be read, checking or not', async () => {
