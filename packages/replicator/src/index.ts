@@ -4,6 +4,7 @@ export type { FlowProbe } from './admin/drill.ts';
 export { explainLimits } from './admin/explainer.ts';
 export { HealthWatch } from './admin/health-watch.ts';
 export type { HealthSources } from './admin/status-board.ts';
+export { TokenLog } from './admin/token-log.ts';
 export type { GroupPorts, ReplicatorDependencies } from './dependencies.ts';
 export * from './errors.ts';
 export type { FilterOptions } from './flows/domain.ts';
@@ -19,6 +20,7 @@ export {
 export { ClusterState } from './log/cluster-state.ts';
 export { RaftConsensus } from './log/raft-consensus.ts';
 export { ReplicatedStateMachine } from './log/state-machine.ts';
+export { isTokenRecord, type TokenRecord, TokenTable, tokenRecordsMax } from './log/token-table.ts';
 export { ReplicatorCounters } from './metrics.ts';
 export * from './options.ts';
 export * from './ports.ts';

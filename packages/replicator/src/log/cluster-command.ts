@@ -1,5 +1,6 @@
 import { CommandKind } from './command-kind.ts';
 import type { FieldReader } from './field-reader.ts';
+import type { TokenRecord } from './token-table.ts';
 
 /** Every member is to say how its machine is set up (rule K15). */
 export interface SurveyCommand {
@@ -53,6 +54,12 @@ export interface AnswerCommand {
   readonly body: Uint8Array;
 }
 
+/** A token was created, used or revoked. */
+interface TokenCommand {
+  readonly kind: typeof CommandKind.token;
+  readonly record: TokenRecord;
+}
+
 /** What members say to one another about their cluster. */
 export type ClusterCommand =
   | SurveyCommand
@@ -60,7 +67,8 @@ export type ClusterCommand =
   | FeatureCommand
   | ProgressCommand
   | QuestionCommand
-  | AnswerCommand;
+  | AnswerCommand
+  | TokenCommand;
 
 /** The fields of the command's array, behind version and kind. */
 export function clusterFieldsOf(command: ClusterCommand): readonly unknown[] {
@@ -82,6 +90,10 @@ export function clusterFieldsOf(command: ClusterCommand): readonly unknown[] {
       return [command.request, command.topic, command.nodes, command.body];
     case CommandKind.answer:
       return [command.request, command.node, command.body];
+    case CommandKind.token: {
+      const { type, name, version, details } = command.record;
+      return [type, name, version, details];
+    }
   }
 }
 
@@ -125,6 +137,16 @@ export function clusterCommandOf(kind: number, read: FieldReader): ClusterComman
         request: read.text('request'),
         node: read.text('node'),
         body: read.bytes('body'),
+      };
+    case CommandKind.token:
+      return {
+        kind,
+        record: {
+          type: read.text('type') === 'api' ? 'api' : 'join',
+          name: read.text('name'),
+          version: read.integer('version'),
+          details: read.text('details'),
+        },
       };
     default:
       return null;

@@ -14,6 +14,7 @@ import type {
   MemberCommand,
   ReleaseCommand,
 } from './command.ts';
+import { type TokenRecord, TokenTable } from './token-table.ts';
 
 const stateVersion = 1;
 /** With expectations; a state without any stays readable by releases that know none. */
@@ -96,6 +97,7 @@ export class ClusterState {
   /** What the helpers of the replicated flows expect. */
   readonly expectations = new ExpectationTable();
   readonly activations = new ActivationLog();
+  readonly tokens = new TokenTable();
   readonly #groups = new Map<string, GroupState>();
   readonly #members = new Map<string, MemberState>();
   #flowsMax = flowsMaxDefault;
@@ -242,6 +244,11 @@ export class ClusterState {
     return accepted;
   }
 
+  noteToken(record: TokenRecord): Outcome {
+    this.tokens.merge(record);
+    return accepted;
+  }
+
   /** It never falls again. */
   raiseFeatureLevel({ level }: FeatureCommand): Outcome {
     if (level <= this.#featureLevel) return duplicate;
@@ -302,6 +309,7 @@ export class ClusterState {
     this.expectations.clear();
     this.expectations.apply(other.expectations.encode());
     this.activations.replaceWith(other.activations.decided);
+    this.tokens.replaceWith(other.tokens.all());
   }
 
   /** Bytes for the checkpoint's `meta` (rule T1). */
@@ -326,6 +334,7 @@ export class ClusterState {
       m.featureLevel,
       m.floating,
     ]);
+    const tokens = this.tokens.all();
     const hasExpectations = this.expectations.size > 0;
     return new Packr({ useRecords: false }).pack([
       hasExpectations ? stateVersionExpectations : stateVersion,
@@ -337,6 +346,7 @@ export class ClusterState {
       // Older programs read none of these, nor are there any where the level is not 0.
       ...(hasExpectations || this.#featureLevel > 0 ? [this.expectations.encode()] : []),
       ...(this.#featureLevel > 0 ? [this.#featureLevel, this.activations.encode()] : []),
+      ...(tokens.length > 0 ? [tokens] : []),
     ]);
   }
 
@@ -346,7 +356,7 @@ export class ClusterState {
     try {
       const content = new Unpackr({ useRecords: false }).unpack(bytes);
       const [version, groups, members, flowsMax, generation = 0, config = null] = content;
-      const [expectations, featureLevel = 0, activations = []] = content.slice(6);
+      const [expectations, featureLevel = 0, activations = [], tokens = []] = content.slice(6);
       if (version !== stateVersion && version !== stateVersionExpectations) {
         throw new ClusterStateFormatError(
           `format version ${version}, this program reads ${stateVersionExpectations}`,
@@ -357,6 +367,7 @@ export class ClusterState {
       state.#generation = generation;
       state.#config = config && decodeConfig(config);
       state.activations.decode(activations);
+      state.tokens.replaceWith(tokens);
       if (expectations !== undefined) state.expectations.apply(expectations);
       for (const [
         name,

@@ -23,4 +23,5 @@ export const CommandKind = {
   prepared: 21,
   question: 22,
   answer: 23,
+  token: 24,
 } as const;

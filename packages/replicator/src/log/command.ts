@@ -188,6 +188,7 @@ function fieldsOf(command: Command): readonly unknown[] {
     case CommandKind.progress:
     case CommandKind.question:
     case CommandKind.answer:
+    case CommandKind.token:
       return clusterFieldsOf(command);
     default:
       return verificationFieldsOf(command);

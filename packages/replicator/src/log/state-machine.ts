@@ -261,6 +261,8 @@ export class ReplicatedStateMachine implements StateMachine<Outcome> {
         return accepted;
       case CommandKind.feature:
         return state.raiseFeatureLevel(command);
+      case CommandKind.token:
+        return state.noteToken(command.record);
       case CommandKind.progress:
         listener.onProgress(command);
         return accepted;

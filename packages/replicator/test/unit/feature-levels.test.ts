@@ -3,6 +3,7 @@ import { Packr, Unpackr } from 'msgpackr';
 import { type ClusterConfig, initialConfig } from 'raft-ts';
 import { describe, expect, it } from 'vitest';
 import { Admin } from '../../src/admin/admin.ts';
+import { TokenLog } from '../../src/admin/token-log.ts';
 import { ClusterState } from '../../src/log/cluster-state.ts';
 import { CommandKind, decodeCommand, encodeCommand } from '../../src/log/command.ts';
 import { featureLevelOf, ownFeatureLevel } from '../../src/log/feature-level.ts';
@@ -30,21 +31,25 @@ describe('feature levels', () => {
   it('every kind of command that came later than the first release has one that this program knows', () => {
     const levels = Object.values(CommandKind).map((kind) => [kind, featureLevelOf(kind)]);
     for (const [kind = 0, level] of levels)
-      expect(level).toBe(Number(kind > CommandKind.rollCall) + Number(kind > CommandKind.prepared));
-    expect(ownFeatureLevel).toBe(2);
+      expect(level).toBe(
+        Number(kind > CommandKind.rollCall) +
+          Number(kind > CommandKind.prepared) +
+          Number(kind > CommandKind.answer),
+      );
+    expect(ownFeatureLevel).toBe(3);
   });
 
   it('the leader raises the level once, when every member has said that it knows it', async () => {
     const cluster = await clusterWithOlder();
-    expect(levelsOf(cluster)).toEqual([2, 2, 2]);
+    expect(levelsOf(cluster)).toEqual([3, 3, 3]);
     expect(newerKinds(cluster)).toEqual([CommandKind.feature]);
     cluster.elect('fw2');
     await cluster.clock.advance(10_000);
     expect(newerKinds(cluster)).toEqual([CommandKind.feature]);
     expect(kindsOf(cluster)).not.toContain(CommandKind.rollCall);
     const status = adminOf(cluster.node('fw3')).status();
-    expect(status.featureLevel).toBe(2);
-    expect(status.members.map(({ featureLevel }) => featureLevel)).toEqual([2, 2, 2]);
+    expect(status.featureLevel).toBe(3);
+    expect(status.members.map(({ featureLevel }) => featureLevel)).toEqual([3, 3, 3]);
   });
 
   it('while one member is older, nothing that it cannot read comes into the log', async () => {
@@ -75,11 +80,28 @@ describe('feature levels', () => {
     older.isOlder = false;
     await older.start();
     await cluster.clock.advance(1_000);
-    expect(levelsOf(cluster)).toEqual([2, 2, 2]);
+    expect(levelsOf(cluster)).toEqual([3, 3, 3]);
     const survey = adminOf(cluster.node('fw2')).survey();
     await cluster.clock.advance(1_000);
     expect((await survey).nodes.map(({ answered }) => answered)).toEqual([true, true, true]);
   });
+
+  it.each([
+    [[], true],
+    [['fw3'], false],
+  ])(
+    'with the older members %j, a token is committed and stored: %s',
+    async (older, isCommitted) => {
+      const cluster = await clusterWithOlder(...older);
+      const record = { type: 'api', name: 'ops', version: 1_800_000_000_000, details: '' } as const;
+      const commit = new TokenLog(cluster.node('fw2').replicator).commit(record);
+      await cluster.clock.advance(1_000);
+      expect(await commit).toBe(isCommitted);
+      const restored = new ClusterState();
+      restored.replaceWith(ClusterState.decode(cluster.node('fw1').state.encode()));
+      expect(restored.tokens.all()).toEqual(isCommitted ? [record] : []);
+    },
+  );
 
   it('a new leader that was older when the others said their levels asks them once', async () => {
     const cluster = await clusterWithOlder('fw1');
@@ -91,7 +113,7 @@ describe('feature levels', () => {
     await leader.start();
     expect(leader.state.member('fw2')?.featureLevel).toBe(0);
     await cluster.clock.advance(4_000);
-    expect(levelsOf(cluster)).toEqual([2, 2, 2]);
+    expect(levelsOf(cluster)).toEqual([3, 3, 3]);
     const since = kindsOf(cluster).slice(before);
     expect(since.filter((kind) => kind === CommandKind.rollCall)).toHaveLength(1);
   });
