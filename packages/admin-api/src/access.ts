@@ -2,11 +2,21 @@ import { isIP } from 'node:net';
 import type { FastifyRequest } from 'fastify';
 import { includesRole, type Requester, type Role, type Tokens } from './auth.ts';
 import { ProblemError } from './problem.ts';
+import type { TokenPort } from './token-port.ts';
+import type { App } from './type-provider.ts';
+
+/** A listener whose tokens can change. */
+export interface TokenAccess {
+  readonly kind: 'tokens';
+  tokens: Tokens;
+  /** The GET requests that are being answered, at most one per connection. Some are streams without an end. */
+  readonly reads?: Set<FastifyRequest>;
+}
 
 /** How requesters of one listener are known: all are the administrator, or by token, or nobody knows them. */
 export type Access =
   | { readonly kind: 'administrator' }
-  | { readonly kind: 'tokens'; readonly tokens: Tokens }
+  | TokenAccess
   | { readonly kind: 'anonymous' };
 
 /** @throws {ProblemError} If the requester may not call the route. */
@@ -21,6 +31,33 @@ export function authorize(access: Access, request: FastifyRequest): void {
   if (!includesRole(requester.role, needed)) {
     throw new ProblemError('forbidden', forbidden(access, requester.role, needed));
   }
+}
+
+/** Takes new tokens, and closes the streams and downloads that they do not allow. */
+export function replaceTokens(access: TokenAccess, tokens: Tokens): void {
+  const earlier = access.tokens;
+  access.tokens = tokens;
+  if (tokens.includes(earlier)) return;
+  for (const request of access.reads ?? []) {
+    try {
+      authorize(access, request);
+    } catch {
+      request.socket.destroy();
+    }
+  }
+}
+
+/** Checks the token again just before the handler: it may have been revoked while the body arrived, or while this node was away. */
+export function addRevocationCheck(app: App, access: TokenAccess, port?: TokenPort): void {
+  app.addHook('preHandler', async (request, reply) => {
+    const { role } = request.routeOptions.config;
+    if (role === 'operator' || role === 'admin') await port?.catchUp?.();
+    authorize(access, request);
+    if (request.method !== 'GET') return;
+    if (request.socket.destroyed) return void reply.hijack();
+    access.reads?.add(request);
+    reply.raw.once('close', () => access.reads?.delete(request));
+  });
 }
 
 export function requesterOf(access: Access, request: FastifyRequest): Requester | null {

@@ -3,7 +3,7 @@ import { BlockList, isIPv6 } from 'node:net';
 import { Server as TlsServer } from 'node:tls';
 import type { AdminPort } from '@raftwall/replicator';
 import type { Registry } from 'prom-client';
-import type { Access } from './access.ts';
+import { type Access, replaceTokens, type TokenAccess } from './access.ts';
 import { buildApp } from './app.ts';
 import { Tokens } from './auth.ts';
 import { UnprotectedListenError } from './errors.ts';
@@ -49,7 +49,7 @@ export class AdminApi {
   readonly #stopping = new AbortController();
   readonly #apps: App[] = [];
   #socketInode: bigint | null = null;
-  #tokenAccess: { readonly kind: 'tokens'; tokens: Tokens } | null = null;
+  #tokenAccess: TokenAccess | null = null;
 
   constructor(options: AdminApiOptions, dependencies: AdminApiDependencies) {
     this.#options = options;
@@ -89,16 +89,16 @@ export class AdminApi {
   }
 
   /**
-   * Reads the tokens again, if the API was started with any. When a token is revoked, all TCP connections are closed: one of them may
-   * be its event stream.
+   * Reads the tokens again, if the API was started with any.
    * @throws {TokensFileError} If the file has a bad line; the old tokens stay.
    */
   async reloadTokens(file: string | null = this.#options.tokensFile): Promise<void> {
-    const access = this.#tokenAccess;
-    if (access === null || file === null) return;
-    const earlier = access.tokens;
-    access.tokens = await this.#readTokens(file);
-    if (!access.tokens.includes(earlier)) this.#apps[1]?.server.closeAllConnections();
+    if (this.#tokenAccess !== null && file !== null) this.setTokens(await this.#readTokens(file));
+  }
+
+  /** Replaces the tokens, if the API was started with any. The streams of a revoked token are closed. */
+  setTokens(tokens: Tokens): void {
+    if (this.#tokenAccess !== null) replaceTokens(this.#tokenAccess, tokens);
   }
 
   /** Ends event streams, waits a moment for running requests, closes and removes the socket. */
@@ -126,7 +126,11 @@ export class AdminApi {
       throw new UnprotectedListenError(listen.host);
     }
     if (tokensFile !== null) {
-      this.#tokenAccess = { kind: 'tokens', tokens: await this.#readTokens(tokensFile) };
+      this.#tokenAccess = {
+        kind: 'tokens',
+        tokens: await this.#readTokens(tokensFile),
+        reads: new Set(),
+      };
     }
     const app = await this.#build(this.#tokenAccess ?? { kind: 'anonymous' }, tls);
     await app.listen(listen);

@@ -9,7 +9,7 @@ import {
   fastify,
 } from 'fastify';
 import type { Registry } from 'prom-client';
-import { type Access, authorize } from './access.ts';
+import { type Access, addRevocationCheck, authorize } from './access.ts';
 import { addAudit } from './audit.ts';
 import { LimitedLog, shortened } from './limited-log.ts';
 import { LoopShare } from './load/loop-share.ts';
@@ -73,6 +73,7 @@ export async function buildApp(given: AppDependencies): Promise<App> {
   answerProblems(app, dependencies);
   addAudit(app, access, given.logger);
   guard(app, dependencies);
+  if (access.kind === 'tokens') addRevocationCheck(app, access, given.tokens);
   measure(app, dependencies.registry);
   await addOpenApi(app);
   addHealthRoutes(app, dependencies);
@@ -89,7 +90,7 @@ export async function buildApp(given: AppDependencies): Promise<App> {
   addChangeRoutes(app, dependencies);
   addDrillRoutes(app, dependencies);
   addMemberRoutes(app, dependencies);
-  addTokenRoutes(app, dependencies);
+  addTokenRoutes(app, dependencies, access);
   addSnapshotRoutes(app, dependencies);
   addShutdownRoutes(app, dependencies);
   addEventRoutes(app, dependencies);

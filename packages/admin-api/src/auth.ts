@@ -10,9 +10,11 @@ export type Role = (typeof ROLES)[number];
 export interface Requester {
   readonly name: string;
   readonly role: Role;
+  /** SHA-256 of the token, in hex; absent without a token. */
+  readonly hash?: string;
 }
 
-interface StoredToken extends Requester {
+interface StoredToken extends Required<Requester> {
   readonly sha256: Buffer;
 }
 
@@ -44,6 +46,10 @@ export class Tokens {
     return this.#tokens.find((stored) => timingSafeEqual(stored.sha256, sha256)) ?? null;
   }
 
+  list(): readonly Required<Requester>[] {
+    return this.#tokens;
+  }
+
   /** Whether every token of `earlier` is still valid, with at least the same role. */
   includes(earlier: Tokens): boolean {
     return earlier.#tokens.every(({ sha256, role }) => {
@@ -65,5 +71,6 @@ function parseLine(line: string, number: number): StoredToken {
   if (role === undefined) throw new TokensFileError(number, `has no valid role: found ${roleName}`);
   if (!/^sha256:[0-9a-f]{64}$/i.test(hash))
     throw new TokensFileError(number, 'has no valid SHA-256 hash');
-  return { name, role, sha256: Buffer.from(hash.slice('sha256:'.length), 'hex') };
+  const sha256 = Buffer.from(hash.slice('sha256:'.length), 'hex');
+  return { name, role, sha256, hash: sha256.toString('hex') };
 }

@@ -1,5 +1,5 @@
 export { AdminApi, type AdminApiDependencies } from './admin-api.ts';
-export { Tokens } from './auth.ts';
+export { type Requester, Tokens } from './auth.ts';
 export {
   NotASocketError,
   SocketInUseError,

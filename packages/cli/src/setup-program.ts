@@ -70,7 +70,8 @@ export function addSetup(add: Add, choose: Choose): void {
 function addTokens(add: Add, choose: Choose): void {
   const below = (parent: Command, synopsis: string, description: string): Command =>
     addGlobalOptions(parent.command(synopsis).description(description)).allowExcessArguments(false);
-  below(add('token', 'create join tokens'), 'create', 'print a token for one `raftwall join`')
+  const join = add('token', 'create, list or revoke join tokens');
+  below(join, 'create', 'print a token for one `raftwall join`')
     .option('--ttl <duration>', 'lifetime, from 1s to 30d', '1h')
     .action(({ ttl }: { ttl: string }, command: Command) =>
       choose(
@@ -78,7 +79,24 @@ function addTokens(add: Add, choose: Choose): void {
         command,
       ),
     );
-  const api = add('api-token', 'create or revoke tokens for the dashboard, Prometheus and the API');
+  below(join, 'list', 'list the join tokens that can still be used').action(
+    (_options, command: Command) =>
+      choose(
+        fromTokens((it) => it.listJoinTokens()),
+        command,
+      ),
+  );
+  below(join, 'revoke <id>', 'revoke a join token, given by its id or in full').action(
+    (id: string, _options, command: Command) =>
+      choose(
+        fromTokens((it) => it.revokeJoinToken(id)),
+        command,
+      ),
+  );
+  const api = add(
+    'api-token',
+    'create, list or revoke tokens for the dashboard, Prometheus and the API',
+  );
   below(
     api,
     'create [name]',
@@ -91,6 +109,13 @@ function addTokens(add: Add, choose: Choose): void {
         command,
       ),
     );
+  below(api, 'list', 'list the tokens that this member accepts').action(
+    (_options, command: Command) =>
+      choose(
+        fromTokens((it) => it.listApiTokens()),
+        command,
+      ),
+  );
   below(api, 'revoke <name>', 'revoke a token on all members').action(
     (name: string, _options, command: Command) =>
       choose(

@@ -13,6 +13,7 @@ import {
   ReplicatedStateMachine,
   Replicator,
   ReplicatorCounters,
+  TokenLog,
   Witness,
 } from '@raftwall/replicator';
 import { RaftNode, SegmentLogStore, SystemClock, TcpTransport } from 'raft-ts';
@@ -51,6 +52,7 @@ import {
   witnessOptions,
 } from './part-options.ts';
 import { programOf } from './port-owner.ts';
+import { RefusedPeers } from './refused-peers.ts';
 import type { RunningNode } from './run.ts';
 import { openSeams, type Seams } from './seams.ts';
 import { SETUP_PROTOCOL } from './setup/exchange.ts';
@@ -122,6 +124,7 @@ class WiredNode implements RunningNode {
   /** null until the API is served. */
   #admin: Admin | null = null;
   #healthWatch: HealthWatch | null = null;
+  #refusedPeers: RefusedPeers | null = null;
   /** Both are null without the CA's key. */
   #renewal: Renewal | null = null;
   #enrollment: Enrollment | null = null;
@@ -268,14 +271,26 @@ class WiredNode implements RunningNode {
     await renewal.start();
   }
 
-  #makeEnrollment(node: Admin): Enrollment | null {
+  async #openEnrollment(node: Admin, member: Member): Promise<Enrollment | null> {
     const files = pkiOptions(this.#config)?.files;
     if (files === undefined) return null;
-    return new Enrollment({
-      ...{ node, files, logger: this.#logger },
+    const enrollment = new Enrollment({
+      ...{ node, files, tokenLog: new TokenLog(member), logger: this.#logger },
       config: () => this.#config,
-      reloadApiTokens: async () => await this.#api?.reloadTokens(this.#config.api.tokensFile),
+      setApiTokens: (tokens) => this.#api?.setTokens(tokens),
     });
+    await enrollment.open();
+    return enrollment;
+  }
+
+  #watchRefusals({ parts }: Member): RefusedPeers {
+    const isMember = (peer: string): boolean =>
+      parts.consensus.status().members.some(({ id }) => id === peer);
+    this.#refusedPeers = new RefusedPeers(
+      { node: this.#config.node.id },
+      { isMember, logger: this.#logger },
+    );
+    return this.#refusedPeers;
   }
 
   async #joinCluster(
@@ -295,6 +310,7 @@ class WiredNode implements RunningNode {
         tcp.reloadTls();
       });
     }
+    const [refused, tokenLog] = [this.#watchRefusals(member), new TokenLog(member)];
     const tcp = new TcpTransport(transportOptions(this.#config), {
       incarnation: () => store.incarnation,
       zoneOf: (peer) => zoneOfPeer(this.#config, peer),
@@ -307,12 +323,10 @@ class WiredNode implements RunningNode {
         : undefined,
       note: () => this.#admin?.board.note(),
       onNote: (peer, note) => this.#admin?.board.onNote(peer, note),
-      onPeerRefused: ({ peer, reason, message }) => {
-        // The health check reports on members.
-        if (member.parts.consensus.status().members.some(({ id }) => id === peer)) return;
-        const detail = peer === null ? message.replace(/^[^:]*: /, '') : message;
-        this.#logger.warn({ peer, reason }, `A handshake on the member port failed: ${detail}`);
-      },
+      onPeerRefused: (refusal) => refused.onRefused(refusal),
+      onStrangerRefused: (peer, host) => refused.onStrangerRefused(peer, host),
+      // The releases that lack token records do not send when they joined either.
+      mayHaveOlderMembers: () => !tokenLog.isAgreed,
       onError: (err) =>
         this.#logger.error({ err }, 'The connections to the other members have an error'),
     });
@@ -368,13 +382,14 @@ class WiredNode implements RunningNode {
     );
     const admin = new Admin(adminOptions(this.#config), member, probe, () => share.turn('scans'), {
       contactOf: (peer) => tcp.contactOf(peer),
-      problems: () => host.problems,
+      problems: () => [...host.problems, ...(this.#refusedPeers?.problems ?? [])],
     });
     const watch = new HealthWatch({
       ...{ node: member, board: admin.board, logger: this.#logger },
       poll: () => {
         void this.#drift?.check(this.#config);
         host.poll();
+        this.#enrollment?.poll();
       },
       sendNote: () => tcp.sendNote(),
     });
@@ -395,11 +410,11 @@ class WiredNode implements RunningNode {
       const files = [tls.cert, tls.key, ...(tls.ca === null ? [] : [tls.ca])];
       await this.#addCertificates('the API', files, () => api.reloadTls());
     }
-    this.#enrollment = this.#makeEnrollment(node);
+    this.#enrollment = await this.#openEnrollment(node, member);
     const api: AdminApi = new AdminApi(adminApiOptions(this.#config, dashboardFiles), {
       node,
       share,
-      readText: readTokensText,
+      readText: (file) => this.#enrollment?.readApiTokens(file) ?? readTokensText(file),
       tokens: this.#enrollment ?? undefined,
       config: () => writtenConfig(this.#config),
       registry: this.#metrics.registry,
@@ -407,8 +422,8 @@ class WiredNode implements RunningNode {
       // As from a service manager: one way to leave.
       shutDown: () => process.kill(process.pid, 'SIGTERM'),
     });
-    await api.start();
     this.#api = api;
+    await api.start();
     this.#stops.push(() => api.stop());
   }
 

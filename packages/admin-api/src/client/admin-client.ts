@@ -17,7 +17,13 @@ import type {
   SurveyReport,
   VerifyReport,
 } from '@raftwall/replicator';
-import type { ApiToken, ApiTokenDelivery, JoinToken } from '../token-port.ts';
+import type {
+  ApiToken,
+  ApiTokenDelivery,
+  ApiTokenView,
+  JoinToken,
+  JoinTokenView,
+} from '../token-port.ts';
 import { BadAnswerError, RefusedError } from './errors.ts';
 import { linesOf } from './lines.ts';
 import { SilenceLimit } from './silence-limit.ts';
@@ -162,6 +168,20 @@ export class AdminClient {
   async createJoinToken(ttlSeconds: number): Promise<JoinToken> {
     const request = { method: 'POST', path: '/v1/join-tokens', body: { ttlSeconds } } as const;
     return (await this.#object(request)) as unknown as JoinToken;
+  }
+
+  /** Those that can still be used. */
+  async listJoinTokens(): Promise<readonly JoinTokenView[]> {
+    return (await this.#array({ method: 'GET', path: '/v1/join-tokens' })) as JoinTokenView[];
+  }
+
+  async revokeJoinToken(id: string): Promise<void> {
+    await this.#object({ method: 'POST', path: '/v1/join-tokens/revoke', body: { id } });
+  }
+
+  /** Those that the asked member accepts. */
+  async listApiTokens(): Promise<readonly ApiTokenView[]> {
+    return (await this.#array({ method: 'GET', path: '/v1/api-tokens' })) as ApiTokenView[];
   }
 
   /** A bearer token for all members. It replaces one of the same name. */

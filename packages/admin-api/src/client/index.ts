@@ -25,7 +25,7 @@ export type {
   VerifyReport,
 } from '@raftwall/replicator';
 export type { ProblemCode } from '../problem.ts';
-export type { ApiToken, ApiTokenDelivery } from '../token-port.ts';
+export type { ApiToken, ApiTokenDelivery, ApiTokenView, JoinTokenView } from '../token-port.ts';
 export {
   AdminClient,
   type ChangeQuery,

@@ -1,6 +1,8 @@
 import { Type } from '@sinclair/typebox';
+import type { FastifyRequest } from 'fastify';
+import { type Access, requesterOf } from '../access.ts';
 import { ProblemError } from '../problem.ts';
-import type { TokenPort } from '../token-port.ts';
+import type { TokenCreator } from '../token-port.ts';
 import type { App } from '../type-provider.ts';
 import type { RouteContext } from './route-context.ts';
 
@@ -13,6 +15,11 @@ const name = Type.String({
   description: 'Name of the token, for the log.',
 });
 const token = Type.String({ description: 'The secret. It cannot be shown again.' });
+const id = Type.String({ pattern: '^[0-9a-f]{12}$', description: 'Id of the join token.' });
+const expiresAt = Type.String({ description: 'ISO 8601 time.' });
+const createdBy = textOrNull(
+  'The API token that created it, or `local administrator`. Null if unknown.',
+);
 
 const members = Type.Array(
   Type.Object({
@@ -20,6 +27,9 @@ const members = Type.Array(
     url: textOrNull('Its API and dashboard. Null after an error.'),
     existed: Type.Boolean({ description: 'It had a token of this name.' }),
     error: textOrNull('Why its tokens were not changed.'),
+    pending: Type.Optional(
+      Type.Boolean({ description: 'It did not answer, and gets the change from the log.' }),
+    ),
   }),
   { description: 'The outcome on each member, this one first.' },
 );
@@ -33,7 +43,7 @@ const joinSchema = {
     strict,
   ),
   response: {
-    200: Type.Object({ token, expiresAt: Type.String({ description: 'ISO 8601 time.' }) }),
+    200: Type.Object({ token, id: Type.Optional(id), expiresAt }),
   },
 };
 
@@ -57,21 +67,70 @@ const revokeSchema = {
   response: { 200: members },
 };
 
-/** `POST /v1/join-tokens`, `/v1/api-tokens` and `/v1/api-tokens/revoke`. */
-export function addTokenRoutes(app: App, { tokens }: RouteContext): void {
+const member = Type.String({ description: 'The member that accepts it.' });
+const joinListSchema = {
+  summary: 'List the join tokens that can still be used',
+  response: { 200: Type.Array(Type.Object({ id, member, createdBy, expiresAt })) },
+};
+
+const joinRevokeSchema = {
+  summary: 'Revoke a join token',
+  body: Type.Object({ id }, strict),
+  response: { 200: Type.Object({ id }) },
+};
+
+const replicated = Type.Boolean({ description: "False if it is only in this node's files." });
+const listSchema = {
+  summary: 'List the API tokens that this node accepts',
+  response: {
+    200: Type.Array(
+      Type.Object({ name: Type.String({ description: 'Its name.' }), role, createdBy, replicated }),
+    ),
+  },
+};
+
+/** The routes below `/v1/join-tokens` and `/v1/api-tokens`. */
+export function addTokenRoutes(app: App, { tokens }: RouteContext, access: Access): void {
   const config = { role: 'admin' } as const;
-  const port = (): TokenPort => {
-    if (tokens !== undefined) return tokens;
-    const cause = 'it was not set up by raftwall init or join, and has no peers.tls.caKey';
-    throw new ProblemError('setup-refused', `This node cannot manage tokens: ${cause}.`);
+  const by = (request: FastifyRequest): TokenCreator => {
+    const requester = requesterOf(access, request);
+    if (requester === null) throw new ProblemError('unauthorized', 'The token was revoked');
+    return requester;
   };
-  app.post('/v1/join-tokens', { config, schema: joinSchema }, ({ body }) =>
-    port().createJoinToken(body.ttlSeconds),
+  app.get(
+    '/v1/join-tokens',
+    { config, schema: joinListSchema },
+    () => tokens?.listJoinTokens?.() ?? refuse(),
   );
-  app.post('/v1/api-tokens', { config, schema: createSchema }, ({ body }) =>
-    port().createApiToken(body.name, body.role),
+  app.post(
+    '/v1/join-tokens',
+    { config, schema: joinSchema },
+    (request) => tokens?.createJoinToken(request.body.ttlSeconds, by(request)) ?? refuse(),
   );
-  app.post('/v1/api-tokens/revoke', { config, schema: revokeSchema }, ({ body }) =>
-    port().revokeApiToken(body.name),
+  app.post(
+    '/v1/join-tokens/revoke',
+    { config, schema: joinRevokeSchema },
+    ({ body }) => tokens?.revokeJoinToken?.(body.id) ?? refuse(),
   );
+  app.get(
+    '/v1/api-tokens',
+    { config, schema: listSchema },
+    () => tokens?.listApiTokens?.() ?? refuse(),
+  );
+  app.post(
+    '/v1/api-tokens',
+    { config, schema: createSchema },
+    (request) =>
+      tokens?.createApiToken(request.body.name, request.body.role, by(request)) ?? refuse(),
+  );
+  app.post(
+    '/v1/api-tokens/revoke',
+    { config, schema: revokeSchema },
+    ({ body }) => tokens?.revokeApiToken(body.name) ?? refuse(),
+  );
+}
+
+function refuse(): never {
+  const cause = 'it was not set up by raftwall init or join, and has no peers.tls.caKey';
+  throw new ProblemError('setup-refused', `This node cannot manage tokens: ${cause}.`);
 }

@@ -49,6 +49,18 @@ export async function apiUnderTest(limits: Partial<ApiLimits> = {}): Promise<Api
         return { name, role, token: 'secret', ca: 'PEM', caFile: '/ca.pem', members: delivered };
       },
       revokeApiToken: async () => delivered,
+      listJoinTokens: async () => [
+        {
+          id: '0123456789ab',
+          member: 'fw1',
+          createdBy: 'ops',
+          expiresAt: '2030-01-01T00:00:00.000Z',
+        },
+      ],
+      revokeJoinToken: async (id) => ({ id }),
+      listApiTokens: async () => [
+        { name: 'ops', role: 'admin', createdBy: null, replicated: false },
+      ],
     },
     config: { api: { tokensFile: '/etc/raftwall/tokens' } },
     access: { kind: 'tokens', tokens: new Tokens(file.join('\n')) },

@@ -30,6 +30,7 @@ const ROUTES = [
   '/v1/undrain',
   '/v1/shutdown',
   '/v1/join-tokens',
+  '/v1/join-tokens/revoke',
   '/v1/api-tokens',
   '/v1/api-tokens/revoke',
   '/docs',

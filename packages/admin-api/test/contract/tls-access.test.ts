@@ -1,5 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
+import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
 import { request as httpsRequest } from 'node:https';
@@ -218,6 +219,25 @@ describe('over a real TLS socket', () => {
     await api.reloadTokens();
     expect(await closed).toBe('aborted');
     expect([await statusOf('guest'), await statusOf(tokens.reader)]).toEqual([401, 200]);
+  });
+
+  it('refuses a change whose token is revoked while its body arrives', async () => {
+    writeFileSync(file('more'), `guest admin sha256:${hashOf('guest')}`);
+    await api.reloadTokens(file('more'));
+    const request = httpsRequest(`https://127.0.0.1:${api.port}/v1/members/remove`, {
+      ...{ ca: readFileSync(file('cert.pem')), agent: false, method: 'POST' },
+      headers: {
+        authorization: 'Bearer guest',
+        'content-type': 'application/json',
+        expect: '100-continue',
+      },
+    });
+    await once(request, 'continue');
+    // Requests take turns, so the first one has passed its first check after this.
+    await ask('GET', '/v1/status', 'guest');
+    await api.reloadTokens();
+    const [response] = await once(request.end('{"id":"fw2"}'), 'response');
+    expect(response.resume().statusCode).toBe(401);
   });
 
   it('secrets are in no answer and in no line of the log', async () => {

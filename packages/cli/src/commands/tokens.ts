@@ -1,8 +1,9 @@
 import type { ApiToken, ApiTokenDelivery } from '@raftwall/admin-api/client';
+import { hashOf, idOf, parseJoinToken } from '@raftwall/daemon/setup';
 import type { CommandContext, Run } from '../context.ts';
 import { CommandError, UsageError } from '../errors.ts';
 import { EXIT, type ExitCode } from '../exit-codes.ts';
-import { jsonText } from '../output/table.ts';
+import { jsonText, table } from '../output/table.ts';
 
 const unitSeconds: Readonly<Record<string, number>> = { '': 1, s: 1, m: 60, h: 3600, d: 86_400 };
 const ttlSecondsMax = 30 * 86_400;
@@ -17,6 +18,41 @@ export function createJoinToken(ttl: string): Run {
     if (!json)
       terminal.err(`It works once, until ${created.expiresAt}. On the new member: ${usage}\n`);
     return EXIT.done;
+  };
+}
+
+/** `token list`. */
+export function listJoinTokens(): Run {
+  return async (context) => {
+    const tokens = await context.client.listJoinTokens();
+    const rows = tokens.map((it) => [it.id, it.member, it.createdBy ?? '-', it.expiresAt]);
+    return await print(context, tokens, table(['ID', 'MEMBER', 'CREATED BY', 'EXPIRES'], rows));
+  };
+}
+
+/** `token revoke ID`. It takes the token itself too, and sends only its id. */
+export function revokeJoinToken(idOrToken: string): Run {
+  return async (context) => {
+    const text = idOrToken.replace(/\s/g, '');
+    const id = parseJoinToken(text) === null ? text.toLowerCase() : idOf(hashOf(text));
+    if (!/^[0-9a-f]{12}$/.test(id))
+      throw new UsageError('give a join token, or its id from raftwall token list');
+    await context.client.revokeJoinToken(id);
+    return await print(context, { id }, `The join token ${id} is revoked\n`);
+  };
+}
+
+/** `api-token list`. */
+export function listApiTokens(): Run {
+  return async (context) => {
+    const tokens = await context.client.listApiTokens();
+    const rows = tokens.map((it) => [
+      it.name,
+      it.role,
+      it.createdBy ?? '-',
+      it.replicated ? 'yes' : 'no',
+    ]);
+    return await print(context, tokens, table(['NAME', 'ROLE', 'CREATED BY', 'REPLICATED'], rows));
   };
 }
 
@@ -50,10 +86,11 @@ ${scrapeConfig}`;
 export function revokeApiToken(name: string): Run {
   return async (context) => {
     const members = await context.client.revokeApiToken(name);
-    if (members.every(({ existed, error }) => !existed && error === null)) {
+    if (members.every(({ existed, error, pending }) => !existed && (error === null || pending))) {
+      const member = members.some(({ pending }) => pending) ? 'reachable member' : 'member';
       throw new CommandError(
-        `no member has a token named ${name}`,
-        'api.tokensFile has the names.',
+        `no ${member} has a token named ${name}`,
+        'Run raftwall api-token list for the names.',
       );
     }
     const done = members.filter(({ error }) => error === null).map(({ id }) => id);
@@ -63,8 +100,20 @@ export function revokeApiToken(name: string): Run {
   };
 }
 
+async function print(
+  { terminal, json }: CommandContext,
+  value: object,
+  text: string,
+): Promise<ExitCode> {
+  await terminal.out(json ? jsonText(value) : text);
+  return EXIT.done;
+}
+
 function outcome(members: readonly ApiTokenDelivery[], { terminal }: CommandContext): ExitCode {
-  const failed = members.filter(({ error }) => error !== null);
+  for (const { id, pending } of members) {
+    if (pending) terminal.err(`${id} is unreachable. It applies the change when it is back.\n`);
+  }
+  const failed = members.filter(({ error, pending }) => error !== null && !pending);
   for (const { id, error } of failed) terminal.err(`raftwall: ${id} was not changed: ${error}\n`);
   if (failed.length === 0) return EXIT.done;
   terminal.err('Run the command again when that is fixed.\n');

@@ -1,5 +1,5 @@
 import { existsSync, readFileSync, statSync } from 'node:fs';
-import { dirname } from 'node:path';
+import { dirname, join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { DaemonConfig } from '@raftwall/daemon/config';
 import {
@@ -9,6 +9,7 @@ import {
   issueNode,
   newKey,
   settingsFile,
+  tokenRecordsName,
 } from '@raftwall/daemon/setup';
 import type { FileWriter } from './file-changes.ts';
 import { hasVip, type Machine, vrrpPath } from './machine.ts';
@@ -44,6 +45,8 @@ export async function writeDataDirectory(
   const addresses = certifiedAddresses([own.listen.host], cluster.virtualAddresses);
   await writer.write(pki.cert, await issueNode(pki, own.id, addresses), open);
   await writer.write(machine.apiTokensFile, secrets?.apiTokens ?? '', secret);
+  // Records from an earlier membership must not reach this cluster.
+  await writer.write(join(dataDir, tokenRecordsName), '[]\n', secret);
   await writer.write(settingsFile(dataDir), `${JSON.stringify(node.settings)}\n`, secret);
   // raftwalld keeps this value on a MASTER while it starts, so an early reload of keepalived does not cost it the VIPs.
   for (const { trackFile, virtualAddresses } of own.witness ? [] : (vrrp?.groups ?? [])) {

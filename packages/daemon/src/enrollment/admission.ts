@@ -1,11 +1,9 @@
 import { readFile } from 'node:fs/promises';
-import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type JoinToken, RateLimit } from '@raftwall/admin-api';
+import { type JoinToken, LimitedLog, RateLimit, type TokenCreator } from '@raftwall/admin-api';
 import type { MemberChange } from '@raftwall/replicator';
 import { parseEndpoint } from '../config/net-fields.ts';
 import { messageOf } from '../failure-text.ts';
-import { pinOf, readSigner } from '../setup/certificates.ts';
 import { type ClusterSettings, readSettings, withRanksOf } from '../setup/cluster-settings.ts';
 import {
   type Applicant,
@@ -14,9 +12,10 @@ import {
   type Offer,
   SetupRefusal,
 } from '../setup/exchange.ts';
-import { hashOf, newJoinToken } from '../setup/join-token.ts';
+import { hashOf, idOf } from '../setup/join-token.ts';
+import type { ApiTokenFile } from './api-token-file.ts';
 import { contactOf, type EnrollmentContext } from './context.ts';
-import { JoinTokens } from './join-tokens.ts';
+import type { JoinTokens } from './join-tokens.ts';
 import { oneAtATime } from './one-at-a-time.ts';
 
 const badTokenLimit = { requestsPerSecondMax: 0.1, requestBurstMax: 5 };
@@ -29,20 +28,20 @@ const retryMs = 500;
 export class Admission {
   readonly #context: EnrollmentContext;
   readonly #tokens: JoinTokens;
+  readonly #apiFile: ApiTokenFile;
+  readonly #refusals: LimitedLog;
   readonly #badTokens = new RateLimit(badTokenLimit, () => performance.now());
   readonly #inTurn = oneAtATime();
 
-  constructor(context: EnrollmentContext) {
+  constructor(context: EnrollmentContext, tokens: JoinTokens, apiFile: ApiTokenFile) {
     this.#context = context;
-    this.#tokens = new JoinTokens(join(context.config().node.dataDir, 'join-tokens.json'));
+    this.#tokens = tokens;
+    this.#apiFile = apiFile;
+    this.#refusals = new LimitedLog('refused joins', context.logger);
   }
 
-  async createToken(ttlSeconds: number): Promise<JoinToken> {
-    const address = await this.#voterAddress();
-    const token = newJoinToken(address, pinOf(await readSigner(this.#context.files)));
-    const expiresAtMs = Date.now() + ttlSeconds * 1000;
-    await this.#inTurn(() => this.#tokens.add(token, expiresAtMs));
-    return { token, expiresAt: new Date(expiresAtMs).toJSON() };
+  async createToken(ttlSeconds: number, by?: TokenCreator): Promise<JoinToken> {
+    return await this.#tokens.create(await this.#voterAddress(), ttlSeconds, by);
   }
 
   async inspect(applicant: Applicant, ip: string): Promise<Offer> {
@@ -56,14 +55,11 @@ export class Admission {
   }
 
   enroll(request: Exchanges['enroll'][0], ip: string): Promise<Exchanges['enroll'][1]> {
-    const { files, config, logger } = this.#context;
+    const { files, logger } = this.#context;
     const { token, id, address, receipt } = request;
-    const read = async (file: string | null): Promise<string> =>
-      file === null ? '' : await readFile(file, 'utf8');
     return this.#inTurn(async () => {
       await this.#check(request, ip);
-      const [ca, caKey] = [await read(files.ca), await read(files.caKey)];
-      const apiTokens = await read(config().api.tokensFile);
+      const [ca, caKey] = [await readFile(files.ca, 'utf8'), await readFile(files.caKey, 'utf8')];
       await this.#tokens.use(token, id, receipt);
       try {
         await this.#remove(id);
@@ -72,8 +68,9 @@ export class Admission {
         await this.#tokens.release(receipt);
         throw error;
       }
+      await this.#tokens.noteAdded(receipt);
       logger.info({ audit: auditOf(request, ip) }, `Accepted a join token: ${id} is a learner`);
-      return { ca, caKey, apiTokens };
+      return { ca, caKey, apiTokens: this.#apiFile.text };
     });
   }
 
@@ -126,7 +123,12 @@ export class Admission {
     if (problem !== null) {
       const isLimited = !this.#badTokens.take(ip);
       const text = isLimited ? `Too many bad tokens from ${ip}. Wait a minute.` : problem;
-      this.#context.logger.warn({ audit: auditOf(applicant, ip) }, `Refused a join: ${text}`);
+      this.#refusals.write(
+        'warn',
+        ip,
+        { audit: auditOf(applicant, ip) },
+        `Refused a join: ${text}`,
+      );
       throw new SetupRefusal(text);
     }
     if (!/^[A-Za-z0-9][\w.-]{0,62}$/.test(id) || parseEndpoint(address, 0)?.text !== address) {
@@ -168,6 +170,6 @@ export class Admission {
 }
 
 function auditOf({ token, id, address }: Applicant, ip: string): object {
-  const tokenHash = hashOf(token).slice(0, 12);
+  const tokenHash = idOf(hashOf(token));
   return { ip, id: id.slice(0, 63), address: address.slice(0, 80), tokenHash };
 }

@@ -1,5 +1,6 @@
 import { readFile } from 'node:fs/promises';
-import type { AdminPort, MemberStatus } from '@raftwall/replicator';
+import type { Tokens } from '@raftwall/admin-api';
+import type { AdminPort, MemberStatus, TokenLog } from '@raftwall/replicator';
 import { splitZone } from '../config/ip.ts';
 import { zoneOfPeer } from '../config/listen-address.ts';
 import { parseEndpoint } from '../config/net-fields.ts';
@@ -12,8 +13,9 @@ import type { Contact } from '../setup/exchange.ts';
 export interface EnrollmentContext {
   readonly config: () => DaemonConfig;
   readonly files: PkiFiles;
-  readonly node: Pick<AdminPort, 'status' | 'changeMembers'>;
-  readonly reloadApiTokens: () => Promise<void>;
+  readonly node: Pick<AdminPort, 'status' | 'changeMembers' | 'barrier'>;
+  readonly tokenLog: TokenLog;
+  readonly setApiTokens: (tokens: Tokens) => void;
   readonly logger: Pick<Logger, 'info' | 'warn' | 'error'>;
 }
 

@@ -29,7 +29,7 @@ export async function repairCredentials(
     if (file !== null && dirname(file) === config.node.dataDir && !existsSync(file)) {
       await replaceFile(file, '');
       report(
-        `${file} was missing, so this node accepts no API token. Run raftwall api-token create.`,
+        `${file} was missing. Tokens that were only in this file are lost. Check raftwall api-token list.`,
       );
     }
     await repairPki(options, ownAddresses(config), report);

@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
 import { type ConnectionOptions, connect } from 'node:tls';
-import type { MemberChange } from '@raftwall/replicator';
+import type { MemberChange, TokenRecord } from '@raftwall/replicator';
 import type { ClusterSettings } from './cluster-settings.ts';
 
 /** The ALPN name of this protocol on the member port: one line of JSON in each direction. */
@@ -40,9 +40,13 @@ export interface Exchanges {
   readonly settings: [request: object, answer: ClusterSettings];
   /** From a member to the leader. */
   readonly change: [request: MemberChange, answer: null];
-  /** From a member. A null `entry` revokes the token. */
+  /** From a member. A null `entry` revokes the token. Release 0.2.0 neither sends nor reads `record`. */
   readonly apiToken: [
-    request: { readonly name: string; readonly entry: string | null },
+    request: {
+      readonly name: string;
+      readonly entry: string | null;
+      readonly record?: TokenRecord;
+    },
     answer: { readonly url: string | null; readonly existed: boolean },
   ];
 }

@@ -3,7 +3,7 @@ export { KeepalivedProcess, keepalivedWord, livenessScript } from '@raftwall/kee
 export { certificatesIn } from '../config/certificate-terms.ts';
 export { overlap } from '../config/ip.ts';
 export { type Endpoint, endpointOf, parseEndpoint } from '../config/net-fields.ts';
-export { stateNames } from '../config/state-names.ts';
+export { stateNames, tokenRecordsName } from '../config/state-names.ts';
 export {
   certifiedAddresses,
   issueCa,
@@ -22,6 +22,6 @@ export {
   sharedSections,
 } from './cluster-settings.ts';
 export { ask, type Contact, type Offer, SetupRefusal } from './exchange.ts';
-export { parseJoinToken } from './join-token.ts';
+export { hashOf, idOf, parseJoinToken } from './join-token.ts';
 export { type FileRights, replaceFile } from './replace-file.ts';
 export * from './source-nat.ts';

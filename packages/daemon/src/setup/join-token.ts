@@ -3,7 +3,7 @@ import { type Endpoint, parseEndpoint } from '../config/net-fields.ts';
 
 /** What a joining node reads from a token. The rest of it is 128 random bits. */
 export interface JoinTokenFields {
-  /** The member that created the token. No other member knows it. */
+  /** The member that created the token. No other member accepts it. */
   readonly issuer: Endpoint;
   readonly caPin: string;
 }
@@ -23,4 +23,9 @@ export function parseJoinToken(token: string): JoinTokenFields | null {
 /** The form in which a secret is stored. */
 export function hashOf(secret: string): string {
   return createHash('sha256').update(secret).digest('hex');
+}
+
+/** The public part of a token's hash. */
+export function idOf(hash: string): string {
+  return hash.slice(0, 12);
 }

@@ -76,6 +76,8 @@ function refusalOf({ reason, code }: ConnectionFailure): readonly [HealthCode, s
       return certificateRefusal(code);
     case 'incarnation':
       return ['member-refused', 'a data directory was replaced'];
+    case 'not-member':
+      return ['member-refused', 'it does not know this node as a member'];
     case 'options':
       return ['member-refused', 'its vrrp.groups differ'];
     default:

@@ -52,7 +52,7 @@ const members = {
     severity: 'error',
     title: 'A member is connected in one direction only',
     cause:
-      'The member port is blocked in one direction. Each member connects to every other member. A node that has not been added to the cluster gets no connections either.',
+      'The member port is blocked in one direction. Each member connects to every other member. A node that has not been added to a cluster of an older release gets no connections either.',
     remedy: 'Accept TCP to the member port from all other members, on every firewall.',
     isConnection: true,
   },
@@ -91,9 +91,18 @@ const members = {
     severity: 'error',
     title: 'The handshake with a member fails',
     cause:
-      'The two nodes differ in peers.tls, node.id, vrrp.groups or version, or a data directory was emptied or recovered.',
-    remedy: `Correct the setting that the message names. If a firewall has lost its data, or has data from before a recovery, ${rejoin}.`,
+      'The two nodes differ in peers.tls, node.id, vrrp.groups or version, a data directory was emptied or recovered, or this node is not a member.',
+    remedy: `Correct the setting that the message names. If a firewall was removed, has lost its data, or has data from before a recovery, ${rejoin}.`,
     isConnection: true,
+  },
+  'non-member-refused': {
+    severity: 'warning',
+    title: 'A node that is not a member tries to connect',
+    cause:
+      "It has the cluster's name and credentials, but it was removed or has not been added. It is refused.",
+    remedy:
+      'Stop raftwalld on that host, or add it as a member. If the host is not under your control, replace the CA.',
+    isShared: true,
   },
   'two-voters': {
     severity: 'warning',
