@@ -1,68 +1,28 @@
-import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process';
-import { randomBytes } from 'node:crypto';
-import {
-  appendFileSync,
-  existsSync,
-  mkdtempSync,
-  openSync,
-  readFileSync,
-  rmSync,
-  statSync,
-} from 'node:fs';
-import { tmpdir } from 'node:os';
+import { spawnSync } from 'node:child_process';
+import { appendFileSync, existsSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { AdminClient, NodeTransport } from '@raftwall/admin-api/client';
-import { afterAll, beforeAll, expect, it, vi } from 'vitest';
+import { beforeAll, expect, it } from 'vitest';
 import { parse } from 'yaml';
-
-const RAFTWALL = join(import.meta.dirname, '../../../cli/bin/raftwall');
-const RAFTWALLD = join(import.meta.dirname, '../../../daemon/bin/raftwalld');
-const wait = { timeout: 60_000, interval: 100 };
-
-const namespace = `rwj${randomBytes(3).toString('hex')}`;
-const directory = mkdtempSync(join(tmpdir(), 'raftwall-join-'));
-const daemons: ChildProcess[] = [];
-
-const path = (n: number, name = ''): string => join(directory, `fw${n}`, name);
-const socket = (n: number): string => path(n, 'run/raftwall/raftwall.sock');
-const client = (n: number) => new AdminClient(new NodeTransport({ socketPath: socket(n) }));
-const log = (n: number): string => readFileSync(path(n, 'log'), 'utf8');
-const inside = (command: readonly string[], input = '') =>
-  spawnSync('ip', ['netns', 'exec', namespace, ...command], { encoding: 'utf8', input });
-const own = (n: number) => ['--id', `fw${n}`, '--address', `127.0.0.${n}`, '--root', path(n)];
-const joinAs = (n: number, token: string, ...more: readonly string[]) =>
-  inside([RAFTWALL, 'join', token, ...own(n), '--no-start', '--yes', ...more]);
-const on = (n: number, ...args: readonly string[]) =>
-  inside([RAFTWALL, '--socket', socket(n), ...args]);
-const tokenOf = (n: number, ...more: readonly string[]): string =>
-  JSON.parse(on(n, 'token', 'create', '--json', ...more).stdout).token;
-
-/** Resolves when it is a voter. */
-async function start(n: number): Promise<void> {
-  const command = [RAFTWALLD, '--config', path(n, 'etc/raftwall/raftwall.yaml')];
-  const stdio = ['ignore', 'ignore', openSync(path(n, 'log'), 'w')] as const;
-  daemons.push(spawn('ip', ['netns', 'exec', namespace, ...command], { stdio: [...stdio] }));
-  const voter = expect.objectContaining({
-    id: `fw${n}`,
-    role: expect.stringMatching(/leader|follower/),
-  });
-  await vi.waitFor(async () => expect(await client(n).members()).toContainEqual(voter), wait);
-}
+import {
+  client,
+  daemons,
+  directory,
+  init,
+  inside,
+  joinAs,
+  log,
+  on,
+  path,
+  start,
+  tokenOf,
+  wait,
+} from './loopback-nodes.ts';
 
 beforeAll(async () => {
-  execFileSync('ip', ['netns', 'add', namespace]);
-  inside(['ip', 'link', 'set', 'lo', 'up']);
-  const init = [RAFTWALL, 'init', '--name', 'edge', ...own(1)];
-  expect(inside(init, 'n\n')).toMatchObject({ status: 1 });
+  expect(init('n\n')).toMatchObject({ status: 1 });
   expect(existsSync(path(1))).toBe(false);
-  expect(inside(init, 'y\n')).toMatchObject({ status: 0 });
+  expect(init('y\n')).toMatchObject({ status: 0 });
   await start(1);
-});
-
-afterAll(() => {
-  for (const daemon of daemons) daemon.kill('SIGKILL');
-  execFileSync('ip', ['netns', 'delete', namespace]);
-  rmSync(directory, { recursive: true, maxRetries: 5 });
 });
 
 it('a token works once, and any voter admits a member without taking the leadership', async () => {
@@ -102,7 +62,7 @@ it("a token may be pasted in two lines, and a witness passes on the firewalls' p
   for (const n of [1, 2]) {
     const filter = 'capture: { filter: { ignoreEndpoints: [198.18.7.0/24] } }\n';
     appendFileSync(path(n, 'etc/raftwall/raftwall.yaml'), filter);
-    daemons[n - 1]!.kill('SIGHUP');
+    daemons.get(n)!.kill('SIGHUP');
     await expect.poll(() => log(n), wait).toMatch(/Configuration reloaded/);
   }
   const token = tokenOf(3);
