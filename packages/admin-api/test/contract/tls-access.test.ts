@@ -76,7 +76,7 @@ describe('over a real TLS socket', () => {
         path: path.replace('{key}', sampleFlow().key),
         method: method.toUpperCase(),
         isOpen: security === undefined,
-        isRead: method === 'get' && path !== '/v1/snapshot',
+        isRead: method === 'get' && !/^\/v1\/(snapshot|join-tokens|api-tokens)$/.test(path),
       })),
     );
   });

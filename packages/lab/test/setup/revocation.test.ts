@@ -48,12 +48,12 @@ beforeEach(async () => {
 });
 
 it('A1 a join token ends when the API token that created it is revoked or replaced', async () => {
-  for (const route of ['/v1/api-tokens/revoke', '/v1/api-tokens']) {
+  for (const isReplaced of [false, true]) {
     const admin = await adminToken(1, 'ops');
     const { token } = JSON.parse(request(2, admin, '/v1/join-tokens', { ttlSeconds: 600 }).text);
     expect(joinAs(4, token, '--dry-run').status).toBe(0);
-    const body = route.endsWith('revoke') ? { name: 'ops' } : { name: 'ops', role: 'admin' };
-    expect(request(3, admin, route, body).status).toBe(200);
+    if (isReplaced) expect(createWith(3, admin, 'ops').status).toBe(200);
+    else await client(3).revokeApiToken('ops');
     expect(enroll(2, token, 'a')).toMatch(/ops, which created this token, was revoked/);
     expect(await client(3).listJoinTokens()).toEqual([]);
   }
