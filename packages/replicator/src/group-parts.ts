@@ -145,7 +145,7 @@ export function makeGroupParts(
     ...shared,
     onChange: (kind, entry) => kernelEvents.handle(kind, entry, 0),
   });
-  const hasStrays = (): boolean => mayRelay() && role.hasStrays();
+  const hasStrays = (): boolean => writesKernel && role.hasStrays();
   const strays = new StrayFlows(self, { ...shared, intake, hasStrays });
   const flowsMax = options.reconciler.deletesMax;
   const rescue: Rescue = new Rescue({ ...self, flowsMax, writesKernel }, shared);
