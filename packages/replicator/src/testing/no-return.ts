@@ -20,7 +20,8 @@ export class NoReturn {
   /** The closed connections that the log has deleted, and whether any kernel had missed the close by then. */
   readonly #deleted = new Map<Connection, boolean>();
 
-  readonly #logged = new Set<Connection>();
+  /** With the node that has logged each. */
+  readonly #logged = new Map<Connection, string>();
 
   constructor(site: Site) {
     this.#site = site;
@@ -59,7 +60,7 @@ export class NoReturn {
   }
 
   onLogCreate(node: string, connection: Connection): void {
-    this.#logged.add(connection);
+    this.#logged.set(connection, node);
     if (this.#deleted.get(connection) !== false) return;
     this.#site.world.fail(
       `no return: ${node} logs ${connection}, which was closed in every kernel`,
@@ -80,6 +81,9 @@ export class NoReturn {
       (it) => it !== host && connection.entryIn(it.conntrack),
     );
     if (isCopied && !this.#logged.has(connection)) return;
+    // Or one that has logged it for this MASTER, and has missed the close.
+    const isOwn = clients.openers.get(connection) === this.#site.machine(host.id).daemon;
+    if (isCopied && isOwn && this.#logged.get(connection) !== host.id) return;
     const group = groupNameOf(connection.endpoint.group);
     const later = this.#activations.filter(({ atMs }) => atMs > close.atMs);
     if (later.some((it) => it.group === group && it.node !== host.id)) return;
