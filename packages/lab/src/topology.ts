@@ -88,13 +88,21 @@ export class Topology {
     return topology;
   }
 
-  /** Makes the namespace of the n-th firewall, with its interfaces up and its own addresses. */
-  async addFirewall(index: number): Promise<Namespace> {
+  /**
+   * Makes the namespace of the n-th firewall, with its interfaces up and its own addresses.
+   *
+   * @param loadRules Runs before it has routes. Hosts may still be sending to it, and it must not forward their packets without NAT.
+   */
+  async addFirewall(
+    index: number,
+    loadRules?: (namespace: Namespace) => Promise<void>,
+  ): Promise<Namespace> {
     const namespace = await this.#namespaces.create(`fw${index}`);
     await namespace.sysctl(FIREWALL_SYSCTLS);
     for (const [name, bridge] of Object.entries(FIREWALL_LINKS)) {
       await this.#connect(namespace, { name, port: portName(index, bridge), bridge });
     }
+    await loadRules?.(namespace);
     const own = firewallAddresses(index);
     await namespace.ip([
       `address add ${own.left}/24 dev eth1`,

@@ -35,10 +35,6 @@ export async function measureControl(
     const mend = await traffic.suffer(() =>
       inject({ cluster, victim, outageMs }, pair.daemons.get(victim)!),
     );
-    // A real machine boots more slowly than VRRP takes over. Otherwise its empty kernel could win the election.
-    if (!victim.powered) {
-      await waitFor('the peer has the VIPs', () => pair.peerOf(victim).holdsVirtualAddress || null);
-    }
     await mend();
     await pair.startDaemons();
     await pair.waitMaster();
