@@ -127,8 +127,8 @@ export class Firewall extends EventEmitter<FirewallEvents> {
 
   /** Makes the machine with its wires and rules; no daemon runs yet. */
   async boot(): Promise<void> {
-    const { index, rules } = this.#options;
-    this.#namespace = await this.#topology.addFirewall(index, (it) => applyRuleset(it, rules));
+    this.#namespace = await this.#topology.addFirewall(this.#options.index);
+    await applyRuleset(this.#namespace, this.#options.rules);
     await this.#namespace.sysctl(this.#options.sysctls);
     this.#powered = true;
     this.#startWatch();

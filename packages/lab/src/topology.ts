@@ -45,7 +45,7 @@ const FIREWALL_SYSCTLS = {
 export class Topology {
   readonly #namespaces: NamespaceSet;
   readonly #switch: Namespace;
-  /** By switch port. A machine keeps its MAC addresses when it boots, so its neighbors' ARP entries stay valid. */
+  /** By switch port. */
   readonly #macAddresses = new Map<string, string>();
   readonly hostA: Namespace;
   readonly hostB: Namespace;
@@ -88,21 +88,13 @@ export class Topology {
     return topology;
   }
 
-  /**
-   * Makes the namespace of the n-th firewall, with its interfaces up and its own addresses.
-   *
-   * @param loadRules Runs before it has routes. Hosts may still be sending to it, and it must not forward their packets without NAT.
-   */
-  async addFirewall(
-    index: number,
-    loadRules?: (namespace: Namespace) => Promise<void>,
-  ): Promise<Namespace> {
+  /** Makes the namespace of the n-th firewall, with its interfaces up and its own addresses. */
+  async addFirewall(index: number): Promise<Namespace> {
     const namespace = await this.#namespaces.create(`fw${index}`);
     await namespace.sysctl(FIREWALL_SYSCTLS);
     for (const [name, bridge] of Object.entries(FIREWALL_LINKS)) {
       await this.#connect(namespace, { name, port: portName(index, bridge), bridge });
     }
-    await loadRules?.(namespace);
     const own = firewallAddresses(index);
     await namespace.ip([
       `address add ${own.left}/24 dev eth1`,
@@ -150,8 +142,14 @@ export class Topology {
     await this.#switch.ip([`link set ${portName(index, link)} ${state}`]);
   }
 
-  /** Takes a firewall's machine away, with all that its kernel knew. */
-  async removeFirewall(index: number, namespace: Namespace): Promise<void> {
+  /**
+   * Takes a firewall's machine away, with all that its kernel knew.
+   *
+   * @param keepsMac Whether the next one gets its MAC addresses, as unicast VRRP needs. Use it only after the takeover: a namespace boots
+   * within milliseconds, and would forward what hosts still send to the lost MASTER.
+   */
+  async removeFirewall(index: number, namespace: Namespace, keepsMac = false): Promise<void> {
+    if (!keepsMac) for (const bridge of BRIDGES) this.#macAddresses.delete(portName(index, bridge));
     // The kernel takes a namespace apart in the background; the ports' names must be free at once.
     await this.#switch.ip(
       Object.values(FIREWALL_LINKS).map((bridge) => `link delete ${portName(index, bridge)}`),

@@ -56,7 +56,8 @@ export class SiteFirewall {
   /** Makes the machine, or a new one after a power loss. No daemon runs yet. */
   async boot(): Promise<void> {
     const { topology, site } = this.#state;
-    if (this.namespace !== undefined) await topology.removeFirewall(this.#index, this.namespace);
+    if (this.namespace !== undefined)
+      await topology.removeFirewall(this.#index, this.namespace, true);
     // As systemd-tmpfiles does.
     rmSync(join(this.#stateDirectory, 'ready'), { force: true });
     this.namespace = await topology.addFirewall(this.#index);
