@@ -27,6 +27,8 @@ export const TrackAge = {
 
 /** The other daemons may have died. Their scripts fail within 6 s, and that of an old file after 2 s at the earliest. */
 const isolatedAfterMs = 4_000;
+/** The loser of a VRRP election may activate first, and releases the epoch within this time. If the winner yielded too, no firewall would have the VIPs. */
+const electionMs = 1_000;
 
 /**
  * The VIPs never move to a firewall that has fewer flows, unless the MASTER cannot do its job.
@@ -87,8 +89,11 @@ function isNext(turn: Turn): boolean {
 
 /** A newer MASTER has the traffic, its rules are gone, or an operator has removed it. In shadow mode, conntrackd has the flows. */
 function cannotCarry(turn: Turn): boolean {
-  const { options, state, facts } = turn;
-  const isDeposed = state.role.name === 'fenced' && isOtherActive(turn);
+  const { options, state, facts, time } = turn;
+  const isDeposed =
+    state.role.name === 'fenced' &&
+    isOtherActive(turn) &&
+    time.hasPassed(state.masterSinceMs + electionMs);
   const lacksRules = facts.areHooksChecked && facts.missingHooks !== null;
   const isRemoved =
     isCapturing(state.role) && !facts.cluster.members.some(({ id }) => id === options.node);

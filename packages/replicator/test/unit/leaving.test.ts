@@ -358,6 +358,7 @@ describe('V6 and holds', () => {
     const cluster = await activeCluster();
     const fw1 = cluster.node('fw1');
     expect(fw1.trackFile).toBe(1);
+    await cluster.clock.advance(1_000);
     cluster.node('fw2').setVrrp('MASTER');
     await cluster.clock.advance(300);
     expect(fw1.trackFile).toBe(0);
