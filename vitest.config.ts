@@ -166,6 +166,7 @@ export default defineConfig({
       lab('sites', ['sites/**/*.test.ts']),
       lab('routed', ['routed/**/*.test.ts']),
       lab('soak', SOAK),
+      lab('verdict', ['verdict/**/*.test.ts']),
       lab('flowtable', ['platform/flowtable.test.ts']),
       lab('walk', ['walk/**/*.test.ts']),
       {

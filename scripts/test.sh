@@ -42,6 +42,8 @@ LONG=(
   "bird-3         scripts/platforms/routing-daemons.sh scripts/platforms/debian-13.sh bird3 $VITEST --project routed routing-daemons"
   "new-nft        scripts/platforms/debian-13.sh nftables scripts/platforms/debian-kernel.sh $VITEST --project kernel saved-ruleset"
   "soak           $VITEST --project soak"
+  "verdict        $VITEST --project verdict random-faults"
+  "quiet          $VITEST --project verdict no-false-alarm"
   "release        $VITEST --project release"
   "dashboard      $VITEST --project dashboard packages/lab"
   "package        $VITEST --project package"

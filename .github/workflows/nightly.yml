@@ -35,6 +35,8 @@ jobs:
           - { part: bird-3, node: 20 }
           - { part: new-nft, node: 20 }
           - { part: soak, node: 20 }
+          - { part: verdict, node: 20 }
+          - { part: quiet, node: 20 }
           - { part: release, node: 20 }
           - { part: dashboard, node: 20 }
           - { part: package, node: 20 }

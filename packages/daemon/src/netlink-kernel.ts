@@ -19,14 +19,15 @@ import {
   SysctlError,
   undeliveredPackets,
 } from '@raftwall/netlink';
-import type {
-  InjectOptions,
-  Kernel,
-  KernelBatch,
-  KernelHandlers,
-  KernelHooks,
-  LookupBy,
-  PageReader,
+import {
+  type InjectOptions,
+  type Kernel,
+  type KernelBatch,
+  type KernelHandlers,
+  type KernelHooks,
+  type LookupBy,
+  type PageReader,
+  syntheticDestination,
 } from '@raftwall/replicator';
 import { DumpDelivery } from './dump-delivery.ts';
 import { HookProbes } from './hook-probes.ts';
@@ -147,6 +148,7 @@ export class NetlinkKernel implements Kernel {
       {
         ...this.#place,
         ignorePortIds: [this.#commands.portId],
+        passDestination: syntheticDestination,
         protocols: options.protocols,
         receiveBufferBytes: options.eventBufferBytes,
         ignorePrefixes: options.ignorePrefixes,

@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { AdminApi, LoopShare, NodeRegistry } from '@raftwall/admin-api';
 import { dashboardFiles } from '@raftwall/dashboard';
 import { type Checkpoint, FlowTable } from '@raftwall/flow-table';
-import { errnoName, kernelIncarnation } from '@raftwall/netlink';
+import { errnoName, kernelIncarnation, limitTcpSegments } from '@raftwall/netlink';
 import {
   Admin,
   Checkpointer,
@@ -61,6 +61,8 @@ import { UdpProbe, udpProbeDefaults } from './udp-probe.ts';
 import { VERSION } from './version.ts';
 
 const certificateLookMs = 2_000;
+/** The packets of member connections have at most 1,280 bytes, so they pass a switch or tunnel whose MTU is below that of the interfaces. */
+const segmentBytesMax = 1_220;
 
 /**
  * Builds and starts everything of one node: the one page that knows all the parts.
@@ -315,6 +317,7 @@ class WiredNode implements RunningNode {
       incarnation: () => store.incarnation,
       zoneOf: (peer) => zoneOfPeer(this.#config, peer),
       metrics: metrics.transport,
+      onListening: (server) => limitTcpSegments(server, segmentBytesMax),
       sideProtocol: tls?.caKey
         ? {
             name: SETUP_PROTOCOL,

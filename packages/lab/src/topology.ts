@@ -142,6 +142,11 @@ export class Topology {
     await this.#switch.ip([`link set ${portName(index, link)} ${state}`]);
   }
 
+  /** The switch drops larger packets of this wire without a notice, unless the sender offloads their segmentation. */
+  async setMtu(index: number, link: LinkName, bytes: number): Promise<void> {
+    await this.#switch.ip([`link set ${portName(index, link)} mtu ${bytes}`]);
+  }
+
   /**
    * Takes a firewall's machine away, with all that its kernel knew.
    *

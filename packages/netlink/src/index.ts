@@ -67,4 +67,5 @@ export { formatAddress } from './socket/ip-address.ts';
 export { withNamespace } from './socket/namespace.ts';
 export { NETLINK_NETFILTER, NETLINK_ROUTE } from './socket/netlink-protocol.ts';
 export { NetlinkSocket, type NetlinkSocketOptions } from './socket/netlink-socket.ts';
+export { limitTcpSegments } from './socket/tcp-segments.ts';
 export { sendUnixDatagram } from './socket/unix-datagram.ts';

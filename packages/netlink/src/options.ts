@@ -21,6 +21,8 @@ export interface EventListenerOptions extends Pace {
   readonly receiveBufferBytes: number;
   /** Events whose cause are these sockets are dropped in the kernel; at most 200. */
   readonly ignorePortIds: readonly number[];
+  /** Events of flows with this IPv4 destination pass, whatever the other options are. */
+  readonly passDestination?: Uint8Array;
   /** IP protocols to listen to; empty: all; at most 200. */
   readonly protocols: readonly number[];
   /** Flows whose original tuple touches one of these are dropped in the kernel, as far as its filter has room. */

@@ -3,9 +3,10 @@ import type { GroupSelectors } from './flows/group-selectors.ts';
 import type { TrafficGroup } from './group.ts';
 import type { ReplicatorCounters } from './metrics.ts';
 import { type KernelEventCursor, KernelEventKind, type KernelHandlers } from './ports.ts';
+import type { ProofParts } from './proof/proof-parts.ts';
 import type { AsymmetryProbe } from './traffic/asymmetry-probe.ts';
 
-export interface EventDispatchDependencies {
+export interface EventDispatchDependencies extends ProofParts {
   readonly groups: readonly TrafficGroup[];
   readonly selectors: GroupSelectors;
   readonly table: FlowTable;
@@ -23,9 +24,10 @@ export class EventDispatch implements KernelHandlers {
   }
 
   readonly onEvents = (events: KernelEventCursor): void => {
-    const { groups, selectors, counters, asymmetry } = this.#dependencies;
+    const { groups, selectors, counters, asymmetry, synthetic, prover } = this.#dependencies;
     while (events.next()) {
       const { kind, entry, portId } = events;
+      if (portId !== 0 && synthetic.takeEvent(entry)) continue;
       this.#count(kind);
       const group = groups[selectors.indexOf(entry)];
       if (group === undefined) counters.outsideGroups += 1;
@@ -33,6 +35,7 @@ export class EventDispatch implements KernelHandlers {
       if (portId !== 0) continue;
       asymmetry.onEvent(kind, entry);
       group?.parts.carried.onEvent(kind, entry);
+      if (kind !== KernelEventKind.destroy) prover.onEvent(entry);
     }
     if (!this.#isFlushDue) queueMicrotask(this.#flush);
     this.#isFlushDue = true;

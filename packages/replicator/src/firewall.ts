@@ -15,6 +15,7 @@ import { type Command, CommandKind, decodeCommand } from './log/command.ts';
 import { isAgreed } from './log/feature-level.ts';
 import { countBy } from './metrics.ts';
 import { type ReplicatorOptions, replicationDefaults } from './options.ts';
+import { makeProofParts, type ProofParts } from './proof/proof-parts.ts';
 import { AsymmetricPaths } from './relay/asymmetric-paths.ts';
 import { decodePeerMessage, type PeerMessage, PeerMessageKind } from './relay/messages.ts';
 import { policyOf } from './role/modes/policies.ts';
@@ -41,6 +42,7 @@ export class Firewall {
   readonly ownAddresses: OwnAddresses;
   readonly meter: PacketMeter;
   readonly asymmetry: AsymmetryProbe;
+  readonly proof: ProofParts;
   /** null without a routing daemon. */
   readonly routes: RouteAnnouncer | null;
   readonly #sync: SyncGate | null;
@@ -86,6 +88,7 @@ export class Firewall {
     const { movesVips } = policyOf(options.vrrpMode);
     this.meter = new PacketMeter({ ...shared, hasVips: () => movesVips && isMastering() });
     this.asymmetry = this.#makeAsymmetryProbe();
+    this.proof = makeProofParts(options, context, groups, () => this.meter.forwards);
     this.ownAddresses = new OwnAddresses(
       { node: options.node, virtualAddresses: options.domain.virtualAddresses },
       { ...shared, isMastering },
@@ -112,7 +115,7 @@ export class Firewall {
     this.#onAddresses();
     addresses.onChange(() => this.#onAddresses());
     const { groups, asymmetry } = this;
-    await kernel.listen(new EventDispatch({ ...this.context, groups, asymmetry }));
+    await kernel.listen(new EventDispatch({ ...this.context, ...this.proof, groups, asymmetry }));
     for (const group of this.groups) group.start();
     consensus.onDirect?.((message) => this.#onDirect(message));
     this.#sync?.start();
@@ -122,6 +125,7 @@ export class Firewall {
   stop(): void {
     this.#sync?.stop();
     this.#paths?.stop();
+    this.proof.prover.stop();
     for (const group of this.groups) group.stop();
     this.context.foreignDeletes.stop();
   }
@@ -133,6 +137,8 @@ export class Firewall {
     this.meter.check();
     this.asymmetry.check();
     this.routes?.check();
+    this.proof.answers.check();
+    this.proof.prover.check();
   }
 
   /** The members or their addresses may have changed. */
@@ -225,6 +231,9 @@ export class Firewall {
     else if (message.kind === PeerMessageKind.strays) parts?.strays.receive(message);
     else if (message.kind === PeerMessageKind.beacon) group?.beacons.receive(message);
     else if (message.kind === PeerMessageKind.receipt) parts?.relay.onReceipt(message);
+    else if (message.kind === PeerMessageKind.proofAnswer) this.proof.prover.onAnswer(message);
+    else if (message.kind === PeerMessageKind.proofRequest)
+      this.proof.answers.onRequest(message).catch(onError);
     else if (message.kind === PeerMessageKind.sampleRequest)
       this.asymmetry.onRequest(message).catch(onError);
     else if (message.kind === PeerMessageKind.sample)

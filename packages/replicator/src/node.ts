@@ -333,6 +333,7 @@ export class ClusterNode<Options extends NodeOptions, Dependencies extends NodeD
     parts.joinProgress.check(status);
     parts.verification.check();
     parts.survey.check();
+    parts.questions.check();
     parts.digestWatch.check();
     parts.leaderDuties.check();
   };

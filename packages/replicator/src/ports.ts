@@ -59,6 +59,9 @@ export interface KernelBatch {
   unexpect(expectation: ExpectationFields): void;
 }
 
+/** A kernel emits no events for this node's own writes, except for entries with this IPv4 destination. */
+export const syntheticDestination: Uint8Array = Uint8Array.of(127, 76, 50, 1);
+
 export type LookupBy = 'original' | 'reply';
 
 /** The conntrack table of this node's network namespace. */

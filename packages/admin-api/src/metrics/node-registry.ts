@@ -7,6 +7,7 @@ import { CERTIFICATE_METRICS } from './certificate-metrics.ts';
 import { registerCoverageMetrics } from './coverage-metrics.ts';
 import { type MetricsOf, register } from './described-metrics.ts';
 import { registerProblemMetrics } from './problem-metrics.ts';
+import { registerProofMetrics } from './proof-metrics.ts';
 import { RAFT_METRICS } from './raft-metrics.ts';
 import { CHECKPOINT_METRICS, LOG_METRICS, SNAPSHOT_METRICS } from './storage-metrics.ts';
 import { registerTableMetrics, type TableUsage } from './table-metrics.ts';
@@ -60,6 +61,7 @@ export class NodeRegistry {
     registerNodeMetrics(this.registry, node);
     registerCoverageMetrics(this.registry, node);
     registerProblemMetrics(this.registry, node);
+    registerProofMetrics(this.registry, node);
     new TakeoverMetrics(this.registry, node);
     if (counters !== null) registerReplicatorMetrics(this.registry, counters);
     if (tableUsage !== null) registerTableMetrics(this.registry, tableUsage);

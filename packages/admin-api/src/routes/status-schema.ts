@@ -80,6 +80,33 @@ const GroupSchema = Type.Object({
   }),
 });
 
+const ProofField = Type.Optional(
+  Type.Union(
+    [
+      Type.Object({
+        state: Type.Union([
+          Type.Literal('fresh'),
+          Type.Literal('pending'),
+          Type.Literal('failed'),
+          Type.Literal('unsupported'),
+        ]),
+        ageMs: Nullable(Type.Number({ description: 'Of the last check that passed.' })),
+        delayMs: Nullable(
+          Type.Number({
+            description: 'From the event of the newest flow until this member had confirmed it.',
+          }),
+        ),
+        failure: Nullable(Type.String({ description: 'Why there is no proof now.' })),
+      }),
+      Type.Null(),
+    ],
+    {
+      description:
+        'Whether its kernel has the flows of the other firewalls; null if that does not apply or it is unreachable.',
+    },
+  ),
+);
+
 export const TrafficField = Type.Optional(
   Type.Union(
     [
@@ -171,6 +198,7 @@ export const MemberSchema = schemaOf<MemberStatus>()(
         Nullable(Type.String({ description: 'Why this node cannot exchange messages with it.' })),
       ),
       traffic: TrafficField,
+      proof: ProofField,
     },
     { $id: 'Member' },
   ),
@@ -237,6 +265,12 @@ const HealthSchema = Type.Object(
       description:
         'Who carries the traffic, who can take over, and whether sessions would survive a failure now.',
     }),
+    sessionsSafe: Type.Optional(
+      Type.Boolean({
+        description:
+          'Every standby that can take over has a fresh proof, and no problem puts sessions at risk.',
+      }),
+    ),
     carriers: Type.Array(Type.String(), {
       description: 'Members that are known to carry traffic.',
     }),

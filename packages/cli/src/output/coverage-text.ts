@@ -3,10 +3,14 @@ import { flowLine } from './flow-line.ts';
 
 type FlowClass = Coverage['classes'][number];
 
-/** Rounded down, so that 100 % means every flow. */
-export function coverageText({ share, forwarded, replicated, hasStandby }: Coverage): string {
+/** Rounded down, so that 100 % means every flow. @param isSafe the verdict, which the share must not contradict */
+export function coverageText(
+  { share, forwarded, replicated, hasStandby }: Coverage,
+  isSafe = true,
+): string {
   const percent = `${Math.floor(share * 1000 + 1e-9) / 10} % of flows would survive a failover`;
   const counts = `${replicated} of ${forwarded} forwarded flows are replicated`;
+  if (hasStandby && !isSafe) return counts;
   return `${percent} (${hasStandby ? '' : 'no standby is ready; '}${counts})`;
 }
 

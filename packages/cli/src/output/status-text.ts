@@ -29,6 +29,7 @@ export function statusText(
         ? `${active} (epoch ${status.epoch})`
         : `unknown (${active} in epoch ${status.epoch}, before the quorum was lost)`,
     ],
+    ...proofEntries(status, paint),
     ...coverageEntry(status, paint),
     ...(status.witness ? tableSide(status) : kernelSide(status, paint)),
   ];
@@ -45,20 +46,32 @@ function healthText({ health }: NodeStatus, paint: Paint, isBrief: boolean): str
     ].join(''),
   );
   const list = problems.length === 0 ? '' : `${problems.join('')}\n`;
-  return `${paint(styles[health.severity], health.summary)}\n\n${list}`;
+  const isUnproven = health.severity === 'ok' && health.sessionsSafe === false;
+  return `${paint(isUnproven ? 'warn' : styles[health.severity], health.summary)}\n\n${list}`;
 }
 
 function nodeText({ node, role, witness, cluster, version }: NodeStatus): string {
   return `${node} (${witness ? 'witness, ' : ''}${role}, cluster ${cluster}, version ${version})`;
 }
 
-function coverageEntry({ coverage }: NodeStatus, paint: Paint): [string, string][] {
+function proofEntries({ members }: NodeStatus, paint: Paint): [string, string][] {
+  return members.flatMap(({ id, proof }): [string, string][] => {
+    if (!proof) return [];
+    const { state, ageMs, delayMs } = proof;
+    const last =
+      ageMs === null ? '' : `, last passed ${ageText(ageMs)} ago with a delay of ${delayMs} ms`;
+    return [['proof', `${id}: ${paint(state === 'fresh' ? 'good' : 'warn', state)}${last}`]];
+  });
+}
+
+function coverageEntry({ coverage, health }: NodeStatus, paint: Paint): [string, string][] {
   if (!coverage) return [];
+  const isSafe = health?.sessionsSafe !== false;
   const hint = coverage.classes.length === 0 ? '' : '; `raftwall doctor` names the others';
   return [
     [
       'coverage',
-      paint(coverage.share === 1 ? 'good' : 'warn', coverageText(coverage)) +
+      paint(coverage.share === 1 && isSafe ? 'good' : 'warn', coverageText(coverage, isSafe)) +
         `, as of the last resync${hint}`,
     ],
   ];

@@ -71,9 +71,12 @@ function kernelText({ kernel: { entriesInKernel, entriesMax } }: NodeStatus): st
   return `kernel ${compactText(entriesInKernel)}${room}`;
 }
 
-function coverageFact({ coverage }: NodeStatus): Fact[] {
+function coverageFact({ coverage, health }: NodeStatus): Fact[] {
   if (!coverage) return [];
   const { share, forwarded, hasStandby } = coverage;
+  if (hasStandby && health?.sessionsSafe === false) {
+    return [{ name: 'Would survive', value: '?', note: 'not proven', tone: 'warning' }];
+  }
   const note = hasStandby
     ? `of ${compactText(forwarded)} forwarded flows`
     : 'no standby can take over';

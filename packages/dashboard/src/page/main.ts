@@ -138,8 +138,10 @@ function reasonItem({ text, code, tone = 'bad', advice = '' }: Reason, at: numbe
 }
 
 function pictureModel(status: NodeStatus): PictureModel {
-  // Without the age of the last contact and the packet rate, which would redraw the picture every second.
-  const members = status.members.map(({ lastContactMs: _, traffic: __, ...member }) => member);
+  // Without the ages and the packet rate, which would redraw the picture every second.
+  const members = status.members.map(
+    ({ lastContactMs: _, traffic: __, proof: ___, ...member }) => member,
+  );
   return { members, leader: status.leader, ...trafficOf(status) };
 }
 

@@ -17,6 +17,7 @@ export function memberRows(status: NodeStatus): HTMLTableRowElement[] {
       cell('Raft', !reachable ? '–' : id === status.leader ? '★ leader' : role),
       cell('VRRP', Object.values(vrrp).join(', ') || '–'),
       cell('Lag', lag === null ? '–' : countText(lag), 'number'),
+      cell('Proof', proofText(member)),
       cell('Version', member.version ?? '–'),
       element('td', { class: 'prose quiet' }, connectionText(member)),
     );
@@ -24,6 +25,14 @@ export function memberRows(status: NodeStatus): HTMLTableRowElement[] {
     made.dataset['state'] = text;
     return made;
   });
+}
+
+function proofText({ proof }: MemberStatus): string {
+  if (!proof) return '–';
+  const { state, ageMs, delayMs } = proof;
+  if (ageMs === null) return state;
+  const age = `${remainingText(ageMs / 1000)} ago`;
+  return state === 'fresh' ? `${age}, delay ${delayMs} ms` : `${state}; last ${age}`;
 }
 
 function connectionText({

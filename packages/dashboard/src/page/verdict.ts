@@ -30,5 +30,10 @@ export function verdictOf({ health }: NodeStatus): Verdict {
   const reasons = health.problems.map(({ code, severity, message, cause, remedy }) => {
     return { text: message, code, tone: TONES[severity], advice: `${cause} ${remedy}` };
   });
-  return { tone: TONES[health.severity], headline: health.summary, reasons };
+  const isUnproven = health.severity === 'ok' && health.sessionsSafe === false;
+  return {
+    tone: isUnproven ? 'warning' : TONES[health.severity],
+    headline: health.summary,
+    reasons,
+  };
 }

@@ -44,7 +44,7 @@ export function* schedule(seed: number): Generator<Round, never> {
 }
 
 /** Tommy Ettinger's generator of 32 bits (public domain). @returns numbers from 0 to below 1 */
-function mulberry32(seed: number): () => number {
+export function mulberry32(seed: number): () => number {
   let state = seed >>> 0;
   return () => {
     state = (state + 0x6d2b79f5) >>> 0;

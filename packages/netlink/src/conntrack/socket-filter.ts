@@ -54,6 +54,8 @@ export interface FilterPrefix {
 export interface EventFilterOptions {
   /** Port ids of sockets whose own changes shall not come back as events. */
   readonly ignorePortIds: readonly number[];
+  /** Flows with this IPv4 destination always pass. */
+  readonly passDestination?: Uint8Array;
   /** IP protocol numbers to let through; empty lets everything through. */
   readonly protocols: readonly number[];
   /**
@@ -81,6 +83,7 @@ export function eventFilter(options: EventFilterOptions): Uint8Array | null {
   const program = [
     subsystem,
     ...acceptIf(0),
+    ...(options.passDestination ? destinationPart(options.passDestination) : []),
     ...(ignorePortIds.length > 0 ? portIdPart(ignorePortIds) : []),
     subsystem,
     ...acceptUnless(SUBSYSTEM_CTNETLINK),
@@ -88,6 +91,14 @@ export function eventFilter(options: EventFilterOptions): Uint8Array | null {
     instruction(Opcode.return, ACCEPT),
   ];
   return assemble(program);
+}
+
+function destinationPart(address: Uint8Array): Instruction[] {
+  const value = new DataView(address.buffer, address.byteOffset).getUint32(0);
+  return ofFamily(AF_INET, [
+    instruction(Opcode.loadWord, LAYOUT_IPV4.destination),
+    ...acceptIf(value),
+  ]);
 }
 
 function portIdPart(portIds: readonly number[]): Instruction[] {

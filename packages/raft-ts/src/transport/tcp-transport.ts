@@ -50,6 +50,8 @@ export interface TcpTransportDependencies {
   readonly note?: () => Uint8Array | undefined;
   /** The bytes are valid only during the call. Older releases send no notes. */
   readonly onNote?: (peer: NodeId, note: Uint8Array) => void;
+  /** For socket options that accepted connections inherit. */
+  readonly onListening?: (server: net.Server) => void;
   /** Served only with `tls`. */
   readonly sideProtocol?: SideProtocol | undefined;
   /** The file of known peers cannot be written. */
@@ -131,6 +133,7 @@ export class TcpTransport implements Transport {
     await listen(server, this.#options);
     server.on('error', (error) => this.#dependencies.onError?.(error));
     this.#server = server;
+    this.#dependencies.onListening?.(server);
     this.#context = this.#makeContext(credentials, refusals);
     const { idleTimeoutMs } = this.#options.limits;
     this.#checking = setInterval(() => this.#checkAlive(), idleTimeoutMs / checksPerIdleTimeout);

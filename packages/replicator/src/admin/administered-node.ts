@@ -10,6 +10,7 @@ import type { Questions } from '../log/questions.ts';
 import type { ReplicatorCounters } from '../metrics.ts';
 import type { VrrpMode } from '../options.ts';
 import type { Consensus } from '../ports.ts';
+import type { ProofParts } from '../proof/proof-parts.ts';
 import type { EventLog } from '../views/event-log.ts';
 import type { Problem } from '../views/health.ts';
 import type { LocalGroupStatus, MemberTraffic, NodeStatus } from '../views/status.ts';
@@ -57,6 +58,7 @@ export interface AdministeredNode extends TableNode {
   readonly isBarred: boolean;
   readonly parts: {
     readonly consensus: Consensus;
+    readonly firewall?: { readonly proof: ProofParts } | null;
     readonly verification: Verification;
     readonly survey: Survey;
     readonly questions: Questions;

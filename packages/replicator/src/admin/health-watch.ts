@@ -54,6 +54,7 @@ export class HealthWatch {
     this.#unsubscribe = this.#dependencies.node.events.onEvent(({ kind }) => {
       if (kind === 'vrrp' || kind === 'ready' || kind === 'activation') this.#hurry();
     });
+    this.#dependencies.node.parts.firewall?.proof.prover.start(this.#dependencies.sendNote);
     this.#check();
   }
 

@@ -3,6 +3,7 @@ import { behindOf } from '../cluster/join-progress.ts';
 import { forwardingStandbys, healthOf, quorumText } from '../health/assessment.ts';
 import { type ConnectionProblem, connectionProblem } from '../health/connection-problem.ts';
 import { problem } from '../health/problems.ts';
+import { ProofBoard } from '../health/proof-board.ts';
 import {
   decodeReport,
   encodeReport,
@@ -40,6 +41,7 @@ export class StatusBoard {
   readonly #mode: VrrpMode | null;
   readonly #node: AdministeredNode;
   readonly #sources: HealthSources;
+  readonly #proofs = new ProofBoard();
   /** The newest report of each member. */
   readonly #received = new Map<string, Received>();
   /** This node's report, as of the last status. */
@@ -62,7 +64,9 @@ export class StatusBoard {
 
   /** This node's report, for the transport. */
   note(): Uint8Array | undefined {
-    return this.#own === null ? undefined : encodeReport(this.#own, this.#node.kernelIndex);
+    const { kernelIndex, parts } = this.#node;
+    if (this.#own === null) return undefined;
+    return encodeReport(this.#own, kernelIndex, parts.firewall?.proof.prover.results);
   }
 
   /** The lag is taken now, because the commit index moves on while the report ages. */
@@ -70,6 +74,7 @@ export class StatusBoard {
     const decoded = decodeReport(member, note);
     if (decoded === null) return;
     const { commitIndex } = this.#node.parts.consensus.status();
+    this.#proofs.note(member, decoded.proofs, this.#node.dependencies.clock.nowMs());
     this.#received.set(member, {
       report: decoded.report,
       lag: behindOf(decoded.index, commitIndex),
@@ -86,6 +91,8 @@ export class StatusBoard {
     this.#own = this.#ownReport({ locals, packets, ...kernelSide });
     const peers = consensus.members.map((member) => this.#memberStatus(member, consensus));
     this.#forgetUnreachable(peers.map(({ member }) => member));
+    const nowMs = dependencies.clock.nowMs();
+    this.#proofs.note(options.node, parts.firewall?.proof.prover.results ?? {}, nowMs);
     const status = {
       ...{ cluster: options.cluster, node: options.node, version: options.version },
       ...{ role, leader, term, commitIndex, appliedIndex, quorum },
@@ -97,7 +104,10 @@ export class StatusBoard {
       featureLevel: state.featureLevel,
       coverage: this.#node.coverage.current(consensus),
       groups: this.#groups(locals),
-      members: peers.map(({ member }) => member),
+      members: this.#proofs.withProofs(
+        peers.map(({ member }) => member),
+        nowMs,
+      ),
       verifying: parts.verification.progress,
       ...kernelSide,
     };

@@ -34,10 +34,10 @@ export interface ExplainAnswersDependencies {
 /** Makes a firewall answer the questions of `Explainer`. */
 export function serveExplain(dependencies: ExplainAnswersDependencies): void {
   const { questions, kernel, seenIn } = dependencies;
-  questions.serve(ExplainTopic.match, async (body) =>
+  questions.serveRead(ExplainTopic.match, async (body) =>
     pack(await match(unpack(body), dependencies)),
   );
-  questions.serve(ExplainTopic.has, async (body) => {
+  questions.serveRead(ExplainTopic.has, async (body) => {
     const flows = unpackFlows(body);
     const has = new Uint8Array(flows.length);
     await kernel.lookup(flows, 'original', (position, entry) => {

@@ -2,13 +2,13 @@ import { giveAnswer } from '../log/answer.ts';
 import type { ClusterState } from '../log/cluster-state.ts';
 import { CommandKind, type SurveyCommand, type SurveyedCommand } from '../log/command.ts';
 import { requireAgreed } from '../log/feature-level.ts';
+import { LateAnswer, type LateAnswerDependencies } from '../log/late-answer.ts';
 import { proposeRequest } from '../log/propose-request.ts';
 import { countBy, type ReplicatorCounters } from '../metrics.ts';
 import type { Clock, Consensus, HostFacts } from '../ports.ts';
 import { until } from '../until.ts';
 import type { SurveyNodeReport, SurveyReport } from '../views/admin-port.ts';
 import { isAnswerAwaited } from './awaited-members.ts';
-import { LateAnswer, type LateAnswerDependencies } from './late-answer.ts';
 
 export interface SurveyOptions {
   readonly node: string;

@@ -8,11 +8,11 @@ import {
   type VerifiedCommand,
 } from '../log/command.ts';
 import { isAgreed } from '../log/feature-level.ts';
+import { LateAnswer, type LateAnswerDependencies } from '../log/late-answer.ts';
 import { proposeRequest } from '../log/propose-request.ts';
 import type { VerifyReport } from '../views/admin-port.ts';
 import type { NodeStatus } from '../views/status.ts';
 import { isAnswerAwaited } from './awaited-members.ts';
-import { LateAnswer, type LateAnswerDependencies } from './late-answer.ts';
 import {
   VerificationAnswers,
   type VerificationAnswersDependencies,

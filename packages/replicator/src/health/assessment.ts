@@ -4,7 +4,7 @@ import type { GroupStatus, MemberStatus, NodeStatus } from '../views/status.ts';
 import { priorityProblems } from './priority-problems.ts';
 import { kindOf, problem } from './problems.ts';
 import type { Report } from './report.ts';
-import { type GroupTraffic, listText, summaryOf } from './summary.ts';
+import { type GroupTraffic, listText, riskOf, summaryOf } from './summary.ts';
 
 /** What the status itself does not show. */
 export interface Evidence {
@@ -36,6 +36,7 @@ export function healthOf(status: NodeStatus, evidence: Evidence): Health {
     ...(status.quorum ? [] : [problem('no-quorum', null, quorumText(status.members))]),
     ...evidence.connections,
     ...groups.flatMap((group) => groupProblems(group, status)),
+    ...proofProblems(status, able),
     ...reported,
     ...mismatchProblems(status, evidence),
     ...readinessProblems(status, evidence),
@@ -47,12 +48,14 @@ export function healthOf(status: NodeStatus, evidence: Evidence): Health {
   const forwarders = forwardingStandbys(status);
   const carriers = carriersOf(groups, forwarders, status);
   const dropsReplies = errors.some(({ code }) => code === 'asymmetric-traffic');
+  const risk = riskOf(groups, status, problems);
   return {
     severity: problems[0]?.severity ?? 'ok',
     summary: [
-      summaryOf(groups, status, forwarders.length > 0 ? carriers : []),
+      summaryOf(groups, status, risk, forwarders.length > 0 ? carriers : []),
       ...(dropsReplies ? ['New sessions fail on asymmetric paths.'] : []),
     ].join(' '),
+    sessionsSafe: risk === null,
     carriers,
     standbys: [...new Set(groups.flatMap(({ standbys }) => standbys))],
     problems,
@@ -144,6 +147,16 @@ function groupProblems(
   }
   if (standbys.length > 0 || members.length === 1) return [];
   return [problem('no-standby', null, `No standby can take over from ${active}${of}.`)];
+}
+
+/** A firewall that cannot take over, or whose reports have stopped, has another problem. */
+function proofProblems({ members, quorum }: NodeStatus, able: readonly string[]): Problem[] {
+  const standbys = quorum ? members.filter((it) => able.includes(it.id) && !isSilent(it)) : [];
+  return standbys.flatMap(({ id, proof }) => {
+    if (!proof?.failure) return [];
+    const code = proof.state === 'unsupported' ? 'proof-unsupported' : 'proof-failed';
+    return problem(code, id, `There is no proof that ${id} has the flows: ${proof.failure}.`);
+  });
 }
 
 /** Without a quorum no node is ready, and that has its own problem. */

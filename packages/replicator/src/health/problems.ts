@@ -198,6 +198,7 @@ const failover = {
       'keepalived.conf has no track_file with this path, or nothing tracks it. keepalived can give the VIPs to a firewall that is not ready.',
     remedy: 'Run `raftwall keepalived-update` on that firewall.',
     isShared: true,
+    risksSessions: true,
   },
   'keepalived-outdated': {
     severity: 'warning',
@@ -220,10 +221,28 @@ const failover = {
     cause: 'Its disk is full or read-only, or raftwalld has no permission for its directory.',
     remedy: 'Free some space, or give the directory to the user of raftwalld.',
     isShared: true,
+    risksSessions: true,
   },
 } as const satisfies Record<string, ProblemKind>;
 
 const flows = {
+  'proof-failed': {
+    severity: 'error',
+    title: 'There is no proof that a standby has the flows',
+    cause:
+      "Every two seconds, a sample of flows must be in each standby's kernel within a second. The message names the step that failed.",
+    remedy:
+      'Check the MTU and packet loss of the member link, and the CPU load and disks of both firewalls. Stop other programs that change the conntrack table. If the problem stays, restart raftwalld on the firewall whose step failed.',
+    needsQuorum: true,
+    risksSessions: true,
+  },
+  'proof-unsupported': {
+    severity: 'warning',
+    title: 'An older release cannot prove replication',
+    cause: 'Flows are replicated as before, but releases before 0.3.0 do not check the kernels.',
+    remedy: 'Upgrade all firewalls.',
+    needsQuorum: true,
+  },
   'flows-not-replicated': {
     severity: 'warning',
     title: 'Some flows are not replicated',
@@ -246,6 +265,7 @@ const flows = {
     remedy: 'Raise the limit with `raftwall flows limit COUNT`, or narrow capture.filter.',
     isUnlogged: true,
     alert: 'RaftwallTableFull',
+    risksSessions: true,
   },
   'tables-differ': {
     severity: 'error',
@@ -255,6 +275,7 @@ const flows = {
       'Save the output of `raftwall verify` for a bug report. Then run `raftwall verify --repair`.',
     isShared: true,
     alert: 'RaftwallTablesDiffer',
+    risksSessions: true,
   },
   'asymmetric-traffic': {
     severity: 'error',
@@ -280,6 +301,7 @@ const flows = {
     cause:
       'A firewall without the key, or with release 0.1.0, neither fetches flows nor answers the others. Sessions on asymmetric paths are delayed or do not open.',
     remedy: 'Set the same value on every firewall, and restart raftwalld on one at a time.',
+    risksSessions: true,
   },
   'sync-rules-missing': {
     severity: 'error',

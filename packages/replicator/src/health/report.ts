@@ -1,7 +1,7 @@
 import { noteBytesMax } from 'raft-ts';
 import type { ReplicationOptions } from '../options.ts';
 import type { VrrpPriority } from '../ports.ts';
-import type { Problem } from '../views/health.ts';
+import type { Problem, ProofResult } from '../views/health.ts';
 import type { MemberTraffic, VrrpStatus } from '../views/status.ts';
 import { type HealthCode, kindOf, problem } from './problems.ts';
 
@@ -44,11 +44,14 @@ export function plainText(text: string): string {
     .trim();
 }
 
+/** By standby. They are read when a report is sent, because they have ages. */
+type Proofs = Readonly<Record<string, ProofResult>>;
+
 /** Problems are left out from the end until it fits. @param index up to which its kernel has the log */
-export function encodeReport(report: Report, index: number): Uint8Array {
+export function encodeReport(report: Report, index: number, proofs: Proofs = {}): Uint8Array {
   const problems = report.problems.map(({ code, message }) => [code, plainText(message)]);
   for (; ; problems.pop()) {
-    const bytes = Buffer.from(JSON.stringify({ ...report, problems, index }));
+    const bytes = Buffer.from(JSON.stringify({ ...report, problems, index, proofs }));
     if (bytes.length <= noteBytesMax || problems.length === 0) return bytes;
   }
 }
@@ -57,7 +60,7 @@ export function encodeReport(report: Report, index: number): Uint8Array {
 export function decodeReport(
   member: string,
   bytes: Uint8Array,
-): { readonly report: Report; readonly index: number } | null {
+): { readonly report: Report; readonly index: number; readonly proofs: Proofs } | null {
   try {
     const {
       version,
@@ -67,6 +70,7 @@ export function decodeReport(
       priorities,
       problems,
       index,
+      proofs = {},
       lossyModes: modes,
       traffic,
       asymmetric,
@@ -87,7 +91,7 @@ export function decodeReport(
         .filter(([code]) => kindOf(code)?.isShared)
         .map(([code, message]) => problem(code, member, plainText(message))),
     };
-    return { report, index };
+    return { report, index, proofs: proofsOf(proofs) };
   } catch {
     return null;
   }
@@ -112,6 +116,20 @@ function prioritiesOf(all: Record<string, VrrpPriority>): Record<string, VrrpPri
     Object.entries(all).map(([group, { ready, current, weight }]) => [
       plainText(group),
       { ready: count(ready), current: count(current), weight: count(weight) },
+    ]),
+  );
+}
+
+function proofsOf(all: Proofs): Proofs {
+  const time = (ms: number | null): number | null => (Number.isFinite(ms) ? ms : null);
+  return Object.fromEntries(
+    Object.entries(all).map(([standby, { ageMs, delayMs, failure }]) => [
+      standby,
+      {
+        ageMs: time(ageMs),
+        delayMs: time(delayMs),
+        failure: failure === null ? null : plainText(failure),
+      },
     ]),
   );
 }

@@ -1,4 +1,6 @@
+import type { Problem } from '../views/health.ts';
 import type { NodeStatus } from '../views/status.ts';
+import { kindOf } from './problems.ts';
 import type { LossyMode } from './report.ts';
 
 /** Where the traffic of one group is. */
@@ -32,6 +34,7 @@ export function listText(names: readonly string[]): string {
 export function summaryOf(
   groups: readonly GroupTraffic[],
   status: NodeStatus,
+  risk: string | null,
   routed: readonly string[] = [],
 ): string {
   const sentences = groups.flatMap((group) => {
@@ -49,7 +52,7 @@ export function summaryOf(
       `${listText(routed)} ${routed.length > 1 ? 'carry' : 'carries'} the traffic.`,
     );
   }
-  return [...sentences, survivalText(groups, status)].join(' ');
+  return [...sentences, risk ?? survivalText(groups, status)].join(' ');
 }
 
 function activeText({ name, active, carriers }: GroupTraffic, groups: number): string {
@@ -79,7 +82,12 @@ function vacancyText({ active }: GroupTraffic, traffic: string, { members }: Nod
   return `No reachable firewall carries ${traffic}. ${last}`;
 }
 
-function survivalText(groups: readonly GroupTraffic[], { quorum, coverage }: NodeStatus): string {
+/** Why a failure now may lose sessions, as a sentence. VRRP may choose any standby, so each one needs a fresh proof. */
+export function riskOf(
+  groups: readonly GroupTraffic[],
+  { quorum, members }: NodeStatus,
+  problems: readonly Problem[],
+): string | null {
   if (!quorum) return 'This node has no quorum, so new sessions are not replicated to or from it.';
   if (groups.some(({ carriers }) => carriers.length > 1)) {
     return 'Sessions are at risk: this is a split brain.';
@@ -90,6 +98,18 @@ function survivalText(groups: readonly GroupTraffic[], { quorum, coverage }: Nod
   if (groups.some(({ standbys }) => standbys.length === 0)) {
     return 'Sessions would not survive a failure now.';
   }
+  if (problems.some(({ code }) => kindOf(code)?.risksSessions)) {
+    return 'A failure now may lose sessions.';
+  }
+  const unproven = members
+    .filter(
+      ({ id, proof }) => proof?.state !== 'fresh' && groups.some((it) => it.standbys.includes(id)),
+    )
+    .map(({ id }) => id);
+  return unproven.length === 0 ? null : `Replication to ${listText(unproven)} is not proven.`;
+}
+
+function survivalText(groups: readonly GroupTraffic[], { coverage }: NodeStatus): string {
   if (!coverage) return 'Replicated sessions would survive a failure now.';
   // The coverage does not count the flows that their mode leaves out.
   const modes = [...new Set(groups.flatMap(({ lossyModes }) => lossyModes))];

@@ -2,6 +2,7 @@ import { countBy } from '../metrics.ts';
 import { until } from '../until.ts';
 import { type AnswerDependencies, giveAnswer } from './answer.ts';
 import { type AnswerCommand, CommandKind, type QuestionCommand } from './command.ts';
+import { LateAnswer, type LateAnswerDependencies } from './late-answer.ts';
 import { proposeRequest } from './propose-request.ts';
 
 export interface QuestionsOptions {
@@ -10,9 +11,7 @@ export interface QuestionsOptions {
   readonly surveyMs: number;
 }
 
-export interface QuestionsDependencies extends AnswerDependencies {
-  /** Entries up to this index were committed before this node started: nobody waits for its answer to them. */
-  readonly replayedUntil: () => number;
+export interface QuestionsDependencies extends AnswerDependencies, LateAnswerDependencies {
   readonly newId: () => string;
 }
 
@@ -24,6 +23,8 @@ export class Questions {
   readonly #options: QuestionsOptions;
   readonly #dependencies: QuestionsDependencies;
   readonly #answerers = new Map<string, Answerer>();
+  /** By topic, for those that change nothing. */
+  readonly #lateAnswers = new Map<string, LateAnswer>();
   /** By request, then by member. */
   readonly #answers = new Map<string, Map<string, Uint8Array>>();
 
@@ -35,6 +36,16 @@ export class Questions {
   /** This member answers questions of the topic from now on. */
   serve(topic: string, answerer: Answerer): void {
     this.#answerers.set(topic, answerer);
+  }
+
+  /** The same for a topic that changes nothing. A member that has just started also answers the newest question that may be history. */
+  serveRead(topic: string, answerer: Answerer): void {
+    this.serve(topic, answerer);
+    this.#lateAnswers.set(topic, new LateAnswer(this.#dependencies));
+  }
+
+  check(): void {
+    for (const answer of this.#lateAnswers.values()) answer.check();
   }
 
   /**
@@ -67,8 +78,11 @@ export class Questions {
     const body = Uint8Array.from(command.body);
     if (command.kind === CommandKind.answer) {
       this.#answers.get(command.request)?.set(command.node, body);
-    } else if (index > replayedUntil() && command.nodes.includes(this.#options.node)) {
-      void this.#answer({ ...command, body }).catch(() => countBy(counters.retries, 'answer'));
+    } else if (command.nodes.includes(this.#options.node)) {
+      const give = (): void =>
+        void this.#answer({ ...command, body }).catch(() => countBy(counters.retries, 'answer'));
+      if (index > replayedUntil()) give();
+      else this.#lateAnswers.get(command.topic)?.postpone(give);
     }
   }
 

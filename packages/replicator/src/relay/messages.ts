@@ -15,6 +15,8 @@ export const PeerMessageKind = {
   restart: 9,
   beacon: 10,
   strays: 11,
+  proofRequest: 12,
+  proofAnswer: 13,
 } as const;
 
 /** The kinds that get an `answer` at once. A restart gets its own later. */
@@ -36,7 +38,7 @@ export interface PeerMessage {
   /** Of a report or a receipt. */
   readonly group: string;
   readonly epoch: number;
-  /** Of a receipt: the batch that has the report's last change. Of a restart and its answer: a log index. */
+  /** Of a receipt: the batch that has the report's last change. Of a restart, a proof and their answers: a log index. */
   readonly sequence: number;
   /** Packed flow operations, or the fields of a beacon. */
   readonly operations: Uint8Array;
@@ -51,9 +53,11 @@ const unpackr = new Unpackr({ useRecords: false, copyBuffers: true });
 
 export function encodePeerMessage(
   message: Pick<PeerMessage, 'kind' | 'node' | 'id' | 'operations'> & Partial<PeerMessage>,
+  padding?: Uint8Array,
 ): Uint8Array {
   const { kind, node, id, group = '', epoch = 0, sequence = 0, operations } = message;
   const fields = [kind, node, id, group, epoch, sequence, operations, message.isInSync ? 1 : 0];
+  if (padding) fields.push(padding);
   return Buffer.concat([Uint8Array.of(firstByte), packr.pack([firstByte, ...fields])]);
 }
 

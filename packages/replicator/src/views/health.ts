@@ -18,12 +18,29 @@ export interface Health {
   readonly severity: ProblemSeverity | 'ok';
   /** Who carries the traffic, who can take over, and whether sessions would survive a failure now. */
   readonly summary: string;
+  /** Every standby that can take over has a fresh proof, and no problem puts sessions at risk. Absent before release 0.3.0. */
+  readonly sessionsSafe?: boolean;
   /** The members that are known to carry traffic, standbys that forward included. */
   readonly carriers: readonly string[];
   /** The members that could take over from one of them. */
   readonly standbys: readonly string[];
   /** Errors first. */
   readonly problems: readonly Problem[];
+}
+
+/** The result of checking that a firewall's kernel has the flows of another one. */
+export interface ProofResult {
+  /** Of the last check that passed; null if none has. */
+  readonly ageMs: number | null;
+  /** In that check: from the event of the newest flow until the firewall had confirmed it. */
+  readonly delayMs: number | null;
+  /** Why there is no proof now. */
+  readonly failure: string | null;
+}
+
+export interface Proof extends ProofResult {
+  /** `pending`: the first check is under way. `unsupported`: one of the two firewalls runs an older release. */
+  readonly state: 'fresh' | 'pending' | 'failed' | 'unsupported';
 }
 
 /** Why the active node changed. */

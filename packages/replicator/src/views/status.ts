@@ -1,7 +1,7 @@
 import type { VrrpMode } from '../options.ts';
 import type { RoutingStatus, VrrpPriority } from '../ports.ts';
 import type { Coverage } from './coverage.ts';
-import type { Health } from './health.ts';
+import type { Health, Proof } from './health.ts';
 
 /** What one node knows of itself and its cluster: the one read model behind API, CLI, metrics and dashboard. */
 export interface NodeStatus {
@@ -146,6 +146,8 @@ export interface MemberStatus {
   readonly traffic?: MemberTraffic | null;
   /** The release that it runs; null if it is unreachable or has not reported yet. Absent before release 0.3.0. */
   readonly version?: string | null;
+  /** Whether its kernel has the flows of the other firewalls; null if that does not apply or it is unreachable. Absent before release 0.3.0. */
+  readonly proof?: Proof | null;
 }
 
 /** The packets that pass one firewall. */

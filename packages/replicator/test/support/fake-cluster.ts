@@ -336,8 +336,10 @@ export class FakeNode implements Consensus {
 
   sendDirect(to: string, data: Uint8Array): boolean {
     const peer = this.#cluster.node(to);
+    const { beacon, proofRequest, proofAnswer } = PeerMessageKind;
     const isTaken =
-      this.#cluster.takesDirect || decodePeerMessage(data)?.kind === PeerMessageKind.beacon;
+      this.#cluster.takesDirect ||
+      [beacon, proofRequest, proofAnswer].includes(decodePeerMessage(data)?.kind);
     if (!isTaken || !this.connected || !peer?.connected) return false;
     queueMicrotask(() => peer.#running && peer.#onDirect(data));
     return true;

@@ -21,6 +21,7 @@ import {
   type KernelHooks,
   type LookupBy,
   type ReplyQueue,
+  syntheticDestination,
 } from '../../src/ports.ts';
 import { endOf } from './flows.ts';
 
@@ -341,6 +342,8 @@ export class FakeKernel implements Kernel {
       flow.tcpFlagsOriginal &= 0x0f;
       flow.tcpFlagsReply &= 0x0f;
       this.entries.set(key, excused(flow));
+      if (syntheticDestination.every((it, at) => it === flow.originalDestination[at]))
+        this.emit(KernelEventKind.new, flow, 1);
       return 0;
     }
     if (entry === undefined) return 2;

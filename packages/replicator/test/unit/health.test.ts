@@ -25,6 +25,7 @@ describe('the health', () => {
     for (const { health, admin, log } of [fw1, fw2, fw3]) {
       expect(health).toEqual({
         ...{ severity: 'ok', carriers: ['fw1'], standbys: ['fw2', 'fw3'], problems: [] },
+        sessionsSafe: true,
         summary:
           'fw1 carries the traffic. fw2 and fw3 can take over. Sessions would survive a failure now.',
       });

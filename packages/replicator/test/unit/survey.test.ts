@@ -72,6 +72,21 @@ describe('K15 survey', () => {
     expect((await report).nodes.map(({ answered }) => answered)).toEqual([true, true, true]);
   });
 
+  it('such a member also answers `explain`, which would report its flows as missing', async () => {
+    const cluster = await activeCluster();
+    const [fw1, fw2] = [cluster.node('fw1'), cluster.node('fw2')];
+    fw2.kill();
+    const readIndex = fw2.readIndex.bind(fw2);
+    fw2.readIndex = () => Promise.reject(new Error('no leader'));
+    await fw2.start();
+    const admin = new Admin({ vrrpMode: 'follow', transferTimeoutMs: 1_000 }, fw1.replicator);
+    const explanation = admin.explain({});
+    await cluster.clock.advance(200);
+    fw2.readIndex = readIndex;
+    await cluster.clock.advance(20_000);
+    expect((await explanation).unanswered).toEqual([]);
+  });
+
   it('an answer that is lost with a leader is given again', async () => {
     const cluster = await activeCluster();
     let lost = 0;

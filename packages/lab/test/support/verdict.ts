@@ -1,0 +1,12 @@
+import { expect } from 'vitest';
+import type { Cluster } from '../../src/index.ts';
+
+export const isGreen = ({ health }) => /essions would survive a failure now/.test(health.summary);
+
+export async function waitGreen(cluster: Cluster) {
+  const doubts = async () => {
+    const all = await Promise.all(cluster.powered.map(({ raftwall }) => raftwall.status()));
+    return all.filter((it) => !isGreen(it)).map(({ health }) => health);
+  };
+  await expect.poll(doubts, { interval: 200 }).toEqual([]);
+}

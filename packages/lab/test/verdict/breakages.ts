@@ -1,0 +1,78 @@
+import { once } from 'node:events';
+import { readdirSync, readFileSync } from 'node:fs';
+import { fileURLToPath } from 'node:url';
+import { expect } from 'vitest';
+import { breakInside, faults, plan } from '../../src/index.ts';
+
+const STOP_THREAD = fileURLToPath(new URL('../support/stop-thread.mjs', import.meta.url));
+const shell =
+  (line: string) =>
+  ({ victim }) =>
+    victim.namespace.exec('sh', ['-ec', line]);
+const inside =
+  (what: object) =>
+  ({ victim }) =>
+    breakInside(victim, what);
+
+async function stopThread({ victim, pick }, isWanted) {
+  const { pid } = victim.raftwall;
+  const waitsIn = (id) => readFileSync(`/proc/${pid}/task/${id}/wchan`, 'utf8');
+  let threads = [];
+  const find = () => {
+    threads = readdirSync(`/proc/${pid}/task`).filter(
+      (id) => Number(id) !== pid && isWanted(waitsIn(id)),
+    );
+    return threads;
+  };
+  await expect.poll(find).not.toEqual([]);
+  const child = victim.namespace.spawn(process.execPath, [STOP_THREAD, pick(threads)]);
+  const [answer] = await Promise.race([once(child.stdout, 'data'), once(child.stderr, 'data')]);
+  expect(String(answer)).toBe('stopped\n');
+}
+
+export const switchMtu =
+  (bytes: number) =>
+  async ({ cluster, victim }) => {
+    for (const { namespace } of cluster.firewalls)
+      await namespace.ip(['link set eth2 gso_max_segs 1']);
+    await cluster.topology.setMtu(victim.index, 'members', bytes);
+  };
+
+const ofMatrix = [
+  ...['killed-daemon', 'frozen-daemon', 'killed-keepalived', 'cut-member-link', 'cut-left-link'],
+  ...['cut-pair', 'slow-link', 'flushed-table', 'flushed-ruleset'],
+].map((name) => [name, faults.find((it) => it.name === name).inject]);
+
+/** Each breaks one thing on `victim`, and is not repaired. No named check exists for most of the first ones. */
+export const breakages = {
+  'stuck-connection': async ({ victim: { namespace }, pick }) => {
+    const text = await namespace.exec('ss', [
+      '-Htn',
+      'state',
+      'established',
+      `dport = ${plan.peerPort}`,
+    ]);
+    const port = /:(\d+)/.exec(pick(text.trim().split('\n')))[1];
+    // Unlike a firewall rule, a routing rule is not compared between the members.
+    await namespace.ip([`rule add ipproto tcp sport ${port} blackhole`]);
+  },
+  'stuck-thread': (scene) => stopThread(scene, () => true),
+  'stuck-event-thread': (scene) => stopThread(scene, (call) => /skb|sleep/.test(call)),
+  'stuck-kernel-writes': inside({ applierDelayMs: 60_000 }),
+  'slow-kernel-writes': (scene) => inside({ applierDelayMs: scene.pick([50, 400, 1_500]) })(scene),
+  'lost-events': inside({ loseEvents: true }),
+  'events-off': shell('sysctl -w net.netfilter.nf_conntrack_events=0'),
+  'deleting-program': ({ victim, pick }) => {
+    const loop = `for i in $(seq 200); do conntrack -D -s ${plan.hostA}; sleep ${pick([0.3, 1, 4])}; done`;
+    victim.namespace.spawn('sh', ['-c', loop], { stdio: 'ignore' });
+  },
+  'closed-entries': shell(`conntrack -U -s ${plan.hostA} -p tcp --state CLOSE`),
+  'switch-mtu-1400': switchMtu(1_400),
+  'switch-mtu-600': switchMtu(600),
+  'no-forwarding': shell('sysctl -w net.ipv4.ip_forward=0'),
+  'no-forwarding-inside': shell('sysctl -w net.ipv4.conf.eth1.forwarding=0'),
+  'drop-rule': shell(`iptables -I FORWARD -s ${plan.hostA} -j DROP`),
+  'legacy-drop-rule': shell(`iptables-legacy -I FORWARD -s ${plan.hostA} -j DROP`),
+  'no-nat-rule': shell('iptables -t nat -F'),
+  ...Object.fromEntries(ofMatrix),
+};

@@ -1,0 +1,59 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { afterAll, expect, it, vi } from 'vitest';
+import { Arrivals, breakableCluster, type Cluster } from '../../src/index.ts';
+import { mulberry32 } from '../../src/soak/schedule.ts';
+import { isGreen, waitGreen } from '../support/verdict.ts';
+import { withCluster } from '../support/with-cluster.ts';
+import { breakages } from './breakages.ts';
+
+const firstSeed = Number(process.env.RAFTWALL_VERDICT_SEED ?? 0);
+const runs = Number(process.env.RAFTWALL_VERDICT_RUNS ?? 100);
+const names = Object.keys(breakages);
+const results = [];
+vi.setConfig({ maxConcurrency: 2 });
+
+/** On the MASTER these end the sessions at once, so they are no test of the verdict. */
+const onStandbysOnly = /^(deleting-program|closed-entries|flushed-|no-nat-rule)/;
+
+async function run(cluster: Cluster, seed: number, name: string) {
+  const random = mulberry32(seed);
+  const pick = (list) => list[Math.floor(random() * list.length)];
+  const { topology, firewalls } = cluster;
+  const arrivals = await Arrivals.start({ a: topology.hostA, b: topology.hostB });
+  await waitGreen(cluster);
+  // Of equal priorities the highest address wins, so fw3 is next.
+  const victim = firewalls[pick(onStandbysOnly.test(name) ? [1, 2, 2] : [0, 0, 1, 2, 2])];
+  cluster.timeline.note(`${name} on ${victim.id}`, 'fault');
+  await breakages[name]({ cluster, victim, pick, outageMs: 0 });
+  await sleep(10_000);
+
+  const all = [...(await cluster.statuses()).values()];
+  const green = all.find(isGreen);
+  const master = green ? cluster.firewall(green.health.carriers[0]) : cluster.holder;
+  const cutMs = Date.now();
+  await master?.powerLoss();
+  await sleep(700);
+  const { established, dead } = await arrivals.settle(green ? 20_000 : 2_500);
+  await arrivals.close();
+  const lost = dead.filter(({ establishedAtMs }) => establishedAtMs < cutMs - 1_000);
+  const codes = new Set(all.flatMap(({ health }) => health.problems.map(({ code }) => code)));
+  results.push({ isGreen: Boolean(green), lost: lost.length });
+  console.log(
+    `seed ${seed}: ${name} on ${victim.id}: ${green ? 'green' : 'not green'} [${[...codes]}], lost ${lost.length} of ${established}`,
+  );
+  if (green) expect(lost).toEqual([]);
+}
+
+const seeds = Array.from({ length: runs }, (_, at) => firstSeed + at);
+it.concurrent.for(seeds.map((seed) => [seed, names[seed % names.length]]))(
+  'seed %i, %s: after a green verdict, a power loss costs no session older than a second',
+  ([seed, name]) =>
+    withCluster({ ...breakableCluster, tls: true }, (cluster) => run(cluster, seed, name)),
+);
+
+afterAll(() => {
+  if (results.length < 50) return;
+  // Neither a verdict that is never green nor faults that never do harm would show anything.
+  expect(results.filter((it) => it.isGreen).length).toBeGreaterThan(results.length / 10);
+  expect(results.filter((it) => it.lost > 0).length).toBeGreaterThan(results.length / 10);
+});
