@@ -1,11 +1,10 @@
-import { execFile } from 'node:child_process';
 import { readdir, readFile } from 'node:fs/promises';
 import { networkInterfaces } from 'node:os';
-import { setTimeout as delay } from 'node:timers/promises';
 import type { HostFacts } from '@raftwall/replicator';
 import type { DaemonConfig } from './config/options.ts';
+import type { Host } from './host.ts';
 import { replicationOptions } from './part-options.ts';
-import { type RulesetTexts, rulesetDigests } from './ruleset-digest.ts';
+import { rulesetDigests } from './ruleset-digest.ts';
 import { sourceNatFacts } from './source-nat-facts.ts';
 
 type Facts = Readonly<Record<string, string>>;
@@ -21,13 +20,6 @@ const otherSysctls = [
   'net.ipv4.conf.all.arp_announce',
 ];
 
-/** Forking blocks the event loop, about 10 ms per 100 MiB of memory. The pause after each fork is so many times as long. */
-const pauseAfterFork = 4;
-const toolTimeoutMs = 10_000;
-const toolOutputBytesMax = 64 * 1024 * 1024;
-/** A service's PATH may lack where the tools are. */
-const toolPath = `${process.env['PATH'] ?? ''}:/usr/sbin:/sbin`;
-
 /**
  * How this firewall is set up, as far as all members should be alike (rule K15). It needs no more than CAP_NET_ADMIN; what cannot be
  * read is left out, and the others have it.
@@ -37,14 +29,14 @@ const toolPath = `${process.env['PATH'] ?? ''}:/usr/sbin:/sbin`;
 export async function readFirewallFacts(
   config: DaemonConfig,
   addresses: readonly string[],
-  kernel: { readonly eventBufferBytes: number },
+  { kernel, ruleset }: Host,
 ): Promise<HostFacts> {
   const virtual = new Set(config.cluster.virtualAddresses);
   const own = addresses.filter((address) => !virtual.has(address));
   const [sysctls, helpers, texts] = await Promise.all([
     readSysctls(),
     readHelpers(),
-    readRulesets(),
+    ruleset.withElements(),
   ]);
   return {
     wallClockMs: Date.now(),
@@ -120,41 +112,4 @@ async function readHelpers(): Promise<Facts> {
     /^nf_conntrack_(?:amanda|ftp|h323|irc|netbios_ns|pptp|sane|sip|snmp|tftp)\b/gm,
   );
   return { helpers: (found ?? []).sort().join(' ') };
-}
-
-async function readRulesets(): Promise<RulesetTexts> {
-  const tools = ['iptables', 'ip6tables', ...(await legacyTools())];
-  const outputs: Promise<string>[] = [];
-  for (const [file, ...args] of [
-    ['nft', '--stateless', 'list', 'ruleset'],
-    ...tools.map((tool) => [`${tool}-save`]),
-  ]) {
-    const startMs = performance.now();
-    outputs.push(outputOf(file!, args));
-    await delay(pauseAfterFork * (performance.now() - startMs));
-  }
-  const [nft = '', ...saved] = await Promise.all(outputs);
-  return { nft, saved: Object.fromEntries(tools.map((tool, i) => [tool, saved[i] ?? ''])) };
-}
-
-/** Legacy iptables keeps its rules apart, and makes empty tables by being asked: the kernel says whether it has any. */
-async function legacyTools(): Promise<readonly string[]> {
-  const names = await Promise.all(
-    ['ip', 'ip6'].map((family) =>
-      readFile(`/proc/net/${family}_tables_names`, 'latin1').catch(() => ''),
-    ),
-  );
-  return ['iptables-legacy', 'ip6tables-legacy'].filter((_, i) => names[i]?.trim());
-}
-
-/** @returns The empty string if there is no such tool, or it fails. */
-function outputOf(file: string, args: readonly string[]): Promise<string> {
-  return new Promise((resolve) => {
-    const options = {
-      timeout: toolTimeoutMs,
-      maxBuffer: toolOutputBytesMax,
-      env: { ...process.env, PATH: toolPath, LC_ALL: 'C' },
-    };
-    execFile(file, args, options, (error, stdout) => resolve(error === null ? stdout : ''));
-  });
 }

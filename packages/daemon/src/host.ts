@@ -7,12 +7,14 @@ import { removeStaleTables } from './own-tables.ts';
 import { kernelOptions, replicationOptions } from './part-options.ts';
 import { type NetlinkReplyQueue, openReplyQueue } from './reply-queue.ts';
 import { AddressSignals } from './route-signals.ts';
+import { RulesetWatch } from './ruleset-watch.ts';
 import { type JoinedVrrp, joinVrrp } from './vrrp.ts';
 
 /** The parts of a firewall that a witness lacks. */
 export interface Host {
   readonly kernel: NetlinkKernel;
   readonly addresses: LocalAddresses;
+  readonly ruleset: RulesetWatch;
   readonly vrrp: JoinedVrrp;
   readonly replyQueue: NetlinkReplyQueue | null;
   readonly routeSink: AddressSignals | null;
@@ -46,5 +48,7 @@ export async function joinHost(
   stops.push(() => addresses.stop());
   const vrrp = await joinVrrp(config, addresses, logger);
   stops.push(() => vrrp.stop());
-  return { kernel, addresses, vrrp, replyQueue, routeSink };
+  const ruleset = new RulesetWatch();
+  stops.push(async () => ruleset.stop());
+  return { kernel, ruleset, addresses, vrrp, replyQueue, routeSink };
 }

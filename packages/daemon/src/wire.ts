@@ -252,7 +252,7 @@ class WiredNode implements RunningNode {
       counters: new ReplicatorCounters(),
       errnoName,
       programOf,
-      hostFacts: () => readFirewallFacts(this.#config, replicator.fixedAddresses, host.kernel),
+      hostFacts: () => readFirewallFacts(this.#config, replicator.fixedAddresses, host),
       state: storage.state,
       table: storage.table,
     });

@@ -36,10 +36,13 @@ export {
   type AddressMonitorDependencies,
   type InterfaceAddress,
 } from './host/address-monitor.ts';
-export { forwardedPackets, undeliveredPackets } from './host/forwarded-packets.ts';
+export { forwardedPackets, hasRouted, undeliveredPackets } from './host/forwarded-packets.ts';
 export { kernelIncarnation } from './host/kernel-incarnation.ts';
+export { LegacyIptables } from './host/legacy-iptables.ts';
 export { type NatChains, NatProbe } from './host/nat-probe.ts';
+export { NftablesChanges } from './host/nftables-changes.ts';
 export type { AddressScope } from './host/route-message.ts';
+export { SetProbe } from './host/set-probe.ts';
 export { SignalLink } from './host/signal-link.ts';
 export { type ConntrackSetting, ConntrackSysctls } from './host/sysctl.ts';
 export { TrackingProbe } from './host/tracking-probe.ts';

@@ -8,6 +8,12 @@ export function forwardedPackets(namespace?: string): number {
   return readCounters(namespace)('ForwDatagrams', 'Ip6OutForwDatagrams');
 }
 
+/** Whether the kernel has ever routed a packet of this IP version. */
+export function hasRouted(version: 4 | 6): boolean {
+  const sum = readCounters();
+  return (version === 4 ? sum('ForwDatagrams', 'none') : sum('none', 'Ip6OutForwDatagrams')) > 0;
+}
+
 /** The IP packets that the kernel has received and not delivered to a local protocol: it has forwarded or dropped them. */
 export function undeliveredPackets(namespace?: string): number {
   const sum = readCounters(namespace);

@@ -1,8 +1,10 @@
 import { readFileSync } from 'node:fs';
 import { constants } from 'node:os';
+import { crc32 } from 'node:zlib';
 import { AF_INET } from '../constants.ts';
 import { checked, lastErrno, libc } from '../socket/libc.ts';
 import { withNamespace } from '../socket/namespace.ts';
+import { legacyListing } from './legacy-listing.ts';
 
 // linux/netfilter_ipv4/ip_tables.h and linux/netfilter_ipv6/ip6_tables.h, on 64-bit machines.
 const IPV4 = { file: 'ip_tables_names', level: 0, nextOffsetAt: 90, entryBytes: 112 } as const;
@@ -12,6 +14,7 @@ const SO_GET_ENTRIES = 65;
 const INFO = { bytes: 84, sizeAt: 80 } as const;
 const ENTRIES = { headerBytes: 40, sizeAt: 32 } as const;
 const EXTENSION = { headerBytes: 32, nameAt: 2 } as const;
+const COUNTER_BYTES = 16;
 const SOCK_DGRAM = 2;
 const SOCK_CLOEXEC = 0o2000000;
 
@@ -39,7 +42,46 @@ export class LegacyIptables {
 
   /** Whether any rule has one of these matches or targets. @throws {NetlinkError} If a table cannot be read. */
   uses(extensions: readonly string[]): boolean {
-    return (this.#tableNames() ?? TABLES).some((table) => this.#tableUses(table, extensions));
+    return this.#tables().some((table) => this.#tableUses(table, extensions));
+  }
+
+  /** A text that changes with the size of any table, at a constant cost; empty without tables. */
+  sizes(): string {
+    return this.#tables()
+      .map((it) => this.#read(it, false).info.toString('hex', INFO.sizeAt))
+      .join('');
+  }
+
+  /** Of all rules, without their counters. */
+  checksum(): string {
+    return this.#tables()
+      .map((it) => crc32(this.#withoutCounters(it).entries))
+      .join();
+  }
+
+  /** The lines of all tables: see `legacyListing`. */
+  *listing(): Generator<string> {
+    for (const name of this.#tables()) {
+      const { info, entries, offsets } = this.#withoutCounters(name);
+      const rules = new Map(offsets.map((at, i) => [at, entries.subarray(at, offsets[i + 1])]));
+      if (rules.size > 0) yield* legacyListing({ name, info, rules }, this.#family !== AF_INET);
+    }
+  }
+
+  #tables(): readonly string[] {
+    return this.#tableNames() ?? TABLES;
+  }
+
+  #withoutCounters(table: string): { info: Buffer; entries: Buffer; offsets: number[] } {
+    const { nextOffsetAt, entryBytes } = this.#layout;
+    const { info, entries } = this.#read(table);
+    const offsets: number[] = [];
+    for (let at = 0; at < entries.length; ) {
+      offsets.push(at);
+      entries.fill(0, at + entryBytes - COUNTER_BYTES, at + entryBytes);
+      at += Math.max(entryBytes, entries.readUInt16LE(at + nextOffsetAt));
+    }
+    return { info, entries, offsets };
   }
 
   /**
@@ -63,7 +105,7 @@ export class LegacyIptables {
 
   #tableUses(table: string, extensions: readonly string[]): boolean {
     const { nextOffsetAt, entryBytes } = this.#layout;
-    const entries = this.#entries(table);
+    const { entries } = this.#read(table);
     for (let entry = 0; entry < entries.length; ) {
       const end = entry + Math.max(entryBytes, entries.readUInt16LE(entry + nextOffsetAt));
       for (let at = entry + entryBytes; at < end; ) {
@@ -78,7 +120,8 @@ export class LegacyIptables {
   }
 
   /** The rules of a table in the kernel's format; empty if there is no such table. */
-  #entries(table: string): Buffer {
+  #read(table: string, withEntries = true): { info: Buffer; entries: Buffer } {
+    const none = Buffer.alloc(0);
     const fd = withNamespace(this.#namespace, () =>
       checked('socket', libc.socket(this.#family, SOCK_DGRAM | SOCK_CLOEXEC, 0)),
     );
@@ -91,15 +134,16 @@ export class LegacyIptables {
     try {
       // SO_GET_INFO would load the table's module. SO_GET_ENTRIES does not, and fails with EAGAIN if only the size is wrong.
       get(SO_GET_ENTRIES, Buffer.alloc(ENTRIES.headerBytes));
-      if (lastErrno() === constants.errno.ENOENT) return Buffer.alloc(0);
+      if (lastErrno() === constants.errno.ENOENT) return { info: none, entries: none };
       const operation = `read table ${table} of legacy iptables`;
       const info = Buffer.alloc(INFO.bytes);
       checked(operation, get(SO_GET_INFO, info));
+      if (!withEntries) return { info, entries: none };
       const size = info.readUInt32LE(INFO.sizeAt);
       const entries = Buffer.alloc(ENTRIES.headerBytes + size);
       entries.writeUInt32LE(size, ENTRIES.sizeAt);
       checked(operation, get(SO_GET_ENTRIES, entries));
-      return entries.subarray(ENTRIES.headerBytes);
+      return { info, entries: entries.subarray(ENTRIES.headerBytes) };
     } finally {
       libc.close(fd);
     }

@@ -2,7 +2,7 @@ import type { MessageWriter } from './message-writer.ts';
 import { MESSAGE_HEADER_BYTES, NLMSG_ERROR } from './netlink-protocol.ts';
 import type { NetlinkSocket } from './netlink-socket.ts';
 
-const page = Buffer.alloc(8192);
+const sharedPage = Buffer.alloc(8192);
 
 /** The nfgenmsg that follows the header of every netfilter message. */
 export function writeFamilyHeader(writer: MessageWriter, family: number, resource: number): void {
@@ -10,7 +10,7 @@ export function writeFamilyHeader(writer: MessageWriter, family: number, resourc
 }
 
 /** Reads all answers that have arrived; a dump goes on while it is read. Each is valid until the next one is taken. */
-export function* answersOf(socket: NetlinkSocket): Generator<Buffer> {
+export function* answersOf(socket: NetlinkSocket, page: Buffer = sharedPage): Generator<Buffer> {
   for (let length = socket.receive(page, false); length > 0; length = socket.receive(page, false)) {
     for (let at = 0; at + MESSAGE_HEADER_BYTES <= length; ) {
       const bytes = Math.max(MESSAGE_HEADER_BYTES, page.readUInt32LE(at));
@@ -23,8 +23,9 @@ export function* answersOf(socket: NetlinkSocket): Generator<Buffer> {
 /** Reads all answers that have arrived. @returns the errno of the first refusal, or 0 */
 export function firstRefusal(socket: NetlinkSocket): number {
   let errno = 0;
-  while (socket.receive(page, false) > 0) {
-    if (page.readUInt16LE(4) === NLMSG_ERROR) errno ||= -page.readInt32LE(MESSAGE_HEADER_BYTES);
+  while (socket.receive(sharedPage, false) > 0) {
+    if (sharedPage.readUInt16LE(4) === NLMSG_ERROR)
+      errno ||= -sharedPage.readInt32LE(MESSAGE_HEADER_BYTES);
   }
   return errno || 0;
 }

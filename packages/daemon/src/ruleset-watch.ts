@@ -1,0 +1,125 @@
+import { AF_INET, AF_INET6, LegacyIptables, NftablesChanges } from '@raftwall/netlink';
+import { messageOf } from './failure-text.ts';
+import { coalesced, inSlices, ListingBudget, PollPace } from './pacing.ts';
+import type { RulesetTexts } from './ruleset-digest.ts';
+import { type ToolOutput, toolOutput } from './tool-output.ts';
+
+const pollMs = 1_000;
+const retryMsMin = 2_000;
+const retryMsMax = 3_600_000;
+
+/** Owns the listing of this firewall's rules. It runs the tools only after a change. */
+export class RulesetWatch {
+  /** The newest listing, without the elements of named sets; null until the first one. */
+  texts: RulesetTexts | null = null;
+  /** Why `texts` lacks some rules. */
+  error: string | null = null;
+  readonly #listeners = new Set<() => void>();
+  readonly #changes = new NftablesChanges();
+  readonly #legacy = new Map([
+    ['iptables', new LegacyIptables(AF_INET, undefined)],
+    ['ip6tables', new LegacyIptables(AF_INET6, undefined)],
+  ]);
+  readonly #legacyPace = new PollPace();
+  readonly #budget = new ListingBudget();
+  readonly #stopped = new AbortController();
+  readonly #poll = coalesced(() => this.#check());
+  readonly #timer = setInterval(this.#poll, pollMs).unref();
+  #legacySizes = '';
+  #legacyChecksums = '';
+  /** When the next listing is needed. */
+  #dueMs = 0;
+  #retryMs = retryMsMin;
+  #isUrgent = false;
+
+  constructor() {
+    void this.#poll();
+  }
+
+  /** The listener is called when `texts` or `error` has changed. @returns the way to stop listening */
+  onChange(listener: () => void): () => void {
+    this.#listeners.add(listener);
+    return () => this.#listeners.delete(listener);
+  }
+
+  /** Resolves when `texts` has all changes from before the call. */
+  refresh(): Promise<void> {
+    this.#isUrgent = true;
+    return this.#poll();
+  }
+
+  /** A current listing with the elements of all sets. It can take seconds. */
+  async withElements(): Promise<RulesetTexts> {
+    await this.refresh();
+    const { nft = '', saved = {} } = this.texts ?? {};
+    if (!/^\t(?:set|map) /m.test(nft)) return { nft, saved };
+    return { nft: (await this.#run('nft', '--stateless', 'list', 'ruleset')).text, saved };
+  }
+
+  stop(): void {
+    clearInterval(this.#timer);
+    this.#stopped.abort();
+    this.#listeners.clear();
+    this.#changes.close();
+  }
+
+  async #check(): Promise<void> {
+    if (this.#stopped.signal.aborted) return;
+    const [isUrgent, startMs, { texts, error }] = [this.#isUrgent, performance.now(), this];
+    this.#isUrgent = false;
+    try {
+      if (this.#changes.take().hasRules || (isUrgent && error !== null)) this.#dueMs = 0;
+      if (this.#hasLegacyChanged(isUrgent)) this.#dueMs = 0;
+      if (startMs < this.#dueMs || !(isUrgent || this.#budget.isAvailable)) return;
+      await this.#list();
+    } catch (cause) {
+      this.error = messageOf(cause);
+    }
+    this.#budget.ran(startMs);
+    this.#dueMs = this.error === null ? Number.POSITIVE_INFINITY : startMs + this.#retryMs;
+    this.#retryMs = this.error === null ? retryMsMin : Math.min(4 * this.#retryMs, retryMsMax);
+    if (this.texts === texts && this.error === error) return;
+    for (const listener of this.#listeners) listener();
+  }
+
+  /** Legacy iptables has no events. Most changes alter a table's size, and the checksum finds the others. */
+  #hasLegacyChanged(isUrgent: boolean): boolean {
+    const families = [...this.#legacy.values()];
+    const sizes = families.map((it) => it.sizes()).join('');
+    const isDue = sizes !== '' && (isUrgent || this.#legacyPace.isDue);
+    if (sizes === this.#legacySizes && !isDue) return false;
+    const [before, startMs] = [this.#legacyChecksums, performance.now()];
+    this.#legacyChecksums = families.map((it) => it.checksum()).join();
+    this.#legacySizes = sizes;
+    this.#legacyPace.ran(startMs);
+    return this.#legacyChecksums !== before;
+  }
+
+  async #list(): Promise<void> {
+    const nft = await this.#run('nft', '--stateless', '--terse', 'list', 'ruleset');
+    const saved: Record<string, string> = {};
+    let error = nft.isMissing ? null : nft.error;
+    // nft cannot show the options of every match of iptables-nft.
+    const needsSave = nft.isMissing || /^\t\t(?:[^"\n]|"[^"\n]*")*?(?:\bxt |# )/m.test(nft.text);
+    for (const [tool, legacy] of this.#legacy) {
+      const output = await this.#run(`${tool}-save`);
+      saved[tool] = output.text;
+      if (legacy.sizes() !== '') saved[`${tool}-legacy`] = await this.#listLegacy(tool, legacy);
+      if (needsSave && this.#legacySizes === '') error ??= output.error;
+    }
+    this.texts = { nft: nft.text, saved };
+    this.error = error;
+  }
+
+  async #listLegacy(tool: string, legacy: LegacyIptables): Promise<string> {
+    const { text, error } = await this.#run(`${tool}-legacy-save`);
+    if (error === null) return text;
+    const lines: string[] = [];
+    await inSlices(legacy.listing(), (line) => lines.push(line));
+    return `${lines.join('\n')}\n`;
+  }
+
+  #run(file: string, ...args: readonly string[]): Promise<ToolOutput> {
+    return toolOutput(file, args, this.#stopped.signal);
+  }
+}

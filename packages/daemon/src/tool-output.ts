@@ -1,0 +1,48 @@
+import { execFile } from 'node:child_process';
+import { setTimeout as delay } from 'node:timers/promises';
+
+/** Forking blocks the event loop, about 10 ms per 100 MiB of memory. The pause after each fork is so many times as long. */
+const pauseAfterFork = 4;
+const timeoutMs = 30_000;
+const outputBytesMax = 64 * 1024 * 1024;
+/** A service's PATH may lack where the tools are. */
+const toolPath = `${process.env['PATH'] ?? ''}:/usr/sbin:/sbin`;
+
+export interface ToolOutput {
+  /** Empty after an error. */
+  readonly text: string;
+  readonly error: string | null;
+  readonly isMissing: boolean;
+}
+
+/** Runs a program that lists rules or sets. */
+export async function toolOutput(
+  file: string,
+  args: readonly string[],
+  signal: AbortSignal,
+): Promise<ToolOutput> {
+  const startMs = performance.now();
+  const env = { ...process.env, PATH: toolPath, LC_ALL: 'C' };
+  const output = new Promise<ToolOutput>((resolve) => {
+    execFile(
+      file,
+      args,
+      { timeout: timeoutMs, maxBuffer: outputBytesMax, env, signal },
+      (failure, text, stderr) => {
+        if (failure === null) return resolve({ text, error: null, isMissing: false });
+        const isMissing = failure.code === 'ENOENT';
+        const reason = /^[^#\n].*/m.exec(stderr)?.[0] ?? failure.message;
+        resolve({
+          text: '',
+          error: isMissing ? `${file} is not installed` : `${file} failed: ${reason}`,
+          isMissing,
+        });
+      },
+    );
+  });
+  const [result] = await Promise.all([
+    output,
+    delay(pauseAfterFork * (performance.now() - startMs)),
+  ]);
+  return result;
+}
