@@ -165,11 +165,13 @@ describe('layers', () => {
     expect(wrong.map(({ path }) => path)).toEqual([]);
   });
 
-  it('the command line uses nothing of the daemon but its configuration and setup', () => {
+  it('the command line uses nothing of the daemon but its configuration, setup and host checks', () => {
     const wrong = files.filter(
       ({ package: name, imports }) =>
         name === '@raftwall/cli' &&
-        imports.some((it) => /^@raftwall\/daemon(?!\/(config|setup|keepalived-conf)$)/.test(it)),
+        imports.some((it) =>
+          /^@raftwall\/daemon(?!\/(config|setup|keepalived-conf|host-checks)$)/.test(it),
+        ),
     );
     expect(wrong.map(({ path }) => path)).toEqual([]);
   });
@@ -212,7 +214,8 @@ describe('layers', () => {
     expect(module?.imports).toEqual([]);
     const wrong = files.filter(
       ({ path, imports }) =>
-        path.startsWith('packages/daemon/src/config/') && imports.includes('@raftwall/netlink'),
+        /^packages\/daemon\/src\/(config|host-checks)\//.test(path) &&
+        imports.includes('@raftwall/netlink'),
     );
     expect(wrong.map(({ path }) => path)).toEqual([]);
   });

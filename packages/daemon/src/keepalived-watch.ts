@@ -1,7 +1,9 @@
 import { statSync } from 'node:fs';
+import { isDeepStrictEqual } from 'node:util';
 import type { KeepalivedProcess } from '@raftwall/keepalived';
 import {
   descendants,
+  type KeepalivedConf,
   KeepalivedConfError,
   type PriorityRule,
   priorityRuleOf,
@@ -20,6 +22,7 @@ export class KeepalivedWatch {
   readonly #trackFiles: readonly string[];
   readonly #process: Pick<KeepalivedProcess, 'isRunning' | 'configFile' | 'configId'>;
   #rules = new Map<string, PriorityRule | null>();
+  #conf: KeepalivedConf | null = null;
   #includes: readonly string[] = [];
   #signature = '';
   #readAtMs = 0;
@@ -30,6 +33,11 @@ export class KeepalivedWatch {
   ) {
     this.#trackFiles = trackFiles;
     this.#process = process;
+  }
+
+  /** The same object until its content changes; null if keepalived is not running, or if it cannot be read. */
+  get conf(): KeepalivedConf | null {
+    return this.isRunning && this.#rules.size > 0 ? this.#conf : null;
   }
 
   /** @returns null if that is not known, or if keepalived does not use the file */
@@ -61,6 +69,7 @@ export class KeepalivedWatch {
   #read(file: string, configId: string | undefined): void {
     try {
       const { conf, top } = readKeepalivedSource(file, configId);
+      if (!isDeepStrictEqual(conf, this.#conf)) this.#conf = conf;
       this.#includes = [...new Set(descendants(top).map((it) => it.file))];
       this.#rules = new Map(this.#trackFiles.map((it) => [it, priorityRuleOf(conf, it)]));
     } catch (error) {

@@ -16,6 +16,7 @@ import {
 import { LeaderActivity, PrivateReadiness, VrrpActivity } from './activity.ts';
 import type { LocalAddresses } from './addresses.ts';
 import type { DaemonConfig, TrafficGroupOptions, VrrpOptions } from './config/options.ts';
+import type { KeepalivedConf } from './keepalived-conf/index.ts';
 import { keepalivedProblems } from './keepalived-health.ts';
 import { KeepalivedWatch } from './keepalived-watch.ts';
 import type { Logger } from './logger.ts';
@@ -30,6 +31,8 @@ export interface JoinedVrrp {
   follow(consensus: Consensus): void;
   /** Checks keepalived now. */
   problems(): readonly Problem[];
+  /** As of the last call of `problems`. */
+  conf(): KeepalivedConf | null;
   stop(): Promise<void>;
 }
 
@@ -90,6 +93,7 @@ export async function joinVrrp(
       const usesWeights = policyOf(vrrp.mode).electsWithoutQuorum;
       return keepalivedProblems({ node: config.node.id, fifo: vrrp.fifo, usesWeights }, checked);
     },
+    conf: () => watch.conf,
     stop: async () => {
       for (const group of groups.values()) group.stop();
       await fifo.stop();
@@ -197,6 +201,7 @@ function withoutVrrp(): JoinedVrrp {
     portsOf: () => ports,
     follow: (consensus) => activity.follow(consensus),
     problems: () => [],
+    conf: () => null,
     stop: () => Promise.resolve(),
   };
 }

@@ -34,7 +34,10 @@ import { ownAddresses, pkiOptions } from './enrollment/credentials.ts';
 import { Enrollment } from './enrollment/enrollment.ts';
 import { Renewal } from './enrollment/renewal.ts';
 import { Failure } from './failure.ts';
+import { FindingWatch } from './finding-watch.ts';
 import { type Host, joinHost } from './host.ts';
+import { ContinuousChecks } from './host-checks/continuous-checks.ts';
+import { thisHost } from './host-checks/host.ts';
 import { readFirewallFacts, readWitnessFacts } from './host-facts.ts';
 import { HostHealth } from './host-health.ts';
 import type { Logger } from './logger.ts';
@@ -371,9 +374,24 @@ class WiredNode implements RunningNode {
     });
   }
 
+  #watchFindings(): FindingWatch {
+    return new FindingWatch({
+      checks: new ContinuousChecks(thisHost),
+      logger: this.#logger,
+      inputs: () => ({
+        config: this.#config,
+        status: this.#healthWatch?.status ?? null,
+        conf: this.#host?.vrrp.conf() ?? null,
+        rules: this.#host?.ruleset.texts ?? null,
+        eventBufferBytes: this.#host?.kernel.eventBufferBytes ?? 0,
+      }),
+    });
+  }
+
   #makeAdmin(member: Member, tcp: TcpTransport, share: LoopShare): Admin {
     const { cluster, node } = this.#config;
     const probe = new UdpProbe({ ...udpProbeDefaults, virtualAddresses: cluster.virtualAddresses });
+    const findings = this.#watchFindings();
     const host = new HostHealth(
       { node: node.id },
       {
@@ -385,13 +403,14 @@ class WiredNode implements RunningNode {
     );
     const admin = new Admin(adminOptions(this.#config), member, probe, () => share.turn('scans'), {
       contactOf: (peer) => tcp.contactOf(peer),
-      problems: () => [...host.problems, ...(this.#refusedPeers?.problems ?? [])],
+      problems: () => [...findings.addTo(host.problems), ...(this.#refusedPeers?.problems ?? [])],
     });
     const watch = new HealthWatch({
       ...{ node: member, board: admin.board, logger: this.#logger },
       poll: () => {
         void this.#drift?.check(this.#config);
         host.poll();
+        void findings.poll();
         this.#enrollment?.poll();
       },
       sendNote: () => tcp.sendNote(),

@@ -36,5 +36,6 @@ export {
 } from './admin-client.ts';
 export { BadAnswerError, RefusedError, UnreachableError } from './errors.ts';
 export { FetchTransport } from './fetch-transport.ts';
+export { groupedAdvice } from './grouped-advice.ts';
 export { type ClientTarget, NodeTransport } from './node-transport.ts';
 export type { Transport } from './transport.ts';

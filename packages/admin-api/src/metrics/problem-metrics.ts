@@ -1,7 +1,7 @@
 import type { AdminPort } from '@raftwall/replicator';
 import { Gauge, type Registry } from 'prom-client';
 
-/** One series for each problem that the status lists. */
+/** One series for each problem and piece of advice that the status lists. */
 export function registerProblemMetrics(registry: Registry, node: Pick<AdminPort, 'status'>): void {
   new Gauge({
     name: 'raftwall_problem',
@@ -12,6 +12,18 @@ export function registerProblemMetrics(registry: Registry, node: Pick<AdminPort,
       this.reset();
       for (const { code, severity, member } of node.status().health?.problems ?? []) {
         this.set({ code, severity, member: member ?? '' }, 1);
+      }
+    },
+  });
+  new Gauge({
+    name: 'raftwall_advice',
+    help: '1 for each kind of setting to review on a member; a working site may have it on purpose',
+    labelNames: ['code', 'member'],
+    registers: [registry],
+    collect() {
+      this.reset();
+      for (const { code, member } of node.status().health?.advice ?? []) {
+        this.set({ code, member: member ?? '' }, 1);
       }
     },
   });

@@ -22,7 +22,9 @@ const ActivationSchema = schemaOf<ActivationView>()(
 const FailoverSchema = schemaOf<Failover>()(
   Type.Object(
     {
-      index: Type.Number({ description: 'Index of the activation in the log.' }),
+      index: Type.Number({
+        description: 'Index of the activation in the log; 0 while that waits for a quorum.',
+      }),
       group: Type.String(),
       epoch: Type.Number(),
       from: Type.Union([Type.String(), Type.Null()], {

@@ -256,6 +256,15 @@ const VerifyingSchema = Type.Object(
   { description: 'Progress of the verification that runs on this node.' },
 );
 
+const HealthProblemSchema = Type.Object({
+  code: Type.String({ description: 'Stable; the troubleshooting page lists all codes.' }),
+  severity: Type.Union([Type.Literal('warning'), Type.Literal('error')]),
+  member: Nullable(Type.String({ description: 'null for a problem of the whole cluster.' })),
+  message: Type.String(),
+  cause: Type.String(),
+  remedy: Type.String(),
+});
+
 const HealthSchema = Type.Object(
   {
     severity: Type.Union([Type.Literal('ok'), Type.Literal('warning'), Type.Literal('error')], {
@@ -275,16 +284,12 @@ const HealthSchema = Type.Object(
       description: 'Members that are known to carry traffic.',
     }),
     standbys: Type.Array(Type.String(), { description: 'Members that can take over.' }),
-    problems: Type.Array(
-      Type.Object({
-        code: Type.String({ description: 'Stable; the troubleshooting page lists all codes.' }),
-        severity: Type.Union([Type.Literal('warning'), Type.Literal('error')]),
-        member: Nullable(Type.String({ description: 'null for a problem of the whole cluster.' })),
-        message: Type.String(),
-        cause: Type.String(),
-        remedy: Type.String(),
+    problems: Type.Array(HealthProblemSchema, { description: 'Errors first.' }),
+    advice: Type.Optional(
+      Type.Array(HealthProblemSchema, {
+        description:
+          'Settings to review. They do not change the severity. Absent if there are none.',
       }),
-      { description: 'Errors first.' },
     ),
   },
   { description: 'The state of the cluster, as far as this node can know it.' },

@@ -1,8 +1,8 @@
 import { AdminClient, NodeTransport } from '@raftwall/admin-api/client';
+import { thisHost } from '@raftwall/daemon/host-checks';
 import type { Run } from '../context.ts';
 import { type DiagnosisOptions, diagnose } from '../doctor/diagnosis.ts';
 import { findingsText } from '../doctor/findings-text.ts';
-import { thisHost } from '../doctor/host.ts';
 import { EXIT } from '../exit-codes.ts';
 import { jsonText } from '../output/table.ts';
 

@@ -1,7 +1,7 @@
 import type { Coverage, NodeStatus } from '@raftwall/admin-api/client';
+import { error, type Finding, orOk, warning } from '@raftwall/daemon/host-checks';
 import { classText, coverageText } from '../output/coverage-text.ts';
 import { flowLine } from '../output/flow-line.ts';
-import { error, type Finding, orOk, warning } from './finding.ts';
 
 /** Nobody chooses these. The other reasons come from the filter, which may be meant. */
 const errors: ReadonlySet<Coverage['classes'][number]['reason']> = new Set([
@@ -18,7 +18,7 @@ export function coverageChecks({ coverage, active }: NodeStatus): Finding[] {
       meaning: 'it is not known which flows would survive a failover',
       remedy: 'run doctor again when a node of this version is active',
     };
-    return [warning('coverage.flows', trouble)];
+    return [warning('coverage.flows', { ...trouble, code: 'check-skipped' })];
   }
   const troubles = coverage.classes.map((it) =>
     (errors.has(it.reason) ? error : warning)('coverage.flows', {

@@ -6,20 +6,33 @@ import {
   UnreachableError,
 } from '@raftwall/admin-api/client';
 import { ConfigError, formatFault, type LoadedConfig, parseConfig } from '@raftwall/daemon/config';
-import { KeepalivedConfError, readKeepalivedConf } from '@raftwall/daemon/keepalived-conf';
-import { certificateChecks } from './certificate-checks.ts';
-import { conntrackdChecks } from './conntrackd-checks.ts';
+import type { Host } from '@raftwall/daemon/host-checks';
+import {
+  certificateChecks,
+  codeOf,
+  configWarning,
+  conntrackdChecks,
+  error,
+  type Finding,
+  grantedBufferChecks,
+  keepalivedChecks,
+  keepalivedUserChecks,
+  kernelChecks,
+  ok,
+  rulesetChecks,
+  selinuxChecks,
+  siteOf,
+  warning,
+} from '@raftwall/daemon/host-checks';
+import {
+  type KeepalivedConf,
+  KeepalivedConfError,
+  readKeepalivedConf,
+} from '@raftwall/daemon/keepalived-conf';
 import { coverageChecks } from './coverage-checks.ts';
-import { error, type Finding, ok, warning } from './finding.ts';
 import { healthChecks } from './health-checks.ts';
-import type { Host } from './host.ts';
-import { keepalivedChecks } from './keepalived-checks.ts';
-import { keepalivedUserChecks } from './keepalived-user-checks.ts';
-import { grantedBufferChecks, kernelChecks } from './kernel-checks.ts';
 import { surveyChecks } from './member-checks.ts';
 import { natPortChecks } from './nat-port-checks.ts';
-import { rulesetChecks } from './ruleset-checks.ts';
-import { selinuxChecks } from './selinux-checks.ts';
 
 export interface DiagnosisOptions {
   readonly configFile: string;
@@ -46,12 +59,23 @@ export async function diagnose(
   const config = loaded?.config ?? null;
   const isWitness = config?.node.witness === true;
   const daemon = await daemonChecks(clientFor(config));
-  return [
+  const local = [
     ...findings,
     ...(config === null ? [] : await certificateChecks(host, config)),
     ...(isWitness ? [] : await machineChecks(options, host, config, daemon.status)),
-    ...daemon.findings,
-  ];
+  ].map(withCode);
+  const own = daemon.status?.health?.problems.filter(({ member }) => member === config?.node.id);
+  // The daemon makes the same checks. Its report is kept if it is worse than the local finding.
+  const isRepeated = ({ check, code, severity, found }: Finding): boolean =>
+    check === 'daemon.health' &&
+    own?.some(({ message }) => message === found) === true &&
+    local.some((it) => it.code === code && (it.severity === 'error' || severity !== 'error'));
+  return [...local, ...daemon.findings.filter((it) => !isRepeated(it)).map(withCode)];
+}
+
+function withCode(finding: Finding): Finding {
+  const code = codeOf(finding);
+  return code === undefined ? finding : { ...finding, code };
 }
 
 async function readConfig(
@@ -84,17 +108,6 @@ async function readConfig(
   }
 }
 
-/** Warnings of the daemon's own, which say what to do in the same sentence. */
-function configWarning(text: string): Finding {
-  const [found = text, ...rest] = text.split(': ');
-  const advice = rest.join(': ');
-  return warning('config.warning', {
-    found,
-    meaning: advice === '' ? 'raftwalld logs this warning at startup' : advice,
-    remedy: 'see docs/reference/config.md',
-  });
-}
-
 async function machineChecks(
   options: DiagnosisOptions,
   host: Host,
@@ -102,8 +115,7 @@ async function machineChecks(
   status: NodeStatus | null,
 ): Promise<Finding[]> {
   const vrrp = config === null ? null : await vrrpChecks(options, host, config, status);
-  const others = status?.members.filter(({ id }) => id !== status.node) ?? [];
-  const elsewhere = [...(vrrp?.vips ?? []), ...others.flatMap(({ addresses = [] }) => addresses)];
+  const { elsewhere } = siteOf(status, vrrp?.conf ?? null);
   return [
     ...(await kernelChecks(host, config)),
     ...(await rulesetChecks(host, config && { config, elsewhere })),
@@ -117,23 +129,19 @@ async function vrrpChecks(
   host: Host,
   config: LoadedConfig['config'],
   status: NodeStatus | null,
-): Promise<{ readonly findings: readonly Finding[]; readonly vips: readonly string[] }> {
-  if (config.vrrp === null) return { findings: [], vips: [] };
-  const arePrioritiesKnown = status?.members.every(
-    ({ witness, vrrpPriorities = {} }) => witness || Object.keys(vrrpPriorities).length > 0,
-  );
+): Promise<{ readonly findings: readonly Finding[]; readonly conf: KeepalivedConf | null }> {
+  if (config.vrrp === null) return { findings: [], conf: null };
   try {
     const conf = readKeepalivedConf(keepalivedFile, keepalivedId);
     const findings = [
-      ...keepalivedChecks(conf, config, arePrioritiesKnown),
+      ...keepalivedChecks(conf, config, siteOf(status, conf).arePrioritiesKnown),
       ...(await keepalivedUserChecks(conf, config.vrrp, host)),
       ...(await selinuxChecks(
         [config.vrrp.fifo, ...config.vrrp.groups.map((it) => it.trackFile)],
         host,
       )),
     ];
-    const vips = conf.instances.flatMap(({ addresses }) => addresses.map(({ address }) => address));
-    return { findings, vips };
+    return { findings, conf };
   } catch (cause) {
     if (!(cause instanceof KeepalivedConfError)) throw cause;
     const trouble = {
@@ -141,7 +149,7 @@ async function vrrpChecks(
       meaning: 'the configurations of raftwalld and keepalived were not compared',
       remedy: 'fix the file or give its path with --keepalived, and run doctor as root',
     };
-    return { findings: [error('keepalived.file', trouble)], vips: [] };
+    return { findings: [error('keepalived.file', trouble)], conf: null };
   }
 }
 

@@ -1,5 +1,5 @@
+import { checkCodes, type Finding, type Severity } from '@raftwall/daemon/host-checks';
 import { type Style, styled, type Terminal } from '../terminal.ts';
-import type { Finding, Severity } from './finding.ts';
 
 const styles: Readonly<Record<Severity, Style>> = { ok: 'good', warning: 'warn', error: 'bad' };
 const order: readonly Severity[] = ['ok', 'warning', 'error'];
@@ -24,7 +24,8 @@ function findingText(
 ): string {
   const head = `${styled(terminal, styles[severity], severity.padEnd(7))}  ${check}: ${found}${code ? ` [${code}]` : ''}\n`;
   if (severity === 'ok') return head;
-  return `${head}${indent}${code ? 'cause:  ' : 'meaning:'} ${meaning}\n${indent}remedy:  ${remedy}\n`;
+  const label = code && !(check in checkCodes) ? 'cause:  ' : 'meaning:';
+  return `${head}${indent}${label} ${meaning}\n${indent}remedy:  ${remedy}\n`;
 }
 
 function plural(count = 0, word = ''): string {

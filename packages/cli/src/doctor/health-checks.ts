@@ -1,5 +1,5 @@
 import type { HealthProblem, NodeStatus } from '@raftwall/admin-api/client';
-import { error, type Finding, ok, warning } from './finding.ts';
+import { error, type Finding, ok, warning } from '@raftwall/daemon/host-checks';
 
 /** The check under which a problem is listed, by its code. These names are older than the codes, and scripts may use them. */
 const checks: readonly (readonly [code: RegExp, check: string])[] = [
@@ -46,6 +46,7 @@ function olderDaemon({ version, ready, witness, quorum, notReadyReason }: NodeSt
       : `is not ready: ${notReadyReason}`
     : 'has no quorum';
   return (state === null ? warning : error)('daemon.health', {
+    code: 'check-skipped',
     found: `raftwalld ${version} ${state ?? 'does not report its health'}`,
     meaning:
       'the running daemon is older than this command, so the cluster was checked only in part',

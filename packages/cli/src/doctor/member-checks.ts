@@ -1,5 +1,12 @@
 import type { SurveyNodeReport, SurveyReport } from '@raftwall/admin-api/client';
-import { error, type Finding, ok, orOk, type Severity, warning } from './finding.ts';
+import {
+  error,
+  type Finding,
+  ok,
+  orOk,
+  type Severity,
+  warning,
+} from '@raftwall/daemon/host-checks';
 
 /** Wall clocks that are farther apart make logs hard to lay side by side. */
 const clockSpreadMsMax = 1_000;

@@ -1,4 +1,5 @@
 import type { NodeStatus, SurveyReport } from '@raftwall/admin-api/client';
+import { error, type Finding, ok, orOk, warning } from '@raftwall/daemon/host-checks';
 import {
   type AddressSpan,
   addressSpan,
@@ -6,7 +7,6 @@ import {
   type SourceNatRule,
   sourceNatOf,
 } from '@raftwall/daemon/setup';
-import { error, type Finding, ok, orOk, warning } from './finding.ts';
 
 const check = 'members.nat-ports';
 /** Of each kind; the next run shows further ones. */

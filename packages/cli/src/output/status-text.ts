@@ -1,4 +1,5 @@
 import type { MemberStatus, NodeStatus } from '@raftwall/admin-api/client';
+import { groupedAdvice } from '@raftwall/admin-api/client';
 import { type Style, styled, type Terminal } from '../terminal.ts';
 import { coverageText } from './coverage-text.ts';
 import { pairs, table } from './table.ts';
@@ -45,6 +46,9 @@ function healthText({ health }: NodeStatus, paint: Paint, isBrief: boolean): str
       ...(isBrief ? [] : [`         cause:  ${cause}\n`, `         remedy: ${remedy}\n`]),
     ].join(''),
   );
+  for (const { code, message } of isBrief ? [] : groupedAdvice(health)) {
+    problems.push(`${paint('dim', `advice   ${message} [${code}]`)}\n`);
+  }
   const list = problems.length === 0 ? '' : `${problems.join('')}\n`;
   const isUnproven = health.severity === 'ok' && health.sessionsSafe === false;
   return `${paint(isUnproven ? 'warn' : styles[health.severity], health.summary)}\n\n${list}`;

@@ -1,4 +1,5 @@
 import type { DaemonConfig } from '@raftwall/daemon/config';
+import { keepalivedChecks } from '@raftwall/daemon/host-checks';
 import {
   all,
   descendants,
@@ -8,7 +9,6 @@ import {
   type Statement,
 } from '@raftwall/daemon/keepalived-conf';
 import { keepalivedWord, type PriorityBand } from '@raftwall/daemon/setup';
-import { keepalivedChecks } from '../doctor/keepalived-checks.ts';
 import type { Machine } from './machine.ts';
 import type { Placer } from './placement.ts';
 import { hasWeights } from './priorities.ts';

@@ -2,8 +2,8 @@ import { existsSync, statSync } from 'node:fs';
 import { userInfo } from 'node:os';
 import { join, resolve } from 'node:path';
 import { canonicalIp, type DaemonConfig } from '@raftwall/daemon/config';
+import { thisHost } from '@raftwall/daemon/host-checks';
 import { type FileRights, KeepalivedProcess, type PkiFiles } from '@raftwall/daemon/setup';
-import { thisHost } from '../doctor/host.ts';
 import { CommandError } from '../errors.ts';
 
 /** The options of the setup commands that describe this machine. */

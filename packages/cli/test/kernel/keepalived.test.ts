@@ -2,11 +2,10 @@ import { execFileSync } from 'node:child_process';
 import { chmodSync, chownSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseConfig } from '@raftwall/daemon/config';
+import { keepalivedUserChecks, thisHost } from '@raftwall/daemon/host-checks';
 import { type KeepalivedConf, readKeepalivedConf } from '@raftwall/daemon/keepalived-conf';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { TestNamespace } from '../../../netlink/test/support/namespace.ts';
-import { thisHost } from '../../src/doctor/host.ts';
-import { keepalivedUserChecks } from '../../src/doctor/keepalived-user-checks.ts';
 import { confSummary, dumpSummary, runKeepalived } from '../support/keepalived-dump.ts';
 import { directoryWith, FIXTURES } from '../support/keepalived-files.ts';
 

@@ -2,10 +2,9 @@ import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { AdminClient, SurveyReport } from '@raftwall/admin-api/client';
+import type { Finding, Host } from '@raftwall/daemon/host-checks';
 import { sampleCoverage, sampleStatus } from '../../../admin-api/test/fixtures/fake-node.ts';
 import { diagnose } from '../../src/doctor/diagnosis.ts';
-import type { Finding } from '../../src/doctor/finding.ts';
-import type { Host } from '../../src/doctor/host.ts';
 import { directoryWith } from './keepalived-files.ts';
 
 const deployed = (mode: string): string =>
@@ -113,6 +112,7 @@ function hostOf(patient: Patient): Host {
   return {
     read: async (file) => files[file] ?? null,
     output: async (file) => tools[file] ?? null,
+    processes: async () => patient.tools?.['pgrep']?.split('\n').filter(Boolean) ?? [],
     addresses: () => ['127.0.0.1', '10.77.0.1', '192.168.1.11', '192.168.1.100', 'fd00::11'],
     isRoot: true,
   };

@@ -2,12 +2,10 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { SurveyReport } from '@raftwall/admin-api/client';
 import { parseConfig } from '@raftwall/daemon/config';
+import type { Finding, Host } from '@raftwall/daemon/host-checks';
+import { grantedBufferChecks, keepalivedChecks, kernelChecks } from '@raftwall/daemon/host-checks';
 import { readKeepalivedConf } from '@raftwall/daemon/keepalived-conf';
 import { expect, it } from 'vitest';
-import type { Finding } from '../../src/doctor/finding.ts';
-import type { Host } from '../../src/doctor/host.ts';
-import { keepalivedChecks } from '../../src/doctor/keepalived-checks.ts';
-import { grantedBufferChecks, kernelChecks } from '../../src/doctor/kernel-checks.ts';
 import { directoryWith } from '../support/keepalived-files.ts';
 
 type Settings = Record<string, string | null>;

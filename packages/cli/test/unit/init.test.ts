@@ -11,9 +11,9 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { type DaemonConfig, parseConfig } from '@raftwall/daemon/config';
+import { keepalivedChecks } from '@raftwall/daemon/host-checks';
 import { readKeepalivedConf } from '@raftwall/daemon/keepalived-conf';
 import { describe, expect, it } from 'vitest';
-import { keepalivedChecks } from '../../src/doctor/keepalived-checks.ts';
 import { directoryWith } from '../support/keepalived-files.ts';
 import { runMain } from '../support/run-main.ts';
 

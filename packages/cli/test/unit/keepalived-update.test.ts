@@ -1,10 +1,10 @@
 import { chmodSync, chownSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { keepalivedChecks } from '@raftwall/daemon/host-checks';
 import { priorityRuleOf, readKeepalivedConf } from '@raftwall/daemon/keepalived-conf';
 import { livenessScript } from '@raftwall/daemon/setup';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { keepalivedChecks } from '../../src/doctor/keepalived-checks.ts';
 import { directoryWith } from '../support/keepalived-files.ts';
 import { type PlannedFirewall, plannedFirewalls } from '../support/planned-cluster.ts';
 import { runMain } from '../support/run-main.ts';

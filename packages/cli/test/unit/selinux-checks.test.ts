@@ -1,6 +1,6 @@
+import type { Finding } from '@raftwall/daemon/host-checks';
+import { selinuxChecks } from '@raftwall/daemon/host-checks';
 import { expect, it } from 'vitest';
-import type { Finding } from '../../src/doctor/finding.ts';
-import { selinuxChecks } from '../../src/doctor/selinux-checks.ts';
 
 const directory = '/var/lib/raftwall/keepalived';
 const [fifo, ready] = [`${directory}/fifo`, `${directory}/ready`];

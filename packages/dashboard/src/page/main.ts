@@ -125,16 +125,17 @@ function verdictText({ tone, headline, reasons }: Verdict): HTMLElement[] {
 function reasonItem({ text, code, tone = 'bad', advice = '' }: Reason, at: number): HTMLElement {
   if (code === undefined) return element('li', {}, text);
   const message = element('span', { class: 'message' }, text);
-  const severity = badge(tone, tone === 'bad' ? 'error' : 'warning');
+  const isAdvice = tone === 'plain';
+  const severity = badge(tone, isAdvice ? 'advice' : tone === 'bad' ? 'error' : 'warning');
   const words = advice.split('`').map((it, i) => (i % 2 === 0 ? it : element('code', {}, it)));
   // Only the worst problem is open, so that the members stay in view on a phone.
   const details = element(
     'details',
-    at === 0 ? { open: '' } : {},
+    at === 0 && !isAdvice ? { open: '' } : {},
     element('summary', {}, severity, ' ', message),
     element('small', {}, ...words, ` [${code}]`),
   );
-  return element('li', { 'data-problem': code }, details);
+  return element('li', { [isAdvice ? 'data-advice' : 'data-problem']: code }, details);
 }
 
 function pictureModel(status: NodeStatus): PictureModel {

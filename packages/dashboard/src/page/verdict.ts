@@ -1,4 +1,4 @@
-import type { NodeStatus } from '@raftwall/admin-api/client';
+import { groupedAdvice, type NodeStatus } from '@raftwall/admin-api/client';
 
 /** The top of the page. */
 export interface Verdict {
@@ -12,7 +12,7 @@ export interface Reason {
   readonly text: string;
   /** Of a problem that the node reports. */
   readonly code?: string;
-  readonly tone?: Verdict['tone'];
+  readonly tone?: Verdict['tone'] | 'plain';
   readonly advice?: string;
 }
 
@@ -30,10 +30,13 @@ export function verdictOf({ health }: NodeStatus): Verdict {
   const reasons = health.problems.map(({ code, severity, message, cause, remedy }) => {
     return { text: message, code, tone: TONES[severity], advice: `${cause} ${remedy}` };
   });
+  const advice = groupedAdvice(health).map(({ code, message, cause, remedy }): Reason => {
+    return { text: message, code, tone: 'plain', advice: `${cause} ${remedy}` };
+  });
   const isUnproven = health.severity === 'ok' && health.sessionsSafe === false;
   return {
     tone: isUnproven ? 'warning' : TONES[health.severity],
     headline: health.summary,
-    reasons,
+    reasons: [...reasons, ...advice],
   };
 }

@@ -15,6 +15,15 @@ function sysctlCase(check: string, wrong: string, remedy: RegExp): RemedyCase {
 /** The services, sysctls and configuration of one firewall. */
 export const hostCases: readonly RemedyCase[] = [
   sysctlCase('kernel.events', 'net.netfilter.nf_conntrack_events=0', /(sysctl -w \S+_events=\d)/),
+  {
+    name: 'kernel-events-off',
+    cause: ({ fw3 }) =>
+      fw3
+        .type('sysctl -w net.netfilter.nf_conntrack_events=0')
+        .then(() => fw3.problem('kernel-events-off')),
+    remedy: /Run `(sysctl -w \S+)` there/,
+    apply: typeOnFw3,
+  },
   sysctlCase(
     'kernel.tcp-loose',
     'net.netfilter.nf_conntrack_tcp_loose=1',

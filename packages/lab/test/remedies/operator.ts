@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { AdminClient, NodeTransport } from '@raftwall/admin-api/client';
+import type { Finding } from '@raftwall/daemon/host-checks';
 import { type Document, parseDocument } from 'yaml';
-import type { Finding } from '../../../cli/src/doctor/finding.ts';
 import { CommandFailedError, waitFor } from '../../src/index.ts';
 import { Machine } from '../setup/machine.ts';
 

@@ -3,9 +3,11 @@ import { join } from 'node:path';
 import ts from 'typescript';
 
 const packages = join(import.meta.dirname, '../../..');
-const doctor = 'cli/src/doctor';
+const doctor = ['cli/src/doctor', 'daemon/src/host-checks'];
 const files = [
-  ...readdirSync(join(packages, doctor)).map((name) => `${doctor}/${name}`),
+  ...doctor.flatMap((folder) =>
+    readdirSync(join(packages, folder)).map((name) => `${folder}/${name}`),
+  ),
   'replicator/src/views/reasons.ts',
   'daemon/src/failure-text.ts',
   'daemon/src/config/certificate-terms.ts',

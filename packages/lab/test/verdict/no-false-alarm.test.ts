@@ -21,9 +21,10 @@ async function scenario(cluster: Cluster) {
   const { hostA: a, hostB: b } = cluster.topology;
   const sessions = await Sessions.open(cluster, { sessions: 100, intervalMs: 1_000 });
   const others = await Promise.all(
-    [...Object.values(PORTS).map((echoPort) => ({ echoPort })), { echoPort: 7_006, host: plan.hostB6 }].map(
-      (target) => Traffic.open({ a, b }, { ...target, sessions: 10, intervalMs: 1_000 }),
-    ),
+    [
+      ...Object.values(PORTS).map((echoPort) => ({ echoPort })),
+      { echoPort: 7_006, host: plan.hostB6 },
+    ].map((target) => Traffic.open({ a, b }, { ...target, sessions: 10, intervalMs: 1_000 })),
   );
   const client = await Datagrams.open(a, plan.hostA, UDP_PORTS);
   const server = await Datagrams.open(b, plan.hostB, [53]);
@@ -36,7 +37,8 @@ async function scenario(cluster: Cluster) {
       await beside();
       const { node, health, members } = await cluster.firewalls[looks++ % 3].raftwall.status();
       const messages = health.problems.map(({ message }) => message);
-      if (!health.sessionsSafe || messages.length > 0) alarms.push([new Date(), node, health.summary, ...messages]);
+      if (!health.sessionsSafe || messages.length > 0)
+        alarms.push([new Date(), node, health.summary, ...messages]);
       delays.push(members[2].proof?.delayMs);
     }
   };
@@ -57,7 +59,9 @@ async function scenario(cluster: Cluster) {
     expect(alarms.slice(0, 5)).toEqual([]);
   }
   delays.sort((left, right) => left - right);
-  console.log(`${looks} verdicts, ${served} short connections, proof delay p50 ${delays[looks >> 1]} ms, max ${delays.at(-1)} ms`);
+  console.log(
+    `${looks} verdicts, ${served} short connections, proof delay p50 ${delays[looks >> 1]} ms, max ${delays.at(-1)} ms`,
+  );
   expect(served).toBeGreaterThan(3_000 * MINUTES);
 }
 

@@ -131,7 +131,11 @@ export class Admin implements AdminPort {
   }
 
   failovers(): readonly Failover[] {
-    return failoversOf(this.#node.dependencies.state.activations.decided);
+    const { dependencies, parts } = this.#node;
+    return [
+      ...failoversOf(dependencies.state.activations.decided),
+      ...parts.promotionTimes.unlogged,
+    ];
   }
 
   async transfer(target: string, group: string | null = null): Promise<void> {

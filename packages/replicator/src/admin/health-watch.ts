@@ -33,6 +33,8 @@ interface Tracked {
 
 /** Checks the health twice a second. It logs each problem when it begins and ends, and keeps the other members informed. */
 export class HealthWatch {
+  /** As of the last check. */
+  status: NodeStatus | null = null;
   readonly #dependencies: HealthWatchDependencies;
   readonly #recorder: TakeoverRecorder;
   readonly #alarm: Alarm;
@@ -79,6 +81,7 @@ export class HealthWatch {
     this.#alarm.set(nowMs + intervalMs);
     poll();
     const status = board.status();
+    this.status = status;
     const report = JSON.stringify(board.reportOf(status.node));
     if (report !== this.#sent) sendNote();
     this.#sent = report;

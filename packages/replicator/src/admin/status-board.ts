@@ -2,6 +2,8 @@ import type { PeerContact } from 'raft-ts';
 import { behindOf } from '../cluster/join-progress.ts';
 import { forwardingStandbys, healthOf, quorumText } from '../health/assessment.ts';
 import { type ConnectionProblem, connectionProblem } from '../health/connection-problem.ts';
+import { HarmWatch } from '../health/harm-watch.ts';
+import { MasterOrder } from '../health/master-order.ts';
 import { problem } from '../health/problems.ts';
 import { ProofBoard } from '../health/proof-board.ts';
 import {
@@ -28,9 +30,6 @@ export interface HealthSources {
 
 const noSources: HealthSources = { contactOf: () => null, problems: () => [] };
 
-/** For so long after an unprotected flow, it counts as a problem. */
-const unprotectedMs = 300_000;
-
 interface Received {
   readonly report: Report;
   readonly lag: number;
@@ -46,8 +45,8 @@ export class StatusBoard {
   readonly #received = new Map<string, Received>();
   /** This node's report, as of the last status. */
   #own: Report | null = null;
-  /** By reason: the count, and when it last rose. */
-  readonly #unprotected = new Map<string, { readonly flows: number; readonly atMs: number }>();
+  readonly #harm = new HarmWatch();
+  readonly #masters = new MasterOrder();
 
   constructor(mode: VrrpMode | null, node: AdministeredNode, sources: HealthSources = noSources) {
     this.#mode = mode;
@@ -105,13 +104,17 @@ export class StatusBoard {
       coverage: this.#node.coverage.current(consensus),
       groups: this.#groups(locals),
       members: this.#proofs.withProofs(
-        peers.map(({ member }) => member),
+        this.#masters.withoutReplaced(
+          peers.map(({ member }) => member),
+          nowMs,
+        ),
         nowMs,
       ),
       verifying: parts.verification.progress,
       ...kernelSide,
     };
     const connections = peers.flatMap(({ connection }) => connection?.problem ?? []);
+    this.#harm.observe(status, nowMs);
     return this.#withHealth(status, connections);
   }
 
@@ -137,10 +140,12 @@ export class StatusBoard {
   }
 
   #ownReport(side: KernelSide): Report {
-    const { locals, packets, notReadyReason, kernel, sync, routing } = side;
+    const { locals, packets, notReadyReason, kernel, routing } = side;
     const { node, replication, version } = this.#node.options;
     const states = [...locals].flatMap(([name, { vrrp }]) => (vrrp ? { name, ...vrrp } : []));
-    const problems = [...this.#sources.problems(), ...this.#unprotectedProblems(sync)];
+    const { counters, clock } = this.#node.dependencies;
+    const harm = this.#harm.problems(node, counters, clock.nowMs());
+    const problems = [...this.#sources.problems(), ...harm];
     problems.push(...(packets?.problems ?? []), ...routingProblems(node, routing));
     // In mode strict the track file itself puts a standby into FAULT.
     const isFaulty = states.some(
@@ -166,20 +171,6 @@ export class StatusBoard {
       ...(packets && { traffic: packets.traffic, asymmetric: packets.asymmetric }),
       problems,
     };
-  }
-
-  #unprotectedProblems(sync: KernelSide['sync']): Problem[] {
-    const { options, dependencies } = this.#node;
-    const nowMs = dependencies.clock.nowMs();
-    const reasons = Object.entries(sync?.unprotected ?? {}).flatMap(([reason, flows]) => {
-      const known = this.#unprotected.get(reason) ?? { flows: 0, atMs: Number.NEGATIVE_INFINITY };
-      const atMs = flows > known.flows ? nowMs : known.atMs;
-      this.#unprotected.set(reason, { flows, atMs });
-      return nowMs - atMs < unprotectedMs ? reason : [];
-    });
-    if (reasons.length === 0) return [];
-    const text = `${options.node} forwarded unprotected flows in mode sync in the last 5 minutes (${reasons.join(', ')}).`;
-    return [problem('sync-unprotected', options.node, text)];
   }
 
   /** A member that returns may run another release, which sends no report. */

@@ -1,5 +1,5 @@
 import type { Promotion } from '../cluster/promotion-times.ts';
-import { failoversOf } from '../health/failover-history.ts';
+import { descriptions, failoversOf } from '../health/failover-history.ts';
 import { encodeTakeover, takeoverTopic } from '../log/activation-log.ts';
 import { giveAnswer } from '../log/answer.ts';
 import { CommandKind } from '../log/command.ts';
@@ -23,6 +23,8 @@ export class TakeoverRecorder {
   readonly #board: StatusBoard;
   /** Each waits `verdictMs` at most. */
   #waiting: readonly Promotion[] = [];
+  /** Group names. A daemon that starts as MASTER has not taken over, even if its checkpoint names another node. */
+  readonly #wasBackup = new Set<string>();
 
   constructor(node: AdministeredNode, board: StatusBoard) {
     this.#node = node;
@@ -32,6 +34,29 @@ export class TakeoverRecorder {
   check(status: NodeStatus): void {
     const ended = this.#node.parts.promotionTimes.takeEnded();
     this.#waiting = [...this.#waiting, ...ended].filter((it) => !this.#record(it, status));
+    for (const { name, local } of status.groups) {
+      if (local?.vrrp?.state !== 'MASTER') this.#wasBackup.add(name);
+      else if (!status.quorum && this.#wasBackup.has(name)) this.#noteUnlogged(name, status);
+    }
+  }
+
+  /** The activation has to wait for a quorum. By then the former MASTER may be back, and show nothing of the cause. */
+  #noteUnlogged(group: string, status: NodeStatus): void {
+    const { dependencies, parts } = this.#node;
+    const { node: from, epoch: before } = dependencies.state.group(group);
+    if (!from || from === status.node) return;
+    const promotion = parts.promotionTimes.promotionOf(group, before + 1);
+    const { epoch, masterAtMs, unlogged } = promotion;
+    const sinceMs = dependencies.clock.nowMs() - masterAtMs;
+    if (unlogged !== null || sinceMs < reportMs) return;
+    const cause = this.#causeOf({ from, group }, { ...promotion, activeAtMs: masterAtMs }, status);
+    if (cause === null) return;
+    parts.promotionTimes.noteUnlogged({
+      ...{ index: 0, group, epoch, from, to: status.node, cause },
+      atMs: Math.round(Date.now() - sinceMs),
+      durationMs: null,
+      description: descriptions[cause](from),
+    });
   }
 
   /** @returns false while the cause is not clear */
@@ -67,11 +92,12 @@ export class TakeoverRecorder {
   }
 
   #causeOf(
-    { from, group }: Failover,
+    { from, group }: Pick<Failover, 'from' | 'group'>,
     promotion: Promotion,
     status: NodeStatus,
   ): FailoverCause | null {
     if (from === null) return promotion.epoch === 1 ? 'first-start' : 'unknown';
+    if (promotion.unlogged?.from === from) return promotion.unlogged.cause;
     if (promotion.plan !== null) return promotion.plan;
     const member = status.members.find(({ id }) => id === from);
     if (!member?.reachable) return 'node-lost';

@@ -5,7 +5,7 @@ import {
   FlowRecord,
   type FlowTable,
 } from '@raftwall/flow-table';
-import { ConntrackStatus } from '@raftwall/netlink/constants';
+import { ConntrackStatus, Protocol } from '@raftwall/netlink/constants';
 import type { Domain } from '../flows/domain.ts';
 import { markOf, sameReply } from '../flows/flow-place.ts';
 import { copyOfFlow } from '../flows/packed-flows.ts';
@@ -14,6 +14,7 @@ import type { UnprotectedReason } from '../metrics.ts';
 import type { Consensus, HeldReply, Kernel, ReplyQueue } from '../ports.ts';
 import { Alarm } from '../tasks.ts';
 import type { Capture, SyncEvents } from './capture.ts';
+import { ExpectedReplies } from './expected-replies.ts';
 import { UnprotectedFlows, type UnprotectedFlowsDependencies } from './unprotected-flows.ts';
 
 /** What the gate needs of a flow's traffic group. */
@@ -52,6 +53,7 @@ export class SyncGate implements SyncEvents {
   readonly #deadlineMs: number;
   readonly #dependencies: SyncGateDependencies;
   readonly #unprotected: UnprotectedFlows;
+  readonly #expected: ExpectedReplies;
   readonly #alarm: Alarm;
   /** By tuple, oldest first. */
   readonly #held = new Map<string, Held>();
@@ -65,6 +67,9 @@ export class SyncGate implements SyncEvents {
     this.#deadlineMs = deadlineMs;
     this.#dependencies = dependencies;
     this.#unprotected = new UnprotectedFlows(dependencies);
+    this.#expected = new ExpectedReplies(dependencies.clock, (flow) =>
+      this.#unprotected.count(flow, 'not-held'),
+    );
     this.#alarm = new Alarm(dependencies.clock, () => this.check());
   }
 
@@ -74,11 +79,13 @@ export class SyncGate implements SyncEvents {
 
   stop(): void {
     this.#alarm.stop();
+    this.#expected.stop();
     for (const held of this.#held.values()) this.#release(held);
     this.#send();
   }
 
   onNew(flow: FlowFields): void {
+    if (!this.#expected.isEmpty) this.#expected.giveUp(this.#nameOf(flow));
     this.#unprotected.onNew(flow);
     if (flow.zone === 0 && this.#zones.size === 0) return;
     const name = this.#nameOf(flow);
@@ -89,7 +96,11 @@ export class SyncGate implements SyncEvents {
 
   onReplied(flow: FlowFields): void {
     // A packet in the original direction delivers the event of a reply that is still held.
-    if (!this.#held.has(this.#nameOf(flow))) this.#unprotected.count(flow, 'not-held');
+    const name = this.#nameOf(flow);
+    if (this.#held.has(name)) return;
+    // Every SYN-ACK is queued. Other replies are queued only until one has passed, so a queued one proves that none has.
+    if (flow.protocol === Protocol.tcp) this.#unprotected.count(flow, 'not-held');
+    else this.#expected.add(name, flow);
   }
 
   /** Call it when the table, a role or the quorum has changed. */
@@ -113,6 +124,7 @@ export class SyncGate implements SyncEvents {
     const added: Held[] = [];
     for (const { id, key } of replies) {
       const name = this.#nameOf(key);
+      this.#expected.onHeld(name);
       let held = this.#held.get(name);
       if (held === undefined) {
         held = { name, key, packets: [], deadlineMs, found: null, isProposed: false };

@@ -1,5 +1,6 @@
 import type { Activity, Clock } from '../ports.ts';
 import type { Role } from '../role/state.ts';
+import type { Failover } from '../views/health.ts';
 
 /** How this node became active in a traffic group. The times are monotonic. */
 export interface Promotion {
@@ -10,6 +11,8 @@ export interface Promotion {
   readonly activeAtMs: number;
   /** The planned move that came just before, if any. */
   readonly plan: 'transfer' | 'drain' | null;
+  /** The takeover as it was judged at the time, if there was no quorum then. */
+  readonly unlogged: Failover | null;
 }
 
 interface TimedGroup {
@@ -30,6 +33,8 @@ export class PromotionTimes {
   readonly #masterAtMs = new Map<string, number>();
   /** By group: the newest planned move, and the epoch that it is to end. */
   readonly #plans = new Map<string, { plan: Promotion['plan']; epoch: number; atMs: number }>();
+  /** By group. */
+  readonly #unlogged = new Map<string, Failover>();
   #begun: readonly Promotion[] = [];
 
   constructor(groups: readonly TimedGroup[], clock: Clock) {
@@ -43,6 +48,7 @@ export class PromotionTimes {
       const check = (): void => {
         const isMaster = activity.state === 'MASTER';
         if (isMaster && !wasMaster) this.#masterAtMs.set(name, this.#clock.nowMs());
+        if (!isMaster) this.#unlogged.delete(name);
         wasMaster = isMaster;
       };
       activity.onChange(check);
@@ -57,18 +63,33 @@ export class PromotionTimes {
 
   /** The log has accepted an activation that this run of the daemon proposed. */
   noteActivation(group: string, epoch: number): void {
+    this.#begun = [...this.#begun, this.promotionOf(group, epoch)].slice(-promotionsMax);
+    this.#unlogged.delete(group);
+  }
+
+  /** The takeovers of this MASTER whose activation waits for a quorum. */
+  get unlogged(): readonly Failover[] {
+    return [...this.#unlogged.values()];
+  }
+
+  noteUnlogged(failover: Failover): void {
+    this.#unlogged.set(failover.group, failover);
+  }
+
+  /** As if the activation were applied now. */
+  promotionOf(group: string, epoch: number): Promotion {
     const activeAtMs = this.#clock.nowMs();
     const planned = this.#plans.get(group);
     const isPlanned = planned?.epoch === epoch - 1 && activeAtMs - planned.atMs < planMs;
     const masterAtMs = this.#masterAtMs.get(group) ?? activeAtMs;
-    const promotion = {
+    return {
       group,
       epoch,
       masterAtMs,
       activeAtMs,
       plan: isPlanned ? planned.plan : null,
+      unlogged: this.#unlogged.get(group) ?? null,
     };
-    this.#begun = [...this.#begun, promotion].slice(-promotionsMax);
   }
 
   /** Each promotion once, when it has ended. */

@@ -26,6 +26,7 @@ export function isSilent({ lastContactMs }: MemberStatus): boolean {
 /** Derives the health from a node's status. It is a pure function. */
 export function healthOf(status: NodeStatus, evidence: Evidence): Health {
   const reported = [...evidence.reports.values()].flatMap(({ problems }) => problems);
+  const advice = reported.filter(({ code }) => kindOf(code)?.isAdvice);
   const blocked = reported.filter(({ code }) => kindOf(code)?.blocksTakeover);
   const able = status.members
     .filter(({ id, ready }) => ready && !blocked.some(({ member }) => member === id))
@@ -37,7 +38,7 @@ export function healthOf(status: NodeStatus, evidence: Evidence): Health {
     ...evidence.connections,
     ...groups.flatMap((group) => groupProblems(group, status)),
     ...proofProblems(status, able),
-    ...reported,
+    ...reported.filter((it) => !advice.includes(it)),
     ...mismatchProblems(status, evidence),
     ...readinessProblems(status, evidence),
     ...priorityProblems(status),
@@ -59,6 +60,7 @@ export function healthOf(status: NodeStatus, evidence: Evidence): Health {
     carriers,
     standbys: [...new Set(groups.flatMap(({ standbys }) => standbys))],
     problems,
+    ...(advice.length > 0 && { advice }),
   };
 }
 

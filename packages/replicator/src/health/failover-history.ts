@@ -1,7 +1,7 @@
 import type { DecidedActivation } from '../log/activation-log.ts';
 import type { Failover, FailoverCause } from '../views/health.ts';
 
-const descriptions: Readonly<Record<FailoverCause, (from: string) => string>> = {
+export const descriptions: Readonly<Record<FailoverCause, (from: string) => string>> = {
   'first-start': () => 'The first node became active.',
   transfer: () => 'An operator transferred the traffic.',
   drain: (from) => `${from} was drained or shut down.`,

@@ -13,6 +13,10 @@ export interface ProblemKind {
   readonly blocksTakeover?: true;
   /** A failover now may lose sessions, so the verdict is not green. The node stays eligible. */
   readonly risksSessions?: true;
+  /** A working site may have it on purpose. It is listed apart from the problems, and leaves the severity alone. */
+  readonly isAdvice?: true;
+  /** The daemon does not make this check. */
+  readonly isDoctorOnly?: true;
   /** It explains why a member is lost. A member has one of these at a time. */
   readonly isConnection?: true;
   /** It is not reported without a quorum. */

@@ -1,4 +1,6 @@
 import type { Problem } from '../views/health.ts';
+import { harmKinds } from './harm-kinds.ts';
+import { hostKinds } from './host-kinds.ts';
 import type { ProblemKind } from './problem-kind.ts';
 
 const rejoin =
@@ -317,7 +319,7 @@ const flows = {
     cause:
       'Their first reply passed before they were committed, so a failover at that moment could have lost them.',
     remedy:
-      'A few are normal at a failover or a restart. For the reason deadline, check the disks and links, or raise replication.syncDeadlineMs.',
+      'For the reason deadline, check the disks and links, or raise replication.syncDeadlineMs.',
     isShared: true,
     isUnlogged: true,
     alert: 'RaftwallSyncUnprotected',
@@ -353,13 +355,20 @@ const files = {
 } as const satisfies Record<string, ProblemKind>;
 
 /** The codes are public: they are never renamed or reused. */
-export type HealthCode = keyof (typeof members & typeof failover & typeof flows & typeof files);
+export type HealthCode = keyof (typeof members &
+  typeof failover &
+  typeof flows &
+  typeof files &
+  typeof harmKinds &
+  typeof hostKinds);
 
 export const problemKinds: Readonly<Record<HealthCode, ProblemKind>> = {
   ...members,
   ...failover,
   ...flows,
   ...files,
+  ...harmKinds,
+  ...hostKinds,
 };
 
 /** A member of a newer release may report a code that this one lacks. */

@@ -47,9 +47,17 @@ export function plainText(text: string): string {
 /** By standby. They are read when a report is sent, because they have ages. */
 type Proofs = Readonly<Record<string, ProofResult>>;
 
-/** Problems are left out from the end until it fits. @param index up to which its kernel has the log */
+function rankOf({ code, severity }: Problem): number {
+  const kind = kindOf(code);
+  if (kind?.isAdvice) return 2;
+  return severity === 'error' || kind?.risksSessions ? 0 : 1;
+}
+
+/** The least severe problems are left out until it fits. @param index up to which its kernel has the log */
 export function encodeReport(report: Report, index: number, proofs: Proofs = {}): Uint8Array {
-  const problems = report.problems.map(({ code, message }) => [code, plainText(message)]);
+  const problems = report.problems
+    .toSorted((a, b) => rankOf(a) - rankOf(b))
+    .map(({ code, message }) => [code, plainText(message)]);
   for (; ; problems.pop()) {
     const bytes = Buffer.from(JSON.stringify({ ...report, problems, index, proofs }));
     if (bytes.length <= noteBytesMax || problems.length === 0) return bytes;

@@ -1,3 +1,4 @@
+import type { ProblemKind } from './problem-kind.ts';
 import { problemKinds } from './problems.ts';
 
 const introduction = `# Troubleshooting
@@ -5,7 +6,7 @@ const introduction = `# Troubleshooting
 <!-- Generated from packages/replicator/src/health/problems.ts by \`npm run docs -w @raftwall/replicator\`. -->
 
 Run \`raftwall status\` on any firewall. Its first line says who carries the traffic, who can take over, and whether sessions would survive a failure now.
-Below it are the current problems, each with a code from this page. \`raftwall doctor\` adds findings that \`status\` and this page lack: about the kernel, the ruleset, keepalived.conf and differences between the members.
+Below it are the current problems, each with a code from this page. Every warning and error of \`raftwall doctor\` has such a code too. raftwalld runs the same checks all the time, except those marked *doctor only*.
 
 | where | what it shows |
 |---|---|
@@ -17,20 +18,33 @@ Below it are the current problems, each with a code from this page. \`raftwall d
 
 An *error* means that sessions fail, that a failover now could lose some, or that a member is lost. A *warning* means that the cluster works, but needs attention.
 A node reports only what it can know: the state of a member that it cannot reach is \`unknown\`.
+
+*Advice* names a setting that a working site may have on purpose. It does not change the verdict, and has no alert. It is in \`status\`, the dashboard, \`health.advice\`, \`raftwall_advice{code,member}\` and the log of that member. \`doctor\` lists it as a warning or an error.
+
+A problem that comes from a counter, such as \`events-lost\`, ends a minute after the counter last rose; \`sync-unprotected\` ends after 5 minutes. Late, unprotected and refused flows within 4 seconds of a failover, an election or a restart leave no problem. The metrics still count them.
 `;
+
+function levelOf({ severity, isAdvice, isDoctorOnly }: ProblemKind): string {
+  if (isAdvice) return 'advice';
+  return isDoctorOnly ? `${severity}, doctor only` : severity;
+}
+
+function alertText({ alert = 'RaftwallProblem', isAdvice, isDoctorOnly }: ProblemKind): string {
+  return isAdvice || isDoctorOnly ? '' : ` Alert: \`${alert}\`.`;
+}
 
 /** The text of docs/operations/troubleshooting.md. */
 export function troubleshootingPage(): string {
   const kinds = Object.entries(problemKinds);
   const rows = kinds.map(
-    ([code, { severity, title }]) => `| [\`${code}\`](#${code}) | ${severity} | ${title} |`,
+    ([code, kind]) => `| [\`${code}\`](#${code}) | ${levelOf(kind)} | ${kind.title} |`,
   );
-  const sections = kinds.map(([code, { severity, title, cause, remedy, alert }]) =>
+  const sections = kinds.map(([code, kind]) =>
     [
       `## ${code}`,
-      `${title}. Severity: ${severity}. Alert: \`${alert ?? 'RaftwallProblem'}\`.`,
-      `**Cause.** ${cause}`,
-      `**Remedy.** ${remedy}`,
+      `${kind.title}. Severity: ${levelOf(kind)}.${alertText(kind)}`,
+      `**Cause.** ${kind.cause}`,
+      `**Remedy.** ${kind.remedy}`,
     ].join('\n\n'),
   );
   const table = ['| code | severity | problem |', '|---|---|---|', ...rows].join('\n');

@@ -132,6 +132,7 @@ function obstacleOf(options: RoleOptions, state: Readonly<RoleState>, facts: Fac
   // Such a kernel may have other entries in the way of the active node's.
   if (state.injection === 'addOnly' && active !== null) {
     if (!facts.cluster.quorum) return 'this node is MASTER, but has no quorum to become active';
+    if (state.role.name !== 'fenced') return `this node is taking over from ${active}`;
     return `split brain: this node is MASTER, and ${active} is active`;
   }
   if (state.injection === 'blocked' && !facts.isTableEmpty) {

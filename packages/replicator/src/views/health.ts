@@ -26,6 +26,8 @@ export interface Health {
   readonly standbys: readonly string[];
   /** Errors first. */
   readonly problems: readonly Problem[];
+  /** Settings to review, which a working site may have on purpose. Absent if there are none. */
+  readonly advice?: readonly Problem[];
 }
 
 /** The result of checking that a firewall's kernel has the flows of another one. */
@@ -59,7 +61,7 @@ export type FailoverCause =
 
 /** A change of the active node of a traffic group. */
 export interface Failover {
-  /** Of the activation in the log. */
+  /** Of the activation in the log; 0 while that waits for a quorum. */
   readonly index: number;
   readonly group: string;
   readonly epoch: number;

@@ -129,3 +129,20 @@ it('a malformed notice changes nothing', async () => {
   }
   expect(fw1.admin.failovers()).toEqual(before);
 });
+
+it('G8 a failover without a quorum is listed at once, and keeps its cause when the quorum returns', async () => {
+  const { cluster, clock, fw1, fw2 } = await watchedCluster();
+  fw2.contacts.set('fw1', { silentMs: 1_000 });
+  cluster.leader = '';
+  fw2.node.setVrrp('MASTER');
+  expect(fw2.codes).toEqual(['no-quorum']);
+  fw2.contacts.set('fw1', { silentMs: 60_000 });
+  await clock.advance(5_000);
+  const move = { from: 'fw1', to: 'fw2', cause: 'node-lost' };
+  expect(fw2.admin.failovers().slice(1)).toMatchObject([{ ...move, index: 0 }]);
+  fw2.contacts.clear();
+  fw1.node.setVrrp('BACKUP');
+  cluster.elect('fw2');
+  await clock.advance(6_000);
+  for (const { admin } of [fw1, fw2]) expect(admin.failovers().slice(1)).toMatchObject([move]);
+});

@@ -265,10 +265,8 @@ describe('the health', () => {
 
   it('reports unprotected flows of mode sync for five minutes', async () => {
     const { clock, fw1 } = await watchedCluster();
-    const { replicator } = fw1.node;
-    const real = replicator.kernelSide.bind(replicator);
-    const sync = { protected: 9, unprotected: { deadline: 2, 'not-held': 0 } };
-    replicator.kernelSide = (mode) => ({ ...real(mode), sync });
+    await clock.advance(5_000);
+    fw1.node.counters.syncUnprotected.deadline += 2;
     expect(fw1.health.problems).toMatchObject([
       { code: 'sync-unprotected', message: expect.stringContaining('(deadline)') },
     ]);

@@ -189,8 +189,17 @@ describe('sync', () => {
     const { clock, fw1 } = await site(sync);
     fw1.kernel.unobserved(flowOf({ protocol: 17, status: synAck.status }));
     fw1.kernel.overrun();
-    await clock.advance(50);
+    await clock.advance(1_050);
     expect(counted(fw1)).toEqual([['not-held', 1]]);
+  });
+
+  it('G7 a UDP flow is not counted if its event comes before its held reply', async () => {
+    const { clock, fw1 } = await site(sync);
+    const flow = flowOf({ protocol: 17, status: synAck.status });
+    fw1.kernel.changed(flow);
+    const id = fw1.kernel.holdReply(flow);
+    await clock.advance(2_000);
+    expect([fw1.kernel.released, counted(fw1)]).toEqual([[id], []]);
   });
 
   it('each flow whose reply was not queued is counted once, by its events or by a resync', async () => {

@@ -1,3 +1,5 @@
+import type { HealthCode } from '@raftwall/replicator';
+
 /** How bad it is: an `error` loses flows or stops replication, a `warning` may, `ok` was looked at and is right. */
 export type Severity = 'ok' | 'warning' | 'error';
 
@@ -5,7 +7,7 @@ export type Severity = 'ok' | 'warning' | 'error';
 export interface Finding {
   /** Name of the check, for scripts; `area.what`. */
   readonly check: string;
-  /** Of a problem that the daemon reports; the troubleshooting page lists the codes. */
+  /** Of a warning or an error; the troubleshooting page lists the codes. */
   readonly code?: string;
   readonly severity: Severity;
   /** What was found, one sentence. */
@@ -21,7 +23,7 @@ export function ok(check: string, found: string): Finding {
 }
 
 /** What is wrong, what it means, how to mend it. */
-type Trouble = Pick<Finding, 'found' | 'meaning' | 'remedy'>;
+type Trouble = Pick<Finding, 'found' | 'meaning' | 'remedy'> & { readonly code?: HealthCode };
 
 export function warning(check: string, trouble: Trouble): Finding {
   return { check, severity: 'warning', ...trouble };

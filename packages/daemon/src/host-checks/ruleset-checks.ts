@@ -128,6 +128,12 @@ export async function rulesetChecks(host: Host, nat: NatContext | null): Promise
     };
     return [warning('ruleset.read', trouble)];
   }
+  return [trackingCheck(text), ...movableChecks(text, host, nat), ...helperCheck(text)];
+}
+
+/** The rules in a listing whose state or NAT a failover loses. */
+export function movableChecks(listing: string, host: Host, nat: NatContext | null): Finding[] {
+  const text = listing.replace(ownTable, '');
   const troubles = unmovable
     .filter(({ pattern }) => pattern.test(text))
     .map(({ check, name, pattern, ...rest }) => {
@@ -138,15 +144,11 @@ export async function rulesetChecks(host: Host, nat: NatContext | null): Promise
           ?.trim() ?? '';
       return warning(check, { found: `the rules have ${name}: ${line}`, ...rest });
     });
-  return [
-    trackingCheck(text),
-    ...orOk(
-      'ruleset.movable',
-      [...troubles, ...(nat === null ? [] : natChecks(text, host, nat))],
-      'the rules use no state that a failover loses',
-    ),
-    ...helperCheck(text),
-  ];
+  return orOk(
+    'ruleset.movable',
+    [...troubles, ...(nat === null ? [] : natChecks(text, host, nat))],
+    'the rules use no state that a failover loses',
+  );
 }
 
 /** Rule K15: without a rule that needs it the kernel does not track, entries or not. */

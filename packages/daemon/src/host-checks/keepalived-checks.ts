@@ -1,4 +1,4 @@
-import type { DaemonConfig, VrrpOptions } from '@raftwall/daemon/config';
+import type { DaemonConfig, VrrpOptions } from '../config/index.ts';
 import {
   type KeepalivedConf,
   type PriorityRule,
@@ -9,7 +9,7 @@ import {
   type Tracker,
   type TrackFile,
   type VrrpInstance,
-} from '@raftwall/daemon/keepalived-conf';
+} from '../keepalived-conf/index.ts';
 import { error, type Finding, ok, orOk, warning } from './finding.ts';
 import { timerChecks } from './keepalived-timer-checks.ts';
 
@@ -97,6 +97,7 @@ function addressChecks(
   const troubles = [
     ...unmoved.map((address) =>
       error(check, {
+        code: 'vip-not-moved',
         found: `${address} is in cluster.virtualAddresses, but no virtual_ipaddress has it`,
         meaning:
           'keepalived does not move it; an address that all firewalls have need not be listed',

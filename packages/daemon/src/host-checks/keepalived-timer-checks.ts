@@ -3,8 +3,8 @@ import {
   type DaemonConfig,
   timingMisfit,
   type VrrpOptions,
-} from '@raftwall/daemon/config';
-import type { KeepalivedConf, VrrpInstance } from '@raftwall/daemon/keepalived-conf';
+} from '../config/index.ts';
+import type { KeepalivedConf, VrrpInstance } from '../keepalived-conf/index.ts';
 import { error, type Finding, orOk, warning } from './finding.ts';
 
 /** VRRP version 2 counts adverts in whole seconds. */

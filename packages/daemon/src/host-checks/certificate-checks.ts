@@ -1,9 +1,4 @@
-import {
-  certificateFiles,
-  type DaemonConfig,
-  TERM_REMEDY,
-  termTroubles,
-} from '@raftwall/daemon/config';
+import { certificateFiles, type DaemonConfig, TERM_REMEDY, termTroubles } from '../config/index.ts';
 import { error, type Finding, orOk, warning } from './finding.ts';
 import type { Host } from './host.ts';
 
@@ -16,6 +11,7 @@ export async function certificateChecks(host: Host, config: DaemonConfig): Promi
   const troubles = [
     ...unread.map(({ key, file }) =>
       warning(check, {
+        code: 'check-skipped',
         found: `${key}: no certificate can be read in ${file}`,
         meaning: 'its validity was not checked',
         remedy: 'run doctor as root; raftwalld --check reports errors in the file',

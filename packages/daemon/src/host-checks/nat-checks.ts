@@ -1,4 +1,4 @@
-import { canonicalIp, type DaemonConfig, ignoringPrefix } from '@raftwall/daemon/config';
+import { canonicalIp, type DaemonConfig, ignoringPrefix } from '../config/index.ts';
 import { type Finding, warning } from './finding.ts';
 import type { Host } from './host.ts';
 

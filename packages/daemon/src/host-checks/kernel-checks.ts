@@ -1,6 +1,6 @@
 import { isIPv6 } from 'node:net';
 import type { SurveyReport } from '@raftwall/admin-api/client';
-import type { DaemonConfig } from '@raftwall/daemon/config';
+import type { DaemonConfig } from '../config/index.ts';
 import { error, type Finding, ok, orOk, warning } from './finding.ts';
 import { type Host, sysctl } from './host.ts';
 
@@ -82,20 +82,26 @@ export async function kernelChecks(host: Host, config: DaemonConfig | null): Pro
     };
     return [error('kernel.conntrack', trouble)];
   }
+  return [
+    ...(await versionChecks(host)),
+    ...(await conntrackChecks(host, config)),
+    ...(await forwardingChecks(host, config)),
+    await clockCheck(host),
+  ];
+}
+
+/** The settings and the size of the conntrack table. It runs no program. */
+export async function conntrackChecks(host: Host, config: DaemonConfig | null): Promise<Finding[]> {
   const values = await Promise.all(
     Object.entries(sysctlChecks).map(async ([name, check]) => {
       const value = await sysctl(host, name);
       return value === null ? [] : [check(value, config)];
     }),
   );
-  return [
-    ...(await versionChecks(host)),
-    ...values.flat(),
-    ...(await forwardingChecks(host, config)),
-    ...(await roomChecks(host, max, config)),
-    ...bufferChecks(config),
-    await clockCheck(host),
-  ];
+  // 0 sets no limit.
+  const max = await sysctl(host, `${conntrack}max`);
+  const room = max ? await roomChecks(host, max, config) : [];
+  return [...values.flat(), ...room, ...bufferChecks(config)];
 }
 
 async function versionChecks(host: Host): Promise<Finding[]> {
@@ -154,7 +160,7 @@ async function roomChecks(
   if (count >= createShare * limit) {
     troubles.push(
       error('kernel.room', {
-        found: `${count} entries of at most ${limit}`,
+        found: `the conntrack table has ${count} entries of at most ${limit}`,
         meaning:
           'above 90 %, a standby adds no flows and is not ready. At the limit, the active firewall refuses new connections',
         remedy: 'raise nf_conntrack_max (and kernel.maxEntries) on all firewalls',
@@ -193,14 +199,20 @@ export function grantedBufferChecks({ nodes }: SurveyReport): Finding[] {
   return nodes.flatMap(({ node, facts }) => {
     const configured = Number(facts['eventBuffer configuredBytes'] ?? 0);
     const granted = Number(facts['eventBuffer grantedBytes'] ?? 0);
-    if (granted >= configured) return [];
-    return warning('kernel.event-buffer', {
+    return grantedBufferCheck(node, configured, granted);
+  });
+}
+
+export function grantedBufferCheck(node: string, configured: number, granted: number): Finding[] {
+  if (granted >= configured) return [];
+  return [
+    warning('kernel.event-buffer', {
       found: `${node} has an event buffer of ${granted} bytes, but kernel.eventBufferBytes is ${configured}`,
       meaning:
         'in a user namespace net.core.rmem_max limits the buffer; a burst of new flows overruns it, and they are replicated only by the next resync',
       remedy: `sysctl -w net.core.rmem_max=${configured} on the host of ${node}, put it into /etc/sysctl.d, and restart raftwalld`,
-    });
-  });
+    }),
+  ];
 }
 
 /** Nothing depends on the clock but what people read. */

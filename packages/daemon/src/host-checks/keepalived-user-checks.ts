@@ -1,10 +1,6 @@
 import { dirname } from 'node:path';
-import type { VrrpOptions } from '@raftwall/daemon/config';
-import {
-  type KeepalivedConf,
-  scriptsReading,
-  type VrrpScript,
-} from '@raftwall/daemon/keepalived-conf';
+import type { VrrpOptions } from '../config/index.ts';
+import { type KeepalivedConf, scriptsReading, type VrrpScript } from '../keepalived-conf/index.ts';
 import { error, type Finding, ok, warning } from './finding.ts';
 import type { Host } from './host.ts';
 

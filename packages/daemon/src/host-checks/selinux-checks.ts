@@ -41,7 +41,7 @@ export async function selinuxChecks(files: readonly string[], host: Host): Promi
     meaning: "keepalived's access to it was not checked",
     remedy: host.isRoot ? 'create the directory' : 'run doctor as root',
   };
-  return [warning(check, trouble)];
+  return [warning(check, { ...trouble, code: 'check-skipped' })];
 }
 
 async function typeOf(path: string, host: Host): Promise<string | null> {

@@ -1,13 +1,17 @@
 import { execFile } from 'node:child_process';
+import { readFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { networkInterfaces } from 'node:os';
+import { processesNamed } from './processes.ts';
 
-/** This machine, as far as `doctor` looks at it. */
+/** This machine, as the checks see it. */
 export interface Host {
   /** The text of a file, or null if it is not there or not to be read. */
   read(file: string): Promise<string | null>;
   /** What a program prints, or null if it is missing or fails. */
   output(file: string, args: readonly string[]): Promise<string | null>;
+  /** `PID COMMAND LINE` of each process of this name in the network namespace. */
+  processes(name: string): Promise<readonly string[]>;
   /** Addresses of its interfaces. */
   addresses(): readonly string[];
   readonly isRoot: boolean;
@@ -19,7 +23,8 @@ const toolTimeoutMs = 15_000;
 /** The machine and network namespace that this process runs in. */
 export const thisHost: Host = {
   isRoot: process.getuid?.() === 0,
-  read: (file) => readFile(file, 'utf8').catch(() => null),
+  read: (file) => readText(file).catch(() => null),
+  processes: processesNamed,
   addresses: () =>
     Object.values(networkInterfaces()).flatMap((list) => (list ?? []).map((it) => it.address)),
   output: (file, args) =>
@@ -32,6 +37,11 @@ export const thisHost: Host = {
       execFile(file, args, options, (failure, stdout) => resolve(failure === null ? stdout : null));
     }),
 };
+
+/** procfs does not block, and the thread pool would cost more than the read. */
+async function readText(file: string): Promise<string> {
+  return file.startsWith('/proc/') ? readFileSync(file, 'utf8') : await readFile(file, 'utf8');
+}
 
 /** A number of /proc/sys, by its name with dots; null if there is none. */
 export async function sysctl(host: Host, name: string): Promise<number | null> {

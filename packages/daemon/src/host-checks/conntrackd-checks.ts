@@ -1,4 +1,4 @@
-import type { DaemonConfig } from '@raftwall/daemon/config';
+import type { DaemonConfig } from '../config/index.ts';
 import { error, type Finding, orOk, warning } from './finding.ts';
 import type { Host } from './host.ts';
 
@@ -13,15 +13,18 @@ export async function conntrackdChecks(
   if (!kernel.apply) return [];
   // `raftwall join` has stopped or blocked the other conntrackd of the pair.
   const isCutOff = Boolean(peers.tls?.caKey || node.blockConntrackdPorts?.length);
-  const troubles = (await replicatingPids(host)).map((pid) => {
+  const troubles = Array.from(await replicatingPids(host), ([pid, isCertain]) => {
     const found = `conntrackd is running (pid ${pid})`;
+    const doubt = isCertain ? {} : ({ code: 'check-skipped' } as const);
     return isCutOff
       ? warning(check, {
+          ...doubt,
           found,
           meaning: 'its notify scripts can commit a stale cache or flush the kernel at a failover',
           remedy: 'when a second firewall is ready, run raftwall retire-conntrackd',
         })
       : error(check, {
+          ...doubt,
           found,
           meaning: "conntrackd and raftwalld write each other's flows back, which breaks sessions",
           remedy: 'run raftwall retire-conntrackd on each firewall, or set kernel.apply to false',
@@ -30,15 +33,16 @@ export async function conntrackdChecks(
   return orOk(check, troubles, 'found no conntrackd that replicates flows');
 }
 
-async function replicatingPids(host: Host): Promise<readonly string[]> {
-  const here = ['--ns', String(process.pid), '--nslist', 'net'];
-  const list = await host.output('pgrep', [...here, '--list-full', '--exact', 'conntrackd']);
-  const pids: string[] = [];
-  for (const [line, pid = ''] of list?.matchAll(/^(\d+) .*/gm) ?? []) {
+/** By pid: whether that is certain. Only root can be sure to read conntrackd.conf. */
+async function replicatingPids(host: Host): Promise<ReadonlyMap<number, boolean>> {
+  const pids = new Map<number, boolean>();
+  for (const line of await host.processes('conntrackd')) {
     // The wrapper starts raftwalld under this name. conntrackd has no long options.
     if (line.includes(' --config ')) continue;
     const text = await host.read(/ -C +(\S+)/.exec(line)?.[1] ?? fileDefault);
-    if (text === null || /\bSync\s*\{/i.test(text.replace(/#.*/g, ''))) pids.push(pid);
+    if (text === null || /\bSync\s*\{/i.test(text.replace(/#.*/g, ''))) {
+      pids.set(Number.parseInt(line, 10), text !== null || host.isRoot);
+    }
   }
   return pids;
 }

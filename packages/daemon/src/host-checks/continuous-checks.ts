@@ -1,0 +1,102 @@
+import { statSync } from 'node:fs';
+import { dirname } from 'node:path';
+import type { NodeStatus } from '@raftwall/replicator';
+import type { DaemonConfig } from '../config/options.ts';
+import { warningsOf } from '../config/warnings.ts';
+import type { KeepalivedConf } from '../keepalived-conf/index.ts';
+import { configWarning } from './config-checks.ts';
+import { conntrackdChecks } from './conntrackd-checks.ts';
+import type { Finding } from './finding.ts';
+import type { Host } from './host.ts';
+import { keepalivedChecks } from './keepalived-checks.ts';
+import { keepalivedUserChecks } from './keepalived-user-checks.ts';
+import { conntrackChecks, grantedBufferCheck } from './kernel-checks.ts';
+import { RepeatedCheck } from './repeated-check.ts';
+import { movableChecks } from './ruleset-checks.ts';
+import { selinuxChecks } from './selinux-checks.ts';
+import { siteOf } from './site.ts';
+
+/** What the daemon has read already. Each object stays the same until its content changes. */
+export interface CheckInputs {
+  readonly config: DaemonConfig;
+  readonly status: Pick<NodeStatus, 'node' | 'members'> | null;
+  /** null if keepalived is not running, or if the daemon cannot read its files. */
+  readonly conf: KeepalivedConf | null;
+  readonly rules: { readonly nft: string; readonly saved: Readonly<Record<string, string>> } | null;
+  /** As the kernel granted it. */
+  readonly eventBufferBytes: number;
+}
+
+/** The inode of each netfilter socket. conntrackd cannot start or exit without changing them. */
+const netfilterSocket = /^\S+ +12 .* (\d+) *$/gm;
+
+/** `doctor`'s checks of this machine, for the daemon. While nothing changes, a run only reads a few files in /proc. */
+export class ContinuousChecks {
+  readonly #host: Host;
+  readonly #config = new RepeatedCheck();
+  readonly #keepalived = new RepeatedCheck();
+  readonly #access = new RepeatedCheck();
+  readonly #rules = new RepeatedCheck();
+  readonly #conntrackd = new RepeatedCheck();
+
+  constructor(host: Host) {
+    this.#host = host;
+  }
+
+  async run({
+    config,
+    status,
+    conf,
+    rules,
+    eventBufferBytes,
+  }: CheckInputs): Promise<readonly Finding[]> {
+    const host = this.#host;
+    const warnings = await this.#config.findings([config], () =>
+      warningsOf(config).map(configWarning),
+    );
+    if (config.node.witness) return warnings;
+    const { arePrioritiesKnown, elsewhere } = siteOf(status, conf);
+    const table = (await host.read('/proc/net/netlink')) ?? '';
+    const sockets = Array.from(table.matchAll(netfilterSocket), ([, inode]) => inode)
+      .sort()
+      .join();
+    const own = status?.members.find(({ id }) => id === status.node)?.addresses;
+    return [
+      ...(await conntrackChecks(host, config)),
+      ...grantedBufferCheck(config.node.id, config.kernel.eventBufferBytes, eventBufferBytes),
+      ...(await this.#conntrackd.findings([config, sockets], () => conntrackdChecks(host, config))),
+      ...(await this.#keepalived.findings([config, conf, arePrioritiesKnown], () =>
+        conf === null ? [] : keepalivedChecks(conf, config, arePrioritiesKnown),
+      )),
+      ...(await this.#accessChecks(config, conf)),
+      ...(await this.#rules.findings([config, rules, `${own} ${elsewhere}`], () => {
+        const text = [...Object.values(rules?.saved ?? {}), rules?.nft].join('\n');
+        return movableChecks(text, host, { config, elsewhere });
+      })),
+      ...warnings,
+    ];
+  }
+
+  /** These run programs. Writes change the times of the FIFO and the track files, so those are no input. */
+  async #accessChecks(
+    { vrrp }: DaemonConfig,
+    conf: KeepalivedConf | null,
+  ): Promise<readonly Finding[]> {
+    if (vrrp === null || conf === null) return [];
+    const files = [vrrp.fifo, ...vrrp.groups.map(({ trackFile }) => trackFile)];
+    const paths = new Set([vrrp.fifo, ...files.map((file) => dirname(file)), '/etc/passwd']);
+    return await this.#access.findings([vrrp, conf, [...paths].map(accessOf).join()], async () => [
+      ...(await keepalivedUserChecks(conf, vrrp, this.#host)),
+      ...(await selinuxChecks(files, this.#host)),
+    ]);
+  }
+}
+
+function accessOf(path: string): string {
+  try {
+    const { ino, uid, gid, mode } = statSync(path);
+    return `${ino} ${uid} ${gid} ${mode}`;
+  } catch {
+    return '';
+  }
+}

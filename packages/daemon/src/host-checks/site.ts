@@ -1,0 +1,24 @@
+import type { NodeStatus } from '@raftwall/replicator';
+import type { KeepalivedConf } from '../keepalived-conf/index.ts';
+
+/** What the checks of one machine need to know of the others. */
+export interface Site {
+  readonly arePrioritiesKnown: boolean;
+  /** Addresses that another firewall has or can get. */
+  readonly elsewhere: readonly string[];
+}
+
+export function siteOf(
+  status: Pick<NodeStatus, 'node' | 'members'> | null,
+  conf: KeepalivedConf | null,
+): Site {
+  const others = status?.members.filter(({ id }) => id !== status.node) ?? [];
+  const vips = conf?.instances.flatMap(({ addresses }) => addresses.map((it) => it.address)) ?? [];
+  const arePrioritiesKnown = status?.members.every(
+    ({ witness, vrrpPriorities = {} }) => witness || Object.keys(vrrpPriorities).length > 0,
+  );
+  return {
+    arePrioritiesKnown: arePrioritiesKnown ?? false,
+    elsewhere: [...vips, ...others.flatMap(({ addresses = [] }) => addresses)],
+  };
+}

@@ -1,0 +1,101 @@
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { problem, problemKinds } from '@raftwall/replicator';
+import { afterEach, expect, it, vi } from 'vitest';
+import { parseConfig } from '../../src/config/index.ts';
+import { FindingWatch } from '../../src/finding-watch.ts';
+import { checkCodes } from '../../src/host-checks/check-codes.ts';
+import { ContinuousChecks } from '../../src/host-checks/continuous-checks.ts';
+import { readKeepalivedConf } from '../../src/keepalived-conf/index.ts';
+
+const root = join(import.meta.dirname, '../../../..');
+const sysctl = '/proc/sys/net/netfilter/nf_conntrack_';
+const { config } = parseConfig(`
+cluster: { name: edge, members: [{ id: fw1, address: "10.77.0.1:7650" }], virtualAddresses: [192.168.0.100] }
+node: { id: fw1 }
+peers: { insecure: true }
+vrrp: { mode: follow, instance: { group: G1 }, advertIntervalMs: 300 }
+`);
+
+afterEach(() => vi.useRealTimers());
+
+/** As under the systemd unit: not root, so setpriv fails. */
+function sandboxed() {
+  vi.useFakeTimers();
+  const files: Record<string, string> = { [`${sysctl}max`]: '262144', [`${sysctl}events`]: '1' };
+  const tools = { stat: '900 raftwall', getent: 'raftwall:x:900:900::/:' };
+  const host = {
+    isRoot: false,
+    read: async (file: string) => files[file] ?? null,
+    output: vi.fn(async (file: string) => tools[file] ?? null),
+    processes: vi.fn(async (): Promise<string[]> => []),
+    addresses: () => [],
+  };
+  const conf = readKeepalivedConf(join(root, 'deploy/keepalived/follow.conf'));
+  const inputs = { config, conf, status: null, rules: null, eventBufferBytes: 2 ** 26 };
+  const logger = { info: vi.fn(), warn: vi.fn() };
+  const watch = new FindingWatch({
+    checks: new ContinuousChecks(host),
+    inputs: () => inputs,
+    logger,
+  });
+  const codes = async (afterMs = 3_000): Promise<string[]> => {
+    vi.advanceTimersByTime(afterMs);
+    await watch.poll();
+    expect(logger.warn).not.toHaveBeenCalled();
+    return watch.addTo([]).map(({ code }) => code);
+  };
+  return { files, host, logger, watch, codes };
+}
+
+it('every check of doctor that can fail has a code in the registry', () => {
+  const source = ['cli/src/doctor', 'daemon/src/host-checks']
+    .map((folder) => join(root, 'packages', folder))
+    .flatMap((folder) => readdirSync(folder).map((it) => readFileSync(join(folder, it), 'utf8')))
+    .join();
+  const failing = /(?:(?:error|warning)\)?\(|check[: =]+)'(\w+\.[\w-]+)'/g;
+  const checks = new Set(Array.from(source.matchAll(failing), ([, check]) => check));
+  expect(checks.size).toBeGreaterThan(45);
+  // Its findings are the daemon's problems, which have their codes.
+  expect([...checks].filter((it) => !(it in checkCodes))).toEqual(['daemon.health']);
+  expect(
+    Object.values(checkCodes)
+      .flat()
+      .filter((it) => !(it in problemKinds)),
+  ).toEqual([]);
+});
+
+it('in the sandbox there is no false alarm, and no program runs at rest', async () => {
+  const { host, codes } = sandboxed();
+  expect(await codes()).toEqual([]);
+  expect(host.output).toHaveBeenCalled();
+  host.output.mockClear();
+  expect(await codes(86_400_000)).toEqual([]);
+  expect(host.output).not.toHaveBeenCalled();
+  expect(host.processes).toHaveBeenCalledOnce();
+});
+
+it('a changed sysctl is reported once, and advice is logged once', async () => {
+  const { files, logger, watch, codes } = sandboxed();
+  await codes();
+  Object.assign(files, { [`${sysctl}events`]: '0', [`${sysctl}tcp_loose`]: '1' });
+  expect(await codes()).toEqual(['kernel-events-off', 'kernel-settings']);
+  await codes();
+  expect(logger.info).toHaveBeenCalledOnce();
+  expect(watch.addTo([problem('kernel-events-off', 'fw1', 'known')])).toHaveLength(2);
+});
+
+it.each([
+  ['Sync { }', ['conntrackd-running']],
+  ['Stats { }', []],
+  [undefined, []],
+])('a conntrackd that starts with the file %j gives %j', async (text, expected) => {
+  const { files, host, codes } = sandboxed();
+  await codes();
+  host.processes.mockResolvedValue(['77 conntrackd -d']);
+  files['/etc/conntrackd/conntrackd.conf'] = text;
+  files['/proc/net/netlink'] = '0000000000000000 12  77   00000007 0   0   0   2   0   4711    \n';
+  expect(await codes()).toEqual(expected);
+  host.processes.mockResolvedValue([]);
+  expect(await codes(10_000)).toEqual([]);
+});

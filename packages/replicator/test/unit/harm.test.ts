@@ -1,0 +1,64 @@
+import { expect, it } from 'vitest';
+import { harmCounters } from '../../src/health/harm-counters.ts';
+import { problem } from '../../src/health/problems.ts';
+import { decodeReport, encodeReport } from '../../src/health/report.ts';
+import { ReplicatorCounters } from '../../src/metrics.ts';
+import { watchedCluster } from '../support/watched-cluster.ts';
+
+async function calmCluster() {
+  const scene = await watchedCluster();
+  await scene.clock.advance(5_000);
+  return scene;
+}
+
+it('every counter is classified as harm or not', () => {
+  expect(Object.keys(harmCounters).sort()).toEqual(Object.keys(new ReplicatorCounters()).sort());
+});
+
+it.each(Object.entries(harmCounters).filter(([, harm]) => harm?.code))(
+  'a rise of %s is a problem on the other members, for a limited time',
+  async (name, { code, minutes = 1 }) => {
+    const { clock, fw1, fw3 } = await calmCluster();
+    const { counters } = fw3.node;
+    if (typeof counters[name] === 'number') counters[name] += 1;
+    else counters[name].ENOMEM = 1;
+    await clock.advance(minutes * 60_000 - 1_000);
+    expect(fw1.health.problems).toMatchObject([{ code, member: 'fw3' }]);
+    await clock.advance(3_000);
+    expect(fw1.codes).toEqual([]);
+  },
+);
+
+it('a failover explains the late packets around it, but no earlier harm and no overrun', async () => {
+  const { clock, fw1, fw2, fw3 } = await calmCluster();
+  const { counters } = fw3.node;
+  counters.relayDropped += 1;
+  await clock.advance(6_000);
+  counters.asymmetricLate += 1;
+  await clock.advance(2_000);
+  fw1.node.setVrrp('BACKUP');
+  fw2.node.setVrrp('MASTER');
+  await clock.advance(2_000);
+  counters.asymmetricLate += 1;
+  counters.overruns += 1;
+  await clock.advance(6_000);
+  expect(fw1.codes).toEqual(['events-lost', 'queue-overflow']);
+});
+
+it('a flow that ends while it is written is no harm', async () => {
+  const { fw3 } = await calmCluster();
+  fw3.node.counters.kernelFailures['ENOENT'] = 3;
+  expect(fw3.codes).toEqual([]);
+});
+
+it('advice does not crowd harm out of a report', () => {
+  const advice = Array.from({ length: 50 }, () =>
+    problem('kernel-settings', 'fw2', 'x'.repeat(200)),
+  );
+  const harm = problem('events-lost', 'fw2', 'lost');
+  const bytes = encodeReport(
+    { notReadyReason: null, vrrp: {}, fenced: [], problems: [...advice, harm] },
+    1,
+  );
+  expect(decodeReport('fw2', bytes)?.report.problems).toContainEqual(harm);
+});
