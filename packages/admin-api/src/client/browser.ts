@@ -2,3 +2,4 @@
 export { AdminClient } from './admin-client.ts';
 export { BadAnswerError, RefusedError, UnreachableError } from './errors.ts';
 export { FetchTransport } from './fetch-transport.ts';
+export { groupedAdvice } from './grouped-advice.ts';

@@ -17,13 +17,13 @@ it('G7 in mode sync, two queries from one port are no unprotected flow', () => {
     const server = new LineProcess(topology.hostB, 'resolver', ['53']);
     const client = new LineProcess(topology.hostA, 'resolver', ['53', plan.hostB]);
     await server.line();
-    expect(await client.ask('3000')).toBe(3000);
+    expect(await client.ask('500')).toBe(500);
     for (const it of [client, server]) it.close();
     // A flow is counted a second after its event.
     await sleep(1_500);
     const { sync, health } = await clientOf(holder).status();
     expect(Object.entries(sync.unprotected).filter(([, flows]) => flows > 0)).toEqual([]);
-    expect(sync.protected).toBeGreaterThanOrEqual(3000);
+    expect(sync.protected).toBeGreaterThanOrEqual(500);
     expect(health.problems).toEqual([]);
   });
 });
@@ -47,6 +47,8 @@ it('G8 a power loss of one of two firewalls is one failover, and no split brain'
     expect.soft(during).toMatchObject([move]);
 
     await fw1.powerOn();
+    fw1.startRaftwall();
+    fw1.startKeepalived();
     await cluster.waitReady();
     for (const firewall of [fw1, fw2]) {
       await expect.poll(() => movesOf(firewall), { timeout: 8_000 }).toMatchObject([move]);

@@ -124,13 +124,6 @@ export const hostKinds = {
     remedy: 'Run an NTP client on every member.',
     isDoctorOnly: true,
   },
-  'nat-ports-shared': {
-    severity: 'warning',
-    title: 'Firewalls that forward at the same time may share NAT ports',
-    cause: 'Two of them can give the same address and port to different flows.',
-    remedy: 'Give each firewall its own NAT addresses or ports.',
-    isDoctorOnly: true,
-  },
   'check-skipped': {
     severity: 'warning',
     title: 'A check could not be made',
