@@ -644,7 +644,7 @@ describe('doctor', () => {
   it('shows the worst last, with what it means and how to mend it', async () => {
     const text = findingsText(await examine(sysctl('events', 0)), { isInteractive: false });
     expect(text).toMatch(/^ok {7}config\.file: \/config is valid\n/);
-    expect(text).toContain(`error    kernel.events: nf_conntrack_events is 0
+    expect(text).toContain(`error    kernel.events: nf_conntrack_events is 0 [kernel-events-off]
          meaning: flows emit no events, so`);
     expect(text).toMatch(/\n1 error, 0 warnings, \d+ passed\n$/);
   });

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { harmCounters } from '../../src/health/harm-counters.ts';
+import { HarmWatch } from '../../src/health/harm-watch.ts';
 import { problem } from '../../src/health/problems.ts';
 import { decodeReport, encodeReport } from '../../src/health/report.ts';
 import { ReplicatorCounters } from '../../src/metrics.ts';
@@ -16,16 +17,14 @@ it('every counter is classified as harm or not', () => {
 });
 
 it.each(Object.entries(harmCounters).filter(([, harm]) => harm?.code))(
-  'a rise of %s is a problem on the other members, for a limited time',
-  async (name, { code, minutes = 1 }) => {
-    const { clock, fw1, fw3 } = await calmCluster();
-    const { counters } = fw3.node;
+  'a rise of %s is a problem for a limited time',
+  (name, { code, minutes = 1 }) => {
+    const [watch, counters] = [new HarmWatch(), new ReplicatorCounters()];
+    const codesAt = (nowMs: number) => watch.problems('fw1', counters, nowMs).map((it) => it.code);
+    expect(codesAt(0)).toEqual([]);
     if (typeof counters[name] === 'number') counters[name] += 1;
     else counters[name].ENOMEM = 1;
-    await clock.advance(minutes * 60_000 - 1_000);
-    expect(fw1.health.problems).toMatchObject([{ code, member: 'fw3' }]);
-    await clock.advance(3_000);
-    expect(fw1.codes).toEqual([]);
+    expect([0, minutes * 60_000 - 1, minutes * 60_000].map(codesAt)).toEqual([[code], [code], []]);
   },
 );
 
