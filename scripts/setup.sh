@@ -14,7 +14,7 @@ DEMO=(
   sshd=openssh-server ssh=openssh-client mount=mount unshare=util-linux
 )
 TESTS=(
-  conntrackd=conntrackd openssl=openssl perl=perl promtool=prometheus faketime=faketime
+  conntrackd=conntrackd ipset=ipset openssl=openssl perl=perl promtool=prometheus faketime=faketime
   chromium=chromium prlimit=util-linux mkfs.ext4=e2fsprogs tc=iproute2
   systemd-analyze=systemd strace=strace lintian=lintian groff=groff-base mmdebstrap=mmdebstrap shellcheck=shellcheck
   dpkg-deb=dpkg adduser=adduser rpmbuild=rpm rpmlint=rpmlint secilc=secilc systemd-nspawn=systemd-container

@@ -1,6 +1,7 @@
-import { readdir, readFile } from 'node:fs/promises';
 import { networkInterfaces } from 'node:os';
 import type { HostFacts } from '@raftwall/replicator';
+import { loadedHelpers } from './compare/helper-modules.ts';
+import { SysctlReader } from './compare/sysctl-reader.ts';
 import type { DaemonConfig } from './config/options.ts';
 import type { Host } from './host.ts';
 import { replicationOptions } from './part-options.ts';
@@ -8,17 +9,6 @@ import { rulesetDigests } from './ruleset-digest.ts';
 import { sourceNatFacts } from './source-nat-facts.ts';
 
 type Facts = Readonly<Record<string, string>>;
-
-const conntrackDirectory = '/proc/sys/net/netfilter';
-
-/** Settings outside of connection tracking that a firewall's flows depend on. */
-const otherSysctls = [
-  'net.ipv4.ip_forward',
-  'net.ipv6.conf.all.forwarding',
-  'net.ipv4.conf.all.rp_filter',
-  'net.ipv4.conf.all.arp_ignore',
-  'net.ipv4.conf.all.arp_announce',
-];
 
 /**
  * How this firewall is set up, as far as all members should be alike (rule K15). It needs no more than CAP_NET_ADMIN; what cannot be
@@ -33,17 +23,13 @@ export async function readFirewallFacts(
 ): Promise<HostFacts> {
   const virtual = new Set(config.cluster.virtualAddresses);
   const own = addresses.filter((address) => !virtual.has(address));
-  const [sysctls, helpers, texts] = await Promise.all([
-    readSysctls(),
-    readHelpers(),
-    ruleset.withElements(),
-  ]);
+  const texts = await ruleset.withElements();
   return {
     wallClockMs: Date.now(),
     facts: {
       ...configFacts(config),
-      ...sysctls,
-      ...helpers,
+      ...readSysctls(),
+      helpers: loadedHelpers(),
       ...rulesetDigests(texts, own),
       ...sourceNatFacts(texts, networkInterfaces()),
       'eventBuffer configuredBytes': String(config.kernel.eventBufferBytes),
@@ -87,29 +73,11 @@ function asFacts(values: Readonly<Record<string, unknown>>): Facts {
   );
 }
 
-async function readSysctls(): Promise<Facts> {
-  const names = await readdir(conntrackDirectory).catch(() => []);
-  const conntrack = names
-    .filter((name) => name.startsWith('nf_conntrack_') && name !== 'nf_conntrack_count')
-    .map((name) => `net.netfilter.${name}`);
-  const values = await Promise.all([...conntrack, ...otherSysctls].map(readSysctl));
-  return Object.fromEntries(values.flat());
-}
-
-async function readSysctl(name: string): Promise<(readonly [string, string])[]> {
+function readSysctls(): Facts {
+  const reader = new SysctlReader();
   try {
-    const text = await readFile(`/proc/sys/${name.replaceAll('.', '/')}`, 'latin1');
-    return [[`sysctl ${name}`, text.trim()]];
-  } catch {
-    return [];
+    return Object.fromEntries(reader.read(true));
+  } finally {
+    reader.close();
   }
-}
-
-/** Helpers that are modules: those built into the kernel are not to be seen, but then they are on every machine with it. */
-async function readHelpers(): Promise<Facts> {
-  const modules = await readFile('/proc/modules', 'latin1').catch(() => '');
-  const found = modules.match(
-    /^nf_conntrack_(?:amanda|ftp|h323|irc|netbios_ns|pptp|sane|sip|snmp|tftp)\b/gm,
-  );
-  return { helpers: (found ?? []).sort().join(' ') };
 }

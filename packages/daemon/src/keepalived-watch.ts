@@ -7,6 +7,7 @@ import {
   priorityRuleOf,
   readKeepalivedSource,
 } from './keepalived-conf/index.ts';
+import type { VirtualAddress } from './keepalived-conf/values.ts';
 
 /** Finds a new file that an `include` pattern matches, and a directory that has become readable. */
 const rereadMs = 10_000;
@@ -17,6 +18,8 @@ export class KeepalivedWatch {
   isRunning: boolean | null = null;
   /** Why its configuration cannot be read. */
   error: string | null = null;
+  /** Of all instances, as last read. The list is replaced only when it changes. */
+  vips: readonly VirtualAddress[] | null = null;
   readonly #trackFiles: readonly string[];
   readonly #process: Pick<KeepalivedProcess, 'isRunning' | 'configFile' | 'configId'>;
   #rules = new Map<string, PriorityRule | null>();
@@ -61,6 +64,8 @@ export class KeepalivedWatch {
   #read(file: string, configId: string | undefined): void {
     try {
       const { conf, top } = readKeepalivedSource(file, configId);
+      const vips = conf.instances.flatMap(({ addresses }) => addresses);
+      if (JSON.stringify(vips) !== JSON.stringify(this.vips)) this.vips = vips;
       this.#includes = [...new Set(descendants(top).map((it) => it.file))];
       this.#rules = new Map(this.#trackFiles.map((it) => [it, priorityRuleOf(conf, it)]));
     } catch (error) {

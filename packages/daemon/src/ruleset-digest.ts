@@ -10,7 +10,7 @@ export interface RulesetTexts {
 }
 
 /** Each firewall has its own port range for source NAT. */
-const sourceNatPorts =
+export const sourceNatPorts: RegExp =
   /(-j SNAT --to-source \S*?|-j MASQUERADE --to-ports|\b(?:snat|masquerade) (?:ip6? )?to .*?)(?::|(?<=--to-ports) )\d+-\d+(?!\S)/g;
 
 /**

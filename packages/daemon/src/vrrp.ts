@@ -16,6 +16,7 @@ import {
 import { LeaderActivity, PrivateReadiness, VrrpActivity } from './activity.ts';
 import type { LocalAddresses } from './addresses.ts';
 import type { DaemonConfig, TrafficGroupOptions, VrrpOptions } from './config/options.ts';
+import type { VirtualAddress } from './keepalived-conf/values.ts';
 import { keepalivedProblems } from './keepalived-health.ts';
 import { KeepalivedWatch } from './keepalived-watch.ts';
 import type { Logger } from './logger.ts';
@@ -28,6 +29,8 @@ export interface JoinedVrrp {
   portsOf(group: string): GroupPorts;
   /** Where there is no VRRP, the leader's role takes its place. */
   follow(consensus: Consensus): void;
+  /** Those of keepalived.conf; null if it has not been read. */
+  vips(): readonly VirtualAddress[] | null;
   /** Checks keepalived now. */
   problems(): readonly Problem[];
   stop(): Promise<void>;
@@ -84,6 +87,7 @@ export async function joinVrrp(
       return group.ports;
     },
     follow: () => undefined,
+    vips: () => watch.vips,
     problems: () => {
       watch.poll();
       for (const group of groups.values()) group.poll();
@@ -196,6 +200,7 @@ function withoutVrrp(): JoinedVrrp {
   return {
     portsOf: () => ports,
     follow: (consensus) => activity.follow(consensus),
+    vips: () => null,
     problems: () => [],
     stop: () => Promise.resolve(),
   };

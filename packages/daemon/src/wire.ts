@@ -19,6 +19,7 @@ import {
 import { RaftNode, SegmentLogStore, SystemClock, TcpTransport } from 'raft-ts';
 import { type CertificateSet, CertificateWatch, signatureOf } from './certificate-watch.ts';
 import { openCheckpoint } from './checkpoint-opening.ts';
+import { MemberComparison } from './compare/member-comparison.ts';
 import {
   type CertificateFile,
   certificateFiles,
@@ -122,6 +123,7 @@ class WiredNode implements RunningNode {
   #certificateWatch: CertificateWatch | null = null;
   #api: AdminApi | null = null;
   #replicator: Replicator | null = null;
+  #comparison: MemberComparison | null = null;
   #certificateFiles: readonly CertificateFile[] = [];
   /** null until the API is served. */
   #admin: Admin | null = null;
@@ -252,7 +254,10 @@ class WiredNode implements RunningNode {
       counters: new ReplicatorCounters(),
       errnoName,
       programOf,
-      hostFacts: () => readFirewallFacts(this.#config, replicator.fixedAddresses, host),
+      hostFacts: async () => {
+        const facts = readFirewallFacts(this.#config, replicator.fixedAddresses, host);
+        return (await Promise.all([facts, this.#comparison?.refresh()]))[0];
+      },
       state: storage.state,
       table: storage.table,
     });
@@ -383,7 +388,15 @@ class WiredNode implements RunningNode {
         configDrift: () => this.#drift?.text ?? null,
       },
     );
+    const comparison = new MemberComparison({
+      member,
+      host: this.#host,
+      config: () => this.#config,
+    });
+    this.#comparison = comparison;
+    this.#stops.push(() => comparison.stop());
     const admin = new Admin(adminOptions(this.#config), member, probe, () => share.turn('scans'), {
+      comparison,
       contactOf: (peer) => tcp.contactOf(peer),
       problems: () => [...host.problems, ...(this.#refusedPeers?.problems ?? [])],
     });

@@ -48,6 +48,7 @@ export class Firewall {
   readonly #sync: SyncGate | null;
   readonly #paths: AsymmetricPaths | null;
   #addresses: ReadonlySet<string>;
+  #partialVips = '';
   /** What the address roles were last made from, apart from the other members' announcements. */
   #rolesMadeFrom: readonly unknown[] = [];
 
@@ -145,6 +146,19 @@ export class Firewall {
   onMembers(): void {
     this.#rolesMadeFrom = [];
     this.#checkAddresses();
+  }
+
+  /** @param partialVips The VIPs that only some firewalls have in keepalived.conf. */
+  onComparison(forwardingLack: string | null, partialVips: readonly string[]): void {
+    this.context.hooksWatch.forwardingLack = forwardingLack;
+    this.context.wake();
+    if (partialVips.join() === this.#partialVips) return;
+    this.#partialVips = partialVips.join();
+    for (const { domain, isActive, parts } of this.groups) {
+      domain.setPartialVips(partialVips);
+      // A resync counts the coverage again.
+      if (isActive) parts.schedule.request('addresses');
+    }
   }
 
   /** A row is about to leave the table. */

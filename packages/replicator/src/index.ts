@@ -3,7 +3,8 @@ export { Admin, type AdminOptions } from './admin/admin.ts';
 export type { FlowProbe } from './admin/drill.ts';
 export { explainLimits } from './admin/explainer.ts';
 export { HealthWatch } from './admin/health-watch.ts';
-export type { HealthSources } from './admin/status-board.ts';
+export { PeerDocuments } from './admin/peer-documents.ts';
+export type { Comparison, HealthSources } from './admin/status-board.ts';
 export { TokenLog } from './admin/token-log.ts';
 export type { GroupPorts, ReplicatorDependencies } from './dependencies.ts';
 export * from './errors.ts';
@@ -11,6 +12,8 @@ export type { FilterOptions } from './flows/domain.ts';
 export { GroupSelectors } from './flows/group-selectors.ts';
 export { healthOf } from './health/assessment.ts';
 export { type HealthCode, problem, problemKinds } from './health/problems.ts';
+export { plainText } from './health/report.ts';
+export { listText } from './health/summary.ts';
 export {
   Checkpointer,
   type CheckpointerOptions,

@@ -3,6 +3,7 @@ import type { CommandContext, Run } from '../context.ts';
 import { EXIT } from '../exit-codes.ts';
 import { membersText } from '../output/status-text.ts';
 import { jsonText, table } from '../output/table.ts';
+import { warnOfDifferences } from './differences.ts';
 
 /** `members`. */
 export const members: Run = async ({ client, terminal, json }) => {
@@ -82,6 +83,7 @@ export const undrain: Run = async ({ client, terminal, json }) => {
 /** `transfer NODE [--group NAME]`: returns when the target leads, or carries that group. */
 export function transfer(target: string, group: string | null): Run {
   return async ({ client, terminal, json }) => {
+    await warnOfDifferences({ client, terminal });
     await client.transfer(target, group);
     const text =
       group === null ? `${target} is now the leader` : `${target} is now active for ${group}`;

@@ -2,10 +2,12 @@ import type { DrillMove, DrillReport, DrillRequest } from '@raftwall/admin-api/c
 import type { Run } from '../context.ts';
 import { EXIT } from '../exit-codes.ts';
 import { jsonText, table } from '../output/table.ts';
+import { warnOfDifferences } from './differences.ts';
 
 /** `drill [NODE]`: 0 when the traffic went where it was wanted, and back unless it was to stay. */
 export function drill(request: DrillRequest): Run {
   return async ({ client, terminal, json }) => {
+    await warnOfDifferences({ client, terminal });
     const report = await client.drill(request);
     await terminal.out(json ? jsonText(report) : drillText(report));
     return report.returned === request.returns ? EXIT.done : EXIT.refused;

@@ -17,7 +17,6 @@ import { keepalivedChecks } from './keepalived-checks.ts';
 import { keepalivedUserChecks } from './keepalived-user-checks.ts';
 import { grantedBufferChecks, kernelChecks } from './kernel-checks.ts';
 import { surveyChecks } from './member-checks.ts';
-import { natPortChecks } from './nat-port-checks.ts';
 import { rulesetChecks } from './ruleset-checks.ts';
 import { selinuxChecks } from './selinux-checks.ts';
 
@@ -152,13 +151,11 @@ async function daemonChecks(
     // A survey makes the active nodes count their flows again, so the status is read after it.
     const report = (await client.status()).quorum ? await survey(client) : null;
     const status = await client.status();
-    const witnesses = new Set(status.members.filter((it) => it.witness).map(({ id }) => id));
     const findings = [
       ok('daemon.reachable', `raftwalld of ${status.node} answers (version ${status.version})`),
       ...healthChecks(status),
       ...coverageChecks(status),
-      ...surveyFindings(report, witnesses),
-      ...(report === null ? [] : natPortChecks(report, status)),
+      ...surveyFindings(report, status),
     ];
     return { findings, status };
   } catch (cause) {
@@ -172,8 +169,8 @@ async function daemonChecks(
   }
 }
 
-function surveyFindings(report: SurveyReport | null, witnesses: ReadonlySet<string>): Finding[] {
-  if (report !== null) return [...surveyChecks(report, witnesses), ...grantedBufferChecks(report)];
+function surveyFindings(report: SurveyReport | null, status: NodeStatus): Finding[] {
+  if (report !== null) return [...surveyChecks(report, status), ...grantedBufferChecks(report)];
   const trouble = {
     found: 'the settings of the members could not be collected',
     meaning: 'they were not compared',

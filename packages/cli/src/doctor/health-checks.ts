@@ -1,5 +1,6 @@
 import type { HealthProblem, NodeStatus } from '@raftwall/admin-api/client';
 import { error, type Finding, ok, warning } from './finding.ts';
+import { comparisonChecks } from './member-checks.ts';
 
 /** The check under which a problem is listed, by its code. These names are older than the codes, and scripts may use them. */
 const checks: readonly (readonly [code: RegExp, check: string])[] = [
@@ -34,7 +35,9 @@ export function healthChecks(status: NodeStatus): Finding[] {
 }
 
 function findingOf({ code, severity, message, cause, remedy }: HealthProblem): Finding {
-  const check = checks.find(([pattern]) => pattern.test(code))?.[1] ?? 'daemon.health';
+  const check =
+    [...checks, ...comparisonChecks].find(([pattern]) => pattern.test(code))?.[1] ??
+    'daemon.health';
   return { check, code, severity, found: message, meaning: cause, remedy };
 }
 

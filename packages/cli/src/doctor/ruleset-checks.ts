@@ -68,13 +68,6 @@ const unmovable: readonly Unmovable[] = [
     remedy: 'expect an empty list after a failover',
   },
   {
-    check: 'ruleset.dynamic-sets',
-    pattern: /^\s*flags [^\n]*\bdynamic\b|-j SET\b/m,
-    name: 'a dynamic set',
-    meaning: 'its elements are not replicated',
-    remedy: 'expect an empty set after a failover',
-  },
-  {
     check: 'ruleset.secmark',
     pattern: /-j (?:CONN)?SECMARK\b|\bct secmark\b|\bmeta secmark\b/m,
     name: 'security marks',

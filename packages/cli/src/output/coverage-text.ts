@@ -47,7 +47,7 @@ function explanationLines(explanation: FlowExplanation): string[] {
   const { flow, survives, members, path, cause, remedy } = explanation;
   return [
     flowLine(flow),
-    `  survives:  ${survives ? 'yes' : `no. ${cause}`}`,
+    `  survives:  ${survives ? 'yes' : `${explanation.reason === 'firewalls-differ' ? 'uncertain' : 'no'}. ${cause}`}`,
     `  in kernel: ${members.join(', ') || 'none'}`,
     ...(path ? [`  path:      ${pathText(path)}`] : []),
     ...(survives ? [] : [`  remedy:    ${remedy}`]),

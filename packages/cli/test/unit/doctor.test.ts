@@ -142,7 +142,7 @@ describe('doctor', () => {
     ['connbytes of nft', nft('\t\tct original bytes > 5 drop'), ['warning ruleset.connbytes']],
     ['quota', nft('\t\tquota over 5 mbytes drop'), ['warning ruleset.quota']],
     ['recent', rules('-A FORWARD -m recent --set'), ['warning ruleset.recent']],
-    ['dynamic set', nft('\t\tflags dynamic,timeout'), ['warning ruleset.dynamic-sets']],
+
     ['secmark', rules('-A FORWARD -j CONNSECMARK --save'), ['warning ruleset.secmark']],
     ['pptp', rules('-A PREROUTING -j CT --helper pptp'), ['warning ruleset.pptp']],
     [
@@ -522,36 +522,34 @@ describe('doctor', () => {
       /fw2 did not report/,
     ],
     [
-      'another sysctl',
-      survey([member('fw1'), member('fw2'), member('fw3', { 'sysctl x': '2' })]),
+      'sysctls-differ',
+      { problems: [problem('sysctls-differ', null, 'They differ.')] },
       ['warning members.sysctl'],
-      /^x: fw1, fw2 have 1; fw3 has 2$/,
     ],
     [
-      'another filter',
-      survey([member('fw1', { 'config y': '1' }), member('fw2')]),
+      'settings-differ',
+      { problems: [problem('settings-differ', null, 'They differ.')] },
       ['error members.config'],
     ],
     [
-      'rules that one lacks',
-      survey([
-        member('fw1'),
-        { ...member('fw2'), facts: { 'sysctl x': '1', 'config y': '"a"', helpers: '' } },
-      ]),
-      ['warning members.ruleset'],
-      /iptables nat: fw1 has abc; fw2 has nothing/,
+      'rules-differ',
+      { problems: [problem('rules-differ', null, 'They differ.')] },
+      ['error members.ruleset'],
     ],
     [
-      'another helper',
-      survey([member('fw1', { helpers: 'ftp' }), member('fw2')]),
+      'sets-differ',
+      { problems: [problem('sets-differ', null, 'They differ.')] },
+      ['error ruleset.dynamic-sets'],
+    ],
+    [
+      'helpers-differ',
+      { problems: [problem('helpers-differ', null, 'They differ.')] },
       ['warning members.helpers'],
-      /fw2 has none/,
     ],
     [
-      'a clock ahead',
-      survey([member('fw1'), { ...member('fw2'), wallClockMs: 1_003_005 }]),
+      'clock-offset',
+      { problems: [problem('clock-offset', null, 'They differ.')] },
       ['warning members.clock'],
-      /clock of fw2 is 3\.0 s ahead of that of fw1/,
     ],
   ];
 
@@ -609,15 +607,7 @@ describe('doctor', () => {
     }
   });
 
-  it('compares a witness only in what it says, and looks at no kernel on one', async () => {
-    const members = allReachable.map((it) => ({ ...it, witness: it.id === 'fw3' }));
-    const witness = { ...member('fw3'), facts: { 'config y': '"a"' } };
-    const nodes = [member('fw1'), member('fw2'), witness];
-    expect(await troubles({ status: { members }, survey: { nodes } })).toEqual([]);
-    const odd = { ...witness, facts: { 'config y': '"b"' } };
-    expect(
-      await troubles({ status: { members }, survey: { nodes: [member('fw1'), odd] } }),
-    ).toEqual(['error members.config']);
+  it('checks no kernel on a witness', async () => {
     const onWitness = await examine({
       config: (text) =>
         text

@@ -6,7 +6,7 @@ import type { SurveyReport } from '@raftwall/admin-api/client';
 import type { PortRange, SourceNatRule } from '@raftwall/daemon/setup';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { FakeNode, sampleStatus } from '../../../admin-api/test/fixtures/fake-node.ts';
-import { natPortChecks } from '../../src/doctor/nat-port-checks.ts';
+import { natPortProblems } from '../../../daemon/src/compare/nat-ports.ts';
 import { planPorts } from '../../src/nat/port-plan.ts';
 import { runMain } from '../support/run-main.ts';
 
@@ -132,8 +132,7 @@ describe('nat-rules', async () => {
   });
 });
 
-describe('doctor on NAT ports', () => {
-  const routed = { ...sampleStatus(), routed: true };
+describe('the comparison of NAT ports', () => {
   const client = { client: '10.0.0.3' };
   it.each<readonly [string, Partial<SourceNatRule>, Partial<SourceNatRule> | null, string]>([
     ['no ranges', {}, {}, 'error'],
@@ -149,14 +148,11 @@ describe('doctor on NAT ports', () => {
     ['a map with its own ports', ports(1, 4), { addresses: null, ...ports(5, 9) }, 'ok'],
     ['a map with the same ports', ports(1, 5), { addresses: null, ...ports(5, 9) }, 'warning'],
     ['an unreadable rule', {}, { addresses: null }, 'warning'],
-    ['an older member', {}, null, 'warning'],
+    ['a witness', {}, null, 'ok'],
   ])('%s', (_name, first, second, severity) => {
     const report = survey([[rule(first)], second && [rule(second)]]);
-    expect(natPortChecks(report, routed).map((it) => it.severity)).toEqual([severity]);
-  });
-
-  it('accepts an overlap while only the active node forwards', () => {
-    const report = survey([[rule()], [rule()]]);
-    expect(natPortChecks(report, sampleStatus())).toMatchObject([{ severity: 'ok' }]);
+    expect(natPortProblems(report.nodes).map((it) => it.severity)).toEqual(
+      severity === 'ok' ? [] : [severity],
+    );
   });
 });

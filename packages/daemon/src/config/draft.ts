@@ -1,6 +1,7 @@
 import { apiFields } from './api-options.ts';
 import { captureFields } from './capture-options.ts';
 import { clusterFields } from './cluster-options.ts';
+import { comparisonFields } from './comparison-options.ts';
 import { type Draft, defaulted, mapping, optional, required } from './field.ts';
 import { kernelFields } from './kernel-options.ts';
 import { logFields, nodeFields, peersFields } from './node-options.ts';
@@ -29,6 +30,11 @@ export const configFields = {
     {},
   ),
   kernel: defaulted("This node's kernel.", mapping(kernelFields), {}),
+  comparison: defaulted(
+    'The [comparison of the firewalls](../operations/differences.md).',
+    mapping(comparisonFields),
+    {},
+  ),
   log: defaulted('The log on stderr.', mapping(logFields), {}),
 };
 

@@ -1,6 +1,7 @@
 import type { ApiOptions } from './api-options.ts';
 import type { CaptureOptions } from './capture-options.ts';
 import type { ClusterOptions } from './cluster-options.ts';
+import type { ComparisonOptions } from './comparison-options.ts';
 import type { KernelOptions } from './kernel-options.ts';
 import type { LogOptions, NodeOptions, PeersOptions } from './node-options.ts';
 import type { ReplicationConfig } from './replication-options.ts';
@@ -48,5 +49,7 @@ export interface DaemonConfig {
   /** Every flow is `async` when absent. */
   readonly replication?: ReplicationConfig;
   readonly kernel: KernelOptions;
+  /** Absent: no difference between the members is accepted. */
+  readonly comparison?: ComparisonOptions;
   readonly log: LogOptions;
 }

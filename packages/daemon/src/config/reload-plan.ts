@@ -16,6 +16,7 @@ export function planReload(running: DaemonConfig, wanted: DaemonConfig): ReloadP
     ...running,
     log: { ...running.log, level: wanted.log.level },
     capture: { ...capture, filter: wanted.capture.filter },
+    comparison: wanted.comparison ?? { ignore: [] },
     // Only a restart turns authentication on or off.
     api: { ...api, tokensFile: api.tokensFile && (wanted.api.tokensFile ?? api.tokensFile) },
   };

@@ -117,12 +117,12 @@ export const routedCases: readonly RemedyCase[] = [
   asymmetryCase('asymmetric-connections', ({ fw3 }) => fw3.type('raftwall -R')),
   asymmetryCase('asymmetric-traffic', (site) => expect(openSession(site, 2)).rejects.toThrow()),
   {
-    name: 'members.nat-ports',
+    name: 'nat-ports-overlap',
     cause: async (site) => {
       await site.onEach((it) => it.type(`iptables -R ${sharedSnat.replace(' ', ' 1 ')}`));
       return await site.fw3.finding('members.nat-ports');
     },
-    remedy: /load the output of (.+) with (nft -f), and remove/,
+    remedy: /load the output of `(.+)` with `(nft -f)`, and remove/,
     apply: async (site, print, load) => {
       const command = print
         .replace('INTERFACE', 'eth0')

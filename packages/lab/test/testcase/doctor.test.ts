@@ -24,14 +24,16 @@ it('K15 doctor: each of several sabotages is found by name', async () => {
 
     await fw3.namespace.sysctl({ 'net.netfilter.nf_conntrack_udp_timeout_stream': 77 });
     await fw2.namespace.exec('iptables', ['-A', 'FORWARD', '-p', 'udp', '-j', 'ACCEPT']);
-    await fw3.namespace.exec('nft', ['add', 'table', 'inet', 'extra']);
+    await fw3.namespace.exec('nft', [
+      'add table inet extra; add chain inet extra c; add rule inet extra c drop',
+    ]);
     const others = troubles(await diagnose(cluster, fw1));
     expect(others).toEqual([
+      'members.ruleset: The rules of iptables filter differ. Only on fw2: `-A FORWARD -p udp -j ACCEPT`.',
+      'members.ruleset: The rules of nft inet extra differ. Only on fw3: `chain c: drop`.',
       expect.stringMatching(
-        /^members\.sysctl: net\.netfilter\.nf_conntrack_udp_timeout_stream: fw1, fw2 have \d+; fw3 has 77$/,
+        /^members\.sysctl: net\.netfilter\.nf_conntrack_udp_timeout_stream: fw1, fw2 have \d+; fw3 has 77\.$/,
       ),
-      expect.stringMatching(/^members\.ruleset: iptables filter: .*fw2 has [0-9a-f]{16}/),
-      expect.stringMatching(/^members\.ruleset: nft inet extra: .*fw3 has [0-9a-f]{16}/),
     ]);
 
     await fw1.namespace.sysctl({ 'net.netfilter.nf_conntrack_events': 0 });
@@ -45,7 +47,9 @@ it('K15 doctor: each of several sabotages is found by name', async () => {
         expect.stringMatching(
           /^ruleset\.masquerade: .*-s 192\.168\.0\.7\/32 -o eth0 -j MASQUERADE/,
         ),
-        expect.stringMatching(/^members\.ruleset: iptables nat: fw1 has/),
+        expect.stringMatching(
+          /^members\.ruleset: The rules of iptables nat differ\. Only on fw1: /,
+        ),
         expect.stringMatching(/^members\.sysctl: net\.netfilter\.nf_conntrack_events: fw1 has 0;/),
       ]),
     );

@@ -31,7 +31,7 @@ import { FlowListing } from './flow-listing.ts';
 import { MemberChanges } from './member-changes.ts';
 import { Owners } from './owners.ts';
 import { requireQuorum } from './quorum.ts';
-import { type HealthSources, StatusBoard } from './status-board.ts';
+import { type Comparison, type HealthSources, StatusBoard } from './status-board.ts';
 import { Switchover, type SwitchoverOptions } from './switchover.ts';
 
 export type AdminOptions = SwitchoverOptions;
@@ -49,6 +49,7 @@ export class Admin implements AdminPort {
   readonly #listing: FlowListing;
   readonly #switchover: Switchover;
   readonly #drill: Drill;
+  readonly #comparison: Comparison | undefined;
   readonly #explainer: Explainer;
   readonly #memberChanges: MemberChanges;
 
@@ -62,7 +63,8 @@ export class Admin implements AdminPort {
     this.board = new StatusBoard(options.vrrpMode, node, sources);
     this.#options = options;
     this.#node = node;
-    this.#explainer = new Explainer(node, () => this.status().routed === true);
+    this.#explainer = new Explainer(node, () => this.status());
+    this.#comparison = sources?.comparison;
     this.#listing = new FlowListing(node, nextTurn);
     this.#switchover = new Switchover(options, node);
     this.#memberChanges = new MemberChanges(options, node);
@@ -181,7 +183,9 @@ export class Admin implements AdminPort {
 
   async survey(): Promise<SurveyReport> {
     await this.#requireQuorum();
-    return throughLog(this.#node.parts.survey.run());
+    const report = await throughLog(this.#node.parts.survey.run());
+    await this.#comparison?.compareNow();
+    return report;
   }
 
   reconcile(reason: string): Promise<void> {

@@ -3,6 +3,8 @@ import { standbysOf } from '../checks/coverage-board.ts';
 import { ExplainTopic, type Matches } from '../checks/explain-answers.ts';
 import { RefusalError } from '../errors.ts';
 import { packFlows, unpackFlows } from '../flows/packed-flows.ts';
+import { differenceKinds } from '../health/difference-kinds.ts';
+import { kindOf } from '../health/problems.ts';
 import { isWitness } from '../log/cluster-state.ts';
 import { CommandKind } from '../log/command.ts';
 import { requireAgreed } from '../log/feature-level.ts';
@@ -11,7 +13,9 @@ import { Turns } from '../turns.ts';
 import type { FlowQuery, FlowView } from '../views/admin-port.ts';
 import type { Explanation, FlowExplanation, FlowPath } from '../views/coverage.ts';
 import { compileQuery, viewFlow } from '../views/flow-view.ts';
+import type { Problem } from '../views/health.ts';
 import { adviceOn, type LossReason } from '../views/reasons.ts';
+import type { NodeStatus } from '../views/status.ts';
 import type { AdministeredNode } from './administered-node.ts';
 import { requireQuorum } from './quorum.ts';
 
@@ -24,12 +28,12 @@ const requestsMax = 4;
 /** Asks the active nodes for the flows that match, and then all firewalls whether they have them. */
 export class Explainer {
   readonly #node: AdministeredNode;
-  readonly #isRouted: () => boolean;
+  readonly #status: () => NodeStatus;
   readonly #turns = new Turns();
   #requests = 0;
 
-  constructor(node: AdministeredNode, isRouted: () => boolean) {
-    this.#isRouted = isRouted;
+  constructor(node: AdministeredNode, status: () => NodeStatus) {
+    this.#status = status;
     this.#node = node;
   }
 
@@ -77,12 +81,18 @@ export class Explainer {
       packFlows(listed.map((it) => it.flow)),
     );
     const status = consensus.status();
-    const isRouted = this.#isRouted();
+    const { routed: isRouted, health } = this.#status();
+    const difference = health?.problems.find(concernsEveryFlow);
     const flows = listed.map(({ active, flow, reason }, at) => {
       const holders = asked.filter((id) => has.get(id)?.[at]);
       const seenBy = (id: string): number => has.get(id)![at]! >> 1;
       const standbys = standbysOf(active, status, state);
-      const it = explained(viewFlow(flow, active), holders, reason ?? shortfall(standbys, holders));
+      const it = explained(
+        viewFlow(flow, active),
+        holders,
+        reason ?? shortfall(standbys, holders),
+        difference,
+      );
       return isRouted ? { ...it, path: pathOf(holders, seenBy) } : it;
     });
     return {
@@ -122,6 +132,11 @@ function pathOf(holders: readonly string[], seenBy: (id: string) => number): Flo
   return { original: via(Seen.original), reply: via(Seen.reply), either };
 }
 
+/** It is not known which flows a rule or setting affects. Those of a VIP have their own reason. */
+function concernsEveryFlow({ code }: Problem): boolean {
+  return code in differenceKinds && code !== 'vips-differ' && kindOf(code)?.risksSessions === true;
+}
+
 function shortfall(standbys: readonly string[], holders: readonly string[]): LossReason | null {
   if (standbys.length === 0) return 'no-standby';
   return standbys.every((id) => holders.includes(id)) ? null : 'not-on-standby';
@@ -131,7 +146,19 @@ function explained(
   flow: FlowView,
   members: readonly string[],
   reason: LossReason | null,
+  difference: Problem | undefined,
 ): FlowExplanation {
+  if (reason === null && difference !== undefined) {
+    const cause = `${adviceOn('firewalls-differ', flow).cause} ${difference.message}`;
+    return {
+      flow,
+      survives: false,
+      members,
+      reason: 'firewalls-differ',
+      cause,
+      remedy: difference.remedy,
+    };
+  }
   const advice = reason === null ? { cause: null, remedy: null } : adviceOn(reason, flow);
   return { flow, survives: reason === null, members, reason, ...advice };
 }

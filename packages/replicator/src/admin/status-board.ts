@@ -19,8 +19,20 @@ import type { Problem } from '../views/health.ts';
 import type { GroupStatus, MemberStatus, NodeStatus } from '../views/status.ts';
 import type { AdministeredNode, KernelSide } from './administered-node.ts';
 
+/** The comparison of the members' rules and settings. */
+export interface Comparison {
+  /** Of this member's rules and settings, for its report. */
+  readonly digest: string | undefined;
+  readonly problems: readonly Problem[];
+  /** Gets each status, and the digests in the reports of the reachable members. */
+  onStatus(status: NodeStatus, digestOf: (member: string) => string | undefined): void;
+  /** Resolves when `problems` reflects what the members offer now. */
+  compareNow(): Promise<void>;
+}
+
 /** What the health depends on outside the replicator. */
 export interface HealthSources {
+  readonly comparison?: Comparison;
   contactOf(member: string): PeerContact | null;
   /** Those of this machine: keepalived, files and rules. */
   problems(): readonly Problem[];
@@ -112,7 +124,9 @@ export class StatusBoard {
       ...kernelSide,
     };
     const connections = peers.flatMap(({ connection }) => connection?.problem ?? []);
-    return this.#withHealth(status, connections);
+    const result = this.#withHealth(status, connections);
+    this.#sources.comparison?.onStatus(result, (id) => this.reportOf(id)?.profile);
+    return result;
   }
 
   #withHealth(status: NodeStatus, connections: readonly Problem[]): NodeStatus {
@@ -124,7 +138,11 @@ export class StatusBoard {
         return report === null ? [] : [[id, report] as const];
       }),
     );
-    const health = healthOf(status, { reports, connections });
+    const health = healthOf(status, {
+      reports,
+      connections,
+      differences: this.#sources.comparison?.problems,
+    });
     const lacksStandby = coverage && health.problems.some(({ code }) => code === 'no-standby');
     const waitsForQuorum = !quorum && !ready && !witness && !this.#node.isBarred;
     return {
@@ -156,6 +174,7 @@ export class StatusBoard {
     }
     return {
       version,
+      profile: this.#sources.comparison?.digest,
       notReadyReason,
       vrrp: Object.fromEntries(states.map(({ name, state }) => [name, state])),
       fenced: states.filter(({ splitVip }) => splitVip).map(({ name }) => name),

@@ -29,8 +29,18 @@ export interface CensusDependencies {
   readonly groupOf: (flow: FlowFields) => 'own' | 'none' | 'other';
 }
 
+/** Why an entry of the active node's kernel is not covered; null if it is. */
+export function uncoveredReason(
+  entry: FlowFields,
+  isInTable: boolean,
+  dependencies: CensusDependencies,
+): UnreplicatedReason | UncountedReason | null {
+  const reason = isInTable ? null : reasonAgainst(entry, dependencies);
+  return reason ?? (dependencies.domain.hasNatToPartialVip(entry) ? 'vip-missing' : null);
+}
+
 /** Why the active node does not replicate an entry of its kernel that the table lacks; null if it is on its way into the table. */
-export function reasonAgainst(
+function reasonAgainst(
   entry: FlowFields,
   { domain, capture, groupOf }: CensusDependencies,
 ): UnreplicatedReason | UncountedReason | null {
@@ -60,7 +70,7 @@ export class Census {
     const { domain, groupOf, node } = this.#dependencies;
     if (!isInTable && ((entry.status & seenReply) === 0 || groupOf(entry) === 'other')) return;
     if (isClosedTcp(entry) || !domain.isForwarded(entry)) return;
-    const reason = isInTable ? null : reasonAgainst(entry, this.#dependencies);
+    const reason = uncoveredReason(entry, isInTable, this.#dependencies);
     if (reason === null) this.#replicated += 1;
     if (reason === null || isUncounted(reason)) return;
     const byProtocol = this.#classes.get(reason) ?? [];

@@ -7,7 +7,7 @@ import type { Kernel } from '../ports.ts';
 import type { FlowQuery } from '../views/admin-port.ts';
 import { compileQuery } from '../views/flow-view.ts';
 import type { LossReason } from '../views/reasons.ts';
-import { type CensusDependencies, reasonAgainst } from './census.ts';
+import { type CensusDependencies, uncoveredReason } from './census.ts';
 
 /** `match` asks an active node for the flows of its kernel that a query selects. `has` asks any firewall which of some flows it has: a byte for each, with bit 0 and above it the bits of `Seen`. */
 export const ExplainTopic = { match: 'match', has: 'has' } as const;
@@ -61,7 +61,7 @@ async function match(
     if (group === undefined) return;
     count += 1;
     const isInTable = group.domain.contains(entry) && table.find(entry) >= 0;
-    const reason = isInTable ? null : reasonAgainst(entry, group);
+    const reason = uncoveredReason(entry, isInTable, group);
     const forwardedRank = reason === 'unreplied' ? 2 : Number(reason === null);
     const rank = ranks[group.domain.isForwarded(entry) ? forwardedRank : 3]!;
     if (rank.length < query.limit) rank.push({ flow: copyOfFlow(entry), reason });

@@ -40,6 +40,8 @@ interface Example {
  * which keeps the entries and says nothing. What the table's flows need must be there.
  */
 export class HooksWatch {
+  /** Why the kernel does not forward packets, from the comparison with the other firewalls. */
+  forwardingLack: string | null = null;
   readonly #options: HooksOptions;
   readonly #dependencies: HooksWatchDependencies;
   readonly #flow = new FlowRecord();
@@ -71,6 +73,7 @@ export class HooksWatch {
   /** What the kernel lacks for the flows of the table, in words, or null. */
   get lack(): string | null {
     if (!this.#hasLooked) return 'connection tracking in the kernel has not been checked yet';
+    if (this.forwardingLack !== null) return this.forwardingLack;
     const hooks = this.#hooks;
     if (hooks === null) return null;
     const lacking = this.#examples.find((it) => it.slot >= 0 && it.isServed(hooks) !== true);

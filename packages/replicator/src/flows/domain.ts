@@ -51,6 +51,7 @@ export class Domain {
   #exclusive = new PrefixSet();
   #exclusiveElsewhere = new PrefixSet();
   #local = new PrefixSet();
+  #partialVips: PrefixSet | null = null;
 
   /** @param isInGroup Whether the flow belongs to the traffic group whose domain this is (rule A6). */
   constructor(options: DomainOptions, isInGroup: (flow: FlowFields) => boolean = () => true) {
@@ -127,6 +128,19 @@ export class Domain {
     const reason = this.#isInGroup(flow) ? this.reasonAgainst(flow) : null;
     if (reason === null) return null;
     return reason === 'ends-on-firewall' || reason === 'nat-to-firewall' ? 'address' : 'filter';
+  }
+
+  /** The VIPs that some firewalls would not take over. Their flows are still replicated. */
+  setPartialVips(vips: readonly string[]): void {
+    this.#partialVips = vips.length === 0 ? null : new PrefixSet(vips);
+  }
+
+  hasNatToPartialVip(flow: FlowFields): boolean {
+    return (
+      this.#partialVips !== null &&
+      hasDestination(flow, this.#partialVips) &&
+      this.isForwarded(flow)
+    );
   }
 
   /** Whether the flow passes through this firewall, and neither starts nor ends on it. */

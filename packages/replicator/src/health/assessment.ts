@@ -12,6 +12,8 @@ export interface Evidence {
   readonly reports: ReadonlyMap<string, Report>;
   /** One for each member with a `connectionError`. */
   readonly connections: readonly Problem[];
+  /** From the comparison of the members. */
+  readonly differences?: readonly Problem[] | undefined;
 }
 
 const tableShareMax = 0.85;
@@ -40,6 +42,7 @@ export function healthOf(status: NodeStatus, evidence: Evidence): Health {
     ...reported,
     ...mismatchProblems(status, evidence),
     ...readinessProblems(status, evidence),
+    ...(evidence.differences ?? []),
     ...priorityProblems(status),
     ...capacityProblems(status),
   ];

@@ -1,4 +1,5 @@
 import type { Problem } from '../views/health.ts';
+import { differenceKinds } from './difference-kinds.ts';
 import type { ProblemKind } from './problem-kind.ts';
 
 const rejoin =
@@ -353,11 +354,16 @@ const files = {
 } as const satisfies Record<string, ProblemKind>;
 
 /** The codes are public: they are never renamed or reused. */
-export type HealthCode = keyof (typeof members & typeof failover & typeof flows & typeof files);
+export type HealthCode = keyof (typeof members &
+  typeof failover &
+  typeof differenceKinds &
+  typeof flows &
+  typeof files);
 
 export const problemKinds: Readonly<Record<HealthCode, ProblemKind>> = {
   ...members,
   ...failover,
+  ...differenceKinds,
   ...flows,
   ...files,
 };

@@ -9,6 +9,8 @@ import { type HealthCode, kindOf, problem } from './problems.ts';
 export interface Report {
   /** Release 0.2.0 lacks it. */
   readonly version?: string;
+  /** The digest of the rules and settings that members compare. Release 0.2.0 lacks it. */
+  readonly profile?: string | undefined;
   readonly notReadyReason: string | null;
   /** By traffic group. */
   readonly vrrp: Readonly<Record<string, VrrpStatus['state']>>;
@@ -64,6 +66,7 @@ export function decodeReport(
   try {
     const {
       version,
+      profile,
       notReadyReason,
       vrrp,
       fenced,
@@ -79,6 +82,7 @@ export function decodeReport(
     const states = Object.entries(vrrp).filter(([, state]) => vrrpStates.includes(state));
     const report = {
       ...(typeof version === 'string' ? { version: plainText(version) } : {}),
+      ...(typeof profile === 'string' ? { profile: plainText(profile) } : {}),
       notReadyReason: notReadyReason === null ? null : plainText(notReadyReason),
       vrrp: Object.fromEntries(
         states.map(([group, it]) => [plainText(group), it]),

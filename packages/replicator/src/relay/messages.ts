@@ -17,6 +17,8 @@ export const PeerMessageKind = {
   strays: 11,
   proofRequest: 12,
   proofAnswer: 13,
+  documentRequest: 20,
+  document: 21,
 } as const;
 
 /** The kinds that get an `answer` at once. A restart gets its own later. */

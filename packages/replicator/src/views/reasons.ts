@@ -2,7 +2,12 @@ import type { FilterReason } from '../flows/domain.ts';
 import type { FlowView } from '../flows/flow-views.ts';
 
 /** Why the active node does not replicate a flow. */
-export type UnreplicatedReason = FilterReason | 'no-group' | 'table-full' | 'not-admitted';
+export type UnreplicatedReason =
+  | FilterReason
+  | 'no-group'
+  | 'table-full'
+  | 'not-admitted'
+  | 'vip-missing';
 
 const uncountedReasons = ['unreplied', 'mode-none', 'mode-delayed'] as const;
 
@@ -14,7 +19,12 @@ export function isUncounted(reason: string): reason is UncountedReason {
 }
 
 /** Why a flow would not survive a failover now. */
-export type LossReason = UnreplicatedReason | UncountedReason | 'no-standby' | 'not-on-standby';
+export type LossReason =
+  | UnreplicatedReason
+  | UncountedReason
+  | 'no-standby'
+  | 'not-on-standby'
+  | 'firewalls-differ';
 
 /** Whole sentences. */
 export interface Advice {
@@ -68,6 +78,14 @@ const advice: Readonly<Record<LossReason, (flow: FlowView) => Advice>> = {
     cause: 'The status, TCP state or mark of the flow does not qualify it for replication.',
     remedy: 'Check capture.admit, capture.filter.tcpStates and capture.filter.marks.',
   }),
+  'vip-missing': (flow) => ({
+    cause: `The flow has NAT to ${natAddresses(flow).join(' or ')}, a VIP that is missing in another firewall's keepalived.conf.`,
+    remedy: 'List the same VIPs in keepalived.conf on all firewalls, and reload keepalived.',
+  }),
+  'firewalls-differ': () => ({
+    cause: 'The flow is replicated, but a standby may not forward it.',
+    remedy: 'Run `raftwall status` for the differences between the firewalls.',
+  }),
   unreplied: () => ({
     cause: 'The flow has had no reply yet.',
     remedy: 'None is needed: replication starts with the first reply.',
@@ -100,7 +118,7 @@ export function adviceOn(reason: LossReason, flow: FlowView): Advice {
 export const unreplicatedReasons: readonly UnreplicatedReason[] = [
   ...(['ends-on-firewall', 'nat-to-firewall', 'protocol', 'ignored-address'] as const),
   ...(['ignored-endpoint', 'address-not-selected', 'zone-not-selected'] as const),
-  ...(['no-group', 'table-full', 'not-admitted'] as const),
+  ...(['no-group', 'table-full', 'not-admitted', 'vip-missing'] as const),
 ];
 
 function natAddresses({ original, reply }: FlowView): readonly string[] {

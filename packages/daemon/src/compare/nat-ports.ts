@@ -1,18 +1,13 @@
-import type { NodeStatus, SurveyReport } from '@raftwall/admin-api/client';
+import { type Problem, plainText, problem } from '@raftwall/replicator';
 import {
   type AddressSpan,
   addressSpan,
   intersect,
   type SourceNatRule,
   sourceNatOf,
-} from '@raftwall/daemon/setup';
-import { error, type Finding, ok, orOk, warning } from './finding.ts';
-
-const check = 'members.nat-ports';
-/** Of each kind; the next run shows further ones. */
-const findingsMax = 5;
-const remedy =
-  'on each firewall, load the output of raftwall nat-rules INTERFACE ADDRESS --source PREFIX with nft -f, and remove the rules that it replaces';
+} from '../setup/source-nat.ts';
+import type { Texts } from './profile.ts';
+import { PROBLEMS_MAX } from './value-differences.ts';
 
 interface Rule extends SourceNatRule {
   readonly node: string;
@@ -20,62 +15,49 @@ interface Rule extends SourceNatRule {
 }
 
 /** Whether two firewalls can give out the same NAT address and port. Any ranges will do that do not overlap. */
-export function natPortChecks({ nodes }: SurveyReport, status: NodeStatus): Finding[] {
-  if (status.routed !== true) {
-    return [ok(check, 'only one firewall at a time gives out the ports of a NAT address')];
-  }
-  const firewalls = nodes
-    .filter(
-      ({ node, answered }) => answered && !status.members.find(({ id }) => id === node)?.witness,
-    )
-    .map(({ node, facts }) => ({ node, nat: sourceNatOf(facts) }));
+export function natPortProblems(
+  nodes: readonly { readonly node: string; readonly facts: Texts }[],
+): Problem[] {
+  const firewalls = nodes.map(({ node, facts }) => ({ node, nat: sourceNatOf(facts) }));
   const rules = firewalls.flatMap(({ node, nat }) =>
     (nat?.rules ?? []).map((rule): Rule => {
-      return { ...rule, node, spans: rule.addresses?.map((it) => addressSpan(it)!) ?? null };
+      return {
+        ...rule,
+        node,
+        text: plainText(rule.text),
+        spans: rule.addresses?.map((it) => addressSpan(it)!) ?? null,
+      };
     }),
   );
   const gaps = firewalls.flatMap(({ node, nat }) => {
-    if (nat === null) return unchecked(`${node} did not report its NAT rules`, `upgrade ${node}`);
-    return nat.omitted === 0
+    return !nat?.omitted
       ? []
       : unchecked(`${node} has ${nat.omitted} more NAT rules than it can report`);
   });
   const unread = rules.filter(isUnread).map(({ text }) => text);
-  const troubles = [
+  return [
     ...overlaps(rules.filter((it) => !isUnread(it))),
-    ...[...new Set(unread)].slice(0, findingsMax).map((text) => {
+    ...[...new Set(unread)].slice(0, PROBLEMS_MAX).map((text) => {
       const { node } = rules.find((it) => it.text === text)!;
       return unchecked(
-        `the NAT addresses and ports of a rule of ${node} could not be read: ${text}`,
+        `The NAT addresses and ports of a rule of ${node} could not be read: ${text}`,
       );
     }),
     ...gaps,
   ];
-  return orOk(
-    check,
-    troubles,
-    `no two firewalls give out the same NAT address and port (${rules.length} rules compared)`,
-  );
 }
 
-function unchecked(
-  found: string,
-  next = 'check that each firewall has its own addresses or ports there',
-): Finding {
-  return warning(check, {
-    found,
-    meaning: 'an overlap of NAT ports would not be found',
-    remedy: next,
-  });
+function unchecked(text: string): Problem {
+  return problem('nat-ports-uncertain', null, `${plainText(text)}.`);
 }
 
 function isUnread({ addresses, ports }: Rule): boolean {
   return addresses === null && ports === null;
 }
 
-/** One finding for each NAT address, with the worst pair of its rules. */
-function overlaps(rules: readonly Rule[]): Finding[] {
-  const worst = new Map<string, Finding>();
+/** One problem for each NAT address, with the worst pair of its rules. */
+function overlaps(rules: readonly Rule[]): Problem[] {
+  const worst = new Map<string, Problem>();
   for (const [position, left] of rules.entries()) {
     const right = rules.filter((it, at) => at > position && canClash(left, it));
     const other = right.find((it) => isCertain(left, it)) ?? right[0];
@@ -83,17 +65,16 @@ function overlaps(rules: readonly Rule[]): Finding[] {
     const address = sharedAddress(left, other);
     if (worst.get(address)?.severity === 'error') continue;
     const protocols = sharedProtocols(left, other).join(', ').toUpperCase();
-    const finding = (isCertain(left, other) ? error : warning)(check, {
-      found: `${left.node} and ${other.node} can give out the same ports of ${address} (${protocols}). ${left.node}: ${left.text}; ${other.node}: ${other.text}`,
-      meaning:
-        'several firewalls forward, so two flows can get the same address and port, and one of them is then deleted',
-      remedy,
-    });
+    const finding = problem(
+      isCertain(left, other) ? 'nat-ports-overlap' : 'nat-ports-uncertain',
+      null,
+      `${left.node} and ${other.node} can give out the same ports of ${plainText(address)} (${plainText(protocols)}). ${left.node}: ${left.text}; ${other.node}: ${other.text}`,
+    );
     if (!worst.has(address) || finding.severity === 'error') worst.set(address, finding);
   }
   return [...worst.values()]
     .sort((a, b) => a.severity.localeCompare(b.severity))
-    .slice(0, findingsMax);
+    .slice(0, PROBLEMS_MAX);
 }
 
 function canClash(left: Rule, right: Rule): boolean {

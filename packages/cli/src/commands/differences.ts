@@ -1,0 +1,13 @@
+import type { CommandContext } from '../context.ts';
+
+/** Prints the differences between the firewalls before the traffic moves. They do not stop the move. */
+export async function warnOfDifferences({
+  client,
+  terminal,
+}: Pick<CommandContext, 'client' | 'terminal'>): Promise<void> {
+  for (const { code, message } of (await client.status()).health?.problems ?? []) {
+    if (/-differ$|^(?:comparison-incomplete|vrrp-priorities|asymmetric-mismatch)$/.test(code)) {
+      terminal.err(`raftwall: warning: ${message} [${code}]\n`);
+    }
+  }
+}

@@ -1,0 +1,204 @@
+import {
+  type Comparison,
+  type NodeStatus,
+  PeerDocuments,
+  type Problem,
+  problem,
+  type Replicator,
+  type Witness,
+} from '@raftwall/replicator';
+import type { DaemonConfig } from '../config/options.ts';
+import { messageOf } from '../failure-text.ts';
+import { coalesced } from '../pacing.ts';
+import type { FirewallSources } from './firewall-profile.ts';
+import { forwardingLack } from './forwarding.ts';
+import { ListingDifferences } from './listing-differences.ts';
+import { natPortProblems } from './nat-ports.ts';
+import type { Intended } from './normalizer.ts';
+import { OwnProfile } from './own-profile.ts';
+import { PeerProfiles } from './peer-profiles.ts';
+import type { Profiles } from './profile.ts';
+import {
+  clockProblems,
+  PROBLEMS_MAX,
+  partialVips,
+  valueProblems,
+  vipProblems,
+} from './value-differences.ts';
+
+export interface MemberComparisonDependencies {
+  readonly member: Replicator | Witness;
+  /** null on a witness. */
+  readonly host: FirewallSources | null;
+  readonly config: () => DaemonConfig;
+}
+
+/** The members learn of a new address or a new `comparison.ignore` one after the other. Their digests differ meanwhile. */
+const settlingMs = 4_000;
+/** Every other status of the health watch. */
+const intervalMs = 900;
+
+/** Compares all members continuously. The reports carry one digest for each member, and the rest is fetched when that changes. */
+export class MemberComparison implements Comparison {
+  problems: readonly Problem[] = [];
+  readonly #dependencies: MemberComparisonDependencies;
+  readonly #own: OwnProfile;
+  readonly #peers: PeerProfiles;
+  readonly #listings: ListingDifferences;
+  readonly #run = coalesced(() => this.#check());
+  #status: NodeStatus | null = null;
+  #announced: ReadonlyMap<string, string | undefined> = new Map();
+  #urgent = { own: false, peers: false };
+  #isStopped = false;
+  #checkedAtMs = Number.NEGATIVE_INFINITY;
+  #unsettledSinceMs: number | null = null;
+  /** What the problems were made from. */
+  #inputs = '';
+  #nat: { readonly inputs: string; readonly problems: readonly Problem[] } = {
+    inputs: '',
+    problems: [],
+  };
+
+  constructor(dependencies: MemberComparisonDependencies) {
+    const { member, host } = dependencies;
+    const documents = new PeerDocuments(member.options.node, {
+      consensus: member.parts.consensus,
+      clock: member.dependencies.clock,
+      read: (name) => this.#own.document(name),
+    });
+    this.#dependencies = dependencies;
+    this.#own = new OwnProfile(host);
+    this.#peers = new PeerProfiles(documents);
+    this.#listings = new ListingDifferences((id, digest) => documents.fetch(id, digest));
+  }
+
+  get digest(): string | undefined {
+    return this.#own.digest;
+  }
+
+  onStatus(status: NodeStatus, digestOf: (member: string) => string | undefined): void {
+    const before = this.#announced;
+    const others = status.members.filter(({ id }) => id !== status.node);
+    this.#status = status;
+    this.#announced = new Map(others.map(({ id }) => [id, digestOf(id)]));
+    const hasNews = others.some(({ id }) => digestOf(id) !== before.get(id));
+    if (!hasNews && performance.now() - this.#checkedAtMs < intervalMs) return;
+    this.#checkedAtMs = performance.now();
+    void this.#run();
+  }
+
+  /** Reads this machine again, whatever that costs. */
+  refresh(): Promise<void> {
+    this.#urgent.own = true;
+    return this.#run();
+  }
+
+  compareNow(): Promise<void> {
+    this.#urgent.peers = true;
+    return this.#run();
+  }
+
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    await this.#own.firewall?.stop();
+  }
+
+  async #check(): Promise<void> {
+    const [status, urgent] = [this.#status, this.#urgent];
+    if (this.#isStopped || status === null) return;
+    this.#urgent = { own: false, peers: false };
+    try {
+      await this.#peers.update(this.#announced, urgent.peers);
+      if (this.#isStopped) return;
+      await this.#own.check(this.#dependencies.config(), this.#intended(), urgent.own);
+      await this.#compare(status);
+    } catch (error) {
+      this.#inputs = '';
+      this.problems = [incomplete(status.node, messageOf(error))];
+    }
+  }
+
+  #intended(): Intended {
+    const { member, config } = this.#dependencies;
+    const owners = new Map<string, number>();
+    for (const { addresses, floating } of member.dependencies.state.members()) {
+      for (const it of addresses)
+        if (!floating?.includes(it)) owners.set(it, (owners.get(it) ?? 0) + 1);
+    }
+    const ofPeers = [...this.#peers.known].flatMap(([id, it]) =>
+      this.#announced.get(id) ? it.profile.ignore : [],
+    );
+    return {
+      addresses: [...owners.keys()].filter((it) => owners.get(it) === 1).sort(),
+      ignore: [...new Set([...(config().comparison?.ignore ?? []), ...ofPeers])].sort(),
+    };
+  }
+
+  async #compare(status: NodeStatus): Promise<void> {
+    const { node, active, routed } = status;
+    const { profile, digest, clockMs } = this.#own;
+    const { known, overdue } = this.#peers;
+    const peers = [...known].filter(([id]) => this.#announced.get(id));
+    const inputs = [
+      digest,
+      active,
+      routed,
+      overdue,
+      peers.map(([, it]) => it.atMs),
+      known.size,
+    ].join();
+    if (inputs === this.#inputs) return;
+    const profiles: Profiles = new Map(
+      [[node, profile] as const, ...peers.map(([id, it]) => [id, it.profile] as const)].sort(
+        ([a], [b]) => Number(b === active) - Number(a === active) || (a < b ? -1 : 1),
+      ),
+    );
+    this.#informFirewall(profiles);
+    const isSettled = peers.every(([, it]) => it.profile.basis === profile.basis);
+    this.#unsettledSinceMs = isSettled ? null : (this.#unsettledSinceMs ?? performance.now());
+    if (this.#unsettledSinceMs !== null && performance.now() - this.#unsettledSinceMs < settlingMs)
+      return;
+    this.problems = [
+      ...vipProblems(profiles),
+      ...valueProblems(profiles),
+      ...(await this.#listings.problems(profiles)),
+      ...(routed ? this.#natProblems(profiles) : []),
+      ...clockProblems([
+        { id: node, minMs: clockMs, maxMs: clockMs },
+        ...peers.map(([, it]) => it.clock),
+      ]),
+      ...[...profiles].flatMap(([id, { gaps }]) =>
+        gaps.slice(0, PROBLEMS_MAX).map((it) => incomplete(id, it)),
+      ),
+      ...overdue.map((id) => incomplete(id, `it does not send its settings to ${node}`)),
+    ];
+    this.#inputs = this.#listings.isComplete ? inputs : '';
+  }
+
+  /** A firewall that cannot forward stays not ready when the others fail, so their last profiles count. */
+  #informFirewall(profiles: Profiles): void {
+    const others = [...this.#peers.known.values()].map((it) => it.profile);
+    this.#dependencies.member.parts.firewall?.onComparison(
+      forwardingLack(this.#own.profile, others, this.#own.firewall?.devices(4) ?? []),
+      partialVips(profiles),
+    );
+  }
+
+  /** Each rule is compared with every other, so the result is kept until they change. */
+  #natProblems(profiles: Profiles): readonly Problem[] {
+    const facts = [...profiles.keys()]
+      .sort()
+      .map((node) => ({ node, facts: profiles.get(node)!.nat }));
+    const inputs = JSON.stringify(facts);
+    if (inputs !== this.#nat.inputs) this.#nat = { inputs, problems: natPortProblems(facts) };
+    return this.#nat.problems;
+  }
+}
+
+function incomplete(member: string, reason: string): Problem {
+  return problem(
+    'comparison-incomplete',
+    member,
+    `${member} could not be compared in full: ${reason.replace(/\.$/, '')}.`,
+  );
+}

@@ -1,0 +1,79 @@
+import { plainText } from '@raftwall/replicator';
+import { IGNORED_TEXTS_MAX } from '../config/comparison-options.ts';
+import { canonicalIp } from '../config/ip.ts';
+
+export type Texts = Readonly<Record<string, string>>;
+
+/** What a member offers for comparison. null stands for a part that is not known, or that a witness lacks. */
+export interface Profile {
+  /** Its `comparison.ignore`. */
+  readonly ignore: readonly string[];
+  /** The digest of the intended differences that were removed. */
+  readonly basis: string;
+  /** `config KEY`, `sysctl NAME` and `helpers`. Each is compared between the members that have it. */
+  readonly values: Texts;
+  /** The digests of the listings, by name. */
+  readonly tables: Texts | null;
+  readonly sets: Texts;
+  readonly blocklists: readonly string[];
+  /** Of keepalived.conf. */
+  readonly vips: readonly string[] | null;
+  /** `ipv4` and `ipv6`, if this firewall is a router for them. A bridge or a proxy is none. */
+  readonly routes: readonly string[];
+  /** The host fact with its source NAT rules. */
+  readonly nat: Texts;
+  /** Why something could not be listed. */
+  readonly gaps: readonly string[];
+}
+
+/** By member. The first one is the active node, if that is known. */
+export type Profiles = ReadonlyMap<string, Profile>;
+
+export const emptyProfile: Profile = {
+  ignore: [],
+  basis: '',
+  values: {},
+  tables: null,
+  sets: {},
+  blocklists: [],
+  vips: null,
+  routes: [],
+  nat: {},
+  gaps: [],
+};
+
+/** Of each list in a profile. */
+const itemsMax = 2_048;
+
+/** Reads the answer of another member. Values are kept whole, and become plain text where they are shown. @returns null if it is no profile */
+export function decodeProfile(
+  text: string,
+): { readonly profile: Profile; readonly digest: string; readonly wallClockMs: number } | null {
+  const list = (all: string[]): string[] => all.slice(0, itemsMax).map(plainText);
+  const texts = (all: Texts): Texts =>
+    Object.fromEntries(
+      Object.entries(all)
+        .slice(0, itemsMax)
+        .map(([name, value]) => [plainText(name), String(value)]),
+    );
+  try {
+    const { profile: it, digest, wallClockMs } = JSON.parse(text);
+    const profile = {
+      ignore: list(it.ignore).slice(0, IGNORED_TEXTS_MAX),
+      basis: plainText(it.basis),
+      values: texts(it.values),
+      tables: it.tables === null ? null : texts(it.tables),
+      sets: texts(it.sets),
+      blocklists: list(it.blocklists),
+      vips: it.vips === null ? null : list(it.vips).flatMap((vip) => canonicalIp(vip) ?? []),
+      routes: list(it.routes),
+      nat: texts(it.nat),
+      gaps: list(it.gaps),
+    };
+    return Number.isFinite(wallClockMs)
+      ? { profile, digest: plainText(digest), wallClockMs }
+      : null;
+  } catch {
+    return null;
+  }
+}

@@ -1,0 +1,90 @@
+import { OWN_TABLES } from '@raftwall/netlink/constants';
+import type { RulesetTexts } from '../ruleset-digest.ts';
+
+/** The lines of each table, by names such as `nft inet filter` and `iptables nat`. */
+export type Tables = ReadonlyMap<string, readonly string[]>;
+
+/** The lines of a table by chain or other object. */
+type Objects = Map<string, string[]>;
+
+/** What keepalived adds on a MASTER for `no_accept`, if it does not use ipsets. */
+const vipRule =
+  /^-A (?:INPUT -d|OUTPUT -s) ([^\s/]+)\/(?:32|128)(?: -[io] \S+)? (?:-j DROP|-p (?:ipv6-icmp|58) .*-j ACCEPT)$/;
+
+/** Splits the listings into tables. Chains are sorted by name, and rules keep their order. It yields after each line. */
+export function* tablesOf(
+  { nft, saved }: RulesetTexts,
+  vips: readonly string[],
+): Generator<void, Tables> {
+  const tables = yield* nftTables(nft);
+  for (const [tool, text] of Object.entries(saved)) {
+    // `iptables` is the legacy tool itself here.
+    if (`${tool}-legacy` in saved && !text.includes('(nf_tables)')) continue;
+    for (const [name, chains] of yield* savedTables(text, vips)) {
+      // nft lists the tables of iptables-nft too.
+      tables.delete(`nft ${tool.replace('tables', '')} ${name}`);
+      tables.set(`${tool} ${name}`, chains);
+    }
+  }
+  return new Map(
+    [...tables].map(([name, objects]) => [
+      name,
+      [...objects.keys()].sort().flatMap((it) => objects.get(it)!),
+    ]),
+  );
+}
+
+function* savedTables(
+  text: string,
+  vips: readonly string[],
+): Generator<void, Map<string, Objects>> {
+  const tables = new Map<string, Objects>();
+  let chains: Objects = new Map();
+  for (const [listed] of text.matchAll(/^[*:-].*/gm)) {
+    const line = listed.replace(/ \[\d+:\d+\]$/, '').trim();
+    const isKeepalived =
+      line.includes('--match-set keepalived') || vips.includes(vipRule.exec(line)?.[1] ?? '');
+    if (line.startsWith('*')) {
+      chains = new Map();
+      tables.set(line.slice(1), chains);
+    } else if (!isKeepalived && !/^:\S+ ACCEPT$/.test(line)) {
+      // A chain that accepts everything is the same as none.
+      add(
+        chains,
+        /^(?::|-A )(\S+)/.exec(line)?.[1] ?? '',
+        line.replace(/^:(\S+) DROP$/, '-P $1 DROP'),
+      );
+    }
+    yield;
+  }
+  return tables;
+}
+
+function* nftTables(text: string): Generator<void, Map<string, Objects>> {
+  const tables = new Map<string, Objects>();
+  let objects: Objects = new Map();
+  let object = '';
+  for (const [listed] of text.matchAll(/^[^#\n].*/gm)) {
+    const [, family, table] = /^table (\S+) (\S+) \{/.exec(listed) ?? [];
+    const line = listed
+      .trim()
+      .replace(/ # count \d+$|\t# count \d+$/, '')
+      .replace(/\bcounter packets \d+ bytes \d+/g, 'counter');
+    if (table !== undefined) {
+      objects = new Map();
+      const isOwn = table === 'keepalived' || OWN_TABLES.some((own) => own === table);
+      if (!isOwn) tables.set(`nft ${family} ${table}`, objects);
+    } else if (/^\t\S.* \{$/.test(listed)) object = line.slice(0, -2);
+    else if (listed === '\t}') object = '';
+    else if (!/^(?:\}|packets \d+ bytes \d+|)$/.test(line))
+      add(objects, object, object ? `${object}: ${line}` : line);
+    yield;
+  }
+  return tables;
+}
+
+function add(objects: Objects, name: string, line: string): void {
+  const lines = objects.get(name) ?? [];
+  lines.push(line);
+  objects.set(name, lines);
+}

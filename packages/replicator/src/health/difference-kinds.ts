@@ -1,0 +1,96 @@
+import type { ProblemKind } from './problem-kind.ts';
+
+const accept = 'If the difference is intended, list it in comparison.ignore.';
+
+/** Every member finds these itself, by comparing all members. Their codes end in `-differ` where a move of the traffic should name them. */
+export const differenceKinds = {
+  'rules-differ': {
+    severity: 'error',
+    title: 'The firewalls have different rules',
+    cause: 'After a failover other rules apply, so flows may be dropped or get another NAT.',
+    remedy: `Load the same rules on all firewalls. ${accept}`,
+    risksSessions: true,
+  },
+  'sets-differ': {
+    severity: 'error',
+    title: 'A set has different elements on the firewalls',
+    cause:
+      'Rules depend on the set, and its elements are not replicated. After a failover these rules match other packets.',
+    remedy: `Fill the set on all firewalls. ${accept}`,
+    risksSessions: true,
+  },
+  'blocklists-differ': {
+    severity: 'warning',
+    title: 'A standby lacks elements of a blocklist',
+    cause: 'Rules drop the packets that match the set. After a failover these packets pass.',
+    remedy: `Fill the set on all firewalls. ${accept}`,
+  },
+  'vips-differ': {
+    severity: 'error',
+    title: 'A VIP is missing in a keepalived.conf',
+    cause:
+      'That firewall does not take the address over, so flows that use it fail after a failover.',
+    remedy: `List the same VIPs in keepalived.conf on all firewalls, and reload keepalived. ${accept}`,
+    risksSessions: true,
+  },
+  'settings-differ': {
+    severity: 'error',
+    title: 'A shared setting differs between the members',
+    cause: 'The members treat the same flows differently, so a failover may lose some.',
+    remedy: 'Set the same value on all members, and restart raftwalld on one at a time.',
+    risksSessions: true,
+  },
+  'sysctls-differ': {
+    severity: 'warning',
+    title: 'A sysctl differs between the firewalls',
+    cause: 'After a failover, flows get other timeouts or checks, or are not forwarded.',
+    remedy: `Set the same value on all firewalls, also in /etc/sysctl.d. ${accept}`,
+    risksSessions: true,
+  },
+  'tunings-differ': {
+    severity: 'warning',
+    title: 'A conntrack size or logging sysctl differs between the firewalls',
+    cause:
+      'Sessions continue after a failover, with other limits, counters or logs. The default sizes depend on the memory.',
+    remedy: `Set the same value on all firewalls, also in /etc/sysctl.d. ${accept}`,
+  },
+  'helpers-differ': {
+    severity: 'warning',
+    title: 'The firewalls have different helper modules',
+    cause: 'A firewall without the module creates such flows without their helper.',
+    remedy: `Load the same modules on all firewalls, also in /etc/modules-load.d. ${accept}`,
+    risksSessions: true,
+  },
+  'comparison-incomplete': {
+    severity: 'warning',
+    title: 'A firewall could not be compared',
+    cause:
+      'Its rules or sets could not be listed, or it did not send them. A difference would not be found.',
+    remedy:
+      'Install the tool that the message names, or check the member link. To accept the gap, list the message in comparison.ignore.',
+    risksSessions: true,
+  },
+  'clock-offset': {
+    severity: 'warning',
+    title: 'The clocks of the members differ',
+    cause:
+      'Replication does not depend on them, but times in the logs and the failover history do not match.',
+    remedy: 'Synchronize the clocks with NTP.',
+  },
+  'nat-ports-overlap': {
+    severity: 'error',
+    title: 'Two firewalls can give out the same NAT port',
+    cause:
+      'Several firewalls forward, so two flows can get the same address and port. One of them is then deleted.',
+    remedy:
+      'On each firewall, load the output of `raftwall nat-rules INTERFACE ADDRESS --source PREFIX` with `nft -f`, and remove the rules that it replaces.',
+  },
+  'nat-ports-uncertain': {
+    severity: 'warning',
+    title: 'NAT ports may overlap',
+    cause:
+      'Several firewalls forward. Their rules could not be compared, or overlap only for ping, masquerading or mapped addresses.',
+    remedy:
+      'Check that each firewall has its own addresses or ports in these rules. The command `nat-rules` prints such rules.',
+  },
+} as const satisfies Record<string, ProblemKind>;
