@@ -102,13 +102,25 @@ export class RulesetWatch {
     // nft cannot show the options of every match of iptables-nft.
     const needsSave = nft.isMissing || /^\t\t(?:[^"\n]|"[^"\n]*")*?(?:\bxt |# )/m.test(nft.text);
     for (const [tool, legacy] of this.#legacy) {
-      const output = await this.#run(`${tool}-save`);
+      const output = await this.#save(tool, nft.text);
       saved[tool] = output.text;
       if (legacy.sizes() !== '') saved[`${tool}-legacy`] = await this.#listLegacy(tool, legacy);
       if (needsSave && this.#legacySizes === '') error ??= output.error;
     }
     this.texts = { nft: nft.text, saved };
     this.error = error;
+  }
+
+  /** Without CAP_NET_RAW the tool fails at a rule with an ipset. The listing of nft then stands for that table. */
+  async #save(tool: string, nft: string): Promise<ToolOutput> {
+    const output = await this.#run(`${tool}-save`);
+    if (nft === '' || !output.error?.includes('socket to ipset')) return output;
+    let text = '';
+    for (const table of ['filter', 'nat', 'mangle', 'raw', 'security']) {
+      if (!nft.includes(`table ${tool.replace('tables', '')} ${table} {`)) continue;
+      text += (await this.#run(`${tool}-save`, '-t', table)).text;
+    }
+    return { ...output, text, error: null };
   }
 
   async #listLegacy(tool: string, legacy: LegacyIptables): Promise<string> {

@@ -12,6 +12,8 @@ export interface UsedSet {
 
 const nftLookup = /(!= )?(?<!\b(?:add|update|delete) )@([\w./-]+)/g;
 const ipsetLookup = /-m set (! )?(?:--match-set (\S+))?/g;
+/** nft shows neither the name of the set nor a negation. */
+const ipsetInNft = /\bxt match "?set\b/;
 const dropping = /(?: drop| reject(?: with [\w -]+)?)(?: comment ".*")?$| -j (?:DROP|REJECT)\b/;
 
 /** It yields after each line. */
@@ -29,6 +31,8 @@ export function* usedSets(tables: Tables): Generator<void, UsedSet[]> {
           !negation && dropping.test(line) && used.get(set.name)?.isBlocklist !== false;
         used.set(set.name, { ...set, isBlocklist });
       }
+      if (ipsetInNft.test(line))
+        used.set('ipset', { name: 'ipset', isVolatile: true, isBlocklist: false });
       yield;
     }
   }

@@ -5,7 +5,7 @@ const introduction = `# Troubleshooting
 <!-- Generated from packages/replicator/src/health/problems.ts by \`npm run docs -w @raftwall/replicator\`. -->
 
 Run \`raftwall status\` on any firewall. Its first line says who carries the traffic, who can take over, and whether sessions would survive a failure now.
-Below it are the current problems, each with a code from this page. \`raftwall doctor\` adds findings that \`status\` and this page lack: about the kernel, the ruleset, keepalived.conf and differences between the members.
+Below it are the current problems, each with a code from this page. \`raftwall doctor\` adds findings that \`status\` and this page lack: about the kernel, the ruleset and keepalived.conf.
 
 | where | what it shows |
 |---|---|
