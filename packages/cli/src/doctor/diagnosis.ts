@@ -6,7 +6,6 @@ import {
   UnreachableError,
 } from '@raftwall/admin-api/client';
 import { ConfigError, formatFault, type LoadedConfig, parseConfig } from '@raftwall/daemon/config';
-import type { Host } from '@raftwall/daemon/host-checks';
 import {
   certificateChecks,
   codeOf,
@@ -15,6 +14,7 @@ import {
   error,
   type Finding,
   grantedBufferChecks,
+  type Host,
   keepalivedChecks,
   keepalivedUserChecks,
   kernelChecks,
@@ -32,7 +32,6 @@ import {
 import { coverageChecks } from './coverage-checks.ts';
 import { healthChecks } from './health-checks.ts';
 import { surveyChecks } from './member-checks.ts';
-import { natPortChecks } from './nat-port-checks.ts';
 
 export interface DiagnosisOptions {
   readonly configFile: string;
@@ -160,13 +159,11 @@ async function daemonChecks(
     // A survey makes the active nodes count their flows again, so the status is read after it.
     const report = (await client.status()).quorum ? await survey(client) : null;
     const status = await client.status();
-    const witnesses = new Set(status.members.filter((it) => it.witness).map(({ id }) => id));
     const findings = [
       ok('daemon.reachable', `raftwalld of ${status.node} answers (version ${status.version})`),
       ...healthChecks(status),
       ...coverageChecks(status),
-      ...surveyFindings(report, witnesses),
-      ...(report === null ? [] : natPortChecks(report, status)),
+      ...surveyFindings(report, status),
     ];
     return { findings, status };
   } catch (cause) {
@@ -180,8 +177,8 @@ async function daemonChecks(
   }
 }
 
-function surveyFindings(report: SurveyReport | null, witnesses: ReadonlySet<string>): Finding[] {
-  if (report !== null) return [...surveyChecks(report, witnesses), ...grantedBufferChecks(report)];
+function surveyFindings(report: SurveyReport | null, status: NodeStatus): Finding[] {
+  if (report !== null) return [...surveyChecks(report, status), ...grantedBufferChecks(report)];
   const trouble = {
     found: 'the settings of the members could not be collected',
     meaning: 'they were not compared',

@@ -1,4 +1,5 @@
 import type { Problem } from '../views/health.ts';
+import { differenceKinds } from './difference-kinds.ts';
 import { harmKinds } from './harm-kinds.ts';
 import { hostKinds } from './host-kinds.ts';
 import type { ProblemKind } from './problem-kind.ts';
@@ -357,6 +358,7 @@ const files = {
 /** The codes are public: they are never renamed or reused. */
 export type HealthCode = keyof (typeof members &
   typeof failover &
+  typeof differenceKinds &
   typeof flows &
   typeof files &
   typeof harmKinds &
@@ -365,6 +367,7 @@ export type HealthCode = keyof (typeof members &
 export const problemKinds: Readonly<Record<HealthCode, ProblemKind>> = {
   ...members,
   ...failover,
+  ...differenceKinds,
   ...flows,
   ...files,
   ...harmKinds,
