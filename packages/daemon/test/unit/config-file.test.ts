@@ -164,6 +164,7 @@ peers: { insecure: true }
         eventBufferBytes: 67_108_864,
         tcpWindowTracking: 'liberal',
       },
+      comparison: { ignore: [] },
       log: { level: 'info' },
     });
   });
