@@ -26,14 +26,18 @@ export class PollPace {
 /** Limits the listings that follow changes: a few run at once, and continuous changes get 2 % of the time. */
 export class ListingBudget {
   #paidAtMs = 0;
+  #share = listingShare;
 
   get isAvailable(): boolean {
-    return (this.#paidAtMs - performance.now()) * listingShare < listingBurstMs;
+    return (this.#paidAtMs - performance.now()) * this.#share < listingBurstMs;
   }
 
-  ran(startMs: number): void {
-    this.#paidAtMs =
-      Math.max(this.#paidAtMs, startMs) + (performance.now() - startMs) / listingShare;
+  /** @param sharers the number of budgets that divide the share */
+  ran(startMs: number, sharers = 1): void {
+    const debtMs =
+      Math.max(0, this.#paidAtMs - startMs) * this.#share + performance.now() - startMs;
+    this.#share = listingShare / Math.max(1, sharers);
+    this.#paidAtMs = startMs + debtMs / this.#share;
   }
 }
 

@@ -50,13 +50,14 @@ function savedRule(text: string, family: Family): FinalRule[] {
   ];
 }
 
-/** The rules of each chain in one table of `nft list ruleset`. A nested chain counts as another one, and so do the rules after it. */
+/** The rules of each chain with source NAT in one table of `nft list ruleset`. A nested chain counts as another one, and so do the rules after it. */
 export function nftChains(table: string): readonly (readonly FinalRule[])[] {
   const family = /^table (\S+)/.exec(table)?.[1] ?? '';
   const families = ({ ip: [4], ip6: [6], inet: [4, 6] } as const)[family as 'ip'];
   if (families === undefined || /^\tflags .*\bdormant\b/m.test(table)) return [];
   const chains = table.match(/^\tchain .*?^\t\}$/gms) ?? [];
   return chains
+    .filter((chain) => /snat|masquerade/i.test(chain))
     .flatMap((chain) => chain.split(/\{$|^\t+\}$/m))
     .map((part) => part.split('\n').flatMap((line) => nftRule(line, families)));
 }

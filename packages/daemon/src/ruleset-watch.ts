@@ -4,7 +4,7 @@ import { coalesced, inSlices, ListingBudget, PollPace } from './pacing.ts';
 import type { RulesetTexts } from './ruleset-digest.ts';
 import { type ToolOutput, toolOutput } from './tool-output.ts';
 
-const pollMs = 1_000;
+const pollMs = 2_000;
 const retryMsMin = 2_000;
 const retryMsMax = 3_600_000;
 

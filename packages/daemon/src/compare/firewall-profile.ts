@@ -20,6 +20,9 @@ export interface FirewallSources {
   readonly vrrp: { vips(): readonly VirtualAddress[] | null };
 }
 
+/** The kernel sums its packet counters over all CPUs. */
+const routesPollMs = 10_000;
+
 /** Keeps the part of the profile current that a witness lacks. */
 export class FirewallProfile {
   readonly #sources: FirewallSources;
@@ -35,6 +38,7 @@ export class FirewallProfile {
   #values = new Map<string, string>();
   #routes: readonly string[] = [];
   #tables: ReadonlyMap<string, Listing> | null = null;
+  #routesDueMs = 0;
   #nat: Texts = {};
   /** What the tables were made from. */
   #inputs: readonly unknown[] = [];
@@ -92,6 +96,7 @@ export class FirewallProfile {
     if (inputs.some((it, at) => it !== this.#inputs[at])) {
       await this.#readTables(normalizer);
       this.#inputs = inputs;
+      this.#routesDueMs = 0;
       this.#onChange();
     }
     this.#isUrgent ||= isUrgent;
@@ -118,13 +123,15 @@ export class FirewallProfile {
       this.#sysctls.read(isUrgent).set('helpers', loadedHelpers()),
     ];
     this.#pace.ran(startMs);
+    const isSame =
+      values.size === before.size && [...values].every(([name, it]) => before.get(name) === it);
+    if (isSame && startMs < this.#routesDueMs) return;
+    this.#routesDueMs = startMs + routesPollMs;
     const routes = ([4, 6] as const)
       .filter(
         (it) => this.#routes.includes(`ipv${it}`) || this.devices(it).length > 1 || hasRouted(it),
       )
       .map((it) => `ipv${it}`);
-    const isSame =
-      values.size === before.size && [...values].every(([name, it]) => before.get(name) === it);
     if (isSame && routes.length === this.#routes.length) return;
     this.#values = values;
     this.#routes = routes;

@@ -20,6 +20,8 @@ interface WatchedSet {
   /** When the next listing is needed. */
   dueMs: number;
   readonly pace: PollPace;
+  /** Its own, so that a large or busy set does not delay the others. */
+  readonly budget: ListingBudget;
 }
 
 /** Lists the elements of the sets that rules depend on, after a change. */
@@ -27,7 +29,6 @@ export class SetWatch {
   sets: readonly WatchedSet[] = [];
   readonly #changes = new NftablesChanges();
   readonly #probe = new SetProbe();
-  readonly #budget = new ListingBudget();
   readonly #stopped = new AbortController();
   readonly #onChange: () => void;
   #normalizer: Normalizer | null = null;
@@ -43,7 +44,15 @@ export class SetWatch {
       const known = kept.find((it) => it.used.name === used.name);
       return known
         ? Object.assign(known, { used })
-        : { used, listing: null, error: null, checksum: 0, dueMs: 0, pace: new PollPace() };
+        : {
+            used,
+            listing: null,
+            error: null,
+            checksum: 0,
+            dueMs: 0,
+            pace: new PollPace(),
+            budget: new ListingBudget(),
+          };
     });
   }
 
@@ -57,7 +66,7 @@ export class SetWatch {
       if (kind !== 'ipset' && (changed?.has(`${table} ${name}`) ?? true)) set.dueMs = 0;
       if (isUrgent && Number.isFinite(set.dueMs)) set.dueMs = 0;
       const isDue = (): boolean =>
-        performance.now() >= set.dueMs && (isUrgent || this.#budget.isAvailable);
+        performance.now() >= set.dueMs && (isUrgent || set.budget.isAvailable);
       if (set.used.isVolatile && (isUrgent || set.pace.isDue || isDue())) await this.#poll(set);
       if (isDue()) await this.#list(set);
       if (signal.aborted) return;
@@ -102,7 +111,7 @@ export class SetWatch {
     set.dueMs = repeats
       ? startMs + (performance.now() - startMs) * relistFactor
       : Number.POSITIVE_INFINITY;
-    this.#budget.ran(startMs);
+    set.budget.ran(startMs, this.sets.length);
     this.#onChange();
   }
 }

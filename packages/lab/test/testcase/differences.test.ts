@@ -71,9 +71,9 @@ scenario('own addresses, counters and meters are no difference', async (cluster)
       set seen { type ipv4_addr; flags dynamic; }
       set fixed { type ipv4_addr; elements = { 198.51.100.1 }; }
       set rate { type ipv4_addr; flags dynamic; }
-      counter all { }
+      counter passed { }
       chain pass { type filter hook forward priority 5;
-        counter name all update @rate { ip saddr limit rate over 100000/second } drop
+        counter name passed update @rate { ip saddr limit rate over 100000/second } drop
         ip daddr 10.77.0.$N counter
         ip saddr { 10.77.0.1, 10.77.0.2, 10.77.0.3 } counter
         ip saddr @paid accept; ip saddr @fixed accept; ip saddr @seen accept
