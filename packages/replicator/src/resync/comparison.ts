@@ -21,6 +21,7 @@ import {
 } from '../flows/tcp-tracking.ts';
 import type { Applier } from '../inject/applier.ts';
 import { isEstablishedTcp } from '../inject/hold.ts';
+import { attributesRefused } from '../inject/refused-attributes.ts';
 import type { ReconcilerOptions } from '../options.ts';
 import type { Clock, Kernel, KernelEntryCursor } from '../ports.ts';
 import type { ForwardedFlows } from '../relay/forwarded-flows.ts';
@@ -246,6 +247,9 @@ export class Comparison {
       if (!isEarly) this.#onUnknownEntry(entry);
       return isEarly;
     }
+    // A related flow that has outlived its master is created without it.
+    if (attributesRefused(table.localFlags(slot)) & FlowAttribute.master)
+      this.#isDigestWhole = false;
     if (this.#isDigestWhole) this.#digest.add(entry);
     const found = SlotFlag.dumped | SlotFlag.inKernel | SlotFlag.seenInKernel;
     const flags = table.localFlags(slot) & ~(SlotFlag.missedOnce | SlotFlag.destroyedHere);
@@ -379,6 +383,8 @@ export class Comparison {
     if (flags & SlotFlag.dumped || !this.#isDumpWhole || isOver()) return;
     table.read(slot, this.#flow, this.#pageMs);
     if (!domain.contains(this.#flow)) {
+      // The table's digest has this row, and the kernel's leaves it out.
+      this.#isDigestWhole = false;
       if (this.#plan.truth === 'kernel') this.#onOutsider();
       return;
     }

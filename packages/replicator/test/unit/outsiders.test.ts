@@ -70,6 +70,8 @@ describe('a filter that changes while the nodes run', () => {
     await cluster.clock.advance(30_000);
     expect(fw2.table.size).toBe(1);
     expect(fw2.kernel.count()).toBe(3);
+    await Promise.all([fw2.replicator.reconcileNow(), cluster.clock.advance(100)]);
+    expect(fw2.counters.kernelDigestsDifferent).toBe(0);
     fw2.replicator.setFilter(wide);
     await cluster.clock.advance(500);
     expect(cluster.nodes.map(({ kernel }) => kernel.count())).toEqual([3, 3, 3]);
