@@ -1,5 +1,7 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import {
+  Arrivals,
   type Cluster,
   conntrackView,
   type Firewall,
@@ -13,6 +15,8 @@ import { tablesAgree } from '../support/tables.ts';
 import { withCluster } from '../support/with-cluster.ts';
 
 const SESSIONS = 50;
+const DROP_INVALID =
+  'table inet own { chain input { type filter hook input priority 0; meta l4proto tcp ct state invalid drop; }; }';
 const DESTROYED = 'raftwall_capture_events_total{kind="destroy"}';
 
 /** How MASQUERADE is made to choose the virtual address of one family. */
@@ -112,7 +116,15 @@ it.each(FAMILIES.flatMap((family) => [false, true].map((isPaused) => ({ ...famil
   async ({ host, source, virtual, prefixLength, rules, own, isPaused }) => {
     const scenario = async (cluster: Cluster) => {
       const master = cluster.holder!;
+      // Until a destroyed flow is restored, the server's packets end on the VIP. Without the manual's rule, the firewall resets the connection.
+      for (const { namespace } of cluster.firewalls) await namespace.exec('nft', [DROP_INVALID]);
       const sessions = await Sessions.open(cluster, { sessions: SESSIONS, host });
+      // Their server also sends unasked.
+      const { hostA: a, hostB: b } = cluster.topology;
+      const targets = [{ host, port: plan.arrivalsPort }];
+      const talkers = await Arrivals.start({ a, b }, { targets, perSecond: 100 });
+      await sleep(2_000);
+      const replicatedUntilMs = Date.now() - 500;
       const before = await metricOf(master, DESTROYED);
       const address = `${virtual}/${prefixLength} dev eth0`;
       for (const { keepalived } of cluster.firewalls) keepalived.signal('SIGSTOP');
@@ -123,6 +135,8 @@ it.each(FAMILIES.flatMap((family) => [false, true].map((isPaused) => ({ ...famil
       await waitFor('the kernel has destroyed the flows', async () =>
         (await metricOf(master, DESTROYED)) - before >= SESSIONS ? true : null,
       );
+      const { dead } = await talkers.settle(5_000);
+      expect(dead.filter((it) => it.establishedAtMs < replicatedUntilMs)).toEqual([]);
       expect(await surviveOne(cluster, sessions, source)).toBe(master);
       for (const { keepalived } of cluster.firewalls) keepalived.signal('SIGCONT');
       await sessions.close();
