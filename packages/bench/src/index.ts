@@ -1,5 +1,6 @@
 import { benchApi } from './api-bench.ts';
 import { benchCheckpoint } from './checkpoint-bench.ts';
+import { benchChecks } from './checks-bench.ts';
 import { benchCli } from './cli-bench.ts';
 import { benchCodec } from './codec-bench.ts';
 import { benchBurst } from './conntrackd/burst-bench.ts';
@@ -29,6 +30,7 @@ const benches: Record<string, (options: readonly string[]) => void | Promise<voi
   burst: benchBurst,
   check: checkRegressions,
   checkpoint: benchCheckpoint,
+  checks: benchChecks,
   cli: benchCli,
   codec: benchCodec,
   conntrackd: benchConntrackd,

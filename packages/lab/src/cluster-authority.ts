@@ -32,13 +32,14 @@ export class ClusterAuthority {
       'ca.pem',
       '-subj',
       '/CN=lab',
+      ...['-days', '365'],
     );
     return authority;
   }
 
   /** Makes a certificate for a member, in place of an older one.
    * @param days how long it is valid; 0: it has expired as soon as it is made */
-  issue(id: string, days = 30): TlsFiles {
+  issue(id: string, days = 365): TlsFiles {
     writeFileSync(join(this.#directory, `${id}.ext`), `subjectAltName=DNS:${id}\n`);
     this.#openssl(
       'req',

@@ -1,9 +1,9 @@
-import type { ExpectationFields, FlowTable } from '@raftwall/flow-table';
+import type { ExpectationFields, FlowFields, FlowTable } from '@raftwall/flow-table';
 import type { GroupSelectors } from './flows/group-selectors.ts';
 import type { TrafficGroup } from './group.ts';
 import type { ReplicatorCounters } from './metrics.ts';
 import { type KernelEventCursor, KernelEventKind, type KernelHandlers } from './ports.ts';
-import type { ProofParts } from './proof/proof-parts.ts';
+import type { ProofParts } from './proof-parts.ts';
 import type { AsymmetryProbe } from './traffic/asymmetry-probe.ts';
 
 export interface EventDispatchDependencies extends ProofParts {
@@ -24,7 +24,7 @@ export class EventDispatch implements KernelHandlers {
   }
 
   readonly onEvents = (events: KernelEventCursor): void => {
-    const { groups, selectors, counters, asymmetry, synthetic, prover } = this.#dependencies;
+    const { groups, selectors, counters, asymmetry, synthetic } = this.#dependencies;
     while (events.next()) {
       const { kind, entry, portId } = events;
       if (portId !== 0 && synthetic.takeEvent(entry)) continue;
@@ -32,10 +32,10 @@ export class EventDispatch implements KernelHandlers {
       const group = groups[selectors.indexOf(entry)];
       if (group === undefined) counters.outsideGroups += 1;
       else group.parts.kernelEvents.handle(kind, entry, portId);
+      if (kind !== KernelEventKind.destroy) this.#sample(entry, portId, group);
       if (portId !== 0) continue;
       asymmetry.onEvent(kind, entry);
       group?.parts.carried.onEvent(kind, entry);
-      if (kind !== KernelEventKind.destroy) prover.onEvent(entry);
     }
     if (!this.#isFlushDue) queueMicrotask(this.#flush);
     this.#isFlushDue = true;
@@ -62,6 +62,12 @@ export class EventDispatch implements KernelHandlers {
     this.#dependencies.counters.overruns += times;
     for (const group of this.#dependencies.groups) group.onOverrun();
   };
+
+  #sample(entry: FlowFields, portId: number, group: TrafficGroup | undefined): void {
+    const { prover, answers } = this.#dependencies;
+    if (portId === 0 || group?.isActive) prover.onEvent(entry);
+    else answers.onForeignChange(entry);
+  }
 
   #count(kind: number): void {
     const { events } = this.#dependencies.counters;

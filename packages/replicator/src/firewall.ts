@@ -15,7 +15,7 @@ import { type Command, CommandKind, decodeCommand } from './log/command.ts';
 import { isAgreed } from './log/feature-level.ts';
 import { countBy } from './metrics.ts';
 import { type ReplicatorOptions, replicationDefaults } from './options.ts';
-import { makeProofParts, type ProofParts } from './proof/proof-parts.ts';
+import { makeProofParts, type ProofParts } from './proof-parts.ts';
 import { AsymmetricPaths } from './relay/asymmetric-paths.ts';
 import { decodePeerMessage, type PeerMessage, PeerMessageKind } from './relay/messages.ts';
 import { policyOf } from './role/modes/policies.ts';

@@ -9,9 +9,18 @@ function cpuUsOf(pid: number): number {
 }
 
 /** The same, of the text of a `stat` file of a process or a thread (proc_pid_stat(5), fields 14 and 15). */
-export function cpuUsIn(stat: string): number {
-  const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-  return ((Number(fields[11]) + Number(fields[12])) * 1e6) / ticksPerSecond;
+export function cpuUsIn(stat: string, userField = 14): number {
+  const [user, system] = stat
+    .slice(stat.lastIndexOf(')') + 2)
+    .split(' ')
+    .slice(userField - 3);
+  return ((Number(user) + Number(system)) * 1e6) / ticksPerSecond;
+}
+
+/** With that of its child processes that have exited. */
+export function cpuUsWithChildren(pid: number): number {
+  const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
+  return cpuUsIn(stat) + cpuUsIn(stat, 16);
 }
 
 /** The same of several processes together. */

@@ -3,7 +3,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { AdminApi, NodeRegistry } from '@raftwall/admin-api';
 import type { NodeStatus } from '@raftwall/admin-api/client';
-import { FakeNode, sampleFlow, sampleStatus } from '../../../admin-api/test/fixtures/fake-node.ts';
+import {
+  FakeNode,
+  freshProof,
+  sampleFlow,
+  sampleStatus,
+} from '../../../admin-api/test/fixtures/fake-node.ts';
 import { dashboardFiles } from '../../src/index.ts';
 
 /** The real API with the real page, on a node in memory that tests lead. */
@@ -70,8 +75,8 @@ export class PageServer {
 export function wellStatus(active = 'fw1', changes: Partial<NodeStatus> = {}): NodeStatus {
   const { members, groups } = sampleStatus();
   const well = { reachable: true, ready: true, level: true, lag: 0 };
-  const master = { state: 'active', vrrp: { default: 'MASTER' } } as const;
-  const backup = { state: 'standby', vrrp: { default: 'BACKUP' } } as const;
+  const master = { state: 'active', vrrp: { default: 'MASTER' }, proof: null } as const;
+  const backup = { state: 'standby', vrrp: { default: 'BACKUP' }, proof: freshProof } as const;
   return sampleStatus({
     active,
     groups: groups.map((group) => ({ ...group, active })),

@@ -1,6 +1,10 @@
 import type { MemberStatus, NodeStatus } from '@raftwall/admin-api/client';
 import { expect, it } from 'vitest';
-import { sampleCoverage, sampleStatus } from '../../../admin-api/test/fixtures/fake-node.ts';
+import {
+  freshProof,
+  sampleCoverage,
+  sampleStatus,
+} from '../../../admin-api/test/fixtures/fake-node.ts';
 import { factsOf } from '../../src/page/facts.ts';
 import { kernelNotes } from '../../src/page/kernel-facts.ts';
 import { memberState, trafficOf } from '../../src/page/member-state.ts';
@@ -11,7 +15,7 @@ function statusWith(
   members: Readonly<Record<string, Partial<MemberStatus>>> = {},
   changes: Partial<NodeStatus> = {},
 ): NodeStatus {
-  const well = { reachable: true, ready: true, level: true };
+  const well = { reachable: true, ready: true, level: true, proof: freshProof };
   return sampleStatus({
     members: sampleStatus().members.map((it) => ({ ...it, ...well, ...members[it.id] })),
     ...changes,
@@ -37,6 +41,14 @@ it('the verdict is the health that the node reports', () => {
       ],
     },
   );
+});
+
+it('is not green before the first proof', () => {
+  const status = statusWith({ fw3: { proof: { ...freshProof, state: 'pending' } } });
+  expect(verdictOf(status)).toMatchObject({
+    tone: 'warning',
+    headline: expect.stringContaining('fw3 is not proven'),
+  });
 });
 
 it('a dead firewall is not shown as carrying the traffic', () => {

@@ -58,7 +58,6 @@ function doctor(firewall: Firewall) {
   return raftwall(firewall, 'doctor', '--config', config, '--keepalived', keepalived);
 }
 
-/** The certificates of the lab are valid for 30 days. */
 async function untilHealthy(cluster: Cluster): Promise<void> {
   await waitFor('no member reports a problem, and the logs say so', async () => {
     for (const firewall of cluster.powered) {
@@ -74,7 +73,6 @@ async function untilHealthy(cluster: Cluster): Promise<void> {
         if (code !== '') logged.set(`${key} ${member}`, problem !== undefined);
       }
       for (const [key, isOpen] of logged) if (isOpen) open.add(key.split(' ')[0]!);
-      open.delete('certificate-expiring');
       if (open.size > 0) throw new Error(`${firewall.id}: ${[...open]}`);
     }
     return true;

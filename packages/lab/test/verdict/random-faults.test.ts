@@ -19,10 +19,12 @@ async function run(cluster: Cluster, seed: number, name: string) {
   const random = mulberry32(seed);
   const pick = (list) => list[Math.floor(random() * list.length)];
   const { topology, firewalls } = cluster;
+  // VRRP prefers fw3, so a fault there cannot hide behind the healthy fw2.
+  firewalls[1].keepalived.configure(95);
+  await firewalls[1].keepalived.reload();
   const arrivals = await Arrivals.start({ a: topology.hostA, b: topology.hostB });
   await waitGreen(cluster);
-  // Of equal priorities the highest address wins, so fw3 is next.
-  const victim = firewalls[pick(onStandbysOnly.test(name) ? [1, 2, 2] : [0, 0, 1, 2, 2])];
+  const victim = firewalls[onStandbysOnly.test(name) ? 2 : pick([0, 2])];
   cluster.timeline.note(`${name} on ${victim.id}`, 'fault');
   await breakages[name]({ cluster, victim, pick, outageMs: 0 });
   await sleep(10_000);

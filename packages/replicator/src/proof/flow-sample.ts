@@ -33,7 +33,7 @@ export class FlowSample {
     return this.#newest.length >= newestMax;
   }
 
-  /** A packet has created or changed the flow. @returns whether it was taken, in place of the oldest one if the sample is full */
+  /** @returns whether it was taken, in place of the oldest one if the sample is full */
   add(flow: FlowFields): boolean {
     if (!this.#isSession(flow)) return false;
     if (this.isFull) this.#newest.shift();

@@ -2,7 +2,7 @@ import { type FlowFields, FlowRecord } from '@raftwall/flow-table';
 import { ConntrackStatus } from '@raftwall/netlink/constants';
 import type { NodeContext } from '../dependencies.ts';
 import { markOf, sameKey, sameReply } from '../flows/flow-place.ts';
-import { unpackFlows } from '../flows/packed-flows.ts';
+import { copyOfFlow, unpackFlows } from '../flows/packed-flows.ts';
 import { isClosedTcp, isStraySyn } from '../flows/tcp-tracking.ts';
 import type { Kernel } from '../ports.ts';
 import { type PeerMessage, PeerMessageKind } from '../relay/messages.ts';
@@ -18,6 +18,7 @@ export interface ProofAnswersDependencies extends NodeContext {
 const natBits = ConntrackStatus.sourceNat | ConntrackStatus.destinationNat;
 /** Further requests get no answer. */
 const requestsMax = 16;
+const changedMax = 16;
 /** Deleted entries are restored too fast for a sample to show. The program would go on after a takeover, and end the sessions. */
 const deletesRememberedMs = 10_000;
 
@@ -26,6 +27,8 @@ export class ProofAnswers {
   readonly #node: string;
   readonly #dependencies: ProofAnswersDependencies;
   readonly #row = new FlowRecord();
+  /** Replicated entries that another program has changed. They are compared with the table until they agree. */
+  readonly #changed = new Set<FlowRecord>();
   #requests = 0;
   #deletes = { count: 0, atMs: Number.NEGATIVE_INFINITY };
 
@@ -41,29 +44,47 @@ export class ProofAnswers {
     if (count > this.#deletes.count) this.#deletes = { count, atMs: clock.nowMs() };
   }
 
+  /** Another program has changed an entry of this standby. */
+  onForeignChange(entry: FlowFields): void {
+    if (this.#changed.size < changedMax && this.#rowOf(entry)) this.#changed.add(copyOfFlow(entry));
+  }
+
   async onRequest({ node, id, sequence, operations: packed }: PeerMessage): Promise<void> {
     if (this.#requests >= requestsMax) return;
     const { kernel, consensus, synthetic } = this.#dependencies;
     const flows = unpackFlows(packed);
     const operations = new Uint8Array(1 + flows.length);
     this.#requests += 1;
-    const [isWritten] = await Promise.all([
+    const [isWritten, isChanged] = await Promise.all([
       synthetic.write(),
+      this.#hasChangedEntries(),
       kernel.lookup(flows, 'original', (at, entry) => {
         operations[1 + at] = Number(this.#wouldCarry(entry, flows[at]!));
       }),
     ]).finally(() => {
       this.#requests -= 1;
     });
-    operations[0] = isWritten ? this.#state(sequence) : StandbyState.refusing;
+    operations[0] = isWritten ? this.#state(sequence, isChanged) : StandbyState.refusing;
     const answer = { kind: PeerMessageKind.proofAnswer, node: this.#node, id, sequence };
     consensus.sendDirect?.(node, encodeProofMessage({ ...answer, operations }));
   }
 
-  #state(index: number): number {
+  async #hasChangedEntries(): Promise<boolean> {
+    const flows = [...this.#changed];
+    const wrong = new Set<number>();
+    await this.#dependencies.kernel.lookup(flows, 'original', (at, entry) => {
+      const row = this.#rowOf(entry);
+      if (row && !isClosedTcp(row) && !this.#wouldCarry(entry, row)) wrong.add(at);
+    });
+    for (const [at, flow] of flows.entries()) if (!wrong.has(at)) this.#changed.delete(flow);
+    return wrong.size > 0;
+  }
+
+  #state(index: number, isChanged: boolean): number {
     const { clock, synthetic, kernelIndex } = this.#dependencies;
     if (synthetic.areEventsLate) return StandbyState.noEvents;
     if (clock.nowMs() - this.#deletes.atMs < deletesRememberedMs) return StandbyState.deleted;
+    if (isChanged) return StandbyState.changed;
     return kernelIndex() < index ? StandbyState.behind : StandbyState.ok;
   }
 
@@ -75,10 +96,15 @@ export class ProofAnswers {
 
   /** Rules may change a mark with every packet, so the committed one will do. */
   #hasMark(entry: FlowFields, flow: FlowFields): boolean {
-    if (markOf(entry) === markOf(flow)) return true;
+    return markOf(entry) === markOf(flow) || markOf(entry) === markOf(this.#rowOf(flow) ?? flow);
+  }
+
+  /** Valid until the next call. */
+  #rowOf(flow: FlowFields): FlowRecord | null {
     const { table } = this.#dependencies;
     const slot = table.find(flow);
-    if (slot >= 0) table.read(slot, this.#row);
-    return slot >= 0 && markOf(entry) === markOf(this.#row);
+    if (slot < 0) return null;
+    table.read(slot, this.#row);
+    return this.#row;
   }
 }

@@ -1,7 +1,14 @@
 import { encodePeerMessage, type PeerMessage } from '../relay/messages.ts';
 
 /** The first byte of an answer. A byte for each flow of the request follows: 1 if the kernel has it. */
-export const StandbyState = { ok: 0, refusing: 1, noEvents: 2, deleted: 3, behind: 4 } as const;
+export const StandbyState = {
+  ok: 0,
+  refusing: 1,
+  noEvents: 2,
+  deleted: 3,
+  behind: 4,
+  changed: 5,
+} as const;
 
 /** Members of this feature level answer. */
 export const proofFeatureLevel = 3;

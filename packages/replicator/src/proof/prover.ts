@@ -73,7 +73,7 @@ export class Prover {
     if (mayRun && sinceMs >= intervalMs) void this.#run();
   }
 
-  /** A packet has created or changed a flow. */
+  /** A flow is new or has changed. */
   onEvent(flow: FlowFields): void {
     if (!this.#awaitsFlow && (this.#sample.isFull || this.#standbys.size === 0)) return;
     if (this.#sample.add(flow) && this.#awaitsFlow) void this.#run();

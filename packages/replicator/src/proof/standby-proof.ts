@@ -30,6 +30,7 @@ const stateTexts: Readonly<Record<number, string>> = {
   [StandbyState.refusing]: 'its kernel refuses new entries',
   [StandbyState.noEvents]: 'its conntrack events are lost or late',
   [StandbyState.deleted]: 'another program deletes its conntrack entries',
+  [StandbyState.changed]: 'another program has changed its conntrack entries',
   [StandbyState.behind]: 'its kernel is seconds behind the log',
 };
 

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { ProofBoard } from '../../src/health/proof-board.ts';
+import { KernelEventKind } from '../../src/ports.ts';
 import { flowOf } from '../support/flows.ts';
 import { watchedCluster } from '../support/watched-cluster.ts';
 
@@ -97,6 +98,17 @@ describe('the proof', () => {
     expect(site.fw2.node.kernel.count()).toBe(5);
     expectFailure(site, /another program/);
     await site.clock.advance(10_000);
+    expect(proofOf(site.fw3, 'fw2').state).toBe('fresh');
+  });
+
+  it('finds the one entry among many that another program has closed', async () => {
+    const site = await clusterWith(1_000);
+    site.fw2.node.kernel.unobserved(nat(77, { state: 8 }));
+    site.fw2.node.kernel.emit(KernelEventKind.update, nat(77, { state: 8 }), 4_711);
+    await site.clock.advance(4_000);
+    expectFailure(site, /another program has changed/);
+    site.fw2.node.kernel.unobserved(nat(77));
+    await site.clock.advance(3_000);
     expect(proofOf(site.fw3, 'fw2').state).toBe('fresh');
   });
 
