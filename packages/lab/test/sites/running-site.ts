@@ -114,8 +114,9 @@ export class RunningSite {
     const lost = this.#sessions.filter((session) => session.lost);
     const reasons = [...new Set(lost.map((session) => session.lost))].sort();
     const files = ['raftwall.yaml', 'keepalived.conf'].map((it) => join(active.runDirectory, it));
-    const [doctor, verify, explain] = await Promise.all([
-      json(active, 'doctor', '--config', files[0]!, '--keepalived', files[1]!),
+    // The rules have just been replaced, one firewall at a time. `doctor` has them compared at once, so it runs first.
+    const doctor = await json(active, 'doctor', '--config', files[0]!, '--keepalived', files[1]!);
+    const [verify, explain] = await Promise.all([
       json(active, 'verify'),
       json(active, 'explain', '--src', this.#sessions[0]!.source, '--limit', '250'),
     ]);
