@@ -6,7 +6,11 @@ export async function warnOfDifferences({
   terminal,
 }: Pick<CommandContext, 'client' | 'terminal'>): Promise<void> {
   for (const { code, message } of (await client.status()).health?.problems ?? []) {
-    if (/-differ$|^(?:comparison-incomplete|vrrp-priorities|asymmetric-mismatch)$/.test(code)) {
+    if (
+      /-differ$|^(?:proof-failed|comparison-incomplete|vrrp-priorities|asymmetric-mismatch)$/.test(
+        code,
+      )
+    ) {
       terminal.err(`raftwall: warning: ${message} [${code}]\n`);
     }
   }

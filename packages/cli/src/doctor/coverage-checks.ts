@@ -11,7 +11,7 @@ const errors: ReadonlySet<Coverage['classes'][number]['reason']> = new Set([
 ]);
 
 /** The forwarded flows of the active kernels that would not survive a failover. */
-export function coverageChecks({ coverage, active }: NodeStatus): Finding[] {
+export function coverageChecks({ coverage, active, health }: NodeStatus): Finding[] {
   if (!coverage) {
     const trouble = {
       found: active === null ? 'no node is active' : `${active} has not reported its coverage`,
@@ -29,5 +29,5 @@ export function coverageChecks({ coverage, active }: NodeStatus): Finding[] {
   );
   // Without a standby the daemon reports a problem of its own.
   if (!coverage.hasStandby) return troubles;
-  return orOk('coverage.flows', troubles, coverageText(coverage));
+  return orOk('coverage.flows', troubles, coverageText(coverage, health?.sessionsSafe));
 }

@@ -49,6 +49,7 @@ export class MemberComparison implements Comparison {
   #status: NodeStatus | null = null;
   #announced: ReadonlyMap<string, string | undefined> = new Map();
   #urgent = { own: false, peers: false };
+  #lastActive = '';
   #isStopped = false;
   #checkedAtMs = Number.NEGATIVE_INFINITY;
   #unsettledSinceMs: number | null = null;
@@ -153,6 +154,7 @@ export class MemberComparison implements Comparison {
         ([a], [b]) => Number(b === active) - Number(a === active) || (a < b ? -1 : 1),
       ),
     );
+    this.#lastActive = active ?? this.#lastActive;
     this.#informFirewall(profiles);
     const isSettled = peers.every(([, it]) => it.profile.basis === profile.basis);
     this.#unsettledSinceMs = isSettled ? null : (this.#unsettledSinceMs ?? performance.now());
@@ -179,7 +181,12 @@ export class MemberComparison implements Comparison {
   #informFirewall(profiles: Profiles): void {
     const others = [...this.#peers.known.values()].map((it) => it.profile);
     this.#dependencies.member.parts.firewall?.onComparison(
-      forwardingLack(this.#own.profile, others, this.#own.firewall?.devices(4) ?? []),
+      forwardingLack(
+        this.#own.profile,
+        others,
+        this.#own.firewall?.devices(4) ?? [],
+        this.#peers.known.get(this.#lastActive)?.profile,
+      ),
       partialVips(profiles),
     );
   }

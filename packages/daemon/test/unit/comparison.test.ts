@@ -144,6 +144,12 @@ describe('values', () => {
     expect(lack(forwarding('0', '0', []), forwarding('1', '1', []))).toBeNull();
   });
 
+  it('a standby that routes for its containers does not make the MASTER of a bridge unready', () => {
+    const [bridge, router] = [forwarding('0', '0', []), forwarding('1')];
+    expect(forwardingLack(bridge, [router], [], bridge)).toBeNull();
+    expect(forwardingLack(bridge, [router], [], router)).toContain('ip_forward is 0');
+  });
+
   it('a slow answer is no clock offset', () => {
     const own = { id: 'fw1', minMs: 0, maxMs: 0 };
     expect(clockProblems([own, { id: 'fw2', minMs: 900, maxMs: 1_800 }])).toEqual([]);

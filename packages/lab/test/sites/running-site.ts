@@ -130,6 +130,11 @@ export class RunningSite {
     const checks = [...new Set(troubles.map(({ check }) => check))];
     if (lost.length === 0) expect(checks, JSON.stringify(troubles)).toEqual(doctorFinds);
     else expect(checks).toContain('coverage.flows');
+    if (lost.length + doctorFinds.length === 0) {
+      const { health } = await active.raftwall.status();
+      expect(health.problems).toEqual([]);
+      expect(health).toHaveProperty('sessionsSafe', true);
+    }
     expect(verify).toMatchObject({ equal: true });
     const { classes, forwarded, replicated } = verify.coverage;
     expect([...new Set(classes.map(({ reason }) => reason))].sort()).toEqual(reasons);
