@@ -60,8 +60,10 @@ export class RunningSite {
     const { site } = this.#state;
     const [first, ...others] = this.firewalls as [SiteFirewall, ...SiteFirewall[]];
     await Promise.all(this.firewalls.map((firewall) => firewall.boot()));
-    for (const { raftwall, namespace } of others) raftwall.start(namespace);
-    first.startDaemons();
+    for (const { raftwall, namespace } of this.firewalls) raftwall.start(namespace);
+    // In the order of the systemd units. A daemon that first starts on a MASTER takes its unlisted addresses for fixed ones.
+    await waitFor(`${first.id} is up`, () => first.raftwall.status());
+    first.keepalived.start(first.namespace);
     await this.settled();
     for (const { keepalived, namespace } of others) keepalived.start(namespace);
     await Promise.all(others.map(({ keepalived }) => keepalived.waitForState('BACKUP')));
@@ -131,9 +133,10 @@ export class RunningSite {
     if (lost.length === 0) expect(checks, JSON.stringify(troubles)).toEqual(doctorFinds);
     else expect(checks).toContain('coverage.flows');
     if (lost.length + doctorFinds.length === 0) {
-      const { health } = await active.raftwall.status();
-      expect(health.problems).toEqual([]);
-      expect(health).toHaveProperty('sessionsSafe', true);
+      // Leadership follows the VIPs, and there is no leader for some milliseconds then.
+      await expect
+        .poll(async () => (await active.raftwall.status()).health, { timeout: 500 })
+        .toMatchObject({ problems: [], sessionsSafe: true });
     }
     expect(verify).toMatchObject({ equal: true });
     const { classes, forwarded, replicated } = verify.coverage;
