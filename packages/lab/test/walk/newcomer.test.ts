@@ -97,6 +97,16 @@ async function expectReload(machine: Machine): Promise<void> {
   expect(await pid()).toBe(before);
 }
 
+/** The unit's sandbox allows the comparison, and the journal has its line with the priority of an error. */
+async function expectDifference(machine: Machine): Promise<void> {
+  const errors = () => machine.run('journalctl -u raftwalld -p err -o cat');
+  await machine.run("nft 'table inet extra { chain c { tcp dport 4711 drop; }; }'");
+  await expect.poll(errors, { interval: 500 }).toContain('tcp dport 4711 drop');
+  expect(await errors()).not.toContain('Configuration reloaded');
+  await machine.run('nft delete table inet extra');
+  await expect.poll(() => machine.status()).toHaveProperty('health.sessionsSafe', true);
+}
+
 it('the manual setup gives a cluster too; under the unit, the mode sync, the priority and reload work', async () => {
   const [install, ...steps] = stepsOf('docs/reference/manual-setup.md');
   const site = await installed(install!);
@@ -114,6 +124,7 @@ it('the manual setup gives a cluster too; under the unit, the mode sync, the pri
   const nice = 'ps -o ni= -p "$(systemctl show --value -p MainPID raftwalld)"';
   expect((await site.on(holder).run(nice)).trim()).toBe('-20');
   await expectReload(site.on(holder));
+  await expectDifference(site.on(holder));
   await expectSurvival(site, traffic, holder);
   await traffic.close();
 }, 600_000);

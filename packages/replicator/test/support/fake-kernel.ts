@@ -67,7 +67,7 @@ export class FakeKernel implements Kernel {
   /** Events of before are handed over when it resolves. */
   late: Promise<void> = Promise.resolve();
   hurries = 0;
-  /** Every message that reached the kernel, in order. */
+  /** Every message that reached the kernel, in order, except those of the proof's synthetic entry. */
   readonly log: string[] = [];
   dumps = 0;
   entriesMax = 262_144;
@@ -333,7 +333,8 @@ export class FakeKernel implements Kernel {
     const { verb, flow } = message;
     const key = originalKey(flow);
     const entry = this.#byTuple(flow);
-    this.log.push(`${verb} ${flow.originalL4 >>> 16}`);
+    const isSynthetic = syntheticDestination.every((it, at) => it === flow.originalDestination[at]);
+    if (!isSynthetic) this.log.push(`${verb} ${flow.originalL4 >>> 16}`);
     const refused = this.refuses(verb, flow);
     if (refused !== 0) return refused;
     if (verb === 'create') {
@@ -342,8 +343,7 @@ export class FakeKernel implements Kernel {
       flow.tcpFlagsOriginal &= 0x0f;
       flow.tcpFlagsReply &= 0x0f;
       this.entries.set(key, excused(flow));
-      if (syntheticDestination.every((it, at) => it === flow.originalDestination[at]))
-        this.emit(KernelEventKind.new, flow, 1);
+      if (isSynthetic) this.emit(KernelEventKind.new, flow, 1);
       return 0;
     }
     if (entry === undefined) return 2;
