@@ -202,7 +202,7 @@ export class NetlinkKernel implements Kernel {
 
   /**
    * While addresses move, a firewall may see one direction of a connection alone, before any log could say so
-   * (docs/internals/windows.md). Where a sandbox keeps the setting from being written, it is the machine's to make.
+   * (docs/internals/windows.md). If a sandbox forbids the write, the host checks report the setting.
    */
   #excuseAllWindows(): void {
     const setting = 'nf_conntrack_tcp_be_liberal';
@@ -211,10 +211,6 @@ export class NetlinkKernel implements Kernel {
       this.#sysctls.write(setting, 1);
     } catch (error) {
       if (!(error instanceof SysctlError) || error.code !== 'NETLINK_SYSCTL_DENIED') throw error;
-      this.#logger.warn(
-        { setting: `net.netfilter.${setting}` },
-        'TCP windows are checked while addresses move, which may end connections, and this process may not turn that off: set the setting to 1 in /etc/sysctl.d, on all firewalls',
-      );
     }
   }
 

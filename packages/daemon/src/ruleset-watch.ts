@@ -99,12 +99,11 @@ export class RulesetWatch {
     const nft = await this.#run('nft', '--stateless', '--terse', 'list', 'ruleset');
     const saved: Record<string, string> = {};
     let error = nft.isMissing ? null : nft.error;
-    // nft cannot show the options of every match of iptables-nft.
-    const needsSave = nft.isMissing || /^\t\t(?:[^"\n]|"[^"\n]*")*?(?:\bxt |# )/m.test(nft.text);
     for (const [tool, legacy] of this.#legacy) {
       const output = await this.#save(tool, nft.text);
       saved[tool] = output.text;
       if (legacy.sizes() !== '') saved[`${tool}-legacy`] = await this.#listLegacy(tool, legacy);
+      const needsSave = nft.isMissing || hasUntranslatedRules(tool, nft.text);
       if (needsSave && this.#legacySizes === '') error ??= output.error;
     }
     this.texts = { nft: nft.text, saved };
@@ -116,8 +115,7 @@ export class RulesetWatch {
     const output = await this.#run(`${tool}-save`);
     if (nft === '' || !output.error?.includes('socket to ipset')) return output;
     let text = '';
-    for (const table of ['filter', 'nat', 'mangle', 'raw', 'security']) {
-      if (!nft.includes(`table ${tool.replace('tables', '')} ${table} {`)) continue;
+    for (const [, table = ''] of tablesOf(tool, nft)) {
       text += (await this.#run(`${tool}-save`, '-t', table)).text;
     }
     return { ...output, text, error: null };
@@ -134,4 +132,17 @@ export class RulesetWatch {
   #run(file: string, ...args: readonly string[]): Promise<ToolOutput> {
     return toolOutput(file, args, this.#stopped.signal);
   }
+}
+
+/** The tables of iptables-nft in a listing of nft, each with its name. */
+function tablesOf(tool: string, nft: string): RegExpExecArray[] {
+  const head = `^table ${tool.replace('tables', '')} (filter|nat|mangle|raw|security) \\{`;
+  return [...nft.matchAll(new RegExp(`${head}.*?^\\}`, 'gms'))];
+}
+
+/** nft cannot show the options of every match of iptables-nft. */
+function hasUntranslatedRules(tool: string, nft: string): boolean {
+  return tablesOf(tool, nft).some(([table]) =>
+    /^\t\t(?:[^"\n]|"[^"\n]*")*?(?:\bxt |# )/m.test(table),
+  );
 }

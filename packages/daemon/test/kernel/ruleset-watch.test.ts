@@ -48,3 +48,29 @@ it("lists legacy rules and ipsets with the systemd unit's only capability", () =
     ],
   });
 });
+
+it.each([
+  ['the table of the mode sync', 'true', []],
+  [
+    'a rule that nft cannot show',
+    'iptables -A FORWARD -m recent --set',
+    ['iptables-save is not installed'],
+  ],
+])('without iptables-save, lists %s as far as it can', (_, command, gaps) => {
+  const script = `
+    ip link set lo up
+    ${command}
+    cp /usr/sbin/nft /dev/shm/nft
+    mount --bind /dev/shm /usr/sbin
+    exec "$0" --input-type=module`;
+  const install = `
+    import { QueueRules } from '@raftwall/netlink';
+    const selectors = [{ protocol: null, ports: null, isQueued: true }];
+    await new QueueRules({ queueNumber: 7650, selectors }).install();`;
+  const output = execFileSync(
+    'unshare',
+    ['--net', '--mount', 'sh', '-efc', `mount -t tmpfs none /dev/shm${script}`, process.execPath],
+    { input: `${install}${program}process.exit();`, encoding: 'utf8' },
+  );
+  expect(JSON.parse(output).gaps).toEqual(gaps);
+});

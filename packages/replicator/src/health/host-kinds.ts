@@ -44,8 +44,7 @@ export const hostKinds = {
   'kernel-settings': {
     ...advice,
     title: 'A conntrack sysctl differs from the recommended value',
-    cause:
-      'Failovers are safest with nf_conntrack_events 1, nf_conntrack_tcp_loose 0 and nf_conntrack_tcp_be_liberal 1.',
+    cause: 'With this value, a failover can lose or reset connections.',
     remedy: askDoctor,
   },
   'kernel-sizing': {
