@@ -36,7 +36,7 @@ export function observeContact(turn: Turn, policy: ModePolicy, hasWritten: boole
   const contact = { ...state.contact, atMs: Math.min(state.contact.atMs, nowMs) };
   state.contact = contact;
   const beforeMs = contact.atMs;
-  const atMs = hasWritten ? nowMs : evidenceAtMs(turn);
+  const atMs = hasWritten && !awaitsSuccessor(turn) ? nowMs : evidenceAtMs(turn);
   if (atMs >= contact.atMs) {
     const wasLong = atMs - contact.atMs >= options.readiness.quorumLostMs;
     if (wasLong) contact.resumesAtMs = nowMs + scriptMs;
@@ -54,7 +54,7 @@ export function observeContact(turn: Turn, policy: ModePolicy, hasWritten: boole
   contact.hadMajority = nowMs - contact.majorityAtMs < options.activity.holderLostMs;
   // The log may still connect two firewalls that do not reach each other. Releases before 0.3.0 send no beacons.
   const isOverdue = time.hasPassed(Math.max(contact.atMs, contact.askedAtMs) + 2 * beaconMs);
-  if (!isOverdue || activeOf(turn.group) === null) return;
+  if (!isOverdue || activeOf(turn.group) === null || awaitsSuccessor(turn)) return;
   contact.askedAtMs = nowMs;
   turn.effects.push({ kind: 'ask-heartbeat' });
 }
@@ -118,11 +118,17 @@ function hasLostToSilentMaster({ options, facts, group }: Turn): boolean {
   return group.node === options.node && group.released && !facts.vrrp.mastering;
 }
 
+/** The VIPs have left, but the epoch is still its own, as in a drain. That proves nothing about the new MASTER's flows. */
+function awaitsSuccessor({ options, state: { role }, group }: Turn): boolean {
+  const hasLeft = role.name === 'demoting' ? role.isSettled : role.name === 'standby';
+  return hasLeft && group.node === options.node;
+}
+
 /** The last time at which no flow could bypass this kernel and the log. */
 function evidenceAtMs(turn: Turn): number {
   const { options, state, facts, group } = turn;
   if (!state.hasQuorum) return Number.NEGATIVE_INFINITY;
-  const active = activeOf(group);
+  const active = awaitsSuccessor(turn) ? null : activeOf(group);
   if (active === options.node || facts.vrrp.mastering || facts.needsActiveNode) return facts.nowMs;
   if (active !== null) return facts.peers.get(active)?.replicatedAtMs ?? Number.NEGATIVE_INFINITY;
   return group.epoch === 0 || hasNoMaster(turn) ? facts.nowMs : Number.NEGATIVE_INFINITY;

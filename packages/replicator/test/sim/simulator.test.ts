@@ -44,6 +44,7 @@ it('a seed replays with the same trace', async () => {
 
 it.each([
   [4_878, 'a former MASTER does not preempt the cut-off firewall that has won a split brain'],
+  [28_018, 'a drain whose target has frozen does not take the VIP back'],
   [1_000_341, 'a thawed MASTER has a closed entry with the NAT port of a committed flow'],
   [1_001_222, "a snapshot brings a new MASTER the next connection of a closed entry's tuple"],
 ])('seed %i is clean: %s', async (seed) => {
