@@ -144,6 +144,9 @@ describe('doctor', () => {
     ['recent', rules('-A FORWARD -m recent --set'), ['warning ruleset.recent']],
 
     ['secmark', rules('-A FORWARD -j CONNSECMARK --save'), ['warning ruleset.secmark']],
+    ['event mask', rules('-A PREROUTING -j CT --ctevents new,destroy'), ['warning ruleset.events']],
+    ['event mask of nft', nft('\t\tct event set new,destroy'), ['warning ruleset.events']],
+    ["conntrackd's event mask", rules('-A PREROUTING -j CT --ctevents destroy,assured'), []],
     ['pptp', rules('-A PREROUTING -j CT --helper pptp'), ['warning ruleset.pptp']],
     [
       'SNAT to an own address',

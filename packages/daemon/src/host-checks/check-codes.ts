@@ -42,6 +42,7 @@ export const checkCodes: Readonly<Record<string, Codes>> = {
   'kernel.version': 'kernel-unsupported',
   'members.survey': 'check-skipped',
   'ruleset.connbytes': 'state-not-replicated',
+  'ruleset.events': 'events-suppressed',
   'ruleset.flowtable': 'state-not-replicated',
   'ruleset.masquerade': 'nat-not-replicated',
   'ruleset.nat-ignored': 'nat-not-replicated',

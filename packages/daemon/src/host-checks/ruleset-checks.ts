@@ -39,6 +39,13 @@ const unmovable: readonly Unmovable[] = [
     remedy: 'set the timeout for the whole protocol, with the net.netfilter.nf_conntrack_* sysctls',
   },
   {
+    check: 'ruleset.events',
+    pattern: /(?:\bct event set|--ctevents) (?!(?:\w+(?:,| \| ))*(?:reply|assured)\b)/m,
+    name: 'an event mask without reply and assured',
+    meaning: 'its flows are replicated only by the next resync, seconds later',
+    remedy: 'add both events to the mask. To leave flows out, use the replication mode none',
+  },
+  {
     check: 'ruleset.proxy',
     pattern:
       /-j (?:TPROXY|REDIRECT)\b|(?<!type |chain |jump |goto )(?<!\S)(?:tproxy|redirect)(?= to | ip6? to |$)/m,

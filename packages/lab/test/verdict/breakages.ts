@@ -62,6 +62,11 @@ export const breakages = {
   'slow-kernel-writes': (scene) => inside({ applierDelayMs: scene.pick([50, 400, 1_500]) })(scene),
   'lost-events': inside({ loseEvents: true }),
   'events-off': shell('sysctl -w net.netfilter.nf_conntrack_events=0'),
+  'event-mask': async ({ cluster, pick }) => {
+    const events = pick(['new,destroy', 'assured,destroy']);
+    const add = shell(`iptables -t raw -A PREROUTING -j CT --ctevents ${events}`);
+    for (const victim of cluster.firewalls) await add({ victim });
+  },
   'deleting-program': ({ victim, pick }) => {
     const loop = `for i in $(seq 200); do conntrack -D -s ${plan.hostA}; sleep ${pick([0.3, 1, 4])}; done`;
     victim.namespace.spawn('sh', ['-c', loop], { stdio: 'ignore' });

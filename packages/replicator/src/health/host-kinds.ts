@@ -14,6 +14,14 @@ export const hostKinds = {
       'Run `sysctl -w net.netfilter.nf_conntrack_events=1` there, and put it into /etc/sysctl.d.',
     risksSessions: true,
   },
+  'events-suppressed': {
+    severity: 'warning',
+    isShared: true,
+    title: 'A rule suppresses conntrack events',
+    cause: 'Its flows emit no event when they are established, so only a resync replicates them.',
+    remedy: askDoctor,
+    risksSessions: true,
+  },
   'kernel-nearly-full': {
     ...error,
     title: 'A conntrack table is nearly full',
