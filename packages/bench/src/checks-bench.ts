@@ -10,8 +10,9 @@ import { machineFacts } from './report/machine.ts';
 
 /** The last commit without the proof, the comparison of the members and the host checks. */
 const baseline = '5a2dd498';
-const restSeconds = 45;
-const seconds = 30;
+/** At first V8 still compiles, which costs more than the checks. */
+const restSeconds = 210;
+const seconds = 45;
 
 /** The CPU that the continuous checks add at rest. */
 export async function benchChecks(args: readonly string[]): Promise<void> {

@@ -6,6 +6,7 @@ import { attribute, attributes, NftablesReader, textAttribute } from './nftables
 // linux/netfilter/nf_tables.h and nf_tables_compat.h.
 /** NFTA_TABLE_NAME and NFTA_RULE_TABLE. */
 const NFTA_TABLE = 1;
+const NFTA_TABLE_OWNER = 7;
 const NFTA_RULE_EXPRESSIONS = 4;
 const NFTA_LIST_ELEM = 1;
 const NFTA_EXPR_NAME = 1;
@@ -21,13 +22,11 @@ const EXTENSIONS = [
   ...['CONNMARK', 'CONNSECMARK', 'SYNPROXY', ...NAT_TARGETS],
 ];
 
-/** A result expires even within one generation: a table with `flags owner` is deleted without a transaction. */
-const RESULT_AGE_MS_MAX = 30_000;
-
-interface Result {
+interface Tables {
   readonly generation: number;
-  readonly atMs: number;
-  readonly isFound: boolean;
+  readonly hasOwn: boolean;
+  /** The tables with `flags owner`. The kernel deletes one when its program exits, without a new generation. */
+  readonly owned: number;
 }
 
 /** Checks the operator's rules for one that needs connection tracking. The kernel tracks an address family as long as there is one. */
@@ -36,7 +35,8 @@ export class TrackingRules {
   readonly #rules: NftablesReader;
   readonly #tables: NftablesReader;
   readonly #legacy: LegacyIptables;
-  #last: Result | null = null;
+  #known: Tables | null = null;
+  #last: { readonly tables: Tables; readonly isFound: boolean } | null = null;
 
   constructor(family: number, namespace: string | undefined) {
     this.#family = family;
@@ -52,7 +52,7 @@ export class TrackingRules {
 
   /** Whether the table of `QueueRules` exists, which enables tracking too. @throws {NetlinkError} */
   hasOwnTable(): boolean {
-    return this.#tables.searchNow([isOwn]).size > 0;
+    return this.#readTables().hasOwn;
   }
 
   close(): void {
@@ -60,17 +60,29 @@ export class TrackingRules {
     this.#rules.close();
   }
 
+  /** @returns the same object until the ruleset changes */
+  #readTables(): Tables {
+    const generation = this.#tables.generation();
+    const known = this.#known?.generation === generation ? this.#known : null;
+    if (known?.owned === 0) return known;
+    let owned = 0;
+    const count = (_family: number, table: Buffer): boolean => {
+      if (attribute(table, NFTA_TABLE_OWNER)) owned += 1;
+      return false;
+    };
+    const hasOwn = this.#tables.searchNow([isOwn, count]).has(isOwn);
+    this.#known = known?.owned === owned ? known : { generation, hasOwn, owned };
+    return this.#known;
+  }
+
   /** A large ruleset takes long to dump, so it is read one page per turn of the event loop, and only when it has changed. */
   async #existInNftables(): Promise<boolean> {
-    const generation = this.#rules.generation();
-    const atMs = performance.now();
-    if (this.#last?.generation === generation && atMs - this.#last.atMs < RESULT_AGE_MS_MAX) {
-      return this.#last.isFound;
-    }
+    const tables = this.#readTables();
+    if (this.#last?.tables === tables) return this.#last.isFound;
     const search = this.#rules.search([(family, rule) => this.#enablesTracking(family, rule)]);
     let step = search.next();
     for (; !step.done; step = search.next()) await nextTurn();
-    this.#last = { generation, atMs, isFound: step.value.size > 0 };
+    this.#last = { tables, isFound: step.value.size > 0 };
     return this.#last.isFound;
   }
 

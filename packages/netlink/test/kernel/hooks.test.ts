@@ -1,4 +1,5 @@
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawn } from 'node:child_process';
+import { once } from 'node:events';
 import {
   AF_INET,
   AF_INET6,
@@ -139,6 +140,19 @@ describe('TrackingProbe', () => {
     for (const exemption of nft('notrack')) place.run(exemption);
     expect(await tracked()).toEqual([ipv4, ipv6]);
     for (const probe of probes) probe.close();
+  });
+
+  it('notices at once that a table has gone with its owner', async () => {
+    const owner = spawn('ip', ['netns', 'exec', place.name, 'nft', '--interactive']);
+    owner.stdin.write('table ip owned { flags owner; chain c { ct state new counter; }; }\n');
+    await expect.poll(() => place.run('nft list tables')).toContain('owned');
+    place.run('ip link set lo down');
+    const probe = open(AF_INET);
+    expect(await probe.probe()).toBe(true);
+    owner.stdin.end();
+    await once(owner, 'exit');
+    expect(await probe.probe()).toBe(false);
+    probe.close();
   });
 
   it("H9 raftwalld's own table does not count, and the operator's rules beside it do", async () => {

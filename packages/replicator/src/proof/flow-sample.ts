@@ -23,6 +23,7 @@ const transient = ConntrackStatus.dying | ConntrackStatus.natClash;
 export class FlowSample {
   readonly #dependencies: FlowSampleDependencies;
   readonly #newest: FlowRecord[] = [];
+  readonly #rows: FlowRecord[] = [];
   #position = 0;
 
   constructor(dependencies: FlowSampleDependencies) {
@@ -45,7 +46,7 @@ export class FlowSample {
     return this.#newest.splice(0);
   }
 
-  /** Other rows of the table at each call. */
+  /** Other rows of the table at each call, valid until the next one. */
   takeOlder(): FlowRecord[] {
     const { table } = this.#dependencies;
     const slots = new Set<number>();
@@ -59,10 +60,10 @@ export class FlowSample {
         break;
       }
     }
-    return [...slots].map((slot) => {
-      const row = new FlowRecord();
-      table.read(slot, row);
-      return row;
+    return [...slots].map((slot, at) => {
+      this.#rows[at] ??= new FlowRecord();
+      table.read(slot, this.#rows[at]);
+      return this.#rows[at];
     });
   }
 
