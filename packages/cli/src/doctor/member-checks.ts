@@ -12,7 +12,7 @@ export const comparisonChecks: readonly (readonly [
   [/^(rules-differ|comparison-incomplete)$/, 'members.ruleset', 'ruleset '],
   [/^helpers-differ$/, 'members.helpers', 'helpers'],
   [/^(sets|blocklists)-differ$/, 'ruleset.dynamic-sets'],
-  [/^vips-differ$/, 'members.vips'],
+  [/^(vips|interfaces)-differ$/, 'members.vips'],
   [/^clock-offset$/, 'members.clock'],
   [/^nat-ports-/, 'members.nat-ports'],
 ];

@@ -14,6 +14,7 @@ import { tablesOf } from './rule-lines.ts';
 import { usedSets } from './set-lines.ts';
 import { SETS_MAX, SetWatch } from './set-watch.ts';
 import { SysctlReader } from './sysctl-reader.ts';
+import { vipInterfaces } from './vip-interfaces.ts';
 
 export interface FirewallSources {
   readonly ruleset: RulesetWatch;
@@ -40,6 +41,7 @@ export class FirewallProfile {
   #tables: ReadonlyMap<string, Listing> | null = null;
   #routesDueMs = 0;
   #nat: Texts = {};
+  #interfaces: Texts = {};
   /** What the tables were made from. */
   #inputs: readonly unknown[] = [];
 
@@ -65,6 +67,7 @@ export class FirewallProfile {
       ),
       blocklists: sets.filter(({ used }) => used.isBlocklist).map(({ used }) => used.name),
       vips: vrrp.vips()?.map(({ address }) => address) ?? null,
+      interfaces: this.#interfaces,
       routes: this.#routes,
       nat: this.#nat,
       gaps: [...new Set(gaps.filter((it) => it !== null))],
@@ -148,6 +151,7 @@ export class FirewallProfile {
       listings.set(name, await inSlices(listingOf(lines, (it) => normalizer.line(it))));
     }
     const sets = (await inSlices(usedSets(tables))).filter(({ name }) => !normalizer.ignores(name));
+    this.#interfaces = await inSlices(vipInterfaces(tables, this.#sources.vrrp.vips() ?? []));
     this.#sets.watch(sets, normalizer);
     this.#hasMoreSets = sets.length > SETS_MAX;
     this.#tables = listings;

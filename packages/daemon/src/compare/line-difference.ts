@@ -40,8 +40,8 @@ export async function lineDifference(left: Side, right: Side): Promise<LineDiffe
   const isSubset =
     rightOwn.length === 0 || (isRightWhole && without(rightLines, leftLines).length === 0);
   const sentences = [
-    ...onlyText(left, onlyLeft, isLeftWhole),
-    ...onlyText(right, onlyRight, isRightWhole),
+    ...onlyText(left, onlyLeft, onlyRight, isLeftWhole),
+    ...onlyText(right, onlyRight, onlyLeft, isRightWhole),
   ];
   if (sentences.length > 0) return { text: sentences.join(' '), isSubset };
   const at = firstMismatch(leftChunks, rightChunks);
@@ -79,11 +79,26 @@ function firstMismatch(left: readonly string[], right: readonly string[]): numbe
   return at < 0 ? left.length : at;
 }
 
-function onlyText({ name }: Side, lines: readonly string[], isWhole: boolean): string[] {
+function onlyText(
+  { name }: Side,
+  lines: readonly string[],
+  others: readonly string[],
+  isWhole: boolean,
+): string[] {
   if (lines.length === 0) return [];
   const rest = lines.length - shownLinesMax;
   const more = rest > 0 ? ` and ${isWhole ? '' : 'at least '}${rest} more` : '';
-  return [`Only on ${name}: ${lines.slice(0, shownLinesMax).map(shown).join(', ')}${more}.`];
+  const texts = lines.slice(0, shownLinesMax).map((it, at) => shown(withoutCommon(it, others[at])));
+  return [`Only on ${name}: ${texts.join(', ')}${more}.`];
+}
+
+/** Shortens a long common beginning, so that the difference is shown. */
+function withoutCommon(line: string, other = ''): string {
+  const at = firstMismatch(line.split(''), other.split(''));
+  const kept = shownLengthMax / 4;
+  return line.length > shownLengthMax && at > 3 * kept
+    ? `${line.slice(0, kept)}...${line.slice(at - kept)}`
+    : line;
 }
 
 function shown(line: string | undefined): string {

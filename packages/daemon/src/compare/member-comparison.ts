@@ -25,6 +25,7 @@ import {
   valueProblems,
   vipProblems,
 } from './value-differences.ts';
+import { interfaceProblems } from './vip-interfaces.ts';
 
 export interface MemberComparisonDependencies {
   readonly member: Replicator | Witness;
@@ -131,6 +132,10 @@ export class MemberComparison implements Comparison {
     );
     return {
       addresses: [...owners.keys()].filter((it) => owners.get(it) === 1).sort(),
+      names: member.dependencies.state
+        .members()
+        .map(({ id }) => id)
+        .sort(),
       ignore: [...new Set([...(config().comparison?.ignore ?? []), ...ofPeers])].sort(),
     };
   }
@@ -162,6 +167,7 @@ export class MemberComparison implements Comparison {
       return;
     this.problems = [
       ...vipProblems(profiles),
+      ...interfaceProblems(profiles),
       ...valueProblems(profiles),
       ...(await this.#listings.problems(profiles)),
       ...(routed ? this.#natProblems(profiles) : []),

@@ -4,19 +4,26 @@ import { sourceNatPorts } from '../ruleset-digest.ts';
 export interface Intended {
   /** The addresses that belong to one firewall alone. */
   readonly addresses: readonly string[];
+  /** The members' ids. */
+  readonly names?: readonly string[];
   /** `comparison.ignore` of all members. */
   readonly ignore: readonly string[];
 }
 
 const addressLike = /\b\d+\.\d+\.\d+\.\d+\b|\b[\da-f]{1,4}:[\da-f]{0,4}:[\da-f:]*/g;
+/** nft merges adjacent elements into a prefix or a range. */
+const merged = /(?<=[{,] )(\d+\.\d+\.\d+\.)(\d+)(?:\/(3[01])|-\1(\d+))(?=,| \})/g;
+const remark = /(?<=\b(?:comment|prefix) )(?:"[^"]*"|[^\s-]\S*)/g;
 
 /** Removes the intended differences from lines. */
 export class Normalizer {
   readonly #addresses: ReadonlySet<string>;
+  readonly #names: readonly string[];
   /** The parts of each text between its wildcards. They are searched one by one, which needs no backtracking. */
   readonly #ignored: readonly (readonly RegExp[])[];
 
-  constructor({ addresses, ignore }: Intended) {
+  constructor({ addresses, names = [], ignore }: Intended) {
+    this.#names = names.toSorted((a, b) => b.length - a.length);
     this.#addresses = new Set(addresses);
     this.#ignored = ignore.map((text) =>
       text
@@ -44,6 +51,17 @@ export class Normalizer {
   line(text: string): string | null {
     const line = text
       .replace(sourceNatPorts, '$1 PORTS')
+      .replace(remark, (it) =>
+        this.#names.reduce((rest, id) => rest.replaceAll(id, 'FIREWALL'), it),
+      )
+      .replace(merged, (it, network, first, bits, last) => {
+        const length = bits ? 2 ** (32 - bits) : last - first + 1;
+        const all = Array.from(
+          { length: Math.min(length, 256) },
+          (_, at) => `${network}${Number(first) + at}`,
+        );
+        return all.every((address) => this.#addresses.has(address)) ? all.join(', ') : it;
+      })
       .replace(addressLike, (it) => (this.#addresses.has(it) ? 'FIREWALL' : it));
     return this.ignores(text) || (line !== text && this.ignores(line)) ? null : line;
   }

@@ -18,6 +18,8 @@ export interface Profile {
   readonly blocklists: readonly string[];
   /** Of keepalived.conf. */
   readonly vips: readonly string[] | null;
+  /** See `vipInterfaces`. */
+  readonly interfaces: Texts;
   /** `ipv4` and `ipv6`, if this firewall is a router for them. A bridge or a proxy is none. */
   readonly routes: readonly string[];
   /** The host fact with its source NAT rules. */
@@ -37,6 +39,7 @@ export const emptyProfile: Profile = {
   sets: {},
   blocklists: [],
   vips: null,
+  interfaces: {},
   routes: [],
   nat: {},
   gaps: [],
@@ -66,6 +69,7 @@ export function decodeProfile(
       sets: texts(it.sets),
       blocklists: list(it.blocklists),
       vips: it.vips === null ? null : list(it.vips).flatMap((vip) => canonicalIp(vip) ?? []),
+      interfaces: texts(it.interfaces),
       routes: list(it.routes),
       nat: texts(it.nat),
       gaps: list(it.gaps),

@@ -7,9 +7,9 @@ export interface ComparisonOptions {
 export const IGNORED_TEXTS_MAX = 64;
 
 const text: Reader<string> = {
-  allowed: 'a text of 3 to 200 characters',
+  allowed: 'a text of 3 to 200 characters, not only wildcards',
   read(value, at, faults) {
-    if (/^.{3,200}$/.test(textOf(value))) return textOf(value);
+    if (/^(?=.*[^*\s]).{3,200}$/.test(textOf(value))) return textOf(value);
     faults.add(at, `is ${describe(value)}`, text.allowed);
     return undefined;
   },

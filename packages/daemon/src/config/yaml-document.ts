@@ -107,7 +107,10 @@ class YamlReader {
   #alias(node: Alias.Parsed): unknown {
     const anchor = this.#anchors.get(node.source);
     if (anchor === undefined) {
-      throw this.#error(node.range[0], `is not YAML: *${node.source} has no anchor before it`);
+      throw this.#error(
+        node.range[0],
+        `is not YAML: *${node.source} has no anchor before it; put a text that begins with * in quotes`,
+      );
     }
     this.#count += anchor.count;
     this.#aliased += anchor.count;

@@ -65,7 +65,7 @@ export class JoinTokens {
     const known = store.records.get('join', id);
     if (known === undefined) {
       throw new SetupRefusal(
-        `No join token has the id ${id}. Run raftwall token list on the member that created it.`,
+        `No join token has the id ${id}. Run raftwall token list to see the ids.`,
       );
     }
     const details = detailsOf<JoinDetails>(known);

@@ -13,6 +13,7 @@ import {
 import { tablesOf } from '../../src/compare/rule-lines.ts';
 import { elementsOf, usedSets } from '../../src/compare/set-lines.ts';
 import { clockProblems, valueProblems } from '../../src/compare/value-differences.ts';
+import { interfaceProblems, vipInterfaces } from '../../src/compare/vip-interfaces.ts';
 import { inSlices } from '../../src/pacing.ts';
 
 function profiles(...all: readonly Partial<Profile>[]): Profiles {
@@ -21,7 +22,8 @@ function profiles(...all: readonly Partial<Profile>[]): Profiles {
 
 describe('normalizing', () => {
   const normalizer = new Normalizer({
-    addresses: ['10.0.0.1', 'fd00::1'],
+    addresses: ['10.0.0.1', '10.0.0.2', '10.0.0.3', 'fd00::1'],
+    names: ['fw1'],
     ignore: ['f2b-*', '10.9.9.9', '-i mgmt * DROP'],
   });
 
@@ -30,6 +32,10 @@ describe('normalizing', () => {
     ['ip6 daddr { fd00::1, fd00::11 }', 'ip6 daddr { FIREWALL, fd00::11 }'],
     ['dnat to 10.0.0.1:80-90', 'dnat to FIREWALL:80-90'],
     ['snat ip to 192.0.2.1:1024-9087', 'snat ip to 192.0.2.1 PORTS'],
+    ['{ 10.0.0.2/31, 10.0.0.1-10.0.0.2 }', '{ FIREWALL, FIREWALL, FIREWALL, FIREWALL }'],
+    ['{ 10.0.0.0/30 }', '{ 10.0.0.0/30 }'],
+    ['log prefix "fw1: " jump fw1', 'log prefix "FIREWALL: " jump fw1'],
+    ['-m comment --comment fw1 -j fw1', '-m comment --comment FIREWALL -j fw1'],
     ['-A f2b-sshd -j REJECT', null],
     ['-s 10.9.9.9/32', null],
     ['-s 10.9.9.99/32', '-s 10.9.9.99/32'],
@@ -105,6 +111,13 @@ describe('differing lines', () => {
     ['Many lines differ, first at `r0` on fw1 and `xr0` on fw2.', many.map((it) => `x${it}`)],
   ])('%s', async (text, other) => expect((await compare(many, other)).message).toContain(text));
 
+  it('shows the end of a long line if that differs', async () => {
+    const { message } = await compare(
+      ...['old', 'new'].map((it) => [`${many.slice(0, 99)} ${it}`]),
+    );
+    expect(message).toMatch(/`r0,.* old`.*`r0,.* new`/);
+  });
+
   it('fetches only the chunks that differ', async () => {
     expect(await compare(many, many)).toEqual({ fetches: 0 });
     expect((await compare(many, many.slice(1))).fetches).toBe(4);
@@ -177,4 +190,20 @@ it('a profile is fetched once for each digest, and never from an older member', 
     );
   expect(asked).toEqual(['fw2', 'fw2']);
   expect(decodeProfile('{"profile":{"ignore":[1]}}')).toBeNull();
+});
+
+it.each([
+  [['-A FORWARD -i eth1 -j ACCEPT'], 'lan0', ['1 for eth1 on fw1; 0 for lan0 on fw2']],
+  [['iifname "eth*" accept comment "lan0"'], 'lan0', ['0 for lan0']],
+  [['-A FORWARD -i eth+ -j ACCEPT'], 'eth2', []],
+  [['iifname { "eth1", "lan0" } accept'], 'lan0', []],
+  [['ip saddr 10.0.0.0/8 accept'], 'lan0', []],
+])('the rules %j with a VIP on eth1 and on %s', async (lines, other, texts) => {
+  const address = '192.0.2.1';
+  const sides = ['eth1', other].map(async (device) => ({
+    vips: [address],
+    interfaces: await inSlices(vipInterfaces(new Map([['t', lines]]), [{ address, device }])),
+  }));
+  const found = interfaceProblems(profiles(...(await Promise.all(sides))));
+  expect(found.map((it) => it.message)).toEqual(texts.map((it) => expect.stringContaining(it)));
 });

@@ -180,6 +180,19 @@ scenario('G6: sets that programs or packets fill on the MASTER only are named', 
   await traffic.close();
 });
 
+scenario('equal rules do not fit a standby whose interface has another name', async (cluster) => {
+  const fw2 = cluster.firewall('fw2');
+  const rename = async (from: string, to: string) => {
+    await shell(fw2, `ip link set ${from} down; ip link set ${from} name ${to} up`);
+    edit(cluster, 'fw2', 'keepalived.conf', (text) => text.replaceAll(` ${from}`, ` ${to}`));
+    await fw2.keepalived.reload();
+  };
+  await rename('eth1', 'lan0');
+  await expectProblems(cluster, 'for eth1 on fw1 and fw3; 0 for lan0 on fw2.');
+  await rename('lan0', 'eth1');
+  await expectProblems(cluster);
+});
+
 scenario('G4: flows with NAT to a VIP of the MASTER alone are not covered', async (cluster) => {
   const fw1 = cluster.firewall('fw1');
   // The adverts must list the same addresses on all firewalls.

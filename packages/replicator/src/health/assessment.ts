@@ -168,8 +168,12 @@ function proofProblems({ members, quorum }: NodeStatus, able: readonly string[])
 function readinessProblems(status: NodeStatus, { reports }: Evidence): Problem[] {
   if (!status.quorum) return [];
   const { node, ready, witness, notReadyReason, members } = status;
-  const text = (id: string, reason: string | null | undefined): string =>
-    reason ? `${id} is not ready: ${reason}.` : `${id} is not ready.`;
+  const text = (id: string, reason: string | null | undefined): string => {
+    // The reason names only the symptom of a link that drops large packets.
+    const failure = members.find((it) => it.id === id)?.proof?.failure;
+    const cause = failure?.includes('MTU') ? ` Also, ${failure}.` : '';
+    return `${id} is not ready${reason ? `: ${reason}` : ''}.${cause}`;
+  };
   const others = members.filter((it) => it.id !== node && it.reachable && !it.ready && !it.witness);
   return [
     ...(ready || witness ? [] : [problem('not-ready', node, text(node, notReadyReason))]),

@@ -33,6 +33,14 @@ export const differenceKinds = {
     remedy: `List the same VIPs in keepalived.conf on all firewalls, and reload keepalived. ${accept}`,
     risksSessions: true,
   },
+  'interfaces-differ': {
+    severity: 'error',
+    title: 'An interface has another name on one firewall',
+    cause:
+      'The rules name it as another firewall does, so they match other packets after a failover.',
+    remedy: `Give it the same name on all firewalls, or put both names into the rules. ${accept}`,
+    risksSessions: true,
+  },
   'settings-differ': {
     severity: 'error',
     title: 'A shared setting differs between the members',

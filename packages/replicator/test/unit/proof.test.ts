@@ -63,6 +63,14 @@ describe('the proof', () => {
     expectFailure(site, failure);
   });
 
+  it('still suggests the MTU when the standby is not ready', async () => {
+    const { clock, fw1, fw2 } = await clusterWith(0);
+    dropLarge(fw2);
+    void fw2.node.replicator.drain();
+    await clock.advance(6_000);
+    expect(fw1.health.problems[0].message).toMatch(/^fw2 is not ready: .*MTU/);
+  });
+
   it.each([
     ['is gone', (kernel) => kernel.vanished(nat(2))],
     ['has another NAT port', (kernel) => kernel.unobserved(nat(2, { natPort: 9 }))],
