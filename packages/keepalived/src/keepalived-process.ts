@@ -122,7 +122,7 @@ function inodeOf(file: string): number | undefined {
 function readText(file: string): string | null {
   try {
     const stats = statSync(file);
-    return stats.isFile() && stats.size <= configBytesMax ? readFileSync(file, 'latin1') : null;
+    return stats.isFile() && stats.size <= configBytesMax ? readFileSync(file, 'utf8') : null;
   } catch {
     return null;
   }

@@ -22,10 +22,10 @@ export function undeliveredPackets(namespace?: string): number {
 
 function readCounters(namespace?: string): (ipv4: string, ipv6: string) => number {
   return withNamespace(namespace, () => {
-    const [names = [], values = []] = readFileSync(IPV4, 'latin1')
+    const [names = [], values = []] = readFileSync(IPV4, 'utf8')
       .split('\n', 2)
       .map((line) => line.split(' '));
-    const text6 = existsSync(IPV6) ? readFileSync(IPV6, 'latin1') : '';
+    const text6 = existsSync(IPV6) ? readFileSync(IPV6, 'utf8') : '';
     return (ipv4, ipv6) => {
       const value6 = new RegExp(`^${ipv6}\\s+(\\d+)`, 'm').exec(text6)?.[1];
       return Number(values[names.indexOf(ipv4)] ?? 0) + Number(value6 ?? 0);

@@ -92,7 +92,7 @@ export class LegacyIptables {
   #tableNames(): readonly string[] | null {
     try {
       const path = `/proc/thread-self/net/${this.#layout.file}`;
-      const names = withNamespace(this.#namespace, () => readFileSync(path, 'latin1'));
+      const names = withNamespace(this.#namespace, () => readFileSync(path, 'utf8'));
       return names.split('\n').filter((name) => name !== '');
     } catch (error) {
       const { code } = error as NodeJS.ErrnoException;

@@ -29,7 +29,7 @@ export class ConntrackSysctls {
   /** @throws {SysctlError} If the setting is missing (module not loaded) or no number. */
   read(setting: ConntrackSetting): number {
     const path = pathOf(setting);
-    const text = this.#access(setting, () => readFileSync(path, 'latin1'));
+    const text = this.#access(setting, () => readFileSync(path, 'utf8'));
     const value = Number(text.trim());
     if (text.trim() !== '' && Number.isFinite(value)) return value;
     throw new SysctlError('NETLINK_SYSCTL_INVALID', setting, `is no number: ${text.trim()}`);
