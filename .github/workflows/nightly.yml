@@ -19,6 +19,7 @@ jobs:
           - { part: sim, node: 20 }
           - { part: histories, node: 20 }
           - { part: routed-sim, node: 20 }
+          - { part: new-seeds, node: 20 }
           - { part: process, node: 20 }
           - { part: kernel, node: 20 }
           - { part: mutation, node: 20 }

@@ -1,4 +1,4 @@
-import { setTimeout as delay } from 'node:timers/promises';
+import { setTimeout as delay, setImmediate } from 'node:timers/promises';
 import { FlowAttribute, type FlowFields, FlowRecord } from '@raftwall/flow-table';
 import { ConntrackStatus, ConntrackTcpFlag, Protocol, TcpState } from '@raftwall/netlink/constants';
 import { Random } from 'raft-ts/testing';
@@ -47,7 +47,7 @@ const realTime: Clock = {
 };
 
 async function model(): Promise<Subject> {
-  const conntrack = new ConntrackModel(realTime);
+  const conntrack = new ConntrackModel(realTime, true);
   return {
     kernel: new SimKernel({
       conntrack,
@@ -376,6 +376,21 @@ describe.each([
       expect(await read(change)).toMatchObject(bothWays(liberalFlags | closeInit));
     });
 
+    it('runs a batch request by request, and not atomically', async () => {
+      const flows = Array.from({ length: 120 }, (_, at) => flow(at + 1));
+      await expect.poll(() => kernel.count()).toBe(0);
+      let most = 0;
+      for (let round = 0; round < 5_000 && most === 0; round += 1) {
+        const sent = send((batch) => {
+          for (const it of flows) batch.create(it, inject);
+          for (const it of flows) batch.delete(it);
+        });
+        while (!(await Promise.race([sent, setImmediate()]))) most = Math.max(most, kernel.count());
+      }
+      expect(most).toBeGreaterThan(0);
+      expect(await dump()).toEqual([]);
+    });
+
     it('dumps and counts every entry once', async () => {
       const ports = Array.from({ length: 50 }, (_, index) => index + 1);
       const errnos = await send((batch) => {
@@ -473,6 +488,44 @@ describe.each([
         maxAckSet,
       ]);
     });
+
+    it.each([
+      ['established', 0, 'reuses'],
+      ['finWait', closeInit, 'reuses'],
+      ['lastAck', closeInit, 'reuses'],
+      ['timeWait', 0, 'reuses'],
+      ['close', 0, 'reuses'],
+      ['timeWait', closeInit, 'replaces'],
+      ['close', closeInit, 'replaces'],
+    ])(
+      'a handshake that meets an entry in %s with the flags %i %s it',
+      async (state, flags, outcome) => {
+        const port = 21_000 + 10 * TcpState[state] + flags;
+        const old = Object.assign(await connect(port + 1), bothWays(flags), {
+          tcpState: TcpState[state],
+          originalL4: (port << 16) | 22,
+          replyL4: (22 << 16) | (port + 2),
+        });
+        await create(old);
+        await events();
+        const entry = await connect(port);
+        const { destroy, update } = KernelEventKind;
+        const isReused = outcome === 'reuses';
+        const steps = await events();
+        expect(steps.map(({ kind }) => kind)).toEqual([
+          ...(isReused ? [] : [destroy, KernelEventKind.new]),
+          update,
+          update,
+        ]);
+        expect(steps.at(-2).entry.tcpState).toBe(synReceived);
+        expect(steps.at(-2).entry.status & assured).toBe(isReused ? assured : 0);
+        expect([entry.tcpState, natPort(entry)]).toEqual([established, isReused ? port + 2 : port]);
+        expect(flagsOf(entry).map((it) => it & (closeInit | beLiberal))).toEqual([
+          0,
+          isReused ? beLiberal : 0,
+        ]);
+      },
+    );
 
     it('destroys masqueraded entries with their address, but not injected ones', async () => {
       const own = await connect(20_030);

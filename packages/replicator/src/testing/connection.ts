@@ -11,7 +11,7 @@ import { vipOf } from './site-plan.ts';
 const { tcp, udp } = Protocol;
 const { synSent, synReceived, established, timeWait } = TcpState;
 const { seenReply, assured, confirmed, sourceNat } = ConntrackStatus;
-const { maxAckSet } = ConntrackTcpFlag;
+const { closeInit, maxAckSet } = ConntrackTcpFlag;
 const timeWaitSeconds = 1;
 const unrepliedSeconds = 5;
 const server = parseAddress('192.168.1.3').bytes;
@@ -68,9 +68,13 @@ export class Connection {
       : undefined;
   }
 
-  /** The first packet. A SYN ends an entry in TIME_WAIT. @returns undefined if the tuple is in use */
+  /** The first packet. It may pass with an earlier connection's entry. @returns undefined if it is dropped */
   begin(conntrack: ConntrackModel, natPort: number = this.endpoint.port): Entry | undefined {
     const old = conntrack.find(this.key);
+    if (old !== undefined && conntrack.isHarsh && !isReplacedBySyn(old)) {
+      old.lastPacket = 'syn';
+      return old;
+    }
     if (old !== undefined && !isClosedTcp(old.flow)) return undefined;
     if (old !== undefined) conntrack.destroy(old);
     const flow = copyOfFlow(this.#flow);
@@ -85,6 +89,7 @@ export class Connection {
     const entry = this.begin(conntrack);
     if (entry === undefined) return false;
     this.replyKey = entry.replyKey;
+    this.reuse(entry);
     this.#change(conntrack, entry, seenReply, synReceived, unrepliedSeconds);
     const pass = (): void => {
       conntrack.emit(KernelEventKind.update, entry);
@@ -93,6 +98,17 @@ export class Connection {
     };
     if (!conntrack.holdReply(entry, pass)) pass();
     return true;
+  }
+
+  /** A SYN-ACK restarts an earlier connection's entry, if the SYN has passed that too. The status stays. */
+  protected reuse(entry: Entry): void {
+    if (entry.lastPacket !== 'syn') return;
+    const { flow } = entry;
+    entry.lastPacket = null;
+    flow.tcpState = synSent;
+    flow.tcpFlagsOriginal = 0;
+    flow.tcpFlagsReply &= ConntrackTcpFlag.beLiberal;
+    flow.mark = this.id;
   }
 
   /** A packet each way. Without an entry they are dropped, as with `nf_conntrack_tcp_loose` 0. @returns whether they passed */
@@ -111,7 +127,9 @@ export class Connection {
   close(conntrack: ConntrackModel): boolean {
     if (!this.use(conntrack)) return false;
     if (this.endpoint.isTcp) {
-      this.#advance(conntrack, this.entryIn(conntrack)!, 0, timeWait, timeWaitSeconds);
+      const entry = this.entryIn(conntrack)!;
+      if (conntrack.isHarsh) entry.flow.tcpFlagsOriginal |= closeInit;
+      this.#advance(conntrack, entry, 0, timeWait, timeWaitSeconds);
     }
     return true;
   }
@@ -142,4 +160,9 @@ export class Connection {
     if (this.endpoint.isTcp) entry.flow.tcpState = tcpState;
     conntrack.refresh(entry, timeoutSeconds);
   }
+}
+
+function isReplacedBySyn({ flow, lastPacket }: Entry): boolean {
+  const hasFin = ((flow.tcpFlagsOriginal | flow.tcpFlagsReply) & closeInit) !== 0;
+  return isClosedTcp(flow) && (hasFin || lastPacket === 'rst');
 }

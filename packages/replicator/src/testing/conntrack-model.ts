@@ -18,6 +18,8 @@ export interface Entry {
   expiresAtMs: number;
   /** Packets created it, and not a netlink message. */
   readonly isOwn: boolean;
+  /** The last packet, if that was the client's SYN or RST. It decides how the tuple's next connection begins. */
+  lastPacket?: 'syn' | 'rst' | null;
 }
 
 /** One netlink request. `update` changes the attributes that its flow carries. */
@@ -67,12 +69,15 @@ export class ConntrackModel {
   /** A ruleset with connection tracking and NAT is loaded. */
   hasRuleset = true;
   readonly entries = new Set<Entry>();
+  /** See `SitePlan`. Otherwise a SYN replaces every closed entry, and is dropped at any other. */
+  readonly isHarsh: boolean;
   readonly #clock: Pick<Clock, 'nowMs'>;
   /** Each entry under both of its tuples. */
   readonly #byTuple = new Map<string, Entry>();
 
-  constructor(clock: Pick<Clock, 'nowMs'>) {
+  constructor(clock: Pick<Clock, 'nowMs'>, isHarsh = false) {
     this.#clock = clock;
+    this.isHarsh = isHarsh;
   }
 
   /** An entry whose time is over is deleted when it is looked up. */

@@ -13,7 +13,7 @@ import type { Connection } from './connection.ts';
 import { type Entry, originalKeyOf } from './conntrack-model.ts';
 import { NoReturn } from './no-return.ts';
 import type { Host, Observer } from './sim-host.ts';
-import { eventDelayMsMax } from './sim-kernel.ts';
+import { eventDelayMsMax, eventStallMsOf } from './sim-kernel.ts';
 import type { Site } from './site.ts';
 import { groupNameOf } from './site-plan.ts';
 import { Survival } from './survival.ts';
@@ -104,8 +104,8 @@ export class Invariants implements Observer {
     world.trace?.(host.id, `raftwalld creates #${flow.mark}`);
     this.#createdAtMs.set(`${host.id} ${flow.mark}`, world.nowMs);
     const connection = clients.all[flow.mark - 1];
-    if (connection !== undefined && isEstablishedTcp(flow) && this.isSingleFault) {
-      this.#noReturn.onCreated(host, connection);
+    if (connection !== undefined && isEstablishedTcp(flow)) {
+      this.#noReturn.onCreated(host, connection, this.isSingleFault);
       const { appliedIndex } = this.#site.machine(host.id).daemon!.member;
       if (appliedIndex < (this.#deletedAt.get(connection.id) ?? 0)) {
         this.#noReturn.onStaleCreate(connection);
@@ -169,7 +169,9 @@ export class Invariants implements Observer {
     const { node, released } = this.#site.machine(host.id).daemon!.state.group(groupNameOf(group));
     if (released || node === host.id) return;
     for (const [connection, { id, conntrack }] of clients.forwarders) {
-      const isOld = this.#sinceMs(id, connection) < askedAtMs - eventDelayMsMax;
+      const isOld =
+        this.#sinceMs(id, connection) <
+        askedAtMs - eventDelayMsMax - eventStallMsOf(this.#site.plan);
       if (id !== node || !isOld || connection.endpoint.group !== group) continue;
       if (connection.entryIn(host.conntrack) || !connection.entryIn(conntrack)) continue;
       world.fail(`readiness: ${host.id} is ready without ${connection}, which ${node} forwards`);
@@ -224,8 +226,8 @@ export class Invariants implements Observer {
       if (kind === OperationKind.delete) {
         this.#deletedAt.set(id, index);
         deleted.add(connection);
-      } else if (kind === OperationKind.create && isEstablishedTcp(fields) && this.isSingleFault) {
-        this.#noReturn.onLogCreate(node, connection);
+      } else if (kind === OperationKind.create && isEstablishedTcp(fields)) {
+        this.#noReturn.onLogCreate(node, connection, this.isSingleFault);
       }
     }
     for (const connection of deleted) this.#noReturn.onLogDelete(connection);

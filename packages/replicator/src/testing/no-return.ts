@@ -59,41 +59,49 @@ export class NoReturn {
     if (this.#deleted.has(connection)) this.#deleted.set(connection, true);
   }
 
-  onLogCreate(node: string, connection: Connection): void {
+  onLogCreate(node: string, connection: Connection, isSingleFault: boolean): void {
     this.#logged.set(connection, node);
-    if (this.#deleted.get(connection) !== false) return;
-    this.#site.world.fail(
-      `no return: ${node} logs ${connection}, which was closed in every kernel`,
-    );
+    const isMissed = this.#deleted.get(connection);
+    if (isMissed === undefined) return;
+    this.#site.world.violate(`no return: ${node} logs ${connection}, which was closed`, {
+      'returned: missed close': isMissed,
+      'returned: two faults': !isSingleFault,
+    });
   }
 
   /** Checks the kernel that saw the connection close and has the VIP. */
-  onCreated(host: Host, connection: Connection): void {
-    const { clients, world } = this.#site;
+  onCreated(host: Host, connection: Connection, isSingleFault: boolean): void {
+    const { clients, world, machines } = this.#site;
     const close = clients.closed.get(connection);
     const hasVip = host.instances[connection.endpoint.group]!.hasVip;
-    if (close?.conntrack !== host.conntrack || close.isSplit || !hasVip) return;
-    // A kernel that has missed the close may hand the flow over, or become authoritative. The log may know it by an earlier use of its tuple.
-    if ([...this.#deleted].some(([{ key }, isMissed]) => isMissed && key === connection.key))
-      return;
-    // So may one that has an early copy of a connection that was never committed.
-    const isCopied = this.#site.machines.some(
-      (it) => it !== host && connection.entryIn(it.conntrack),
-    );
-    if (isCopied && !this.#logged.has(connection)) return;
-    // Or one that has logged it for this MASTER, and has missed the close.
-    const isOwn = clients.openers.get(connection) === this.#site.machine(host.id).daemon;
-    if (isCopied && isOwn && this.#logged.get(connection) !== host.id) return;
-    const group = groupNameOf(connection.endpoint.group);
-    const later = this.#activations.filter(({ atMs }) => atMs > close.atMs);
-    if (later.some((it) => it.group === group && it.node !== host.id)) return;
-    // A snapshot may hide which node was active meanwhile, or that the log has had a flow that a former MASTER hands over.
-    const holders = this.#site.machines.filter(({ conntrack }) => connection.entryIn(conntrack));
-    if ([host, ...holders].some((it) => (this.#restoredAtMs.get(it) ?? 0) > close.atMs)) return;
+    if (close?.conntrack !== host.conntrack || !hasVip) return;
+    const holders = machines.filter((it) => it !== host && connection.entryIn(it.conntrack));
     // A daemon that started later can tell a closed flow from a lost one only if its kernel has been authoritative throughout.
-    const tenure = this.#tenures.get(group);
-    const isObserved = close.listener === host.conntrack.listener;
-    if (!isObserved && (tenure?.node !== host.id || tenure.atMs > close.atMs)) return;
-    world.fail(`no return: ${host.id} creates ${connection}, which it saw close`);
+    const tenure = this.#tenures.get(groupNameOf(connection.endpoint.group));
+    const wasActive = tenure?.node === host.id && tenure.atMs <= close.atMs;
+    world.violate(`no return: ${host.id} creates ${connection}, which it saw close`, {
+      'returned: split brain': close.isSplit,
+      'returned: missed close': this.#isMissed(host, connection, close.atMs, holders.length > 0),
+      'returned: snapshot': [host, ...holders].some(
+        (it) => (this.#restoredAtMs.get(it) ?? 0) > close.atMs,
+      ),
+      'returned: restart': close.listener !== host.conntrack.listener && !wasActive,
+      'returned: two faults': !isSingleFault,
+    });
+  }
+
+  #isMissed(host: Host, connection: Connection, closedAtMs: number, isCopied: boolean): boolean {
+    // The log may know it by an earlier use of its tuple.
+    if ([...this.#deleted].some(([{ key }, isMissed]) => isMissed && key === connection.key))
+      return true;
+    // Another kernel has an early copy that was never committed.
+    if (isCopied && !this.#logged.has(connection)) return true;
+    // Another node has logged it for this MASTER.
+    const isOwn = this.#site.clients.openers.get(connection) === this.#site.machine(host.id).daemon;
+    if (isCopied && isOwn && this.#logged.get(connection) !== host.id) return true;
+    const group = groupNameOf(connection.endpoint.group);
+    return this.#activations.some(
+      (it) => it.atMs > closedAtMs && it.group === group && it.node !== host.id,
+    );
   }
 }

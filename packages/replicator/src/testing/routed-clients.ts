@@ -73,7 +73,8 @@ export class RoutedClients {
       'clients',
       `${connection} begins${earlier ? `, with the tuple of ${earlier}` : ''}`,
     );
-    if (plan.routes?.isHasty) for (const other of this.all) connection.shareMarks(other);
+    if (plan.routes?.isHasty || plan.isHarsh)
+      for (const other of this.all) connection.shareMarks(other);
     this.all.push(connection);
     // Routers hash the tuple, so the replies to one NAT port take one path.
     const rival = this.#begun.get(connection.replyKey);

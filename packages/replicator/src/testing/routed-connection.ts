@@ -70,10 +70,12 @@ export class RoutedConnection extends Connection {
     if (entry?.replyKey !== this.replyKey || !this.marks.has(entry.flow.mark)) return false;
     const { flow } = entry;
     const { status, tcpState } = flow;
+    if (packet === 'syn-ack') this.reuse(entry);
     const isIgnored = packet === 'ack' && direction === 'reply' && tcpState === synReceived;
-    const next = this.endpoint.isTcp && !isIgnored ? transitions[packet][tcpState] : undefined;
+    const next = this.endpoint.isTcp && !isIgnored ? transitions[packet][flow.tcpState] : undefined;
     if (next === null) return false;
     flow.tcpState = next ?? tcpState;
+    entry.lastPacket = packet === 'rst' ? packet : null;
     if (direction === 'reply') flow.status |= seenReply;
     const isStream = this.endpoint.isTcp ? next === established : packet === 'ack';
     if (isStream && status & seenReply) flow.status |= assured;

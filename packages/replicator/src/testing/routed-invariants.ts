@@ -1,10 +1,14 @@
 import { TcpState } from '@raftwall/netlink/constants';
+import { EntryType, type Entry as LogEntry } from 'raft-ts';
 import { isClosingTcp } from '../flows/flow-progress.ts';
+import { CommandKind, decodeCommand } from '../log/command.ts';
 import type { Entry } from './conntrack-model.ts';
+import type { Exemptions } from './exemptions.ts';
 import type { Machine } from './machine.ts';
 import { type ClientsObserver, isQuiet, RoutedClients } from './routed-clients.ts';
 import type { RoutedConnection } from './routed-connection.ts';
 import type { Host, Observer } from './sim-host.ts';
+import { eventStallMsOf } from './sim-kernel.ts';
 import type { Site } from './site.ts';
 
 /** A fault may cost the connections that opened less than this before it, and the closes of `closeWindowMs`. */
@@ -21,6 +25,10 @@ export class RoutedInvariants implements Observer, ClientsObserver {
   readonly #atRisk = new Set<RoutedConnection>();
   readonly #closedAtMs = new Map<RoutedConnection, number>();
   #calmAtMs = 0;
+  #faults = 0;
+  #appliedIndex = 0;
+  /** When an activation last emptied the table after two faults. */
+  #emptiedAtMs = 0;
 
   constructor(site: Site) {
     this.#site = site;
@@ -29,7 +37,8 @@ export class RoutedInvariants implements Observer, ClientsObserver {
 
   /** @param failing the firewalls that the fault hits */
   onFault(failing: readonly Host[]): void {
-    this.#faultAtMs = this.#site.world.nowMs;
+    this.#faultAtMs = Math.min(this.#faultAtMs, this.#site.world.nowMs);
+    this.#faults += 1;
     for (const host of failing) this.#excuseSparse(host);
     for (const [connection, atMs] of this.#closedAtMs) {
       if (atMs > this.#faultAtMs - closeWindowMs) this.#closedAtMs.delete(connection);
@@ -43,11 +52,9 @@ export class RoutedInvariants implements Observer, ClientsObserver {
     for (const connection of this.clients.open.keys()) {
       const { flow } = connection.entryIn(conntrack) ?? {};
       // It would expire as soon as the connection is idle.
-      if (flow && isClosingTcp(flow) && !this.#isExcused(connection))
-        world.fail(`survival: ${connection} is closing`);
+      if (flow && isClosingTcp(flow)) this.#onLost(connection, 'closing');
       if (connection.marks.has(flow?.mark ?? 0)) continue;
-      if (!this.#isExcused(connection)) world.fail(`survival: ${connection} is lost`);
-      world.coverage.add('new connection lost');
+      this.#onLost(connection, 'lost');
       this.clients.open.delete(connection);
     }
     for (const connection of this.#closedAtMs.keys()) {
@@ -62,27 +69,31 @@ export class RoutedInvariants implements Observer, ClientsObserver {
 
   onOpenFailed(connection: RoutedConnection): void {
     const mayClash = !this.#site.plan.routes?.hasPortRanges;
-    if (!this.#isCalm(connection.openedAtMs) || this.#hasClashed(connection, mayClash)) return;
-    // A commit of the earlier connection's close may overwrite the new entry, before its event is read.
     const isHasty = ([{ key }, atMs]: [RoutedConnection, number]): boolean =>
       key === connection.key && connection.openedAtMs - atMs < closeWindowMs;
-    if ([...this.#closedAtMs].some(isHasty)) return;
-    this.#site.world.fail(`opening: ${connection} needs a retransmission`);
+    this.#site.world.violate(`opening: ${connection} needs a retransmission`, {
+      'delayed: fault': !this.#isCalm(connection.openedAtMs),
+      ...this.#clashes(connection, mayClash),
+      'delayed: reused tuple': [...this.#closedAtMs].some(isHasty),
+    });
   }
 
   onMisdelivered(connection: RoutedConnection, other: RoutedConnection): void {
     const { plan, world } = this.#site;
-    if (!plan.routes?.isAsymmetric || !this.#isCalm(connection.openedAtMs)) return;
-    world.fail(`delivery: a reply to ${connection} reaches the client of ${other}`);
+    world.violate(`delivery: a reply to ${connection} reaches the client of ${other}`, {
+      'delayed: fault': !this.#isCalm(connection.openedAtMs),
+      'lost: NAT port': !plan.routes?.isAsymmetric,
+    });
   }
 
   onDropped(connection: RoutedConnection, { id }: Machine): void {
-    const { world } = this.#site;
-    world.trace?.(id, `drops a packet of ${connection}`);
+    const clashes = this.#clashes(connection);
     this.#atRisk.add(connection);
-    if (this.#hasClashed(connection)) this.clients.open.delete(connection);
-    else if (this.#isCalm(connection.openedAtMs))
-      world.fail(`forwarding: ${id} drops ${connection}`);
+    if (Object.values(clashes).includes(true)) this.clients.open.delete(connection);
+    this.#site.world.violate(`forwarding: ${id} drops ${connection}`, {
+      ...clashes,
+      'delayed: fault': !this.#isCalm(connection.openedAtMs),
+    });
   }
 
   onClosed(connection: RoutedConnection): void {
@@ -97,17 +108,27 @@ export class RoutedInvariants implements Observer, ClientsObserver {
     const path = connection && this.clients.open.get(connection);
     if (connection?.replyKey !== replyKey || (path?.original !== host && path?.reply !== host))
       return;
-    const isYoung = Math.abs(connection.openedAtMs - this.#faultAtMs) < lossWindowMs;
-    if (isYoung || this.#hasClashed(connection) || this.#atRisk.has(connection)) return;
-    world.fail(`forwarding: ${host.id} deletes ${connection}, which it forwards`);
+    const isYoung = Math.abs(connection.openedAtMs - this.#faultAtMs) < this.#lossWindowMs;
+    world.violate(`forwarding: ${host.id} deletes ${connection}, which it forwards`, {
+      'lost: new': isYoung || this.#atRisk.has(connection),
+      ...this.#clashes(connection),
+    });
   }
 
   onCreated(host: Host, { mark }: { readonly mark: number }): void {
     host.world.trace?.(host.id, `raftwalld creates #${mark}`);
   }
 
+  onApplied({ id }: Host, entries: readonly LogEntry[]): void {
+    const isActivation = ({ type, data }: LogEntry): boolean =>
+      type === EntryType.normal && decodeCommand(data).kind === CommandKind.activate;
+    const isFirst = entries.some((it) => it.index > this.#appliedIndex && isActivation(it));
+    this.#appliedIndex = Math.max(this.#appliedIndex, entries.at(-1)?.index ?? 0);
+    if (!isFirst || this.#faults < 2 || this.#site.machine(id).daemon!.table.size > 0) return;
+    this.#emptiedAtMs = this.#site.world.nowMs;
+  }
+
   onStart(): void {}
-  onApplied(): void {}
   onReleased(): void {}
   onVip(): void {}
   onPowerLoss(): void {}
@@ -116,8 +137,14 @@ export class RoutedInvariants implements Observer, ClientsObserver {
   #excuseSparse(host: Host): void {
     for (const [connection, { original, reply }] of this.clients.open) {
       const isSparse = isQuiet(connection) && !connection.endpoint.isTcp;
-      if (isSparse && (original === host || reply === host)) this.clients.open.delete(connection);
+      if (!isSparse || (original !== host && reply !== host)) continue;
+      this.#site.world.exempt(`survival: ${connection} is not checked`, 'lost: keepalive');
+      this.clients.open.delete(connection);
     }
+  }
+
+  get #lossWindowMs(): number {
+    return lossWindowMs + eventStallMsOf(this.#site.plan);
   }
 
   #isCalm(sinceMs: number): boolean {
@@ -125,11 +152,14 @@ export class RoutedInvariants implements Observer, ClientsObserver {
   }
 
   /** A new connection is lost with the only kernel that has it, or when its route moves before that kernel has reported it. */
-  #isExcused(connection: RoutedConnection): boolean {
-    if (this.#hasClashed(connection)) return true;
-    if (connection.openedAtMs < this.#faultAtMs - lossWindowMs) return false;
+  #onLost(connection: RoutedConnection, state: string): void {
+    const isNew = connection.openedAtMs >= this.#faultAtMs - this.#lossWindowMs;
     const isKept = this.#site.firewalls.some(({ conntrack }) => conntrack === connection.origin);
-    return !isKept || this.#atRisk.has(connection);
+    this.#site.world.violate(`survival: ${connection} is ${state}`, {
+      'lost: table emptied': connection.openedAtMs < this.#emptiedAtMs,
+      'lost: new': isNew && (!isKept || this.#atRisk.has(connection)),
+      ...this.#clashes(connection),
+    });
   }
 
   /** Whether a connection can open with the NAT port of another. With asymmetric paths it claims its port first. */
@@ -139,15 +169,17 @@ export class RoutedInvariants implements Observer, ClientsObserver {
   }
 
   /** Whether its NAT port was given away twice, by two firewalls or by one that had just booted, or its tuple was reused around a fault. */
-  #hasClashed(connection: RoutedConnection, mayClash: boolean = this.#mayOpenWithClash): boolean {
+  #clashes(connection: RoutedConnection, mayClash: boolean = this.#mayOpenWithClash): Exemptions {
     const isUnsure = ({ openedAtMs }: RoutedConnection): boolean =>
       !this.#isCalm(openedAtMs) && openedAtMs >= this.#faultAtMs - closeWindowMs;
-    return this.clients.all.some((other) => {
-      if (other === connection) return false;
-      if (other.key === connection.key) return isUnsure(connection);
-      return (
-        other.replyKey === connection.replyKey && (mayClash || [connection, other].some(isUnsure))
-      );
-    });
+    const { all } = this.clients;
+    const rivals = all.filter(
+      (it) => it.key !== connection.key && it.replyKey === connection.replyKey,
+    );
+    return {
+      'lost: NAT port': rivals.some((it) => mayClash || [connection, it].some(isUnsure)),
+      'lost: reused tuple':
+        isUnsure(connection) && all.some((it) => it !== connection && it.key === connection.key),
+    };
   }
 }

@@ -5,7 +5,7 @@ import { expiredEntry, unrecovered } from './recovery.ts';
 import { RoutedInvariants } from './routed-invariants.ts';
 import type { SimulationReport } from './simulation.ts';
 import { Site } from './site.ts';
-import { drawRoutedPlan, firstHastySeed } from './site-plan.ts';
+import { drawRoutedPlan, firstHarshSeed, siteKindOf } from './site-plan.ts';
 import { type Trace, Violation, World } from './world.ts';
 
 const recoveryMsMax = 90_000;
@@ -30,7 +30,10 @@ export class RoutedSimulation {
     const world = new World(seed, trace);
     this.#site = new Site(
       world,
-      drawRoutedPlan(world.random, seed >= firstHastySeed),
+      {
+        ...drawRoutedPlan(world.random, siteKindOf(seed) === 'hasty'),
+        isHarsh: seed >= firstHarshSeed,
+      },
       (it) => new RoutedInvariants(it),
     );
     this.#invariants = this.#site.observer as RoutedInvariants;
@@ -63,14 +66,27 @@ export class RoutedSimulation {
       clients.openOne();
       await world.sleep(random.between(0, 60));
     }
+    const running = this.#inflict();
+    if (plan.isHarsh && random.chance(0.25)) {
+      coverage.add('overlapping faults');
+      await world.sleep(random.between(0, 3_000));
+      await this.#inflict();
+    }
+    await running;
+    clients.isBusy = false;
+    await this.#recover();
+  }
+
+  async #inflict(): Promise<void> {
+    const site = this.#site;
+    const { world } = site;
+    const { random, coverage } = world;
     const [name, machine] = [random.pick(names), random.pick(site.firewalls)];
     coverage.add(name);
     world.trace?.(machine.id, `FAULT ${name}`);
     this.#invariants.onFault(name === 'lost-quorum' ? site.firewalls : [machine]);
     await allFaults[name]!(machine, site, random.between(0, random.pick([1_500, 8_000])));
     world.trace?.(machine.id, `FAULT ${name} is over`);
-    clients.isBusy = false;
-    await this.#recover();
   }
 
   async #recover(): Promise<void> {

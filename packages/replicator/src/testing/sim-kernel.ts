@@ -28,6 +28,11 @@ export const simTimeouts = { tcpEstablishedSeconds: 432_000, udpStreamSeconds: 1
 /** Events are gathered for at most so long before the daemon receives them. */
 export const eventDelayMsMax = 8;
 
+/** A thread may also wait so long for a CPU. */
+export function eventStallMsOf({ isHarsh }: { readonly isHarsh?: boolean }): number {
+  return isHarsh ? 40 : 0;
+}
+
 export interface SimKernelDependencies {
   readonly conntrack: ConntrackModel;
   /** Of the daemon's process. */
@@ -49,6 +54,7 @@ interface QueuedEvent {
 const dumpPages = 3;
 /** Several CPUs send events, so that two of them may change places. */
 const reorderChance = 0.02;
+const stallChance = 0.02;
 
 /** One daemon's netlink sockets on a `ConntrackModel`: requests and dumps take time, and events are late, reordered or lost. */
 export class SimKernel implements Kernel {
@@ -89,11 +95,17 @@ export class SimKernel implements Kernel {
   async execute(batch: KernelBatch): Promise<Int32Array> {
     const { conntrack, onDeleted, onCreated } = this.#dependencies;
     const requests = [...(batch as SimBatch).requests];
-    await this.#turn();
-    const doomed = requests.flatMap(({ verb, flow }) =>
-      verb === 'delete' ? (conntrack.find(originalKeyOf(flow)) ?? []) : [],
-    );
-    const errnos = Int32Array.from(requests, (request) => conntrack.execute(request));
+    const [doomed, errnos]: [Entry[], Int32Array] = [[], new Int32Array(requests.length)];
+    const first = this.#turn();
+    // Packets pass between the requests of a batch.
+    const turns = conntrack.isHarsh ? requests.map(() => this.#turn(0.3)) : [];
+    await first;
+    for (const [at, request] of requests.entries()) {
+      if (turns[at] !== undefined) await turns[at];
+      const entry = request.verb === 'delete' && conntrack.find(originalKeyOf(request.flow));
+      if (entry) doomed.push(entry);
+      errnos[at] = conntrack.execute(request);
+    }
     for (const entry of doomed) if (!conntrack.find(entry.originalKey)) onDeleted(entry);
     for (const [at, { verb, flow }] of requests.entries()) {
       if (verb === 'create' && errnos[at] === Errno.none) onCreated(flow);
@@ -164,9 +176,9 @@ export class SimKernel implements Kernel {
     return entry === undefined ? null : copyOfFlow(this.#dependencies.conntrack.read(entry));
   }
 
-  #turn(): Promise<void> {
+  #turn(msMax = 1): Promise<void> {
     const { clock, random } = this.#dependencies;
-    this.#busyUntilMs = Math.max(this.#busyUntilMs, clock.nowMs()) + random.between(0.05, 1);
+    this.#busyUntilMs = Math.max(this.#busyUntilMs, clock.nowMs()) + random.between(0.05, msMax);
     return pause(clock, this.#busyUntilMs - clock.nowMs());
   }
 
@@ -178,7 +190,10 @@ export class SimKernel implements Kernel {
     }
     const events = this.#events;
     if (events.length === 0) {
-      clock.setTimer(random.between(0, eventDelayMsMax), () => this.#deliver());
+      const { conntrack } = this.#dependencies;
+      const stallMs =
+        conntrack.isHarsh && random.chance(stallChance) ? eventStallMsOf(conntrack) : 0;
+      clock.setTimer(random.between(0, eventDelayMsMax + stallMs), () => this.#deliver());
     }
     const last = events.at(-1);
     // The updates of one flow are ordered by its packets.

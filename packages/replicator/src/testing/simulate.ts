@@ -5,7 +5,7 @@ import { describeCoverage, Swarm } from 'raft-ts/testing';
 import { simulationOf } from './seeds.ts';
 
 const usage = `usage: simulate.js [--seed N] [--seeds N] [--workers N]
-  --seed     the first seed; 1. From 1000001 on, every flow's mode is sync; from 2000001 on, the site is routed
+  --seed     the first seed; 1. Its millions select the kind of site: see the package's README
   --seeds    how many; without it the one seed is replayed with a trace
   --workers  threads; one a core`;
 

@@ -35,6 +35,8 @@ export interface SitePlan {
   readonly trailingEntries: number;
   /** Every flow's mode is `sync`, and not `async`. */
   readonly isSync?: boolean;
+  /** The kernel reuses entries and runs batches as Linux does, events can be late, and routed faults overlap. */
+  readonly isHarsh?: boolean;
   /** Routers send the packets to any firewall. */
   readonly routes?: {
     readonly isAsymmetric: boolean;
@@ -44,14 +46,19 @@ export interface SitePlan {
   };
 }
 
-/** The sites of this seed and all later ones use the mode `sync`. */
+/** Each million of seeds has the next kind of site. Hasty sites are routed too. */
+export const siteKinds = ['async', 'sync', 'routed', 'hasty'] as const;
+export type SiteKind = (typeof siteKinds)[number];
+export const seedsPerKind = 1_000_000;
 export const firstSyncSeed = 1_000_001;
-
-/** The sites of this seed and all later ones are routed. */
 export const firstRoutedSeed = 2_000_001;
-
-/** From this seed on, their clients are hasty. */
 export const firstHastySeed = 3_000_001;
+/** All later seeds are harsh. */
+export const firstHarshSeed = 4_000_001;
+
+export function siteKindOf(seed: number): SiteKind {
+  return siteKinds[Math.floor((seed - 1) / seedsPerKind) % siteKinds.length]!;
+}
 
 export function drawRoutedPlan(random: Random, isHasty: boolean): SitePlan {
   const isAsymmetric = random.chance(0.5);

@@ -1,7 +1,9 @@
 import { TcpState } from '@raftwall/netlink/constants';
 import type { Connection } from './connection.ts';
 import type { Entry } from './conntrack-model.ts';
+import type { Exemption, Exemptions } from './exemptions.ts';
 import type { Host } from './sim-host.ts';
+import { eventStallMsOf } from './sim-kernel.ts';
 import type { Site } from './site.ts';
 import { groupNameOf } from './site-plan.ts';
 
@@ -18,6 +20,8 @@ export class Survival {
   /** The connections that must survive the current fault: those from before it, and those that opened during it. */
   readonly #oldConnections = new Set<Connection>();
   readonly #newConnections = new Set<Connection>();
+  /** Those that two faults have put beyond reach. */
+  readonly #released = new Map<Connection, Exemption>();
   readonly #logged = new Set<Connection>();
   /** By group. */
   readonly #vipMovedAtMs: number[] = [];
@@ -48,17 +52,19 @@ export class Survival {
       const active = this.#active.get(groupNameOf(group));
       return hasVip && active?.node === id && active.hasLostVip;
     });
-    if (hasReturned && this.#site.plan.masquerades) this.#release();
+    if (hasReturned && this.#site.plan.masquerades) this.#release('lost: masquerade');
   }
 
   /** An activation empties the table if no kernel that had its flows answers. It takes two faults. */
   onEmptied(): void {
-    this.#release();
+    this.#release('lost: table emptied');
   }
 
-  #release(): void {
-    this.#oldConnections.clear();
-    this.#newConnections.clear();
+  #release(name: Exemption): void {
+    for (const connections of [this.#oldConnections, this.#newConnections]) {
+      for (const connection of connections) this.#released.set(connection, name);
+      connections.clear();
+    }
   }
 
   /** A fault begins. @param keepsQuorum whether that is certain */
@@ -70,7 +76,7 @@ export class Survival {
       // The kernel destroys a masqueraded flow with the VIP, so nothing is left to hand over.
       const isDestroyed = plan.masquerades && connection.openedAtMs <= movedAtMs;
       const untilMs = isDestroyed || this.#isTakingOver(group) ? movedAtMs : world.nowMs;
-      if (untilMs - connection.openedAtMs < lossWindowMs) continue;
+      if (untilMs - connection.openedAtMs < lossWindowMs + eventStallMsOf(plan)) continue;
       const isSafe = keepsQuorum || untilMs - connection.openedAtMs >= uncommittedMs;
       (isSafe ? this.#oldConnections : this.#newConnections).add(connection);
     }
@@ -107,15 +113,22 @@ export class Survival {
       const owner = this.#site.owners(connection.endpoint.group)[0]!;
       const entry = connection.entryIn(owner.conntrack);
       if (entry !== undefined && !this.#expiresWhenIdle(connection, entry)) continue;
-      const isProtected =
-        (this.#oldConnections.has(connection) && !this.#hasLostPort(connection)) ||
-        (this.#newConnections.has(connection) && this.#isRecoverable(connection));
-      if (isProtected) world.fail(`survival: ${connection} is lost`);
-      world.trace?.('clients', `${connection} is lost`);
-      world.coverage.add('new connection lost');
+      world.violate(`survival: ${connection} is lost`, this.#exemptions(connection));
       clients.abandon(connection);
     }
-    this.#release();
+    for (const it of [this.#oldConnections, this.#newConnections, this.#released]) it.clear();
+  }
+
+  #exemptions(connection: Connection): Exemptions {
+    if (this.#oldConnections.has(connection))
+      return { 'lost: NAT port': this.#hasLostPort(connection) };
+    if (!this.#newConnections.has(connection))
+      return { [this.#released.get(connection) ?? 'lost: new']: true };
+    return {
+      // The standbys' copies go with their power, and a masqueraded entry with its VIP. Then only the log can have the connection.
+      'lost: masquerade': this.#site.plan.masquerades && !this.#logged.has(connection),
+      'lost: reused tuple': this.#hasClashed(connection),
+    };
   }
 
   /** The entry is in SYN_RECV if the handshake's last event was lost. */
@@ -129,12 +142,6 @@ export class Survival {
   #hasLostPort({ id, replyKey }: Connection): boolean {
     const { all, openedEarly } = this.#site.clients;
     return all.slice(id).some((other) => other.replyKey === replyKey && openedEarly.has(other));
-  }
-
-  /** The standbys' copies go with their power, and a masqueraded entry with its VIP. Then only the log can have the connection. */
-  #isRecoverable(connection: Connection): boolean {
-    const isKept = !this.#site.plan.masquerades || this.#logged.has(connection);
-    return isKept && !this.#hasClashed(connection);
   }
 
   /** Whether another connection has had one of its tuples. */

@@ -1,5 +1,6 @@
 import type { Connection } from './connection.ts';
 import type { Entry } from './conntrack-model.ts';
+import type { Exemptions } from './exemptions.ts';
 import type { Machine } from './machine.ts';
 import type { Site } from './site.ts';
 
@@ -26,41 +27,43 @@ export class VipMoves {
     const { world, clients } = this.#site;
     const own = target.instances[group]!;
     const master = this.#site.owners(group).find((it) => own.preempts(it.instances[group]!));
-    if (master === undefined || !this.#mustStay(master, group, isSingleFault)) return;
+    if (master === undefined || !canCarry(master, group)) return;
     world.coverage.add('preemption');
     for (const [connection, forwarder] of clients.forwarders) {
       if (forwarder !== master || connection.endpoint.group !== group) continue;
       if (world.nowMs - this.#sinceMs(master.id, connection) < preemptionMs) continue;
       const entry = connection.entryIn(master.conntrack);
-      if (!entry || connection.entryIn(target.conntrack) || this.#restores(target, entry)) continue;
+      if (!entry || connection.entryIn(target.conntrack)) continue;
       // A link has flapped before keepalived noticed the dead daemon, which can neither restore the flows nor lower the rank.
-      if (this.#site.plan.masquerades && !target.daemon?.consensus && !isSingleFault) continue;
+      const hasFlapped = this.#site.plan.masquerades && !target.daemon?.consensus && !isSingleFault;
+      const unless = {
+        ...this.#exemptions(master, group, isSingleFault),
+        'moved: masquerade': hasFlapped || this.#restores(target, entry),
+      };
       const text = `rank: ${target.id} takes the VIP from ${master.id} without ${connection}`;
-      world.clock.setTimer(electionMs, () => own.hasVip && world.fail(text));
+      world.clock.setTimer(electionMs, () => own.hasVip && world.violate(text, unless));
     }
   }
 
-  #mustStay(
-    { conntrack, instances, daemon }: Machine,
-    group: number,
-    isSingleFault: boolean,
-  ): boolean {
-    const { checkWeight, trackValue } = instances[group]!;
-    if (!conntrack.hasRuleset || checkWeight < 0) return false;
-    // It got the VIP although its daemon had given up its rank, and no daemon is there to take it back.
-    if (!daemon?.consensus) return trackValue > 0 || isSingleFault;
-    const { role, state, notReadyReason } = daemon.member.groups[group]!;
-    // The rules are back too late to stop the move.
-    if (notReadyReason?.includes('the kernel tracks no')) return false;
-    // After two faults, an election among firewalls that are not ready is still open.
-    const isNew = this.#site.world.nowMs - state.masterSinceMs < riseMs;
-    if (!isSingleFault && trackValue === 0 && isNew) return false;
-    // In a split brain the older MASTER is fenced, and hands its flows over afterwards.
-    return role.name !== 'fenced' || this.#site.owners(group).length <= 2;
+  #exemptions({ instances, daemon }: Machine, group: number, isSingleFault: boolean): Exemptions {
+    const lacksRank = !isSingleFault && instances[group]!.trackValue === 0;
+    if (!daemon?.consensus) return { 'moved: two faults': lacksRank };
+    const { role, state } = daemon.member.groups[group]!;
+    return {
+      'moved: two faults': lacksRank && this.#site.world.nowMs - state.masterSinceMs < riseMs,
+      'moved: split brain': role.name === 'fenced' && this.#site.owners(group).length > 2,
+    };
   }
 
   /** A former MASTER's kernel has destroyed its masqueraded flows. Its daemon restores them at the first sign of MASTER. */
   #restores({ daemon }: Machine, { flow }: Entry): boolean {
     return this.#site.plan.masquerades && daemon !== null && daemon.table.find(flow) >= 0;
   }
+}
+
+function canCarry({ conntrack, instances, daemon }: Machine, group: number): boolean {
+  if (!conntrack.hasRuleset || instances[group]!.checkWeight < 0) return false;
+  // The rules are back too late to stop the move.
+  const reason = daemon?.consensus ? daemon.member.groups[group]!.notReadyReason : null;
+  return !reason?.includes('the kernel tracks no');
 }

@@ -1,4 +1,5 @@
 import { Random, SimClock } from 'raft-ts/testing';
+import type { Exemption, Exemptions } from './exemptions.ts';
 
 /** A broken invariant. */
 export class Violation extends Error {
@@ -34,6 +35,18 @@ export class World {
   /** Ends the run after the current event. Throwing would let the code under test catch it. */
   fail(error: unknown): void {
     this.#failure ??= typeof error === 'string' ? new Violation(error) : error;
+  }
+
+  /** An invariant is broken. The run fails, unless an exemption applies. */
+  violate(text: string, unless: Exemptions): void {
+    const name = (Object.keys(unless) as Exemption[]).find((it) => unless[it]);
+    if (name === undefined) this.fail(text);
+    else this.exempt(text, name);
+  }
+
+  exempt(text: string, name: Exemption): void {
+    this.coverage.add(name);
+    this.trace?.('exemption', `${text} (${name})`);
   }
 
   sleep(delayMs: number): Promise<void> {

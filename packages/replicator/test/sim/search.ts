@@ -1,6 +1,8 @@
 import { availableParallelism } from 'node:os';
 import { Swarm } from 'raft-ts/testing';
 import { expect } from 'vitest';
+import { siteKindOf } from '../../src/testing/site-plan.ts';
+import { grownExemptions } from './exemption-shares.ts';
 
 export const seeds = process.env['RAFTWALL_TEST_LONG'] ? 30_000 : 2_000;
 
@@ -10,5 +12,6 @@ export async function search(firstSeed: number, count: number) {
   const tally = await new Swarm(options, { worker }).run();
   expect(tally.failures, 'npm run simulate:cluster -- --seed N replays a seed').toEqual([]);
   expect(tally.seeds).toBe(count);
+  expect(grownExemptions(siteKindOf(firstSeed), tally)).toEqual([]);
   return tally;
 }

@@ -5,6 +5,7 @@ import { rankFaults } from '../../src/testing/rank-faults.ts';
 import { simulationOf } from '../../src/testing/seeds.ts';
 import { Simulation } from '../../src/testing/simulation.ts';
 import { firstSyncSeed } from '../../src/testing/site-plan.ts';
+import { grownExemptions } from './exemption-shares.ts';
 import { search, seeds } from './search.ts';
 
 it(`no invariant breaks in ${seeds} seeds, which cover every fault`, {
@@ -14,7 +15,13 @@ it(`no invariant breaks in ${seeds} seeds, which cover every fault`, {
   const wanted = [
     ...Object.keys({ ...matrixFaults, ...otherFaults, ...rankFaults, ...operations }),
     ...['mode follow', 'mode lead', 'mode strict', 'two groups', 'witness'],
-    ...['overlapping faults', 'snapshot installed', 'preemption'],
+    ...[
+      'overlapping faults',
+      'snapshot installed',
+      'preemption',
+      'lost: new',
+      'returned: missed close',
+    ],
   ];
   expect(wanted.filter((name) => (tally.seedsWith[name] ?? 0) < 20)).toEqual([]);
 });
@@ -27,6 +34,13 @@ it(`with sync, no committed connection is lost in ${seeds / 10} seeds`, async ()
   ];
   // The last one occurs in about one seed of a hundred.
   expect(wanted.filter((name) => (tally.seedsWith[name] ?? 0) < tally.seeds / 200)).toEqual([]);
+});
+
+it('an exemption whose share has grown is named', () => {
+  const seedsWith = { 'lost: new': 110, 'moved: two faults': 20 };
+  expect(grownExemptions('async', { seeds: 2_000, seedsWith })).toEqual([
+    'moved: two faults: 20 seeds, at most 8',
+  ]);
 });
 
 it('a seed replays with the same trace', async () => {

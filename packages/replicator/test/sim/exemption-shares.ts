@@ -1,0 +1,47 @@
+import { exemptions } from '../../src/testing/exemptions.ts';
+
+/** By kind of site: the percentage of seeds that use each exemption. Lower a figure when a change allows it. */
+const percents = {
+  async: {
+    'lost: new': 5.5,
+    'lost: reused tuple': 0.15,
+    'lost: table emptied': 0.1,
+    'returned: missed close': 4.7,
+    'returned: snapshot': 0.8,
+    'returned: restart': 0.3,
+  },
+  sync: {
+    'lost: new': 3.5,
+    'lost: NAT port': 0.2,
+    'returned: missed close': 2.5,
+    'returned: snapshot': 0.2,
+  },
+  routed: {
+    'lost: new': 1,
+    'lost: keepalive': 53,
+    'lost: NAT port': 4.6,
+    'lost: reused tuple': 2.3,
+    'lost: table emptied': 0.2,
+    'delayed: fault': 16,
+  },
+  hasty: {
+    'lost: new': 2.6,
+    'lost: keepalive': 53,
+    'lost: NAT port': 5.5,
+    'lost: reused tuple': 14,
+    'lost: table emptied': 0.2,
+    'delayed: fault': 26,
+    'delayed: reused tuple': 0.2,
+  },
+};
+/** For those that are not listed. */
+const rarePercent = 0.1;
+
+/** Those that more seeds use than chance explains: four standard deviations. */
+export function grownExemptions(kind: string, { seeds, seedsWith }): string[] {
+  return Object.keys(exemptions).flatMap((name) => {
+    const expected = (seeds * (percents[kind][name] ?? rarePercent)) / 100;
+    const limit = Math.ceil(expected + 4 * Math.sqrt(expected));
+    return seedsWith[name] > limit ? `${name}: ${seedsWith[name]} seeds, at most ${limit}` : [];
+  });
+}
