@@ -10,6 +10,8 @@ export const exemptions = {
   'delayed: reused tuple': "The earlier connection's close overwrote the new entry.",
   'moved: two faults': "The MASTER's daemon had exited, or had yet to raise its rank.",
   'moved: split brain': 'The older MASTER was fenced. It hands its flows over afterwards.',
+  'moved: both lack flows':
+    'Two faults caused a split brain, and the target has the flows of the other MASTER.',
   'moved: masquerade':
     'The target restores its deleted flows, or has lost its daemon and its link.',
   'returned: two faults': 'Two faults overlapped earlier in the run.',

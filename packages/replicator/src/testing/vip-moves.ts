@@ -38,6 +38,7 @@ export class VipMoves {
       const hasFlapped = this.#site.plan.masquerades && !target.daemon?.consensus && !isSingleFault;
       const unless = {
         ...this.#exemptions(master, group, isSingleFault),
+        'moved: both lack flows': !isSingleFault && this.#hasNewer(target, master, connection),
         'moved: masquerade': hasFlapped || this.#restores(target, entry),
       };
       const text = `rank: ${target.id} takes the VIP from ${master.id} without ${connection}`;
@@ -53,6 +54,13 @@ export class VipMoves {
       'moved: two faults': lacksRank && this.#site.world.nowMs - state.masterSinceMs < riseMs,
       'moved: split brain': role.name === 'fenced' && this.#site.owners(group).length > 2,
     };
+  }
+
+  /** Whether the target has a later connection that the MASTER lacks. Then a second firewall had the VIP too. */
+  #hasNewer(target: Machine, master: Machine, { id, endpoint }: Connection): boolean {
+    return [...this.#site.clients.open]
+      .filter((it) => it.id > id && it.endpoint.group === endpoint.group)
+      .some((it) => it.entryIn(target.conntrack) && !it.entryIn(master.conntrack));
   }
 
   /** A former MASTER's kernel has destroyed its masqueraded flows. Its daemon restores them at the first sign of MASTER. */

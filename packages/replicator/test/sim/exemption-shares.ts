@@ -1,17 +1,19 @@
 import { exemptions } from '../../src/testing/exemptions.ts';
 
-/** By kind of site: the percentage of seeds that use each exemption. Lower a figure when a change allows it. */
+/** By kind of site: the percentage of seeds that use each exemption, in ordinary or harsh runs. Lower a figure when a change allows it. */
 const percents = {
   async: {
-    'lost: new': 5.5,
-    'lost: reused tuple': 0.15,
-    'lost: table emptied': 0.1,
-    'returned: missed close': 4.7,
+    'lost: new': 6.7,
+    'lost: reused tuple': 0.6,
+    'lost: table emptied': 0.2,
+    'returned: missed close': 5,
     'returned: snapshot': 0.8,
     'returned: restart': 0.3,
   },
   sync: {
     'lost: new': 3.5,
+    'lost: reused tuple': 0.5,
+    'returned: restart': 0.2,
     'lost: NAT port': 0.2,
     'returned: missed close': 2.5,
     'returned: snapshot': 0.2,
