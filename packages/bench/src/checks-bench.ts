@@ -12,7 +12,8 @@ import { machineFacts } from './report/machine.ts';
 const baseline = '5a2dd498';
 /** At first V8 still compiles, which costs more than the checks. */
 const restSeconds = 210;
-const seconds = 45;
+/** A multiple of the intervals of resyncs and digests, so that each run has equally many. */
+const seconds = 60;
 
 /** The CPU that the continuous checks add at rest. */
 export async function benchChecks(args: readonly string[]): Promise<void> {

@@ -94,23 +94,15 @@ it('takes no look-up that failed for a flow that is gone, and asks for the other
 });
 
 it.each([
-  ['is set where it may be', 'liberal', 0, false, 1, 0],
-  ['is asked for in the log where a sandbox forbids it', 'liberal', 0, true, 0, 1],
-  ['is no matter where the machine has it', 'liberal', 1, true, 1, 0],
-  ['is left alone where windows shall be checked', 'strict', 0, true, 0, 0],
-] as const)(
-  'K10 nf_conntrack_tcp_be_liberal %s',
-  async (_, tracking, before, sandbox, after, warnings) => {
-    const setting = 'nf_conntrack_tcp_be_liberal';
-    settings.set(setting, before);
-    isSandboxed = sandbox;
-    await listen(tracking);
-    expect(settings.get(setting)).toBe(after);
-    expect(warn).toHaveBeenCalledTimes(warnings);
-    if (warnings > 0)
-      expect(warn.mock.calls[0]).toEqual([
-        { setting: `net.netfilter.${setting}` },
-        expect.stringContaining('/etc/sysctl.d'),
-      ]);
-  },
-);
+  ['is set where it may be', 'liberal', 0, false, 1],
+  ['is left to the host checks where a sandbox forbids it', 'liberal', 0, true, 0],
+  ['is no matter where the machine has it', 'liberal', 1, true, 1],
+  ['is left alone where windows shall be checked', 'strict', 0, true, 0],
+] as const)('K10 nf_conntrack_tcp_be_liberal %s', async (_, tracking, before, sandbox, after) => {
+  const setting = 'nf_conntrack_tcp_be_liberal';
+  settings.set(setting, before);
+  isSandboxed = sandbox;
+  await listen(tracking);
+  expect(settings.get(setting)).toBe(after);
+  expect(warn).not.toHaveBeenCalled();
+});

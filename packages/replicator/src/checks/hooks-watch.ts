@@ -17,6 +17,7 @@ export interface HooksWatchDependencies {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly counters: ReplicatorCounters;
+  readonly appliedIndex: () => number;
   /** `lack` has changed. */
   readonly wake: () => void;
 }
@@ -47,6 +48,8 @@ export class HooksWatch {
   readonly #flow = new FlowRecord();
   readonly #examples = [AddressFamily.ipv4, AddressFamily.ipv6].flatMap(examplesOf);
   #cursor = 0;
+  /** The log index when the last scan of the table began. */
+  #scannedIndex = -1;
   #lookedAtMs = Number.NEGATIVE_INFINITY;
   /** null: no look has succeeded. */
   #hooks: KernelHooks | null = null;
@@ -101,7 +104,9 @@ export class HooksWatch {
   }
 
   #findExamples(): void {
-    const { table } = this.#dependencies;
+    const { table, appliedIndex } = this.#dependencies;
+    if (this.#cursor === 0 && this.#scannedIndex === appliedIndex()) return;
+    if (this.#cursor === 0) this.#scannedIndex = appliedIndex();
     for (const example of this.#examples) {
       if (example.slot >= 0 && !this.#isExample(example, example.slot)) example.slot = -1;
     }

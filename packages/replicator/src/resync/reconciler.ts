@@ -83,6 +83,7 @@ export type Purpose = 'repair' | 'inspect' | 'endHolds';
 const touchedMax = 1_000_000;
 /** Differences that a round which inspects remembers by name. */
 const foundMax = 4_000;
+const countPollMs = 700;
 
 /** Compares kernel and table, one round after the other. */
 export class Reconciler {
@@ -103,6 +104,7 @@ export class Reconciler {
   #hasEvents = false;
   /** The kernel's count at the start of the last resync, if that found only established TCP connections. */
   #restingCount: number | null = null;
+  #countedAtMs = 0;
 
   constructor(options: ReconcilerOptions, dependencies: ReconcilerDependencies) {
     this.#options = options;
@@ -126,8 +128,12 @@ export class Reconciler {
   /** Whether another resync of the active node would find nothing: no event came, and no timeout has to be watched. */
   get isAtRest(): boolean {
     if (this.#hasEvents || this.#restingCount === null) return false;
+    const { clock, kernel } = this.#dependencies;
+    if (clock.nowMs() - this.#countedAtMs < countPollMs) return true;
     // Entries may have been told to emit no events.
-    return this.#restingCount === this.#dependencies.kernel.count();
+    if (this.#restingCount !== kernel.count()) return false;
+    this.#countedAtMs = clock.nowMs();
+    return true;
   }
 
   get progress(): ReconcileProgress | null {
