@@ -36,6 +36,8 @@ export class Clients {
   readonly forwarders = new Map<Connection, Machine>();
   /** Opened through a firewall whose daemon had not yet been ready for their group since its start. */
   readonly openedEarly = new Set<Connection>();
+  /** Opened through a firewall whose daemon was frozen. */
+  readonly openedFrozen = new Set<Connection>();
   /** The daemon that ran on the firewall through which each connection opened. */
   readonly openers = new Map<Connection, Machine['daemon']>();
   /** The reply tuples that floods have taken. */
@@ -77,6 +79,7 @@ export class Clients {
     if (!connection.open(machine.conntrack, onOpen)) return;
     this.all.push(connection);
     this.openers.set(connection, machine.daemon);
+    if (machine.daemon?.process.isRunning === false) this.openedFrozen.add(connection);
     if (!machine.daemon?.readyIn.has(groupNameOf(endpoint.group))) this.openedEarly.add(connection);
   }
 

@@ -138,10 +138,15 @@ export class Survival {
     return isHalfOpen && expiresAtMs - this.#site.world.nowMs < idleMsMax;
   }
 
-  /** Whether a kernel that got the VIP before its daemon ran has given the NAT port to a newer connection. */
+  /** Whether a kernel that got the VIP while its daemon did not run has given the NAT port to a newer connection. */
   #hasLostPort({ id, replyKey }: Connection): boolean {
-    const { all, openedEarly } = this.#site.clients;
-    return all.slice(id).some((other) => other.replyKey === replyKey && openedEarly.has(other));
+    const { all, openedEarly, openedFrozen } = this.#site.clients;
+    return all
+      .slice(id)
+      .some(
+        (other) =>
+          other.replyKey === replyKey && (openedEarly.has(other) || openedFrozen.has(other)),
+      );
   }
 
   /** Whether another connection has had one of its tuples. */
