@@ -109,9 +109,9 @@ export class ApiTokens {
         return { id, ...answer, error: null };
       } catch (error) {
         // One that is connected and fails may lack the CA's key, and then ignores the records.
-        const isAway = this.#context.node
-          .status()
-          .members.some((it) => it.id === id && !it.reachable);
+        const isAway =
+          (error as NodeJS.ErrnoException).syscall === 'connect' ||
+          this.#context.node.status().members.some((it) => it.id === id && !it.reachable);
         return {
           id,
           url: null,

@@ -100,6 +100,14 @@ it('A2 a member that was down during a revoke accepts no change with the token',
   await expect.poll(() => readStatus(2, token), wait).toBe(200);
 });
 
+it('a revoke is pending for a member that has died a moment ago', async () => {
+  const leader = await settled();
+  const follower = (leader % 3) + 1;
+  await adminToken(leader, 'ops');
+  await kill(follower);
+  expect(JSON.stringify(await client(leader).revokeApiToken('ops'))).toContain('"pending":true');
+});
+
 it('A2 the socket changes tokens without a quorum, and the others follow when it is back', async () => {
   const revoked = await adminToken(1, 'ops');
   await kill(2, 3);
