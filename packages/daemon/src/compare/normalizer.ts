@@ -18,12 +18,14 @@ const remark = /(?<=\b(?:comment|prefix) )(?:"[^"]*"|[^\s-]\S*)/g;
 /** Removes the intended differences from lines. */
 export class Normalizer {
   readonly #addresses: ReadonlySet<string>;
-  readonly #names: readonly string[];
+  readonly #names: readonly RegExp[];
   /** The parts of each text between its wildcards. They are searched one by one, which needs no backtracking. */
   readonly #ignored: readonly (readonly RegExp[])[];
 
   constructor({ addresses, names = [], ignore }: Intended) {
-    this.#names = names.toSorted((a, b) => b.length - a.length);
+    this.#names = names
+      .toSorted((a, b) => b.length - a.length)
+      .map((id) => new RegExp(`\\b${id.replace(/\W/g, '\\$&')}\\b`, 'g'));
     this.#addresses = new Set(addresses);
     this.#ignored = ignore.map((text) =>
       text

@@ -23,7 +23,7 @@ function profiles(...all: readonly Partial<Profile>[]): Profiles {
 describe('normalizing', () => {
   const normalizer = new Normalizer({
     addresses: ['10.0.0.1', '10.0.0.2', '10.0.0.3', 'fd00::1'],
-    names: ['fw1'],
+    names: ['fw1', 'a'],
     ignore: ['f2b-*', '10.9.9.9', '-i mgmt * DROP'],
   });
 
@@ -36,6 +36,7 @@ describe('normalizing', () => {
     ['{ 10.0.0.0/30 }', '{ 10.0.0.0/30 }'],
     ['log prefix "fw1: " jump fw1', 'log prefix "FIREWALL: " jump fw1'],
     ['-m comment --comment fw1 -j fw1', '-m comment --comment FIREWALL -j fw1'],
+    ['comment "allow a"', 'comment "allow FIREWALL"'],
     ['-A f2b-sshd -j REJECT', null],
     ['-s 10.9.9.9/32', null],
     ['-s 10.9.9.99/32', '-s 10.9.9.99/32'],
