@@ -146,7 +146,7 @@ describe('TrackingProbe', () => {
     const owner = spawn('ip', ['netns', 'exec', place.name, 'nft', '--interactive']);
     owner.stdin.write('table ip owned { flags owner; chain c { ct state new counter; }; }\n');
     await expect.poll(() => place.run('nft list tables')).toContain('owned');
-    place.run('ip link set lo down');
+    for (const line of nft('notrack')) place.run(line);
     const probe = open(AF_INET);
     expect(await probe.probe()).toBe(true);
     owner.stdin.end();
