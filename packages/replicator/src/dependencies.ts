@@ -1,6 +1,7 @@
 import type { FlowTable } from '@raftwall/flow-table';
 import type { ClusterState } from './log/cluster-state.ts';
 import type { ReplicatorCounters } from './metrics.ts';
+import type { PathChannel } from './path/channel.ts';
 import type {
   Activity,
   AddressSource,
@@ -37,6 +38,8 @@ export interface NodeDependencies {
 /** What a firewall's node is given. */
 export interface ReplicatorDependencies extends NodeDependencies {
   readonly kernel: Kernel;
+  /** A data path in another thread. It has the queues, and the node then uses only the `KernelTable` part of `kernel`. */
+  readonly dataPath?: PathChannel;
   /** Only where a flow's mode may be `sync`. */
   readonly replyQueue?: ReplyQueue | null;
   /** Only with asymmetric paths. It holds packets before conntrack sees them, and each `key` is the packet's own tuple. */

@@ -1,10 +1,11 @@
 import { FlowCodecError, type FlowFields } from '@raftwall/flow-table';
 import { ForeignDeletes } from './capture/foreign-deletes.ts';
-import { SyncGate } from './capture/sync-gate.ts';
+import { UnprotectedFlows } from './capture/unprotected-flows.ts';
 import { serveExplain } from './checks/explain-answers.ts';
 import { HooksWatch } from './checks/hooks-watch.ts';
 import { OwnAddresses } from './cluster/own-addresses.ts';
 import { RouteAnnouncer } from './cluster/route-announcer.ts';
+import type { ReplicatorDependencies } from './dependencies.ts';
 import { CommandFormatError } from './errors.ts';
 import { EventDispatch } from './event-dispatch.ts';
 import { addressRoles } from './flows/address-roles.ts';
@@ -15,8 +16,10 @@ import { type Command, CommandKind, decodeCommand } from './log/command.ts';
 import { isAgreed } from './log/feature-level.ts';
 import { countBy } from './metrics.ts';
 import { type ReplicatorOptions, replicationDefaults } from './options.ts';
+import { localChannel, PathClient } from './path/path-client.ts';
+import { isPathMessage } from './path/peer-message.ts';
+import { PathLink } from './path-link.ts';
 import { makeProofParts, type ProofParts } from './proof-parts.ts';
-import { AsymmetricPaths } from './relay/asymmetric-paths.ts';
 import { decodePeerMessage, type PeerMessage, PeerMessageKind } from './relay/messages.ts';
 import { policyOf } from './role/modes/policies.ts';
 import { isCapturing } from './role/state.ts';
@@ -26,7 +29,10 @@ import { Turns } from './turns.ts';
 
 type OwnParts =
   | 'rounds'
-  | 'peerWrites'
+  | 'kernel'
+  | 'path'
+  | 'publish'
+  | 'needsLog'
   | 'hooksWatch'
   | 'foreignDeletes'
   | 'rules'
@@ -45,49 +51,42 @@ export class Firewall {
   readonly proof: ProofParts;
   /** null without a routing daemon. */
   readonly routes: RouteAnnouncer | null;
-  readonly #sync: SyncGate | null;
-  readonly #paths: AsymmetricPaths | null;
+  readonly link: PathLink;
   #addresses: ReadonlySet<string>;
   #partialVips = '';
   /** What the address roles were last made from, apart from the other members' announcements. */
   #rolesMadeFrom: readonly unknown[] = [];
 
-  constructor(options: ReplicatorOptions, shared: Omit<FirewallContext, OwnParts>) {
+  constructor(
+    options: ReplicatorOptions,
+    shared: Omit<FirewallContext, OwnParts> & ReplicatorDependencies,
+  ) {
     const { replication = replicationDefaults } = options;
-    const { replyQueue = null, arrivalQueue = null, refusalQueue = null } = shared;
     const groupOf = (flow: FlowFields): TrafficGroup | undefined => this.groupOfFlow(flow);
-    this.#sync =
-      replyQueue && new SyncGate(replication.syncDeadlineMs, { ...shared, replyQueue, groupOf });
-    const peerWrites = new Turns();
-    this.#paths =
-      arrivalQueue &&
-      new AsymmetricPaths(
-        { node: options.node, deadlineMs: replication.syncDeadlineMs },
-        {
-          ...{ ...shared, arrivalQueue, refusalQueue, peerWrites },
-          partsOf: (flow) => groupOf(flow)?.parts,
-          isInSync: () => this.groups.every(({ isReady }) => isReady),
-        },
-      );
-    const context = {
+    const path = new PathClient(shared.dataPath ?? localChannel(shared));
+    const hasSync =
+      replication.default === 'sync' || replication.rules.some(({ mode }) => mode === 'sync');
+    const kernel = path.kernelOver(shared.kernel);
+    const context: FirewallContext = {
       isMasterBeside: (name: string): boolean =>
         this.groups.some((it) => it.name !== name && it.activity.mastering),
       ...shared,
       rules: new ReplicationRules(replication),
-      sync: this.#sync,
+      sync: hasSync ? new UnprotectedFlows(shared) : null,
       rounds: new Turns(),
-      peerWrites,
-      hooksWatch: new HooksWatch(options.hooks, shared),
+      ...{ path, kernel, publish: () => this.link.publish(), needsLog: () => this.link.needsLog },
+      hooksWatch: new HooksWatch(options.hooks, { ...shared, kernel }),
       foreignDeletes: new ForeignDeletes(shared),
     };
     const groups = options.groups.map((group) => new TrafficGroup(group, options, context));
     this.options = options;
     this.context = context;
     this.groups = groups;
+    this.link = new PathLink(options, context, groups);
     this.#addresses = new Set(shared.addresses.current());
     const isMastering = (): boolean => groups.some(({ activity }) => activity.mastering);
     const { movesVips } = policyOf(options.vrrpMode);
-    this.meter = new PacketMeter({ ...shared, hasVips: () => movesVips && isMastering() });
+    this.meter = new PacketMeter({ ...context, hasVips: () => movesVips && isMastering() });
     this.asymmetry = this.#makeAsymmetryProbe();
     this.proof = makeProofParts(options, context, groups, () => this.meter.forwards);
     this.ownAddresses = new OwnAddresses(
@@ -97,7 +96,7 @@ export class Firewall {
     this.routes = this.#makeRoutes();
     const active = (): TrafficGroup[] => groups.filter(({ role }) => isCapturing(role));
     serveExplain({
-      ...shared,
+      ...context,
       activeGroups: () => active().map(({ parts }) => parts.census),
       seenIn: (entry) => groupOf(entry)?.parts.carried.seenIn(entry) ?? 0,
     });
@@ -112,20 +111,18 @@ export class Firewall {
   }
 
   async start(): Promise<void> {
-    const { addresses, kernel, consensus } = this.context;
+    const { addresses, consensus } = this.context;
     this.#onAddresses();
     addresses.onChange(() => this.#onAddresses());
     const { groups, asymmetry } = this;
-    await kernel.listen(new EventDispatch({ ...this.context, ...this.proof, groups, asymmetry }));
+    await this.link.start(new EventDispatch({ ...this.context, ...this.proof, groups, asymmetry }));
     for (const group of this.groups) group.start();
     consensus.onDirect?.((message) => this.#onDirect(message));
-    this.#sync?.start();
-    this.#paths?.start();
   }
 
   stop(): void {
-    this.#sync?.stop();
-    this.#paths?.stop();
+    this.link.stop();
+    this.context.sync?.stop();
     this.proof.prover.stop();
     for (const group of this.groups) group.stop();
     this.context.foreignDeletes.stop();
@@ -134,6 +131,7 @@ export class Firewall {
   check(): void {
     this.#checkAddresses();
     for (const group of this.groups) group.dispatch({ kind: 'poll' });
+    this.link.publish();
     this.context.hooksWatch.check();
     this.meter.check();
     this.asymmetry.check();
@@ -166,7 +164,6 @@ export class Firewall {
     const group = this.groupOfFlow(flow);
     group?.parts.rescue.onFlowRemoved(flow);
     group?.applier.removed(flow);
-    this.#paths?.onFlowRemoved(flow);
   }
 
   groupOfRow(slot: number): TrafficGroup | undefined {
@@ -212,7 +209,7 @@ export class Firewall {
       mayRelay: isAgreed(context.state, CommandKind.question),
       isMaster: groups[0]!.activity.mastering,
     });
-    const hasUnreported = (): boolean => groups.some(({ parts }) => parts.relay.hasUnreported);
+    const hasUnreported = (): boolean => this.link.hasUnreported;
     return new RouteAnnouncer(
       { ...options.activity, movesVips: policyOf(options.vrrpMode).movesVips },
       { ...context, routeSink, facts, hasUnreported },
@@ -222,7 +219,9 @@ export class Firewall {
   #onDirect(bytes: Uint8Array): void {
     try {
       const message = decodePeerMessage(bytes);
-      if (message === null) this.#onEarlyCopies(decodeCommand(bytes));
+      if (isPathMessage(bytes))
+        this.context.path.post({ kind: 'peer', bytes: new Uint8Array(bytes) });
+      else if (message === null) this.#onEarlyCopies(decodeCommand(bytes));
       else this.#onPeerMessage(message);
     } catch (error) {
       // A newer release may send what this one cannot read. The log brings the flows anyway.
@@ -232,19 +231,15 @@ export class Firewall {
   }
 
   #onEarlyCopies(command: Command): void {
-    if (command.kind !== CommandKind.batch) return;
-    this.groups.find(({ name }) => name === command.group)?.parts.earlyCopies.receive(command);
+    if (command.kind === CommandKind.batch) this.link.older.onEarlyCopies(command);
   }
 
   #onPeerMessage(message: PeerMessage): void {
     const group = this.groups.find(({ name }) => name === message.group);
-    const parts = group?.parts;
     // A packet that waits for it passes at its deadline, and a sample is requested again.
     const onError = (): void => countBy(this.context.counters.retries, 'query');
-    if (message.kind === PeerMessageKind.report) parts?.intake.receive(message);
-    else if (message.kind === PeerMessageKind.strays) parts?.strays.receive(message);
-    else if (message.kind === PeerMessageKind.beacon) group?.beacons.receive(message);
-    else if (message.kind === PeerMessageKind.receipt) parts?.relay.onReceipt(message);
+    if (message.kind === PeerMessageKind.report) group?.parts.forwarders.onReport(message);
+    if (message.kind === PeerMessageKind.beacon) group?.beacons.receive(message);
     else if (message.kind === PeerMessageKind.proofAnswer) this.proof.prover.onAnswer(message);
     else if (message.kind === PeerMessageKind.proofRequest)
       this.proof.answers.onRequest(message).catch(onError);
@@ -252,7 +247,8 @@ export class Firewall {
       this.asymmetry.onRequest(message).catch(onError);
     else if (message.kind === PeerMessageKind.sample)
       this.asymmetry.onSample(message).catch(onError);
-    else this.#paths?.onMessage(message).catch(onError);
+    else if (this.link.older.includes(message.node))
+      this.link.older.onMessage(message).catch(onError);
   }
 
   #onAddresses(): void {
@@ -290,7 +286,9 @@ export class Firewall {
     this.#rolesMadeFrom = inputs;
     const others = state.members().filter(({ id }) => id !== this.options.node);
     for (const [at, group] of this.groups.entries()) {
-      group.setAddressRoles(addressRoles(own, others, hasTakenOver[at]!));
+      const roles = addressRoles(own, others, hasTakenOver[at]!);
+      this.context.path.post({ kind: 'addresses', group: at, roles });
+      group.setAddressRoles(roles);
     }
   }
 }

@@ -1,6 +1,7 @@
 import type { FlowFields } from '@raftwall/flow-table';
-import { Capture, type SyncEvents } from './capture/capture.ts';
+import { Capture } from './capture/capture.ts';
 import type { ForeignDeletes } from './capture/foreign-deletes.ts';
+import type { UnprotectedFlows } from './capture/unprotected-flows.ts';
 import type { CensusDependencies } from './checks/census.ts';
 import type { HooksWatch } from './checks/hooks-watch.ts';
 import type { Announcer } from './cluster/announcer.ts';
@@ -11,17 +12,16 @@ import type { GroupSelectors } from './flows/group-selectors.ts';
 import type { ReplicationRules } from './flows/replication-rules.ts';
 import { Applier } from './inject/applier.ts';
 import { CommittedChanges } from './inject/committed-changes.ts';
-import { EarlyCopies } from './inject/early-copies.ts';
 import { Room } from './inject/room.ts';
 import { CommandKind } from './log/command.ts';
 import { isAgreed } from './log/feature-level.ts';
 import type { Questions } from './log/questions.ts';
 import type { ReplicatorOptions } from './options.ts';
+import type { PathClient } from './path/path-client.ts';
+import type { NodeKernel } from './ports.ts';
 import { ForwardedFlows } from './relay/forwarded-flows.ts';
+import { Forwarders } from './relay/forwarders.ts';
 import type { Forwarding } from './relay/forwarding.ts';
-import { Relay } from './relay/relay.ts';
-import { ReportIntake } from './relay/report-intake.ts';
-import { StrayFlows } from './relay/stray-flows.ts';
 import { UnseenPackets } from './relay/unseen-packets.ts';
 import type { DumpObserver, Truth } from './resync/comparison.ts';
 import { ExpectationComparison } from './resync/expectation-comparison.ts';
@@ -33,15 +33,17 @@ import { Rescue } from './resync/rescue.ts';
 import { activeOf, type Input } from './role/state.ts';
 import { CarriedFlows } from './traffic/carried-flows.ts';
 import type { Turns } from './turns.ts';
-import { readEvents } from './until.ts';
 
 /** What the traffic groups of a firewall share. */
-export interface FirewallContext extends NodeContext, ReplicatorDependencies {
+export interface FirewallContext extends NodeContext, Omit<ReplicatorDependencies, 'kernel'> {
+  readonly kernel: NodeKernel;
+  readonly path: PathClient;
+  /** Sends the data path its settings, if they have changed. */
+  readonly publish: () => void;
+  readonly needsLog: () => boolean;
   readonly selectors: GroupSelectors;
   /** Resyncs run one at a time, because they mark the same rows. */
   readonly rounds: Turns;
-  /** Reports and restarts write an entry that they have looked up, so they run one at a time. */
-  readonly peerWrites: Turns;
   readonly questions: Questions;
   readonly announcer: Announcer;
   readonly rollCall: RollCall;
@@ -51,7 +53,7 @@ export interface FirewallContext extends NodeContext, ReplicatorDependencies {
   /** Whether this node is MASTER of another group than that. */
   readonly isMasterBeside: (group: string) => boolean;
   /** null if no flow's mode is `sync`. */
-  readonly sync: (SyncEvents & { check(): void }) | null;
+  readonly sync: UnprotectedFlows | null;
 }
 
 /** The data path of one traffic group. */
@@ -60,16 +62,15 @@ export interface GroupParts {
   readonly capture: Capture;
   readonly room: Room;
   readonly applier: Applier;
-  readonly earlyCopies: EarlyCopies;
   readonly changes: CommittedChanges;
   readonly kernelEvents: KernelEvents;
   readonly reconciler: Reconciler;
   readonly schedule: ReconcileSchedule;
   readonly promotion: Promotion;
   readonly rescue: Rescue;
-  readonly relay: Relay;
-  readonly intake: ReportIntake;
-  readonly strays: StrayFlows;
+  readonly forwarders: Forwarders;
+  /** Whether packets pass this standby. */
+  readonly isForwarding: () => boolean;
   readonly census: CensusDependencies;
   readonly carried: CarriedFlows;
 }
@@ -79,18 +80,12 @@ export interface RolePort {
   readonly dispatch: (input: Input) => void;
   readonly mayClean: () => boolean;
   readonly hasGap: () => boolean;
-  /** Whether this standby's kernel has what the log has. */
-  readonly isInSync: () => boolean;
   /** Whether the node is neither MASTER nor active. */
   readonly isBackup: () => boolean;
-  readonly hasStrays: () => boolean;
   readonly forwarding: Forwarding;
   /** A dump of the active node's kernel begins. */
   readonly observeDump: (truth: Truth) => DumpObserver;
 }
-
-/** A backlog of events must not keep the commits from a standby's kernel. */
-const readEventsMsMax = 50;
 
 export function makeGroupParts(
   group: string,
@@ -105,19 +100,14 @@ export function makeGroupParts(
   const mayRelay = (): boolean => writesKernel && isAgreed(context.state, CommandKind.question);
   const isRelaying = (): boolean => role.isBackup() && mayRelay();
   const isForwarding = (): boolean => isRelaying() && forwarding.isOn;
-  const isEarly = (entry: FlowFields): boolean =>
-    earlyCopies.isEarly(entry) || relay.isAhead(entry);
-  const catchUp = (): Promise<void> => readEvents(context.kernel, context.clock, readEventsMsMax);
   const poll = (): void => role.dispatch({ kind: 'poll' });
   const domain = new Domain(options.domain, (flow) => context.selectors.isIn(group, flow));
   const room = new Room(options.room, context);
   const applier: Applier = new Applier(options.applier, {
     ...context,
-    ...{ room, domain, isEarly, isForwarding, onProgress: poll },
-    mayHaveOpened: (flow) => capture.admission.isSync(flow) || earlyCopies.has(flow),
-    isRelayed: (slot) => applier.mode === 'standby' && relay.deferRow(slot),
-    readEvents: catchUp,
-    onAhead: (entry) => forwarded.noteAhead(entry),
+    ...{ room, domain, isForwarding, onProgress: poll },
+    mayHaveOpened: (flow) => capture.admission.isSync(flow),
+    onAhead: (entry) => isForwarding() && context.path.share(entry),
     sparesEntry: (row) => forwarded.sparesEntry(row),
     isComparing: () => reconciler.isComparing,
     onRepairNeeded: (reason) => schedule.request(reason),
@@ -128,32 +118,16 @@ export function makeGroupParts(
   const { admission } = capture;
   const injecting = { ...context, domain, room, applier, isForwarding };
   const self = { group, node };
-  const relay: Relay = new Relay(self, { ...injecting, admission, mayReport: role.isInSync });
-  const isAhead = (entry: FlowFields): boolean => relay.isAhead(entry);
-  const earlyCopies: EarlyCopies = new EarlyCopies(self, {
-    ...{ ...injecting, isAhead, readEvents: catchUp },
-    isReused: (flow) => relay.isNew(flow),
-    onOvertaken: (copy) => relay.onOvertaken(copy),
-    onOrphan: (flow) => rescue.add(flow),
-  });
-  const forwarded: ForwardedFlows = new ForwardedFlows({
-    ...{ ...injecting, admission, relay },
-    notePacket: () => forwarding.notePacket(),
-  });
-  const shared = { ...injecting, group, capture, earlyCopies, forwarded, relay, mayClean };
-  const intake = new ReportIntake(self, {
-    ...shared,
-    onChange: (kind, entry) => kernelEvents.handle(kind, entry, 0),
-  });
-  const hasStrays = (): boolean => writesKernel && role.hasStrays();
-  const strays = new StrayFlows(self, { ...shared, intake, hasStrays });
+  const forwarded: ForwardedFlows = new ForwardedFlows({ ...injecting, admission });
+  const forwarders = new Forwarders(self, context);
+  const shared = { ...injecting, group, capture, forwarded, forwarders, mayClean };
   const flowsMax = options.reconciler.deletesMax;
-  const rescue: Rescue = new Rescue({ ...self, flowsMax, writesKernel }, shared);
+  const rescue: Rescue = new Rescue({ ...self, flowsMax }, shared);
   const carried = makeCarried(options, { ...injecting, capture });
   const reconciler: Reconciler = new Reconciler(options.reconciler, {
-    ...{ ...shared, isEarly },
-    unseen: new UnseenPackets({ ...shared, intake }),
-    isShared: () => (capture.running ? intake.isShared : isForwarding()),
+    ...shared,
+    unseen: new UnseenPackets(shared),
+    isShared: () => (capture.running ? forwarders.isShared : isForwarding()),
     observe: (truth) => {
       if (truth === 'table') return carried.observe(rescue.observer());
       return carried.observe(capture.running ? role.observeDump(truth) : null);
@@ -168,12 +142,11 @@ export function makeGroupParts(
   const kernelEvents: KernelEvents = new KernelEvents({
     ...shared,
     reconciler,
-    strays,
-    isRelaying,
+    notePacket: () => isRelaying() && forwarding.notePacket() && context.publish(),
   });
   return {
-    ...{ relay, intake, strays, kernelEvents, carried },
-    ...{ domain, capture, room, applier, earlyCopies, reconciler, schedule, promotion, rescue },
+    ...{ forwarders, isForwarding, kernelEvents, carried },
+    ...{ domain, capture, room, applier, reconciler, schedule, promotion, rescue },
     changes: new CommittedChanges(node, { ...shared, fill: () => promotion.fill() }),
     census: { node, capture, domain, groupOf: (flow) => groupOf(flow, group, options, context) },
   };

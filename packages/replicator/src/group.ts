@@ -13,6 +13,7 @@ import { excuseWindows } from './inject/window-excuses.ts';
 import type { GroupState } from './log/cluster-state.ts';
 import { CaptureState, CommandKind, encodeCommand } from './log/command.ts';
 import type { GroupOptions, ReplicatorOptions } from './options.ts';
+import type { GroupSettings } from './path/channel.ts';
 import type { Activity, ReadinessSink } from './ports.ts';
 import { Forwarding } from './relay/forwarding.ts';
 import type { DumpObserver, Truth } from './resync/comparison.ts';
@@ -103,8 +104,6 @@ export class TrafficGroup {
     this.parts = makeGroupParts(name, options, context, {
       forwarding: this.#forwarding,
       isBackup: () => this.#isBackup,
-      hasStrays: () => this.#hasStrays,
-      isInSync: () => this.#isBackup && this.#state.hasQuorum && this.applier.mode === 'standby',
       dispatch: (input) => this.dispatch(input),
       mayClean: () => mayClean(this.#state, clock.nowMs(), options.reconciler.cleanAfterBackupMs),
       hasGap: () => this.gap !== 0,
@@ -147,10 +146,21 @@ export class TrafficGroup {
     );
   }
 
-  /** Without a quorum no resync would remove the copies. In a routed cluster the traffic does not follow the VIPs. */
-  get #hasStrays(): boolean {
-    const isRouted = Boolean(this.#context.routeSink) || this.#roleOptions.isAsymmetric;
-    return this.#forwarding.isGateway && !this.#state.isCutOff && !isRouted;
+  get pathSettings(): GroupSettings {
+    const { epoch, node, released, promoted } = this.#context.state.group(this.name);
+    const { capture, isForwarding } = this.parts;
+    return {
+      ...{
+        mode: this.applier.mode,
+        epoch: epochOf(this.role) || epoch,
+        active: promoted && !released ? node : null,
+      },
+      ...{
+        isMaster: this.activity.mastering,
+        forwards: isForwarding(),
+        isTableFull: capture.isFull,
+      },
+    };
   }
 
   get isReady(): boolean {
@@ -191,8 +201,8 @@ export class TrafficGroup {
 
   stop(): void {
     this.dispatch({ kind: 'stop' });
-    const { schedule, relay } = this.parts;
-    for (const part of [schedule, relay, this.beacons, this.#heartbeat, this.#tasks, this.#alarm])
+    const { schedule } = this.parts;
+    for (const part of [schedule, this.beacons, this.#heartbeat, this.#tasks, this.#alarm])
       part.stop();
   }
 
@@ -205,6 +215,7 @@ export class TrafficGroup {
   tick(): void {
     this.#trackFile.renew();
     this.#forwarding.check();
+    if (this.parts.isForwarding()) this.parts.forwarders.announce();
     this.#log.check();
   }
 
@@ -221,8 +232,6 @@ export class TrafficGroup {
   /** The log has accepted an activation. */
   onActivation(node: string, index: number, before: GroupState): void {
     if (node === this.#options.node) this.parts.promotion.noteActivation(before);
-    this.parts.earlyCopies.follow();
-    this.parts.relay.follow();
     this.dispatch({ kind: 'activation', index, before });
   }
 
@@ -232,8 +241,6 @@ export class TrafficGroup {
       this.parts.capture.acknowledge(this.#context.state.group(this.name).nextSequence);
     }
     if (!isAccepted) return;
-    this.parts.earlyCopies.follow();
-    this.parts.relay.follow();
     this.dispatch({ kind: 'written', index, capture: CaptureState.unknown, asOfIndex: 0 });
   }
 
@@ -246,7 +253,6 @@ export class TrafficGroup {
   onRestoring(): Promise<void> {
     this.dispatch({ kind: 'restoring' });
     this.applier.reset();
-    this.parts.earlyCopies.clear();
     return this.parts.promotion.forgetTable();
   }
 
@@ -320,7 +326,7 @@ export class TrafficGroup {
     if (name === 'starting' || name === 'stopped') return;
     this.#alarm.set(next.wakeAtMs);
     if (isCapturing(this.role)) this.#heartbeat.check();
-    this.#context.sync?.check();
+    if (input.kind !== 'poll') this.#context.publish();
     this.parts.rescue.check();
     this.parts.schedule.check(this.activity.state === 'MASTER');
   }
@@ -341,7 +347,7 @@ export class TrafficGroup {
       },
       inject: ({ mode }) => {
         applier.setMode(mode);
-        if (mode === 'addOnly') this.parts.relay.dropHandshakes();
+        this.#context.publish();
       },
       track: ({ value, ageMs }) => {
         this.#trackFile.set(value, ageMs);
@@ -351,7 +357,6 @@ export class TrafficGroup {
       'lease-expired': () => this.#log.onLeaseExpired(),
       'start-capture': ({ epoch }) => {
         this.#coverage = '';
-        this.parts.relay.clear();
         capture.start(this.name, epoch);
       },
       'stop-capture': ({ flushes }) => {

@@ -72,7 +72,7 @@ export function makeNodeParts(
   const firewall = setup && new Firewall(setup.options, { ...setup.dependencies, ...shared });
   const groups = firewall?.groups ?? [];
   const preparation = new Preparation({ ...activity, node }, { ...context, groups });
-  const hurry = (): void => setup?.dependencies.kernel.hurry();
+  const hurry = (): void => firewall?.context.kernel.hurry();
   return {
     ...{ consensus, firewall, questions, rollCall, announcer, preparation },
     featureAgreement: new FeatureAgreement({ node }, context),

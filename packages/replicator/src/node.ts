@@ -184,8 +184,10 @@ export class ClusterNode<Options extends NodeOptions, Dependencies extends NodeD
     this.#wake();
   }
 
-  onBatch({ group, node, epoch }: Log.BatchCommand, outcome: Outcome, index = 0): void {
+  onBatch(command: Log.BatchCommand, outcome: Outcome, index = 0): void {
+    const { group, node, epoch } = command;
     const isAccepted = outcome.kind === 'accepted';
+    if (isAccepted) this.parts.firewall?.link.onBatch(command, index);
     if (isAccepted) this.parts.leaderDuties.noteWritten(group);
     this.#group(group)?.onBatch(node, epoch, isAccepted, index);
   }
@@ -275,6 +277,7 @@ export class ClusterNode<Options extends NodeOptions, Dependencies extends NodeD
   onApplied(index: number): void {
     if (this.#appliedIndex < this.#replayedUntil && this.#replayedUntil <= index) this.#wake();
     this.#appliedIndex = index;
+    this.parts.firewall?.link.onApplied(index);
     for (const { applier } of this.groups) applier.setAppliedIndex(index);
   }
 
@@ -285,6 +288,7 @@ export class ClusterNode<Options extends NodeOptions, Dependencies extends NodeD
   /** As after a restart, it is not known which of the following entries are history. */
   onRestored(index: number): void {
     this.#replayedUntil = Number.POSITIVE_INFINITY;
+    this.parts.firewall?.context.path.post({ kind: 'restored', index });
     this.onApplied(index);
     const message = `the table was replaced by a snapshot of index ${index}`;
     this.events.add('snapshot', message, { index });

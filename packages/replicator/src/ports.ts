@@ -103,6 +103,23 @@ export interface Kernel {
   close(): Promise<void>;
 }
 
+/** The part of the kernel that a node reads beside its data path. */
+export type KernelTable = Omit<
+  Kernel,
+  'listen' | 'hurry' | 'caughtUp' | 'newBatch' | 'execute' | 'lookup' | 'close'
+>;
+
+/** @param isAhead whether the entry is of an open flow whose commit is still to come */
+export type OnFound = (position: number, entry: FlowFields, isAhead: boolean) => void;
+
+/** The kernel as the parts of a node see it. They cannot write it: the data path decides about their requests. */
+export interface NodeKernel extends KernelTable, Pick<Kernel, 'hurry' | 'caughtUp'> {
+  lookup(flows: readonly FlowFields[], by: LookupBy, found: OnFound): Promise<void>;
+  newRequests(): KernelBatch;
+  /** As `Kernel.execute`. A request succeeds without effect if the entry is ahead of the log. */
+  request(requests: KernelBatch): Promise<Int32Array>;
+}
+
 /** A packet that the kernel holds. */
 export interface HeldReply {
   readonly id: number;

@@ -41,6 +41,7 @@ export class Replicator extends ClusterNode<ReplicatorOptions, ReplicatorDepende
 
   /** Replaces the replication filter. The resync adds the flows that pass now; on the active node it drops the others from the table. */
   setFilter(filter: FilterOptions, admission?: AdmissionFilter): void {
+    this.parts.firewall!.context.path.post({ kind: 'filter', filter, admission });
     for (const group of this.groups) {
       group.domain.setFilter(filter);
       if (admission !== undefined) group.parts.capture.admission.setFilter(admission);

@@ -18,9 +18,22 @@ export async function until(
 export function readEvents(
   kernel: Pick<Kernel, 'caughtUp'>,
   clock: Clock,
-  timeoutMs: number,
+  timeoutMs = 500,
 ): Promise<void> {
-  return Promise.race([kernel.caughtUp().catch(() => undefined), pause(clock, timeoutMs)]);
+  return new Promise((resolve) => {
+    let cancel: (() => void) | undefined;
+    let isDone = false;
+    const done = (): void => {
+      isDone = true;
+      cancel?.();
+      resolve();
+    };
+    kernel.caughtUp().then(done, done);
+    // A kernel that is read in this thread needs no timer.
+    void Promise.resolve().then(() => {
+      if (!isDone) cancel = clock.setTimer(timeoutMs, resolve);
+    });
+  });
 }
 
 export function pause(clock: Clock, delayMs: number): Promise<void> {

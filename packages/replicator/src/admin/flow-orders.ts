@@ -68,9 +68,9 @@ export class FlowOrders {
     }
     const own = flows.filter((flow) => groups.some(({ domain }) => domain.contains(flow)));
     if (own.length === 0) return 0;
-    const batch = kernel.newBatch();
+    const batch = kernel.newRequests();
     for (const flow of own) order.write(batch, flow);
-    const errnos = Int32Array.from(await kernel.execute(batch));
+    const errnos = Int32Array.from(await kernel.request(batch));
     let done = 0;
     for (const [position, flow] of own.entries()) {
       const errno = errnos[position] ?? Errno.none;

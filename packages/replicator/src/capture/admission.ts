@@ -5,6 +5,13 @@ import { type Admit, type CaptureOptions, replicationDefaults } from '../options
 
 const { seenReply, assured } = ConntrackStatus;
 
+/** Their first packets come in pairs anyway, so an unanswered repetition does not show that the flow lasts. */
+export const handshakeProtocols: ReadonlySet<number> = new Set([
+  Protocol.tcp,
+  Protocol.dccp,
+  Protocol.sctp,
+]);
+
 export type AdmissionFilter = Pick<CaptureOptions, 'tcpStates' | 'marks'>;
 
 /**

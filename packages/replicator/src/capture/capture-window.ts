@@ -6,9 +6,8 @@ import {
 } from '@raftwall/flow-table';
 import type { ReplicatorCounters } from '../metrics.ts';
 import { type CaptureOptions, copiedWindowMs } from '../options.ts';
-import type { Clock } from '../ports.ts';
+import type { Clock, Consensus } from '../ports.ts';
 import { Alarm } from '../tasks.ts';
-import { CopySender, type CopySenderDependencies } from './copy-sender.ts';
 import { ExpectationCapture } from './expectation-capture.ts';
 import { Outbox } from './outbox.ts';
 import { PendingFlows, PendingKind } from './pending-flows.ts';
@@ -31,7 +30,9 @@ export type CaptureWindowOptions = Pick<
   | 'expectationsMax'
 > & { readonly node: string; readonly retryMs: number };
 
-export interface CaptureWindowDependencies extends CopySenderDependencies {
+export interface CaptureWindowDependencies {
+  readonly consensus: Consensus;
+  readonly needsLog: () => boolean;
   readonly clock: Clock;
   readonly table: CapturedTable;
   readonly counters: ReplicatorCounters;
@@ -60,10 +61,7 @@ export class CaptureWindow {
   #isUrgent = false;
   /** The window has a change that matters to a session and that no early copy carries. */
   #isPrompt = false;
-  /** Early copies of the window have left. */
-  #hasCopies = false;
   #outbox: Outbox | null = null;
-  #copies: CopySender | null = null;
   #roomWaiters: (() => void)[] = [];
   readonly #alarm: Alarm;
 
@@ -107,7 +105,6 @@ export class CaptureWindow {
   open(group: string, epoch: number): void {
     this.close();
     const { consensus, clock } = this.#dependencies;
-    this.#copies = new CopySender({ group, epoch, node: this.#options.node }, this.#dependencies);
     this.#outbox = new Outbox(
       { ...this.#options, group, epoch },
       {
@@ -126,7 +123,6 @@ export class CaptureWindow {
   close(): void {
     this.#outbox?.close();
     this.#outbox = null;
-    this.#copies = null;
     this.#flows.clear();
     this.expectations.clear();
     this.#wakeRoomWaiters();
@@ -150,42 +146,34 @@ export class CaptureWindow {
     return this.#kindHere(probe) || (this.#outbox?.lastKind(probe) ?? -1);
   }
 
-  /** Whether an event of this window names the flow. */
-  names(probe: FlowKeyProbe): boolean {
-    return this.#flows.find(probe) >= 0;
-  }
-
-  create(probe: FlowKeyProbe, flow: FlowFields, isCopied = false): void {
+  create(probe: FlowKeyProbe, flow: FlowFields, generation = 0): void {
     if (this.expectations.waiting > 0) this.expectations.admit(probe.text());
     const isReplaced = this.#kindHere(probe) === PendingKind.delete;
-    this.put(probe, isReplaced ? PendingKind.replace : PendingKind.create, flow, isCopied);
+    this.put(probe, isReplaced ? PendingKind.replace : PendingKind.create, flow, generation);
   }
 
   /** Takes over the attributes that `flow` carries and keeps what else is pending. */
-  merge(probe: FlowKeyProbe, flow: FlowFields, isCopied = false): void {
+  merge(probe: FlowKeyProbe, flow: FlowFields): void {
     const cell = this.#flows.find(probe);
     if (cell < 0 || this.#flows.kind(cell) === PendingKind.cancelled) {
-      this.put(probe, PendingKind.update, flow, isCopied);
+      this.put(probe, PendingKind.update, flow);
       return;
     }
     this.#flows.merge(cell, probe, flow);
-    // The copy of a create stands for the whole window.
-    if (isCopied && this.#flows.kind(cell) === PendingKind.update) this.#copies?.add(cell);
   }
 
   end(probe: FlowKeyProbe, flow: FlowFields): void {
-    const isBornHere = this.#kindHere(probe) === PendingKind.create;
-    // A standby removes the early copy of such a flow only when this window is applied, so the window must not become empty.
-    const isUnknown = isBornHere && !this.#hasCopies && !this.#isKnownOutside(probe);
-    if (isUnknown) this.#flows.cancel(this.#flows.find(probe));
+    const cell = this.#flows.find(probe);
+    if (cell >= 0 && this.#flows.endAnnounced(cell)) return;
+    const isUnknown = this.#kindHere(probe) === PendingKind.create && !this.#isKnownOutside(probe);
+    if (isUnknown) this.#flows.cancel(cell);
     else this.put(probe, PendingKind.delete, flow);
   }
 
-  /** The flow's values are these and nothing of what was pending before. @param isCopied whether the standbys get an early copy */
-  put(probe: FlowKeyProbe, kind: number, flow: FlowFields, isCopied = false): void {
+  /** The flow's values are these and nothing of what was pending before. */
+  put(probe: FlowKeyProbe, kind: number, flow: FlowFields, generation = 0): void {
     if (this.#isEmpty) this.#sinceMs = this.#dependencies.clock.nowMs();
-    const cell = this.#flows.put(probe, kind, flow);
-    if (isCopied) this.#copies?.add(cell);
+    this.#flows.put(probe, kind, flow, generation);
     const outbox = this.#outbox;
     if (outbox === null) return;
     // A batch is applied in one go, so it must not hold anybody's loop for long.
@@ -194,11 +182,10 @@ export class CaptureWindow {
       this.#loseSequence();
   }
 
-  /** Sends the early copies, and proposes the window if it is due. */
+  /** Proposes the window if it is due. */
   flush(): void {
     const outbox = this.#outbox;
     if (outbox === null) return;
-    if (this.#copies?.send(this.#flows, outbox.lastProposed + 1)) this.#hasCopies = true;
     if (this.#isEmpty) {
       this.#isPrompt = false;
       if (this.#flows.size > 0) this.#flows.clear();
@@ -209,11 +196,6 @@ export class CaptureWindow {
     const isUrgent = this.#isUrgent && outbox.length < urgentBatchesMax;
     if (isUrgent || dueMs <= this.#dependencies.clock.nowMs()) this.#propose(outbox);
     else this.#alarm.set(dueMs);
-  }
-
-  /** Gives the standbys an early copy of a flow that is proposed already. */
-  copy(flow: FlowFields): void {
-    this.#copies?.sendFlow(flow, this.lastProposed + 1);
   }
 
   /** What is pending does not wait for the long window that early copies allow. Call `flush` after it. */
@@ -271,7 +253,7 @@ export class CaptureWindow {
   /** The first change after a silence is due at once. */
   #dueMs(outbox: Outbox): number {
     const { windowMsMin, windowMsMax } = this.#options;
-    if (this.#copies?.reachesAll && !this.#isPrompt && this.expectations.ready === 0) {
+    if (!this.#dependencies.needsLog() && !this.#isPrompt && this.expectations.ready === 0) {
       return this.#proposedAtMs + (this.#options.copiedWindowMs ?? copiedWindowMs);
     }
     return outbox.length === 0 ? this.#proposedAtMs + windowMsMin : this.#sinceMs + windowMsMax;
@@ -282,17 +264,15 @@ export class CaptureWindow {
     const { counters, clock } = this.#dependencies;
     this.#proposedAtMs = clock.nowMs();
     this.#isUrgent = false;
-    this.#hasCopies = false;
     this.#isPrompt = false;
-    this.#copies?.send(flows, outbox.lastProposed + 1);
     this.#writer.reset();
-    flows.writeTo(this.#writer);
+    const generations = flows.writeTo(this.#writer);
     this.expectations.writeTo(this.#writer);
     counters.operationsProposed += this.#writer.count;
     counters.batchesProposed += 1;
     this.#flows = outbox.takeSpare();
     this.#flows.takeCells(flows);
-    outbox.add(this.#writer.finish(), flows, this.#sinceMs);
+    outbox.add({ operations: this.#writer.finish(), generations }, flows, this.#sinceMs);
   }
 
   #wakeRoomWaiters(): void {

@@ -6,15 +6,14 @@ import {
   FlowKeyProbe,
   FlowRecord,
 } from '@raftwall/flow-table';
-import { ConntrackStatus, Protocol } from '@raftwall/netlink/constants';
+import { ConntrackStatus } from '@raftwall/netlink/constants';
 import type { Domain } from '../flows/domain.ts';
-import { KeyMemory } from '../flows/key-memory.ts';
+import { promptAttributes } from '../flows/merge-flow.ts';
 import type { ReplicationRules } from '../flows/replication-rules.ts';
-import { isClosedTcp, isOpenTcp } from '../flows/tcp-tracking.ts';
-import type { ClusterState } from '../log/cluster-state.ts';
+import { isClosedTcp } from '../flows/tcp-tracking.ts';
 import type { ReplicatorCounters } from '../metrics.ts';
 import type { CaptureOptions } from '../options.ts';
-import { type Consensus, type Kernel, KernelEventKind, type Logger } from '../ports.ts';
+import { type Consensus, KernelEventKind, type Logger, type NodeKernel } from '../ports.ts';
 import { Admission } from './admission.ts';
 import { CaptureWindow } from './capture-window.ts';
 import { DelayedFlows } from './delayed-flows.ts';
@@ -22,23 +21,17 @@ import { Destroys, type DestroysDependencies } from './destroys.ts';
 import { FlowLookups } from './flow-lookups.ts';
 import { PendingKind } from './pending-flows.ts';
 import { TableLimit } from './table-limit.ts';
-import { Tombstones } from './tombstones.ts';
+import type { UnprotectedFlows } from './unprotected-flows.ts';
 
-/** Receives the events of forwarded flows in mode `sync`. */
-export interface SyncEvents {
-  onNew(flow: FlowFields): void;
-  /** The flow has a reply, and is neither in the table nor on its way there. */
-  onReplied(flow: FlowFields): void;
-}
-
-export interface CaptureDependencies extends Omit<DestroysDependencies, 'window' | 'tombstones'> {
+export interface CaptureDependencies extends Omit<DestroysDependencies, 'window'> {
   readonly rules: ReplicationRules;
-  readonly sync: SyncEvents | null;
+  readonly sync: UnprotectedFlows | null;
   /** Whether the kernel may have flows that capture has missed. */
   readonly hasGap: () => boolean;
-  readonly kernel: Kernel;
+  readonly kernel: NodeKernel;
   readonly consensus: Consensus;
-  readonly state: Pick<ClusterState, 'members'>;
+  /** Whether a standby gets new flows from the log alone. */
+  readonly needsLog: () => boolean;
   readonly logger: Logger;
   readonly domain: Domain;
   readonly counters: ReplicatorCounters;
@@ -52,33 +45,12 @@ export interface CaptureDependencies extends Omit<DestroysDependencies, 'window'
 
 const { seenReply, assured, dying } = ConntrackStatus;
 const sequenceAdjust = FlowAttribute.sequenceAdjustOriginal | FlowAttribute.sequenceAdjustReply;
-const specialAttributes =
-  FlowAttribute.master |
-  FlowAttribute.labels |
-  FlowAttribute.helper |
-  FlowAttribute.synproxy |
-  sequenceAdjust;
-/** A session may depend on a change of these, and early copies carry only new flows. */
-const promptAttributes = specialAttributes | FlowAttribute.sctp | FlowAttribute.dccp;
-const newbornsRemembered = 1 << 17;
-
-/** An event tells a connection's state only when it has changed: not of one that was picked up in the middle. */
-const hasState = ({ protocol, attributes }: FlowFields): boolean =>
-  protocol !== Protocol.tcp || (attributes & FlowAttribute.tcp) !== 0;
-
-/**
- * Notes of the events of flows that were not admitted yet. `special` ones carried a master, labels, a helper or what
- * synproxy has done, which later events lack; a flow that is not remembered may have as well (rule K4).
- */
-const Newborn = { plain: 1, special: 2 } as const;
 
 /** Kernel events to flow operations, on the active node only. */
 export class Capture {
   readonly admission: Admission;
   readonly #dependencies: CaptureDependencies;
   readonly #window: CaptureWindow;
-  readonly #newborns = new KeyMemory(newbornsRemembered);
-  readonly #tombstones: Tombstones;
   readonly #lookups: FlowLookups;
   readonly #delayed: DelayedFlows;
   readonly #destroys: Destroys;
@@ -100,7 +72,6 @@ export class Capture {
       },
     });
     this.#limit = new TableLimit(dependencies);
-    this.#tombstones = new Tombstones(clock);
     this.#lookups = new FlowLookups(
       { flowsMax: options.lookupsMax },
       {
@@ -118,7 +89,6 @@ export class Capture {
     this.#destroys = new Destroys(options, {
       ...dependencies,
       window: this.#window,
-      tombstones: this.#tombstones,
     });
   }
 
@@ -154,8 +124,6 @@ export class Capture {
   /** Begins the sequence of an epoch that this node holds (rule A2). */
   start(group: string, epoch: number): void {
     this.stop();
-    this.#newborns.clear();
-    this.#tombstones.clear();
     this.#window.open(group, epoch);
   }
 
@@ -209,6 +177,25 @@ export class Capture {
     }
   }
 
+  /** A whole flow that the data path has given a generation. @param isUnheld whether its reply has passed this kernel without waiting */
+  open(flow: FlowFields, generation: number, isUnheld: boolean): void {
+    const probe = this.#probe.set(flow);
+    const sync = this.#syncOf(flow);
+    this.#destroys.onReuse(probe);
+    this.#lookups.forget(probe);
+    if (isUnheld && flow.status & seenReply) sync?.onReplied(flow);
+    if (this.#window.isKnown(probe)) this.#window.put(probe, PendingKind.replace, flow, generation);
+    else this.#create(probe, flow, generation);
+  }
+
+  /** Another firewall's change, which this kernel has taken. */
+  adopt(flow: FlowFields): void {
+    const probe = this.#probe.set(flow);
+    this.#destroys.onReuse(probe);
+    if (this.#window.isKnown(probe)) this.#merge(probe, flow);
+    else this.#lookups.add(probe, flow);
+  }
+
   /** A helper expects something on this node, or does so no more. Call `flushEvents` as after events. */
   handleExpectation(kind: number, expectation: ExpectationFields): void {
     if (!this.running) return;
@@ -257,7 +244,7 @@ export class Capture {
       // Without a gap, a flow that is not ASSURED is one whose reply is about to be held.
       const replied = this.#dependencies.hasGap() ? seenReply : assured;
       if (flow.status & replied) this.#syncOf(flow)?.onReplied(flow);
-      this.#create(probe, flow, false);
+      this.#create(probe, flow);
     }
   }
 
@@ -267,40 +254,8 @@ export class Capture {
     return !isClosedTcp(flow) && !this.#delayed.isWaiting(this.#probe.set(flow));
   }
 
-  /** A whole entry whose first reply the kernel holds. Call `hurry` after the last. @returns false if it has to be offered again later */
-  offer(entry: FlowFields): boolean {
-    const probe = this.#probe.set(entry);
-    const pending = this.#window.pendingKind(probe);
-    // A pending change may be newer than the entry.
-    if (!this.running || (pending >= 0 && pending !== PendingKind.delete)) return false;
-    this.#window.create(probe, entry);
-    return true;
-  }
-
-  /** An offered flow's reply passes before the commit. It is then as safe as one in mode `async`. */
-  copy(entry: FlowFields): void {
-    if (this.#window.isKnown(this.#probe.set(entry))) this.#window.copy(entry);
-  }
-
   hurry(): void {
     this.#window.hurry();
-  }
-
-  /** Whether a change of the flow is not applied yet. */
-  isPending(flow: FlowFields): boolean {
-    return this.running && this.#window.pendingKind(this.#probe.set(flow)) >= 0;
-  }
-
-  /** Whether the log has a flow with this key, is about to have one, or has just lost one. */
-  hasLogged(flow: FlowFields): boolean {
-    const probe = this.#probe.set(flow);
-    return this.#window.isKnown(probe) || this.isPending(flow) || this.#tombstones.has(probe);
-  }
-
-  /** Whether the flow's row is about to be deleted or replaced. */
-  isEnding(flow: FlowFields): boolean {
-    const pending = this.#window.pendingKind(this.#probe.set(flow));
-    return pending === PendingKind.delete || pending === PendingKind.replace;
   }
 
   /** A flow whose life a dump shows to have moved: refreshes emit no event. */
@@ -335,38 +290,29 @@ export class Capture {
     if (this.#window.isKnown(probe)) this.#window.merge(probe, flow);
   }
 
+  /** A tuple that begins again is another flow, and nothing of the old one is kept. */
   #onNew(probe: FlowKeyProbe, flow: FlowFields): void {
     this.#destroys.onReuse(probe);
     this.#syncOf(flow)?.onNew(flow);
-    if (this.#window.isKnown(probe)) this.#recreate(probe, flow);
-    else if (!this.#isAdmitted(probe, flow) || this.#isDeferred(probe, flow)) {
-      this.#dependencies.counters.notAdmitted += 1;
-      const special = (flow.attributes & specialAttributes) !== 0;
-      this.#newborns.remember(probe, special ? Newborn.special : Newborn.plain);
-    } else if (this.#tombstones.has(probe)) this.#lookups.add(probe, flow);
-    else this.#create(probe, flow);
+    if (this.#window.isKnown(probe)) this.#window.end(probe, flow);
+    if (this.#isAdmitted(probe, flow) && !this.#isDeferred(probe, flow)) this.#create(probe, flow);
+    else this.#dependencies.counters.notAdmitted += 1;
   }
 
   #onUpdate(probe: FlowKeyProbe, flow: FlowFields): void {
     if (this.#window.isKnown(probe)) this.#merge(probe, flow);
     else if (!this.#isAdmitted(probe, flow) || this.#isDeferred(probe, flow)) {
       this.#dependencies.counters.notAdmitted += 1;
-      if (flow.attributes & specialAttributes) this.#newborns.remember(probe, Newborn.special);
-    } else {
+    } else if (this.isFull) this.#limit.refuse();
+    else {
       if (flow.status & seenReply) this.#syncOf(flow)?.onReplied(flow);
-      if (this.#isWhollyKnown(probe) && hasState(flow)) this.#create(probe, flow);
-      else this.#lookups.add(probe, flow);
+      this.#lookups.add(probe, flow);
     }
   }
 
-  /** The standbys also learn early that a handshake is complete, or the next MASTER would let the idle connection expire. */
   #merge(probe: FlowKeyProbe, flow: FlowFields): void {
     if (flow.attributes & promptAttributes) this.#window.expedite();
-    this.#window.merge(probe, flow, isOpenTcp(flow) && this.#isAsync(flow));
-  }
-
-  #isAsync(flow: FlowFields): boolean {
-    return this.admission.rules.of(flow).mode === 'async';
+    this.#window.merge(probe, flow);
   }
 
   #isDeferred(probe: FlowKeyProbe, flow: FlowFields): boolean {
@@ -374,7 +320,7 @@ export class Capture {
     return mode === 'delayed' && this.#delayed.defer(probe, flow, afterMs);
   }
 
-  #syncOf(flow: FlowFields): SyncEvents | null {
+  #syncOf(flow: FlowFields): UnprotectedFlows | null {
     const { sync, domain } = this.#dependencies;
     return sync !== null && this.admission.isSync(flow) && domain.isForwarded(flow) ? sync : null;
   }
@@ -390,42 +336,18 @@ export class Capture {
     return this.admission.passes(flow);
   }
 
-  /** Its NEW was seen, carried nothing that this event lacks, and nothing was said of its end (rules K3, K4). */
-  #isWhollyKnown(probe: FlowKeyProbe): boolean {
-    if (this.#window.names(probe) || this.#tombstones.has(probe)) return false;
-    return this.#newborns.recall(probe) === Newborn.plain;
-  }
-
   #onDestroy(probe: FlowKeyProbe, flow: FlowFields, portId: number): void {
     this.#lookups.forget(probe);
     this.#delayed.close(probe);
     if (this.#window.isKnown(probe)) this.#destroys.handle(probe, flow, portId);
-    else this.#onStrangerDestroyed(probe, flow);
   }
 
-  /** Rule K3: a flow that was worth replicating and is unknown has perhaps ended before its own NEW. */
-  #onStrangerDestroyed(probe: FlowKeyProbe, flow: FlowFields): void {
-    const { admission } = this;
-    // A delayed flow is looked up when it is due.
-    if (admission.rules.of(flow).mode === 'delayed') return;
-    if (!admission.isAdmitted(flow) || this.isFull) return;
-    this.#tombstones.add(probe);
-    this.#lookups.add(probe, flow);
-  }
-
-  /** Rule K2: a tuple that is born again is another flow, nothing of the old one is kept. */
-  #recreate(probe: FlowKeyProbe, flow: FlowFields): void {
-    const admitted = this.admission.isAdmitted(flow) && !this.#isDeferred(probe, flow);
-    const kind = admitted ? PendingKind.replace : PendingKind.delete;
-    this.#window.put(probe, kind, flow, admitted && this.#isAsync(flow));
-    if (!admitted) this.#newborns.remember(probe, Newborn.special);
-    // A dump may have logged this very flow. If its reply has passed another firewall, no event will show that.
-    if (!this.admission.isAdmitted(flow)) this.#lookups.add(probe, flow);
-  }
-
-  #create(probe: FlowKeyProbe, flow: FlowFields, isCopied = this.#isAsync(flow)): void {
+  #create(probe: FlowKeyProbe, flow: FlowFields, generation = 0): void {
     if (this.isFull) this.#limit.refuse();
-    else this.#window.create(probe, flow, isCopied);
+    else this.#window.create(probe, flow, generation);
+    // No other firewall has a flow without a generation.
+    if (generation === 0 && this.admission.rules.of(flow).mode !== 'delayed')
+      this.#window.expedite();
   }
 
   #onLookedUp(entry: FlowFields): void {
@@ -444,7 +366,6 @@ export class Capture {
    */
   #lookUpMaster(master: FlowKeyFields): void {
     const probe = this.#probe.set(master);
-    if (!this.#window.isKnown(probe) && this.#newborns.recall(probe) === 0) return;
     const flow = new FlowRecord();
     flow.copyKeyFrom(master);
     this.#lookups.add(probe, flow);

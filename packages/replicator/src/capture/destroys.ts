@@ -5,7 +5,6 @@ import type { Clock } from '../ports.ts';
 import type { CapturedTable, CaptureWindow } from './capture-window.ts';
 import type { ForeignDeletes } from './foreign-deletes.ts';
 import { HeldDestroys, isSuspectDestroy } from './held-destroys.ts';
-import type { Tombstones } from './tombstones.ts';
 
 export interface DestroysDependencies {
   readonly clock: Clock;
@@ -14,7 +13,6 @@ export interface DestroysDependencies {
     setLocalFlags(slot: number, flags: number): void;
   };
   readonly window: CaptureWindow;
-  readonly tombstones: Tombstones;
   readonly foreignDeletes: ForeignDeletes;
   /** Brings a flow of the table back into this kernel. */
   readonly restore: (slot: number) => void;
@@ -71,10 +69,9 @@ export class Destroys {
   }
 
   end(probe: FlowKeyProbe, flow: FlowFields): void {
-    const { tombstones, window } = this.#dependencies;
+    const { window } = this.#dependencies;
     // The epoch may end before the delete is committed.
     this.#mark(probe, SlotFlag.destroyedHere);
-    tombstones.add(probe);
     window.end(probe, flow);
   }
 

@@ -1,9 +1,9 @@
 import { type FlowFields, type FlowKeyProbe, FlowRecord } from '@raftwall/flow-table';
 import type { ReplicatorCounters } from '../metrics.ts';
-import type { Clock, Kernel } from '../ports.ts';
+import type { Clock, NodeKernel } from '../ports.ts';
 
 export interface FlowLookupsDependencies {
-  readonly kernel: Kernel;
+  readonly kernel: NodeKernel;
   readonly clock: Clock;
   readonly counters: ReplicatorCounters;
   /** The kernel has the flow, and nothing was said of its end since it was asked for. */

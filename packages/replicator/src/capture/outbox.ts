@@ -1,5 +1,6 @@
 import type { FlowKeyProbe } from '@raftwall/flow-table';
 import { refused } from '../log/cluster-state.ts';
+import type { BatchCommand } from '../log/command.ts';
 import { CommandKind, encodeCommand } from '../log/command.ts';
 import type { Clock, Consensus, Outcome } from '../ports.ts';
 import { PendingFlows, PendingKind } from './pending-flows.ts';
@@ -83,14 +84,18 @@ export class Outbox {
   }
 
   /** Numbers the operations, proposes them in their turn and keeps `flows` until they are applied. */
-  add(operations: Uint8Array, flows: PendingFlows, madeAtMs: number): void {
+  add(
+    content: Pick<BatchCommand, 'operations' | 'generations'>,
+    flows: PendingFlows,
+    madeAtMs: number,
+  ): void {
     this.#lastSequence += 1;
     this.#pendingFlows += flows.live;
     const command = encodeCommand({
       kind: CommandKind.batch,
       ...this.#writer,
       sequence: this.#lastSequence,
-      operations,
+      ...content,
     });
     this.#batches.push({ sequence: this.#lastSequence, command, flows, madeAtMs, state: 'queued' });
     this.#sendQueued();

@@ -40,6 +40,8 @@ export class PendingFlows {
   #kinds = new Uint8Array(64);
   /** Those that each cell's operation carries. */
   #attributes = new Uint16Array(64);
+  /** Of the connection that each cell creates; 0 if it creates none, or the other firewalls do not know of it. */
+  #generations = new Float64Array(64);
   #keys = new Uint32Array(64 * PROBE_WORDS_MAX);
   /** Open addressing: cell number + 1, 0 for a free place; at most half full. */
   #index = new Uint32Array(128);
@@ -71,10 +73,11 @@ export class PendingFlows {
   }
 
   /** The flow's values are these and nothing of what was known before. @returns its cell */
-  put(probe: FlowKeyProbe, kind: number, flow: FlowFields): number {
+  put(probe: FlowKeyProbe, kind: number, flow: FlowFields, generation = 0): number {
     const known = this.find(probe);
     const cell = known < 0 ? this.#claim(probe) : known;
     this.#fill(cell, kind, probe, flow);
+    this.#generations[cell] = generation;
     return cell;
   }
 
@@ -93,21 +96,28 @@ export class PendingFlows {
     this.#setKind(cell, PendingKind.cancelled);
   }
 
-  /** Writes every live flow as operations, in order. */
-  writeTo(writer: OperationWriter): void {
-    for (let cell = 0; cell < this.#size; cell += 1) {
-      const kind = this.#kinds[cell];
-      if (kind === PendingKind.replace) {
-        this.#cells.read(cell, unpacked);
-        writer.delete(unpacked);
-      }
-      if (kind !== PendingKind.cancelled) this.#cells.writeTo(cell, writer);
-    }
+  /** The other firewalls keep a generation until the log has it, so its create stays before the delete. @returns whether the cell has one */
+  endAnnounced(cell: number): boolean {
+    if (this.#generations[cell] === 0) return false;
+    this.#setKind(cell, PendingKind.delete);
+    return true;
   }
 
-  /** Writes one flow; of a `replace`, only the create. */
-  writeCell(cell: number, writer: OperationWriter): void {
-    this.#cells.writeTo(cell, writer);
+  /** Writes every live flow as operations, in order. @returns the generations of the creates */
+  writeTo(writer: OperationWriter): Uint8Array {
+    const generations = new Float64Array(this.#size);
+    let creates = 0;
+    for (let cell = 0; cell < this.#size; cell += 1) {
+      const [kind, generation] = [this.#kinds[cell]!, this.#generations[cell]!];
+      const isBrief = kind === PendingKind.delete && generation > 0;
+      if (isBrief || kind === PendingKind.replace) this.#cells.read(cell, unpacked);
+      if (kind === PendingKind.replace) writer.delete(unpacked);
+      if (kind !== PendingKind.cancelled) this.#cells.writeTo(cell, writer);
+      if (isBrief || operationOf[kind] === OperationKind.create)
+        generations[creates++] = generation;
+      if (isBrief) writer.delete(unpacked);
+    }
+    return new Uint8Array(generations.buffer, 0, 8 * creates);
   }
 
   /** Takes the cells of a window that is written: of a batch that waits for the log only keys and kinds are asked any more. */
@@ -155,13 +165,14 @@ export class PendingFlows {
     const capacity = this.#kinds.length * 2;
     this.#kinds = grown(this.#kinds, new Uint8Array(capacity));
     this.#attributes = grown(this.#attributes, new Uint16Array(capacity));
+    this.#generations = grown(this.#generations, new Float64Array(capacity));
     this.#keys = grown(this.#keys, new Uint32Array(capacity * PROBE_WORDS_MAX));
     this.#index = new Uint32Array(capacity * 2);
     for (let cell = 0; cell < this.#size; cell += 1) this.#place(cell);
   }
 }
 
-function grown<T extends Uint8Array | Uint16Array | Uint32Array>(from: T, to: T): T {
+function grown<T extends Uint8Array | Uint16Array | Uint32Array | Float64Array>(from: T, to: T): T {
   to.set(from);
   return to;
 }

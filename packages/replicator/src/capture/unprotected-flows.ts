@@ -1,7 +1,9 @@
 import { type FlowFields, FlowKeyProbe } from '@raftwall/flow-table';
+import { Protocol } from '@raftwall/netlink/constants';
 import { KeyMemory } from '../flows/key-memory.ts';
 import type { ReplicatorCounters, UnprotectedReason } from '../metrics.ts';
 import type { Clock, Logger } from '../ports.ts';
+import { ExpectedReplies } from './expected-replies.ts';
 
 export interface UnprotectedFlowsDependencies {
   readonly clock: Clock;
@@ -26,17 +28,37 @@ const causes: Readonly<Record<UnprotectedReason, string>> = {
 /** Counts and logs the flows in mode `sync` of which a reply has passed before they were committed. */
 export class UnprotectedFlows {
   readonly #dependencies: UnprotectedFlowsDependencies;
+  readonly #expected: ExpectedReplies;
   readonly #notes = new KeyMemory(flowsRemembered);
   readonly #probe = new FlowKeyProbe();
   readonly #nextLogAtMs = new Map<UnprotectedReason, number>();
 
   constructor(dependencies: UnprotectedFlowsDependencies) {
     this.#dependencies = dependencies;
+    this.#expected = new ExpectedReplies(dependencies.clock, (flow) =>
+      this.count(flow, 'not-held'),
+    );
+  }
+
+  stop(): void {
+    this.#expected.stop();
+  }
+
+  /** The flow has a reply that the data path has not held so far. */
+  onReplied(flow: FlowFields): void {
+    // Every SYN-ACK is queued. Other replies are queued only until one has passed, so a queued one proves that none has.
+    if (flow.protocol === Protocol.tcp) this.count(flow, 'not-held');
+    else this.#expected.add(this.#probe.set(flow).text(), flow);
+  }
+
+  onHeld(flow: FlowFields): void {
+    if (!this.#expected.isEmpty) this.#expected.onHeld(this.#probe.set(flow).text());
   }
 
   /** The tuple belongs to another flow from now on. */
   onNew(flow: FlowFields): void {
     const probe = this.#probe.set(flow);
+    if (!this.#expected.isEmpty) this.#expected.giveUp(probe.text());
     if (this.#notes.recall(probe) === Note.counted) this.#notes.remember(probe, Note.new);
   }
 

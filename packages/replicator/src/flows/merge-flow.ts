@@ -1,5 +1,16 @@
 import { FlowAttribute, type FlowFields, type SequenceAdjust } from '@raftwall/flow-table';
 
+/** Later events of a flow lack these. */
+export const specialAttributes =
+  FlowAttribute.master |
+  FlowAttribute.labels |
+  FlowAttribute.helper |
+  FlowAttribute.synproxy |
+  FlowAttribute.sequenceAdjustOriginal |
+  FlowAttribute.sequenceAdjustReply;
+/** A session may depend on a change of these, which only the log brings to the standbys. */
+export const promptAttributes = specialAttributes | FlowAttribute.sctp | FlowAttribute.dccp;
+
 type Copier = (into: FlowFields, from: FlowFields) => void;
 
 /** Of what few flows carry. */

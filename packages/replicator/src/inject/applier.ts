@@ -10,7 +10,7 @@ import { SlotFlag } from '../flows/local-flag.ts';
 import { isClosedTcp } from '../flows/tcp-tracking.ts';
 import { countBy, type ReplicatorCounters } from '../metrics.ts';
 import type { ApplierOptions } from '../options.ts';
-import type { InjectionMode, Kernel } from '../ports.ts';
+import type { InjectionMode, NodeKernel } from '../ports.ts';
 import { ExpectationInjector } from './expectation-injector.ts';
 import { Hold } from './hold.ts';
 import { type InjectedTable, Injector } from './injector.ts';
@@ -25,20 +25,14 @@ interface AppliedTable extends InjectedTable {
 }
 
 export interface ApplierDependencies {
-  readonly kernel: Kernel;
+  readonly kernel: NodeKernel;
   readonly table: AppliedTable;
   readonly domain: Domain;
   readonly room: Room;
   /** Whether the client may take a half-open connection for established; none when absent. */
   readonly mayHaveOpened?: (flow: FlowFields) => boolean;
-  /** Whether a standby's entry is ahead of the log; none is when absent. */
-  readonly isEarly?: (entry: FlowFields) => boolean;
-  /** Whether the row's entry is ahead of it. The relay queues the row when it has caught up. */
-  readonly isRelayed?: (slot: number) => boolean;
   /** Whether packets may use this standby's entries. */
   readonly isForwarding?: () => boolean;
-  /** Resolves when the events so far are handled. Without it, they are not awaited. */
-  readonly readEvents?: () => Promise<void>;
   /** A create has met an entry that is ahead of its row. */
   readonly onAhead?: (entry: FlowFields) => void;
   /** Whether the entry of a deleted row stays, because packets may use it. */
@@ -161,11 +155,6 @@ export class Applier {
     return this.#mode === 'active' ? this.#appliedIndex : this.#kernelIndex;
   }
 
-  /** Whether a standby in sync has yet to write some commit up to this index. */
-  isWriting(index: number): boolean {
-    return this.#mode === 'standby' && !this.#isBehind && this.#kernelIndex < index;
-  }
-
   /** Takes effect for what is sent from now on; keys that wait are kept only where the new mode can use them. */
   setMode(mode: InjectionMode): void {
     if (this.#mode === mode) return;
@@ -249,7 +238,6 @@ export class Applier {
   /** Makes the kernel follow the row, once, however often it is called before its turn. */
   enqueue(slot: number): void {
     if (this.#mode !== 'standby' && this.#mode !== 'addOnly') return;
-    if (this.#dependencies.isRelayed?.(slot)) return;
     this.#enqueued += 1;
     this.#enqueue(slot);
   }
@@ -400,8 +388,6 @@ export class Applier {
     const expectations = this.expectations.take();
     // First: packets that come meanwhile are dropped.
     if (excuses > 0) await this.#drainQueue(this.#excuses, excuses, addExcuse);
-    // An unread event may show that an entry is ahead of its row.
-    if (this.#dependencies.isForwarding?.()) await this.#dependencies.readEvents?.();
     await this.#drainQueue(this.#deletes, this.#deletes.count, addDelete);
     await this.#drainQueue(this.#upserts, upserts, addUpsert);
     await this.expectations.send(expectations);

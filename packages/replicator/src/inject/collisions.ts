@@ -4,7 +4,7 @@ import { sameReply } from '../flows/flow-place.ts';
 import { SlotFlag } from '../flows/local-flag.ts';
 import { isClosedTcp, isEarlierUse, isHalfOpenTcp, isOpenTcp } from '../flows/tcp-tracking.ts';
 import { countBy, type ReplicatorCounters } from '../metrics.ts';
-import type { Kernel } from '../ports.ts';
+import type { NodeKernel } from '../ports.ts';
 
 /** What collisions need of the replicated table. */
 interface CollidingTable {
@@ -16,14 +16,12 @@ interface CollidingTable {
 }
 
 export interface CollisionsDependencies {
-  readonly kernel: Kernel;
+  readonly kernel: NodeKernel;
   readonly table: CollidingTable;
   readonly domain: Domain;
   readonly counters: ReplicatorCounters;
   /** Whether this kernel may be cleaned now: only a standby deletes (rules K8, K10). */
   readonly mayDelete: () => boolean;
-  /** Whether the entry is ahead of the log. */
-  readonly isEarly?: (entry: FlowFields) => boolean;
   /** Whether packets may use this standby's entries. */
   readonly isForwarding?: () => boolean;
   /** The entry is ahead of its row. */
@@ -54,18 +52,18 @@ export class Collisions {
     const { kernel, table } = this.#dependencies;
     const byReply: FlowRecord[] = [];
     const found = new Set<number>();
-    await kernel.lookup(flows, 'original', (position, entry) => {
+    await kernel.lookup(flows, 'original', (position, entry, isAhead) => {
       found.add(position);
-      this.#onSameOriginal(flows[position]!, entry);
+      if (!isAhead) this.#onSameOriginal(flows[position]!, entry);
     });
     flows.forEach((flow, position) => {
       if (!found.has(position)) byReply.push(flow);
     });
     if (byReply.length === 0) return;
     found.clear();
-    await kernel.lookup(byReply, 'reply', (position, entry) => {
+    await kernel.lookup(byReply, 'reply', (position, entry, isAhead) => {
       found.add(position);
-      this.#onSameReply(byReply[position]!, entry);
+      if (!isAhead || this.#dependencies.isTruth()) this.#onSameReply(byReply[position]!, entry);
     });
     byReply.forEach((flow, position) => {
       const slot = found.has(position) ? -1 : table.find(flow);
@@ -95,14 +93,13 @@ export class Collisions {
 
   /** A translated port that was given to a new flow: the old one leaves, if the table has forgotten it or knows it as older. */
   #onSameReply(flow: FlowRecord, entry: FlowFields): void {
-    const { table, domain, isTruth, isEarly } = this.#dependencies;
+    const { table, domain, isTruth } = this.#dependencies;
     const slot = table.find(flow);
     if (slot < 0) return;
     // The entry has expired here, and packets have taken its port.
     if (isClosedTcp(flow) && !isClosedTcp(entry) && this.#dependencies.isForwarding?.()) return;
     const other = table.find(entry);
-    const isNewer =
-      other < 0 ? !isEarly?.(entry) : table.localIndex(slot) > table.localIndex(other);
+    const isNewer = other < 0 || table.localIndex(slot) > table.localIndex(other);
     // The active node keeps an open flow that it has logged. Standbys would keep the newer row's entry in its place.
     const yields = !isNewer || (other >= 0 && !isClosedTcp(entry));
     if (yields && isTruth()) {

@@ -1,10 +1,10 @@
 import { type ExpectationFields, ExpectationRecord, expectationKey } from '@raftwall/flow-table';
 import { countBy, type ReplicatorCounters } from '../metrics.ts';
 import type { InjectionMode } from '../ports.ts';
-import { Errno, type Kernel, type KernelBatch } from '../ports.ts';
+import { Errno, type KernelBatch, type NodeKernel } from '../ports.ts';
 
 export interface ExpectationInjectorDependencies {
-  readonly kernel: Kernel;
+  readonly kernel: NodeKernel;
   readonly counters: ReplicatorCounters;
   readonly errnoName: (errno: number) => string;
   readonly mode: () => InjectionMode;
@@ -38,7 +38,7 @@ export class ExpectationInjector {
   ) {
     this.#options = options;
     this.#dependencies = dependencies;
-    this.#batch = dependencies.kernel.newBatch();
+    this.#batch = dependencies.kernel.newRequests();
   }
 
   /** Expectations that wait for the kernel. */
@@ -110,7 +110,7 @@ export class ExpectationInjector {
     if (mode() !== 'standby' && (mode() !== 'addOnly' || messagesEach === 1)) return;
     batch.reset();
     for (const expectation of page) add(batch, expectation);
-    const errnos = await kernel.execute(batch);
+    const errnos = await kernel.request(batch);
     for (let at = 0; at < errnos.length; at += messagesEach) {
       const errno = errnos[at]!;
       const isSettled = messagesEach === 1 ? errno === Errno.enoent : errno === Errno.eexist;

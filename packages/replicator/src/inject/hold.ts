@@ -17,6 +17,9 @@ const movedSecondsMin = 2;
 const shortLived: ReadonlySet<number> = new Set([Protocol.tcp, Protocol.icmp, Protocol.icmpv6]);
 const longLived: ReadonlySet<number> = new Set([Protocol.sctp, Protocol.dccp]);
 
+/** A standby reports a renewed timeout only with its next resync. */
+export const graceSeconds = 15;
+
 export type HoldOptions = Pick<
   ApplierOptions,
   'holdSeconds' | 'tcpEstablishedSeconds' | 'udpStreamSeconds' | 'rearmedSecondsMin'
@@ -37,7 +40,11 @@ export class Hold {
     this.#timeouts = options;
   }
 
-  /** A person may have set them otherwise. */
+  get timeouts(): FlowTimeouts {
+    return this.#timeouts;
+  }
+
+  /** An operator may have changed them. */
   follow(timeouts: FlowTimeouts): void {
     this.#timeouts = timeouts;
   }

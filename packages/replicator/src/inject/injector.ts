@@ -7,12 +7,11 @@ import {
 } from '@raftwall/flow-table';
 import { Protocol } from '@raftwall/netlink/constants';
 import type { Domain } from '../flows/domain.ts';
-import { nameByReply } from '../flows/flow-place.ts';
 import { SlotFlag } from '../flows/local-flag.ts';
 import { copyOfFlow } from '../flows/packed-flows.ts';
 import { countBy, type ReplicatorCounters } from '../metrics.ts';
 import type { InjectionMode } from '../ports.ts';
-import { Errno, type Kernel, type KernelBatch } from '../ports.ts';
+import { Errno, type KernelBatch, type NodeKernel } from '../ports.ts';
 import { Collisions } from './collisions.ts';
 import { type Hold, isEstablishedTcp } from './hold.ts';
 import {
@@ -39,7 +38,7 @@ export interface InjectedTable {
 }
 
 export interface InjectorDependencies {
-  readonly kernel: Kernel;
+  readonly kernel: NodeKernel;
   readonly table: InjectedTable;
   readonly domain: Domain;
   readonly hold: Hold;
@@ -49,7 +48,6 @@ export interface InjectorDependencies {
   readonly mode: () => InjectionMode;
   /** A dump of the kernel is being compared with the table. */
   readonly isComparing: () => boolean;
-  readonly isEarly?: (entry: FlowFields) => boolean;
   /** Whether packets may use this standby's entries. */
   readonly isForwarding?: () => boolean;
   readonly onAhead?: (entry: FlowFields) => void;
@@ -90,7 +88,7 @@ export class Injector {
     this.#keys = new Uint32Array(messagesMax * PROBE_WORDS_MAX);
     this.#attributes = new Uint16Array(messagesMax);
     this.#verbs = new Uint8Array(messagesMax);
-    this.#batch = dependencies.kernel.newBatch();
+    this.#batch = dependencies.kernel.newRequests();
     this.#collisions = new Collisions({
       ...dependencies,
       mayDelete: () => dependencies.mode() === 'standby',
@@ -120,8 +118,6 @@ export class Injector {
     key.unpack(this.#flow);
     const mayDelete = mode() === 'standby' || (mode() === 'addOnly' && isOutlived(this.#flow));
     if (!mayDelete || this.#isOtherWay(key)) return;
-    // The entry is of the tuple's next use already.
-    if (this.#dependencies.isEarly?.(this.#flow)) return;
     this.#flow.attributes = 0;
     this.#note(Verb.delete, key);
     this.#batch.delete(this.#flow);
@@ -143,8 +139,7 @@ export class Injector {
     const exists = (flags & SlotFlag.inKernel) !== 0;
     if (!mayUpsert(mode(), flags)) return;
     const sent = this.#read(slot);
-    // An early copy is newer than the row, which is queued again when that is committed.
-    if (!domain.contains(sent) || this.#dependencies.isEarly?.(sent)) return;
+    if (!domain.contains(sent)) return;
     if (!isInjectable(sent)) {
       this.#dependencies.counters.incomplete += 1;
       return;
@@ -163,7 +158,6 @@ export class Injector {
     }
     const isUpdate = exists && !isReplaced;
     this.#note(isUpdate ? Verb.update : Verb.create, key);
-    if (isUpdate && this.#dependencies.isForwarding?.()) nameByReply(sent);
     if (isUpdate) this.#batch.update(withMark(sent), inject);
     else this.#batch.create(sent, inject);
   }
@@ -206,7 +200,7 @@ export class Injector {
     const batch = this.#batch;
     if (batch.count === 0) return;
     const { kernel, table } = this.#dependencies;
-    const results = await kernel.execute(batch).finally(() => this.#releaseRoom());
+    const results = await kernel.request(batch).finally(() => this.#releaseRoom());
     const collided: FlowRecord[] = [];
     for (let position = 0; position < batch.count; position += 1) {
       const slot = table.findProbe(this.#probe.load(this.#keys, position * PROBE_WORDS_MAX));
@@ -228,7 +222,7 @@ export class Injector {
     await kernel.lookup(shortened, 'original', (_, entry) => {
       if (isEstablishedTcp(entry)) batch.touch(entry, hold.rearmedSeconds(entry));
     });
-    if (batch.count > 0) await kernel.execute(batch);
+    if (batch.count > 0) await kernel.request(batch);
   }
 
   #read(slot: number): FlowRecord {

@@ -2,7 +2,7 @@ import type { FlowFields } from '@raftwall/flow-table';
 import { ConntrackStatus } from '@raftwall/netlink/constants';
 import type { ReplicatorCounters } from '../metrics.ts';
 import type { RoomOptions } from '../options.ts';
-import type { Kernel } from '../ports.ts';
+import type { NodeKernel } from '../ports.ts';
 
 const { assured } = ConntrackStatus;
 
@@ -12,7 +12,7 @@ const { assured } = ConntrackStatus;
  */
 export class Room {
   readonly #options: RoomOptions;
-  readonly #kernel: Kernel;
+  readonly #kernel: NodeKernel;
   readonly #counters: ReplicatorCounters;
   /** Both are known, as of the present batch. */
   #isMeasured = false;
@@ -20,14 +20,12 @@ export class Room {
   /** Places taken by creates that the kernel has not answered: its count may lack them. */
   #unanswered = 0;
   #entriesMax = Number.POSITIVE_INFINITY;
-  #rough = 0;
-  #roughAtMs = Number.NEGATIVE_INFINITY;
   #isShort = false;
   #refusedInRound = false;
 
   constructor(
     options: RoomOptions,
-    dependencies: { readonly kernel: Kernel; readonly counters: ReplicatorCounters },
+    dependencies: { readonly kernel: NodeKernel; readonly counters: ReplicatorCounters },
   ) {
     this.#options = options;
     this.#kernel = dependencies.kernel;
@@ -36,21 +34,11 @@ export class Room {
 
   /** The effective limit; infinite if there is none. */
   get entriesMax(): number {
-    const { entriesMax } = this.#options;
-    return Math.min(this.#kernel.countMax() || Number.POSITIVE_INFINITY, entriesMax ?? Infinity);
+    return limitOf(this.#options, this.#kernel);
   }
 
-  /** How many more flows may be created now. */
   get capacity(): number {
-    const limit = Math.floor(this.entriesMax * this.#options.createShare);
-    return Math.max(0, limit - this.#kernel.count());
-  }
-
-  /** Takes the places of flows that come a few at a time, from a capacity that is measured ten times a second. */
-  takeRoughly(flows: number, nowMs: number): boolean {
-    if (nowMs - this.#roughAtMs >= 100) [this.#rough, this.#roughAtMs] = [this.capacity, nowMs];
-    this.#rough -= flows;
-    return this.#rough >= 0;
+    return capacityOf(this.#options, this.#kernel);
   }
 
   /** A batch begins: its first create looks how full the kernel is. */
@@ -112,4 +100,15 @@ export class Room {
       `${name} is ${limit}, and flows are created up to ${this.#options.createShare * 100} % of it`
     );
   }
+}
+
+type Counted = Pick<NodeKernel, 'count' | 'countMax'>;
+
+/** How many more flows may be created now. */
+export function capacityOf(options: RoomOptions, kernel: Counted): number {
+  return Math.max(0, Math.floor(limitOf(options, kernel) * options.createShare) - kernel.count());
+}
+
+function limitOf({ entriesMax }: RoomOptions, kernel: Counted): number {
+  return Math.min(kernel.countMax() || Number.POSITIVE_INFINITY, entriesMax ?? Infinity);
 }

@@ -28,6 +28,8 @@ export interface BatchCommand {
   /** Counts from 1 in each epoch. */
   readonly sequence: number;
   readonly operations: Uint8Array;
+  /** One little-endian double for each create. Releases before 0.3.0 neither write nor read it. */
+  readonly generations?: Uint8Array;
 }
 
 /** A node that VRRP made MASTER asks to become the active node: compare-and-set on the epoch (rules A3, A4). */
@@ -140,7 +142,14 @@ export function encodeCommand(command: Command): Uint8Array {
 function fieldsOf(command: Command): readonly unknown[] {
   switch (command.kind) {
     case CommandKind.batch:
-      return [command.group, command.epoch, command.node, command.sequence, command.operations];
+      return [
+        command.group,
+        command.epoch,
+        command.node,
+        command.sequence,
+        command.operations,
+        ...(command.generations ? [command.generations] : []),
+      ];
     case CommandKind.activate:
       return [
         command.group,
@@ -226,14 +235,7 @@ function commandOf(read: FieldReader): Command {
   const kind = read.integer('kind');
   switch (kind) {
     case CommandKind.batch:
-      return {
-        kind,
-        group: read.text('group'),
-        epoch: read.integer('epoch'),
-        node: read.text('node'),
-        sequence: read.integer('sequence'),
-        operations: read.bytes('operations'),
-      };
+      return batchOf(read);
     case CommandKind.activate:
       return {
         kind,
@@ -297,4 +299,16 @@ function commandOf(read: FieldReader): Command {
       );
     }
   }
+}
+
+function batchOf(read: FieldReader): BatchCommand {
+  return {
+    kind: CommandKind.batch,
+    group: read.text('group'),
+    epoch: read.integer('epoch'),
+    node: read.text('node'),
+    sequence: read.integer('sequence'),
+    operations: read.bytes('operations'),
+    ...(read.hasMore ? { generations: read.bytes('generations') } : {}),
+  };
 }

@@ -9,6 +9,10 @@ export class FieldReader {
     this.#fields = fields;
   }
 
+  get hasMore(): boolean {
+    return this.#position < this.#fields.length;
+  }
+
   /** @param missing What an entry means that is older than the field. */
   integer(name: string, missing?: number): number {
     const value = this.#fields[this.#position++] ?? missing;

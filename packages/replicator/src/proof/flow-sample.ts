@@ -3,10 +3,10 @@ import { ConntrackStatus, Protocol } from '@raftwall/netlink/constants';
 import { sameKey } from '../flows/flow-place.ts';
 import { copyOfFlow } from '../flows/packed-flows.ts';
 import { isEstablishedTcp } from '../inject/hold.ts';
-import type { Kernel } from '../ports.ts';
+import type { NodeKernel } from '../ports.ts';
 
 export interface FlowSampleDependencies {
-  readonly kernel: Kernel;
+  readonly kernel: NodeKernel;
   readonly table: FlowTable;
   /** Whether the other firewalls should have this entry of this kernel by now. */
   readonly isReplicated: (entry: FlowFields) => boolean;

@@ -4,13 +4,13 @@ import type { NodeContext } from '../dependencies.ts';
 import { markOf, sameKey, sameReply } from '../flows/flow-place.ts';
 import { copyOfFlow, unpackFlows } from '../flows/packed-flows.ts';
 import { isClosedTcp, isStraySyn } from '../flows/tcp-tracking.ts';
-import type { Kernel } from '../ports.ts';
+import type { NodeKernel } from '../ports.ts';
 import { type PeerMessage, PeerMessageKind } from '../relay/messages.ts';
 import { encodeProofMessage, StandbyState } from './proof-messages.ts';
 import type { SyntheticEntry } from './synthetic-entry.ts';
 
 export interface ProofAnswersDependencies extends NodeContext {
-  readonly kernel: Kernel;
+  readonly kernel: NodeKernel;
   readonly synthetic: SyntheticEntry;
   readonly kernelIndex: () => number;
 }

@@ -1,9 +1,9 @@
 import { FlowAttribute, type FlowFields, FlowRecord } from '@raftwall/flow-table';
 import { AF_INET, ConntrackStatus, Protocol } from '@raftwall/netlink/constants';
-import { type Clock, type Kernel, type KernelBatch, syntheticDestination } from '../ports.ts';
+import { type Clock, type KernelBatch, type NodeKernel, syntheticDestination } from '../ports.ts';
 
 export interface SyntheticEntryDependencies {
-  readonly kernel: Kernel;
+  readonly kernel: NodeKernel;
   readonly clock: Clock;
   /** false in shadow mode, and in a full kernel, which would evict a real entry for it. */
   readonly mayWrite: () => boolean;
@@ -68,12 +68,12 @@ export class SyntheticEntry {
     // Each has another source port, so that a backlog of events does not count.
     flow.replyL4 = (flow.replyL4 % 0xffff) + 1;
     flow.originalL4 = (flow.replyL4 << 16) >>> 0;
-    this.#batch ??= kernel.newBatch();
+    this.#batch ??= kernel.newRequests();
     this.#batch.reset();
     this.#batch.create(flow, { timeoutSeconds: 5, withStatus: true });
     this.#batch.delete(flow);
     this.#awaitedSinceMs ??= clock.nowMs();
-    const [created, deleted] = await kernel.execute(this.#batch);
+    const [created, deleted] = await kernel.request(this.#batch);
     return created === 0 && deleted === 0;
   }
 }

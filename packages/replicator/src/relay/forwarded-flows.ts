@@ -1,7 +1,6 @@
-import { type FlowFields, FlowKeyProbe, FlowRecord } from '@raftwall/flow-table';
+import { type FlowFields, FlowKeyProbe } from '@raftwall/flow-table';
 import { TcpState } from '@raftwall/netlink/constants';
 import type { Admission } from '../capture/admission.ts';
-import { Tombstones } from '../capture/tombstones.ts';
 import type { NodeContext } from '../dependencies.ts';
 import type { Domain } from '../flows/domain.ts';
 import { sameReply } from '../flows/flow-place.ts';
@@ -17,18 +16,17 @@ import {
   isReplied,
 } from '../flows/tcp-tracking.ts';
 import type { Applier } from '../inject/applier.ts';
-import { type Kernel, KernelEventKind } from '../ports.ts';
-import type { Relay } from './relay.ts';
-import { graceSeconds } from './report-intake.ts';
+import { graceSeconds } from '../inject/hold.ts';
+import type { PathClient } from '../path/path-client.ts';
+import type { NodeKernel } from '../ports.ts';
 
 export interface ForwardedFlowsDependencies extends Pick<NodeContext, 'table' | 'clock'> {
-  readonly kernel: Kernel;
+  readonly kernel: NodeKernel;
   readonly domain: Domain;
   readonly admission: Admission;
   readonly applier: Applier;
   readonly isForwarding: () => boolean;
-  readonly notePacket: () => void;
-  readonly relay: Relay;
+  readonly path: PathClient;
 }
 
 /** An established connection with less left is about to expire: it is idle, and the kernel has seen only a part of it. */
@@ -37,108 +35,42 @@ export const expiringSeconds = 150;
 const roundingSeconds = 2;
 /** A row has the timeout of the active node's last dump. The pause between two dumps is at most 20 s. */
 const expiredRowSecondsMax = 22;
-/** By then a claimed flow has its early copy or its row. */
-const copyMs = 1_000;
-/** Of the flows that wait for a look-up, of those that wait for a second dump, and of claimed ones. */
+/** Of the flows that wait for a look-up, and of those that wait for a second dump. */
 const flowsMax = 65_536;
 
-/** Finds the entries of a standby's kernel that packets have made or renewed, gives them to the relay, and keeps them from deletion. */
+/** Finds the entries of a standby's kernel that packets have made or renewed without an event, shares them, and keeps them from deletion. */
 export class ForwardedFlows {
   readonly #dependencies: ForwardedFlowsDependencies;
   readonly #probe = new FlowKeyProbe();
-  readonly #row = new FlowRecord();
   /** By key: when the previous and the present dump expected an entry without a row to expire, in seconds. */
   #deadlinesBefore = new Map<string, number>();
   #deadlines = new Map<string, number>();
-  /** By key, oldest first. */
-  readonly #copiedAtMs = new Map<string, number>();
-  /** Closed connections that have just left this kernel. */
-  readonly #closed: Tombstones;
   #expired: FlowFields[] = [];
   #examining = 0;
 
   constructor(dependencies: ForwardedFlowsDependencies) {
     this.#dependencies = dependencies;
-    this.#closed = new Tombstones(dependencies.clock);
-  }
-
-  /** An event that a packet or a timeout has caused. */
-  onEvent(kind: number, entry: FlowFields): void {
-    const { table, domain, admission, notePacket, relay } = this.#dependencies;
-    if (!domain.contains(entry)) return;
-    if (kind === KernelEventKind.destroy) {
-      if (isClosedTcp(entry)) this.#closed.add(this.#probe.set(entry));
-      relay.onDestroy(entry);
-      return;
-    }
-    notePacket();
-    const slot = table.find(entry);
-    if (slot >= 0) table.read(slot, this.#row);
-    const isAhead = relay.isAhead(entry);
-    const wasClosing = slot >= 0 && isClosingTcp(this.#row);
-    // The kernel uses a closing entry again, without a NEW, when a handshake passes it.
-    const isNew =
-      kind === KernelEventKind.new || (slot < 0 ? !isAhead : wasClosing && isHalfOpenTcp(entry));
-    // An open row wins over what a stray packet has made in a kernel that lacked the flow.
-    const isDue = !isNew || isAhead || wasClosing || admission.isAdmitted(entry);
-    // The delete of the tuple's earlier use may be queued.
-    if (isDue || this.#closed.has(this.#probe.set(entry))) relay.note(entry, isNew);
-  }
-
-  /** An entry is ahead of its row, although this standby has had no event of it. */
-  noteAhead(entry: FlowFields): void {
-    const { isForwarding, relay } = this.#dependencies;
-    // Events that have come since the look-up are newer.
-    if (isForwarding() && !relay.isAhead(entry)) relay.note(entry);
   }
 
   /** The log deletes a row. @returns whether its entry stays, or is deleted later */
   sparesEntry(row: FlowFields): boolean {
-    const { isForwarding, relay } = this.#dependencies;
-    if (relay.isNew(row) || (isClosedTcp(row) && this.#hasCopy(row))) return true;
     // The flow has closed, or an operator has deleted it.
-    if (isOpenTcp(row) || isClosedTcp(row) || row.timeoutSeconds > expiredRowSecondsMax) {
-      relay.forget(row);
+    if (isOpenTcp(row) || isClosedTcp(row) || row.timeoutSeconds > expiredRowSecondsMax)
       return false;
-    }
-    if (relay.isAhead(row)) relay.repeat(row);
-    else if (!isForwarding() || this.#examining >= flowsMax) return false;
-    else {
-      this.#examining += 1;
-      if (this.#expired.push(copyOfFlow(row)) === 1) void this.#examineExpired();
-    }
+    if (!this.#dependencies.isForwarding() || this.#examining >= flowsMax) return false;
+    this.#examining += 1;
+    if (this.#expired.push(copyOfFlow(row)) === 1) void this.#examineExpired();
     return true;
-  }
-
-  /** A claim is about to put the tuple's next connection into this kernel, ahead of the delete of the earlier one. */
-  noteClaim(flow: FlowFields): void {
-    const { table, clock } = this.#dependencies;
-    if (table.find(flow) < 0) return;
-    const nowMs = clock.nowMs();
-    for (const [name, atMs] of this.#copiedAtMs) {
-      if (nowMs - atMs < copyMs && this.#copiedAtMs.size < flowsMax) break;
-      this.#copiedAtMs.delete(name);
-    }
-    const name = this.#probe.set(flow).text();
-    this.#copiedAtMs.delete(name);
-    this.#copiedAtMs.set(name, nowMs);
-  }
-
-  #hasCopy(row: FlowFields): boolean {
-    if (this.#copiedAtMs.size === 0) return false;
-    const atMs = this.#copiedAtMs.get(this.#probe.set(row).text());
-    return atMs !== undefined && this.#dependencies.clock.nowMs() - atMs < copyMs;
   }
 
   /** A resync of a kernel that forwards begins. */
   beginDump(): void {
     [this.#deadlinesBefore, this.#deadlines] = [this.#deadlines, new Map()];
-    this.#dependencies.relay.greet();
   }
 
   /** A dump shows an entry without a row. @returns whether it stays */
   keepsExtra(entry: FlowFields): boolean {
-    const { admission, relay, clock } = this.#dependencies;
+    const { admission, path, clock } = this.#dependencies;
     if (!admission.isAdmitted(entry)) return true;
     // Each entry that was ever committed is excused from the window check.
     let isLive = isOpenTcp(entry) ? checksWindows(entry) : this.#isRenewed(entry);
@@ -150,13 +82,13 @@ export class ForwardedFlows {
       if (before === undefined) return true;
       isLive = Math.abs(deadline - before) > roundingSeconds;
     }
-    if (isLive) relay.note(entry, true);
+    if (isLive) path.share(entry);
     return isLive;
   }
 
   /** A dump shows an entry that has a row. @returns whether it is ahead of the row */
   inspect(slot: number, row: FlowFields, entry: FlowFields): boolean {
-    const { applier, relay } = this.#dependencies;
+    const { applier, path } = this.#dependencies;
     const isSame = sameReply(row, entry);
     // The tuple's next handshake, whose events are still on their way.
     if (isClosingTcp(row) && stageOf(entry) < TcpState.established) return true;
@@ -172,21 +104,21 @@ export class ForwardedFlows {
       // A repeated FIN takes a half-closed connection to TIME_WAIT, where its data still passes.
       const isInUse = stageOf(entry) === TcpState.timeWait && !applier.hold.isExtended(entry);
       if (!isInUse && !this.#isRenewed(entry)) return false;
-      relay.note(entry);
-    } else if (isSame && stageOf(row) < TcpState.established) relay.note(entry);
-    else if (checksWindows(entry) && (!isSame || isClosingTcp(row))) relay.note(entry, true);
+      path.share(entry);
+    } else if (isSame && stageOf(row) < TcpState.established) path.share(entry);
+    else if (checksWindows(entry) && (!isSame || isClosingTcp(row))) path.share(entry, true);
     else if (!isSame || isClosingTcp(row) || !hasTrackedPackets(entry)) return false;
     else if (entry.timeoutSeconds >= expiringSeconds) {
       // Its packets renew it here alone. Five days later the active node would let it expire.
       if (2 * row.timeoutSeconds >= applier.hold.rearmedSeconds(row)) return false;
-      relay.note(entry);
+      path.share(entry);
     } else if (hasUnacknowledgedData(entry)) {
       applier.excuseWindows(entry);
-      relay.note(entry);
+      path.share(entry);
     } else {
       // A new entry has tracked no packets, so a dead connection is not renewed for ever.
       applier.recreate(slot);
-      relay.note(entry);
+      path.share(entry);
     }
     return true;
   }
@@ -199,23 +131,22 @@ export class ForwardedFlows {
 
   /** These flows have expired on the active node. Packets may have passed here since the last report. */
   async #examineExpired(): Promise<void> {
-    const { kernel, table, applier, relay } = this.#dependencies;
+    const { kernel, table, applier, path } = this.#dependencies;
     // The rest of the batch follows.
     await Promise.resolve();
     const rows = this.#expired;
     this.#expired = [];
-    const onFound = (position: number, entry: FlowFields): void => {
+    const onFound = (position: number, entry: FlowFields, isAhead: boolean): void => {
       const row = rows[position]!;
-      if (table.find(row) >= 0 || relay.isAhead(row)) return;
+      if (table.find(row) >= 0 || isAhead) return;
       const isRenewed = this.#isRenewed(entry) || applier.hold.outlastsHold(entry);
       const isLive = stageOf(entry) >= stageOf(row) && isRenewed;
       if (!isLive) applier.deleteKernelEntry(row);
       // It may be the copy that a claim has made. The end of a handshake causes an event.
-      else if (!isHalfOpenTcp(entry)) relay.note(entry, true);
+      else if (!isHalfOpenTcp(entry)) path.share(entry);
     };
     // After a failure the next resync decides.
     await kernel.lookup(rows, 'original', onFound).catch(() => undefined);
     this.#examining -= rows.length;
-    relay.flush();
   }
 }

@@ -1,4 +1,4 @@
-import type { Activity, Clock, Kernel } from '../ports.ts';
+import type { Activity, Clock, NodeKernel } from '../ports.ts';
 
 export interface ForwardingOptions {
   readonly isAsymmetric: boolean;
@@ -7,7 +7,7 @@ export interface ForwardingOptions {
 }
 
 export interface ForwardingDependencies {
-  readonly kernel: Kernel;
+  readonly kernel: NodeKernel;
   readonly clock: Clock;
   readonly activity: Activity;
   /** Whether this node is MASTER of another group, whose packets the kernel counts too. */
@@ -44,11 +44,6 @@ export class Forwarding {
     return this.#options.isAsymmetric && this.#hasPackets;
   }
 
-  /** This firewall has the VIPs, or has just had them. */
-  get isGateway(): boolean {
-    return this.#dependencies.clock.nowMs() < this.#strayUntilMs;
-  }
-
   get #hasPackets(): boolean {
     return this.#dependencies.clock.nowMs() - this.#packetAtMs < quietMsMax;
   }
@@ -69,8 +64,12 @@ export class Forwarding {
     if (before !== undefined && (this.#packets ?? before) !== before) this.notePacket();
   }
 
-  notePacket(): void {
+  /** @returns whether it is the first for a long time */
+  notePacket(): boolean {
     const nowMs = this.#dependencies.clock.nowMs();
-    if (nowMs >= this.#strayUntilMs) this.#packetAtMs = nowMs;
+    if (nowMs < this.#strayUntilMs) return false;
+    const isFirst = nowMs - this.#packetAtMs >= quietMsMax;
+    this.#packetAtMs = nowMs;
+    return isFirst;
   }
 }

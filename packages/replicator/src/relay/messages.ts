@@ -14,22 +14,11 @@ export const PeerMessageKind = {
   refusal: 8,
   restart: 9,
   beacon: 10,
-  strays: 11,
   proofRequest: 12,
   proofAnswer: 13,
   documentRequest: 20,
   document: 21,
 } as const;
-
-/** The kinds that get an `answer` at once. A restart gets its own later. */
-export const questionKinds: ReadonlySet<number> = new Set([
-  PeerMessageKind.query,
-  PeerMessageKind.claim,
-  PeerMessageKind.refusal,
-]);
-
-/** Flows in one message. Each may take three messages of one kernel batch. */
-export const flowsPerMessageMax = 80;
 
 /** A message from one firewall to another, beside the log. It may be lost. */
 export interface PeerMessage {

@@ -6,12 +6,12 @@ import { SlotFlag } from '../flows/local-flag.ts';
 import { hasUnacknowledgedData, isOpenTcp } from '../flows/tcp-tracking.ts';
 import type { Applier } from '../inject/applier.ts';
 import { expiringSeconds } from './forwarded-flows.ts';
-import type { ReportIntake } from './report-intake.ts';
+import type { Forwarders } from './forwarders.ts';
 
 export interface UnseenPacketsDependencies extends Pick<NodeContext, 'table' | 'consensus'> {
   readonly capture: Capture;
   readonly applier: Applier;
-  readonly intake: ReportIntake;
+  readonly forwarders: Forwarders;
 }
 
 /** Between an entry and its row, which are renewed one after the other. */
@@ -27,10 +27,10 @@ export class UnseenPackets {
   }
 
   beginDump(): void {
-    const { consensus, intake } = this.#dependencies;
+    const { consensus, forwarders } = this.#dependencies;
     const reachable = consensus.status().members.filter((it) => it.reachable);
-    const lost = [...intake.reporters].filter((id) => !reachable.some((it) => it.id === id));
-    for (const id of lost) intake.reporters.delete(id);
+    const lost = [...forwarders.members].filter((id) => !reachable.some((it) => it.id === id));
+    for (const id of lost) forwarders.members.delete(id);
     this.#hasLostReporter = lost.length > 0;
   }
 

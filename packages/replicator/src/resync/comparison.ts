@@ -6,9 +6,11 @@ import {
   FlowKeyProbe,
   FlowRecord,
 } from '@raftwall/flow-table';
-import { ConntrackStatus, Protocol } from '@raftwall/netlink/constants';
+import { ConntrackStatus } from '@raftwall/netlink/constants';
+import { handshakeProtocols } from '../capture/admission.ts';
 import type { Capture } from '../capture/capture.ts';
 import type { Domain } from '../flows/domain.ts';
+import { flowDifference } from '../flows/flow-difference.ts';
 import { sameReply } from '../flows/flow-place.ts';
 import { SlotFlag } from '../flows/local-flag.ts';
 import { isOffloaded } from '../flows/offload.ts';
@@ -23,12 +25,11 @@ import type { Applier } from '../inject/applier.ts';
 import { isEstablishedTcp } from '../inject/hold.ts';
 import { attributesRefused } from '../inject/refused-attributes.ts';
 import type { ReconcilerOptions } from '../options.ts';
-import type { Clock, Kernel, KernelEntryCursor } from '../ports.ts';
+import type { Clock, KernelEntryCursor, NodeKernel } from '../ports.ts';
 import type { ForwardedFlows } from '../relay/forwarded-flows.ts';
 import type { UnseenPackets } from '../relay/unseen-packets.ts';
 import type { DeadlineMemory } from './deadline-memory.ts';
 import { DifferenceKind, type DifferenceList } from './difference-list.ts';
-import { flowDifference } from './flow-difference.ts';
 import { FlowKeyList } from './flow-key-list.ts';
 import { deleteStranded, proposeGone } from './gone-flows.ts';
 import { TimeSlice } from './time-slice.ts';
@@ -88,13 +89,11 @@ export interface ComparisonPlan {
 export type ComparisonOptions = Pick<ReconcilerOptions, 'deletesMax' | 'sliceMs'>;
 
 export interface ComparisonDependencies {
-  readonly kernel: Kernel;
+  readonly kernel: NodeKernel;
   readonly table: ComparedTable;
   readonly domain: Domain;
   readonly capture: Capture;
   readonly applier: Applier;
-  /** Whether a standby's entry is ahead of the log. */
-  readonly isEarly: (entry: FlowFields) => boolean;
   readonly forwarded: ForwardedFlows;
   readonly unseen: UnseenPackets;
   readonly clock: Clock;
@@ -111,8 +110,6 @@ export interface ComparisonDependencies {
 /** Rows looked at between two looks at the clock. */
 const pageRows = 256;
 const { seenReply } = ConntrackStatus;
-/** Protocols whose first packets come in pairs anyway: an unanswered repetition says nothing (TCP, DCCP, SCTP). */
-const handshakes = new Set<number>([Protocol.tcp, Protocol.dccp, Protocol.sctp]);
 
 /**
  * One walk through a dump of the kernel and then through the table, which mends the side that is not the truth. Rule K9: a
@@ -181,8 +178,10 @@ export class Comparison {
       // Also takes the marks away that half a dump has left.
       await this.#walkTable();
     }
-    if (this.#dependencies.isOver()) return;
-    const dependencies = { ...this.#dependencies, slice: this.#slice };
+    // The data path may have created some of them a moment ago.
+if (this.#extras.count > 0) await kernel.caughtUp();
+if (this.#dependencies.isOver()) return;
+const dependencies = { ...this.#dependencies, slice: this.#slice };
     this.#plan.observer?.onEnd();
     if (this.#plan.truth !== 'kernel') return this.#cleanKernel();
     this.deleted += await proposeGone(this.#gone, dependencies);
@@ -242,10 +241,10 @@ export class Comparison {
     const { table, applier } = this.#dependencies;
     const slot = table.findProbe(this.#probe.set(entry));
     this.hasTimedFlows ||= slot < 0 || !isEstablishedTcp(entry);
-    const isEarly = this.#dependencies.isEarly(entry);
     if (slot < 0) {
-      if (!isEarly) this.#onUnknownEntry(entry);
-      return isEarly;
+      const isAhead = this.#dependencies.touched.has(this.#probe.hash);
+      if (!isAhead) this.#onUnknownEntry(entry);
+      return isAhead && this.#plan.truth === 'table';
     }
     // A related flow that has outlived its master is created without it.
     if (attributesRefused(table.localFlags(slot)) & FlowAttribute.master)
@@ -256,8 +255,7 @@ export class Comparison {
     table.setLocalFlags(slot, flags | found);
     const isExcused = (flags & SlotFlag.windowsExcused) !== 0;
     if (this.#followsOthers && !isExcused && checksWindows(entry)) applier.excuseWindows(entry);
-    if (isEarly) this.#passedOver += 1;
-    else if (!this.#isFresh(slot)) this.#compare(slot, entry);
+    if (!this.#isFresh(slot)) this.#compare(slot, entry);
     const isStale = this.#plan.truth === 'table' && !this.#plan.isShared;
     if (isStale && hasTrackedPackets(entry)) applier.recreate(slot);
     else if (this.#plan.holds === 'all') this.#thaw(entry);
@@ -282,8 +280,7 @@ export class Comparison {
   }
 
   #onUnknownEntry(entry: FlowFields): void {
-    const { touched, capture, forwarded } = this.#dependencies;
-    if (touched.has(this.#probe.hash)) return;
+    const { capture, forwarded } = this.#dependencies;
     if (this.#plan.truth === 'kernel') {
       if (!this.#isAdmitted(entry) || !capture.isDue(entry)) return;
       this.created += 1;
@@ -303,7 +300,7 @@ export class Comparison {
     const { admission } = this.#dependencies.capture;
     if (admission.isAdmitted(entry)) return true;
     if (!admission.admitsUnreplied || !admission.passes(entry)) return false;
-    if (handshakes.has(entry.protocol)) return false;
+    if (handshakeProtocols.has(entry.protocol)) return false;
     return deadlines.hasMoved(this.#probe, clock.nowMs(), entry.timeoutSeconds);
   }
 
@@ -461,6 +458,7 @@ export class Comparison {
       this.deleted = this.#extras.count;
       return;
     }
+    
     while (this.#extras.count > 0 && mayClean()) {
       this.#extras.takeInto(this.#flow);
       this.#removeExtra(this.#flow);
@@ -469,8 +467,8 @@ export class Comparison {
   }
 
   #removeExtra(extra: FlowFields): void {
-    const { table, applier } = this.#dependencies;
-    if (table.find(extra) >= 0) return;
+    const { table, applier, touched } = this.#dependencies;
+    if (table.find(extra) >= 0 || touched.has(this.#probe.set(extra).hash)) return;
     this.deleted += 1;
     applier.deleteKernelEntry(extra);
   }

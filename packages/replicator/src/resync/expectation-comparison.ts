@@ -8,12 +8,12 @@ import type { Capture } from '../capture/capture.ts';
 import type { NodeDependencies } from '../dependencies.ts';
 import type { GroupSelectors } from '../flows/group-selectors.ts';
 import type { Applier } from '../inject/applier.ts';
-import { type Kernel, KernelEventKind } from '../ports.ts';
+import { KernelEventKind, type NodeKernel } from '../ports.ts';
 
 export interface ExpectationComparisonDependencies
   extends Pick<NodeDependencies, 'state' | 'table'> {
   readonly group: string;
-  readonly kernel: Kernel;
+  readonly kernel: NodeKernel;
   readonly selectors: GroupSelectors;
   readonly capture: Capture;
   readonly applier: Applier;

@@ -1,6 +1,6 @@
 import { type FlowFields, FlowKeyProbe, FlowRecord } from '@raftwall/flow-table';
 import type { Capture } from '../capture/capture.ts';
-import type { Kernel } from '../ports.ts';
+import type { NodeKernel } from '../ports.ts';
 import type { FlowKeyList } from './flow-key-list.ts';
 import type { TimeSlice } from './time-slice.ts';
 
@@ -10,7 +10,7 @@ const pageFlows = 1_000;
 const deletePageFlows = 250;
 
 export interface GoneFlowsDependencies {
-  readonly kernel: Kernel;
+  readonly kernel: NodeKernel;
   readonly table: { find(flow: FlowFields): number };
   readonly capture: Capture;
   /** Flows, by hash of the key, of which an event came since the dump began. */
@@ -65,9 +65,9 @@ export async function deleteStranded(
   const page: FlowRecord[] = [];
   let deleted = 0;
   while (takePage(stranded, page, deletePageFlows) > 0 && !isOver()) {
-    const batch = kernel.newBatch();
+    const batch = kernel.newRequests();
     for (const flow of page) batch.delete(flow);
-    await kernel.execute(batch);
+    await kernel.request(batch);
     for (const flow of page) capture.deleted(flow);
     deleted += page.length;
     capture.flush();

@@ -1,21 +1,24 @@
 import type { ExpectationFields, FlowFields } from '@raftwall/flow-table';
+import { FlowKeyProbe } from '@raftwall/flow-table';
 import { ConntrackStatus } from '@raftwall/netlink/constants';
 import type { Capture } from '../capture/capture.ts';
 import type { ForeignDeletes } from '../capture/foreign-deletes.ts';
 import { isSuspectDestroy } from '../capture/held-destroys.ts';
+import type { UnprotectedFlows } from '../capture/unprotected-flows.ts';
+import type { Domain } from '../flows/domain.ts';
+import { replyKeyOf } from '../flows/flow-place.ts';
 import { SlotFlag } from '../flows/local-flag.ts';
 import { isClosedTcp } from '../flows/tcp-tracking.ts';
 import type { Applier } from '../inject/applier.ts';
-import type { EarlyCopies } from '../inject/early-copies.ts';
+import { PathEvent, withheld } from '../path/channel.ts';
 import { KernelEventKind } from '../ports.ts';
-import type { ForwardedFlows } from '../relay/forwarded-flows.ts';
-import type { Relay } from '../relay/relay.ts';
-import type { StrayFlows } from '../relay/stray-flows.ts';
+import type { Forwarders } from '../relay/forwarders.ts';
 import type { Reconciler } from './reconciler.ts';
 
 /** Rows by key, and the local flags beside each row. */
 interface ObservedTable {
   find(flow: FlowFields): number;
+  findOpposite(key: FlowKeyProbe): number;
   localFlags(slot: number): number;
   setLocalFlags(slot: number, flags: number): void;
 }
@@ -25,13 +28,12 @@ export interface KernelEventsDependencies {
   readonly capture: Capture;
   readonly reconciler: Reconciler;
   readonly applier: Applier;
-  readonly earlyCopies: Pick<EarlyCopies, 'noteClosed'>;
+  readonly domain: Domain;
   readonly foreignDeletes: ForeignDeletes;
-  readonly forwarded: ForwardedFlows;
-  readonly relay: Relay;
-  readonly strays: StrayFlows;
-  /** Whether the changes that packets make are for the active node. */
-  readonly isRelaying: () => boolean;
+  readonly forwarders: Forwarders;
+  readonly sync: UnprotectedFlows | null;
+  /** A packet has passed this kernel, which is not the active node's. */
+  readonly notePacket: () => void;
   readonly isForwarding: () => boolean;
 }
 
@@ -52,45 +54,52 @@ export class KernelEvents {
     this.#dependencies = dependencies;
   }
 
-  /** One event. Call `flush` behind the last of a batch. */
-  handle(kind: number, entry: FlowFields, portId: number): void {
+  /** @param generation as in `PathEvent` */
+  handle(kind: number, entry: FlowFields, portId: number, generation: number): void {
     if (entry.status & natClash) return;
-    const { applier, capture, reconciler, forwarded, strays, isRelaying } = this.#dependencies;
+    const { applier, capture, reconciler, domain, notePacket } = this.#dependencies;
     reconciler.noteEvent(entry);
     if (kind === KernelEventKind.new && applier.truth === null) applier.outlived.noteNew(entry);
-    if (portId === 0 && isRelaying()) forwarded.onEvent(kind, entry);
-    if (capture.running) capture.handle(kind, entry, portId);
-    else if (kind === KernelEventKind.destroy) this.#onDestroyHere(entry, portId);
-    else if (portId === 0) strays.onEvent(entry);
+    if (capture.running) {
+      if (generation > 0) capture.open(entry, generation, kind === KernelEventKind.update);
+      else if (generation !== withheld) capture.handle(kind, entry, portId);
+    } else if (kind === KernelEventKind.destroy) this.#onDestroyHere(entry, portId);
+    else if (portId === 0 && domain.contains(entry)) notePacket();
   }
 
-  handleClaim(flow: FlowFields): void {
-    this.#dependencies.forwarded.noteClaim(flow);
-  }
-
-  /** A new flow of other firewalls, which this daemon has written. The active node logs it, and a standby leaves that to them. */
-  handleCopy(flow: FlowFields): void {
-    const { capture, reconciler, relay } = this.#dependencies;
+  /** An event of the data path itself. */
+  handleRecord(kind: number, flow: FlowFields, value: number): void {
+    const { table, capture, reconciler, sync } = this.#dependencies;
     reconciler.noteEvent(flow);
-    relay.noteCopy(flow);
-    if (!capture.running) return;
-    capture.handle(KernelEventKind.new, flow, 0);
-    capture.flushEvents();
+    if (kind === PathEvent.held) sync?.onHeld(flow);
+    if (!capture.running) {
+      if (kind === PathEvent.displaced) this.#noteMissing(table.find(flow));
+      else if (kind === PathEvent.dropped) this.#onDropped(flow, value);
+    } else if (kind === PathEvent.displaced) capture.deleted(flow);
+    else if (kind > PathEvent.written) return;
+    else if (value > 0) capture.open(flow, value, kind === PathEvent.found);
+    else if (kind !== PathEvent.held) capture.adopt(flow);
   }
 
-  /** Sends the flow's changes on at once. @returns whether the active node has them all, and has committed its own */
-  settle(flow: FlowFields): boolean {
-    const { capture, relay } = this.#dependencies;
-    this.flush();
-    if (!capture.isPending(flow)) return !relay.isUnreceived(flow);
-    capture.hurry();
-    return false;
+  /** The rows that have the flow's tuples were kept from the kernel. */
+  #onDropped(flow: FlowFields, verdict: number): void {
+    const { table, applier, forwarders } = this.#dependencies;
+    if (verdict !== 0) {
+      applier.deleteKernelEntry(flow);
+      forwarders.announce(verdict);
+    }
+    for (const slot of [
+      table.find(flow),
+      table.findOpposite(new FlowKeyProbe().set(replyKeyOf(flow))),
+    ]) {
+      this.#noteMissing(slot);
+      if (slot >= 0) applier.enqueue(slot);
+    }
   }
 
-  flush(): void {
-    this.#dependencies.capture.flushEvents();
-    this.#dependencies.relay.flush();
-    this.#dependencies.strays.flush();
+  #noteMissing(slot: number): void {
+    const { table } = this.#dependencies;
+    if (slot >= 0) table.setLocalFlags(slot, table.localFlags(slot) & ~SlotFlag.inKernel);
   }
 
   /** What helpers expect, between the events of the batch that is being handled. */
@@ -106,12 +115,10 @@ export class KernelEvents {
    * and the kernel follows the table.
    */
   #onDestroyHere(entry: FlowFields, portId: number): void {
-    const { table, applier, earlyCopies, foreignDeletes } = this.#dependencies;
+    const { table, applier, foreignDeletes } = this.#dependencies;
     const slot = table.find(entry);
     const isEnd = applier.mode === 'addOnly';
     const isSuspect = isSuspectDestroy(entry, portId);
-    // A row may be of the tuple's earlier use.
-    if (isEnd && !isSuspect) earlyCopies.noteClosed(entry);
     if (slot < 0) return;
     const flags = table.localFlags(slot) & ~SlotFlag.inKernel;
     const noted = isSuspect ? SlotFlag.cutShort : ended;

@@ -4,7 +4,8 @@ import type { Domain } from '../flows/domain.ts';
 import type { Applier } from '../inject/applier.ts';
 import type { ReplicatorCounters } from '../metrics.ts';
 import type { ReconcilerOptions } from '../options.ts';
-import type { Clock, Kernel, Logger } from '../ports.ts';
+import type { PathClient } from '../path/path-client.ts';
+import type { Clock, Logger, NodeKernel } from '../ports.ts';
 import type { ForwardedFlows } from '../relay/forwarded-flows.ts';
 import type { UnseenPackets } from '../relay/unseen-packets.ts';
 import type { Turns } from '../turns.ts';
@@ -49,7 +50,7 @@ export interface ReconcileProgress {
 }
 
 export interface ReconcilerDependencies {
-  readonly kernel: Kernel;
+  readonly kernel: NodeKernel;
   readonly table: ComparedTable;
   readonly domain: Domain;
   readonly capture: Capture;
@@ -64,7 +65,7 @@ export interface ReconcilerDependencies {
   readonly selectors: { readonly isWhole: boolean };
   /** Whether what the table lacks may leave this kernel (rule K10). */
   readonly mayClean: () => boolean;
-  readonly isEarly: (entry: FlowFields) => boolean;
+  readonly path: PathClient;
   readonly forwarded: ForwardedFlows;
   readonly unseen: UnseenPackets;
   /** Whether this standby forwards, or standbys do beside this active node. */
@@ -174,7 +175,7 @@ export class Reconciler {
   }
 
   async #round(reason: string, truth: Truth, purpose: Purpose): Promise<ReconcileResult> {
-    const { clock, kernel, applier } = this.#dependencies;
+    const { clock, kernel, applier, path } = this.#dependencies;
     const startMs = clock.nowMs();
     applier.hold.follow(kernel.timeouts());
     if (truth === 'table' || applier.enqueued !== this.#enqueued) this.#holds = 'all';
@@ -189,6 +190,7 @@ export class Reconciler {
     this.#running = { reason, comparison };
     if (truth !== 'none') [this.#hasEvents, this.#restingCount] = [false, null];
     try {
+      if (applier.mode !== 'active') await path.watch(true);
       await comparison.run();
       isComplete = !isOver();
       if (truth === 'kernel' && isComplete) {
@@ -199,6 +201,7 @@ export class Reconciler {
     } finally {
       this.#running = null;
       this.#touched.clear();
+      void path.watch(false);
     }
     const { created, updated, deleted, isUnfinished, isUnclean } = comparison;
     const durationMs = clock.nowMs() - startMs;

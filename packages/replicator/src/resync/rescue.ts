@@ -2,17 +2,13 @@ import { type FlowFields, FlowKeyProbe, FlowRecord } from '@raftwall/flow-table'
 import type { Capture } from '../capture/capture.ts';
 import type { NodeContext } from '../dependencies.ts';
 import type { Domain } from '../flows/domain.ts';
-import { sameKey } from '../flows/flow-place.ts';
 import { KeyMemory } from '../flows/key-memory.ts';
-import { copyOfFlow, packFlows, unpackFlows } from '../flows/packed-flows.ts';
-import { isClosedTcp, isStraySyn } from '../flows/tcp-tracking.ts';
+import { isClosedTcp } from '../flows/tcp-tracking.ts';
 import type { Applier } from '../inject/applier.ts';
-import { isInjectable } from '../inject/refused-attributes.ts';
-import type { Room } from '../inject/room.ts';
 import { CommandKind } from '../log/command.ts';
 import { isAgreed } from '../log/feature-level.ts';
-import type { Questions } from '../log/questions.ts';
-import { Errno, type Kernel } from '../ports.ts';
+import type { PathClient } from '../path/path-client.ts';
+import type { NodeKernel } from '../ports.ts';
 import { until } from '../until.ts';
 import type { DumpObserver } from './comparison.ts';
 import { FlowKeyList } from './flow-key-list.ts';
@@ -22,29 +18,24 @@ export interface RescueOptions {
   readonly group: string;
   /** The most flows that are handed over after one demotion. */
   readonly flowsMax: number;
-  readonly writesKernel: boolean;
 }
 
 export interface RescueDependencies extends NodeContext {
-  readonly kernel: Kernel;
-  readonly questions: Questions;
+  readonly kernel: NodeKernel;
+  readonly path: PathClient;
   readonly domain: Domain;
   readonly capture: Capture;
   readonly applier: Applier;
-  readonly room: Room;
 }
 
-/** Flows in one question: the active node creates them with one send. */
-const pageFlows = 250;
+const pageFlows = 2_000;
 const deletedRemembered = 1 << 16;
-/** A page is tried until it is taken, or its flows have expired. */
 const retryMs = 500;
 const catchUpMs = 1_000;
 
 /**
  * Hands the flows that the log never had to the active node. A former MASTER has such flows from a time without a quorum, a split brain, or
- * the last moments before the VIPs moved. A standby has them as early copies. The active node creates them in its kernel and captures them,
- * so it stays the only writer.
+ * the last moments before the VIPs moved. Most of them are pending records too, but those are limited in number and age.
  */
 export class Rescue {
   readonly #options: RescueOptions;
@@ -61,7 +52,6 @@ export class Rescue {
   constructor(options: RescueOptions, dependencies: RescueDependencies) {
     this.#options = options;
     this.#dependencies = dependencies;
-    dependencies.questions.serve(this.#topic, (body) => this.#adopt(body));
   }
 
   /** Whether flows wait to be handed over. They look like stale ones, so no resync may clean this kernel meanwhile. */
@@ -75,8 +65,7 @@ export class Rescue {
     this.#found = null;
   }
 
-  /** This kernel may have the flow, and the table may never get it. */
-  add(flow: FlowFields): void {
+  #add(flow: FlowFields): void {
     this.#found ??= new FlowKeyList(this.#options.flowsMax);
     this.#found.add(flow);
   }
@@ -98,7 +87,7 @@ export class Rescue {
         const isDeleted = this.#deleted.recall(this.#probe.set(entry)) !== 0;
         if (isDeleted || !capture.admission.isAdmitted(entry)) return;
         flows += 1;
-        this.add(entry);
+        this.#add(entry);
       },
       onEnd: () => {
         this.#wasMaster = false;
@@ -123,35 +112,33 @@ export class Rescue {
       return;
     }
     this.#isSending = true;
-    void this.#sendPage(found, node).then((isTaken) => {
+    void this.#sendPage(found).then((isTaken) => {
       this.#isSending = false;
       if (isTaken) this.check();
       else this.#retryAtMs = clock.nowMs() + retryMs;
     });
   }
 
-  get #topic(): string {
-    return `adopt ${this.#options.group}`;
-  }
-
-  /** @returns whether the active node has taken the page; if not, its flows are back in the list */
-  async #sendPage(found: FlowKeyList, active: string): Promise<boolean> {
-    const { kernel, table, questions } = this.#dependencies;
+  /** @returns whether the data path has taken the page; if not, its flows are back in the list */
+  async #sendPage(found: FlowKeyList): Promise<boolean> {
+    const { kernel, table, path, clock } = this.#dependencies;
     const keys = Array.from({ length: Math.min(pageFlows, found.count) }, () => new FlowRecord());
+    const shared: FlowRecord[] = [];
     for (const key of keys) found.takeInto(key);
-    const send = async (): Promise<boolean> => {
+    try {
       await this.#catchUp();
-      const flows: FlowRecord[] = [];
-      await kernel.lookup(keys, 'original', (_, entry) => {
-        if (table.find(entry) < 0) flows.push(copyOfFlow(entry));
+      await kernel.lookup(keys, 'original', (position, entry) => {
+        if (table.find(entry) >= 0) return;
+        shared.push(keys[position]!);
+        path.share(entry);
       });
-      if (flows.length === 0) return true;
-      const answers = await questions.ask([active], this.#topic, packFlows(flows));
-      return answers.get(active)?.[0] === 1;
-    };
-    const isTaken = await send().catch(() => false);
-    if (!isTaken) for (const key of keys) found.add(key);
-    return isTaken;
+    } catch {
+      for (const key of keys) found.add(key);
+      return false;
+    }
+    // The next page must not push this one out of the pending records.
+    await until(clock, () => shared.every((key) => table.find(key) >= 0), { timeoutMs: catchUpMs });
+    return true;
   }
 
   /** A node that was cut off has yet to apply the deletes of flows that were closed elsewhere. */
@@ -160,50 +147,5 @@ export class Rescue {
     const index = await consensus.readIndex();
     await until(clock, () => appliedIndex() >= index, { timeoutMs: catchUpMs });
     await applier.drained();
-  }
-
-  /** On the active node. An entry that its kernel has already is newer, unless it is a stray SYN. @returns one byte: 1 if this node is active */
-  async #adopt(body: Uint8Array): Promise<Uint8Array> {
-    const { kernel, table, domain, capture } = this.#dependencies;
-    if (!capture.running) return Uint8Array.of(0);
-    const flows = unpackFlows(body).filter(
-      (flow) => domain.contains(flow) && table.find(flow) < 0 && isInjectable(flow),
-    );
-    const taken = new Set(await this.#create(flows));
-    const freed = await this.#deleteStraySyns(flows.filter((flow) => !taken.has(flow)));
-    const created = [...taken, ...(await this.#create(freed))];
-    // The kernel sends this node no events for its own changes.
-    await kernel.lookup(created, 'original', (_, entry) => capture.report(entry, false));
-    capture.flush();
-    return Uint8Array.of(1);
-  }
-
-  /** @returns the flows that they kept out of the kernel */
-  async #deleteStraySyns(flows: readonly FlowRecord[]): Promise<readonly FlowRecord[]> {
-    const { kernel } = this.#dependencies;
-    if (flows.length === 0 || !this.#options.writesKernel) return [];
-    const blocked: FlowRecord[] = [];
-    await kernel.lookup(flows, 'original', (position, entry) => {
-      const flow = flows[position]!;
-      if (sameKey(entry, flow) && isStraySyn(entry, flow)) blocked.push(flow);
-    });
-    if (blocked.length === 0) return [];
-    const batch = kernel.newBatch();
-    for (const flow of blocked) batch.delete(flow);
-    await kernel.execute(batch);
-    return blocked;
-  }
-
-  /** @returns the flows that the kernel has taken */
-  async #create(flows: readonly FlowRecord[]): Promise<readonly FlowRecord[]> {
-    const { kernel, applier, room } = this.#dependencies;
-    const fitting = flows.slice(0, room.capacity);
-    if (fitting.length === 0 || !this.#options.writesKernel) return [];
-    const batch = kernel.newBatch();
-    for (const flow of fitting) {
-      batch.create(flow, { timeoutSeconds: applier.hold.rearmedSeconds(flow), withStatus: true });
-    }
-    const errnos = await kernel.execute(batch);
-    return fitting.filter((_, position) => errnos[position] === Errno.none);
   }
 }

@@ -122,8 +122,15 @@ export class Invariants implements Observer {
       this.survival.protectCommitted(connection);
       return;
     }
-    world.coverage.add('reply released unprotected');
     const daemon = this.#site.machine(host.id).daemon!;
+const standbys = daemon.state.members().filter(({ id, ready }) => ready && id !== host.id);
+const hasIt = ({ id }: { id: string }): boolean => this.#createdAtMs.has(`${id} ${connection.id}`) || connection.entryIn(this.#site.machine(id).conntrack) !== undefined;
+if (standbys.length > 0 && standbys.every(hasIt)) {
+ world.coverage.add('reply held for the kernels');
+ this.survival.protectCommitted(connection);
+ return;
+}
+world.coverage.add('reply released unprotected');
     // A flow that was not looked up in time is counted by its events.
     if (heldMs >= replicationDefaults.syncDeadlineMs || daemon.isExiting) return;
     const { counters } = daemon.member.dependencies;
@@ -245,7 +252,7 @@ const hiddenFields = new Set([
   'kind',
   'attempt',
   'request',
-  'operations',
+  'operations', 'generations',
   'coverage',
   'body',
   'records',

@@ -6,7 +6,7 @@ import { packFlows, unpackFlows } from '../flows/packed-flows.ts';
 import { isClosedTcp, isOpenTcp, isReplied } from '../flows/tcp-tracking.ts';
 import { isInjectable } from '../inject/refused-attributes.ts';
 import { isWitness } from '../log/cluster-state.ts';
-import { Errno, type Kernel, KernelEventKind } from '../ports.ts';
+import { Errno, KernelEventKind, type NodeKernel } from '../ports.ts';
 import { encodePeerMessage, type PeerMessage, PeerMessageKind } from '../relay/messages.ts';
 import { flowText } from '../views/flow-view.ts';
 import { sampleSize, UnrepliedSample } from './unreplied-sample.ts';
@@ -18,7 +18,7 @@ export interface AsymmetryProbeOptions {
 }
 
 export interface AsymmetryProbeDependencies extends NodeContext {
-  readonly kernel: Kernel;
+  readonly kernel: NodeKernel;
   readonly isCandidate: (flow: FlowFields) => boolean;
   /** A number that changes at each failover. null while one is under way, or a member does not understand the messages. */
   readonly epochs: () => number | null;
@@ -148,7 +148,7 @@ export class AsymmetryProbe {
   async #watch(flows: readonly FlowRecord[], requestsVia: string): Promise<void> {
     const { kernel, clock, capacity } = this.#dependencies;
     if (flows.length === 0 || flows.length > capacity() || this.#watched.size >= watchedMax) return;
-    const batch = kernel.newBatch();
+    const batch = kernel.newRequests();
     const names = flows.map((flow) => {
       const seconds = flow.protocol === Protocol.tcp ? watchSeconds.tcp : watchSeconds.others;
       const timeoutSeconds = Math.min(seconds, flow.timeoutSeconds);
@@ -157,7 +157,7 @@ export class AsymmetryProbe {
       batch.create(flow, { timeoutSeconds, withStatus: true });
       return name;
     });
-    const errnos = await kernel.execute(batch);
+    const errnos = await kernel.request(batch);
     for (const [at, name] of names.entries()) {
       if (errnos[at] !== Errno.none) this.#watched.delete(name);
     }

@@ -1,8 +1,8 @@
-import type { Clock, Kernel } from '../ports.ts';
+import type { Clock, NodeKernel } from '../ports.ts';
 import { strayMs } from '../relay/forwarding.ts';
 
 export interface PacketMeterDependencies {
-  readonly kernel: Kernel;
+  readonly kernel: NodeKernel;
   readonly clock: Clock;
   /** Whether this firewall has VIPs, whose traffic leaves with them. */
   readonly hasVips: () => boolean;

@@ -3,11 +3,11 @@ import { Protocol } from '@raftwall/netlink/constants';
 import { sameKey } from '../flows/flow-place.ts';
 import { copyOfFlow } from '../flows/packed-flows.ts';
 import { isReplied } from '../flows/tcp-tracking.ts';
-import type { Clock, Kernel } from '../ports.ts';
+import type { Clock, NodeKernel } from '../ports.ts';
 import { pause } from '../until.ts';
 
 export interface UnrepliedSampleDependencies {
-  readonly kernel: Kernel;
+  readonly kernel: NodeKernel;
   readonly clock: Clock;
   /** Whether the flow passes this firewall and the replication filter. */
   readonly isCandidate: (flow: FlowFields) => boolean;

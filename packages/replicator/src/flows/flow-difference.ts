@@ -1,7 +1,7 @@
 import { FlowAttribute, type FlowFields, type SequenceAdjust } from '@raftwall/flow-table';
 import { ConntrackStatus, Protocol } from '@raftwall/netlink/constants';
-import { markOf } from '../flows/flow-place.ts';
-import { isOffloaded } from '../flows/offload.ts';
+import { markOf } from './flow-place.ts';
+import { isOffloaded } from './offload.ts';
 
 /** What a kernel says of a flow's traffic. */
 const comparedStatus = ConntrackStatus.seenReply | ConntrackStatus.assured;

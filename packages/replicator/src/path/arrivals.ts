@@ -1,0 +1,225 @@
+import { type FlowFields, FlowKeyProbe, type FlowRecord } from '@raftwall/flow-table';
+import { ConntrackStatus, Protocol } from '@raftwall/netlink/constants';
+import { afterReply, isBegunHere, reopened } from '../flows/first-reply.ts';
+import { replyKeyOf, sameKey } from '../flows/flow-place.ts';
+import { isClosingTcp } from '../flows/flow-progress.ts';
+import { copyOfFlow } from '../flows/packed-flows.ts';
+import { isReplied } from '../flows/tcp-tracking.ts';
+import { isInjectable } from '../inject/refused-attributes.ts';
+import type { ArrivalQueue, ReplyQueue } from '../ports.ts';
+import { PathEvent, Verb, withheld } from './channel.ts';
+import type { PathContext } from './context.ts';
+import { type Held, PacketGate } from './packet-gate.ts';
+import { MessageFlag, MessageKind, recordsMax, Verdict } from './peer-message.ts';
+import type { Peers } from './peers.ts';
+import { RecordReader, RecordWriter } from './record-list.ts';
+
+/** An entry that a firewall has under a held packet's tuple. */
+interface Sighting {
+  /** null if any firewall may have seen the SYN. */
+  readonly node: string | null;
+  readonly isInSync: boolean;
+  readonly flow: FlowRecord;
+}
+
+/** A flow for held packets, and the firewall that it is from. */
+interface Choice extends Sighting {
+  readonly held: Held;
+}
+
+/** @returns false to be called again after the next answer */
+type Decide = (held: Held, seen: readonly Sighting[], isComplete: boolean) => boolean;
+
+/** The packet that follows sets the protocol's own timeout. */
+const timeoutSeconds = 30;
+/** A SYN-ACK is dropped without its flow, and TCP takes a second to repeat it. */
+const handshakeMs = 1_000;
+/** The server may answer the deleted flow of a clash for so long. */
+const blockedMs = 5_000;
+const blockedMax = 4_096;
+
+/**
+ * Asymmetric paths: holds a packet that may be the first reply to a flow which another firewall has begun, and asks all firewalls for the
+ * flow. It gives the flow a generation, and releases the packet when the kernels have that. This needs neither the log nor an active node.
+ */
+export class Arrivals {
+  readonly #context: PathContext;
+  readonly #peers: Peers;
+  readonly #write: (commands: Uint8Array) => Promise<unknown>;
+  readonly #gates: PacketGate[] = [];
+  readonly #blockedUntilMs = new Map<string, number>();
+  readonly #writer = new RecordWriter();
+  readonly #reader = new RecordReader();
+  readonly #probe = new FlowKeyProbe();
+
+  constructor(
+    context: PathContext,
+    peers: Peers,
+    write: (commands: Uint8Array) => Promise<unknown>,
+  ) {
+    this.#context = context;
+    this.#peers = peers;
+    this.#write = write;
+  }
+
+  holdReplies(queue: ArrivalQueue): void {
+    const { ports, feed, deadlineMs } = this.#context;
+    const gate = new PacketGate(queue, ports.clock, (late) => {
+      feed.counts.asymmetricLate += late.length;
+      feed.check(ports.clock.nowMs());
+    });
+    this.#gates.push(gate);
+    gate.listen(Math.max(deadlineMs, handshakeMs), (added) => {
+      const nowMs = ports.clock.nowMs();
+      gate.drop(added.filter(({ name }) => (this.#blockedUntilMs.get(name) ?? nowMs) > nowMs));
+      // A UDP packet may begin a flow.
+      gate.limit(
+        added.filter(({ key }) => key.protocol === Protocol.udp),
+        deadlineMs,
+      );
+      const [claims, copies]: [Choice[], Choice[]] = [[], []];
+      const decide: Decide = (held, seen, isComplete) => {
+        const local = seen.find(({ node }) => node === this.#context.options.node)?.flow;
+        const chosen = choose(held.key, seen, isComplete);
+        if (chosen === undefined && !isComplete) return false;
+        if (chosen === undefined) gate.release([held]);
+        else if (isReplied(chosen.flow) || sameKey(chosen.flow, held.key)) {
+          if (local === undefined) copies.push({ ...chosen, held });
+          else gate.release([held]);
+        } else if (hasLiveRival(chosen, local)) this.#block(gate, held);
+        else claims.push({ ...chosen, held });
+        return true;
+      };
+      this.#ask(added, decide, () => {
+        this.#claim(gate, claims.splice(0));
+        this.#copy(gate, copies.splice(0), timeoutSeconds);
+      });
+    });
+  }
+
+  /** An RST or an ICMP error for an unreplied flow gets a copy of it for one second. No other kernel changes. */
+  holdRefusals(queue: ReplyQueue): void {
+    const { ports, options, deadlineMs } = this.#context;
+    const gate = new PacketGate(queue, ports.clock, () => {});
+    this.#gates.push(gate);
+    gate.listen(deadlineMs, (added) => {
+      const copies: Choice[] = [];
+      const decide: Decide = (held, seen, isComplete) => {
+        const isLocal = seen.some(({ node }) => node === options.node);
+        if (!isLocal && !isComplete) return false;
+        // Two firewalls may have given out the same NAT port.
+        const isSure = seen.every(({ flow }) => !isReplied(flow) && sameKey(flow, seen[0]!.flow));
+        if (isLocal || seen.length === 0 || !isSure) gate.release([held]);
+        else copies.push({ ...seen[0]!, held });
+        return true;
+      };
+      this.#ask(added, decide, () => this.#copy(gate, copies.splice(0), 1));
+    });
+  }
+
+  stop(): void {
+    for (const gate of this.#gates) gate.stop();
+  }
+
+  get #firewalls(): readonly string[] {
+    return [this.#context.options.node, ...this.#context.settings.peers];
+  }
+
+  #ask(tuples: readonly Held[], decide: Decide, flush: () => void): void {
+    for (let start = 0; start < tuples.length; start += recordsMax) {
+      const page = tuples.slice(start, start + recordsMax);
+      const open = new Map(page.map((held) => [held.name, { held, seen: [] as Sighting[] }]));
+      const awaited = new Set(this.#firewalls);
+      const sightingsOf = (key: FlowFields): Sighting[] =>
+        open.get(this.#probe.set(key).text())?.seen ?? [];
+      for (const { key } of page) this.#writer.add(key);
+      this.#peers.request([...awaited], MessageKind.ask, 0, this.#writer, (node, answer) => {
+        awaited.delete(node);
+        const isInSync = ((answer?.flags ?? 0) & MessageFlag.inSync) !== 0;
+        for (const reader = answer && this.#reader.reset(answer.body); reader?.next(); ) {
+          const flow = copyOfFlow(reader.flow);
+          if (!isInjectable(flow)) continue;
+          for (const key of [flow, replyKeyOf(flow)])
+            sightingsOf(key).push({ node, isInSync, flow });
+        }
+        if (awaited.has(this.#context.options.node)) return;
+        for (const { held, seen } of open.values()) {
+          if (held.isDecided || decide(held, seen, awaited.size === 0)) open.delete(held.name);
+        }
+        flush();
+      });
+    }
+  }
+
+  /** The client's ACK is invalid in SYN_SENT, so the reply waits for the firewall that saw the SYN. With SNAT it waits for all. */
+  #claim(gate: PacketGate, claims: readonly Choice[]): void {
+    if (claims.length === 0) return;
+    const { generations, records, options, feed, deadlineMs } = this.#context;
+    const awaited = new Set(this.#firewalls);
+    for (const { flow, node } of claims) {
+      const replied = afterReply(flow);
+      this.#writer.add(replied, generations.next(records.find(this.#probe.set(flow))?.generation));
+      if (node !== options.node) feed.counts.asymmetricFetched += 1;
+      // The reply will cause no event.
+      feed.add(PathEvent.update, replied, withheld);
+    }
+    this.#peers.request(
+      [...awaited],
+      MessageKind.state,
+      MessageFlag.claim,
+      this.#writer,
+      (from, answer) => {
+        awaited.delete(from);
+        for (const [at, { held, node, flow }] of claims.entries()) {
+          if (answer?.body[at] === Verdict.clashed) this.#block(gate, held);
+          else if (awaited.has(node ?? '') || awaited.has(options.node)) continue;
+          else if (awaited.size > 0 && (node === null || flow.status & ConntrackStatus.sourceNat))
+            gate.limit([held], deadlineMs);
+          else gate.release([held]);
+        }
+      },
+    );
+  }
+
+  /** Fills a gap in this kernel. The log brings the flow if it lasts. */
+  #copy(gate: PacketGate, copies: readonly Choice[], seconds: number): void {
+    if (copies.length === 0) return;
+    for (const { flow } of copies) this.#writer.add(flow, Verb.create, seconds);
+    const release = (): void => gate.release(copies.map(({ held }) => held));
+    this.#write(this.#writer.take()).then(release, release);
+  }
+
+  /** Two flows have the tuple, so nobody knows whose packets these are. */
+  #block(gate: PacketGate, held: Held): void {
+    const { feed, nowMs } = this.#context;
+    const blocked = this.#blockedUntilMs;
+    if (!held.isDecided) feed.counts.clashes += 1;
+    gate.drop([held]);
+    blocked.delete(held.name);
+    blocked.set(held.name, nowMs + blockedMs);
+    if (blocked.size > blockedMax) blocked.delete(blocked.keys().next().value!);
+  }
+}
+
+/** Only the firewall that has begun a flow is sure to have the tuple's newest use. The others count when all have answered. */
+function choose(
+  packet: FlowFields,
+  seen: readonly Sighting[],
+  isComplete: boolean,
+): Sighting | undefined {
+  const begun = seen.find(({ flow }) => isBegunHere(flow));
+  if (begun !== undefined || !isComplete) return begun;
+  const open = seen.filter(({ flow }) => !isClosingTcp(flow));
+  const unreplied = open.find(({ flow }) => !isReplied(flow));
+  // Until TIME_WAIT a kernel ignores a SYN, and restarts the entry only if it sees the SYN-ACK too.
+  const closing = seen.find(({ flow }) => isClosingTcp(flow) && !sameKey(flow, packet));
+  if (unreplied || !closing || open.some(({ flow }) => !sameKey(flow, closing.flow)))
+    return unreplied ?? open[0];
+  const flow = reopened(closing.flow, timeoutSeconds);
+  return { ...closing, node: null, flow };
+}
+
+/** A firewall that lacks flows may give out the port of an open one. If it lacks none, the open one has just expired. */
+function hasLiveRival({ flow, isInSync }: Sighting, local: FlowFields | undefined): boolean {
+  return !isInSync && local !== undefined && !isClosingTcp(local) && !sameKey(local, flow);
+}

@@ -1,0 +1,152 @@
+import type { AdmissionFilter } from '../capture/admission.ts';
+import type { AddressRoles } from '../flows/address-roles.ts';
+import type { FilterOptions } from '../flows/domain.ts';
+import type { ReplicatorOptions } from '../options.ts';
+import { type FlowTimeouts, type InjectionMode, KernelEventKind, type LookupBy } from '../ports.ts';
+
+/** The node's end of an ordered channel to its `DataPath`. Messages survive a structured clone. */
+export interface PathChannel {
+  post(message: ToPath): void;
+  listen(listener: (message: FromPath) => void): void;
+}
+
+export interface GroupSettings {
+  readonly mode: InjectionMode;
+  readonly epoch: number;
+  /** The node that writes the group's flows to the log. */
+  readonly active: string | null;
+  readonly isMaster: boolean;
+  /** Whether packets pass this standby. */
+  readonly forwards: boolean;
+  readonly isTableFull: boolean;
+}
+
+/** All that the data path knows of the cluster. */
+export interface PathSettings {
+  /** This node's place among the members. */
+  readonly number: number;
+  /** The other firewalls that are connected, and those that the log shows as ready. */
+  readonly peers: readonly string[];
+  readonly standbys: readonly string[];
+  readonly hasQuorum: boolean;
+  /** Whether this kernel has every flow of the table that still lives. */
+  readonly isInSync: boolean;
+  /** Whether a standby gets its flows from the log alone. */
+  readonly needsLog: boolean;
+  readonly timeouts: FlowTimeouts;
+  readonly groups: readonly GroupSettings[];
+}
+
+/** The tag of a record in a `write`. */
+export const Verb = {
+  create: 1,
+  update: 2,
+  updateWithoutStatus: 3,
+  delete: 4,
+  touch: 5,
+  excuse: 6,
+  mark: 7,
+  expect: 8,
+  limitExpectation: 9,
+  unexpect: 10,
+} as const;
+
+/** These are answered by a `done` with their id. */
+export type PathRequest =
+  | { readonly kind: 'start'; readonly options: ReplicatorOptions; readonly index: number }
+  | { readonly kind: 'write'; readonly records: Uint8Array }
+  | { readonly kind: 'lookup'; readonly by: LookupBy; readonly records: Uint8Array }
+  | { readonly kind: 'catch-up' }
+  /** While a dump runs, entries that are ahead of the log are reported. */
+  | { readonly kind: 'watch'; readonly isOn: boolean };
+
+export interface Commit {
+  readonly kind: 'commit';
+  readonly index: number;
+  readonly operations?: Uint8Array;
+  /** Absent if the active node runs a release before 0.3.0. */
+  readonly generations?: Uint8Array | undefined;
+}
+
+export type ToPath =
+  | (PathRequest & { readonly id: number })
+  | Commit
+  /** Entries for the log. The tag 1 gives one a new generation. */
+  | { readonly kind: 'share'; readonly records: Uint8Array }
+  | { readonly kind: 'restored'; readonly index: number }
+  | { readonly kind: 'settings'; readonly settings: PathSettings }
+  | { readonly kind: 'addresses'; readonly group: number; readonly roles: AddressRoles }
+  | {
+      readonly kind: 'filter';
+      readonly filter: FilterOptions;
+      readonly admission: AdmissionFilter | undefined;
+    }
+  | { readonly kind: 'peer'; readonly bytes: Uint8Array }
+  | { readonly kind: 'undelivered'; readonly to: string; readonly id: number }
+  | { readonly kind: 'hurry' }
+  | { readonly kind: 'stop' };
+
+/**
+ * A record's tag in `events` is one of these, plus `portIdFactor` times the port id of the program that caused it. Its value is the
+ * generation if it opens a connection for the log, and otherwise 0.
+ */
+export const PathEvent = {
+  ...KernelEventKind,
+  /** A look-up has completed a new flow. */
+  found: 4,
+  /** The flow's reply is held for the mode `sync`. */
+  held: 5,
+  /** The active node's kernel has taken a pending record. */
+  written: 6,
+  /** The entry was deleted, because another flow has one of its tuples. */
+  displaced: 7,
+  /** The flow's pending record will not be committed, so its row counts again. If its entry has lost a conflict, the value is the `Verdict`. */
+  dropped: 8,
+  /** The entry is ahead of the log. */
+  ahead: 9,
+  /** The value is a position in `releaseReasons`. */
+  unprotected: 10,
+  expected: 11,
+  unexpected: 12,
+} as const;
+export const portIdFactor = 16;
+/** The value of an event that is not for the log. Another event will cover it. */
+export const withheld = -1;
+export const releaseReasons = ['deadline', 'no-quorum', 'not-active', 'table-full'] as const;
+
+/** Increments of the `ReplicatorCounters` with these names. */
+export class PathCounts {
+  malformedMessages = 0;
+  lookups = 0;
+  earlyCopies = 0;
+  earlyCopiesSkipped = 0;
+  relayed = 0;
+  relayDropped = 0;
+  asymmetricFetched = 0;
+  asymmetricLate = 0;
+  syncProtected = 0;
+  /** Of `relayConflicts` and `kernelFailures`. */
+  clashes = 0;
+  failedSends = 0;
+}
+
+export interface PathEvents {
+  readonly kind: 'events';
+  readonly records: Uint8Array;
+  readonly counts: PathCounts;
+  /** A packet waits for the commit. */
+  readonly isUrgent: boolean;
+  /** Whether packets have changed a flow here that another node has yet to commit. */
+  readonly hasUnreported: boolean;
+}
+
+/** Errnos for a `write`. For a `lookup`, entries with their positions as tags, and the value 1 if they are ahead of the log. */
+export type PathResult = Int32Array | Uint8Array | null;
+
+export type FromPath =
+  | PathEvents
+  | { readonly kind: 'overrun'; readonly times: number }
+  | { readonly kind: 'done'; readonly id: number; readonly result: PathResult | Error }
+  /** A message for a firewall to which the data path has no link. `id` is that of a request, or 0. */
+  | { readonly kind: 'send'; readonly to: string; readonly bytes: Uint8Array; readonly id: number }
+  | { readonly kind: 'linked'; readonly to: string };

@@ -1,0 +1,118 @@
+import {
+  type FlowFields,
+  FlowKeyProbe,
+  OperationKind,
+  OperationReader,
+} from '@raftwall/flow-table';
+import { TcpState } from '@raftwall/netlink/constants';
+import { sameReply } from '../flows/flow-place.ts';
+import { isClosingTcp } from '../flows/flow-progress.ts';
+import type { Commit } from './channel.ts';
+import type { PathContext } from './context.ts';
+import { covers } from './merge.ts';
+import { olderCommitGeneration } from './older-records.ts';
+import type { Pending } from './pending-records.ts';
+
+const buckets = 1 << 17;
+/** A covered record waits so long for the end of its handshake, or for the node's write of its row. */
+const lingerMs = 2_000;
+
+/** Merges the log's operations into the pending records, and remembers enough of them to recognize an outdated record. */
+export class Commits {
+  readonly #context: PathContext;
+  readonly #reader = new OperationReader();
+  readonly #key = new FlowKeyProbe();
+  /** By the hash of the key: the last entry with an operation. */
+  readonly #changedAt = new Float64Array(buckets);
+  /** The operations up to this entry are not known. */
+  #firstIndex = 0;
+  #newestGeneration = 0;
+
+  constructor(context: PathContext) {
+    this.#context = context;
+  }
+
+  /** Whether a node at this log index had merged every committed change of the key. */
+  isCurrent({ hash }: FlowKeyProbe, index: number): boolean {
+    return index >= this.#firstIndex && index >= this.#changedAt[hash & (buckets - 1)]!;
+  }
+
+  /** Whether the connection began after all that the log has. */
+  isNewest(generation: number): boolean {
+    return generation > this.#newestGeneration;
+  }
+
+  /** The node starts, or has got a snapshot. A resync finds the entries that are still ahead. */
+  restart(index: number): void {
+    const { records } = this.#context;
+    this.#firstIndex = this.#context.index = index;
+    records.forEach((record) => void records.remove(record));
+  }
+
+  apply({ index, operations, generations }: Commit): void {
+    const context = this.#context;
+    context.index = index;
+    if (operations === undefined) return;
+    const [keys, numbers] = [viewOf(operations), generations && viewOf(generations)];
+    let at = 0;
+    for (const reader = this.#reader.reset(operations); reader.next(); ) {
+      const { kind } = reader;
+      if (kind > OperationKind.delete || kind === OperationKind.touch) continue;
+      const key = this.#key.read(keys, reader.keyOffset);
+      const known = context.records.find(key);
+      let generation = 0;
+      this.#changedAt[key.hash & (buckets - 1)] = index;
+      if (kind === OperationKind.create && numbers && at + 8 <= numbers.byteLength) {
+        generation = numbers.getFloat64(at, true);
+        at += 8;
+        if (generation > this.#newestGeneration) this.#newestGeneration = generation;
+      }
+      if (known === undefined) continue;
+      if (!numbers) generation = olderCommitGeneration(context, known, kind, reader.fields);
+      if (kind === OperationKind.create || generation > 0)
+        this.#onCreate(known, reader.fields, generation);
+      else if (!known.isLogged) continue;
+      else if (kind === OperationKind.delete) context.records.remove(known);
+      else this.#merge(known, reader.fields);
+    }
+    context.generations.observe(this.#newestGeneration);
+  }
+
+  /** @param generation 0 if a resync has found the flow */
+  #onCreate(known: Pending, flow: FlowFields, generation: number): void {
+    const { records } = this.#context;
+    const isSame = generation === 0 ? known.isLogged : generation === known.generation;
+    if (isSame) {
+      known.isLogged = true;
+      this.#merge(known, flow);
+    } else if (known.isLogged || generation > known.generation) records.remove(known);
+    else if (generation === 0 && known.phase > TcpState.established && !isClosingTcp(flow)) {
+      if (!sameReply(records.read(known), flow)) records.remove(known);
+    }
+  }
+
+  #merge(known: Pending, flow: FlowFields): void {
+    const { records, nowMs } = this.#context;
+    const { mode, epoch } = this.#context.role(known.group);
+    const isCovered = known.isCovered || covers(flow, records.read(known));
+    if (mode !== 'active') {
+      // The active node has seen this record's revision, so its own is newer.
+      const revision = isCovered || known.reportedIn === epoch ? known.revision + 1 : 0;
+      const merged = records.merge(known, { flow, generation: known.generation, revision });
+      if (merged === 'rival') {
+        records.remove(known);
+        return;
+      }
+      known.isCovered = isCovered || covers(flow, records.read(known));
+      // An entry that packets have used needs its extended timeout again.
+      const isDue = merged === 'advanced' || (known.isLocal && known.isCovered);
+      if (isDue && known.entry === 'present') records.unwritten.add(known);
+    } else known.isCovered = isCovered;
+    const waits = mode !== 'active' || known.phase === TcpState.synReceived;
+    if (known.isCovered) known.dueMs = nowMs + (waits ? lingerMs : 0);
+  }
+}
+
+function viewOf({ buffer, byteOffset, length }: Uint8Array): DataView {
+  return new DataView(buffer, byteOffset, length);
+}

@@ -1,0 +1,90 @@
+import type { FlowFields } from '@raftwall/flow-table';
+import { Admission } from '../capture/admission.ts';
+import { Domain } from '../flows/domain.ts';
+import { GroupSelectors } from '../flows/group-selectors.ts';
+import { ReplicationRules } from '../flows/replication-rules.ts';
+import { Hold } from '../inject/hold.ts';
+import { type ReplicatorOptions, replicationDefaults } from '../options.ts';
+import type { ArrivalQueue, Clock, Kernel, ReplyQueue } from '../ports.ts';
+import type { FromPath, GroupSettings, PathSettings } from './channel.ts';
+import { GenerationClock } from './generation-clock.ts';
+import { NewEntries } from './new-entries.ts';
+import { NodeFeed } from './node-feed.ts';
+import { PendingRecords } from './pending-records.ts';
+
+export interface PathPorts {
+  readonly kernel: Pick<
+    Kernel,
+    'listen' | 'hurry' | 'caughtUp' | 'newBatch' | 'execute' | 'lookup' | 'count' | 'countMax'
+  >;
+  readonly clock: Clock;
+  readonly replyQueue?: ReplyQueue | null;
+  readonly arrivalQueue?: ArrivalQueue | null;
+  readonly refusalQueue?: ReplyQueue | null;
+  /** @returns false if there is no link; the message then goes through the node */
+  readonly sendToPeer?: (to: string, bytes: Uint8Array) => boolean;
+  readonly post: (message: FromPath) => void;
+}
+
+const idle: GroupSettings = {
+  ...{ mode: 'blocked', epoch: 0, active: null },
+  ...{ isMaster: false, forwards: false, isTableFull: false },
+};
+
+/** The state that the parts of the data path share. */
+export class PathContext {
+  readonly options: ReplicatorOptions;
+  readonly ports: PathPorts;
+  readonly domains: readonly Domain[];
+  readonly admission: Admission;
+  readonly hold: Hold;
+  readonly generations: GenerationClock;
+  readonly feed: NodeFeed;
+  readonly records = new PendingRecords();
+  readonly newEntries = new NewEntries();
+  readonly deadlineMs: number;
+  settings: PathSettings;
+  /** The last log entry that the pending records reflect. */
+  index = 0;
+  /** Read once for each batch of work. */
+  nowMs: number;
+  readonly #selectors: GroupSelectors;
+
+  constructor(options: ReplicatorOptions, ports: PathPorts) {
+    const { replication = replicationDefaults, groups } = options;
+    this.options = options;
+    this.ports = ports;
+    this.domains = groups.map(() => new Domain(options.domain));
+    this.admission = new Admission(options.capture, new ReplicationRules(replication));
+    // The end of an uncommitted handshake may be lost with the firewall that saw it.
+    this.hold = new Hold(options.applier, () => true);
+    this.generations = new GenerationClock(ports.clock);
+    this.feed = new NodeFeed(ports, ports.sendToPeer !== undefined);
+    this.deadlineMs = replication.syncDeadlineMs;
+    this.nowMs = ports.clock.nowMs();
+    this.#selectors = new GroupSelectors(groups);
+    this.settings = {
+      ...{ number: 0, peers: [], standbys: [], hasQuorum: false, isInSync: false, needsLog: true },
+      ...{ timeouts: options.applier, groups: groups.map(() => idle) },
+    };
+  }
+
+  /** The position of the flow's traffic group; -1 if the flow is not replicated. */
+  groupOf(flow: FlowFields): number {
+    const group = this.#selectors.indexOf(flow);
+    return group >= 0 && this.domains[group]!.reasonAgainst(flow) === null ? group : -1;
+  }
+
+  role(group: number): GroupSettings {
+    return this.settings.groups[group] ?? idle;
+  }
+
+  isActive(group: number): boolean {
+    return this.role(group).mode === 'active';
+  }
+
+  /** Whether this kernel's events are about to be committed. */
+  logs(group: number): boolean {
+    return this.settings.hasQuorum && this.isActive(group);
+  }
+}

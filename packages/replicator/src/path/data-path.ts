@@ -1,0 +1,122 @@
+import {
+  PathEvent,
+  type PathRequest,
+  type PathResult,
+  type PathSettings,
+  type ToPath,
+} from './channel.ts';
+import { PathContext, type PathPorts } from './context.ts';
+import { RecordReader } from './record-list.ts';
+import { Rounds } from './rounds.ts';
+
+export type { PathPorts };
+
+/** The traffic is about to move, and its last events must be in the log first. */
+const hurryMs = 5_000;
+
+/**
+ * The way of a flow from kernel to kernel (docs/internals/data-path.md). It shares no memory with its node and does no I/O of its own, so
+ * it can run in another thread.
+ */
+export class DataPath {
+  readonly #ports: PathPorts;
+  #rounds: Rounds | null = null;
+
+  constructor(ports: PathPorts) {
+    this.#ports = ports;
+  }
+
+  onPeerMessage(_from: string, bytes: Uint8Array): void {
+    this.#rounds?.onPeerMessage(bytes);
+  }
+
+  /** The first message must be `start`. */
+  onMessage(message: ToPath): void {
+    if (message.kind === 'start')
+      this.#rounds = new Rounds(new PathContext(message.options, this.#ports));
+    const rounds = this.#rounds!;
+    const { domains, admission, feed } = rounds.context;
+    switch (message.kind) {
+      case 'commit':
+        rounds.add(() => rounds.commits.apply(message));
+        break;
+      case 'restored':
+        rounds.add(() => rounds.commits.restart(message.index));
+        break;
+      case 'share':
+        rounds.add(() => {
+          const reader = new RecordReader().reset(message.records);
+          while (reader.next()) rounds.local.share(reader.flow, reader.tag === 1);
+        });
+        break;
+      case 'peer':
+        rounds.onPeerMessage(message.bytes);
+        break;
+      case 'undelivered':
+        rounds.add(() => rounds.peers.onAnswer(message.id, message.to, null));
+        break;
+      case 'settings':
+        follow(rounds, message.settings);
+        break;
+      case 'addresses':
+        domains[message.group]!.setAddressRoles(message.roles);
+        break;
+      case 'filter':
+        for (const domain of domains) domain.setFilter(message.filter);
+        if (message.admission !== undefined) admission.setFilter(message.admission);
+        break;
+      case 'hurry':
+        this.#ports.kernel.hurry();
+        feed.promptUntilMs = this.#ports.clock.nowMs() + hurryMs;
+        rounds.sweep();
+        break;
+      case 'stop':
+        rounds.stop();
+        break;
+      default: {
+        const done = (result: PathResult | Error): void =>
+          feed.post({ kind: 'done', id: message.id, result });
+        const run = (): Promise<void> => serve(rounds, message).then(done, done);
+        if (message.kind === 'start') void run();
+        else rounds.add(run);
+      }
+    }
+  }
+}
+
+async function serve(rounds: Rounds, request: PathRequest): Promise<PathResult> {
+  const { records, feed } = rounds.context;
+  if (request.kind === 'write') return await rounds.write(request.records);
+  if (request.kind === 'lookup') return await rounds.lookUp(request.records, request.by);
+  if (request.kind === 'start') {
+    rounds.commits.restart(request.index);
+    await rounds.start();
+  } else if (request.kind === 'watch') {
+    feed.isWatched = request.isOn;
+    records.forEach((record) => {
+      const isAhead = request.isOn && !record.isCovered && record.entry === 'present';
+      if (isAhead) feed.add(PathEvent.ahead, records.read(record));
+    });
+  }
+  return null;
+}
+
+function follow(rounds: Rounds, settings: PathSettings): void {
+  const { context, peers } = rounds;
+  const before = context.settings;
+  context.settings = settings;
+  context.generations.memberNumber = settings.number;
+  context.hold.follow(settings.timeouts);
+  rounds.add(() => {
+    // An empty message sets their clocks.
+    peers.sendState(
+      settings.peers.filter((id) => !before.peers.includes(id)),
+      [],
+    );
+    context.records.forEach((record) => {
+      const [was, is] = [before.groups[record.group]!, settings.groups[record.group]!];
+      if (!record.isCovered && (was.mode !== is.mode || was.active !== is.active)) record.dueMs = 0;
+    });
+  });
+  rounds.sweep();
+}

@@ -1,0 +1,33 @@
+import type { Clock } from '../ports.ts';
+
+const membersMax = 64;
+const unitsPerMs = 16 * membersMax;
+
+/**
+ * Gives out generations and revisions: a time, with the member's number in the low bits. The time jumps forward to each one that is
+ * received, so the members agree to within a message's delay, whatever their wall clocks show.
+ */
+export class GenerationClock {
+  memberNumber = 0;
+  readonly #clock: Pick<Clock, 'nowMs'>;
+  #offset: number;
+
+  constructor(clock: Pick<Clock, 'nowMs'>) {
+    this.#clock = clock;
+    this.#offset = -Math.floor(clock.nowMs() * unitsPerMs);
+  }
+
+  get now(): number {
+    return Math.floor(this.#clock.nowMs() * unitsPerMs) + this.#offset;
+  }
+
+  observe(time: number): void {
+    this.#offset += Math.max(0, time - this.now);
+  }
+
+  /** It is higher than `earlier`, and than every time that was observed. */
+  next(earlier = 0): number {
+    const tick = Math.floor(Math.max(this.now, earlier) / membersMax) + 1;
+    return tick * membersMax + (this.memberNumber % membersMax);
+  }
+}

@@ -1,0 +1,426 @@
+import { FlowAttribute, type FlowFields, FlowKeyProbe, FlowRecord } from '@raftwall/flow-table';
+import { ConntrackStatus, Protocol, TcpState } from '@raftwall/netlink/constants';
+import { markOf, nameByReply, sameKey, sameReply } from '../flows/flow-place.ts';
+import { isClosingTcp, stageOf } from '../flows/flow-progress.ts';
+import { copyOfFlow } from '../flows/packed-flows.ts';
+import { checksWindows, isClosedTcp, isHalfOpenTcp, isOpenTcp } from '../flows/tcp-tracking.ts';
+import { graceSeconds } from '../inject/hold.ts';
+import { capacityOf } from '../inject/room.ts';
+import { Errno, type KernelBatch, KernelEventKind } from '../ports.ts';
+import { readEvents } from '../until.ts';
+import { PathEvent, Verb } from './channel.ts';
+import type { PathContext } from './context.ts';
+import { recordsMax, Verdict } from './peer-message.ts';
+import type { Pending } from './pending-records.ts';
+import { type Found, plan } from './plan.ts';
+import { RecordReader } from './record-list.ts';
+
+/** A record on its way into the kernel. */
+interface Write extends Found {
+  readonly record: Pending;
+  same: FlowRecord | null;
+  other: FlowRecord | null;
+  otherIs: Found['otherIs'];
+  hasRaced: boolean;
+  /** Of its last message in the batch; -1 without one. */
+  position: number;
+  /** null: it needs another try. */
+  verdict: number | null;
+}
+
+const triesMax = 4;
+const capacityAgeMs = 100;
+const trafficStatus = ConntrackStatus.seenReply | ConntrackStatus.assured;
+/** The entry is not as it was expected to be. */
+const surprises: ReadonlySet<number> = new Set([Errno.eexist, Errno.enoent, Errno.ebusy]);
+
+/**
+ * The only writer of this kernel's flows, with one batch in flight. Netlink has no conditional write, so a write may undo what a packet has
+ * just done. The writer therefore reads the events after each batch, and checks the entries that had one.
+ */
+export class KernelWriter {
+  readonly #context: PathContext;
+  readonly #open: (entry: FlowFields, group: number) => Pending;
+  readonly #batch: KernelBatch;
+  readonly #reader = new RecordReader();
+  readonly #key = new FlowKeyProbe();
+  readonly #flow = new FlowRecord();
+  readonly #cells: FlowRecord[] = [];
+  /** By hash: the keys whose entries are being read or changed, and those of them that have had an event since. */
+  readonly #watched = new Set<number>();
+  readonly #raced = new Map<number, FlowRecord>();
+  #capacity = 0;
+  #countedAtMs = Number.NEGATIVE_INFINITY;
+
+  /** @param open gives an entry a new generation */
+  constructor(context: PathContext, open: (entry: FlowFields, group: number) => Pending) {
+    this.#context = context;
+    this.#open = open;
+    this.#batch = context.ports.kernel.newBatch();
+  }
+
+  onEvent({ hash }: FlowKeyProbe, kind: number, entry: FlowFields): void {
+    if (this.#watched.size === 0 || kind === KernelEventKind.destroy) return;
+    if (this.#watched.has(hash)) this.#raced.set(hash, copyOfFlow(entry));
+  }
+
+  /** Writes the records that wait. */
+  async writeRecords(): Promise<void> {
+    const { records, feed } = this.#context;
+    const waiting = [...records.unwritten];
+    for (let at = 0; at < waiting.length; at += recordsMax) {
+      const page = waiting.slice(at, at + recordsMax);
+      try {
+        await this.#settle(await this.#try(page.map(writeOf), false));
+      } catch {
+        feed.counts.failedSends += 1;
+        for (const record of page) if (record.entry === 'present') record.entry = 'missing';
+      }
+      for (const record of page) records.unwritten.delete(record);
+    }
+  }
+
+  /** Runs the node's commands. @returns their errnos; 0 also for a command that a pending record has overruled */
+  async writeRows(commands: Uint8Array): Promise<Int32Array> {
+    const reader = this.#reader.reset(commands);
+    const errnos = new Int32Array(reader.count);
+    const positions: number[] = [];
+    this.#begin();
+    for (let position = 0; reader.next(); position += 1) {
+      if (reader.tag <= Verb.delete && this.#isOverruled(reader.tag, reader.flow)) continue;
+      positions.push(position);
+      this.#addCommand(reader);
+    }
+    const results = await this.#execute();
+    for (let at = 0; at < positions.length; at += 1) errnos[positions[at]!] = results[at]!;
+    if (this.#raced.size > 0) await this.#settle(await this.#findRaces());
+    this.#begin();
+    return errnos;
+  }
+
+  #isOverruled(verb: number, row: FlowRecord): boolean {
+    const { records, newEntries, nowMs, settings } = this.#context;
+    const key = this.#key.set(row);
+    const record = records.find(key);
+    const isDelete = verb === Verb.delete;
+    // A delete may name only the key, which does not show the group.
+    const group = record?.group ?? (settings.groups.length === 1 ? 0 : this.#context.groupOf(row));
+    const { mode, forwards } = this.#context.role(group);
+    if (mode === 'active') {
+      if (record !== undefined) record.entry = isDelete ? 'deleted' : 'present';
+      return false;
+    }
+    if (record !== undefined && this.#decides(record, isDelete)) return true;
+    if (newEntries.has(key.hash)) {
+      if ((isDelete || isClosingTcp(row)) && newEntries.isRecent(key.hash, nowMs)) return true;
+      newEntries.delete(key.hash);
+    }
+    if (verb !== Verb.create && (forwards || mode !== 'standby')) this.#watched.add(key.hash);
+    if (verb !== Verb.create && !isDelete && forwards) nameByReply(row);
+    return false;
+  }
+
+  /** Whether the record keeps its row from the kernel. */
+  #decides(record: Pending, isDelete: boolean): boolean {
+    const { records, nowMs } = this.#context;
+    if (record.entry === 'missing' && (record.isCovered || record.phase <= TcpState.established)) {
+      if (record.isCovered) records.remove(record);
+      else records.unwritten.add(record);
+      return false;
+    }
+    // Another flow may need the closed entry's NAT port.
+    if (isDelete && record.phase === TcpState.lastAck) {
+      if (record.entry === 'present') record.entry = 'missing';
+      return false;
+    }
+    if (!isDelete && record.isCovered && record.phase !== TcpState.synReceived)
+      record.dueMs = nowMs;
+    return true;
+  }
+
+  #addCommand(reader: RecordReader): void {
+    const batch = this.#batch;
+    const { tag, flow, value: timeoutSeconds } = reader;
+    if (tag === Verb.create) batch.create(flow, { timeoutSeconds, withStatus: true });
+    else if (tag < Verb.delete)
+      batch.update(flow, { timeoutSeconds, withStatus: tag === Verb.update });
+    else if (tag === Verb.delete) batch.delete(flow);
+    else if (tag === Verb.touch) batch.touch(flow, timeoutSeconds);
+    else if (tag === Verb.excuse) batch.excuseWindows(flow);
+    else if (tag === Verb.mark) batch.mark(flow);
+    else if (tag === Verb.expect) batch.expect(reader.expectation);
+    else if (tag === Verb.limitExpectation) batch.limitExpectation(reader.expectation);
+    else batch.unexpect(reader.expectation);
+  }
+
+  async #settle(writes: readonly Write[]): Promise<void> {
+    let left = writes;
+    for (let tries = 0; left.length > 0 && tries < triesMax; tries += 1) {
+      left = [...(await this.#try(left.slice(0, recordsMax), true)), ...left.slice(recordsMax)];
+    }
+    for (const { record } of left) this.#finish(record, Verdict.later);
+    this.#begin();
+  }
+
+  /** @returns the writes that need another try */
+  async #try(all: readonly Write[], looksUp: boolean): Promise<readonly Write[]> {
+    const isDue = ({ record }: Write): boolean => !record.isRemoved && record.entry !== 'deleted';
+    this.#begin();
+    if (looksUp) await this.#lookUp(all.filter(isDue));
+    const writes = all.filter(isDue);
+    this.#watched.clear();
+    for (const write of writes) {
+      const { count } = this.#batch;
+      if (!looksUp) write.verdict = this.#addExpected(write.record);
+      else write.verdict = this.#isStale(write) ? null : this.#addPlanned(write);
+      write.position = this.#batch.count > count ? this.#batch.count - 1 : -1;
+    }
+    if (this.#raced.size > 0) this.#raced.clear();
+    const errnos = await this.#execute();
+    const left: Write[] = [];
+    for (const write of writes) {
+      const errno = write.position < 0 ? Errno.none : errnos[write.position]!;
+      if (write.verdict === null || surprises.has(errno)) left.push(write);
+      else this.#finish(write.record, errno === Errno.none ? write.verdict : Verdict.later);
+    }
+    if (this.#raced.size === 0) return left;
+    const races = await this.#findRaces();
+    return [...races, ...left.filter(({ record }) => races.every((it) => it.record !== record))];
+  }
+
+  /** Most records are new flows, or advance an entry that no packet uses. They need no look-up. */
+  #addExpected(record: Pending): number | null {
+    const { mode, forwards } = this.#context.role(record.group);
+    const flow = this.#context.records.read(record, this.#flow);
+    if (record.entry === 'missing') {
+      if (record.isLogged) return null;
+      if (!this.#takeCapacity()) return Verdict.later;
+      this.#batch.create(flow, { timeoutSeconds: this.#timeoutOf(record, flow), withStatus: true });
+    } else if (mode === 'standby' && !forwards && !record.isLocal) {
+      this.#batch.update(flow, { timeoutSeconds: this.#timeoutOf(record, flow), withStatus: true });
+    } else return null;
+    return Verdict.taken;
+  }
+
+  async #lookUp(writes: readonly Write[]): Promise<void> {
+    const { records, ports } = this.#context;
+    const cellOf = (at: number): FlowRecord => (this.#cells[at] ??= new FlowRecord());
+    const flows = writes.map((write, at) => {
+      write.same = write.other = null;
+      this.#watched.add(write.record.hash);
+      return records.read(write.record, cellOf(3 * at));
+    });
+    const note = (at: number, entry: FlowFields): void => {
+      const isSame = sameKey(entry, flows[at]!);
+      const cell = cellOf(3 * at + (isSame ? 1 : 2));
+      cell.copyFrom(entry);
+      writes[at]![isSame ? 'same' : 'other'] = cell;
+      if (!isSame) this.#watched.add(this.#key.set(entry).hash);
+    };
+    await ports.kernel.lookup(flows, 'reply', note);
+    const unmatched = [...writes.keys()].filter((at) => writes[at]!.same === null);
+    if (unmatched.length > 0) {
+      const keys = unmatched.map((at) => flows[at]!);
+      await ports.kernel.lookup(keys, 'original', (at, entry) => note(unmatched[at]!, entry));
+    }
+    await readEvents(ports.kernel, ports.clock);
+  }
+
+  /** A packet, or an earlier message of the batch, has changed an entry since the look-up. */
+  #isStale({ record, other }: Write): boolean {
+    const hasChanged = (hash: number): boolean => this.#raced.has(hash) || this.#watched.has(hash);
+    return hasChanged(record.hash) || (other !== null && hasChanged(this.#key.set(other).hash));
+  }
+
+  #addPlanned(write: Write): number {
+    const context = this.#context;
+    const { record, same, other } = write;
+    const flow = context.records.read(record, this.#flow);
+    if (same !== null && context.groupOf(same) < 0) return Verdict.originalInUse;
+    if (other !== null && context.groupOf(other) < 0) return Verdict.replyInUse;
+    if (other !== null) write.otherIs = this.#standingOf(other);
+    if (write.hasRaced && same !== null) this.#completeHandshake(record, flow, same);
+    const { command, verdict } = plan(flow, record, write, context.role(record.group));
+    if (command === 'none') return verdict;
+    const { count } = this.#batch;
+    const inject = { timeoutSeconds: this.#timeoutOf(record, flow), withStatus: true };
+    if (command === 'create') {
+      if (record.isLogged && !context.admission.isAdmitted(flow)) return Verdict.obsolete;
+      if (same === null && other === null && !this.#takeCapacity()) return Verdict.later;
+      if (other !== null) this.#displace(other);
+      if (same !== null) this.#batch.delete(same);
+      this.#batch.create(flow, inject);
+    } else if (
+      command === 'update' ||
+      (record.entry === 'missing' && markOf(flow) !== markOf(same!))
+    ) {
+      flow.status |= same!.status & trafficStatus;
+      flow.mark = markOf(flow);
+      if (!record.isLogged) flow.attributes |= FlowAttribute.mark;
+      nameByReply(flow);
+      this.#batch.update(flow, inject);
+    } else this.#renew(write, same!, inject.timeoutSeconds);
+    if (this.#batch.count > count) this.#watched.add(record.hash);
+    return verdict;
+  }
+
+  /** Packets keep the timeouts of their TCP connections. */
+  #renew({ record, hasRaced }: Write, entry: FlowRecord, timeoutSeconds: number): void {
+    const { hold } = this.#context;
+    const { mode } = this.#context.role(record.group);
+    if (mode === 'standby' && checksWindows(entry) && !isClosedTcp(entry))
+      this.#batch.excuseWindows(entry);
+    if (record.isLocal && !hasRaced && (entry.protocol === Protocol.tcp || mode === 'addOnly'))
+      return;
+    if (hold.isFixed(entry)) return;
+    if (
+      entry.timeoutSeconds + 1 < timeoutSeconds ||
+      (mode === 'active' && hold.isExtended(entry))
+    ) {
+      nameByReply(entry);
+      this.#batch.touch(entry, timeoutSeconds);
+    }
+  }
+
+  #standingOf(entry: FlowFields): Found['otherIs'] {
+    const { records } = this.#context;
+    const record = records.find(this.#key.set(entry));
+    if (isClosedTcp(entry) || record?.phase === TcpState.lastAck) return 'over';
+    if (record === undefined) return 'logged';
+    if (!sameReply(records.read(record), entry)) return 'over';
+    return record.isLocal && !record.isLogged ? 'kept' : 'logged';
+  }
+
+  #displace(entry: FlowRecord): void {
+    const { records, feed, newEntries } = this.#context;
+    const record = records.find(this.#key.set(entry));
+    if (record?.entry === 'present') record.entry = 'deleted';
+    newEntries.delete(this.#key.hash);
+    this.#watched.add(this.#key.hash);
+    feed.add(PathEvent.displaced, entry);
+    nameByReply(entry);
+    this.#batch.delete(entry);
+  }
+
+  #finish(record: Pending, verdict: number): void {
+    const { records, feed, newEntries } = this.#context;
+    record.verdict = verdict;
+    if (record.isRemoved || record.entry === 'deleted') return;
+    const { mode, epoch } = this.#context.role(record.group);
+    if (verdict !== Verdict.taken && verdict !== Verdict.clashed) {
+      // A close stays, to keep the connection's late commits from the tuple's next handshake.
+      if (mode !== 'active' && record.phase > TcpState.established) record.entry = 'missing';
+      else {
+        if (record.entry === 'present') feed.add(PathEvent.dropped, records.read(record));
+        records.remove(record);
+      }
+      return;
+    }
+    if (record.entry === 'missing') {
+      record.entry = 'present';
+      if (!this.#raced.has(record.hash)) newEntries.delete(record.hash);
+      if (!record.isLogged && mode !== 'active') feed.counts.earlyCopies += 1;
+    }
+    if (mode === 'active' && !record.isCovered && record.reportedIn !== epoch) {
+      const flow = records.read(record);
+      flow.timeoutSeconds = this.#timeoutOf(record, flow);
+      const opens = !record.isLogged && record.openedIn !== epoch;
+      feed.add(PathEvent.written, flow, opens ? record.generation : 0);
+      record.openedIn = record.reportedIn = epoch;
+    } else if (feed.isWatched) {
+      feed.add(PathEvent.ahead, records.read(record));
+      feed.expedite();
+    }
+  }
+
+  /** @returns the records whose entries the last batch may have harmed. It restores a handshake that has no record yet. */
+  async #findRaces(): Promise<readonly Write[]> {
+    const { records, newEntries, ports } = this.#context;
+    const raced = [...this.#raced.values()];
+    const isNew = (flow: FlowFields): boolean => newEntries.has(this.#key.set(flow).hash);
+    const handshakes = raced.filter(isNew);
+    const stages = handshakes.map(() => -1);
+    await ports.kernel.lookup(handshakes, 'reply', (at, entry) => {
+      stages[at] = stageOf(entry);
+    });
+    await readEvents(ports.kernel, ports.clock);
+    this.#begin();
+    for (const [at, flow] of handshakes.entries()) {
+      if (!isNew(flow)) continue;
+      if (stages[at]! < 0)
+        this.#batch.create(flow, { timeoutSeconds: flow.timeoutSeconds + 1, withStatus: true });
+      else if (stages[at]! > TcpState.synReceived)
+        this.#open(established(flow), this.#context.groupOf(flow));
+    }
+    await this.#execute();
+    return raced.flatMap((flow) => {
+      const record = isNew(flow) ? undefined : records.find(this.#key);
+      return record === undefined ? [] : { ...writeOf(record), hasRaced: true };
+    });
+  }
+
+  /** An overwritten entry passes the rest of its handshake without an event. */
+  #completeHandshake(record: Pending, flow: FlowRecord, entry: FlowFields): void {
+    const { records, nowMs } = this.#context;
+    if (!isHalfOpenTcp(flow) || record.entry !== 'present' || stageOf(entry) <= record.phase)
+      return;
+    records.store(record, established(flow));
+    record.noteChange(nowMs, 0);
+    records.unsent.add(record);
+  }
+
+  #timeoutOf(record: Pending, flow: FlowFields): number {
+    const { hold } = this.#context;
+    const { mode, forwards } = this.#context.role(record.group);
+    const isUsed = mode === 'active' || mode === 'addOnly';
+    // A closed entry that packets may meet expires by itself.
+    if (isClosedTcp(flow) && (isUsed || forwards)) return flow.timeoutSeconds + 1;
+    if (!isUsed) return hold.timeoutSeconds(flow);
+    if (isOpenTcp(flow) || record.source === 'active') return hold.rearmedSeconds(flow);
+    return flow.timeoutSeconds + graceSeconds;
+  }
+
+  /** Each create in a full kernel evicts another entry. */
+  #takeCapacity(): boolean {
+    const { options, ports, feed, nowMs } = this.#context;
+    if (nowMs - this.#countedAtMs >= capacityAgeMs) {
+      this.#capacity = capacityOf(options.room, ports.kernel);
+      this.#countedAtMs = nowMs;
+    }
+    this.#capacity -= 1;
+    if (this.#capacity < 0) feed.counts.earlyCopiesSkipped += 1;
+    return this.#capacity >= 0;
+  }
+
+  #begin(): void {
+    this.#batch.reset();
+    if (this.#watched.size > 0) this.#watched.clear();
+    if (this.#raced.size > 0) this.#raced.clear();
+  }
+
+  async #execute(): Promise<ArrayLike<number>> {
+    const { kernel, clock } = this.#context.ports;
+    if (this.#batch.count === 0) return [];
+    const errnos = await kernel.execute(this.#batch);
+    if (this.#watched.size > 0) await readEvents(kernel, clock);
+    return errnos;
+  }
+}
+
+function writeOf(record: Pending): Write {
+  return {
+    record,
+    same: null,
+    other: null,
+    otherIs: 'logged',
+    hasRaced: false,
+    position: -1,
+    verdict: null,
+  };
+}
+
+function established(flow: FlowRecord): FlowRecord {
+  flow.status |= trafficStatus;
+  flow.tcpState = TcpState.established;
+  return flow;
+}

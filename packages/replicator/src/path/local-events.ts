@@ -1,0 +1,231 @@
+import { FlowAttribute, type FlowFields, FlowKeyProbe, FlowRecord } from '@raftwall/flow-table';
+import { ConntrackStatus, Protocol, TcpState } from '@raftwall/netlink/constants';
+import { isSuspectDestroy } from '../capture/held-destroys.ts';
+import { sameKey, sameReply } from '../flows/flow-place.ts';
+import { isClosingTcp } from '../flows/flow-progress.ts';
+import { mergeFlow, promptAttributes, specialAttributes } from '../flows/merge-flow.ts';
+import { isClosedTcp, isHalfOpenTcp, isOpenTcp } from '../flows/tcp-tracking.ts';
+import { KernelEventKind } from '../ports.ts';
+import { PathEvent, withheld } from './channel.ts';
+import type { PathContext } from './context.ts';
+import { isRevised } from './merge.ts';
+import { Note } from './new-entries.ts';
+import type { Pending } from './pending-records.ts';
+import { type Reports, repeatMs } from './reports.ts';
+
+/** Sees each event of a replicated tuple first. */
+export type EventObserver = (key: FlowKeyProbe, kind: number, entry: FlowFields) => void;
+
+/** Turns this kernel's events into pending records, gives each new connection its generation, and passes the events on to the node. */
+export class LocalEvents {
+  readonly #context: PathContext;
+  readonly #reports: Reports;
+  readonly #observe: EventObserver;
+  readonly #key = new FlowKeyProbe();
+  #partial: Pending[] = [];
+
+  constructor(context: PathContext, reports: Reports, observe: EventObserver) {
+    this.#context = context;
+    this.#reports = reports;
+    this.#observe = observe;
+  }
+
+  get hasPartial(): boolean {
+    return this.#partial.length > 0;
+  }
+
+  onEvent(kind: number, entry: FlowFields, portId: number): void {
+    const context = this.#context;
+    // The loser of a NAT clash has a second entry with the flow's tuple, for one second.
+    const group = entry.status & ConntrackStatus.natClash ? -1 : context.groupOf(entry);
+    let value = 0;
+    if (group >= 0) {
+      const key = this.#key.set(entry);
+      const known = context.records.find(key);
+      this.#observe(key, kind, entry);
+      if (kind === KernelEventKind.destroy) value = this.#onDestroy(known, entry, portId);
+      else if (context.isActive(group) || (portId === 0 && context.options.applier.writesKernel)) {
+        if (kind === KernelEventKind.new) this.#onNew(known, entry);
+        value = this.#onChange(known, entry, group);
+      }
+      if (entry.attributes & promptAttributes) context.feed.expedite();
+    }
+    context.feed.add(kind, entry, value, portId);
+  }
+
+  /** A whole entry whose first reply is held, so that its event has yet to come. */
+  onHeld(entry: FlowFields, group: number): Pending {
+    const { records, newEntries, feed } = this.#context;
+    const known = records.find(this.#key.set(entry));
+    const isKnown = known?.entry === 'present' && !newEntries.has(known.hash);
+    if (!isKnown || this.#isRestarted(known, entry)) return this.open(entry, group, PathEvent.held);
+    feed.add(PathEvent.held, entry);
+    return known;
+  }
+
+  /** A whole entry of a new connection that no event has shown. */
+  open(entry: FlowFields, group: number, event: number = PathEvent.found): Pending {
+    const record = this.#open(this.#context.records.find(this.#key.set(entry)), entry, group);
+    this.#context.feed.add(event, entry, record.generation);
+    this.#publish(record, true);
+    return record;
+  }
+
+  /** A whole entry that a dump has found to be ahead of the log. A pending record is newer. */
+  share(entry: FlowFields, isNew: boolean): void {
+    const group = this.#context.groupOf(entry);
+    if (group < 0 || this.#context.records.find(this.#key.set(entry)) !== undefined) return;
+    if (isNew) this.open(entry, group);
+    else this.#publish(this.#add(entry, group, 0, 0), true);
+  }
+
+  /** Looks up the flows whose events lack attributes. */
+  async complete(): Promise<void> {
+    const { records, feed, ports } = this.#context;
+    const partial = this.#partial.splice(0, 1_000).filter((it) => !it.isRemoved);
+    const flows = partial.map((it) => records.read(it, new FlowRecord()));
+    const isWaiting = (it: Pending): boolean => !it.isRemoved && it.entry === 'partial';
+    const onFound = (position: number, entry: FlowFields): void => {
+      const [record, flow] = [partial[position]!, flows[position]!];
+      // The kernel sends DESTROY a moment before it removes the entry.
+      if (!isWaiting(record) || entry.status & ConntrackStatus.dying) return;
+      if (!sameKey(entry, flow) || !sameReply(entry, flow)) return;
+      // The entry's state may be of events that are still unread.
+      flow.copyFrom(entry);
+      mergeFlow(flow, records.read(record));
+      records.store(record, flow);
+      record.entry = 'present';
+      feed.add(PathEvent.found, flow, record.generation);
+      this.#publish(record, !isClosedTcp(flow));
+    };
+    feed.counts.lookups += flows.length;
+    await ports.kernel.lookup(flows, 'original', onFound).catch(() => {
+      feed.post({ kind: 'overrun', times: 0 });
+    });
+    for (const record of partial.filter(isWaiting)) this.#reports.drop(record);
+    feed.expedite();
+  }
+
+  #onNew(known: Pending | undefined, entry: FlowFields): void {
+    const { newEntries, admission, nowMs } = this.#context;
+    const { hash } = this.#key;
+    // With several CPUs, an entry's DESTROY can overtake its NEW.
+    const mayBeGone =
+      newEntries.get(hash) === Note.destroyed &&
+      newEntries.isRecent(hash, nowMs) &&
+      admission.isAdmitted(entry);
+    newEntries.set(hash, mayBeGone ? Note.partial : Note.plain, nowMs);
+    if (known !== undefined && known.entry !== 'missing') known.entry = 'deleted';
+  }
+
+  /** @returns the event's value for the node */
+  #onChange(known: Pending | undefined, entry: FlowFields, group: number): number {
+    const context = this.#context;
+    const { newEntries } = context;
+    const { hash } = this.#key;
+    if (!newEntries.has(hash)) {
+      if (!this.#isRestarted(known, entry)) return this.#onUpdate(known, entry, group);
+      newEntries.set(hash, Note.partial, context.nowMs);
+    }
+    if (!this.#isDue(entry, group)) {
+      if (entry.attributes & specialAttributes) newEntries.set(hash, Note.partial, context.nowMs);
+      return 0;
+    }
+    // The events of a connection that was picked up in the middle lack its state.
+    const hasState = entry.protocol !== Protocol.tcp || entry.attributes & FlowAttribute.tcp;
+    const isWhole = hasState && newEntries.get(hash) === Note.plain;
+    const record = this.#open(known, entry, group);
+    if (!isWhole) return this.#lookUp(record);
+    this.#publish(record, true);
+    return record.generation;
+  }
+
+  /** A handshake can take over an entry without a NEW. Its state then goes back. */
+  #isRestarted(known: Pending | undefined, entry: FlowFields): boolean {
+    if (isHalfOpenTcp(entry)) return known?.phase !== TcpState.synReceived;
+    if (known === undefined || known.phase <= TcpState.established) return false;
+    return isOpenTcp(entry) && !this.#context.records.unwritten.has(known);
+  }
+
+  /** On the active node, capture decides about the others. */
+  #isDue(entry: FlowFields, group: number): boolean {
+    const { admission } = this.#context;
+    const { mode, isTableFull } = this.#context.role(group);
+    if (isTableFull || !admission.isAdmitted(entry)) return false;
+    return mode !== 'active' || admission.rules.of(entry).mode !== 'delayed';
+  }
+
+  #onUpdate(known: Pending | undefined, entry: FlowFields, group: number): number {
+    const context = this.#context;
+    const { records, generations } = context;
+    if (known === undefined) {
+      if (context.logs(group) || context.admission.rules.of(entry).mode === 'none') return 0;
+      const isClosing = isClosingTcp(entry);
+      const record = this.#add(entry, group, 0, isClosing ? 0 : generations.next());
+      if (isClosing) this.#publish(record, false);
+      else this.#lookUp(record);
+      return 0;
+    }
+    // The kernel still has the tuple's earlier connection.
+    if (known.entry === 'missing' && !known.isLogged && isClosingTcp(entry)) return 0;
+    const hasRevised = entry.attributes & (FlowAttribute.mark | promptAttributes);
+    const revision =
+      hasRevised && isRevised(records.read(known), entry) ? generations.next(known.revision) : 0;
+    const merged = records.merge(known, { flow: entry, generation: known.generation, revision });
+    known.isLocal = true;
+    if (known.entry === 'partial') return known.isLogged ? 0 : withheld;
+    // The standbys need the end of the handshake, or the next MASTER would let the idle connection expire.
+    if (merged === 'advanced') this.#publish(known, isOpenTcp(entry));
+    return 0;
+  }
+
+  #onDestroy(known: Pending | undefined, entry: FlowFields, portId: number): number {
+    const { newEntries, records, nowMs } = this.#context;
+    const { hash } = this.#key;
+    // The DESTROY of a closed connection may come after the first events of the next one.
+    const isClosed = isClosedTcp(entry);
+    newEntries.set(hash, isClosed && newEntries.has(hash) ? Note.partial : Note.destroyed, nowMs);
+    if (known === undefined || known.entry === 'missing' || known.entry === 'deleted') return 0;
+    if (!sameReply(records.read(known), entry)) return withheld;
+    const { mode } = this.#context.role(known.group);
+    const hasEnded = mode === 'standby' ? isClosed : !isSuspectDestroy(entry, portId);
+    if (known.entry === 'partial') this.#reports.drop(known);
+    else known.entry = hasEnded ? 'deleted' : 'missing';
+    return 0;
+  }
+
+  #open(known: Pending | undefined, entry: FlowFields, group: number): Pending {
+    const context = this.#context;
+    // The earlier connection's close frees its NAT port on the other firewalls.
+    if (known !== undefined && context.records.unsent.has(known)) this.#reports.send();
+    context.newEntries.delete(this.#key.hash);
+    const record = this.#add(entry, group, context.generations.next(known?.generation), 0);
+    if (context.isActive(group)) record.openedIn = context.role(group).epoch;
+    return record;
+  }
+
+  #add(flow: FlowFields, group: number, generation: number, revision: number): Pending {
+    const record = this.#context.records.add(this.#key, group, { flow, generation, revision });
+    record.entry = 'present';
+    record.isLocal = true;
+    return record;
+  }
+
+  #lookUp(record: Pending): number {
+    record.entry = 'partial';
+    record.noteChange(this.#context.nowMs, repeatMs);
+    this.#partial.push(record);
+    return withheld;
+  }
+
+  /** @param isUrgent whether the other firewalls need it before the log brings it */
+  #publish(record: Pending, isUrgent: boolean): void {
+    const context = this.#context;
+    const { mode, epoch } = context.role(record.group);
+    const isReported = record.isLogged || record.openedIn === epoch;
+    record.noteChange(context.nowMs, repeatMs);
+    if (mode !== 'active') context.feed.hasUnreported = true;
+    else if (isReported && !context.records.unwritten.has(record)) record.reportedIn = epoch;
+    if (isUrgent || !context.logs(record.group)) context.records.unsent.add(record);
+  }
+}

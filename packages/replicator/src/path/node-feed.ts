@@ -1,0 +1,86 @@
+import type { ExpectationFields, FlowFields } from '@raftwall/flow-table';
+import type { Clock } from '../ports.ts';
+import { Alarm } from '../tasks.ts';
+import { type FromPath, PathCounts, portIdFactor } from './channel.ts';
+import { RecordWriter } from './record-list.ts';
+
+interface FeedPorts {
+  readonly clock: Clock;
+  readonly post: (message: FromPath) => void;
+}
+
+/** Waking another thread costs more than a hundred events do. */
+export const gatherMs = 25;
+const countsMs = 250;
+const recordsMax = 1_000;
+
+/** Passes events and counts to the node, in order with all other messages. */
+export class NodeFeed {
+  counts = new PathCounts();
+  /** Whether a dump is being compared with the table. */
+  isWatched = false;
+  hasUnreported = false;
+  /** Nothing is gathered until then. */
+  promptUntilMs = Number.NEGATIVE_INFINITY;
+  readonly #ports: FeedPorts;
+  readonly #gathers: boolean;
+  readonly #records = new RecordWriter();
+  readonly #alarm: Alarm;
+  #sentAtMs = Number.NEGATIVE_INFINITY;
+  #isUrgent = false;
+
+  constructor(ports: FeedPorts, gathers: boolean) {
+    this.#ports = ports;
+    this.#gathers = gathers;
+    this.#alarm = new Alarm(ports.clock, () => this.flush());
+  }
+
+  add(kind: number, flow: FlowFields, value = 0, portId = 0): void {
+    this.#records.add(flow, kind + portId * portIdFactor, value);
+    if (this.#records.count >= recordsMax) this.flush();
+  }
+
+  addExpectation(kind: number, expectation: ExpectationFields): void {
+    this.#records.addExpectation(expectation, kind);
+    this.expedite();
+  }
+
+  /** The events so far have a change that only the log brings to the standbys. */
+  expedite(): void {
+    this.#sentAtMs = Number.NEGATIVE_INFINITY;
+  }
+
+  /** A packet waits for the commit of the events so far. */
+  urge(): void {
+    this.#isUrgent = true;
+    this.flush();
+  }
+
+  /** Call it after each batch of work. */
+  check(nowMs: number): void {
+    const hasEvents = this.#records.count > 0;
+    const dueMs = this.#sentAtMs + (hasEvents ? gatherMs : countsMs);
+    const isPrompt = !this.#gathers || (hasEvents && nowMs < this.promptUntilMs);
+    if (isPrompt || nowMs >= dueMs) this.flush();
+    else this.#alarm.set(dueMs);
+  }
+
+  post(message: FromPath): void {
+    if (this.#records.count > 0) this.flush();
+    this.#ports.post(message);
+  }
+
+  flush(): void {
+    const { counts, hasUnreported } = this;
+    const isUrgent = this.#isUrgent;
+    this.counts = new PathCounts();
+    this.#isUrgent = false;
+    this.#sentAtMs = this.#ports.clock.nowMs();
+    const records = this.#records.take();
+    this.#ports.post({ kind: 'events', records, counts, isUrgent, hasUnreported });
+  }
+
+  stop(): void {
+    this.#alarm.stop();
+  }
+}

@@ -1,0 +1,103 @@
+import { FlowKeyProbe, FlowRecord } from '@raftwall/flow-table';
+import type { ArrivalQueue, Clock, HeldReply, ReplyQueue } from '../ports.ts';
+import { Alarm } from '../tasks.ts';
+
+/** The held packets of one tuple. */
+export interface Held {
+  readonly name: string;
+  readonly key: FlowRecord;
+  readonly packets: number[];
+  deadlineMs: number;
+  isDecided: boolean;
+}
+
+/** Holds the packets of one kernel queue, by tuple, until its owner decides or their deadline comes. The queue limits their number. */
+export class PacketGate {
+  readonly #queue: ReplyQueue & Partial<ArrivalQueue>;
+  readonly #clock: Clock;
+  readonly #onLate: (late: readonly Held[]) => void;
+  readonly #alarm: Alarm;
+  readonly #probe = new FlowKeyProbe();
+  readonly #held = new Map<string, Held>();
+  #isStopped = false;
+
+  /** @param onLate is called before those packets pass */
+  constructor(queue: ReplyQueue, clock: Clock, onLate: (late: readonly Held[]) => void) {
+    this.#queue = queue;
+    this.#clock = clock;
+    this.#onLate = onLate;
+    this.#alarm = new Alarm(clock, () => this.#releaseLate());
+  }
+
+  /** @param onHeld gets the tuples that were not held yet */
+  listen(waitMs: number, onHeld: (added: readonly Held[]) => void): void {
+    this.#queue.listen((packets) => {
+      const added = this.#add(packets);
+      this.limit(added, waitMs);
+      if (this.#isStopped) this.release(added);
+      else if (added.length > 0) onHeld(added);
+    });
+  }
+
+  /** The packets pass after this time at the latest. */
+  limit(tuples: readonly Held[], waitMs: number): void {
+    const deadlineMs = this.#clock.nowMs() + waitMs;
+    for (const held of tuples) held.deadlineMs = Math.min(held.deadlineMs, deadlineMs);
+    if (tuples.length > 0) this.#alarm.set(deadlineMs);
+  }
+
+  release(tuples: readonly Held[]): void {
+    const packets = this.#take(tuples);
+    if (packets.length > 0) this.#queue.release(packets);
+  }
+
+  drop(tuples: readonly Held[]): void {
+    const packets = this.#take(tuples);
+    if (packets.length > 0) this.#queue.drop!(packets);
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#alarm.stop();
+    this.release([...this.#held.values()]);
+  }
+
+  #add(packets: readonly HeldReply[]): readonly Held[] {
+    const added: Held[] = [];
+    for (const packet of packets) {
+      const name = this.#probe.set(packet.key).text();
+      let held = this.#held.get(name);
+      if (held === undefined) {
+        const key = new FlowRecord();
+        key.copyKeyFrom(packet.key);
+        held = { name, key, packets: [], deadlineMs: Number.POSITIVE_INFINITY, isDecided: false };
+        this.#held.set(name, held);
+        added.push(held);
+      }
+      held.packets.push(packet.id);
+    }
+    return added;
+  }
+
+  #take(tuples: readonly Held[]): readonly number[] {
+    const packets: number[] = [];
+    for (const held of tuples) {
+      if (held.isDecided) continue;
+      held.isDecided = true;
+      this.#held.delete(held.name);
+      for (const id of held.packets) packets.push(id);
+    }
+    return packets;
+  }
+
+  #releaseLate(): void {
+    const nowMs = this.#clock.nowMs();
+    const late: Held[] = [];
+    for (const held of this.#held.values()) {
+      if (held.deadlineMs > nowMs) this.#alarm.set(held.deadlineMs);
+      else late.push(held);
+    }
+    if (late.length > 0) this.#onLate(late);
+    this.release(late);
+  }
+}

@@ -1,0 +1,186 @@
+import type { ExpectationFields, FlowFields } from '@raftwall/flow-table';
+import type { ReplicatorOptions } from '../options.ts';
+import type {
+  InjectOptions,
+  KernelBatch,
+  KernelTable,
+  LookupBy,
+  NodeKernel,
+  OnFound,
+} from '../ports.ts';
+import {
+  type FromPath,
+  type PathChannel,
+  type PathRequest,
+  type PathResult,
+  type ToPath,
+  Verb,
+} from './channel.ts';
+import type { PathPorts } from './context.ts';
+import { DataPath } from './data-path.ts';
+import { RecordReader, RecordWriter } from './record-list.ts';
+
+export type PathNews = Exclude<FromPath, { kind: 'done' }>;
+
+/** The data path serves the other firewalls between two requests. */
+const lookupsPerRequest = 250;
+
+/** A data path in the node's own thread. */
+export function localChannel(ports: Omit<PathPorts, 'post'>): PathChannel {
+  let listener = (_: FromPath): void => {};
+  const path = new DataPath({ ...ports, post: (message) => listener(message) });
+  return {
+    post: (message) => path.onMessage(message),
+    listen: (it) => {
+      listener = it;
+    },
+  };
+}
+
+/** The node's side of its data path. Requests and commits reach it in order. */
+export class PathClient {
+  readonly #channel: PathChannel;
+  readonly #waiting = new Map<number, (result: PathResult | Error) => void>();
+  readonly #keys = new RecordWriter();
+  readonly #shared = new RecordWriter();
+  readonly #reader = new RecordReader();
+  /** Those from before the start; null after it. */
+  #early: ToPath[] | null = [];
+  #lastId = 0;
+
+  constructor(channel: PathChannel) {
+    this.#channel = channel;
+  }
+
+  async start(
+    options: ReplicatorOptions,
+    index: number,
+    onNews: (news: PathNews) => void,
+  ): Promise<void> {
+    const early = this.#early ?? [];
+    this.#early = null;
+    this.#channel.listen((message) => {
+      if (message.kind === 'done') this.#waiting.get(message.id)?.(message.result);
+      else onNews(message);
+    });
+    const started = this.#request({ kind: 'start', options, index });
+    for (const message of early) this.post(message);
+    await started;
+  }
+
+  post(message: ToPath): void {
+    if (this.#early === null) {
+      this.#sendShared();
+      this.#channel.post(message);
+    } else if (message.kind !== 'commit' && message.kind !== 'restored') this.#early.push(message);
+  }
+
+  /** Has the active node log an entry of this kernel. @param isNew whether the table has another connection under its key */
+  share(entry: FlowFields, isNew = false): void {
+    if (this.#shared.count === 0) queueMicrotask(() => this.#sendShared());
+    this.#shared.add(entry, Number(isNew));
+  }
+
+  /** While it is on, `ahead` events name the entries that are ahead of the log. */
+  async watch(isOn: boolean): Promise<void> {
+    await this.#request({ kind: 'watch', isOn });
+  }
+
+  /** The kernel as the node's parts use it: the table is read directly, and all else goes through the data path. */
+  kernelOver(table: KernelTable): NodeKernel {
+    return {
+      hurry: () => this.post({ kind: 'hurry' }),
+      caughtUp: async () => void (await this.#request({ kind: 'catch-up' })),
+      lookup: (flows, by, found) => this.#lookUp(flows, by, found),
+      newRequests: () => new Requests(),
+      request: async (requests) => {
+        const records = (requests as Requests).records.pack();
+        return (await this.#request({ kind: 'write', records })) as Int32Array;
+      },
+      dump: (onPage) => table.dump(onPage),
+      dumpExpectations: (found) => table.dumpExpectations(found),
+      count: () => table.count(),
+      countMax: () => table.countMax(),
+      forwardedPackets: () => table.forwardedPackets?.() ?? 0,
+      undeliveredPackets: () => table.undeliveredPackets?.() ?? 0,
+      timeouts: () => table.timeouts(),
+      hooks: () => table.hooks(),
+    };
+  }
+
+  async #lookUp(flows: readonly FlowFields[], by: LookupBy, found: OnFound): Promise<void> {
+    for (let start = 0; start < flows.length; start += lookupsPerRequest) {
+      for (const flow of flows.slice(start, start + lookupsPerRequest)) this.#keys.add(flow);
+      // The entries are read before the events that follow them.
+      await this.#request({ kind: 'lookup', by, records: this.#keys.take() }, (entries) => {
+        const reader = this.#reader.reset(entries as Uint8Array);
+        while (reader.next()) found(start + reader.tag, reader.flow, reader.value === 1);
+      });
+    }
+  }
+
+  #sendShared(): void {
+    if (this.#shared.count > 0) this.post({ kind: 'share', records: this.#shared.take() });
+  }
+
+  #request(request: PathRequest, read?: (result: PathResult) => void): Promise<PathResult> {
+    const id = ++this.#lastId;
+    return new Promise((resolve, reject) => {
+      this.#waiting.set(id, (result) => {
+        this.#waiting.delete(id);
+        if (result instanceof Error) return reject(result);
+        read?.(result);
+        resolve(result);
+      });
+      this.post({ ...request, id });
+    });
+  }
+}
+
+class Requests implements KernelBatch {
+  readonly records = new RecordWriter();
+
+  get count(): number {
+    return this.records.count;
+  }
+
+  reset(): void {
+    this.records.reset();
+  }
+
+  create(flow: FlowFields, { timeoutSeconds }: InjectOptions): void {
+    this.records.add(flow, Verb.create, timeoutSeconds);
+  }
+
+  update(flow: FlowFields, { timeoutSeconds, withStatus }: InjectOptions): void {
+    this.records.add(flow, withStatus ? Verb.update : Verb.updateWithoutStatus, timeoutSeconds);
+  }
+
+  touch(flow: FlowFields, timeoutSeconds: number): void {
+    this.records.add(flow, Verb.touch, timeoutSeconds);
+  }
+
+  excuseWindows(flow: FlowFields): void {
+    this.records.add(flow, Verb.excuse);
+  }
+
+  mark(flow: FlowFields): void {
+    this.records.add(flow, Verb.mark);
+  }
+
+  delete(flow: FlowFields): void {
+    this.records.add(flow, Verb.delete);
+  }
+
+  expect(expectation: ExpectationFields): void {
+    this.records.addExpectation(expectation, Verb.expect);
+  }
+
+  limitExpectation(expectation: ExpectationFields): void {
+    this.records.addExpectation(expectation, Verb.limitExpectation);
+  }
+
+  unexpect(expectation: ExpectationFields): void {
+    this.records.addExpectation(expectation, Verb.unexpect);
+  }
+}

@@ -1,0 +1,96 @@
+import { FlowCodecError } from '@raftwall/flow-table';
+import type { RecordWriter } from './record-list.ts';
+
+/** The numbers in this file are part of the protocol between members. */
+export const MessageKind = {
+  /** Records, with the generation as tag and the revision as value. The generation of a connection that the log has is negative or 0. */
+  state: 1,
+  /** The tuples of held packets. */
+  ask: 2,
+  /** One `Verdict` for each record of a `state`, or the entries that an `ask` has found. */
+  answer: 3,
+} as const;
+
+export const MessageFlag = {
+  /** The records' first replies are held, so they take their NAT ports from unreplied flows. */
+  claim: 1,
+  /** The sender's kernel has every flow of the table that still lives. */
+  inSync: 2,
+  /** Translated from a release without generations. */
+  older: 4,
+} as const;
+
+export const Verdict = {
+  /** The record may be taken when it is repeated. */
+  later: 0,
+  /** The kernel has the flow. */
+  taken: 1,
+  /** The same, but an unreplied flow had its NAT port, and the server may answer both. */
+  clashed: 2,
+  /** The connection has moved on, or is gone. */
+  obsolete: 3,
+  /** An open flow has its original tuple, or its reply tuple. */
+  originalInUse: 4,
+  replyInUse: 5,
+} as const;
+
+/** A record takes up to three messages of one kernel batch. */
+export const recordsMax = 80;
+
+export interface Header {
+  readonly kind: number;
+  readonly flags: number;
+  /** 0 if no answer is wanted. */
+  readonly id: number;
+  readonly from: string;
+  /** The sender's `GenerationClock`, and the last log entry that its records reflect. */
+  readonly clock: number;
+  readonly index: number;
+}
+
+export interface PathMessage extends Header {
+  readonly body: Uint8Array;
+}
+
+/** Other direct messages begin with 1, or with a msgpack array. */
+const firstByte = 2;
+const fixedBytes = 24;
+
+export function isPathMessage(bytes: Uint8Array): boolean {
+  return bytes[0] === firstByte;
+}
+
+/** It empties a writer. */
+export function encodePathMessage(header: Header, body: RecordWriter | Uint8Array): Uint8Array {
+  const nameBytes = Buffer.byteLength(header.from);
+  const start = fixedBytes + nameBytes;
+  const bytes = 'take' in body ? body.take(start) : Buffer.allocUnsafe(start + body.length);
+  if (!('take' in body)) bytes.set(body, start);
+  bytes[0] = firstByte;
+  bytes[1] = header.kind;
+  bytes[2] = header.flags;
+  bytes[3] = nameBytes;
+  bytes.writeUInt32LE(header.id, 4);
+  bytes.writeDoubleLE(header.clock, 8);
+  bytes.writeDoubleLE(header.index, 16);
+  bytes.write(header.from, fixedBytes);
+  return bytes;
+}
+
+/** @throws {FlowCodecError} */
+export function decodePathMessage({ buffer, byteOffset, length }: Uint8Array): PathMessage {
+  const bytes = Buffer.from(buffer, byteOffset, length);
+  const start = fixedBytes + (bytes[3] ?? 0);
+  if (length < start) throw new FlowCodecError(length, 'message is cut short');
+  const clock = bytes.readDoubleLE(8);
+  if (!Number.isSafeInteger(clock)) throw new FlowCodecError(8, 'clock is not a whole number');
+  return {
+    kind: bytes[1]!,
+    flags: bytes[2]!,
+    id: bytes.readUInt32LE(4),
+    from: bytes.toString('utf8', fixedBytes, start),
+    clock,
+    index: bytes.readDoubleLE(16),
+    body: new Uint8Array(buffer, byteOffset + start, length - start),
+  };
+}

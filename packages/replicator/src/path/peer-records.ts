@@ -1,0 +1,101 @@
+import { type FlowFields, FlowKeyProbe } from '@raftwall/flow-table';
+import { isClosingTcp } from '../flows/flow-progress.ts';
+import { isInjectable } from '../inject/refused-attributes.ts';
+import type { Commits } from './commits.ts';
+import type { PathContext } from './context.ts';
+import { olderRecordGeneration } from './older-records.ts';
+import { MessageFlag, type PathMessage, recordsMax, Verdict } from './peer-message.ts';
+import type { Peers } from './peers.ts';
+import type { Pending } from './pending-records.ts';
+import { RecordReader } from './record-list.ts';
+
+/** The firewall that saw the packets repeats a record first. */
+const repeatMs = 500;
+
+/** A record that the writer decides, or a `Verdict`. */
+type Outcome = Pending | number;
+
+/** Merges the other firewalls' records into the pending ones. */
+export class PeerRecords {
+  readonly #context: PathContext;
+  readonly #commits: Commits;
+  readonly #peers: Peers;
+  readonly #reader = new RecordReader();
+  readonly #key = new FlowKeyProbe();
+  #unanswered: { readonly message: PathMessage; readonly outcomes: readonly Outcome[] }[] = [];
+
+  constructor(context: PathContext, commits: Commits, peers: Peers) {
+    this.#context = context;
+    this.#commits = commits;
+    this.#peers = peers;
+  }
+
+  /** Call it after this kernel's events are read: they may be of a connection that a record replaces. @throws {FlowCodecError} */
+  onState(message: PathMessage): void {
+    const outcomes: Outcome[] = [];
+    const reader = this.#reader.reset(message.body);
+    while (outcomes.length < recordsMax && reader.next()) {
+      outcomes.push(this.#take(message, reader.flow, reader.tag, reader.value));
+    }
+    if (message.id !== 0) this.#unanswered.push({ message, outcomes });
+  }
+
+  /** Call it when the records are written. */
+  answer(): void {
+    if (this.#unanswered.length === 0) return;
+    for (const { message, outcomes } of this.#unanswered.splice(0)) {
+      const verdicts = outcomes.map((it) => (typeof it === 'number' ? it : it.verdict));
+      this.#peers.answer(message, new Uint8Array(verdicts));
+    }
+  }
+
+  #take(message: PathMessage, flow: FlowFields, tag: number, revision: number): Outcome {
+    const context = this.#context;
+    const { records, options } = context;
+    const group = context.groupOf(flow);
+    if (group < 0 || !isInjectable(flow)) return Verdict.obsolete;
+    if (!options.applier.writesKernel || !Number.isSafeInteger(tag)) return Verdict.later;
+    const known = records.find(this.#key.set(flow));
+    const generation = this.#generationOf(message, known, flow, tag);
+    if (generation === null || known?.entry === 'partial') return Verdict.later;
+    const { mode, epoch, active } = context.role(group);
+    const isFromActive = message.from === active;
+    const version = { flow, generation, revision };
+    const merged = known === undefined ? 'replaced' : records.merge(known, version);
+    if (merged === 'older') return Verdict.later;
+    // The active node has seen the end of the earlier flow.
+    const wins =
+      merged === 'rival' && isFromActive && !known!.isLocal && generation > known!.generation;
+    if (merged === 'rival' && !wins)
+      return isClosingTcp(flow) ? Verdict.obsolete : Verdict.originalInUse;
+    const record = merged === 'replaced' || wins ? records.add(this.#key, group, version) : known!;
+    if (record.entry === 'deleted') return Verdict.obsolete;
+    // The sender of a covered record waits for an operation in the log.
+    const isAwaited = mode === 'active' && record.isCovered && message.index >= context.index;
+    if (merged === 'unchanged' && record.entry === 'present' && !isAwaited) return Verdict.taken;
+    if (message.flags & MessageFlag.claim) record.source = 'claim';
+    else if (record !== known && isFromActive) record.source = 'active';
+    record.noteChange(context.nowMs, repeatMs);
+    if (record.source === 'active' && isFromActive && !record.isLocal) record.reportedIn = epoch;
+    record.verdict = Verdict.later;
+    records.unwritten.add(record);
+    return record;
+  }
+
+  /** @returns null if the sender has yet to apply a commit of the key, or this node has */
+  #generationOf(
+    { flags, index }: PathMessage,
+    known: Pending | undefined,
+    flow: FlowFields,
+    tag: number,
+  ): number | null {
+    if (flags & MessageFlag.older)
+      return olderRecordGeneration(this.#context, known, flow, tag > 0);
+    if (tag !== 0 && Math.abs(tag) === known?.generation) return known.generation;
+    if (tag > 0 && !isClosingTcp(flow) && this.#commits.isNewest(tag)) return tag;
+    if (!this.#commits.isCurrent(this.#key, index)) return null;
+    if (tag > 0) return tag;
+    if (!known?.isLogged) return 0;
+    return tag === 0 || known.generation === 0 ? known.generation : null;
+  }
+}

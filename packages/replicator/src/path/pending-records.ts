@@ -1,0 +1,159 @@
+import assert from 'node:assert/strict';
+import {
+  type FlowFields,
+  FlowKeyProbe,
+  FlowRecord,
+  OperationCells,
+  OperationKind,
+  PROBE_WORDS_MAX,
+} from '@raftwall/flow-table';
+import { type Merged, merge, phaseOf, type Version } from './merge.ts';
+import { Verdict } from './peer-message.ts';
+
+/** A connection of which this node knows more than the log, or did a moment ago. Its flow is packed in `PendingRecords`. */
+export class Pending {
+  readonly hash: number;
+  readonly group: number;
+  readonly generation: number;
+  /** -1 once it is removed. */
+  cell: number;
+  /** Another record with the same hash. */
+  next: Pending | undefined = undefined;
+  revision = 0;
+  phase = 0;
+  /** The log has created this connection, so its later operations on the key are of this connection too. */
+  isLogged: boolean;
+  /** The log has all of the record. */
+  isCovered = false;
+  /** `partial`: present, and about to be looked up. `deleted`: the connection has ended in this kernel, which forwards. */
+  entry: 'missing' | 'partial' | 'present' | 'deleted' = 'missing';
+  /** Who opened it, which decides the entries that it may displace. */
+  source: 'peer' | 'active' | 'claim' = 'peer';
+  /** Packets have used its entry here. */
+  isLocal = false;
+  /** Of the last write. */
+  verdict: number = Verdict.later;
+  /** The last epoch whose active node has got the connection, and the last that has got all of the record. */
+  openedIn = 0;
+  reportedIn = 0;
+  changedAtMs = 0;
+  /** When it is repeated or, if it is covered, removed. */
+  dueMs = 0;
+
+  constructor(hash: number, cell: number, group: number, generation: number) {
+    this.hash = hash;
+    this.cell = cell;
+    this.group = group;
+    this.generation = generation;
+    this.isLogged = generation === 0;
+  }
+
+  get isRemoved(): boolean {
+    return this.cell < 0;
+  }
+
+  /** The log lacks something again. */
+  noteChange(nowMs: number, repeatMs: number): void {
+    this.isCovered = false;
+    this.reportedIn = 0;
+    this.changedAtMs = nowMs;
+    this.dueMs = nowMs + repeatMs;
+  }
+}
+
+/** Beyond it the oldest records are dropped, and left to a resync. */
+export const pendingMax = 65_536;
+
+/** The one table of pending records, with at most one for each key. While a key has one, that decides its entry, and the row does not. */
+export class PendingRecords {
+  /** Those that wait for the kernel, and for the other firewalls. */
+  readonly unwritten = new Set<Pending>();
+  readonly unsent = new Set<Pending>();
+  readonly #byHash = new Map<number, Pending>();
+  readonly #flows = new OperationCells();
+  readonly #free: number[] = [];
+  readonly #probe = new FlowKeyProbe();
+  readonly #known = { flow: new FlowRecord(), generation: 0, revision: 0 };
+  #keys = new Uint32Array(16 * PROBE_WORDS_MAX);
+  #cells = 0;
+
+  get size(): number {
+    return this.#cells - this.#free.length;
+  }
+
+  find(key: FlowKeyProbe): Pending | undefined {
+    let it = this.#byHash.get(key.hash);
+    while (it !== undefined && !key.isStored(this.#keys, it.cell * PROBE_WORDS_MAX)) it = it.next;
+    return it;
+  }
+
+  /** Takes the place of the key's record. */
+  add(key: FlowKeyProbe, group: number, { flow, generation, revision }: Version): Pending {
+    const earlier = this.find(key);
+    if (earlier !== undefined) this.remove(earlier);
+    const record = new Pending(key.hash, this.#free.pop() ?? this.#newCell(), group, generation);
+    record.revision = revision;
+    record.next = this.#byHash.get(key.hash);
+    this.#byHash.set(key.hash, record);
+    key.store(this.#keys, record.cell * PROBE_WORDS_MAX);
+    this.store(record, flow);
+    return record;
+  }
+
+  /** After `replaced`, the caller adds a new record. */
+  merge(record: Pending, incoming: Version): Merged {
+    const known = this.#known;
+    this.read(record);
+    known.generation = record.generation;
+    known.revision = record.revision;
+    const merged = merge(known, incoming);
+    if (merged === 'advanced') this.store(record, known.flow);
+    if (merged !== 'replaced') record.revision = known.revision;
+    return merged;
+  }
+
+  /** Without `into`, the flow is valid until the next call. */
+  read(record: Pending, into: FlowRecord = this.#known.flow): FlowRecord {
+    assert(!record.isRemoved, 'a removed record is read');
+    this.#flows.read(record.cell, into);
+    return into;
+  }
+
+  store(record: Pending, flow: FlowFields): void {
+    const key = this.#probe.load(this.#keys, record.cell * PROBE_WORDS_MAX);
+    const phase = phaseOf(flow);
+    assert(phase >= record.phase, 'a connection goes back within its generation');
+    this.#flows.set(record.cell, OperationKind.create, key, flow);
+    record.phase = phase;
+  }
+
+  remove(record: Pending): void {
+    assert(!record.isRemoved, 'a record is removed twice');
+    let before = this.#byHash.get(record.hash)!;
+    if (before !== record) {
+      while (before.next !== record) before = before.next!;
+      before.next = record.next;
+    } else if (record.next === undefined) this.#byHash.delete(record.hash);
+    else this.#byHash.set(record.hash, record.next);
+    this.#free.push(record.cell);
+    record.cell = -1;
+    this.unwritten.delete(record);
+    this.unsent.delete(record);
+  }
+
+  /** Oldest first. `visit` may remove its record. */
+  forEach(visit: (record: Pending) => void): void {
+    for (const first of this.#byHash.values()) {
+      for (let it: Pending | undefined = first; it !== undefined; it = it.next) visit(it);
+    }
+  }
+
+  #newCell(): number {
+    if (this.#cells * PROBE_WORDS_MAX === this.#keys.length) {
+      const grown = new Uint32Array(2 * this.#keys.length);
+      grown.set(this.#keys);
+      this.#keys = grown;
+    }
+    return this.#cells++;
+  }
+}

@@ -1,0 +1,76 @@
+import type { FlowFields } from '@raftwall/flow-table';
+import { Protocol } from '@raftwall/netlink/constants';
+import { sameReply } from '../flows/flow-place.ts';
+import { isClosingTcp, stageOf } from '../flows/flow-progress.ts';
+import { isClosedTcp, isHalfOpenTcp, isReplied } from '../flows/tcp-tracking.ts';
+import type { GroupSettings } from './channel.ts';
+import { covers, phaseOf, supersedes } from './merge.ts';
+import { Verdict } from './peer-message.ts';
+import type { Pending } from './pending-records.ts';
+
+/** The entries that have a record's original tuple and its reply tuple. */
+export interface Found {
+  readonly same: FlowFields | null;
+  readonly other: FlowFields | null;
+  /** `over`: a pending record has closed or replaced the other flow. `kept`: it is not replicated, or only this kernel has it. */
+  readonly otherIs: 'over' | 'kept' | 'logged';
+  /** The last write raced with a packet, so `same` may have a state that no packet gave it. */
+  readonly hasRaced: boolean;
+}
+
+export interface Plan {
+  /** `renew` leaves the state alone. `create` deletes the entries that were found first. */
+  readonly command: 'none' | 'renew' | 'update' | 'create';
+  /** If the kernel takes it. */
+  readonly verdict: number;
+}
+
+type Wanted = Pick<Pending, 'entry' | 'isLogged' | 'source'>;
+type Role = Pick<GroupSettings, 'mode' | 'forwards'>;
+
+const refuse = (verdict: number): Plan => ({ command: 'none', verdict });
+const take = (command: Plan['command']): Plan => ({ command, verdict: Verdict.taken });
+
+/** Chooses the command that brings a pending record into the kernel. */
+export function plan(flow: FlowFields, record: Wanted, found: Found, role: Role): Plan {
+  const { same, other, hasRaced } = found;
+  // A close never touches the tuple's next handshake.
+  if (same !== null && isClosingTcp(flow) && !isReplied(same)) return refuse(Verdict.obsolete);
+  if (same !== null && sameReply(same, flow)) return planSame(flow, record, same, hasRaced);
+  if (record.isLogged && record.entry !== 'present') {
+    if (isClosingTcp(flow)) return refuse(Verdict.obsolete);
+    if (role.mode !== 'active') return refuse(Verdict.later);
+  }
+  // The active node has given the tuples to this flow, so the flows that had them are over.
+  const isDecided = record.source === 'active' && role.mode === 'standby';
+  if (same !== null && !isDecided && !mayReplace(flow, record, same)) {
+    return refuse(isClosingTcp(flow) ? Verdict.obsolete : Verdict.originalInUse);
+  }
+  if (other === null) return take('create');
+  if (isClosedTcp(flow)) return refuse(Verdict.obsolete);
+  if (found.otherIs === 'over') return take('create');
+  if (record.source === 'claim' && !isReplied(other))
+    return { command: 'create', verdict: Verdict.clashed };
+  if (record.source === 'claim' && isHalfOpenTcp(other)) return take('create');
+  // The claim of an unreplied flow's port has yet to find the clash.
+  const isFree = isDecided && found.otherIs === 'logged' && (isReplied(other) || !role.forwards);
+  return isFree ? take('create') : refuse(Verdict.replyInUse);
+}
+
+function planSame(flow: FlowFields, record: Wanted, entry: FlowFields, hasRaced: boolean): Plan {
+  if (phaseOf(entry) > phaseOf(flow)) {
+    if (record.entry === 'present' && hasRaced) return take('update');
+    // An update could not reset the windows and flags of the earlier connection.
+    return record.entry === 'present' || record.isLogged
+      ? refuse(Verdict.obsolete)
+      : take('create');
+  }
+  const isStuck =
+    flow.protocol === Protocol.tcp && !isClosedTcp(entry) && stageOf(entry) < stageOf(flow);
+  return take(covers(entry, flow) && !isStuck ? 'renew' : 'update');
+}
+
+/** A flow without a generation may be the older one. */
+function mayReplace(flow: FlowFields, { isLogged }: Wanted, entry: FlowFields): boolean {
+  return isLogged ? !isReplied(entry) : supersedes(flow, entry);
+}

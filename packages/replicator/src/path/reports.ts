@@ -1,0 +1,119 @@
+import { TcpState } from '@raftwall/netlink/constants';
+import { PathEvent } from './channel.ts';
+import type { PathContext } from './context.ts';
+import { recordsMax, Verdict } from './peer-message.ts';
+import type { Peers } from './peers.ts';
+import { type Pending, pendingMax } from './pending-records.ts';
+
+export const repeatMs = 100;
+/** Records in each `repeatMs`, so that a backlog does not overrun the active node. */
+const repeatsMax = 4_000;
+/** The tuple may have a new connection by then, which a late close would end. */
+const closeAgeMsMax = 10_000;
+/** With a quorum and an active node. The log does not take such a flow, as when the table is full. */
+const ageMsMax = 60_000;
+/** By then the active node has the close of a connection that had the tuple before. */
+const conflictMs = 300;
+
+/** Sends pending records to the other firewalls, repeats them until the active node has them, and removes them when the log does. */
+export class Reports {
+  readonly #context: PathContext;
+  readonly #peers: Peers;
+
+  constructor(context: PathContext, peers: Peers) {
+    this.#context = context;
+    this.#peers = peers;
+  }
+
+  /** Sends the records that packets have changed. */
+  send(): void {
+    const context = this.#context;
+    const { records, settings, feed } = context;
+    if (records.unsent.size === 0) return;
+    const due: Pending[] = [];
+    for (const record of records.unsent) {
+      const isOver = record.phase === TcpState.lastAck || record.entry === 'deleted';
+      if (!isOver || !context.logs(record.group)) due.push(record);
+      if (!context.isActive(record.group)) feed.counts.relayed += 1;
+    }
+    records.unsent.clear();
+    for (let at = 0; at < due.length; at += recordsMax) {
+      this.#peers.sendState(settings.peers, due.slice(at, at + recordsMax));
+    }
+  }
+
+  /** Every `repeatMs` while there are records. */
+  sweep(): void {
+    const { records, feed, nowMs, settings } = this.#context;
+    const due = settings.groups.map((): Pending[] => []);
+    feed.hasUnreported = false;
+    records.forEach((record) => {
+      const { mode, epoch } = this.#context.role(record.group);
+      const isExcess = records.size > pendingMax;
+      if (record.isCovered) {
+        if ((isExcess || record.dueMs <= nowMs) && !records.unwritten.has(record))
+          records.remove(record);
+      } else if (isExcess || this.#isOverdue(record)) {
+        if (isExcess && record.isLocal && mode !== 'active') feed.counts.relayDropped += 1;
+        this.drop(record);
+      } else if (isReportable(record)) {
+        feed.hasUnreported ||= record.isLocal && mode !== 'active';
+        if (record.dueMs <= nowMs && record.reportedIn !== epoch) due[record.group]!.push(record);
+      }
+    });
+    for (const [group, list] of due.entries()) this.#repeat(group, list.slice(0, repeatsMax));
+  }
+
+  /** The record will not be committed. @param verdict if its entry is in the way of a committed flow */
+  drop(record: Pending, verdict = 0): void {
+    const { records, feed } = this.#context;
+    if (record.entry !== 'deleted') feed.add(PathEvent.dropped, records.read(record), verdict);
+    records.remove(record);
+  }
+
+  #isOverdue(record: Pending): boolean {
+    const { nowMs, settings } = this.#context;
+    if (record.phase > TcpState.established || record.entry === 'deleted') {
+      return nowMs - record.changedAtMs > closeAgeMsMax;
+    }
+    // This kernel may be the only one that has the flow.
+    const isStalled = !settings.hasQuorum || this.#context.role(record.group).active === null;
+    if (isStalled) record.changedAtMs = Math.max(record.changedAtMs, nowMs - ageMsMax / 2);
+    return nowMs - record.changedAtMs > ageMsMax;
+  }
+
+  #repeat(group: number, due: readonly Pending[]): void {
+    const { records, settings, nowMs } = this.#context;
+    const { mode, active, epoch } = this.#context.role(group);
+    for (const record of due) {
+      record.dueMs = nowMs + repeatMs;
+      // The writer reports it to the node.
+      if (mode === 'active') records.unwritten.add(record);
+    }
+    if (mode === 'active' || active === null || !settings.peers.includes(active)) return;
+    for (let at = 0; at < due.length; at += recordsMax) {
+      const page = due.slice(at, at + recordsMax);
+      this.#peers.sendState([active], page, (_, answer) => {
+        if (answer === null || this.#context.role(group).epoch !== epoch) return;
+        for (const [position, record] of page.entries()) {
+          const isAsSent = !record.isRemoved && !record.isCovered && record.changedAtMs < nowMs;
+          if (isAsSent) this.#onVerdict(record, answer.body[position] ?? Verdict.later, epoch);
+        }
+      });
+    }
+  }
+
+  #onVerdict(record: Pending, verdict: number, epoch: number): void {
+    const { nowMs } = this.#context;
+    if (verdict === Verdict.taken) record.reportedIn = epoch;
+    else if (verdict === Verdict.obsolete) this.drop(record);
+    else if (verdict >= Verdict.originalInUse && nowMs - record.changedAtMs >= conflictMs) {
+      this.drop(record, record.entry === 'present' ? verdict : 0);
+    }
+  }
+}
+
+/** A flow that has expired here may live on elsewhere, so only its close is reported. */
+function isReportable({ entry, phase }: Pending): boolean {
+  return entry === 'deleted' ? phase > TcpState.established : entry !== 'partial';
+}

@@ -1,0 +1,224 @@
+import { FlowCodecError, type FlowFields, FlowKeyProbe } from '@raftwall/flow-table';
+import { TcpState } from '@raftwall/netlink/constants';
+import { copyOfFlow } from '../flows/packed-flows.ts';
+import { type KernelEventCursor, KernelEventKind, type LookupBy } from '../ports.ts';
+import { Alarm } from '../tasks.ts';
+import { readEvents } from '../until.ts';
+import { Arrivals } from './arrivals.ts';
+import { PathEvent } from './channel.ts';
+import { Commits } from './commits.ts';
+import type { PathContext } from './context.ts';
+import { KernelWriter } from './kernel-writer.ts';
+import { LocalEvents } from './local-events.ts';
+import { OneWayFlows } from './one-way-flows.ts';
+import { decodePathMessage, MessageKind, type PathMessage } from './peer-message.ts';
+import { PeerRecords } from './peer-records.ts';
+import { Peers } from './peers.ts';
+import { RecordReader, RecordWriter } from './record-list.ts';
+import { Reports, repeatMs } from './reports.ts';
+import { SyncReplies } from './sync-replies.ts';
+
+type Task = () => Promise<void> | void;
+
+/** Further messages of other firewalls are dropped. They are repeated, or the log brings their flows. */
+const tasksMax = 4_096;
+
+/**
+ * The data path's parts, and the order of their work. A round reads the kernel's events, runs the waiting tasks, writes the kernel, and
+ * answers. Only one round runs at a time, so that packets are the only thing that it can race with.
+ */
+export class Rounds {
+  readonly context: PathContext;
+  readonly peers: Peers;
+  readonly commits: Commits;
+  readonly local: LocalEvents;
+  readonly #reports: Reports;
+  readonly #writer: KernelWriter;
+  readonly #peerRecords: PeerRecords;
+  readonly #oneWay: OneWayFlows;
+  readonly #sync: SyncReplies | null;
+  readonly #arrivals: Arrivals;
+  readonly #alarm: Alarm;
+  readonly #reader = new RecordReader();
+  readonly #found = new RecordWriter();
+  readonly #key = new FlowKeyProbe();
+  #tasks: Task[] = [];
+  #isRunning = false;
+  #isStopped = false;
+
+  constructor(context: PathContext) {
+    const { replyQueue, clock } = context.ports;
+    this.context = context;
+    this.peers = new Peers(context, (bytes) => this.onPeerMessage(bytes));
+    this.commits = new Commits(context);
+    this.#reports = new Reports(context, this.peers);
+    this.local = new LocalEvents(context, this.#reports, (key, kind, entry) => {
+      this.#writer.onEvent(key, kind, entry);
+      if (kind !== KernelEventKind.new) return;
+      this.#oneWay.onNew(key, entry);
+      this.#sync?.onNew(entry);
+    });
+    this.#writer = new KernelWriter(context, (entry, group) => this.local.open(entry, group));
+    this.#peerRecords = new PeerRecords(context, this.commits, this.peers);
+    this.#oneWay = new OneWayFlows(context, this.local);
+    this.#sync = replyQueue ? new SyncReplies(context, replyQueue, this.local, this.peers) : null;
+    this.#arrivals = new Arrivals(context, this.peers, (it) => this.ask(() => this.write(it)));
+    this.#alarm = new Alarm(clock, () => this.sweep());
+  }
+
+  async start(): Promise<void> {
+    const { ports, feed, deadlineMs } = this.context;
+    await ports.kernel.listen({
+      onEvents: (events) => this.#onEvents(events),
+      onExpectation: (kind, it) =>
+        feed.addExpectation(
+          kind === KernelEventKind.destroy ? PathEvent.unexpected : PathEvent.expected,
+          it,
+        ),
+      onMalformed: (messages) => {
+        feed.counts.malformedMessages += messages;
+        feed.flush();
+      },
+      onOverrun: (times) => this.#onOverrun(times),
+    });
+    this.#sync?.gate.listen(deadlineMs, (held) => this.add(() => this.#sync!.onHeld(held)));
+    if (ports.arrivalQueue) this.#arrivals.holdReplies(ports.arrivalQueue);
+    if (ports.refusalQueue) this.#arrivals.holdRefusals(ports.refusalQueue);
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    for (const part of [this.#alarm, this.#sync, this.#arrivals, this.context.feed]) part?.stop();
+  }
+
+  /** The task runs after the events so far, and after earlier tasks. */
+  add(task: Task): void {
+    this.#tasks.push(task);
+    this.#wake();
+  }
+
+  /** The same for a task with a result. */
+  ask<Result>(task: () => Promise<Result>): Promise<Result> {
+    return new Promise((resolve, reject) => this.add(() => task().then(resolve, reject)));
+  }
+
+  sweep(): void {
+    this.add(() => {
+      this.#reports.sweep();
+      // After a failure a resync finds them.
+      return this.#oneWay.check().catch(() => undefined);
+    });
+  }
+
+  onPeerMessage(bytes: Uint8Array): void {
+    if (this.#tasks.length >= tasksMax) this.context.feed.counts.earlyCopiesSkipped += 1;
+    else this.add(() => this.#onMessage(decodePathMessage(bytes)));
+  }
+
+  /** For a task. */
+  async write(commands: Uint8Array): Promise<Int32Array> {
+    if (this.context.records.unwritten.size > 0) await this.#writer.writeRecords();
+    this.#peerRecords.answer();
+    return await this.#writer.writeRows(commands);
+  }
+
+  /** For a task. @returns the entries, tagged with their positions. The value is 1 if an open one is ahead of the log. */
+  async lookUp(
+    keys: Uint8Array,
+    by: LookupBy,
+    isWanted?: (entry: FlowFields) => boolean,
+  ): Promise<Uint8Array> {
+    const { ports, records } = this.context;
+    const flows: FlowFields[] = [];
+    for (const reader = this.#reader.reset(keys); reader.next(); )
+      flows.push(copyOfFlow(reader.flow));
+    if (records.unwritten.size > 0) await this.#writer.writeRecords();
+    this.#found.reset();
+    await ports.kernel.lookup(flows, by, (position, entry) => {
+      const record = records.find(this.#key.set(entry));
+      const isAhead =
+        record?.entry === 'present' && !record.isCovered && record.phase < TcpState.lastAck;
+      if (isWanted?.(entry) ?? true) this.#found.add(entry, position, Number(isAhead));
+    });
+    return this.#found.take();
+  }
+
+  #onMessage(message: PathMessage): Promise<void> | undefined {
+    const { kind, id, from, clock, body } = message;
+    this.context.generations.observe(clock);
+    if (kind === MessageKind.state) this.#peerRecords.onState(message);
+    else if (kind === MessageKind.answer) this.peers.onAnswer(id, from, message);
+    if (kind !== MessageKind.ask) return undefined;
+    // After a failure the packets pass at their deadline.
+    return this.lookUp(body, 'original', (entry) => this.context.groupOf(entry) >= 0).then(
+      (found) => this.peers.answer(message, found),
+      () => undefined,
+    );
+  }
+
+  #onEvents(events: KernelEventCursor): void {
+    if (this.#isStopped) return;
+    this.context.nowMs = this.context.ports.clock.nowMs();
+    while (events.next()) this.local.onEvent(events.kind, events.entry, events.portId);
+    this.#flush();
+    if (this.local.hasPartial) this.#wake();
+  }
+
+  /** The kernel may have lost any entry, so the rows' writes must not be overruled. */
+  #onOverrun(times: number): void {
+    const { records, feed } = this.context;
+    feed.post({ kind: 'overrun', times });
+    if (times > 0) return;
+    this.add(() =>
+      records.forEach((record) => {
+        if (record.isCovered || record.phase > TcpState.established) records.remove(record);
+        else if (record.entry === 'present' && !record.isLocal) records.unwritten.add(record);
+      }),
+    );
+  }
+
+  #wake(): void {
+    if (this.#isRunning || this.#isStopped) return;
+    this.#isRunning = true;
+    // The caller may be reading events, and more tasks may follow.
+    void Promise.resolve().then(() => this.#run());
+  }
+
+  async #run(): Promise<void> {
+    const { ports, records } = this.context;
+    while (!this.#isStopped && (this.#tasks.length > 0 || this.local.hasPartial)) {
+      const tasks = this.#tasks;
+      this.#tasks = [];
+      await readEvents(ports.kernel, ports.clock);
+      this.context.nowMs = ports.clock.nowMs();
+      while (this.local.hasPartial) await this.local.complete();
+      for (const task of tasks) {
+        const work = this.#start(task);
+        if (work !== undefined) await work;
+      }
+      if (records.unwritten.size > 0) await this.#writer.writeRecords();
+      this.#peerRecords.answer();
+      this.#sync?.check();
+      this.#flush();
+    }
+    this.#isRunning = false;
+  }
+
+  #start(task: Task): ReturnType<Task> {
+    try {
+      return task();
+    } catch (error) {
+      // A newer release may send what this one cannot read. The log brings the flows anyway.
+      if (!(error instanceof FlowCodecError)) throw error;
+      this.context.feed.counts.earlyCopiesSkipped += 1;
+    }
+  }
+
+  #flush(): void {
+    const { records, feed, settings, nowMs } = this.context;
+    if (settings.needsLog && records.unsent.size > 0) feed.expedite();
+    this.#reports.send();
+    feed.check(nowMs);
+    this.#alarm.set(records.size > 0 || feed.hasUnreported ? nowMs + repeatMs : this.#oneWay.dueMs);
+  }
+}

@@ -1,0 +1,152 @@
+import { type FlowFields, FlowKeyProbe, FlowRecord } from '@raftwall/flow-table';
+import { isClosingTcp } from '../flows/flow-progress.ts';
+import { isReplied } from '../flows/tcp-tracking.ts';
+import type { ReplyQueue } from '../ports.ts';
+import { Alarm } from '../tasks.ts';
+import { PathEvent, releaseReasons } from './channel.ts';
+import type { PathContext } from './context.ts';
+import type { LocalEvents } from './local-events.ts';
+import { type Held, PacketGate } from './packet-gate.ts';
+import { recordsMax, Verdict } from './peer-message.ts';
+import type { Peers } from './peers.ts';
+import type { Pending } from './pending-records.ts';
+
+type Reason = (typeof releaseReasons)[number];
+
+interface Waiting {
+  readonly record: Pending;
+  /** The firewalls whose kernels have the flow, and those that have not taken it. */
+  readonly takenBy: string[];
+  readonly missedBy: string[];
+  /** When the log is asked to hurry; infinite after that. */
+  urgeAtMs: number;
+}
+
+/** A standby that takes longer may be dead. */
+const patienceMs = 10;
+const zonesRemembered = 65_536;
+
+/**
+ * Mode `sync`: a flow's first reply passes when every ready standby has the flow in its kernel, or when the flow is committed. The kernel
+ * sends no event for a packet that it holds, so the flow is looked up.
+ */
+export class SyncReplies {
+  readonly gate: PacketGate;
+  readonly #context: PathContext;
+  readonly #local: LocalEvents;
+  readonly #peers: Peers;
+  readonly #alarm: Alarm;
+  readonly #waiting = new Map<Held, Waiting>();
+  /** A packet does not show its zone. These are the zones, other than 0, of the newest flows, by tuple. */
+  readonly #zones = new Map<string, number>();
+  readonly #probe = new FlowKeyProbe();
+  readonly #tuple = new FlowRecord();
+
+  constructor(context: PathContext, queue: ReplyQueue, local: LocalEvents, peers: Peers) {
+    const { clock } = context.ports;
+    this.#context = context;
+    this.#local = local;
+    this.#peers = peers;
+    this.#alarm = new Alarm(clock, () => this.check());
+    this.gate = new PacketGate(queue, clock, () => this.check());
+  }
+
+  onNew(entry: FlowFields): void {
+    if (entry.zone === 0 && this.#zones.size === 0) return;
+    this.#tuple.copyKeyFrom(entry);
+    this.#tuple.zone = 0;
+    const name = this.#probe.set(this.#tuple).text();
+    this.#zones.delete(name);
+    if (entry.zone !== 0) this.#zones.set(name, entry.zone);
+    if (this.#zones.size > zonesRemembered) this.#zones.delete(this.#zones.keys().next().value!);
+  }
+
+  /** Call it after the events are read: a later NEW would look like the tuple's next connection. */
+  async onHeld(tuples: readonly Held[]): Promise<void> {
+    const context = this.#context;
+    const found: Waiting[] = [];
+    for (const { name, key } of tuples) key.zone = this.#zones.get(name) ?? 0;
+    const onFound = (position: number, entry: FlowFields): void => {
+      const [held, group] = [tuples[position]!, context.groupOf(entry)];
+      if (held.isDecided || group < 0 || !context.admission.isSync(entry)) return;
+      if (isClosingTcp(entry) || !isReplied(entry)) return;
+      if (context.role(group).isTableFull) {
+        this.#count(entry, 'table-full');
+        return;
+      }
+      const record = this.#local.onHeld(entry, group);
+      const waiting = { record, takenBy: [], missedBy: [], urgeAtMs: context.nowMs + patienceMs };
+      context.records.unsent.delete(record);
+      this.#waiting.set(held, waiting);
+      found.push(waiting);
+    };
+    const keys = tuples.map(({ key }) => key);
+    // After a failure the flows' events have them counted and replicated.
+    await context.ports.kernel.lookup(keys, 'original', onFound).catch(() => undefined);
+    while (found.length > 0)
+      this.#send(found.splice(0, recordsMax).filter((it) => !it.record.isRemoved));
+    this.gate.release(tuples.filter((it) => !this.#waiting.has(it)));
+  }
+
+  /** Call it after answers, commits and new settings. */
+  check(): void {
+    if (this.#waiting.size === 0) return;
+    const { feed, ports } = this.#context;
+    const nowMs = ports.clock.nowMs();
+    const passing: Held[] = [];
+    let isUrgent = false;
+    for (const [held, waiting] of this.#waiting) {
+      const decision = this.#decide(waiting, nowMs >= held.deadlineMs);
+      if (decision === 'wait' && nowMs < waiting.urgeAtMs) this.#alarm.set(waiting.urgeAtMs);
+      else if (decision === 'wait' || decision === 'commit') {
+        const canCommit = waiting.record.openedIn > 0;
+        isUrgent ||= canCommit && waiting.urgeAtMs < Number.POSITIVE_INFINITY;
+        if (canCommit) waiting.urgeAtMs = Number.POSITIVE_INFINITY;
+      } else {
+        if (decision === 'safe') feed.counts.syncProtected += 1;
+        else this.#count(held.key, decision);
+        this.#waiting.delete(held);
+        passing.push(held);
+      }
+    }
+    if (isUrgent) feed.urge();
+    else feed.check(nowMs);
+    this.gate.release(passing);
+  }
+
+  stop(): void {
+    this.#alarm.stop();
+    this.gate.stop();
+  }
+
+  #send(page: readonly Waiting[]): void {
+    const records = page.map(({ record }) => record);
+    this.#peers.sendState(this.#context.settings.peers, records, (from, answer) => {
+      for (let at = 0; at < page.length; at += 1) {
+        const { takenBy, missedBy } = page[at]!;
+        (answer?.body[at] === Verdict.taken ? takenBy : missedBy).push(from);
+      }
+    });
+  }
+
+  #decide(
+    { record, takenBy, missedBy }: Waiting,
+    isLate: boolean,
+  ): 'safe' | 'wait' | 'commit' | Reason {
+    const { standbys, peers, hasQuorum } = this.#context.settings;
+    if (record.isLogged && (record.generation > 0 || record.isCovered)) return 'safe';
+    if (standbys.length > 0 && standbys.every((id) => takenBy.includes(id))) return 'safe';
+    const { mode, isMaster } = this.#context.role(record.group);
+    const mayTake = (id: string): boolean => peers.includes(id) && !missedBy.includes(id);
+    if (!hasQuorum) return 'no-quorum';
+    if (!isLate && standbys.length > 0 && standbys.every(mayTake)) return 'wait';
+    // A MASTER that is not active yet is about to be.
+    if (mode !== 'active' && (isLate || !isMaster)) return 'not-active';
+    return isLate ? 'deadline' : 'commit';
+  }
+
+  #count(flow: FlowFields, reason: Reason): void {
+    this.#context.feed.add(PathEvent.unprotected, flow, releaseReasons.indexOf(reason));
+    this.#context.feed.expedite();
+  }
+}
