@@ -10,12 +10,17 @@ const REGISTER = 1;
 const VERDICT_REGISTER = 0;
 /** The same storage as `REGISTER`, counted in words of 32 bits. */
 const FIRST_WORD = 8;
+const LINK_HEADER = 0;
 const NETWORK_HEADER = 1;
 const TRANSPORT_HEADER = 2;
+const NFT_JUMP = -3;
 const NFT_GOTO = -4;
+const NFT_RETURN = -5;
+const NFT_LIMIT_PKTS = 0;
+const NFT_LIMIT_F_INV = 1;
 const NFT_LOOKUP_F_INV = 1;
 const QUEUE_BYPASS = 1;
-const INTERFACE_NAME_BYTES = 16;
+export const INTERFACE_NAME_BYTES = 16;
 
 export const MetaKey = {
   mark: 3,
@@ -58,8 +63,8 @@ export const u8 = (value: number): Uint8Array => Uint8Array.of(value);
 export const networkU16 = (value: number): Uint8Array => Uint8Array.of(value >> 8, value);
 export const hostU32 = (value: number): Uint8Array => new Uint8Array(Uint32Array.of(value).buffer);
 
-export function meta(key: number): Expression {
-  return expression('meta', REGISTER, key);
+export function meta(key: number, word = 0): Expression {
+  return expression('meta', FIRST_WORD + word, key);
 }
 
 export function ct(key: number, direction?: number): Expression {
@@ -73,6 +78,11 @@ export function transportBytes(offset: number, length: number, word = 0): Expres
 
 export function networkBytes(offset: number, length: number, word: number): Expression {
   return expression('payload', FIRST_WORD + word, NETWORK_HEADER, offset, length);
+}
+
+/** The rule does not match a packet that has no link-layer header. */
+export function linkBytes(offset: number, length: number): Expression {
+  return expression('payload', REGISTER, LINK_HEADER, offset, length);
 }
 
 export function and(mask: Uint8Array): Expression {
@@ -97,6 +107,33 @@ export function change(operation: keyof typeof SetOperation, set: string): Expre
   return expression('dynset', set, null, SetOperation[operation], REGISTER);
 }
 
+/** A token bucket, in packets. */
+export interface Rate {
+  readonly perSecond: number;
+  readonly burst: number;
+}
+
+/** Counts the packet, and matches if the rule's packets exceed the rate. */
+export function exceeds(rate: Rate): Expression {
+  return expression('limit', ...limitOf(rate));
+}
+
+/** The same with one bucket for each key. A new key does not match while the set is full. */
+export function exceedsIn(set: string, rate: Rate): Expression {
+  const limit = ['limit', limitOf(rate)];
+  return expression('dynset', set, null, SetOperation.update, REGISTER, null, null, limit);
+}
+
+function limitOf({ perSecond, burst }: Rate): Attributes {
+  return [networkU64(perSecond), networkU64(1), burst, NFT_LIMIT_PKTS, NFT_LIMIT_F_INV];
+}
+
+function networkU64(value: number): Uint8Array {
+  const bytes = Buffer.alloc(8);
+  bytes.writeBigUInt64BE(BigInt(value));
+  return bytes;
+}
+
 function verdict(...data: Attributes): Expression {
   return expression('immediate', VERDICT_REGISTER, [null, data]);
 }
@@ -104,6 +141,9 @@ function verdict(...data: Attributes): Expression {
 /** Ends this table's chain. The packet still passes every other chain. */
 export const accept: Expression = verdict(1);
 export const drop: Expression = verdict(0);
+/** Continues after the last `jump`. */
+export const leave: Expression = verdict(NFT_RETURN);
+export const jump = (chain: string): Expression => verdict(NFT_JUMP, chain);
 export const goTo = (chain: string): Expression => verdict(NFT_GOTO, chain);
 
 /** `queue to NUMBER bypass`, which needs CONFIG_NFT_QUEUE. */

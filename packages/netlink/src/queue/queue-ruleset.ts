@@ -13,7 +13,15 @@ export interface QueueSelector {
 }
 
 /** Data types of nft(8). */
-export const KeyType = { flowId: 4, ipv4: 7, ipv6: 8, port: 13, mark: 19 } as const;
+export const KeyType = {
+  flowId: 4,
+  ipv4: 7,
+  ipv6: 8,
+  protocol: 12,
+  port: 13,
+  mark: 19,
+  interfaceName: 41,
+} as const;
 
 export interface NftSet {
   readonly name: string;
@@ -53,7 +61,7 @@ export function queueSets(selectors: readonly QueueSelector[]): readonly NftSet[
 
 /** More selectors than this queue every flow: a packet would pass them one by one. */
 const SELECTORS_MAX = 200;
-const NF_INET_LOCAL_OUT = 3;
+export const NF_INET_LOCAL_OUT = 3;
 const NF_INET_POST_ROUTING = 4;
 /** After source NAT, where a reply has the inverse of its flow's original tuple. */
 const HOLD_PRIORITY = 200;
@@ -69,7 +77,7 @@ export const hasProtocol = (protocol: number): Expression[] => [
   nft.meta(MetaKey.protocol),
   is(nft.u8(protocol)),
 ];
-const hasDirection = (direction: number): Expression[] => [
+export const hasDirection = (direction: number): Expression[] => [
   nft.ct(CtKey.direction),
   is(nft.u8(direction)),
 ];
@@ -83,11 +91,20 @@ const isUnreplied = [
   ...[nft.ct(CtKey.status), nft.and(nft.hostU32(ConntrackStatus.seenReply))],
   is(zero),
 ];
+/** The packet's flow was in the table before the packet came. */
+export const isConfirmed = [
+  nft.ct(CtKey.status),
+  nft.and(nft.hostU32(ConntrackStatus.confirmed)),
+  nft.compare('!=', zero),
+];
 /** An ICMP error is related, and not established. */
 const isReply = [
   ...[nft.ct(CtKey.state), nft.and(nft.hostU32(CT_STATE_ESTABLISHED)), nft.compare('!=', zero)],
   ...hasDirection(Direction.reply),
 ];
+const isRouted = [nft.meta(MetaKey.inputInterface), nft.compare('!=', zero)];
+/** In postrouting, a bridged packet has no input interface. Unlike the firewall's own packets, it already has a source MAC address. */
+const isBridged = [nft.linkBytes(6, 6), nft.compare('!=', new Uint8Array(6))];
 const flowId = nft.ct(CtKey.id);
 /** Always 0. nft prints a constant key in a form that it cannot read back. */
 const aliveKey = [nft.meta(MetaKey.mark), nft.and(zero)];
@@ -124,14 +141,14 @@ export function queueChains(
     chain(
       'first_reply',
       [NF_INET_POST_ROUTING, HOLD_PRIORITY],
-      [
-        [nft.meta(MetaKey.inputInterface), is(zero), nft.accept],
-        [...isTcp, ...isSynAck, ...isReply, select],
-        [...isTcp, nft.accept],
-        [...isUnreplied, select],
-        [...isReply, flowId, nft.isIn(unrepliedSet.name), select],
-      ],
+      [isRouted, isBridged].map((it) => [...it, nft.goTo('forwarded')]),
     ),
+    chain('forwarded', null, [
+      [...isTcp, ...isSynAck, ...isReply, select],
+      [...isTcp, nft.accept],
+      [...isUnreplied, select],
+      [...isReply, flowId, nft.isIn(unrepliedSet.name), select],
+    ]),
     chain(
       'select',
       null,
