@@ -25,8 +25,11 @@ const CORE = [
 ];
 /** Whole clusters in memory, without sockets or real timers. */
 const IN_MEMORY = ['packages/replicator/test/unit/**/*.test.ts'];
-/** Several daemons start several times in these. */
-const SLOW_KERNEL = ['packages/{daemon,cli}/test/kernel/{backup,link-local,own-rules,pki}.test.ts'];
+/** Several daemons start several times in these, or they send floods. */
+const SLOW_KERNEL = [
+  'packages/{daemon,cli}/test/kernel/{backup,link-local,own-rules,pki}.test.ts',
+  'packages/netlink/test/kernel/{arrival-budget,held-traffic}.test.ts',
+];
 /** The variants of the test case that run in the gate: they cover the most for their time. */
 const QUICK_LAB = ['testcase/{protocols,helpers,replication-modes}.test.ts', 'deploy/**/*.test.ts'];
 const LOAD = ['testcase/{api-load,churn,overload,standby-stopped,failover-100k}.test.ts'];

@@ -1,6 +1,7 @@
 // One end of a test's traffic: `node peer.mjs ROLE ...`; servers print a line when they listen, clients a row an answer.
 import { createSocket } from 'node:dgram';
 import { connect, createServer } from 'node:net';
+import { setTimeout as delay } from 'node:timers/promises';
 
 const [role, ...words] = process.argv.slice(2);
 
@@ -29,6 +30,26 @@ const roles = {
     // The deadline for an answer that never comes: the test then sees that nothing was printed.
     setTimeout(() => process.exit(0), 2000).unref();
     socket.bind(Number(localPort), send);
+  },
+  /**
+   * udp-send HOST PORT COUNT PER-SECOND [FIRST-PORT]: with a first port, each datagram has its own, and at most 100 are unanswered.
+   * A host such as 10.9.* is another one each time.
+   */
+  async 'udp-send'(host, port, count, perSecond, firstPort) {
+    const shared = createSocket('udp4').unref();
+    const startMs = performance.now();
+    let unanswered = 0;
+    for (let sent = 0; sent < Number(count); sent += 1) {
+      while (unanswered === 100 || sent > ((performance.now() - startMs) * perSecond) / 1000)
+        await delay(1);
+      const socket = firstPort ? createSocket('udp4').bind(Number(firstPort) + sent) : shared;
+      if (firstPort) {
+        unanswered += 1;
+        socket.once('message', () => socket.close(() => unanswered--));
+      }
+      const address = host.replace('*', `${sent >> 8}.${sent & 255}`);
+      await new Promise((resolve) => socket.send('?', Number(port), address, resolve));
+    }
   },
   /** tcp-serve HOST PORT: every question is answered to all connections, so that one may hear of another's. */
   'tcp-serve'(host, port) {
