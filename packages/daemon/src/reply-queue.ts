@@ -11,7 +11,9 @@ import type { Logger } from './logger.ts';
 import { queueSelectors } from './queue-selectors.ts';
 
 const renewMs = QueueRules.leaseMs / 4;
-/** After the rules were installed and still do not act. Each installation drops the packets that are queued, also other programs'. */
+/** A repair also fails if the operator reloads the ruleset during it, so the first few are repeated soon. */
+const quickRepairs = 3;
+/** Between further repairs. One that fails may drop the packets that are queued, also other programs'. */
 const retryMs = 5_000;
 
 const loopbackRemedy = 'The loopback interface must be up, with 127.0.0.1.';
@@ -21,7 +23,7 @@ const remedies: Readonly<Record<string, string>> = {
   ENETUNREACH: loopbackRemedy,
 };
 const kernelRemedy =
-  'The kernel needs the modules nfnetlink_queue, nf_tables and nft_ct, and either nft_queue or nft_compat with xt_NFQUEUE.';
+  'The kernel needs the modules nfnetlink_queue, nf_tables and nft_ct, and either nft_queue or nft_compat with xt_NFQUEUE. replication.asymmetric also needs nft_limit.';
 
 /** Thrown when the configuration asks for the mode `sync` or asymmetric paths, and the kernel cannot hold packets. */
 class SyncUnsupportedError extends Error {
@@ -128,19 +130,23 @@ export class NetlinkReplyQueue {
 
   async #keep(rules: QueueRules): Promise<void> {
     const { signal } = this.#stopping;
+    let failures = 0;
     while (!signal.aborted) {
       const isActing = rules.renew() || (await this.#reinstall(rules));
       if (isActing) this.#rulesError = null;
-      await delay(isActing ? renewMs : retryMs, null, { signal }).catch(() => undefined);
+      failures = isActing ? 0 : failures + 1;
+      await delay(failures < quickRepairs ? renewMs : retryMs, null, { signal }).catch(
+        () => undefined,
+      );
     }
   }
 
   async #reinstall(rules: QueueRules): Promise<boolean> {
     let cause = 'A datagram to 127.0.0.1 does not reach them. Is the loopback interface up?';
-    await rules.install().catch((error: Error) => {
+    const isActing = await rules.repair().catch((error: Error) => {
       cause = error.message;
+      return false;
     });
-    const isActing = rules.renew();
     if (isActing)
       this.#logger.info(
         'The rules that hold packets were missing or changed, and are installed again.',

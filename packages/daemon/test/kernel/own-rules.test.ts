@@ -87,6 +87,17 @@ it.each([{ default: 'sync' }, { asymmetric: true }])(
   },
 );
 
+it('P4 a repair of the table that fails is repeated soon', async () => {
+  await start({ default: 'sync' });
+  // This chain drops the heartbeats, so the repair fails, and replaces the table.
+  shell(`handle() { nft --handle list table inet raftwall | grep ^table; }
+    before=$(handle)
+    nft 'table ip mute { chain out { type filter hook output priority -600; ip protocol udp drop; }; }'
+    while [[ $(handle) == "$before" ]] && ((SECONDS < 20)); do :; done
+    nft 'delete table inet raftwall; delete table ip mute'`);
+  await expect.poll(tables, { timeout: 3_000 * slowdown }).toContain('inet raftwall');
+});
+
 it('H9 IPv6 flows need rules only on a firewall that has had stateful IPv6 rules', async () => {
   await start({ default: 'sync' });
   addFlow('fd01::1', 'fd02::2');

@@ -20,6 +20,7 @@ export const Message = {
   newChain: 3,
   newRule: 6,
   getRules: 7,
+  deleteRules: 8,
   newSet: 9,
   getElements: 13,
   newGeneration: 15,

@@ -29,6 +29,7 @@ import {
 const NLM_F_APPEND = 0x800;
 /** After the netlink header, the nfgenmsg and the header of NFTA_GEN_ID. */
 const GENERATION_OFFSET = 24;
+const NF_ACCEPT = 1;
 const NFTA_RULE_EXPRESSIONS = 4;
 const NFTA_RULE_USERDATA = 7;
 /** User data of each rule: type, length and value. nft does not list this type, so a rule from a saved ruleset lacks it. */
@@ -68,6 +69,7 @@ export class QueueRules {
   readonly #heartbeat: LoopbackSocket;
   readonly #writer = new MessageWriter();
   #ruleCount = 0;
+  #hasStatement = true;
   /** The ruleset's generation when the table last had all its rules. */
   #completeAt: number | null = null;
 
@@ -87,21 +89,34 @@ export class QueueRules {
   }
 
   /**
-   * Replaces the table in one transaction. One call at a time, of this or any other method.
+   * Replaces the table in one transaction. If it existed, the kernel drops the packets in all queues.
+   * One call at a time, of this or any other method.
    *
    * @returns whether it uses nftables' own `queue` statement, and not the xtables target
    * @throws {NetlinkError} If the kernel refuses it; ENOENT means that it lacks a feature.
    */
   async install(): Promise<boolean> {
-    const { queueNumber } = this.#options;
-    let errno = await this.#replace(nft.queue(queueNumber));
-    const hasStatement = errno !== constants.errno.ENOENT;
-    if (!hasStatement) errno = await this.#replace(nft.queueTarget(queueNumber));
+    this.#hasStatement = true;
+    let errno = await this.#load('table');
+    this.#hasStatement = errno !== constants.errno.ENOENT;
+    if (!this.#hasStatement) errno = await this.#load('table');
     if (errno !== 0) throw new NetlinkError(`load the nftables table ${OWN_TABLE}`, errno);
-    return hasStatement;
+    return this.#hasStatement;
   }
 
-  /** Sends a heartbeat. @returns whether the rules act; if not, they have to be installed */
+  /**
+   * Restores the rules after `install`, and sends a heartbeat. It keeps the chains and sets if it can, so no queued packet is dropped.
+   *
+   * @returns whether the rules act
+   * @throws {NetlinkError} As `install`.
+   */
+  async repair(): Promise<boolean> {
+    if ((await this.#load('rules')) === 0 && this.renew()) return true;
+    await this.install();
+    return this.renew();
+  }
+
+  /** Sends a heartbeat. @returns whether the rules act; if not, they have to be repaired */
   renew(): boolean {
     // The heartbeat's own rule drops it.
     const isDropped = !this.#heartbeat.send();
@@ -157,8 +172,9 @@ export class QueueRules {
     return answersOf(this.#socket);
   }
 
-  #replace(queue: nft.Expression): Promise<number> {
-    const { selectors, holdsArrivals } = this.#options;
+  #load(replaced: 'table' | 'rules'): Promise<number> {
+    const { selectors, holdsArrivals, queueNumber } = this.#options;
+    const queue = this.#hasStatement ? nft.queue(queueNumber) : nft.queueTarget(queueNumber);
     const sets = [...queueSets(selectors), ...(holdsArrivals ? arrivalSets : [])];
     const chains = [
       ...queueChains(selectors, this.#heartbeat.port, queue),
@@ -168,11 +184,14 @@ export class QueueRules {
     return this.#transact(() => {
       // Deleting a table that does not exist would fail the transaction.
       this.#add(Message.newTable, [OWN_TABLE]);
-      this.#add(Message.deleteTable, [OWN_TABLE], 0);
-      this.#add(Message.newTable, [OWN_TABLE]);
+      if (replaced === 'table') {
+        this.#add(Message.deleteTable, [OWN_TABLE], 0);
+        this.#add(Message.newTable, [OWN_TABLE]);
+      }
       for (const [id, set] of sets.entries()) this.#addSet(set, id);
       for (const { name, hook } of chains) {
-        this.#add(Message.newChain, [OWN_TABLE, null, name, hook]);
+        this.#add(Message.newChain, [OWN_TABLE, null, name, hook, hook && NF_ACCEPT]);
+        this.#add(Message.deleteRules, [OWN_TABLE, name], 0);
       }
       for (const chain of chains) this.#addRules(chain);
     });

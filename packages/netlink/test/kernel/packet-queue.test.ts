@@ -79,7 +79,7 @@ it("lets the flows pass that an earlier selector excludes, and the firewall's ow
   expect(held).toEqual([]);
 });
 
-it('holds an arriving UDP stream again while it has no flow, and one with replies once a direction', async () => {
+it('P3 holds an arriving UDP stream again while it has no flow, and otherwise once a direction', async () => {
   rules.close();
   const options = { namespace: net.router.path, queueNumber: queue.number };
   rules = new QueueRules({ ...options, selectors: [], holdsArrivals: true });
@@ -89,20 +89,25 @@ it('holds an arriving UDP stream again while it has no flow, and one with replie
   net.router.nft(
     'table ip guard { chain own { type filter hook forward priority 0; udp dport 9 drop; }; }',
   );
-  const counts = { dropped: 0, answered: 0 };
+  net.server.nft(
+    'table ip mute { chain own { type filter hook input priority 0; udp dport 514 drop; }; }',
+  );
+  const counts = { dropped: 0, oneWay: 0, answered: 0 };
+  const streamTo: Record<number, keyof typeof counts> = { 9: 'dropped', 514: 'oneWay' };
   heartbeat = setInterval(() => {
     rules.renew();
     for (const { id, key } of held.splice(0)) {
-      counts[(key!.originalL4 & 0xffff) === 9 ? 'dropped' : 'answered'] += 1;
+      counts[streamTo[key!.originalL4 & 0xffff] ?? 'answered'] += 1;
       queue.accept([id]);
     }
   }, 10);
-  const streams = `exec 3>/dev/udp/10.2.0.2/9 4>/dev/udp/10.2.0.2/5001
-    for _ in {1..6}; do echo >&3; echo >&4; sleep 0.25; done`;
+  const streams = `exec 3>/dev/udp/10.2.0.2/9 4>/dev/udp/10.2.0.2/5001 5>/dev/udp/10.2.0.2/514
+    for _ in {1..6}; do echo >&3; echo >&4; echo >&5; sleep 0.25; done`;
   await promisify(execFile)('ip', ['netns', 'exec', net.client.name, 'bash', '-c', streams]);
   expect(counts.dropped).toBeGreaterThan(1);
   expect(counts.dropped).toBeLessThan(6);
   expect(counts.answered).toBe(2);
+  expect(counts.oneWay).toBe(1);
 });
 
 it('holds nothing when the heartbeats have stopped', async () => {
@@ -134,6 +139,31 @@ it.each(['first_reply', 'select', 'hold', 'released'])(
     expect([rules.renew(), rules.renew()]).toEqual([false, false]);
   },
 );
+
+it('P4 a repair drops no held packet', async () => {
+  const answers = net.client.ask('udp-ask', 'udp4', '4005', '10.2.0.2', '5000');
+  await expect.poll(() => held.length).toBe(1);
+  clearInterval(heartbeat);
+  net.router.nft('flush chain inet raftwall select');
+  expect(await rules.repair()).toBe(true);
+  await release();
+  expect(await answers).toHaveLength(1);
+});
+
+it.each([
+  'delete table inet raftwall',
+  'add table inet raftwall { flags dormant; }',
+  'table inet raftwall { chain foreign { counter; }; }',
+  'table inet raftwall { chain released { policy drop; counter; }; }',
+  'delete table inet raftwall; table inet raftwall { chain released { }; }',
+])('repairs its table after: %s', async (change) => {
+  clearInterval(heartbeat);
+  const list = (): string[] => net.router.run('nft --terse list table inet raftwall').split('\n');
+  const before = list();
+  net.router.nft(change);
+  expect(await rules.repair()).toBe(true);
+  expect(list()).toEqual(before);
+});
 
 it('counts rules that fill many datagrams', async () => {
   clearInterval(heartbeat);

@@ -67,7 +67,12 @@ it('H8 a saved copy is not taken for the installed table', async () => {
     expect(rules.renew()).toBe(true);
     net.router.nft(`${before}\n${net.router.run('nft --stateless list ruleset')}`);
     expect(rules.renew(), before).toBe(false);
-    await rules.install();
+    // The table keeps its handle, so its hooks and the held packets stay.
+    const handle = (): string =>
+      net.router.run('nft --handle list ruleset').match(/handle \d+/)![0];
+    const loaded = handle();
+    expect(await rules.repair()).toBe(true);
+    expect(handle(), before).toBe(loaded);
   }
 });
 
