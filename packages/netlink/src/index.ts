@@ -1,5 +1,6 @@
 export { CommandBatch } from './commands/command-batch.ts';
 export { CommandChannel, type CommandResults } from './commands/command-channel.ts';
+export { CommandSocket } from './commands/command-socket.ts';
 export { ConntrackAttribute } from './conntrack/conntrack-attribute.ts';
 export {
   ConntrackCursor,
@@ -71,4 +72,5 @@ export { withNamespace } from './socket/namespace.ts';
 export { NETLINK_NETFILTER, NETLINK_ROUTE } from './socket/netlink-protocol.ts';
 export { NetlinkSocket, type NetlinkSocketOptions } from './socket/netlink-socket.ts';
 export { limitTcpSegments } from './socket/tcp-segments.ts';
+export { duplicateDescriptor, setTcpUserTimeout } from './socket/tcp-socket.ts';
 export { sendUnixDatagram } from './socket/unix-datagram.ts';

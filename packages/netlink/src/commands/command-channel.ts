@@ -15,8 +15,6 @@ import type { CommandBatch } from './command-batch.ts';
 import { CommandQueue } from './command-queue.ts';
 import type { CommandWorkerData } from './command-worker.ts';
 
-const RECEIVE_TIMEOUT_MS = 100;
-
 /** What the kernel said to a batch. */
 export interface CommandResults {
   readonly firstSequence: number;
@@ -77,7 +75,6 @@ export class CommandChannel {
       receiveBufferBytes: options.receiveBufferBytes,
       // A batch is one datagram: of one beyond the buffer the kernel takes nothing (EMSGSIZE).
       sendBufferBytes: this.#queue.bytesMax,
-      receiveTimeoutMs: RECEIVE_TIMEOUT_MS,
     });
     this.portId = this.#socket.portId;
     this.#queue.sleep(0);

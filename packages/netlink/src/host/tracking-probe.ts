@@ -1,6 +1,7 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { CommandBatch } from '../commands/command-batch.ts';
 import type { CommandChannel } from '../commands/command-channel.ts';
+import type { CommandSocket } from '../commands/command-socket.ts';
 import { ConntrackEntry } from '../conntrack/conntrack-entry.ts';
 import { AF_INET, Protocol } from '../constants.ts';
 import { ChannelClosedError, NetlinkError } from '../errors.ts';
@@ -22,11 +23,11 @@ type SocketPair = readonly [sender: LoopbackSocket, receiver: LoopbackSocket];
  *
  * The table of `QueueRules` enables tracking too, but filters nothing. Once it has been seen, only the operator's rules decide.
  *
- * The entry is deleted by the command thread: ctnetlink has one lock for all namespaces (`nfnl_lock` of nfnetlink.c), which a
+ * The entry is deleted on another thread: ctnetlink has one lock for all namespaces (`nfnl_lock` of nfnetlink.c), which a
  * `conntrack -F` holds for seconds.
  */
 export class TrackingProbe {
-  readonly #commands: CommandChannel;
+  readonly #commands: CommandChannel | CommandSocket;
   readonly #rules: TrackingRules;
   /** null if loopback has no address. */
   readonly #sockets: SocketPair | null;
@@ -41,7 +42,7 @@ export class TrackingProbe {
    */
   constructor(
     family: number,
-    commands: CommandChannel,
+    commands: CommandChannel | CommandSocket,
     options: { namespace?: string | undefined } = {},
   ) {
     this.#sockets = withNamespace(options.namespace, () => openPair(family));
@@ -84,14 +85,19 @@ export class TrackingProbe {
   }
 
   async #leavesEntry(): Promise<boolean> {
-    while (this.#commands.freePlaces === 0) await this.#commands.room();
+    const commands = this.#commands;
+    while ('room' in commands && commands.freePlaces === 0) await commands.room();
     if (this.#closed || this.#sockets === null) return false;
     const [sender, receiver] = this.#sockets;
     if (!sender.send()) return false;
     receiver.drain();
     this.#batch.reset();
     this.#batch.delete(this.#entry);
-    const errno = (await this.#commands.execute(this.#batch)).errnos[0]!;
+    const errnos =
+      'room' in commands
+        ? (await commands.execute(this.#batch)).errnos
+        : await commands.executeInBackground(this.#batch);
+    const errno = errnos[0]!;
     if (errno !== 0 && errno !== ENOENT) throw new NetlinkError('delete of the probe', errno);
     return errno === 0;
   }

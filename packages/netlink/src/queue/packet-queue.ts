@@ -2,6 +2,7 @@ import { constants } from 'node:os';
 import { NetlinkError } from '../errors.ts';
 import { attribute } from '../host/nftables-reader.ts';
 import { DatagramReader, IDLE_RECEIVE_TIMEOUT_MS } from '../reading/datagram-reader.ts';
+import { LoopReader } from '../reading/loop-reader.ts';
 import { MessageWriter } from '../socket/message-writer.ts';
 import {
   MESSAGE_HEADER_BYTES,
@@ -40,6 +41,12 @@ export interface QueuedPacket extends PacketKey {
   readonly id: number;
 }
 
+interface PacketQueueOptions {
+  readonly namespace?: string | undefined;
+  /** Reads on the calling thread's event loop, without a thread of its own. */
+  readonly inline?: boolean;
+}
+
 export interface PacketQueueDependencies {
   /** The kernel holds each packet until `accept` or `drop` names it. */
   readonly onPackets: (packets: QueuedPacket[]) => void;
@@ -50,12 +57,12 @@ export interface PacketQueueDependencies {
 export class PacketQueue {
   readonly number: number;
   readonly #socket: NetlinkSocket;
-  readonly #reader: DatagramReader;
+  readonly #reader: DatagramReader | LoopReader;
   readonly #writer = new MessageWriter();
 
   /** @throws {NetlinkError} EINVAL if the kernel has no NFQUEUE; EPERM without CAP_NET_ADMIN, or if no queue number is free. */
   constructor(
-    { namespace }: { readonly namespace?: string | undefined },
+    { namespace, inline }: PacketQueueOptions,
     { onPackets, onFailure }: PacketQueueDependencies,
   ) {
     this.#socket = new NetlinkSocket({
@@ -69,15 +76,22 @@ export class PacketQueue {
       throw error;
     }
     const onDatagrams = (): void => onPackets(this.#read());
-    this.#reader = new DatagramReader(
-      {
-        script: new URL('../reading/reader-worker.js', import.meta.url),
-        data: { pace: { paceMsMin: 0, paceMsMax: 0, paceEvents: 1 } },
-        ...{ slots: 1024, slotBytes: 1024, batchMax: 256, sliceMs: 3 },
-      },
-      // The packets that overran the socket have passed.
-      { socket: this.#socket, handlers: { onDatagrams, onFailure, onOverrun: () => {} } },
-    );
+    const pace = { paceMsMin: 0, paceMsMax: 0, paceEvents: 1 };
+    // The packets that overran the socket have passed.
+    const parts = {
+      socket: this.#socket,
+      handlers: { onDatagrams, onFailure, onOverrun: () => {} },
+    };
+    this.#reader = inline
+      ? new LoopReader(pace, parts)
+      : new DatagramReader(
+          {
+            script: new URL('../reading/reader-worker.js', import.meta.url),
+            data: { pace },
+            ...{ slots: 1024, slotBytes: 1024, batchMax: 256, sliceMs: 3 },
+          },
+          parts,
+        );
   }
 
   /** Lets packets go on to the next chain, in this order. It is harmless if the kernel has dropped them meanwhile. */

@@ -60,7 +60,8 @@ function keyOfPacket(packet: Buffer): ExpectingFlow | null {
   const [sourceAt, length] = isIpv4 ? [12, 4] : [8, 16];
   const address = (from: number): Uint8Array => {
     const bytes = new Uint8Array(16);
-    packet.copy(bytes, 0, from, from + length);
+    // `copy` would move the array out of V8's heap, which costs more than this loop.
+    for (let at = 0; at < length; at++) bytes[at] = packet[from + at]!;
     return bytes;
   };
   return {

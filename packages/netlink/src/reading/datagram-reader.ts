@@ -54,7 +54,6 @@ export class DatagramReader {
   readonly #options: DatagramReaderOptions;
   readonly #handlers: DatagramReaderHandlers;
   readonly #thread: WorkerThread;
-  #overruns = 0;
   #scheduled = false;
   #reading = false;
   readonly #interrupt = (): void => {
@@ -132,7 +131,7 @@ export class DatagramReader {
 
   #sleepOrGoOn(): void {
     if (this.#ring.sleep()) {
-      this.#reportOverruns();
+      this.#ring.takeOverruns(this.#handlers.onOverrun);
     } else if (!this.#scheduled) {
       this.#scheduled = true;
       setImmediate(() => this.#turn());
@@ -140,7 +139,7 @@ export class DatagramReader {
   }
 
   #batch(): boolean {
-    this.#reportOverruns();
+    this.#ring.takeOverruns(this.#handlers.onOverrun);
     const count = this.#ring.open(this.#options.batchMax);
     if (count === 0) return false;
     this.#reading = true;
@@ -151,14 +150,5 @@ export class DatagramReader {
       this.#ring.release();
     }
     return true;
-  }
-
-  #reportOverruns(): void {
-    const total = this.#ring.overruns();
-    const times = (total - this.#overruns) | 0;
-    const hasEnded = this.#ring.takeLossEnd();
-    this.#overruns = total;
-    if (times !== 0) this.#handlers.onOverrun(times);
-    if (hasEnded) this.#handlers.onOverrun(0);
   }
 }

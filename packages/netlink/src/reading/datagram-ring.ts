@@ -55,6 +55,7 @@ export class DatagramRing implements DatagramSource {
   #isLosing = false;
   /** Reader: losses of whose end it knows. */
   #lossEndsTaken = 0;
+  #overrunsTaken = 0;
 
   constructor(shape: DatagramRingShape) {
     this.shape = shape;
@@ -205,6 +206,12 @@ export class DatagramRing implements DatagramSource {
     if (2 * left <= this.#slots) Atomics.notify(this.#control, RELEASED);
   }
 
+  /** For a thread that is writer and reader: opens what it has received, in place of `publish`, `open` and `release`. */
+  openReceived(count: number): void {
+    this.#cursor = 0;
+    this.#limit = count;
+  }
+
   /** Declares that the reader sleeps. @returns False if something came in meanwhile: then it must not. */
   sleep(): boolean {
     Atomics.store(this.#control, READER_IDLE, 1);
@@ -226,6 +233,16 @@ export class DatagramRing implements DatagramSource {
     if (((Atomics.load(this.#control, RELEASED) - position) | 0) < 0) return false;
     this.#lossEndsTaken = ends;
     return true;
+  }
+
+  /** Reports the overruns since the last call, and then the end of a loss with `times` 0. */
+  takeOverruns(onOverrun: (times: number) => void): void {
+    const total = this.overruns();
+    const times = (total - this.#overrunsTaken) | 0;
+    const hasEnded = this.takeLossEnd();
+    this.#overrunsTaken = total;
+    if (times !== 0) onOverrun(times);
+    if (hasEnded) onOverrun(0);
   }
 
   /** How often the writer waited for the reader so far. */

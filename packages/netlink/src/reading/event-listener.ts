@@ -12,7 +12,12 @@ import {
   NLMSG_NOOP,
 } from '../socket/netlink-protocol.ts';
 import { NetlinkSocket } from '../socket/netlink-socket.ts';
-import { DatagramReader, IDLE_RECEIVE_TIMEOUT_MS } from './datagram-reader.ts';
+import {
+  DatagramReader,
+  type DatagramReaderHandlers,
+  IDLE_RECEIVE_TIMEOUT_MS,
+} from './datagram-reader.ts';
+import { LoopReader } from './loop-reader.ts';
 
 /** Longest event; one with every attribute there is takes about 700 bytes. */
 const EVENT_BYTES_MAX = 1024;
@@ -47,7 +52,7 @@ export interface EventListenerDependencies {
 export class EventListener {
   readonly portId: number;
   readonly #socket: NetlinkSocket;
-  readonly #reader: DatagramReader;
+  readonly #reader: DatagramReader | LoopReader;
   readonly #cursor: ConntrackCursor;
   readonly #dependencies: EventListenerDependencies;
   readonly #barriers = new Map<number, () => void>();
@@ -68,27 +73,28 @@ export class EventListener {
       ...(dependencies.onExpectation ? Object.values(ExpectationGroup) : []),
     ]);
     this.portId = this.#socket.portId;
-    this.#reader = new DatagramReader(
-      {
-        script: new URL('./reader-worker.js', import.meta.url),
-        data: { pace: { paceMsMin, paceMsMax, paceEvents } },
-        slots: options.ringSlots,
-        slotBytes: EVENT_BYTES_MAX,
-        batchMax: options.batchEventsMax,
-        sliceMs: SLICE_MS,
+    const handlers: DatagramReaderHandlers = {
+      onDatagrams: () => this.#onDatagrams(),
+      onOverrun: (times) => {
+        dependencies.metrics?.overruns.inc(times);
+        dependencies.onOverrun(times);
       },
-      {
-        socket: this.#socket,
-        handlers: {
-          onDatagrams: () => this.#onDatagrams(),
-          onOverrun: (times) => {
-            dependencies.metrics?.overruns.inc(times);
-            dependencies.onOverrun(times);
+      onFailure: dependencies.onFailure,
+    };
+    const parts = { socket: this.#socket, handlers };
+    this.#reader = options.inline
+      ? new LoopReader(options, parts)
+      : new DatagramReader(
+          {
+            script: new URL('./reader-worker.js', import.meta.url),
+            data: { pace: { paceMsMin, paceMsMax, paceEvents } },
+            slots: options.ringSlots,
+            slotBytes: EVENT_BYTES_MAX,
+            batchMax: options.batchEventsMax,
+            sliceMs: SLICE_MS,
           },
-          onFailure: dependencies.onFailure,
-        },
-      },
-    );
+          parts,
+        );
     this.#cursor = new ConntrackCursor(this.#reader.source, {
       onControl: (sequence) => this.#onBarrier(sequence),
       ...(dependencies.onExpectation ? { onExpectation: dependencies.onExpectation } : {}),
@@ -105,7 +111,7 @@ export class EventListener {
     return this.#socket.receiveBufferBytes();
   }
 
-  /** Hands over, now, every event that the thread has received. */
+  /** Hands over, now, every event that the thread has received; with `inline`, every event that the kernel has queued. */
   drain(): void {
     this.#reader.drain();
   }

@@ -45,3 +45,26 @@ export function receiveInto(fd: number, ring: DatagramRing, wake: () => void): n
   }
   return 0;
 }
+
+/**
+ * Receives without waiting, and opens the datagrams for reading on this thread. They replace the previous ones.
+ *
+ * @returns How many there are; 0 only if the socket is empty.
+ * @throws {NetlinkError} If receiving fails permanently.
+ */
+export function receiveNow(fd: number, ring: DatagramRing): number {
+  for (;;) {
+    const count = libc.recvmmsg(fd, ring.writeAddress(), ring.shape.slots, MSG_DONTWAIT, 0);
+    if (count >= 0) {
+      ring.openReceived(count);
+      return count;
+    }
+    const errno = lastErrno();
+    if (errno === EAGAIN) {
+      ring.endLoss();
+      return 0;
+    }
+    if (errno === ENOBUFS) ring.reportOverrun();
+    else if (errno !== EINTR) throw new NetlinkError('recvmmsg', errno);
+  }
+}

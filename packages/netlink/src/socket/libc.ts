@@ -63,6 +63,11 @@ export const libc = {
     mode: number,
   ) => number,
   close: library.func('int close(int fd)') as (fd: number) => number,
+  fcntl: library.func('int fcntl(int fd, int command, int value)') as (
+    fd: number,
+    command: number,
+    value: number,
+  ) => number,
   setns: library.func('int setns(int fd, int type)') as (fd: number, type: number) => number,
 };
 
@@ -107,3 +112,16 @@ export function checked(operation: string, result: number): number {
   if (result < 0) throw new NetlinkError(operation, koffi.errno());
   return result;
 }
+
+/** A `uv_poll_t` on the calling thread's event loop. `status` is negative if the descriptor has an error. */
+export interface PollHandle {
+  start(onReadable: (status: number) => void): void;
+  stop(): void;
+  close(): void;
+}
+
+/** koffi's declaration lacks the status. Use it through `ReadWatch`. */
+export const pollReadable = koffi.node.poll as unknown as (
+  fd: number,
+  onReadable: (status: number) => void,
+) => PollHandle;

@@ -15,6 +15,7 @@ const SO_RCVTIMEO = 20;
 const SO_ATTACH_FILTER = 26;
 const SO_SNDBUFFORCE = 32;
 const SO_RCVBUFFORCE = 33;
+const SO_MEMINFO = 55;
 const SO_NETNS_COOKIE = 71;
 const NETLINK_ADD_MEMBERSHIP = 1;
 const NETLINK_CAP_ACK = 10;
@@ -51,6 +52,8 @@ export class NetlinkSocket {
   readonly fd: number;
   /** Port id that the kernel chose: `nlmsg_pid` of events caused through this socket. */
   readonly portId: number;
+  readonly #queued = nativeBytes(4);
+  readonly #queuedLength = integerBytes(4);
   #closed = false;
 
   /** @throws {NetlinkError} If a system call fails; nothing stays open then. */
@@ -82,6 +85,15 @@ export class NetlinkSocket {
     const value = nativeBytes(4);
     this.#getOption('SO_RCVBUF', SO_RCVBUF, value);
     return new DataView(value.buffer).getInt32(0, true);
+  }
+
+  /** The part of the receive buffer that is in use. */
+  queuedBytes(): number {
+    checked(
+      'SO_MEMINFO',
+      libc.getsockopt(this.fd, SOL_SOCKET, SO_MEMINFO, this.#queued, this.#queuedLength),
+    );
+    return new DataView(this.#queued.buffer).getUint32(0, true);
   }
 
   /**
