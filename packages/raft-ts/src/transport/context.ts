@@ -25,6 +25,8 @@ export interface TransportContext {
   /** See `TcpTransportDependencies`. */
   readonly note: () => Uint8Array | undefined;
   readonly onNote: (peer: NodeId, note: Uint8Array) => void;
+  /** A control lane has connected or was lost. */
+  readonly onPeersChanged: () => void;
   readonly metrics: TransportMetrics;
   /** Content of snapshots that is being sent. */
   readonly snapshotBucket: TokenBucket;

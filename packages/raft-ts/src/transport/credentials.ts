@@ -3,9 +3,11 @@ import net from 'node:net';
 import tls from 'node:tls';
 import type { NodeId } from '../core/types.ts';
 import type { Address } from './address.ts';
+import { isCertificateOf } from './certificate.ts';
 import type { TlsFiles } from './options.ts';
 
-interface Pem {
+/** The contents of the `TlsFiles`. */
+export interface Pem {
   readonly ca: string;
   readonly cert: string;
   readonly key: string;
@@ -27,6 +29,10 @@ export class Credentials {
   constructor(files: TlsFiles | null) {
     this.#files = files;
     this.#pem = readPem(files);
+  }
+
+  get pem(): Pem | null {
+    return this.#pem;
   }
 
   /** Reads the files again; connections made from now on use them. Throws and keeps the old ones when they are bad. */
@@ -103,12 +109,6 @@ function readPem(files: TlsFiles | null): Pem | null {
   const pem = { ca: read(files.ca), cert: read(files.cert), key: read(files.key) };
   tls.createSecureContext(pem);
   return pem;
-}
-
-/** Whether a certificate names this member: by its common name, or an alternative DNS name (RFC 5280, 4.2.1.6). */
-export function isCertificateOf(certificate: tls.PeerCertificate, id: NodeId): boolean {
-  const alternative = (certificate.subjectaltname ?? '').split(', ');
-  return certificate.subject?.CN === id || alternative.includes(`DNS:${id}`);
 }
 
 function nameMismatch(certificate: tls.PeerCertificate, id: NodeId): Error | undefined {

@@ -1,5 +1,7 @@
+export type { Address } from './address.ts';
+export { isCertificateOf } from './certificate.ts';
 export { type ConnectionFailure, noteBytesMax, type PeerContact } from './contacts.ts';
-export { isCertificateOf, type SideProtocol } from './credentials.ts';
+export type { Pem, SideProtocol } from './credentials.ts';
 export {
   ListenError,
   PeerRefusedError,
@@ -19,4 +21,5 @@ export {
   type TransportLimits,
 } from './options.ts';
 export { isPeersFileDamaged } from './peers-file.ts';
+export type { ConnectedPeer, SideChannel, SideChannelState } from './side-channel.ts';
 export { TcpTransport, type TcpTransportDependencies } from './tcp-transport.ts';

@@ -37,6 +37,11 @@ export class Lane {
     return this.#outbound?.isReady ?? false;
   }
 
+  /** The peer's hello; null when it is not connected. */
+  get hello(): Hello | null {
+    return this.#hello;
+  }
+
   /** The highest feature level of the peer; null when it is not connected. */
   get featureLevelMax(): number | null {
     return this.#hello?.featureLevels.max ?? null;
@@ -96,7 +101,7 @@ export class Lane {
     this.#outbound = new Outbound(this.#context, destination, {
       onReady: (hello) => {
         this.#failures = 0;
-        this.#hello = hello;
+        this.#setHello(hello);
       },
       // The other end never speaks on this connection, but for its answer to the hello.
       onFrame: (type) => {
@@ -108,12 +113,18 @@ export class Lane {
 
   #onClose(error: Error | null): void {
     this.#outbound = null;
-    this.#hello = null;
+    this.#setHello(null);
     if (this.#isClosed) return;
     // What is refused now will be refused in a moment too. But a peer may be about to learn that this node was added.
     if (error instanceof PeerRefusedError && error.reason !== 'not-member')
       this.#failures = Number.POSITIVE_INFINITY;
     this.#dialLater();
+  }
+
+  #setHello(hello: Hello | null): void {
+    if (hello === this.#hello) return;
+    this.#hello = hello;
+    if (this.#name === 'control') this.#context.onPeersChanged();
   }
 
   #dialLater(): void {

@@ -7,6 +7,7 @@ import { SnapshotNotSentError, type SnapshotSendFailure } from './errors.ts';
 import { directFeatureLevel, snapshotFeatureLevel } from './handshake.ts';
 import { Lane } from './lane.ts';
 import { encodeMessage, isBulk } from './message-codec.ts';
+import type { ConnectedPeer } from './side-channel.ts';
 import type { Shipment } from './snapshot-attempt.ts';
 import { encodeOffer } from './snapshot-codec.ts';
 import { SnapshotSender } from './snapshot-sender.ts';
@@ -40,6 +41,18 @@ export class PeerLink {
   /** Both lanes work: with one of them alone a leader could be elected that cannot replicate. */
   get isReachable(): boolean {
     return this.#control.isReady && this.#bulk.isReady;
+  }
+
+  get connected(): ConnectedPeer | null {
+    const { hello } = this.#control;
+    if (hello === null) return null;
+    const { incarnation, featureLevels } = hello;
+    return {
+      id: this.#peer,
+      address: this.#dialled,
+      incarnation,
+      featureLevelMax: featureLevels.max,
+    };
   }
 
   get takesDirect(): boolean {

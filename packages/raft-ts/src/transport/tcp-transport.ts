@@ -21,6 +21,7 @@ import {
 import { PeerLink } from './peer-link.ts';
 import { PeerRegistry } from './peer-registry.ts';
 import { RefusalLog } from './refusal-log.ts';
+import { type SideChannel, sharePort } from './side-channel.ts';
 import { snapshotChunkBytes } from './snapshot-attempt.ts';
 import type { SnapshotRefusal } from './snapshot-codec.ts';
 import { TokenBucket } from './token-bucket.ts';
@@ -54,6 +55,8 @@ export interface TcpTransportDependencies {
   readonly onListening?: (server: net.Server) => void;
   /** Served only with `tls`. */
   readonly sideProtocol?: SideProtocol | undefined;
+  /** Served with and without `tls`. */
+  readonly sideChannel?: SideChannel | undefined;
   /** The file of known peers cannot be written. */
   readonly onError?: (error: Error) => void;
   readonly metrics?: TransportMetrics | null;
@@ -87,6 +90,8 @@ export class TcpTransport implements Transport {
   #generation: number | null;
   #context: TransportContext | null = null;
   #server: net.Server | null = null;
+  /** Terminates TLS. It is `#server`, unless a side channel shares the port. */
+  #raftServer: net.Server | null = null;
   #checking: NodeJS.Timeout | null = null;
   #receive: (message: Message) => void = () => undefined;
   #onSnapshot: SnapshotOffered | null = null;
@@ -120,12 +125,15 @@ export class TcpTransport implements Transport {
     await this.#registry.load();
     const credentials = new Credentials(this.#options.tls);
     const refusals = new RefusalLog((refusal) => this.#dependencies.onPeerRefused?.(refusal));
-    const server = credentials.listen(
+    const { sideChannel } = this.#dependencies;
+    const { connectTimeoutMs } = this.#options.limits;
+    const raftServer = credentials.listen(
       (socket) => this.#accept(socket),
       (error) => refusals.add('accepted', certificateRefusal(error)),
-      this.#options.limits.connectTimeoutMs,
+      connectTimeoutMs,
       this.#dependencies.sideProtocol,
     );
+    const server = sideChannel ? sharePort(raftServer, sideChannel, connectTimeoutMs) : raftServer;
     server.on('connection', (socket: net.Socket) => {
       this.#sockets.add(socket);
       socket.once('close', () => this.#sockets.delete(socket));
@@ -133,6 +141,7 @@ export class TcpTransport implements Transport {
     await listen(server, this.#options);
     server.on('error', (error) => this.#dependencies.onError?.(error));
     this.#server = server;
+    this.#raftServer = raftServer;
     this.#dependencies.onListening?.(server);
     this.#context = this.#makeContext(credentials, refusals);
     const { idleTimeoutMs } = this.#options.limits;
@@ -231,15 +240,17 @@ export class TcpTransport implements Transport {
 
   /** Reads the TLS files again; on an error the old ones stay in use. Connections that exist go on. */
   reloadTls(): void {
-    this.#context?.credentials.reload(this.#server);
+    this.#context?.credentials.reload(this.#raftServer);
+    this.#updateSideChannel();
   }
 
   async stop(): Promise<void> {
     if (this.#checking !== null) clearInterval(this.#checking);
     this.#checking = null;
-    this.#context = null;
     for (const link of this.#links.values()) link.close();
     this.#links.clear();
+    this.#updateSideChannel();
+    this.#context = null;
     const server = this.#server;
     this.#server = null;
     if (server === null) return;
@@ -271,11 +282,23 @@ export class TcpTransport implements Transport {
         return bytes !== undefined && bytes.length <= noteBytesMax ? bytes : undefined;
       },
       onNote: onNote ?? (() => undefined),
+      onPeersChanged: () => this.#updateSideChannel(),
       metrics: metrics ?? noMetrics,
       snapshotBucket: this.#makeBucket(),
       random: random ?? Math.random,
       onError: onError ?? (() => undefined),
     };
+  }
+
+  #updateSideChannel(): void {
+    if (this.#context === null) return;
+    const { identity, credentials } = this.#context;
+    this.#dependencies.sideChannel?.onChange({
+      id: identity.from,
+      incarnation: identity.incarnation,
+      pem: credentials.pem,
+      peers: [...this.#members.keys()].flatMap((peer) => this.#links.get(peer)?.connected ?? []),
+    });
   }
 
   #makeBucket(): TokenBucket {
