@@ -22,9 +22,12 @@ describe('docs/internals/attributes.md', () => {
   });
 
   it('says of each whether an update carries it, as the code does', () => {
-    const source = readFileSync(join(root, 'packages/daemon/src/netlink-kernel.ts'), 'utf8');
+    const source = readFileSync(
+      join(root, 'packages/daemon/src/data-thread/inject-batch.ts'),
+      'utf8',
+    );
     const changeable = /const changeable =([^;]*);/.exec(source)?.[1] ?? '';
-    const named = [...changeable.matchAll(/FlowAttribute\.(\w+)/g)].map((match) => match[1]);
+    const named = [...changeable.matchAll(/ConntrackAttribute\.(\w+)/g)].map((match) => match[1]);
     const said = rows.filter((cells) => cells[5] === 'yes').map((cells) => cells[1]);
     expect(said.sort()).toEqual(named.sort());
     expect(rows.every((cells) => cells[4] === 'yes')).toBe(true);

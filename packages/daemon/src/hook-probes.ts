@@ -1,7 +1,7 @@
 import {
   AF_INET,
   AF_INET6,
-  type CommandChannel,
+  type CommandSocket,
   NatProbe,
   NetlinkError,
   TrackingProbe,
@@ -15,7 +15,7 @@ export class HookProbes {
   readonly #ipv6: TrackingProbe | null;
   #hadIpv6Rules = false;
 
-  constructor(options: { readonly namespace?: string }, commands: CommandChannel) {
+  constructor(options: { readonly namespace?: string }, commands: CommandSocket) {
     this.#nat = new NatProbe(options);
     this.#ipv4 = openProbe(AF_INET, commands, options.namespace);
     this.#ipv6 = openProbe(AF_INET6, commands, options.namespace);
@@ -45,7 +45,7 @@ export class HookProbes {
 /** null where the family is switched off. */
 function openProbe(
   family: number,
-  commands: CommandChannel,
+  commands: CommandSocket,
   namespace: string | undefined,
 ): TrackingProbe | null {
   try {

@@ -33,11 +33,11 @@ import { replicatedProtocols } from './config/capture-options.ts';
 import { parsePrefix } from './config/ip.ts';
 import type { DaemonConfig } from './config/options.ts';
 import { ADVERT_INTERVAL_MS_DEFAULT, type GroupSelector } from './config/vrrp-options.ts';
+import type { NetlinkKernelOptions } from './data-thread/kernel-options.ts';
 import type { KernelTimeouts } from './kernel-timeouts.ts';
-import type { NetlinkKernelOptions } from './netlink-kernel.ts';
 
 /** A flow in mode `async` is lost with the firewall for as long as its event waits. */
-const promptPace = { paceMsMax: 2 };
+const promptPace = { paceMsMax: 1 };
 
 /** Without an outcome for so long a proposal is sent again; apply tells duplicates (rule A1). */
 const proposalTimeoutMs = 1_500;

@@ -1,5 +1,6 @@
 import { setTimeout as delay, setImmediate } from 'node:timers/promises';
 import { FlowAttribute, type FlowFields, FlowRecord } from '@raftwall/flow-table';
+import { CommandSocket } from '@raftwall/netlink';
 import { ConntrackStatus, ConntrackTcpFlag, Protocol, TcpState } from '@raftwall/netlink/constants';
 import { Random } from 'raft-ts/testing';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
@@ -17,6 +18,7 @@ import {
 import { Connection } from '../../../replicator/src/testing/connection.ts';
 import { ConntrackModel } from '../../../replicator/src/testing/conntrack-model.ts';
 import { SimKernel } from '../../../replicator/src/testing/sim-kernel.ts';
+import type { InjectBatch } from '../../src/data-thread/inject-batch.ts';
 import { NetlinkKernel } from '../../src/netlink-kernel.ts';
 
 const { seenReply, assured, confirmed, sourceNat } = ConntrackStatus;
@@ -29,6 +31,8 @@ const inject = { timeoutSeconds: 700, withStatus: true };
 /** A kernel, and the things that happen to it besides the daemon's requests. */
 interface Subject {
   readonly kernel: Kernel;
+  /** For a kernel whose `execute` blocks, so that the test can watch a batch run. */
+  executeInBackground?(batch: KernelBatch): Promise<Int32Array>;
   /** Deletes all entries, as another program. */
   flush(): void;
   /** Opens a TCP connection from this client port through SNAT, and sends data both ways. */
@@ -102,6 +106,12 @@ async function linux(): Promise<Subject> {
           logger: { warn: () => undefined },
         },
       ),
+      executeInBackground(batch) {
+        const socket = new CommandSocket({ namespace: router.path });
+        return socket
+          .executeInBackground((batch as InjectBatch).commands)
+          .finally(() => socket.close());
+      },
       flush: () => router.run('conntrack -F'),
       async connect(port) {
         router.run('ip addr replace 10.2.0.1/24 dev out');
@@ -381,10 +391,10 @@ describe.each([
       await expect.poll(() => kernel.count()).toBe(0);
       let most = 0;
       for (let round = 0; round < 5_000 && most === 0; round += 1) {
-        const sent = send((batch) => {
-          for (const it of flows) batch.create(it, inject);
-          for (const it of flows) batch.delete(it);
-        });
+        const batch = kernel.newBatch();
+        for (const it of flows) batch.create(it, inject);
+        for (const it of flows) batch.delete(it);
+        const sent = subject.executeInBackground?.(batch) ?? kernel.execute(batch);
         while (!(await Promise.race([sent, setImmediate()]))) most = Math.max(most, kernel.count());
       }
       expect(most).toBeGreaterThan(0);

@@ -110,6 +110,7 @@ describe('NetlinkKernel', () => {
     const flushed = once(spawn('ip', [...inside, 'conntrack', '-F']), 'exit');
     await expect.poll(() => kernel.count(), { interval: 1 }).toBeLessThan(flows);
     const hooks = kernel.hooks();
+    await new Promise(setImmediate);
     const left = kernel.count();
     const [{ ipv4 }] = await Promise.all([hooks, flushed]);
     // The probes have entries of their own.

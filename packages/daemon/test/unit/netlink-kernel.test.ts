@@ -23,14 +23,13 @@ vi.mock('@raftwall/netlink', async (original) => {
       constructor(_options: object, dependencies: Told) {
         told[name] = dependencies;
       }
-      readonly freePlaces = 1;
-      execute(): Promise<object> {
-        return Promise.resolve({ errnos: Int32Array.from(errnos.shift()!) });
+      execute(): Int32Array {
+        return Int32Array.from(errnos.shift()!);
       }
     };
   return {
     ...(await original<object>()),
-    CommandChannel: remember('answers'),
+    CommandSocket: remember('answers'),
     Dumper: remember('dumps'),
     EventListener: remember('events'),
     ConntrackSysctls: class {
