@@ -129,7 +129,7 @@ async function profileRaftwall(
 }
 
 const conditions = [
-  'Both run as installed: conntrackd with real-time priority (SCHED_RR), raftwalld with nice -20 for its main thread and -10 for the others. On a full machine that slows the load down, as the rates that were created show.',
+  'Both run as installed: conntrackd with real-time priority (SCHED_RR), raftwalld with nice -20 for its data thread, -15 for its main thread and -10 for the others. On a full machine that slows the load down, as the rates that were created show.',
   `The load: half TCP connections, half UDP queries, half of both translated; each is created, answered, open for a second and closed, ${eventsPerFlow} kernel events on average. It is made by ctnetlink in the active kernel, at an even pace, by a process that is not counted.`,
   `CPU of a node is user and system time of its daemon from the first flow of a load of ${costedMs / 1000} s until the end of the last one has arrived everywhere, after a warm-up with the same load; of several standbys the mean.`,
   'Kernel to kernel: from the call that makes a flow in the active kernel to the event of that flow in the first standby, one flow at a time in the midst of the load; one that does not come counts as a second.',

@@ -1,4 +1,4 @@
-import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { setPriority } from 'node:os';
 import { join } from 'node:path';
 import { Cluster, type ClusterOptions, type Firewall, waitFor } from '@raftwall/lab';
@@ -7,7 +7,7 @@ import type { Side, SideNode } from './side.ts';
 
 const settleMs = 60_000;
 /** As in `raftwalld.service`. conntrackd gives itself real-time priority. */
-const nice = { mainThread: -20, otherThreads: -10 } as const;
+const nice = { dataThread: -20, mainThread: -15, otherThreads: -10 } as const;
 
 /** raftwall on three firewalls with keepalived, in mode `follow`. */
 export class RaftwallSide implements Side {
@@ -93,7 +93,9 @@ export class RaftwallSide implements Side {
 /** Gives a process the priority of raftwalld's service. On Linux each thread has its own. */
 export function prefer(pid: number): void {
   for (const thread of readdirSync(`/proc/${pid}/task`).map(Number)) {
-    setPriority(thread, thread === pid ? nice.mainThread : nice.otherThreads);
+    const name = readFileSync(`/proc/${pid}/task/${thread}/comm`, 'utf8').trim();
+    if (name === 'raftwall-data') setPriority(thread, nice.dataThread);
+    else setPriority(thread, thread === pid ? nice.mainThread : nice.otherThreads);
   }
 }
 

@@ -182,7 +182,11 @@ vrrp:
     const pid = daemonPid();
     run('env', `MAINPID=${pid}`, 'sh', '-ec', unit.all('ExecStartPost').flatMap(asRoot).join('\n'));
     const threads = readdirSync(`/proc/${pid}/task`).map(Number);
-    expect(threads.filter((it) => getPriority(it) < Number(unit.one('Nice')))).toEqual([pid]);
+    const data = threads.filter(
+      (it) => readFileSync(`/proc/${it}/comm`, 'utf8') === 'raftwall-data\n',
+    );
+    expect(threads.filter((it) => getPriority(it) < getPriority(pid))).toEqual(data);
+    expect(getPriority(pid)).toBeLessThan(Number(unit.one('Nice')));
     run('ip', '-n', namespace, 'address', 'add', '192.0.2.1/32', 'dev', 'lo');
     appendFileSync(`${directory}/state/keepalived/fifo`, 'GROUP "G1" MASTER 100\n');
     await expect.poll(status, wait).toMatchObject({ active: 'a' });

@@ -122,7 +122,7 @@ it('the manual setup gives a cluster too; under the unit, the mode sync, the pri
   const { sync } = (await site.on(holder).status()) as { sync: { protected: number } };
   expect(sync.protected).toBeGreaterThan(0);
   const nice = 'ps -o ni= -p "$(systemctl show --value -p MainPID raftwalld)"';
-  expect((await site.on(holder).run(nice)).trim()).toBe('-20');
+  expect((await site.on(holder).run(nice)).trim()).toBe('-15');
   await expectReload(site.on(holder));
   await expectDifference(site.on(holder));
   await expectSurvival(site, traffic, holder);

@@ -1,0 +1,127 @@
+import { writeFileSync } from 'node:fs';
+import { parentPort, workerData } from 'node:worker_threads';
+import type { ArrivalQueue, Clock, ReplyQueue } from '@raftwall/replicator';
+import { PeerLinks } from './peer-links.ts';
+import { ThreadKernel } from './thread-kernel.ts';
+import type {
+  FromThread,
+  Request,
+  ThreadData,
+  ThreadOptions,
+  ToThread,
+} from './thread-messages.ts';
+import { ThreadQueue } from './thread-queue.ts';
+
+/** The I/O of the data thread. */
+export interface EnginePorts<Out> {
+  readonly kernel: ThreadKernel;
+  /** It shows the same time as the main thread's. */
+  readonly clock: Required<Clock>;
+  readonly replyQueue: ReplyQueue | null;
+  readonly arrivalQueue: ArrivalQueue | null;
+  readonly refusalQueue: ReplyQueue | null;
+  /** See `PeerLinks.send`. */
+  readonly sendToPeer: (to: string, bytes: Uint8Array) => boolean;
+  /** Sends a structured clone to the main thread. */
+  readonly post: (message: Out) => void;
+}
+
+/** The logic of the data thread. An exception or an unhandled rejection ends the thread. */
+export interface Engine<In> {
+  onMessage(message: In): void;
+  onPeerMessage(from: string, bytes: Uint8Array): void;
+  /** The last chance to release held packets. */
+  stop?(): void;
+}
+
+const clock: Required<Clock> = {
+  nowMs: () => performance.now(),
+  setTimer: (delayMs, callback) => {
+    const timer = setTimeout(callback, delayMs);
+    return () => clearTimeout(timer);
+  },
+  defer: (callback) => void setImmediate(callback),
+};
+
+/** The body of the script that a `DataThread` starts. `makeEngine` also gets `ThreadOptions.engine`. */
+export function runDataThread<In, Out>(
+  makeEngine: (ports: EnginePorts<Out>, options: unknown) => Engine<In>,
+): void {
+  const options = workerData as ThreadData;
+  process.on('exit', () => {
+    Atomics.store(options.closed, 0, 1);
+    Atomics.notify(options.closed, 0);
+  });
+  nameThread();
+  const kernel = new ThreadKernel(options.kernel, {
+    onFailure,
+    onListening: (eventBufferBytes) => post({ kind: 'listening', eventBufferBytes }),
+  });
+  // Node.js closes only its own sockets with the thread.
+  process.prependListener('exit', () => void kernel.close());
+  const links = new PeerLinks({
+    onMessage: (from, bytes) => engine.onPeerMessage(from, bytes),
+    onChange: (peers) => post({ kind: 'linked', peers }),
+  });
+  const ports: EnginePorts<Out> = {
+    kernel,
+    clock,
+    ...openQueues(options),
+    sendToPeer: (to, bytes) => links.send(to, bytes),
+    post: (message) => post({ kind: 'engine', message }),
+  };
+  const engine = makeEngine(ports, options.engine);
+  const serve = async (request: Request): Promise<void> => {
+    if (request.kind === 'accept') links.accept(request.fd);
+    else if (request.kind === 'filter') await kernel.setEventFilter(request.filter);
+  };
+  parentPort!.on('message', (it: ToThread) => {
+    if (it.kind === 'engine') engine.onMessage(it.message as In);
+    else if (it.kind === 'links') links.update(it.state);
+    else if (it.kind === 'request') {
+      const done = (error: Error | null): void => post({ kind: 'done', id: it.id, error });
+      serve(it.request).then(() => done(null), done);
+    } else {
+      engine.stop?.();
+      // In a worker this ends only the thread.
+      setImmediate(() => process.exit());
+    }
+  });
+}
+
+function openQueues({
+  kernel,
+  holdsReplies,
+  holdsArrivals,
+}: ThreadOptions): Pick<EnginePorts<never>, 'replyQueue' | 'arrivalQueue' | 'refusalQueue'> {
+  if (!holdsReplies && !holdsArrivals)
+    return { replyQueue: null, arrivalQueue: null, refusalQueue: null };
+  const queue = new ThreadQueue(kernel.namespace, onFailure);
+  process.prependListener('exit', () => queue.close());
+  post({ kind: 'queue', number: queue.number });
+  return {
+    replyQueue: holdsReplies ? queue.portOf('reply') : null,
+    arrivalQueue: holdsArrivals ? queue.portOf('arrival') : null,
+    refusalQueue: holdsArrivals ? queue.portOf('refusal') : null,
+  };
+}
+
+/** raftwalld may not raise priorities, so the systemd unit finds the thread by this name. */
+function nameThread(): void {
+  try {
+    writeFileSync('/proc/thread-self/comm', 'raftwall-data');
+  } catch {
+    // The thread keeps the priority of the others.
+  }
+}
+
+function post(message: FromThread): void {
+  parentPort!.postMessage(message);
+}
+
+/** Throws where the engine cannot catch it. */
+function onFailure(error: Error): void {
+  process.nextTick(() => {
+    throw error;
+  });
+}
