@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Makes this machine able to build raftwall and to run its lab: Debian packages, npm packages, the
 # build, and a look at what the kernel can do. It may be run again at any time.
-# With --demo it prepares only what the demo needs, and works without root.
+# With --demo it prepares only what the demo needs, and works without root. --bench adds the benchmarks' programs.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -19,6 +19,7 @@ TESTS=(
   systemd-analyze=systemd strace=strace lintian=lintian groff=groff-base mmdebstrap=mmdebstrap shellcheck=shellcheck
   dpkg-deb=dpkg adduser=adduser rpmbuild=rpm rpmlint=rpmlint secilc=secilc systemd-nspawn=systemd-container
 )
+BENCH=(wrk=wrk nginx=nginx-light)
 PATH="$PATH:/usr/sbin:/sbin"
 
 check_node
@@ -27,6 +28,7 @@ if [[ ${1:-} == --demo ]]; then
 else
   [[ $(id -u) -eq 0 ]] || fail 'root is needed: the lab makes network namespaces (run it with sudo)'
   install_packages "${DEMO[@]}" "${TESTS[@]}"
+  if [[ ${1:-} == --bench ]]; then install_packages "${BENCH[@]}"; fi
 fi
 if [[ -w /run ]]; then bash scripts/check-kernel.sh; else bash scripts/without-root.sh bash scripts/check-kernel.sh; fi
 if [[ -w . ]]; then
