@@ -1,62 +1,72 @@
-import { benchApi } from './api-bench.ts';
-import { benchCheckpoint } from './checkpoint-bench.ts';
-import { benchChecks } from './checks-bench.ts';
+import type { Benchmark } from './benchmark.ts';
+import { benchmarks, mainBenchmarks } from './benchmarks/all.ts';
 import { benchCli } from './cli-bench.ts';
-import { benchCodec } from './codec-bench.ts';
-import { benchBurst } from './conntrackd/burst-bench.ts';
-import { benchConntrackd } from './conntrackd/conntrackd-bench.ts';
-import { benchCrash } from './conntrackd/crash-bench.ts';
-import { benchDisk } from './conntrackd/disk-bench.ts';
-import { benchIdle } from './conntrackd/idle-bench.ts';
-import { benchRouted } from './conntrackd/routed-bench.ts';
-import { benchShortFlows } from './conntrackd/short-flows-bench.ts';
-import { benchTakeover } from './conntrackd/takeover-bench.ts';
-import { benchEtcd } from './etcd/etcd-bench.ts';
-import { benchJoin } from './many-flows/join-bench.ts';
-import { benchKernelGrowth } from './many-flows/kernel-growth-bench.ts';
-import { benchMemory } from './many-flows/memory-bench.ts';
-import { benchRestart } from './many-flows/restart-bench.ts';
-import { benchGrowth } from './pipeline/growth-bench.ts';
-import { benchPipeline } from './pipeline/pipeline-bench.ts';
-import { benchUpkeep } from './pipeline/upkeep-bench.ts';
-import { benchRaft } from './raft-bench.ts';
+import { raiseKernelCapacity } from './load/kernel-capacity.ts';
+import { parseOptions, type Request } from './options.ts';
 import { checkRegressions, writeBaseline } from './regression/check.ts';
-import { benchTable } from './table-bench.ts';
+import { machineFacts } from './report/machine.ts';
+import { tableOf } from './report/page.ts';
+import { recordResults } from './report/results.ts';
+import { runInTurns } from './run.ts';
 
-/** Each takes the options behind the names. */
-const benches: Record<string, (options: readonly string[]) => void | Promise<void>> = {
-  api: benchApi,
-  baseline: writeBaseline,
-  burst: benchBurst,
-  check: checkRegressions,
-  checkpoint: benchCheckpoint,
-  checks: benchChecks,
-  cli: benchCli,
-  codec: benchCodec,
-  conntrackd: benchConntrackd,
-  crash: benchCrash,
-  disk: benchDisk,
-  etcd: benchEtcd,
-  idle: benchIdle,
-  join: benchJoin,
-  'kernel-growth': benchKernelGrowth,
-  memory: benchMemory,
-  growth: benchGrowth,
-  pipeline: benchPipeline,
-  raft: benchRaft,
-  restart: benchRestart,
-  routed: benchRouted,
-  'short-flows': benchShortFlows,
-  table: benchTable,
-  takeover: benchTakeover,
-  upkeep: benchUpkeep,
-};
+/** Three members and one that joins. */
+const kernelsMax = 4;
+
+const tools = new Map<string, (options: readonly string[]) => void | Promise<void>>([
+  ['page', () => recordResults(benchmarks, {})],
+  ['cli', benchCli],
+  ['check', checkRegressions],
+  ['baseline', writeBaseline],
+]);
+
+const usage = `usage: npm run bench -w bench -- NAME... [options]
+Names: all, ${[...benchmarks.map(({ name }) => name), ...tools.keys()].join(', ')}.
+packages/bench/README.md lists the options.`;
+
+async function run(benchmark: Benchmark, request: Request): Promise<void> {
+  const flows = request.flows ?? benchmark.flows;
+  const restoreKernel = flows === undefined ? null : raiseKernelCapacity(flows, kernelsMax);
+  try {
+    // The lab keeps its data there.
+    const machine = machineFacts('/var/tmp');
+    const samples = await runInTurns(benchmark, request);
+    const measured = benchmark.rows.filter(
+      ({ side = 'raftwall', key }) => samples[side]?.[0]?.[key] !== undefined,
+    );
+    if (measured.length > 0)
+      console.log(`\n${tableOf({ ...benchmark, rows: measured }, samples)}\n`);
+    if (!request.isRecorded) return;
+    recordResults(benchmarks, { [benchmark.name]: { machine, runs: request.runs, samples } });
+  } finally {
+    restoreKernel?.();
+  }
+}
+
+/** Exits on a usage error, before anything is measured. */
+function parse(args: readonly string[]): (readonly [Benchmark, Request])[] {
+  const firstOption = args.findIndex((arg) => arg.startsWith('--'));
+  const names = firstOption < 0 ? args : args.slice(0, firstOption);
+  try {
+    if (names.length === 0) throw new Error('Name a benchmark.');
+    return names.flatMap((name) => {
+      const chosen = name === 'all' ? mainBenchmarks : benchmarks.filter((it) => it.name === name);
+      if (chosen.length === 0) throw new Error(`There is no benchmark ${name}.`);
+      return chosen.map((it) => [it, parseOptions(it, args.slice(names.length))] as const);
+    });
+  } catch (error) {
+    console.error(`${(error as Error).message}\n${usage}`);
+    process.exit(2);
+  }
+}
+
 const args = process.argv.slice(2);
-const firstOption = args.findIndex((arg) => arg.startsWith('--'));
-const names = firstOption < 0 ? args : args.slice(0, firstOption);
-const options = args.slice(names.length);
-const unknown = names.filter((name) => !benches[name]);
-if (names.length === 0 || unknown.length > 0) {
-  console.error(`usage: npm run bench -w bench -- ${Object.keys(benches).join('|')} [options]`);
-  process.exitCode = 2;
-} else for (const name of names) await benches[name]!(options);
+const tool = tools.get(args[0] ?? '');
+if (tool !== undefined) await tool(args.slice(1));
+else {
+  for (const [benchmark, request] of parse(args)) {
+    await run(benchmark, request).catch((error: unknown) => {
+      console.error(`${benchmark.name} failed, and its rows are unchanged:`, error);
+      process.exitCode = 1;
+    });
+  }
+}

@@ -20,7 +20,7 @@ export interface ConnectionsReport {
   readonly failed: number;
 }
 
-export const retransmissionMsMin = 200;
+const retransmissionMsMin = 200;
 
 export async function runConnections(load: ConnectionLoad): Promise<ConnectionsReport> {
   const visits: Promise<Visit>[] = [];

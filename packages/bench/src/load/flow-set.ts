@@ -1,4 +1,4 @@
-import { ConntrackStatus, Dumper } from '@raftwall/netlink';
+import { type ConntrackEntry, ConntrackStatus, Dumper } from '@raftwall/netlink';
 import { flowNumber } from './flow-plan.ts';
 
 /** Numbers of flows of the load, as bits. */
@@ -47,15 +47,28 @@ export class FlowSet {
 }
 
 /** The flows of the load that a kernel has and that have seen a reply: others need not be replicated. */
-export async function repliedFlows(namespace: string): Promise<FlowSet> {
+export function repliedFlows(namespace: string): Promise<FlowSet> {
+  return dumpFlows(namespace, (entry) =>
+    isReplied(entry) ? flowNumber(entry.originalSource, entry.originalL4 >>> 16) : -1,
+  );
+}
+
+export function isReplied({ status }: ConntrackEntry): boolean {
+  return (status & ConntrackStatus.seenReply) !== 0;
+}
+
+/** The entries of a kernel by their numbers. A negative number leaves the entry out. */
+export async function dumpFlows(
+  namespace: string,
+  numberOf: (entry: ConntrackEntry) => number,
+): Promise<FlowSet> {
   const found = new FlowSet();
   const dumper = new Dumper({ namespace }, { metrics: null });
   try {
     await dumper.dump({}, (cursor) => {
       while (cursor.next()) {
-        const { originalSource, originalL4, status } = cursor.entry;
-        const number = flowNumber(originalSource, originalL4 >>> 16);
-        if (number >= 0 && (status & ConntrackStatus.seenReply) !== 0) found.add(number);
+        const number = numberOf(cursor.entry);
+        if (number >= 0) found.add(number);
       }
     });
   } finally {

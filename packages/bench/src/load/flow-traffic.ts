@@ -44,11 +44,6 @@ export class FlowTraffic {
     await this.#process.ask<'finish'>({ kind: 'finish' });
   }
 
-  /** Ends flows that were created to stay open. */
-  async clear(): Promise<void> {
-    await this.#process.ask<'clear'>({ kind: 'clear' });
-  }
-
   end(): Promise<void> {
     return this.#process.end();
   }

@@ -18,10 +18,14 @@ export function raiseKernelCapacity(entriesPerNode: number, nodes: number): () =
   writeFileSync(paths.buckets, String(Math.max(before.buckets, entriesPerNode * nodes)));
   // It follows the buckets by itself, and would be too low.
   writeFileSync(paths.entries, String(Math.max(before.entries, 2 * entriesPerNode)));
-  return () => {
+  const restore = (): void => {
+    process.off('exit', restore);
     writeFileSync(paths.buckets, String(before.buckets));
     writeFileSync(paths.entries, String(before.entries));
   };
+  // The lab exits the process on SIGINT.
+  process.on('exit', restore);
+  return restore;
 }
 
 /** Buckets of the conntrack table: figures of many flows depend on it. null: this kernel has none. */

@@ -23,12 +23,6 @@ export class LatencyHistogram {
     this.#maxMs = Math.max(this.#maxMs, ms);
   }
 
-  clear(): void {
-    this.#counts.fill(0);
-    this.#count = 0;
-    this.#maxMs = 0;
-  }
-
   summary(): LatencySummary {
     return { p50Ms: this.#quantile(0.5), p99Ms: this.#quantile(0.99), maxMs: this.#maxMs };
   }

@@ -1,3 +1,4 @@
+import { setPriority } from 'node:os';
 import {
   ConntrackCursor,
   ConntrackEntry,
@@ -18,7 +19,7 @@ import type { ProbeAnswer, ProbeRequest } from './traffic-messages.ts';
  * Process of its own that measures how long a flow takes from one kernel into another: it makes a flow in the first one and
  * sleeps in the second one's event socket. Arguments: paths of both network namespaces.
  */
-const pauseMs = 50;
+const pauseMs = 5;
 const probeTimeoutMs = 1000;
 const [activePath, standbyPath] = process.argv.slice(2) as [string, string];
 /** The load's own sources: they never reach the socket. */
@@ -84,6 +85,8 @@ async function run(durationMs: number): Promise<ProbeAnswer> {
   return { kind: 'probe', latency: latency.summary() };
 }
 
+// Below the daemons' priority, the probe would measure its own wait for a core.
+setPriority(-20);
 process.on('message', ({ durationMs }: ProbeRequest) => {
   void run(durationMs)
     .catch((error): ProbeAnswer => ({ kind: 'failed', message: String(error) }))

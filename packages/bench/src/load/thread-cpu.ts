@@ -1,4 +1,5 @@
 import { readdirSync, readFileSync } from 'node:fs';
+import { getPriority } from 'node:os';
 import { cpuUsIn } from './process-cpu.ts';
 
 /** Microseconds of CPU that each thread of a process has used, by thread id; a thread that has ended is left out. */
@@ -14,6 +15,19 @@ function usageOf(pid: number, thread: string): readonly (readonly [number, numbe
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return [];
     throw error;
   }
+}
+
+/** The CPU of the busiest threads since `before`. Threads are numbered in the order of their ids. */
+export function threadsText(pid: number, before: ReadonlyMap<number, number>): string {
+  const after = threadCpuUs(pid);
+  const ids = [...after.keys()].sort((left, right) => left - right);
+  return busiestThreads(before, after, 6)
+    .filter(({ us }) => us > 0)
+    .map(({ thread, us }) => {
+      const name = thread === pid ? 'main' : `#${ids.indexOf(thread)}`;
+      return `${name} ${us / 1000} ms (nice ${getPriority(thread)})`;
+    })
+    .join(', ');
 }
 
 /** What the busiest threads have used since, most first. */

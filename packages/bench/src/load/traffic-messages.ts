@@ -4,13 +4,12 @@ import type { LatencySummary } from './latency.ts';
 /** What a process of the load is asked for. */
 export type TrafficRequest =
   | { readonly kind: 'create'; readonly pace: FlowPace }
-  | { readonly kind: 'finish' }
-  | { readonly kind: 'clear' };
+  | { readonly kind: 'finish' };
 
 /** What it answers; `failed` to anything. */
 export type TrafficAnswer =
   | { readonly kind: 'create'; readonly result: TrafficResult }
-  | { readonly kind: 'finish' | 'clear' }
+  | { readonly kind: 'finish' }
   | { readonly kind: 'failed'; readonly message: string };
 
 /** How a load went. */

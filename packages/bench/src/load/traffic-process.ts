@@ -14,7 +14,6 @@ class TrafficSource {
   readonly #writer: KernelWriter;
   readonly #entry = new ConntrackEntry();
   #schedule: FlowSchedule | null = null;
-  #pace: FlowPace | null = null;
   /** Of the schedule's own clock, which stands still between `create` and `finish`. */
   #elapsedMs = 0;
 
@@ -25,7 +24,6 @@ class TrafficSource {
   /** Until the last flow is created, and open if it is to stay so; those that are due to close meanwhile are closed. */
   async create(pace: FlowPace): Promise<TrafficResult> {
     const schedule = new FlowSchedule(pace);
-    this.#pace = pace;
     this.#schedule = schedule;
     this.#elapsedMs = 0;
     const refusedBefore = this.#writer.refused;
@@ -38,20 +36,6 @@ class TrafficSource {
   /** Until every flow has taken its last step. */
   async finish(): Promise<void> {
     await this.#play(() => this.#schedule?.isDone ?? true);
-  }
-
-  /** Ends flows that were to stay open, at the pace at which they were created. */
-  async clear(): Promise<void> {
-    const { flowsPerSecond, first, flows } = this.#pace!;
-    const perTick = Math.ceil((flowsPerSecond * tickMs) / 1000);
-    for (let done = 0; done < flows; done += perTick) {
-      for (let at = done; at < Math.min(flows, done + perTick); at += 1) {
-        fillFlow(first + at, this.#entry);
-        this.#writer.delete(this.#entry);
-      }
-      this.#writer.flush();
-      await sleep(tickMs);
-    }
   }
 
   async #play(isOver: () => boolean): Promise<void> {
@@ -81,7 +65,7 @@ const source = new TrafficSource(process.argv[2]!);
 async function answerTo(request: TrafficRequest): Promise<TrafficAnswer> {
   if (request.kind === 'create')
     return { kind: 'create', result: await source.create(request.pace) };
-  await source[request.kind]();
+  await source.finish();
   return { kind: request.kind };
 }
 

@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { buildOlderTree } from '@raftwall/lab';
-import { benchmarksDirectory } from '../report/comparison.ts';
 import { commitOf } from '../report/machine.ts';
+import { benchmarksDirectory } from '../report/results.ts';
 import { type Baseline, judgeInPairs, type Measure, type Verdict } from './judgement.ts';
 import { workloads } from './workloads.ts';
 

@@ -1,4 +1,8 @@
-import { cpuNs } from '../measure.ts';
+/** Nanoseconds of CPU that this process has used: on a shared machine the only time that repeats. */
+export function cpuNs(): number {
+  const { user, system } = process.cpuUsage();
+  return 1000 * (user + system);
+}
 
 /** More than a processor's own cache, as a table of flows is; and what stays in the innermost one, as a codec's data does. */
 const words = {

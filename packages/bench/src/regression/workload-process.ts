@@ -6,11 +6,11 @@ const warmUpRounds = 2;
 const rounds = 11;
 
 /** Median of its cost in steps of the reference, which is measured before and after each round of it. */
-async function ratioOf({ bound, run }: Workload): Promise<number> {
+function ratioOf({ bound, run }: Workload): number {
   const ratios: number[] = [];
   for (let round = 0; round < warmUpRounds + rounds; round += 1) {
     const before = referenceNs(bound);
-    const ns = await run();
+    const ns = run();
     const ratio = (2 * ns) / (before + referenceNs(bound));
     // The first ones are the compiler's.
     if (round >= warmUpRounds) ratios.push(ratio);
@@ -21,7 +21,6 @@ async function ratioOf({ bound, run }: Workload): Promise<number> {
 const name = process.argv[2] ?? '';
 const make = workloads.get(name);
 if (make === undefined) throw new Error(`there is no workload '${name}'`);
-const workload = await make();
-const ratio = await ratioOf(workload);
-await workload.close?.();
+const workload = make();
+const ratio = ratioOf(workload);
 process.send!(ratio, () => process.exit());

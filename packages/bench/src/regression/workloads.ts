@@ -1,24 +1,15 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { FlowRecord, FlowTable, OperationReader, OperationWriter } from '@raftwall/flow-table';
-import { freeAddress } from '../load/free-address.ts';
-import { cpuNs } from '../measure.ts';
-import { Load } from '../pipeline/load.ts';
-import { openMember } from '../pipeline/member-parts.ts';
-import { SyntheticEvents } from '../pipeline/synthetic-events.ts';
-import { fillSample } from '../sample-flows.ts';
-import type { Bound } from './reference.ts';
+import { type Bound, cpuNs } from './reference.ts';
+import { fillSample } from './sample-flows.ts';
 
 /** Work whose cost is watched. */
 export interface Workload {
   readonly bound: Bound;
   /** CPU nanoseconds of one item. */
-  readonly run: () => number | Promise<number>;
-  readonly close?: () => Promise<void>;
+  readonly run: () => number;
 }
 
-type Make = () => Workload | Promise<Workload>;
+type Make = () => Workload;
 
 const batch = 1000;
 const codecRounds = 200;
@@ -93,44 +84,6 @@ function codecWorkload(kind: 'encode' | 'decode'): Workload {
   return { bound: 'arithmetic', run };
 }
 
-function eventWorkload(): Workload {
-  const count = 4096;
-  const events = new SyntheticEvents(count);
-  for (let number = 0; number < count; number += 1) events.push('answered', number);
-  const run = perItem(count * codecRounds, () => {
-    for (let round = 0; round < codecRounds; round += 1) {
-      events.rewind();
-      let seen = 0;
-      while (events.cursor.next()) seen += 1;
-      if (seen !== count) throw new Error(`${seen} of ${count} events were read`);
-    }
-  });
-  return { bound: 'arithmetic', run };
-}
-
-/** Three events to two operations, through capture, log, fdatasync and table; the other members are left out. */
-async function memberWorkload(): Promise<Workload> {
-  const directory = mkdtempSync(join(tmpdir(), 'raftwall-bench-'));
-  const members = { alone: await freeAddress() };
-  const failures: unknown[] = [];
-  const setting = { id: 'alone', directory, members, isCheckpointed: true };
-  const member = await openMember(setting, (error) => failures.push(error));
-  const load = new Load(member);
-  await load.whenActive();
-  const flows = 20_000;
-  const run = async (): Promise<number> => {
-    const begin = cpuNs();
-    await load.run({ flowsPerSecond: 40_000, flows, living: flows });
-    if (failures.length > 0) throw failures[0];
-    return (cpuNs() - begin) / flows;
-  };
-  const close = async (): Promise<void> => {
-    await member.close();
-    rmSync(directory, { recursive: true, force: true });
-  };
-  return { bound: 'memory', run, close };
-}
-
 const tableWorkloads = [10_000, 500_000].flatMap((flows) => {
   const name = `table of ${flows} flows`;
   return [
@@ -144,7 +97,5 @@ const tableWorkloads = [10_000, 500_000].flatMap((flows) => {
 export const workloads: ReadonlyMap<string, Make> = new Map<string, Make>([
   ['codec: encode a flow', () => codecWorkload('encode')],
   ['codec: decode a flow', () => codecWorkload('decode')],
-  ['netlink: decode an event', eventWorkload],
   ...tableWorkloads,
-  ['a member: a flow from its events to the log and the table', memberWorkload],
 ]);

@@ -1,0 +1,55 @@
+/** `raftwall` has the mode `async`, `conntrackd` has DisableExternalCache, and `cache` is conntrackd with its external cache. */
+export type Side = 'raftwall' | 'sync' | 'conntrackd' | 'cache';
+
+/** The figures of one run, by the keys of the rows. */
+export type Sample = Record<string, number>;
+
+/** The numbers that the command line can change. */
+export type Setting = 'rate' | 'seconds' | 'flows' | 'warm-up';
+
+export interface Options extends Readonly<Partial<Record<Setting, number>>> {
+  readonly runs: number;
+  readonly sides: readonly Side[];
+  /** Print the CPU of each thread. */
+  readonly threads: boolean;
+  /** Directory for V8's CPU profiles. */
+  readonly profile: string | null;
+}
+
+/** A limit for raftwall's figure, for its ratio to conntrackd's, or conntrackd's figure as the limit. */
+export type Goal =
+  | { readonly max: number }
+  | { readonly ratioMax: number }
+  | { readonly ratioMin: number }
+  | 'conntrackd';
+
+/** One line of the performance page. */
+export interface Row {
+  readonly key: string;
+  /** With the unit. */
+  readonly title: string;
+  /** Default `raftwall`. */
+  readonly side?: 'raftwall' | 'sync';
+  /** Show the sum of all runs, because a median would hide a rare loss. */
+  readonly isTotal?: boolean;
+  readonly goal?: Goal;
+}
+
+export interface Benchmark {
+  readonly name: string;
+  readonly title: string;
+  readonly method: string;
+  readonly rows: readonly Row[];
+  readonly sides: readonly Side[];
+  readonly settings: readonly Setting[];
+  /** Default 5. */
+  readonly runs?: number;
+  /** Flows that each kernel must hold, if they are many. */
+  readonly flows?: number;
+  /** One run, or all runs if they share a lab. */
+  measure(side: Side, options: Options): Promise<Sample | Sample[]>;
+}
+
+export function isRaftwall(side: Side): boolean {
+  return side === 'raftwall' || side === 'sync';
+}

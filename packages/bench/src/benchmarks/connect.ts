@@ -1,0 +1,128 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { type OpeningsReport, Traffic } from '@raftwall/lab';
+import type { Benchmark, Options, Row, Sample, Side } from '../benchmark.ts';
+import { unprotectedFlows } from '../lab/flows.ts';
+import { Lab } from '../lab/lab.ts';
+import { prefer } from '../lab/launcher.ts';
+
+const perSecond = 3_000;
+/** Longer than `replication.syncDeadlineMs`, so that the slowest connections count too. */
+const tailMs = 300;
+const beforeCrashMs = 1_000;
+/** Long enough for three retransmissions. */
+const silenceMs = 2_000;
+
+function syncRows(round: string): Row[] {
+  return [
+    { key: `${round}P50`, side: 'sync', title: `\`sync\`, ${round}: p50, ms`, goal: { max: 2 } },
+    { key: `${round}P99`, side: 'sync', title: `\`sync\`, ${round}: p99, ms`, goal: { max: 20 } },
+  ];
+}
+
+export const connect: Benchmark = {
+  name: 'connect',
+  title: 'Connect time',
+  method: `3,000 TCP connections a second open through SNAT, in rounds of 2 s. The first round is cold and the third is warm. Then raftwall's disks are stalled
+with fsfreeze, and after at least 1 s of a fourth round the active firewall loses power. An established connection is dead if it gets no echo after the failover.
+Client and server have raftwalld's priority, and are cold in the first round too.`,
+  rows: [
+    ...syncRows('cold'),
+    ...syncRows('warm').flatMap((row): Row[] => [
+      row,
+      { key: row.key, title: row.title.replace('sync', 'async') },
+    ]),
+    ...syncRows('stalled'),
+    {
+      key: 'unopened',
+      side: 'sync',
+      title: '`sync`: not open by the end of a 2 s round, all runs',
+      isTotal: true,
+    },
+    {
+      key: 'dead',
+      side: 'sync',
+      title: '`sync`, stalled: dead, all runs',
+      isTotal: true,
+      goal: { max: 0 },
+    },
+    { key: 'dead', title: '`async`, stalled: dead, all runs', isTotal: true },
+  ],
+  sides: ['sync', 'raftwall', 'conntrackd', 'cache'],
+  settings: ['rate', 'seconds'],
+  measure: (side, options) =>
+    Lab.use(side, { ...options, needsVips: true, needsDisks: true }, (lab) =>
+      measure(lab, side, options),
+    ),
+};
+
+export const crash: Benchmark = {
+  name: 'crash',
+  title: 'Crashes with sync',
+  method: 'The same load and power loss, with working disks and daemons that have just started.',
+  rows: [
+    { key: 'established', side: 'sync', title: 'connections established, all runs', isTotal: true },
+    { key: 'dead', side: 'sync', title: 'dead, all runs', isTotal: true, goal: { max: 0 } },
+  ],
+  sides: ['sync'],
+  settings: ['rate'],
+  runs: 20,
+  measure: (side, options) =>
+    Lab.use(side, options, async (lab) => {
+      const { established, dead } = await crashRound(
+        lab,
+        await openTraffic(lab),
+        options.rate ?? perSecond,
+      );
+      return { established, dead };
+    }),
+};
+
+async function measure(
+  lab: Lab,
+  side: Side,
+  { rate = perSecond, seconds = 2 }: Options,
+): Promise<Sample> {
+  const traffic = await openTraffic(lab);
+  const sample: Sample = {};
+  let unopened = 0;
+  for (const round of ['cold', 'second', 'warm']) {
+    await lab.observe(`connect-${round}`, async () => {
+      await traffic.openIdle(rate, rate * seconds);
+      await sleep(1000 * seconds + tailMs);
+    });
+    const { established, connectMs } = await traffic.probe(silenceMs);
+    unopened += rate * seconds - established;
+    sample[`${round}P50`] = connectMs.p50;
+    sample[`${round}P99`] = connectMs.p99;
+    // The probe resets all connections at once. That burst is not part of the next round.
+    await sleep(500);
+  }
+  if (side === 'sync') sample['unprotected'] = await unprotectedFlows(lab);
+  const { established, dead, connectMs } = await crashRound(lab, traffic, rate);
+  const stalled =
+    lab.disks.length > 0 ? { stalledP50: connectMs.p50, stalledP99: connectMs.p99 } : {};
+  return { ...sample, ...stalled, unopened, established, dead };
+}
+
+async function openTraffic({ cluster }: Lab): Promise<Traffic> {
+  const { hostA: a, hostB: b } = cluster.topology;
+  const traffic = await Traffic.open({ a, b }, { sessions: 0 });
+  // At a lower priority than the daemons, client and server would mostly measure their own wait for a core.
+  for (const host of [a, b]) for (const pid of await host.pids()) prefer(pid);
+  return traffic;
+}
+
+/** Cuts the power while connections open. If the lab has its own disks, they stall until then. */
+async function crashRound(lab: Lab, traffic: Traffic, rate: number): Promise<OpeningsReport> {
+  await Promise.all(lab.disks.map((disk) => disk.stall()));
+  await traffic.openIdle(rate);
+  await sleep(beforeCrashMs);
+  lab.assertNoFailover();
+  await lab.active.powerLoss();
+  await Promise.all([traffic.stopOpening(), ...lab.disks.map((disk) => disk.resume())]);
+  await lab.cluster.waitTakeover(lab.active);
+  await lab.finishFailover();
+  const report = await traffic.probe(silenceMs);
+  if (report.established === 0) throw new Error('No connection was established before the crash.');
+  return report;
+}

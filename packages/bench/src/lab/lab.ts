@@ -1,0 +1,177 @@
+import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { Cluster, type ClusterOptions, Disk, type Firewall, waitFor } from '@raftwall/lab';
+import { isRaftwall, type Options, type Side } from '../benchmark.ts';
+import { type FlowSet, repliedFlows } from '../load/flow-set.ts';
+import { FlowTraffic } from '../load/flow-traffic.ts';
+import { cpuUsWithChildren } from '../load/process-cpu.ts';
+import { threadCpuUs, threadsText } from '../load/thread-cpu.ts';
+import { ConntrackdDaemon } from './conntrackd-daemon.ts';
+import { parseCache } from './conntrackd-output.ts';
+import { launcherEnvironment, profileRequest, reniceMainThread } from './launcher.ts';
+
+interface LabOptions extends Options {
+  /** Start keepalived beside conntrackd too, for real packets or a failover. */
+  readonly needsVips?: boolean;
+  /** Give each raftwalld its own file system. */
+  readonly needsDisks?: boolean;
+  readonly cluster?: ClusterOptions;
+}
+
+/** The result of some work, and the daemons' CPU during it. */
+interface Observed<Value> {
+  readonly value: Value;
+  readonly activeUs: number;
+  /** The mean of the standbys. */
+  readonly standbyUs: number;
+}
+
+/** The firewalls of one side, with their daemons running. The first one is active. */
+export class Lab {
+  readonly cluster: Cluster;
+  readonly active: Firewall;
+  readonly standbys: readonly Firewall[];
+  readonly disks: Disk[] = [];
+  readonly #side: Side;
+  readonly #options: LabOptions;
+  readonly #conntrackds = new Map<Firewall, ConntrackdDaemon>();
+  #traffic: FlowTraffic | null = null;
+
+  private constructor(cluster: Cluster, side: Side, options: LabOptions) {
+    this.cluster = cluster;
+    this.active = cluster.firewalls[0]!;
+    this.standbys = cluster.firewalls.slice(1);
+    this.#side = side;
+    this.#options = options;
+  }
+
+  /** Starts a lab for `work`, and removes it afterwards. */
+  static async use<Value>(
+    side: Side,
+    options: LabOptions,
+    work: (lab: Lab) => Promise<Value>,
+  ): Promise<Value> {
+    const ours: ClusterOptions = {
+      tls: true,
+      replicationModes: { default: side === 'sync' ? 'sync' : 'async' },
+      environment: (directory) => launcherEnvironment(directory, options.profile !== null),
+    };
+    const cluster = await Cluster.create({
+      sysctls: { 'net.netfilter.nf_conntrack_events': 1 },
+      ...(isRaftwall(side) ? ours : { firewalls: 2, replication: false }),
+      ...options.cluster,
+    });
+    const lab = new Lab(cluster, side, options);
+    try {
+      // connect() becomes slow when half of the ports are in use.
+      await cluster.topology.hostA.sysctl({ 'net.ipv4.ip_local_port_range': '10000 65000' });
+      await (isRaftwall(side) ? lab.#startRaftwall() : lab.#startConntrackd());
+      return await work(lab);
+    } finally {
+      await lab.#traffic?.end();
+      cluster.remove();
+    }
+  }
+
+  /** Creates flows in the active kernel, without packets. */
+  get traffic(): FlowTraffic {
+    this.#traffic ??= new FlowTraffic(namespaceOf(this.active));
+    return this.#traffic;
+  }
+
+  /** Of the daemons, the active one first. */
+  get pids(): number[] {
+    return [this.active, ...this.standbys].map(
+      (it) => (this.#conntrackds.get(it) ?? it.raftwall).pid,
+    );
+  }
+
+  /** Measures the daemons' CPU during `work`, and serves `--threads` and `--profile`. */
+  async observe<Value>(label: string, work: () => Promise<Value>): Promise<Observed<Value>> {
+    const { pids } = this;
+    await this.#toggleProfilers(label);
+    const [before, threads] = [pids.map(cpuUsWithChildren), pids.map(threadCpuUs)];
+    const value = await work();
+    const [activeUs, ...others] = pids.map((pid, at) => cpuUsWithChildren(pid) - before[at]!);
+    for (const [at, pid] of this.#options.threads ? pids.entries() : []) {
+      console.error(`  ${label}, fw${at + 1}: ${threadsText(pid, threads[at]!)}`);
+    }
+    await this.#toggleProfilers(label);
+    return {
+      value,
+      activeUs: activeUs!,
+      standbyUs: others.reduce((sum, us) => sum + us) / others.length,
+    };
+  }
+
+  /** @throws {Error} If the VIPs have moved, because the load then went to a standby. */
+  assertNoFailover(): void {
+    if (isRaftwall(this.#side) && this.cluster.holder !== this.active) {
+      throw new Error(`${this.active.id} lost the VIPs during the measurement.`);
+    }
+  }
+
+  /** The replied flows of {@link traffic} on each standby, in its kernel or its external cache. */
+  replicated(): Promise<FlowSet[]> {
+    const read = async (standby: Firewall): Promise<FlowSet> =>
+      this.#side === 'cache'
+        ? parseCache(await this.#conntrackds.get(standby)!.command(['-e', 'ct']))
+        : repliedFlows(namespaceOf(standby));
+    return Promise.all(this.standbys.map(read));
+  }
+
+  /** Cuts the active firewall's power. @returns the next MASTER, as soon as it has the VIPs */
+  async failOver(): Promise<Firewall> {
+    await this.active.powerLoss();
+    return waitFor('a standby has the VIPs', () => this.cluster.holder, { intervalMs: 1 });
+  }
+
+  /** After a failover, waits until the daemons have written all their flows to the kernels. */
+  async finishFailover(): Promise<void> {
+    if (this.#side === 'cache')
+      await this.#conntrackds.get(this.standbys[0]!)!.command(['-c', 'ct']);
+    if (!isRaftwall(this.#side)) return;
+    await this.cluster.waitActive();
+    await waitFor('the remaining firewalls are in sync', async () => {
+      const all = await Promise.all(this.standbys.map(({ raftwall }) => raftwall.status()));
+      const commitIndex = Math.max(...all.map((status) => status.commitIndex));
+      return all.every(({ ready, kernelIndex }) => ready && kernelIndex >= commitIndex) || null;
+    });
+  }
+
+  async #startRaftwall(): Promise<void> {
+    if (this.#options.needsDisks) this.disks.push(...(await Disk.mountAll(this.cluster)));
+    await this.cluster.start();
+    for (const pid of this.pids) reniceMainThread(pid);
+    await this.cluster.waitActive();
+    this.assertNoFailover();
+  }
+
+  async #startConntrackd(): Promise<void> {
+    for (const firewall of this.cluster.firewalls) {
+      this.#conntrackds.set(
+        firewall,
+        await ConntrackdDaemon.ofPair(firewall, this.#side !== 'cache'),
+      );
+    }
+    if (this.#options.needsVips) await this.cluster.start();
+  }
+
+  async #toggleProfilers(label: string): Promise<void> {
+    const { profile } = this.#options;
+    if (profile === null || !isRaftwall(this.#side)) return;
+    mkdirSync(profile, { recursive: true });
+    const toggle = async ({ id, directory, raftwall }: Firewall): Promise<void> => {
+      const request = profileRequest(directory);
+      writeFileSync(request, join(profile, `${label}-${this.#side}-${id}`));
+      process.kill(raftwall.pid, 'SIGUSR2');
+      await waitFor(`the profiler of ${id} answers`, () => !existsSync(request) || null);
+    };
+    await Promise.all([this.active, ...this.standbys].map(toggle));
+  }
+}
+
+/** Path of a firewall's network namespace. */
+export function namespaceOf({ namespace }: Firewall): string {
+  return `/run/netns/${namespace.name}`;
+}

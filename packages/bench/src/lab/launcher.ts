@@ -1,0 +1,44 @@
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { getPriority, setPriority } from 'node:os';
+import { join } from 'node:path';
+
+const unit = readFileSync(
+  new URL('../../../../deploy/systemd/raftwalld.service', import.meta.url),
+  'utf8',
+);
+const processNice = Number(/^Nice=(-?\d+)$/m.exec(unit)?.[1] ?? 0);
+const mainThreadNice = /^ExecStartPost=.*renice --priority (-?\d+) --pid \$MAINPID$/m.exec(
+  unit,
+)?.[1];
+
+/** The environment in which raftwalld starts at the unit's `Nice=`, through a `node` that comes first in PATH. */
+export function launcherEnvironment(
+  directory: string,
+  isProfiled: boolean,
+): Record<string, string> {
+  const programs = join(directory, 'bin');
+  const profiler = isProfiled ? `--import "${new URL('profiler.js', import.meta.url)}"` : '';
+  const command = `exec nice -n ${processNice - getPriority()} "${process.execPath}" ${profiler} "$@"`;
+  mkdirSync(programs, { recursive: true });
+  writeFileSync(join(programs, 'node'), `#!/bin/sh\n${command}\n`, { mode: 0o755 });
+  return {
+    PATH: `${programs}:${process.env['PATH']}`,
+    BENCH_PROFILE_REQUEST: profileRequest(directory),
+  };
+}
+
+/** The file through which a firewall's profiler gets its requests. */
+export function profileRequest(directory: string): string {
+  return join(directory, 'profile-request');
+}
+
+/** As the unit's `ExecStartPost=`. Other threads keep their priority. */
+export function reniceMainThread(pid: number): void {
+  if (mainThreadNice !== undefined) setPriority(pid, Number(mainThreadNice));
+}
+
+/** Gives a running process the priorities of raftwalld. */
+export function prefer(pid: number): void {
+  for (const thread of readdirSync(`/proc/${pid}/task`)) setPriority(Number(thread), processNice);
+  reniceMainThread(pid);
+}

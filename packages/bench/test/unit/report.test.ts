@@ -1,0 +1,62 @@
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import type { Row } from '../../src/benchmark.ts';
+import { benchmarks } from '../../src/benchmarks/all.ts';
+import { cpu } from '../../src/benchmarks/cpu.ts';
+import { commitOf } from '../../src/report/machine.ts';
+import { pageOf, tableOf } from '../../src/report/page.ts';
+import { benchmarksDirectory, readResults, recordResults } from '../../src/report/results.ts';
+import { someMachine } from '../support/some-machine.ts';
+
+function lineOf(row: Partial<Row>, ours: number[], theirs: number[]): string {
+  const samples = { raftwall: ours.map((x) => ({ x })), conntrackd: theirs.map((x) => ({ x })) };
+  return tableOf({ ...cpu, rows: [{ key: 'x', title: 'x', ...row }] }, samples).split('\n')[2]!;
+}
+
+describe('a row', () => {
+  it("is judged by the median of the pairs' ratios", () => {
+    expect(lineOf({ goal: { ratioMax: 0.5 } }, [1, 2, 9], [1, 8, 10])).toBe(
+      '| x | 2 (1 to 9) | 8 | 0.9 |  | ratio ≤ 0.5: **missed** |',
+    );
+  });
+
+  it('has no verdict without its figures', () => {
+    expect(lineOf({ goal: { max: 0 }, isTotal: true }, [], [])).toBe(
+      '| x | not measured |  |  |  | ≤ 0 |',
+    );
+    expect(lineOf({ goal: { ratioMin: 1 } }, [1], [])).not.toMatch(/reached|missed/);
+  });
+
+  it('shows a loss in a single run in its total', () => {
+    expect(lineOf({ goal: { max: 0 }, isTotal: true }, [0, 3, 0], [])).toContain('missed');
+  });
+
+  it('compares with a figure of zero', () => {
+    expect(lineOf({ goal: 'conntrackd' }, [0], [0])).toContain('reached');
+    expect(lineOf({ goal: 'conntrackd' }, [1], [0])).toContain('missed');
+  });
+});
+
+describe('the performance page', () => {
+  it('is up to date: npm run bench -w bench -- page', () => {
+    expect(readFileSync(join(benchmarksDirectory, 'README.md'), 'utf8')).toBe(
+      pageOf(benchmarks, readResults()),
+    );
+  });
+
+  it("keeps the other benchmarks' results", () => {
+    const directory = mkdtempSync(join(tmpdir(), 'raftwall-bench-'));
+    onTestFinished(() => rmSync(directory, { recursive: true }));
+    const old = { machine: someMachine, runs: 5, samples: {} };
+    writeFileSync(join(directory, 'results.json'), JSON.stringify({ cpu: old, disk: old }));
+    recordResults(benchmarks, { cpu: { ...old, runs: 3 } }, directory);
+    expect(readResults(directory)).toMatchObject({ cpu: { runs: 3 }, disk: { runs: 5 } });
+    expect(readFileSync(join(directory, 'README.md'), 'utf8')).toContain('cpu`: 3 runs of commit');
+  });
+
+  it('has no commit outside a repository', () => {
+    expect(commitOf('/')).toBeNull();
+  });
+});

@@ -1,0 +1,55 @@
+import { describe, expect, it } from 'vitest';
+import type { Sample, Side } from '../../src/benchmark.ts';
+import { cpu } from '../../src/benchmarks/cpu.ts';
+import { parseWrk } from '../../src/benchmarks/wrk.ts';
+import { RateSearch, type RateStep } from '../../src/load/rate-search.ts';
+import { parseOptions } from '../../src/options.ts';
+import { runInTurns } from '../../src/run.ts';
+
+describe('options', () => {
+  it('record only the default method', () => {
+    expect(parseOptions(cpu, []).isRecorded).toBe(true);
+    expect(parseOptions(cpu, ['--runs=1']).isRecorded).toBe(false);
+    expect(parseOptions(cpu, ['--runs=3', '--record']).isRecorded).toBe(true);
+  });
+
+  it.each(['--runs=0', '--rate=x', '--side=sync', '--flows=1', '--record --rate=1'])(
+    'refuse %s',
+    (text) => {
+      expect(() => parseOptions(cpu, text.split(' '))).toThrow();
+    },
+  );
+});
+
+it('sides take turns, unless one call returns all runs', async () => {
+  const order: Side[] = [];
+  const measure = async (side: Side): Promise<Sample | Sample[]> => {
+    order.push(side);
+    return side === 'cache' ? [{}, {}] : {};
+  };
+  await runInTurns({ ...cpu, measure }, parseOptions(cpu, ['--runs=2']));
+  expect(order).toEqual(['raftwall', 'conntrackd', 'cache', 'conntrackd', 'raftwall']);
+});
+
+describe('the search for the highest rate', () => {
+  function bestOf(step: (offer: number) => RateStep): number {
+    const search = new RateSearch(30_000);
+    while (!search.isDone) search.add(step(search.offer));
+    return search.best;
+  }
+
+  it.each([15_000, 50_000])('finds a limit of %i', (limit) => {
+    expect(bestOf((offer) => ({ reached: Math.min(offer, limit), missing: 0 }))).toBe(limit);
+    const lossy = bestOf((offer) => ({ reached: offer, missing: Math.max(0, offer - limit) }));
+    expect(lossy).toBeLessThanOrEqual(limit);
+    expect(lossy).toBeGreaterThan(0.85 * limit);
+  });
+});
+
+it("reads wrk's report", () => {
+  const text = `  800 requests in 4.00s, 1MB read
+  Socket errors: connect 1, read 0, write 0, timeout 2
+Requests/sec:    200.00`;
+  expect(parseWrk(text)).toEqual({ perSecond: 200, requests: 800, errors: 3 });
+  expect(() => parseWrk('')).toThrow('no request');
+});
