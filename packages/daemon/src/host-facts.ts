@@ -19,7 +19,7 @@ type Facts = Readonly<Record<string, string>>;
 export async function readFirewallFacts(
   config: DaemonConfig,
   addresses: readonly string[],
-  { kernel, ruleset }: Host,
+  { thread, ruleset }: Host,
 ): Promise<HostFacts> {
   const virtual = new Set(config.cluster.virtualAddresses);
   const own = addresses.filter((address) => !virtual.has(address));
@@ -33,7 +33,7 @@ export async function readFirewallFacts(
       ...rulesetDigests(texts, own),
       ...sourceNatFacts(texts, networkInterfaces()),
       'eventBuffer configuredBytes': String(config.kernel.eventBufferBytes),
-      'eventBuffer grantedBytes': String(kernel.eventBufferBytes),
+      'eventBuffer grantedBytes': String(thread.eventBufferBytes),
     },
   };
 }

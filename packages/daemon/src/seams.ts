@@ -1,12 +1,12 @@
 import type { FlowTable } from '@raftwall/flow-table';
-import type { Kernel } from '@raftwall/replicator';
 import { type FileSystem, nodeFileSystem, type Transport } from 'raft-ts';
 
 /** Where a test can break a node from inside: its disk, its kernel commands, its messages, its table. */
 export interface Seams {
   /** What log, vote and snapshots are written through. */
   readonly fileSystem: FileSystem;
-  kernel(real: Kernel): Kernel;
+  /** The script of the data thread. */
+  readonly dataWorker: URL;
   transport(real: Transport): Transport;
   /** The table, which is this node's alone to spoil. */
   table(real: FlowTable): FlowTable;
@@ -15,7 +15,7 @@ export interface Seams {
 
 const sound: Seams = {
   fileSystem: nodeFileSystem,
-  kernel: (real) => real,
+  dataWorker: new URL('./data-thread/data-worker.js', import.meta.url),
   transport: (real) => real,
   table: (real) => real,
   close: () => undefined,

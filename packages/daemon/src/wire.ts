@@ -191,7 +191,7 @@ class WiredNode implements RunningNode {
     const changed = changedKeys(this.#config, config);
     await this.#api?.reloadTokens(config.api.tokensFile);
     if (changed.some((key) => key.startsWith('capture.filter.'))) {
-      await this.#host?.kernel.setEventFilter(kernelOptions(config));
+      await this.#host?.thread.setEventFilter(kernelOptions(config));
       this.#replicator?.setFilter(filterOptions(config), config.capture.filter);
     }
     this.#config = config;
@@ -224,7 +224,7 @@ class WiredNode implements RunningNode {
   async #joinHost(): Promise<void> {
     if (this.#config.node.witness || this.#host !== null) return;
     const parts = { logger: this.#logger, onFailure: this.#onFailure, stops: this.#stops };
-    this.#host = await joinHost(this.#config, parts);
+    this.#host = await joinHost(this.#config, { ...parts, dataWorker: this.#seams.dataWorker });
   }
 
   #makeWitness(storage: Storage): Witness {
@@ -245,10 +245,8 @@ class WiredNode implements RunningNode {
       VERSION,
     );
     const replicator: Replicator = new Replicator(options, storage.applied.index, {
-      kernel: this.#seams.kernel(host.kernel),
-      replyQueue: host.replyQueue?.replies ?? null,
-      arrivalQueue: host.replyQueue?.arrivals ?? null,
-      refusalQueue: host.replyQueue?.refusals ?? null,
+      kernel: host.kernel,
+      dataPath: host.dataPath,
       routeSink: host.routeSink,
       addresses: host.addresses,
       portsOf: (group) => host.vrrp.portsOf(group),
@@ -264,6 +262,7 @@ class WiredNode implements RunningNode {
       state: storage.state,
       table: storage.table,
     });
+    host.kernel.onMalformed = () => void replicator.dependencies.counters.malformedMessages++;
     this.#replicator = replicator;
     return replicator;
   }
@@ -326,6 +325,7 @@ class WiredNode implements RunningNode {
       zoneOf: (peer) => zoneOfPeer(this.#config, peer),
       metrics: metrics.transport,
       onListening: (server) => limitTcpSegments(server, segmentBytesMax),
+      sideChannel: this.#host?.thread.sideChannel,
       sideProtocol: tls?.caKey
         ? {
             name: SETUP_PROTOCOL,
@@ -388,7 +388,7 @@ class WiredNode implements RunningNode {
         status: this.#healthWatch?.status ?? null,
         conf: this.#host?.vrrp.conf() ?? null,
         rules: this.#host?.ruleset.texts ?? null,
-        eventBufferBytes: this.#host?.kernel.eventBufferBytes ?? 0,
+        eventBufferBytes: this.#host?.thread.eventBufferBytes ?? 0,
       }),
     });
   }
@@ -401,7 +401,7 @@ class WiredNode implements RunningNode {
       { node: node.id },
       {
         keepalivedProblems: () => this.#host?.vrrp.problems() ?? [],
-        syncRulesError: () => this.#host?.replyQueue?.rulesError ?? null,
+        syncRulesError: () => this.#host?.queueKeeper?.rulesError ?? null,
         certificates: () => this.#certificateFiles,
         configDrift: () => this.#drift?.text ?? null,
       },

@@ -10,6 +10,7 @@ import type {
   Consensus,
   HostFacts,
   Kernel,
+  KernelTable,
   Logger,
   ReadinessSink,
   ReplyQueue,
@@ -53,6 +54,11 @@ export interface ReplicatorDependencies extends NodeDependencies {
   readonly errnoName: (errno: number) => string;
   /** The name of the program that has a netlink port id, if it still runs. */
   readonly programOf: (portId: number) => string | null;
+}
+
+export interface ThreadedDependencies extends Omit<ReplicatorDependencies, 'kernel'> {
+  readonly kernel: KernelTable;
+  readonly dataPath: PathChannel;
 }
 
 /** What the parts of a node share. */

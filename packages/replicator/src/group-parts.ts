@@ -122,7 +122,7 @@ export function makeGroupParts(
   const forwarders = new Forwarders(self, context);
   const shared = { ...injecting, group, capture, forwarded, forwarders, mayClean };
   const flowsMax = options.reconciler.deletesMax;
-  const rescue: Rescue = new Rescue({ ...self, flowsMax }, shared);
+  const rescue: Rescue = new Rescue({ ...self, flowsMax, writesKernel }, shared);
   const carried = makeCarried(options, { ...injecting, capture });
   const reconciler: Reconciler = new Reconciler(options.reconciler, {
     ...shared,

@@ -40,16 +40,6 @@ export class PathLink {
         return capture?.running ? capture.lastPending : null;
       },
     });
-    for (const { name } of groups)
-      context.questions.serve(`adopt ${name}`, (body) => this.older.adopt(name, body));
-  }
-
-  /** The other firewalls that have a data path. */
-  get peers(): readonly string[] {
-    const others = this.#context.state
-      .members()
-      .filter((it) => it.id !== this.#options.node && !isWitness(it));
-    return others.map(({ id }) => id).filter((id) => !this.older.includes(id));
   }
 
   async start(events: EventDispatch): Promise<void> {

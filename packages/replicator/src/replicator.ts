@@ -2,7 +2,11 @@ import type { AdmissionFilter } from './capture/admission.ts';
 import type { ForeignDeletes } from './capture/foreign-deletes.ts';
 import type { HooksWatch } from './checks/hooks-watch.ts';
 import type { LeaderDuties } from './cluster/leader-duties.ts';
-import type { NodeDependencies, ReplicatorDependencies } from './dependencies.ts';
+import type {
+  NodeDependencies,
+  ReplicatorDependencies,
+  ThreadedDependencies,
+} from './dependencies.ts';
 import type { FilterOptions } from './flows/domain.ts';
 import type { TrafficGroup } from './group.ts';
 import { ClusterNode } from './node.ts';
@@ -24,8 +28,9 @@ export class Replicator extends ClusterNode<ReplicatorOptions, ReplicatorDepende
   constructor(
     options: ReplicatorOptions,
     appliedIndex: number,
-    dependencies: ReplicatorDependencies,
+    given: ReplicatorDependencies | ThreadedDependencies,
   ) {
+    const dependencies = given as ReplicatorDependencies;
     if (options.groups.length === 0) throw new TypeError('a replicator needs a traffic group');
     super(options, appliedIndex, dependencies, { options, dependencies });
     const { firewall, leaderDuties } = this.parts;

@@ -30,8 +30,6 @@ export interface EnginePorts<Out> {
 export interface Engine<In> {
   onMessage(message: In): void;
   onPeerMessage(from: string, bytes: Uint8Array): void;
-  /** The last chance to release held packets. */
-  stop?(): void;
 }
 
 const clock: Required<Clock> = {
@@ -43,10 +41,8 @@ const clock: Required<Clock> = {
   defer: (callback) => void setImmediate(callback),
 };
 
-/** The body of the script that a `DataThread` starts. `makeEngine` also gets `ThreadOptions.engine`. */
-export function runDataThread<In, Out>(
-  makeEngine: (ports: EnginePorts<Out>, options: unknown) => Engine<In>,
-): void {
+/** The body of the script that a `DataThread` starts. */
+export function runDataThread<In, Out>(makeEngine: (ports: EnginePorts<Out>) => Engine<In>): void {
   const options = workerData as ThreadData;
   process.on('exit', () => {
     Atomics.store(options.closed, 0, 1);
@@ -70,7 +66,7 @@ export function runDataThread<In, Out>(
     sendToPeer: (to, bytes) => links.send(to, bytes),
     post: (message) => post({ kind: 'engine', message }),
   };
-  const engine = makeEngine(ports, options.engine);
+  const engine = makeEngine(ports);
   const serve = async (request: Request): Promise<void> => {
     if (request.kind === 'accept') links.accept(request.fd);
     else if (request.kind === 'filter') await kernel.setEventFilter(request.filter);
@@ -82,7 +78,6 @@ export function runDataThread<In, Out>(
       const done = (error: Error | null): void => post({ kind: 'done', id: it.id, error });
       serve(it.request).then(() => done(null), done);
     } else {
-      engine.stop?.();
       // In a worker this ends only the thread.
       setImmediate(() => process.exit());
     }

@@ -7,8 +7,6 @@ export interface ThreadOptions {
   /** Whether packets are held for the mode `sync`, and for asymmetric paths. With neither, no NFQUEUE is bound. */
   readonly holdsReplies: boolean;
   readonly holdsArrivals: boolean;
-  /** Cloned for the engine. */
-  readonly engine?: unknown;
 }
 
 export interface ThreadData extends ThreadOptions {

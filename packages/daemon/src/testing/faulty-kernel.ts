@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Kernel, KernelEventCursor, KernelHandlers } from '@raftwall/replicator';
+import type { PathPorts } from '@raftwall/replicator/data-path';
 
 /** What is wrong with a kernel now. */
 export interface KernelFaults {
@@ -10,7 +11,10 @@ export interface KernelFaults {
 }
 
 /** The same kernel with its faults, which are looked up at every call. */
-export function faultyKernel(real: Kernel, faults: () => KernelFaults): Kernel {
+export function faultyKernel(
+  real: PathPorts['kernel'],
+  faults: () => KernelFaults,
+): PathPorts['kernel'] {
   const replaced: Partial<Kernel> = {
     execute: async (batch) => {
       const { applierDelayMs } = faults();

@@ -1,11 +1,11 @@
 import { readFileSync, statSync } from 'node:fs';
 import type { FlowTable } from '@raftwall/flow-table';
-import type { Kernel } from '@raftwall/replicator';
+import type { PathPorts } from '@raftwall/replicator/data-path';
 import { FaultyFileSystem, nodeFileSystem, type Transport } from 'raft-ts';
 import { type FaultPlan, FaultPlanError, noFaults, parseFaultPlan } from './fault-plan.ts';
 import { faultyKernel } from './faulty-kernel.ts';
 import { forgetFlows } from './forget-flows.ts';
-import { LossyTransport } from './lossy-transport.ts';
+import { isLost, LossyTransport } from './lossy-transport.ts';
 
 const lookIntervalMs = 100;
 
@@ -15,6 +15,7 @@ const lookIntervalMs = 100;
  */
 export class InjectedFaults {
   readonly fileSystem = new FaultyFileSystem(nodeFileSystem);
+  readonly dataWorker = new URL('./faulty-worker.js', import.meta.url);
   readonly #file: string;
   #version = '';
   #plan: FaultPlan = noFaults;
@@ -33,7 +34,11 @@ export class InjectedFaults {
     return faults;
   }
 
-  kernel(real: Kernel): Kernel {
+  isLost(peer: string, direction: 'send' | 'receive'): boolean {
+    return isLost(this.#plan.dropPeers, peer, direction);
+  }
+
+  kernel(real: PathPorts['kernel']): PathPorts['kernel'] {
     return faultyKernel(real, () => this.#plan);
   }
 

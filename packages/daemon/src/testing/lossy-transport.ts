@@ -72,13 +72,21 @@ export class LossyTransport implements Transport {
   }
 
   #isLost(peer: string, direction: 'send' | 'receive'): boolean {
-    return this.#dropped().some(
-      (it) =>
-        it.peer === peer &&
-        (it.direction === 'both' || it.direction === direction) &&
-        Math.random() < it.probability,
-    );
+    return isLost(this.#dropped(), peer, direction);
   }
+}
+
+export function isLost(
+  dropped: readonly DroppedPeer[],
+  peer: string,
+  direction: 'send' | 'receive',
+): boolean {
+  return dropped.some(
+    (it) =>
+      it.peer === peer &&
+      (it.direction === 'both' || it.direction === direction) &&
+      Math.random() < it.probability,
+  );
 }
 
 function lost(peer: string): Error {

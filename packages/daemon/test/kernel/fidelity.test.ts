@@ -11,7 +11,7 @@ import {
   OperationWriter,
 } from '@raftwall/flow-table';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { NetlinkKernel } from '../../src/netlink-kernel.ts';
+import { NetlinkKernel } from '../../src/testing/netlink-kernel.ts';
 import {
   attributeCases,
   expectationOf,

@@ -19,7 +19,7 @@ import { Connection } from '../../../replicator/src/testing/connection.ts';
 import { ConntrackModel } from '../../../replicator/src/testing/conntrack-model.ts';
 import { SimKernel } from '../../../replicator/src/testing/sim-kernel.ts';
 import type { InjectBatch } from '../../src/data-thread/inject-batch.ts';
-import { NetlinkKernel } from '../../src/netlink-kernel.ts';
+import { NetlinkKernel } from '../../src/testing/netlink-kernel.ts';
 
 const { seenReply, assured, confirmed, sourceNat } = ConntrackStatus;
 const { windowScale, sackPermitted, closeInit, beLiberal, maxAckSet } = ConntrackTcpFlag;

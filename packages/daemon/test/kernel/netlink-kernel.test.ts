@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { FlowAttribute, FlowRecord } from '@raftwall/flow-table';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { NetlinkKernel } from '../../src/netlink-kernel.ts';
+import { NetlinkKernel } from '../../src/testing/netlink-kernel.ts';
 
 const inject = { timeoutSeconds: 700, withStatus: true };
 const ip = (...args: string[]): string => execFileSync('ip', args, { encoding: 'utf8' });

@@ -2,7 +2,7 @@ import { FlowRecord } from '@raftwall/flow-table';
 import { SysctlError } from '@raftwall/netlink';
 import { ReplicatorCounters } from '@raftwall/replicator';
 import { beforeEach, expect, it, vi } from 'vitest';
-import { NetlinkKernel } from '../../src/netlink-kernel.ts';
+import { NetlinkKernel } from '../../src/testing/netlink-kernel.ts';
 
 interface Told {
   onMalformed(): void;

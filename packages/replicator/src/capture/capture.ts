@@ -6,7 +6,7 @@ import {
   FlowKeyProbe,
   FlowRecord,
 } from '@raftwall/flow-table';
-import { ConntrackStatus } from '@raftwall/netlink/constants';
+import { ConntrackStatus, Protocol } from '@raftwall/netlink/constants';
 import type { Domain } from '../flows/domain.ts';
 import { promptAttributes } from '../flows/merge-flow.ts';
 import type { ReplicationRules } from '../flows/replication-rules.ts';
@@ -294,7 +294,11 @@ export class Capture {
   #onNew(probe: FlowKeyProbe, flow: FlowFields): void {
     this.#destroys.onReuse(probe);
     this.#syncOf(flow)?.onNew(flow);
-    if (this.#window.isKnown(probe)) this.#window.end(probe, flow);
+    if (this.#window.isKnown(probe)) {
+      this.#window.end(probe, flow);
+      // A dump may have logged this very flow.
+      if (flow.protocol !== Protocol.tcp) this.#lookups.add(probe, flow);
+    }
     if (this.#isAdmitted(probe, flow) && !this.#isDeferred(probe, flow)) this.#create(probe, flow);
     else this.#dependencies.counters.notAdmitted += 1;
   }
@@ -340,6 +344,13 @@ export class Capture {
     this.#lookups.forget(probe);
     this.#delayed.close(probe);
     if (this.#window.isKnown(probe)) this.#destroys.handle(probe, flow, portId);
+    // It may be the late DESTROY of an earlier flow. A delayed flow is looked up when it is due.
+    else if (
+      this.admission.rules.of(flow).mode !== 'delayed' &&
+      this.admission.isAdmitted(flow) &&
+      !this.isFull
+    )
+      this.#lookups.add(probe, flow);
   }
 
   #create(probe: FlowKeyProbe, flow: FlowFields, generation = 0): void {

@@ -56,9 +56,7 @@ export type PathRequest =
   | { readonly kind: 'start'; readonly options: ReplicatorOptions; readonly index: number }
   | { readonly kind: 'write'; readonly records: Uint8Array }
   | { readonly kind: 'lookup'; readonly by: LookupBy; readonly records: Uint8Array }
-  | { readonly kind: 'catch-up' }
-  /** While a dump runs, entries that are ahead of the log are reported. */
-  | { readonly kind: 'watch'; readonly isOn: boolean };
+  | { readonly kind: 'catch-up' };
 
 export interface Commit {
   readonly kind: 'commit';
@@ -71,6 +69,9 @@ export interface Commit {
 export type ToPath =
   | (PathRequest & { readonly id: number })
   | Commit
+  | { readonly kind: 'watch'; readonly isOn: boolean }
+  /** Flows that a former MASTER hands to this active node. */
+  | { readonly kind: 'adopt'; readonly operations: Uint8Array }
   /** Entries for the log. The tag 1 gives one a new generation. */
   | { readonly kind: 'share'; readonly records: Uint8Array }
   | { readonly kind: 'restored'; readonly index: number }
@@ -100,7 +101,7 @@ export const PathEvent = {
   written: 6,
   /** The entry was deleted, because another flow has one of its tuples. */
   displaced: 7,
-  /** The flow's pending record will not be committed, so its row counts again. If its entry has lost a conflict, the value is the `Verdict`. */
+  /** The flow's pending record will not be committed, so its row counts again. If its entry has lost a conflict, the value is the `Verdict`; negative for a copy. */
   dropped: 8,
   /** The entry is ahead of the log. */
   ahead: 9,

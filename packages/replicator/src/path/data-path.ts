@@ -1,3 +1,4 @@
+import { unpackFlows } from '../flows/packed-flows.ts';
 import {
   PathEvent,
   type PathRequest,
@@ -9,7 +10,8 @@ import { PathContext, type PathPorts } from './context.ts';
 import { RecordReader } from './record-list.ts';
 import { Rounds } from './rounds.ts';
 
-export type { PathPorts };
+export type { FromPath, PathChannel } from './channel.ts';
+export type { PathPorts, ToPath };
 
 /** The traffic is about to move, and its last events must be in the log first. */
 const hurryMs = 5_000;
@@ -49,6 +51,12 @@ export class DataPath {
           while (reader.next()) rounds.local.share(reader.flow, reader.tag === 1);
         });
         break;
+      case 'watch':
+        rounds.add(() => watch(rounds.context, message.isOn));
+        break;
+      case 'adopt':
+        rounds.add(() => rounds.peerRecords.adopt(unpackFlows(message.operations)));
+        break;
       case 'peer':
         rounds.onPeerMessage(message.bytes);
         break;
@@ -85,20 +93,23 @@ export class DataPath {
 }
 
 async function serve(rounds: Rounds, request: PathRequest): Promise<PathResult> {
-  const { records, feed } = rounds.context;
   if (request.kind === 'write') return await rounds.write(request.records);
   if (request.kind === 'lookup') return await rounds.lookUp(request.records, request.by);
   if (request.kind === 'start') {
     rounds.commits.restart(request.index);
     await rounds.start();
-  } else if (request.kind === 'watch') {
-    feed.isWatched = request.isOn;
-    records.forEach((record) => {
-      const isAhead = request.isOn && !record.isCovered && record.entry === 'present';
-      if (isAhead) feed.add(PathEvent.ahead, records.read(record));
-    });
   }
   return null;
+}
+
+function watch({ records, feed }: PathContext, isOn: boolean): void {
+  feed.isWatched = isOn;
+  if (!isOn) return;
+  records.forEach((record) => {
+    if (!record.isCovered && record.entry === 'present')
+      feed.add(PathEvent.ahead, records.read(record));
+  });
+  feed.expedite();
 }
 
 function follow(rounds: Rounds, settings: PathSettings): void {

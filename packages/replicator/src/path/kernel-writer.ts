@@ -238,6 +238,12 @@ export class KernelWriter {
     const flow = context.records.read(record, this.#flow);
     if (same !== null && context.groupOf(same) < 0) return Verdict.originalInUse;
     if (other !== null && context.groupOf(other) < 0) return Verdict.replyInUse;
+    // A late record of the tuple's earlier connection must not complete or replace the next handshake.
+    const isHandshake =
+      same !== null && stageOf(same) === TcpState.synSent && context.newEntries.has(record.hash);
+    const mayBeLate = record.source === 'peer' && !isClosingTcp(flow);
+    if (isHandshake && mayBeLate && context.newEntries.isRecent(record.hash, context.nowMs))
+      return Verdict.later;
     if (other !== null) write.otherIs = this.#standingOf(other);
     if (write.hasRaced && same !== null) this.#completeHandshake(record, flow, same);
     const { command, verdict } = plan(flow, record, write, context.role(record.group));
@@ -377,7 +383,7 @@ export class KernelWriter {
     if (isClosedTcp(flow) && (isUsed || forwards)) return flow.timeoutSeconds + 1;
     if (!isUsed) return hold.timeoutSeconds(flow);
     if (isOpenTcp(flow) || record.source === 'active') return hold.rearmedSeconds(flow);
-    return flow.timeoutSeconds + graceSeconds;
+    return flow.timeoutSeconds + (record.isLocal ? 0 : graceSeconds);
   }
 
   /** Each create in a full kernel evicts another entry. */

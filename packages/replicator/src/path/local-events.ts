@@ -45,7 +45,7 @@ export class LocalEvents {
       this.#observe(key, kind, entry);
       if (kind === KernelEventKind.destroy) value = this.#onDestroy(known, entry, portId);
       else if (context.isActive(group) || (portId === 0 && context.options.applier.writesKernel)) {
-        if (kind === KernelEventKind.new) this.#onNew(known, entry);
+        if (kind === KernelEventKind.new) this.#onNew(known);
         value = this.#onChange(known, entry, group);
       }
       if (entry.attributes & promptAttributes) context.feed.expedite();
@@ -106,14 +106,11 @@ export class LocalEvents {
     feed.expedite();
   }
 
-  #onNew(known: Pending | undefined, entry: FlowFields): void {
-    const { newEntries, admission, nowMs } = this.#context;
+  #onNew(known: Pending | undefined): void {
+    const { newEntries, nowMs } = this.#context;
     const { hash } = this.#key;
     // With several CPUs, an entry's DESTROY can overtake its NEW.
-    const mayBeGone =
-      newEntries.get(hash) === Note.destroyed &&
-      newEntries.isRecent(hash, nowMs) &&
-      admission.isAdmitted(entry);
+    const mayBeGone = newEntries.get(hash) >= Note.partial && newEntries.isRecent(hash, nowMs);
     newEntries.set(hash, mayBeGone ? Note.partial : Note.plain, nowMs);
     if (known !== undefined && known.entry !== 'missing') known.entry = 'deleted';
   }
@@ -180,11 +177,13 @@ export class LocalEvents {
   }
 
   #onDestroy(known: Pending | undefined, entry: FlowFields, portId: number): number {
-    const { newEntries, records, nowMs } = this.#context;
+    const { newEntries, records, options, nowMs } = this.#context;
     const { hash } = this.#key;
     // The DESTROY of a closed connection may come after the first events of the next one.
     const isClosed = isClosedTcp(entry);
-    newEntries.set(hash, isClosed && newEntries.has(hash) ? Note.partial : Note.destroyed, nowMs);
+    if (!isClosed) newEntries.set(hash, Note.destroyed, nowMs);
+    else if (newEntries.has(hash) || options.capture.admit === 'all')
+      newEntries.set(hash, Note.partial, nowMs);
     if (known === undefined || known.entry === 'missing' || known.entry === 'deleted') return 0;
     if (!sameReply(records.read(known), entry)) return withheld;
     const { mode } = this.#context.role(known.group);

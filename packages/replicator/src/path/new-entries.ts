@@ -10,7 +10,7 @@ export const Note = {
 
 const places = 1 << 18;
 /** Commits and events of the tuple's earlier connection have arrived by then. */
-const recentMs = 2_000;
+const recentMs = 1_000;
 
 /**
  * Notes on the entries that packets have made and that are not replicated yet, by the hash of the key. A flood allocates nothing here.

@@ -82,8 +82,8 @@ export class PathClient {
   }
 
   /** While it is on, `ahead` events name the entries that are ahead of the log. */
-  async watch(isOn: boolean): Promise<void> {
-    await this.#request({ kind: 'watch', isOn });
+  watch(isOn: boolean): void {
+    this.post({ kind: 'watch', isOn });
   }
 
   /** The kernel as the node's parts use it: the table is read directly, and all else goes through the data path. */

@@ -108,7 +108,7 @@ export class Reports {
     if (verdict === Verdict.taken) record.reportedIn = epoch;
     else if (verdict === Verdict.obsolete) this.drop(record);
     else if (verdict >= Verdict.originalInUse && nowMs - record.changedAtMs >= conflictMs) {
-      this.drop(record, record.entry === 'present' ? verdict : 0);
+      this.drop(record, record.entry === 'present' ? verdict * (record.isLocal ? 1 : -1) : 0);
     }
   }
 }

@@ -34,7 +34,7 @@ export class Rounds {
   readonly local: LocalEvents;
   readonly #reports: Reports;
   readonly #writer: KernelWriter;
-  readonly #peerRecords: PeerRecords;
+  readonly peerRecords: PeerRecords;
   readonly #oneWay: OneWayFlows;
   readonly #sync: SyncReplies | null;
   readonly #arrivals: Arrivals;
@@ -59,7 +59,7 @@ export class Rounds {
       this.#sync?.onNew(entry);
     });
     this.#writer = new KernelWriter(context, (entry, group) => this.local.open(entry, group));
-    this.#peerRecords = new PeerRecords(context, this.commits, this.peers);
+    this.peerRecords = new PeerRecords(context, this.commits, this.peers);
     this.#oneWay = new OneWayFlows(context, this.local);
     this.#sync = replyQueue ? new SyncReplies(context, replyQueue, this.local, this.peers) : null;
     this.#arrivals = new Arrivals(context, this.peers, (it) => this.ask(() => this.write(it)));
@@ -118,7 +118,7 @@ export class Rounds {
   /** For a task. */
   async write(commands: Uint8Array): Promise<Int32Array> {
     if (this.context.records.unwritten.size > 0) await this.#writer.writeRecords();
-    this.#peerRecords.answer();
+    this.peerRecords.answer();
     return await this.#writer.writeRows(commands);
   }
 
@@ -146,7 +146,7 @@ export class Rounds {
   #onMessage(message: PathMessage): Promise<void> | undefined {
     const { kind, id, from, clock, body } = message;
     this.context.generations.observe(clock);
-    if (kind === MessageKind.state) this.#peerRecords.onState(message);
+    if (kind === MessageKind.state) this.peerRecords.onState(message);
     else if (kind === MessageKind.answer) this.peers.onAnswer(id, from, message);
     if (kind !== MessageKind.ask) return undefined;
     // After a failure the packets pass at their deadline.
@@ -197,7 +197,7 @@ export class Rounds {
         if (work !== undefined) await work;
       }
       if (records.unwritten.size > 0) await this.#writer.writeRecords();
-      this.#peerRecords.answer();
+      this.peerRecords.answer();
       this.#sync?.check();
       this.#flush();
     }

@@ -148,20 +148,6 @@ export class OlderMembers {
     }
   }
 
-  /** A former MASTER hands flows over. @returns one byte: 1 if this node is active */
-  async adopt(group: string, body: Uint8Array): Promise<Uint8Array> {
-    const { lastPending, table } = this.#dependencies;
-    if (lastPending(group) === null) return Uint8Array.of(0);
-    await this.#write(
-      tagged(
-        unpackFlows(body).filter((flow) => table.find(flow) < 0),
-        0,
-      ),
-      0,
-    );
-    return Uint8Array.of(1);
-  }
-
   async #onReport({ node, id, group, epoch, operations }: PeerMessage): Promise<void> {
     const { state, consensus, lastPending } = this.#dependencies;
     if (lastPending(group) === null || epoch !== state.group(group).epoch) return;

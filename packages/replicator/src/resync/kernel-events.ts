@@ -86,7 +86,7 @@ export class KernelEvents {
     const { table, applier, forwarders } = this.#dependencies;
     if (verdict !== 0) {
       applier.deleteKernelEntry(flow);
-      forwarders.announce(verdict);
+      if (verdict > 0) forwarders.announce(verdict);
     }
     for (const slot of [
       table.find(flow),

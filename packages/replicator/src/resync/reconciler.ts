@@ -190,7 +190,7 @@ export class Reconciler {
     this.#running = { reason, comparison };
     if (truth !== 'none') [this.#hasEvents, this.#restingCount] = [false, null];
     try {
-      if (applier.mode !== 'active') await path.watch(true);
+      if (applier.mode !== 'active') path.watch(true);
       await comparison.run();
       isComplete = !isOver();
       if (truth === 'kernel' && isComplete) {
@@ -201,7 +201,7 @@ export class Reconciler {
     } finally {
       this.#running = null;
       this.#touched.clear();
-      void path.watch(false);
+      path.watch(false);
     }
     const { created, updated, deleted, isUnfinished, isUnclean } = comparison;
     const durationMs = clock.nowMs() - startMs;

@@ -3,10 +3,12 @@ import type { Capture } from '../capture/capture.ts';
 import type { NodeContext } from '../dependencies.ts';
 import type { Domain } from '../flows/domain.ts';
 import { KeyMemory } from '../flows/key-memory.ts';
+import { copyOfFlow, packFlows, unpackFlows } from '../flows/packed-flows.ts';
 import { isClosedTcp } from '../flows/tcp-tracking.ts';
 import type { Applier } from '../inject/applier.ts';
 import { CommandKind } from '../log/command.ts';
 import { isAgreed } from '../log/feature-level.ts';
+import type { Questions } from '../log/questions.ts';
 import type { PathClient } from '../path/path-client.ts';
 import type { NodeKernel } from '../ports.ts';
 import { until } from '../until.ts';
@@ -18,18 +20,22 @@ export interface RescueOptions {
   readonly group: string;
   /** The most flows that are handed over after one demotion. */
   readonly flowsMax: number;
+  readonly writesKernel: boolean;
 }
 
 export interface RescueDependencies extends NodeContext {
   readonly kernel: NodeKernel;
-  readonly path: PathClient;
+  readonly questions: Questions;
   readonly domain: Domain;
   readonly capture: Capture;
   readonly applier: Applier;
+  readonly path: PathClient;
 }
 
-const pageFlows = 2_000;
+/** Flows in one question. */
+const pageFlows = 250;
 const deletedRemembered = 1 << 16;
+/** A page is tried until it is taken, or its flows have expired. */
 const retryMs = 500;
 const catchUpMs = 1_000;
 
@@ -52,6 +58,7 @@ export class Rescue {
   constructor(options: RescueOptions, dependencies: RescueDependencies) {
     this.#options = options;
     this.#dependencies = dependencies;
+    dependencies.questions.serve(this.#topic, (body) => this.#adopt(body));
   }
 
   /** Whether flows wait to be handed over. They look like stale ones, so no resync may clean this kernel meanwhile. */
@@ -112,33 +119,35 @@ export class Rescue {
       return;
     }
     this.#isSending = true;
-    void this.#sendPage(found).then((isTaken) => {
+    void this.#sendPage(found, node).then((isTaken) => {
       this.#isSending = false;
       if (isTaken) this.check();
       else this.#retryAtMs = clock.nowMs() + retryMs;
     });
   }
 
-  /** @returns whether the data path has taken the page; if not, its flows are back in the list */
-  async #sendPage(found: FlowKeyList): Promise<boolean> {
-    const { kernel, table, path, clock } = this.#dependencies;
+  get #topic(): string {
+    return `adopt ${this.#options.group}`;
+  }
+
+  /** @returns whether the active node has taken the page; if not, its flows are back in the list */
+  async #sendPage(found: FlowKeyList, active: string): Promise<boolean> {
+    const { kernel, table, questions } = this.#dependencies;
     const keys = Array.from({ length: Math.min(pageFlows, found.count) }, () => new FlowRecord());
-    const shared: FlowRecord[] = [];
     for (const key of keys) found.takeInto(key);
-    try {
+    const send = async (): Promise<boolean> => {
       await this.#catchUp();
-      await kernel.lookup(keys, 'original', (position, entry) => {
-        if (table.find(entry) >= 0) return;
-        shared.push(keys[position]!);
-        path.share(entry);
+      const flows: FlowRecord[] = [];
+      await kernel.lookup(keys, 'original', (_, entry) => {
+        if (table.find(entry) < 0) flows.push(copyOfFlow(entry));
       });
-    } catch {
-      for (const key of keys) found.add(key);
-      return false;
-    }
-    // The next page must not push this one out of the pending records.
-    await until(clock, () => shared.every((key) => table.find(key) >= 0), { timeoutMs: catchUpMs });
-    return true;
+      if (flows.length === 0) return true;
+      const answers = await questions.ask([active], this.#topic, packFlows(flows));
+      return answers.get(active)?.[0] === 1;
+    };
+    const isTaken = await send().catch(() => false);
+    if (!isTaken) for (const key of keys) found.add(key);
+    return isTaken;
   }
 
   /** A node that was cut off has yet to apply the deletes of flows that were closed elsewhere. */
@@ -147,5 +156,15 @@ export class Rescue {
     const index = await consensus.readIndex();
     await until(clock, () => appliedIndex() >= index, { timeoutMs: catchUpMs });
     await applier.drained();
+  }
+
+  /** On the active node. An entry that its kernel has already is newer, unless it is a stray SYN. @returns one byte: 1 if this node is active */
+  async #adopt(body: Uint8Array): Promise<Uint8Array> {
+    const { kernel, table, capture, path } = this.#dependencies;
+    if (!capture.running) return Uint8Array.of(0);
+    const flows = unpackFlows(body).filter((flow) => table.find(flow) < 0);
+    if (this.#options.writesKernel) path.post({ kind: 'adopt', operations: packFlows(flows) });
+    await kernel.caughtUp();
+    return Uint8Array.of(1);
   }
 }

@@ -113,7 +113,7 @@ export class Invariants implements Observer {
     }
   }
 
-  /** In mode `sync` a reply that passes is of a committed flow, which then has to survive, or the flow is counted. */
+  /** In mode `sync` a reply that passes is counted, or its flow is committed or on all ready standbys and has to survive. */
   onReleased(host: Host, { flow, originalKey }: Entry, heldMs: number): void {
     const { clients, world } = this.#site;
     const connection = clients.all[flow.mark - 1]!;
@@ -136,9 +136,12 @@ world.coverage.add('reply released unprotected');
     const { counters } = daemon.member.dependencies;
     const released = (this.#unprotected.get(counters) ?? 0) + 1;
     this.#unprotected.set(counters, released);
-    const { 'not-held': _, ...counts } = counters.syncUnprotected;
-    if (released <= Object.values(counts).reduce((sum, count) => sum + count)) return;
-    world.fail(`sync: ${host.id} releases ${connection}, which is neither committed nor counted`);
+    // The count comes from the data path's thread.
+daemon.process.setTimer(100, () => {
+const { 'not-held': _, ...counts } = counters.syncUnprotected;
+    if (daemon.isExiting || released <= Object.values(counts).reduce((sum, count) => sum + count)) return;
+    world.fail(`sync: ${host.id} releases ${connection}, which is neither protected nor counted`);
+});
   }
 
   onPowerLoss(): void {

@@ -15,6 +15,7 @@ import type { Host } from './sim-host.ts';
 import { SimKernel } from './sim-kernel.ts';
 import { SimProcess } from './sim-process.ts';
 import { SimReplyQueue } from './sim-reply-queue.ts';
+import { simThread } from './sim-thread.ts';
 import { raftOptionsOf, replicatorOptionsOf } from './site-plan.ts';
 
 /** The follower trusts the VIPs over the FIFO after so long. */
@@ -167,11 +168,18 @@ export class SimDaemon {
     if (host.isWitness) return new Witness(options, appliedIndex, common);
     const ports = host.instances.map((instance) => this.#portsOf(instance));
     if (host.plan.mode === null) ports.push(this.#leaderPorts());
-    return new Replicator(options, appliedIndex, {
-      ...common,
+    const pathPorts = {
+      clock: this.process,
+      sendToPeer: (to: string, bytes: Uint8Array) =>
+        this.#followed?.sendDirect?.(to, bytes) ?? false,
       kernel: this.kernel,
       replyQueue: host.plan.isSync ? new SimReplyQueue(host, this.process) : null,
       arrivalQueue: host.plan.routes?.isAsymmetric ? new SimArrivalQueue(host, this.process) : null,
+    };
+    return new Replicator(options, appliedIndex, {
+      ...common,
+      kernel: this.kernel,
+      dataPath: simThread(pathPorts, host.world.random),
       portsOf: (group) => ports[options.groups.findIndex(({ name }) => name === group)]!,
       addresses: {
         current: () => host.addresses(),
