@@ -6,6 +6,8 @@ export interface Pace {
   readonly paceMsMax: number;
   /** In between it sleeps for as long as so many events take to come: what waits can be lost, and is no more at a higher rate. */
   readonly paceEvents: number;
+  /** An `inline` reader's shortest sleep rises to this as its thread gets busy: larger batches then leave the CPU to the packets. */
+  readonly paceMsBusy?: number;
 }
 
 /** Milliseconds to sleep when `count` events, at least one, came in the last `elapsedMs`. */

@@ -65,6 +65,7 @@ export class TrafficGroup {
   /** The first is being handled. An effect may cause another input, which waits for the effects after it. */
   readonly #inputs: Input[] = [];
   #state = initialState;
+  #publishedActive: string | null = null;
   /** The newest `FlowCounts` of this epoch as JSON. */
   #coverage = '';
   /** Changes that were captured until then may be outdated by events that were lost. */
@@ -146,14 +147,19 @@ export class TrafficGroup {
     );
   }
 
+  get #activeNode(): string | null {
+    const { node, released, promoted } = this.#context.state.group(this.name);
+    return promoted && !released ? node : null;
+  }
+
   get pathSettings(): GroupSettings {
-    const { epoch, node, released, promoted } = this.#context.state.group(this.name);
+    const { epoch } = this.#context.state.group(this.name);
     const { capture, isForwarding } = this.parts;
     return {
       ...{
         mode: this.applier.mode,
         epoch: epochOf(this.role) || epoch,
-        active: promoted && !released ? node : null,
+        active: this.#activeNode,
       },
       ...{
         isMaster: this.activity.mastering,
@@ -326,7 +332,9 @@ export class TrafficGroup {
     if (name === 'starting' || name === 'stopped') return;
     this.#alarm.set(next.wakeAtMs);
     if (isCapturing(this.role)) this.#heartbeat.check();
-    if (input.kind !== 'poll') this.#context.publish();
+    if (input.kind === 'activation' || this.#publishedActive !== this.#activeNode)
+      this.#context.publish();
+    this.#publishedActive = this.#activeNode;
     this.parts.rescue.check();
     this.parts.schedule.check(this.activity.state === 'MASTER');
   }

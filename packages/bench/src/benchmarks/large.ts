@@ -5,7 +5,7 @@ import { TcpState } from '@raftwall/netlink/constants';
 import type { Benchmark, Options, Sample } from '../benchmark.ts';
 import { fill } from '../lab/flows.ts';
 import { Lab, namespaceOf } from '../lab/lab.ts';
-import { reniceThreads } from '../lab/launcher.ts';
+import { reniceMainThread } from '../lab/launcher.ts';
 import { fillFlow } from '../load/flow-plan.ts';
 import { type FlowSet, repliedFlows } from '../load/flow-set.ts';
 import { FlowTraffic } from '../load/flow-traffic.ts';
@@ -107,7 +107,7 @@ async function startUntilReady(firewall: Firewall): Promise<void> {
   const { id, raftwall } = firewall;
   firewall.startRaftwall();
   await waitFor(`${id} answers`, () => raftwall.status(), polling);
-  reniceThreads(raftwall.pid);
+  reniceMainThread(raftwall.pid);
   await waitFor(`${id} is ready`, async () => (await raftwall.status()).ready || null, polling);
 }
 

@@ -8,7 +8,7 @@ import { cpuUsWithChildren } from '../load/process-cpu.ts';
 import { threadCpuUs, threadsText } from '../load/thread-cpu.ts';
 import { ConntrackdDaemon } from './conntrackd-daemon.ts';
 import { parseCache } from './conntrackd-output.ts';
-import { launcherEnvironment, profileRequest, reniceThreads } from './launcher.ts';
+import { launcherEnvironment, profileRequest, reniceMainThread } from './launcher.ts';
 
 interface LabOptions extends Options {
   /** Start keepalived beside conntrackd too, for real packets or a failover. */
@@ -142,7 +142,7 @@ export class Lab {
   async #startRaftwall(): Promise<void> {
     if (this.#options.needsDisks) this.disks.push(...(await Disk.mountAll(this.cluster)));
     await this.cluster.start();
-    for (const pid of this.pids) reniceThreads(pid);
+    for (const pid of this.pids) reniceMainThread(pid);
     await this.cluster.waitActive();
     this.assertNoFailover();
   }

@@ -11,8 +11,6 @@ const mainThreadNice = /^ExecStartPost=.*renice --priority (-?\d+) --pid \$MAINP
   unit,
 )?.[1];
 
-const dataThreadNice = Number(/raftwall-data.*renice --priority (-?\d+)/.exec(unit)?.[1]);
-
 /** The environment in which raftwalld starts at the unit's `Nice=`, through a `node` that comes first in PATH. */
 export function launcherEnvironment(
   directory: string,
@@ -35,16 +33,11 @@ export function profileRequest(directory: string): string {
 }
 
 /** As the unit's `ExecStartPost=`. Other threads keep their priority. */
-export function reniceThreads(pid: number): void {
+export function reniceMainThread(pid: number): void {
   if (mainThreadNice !== undefined) setPriority(pid, Number(mainThreadNice));
-for (const thread of readdirSync(`/proc/${pid}/task`)) {
-const name = readFileSync(`/proc/${pid}/task/${thread}/comm`, 'utf8').trim();
-if (name === 'raftwall-data') setPriority(Number(thread), dataThreadNice);
-}
 }
 
-/** Gives a running process the priorities of raftwalld. */
+/** Gives a running process the priority of raftwalld's data thread. */
 export function prefer(pid: number): void {
   for (const thread of readdirSync(`/proc/${pid}/task`)) setPriority(Number(thread), processNice);
-setPriority(pid, dataThreadNice);
 }

@@ -17,6 +17,7 @@ import type {
 const requestsMax = 64;
 /** Releases 0.1.0 and 0.2.0 have a lower transport level. They would log a link as a refused connection. */
 const linkFeatureLevel = 3;
+const sliceMs = 3;
 const stopMsMax = 2_000;
 /** The thread may be waiting for ctnetlink's lock, which a flush holds for seconds. */
 const exitMsMax = 5_000;
@@ -45,7 +46,7 @@ export class DataThread<In, Out> {
   readonly #exited: Promise<void>;
   readonly #requests = new Map<number, (error: Error | null) => void>();
   readonly #unread: Out[] = [];
-  #listener: (message: Out) => void = (message) => void this.#unread.push(message);
+  #listener: ((message: Out) => void) | null = null;
   #nextRequest = 0;
   #stage: 'starting' | 'running' | 'stopped' = 'starting';
   #error: Error | null = null;
@@ -109,8 +110,17 @@ export class DataThread<In, Out> {
   /** The one listener. It gets the earlier messages first. */
   listen(listener: (message: Out) => void): void {
     this.#listener = listener;
-    for (const message of this.#unread.splice(0)) listener(message);
+    this.#deliver();
   }
+
+  /** Node.js would deliver a whole backlog in one turn, while Raft's heartbeats wait. */
+  readonly #deliver = (): void => {
+    if (this.#listener === null) return;
+    const endMs = performance.now() + sliceMs;
+    while (this.#unread.length > 0 && performance.now() < endMs)
+      this.#listener(this.#unread.shift()!);
+    if (this.#unread.length > 0) setImmediate(this.#deliver);
+  };
 
   /** The firewalls that have a data thread. No other member is dialled or accepted. */
   setPeers(ids: Iterable<string>): void {
@@ -177,8 +187,9 @@ export class DataThread<In, Out> {
   }
 
   #onMessage(it: FromThread): void {
-    if (it.kind === 'engine') this.#listener(it.message as Out);
-    else if (it.kind === 'linked') this.#linkedPeers = it.peers;
+    if (it.kind === 'engine') {
+      if (this.#unread.push(it.message as Out) === 1) setImmediate(this.#deliver);
+    } else if (it.kind === 'linked') this.#linkedPeers = it.peers;
     else if (it.kind === 'queue') this.#queueNumber = it.number;
     else if (it.kind === 'listening') {
       this.#eventBufferBytes = it.eventBufferBytes;

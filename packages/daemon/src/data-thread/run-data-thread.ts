@@ -101,12 +101,12 @@ function openQueues({
   };
 }
 
-/** raftwalld may not raise priorities, so the systemd unit finds the thread by this name. */
+/** For `top -H` and perf. */
 function nameThread(): void {
   try {
     writeFileSync('/proc/thread-self/comm', 'raftwall-data');
   } catch {
-    // The thread keeps the priority of the others.
+    // A sandbox may forbid it.
   }
 }
 

@@ -75,10 +75,10 @@ export class ThreadKernel {
     this.#listener?.hurry();
   }
 
-  /** Calls the handlers with all queued events before it returns. Inside a handler, it does so after that has returned. */
+  /** A backlog is read over several turns of the loop, because TLS sends only once in each. */
   async caughtUp(): Promise<void> {
     if (this.#isInHandler) await Promise.resolve();
-    this.#listener?.drain();
+    if (this.#listener?.poll() === false) await this.#listener.barrier();
   }
 
   newBatch(): KernelBatch {

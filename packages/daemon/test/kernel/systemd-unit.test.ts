@@ -182,11 +182,8 @@ vrrp:
     const pid = daemonPid();
     run('env', `MAINPID=${pid}`, 'sh', '-ec', unit.all('ExecStartPost').flatMap(asRoot).join('\n'));
     const threads = readdirSync(`/proc/${pid}/task`).map(Number);
-    const data = threads.filter(
-      (it) => readFileSync(`/proc/${it}/comm`, 'utf8') === 'raftwall-data\n',
-    );
-    expect(threads.filter((it) => getPriority(it) < getPriority(pid))).toEqual(data);
-    expect(getPriority(pid)).toBeLessThan(Number(unit.one('Nice')));
+    expect(threads.filter((it) => getPriority(it) === -15)).toEqual([pid]);
+    expect(Number(unit.one('Nice'))).toBeLessThan(getPriority(pid));
     run('ip', '-n', namespace, 'address', 'add', '192.0.2.1/32', 'dev', 'lo');
     appendFileSync(`${directory}/state/keepalived/fifo`, 'GROUP "G1" MASTER 100\n');
     await expect.poll(status, wait).toMatchObject({ active: 'a' });

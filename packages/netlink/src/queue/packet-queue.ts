@@ -76,7 +76,7 @@ export class PacketQueue {
       throw error;
     }
     const onDatagrams = (): void => onPackets(this.#read());
-    const pace = { paceMsMin: 0, paceMsMax: 0, paceEvents: 1 };
+    const pace = { paceMsMin: 0, paceMsMax: 0, paceMsBusy: 2, paceEvents: 1 };
     // The packets that overran the socket have passed.
     const parts = {
       socket: this.#socket,

@@ -116,6 +116,11 @@ export class EventListener {
     this.#reader.drain();
   }
 
+  /** With `inline`: hands over one batch of events. @returns whether no more are queued */
+  poll(): boolean {
+    return this.#reader instanceof LoopReader && this.#reader.poll();
+  }
+
   /** From now on, for some seconds, events are handed over as fast as `paceMsMin` allows: somebody else is about to take over. */
   hurry(): void {
     this.#reader.hurry(HURRIED_PAUSES);

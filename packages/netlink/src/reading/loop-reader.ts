@@ -4,6 +4,7 @@ import type { NetlinkSocket } from '../socket/netlink-socket.ts';
 import { ReadWatch } from '../socket/read-watch.ts';
 import type { DatagramReaderHandlers } from './datagram-reader.ts';
 import { DatagramRing } from './datagram-ring.ts';
+import { loopLoad } from './loop-load.ts';
 import { receiveNow } from './receive-loop.ts';
 
 /** Most datagrams of one batch, and of one turn of the event loop. */
@@ -56,6 +57,14 @@ export class LoopReader {
     if (this.#ring.isLosing) this.#readNextTurn();
   }
 
+  /** Delivers one batch. @returns whether that was all; if not, the next turns deliver the rest */
+  poll(): boolean {
+    if (this.#isReading) return false;
+    if (this.#read() < SLOTS && !this.#ring.isLosing) return true;
+    this.#readNextTurn();
+    return false;
+  }
+
   /** Ends a long pause, and makes so many that follow short. */
   hurry(pauses: number): void {
     this.#hurriedPauses = pauses;
@@ -93,8 +102,9 @@ export class LoopReader {
   }
 
   #pauseAfter(count: number): number {
-    const { paceMsMin, paceMsMax } = this.#pace;
-    if (paceMsMax <= paceMsMin) return paceMsMin;
+    const { paceMsMin, paceMsMax, paceMsBusy = paceMsMin } = this.#pace;
+    if (paceMsMax <= paceMsMin)
+      return Math.round(paceMsMin + (paceMsBusy - paceMsMin) * loopLoad());
     const elapsedMs = performance.now() - this.#lastReadMs;
     this.#lastReadMs += elapsedMs;
     if (this.#hurriedPauses === 0) return Math.round(pauseMs(this.#pace, count, elapsedMs));

@@ -51,6 +51,8 @@ export class Domain {
   #exclusive = new PrefixSet();
   #exclusiveElsewhere = new PrefixSet();
   #local = new PrefixSet();
+  /** The addresses that may exclude a flow. Most flows have none. */
+  #named = new PrefixSet();
   #partialVips: PrefixSet | null = null;
 
   /** @param isInGroup Whether the flow belongs to the traffic group whose domain this is (rule A6). */
@@ -67,6 +69,7 @@ export class Domain {
     for (const protocol of options.protocols) this.#protocols[protocol] = 1;
     this.#ignored = new PrefixSet(options.ignorePrefixes);
     this.#ignoredEndpoints = new PrefixSet(options.ignoreEndpoints);
+    this.#collectNamed();
     const { onlyPrefixes, zones } = options;
     this.#wanted = onlyPrefixes.length === 0 ? null : onlyPrefixes.map(parsePrefix);
     this.#zones = zones.length === 0 ? null : new Set(zones);
@@ -94,11 +97,17 @@ export class Domain {
     this.#exclusive = new PrefixSet([...peerAddresses, ...fixed]);
     this.#exclusiveElsewhere = new PrefixSet(without(fixed, local));
     this.#local = new PrefixSet([...neverForwarded, ...virtualAddresses, ...local]);
+    this.#collectNamed();
     const [known, was, is] = [new Set(before?.all), new Set(before?.exclusive), new Set(exclusive)];
     return {
       isWider: local.some((address) => was.has(address) && !is.has(address)),
       isNarrower: exclusive.some((address) => known.has(address) && !was.has(address)),
     };
+  }
+
+  #collectNamed(): void {
+    const sets = [this.#firewalls, this.#exclusive, this.#ignored, this.#ignoredEndpoints];
+    this.#named = new PrefixSet(sets.flatMap(({ texts }) => texts));
   }
 
   /** Whether replication may create, change, report or delete this flow. */
@@ -108,13 +117,13 @@ export class Domain {
 
   /** Why the filter leaves the flow out, whatever its group; null if it passes. */
   reasonAgainst(flow: FlowFields): FilterReason | null {
-    if (hasEndpoint(flow, this.#firewalls)) return 'ends-on-firewall';
-    if (hasDestination(flow, this.#exclusive)) return 'nat-to-firewall';
+    const isNamed = hasEndpoint(flow, this.#named) || hasDestination(flow, this.#named);
+    if (isNamed && hasEndpoint(flow, this.#firewalls)) return 'ends-on-firewall';
+    if (isNamed && hasDestination(flow, this.#exclusive)) return 'nat-to-firewall';
     if (this.#protocols[flow.protocol] !== 1) return 'protocol';
-    if (hasEndpoint(flow, this.#ignored) || hasDestination(flow, this.#ignored)) {
+    if (isNamed && (hasEndpoint(flow, this.#ignored) || hasDestination(flow, this.#ignored)))
       return 'ignored-address';
-    }
-    if (hasEndpoint(flow, this.#ignoredEndpoints)) return 'ignored-endpoint';
+    if (isNamed && hasEndpoint(flow, this.#ignoredEndpoints)) return 'ignored-endpoint';
     if (this.#wanted !== null && !touches(flow, this.#wanted)) return 'address-not-selected';
     if (this.#zones !== null && !isInZone(flow, this.#zones)) return 'zone-not-selected';
     return null;

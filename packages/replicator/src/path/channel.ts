@@ -84,6 +84,8 @@ export type ToPath =
     }
   | { readonly kind: 'peer'; readonly bytes: Uint8Array }
   | { readonly kind: 'undelivered'; readonly to: string; readonly id: number }
+  /** The node has handled `eventsPerReceipt` more messages with events. */
+  | { readonly kind: 'receipt' }
   | { readonly kind: 'hurry' }
   | { readonly kind: 'stop' };
 
@@ -111,6 +113,7 @@ export const PathEvent = {
   unexpected: 12,
 } as const;
 export const portIdFactor = 16;
+export const eventsPerReceipt = 32;
 /** The value of an event that is not for the log. Another event will cover it. */
 export const withheld = -1;
 export const releaseReasons = ['deadline', 'no-quorum', 'not-active', 'table-full'] as const;

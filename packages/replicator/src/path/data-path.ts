@@ -78,6 +78,9 @@ export class DataPath {
         feed.promptUntilMs = this.#ports.clock.nowMs() + hurryMs;
         rounds.sweep();
         break;
+      case 'receipt':
+        if (feed.onReceipt()) rounds.onOverrun(0);
+        break;
       case 'stop':
         rounds.stop();
         break;

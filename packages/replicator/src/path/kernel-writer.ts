@@ -129,7 +129,7 @@ export class KernelWriter {
       return false;
     }
     // Another flow may need the closed entry's NAT port.
-    if (isDelete && record.phase === TcpState.lastAck) {
+    if (isDelete && !record.isCovered && record.phase === TcpState.lastAck) {
       if (record.entry === 'present') record.entry = 'missing';
       return false;
     }

@@ -171,8 +171,9 @@ export class LocalEvents {
     const merged = records.merge(known, { flow: entry, generation: known.generation, revision });
     known.isLocal = true;
     if (known.entry === 'partial') return known.isLogged ? 0 : withheld;
-    // The standbys need the end of the handshake, or the next MASTER would let the idle connection expire.
-    if (merged === 'advanced') this.#publish(known, isOpenTcp(entry));
+    // The standbys need the end of the handshake, or the next MASTER would let the idle connection expire. In mode `sync` it never does.
+    if (merged === 'advanced')
+      this.#publish(known, isOpenTcp(entry) && !context.admission.isSync(entry));
     return 0;
   }
 

@@ -1,7 +1,7 @@
 import type { ExpectationFields, FlowFields } from '@raftwall/flow-table';
 import type { Clock } from '../ports.ts';
 import { Alarm } from '../tasks.ts';
-import { type FromPath, PathCounts, portIdFactor } from './channel.ts';
+import { eventsPerReceipt, type FromPath, PathCounts, portIdFactor } from './channel.ts';
 import { RecordWriter } from './record-list.ts';
 
 interface FeedPorts {
@@ -10,9 +10,11 @@ interface FeedPorts {
 }
 
 /** Waking another thread costs more than a hundred events do. */
-export const gatherMs = 25;
+const gatherMs = 25;
 const countsMs = 250;
 const recordsMax = 1_000;
+/** Messages that may wait for the node. Further events are lost, as in an overrun of the socket. */
+const unreadMax = 16 * eventsPerReceipt;
 
 /** Passes events and counts to the node, in order with all other messages. */
 export class NodeFeed {
@@ -28,6 +30,8 @@ export class NodeFeed {
   readonly #alarm: Alarm;
   #sentAtMs = Number.NEGATIVE_INFINITY;
   #isUrgent = false;
+  #unread = 0;
+  #hasLost = false;
 
   constructor(ports: FeedPorts, gathers: boolean) {
     this.#ports = ports;
@@ -70,7 +74,23 @@ export class NodeFeed {
     this.#ports.post(message);
   }
 
+  /** @returns whether a loss of events has ended */
+  onReceipt(): boolean {
+    this.#unread -= eventsPerReceipt;
+    const hasEnded = this.#hasLost && this.#unread < 2 * eventsPerReceipt;
+    if (hasEnded) this.#hasLost = false;
+    return hasEnded;
+  }
+
   flush(): void {
+    if (this.#hasLost || (this.#gathers && this.#unread >= unreadMax)) {
+      if (!this.#hasLost) this.#ports.post({ kind: 'overrun', times: 1 });
+      this.#hasLost = true;
+      this.#records.reset();
+      return;
+    }
+    this.#unread += 1;
+
     const { counts, hasUnreported } = this;
     const isUrgent = this.#isUrgent;
     this.counts = new PathCounts();

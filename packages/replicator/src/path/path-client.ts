@@ -9,6 +9,7 @@ import type {
   OnFound,
 } from '../ports.ts';
 import {
+  eventsPerReceipt,
   type FromPath,
   type PathChannel,
   type PathRequest,
@@ -47,6 +48,7 @@ export class PathClient {
   /** Those from before the start; null after it. */
   #early: ToPath[] | null = [];
   #lastId = 0;
+  #events = 0;
 
   constructor(channel: PathChannel) {
     this.#channel = channel;
@@ -62,6 +64,8 @@ export class PathClient {
     this.#channel.listen((message) => {
       if (message.kind === 'done') this.#waiting.get(message.id)?.(message.result);
       else onNews(message);
+      if (message.kind === 'events' && ++this.#events % eventsPerReceipt === 0)
+        this.post({ kind: 'receipt' });
     });
     const started = this.#request({ kind: 'start', options, index });
     for (const message of early) this.post(message);

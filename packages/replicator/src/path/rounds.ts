@@ -79,7 +79,7 @@ export class Rounds {
         feed.counts.malformedMessages += messages;
         feed.flush();
       },
-      onOverrun: (times) => this.#onOverrun(times),
+      onOverrun: (times) => this.onOverrun(times),
     });
     this.#sync?.gate.listen(deadlineMs, (held) => this.add(() => this.#sync!.onHeld(held)));
     if (ports.arrivalQueue) this.#arrivals.holdReplies(ports.arrivalQueue);
@@ -111,8 +111,23 @@ export class Rounds {
   }
 
   onPeerMessage(bytes: Uint8Array): void {
-    if (this.#tasks.length >= tasksMax) this.context.feed.counts.earlyCopiesSkipped += 1;
-    else this.add(() => this.#onMessage(decodePathMessage(bytes)));
+    void this.#start(() => {
+      const message = decodePathMessage(bytes);
+      if (message.kind === MessageKind.answer && message.from !== this.context.options.node)
+        this.#onAnswer(message);
+      else if (this.#tasks.length >= tasksMax) this.context.feed.counts.earlyCopiesSkipped += 1;
+      else this.add(() => this.#onMessage(message));
+    });
+  }
+
+  /** Packets wait for it, and it changes no entry. So it needs no round. */
+  #onAnswer(answer: PathMessage): void {
+    const { context } = this;
+    context.nowMs = context.ports.clock.nowMs();
+    context.generations.observe(answer.clock);
+    this.peers.onAnswer(answer.id, answer.from, answer);
+    this.#sync?.check();
+    context.feed.check(context.nowMs);
   }
 
   /** For a task. */
@@ -165,12 +180,14 @@ export class Rounds {
   }
 
   /** The kernel may have lost any entry, so the rows' writes must not be overruled. */
-  #onOverrun(times: number): void {
+  onOverrun(times: number): void {
     const { records, feed } = this.context;
     feed.post({ kind: 'overrun', times });
     if (times > 0) return;
     this.add(() =>
       records.forEach((record) => {
+        // The node may have missed the record.
+        if (this.context.isActive(record.group)) record.openedIn = record.reportedIn = 0;
         if (record.isCovered || record.phase > TcpState.established) records.remove(record);
         else if (record.entry === 'present' && !record.isLocal) records.unwritten.add(record);
       }),

@@ -18,12 +18,13 @@ interface Waiting {
   /** The firewalls whose kernels have the flow, and those that have not taken it. */
   readonly takenBy: string[];
   readonly missedBy: string[];
-  /** When the log is asked to hurry; infinite after that. */
-  urgeAtMs: number;
+  /** Then the log is asked to hurry. */
+  readonly patientUntilMs: number;
+  isUrged: boolean;
 }
 
-/** A standby that takes longer may be dead. */
-const patienceMs = 10;
+/** Of the deadline. A standby that takes longer may be dead. */
+const patienceShare = 0.25;
 const zonesRemembered = 65_536;
 
 /**
@@ -65,7 +66,8 @@ export class SyncReplies {
   async onHeld(tuples: readonly Held[]): Promise<void> {
     const context = this.#context;
     const found: Waiting[] = [];
-    for (const { name, key } of tuples) key.zone = this.#zones.get(name) ?? 0;
+    if (this.#zones.size > 0)
+      for (const { name, key } of tuples) key.zone = this.#zones.get(name) ?? 0;
     const onFound = (position: number, entry: FlowFields): void => {
       const [held, group] = [tuples[position]!, context.groupOf(entry)];
       if (held.isDecided || group < 0 || !context.admission.isSync(entry)) return;
@@ -75,7 +77,13 @@ export class SyncReplies {
         return;
       }
       const record = this.#local.onHeld(entry, group);
-      const waiting = { record, takenBy: [], missedBy: [], urgeAtMs: context.nowMs + patienceMs };
+      const waiting = {
+        record,
+        takenBy: [],
+        missedBy: [],
+        isUrged: false,
+        patientUntilMs: context.nowMs + patienceShare * context.deadlineMs,
+      };
       context.records.unsent.delete(record);
       this.#waiting.set(held, waiting);
       found.push(waiting);
@@ -96,12 +104,13 @@ export class SyncReplies {
     const passing: Held[] = [];
     let isUrgent = false;
     for (const [held, waiting] of this.#waiting) {
-      const decision = this.#decide(waiting, nowMs >= held.deadlineMs);
-      if (decision === 'wait' && nowMs < waiting.urgeAtMs) this.#alarm.set(waiting.urgeAtMs);
+      const decision = this.#decide(waiting, nowMs, nowMs >= held.deadlineMs);
+      if (decision === 'wait' && nowMs < waiting.patientUntilMs)
+        this.#alarm.set(waiting.patientUntilMs);
       else if (decision === 'wait' || decision === 'commit') {
         const canCommit = waiting.record.openedIn > 0;
-        isUrgent ||= canCommit && waiting.urgeAtMs < Number.POSITIVE_INFINITY;
-        if (canCommit) waiting.urgeAtMs = Number.POSITIVE_INFINITY;
+        isUrgent ||= canCommit && !waiting.isUrged;
+        waiting.isUrged ||= canCommit;
       } else {
         if (decision === 'safe') feed.counts.syncProtected += 1;
         else this.#count(held.key, decision);
@@ -130,7 +139,8 @@ export class SyncReplies {
   }
 
   #decide(
-    { record, takenBy, missedBy }: Waiting,
+    { record, takenBy, missedBy, patientUntilMs }: Waiting,
+    nowMs: number,
     isLate: boolean,
   ): 'safe' | 'wait' | 'commit' | Reason {
     const { standbys, peers, hasQuorum } = this.#context.settings;
@@ -138,8 +148,10 @@ export class SyncReplies {
     if (standbys.length > 0 && standbys.every((id) => takenBy.includes(id))) return 'safe';
     const { mode, isMaster } = this.#context.role(record.group);
     const mayTake = (id: string): boolean => peers.includes(id) && !missedBy.includes(id);
+    // During an election the standbys still answer.
+    const isOver = isLate || (!hasQuorum && nowMs >= patientUntilMs);
+    if (!isOver && standbys.length > 0 && standbys.every(mayTake)) return 'wait';
     if (!hasQuorum) return 'no-quorum';
-    if (!isLate && standbys.length > 0 && standbys.every(mayTake)) return 'wait';
     // A MASTER that is not active yet is about to be.
     if (mode !== 'active' && (isLate || !isMaster)) return 'not-active';
     return isLate ? 'deadline' : 'commit';

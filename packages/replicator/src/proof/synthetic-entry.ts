@@ -1,5 +1,6 @@
 import { FlowAttribute, type FlowFields, FlowRecord } from '@raftwall/flow-table';
 import { AF_INET, ConntrackStatus, Protocol } from '@raftwall/netlink/constants';
+import { ipv4Word } from '../flows/ipv4-set.ts';
 import { type Clock, type KernelBatch, type NodeKernel, syntheticDestination } from '../ports.ts';
 
 export interface SyntheticEntryDependencies {
@@ -56,7 +57,7 @@ export class SyntheticEntry {
 
   /** @returns whether the event is of a synthetic entry */
   takeEvent({ family, originalDestination, originalL4 }: FlowFields): boolean {
-    if (family !== AF_INET || syntheticDestination.some((it, at) => it !== originalDestination[at]))
+    if (family !== AF_INET || ipv4Word(originalDestination) !== ipv4Word(syntheticDestination))
       return false;
     if (originalL4 === this.#flow.originalL4) this.#awaitedSinceMs = null;
     return true;

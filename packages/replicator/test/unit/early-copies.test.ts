@@ -41,12 +41,12 @@ describe('a new flow', () => {
     const { clock, fw1, fw2 } = await site();
     fw1.kernel.born(flowOf({ protocol: 17, timeoutSeconds: 30, status: synAck.status }));
     await clock.advance(1);
-    expect(fw2.kernel.get(flowOf({ protocol: 17 }))?.timeoutSeconds).toBe(30);
+    expect(fw2.kernel.get(flowOf({ protocol: 17 }))?.timeoutSeconds).toBe(630);
     await clock.advance(90);
     expect(fw2.table.size).toBe(1);
     await clock.advance(10);
     expect(fw2.table.size).toBe(2);
-    expect(fw2.kernel.log).toEqual(['create 40000', 'update 40000']);
+    expect(fw2.kernel.log).toEqual(['create 40000']);
     expect(fw2.kernel.get(flowOf({ protocol: 17 }))?.timeoutSeconds).toBe(630);
   });
 
@@ -98,7 +98,7 @@ describe('a new flow', () => {
     const { clock, fw1, fw2 } = await site();
     fw1.kernel.born(flowOf());
     await clock.advance(1);
-    fw2.kernel.vanished(flowOf());
+    fw2.kernel.deletedBy(4711, flowOf());
     await clock.advance(100);
     expect(fw2.kernel.has(flowOf())).toBe(true);
   });
@@ -208,16 +208,61 @@ describe('a new flow', () => {
     expect(fw2.kernel.get(nat(2))?.replyL4).toBe(nat(2).replyL4);
   });
 
-  it('in mode sync is copied when its reply passes without a commit', async () => {
-    const { clock, fw1, fw2, stall } = await site({
-      replication: { ...replicationDefaults, default: 'sync' },
-    });
-    stall();
-    fw1.kernel.holdReply(flowOf(synAck));
-    await clock.advance(150);
-    expect(fw2.kernel.has(flowOf())).toBe(false);
-    await clock.advance(60);
+  it('is created again if its copy has gone during an overrun', async () => {
+    const { clock, fw1, fw2 } = await site();
+    fw1.kernel.born(flowOf());
+    await clock.advance(1);
+    fw2.kernel.vanished(flowOf());
+    fw2.kernel.overrun(0);
+    await clock.advance(1);
     expect(fw2.kernel.has(flowOf())).toBe(true);
+  });
+});
+
+describe('a held reply in mode sync', () => {
+  const sync = { replication: { ...replicationDefaults, default: 'sync' } };
+
+  it('passes without a commit when every ready standby has its flow, which then survives', async () => {
+    const { clock, fw1, fw3, stall, failOver } = await site(sync);
+    stall();
+    fw3.kernel.pause();
+    const id = fw1.kernel.holdReply(flowOf(synAck));
+    await clock.advance(100);
+    expect(fw1.kernel.released).toEqual([]);
+    fw3.kernel.resume();
+    await clock.advance(0);
+    expect([fw1.kernel.released, fw1.counters.syncProtected]).toEqual([[id], 1]);
+    await failOver();
+    expect(fw3.table.find(flowOf())).toBeGreaterThanOrEqual(0);
+  });
+
+  it.each([
+    ['is silent', 51, (node) => node.kernel.pause()],
+    ['refuses the flow', 1, (node) => Object.assign(node.kernel, { refuses: () => 22 })],
+    ['is not connected', 1, (node) => Object.assign(node, { connected: false })],
+  ])('passes with the commit if a ready standby %s', async (_, afterMs, fail) => {
+    const { clock, fw1, fw3 } = await site(sync);
+    fail(fw3);
+    await clock.advance(0);
+    const id = fw1.kernel.holdReply(flowOf(synAck));
+    await clock.advance(afterMs);
+    expect([fw1.kernel.released, fw1.counters.syncProtected, fw1.table.size]).toEqual([[id], 1, 2]);
+  });
+
+  it('is protected during an election', async () => {
+    const { cluster, clock, fw1 } = await site(sync);
+    cluster.elect('');
+    fw1.kernel.holdReply(flowOf(synAck));
+    await clock.advance(1);
+    expect(fw1.counters.syncProtected).toBe(1);
+  });
+
+  it('is protected on a standby', async () => {
+    const { cluster, clock, fw2 } = await site(sync);
+    fw2.kernel.holdReply(flowOf(synAck));
+    await clock.advance(1);
+    expect(fw2.counters.syncProtected).toBe(1);
+    expect(cluster.nodes.map(({ kernel }) => kernel.has(flowOf()))).toEqual([true, true, true]);
   });
 });
 
@@ -262,7 +307,8 @@ describe('a standby ignores a copy', () => {
   });
 
   it('when its kernel is full', async () => {
-    const { clock, fw1, fw2 } = await site();
+    const { clock, fw1, fw2, stall } = await site();
+    stall();
     fw2.kernel.entriesMax = 2;
     await clock.advance(200);
     fw2.counters.earlyCopiesSkipped = 0;

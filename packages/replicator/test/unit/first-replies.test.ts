@@ -112,7 +112,7 @@ describe('a SYN-ACK of a connection that reuses a tuple', () => {
   const statesOf = ({ nodes }: FakeCluster) =>
     nodes.map(({ kernel }) => kernel.get(flowOf())?.tcpState);
 
-  it("waits for the earlier connection's close, which would end the new one", async () => {
+  it('is not closed by a late event of the earlier connection', async () => {
     const { cluster, clock, fw1, fw2, fw3 } = await site();
     fw1.kernel.born(flowOf());
     await clock.advance(200);
@@ -123,27 +123,22 @@ describe('a SYN-ACK of a connection that reuses a tuple', () => {
     clock.setTimer(49, () => fw3.kernel.emit(KernelEventKind.update, closed));
     fw1.kernel.born(request());
     const id = fw2.arrivals.holdReplyTo(request());
-    await clock.advance(45);
-    expect(fw2.arrivals.released).toEqual([]);
-    await clock.advance(50);
+    await clock.advance(95);
     expect([fw2.arrivals.released, statesOf(cluster)]).toEqual([[id], Array(3).fill(SYN_RECV)]);
     fw1.kernel.changed(flowOf());
     await clock.advance(500);
     expect(statesOf(cluster)).toEqual([3, 3, 3]);
   });
 
-  it('waits for the commit of the new connection', async () => {
+  it('needs no commit', async () => {
     const { cluster, clock, fw1, fw2, fw3 } = await site();
     fw1.kernel.born(flowOf({ state: FIN_WAIT }));
     await clock.advance(200);
     cluster.drops = () => true;
     fw3.kernel.born(request());
     const id = fw2.arrivals.holdReplyTo(request());
-    await clock.advance(100);
-    expect(fw2.arrivals.released).toEqual([]);
-    cluster.drops = () => false;
-    await clock.advance(500);
-    expect(fw2.arrivals.released).toEqual([id]);
+    await clock.advance(1);
+    expect([fw2.arrivals.released, statesOf(cluster)]).toEqual([[id], Array(3).fill(SYN_RECV)]);
   });
 
   it('replaces a handshake with another NAT port, whose close no firewall has reported', async () => {
@@ -160,54 +155,18 @@ describe('a SYN-ACK of a connection that reuses a tuple', () => {
     expect(ports).toEqual([5_002, 5_002, 5_002]);
   });
 
-  it('waits for a firewall that is slower than the deadline', async () => {
+  it('does not wait for a slow firewall that sees none of its packets', async () => {
     const { cluster, clock, fw1, fw2, fw3 } = await site();
     fw1.kernel.born(flowOf({ state: FIN_WAIT }));
     await clock.advance(200);
     fw3.kernel.late = new Promise((resolve) => void clock.setTimer(900, resolve));
     fw1.kernel.born(request());
     const id = fw2.arrivals.holdReplyTo(request());
-    await clock.advance(899);
-    expect(fw2.arrivals.released).toEqual([]);
-    await clock.advance(50);
+    await clock.advance(1);
+    expect(fw2.arrivals.released).toEqual([id]);
+    await clock.advance(950);
     expect([fw2.arrivals.released, statesOf(cluster)]).toEqual([[id], Array(3).fill(SYN_RECV)]);
     expect(fw2.counters.asymmetricLate).toBe(0);
-  });
-
-  it.each(['fw1', 'fw2'])('is counted as late on %s if nothing is committed', async (holder) => {
-    const { cluster, clock, fw1, fw3 } = await site();
-    fw1.kernel.born(flowOf({ state: FIN_WAIT }));
-    await clock.advance(200);
-    cluster.drops = () => true;
-    fw3.kernel.born(request());
-    const { arrivals, counters } = cluster.node(holder);
-    const id = arrivals.holdReplyTo(request());
-    await clock.advance(1_500);
-    expect([arrivals.released, counters.asymmetricLate]).toEqual([[id], 1]);
-  });
-
-  it('is counted as late if the firewalls with a shorter deadline have given up', async () => {
-    const { cluster, clock, fw1, fw2, fw3 } = await site({ fw2: 1_500 });
-    fw1.kernel.born(flowOf({ state: FIN_WAIT }));
-    await clock.advance(200);
-    cluster.drops = () => true;
-    fw3.kernel.born(request());
-    const id = fw2.arrivals.holdReplyTo(request());
-    await clock.advance(5_000);
-    expect([fw2.arrivals.released, fw2.counters.asymmetricLate]).toEqual([[id], 1]);
-  });
-
-  it('is released after a second and two deadlines if a firewall does not answer', async () => {
-    const { clock, fw1, fw2, fw3 } = await site();
-    fw1.kernel.born(flowOf({ state: FIN_WAIT }));
-    await clock.advance(200);
-    fw3.kill();
-    fw1.kernel.born(request());
-    const id = fw2.arrivals.holdReplyTo(request());
-    await clock.advance(1_000 + 2 * replicationDefaults.syncDeadlineMs + 10);
-    expect(fw2.arrivals.released).toEqual([id]);
-    expect(fw2.kernel.get(flowOf())?.tcpState).toBe(SYN_RECV);
-    expect(fw2.counters.asymmetricLate).toBe(1);
   });
 });
 

@@ -248,7 +248,7 @@ describe('applier', () => {
     expect(after).toBeGreaterThan(before + 10);
   });
 
-  it('many flows are filled into the next batches while the kernel works on one, each of them once', async () => {
+  it('many flows are written one batch at a time, each of them once', async () => {
     const cluster = await activeCluster();
     const { kernel } = cluster.node('fw2');
     const execute = kernel.execute.bind(kernel);
@@ -267,7 +267,7 @@ describe('applier', () => {
     expect(kernel.log.toSorted()).toEqual(
       Array.from({ length: 2_000 }, (_, flow) => `create ${flow + 1}`).toSorted(),
     );
-    expect(inFlightMax).toBe(applierDefaults.batchesInFlightMax);
+    expect(inFlightMax).toBe(1);
   });
 
   it('a batch that fails while one before it is still on its way is no unhandled rejection', async () => {
@@ -289,9 +289,9 @@ describe('applier', () => {
       cluster.node('fw1').kernel.born(flowOf({ sport }));
     }
     await cluster.clock.advance(100);
-    expect(fullBatches).toBeGreaterThan(1);
     answerFirst();
     await cluster.clock.advance(5_000);
+    expect(fullBatches).toBeGreaterThan(1);
     process.off('unhandledRejection', note);
     expect(unhandled).toEqual([]);
     expect(kernel.count()).toBe(2_000);

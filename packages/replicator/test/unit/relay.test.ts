@@ -5,7 +5,7 @@ import { FakeCluster } from '../support/fake-cluster.ts';
 import { flowOf, Status } from '../support/flows.ts';
 
 const [FIN_WAIT, TIME_WAIT] = [4, 7];
-const [CLOSE_INIT, BE_LIBERAL, DATA_UNACKNOWLEDGED] = [0x04, 0x08, 0x10];
+const [CLOSE_INIT, DATA_UNACKNOWLEDGED] = [0x04, 0x10];
 const EBUSY = 16;
 const nat = (sport: number) => flowOf({ sport, natTo: '192.168.1.100', natPort: 5_000 });
 const udp = (timeoutSeconds: number) =>
@@ -85,16 +85,6 @@ describe('an unanswered SYN on a standby, for the tuple of a closed connection',
     await clock.advance(5_000);
     expect(fw2.kernel.get(flowOf())?.tcpState).toBe(SYN_SENT);
   });
-
-  it('outlasts the late commits of a connection that has opened and closed elsewhere', async () => {
-    const { clock, fw1, fw2 } = await strayed();
-    fw1.kernel.died(use(5_000, { state: TIME_WAIT }));
-    fw1.kernel.born(use(5_001));
-    await clock.advance(200);
-    fw1.kernel.changed(use(5_001, { state: TIME_WAIT }));
-    await clock.advance(40_000);
-    expect(fw2.kernel.get(flowOf())?.tcpState).toBe(SYN_SENT);
-  });
 });
 
 describe("a UDP flow whose reply passes a standby before the active node reads the request's event", () => {
@@ -140,9 +130,10 @@ describe('a report that comes late', () => {
     const { cluster, clock, fw1, fw2 } = await site();
     // The standby does not know of the close.
     cluster.drops = () => true;
-    fw1.kernel.born(flowOf());
+    fw1.kernel.born(flowOf({ state: SYN_RECV }));
+    await clock.advance(1);
     fw1.kernel.changed(flowOf({ state: CLOSE }));
-    fw2.kernel.born(flowOf());
+    fw2.kernel.changed(flowOf());
     await clock.advance(20);
     cluster.drops = () => false;
     await clock.advance(500);
@@ -229,11 +220,11 @@ describe('a flow that passes a standby', () => {
     expect(fw2.kernel.log.filter((it) => it.startsWith('delete'))).toEqual([]);
   });
 
-  it('is not reported while a member runs an older release', async () => {
-    const { clock, fw1, fw2 } = await site(true);
+  it('reaches a member of release 0.1.0 through the log', async () => {
+    const { clock, fw2, fw3 } = await site(true);
     fw2.kernel.born(flowOf());
-    await clock.advance(1_000);
-    expect(fw1.kernel.has(flowOf())).toBe(false);
+    await clock.advance(10);
+    expect(fw3.kernel.has(flowOf())).toBe(true);
   });
 
   it('is reported to the next active node if none was active', async () => {
@@ -483,20 +474,26 @@ describe('a flow that passes a standby', () => {
     expect(fw2.kernel.log.filter((it) => it.startsWith('delete'))).toEqual([]);
   });
 
-  it("is established if a commit has overwritten its handshake with the earlier connection's close", async () => {
-    const { cluster, clock, fw2 } = await site();
-    const closed = flowOf({ state: TIME_WAIT });
-    fw2.kernel.born(flowOf());
-    await clock.advance(200);
-    fw2.kernel.changed(closed);
-    await clock.advance(200);
-    fw2.kernel.cutShort(closed);
-    fw2.kernel.born(flowOf({ state: 1, status: Status.confirmed }));
-    const written = { tcpFlagsOriginal: BE_LIBERAL, tcpFlagsReply: BE_LIBERAL };
-    fw2.kernel.unobserved(Object.assign(closed, written));
-    await clock.advance(500);
-    expect(cluster.nodes.map(({ kernel }) => kernel.get(flowOf())?.tcpState)).toEqual([3, 3, 3]);
-  });
+  it.each(['update', 'delete'])(
+    "survives the %s of its tuple's earlier connection that races with its SYN",
+    async (verb) => {
+      const { clock, fw1, fw2 } = await site();
+      const closed = flowOf({ state: TIME_WAIT });
+      fw2.kernel.born(flowOf());
+      await clock.advance(3_000);
+      fw2.kernel.pause();
+      if (verb === 'update') fw1.kernel.changed(closed);
+      else fw1.kernel.died(closed);
+      await clock.advance(1);
+      fw2.kernel.born(flowOf({ state: 1, status: Status.confirmed }));
+      fw2.kernel.resume();
+      await clock.advance(500);
+      expect(fw2.kernel.log.join()).toContain(verb);
+      // An overwritten entry has passed the rest of its handshake without an event.
+      expect(fw2.kernel.get(flowOf())?.tcpState).toBe(verb === 'update' ? 3 : 1);
+      expect(fw1.kernel.get(flowOf())?.tcpState).toBe(verb === 'update' ? 3 : undefined);
+    },
+  );
 
   it('is not updated by a commit of the earlier connection, which had another NAT port', async () => {
     const { clock, fw1, fw2 } = await site();
