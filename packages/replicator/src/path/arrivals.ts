@@ -172,7 +172,9 @@ export class Arrivals {
         awaited.delete(from);
         for (const [at, { held, node, flow }] of claims.entries()) {
           if (answer?.body[at] === Verdict.clashed) this.#block(gate, held);
-          else if (awaited.has(node ?? '') || awaited.has(options.node)) continue;
+          // This kernel would deliver it to another client.
+else if (from === options.node && answer?.body[at] === Verdict.replyInUse) gate.drop([held]);
+else if (awaited.has(node ?? '') || awaited.has(options.node)) continue;
           else if (awaited.size > 0 && (node === null || flow.status & ConntrackStatus.sourceNat))
             gate.limit([held], deadlineMs);
           else gate.release([held]);

@@ -87,7 +87,7 @@ export class KernelWriter {
     const positions: number[] = [];
     this.#begin();
     for (let position = 0; reader.next(); position += 1) {
-      if (reader.tag <= Verb.delete && this.#isOverruled(reader.tag, reader.flow)) continue;
+      if (reader.tag <= Verb.touch && this.#isOverruled(reader.tag, reader.flow)) continue;
       positions.push(position);
       this.#addCommand(reader);
     }
@@ -102,7 +102,9 @@ export class KernelWriter {
     const { records, newEntries, nowMs, settings } = this.#context;
     const key = this.#key.set(row);
     const record = records.find(key);
-    const isDelete = verb === Verb.delete;
+    // The timeout is from the row of the tuple's earlier connection.
+if (verb === Verb.touch) return record?.isLogged === false;
+const isDelete = verb === Verb.delete;
     // A delete may name only the key, which does not show the group.
     const group = record?.group ?? (settings.groups.length === 1 ? 0 : this.#context.groupOf(row));
     const { mode, forwards } = this.#context.role(group);
@@ -294,7 +296,7 @@ export class KernelWriter {
     if (isClosedTcp(entry) || record?.phase === TcpState.lastAck) return 'over';
     if (record === undefined) return 'logged';
     if (!sameReply(records.read(record), entry)) return 'over';
-    return record.isLocal && !record.isLogged ? 'kept' : 'logged';
+    return record.source === 'active' && !record.isLocal ? 'logged' : 'new';
   }
 
   #displace(entry: FlowRecord): void {

@@ -1,3 +1,4 @@
+import { isOpenTcp } from '../flows/tcp-tracking.ts';
 import type { FlowFields } from '@raftwall/flow-table';
 import { Protocol } from '@raftwall/netlink/constants';
 import { sameReply } from '../flows/flow-place.ts';
@@ -12,8 +13,8 @@ import type { Pending } from './pending-records.ts';
 export interface Found {
   readonly same: FlowFields | null;
   readonly other: FlowFields | null;
-  /** `over`: a pending record has closed or replaced the other flow. `kept`: it is not replicated, or only this kernel has it. */
-  readonly otherIs: 'over' | 'kept' | 'logged';
+  /** `over`: a pending record has closed or replaced the other flow. `new`: the record's sender may not know of it. */
+  readonly otherIs: 'over' | 'new' | 'logged';
   /** The last write raced with a packet, so `same` may have a state that no packet gave it. */
   readonly hasRaced: boolean;
 }
@@ -52,7 +53,9 @@ export function plan(flow: FlowFields, record: Wanted, found: Found, role: Role)
   if (record.source === 'claim' && !isReplied(other))
     return { command: 'create', verdict: Verdict.clashed };
   if (record.source === 'claim' && isHalfOpenTcp(other)) return take('create');
-  // The claim of an unreplied flow's port has yet to find the clash.
+  // The firewall that gave out the port lacks the other flow, so that has expired.
+if (record.source === 'claim' && found.otherIs === 'logged' && !isOpenTcp(other)) return take('create');
+// The claim of an unreplied flow's port has yet to find the clash.
   const isFree = isDecided && found.otherIs === 'logged' && (isReplied(other) || !role.forwards);
   return isFree ? take('create') : refuse(Verdict.replyInUse);
 }
