@@ -126,13 +126,24 @@ export class Arrivals {
   }
 
   #ask(tuples: readonly Held[], decide: Decide, flush: () => void): void {
-    for (let start = 0; start < tuples.length; start += recordsMax) {
+    const { options, ports, deadlineMs } = this.#context;
+for (let start = 0; start < tuples.length; start += recordsMax) {
       const page = tuples.slice(start, start + recordsMax);
       const open = new Map(page.map((held) => [held.name, { held, seen: [] as Sighting[] }]));
       const awaited = new Set(this.#firewalls);
       const sightingsOf = (key: FlowFields): Sighting[] =>
         open.get(this.#probe.set(key).text())?.seen ?? [];
-      for (const { key } of page) this.#writer.add(key);
+      // After the deadline, any entry is better than none.
+const check = (isLate: boolean): void => {
+ for (const { held, seen } of open.values()) {
+  const isComplete = awaited.size === 0 || (isLate && seen.length > 0);
+  if (held.isDecided || decide(held, seen, isComplete)) open.delete(held.name);
+ }
+ if (open.size === 0) cancel();
+ flush();
+};
+const cancel = ports.clock.setTimer(deadlineMs, () => check(true));
+for (const { key } of page) this.#writer.add(key);
       this.#peers.request([...awaited], MessageKind.ask, 0, this.#writer, (node, answer) => {
         awaited.delete(node);
         const isInSync = ((answer?.flags ?? 0) & MessageFlag.inSync) !== 0;
@@ -142,16 +153,12 @@ export class Arrivals {
           for (const key of [flow, replyKeyOf(flow)])
             sightingsOf(key).push({ node, isInSync, flow });
         }
-        if (awaited.has(this.#context.options.node)) return;
-        for (const { held, seen } of open.values()) {
-          if (held.isDecided || decide(held, seen, awaited.size === 0)) open.delete(held.name);
-        }
-        flush();
-      });
-    }
-  }
+        if (!awaited.has(options.node)) check(false);
+});
+}
+}
 
-  /** The client's ACK is invalid in SYN_SENT, so the reply waits for the firewall that saw the SYN. With SNAT it waits for all. */
+/** The client's ACK is invalid in SYN_SENT, so the reply waits for the firewall that saw the SYN. With SNAT it waits for all. */
   #claim(gate: PacketGate, claims: readonly Choice[]): void {
     if (claims.length === 0) return;
     const { generations, records, options, feed, deadlineMs } = this.#context;

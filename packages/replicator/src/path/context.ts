@@ -46,7 +46,9 @@ export class PathContext {
   settings: PathSettings;
   /** The last log entry that the pending records reflect. */
   index = 0;
-  /** Read once for each batch of work. */
+  /** `lost`: the kernel has dropped events. `resyncing`: a dump has begun since. */
+events: 'complete' | 'losing' | 'lost' | 'resyncing' = 'complete';
+/** Read once for each batch of work. */
   nowMs: number;
   readonly #selectors: GroupSelectors;
 

@@ -21,7 +21,11 @@ export class GenerationClock {
     return Math.floor(this.#clock.nowMs() * unitsPerMs) + this.#offset;
   }
 
-  observe(time: number): void {
+  ageMs(generation: number): number {
+return (this.now - generation) / unitsPerMs;
+}
+
+observe(time: number): void {
     this.#offset += Math.max(0, time - this.now);
   }
 

@@ -1,3 +1,4 @@
+import { repeatMs } from './reports.ts';
 import { FlowAttribute, type FlowFields, FlowKeyProbe, FlowRecord } from '@raftwall/flow-table';
 import { ConntrackStatus, Protocol, TcpState } from '@raftwall/netlink/constants';
 import { markOf, nameByReply, sameKey, sameReply } from '../flows/flow-place.ts';
@@ -12,7 +13,7 @@ import { PathEvent, Verb } from './channel.ts';
 import type { PathContext } from './context.ts';
 import { recordsMax, Verdict } from './peer-message.ts';
 import type { Pending } from './pending-records.ts';
-import { type Found, plan } from './plan.ts';
+import { endsHandshake, type Found, plan } from './plan.ts';
 import { RecordReader } from './record-list.ts';
 
 /** A record on its way into the kernel. */
@@ -113,7 +114,9 @@ const isDelete = verb === Verb.delete;
       return false;
     }
     if (record !== undefined && this.#decides(record, isDelete)) return true;
-    if (newEntries.has(key.hash)) {
+    // The entry may be of the tuple's next connection. The resync decides.
+if (forwards && this.#context.events !== 'complete' && (isDelete || isClosingTcp(row))) return true;
+if (newEntries.has(key.hash)) {
       if ((isDelete || isClosingTcp(row)) && newEntries.isRecent(key.hash, nowMs)) return true;
       newEntries.delete(key.hash);
     }
@@ -131,7 +134,7 @@ const isDelete = verb === Verb.delete;
       return false;
     }
     // Another flow may need the closed entry's NAT port.
-    if (isDelete && !record.isCovered && record.phase === TcpState.lastAck) {
+    if (isDelete && !record.isCovered && !record.isLocal && record.phase === TcpState.lastAck) {
       if (record.entry === 'present') record.entry = 'missing';
       return false;
     }
@@ -247,7 +250,7 @@ const isDelete = verb === Verb.delete;
     if (isHandshake && mayBeLate && context.newEntries.isRecent(record.hash, context.nowMs))
       return Verdict.later;
     if (other !== null) write.otherIs = this.#standingOf(other);
-    if (write.hasRaced && same !== null) this.#completeHandshake(record, flow, same);
+    if (endsHandshake(flow, record, write, context.role(record.group))) this.#completeHandshake(record, flow);
     const { command, verdict } = plan(flow, record, write, context.role(record.group));
     if (command === 'none') return verdict;
     const { count } = this.#batch;
@@ -367,24 +370,23 @@ const isDelete = verb === Verb.delete;
     });
   }
 
-  /** An overwritten entry passes the rest of its handshake without an event. */
-  #completeHandshake(record: Pending, flow: FlowRecord, entry: FlowFields): void {
-    const { records, nowMs } = this.#context;
-    if (!isHalfOpenTcp(flow) || record.entry !== 'present' || stageOf(entry) <= record.phase)
-      return;
-    records.store(record, established(flow));
+  #completeHandshake(record: Pending, flow: FlowRecord): void {
+const { records, nowMs } = this.#context;
+records.store(record, established(flow));
     record.noteChange(nowMs, 0);
     records.unsent.add(record);
   }
 
   #timeoutOf(record: Pending, flow: FlowFields): number {
-    const { hold } = this.#context;
-    const { mode, forwards } = this.#context.role(record.group);
+    const { hold, admission, generations } = this.#context;
+const { mode, forwards } = this.#context.role(record.group);
     const isUsed = mode === 'active' || mode === 'addOnly';
     // A closed entry that packets may meet expires by itself.
     if (isClosedTcp(flow) && (isUsed || forwards)) return flow.timeoutSeconds + 1;
     if (!isUsed) return hold.timeoutSeconds(flow);
-    if (isOpenTcp(flow) || record.source === 'active') return hold.rearmedSeconds(flow);
+    // The firewall that saw the end of an older handshake may have died.
+const isOrphan = isHalfOpenTcp(flow) && (admission.isSync(flow) || generations.ageMs(record.generation) > repeatMs);
+if (isOpenTcp(flow) || isOrphan || record.source === 'active') return hold.rearmedSeconds(flow);
     return flow.timeoutSeconds + (record.isLocal ? 0 : graceSeconds);
   }
 

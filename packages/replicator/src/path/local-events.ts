@@ -53,16 +53,6 @@ export class LocalEvents {
     context.feed.add(kind, entry, value, portId);
   }
 
-  /** A whole entry whose first reply is held, so that its event has yet to come. */
-  onHeld(entry: FlowFields, group: number): Pending {
-    const { records, newEntries, feed } = this.#context;
-    const known = records.find(this.#key.set(entry));
-    const isKnown = known?.entry === 'present' && !newEntries.has(known.hash);
-    if (!isKnown || this.#isRestarted(known, entry)) return this.open(entry, group, PathEvent.held);
-    feed.add(PathEvent.held, entry);
-    return known;
-  }
-
   /** A whole entry of a new connection that no event has shown. */
   open(entry: FlowFields, group: number, event: number = PathEvent.found): Pending {
     const record = this.#open(this.#context.records.find(this.#key.set(entry)), entry, group);
@@ -102,7 +92,7 @@ export class LocalEvents {
     await ports.kernel.lookup(flows, 'original', onFound).catch(() => {
       feed.post({ kind: 'overrun', times: 0 });
     });
-    for (const record of partial.filter(isWaiting)) this.#reports.drop(record);
+    for (const record of partial.filter(isWaiting)) this.#onGone(record);
     feed.expedite();
   }
 
@@ -189,12 +179,21 @@ export class LocalEvents {
     if (!sameReply(records.read(known), entry)) return withheld;
     const { mode } = this.#context.role(known.group);
     const hasEnded = mode === 'standby' ? isClosed : !isSuspectDestroy(entry, portId);
-    if (known.entry === 'partial') this.#reports.drop(known);
+    if (known.entry === 'partial') this.#onGone(known);
     else known.entry = hasEnded ? 'deleted' : 'missing';
     return 0;
   }
 
-  #open(known: Pending | undefined, entry: FlowFields, group: number): Pending {
+  /** The entry has gone before its look-up. Its close needs no more attributes. */
+#onGone(record: Pending): void {
+ if (record.phase <= TcpState.established) this.#reports.drop(record);
+ else {
+ record.entry = 'deleted';
+ this.#publish(record, false);
+ }
+}
+
+#open(known: Pending | undefined, entry: FlowFields, group: number): Pending {
     const context = this.#context;
     // The earlier connection's close frees its NAT port on the other firewalls.
     if (known !== undefined && context.records.unsent.has(known)) this.#reports.send();

@@ -22,7 +22,7 @@ export class PeerRecords {
   readonly #peers: Peers;
   readonly #reader = new RecordReader();
   readonly #key = new FlowKeyProbe();
-  #unanswered: { readonly message: PathMessage; readonly outcomes: readonly Outcome[] }[] = [];
+  #unanswered: { readonly message: PathMessage; readonly outcomes: readonly Outcome[]; readonly groups: readonly number[] }[] = [];
 
   constructor(context: PathContext, commits: Commits, peers: Peers) {
     this.#context = context;
@@ -32,12 +32,14 @@ export class PeerRecords {
 
   /** Call it after this kernel's events are read: they may be of a connection that a record replaces. @throws {FlowCodecError} */
   onState(message: PathMessage): void {
-    const outcomes: Outcome[] = [];
+    const [outcomes, groups]: [Outcome[], number[]] = [[], []];
     const reader = this.#reader.reset(message.body);
     while (outcomes.length < recordsMax && reader.next()) {
-      outcomes.push(this.#take(message, reader.flow, reader.tag, reader.value));
+      const group = this.#context.groupOf(reader.flow);
+groups.push(group);
+outcomes.push(this.#take(message, reader, group));
     }
-    if (message.id !== 0) this.#unanswered.push({ message, outcomes });
+    if (message.id !== 0) this.#unanswered.push({ message, outcomes, groups });
   }
 
   /** Flows that a former MASTER has found in its kernel. Their generations are lost, so a pending record is newer. */
@@ -56,16 +58,20 @@ export class PeerRecords {
   /** Call it when the records are written. */
   answer(): void {
     if (this.#unanswered.length === 0) return;
-    for (const { message, outcomes } of this.#unanswered.splice(0)) {
-      const verdicts = outcomes.map((it) => (typeof it === 'number' ? it : it.verdict));
+    for (const { message, outcomes, groups } of this.#unanswered.splice(0)) {
+      const verdicts = outcomes.map((it, at) => {
+ const verdict = typeof it === 'number' ? it : it.verdict;
+ // Only the active node refuses a flow permanently.
+ const mayRefuse = message.flags & MessageFlag.claim || groups[at]! < 0 || this.#context.isActive(groups[at]!);
+ return mayRefuse || verdict === Verdict.taken ? verdict : Verdict.later;
+});
       this.#peers.answer(message, new Uint8Array(verdicts));
     }
   }
 
-  #take(message: PathMessage, flow: FlowFields, tag: number, revision: number): Outcome {
+  #take(message: PathMessage, { flow, tag, value: revision }: RecordReader, group: number): Outcome {
     const context = this.#context;
     const { records, options } = context;
-    const group = context.groupOf(flow);
     if (group < 0 || !isInjectable(flow)) return Verdict.obsolete;
     if (!options.applier.writesKernel || !Number.isSafeInteger(tag)) return Verdict.later;
     const known = records.find(this.#key.set(flow));

@@ -42,9 +42,7 @@ export function plan(flow: FlowFields, record: Wanted, found: Found, role: Role)
     if (isClosingTcp(flow)) return refuse(Verdict.obsolete);
     if (role.mode !== 'active') return refuse(Verdict.later);
   }
-  // The active node has given the tuples to this flow, so the flows that had them are over.
-  const isDecided = record.source === 'active' && role.mode === 'standby';
-  if (same !== null && !isDecided && !mayReplace(flow, record, same)) {
+  if (same !== null && !isDecided(record, role) && !mayReplace(flow, record, same)) {
     return refuse(isClosingTcp(flow) ? Verdict.obsolete : Verdict.originalInUse);
   }
   if (other === null) return take('create');
@@ -56,8 +54,21 @@ export function plan(flow: FlowFields, record: Wanted, found: Found, role: Role)
   // The firewall that gave out the port lacks the other flow, so that has expired.
 if (record.source === 'claim' && found.otherIs === 'logged' && !isOpenTcp(other)) return take('create');
 // The claim of an unreplied flow's port has yet to find the clash.
-  const isFree = isDecided && found.otherIs === 'logged' && (isReplied(other) || !role.forwards);
+  const isFree = isDecided(record, role) && found.otherIs === 'logged' && (isReplied(other) || !role.forwards);
   return isFree ? take('create') : refuse(Verdict.replyInUse);
+}
+
+/** Whether the entry shows that the record's handshake has ended. Packets may be using it, so it must not be created again. */
+export function endsHandshake(flow: FlowFields, record: Wanted, { same, hasRaced }: Found, role: Role): boolean {
+ if (same === null || !isHalfOpenTcp(flow) || !sameReply(same, flow)) return false;
+ // An overwritten entry passes the rest of its handshake without an event.
+ if (hasRaced && record.entry === 'present') return phaseOf(same) > phaseOf(flow);
+ return isOpenTcp(same) && (record.entry === 'present' || (record.source !== 'claim' && !isDecided(record, role)));
+}
+
+/** The active node has given the tuples to this flow, so the flows that had them are over. */
+function isDecided({ source }: Wanted, { mode }: Role): boolean {
+ return source === 'active' && mode === 'standby';
 }
 
 function planSame(flow: FlowFields, record: Wanted, entry: FlowFields, hasRaced: boolean): Plan {

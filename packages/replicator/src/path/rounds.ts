@@ -183,7 +183,8 @@ export class Rounds {
   onOverrun(times: number): void {
     const { records, feed } = this.context;
     feed.post({ kind: 'overrun', times });
-    if (times > 0) return;
+    this.context.events = times > 0 ? 'losing' : 'lost';
+if (times > 0) return;
     this.add(() =>
       records.forEach((record) => {
         // The node may have missed the record.

@@ -76,7 +76,7 @@ export class SyncReplies {
         this.#count(entry, 'table-full');
         return;
       }
-      const record = this.#local.onHeld(entry, group);
+      const record = this.#local.open(entry, group, PathEvent.held);
       const waiting = {
         record,
         takenBy: [],
@@ -144,7 +144,7 @@ export class SyncReplies {
     isLate: boolean,
   ): 'safe' | 'wait' | 'commit' | Reason {
     const { standbys, peers, hasQuorum } = this.#context.settings;
-    if (record.isLogged && (record.generation > 0 || record.isCovered)) return 'safe';
+    if (record.isLogged ) return 'safe';
     if (standbys.length > 0 && standbys.every((id) => takenBy.includes(id))) return 'safe';
     const { mode, isMaster } = this.#context.role(record.group);
     const mayTake = (id: string): boolean => peers.includes(id) && !missedBy.includes(id);

@@ -20,7 +20,7 @@ import { graceSeconds } from '../inject/hold.ts';
 import type { PathClient } from '../path/path-client.ts';
 import type { NodeKernel } from '../ports.ts';
 
-export interface ForwardedFlowsDependencies extends Pick<NodeContext, 'table' | 'clock'> {
+export interface ForwardedFlowsDependencies extends Pick<NodeContext, 'table'> {
   readonly kernel: NodeKernel;
   readonly domain: Domain;
   readonly admission: Admission;
@@ -35,16 +35,13 @@ export const expiringSeconds = 150;
 const roundingSeconds = 2;
 /** A row has the timeout of the active node's last dump. The pause between two dumps is at most 20 s. */
 const expiredRowSecondsMax = 22;
-/** Of the flows that wait for a look-up, and of those that wait for a second dump. */
+/** Of the flows that wait for a look-up. */
 const flowsMax = 65_536;
 
 /** Finds the entries of a standby's kernel that packets have made or renewed without an event, shares them, and keeps them from deletion. */
 export class ForwardedFlows {
   readonly #dependencies: ForwardedFlowsDependencies;
-  readonly #probe = new FlowKeyProbe();
-  /** By key: when the previous and the present dump expected an entry without a row to expire, in seconds. */
-  #deadlinesBefore = new Map<string, number>();
-  #deadlines = new Map<string, number>();
+  
   #expired: FlowFields[] = [];
   #examining = 0;
 
@@ -63,26 +60,13 @@ export class ForwardedFlows {
     return true;
   }
 
-  /** A resync of a kernel that forwards begins. */
-  beginDump(): void {
-    [this.#deadlinesBefore, this.#deadlines] = [this.#deadlines, new Map()];
-  }
-
   /** A dump shows an entry without a row. @returns whether it stays */
   keepsExtra(entry: FlowFields): boolean {
-    const { admission, path, clock } = this.#dependencies;
+    const { admission, path } = this.#dependencies;
     if (!admission.isAdmitted(entry)) return true;
-    // Each entry that was ever committed is excused from the window check.
-    let isLive = isOpenTcp(entry) ? checksWindows(entry) : this.#isRenewed(entry);
-    if (!isLive && isOpenTcp(entry) && hasTrackedPackets(entry)) {
-      const name = this.#probe.set(entry).text();
-      const deadline = clock.nowMs() / 1000 + entry.timeoutSeconds;
-      const before = this.#deadlinesBefore.get(name);
-      if (this.#deadlines.size < flowsMax) this.#deadlines.set(name, deadline);
-      if (before === undefined) return true;
-      isLive = Math.abs(deadline - before) > roundingSeconds;
-    }
-    if (isLive) path.share(entry);
+    // Only packets make an entry that checks windows.
+const isLive = isOpenTcp(entry) ? checksWindows(entry) || hasTrackedPackets(entry) : this.#isRenewed(entry);
+if (isLive) path.share(entry);
     return isLive;
   }
 

@@ -78,13 +78,15 @@ export class KernelEvents {
     } else if (kind === PathEvent.displaced) capture.deleted(flow);
     else if (kind > PathEvent.written) return;
     else if (value > 0) capture.open(flow, value, kind === PathEvent.found);
-    else if (kind !== PathEvent.held) capture.adopt(flow);
+    else capture.adopt(flow);
   }
 
   /** The rows that have the flow's tuples were kept from the kernel. */
   #onDropped(flow: FlowFields, verdict: number): void {
     const { table, applier, forwarders } = this.#dependencies;
-    if (verdict !== 0) {
+    // This kernel has seen it close.
+if (applier.mode !== 'standby' && isClosedTcp(flow)) return;
+if (verdict !== 0) {
       applier.deleteKernelEntry(flow);
       if (verdict > 0) forwarders.announce(verdict);
     }

@@ -226,7 +226,6 @@ export class Reconciler {
     const startIndex = this.#dependencies.appliedIndex();
     const observer = this.#dependencies.observe(truth);
     const isShared = this.#dependencies.isShared();
-    if (isShared && truth === 'table') this.#dependencies.forwarded.beginDump();
     if (isShared && truth === 'kernel') this.#dependencies.unseen.beginDump();
     const plan = { truth, holds, isShared, startIndex, found, observer };
     return new Comparison(plan, this.#options, {

@@ -4,10 +4,8 @@ export const exemptions = {
   'lost: table emptied': 'Two faults left no running node whose kernel had it.',
   'lost: masquerade': 'The kernel deleted it with the VIP, and no daemon could restore it.',
   'lost: NAT port': 'A firewall that lacked it gave its NAT port to another connection.',
-  'lost: reused tuple': 'Another connection had one of its tuples around a fault.',
   'lost: keepalive': 'Its last UDP keepalive may have been lost with a firewall.',
   'delayed: fault': 'A packet was dropped or misdelivered during a fault in a routed site.',
-  'delayed: reused tuple': "The earlier connection's close overwrote the new entry.",
   'moved: two faults': "The MASTER's daemon had exited, or had yet to raise its rank.",
   'moved: split brain': 'The older MASTER was fenced. It hands its flows over afterwards.',
   'moved: both lack flows':

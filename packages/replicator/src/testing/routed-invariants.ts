@@ -69,13 +69,10 @@ export class RoutedInvariants implements Observer, ClientsObserver {
 
   onOpenFailed(connection: RoutedConnection): void {
     const mayClash = !this.#site.plan.routes?.hasPortRanges;
-    const isHasty = ([{ key }, atMs]: [RoutedConnection, number]): boolean =>
-      key === connection.key && connection.openedAtMs - atMs < closeWindowMs;
     this.#site.world.violate(`opening: ${connection} needs a retransmission`, {
       'delayed: fault': !this.#isCalm(connection.openedAtMs),
       ...this.#clashes(connection, mayClash),
-      'delayed: reused tuple': [...this.#closedAtMs].some(isHasty),
-    });
+      });
   }
 
   onMisdelivered(connection: RoutedConnection, other: RoutedConnection): void {
@@ -168,7 +165,7 @@ export class RoutedInvariants implements Observer, ClientsObserver {
     return !routes?.hasPortRanges && !routes?.isAsymmetric;
   }
 
-  /** Whether its NAT port was given away twice, by two firewalls or by one that had just booted, or its tuple was reused around a fault. */
+  /** Whether its NAT port was given away twice, by two firewalls or by one that had just booted. */
   #clashes(connection: RoutedConnection, mayClash: boolean = this.#mayOpenWithClash): Exemptions {
     const isUnsure = ({ openedAtMs }: RoutedConnection): boolean =>
       !this.#isCalm(openedAtMs) && openedAtMs >= this.#faultAtMs - closeWindowMs;
@@ -178,8 +175,6 @@ export class RoutedInvariants implements Observer, ClientsObserver {
     );
     return {
       'lost: NAT port': rivals.some((it) => mayClash || [connection, it].some(isUnsure)),
-      'lost: reused tuple':
-        isUnsure(connection) && all.some((it) => it !== connection && it.key === connection.key),
-    };
+      };
   }
 }

@@ -127,7 +127,7 @@ export class Survival {
     return {
       // The standbys' copies go with their power, and a masqueraded entry with its VIP. Then only the log can have the connection.
       'lost: masquerade': this.#site.plan.masquerades && !this.#logged.has(connection),
-      'lost: reused tuple': this.#hasClashed(connection),
+      'lost: NAT port': this.#hasClashed(connection),
     };
   }
 
@@ -149,12 +149,11 @@ export class Survival {
       );
   }
 
-  /** Whether another connection has had one of its tuples. */
+  /** Whether another client has had its NAT port. */
   #hasClashed(connection: Connection): boolean {
     const { clients } = this.#site;
     const clashes = (other: Connection): boolean =>
-      other !== connection &&
-      (other.replyKey === connection.replyKey || other.key === connection.key);
-    return clients.floodKeys.has(connection.replyKey) || clients.all.some(clashes);
+      other.key !== connection.key && other.replyKey === connection.replyKey;
+return clients.floodKeys.has(connection.replyKey) || clients.all.some(clashes);
   }
 }

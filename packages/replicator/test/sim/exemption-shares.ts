@@ -4,7 +4,6 @@ import { exemptions } from '../../src/testing/exemptions.ts';
 const percents = {
   async: {
     'lost: new': 6.7,
-    'lost: reused tuple': 0.6,
     'lost: table emptied': 0.2,
     'returned: missed close': 5.3,
     'returned: split brain': 0.15,
@@ -13,7 +12,6 @@ const percents = {
   },
   sync: {
     'lost: new': 3.5,
-    'lost: reused tuple': 0.5,
     'returned: restart': 0.2,
     'lost: NAT port': 0.2,
     'returned: missed close': 2.5,
@@ -23,7 +21,6 @@ const percents = {
     'lost: new': 1,
     'lost: keepalive': 53,
     'lost: NAT port': 4.6,
-    'lost: reused tuple': 2.3,
     'lost: table emptied': 0.2,
     'delayed: fault': 16,
   },
@@ -31,10 +28,8 @@ const percents = {
     'lost: new': 2.6,
     'lost: keepalive': 53,
     'lost: NAT port': 5.5,
-    'lost: reused tuple': 14,
     'lost: table emptied': 0.2,
     'delayed: fault': 26,
-    'delayed: reused tuple': 0.2,
   },
 };
 /** For those that are not listed. */
