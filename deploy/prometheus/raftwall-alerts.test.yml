@@ -118,7 +118,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, instance: fw1, reason: deadline }
             exp_annotations:
-              summary: "fw1 opened flows in mode sync before they were committed"
+              summary: "fw1 opened flows in mode sync before they were replicated"
               description: "A failover could have lost them. The reason is deadline."
               runbook: docs/operations/runbook.md#raftwallsyncunprotected
   - name: RaftwallSyncUnprotected is silent on a healthy cluster

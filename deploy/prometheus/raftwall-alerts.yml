@@ -46,7 +46,7 @@ groups:
         expr: increase(raftwall_sync_unprotected_flows_total[5m]) > 0
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} opened flows in mode sync before they were committed"
+          summary: "{{ $labels.instance }} opened flows in mode sync before they were replicated"
           description: "A failover could have lost them. The reason is {{ $labels.reason }}."
           runbook: docs/operations/runbook.md#raftwallsyncunprotected
       - alert: RaftwallAsymmetricTraffic

@@ -143,6 +143,18 @@ describe('layers', () => {
     expect([...ours].sort()).toEqual(Object.keys(layers).sort());
   });
 
+  it('one file of the replicator writes flows to the kernel', () => {
+    const writers = files.filter(
+      ({ package: name, path, text }) =>
+        name === '@raftwall/replicator' &&
+        !path.includes('/testing/') &&
+        /\.(execute|newBatch)\(/.test(text),
+    );
+    expect(writers.map(({ path }) => path)).toEqual([
+      'packages/replicator/src/path/kernel-writer.ts',
+    ]);
+  });
+
   it('imports go the allowed way only', () => {
     const wrong = files.flatMap((file) => {
       const allowed = layers[file.package] ?? [];

@@ -67,7 +67,7 @@ const PLAIN: readonly PlainCounter[] = [
   },
   {
     name: 'raftwall_sync_protected_flows_total',
-    help: 'Flows in mode sync that were committed before their first reply passed',
+    help: 'Flows in mode sync that were replicated before their first reply passed',
     read: (it) => it.syncProtected,
   },
   {
@@ -243,7 +243,7 @@ const LABELLED: readonly LabelledCounter[] = [
   },
   {
     name: 'raftwall_sync_unprotected_flows_total',
-    help: 'Flows in mode sync of which a reply passed before they were committed, by reason',
+    help: 'Flows in mode sync of which a reply passed before they were replicated, by reason',
     label: 'reason',
     read: (it) => it.syncUnprotected,
   },

@@ -1,4 +1,4 @@
-/** Why a reply of a flow in mode `sync` passed before the flow was committed. */
+/** Why a reply of a flow in mode `sync` passed before the flow was replicated. */
 export type UnprotectedReason = 'deadline' | 'no-quorum' | 'not-active' | 'table-full' | 'not-held';
 
 /** Counters that the replicator keeps; all start at 0 and only grow. The daemon shows them as `_total` metrics. */
@@ -12,7 +12,7 @@ export class ReplicatorCounters {
   outsideGroups = 0;
   /** Events whose flow is not admitted yet (rule K4). */
   notAdmitted = 0;
-  /** Flows in mode `sync` that were committed before their first reply passed, and those that were not. */
+  /** Flows in mode `sync` that were replicated before their first reply passed, and those that were not. */
   syncProtected = 0;
   readonly syncUnprotected: Record<UnprotectedReason, number> = {
     deadline: 0,

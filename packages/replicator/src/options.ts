@@ -31,7 +31,7 @@ export interface MarkMatch {
 /**
  * When a flow is replicated.
  * - `async`: from its first reply on, which does not wait.
- * - `sync`: its first reply is held until it is committed.
+ * - `sync`: its first reply is held until it is replicated.
  * - `delayed`: when it is still open `afterMs` after its first reply.
  * - `none`: never.
  */
@@ -104,7 +104,7 @@ export interface CaptureOptions {
 
 /** A commit costs the same for one flow as for hundreds. A failover misses the closes and other changes of this time. */
 export const copiedWindowMs = 100;
-/** Early copies in one message, which a standby gives to its kernel in one send. */
+/** Early copies in one message of release 0.2.0. */
 export const copiesPerMessageMax = 250;
 
 export const captureDefaults: CaptureOptions = {
@@ -132,7 +132,7 @@ export const applyBytesMax = 32 * 1024;
 export interface ApplierOptions {
   /** Whether this kernel is written at all; without it the node watches, and is never ready. */
   readonly writesKernel: boolean;
-  /** Messages in one send to the kernel: each wakes the command thread and this one, and the thread is held for a microsecond or three a message. */
+  /** Messages in one send to the kernel: each wakes the data thread and this one, and the thread is held for a microsecond or three a message. */
   readonly batchMessagesMax: number;
   /** Batches on their way to the kernel at a time: a loop that is busy comes back to each of them late. */
   readonly batchesInFlightMax: number;

@@ -86,7 +86,7 @@ export const replicationFields = {
     [],
   ),
   syncDeadlineMs: defaulted(
-    'A held reply is released after this time, in mode `sync` whether it is committed or not.',
+    'A held reply is released after this time, in mode `sync` whether it is replicated or not.',
     integer(1, 10_000, 'milliseconds'),
     200,
   ),

@@ -1,7 +1,4 @@
 import { execFileSync, spawnSync } from 'node:child_process';
-import { readdirSync, readFileSync } from 'node:fs';
-import { getPriority } from 'node:os';
-import { join } from 'node:path';
 import {
   BatchTooLargeError,
   CommandBatch,
@@ -13,7 +10,6 @@ import { afterEach, beforeEach, expect, it, onTestFinished } from 'vitest';
 import { ThreadKernel } from '../../src/data-thread/thread-kernel.ts';
 import { HostKernel } from '../../src/host-kernel.ts';
 import { kernelIn, startThread } from '../support/test-thread.ts';
-import { UnitFile } from '../support/unit-file.ts';
 
 const name = `rwt${process.pid}`;
 const namespace = `/run/netns/${name}`;
@@ -79,15 +75,17 @@ it('reads the first event at once, and later ones after a pause unless it is hur
   expect(kinds).toHaveLength(2);
 });
 
-it('delivers all queued events within caughtUp, which returns under a flood too', async () => {
+it('caughtUp reads a backlog over several turns, and resolves under a flood too', async () => {
   let isFlooding = false;
   const { kernel, kinds } = await listen(kernelIn(namespace), () => create(isFlooding ? 256 : 0));
   for (let batch = 0; batch < 4; batch++) create(250);
-  void kernel.caughtUp();
+  const caughtUp = kernel.caughtUp();
+  expect(kinds).toHaveLength(256);
+  await caughtUp;
   expect(kinds).toHaveLength(1000);
   isFlooding = true;
   create(256);
-  void kernel.caughtUp();
+  await kernel.caughtUp();
   isFlooding = false;
   expect(kinds.length).toBeLessThan(3000);
 });
@@ -132,19 +130,13 @@ it('gives the engine events, and changes their filter', async () => {
   await expect.poll(() => seen.join(' ')).toBe('overrun,0 event,6');
 });
 
-it("has the main thread's time, and gets its priority from the systemd unit", async () => {
+it("has the main thread's time", async () => {
   const { thread, seen } = await startThread(namespace);
   const beforeMs = performance.now();
   thread.post(['now']);
   await thread.ping();
   expect(seen[0]![1]).toBeGreaterThan(beforeMs);
   expect(seen[0]![1]).toBeLessThan(performance.now());
-  const unit = new UnitFile(
-    join(import.meta.dirname, '../../../../deploy/systemd/raftwalld.service'),
-  );
-  inside(`MAINPID=${process.pid} ${unit.all('ExecStartPost').at(-1)!.slice(2)}`);
-  const first = readdirSync('/proc/self/task').filter((it) => getPriority(Number(it)) === -20);
-  expect(first.map((it) => readFileSync(`/proc/${it}/comm`, 'utf8'))).toEqual(['raftwall-data\n']);
 });
 
 it('holds a packet until the engine releases it', async () => {

@@ -51,7 +51,7 @@ const realTime: Clock = {
 };
 
 async function model(): Promise<Subject> {
-  const conntrack = new ConntrackModel(realTime, true);
+  const conntrack = new ConntrackModel(realTime);
   return {
     kernel: new SimKernel({
       conntrack,
@@ -66,7 +66,8 @@ async function model(): Promise<Subject> {
     },
     async connect(port) {
       const connection = new Connection(port, { group: 0, isTcp: true, client: 2, port }, 0);
-      expect(connection.open(conntrack) && connection.use(conntrack)).toBe(true);
+      connection.open(conntrack);
+      expect(connection.use(conntrack)).toBe(true);
     },
     // The rule of the simulator's `Machine`, which cannot run without a whole site.
     removeAddress() {

@@ -17,7 +17,7 @@ const logIntervalMs = 60_000;
 
 const causes: Readonly<Record<UnprotectedReason, string>> = {
   deadline:
-    'The commit took longer than replication.syncDeadlineMs. Check the disks and the links between the members.',
+    'A standby and the commit both took longer than replication.syncDeadlineMs. Check the disks and the links between the members.',
   'no-quorum': 'There is no quorum. Run `raftwall status` to find the unreachable members.',
   'not-active': 'This firewall forwards traffic, but its node is not the active one.',
   'table-full': 'The replicated table is full. Raise the limit with `raftwall flows limit COUNT`.',
@@ -25,7 +25,7 @@ const causes: Readonly<Record<UnprotectedReason, string>> = {
     'Their replies were not held: raftwalld was stopped or overloaded, or its rules were missing, or a flood has filled its queue or set.',
 };
 
-/** Counts and logs the flows in mode `sync` of which a reply has passed before they were committed. */
+/** Counts and logs the flows in mode `sync` of which a reply has passed before they were replicated. */
 export class UnprotectedFlows {
   readonly #dependencies: UnprotectedFlowsDependencies;
   readonly #expected: ExpectedReplies;
@@ -74,7 +74,7 @@ export class UnprotectedFlows {
     this.#nextLogAtMs.set(reason, clock.nowMs() + logIntervalMs);
     logger.warn(
       { reason, flows: counters.syncUnprotected[reason] },
-      `Flows in mode sync were opened before they were committed, so a failover could have lost them. ${causes[reason]}`,
+      `Flows in mode sync were opened before they were replicated, so a failover could have lost them. ${causes[reason]}`,
     );
   }
 }

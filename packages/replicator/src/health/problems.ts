@@ -318,7 +318,7 @@ const flows = {
     severity: 'warning',
     title: 'Flows in mode sync were unprotected',
     cause:
-      'Their first reply passed before they were committed, so a failover at that moment could have lost them.',
+      'Their first reply passed before they were replicated, so a failover at that moment could have lost them.',
     remedy:
       'For the reason deadline, check the disks and links, or raise replication.syncDeadlineMs.',
     isShared: true,

@@ -127,23 +127,23 @@ export class Arrivals {
 
   #ask(tuples: readonly Held[], decide: Decide, flush: () => void): void {
     const { options, ports, deadlineMs } = this.#context;
-for (let start = 0; start < tuples.length; start += recordsMax) {
+    for (let start = 0; start < tuples.length; start += recordsMax) {
       const page = tuples.slice(start, start + recordsMax);
       const open = new Map(page.map((held) => [held.name, { held, seen: [] as Sighting[] }]));
       const awaited = new Set(this.#firewalls);
       const sightingsOf = (key: FlowFields): Sighting[] =>
         open.get(this.#probe.set(key).text())?.seen ?? [];
       // After the deadline, any entry is better than none.
-const check = (isLate: boolean): void => {
- for (const { held, seen } of open.values()) {
-  const isComplete = awaited.size === 0 || (isLate && seen.length > 0);
-  if (held.isDecided || decide(held, seen, isComplete)) open.delete(held.name);
- }
- if (open.size === 0) cancel();
- flush();
-};
-const cancel = ports.clock.setTimer(deadlineMs, () => check(true));
-for (const { key } of page) this.#writer.add(key);
+      const check = (isLate: boolean): void => {
+        for (const { held, seen } of open.values()) {
+          const isComplete = awaited.size === 0 || (isLate && seen.length > 0);
+          if (held.isDecided || decide(held, seen, isComplete)) open.delete(held.name);
+        }
+        if (open.size === 0) cancel();
+        flush();
+      };
+      const cancel = ports.clock.setTimer(deadlineMs, () => check(true));
+      for (const { key } of page) this.#writer.add(key);
       this.#peers.request([...awaited], MessageKind.ask, 0, this.#writer, (node, answer) => {
         awaited.delete(node);
         const isInSync = ((answer?.flags ?? 0) & MessageFlag.inSync) !== 0;
@@ -154,11 +154,11 @@ for (const { key } of page) this.#writer.add(key);
             sightingsOf(key).push({ node, isInSync, flow });
         }
         if (!awaited.has(options.node)) check(false);
-});
-}
-}
+      });
+    }
+  }
 
-/** The client's ACK is invalid in SYN_SENT, so the reply waits for the firewall that saw the SYN. With SNAT it waits for all. */
+  /** The client's ACK is invalid in SYN_SENT, so the reply waits for the firewall that saw the SYN. With SNAT it waits for all. */
   #claim(gate: PacketGate, claims: readonly Choice[]): void {
     if (claims.length === 0) return;
     const { generations, records, options, feed, deadlineMs } = this.#context;
@@ -180,8 +180,9 @@ for (const { key } of page) this.#writer.add(key);
         for (const [at, { held, node, flow }] of claims.entries()) {
           if (answer?.body[at] === Verdict.clashed) this.#block(gate, held);
           // This kernel would deliver it to another client.
-else if (from === options.node && answer?.body[at] === Verdict.replyInUse) gate.drop([held]);
-else if (awaited.has(node ?? '') || awaited.has(options.node)) continue;
+          else if (from === options.node && answer?.body[at] === Verdict.replyInUse)
+            gate.drop([held]);
+          else if (awaited.has(node ?? '') || awaited.has(options.node)) continue;
           else if (awaited.size > 0 && (node === null || flow.status & ConntrackStatus.sourceNat))
             gate.limit([held], deadlineMs);
           else gate.release([held]);

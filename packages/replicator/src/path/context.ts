@@ -47,8 +47,8 @@ export class PathContext {
   /** The last log entry that the pending records reflect. */
   index = 0;
   /** `lost`: the kernel has dropped events. `resyncing`: a dump has begun since. */
-events: 'complete' | 'losing' | 'lost' | 'resyncing' = 'complete';
-/** Read once for each batch of work. */
+  events: 'complete' | 'losing' | 'lost' | 'resyncing' = 'complete';
+  /** Read once for each batch of work. */
   nowMs: number;
   readonly #selectors: GroupSelectors;
 
@@ -79,6 +79,11 @@ events: 'complete' | 'losing' | 'lost' | 'resyncing' = 'complete';
 
   role(group: number): GroupSettings {
     return this.settings.groups[group] ?? idle;
+  }
+
+  /** A key without its NAT may show no group. */
+  roleOf(flow: FlowFields): GroupSettings {
+    return this.role(this.#selectors.indexOf(flow));
   }
 
   isActive(group: number): boolean {

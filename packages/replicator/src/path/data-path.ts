@@ -106,8 +106,9 @@ async function serve(rounds: Rounds, request: PathRequest): Promise<PathResult> 
 }
 
 function watch(context: PathContext, isOn: boolean): void {
-const { records, feed } = context;
-if (context.events === (isOn ? 'lost' : 'resyncing')) context.events = isOn ? 'resyncing' : 'complete';
+  const { records, feed } = context;
+  if (context.events === (isOn ? 'lost' : 'resyncing'))
+    context.events = isOn ? 'resyncing' : 'complete';
   feed.isWatched = isOn;
   if (!isOn) return;
   records.forEach((record) => {

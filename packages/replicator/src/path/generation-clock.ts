@@ -22,10 +22,10 @@ export class GenerationClock {
   }
 
   ageMs(generation: number): number {
-return (this.now - generation) / unitsPerMs;
-}
+    return (this.now - generation) / unitsPerMs;
+  }
 
-observe(time: number): void {
+  observe(time: number): void {
     this.#offset += Math.max(0, time - this.now);
   }
 

@@ -1,20 +1,20 @@
-import { repeatMs } from './reports.ts';
 import { FlowAttribute, type FlowFields, FlowKeyProbe, FlowRecord } from '@raftwall/flow-table';
 import { ConntrackStatus, Protocol, TcpState } from '@raftwall/netlink/constants';
 import { markOf, nameByReply, sameKey, sameReply } from '../flows/flow-place.ts';
 import { isClosingTcp, stageOf } from '../flows/flow-progress.ts';
 import { copyOfFlow } from '../flows/packed-flows.ts';
-import { checksWindows, isClosedTcp, isHalfOpenTcp, isOpenTcp } from '../flows/tcp-tracking.ts';
-import { graceSeconds } from '../inject/hold.ts';
+import { checksWindows, isClosedTcp } from '../flows/tcp-tracking.ts';
 import { capacityOf } from '../inject/room.ts';
 import { Errno, type KernelBatch, KernelEventKind } from '../ports.ts';
 import { readEvents } from '../until.ts';
 import { PathEvent, Verb } from './channel.ts';
 import type { PathContext } from './context.ts';
+import { isOverruled } from './overrule.ts';
 import { recordsMax, Verdict } from './peer-message.ts';
 import type { Pending } from './pending-records.ts';
 import { endsHandshake, type Found, plan } from './plan.ts';
 import { RecordReader } from './record-list.ts';
+import { finish, timeoutOf } from './written-records.ts';
 
 /** A record on its way into the kernel. */
 interface Write extends Found {
@@ -88,7 +88,7 @@ export class KernelWriter {
     const positions: number[] = [];
     this.#begin();
     for (let position = 0; reader.next(); position += 1) {
-      if (reader.tag <= Verb.touch && this.#isOverruled(reader.tag, reader.flow)) continue;
+      if (reader.tag <= Verb.touch && !this.#admit(reader.tag, reader.flow)) continue;
       positions.push(position);
       this.#addCommand(reader);
     }
@@ -99,47 +99,13 @@ export class KernelWriter {
     return errnos;
   }
 
-  #isOverruled(verb: number, row: FlowRecord): boolean {
-    const { records, newEntries, nowMs, settings } = this.#context;
+  #admit(verb: number, row: FlowRecord): boolean {
     const key = this.#key.set(row);
-    const record = records.find(key);
-    // The timeout is from the row of the tuple's earlier connection.
-if (verb === Verb.touch) return record?.isLogged === false;
-const isDelete = verb === Verb.delete;
-    // A delete may name only the key, which does not show the group.
-    const group = record?.group ?? (settings.groups.length === 1 ? 0 : this.#context.groupOf(row));
-    const { mode, forwards } = this.#context.role(group);
-    if (mode === 'active') {
-      if (record !== undefined) record.entry = isDelete ? 'deleted' : 'present';
-      return false;
-    }
-    if (record !== undefined && this.#decides(record, isDelete)) return true;
-    // The entry may be of the tuple's next connection. The resync decides.
-if (forwards && this.#context.events !== 'complete' && (isDelete || isClosingTcp(row))) return true;
-if (newEntries.has(key.hash)) {
-      if ((isDelete || isClosingTcp(row)) && newEntries.isRecent(key.hash, nowMs)) return true;
-      newEntries.delete(key.hash);
-    }
-    if (verb !== Verb.create && (forwards || mode !== 'standby')) this.#watched.add(key.hash);
-    if (verb !== Verb.create && !isDelete && forwards) nameByReply(row);
-    return false;
-  }
-
-  /** Whether the record keeps its row from the kernel. */
-  #decides(record: Pending, isDelete: boolean): boolean {
-    const { records, nowMs } = this.#context;
-    if (record.entry === 'missing' && (record.isCovered || record.phase <= TcpState.established)) {
-      if (record.isCovered) records.remove(record);
-      else records.unwritten.add(record);
-      return false;
-    }
-    // Another flow may need the closed entry's NAT port.
-    if (isDelete && !record.isCovered && !record.isLocal && record.phase === TcpState.lastAck) {
-      if (record.entry === 'present') record.entry = 'missing';
-      return false;
-    }
-    if (!isDelete && record.isCovered && record.phase !== TcpState.synReceived)
-      record.dueMs = nowMs;
+    if (isOverruled(this.#context, key, verb, row)) return false;
+    const { mode, forwards } = this.#context.roleOf(row);
+    if (verb === Verb.create || verb === Verb.touch || mode === 'active') return true;
+    if (forwards || mode !== 'standby') this.#watched.add(key.hash);
+    if (forwards && verb !== Verb.delete) nameByReply(row);
     return true;
   }
 
@@ -163,7 +129,7 @@ if (newEntries.has(key.hash)) {
     for (let tries = 0; left.length > 0 && tries < triesMax; tries += 1) {
       left = [...(await this.#try(left.slice(0, recordsMax), true)), ...left.slice(recordsMax)];
     }
-    for (const { record } of left) this.#finish(record, Verdict.later);
+    for (const { record } of left) finish(this.#context, record, Verdict.later);
     this.#begin();
   }
 
@@ -186,7 +152,13 @@ if (newEntries.has(key.hash)) {
     for (const write of writes) {
       const errno = write.position < 0 ? Errno.none : errnos[write.position]!;
       if (write.verdict === null || surprises.has(errno)) left.push(write);
-      else this.#finish(write.record, errno === Errno.none ? write.verdict : Verdict.later);
+      else
+        finish(
+          this.#context,
+          write.record,
+          errno === Errno.none ? write.verdict : Verdict.later,
+          this.#raced.has(write.record.hash),
+        );
     }
     if (this.#raced.size === 0) return left;
     const races = await this.#findRaces();
@@ -200,9 +172,15 @@ if (newEntries.has(key.hash)) {
     if (record.entry === 'missing') {
       if (record.isLogged) return null;
       if (!this.#takeCapacity()) return Verdict.later;
-      this.#batch.create(flow, { timeoutSeconds: this.#timeoutOf(record, flow), withStatus: true });
+      this.#batch.create(flow, {
+        timeoutSeconds: timeoutOf(this.#context, record, flow),
+        withStatus: true,
+      });
     } else if (mode === 'standby' && !forwards && !record.isLocal) {
-      this.#batch.update(flow, { timeoutSeconds: this.#timeoutOf(record, flow), withStatus: true });
+      this.#batch.update(flow, {
+        timeoutSeconds: timeoutOf(this.#context, record, flow),
+        withStatus: true,
+      });
     } else return null;
     return Verdict.taken;
   }
@@ -250,11 +228,12 @@ if (newEntries.has(key.hash)) {
     if (isHandshake && mayBeLate && context.newEntries.isRecent(record.hash, context.nowMs))
       return Verdict.later;
     if (other !== null) write.otherIs = this.#standingOf(other);
-    if (endsHandshake(flow, record, write, context.role(record.group))) this.#completeHandshake(record, flow);
+    if (endsHandshake(flow, record, write, context.role(record.group)))
+      this.#completeHandshake(record, flow);
     const { command, verdict } = plan(flow, record, write, context.role(record.group));
     if (command === 'none') return verdict;
     const { count } = this.#batch;
-    const inject = { timeoutSeconds: this.#timeoutOf(record, flow), withStatus: true };
+    const inject = { timeoutSeconds: timeoutOf(this.#context, record, flow), withStatus: true };
     if (command === 'create') {
       if (record.isLogged && !context.admission.isAdmitted(flow)) return Verdict.obsolete;
       if (same === null && other === null && !this.#takeCapacity()) return Verdict.later;
@@ -313,37 +292,6 @@ if (newEntries.has(key.hash)) {
     this.#batch.delete(entry);
   }
 
-  #finish(record: Pending, verdict: number): void {
-    const { records, feed, newEntries } = this.#context;
-    record.verdict = verdict;
-    if (record.isRemoved || record.entry === 'deleted') return;
-    const { mode, epoch } = this.#context.role(record.group);
-    if (verdict !== Verdict.taken && verdict !== Verdict.clashed) {
-      // A close stays, to keep the connection's late commits from the tuple's next handshake.
-      if (mode !== 'active' && record.phase > TcpState.established) record.entry = 'missing';
-      else {
-        if (record.entry === 'present') feed.add(PathEvent.dropped, records.read(record));
-        records.remove(record);
-      }
-      return;
-    }
-    if (record.entry === 'missing') {
-      record.entry = 'present';
-      if (!this.#raced.has(record.hash)) newEntries.delete(record.hash);
-      if (!record.isLogged && mode !== 'active') feed.counts.earlyCopies += 1;
-    }
-    if (mode === 'active' && !record.isCovered && record.reportedIn !== epoch) {
-      const flow = records.read(record);
-      flow.timeoutSeconds = this.#timeoutOf(record, flow);
-      const opens = !record.isLogged && record.openedIn !== epoch;
-      feed.add(PathEvent.written, flow, opens ? record.generation : 0);
-      record.openedIn = record.reportedIn = epoch;
-    } else if (feed.isWatched) {
-      feed.add(PathEvent.ahead, records.read(record));
-      feed.expedite();
-    }
-  }
-
   /** @returns the records whose entries the last batch may have harmed. It restores a handshake that has no record yet. */
   async #findRaces(): Promise<readonly Write[]> {
     const { records, newEntries, ports } = this.#context;
@@ -371,23 +319,10 @@ if (newEntries.has(key.hash)) {
   }
 
   #completeHandshake(record: Pending, flow: FlowRecord): void {
-const { records, nowMs } = this.#context;
-records.store(record, established(flow));
+    const { records, nowMs } = this.#context;
+    records.store(record, established(flow));
     record.noteChange(nowMs, 0);
     records.unsent.add(record);
-  }
-
-  #timeoutOf(record: Pending, flow: FlowFields): number {
-    const { hold, admission, generations } = this.#context;
-const { mode, forwards } = this.#context.role(record.group);
-    const isUsed = mode === 'active' || mode === 'addOnly';
-    // A closed entry that packets may meet expires by itself.
-    if (isClosedTcp(flow) && (isUsed || forwards)) return flow.timeoutSeconds + 1;
-    if (!isUsed) return hold.timeoutSeconds(flow);
-    // The firewall that saw the end of an older handshake may have died.
-const isOrphan = isHalfOpenTcp(flow) && (admission.isSync(flow) || generations.ageMs(record.generation) > repeatMs);
-if (isOpenTcp(flow) || isOrphan || record.source === 'active') return hold.rearmedSeconds(flow);
-    return flow.timeoutSeconds + (record.isLocal ? 0 : graceSeconds);
   }
 
   /** Each create in a full kernel evicts another entry. */

@@ -185,15 +185,15 @@ export class LocalEvents {
   }
 
   /** The entry has gone before its look-up. Its close needs no more attributes. */
-#onGone(record: Pending): void {
- if (record.phase <= TcpState.established) this.#reports.drop(record);
- else {
- record.entry = 'deleted';
- this.#publish(record, false);
- }
-}
+  #onGone(record: Pending): void {
+    if (record.phase <= TcpState.established) this.#reports.drop(record);
+    else {
+      record.entry = 'deleted';
+      this.#publish(record, false);
+    }
+  }
 
-#open(known: Pending | undefined, entry: FlowFields, group: number): Pending {
+  #open(known: Pending | undefined, entry: FlowFields, group: number): Pending {
     const context = this.#context;
     // The earlier connection's close frees its NAT port on the other firewalls.
     if (known !== undefined && context.records.unsent.has(known)) this.#reports.send();

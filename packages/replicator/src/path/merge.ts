@@ -66,7 +66,9 @@ function isRival(known: Version, { flow, generation }: Version): boolean {
 function advance(known: Version, { flow: seen, revision }: Version): boolean {
   const { flow } = known;
   const { attributes } = seen;
-  const lead = phaseOf(seen) - phaseOf(flow);
+  // Two FINs close a connection without a state of either version showing it.
+  const lead =
+    Math.min(stageOf(seen), TcpState.finWait) - Math.min(stageOf(flow), TcpState.finWait);
   let hasChanged = (attributes & status) !== 0 && addProgress(flow, seen);
   if (
     attributes & timeout &&

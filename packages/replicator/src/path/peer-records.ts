@@ -22,7 +22,11 @@ export class PeerRecords {
   readonly #peers: Peers;
   readonly #reader = new RecordReader();
   readonly #key = new FlowKeyProbe();
-  #unanswered: { readonly message: PathMessage; readonly outcomes: readonly Outcome[]; readonly groups: readonly number[] }[] = [];
+  #unanswered: {
+    readonly message: PathMessage;
+    readonly outcomes: readonly Outcome[];
+    readonly groups: readonly number[];
+  }[] = [];
 
   constructor(context: PathContext, commits: Commits, peers: Peers) {
     this.#context = context;
@@ -36,8 +40,8 @@ export class PeerRecords {
     const reader = this.#reader.reset(message.body);
     while (outcomes.length < recordsMax && reader.next()) {
       const group = this.#context.groupOf(reader.flow);
-groups.push(group);
-outcomes.push(this.#take(message, reader, group));
+      groups.push(group);
+      outcomes.push(this.#take(message, reader, group));
     }
     if (message.id !== 0) this.#unanswered.push({ message, outcomes, groups });
   }
@@ -60,16 +64,23 @@ outcomes.push(this.#take(message, reader, group));
     if (this.#unanswered.length === 0) return;
     for (const { message, outcomes, groups } of this.#unanswered.splice(0)) {
       const verdicts = outcomes.map((it, at) => {
- const verdict = typeof it === 'number' ? it : it.verdict;
- // Only the active node refuses a flow permanently.
- const mayRefuse = message.flags & MessageFlag.claim || groups[at]! < 0 || this.#context.isActive(groups[at]!);
- return mayRefuse || verdict === Verdict.taken ? verdict : Verdict.later;
-});
+        const verdict = typeof it === 'number' ? it : it.verdict;
+        // Only the active node refuses a flow permanently.
+        const mayRefuse =
+          message.flags & MessageFlag.claim ||
+          groups[at]! < 0 ||
+          this.#context.isActive(groups[at]!);
+        return mayRefuse || verdict === Verdict.taken ? verdict : Verdict.later;
+      });
       this.#peers.answer(message, new Uint8Array(verdicts));
     }
   }
 
-  #take(message: PathMessage, { flow, tag, value: revision }: RecordReader, group: number): Outcome {
+  #take(
+    message: PathMessage,
+    { flow, tag, value: revision }: RecordReader,
+    group: number,
+  ): Outcome {
     const context = this.#context;
     const { records, options } = context;
     if (group < 0 || !isInjectable(flow)) return Verdict.obsolete;

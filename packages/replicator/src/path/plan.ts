@@ -1,9 +1,8 @@
-import { isOpenTcp } from '../flows/tcp-tracking.ts';
 import type { FlowFields } from '@raftwall/flow-table';
 import { Protocol } from '@raftwall/netlink/constants';
 import { sameReply } from '../flows/flow-place.ts';
 import { isClosingTcp, stageOf } from '../flows/flow-progress.ts';
-import { isClosedTcp, isHalfOpenTcp, isReplied } from '../flows/tcp-tracking.ts';
+import { isClosedTcp, isHalfOpenTcp, isOpenTcp, isReplied } from '../flows/tcp-tracking.ts';
 import type { GroupSettings } from './channel.ts';
 import { covers, phaseOf, supersedes } from './merge.ts';
 import { Verdict } from './peer-message.ts';
@@ -52,23 +51,33 @@ export function plan(flow: FlowFields, record: Wanted, found: Found, role: Role)
     return { command: 'create', verdict: Verdict.clashed };
   if (record.source === 'claim' && isHalfOpenTcp(other)) return take('create');
   // The firewall that gave out the port lacks the other flow, so that has expired.
-if (record.source === 'claim' && found.otherIs === 'logged' && !isOpenTcp(other)) return take('create');
-// The claim of an unreplied flow's port has yet to find the clash.
-  const isFree = isDecided(record, role) && found.otherIs === 'logged' && (isReplied(other) || !role.forwards);
+  if (record.source === 'claim' && found.otherIs === 'logged' && !isOpenTcp(other))
+    return take('create');
+  // The claim of an unreplied flow's port has yet to find the clash.
+  const isFree =
+    isDecided(record, role) && found.otherIs === 'logged' && (isReplied(other) || !role.forwards);
   return isFree ? take('create') : refuse(Verdict.replyInUse);
 }
 
 /** Whether the entry shows that the record's handshake has ended. Packets may be using it, so it must not be created again. */
-export function endsHandshake(flow: FlowFields, record: Wanted, { same, hasRaced }: Found, role: Role): boolean {
- if (same === null || !isHalfOpenTcp(flow) || !sameReply(same, flow)) return false;
- // An overwritten entry passes the rest of its handshake without an event.
- if (hasRaced && record.entry === 'present') return phaseOf(same) > phaseOf(flow);
- return isOpenTcp(same) && (record.entry === 'present' || (record.source !== 'claim' && !isDecided(record, role)));
+export function endsHandshake(
+  flow: FlowFields,
+  record: Wanted,
+  { same, hasRaced }: Found,
+  role: Role,
+): boolean {
+  if (same === null || !isHalfOpenTcp(flow) || !sameReply(same, flow)) return false;
+  // An overwritten entry passes the rest of its handshake without an event.
+  if (hasRaced && record.entry === 'present') return phaseOf(same) > phaseOf(flow);
+  return (
+    isOpenTcp(same) &&
+    (record.entry === 'present' || (record.source !== 'claim' && !isDecided(record, role)))
+  );
 }
 
 /** The active node has given the tuples to this flow, so the flows that had them are over. */
 function isDecided({ source }: Wanted, { mode }: Role): boolean {
- return source === 'active' && mode === 'standby';
+  return source === 'active' && mode === 'standby';
 }
 
 function planSame(flow: FlowFields, record: Wanted, entry: FlowFields, hasRaced: boolean): Plan {

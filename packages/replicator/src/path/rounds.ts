@@ -184,7 +184,7 @@ export class Rounds {
     const { records, feed } = this.context;
     feed.post({ kind: 'overrun', times });
     this.context.events = times > 0 ? 'losing' : 'lost';
-if (times > 0) return;
+    if (times > 0) return;
     this.add(() =>
       records.forEach((record) => {
         // The node may have missed the record.

@@ -144,7 +144,7 @@ export class SyncReplies {
     isLate: boolean,
   ): 'safe' | 'wait' | 'commit' | Reason {
     const { standbys, peers, hasQuorum } = this.#context.settings;
-    if (record.isLogged ) return 'safe';
+    if (record.isLogged) return 'safe';
     if (standbys.length > 0 && standbys.every((id) => takenBy.includes(id))) return 'safe';
     const { mode, isMaster } = this.#context.role(record.group);
     const mayTake = (id: string): boolean => peers.includes(id) && !missedBy.includes(id);

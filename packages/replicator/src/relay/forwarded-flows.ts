@@ -1,4 +1,4 @@
-import { type FlowFields, FlowKeyProbe } from '@raftwall/flow-table';
+import type { FlowFields } from '@raftwall/flow-table';
 import { TcpState } from '@raftwall/netlink/constants';
 import type { Admission } from '../capture/admission.ts';
 import type { NodeContext } from '../dependencies.ts';
@@ -41,7 +41,7 @@ const flowsMax = 65_536;
 /** Finds the entries of a standby's kernel that packets have made or renewed without an event, shares them, and keeps them from deletion. */
 export class ForwardedFlows {
   readonly #dependencies: ForwardedFlowsDependencies;
-  
+
   #expired: FlowFields[] = [];
   #examining = 0;
 
@@ -65,8 +65,10 @@ export class ForwardedFlows {
     const { admission, path } = this.#dependencies;
     if (!admission.isAdmitted(entry)) return true;
     // Only packets make an entry that checks windows.
-const isLive = isOpenTcp(entry) ? checksWindows(entry) || hasTrackedPackets(entry) : this.#isRenewed(entry);
-if (isLive) path.share(entry);
+    const isLive = isOpenTcp(entry)
+      ? checksWindows(entry) || hasTrackedPackets(entry)
+      : this.#isRenewed(entry);
+    if (isLive) path.share(entry);
     return isLive;
   }
 

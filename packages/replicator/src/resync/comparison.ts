@@ -179,9 +179,9 @@ export class Comparison {
       await this.#walkTable();
     }
     // The data path may have created some of them a moment ago.
-if (this.#extras.count > 0) await kernel.caughtUp();
-if (this.#dependencies.isOver()) return;
-const dependencies = { ...this.#dependencies, slice: this.#slice };
+    if (this.#extras.count > 0) await kernel.caughtUp();
+    if (this.#dependencies.isOver()) return;
+    const dependencies = { ...this.#dependencies, slice: this.#slice };
     this.#plan.observer?.onEnd();
     if (this.#plan.truth !== 'kernel') return this.#cleanKernel();
     this.deleted += await proposeGone(this.#gone, dependencies);
@@ -458,7 +458,7 @@ const dependencies = { ...this.#dependencies, slice: this.#slice };
       this.deleted = this.#extras.count;
       return;
     }
-    
+
     while (this.#extras.count > 0 && mayClean()) {
       this.#extras.takeInto(this.#flow);
       this.#removeExtra(this.#flow);

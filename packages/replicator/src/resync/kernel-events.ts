@@ -85,8 +85,8 @@ export class KernelEvents {
   #onDropped(flow: FlowFields, verdict: number): void {
     const { table, applier, forwarders } = this.#dependencies;
     // This kernel has seen it close.
-if (applier.mode !== 'standby' && isClosedTcp(flow)) return;
-if (verdict !== 0) {
+    if (applier.mode !== 'standby' && isClosedTcp(flow)) return;
+    if (verdict !== 0) {
       applier.deleteKernelEntry(flow);
       if (verdict > 0) forwarders.announce(verdict);
     }

@@ -76,7 +76,7 @@ export class Clients {
       const hasVip = machine.instances[endpoint.group]!.hasVip;
       if (hasVip) this.forwarders.set(connection, machine);
     };
-    if (!connection.open(machine.conntrack, onOpen)) return;
+    connection.open(machine.conntrack, onOpen);
     this.all.push(connection);
     this.openers.set(connection, machine.daemon);
     if (machine.daemon?.process.isRunning === false) this.openedFrozen.add(connection);
@@ -87,7 +87,7 @@ export class Clients {
   flood(machine: Machine, count: number): void {
     for (let sent = 0; sent < count; sent += 1) {
       const entry = new Connection(0, this.#drawEndpoint(), 0).begin(machine.conntrack);
-      if (entry !== undefined) this.floodKeys.add(entry.replyKey);
+      this.floodKeys.add(entry.replyKey);
     }
   }
 

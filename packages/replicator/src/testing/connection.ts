@@ -68,14 +68,13 @@ export class Connection {
       : undefined;
   }
 
-  /** The first packet. It may pass with an earlier connection's entry. @returns undefined if it is dropped */
-  begin(conntrack: ConntrackModel, natPort: number = this.endpoint.port): Entry | undefined {
+  /** The first packet. It may pass with an earlier connection's entry. */
+  begin(conntrack: ConntrackModel, natPort: number = this.endpoint.port): Entry {
     const old = conntrack.find(this.key);
-    if (old !== undefined && conntrack.isHarsh && !isReplacedBySyn(old)) {
+    if (old !== undefined && !isReplacedBySyn(old)) {
       old.lastPacket = 'syn';
       return old;
     }
-    if (old !== undefined && !isClosedTcp(old.flow)) return undefined;
     if (old !== undefined) conntrack.destroy(old);
     const flow = copyOfFlow(this.#flow);
     // SNAT keeps the source port if it is free.
@@ -84,10 +83,9 @@ export class Connection {
     return conntrack.insert(flow);
   }
 
-  /** The whole handshake, which waits while the kernel holds the reply. @returns whether it has begun */
-  open(conntrack: ConntrackModel, onOpen: () => void = () => {}): boolean {
+  /** The whole handshake, which waits while the kernel holds the reply. */
+  open(conntrack: ConntrackModel, onOpen: () => void = () => {}): void {
     const entry = this.begin(conntrack);
-    if (entry === undefined) return false;
     this.replyKey = entry.replyKey;
     this.reuse(entry);
     this.#change(conntrack, entry, seenReply, synReceived, unrepliedSeconds);
@@ -97,7 +95,6 @@ export class Connection {
       onOpen();
     };
     if (!conntrack.holdReply(entry, pass)) pass();
-    return true;
   }
 
   /** A SYN-ACK restarts an earlier connection's entry, if the SYN has passed that too. The status stays. */
@@ -128,7 +125,7 @@ export class Connection {
     if (!this.use(conntrack)) return false;
     if (this.endpoint.isTcp) {
       const entry = this.entryIn(conntrack)!;
-      if (conntrack.isHarsh) entry.flow.tcpFlagsOriginal |= closeInit;
+      entry.flow.tcpFlagsOriginal |= closeInit;
       this.#advance(conntrack, entry, 0, timeWait, timeWaitSeconds);
     }
     return true;

@@ -69,15 +69,12 @@ export class ConntrackModel {
   /** A ruleset with connection tracking and NAT is loaded. */
   hasRuleset = true;
   readonly entries = new Set<Entry>();
-  /** See `SitePlan`. Otherwise a SYN replaces every closed entry, and is dropped at any other. */
-  readonly isHarsh: boolean;
   readonly #clock: Pick<Clock, 'nowMs'>;
   /** Each entry under both of its tuples. */
   readonly #byTuple = new Map<string, Entry>();
 
-  constructor(clock: Pick<Clock, 'nowMs'>, isHarsh = false) {
+  constructor(clock: Pick<Clock, 'nowMs'>) {
     this.#clock = clock;
-    this.isHarsh = isHarsh;
   }
 
   /** An entry whose time is over is deleted when it is looked up. */

@@ -13,7 +13,7 @@ import type { Connection } from './connection.ts';
 import { type Entry, originalKeyOf } from './conntrack-model.ts';
 import { NoReturn } from './no-return.ts';
 import type { Host, Observer } from './sim-host.ts';
-import { eventDelayMsMax, eventStallMsOf } from './sim-kernel.ts';
+import { eventDelayMsMax } from './sim-kernel.ts';
 import type { Site } from './site.ts';
 import { groupNameOf } from './site-plan.ts';
 import { Survival } from './survival.ts';
@@ -123,25 +123,28 @@ export class Invariants implements Observer {
       return;
     }
     const daemon = this.#site.machine(host.id).daemon!;
-const standbys = daemon.state.members().filter(({ id, ready }) => ready && id !== host.id);
-const hasIt = ({ id }: { id: string }): boolean => this.#createdAtMs.has(`${id} ${connection.id}`) || connection.entryIn(this.#site.machine(id).conntrack) !== undefined;
-if (standbys.length > 0 && standbys.every(hasIt)) {
- world.coverage.add('reply held for the kernels');
- this.survival.protectCommitted(connection);
- return;
-}
-world.coverage.add('reply released unprotected');
+    const standbys = daemon.state.members().filter(({ id, ready }) => ready && id !== host.id);
+    const hasIt = ({ id }: { id: string }): boolean =>
+      this.#createdAtMs.has(`${id} ${connection.id}`) ||
+      connection.entryIn(this.#site.machine(id).conntrack) !== undefined;
+    if (standbys.length > 0 && standbys.every(hasIt)) {
+      world.coverage.add('reply held for the kernels');
+      this.survival.protectCommitted(connection);
+      return;
+    }
+    world.coverage.add('reply released unprotected');
     // A flow that was not looked up in time is counted by its events.
     if (heldMs >= replicationDefaults.syncDeadlineMs || daemon.isExiting) return;
     const { counters } = daemon.member.dependencies;
     const released = (this.#unprotected.get(counters) ?? 0) + 1;
     this.#unprotected.set(counters, released);
     // The count comes from the data path's thread.
-daemon.process.setTimer(100, () => {
-const { 'not-held': _, ...counts } = counters.syncUnprotected;
-    if (daemon.isExiting || released <= Object.values(counts).reduce((sum, count) => sum + count)) return;
-    world.fail(`sync: ${host.id} releases ${connection}, which is neither protected nor counted`);
-});
+    daemon.process.setTimer(100, () => {
+      const { 'not-held': _, ...counts } = counters.syncUnprotected;
+      if (daemon.isExiting || released <= Object.values(counts).reduce((sum, count) => sum + count))
+        return;
+      world.fail(`sync: ${host.id} releases ${connection}, which is neither protected nor counted`);
+    });
   }
 
   onPowerLoss(): void {
@@ -181,7 +184,7 @@ const { 'not-held': _, ...counts } = counters.syncUnprotected;
     for (const [connection, { id, conntrack }] of clients.forwarders) {
       const isOld =
         this.#sinceMs(id, connection) <
-        askedAtMs - eventDelayMsMax - eventStallMsOf(this.#site.plan);
+        askedAtMs - eventDelayMsMax - (this.#site.plan.eventStallMs ?? 0);
       if (id !== node || !isOld || connection.endpoint.group !== group) continue;
       if (connection.entryIn(host.conntrack) || !connection.entryIn(conntrack)) continue;
       world.fail(`readiness: ${host.id} is ready without ${connection}, which ${node} forwards`);
@@ -255,7 +258,8 @@ const hiddenFields = new Set([
   'kind',
   'attempt',
   'request',
-  'operations', 'generations',
+  'operations',
+  'generations',
   'coverage',
   'body',
   'records',

@@ -44,7 +44,7 @@ export class Machine implements Host {
     this.network = site.network;
     this.observer = site.observer;
     this.disk = this.newDisk(joins);
-    this.conntrack = new ConntrackModel(world.clock, plan.isHarsh);
+    this.conntrack = new ConntrackModel(world.clock);
     const segments = this.isWitness ? [] : site.segments;
     this.instances = segments.map((segment, group) => this.#makeInstance(segment, group));
   }
@@ -99,7 +99,7 @@ export class Machine implements Host {
     this.killDaemon();
     this.killKeepalived();
     for (const instance of this.instances) instance.reset();
-    this.conntrack = new ConntrackModel(this.world.clock, this.plan.isHarsh);
+    this.conntrack = new ConntrackModel(this.world.clock);
     this.boots += 1;
     this.hasPower = false;
   }

@@ -67,14 +67,14 @@ export class RoutedClients {
     const isRandom = plan.routes?.isHasty && world.random.chance(0.5);
     const offset = isRandom ? Math.floor(world.random.between(0, 100)) : 0;
     const firstPort = 10_000 + portsPerFirewall * range + offset;
-    if (!connection.start(path.original.conntrack, firstPort)) return;
+    connection.start(path.original.conntrack, firstPort);
     const earlier = this.all.findLast(({ key }) => key === connection.key);
     world.trace?.(
       'clients',
       `${connection} begins${earlier ? `, with the tuple of ${earlier}` : ''}`,
     );
-    if (plan.routes?.isHasty || plan.isHarsh)
-      for (const other of this.all) connection.shareMarks(other);
+
+    for (const other of this.all) connection.shareMarks(other);
     this.all.push(connection);
     // Routers hash the tuple, so the replies to one NAT port take one path.
     const rival = this.#begun.get(connection.replyKey);

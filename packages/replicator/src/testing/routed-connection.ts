@@ -43,12 +43,10 @@ export class RoutedConnection extends Connection {
     other.marks.add(this.id);
   }
 
-  /** The first packet. @param firstPort of the firewall's range of NAT ports. @returns whether it passed */
-  start(conntrack: ConntrackModel, firstPort: number): boolean {
+  /** The first packet. @param firstPort of the firewall's range of NAT ports */
+  start(conntrack: ConntrackModel, firstPort: number): void {
     const entry = this.begin(conntrack, firstPort);
-    if (entry === undefined) return false;
     [this.replyKey, this.origin, this.#first] = [entry.replyKey, conntrack, entry];
-    return true;
   }
 
   /** The first reply, which the kernel may hold or drop. `onDone` gets the id of the connection that the kernel takes it for. */

@@ -8,7 +8,6 @@ import type { Machine } from './machine.ts';
 import { type ClientsObserver, isQuiet, RoutedClients } from './routed-clients.ts';
 import type { RoutedConnection } from './routed-connection.ts';
 import type { Host, Observer } from './sim-host.ts';
-import { eventStallMsOf } from './sim-kernel.ts';
 import type { Site } from './site.ts';
 
 /** A fault may cost the connections that opened less than this before it, and the closes of `closeWindowMs`. */
@@ -24,6 +23,8 @@ export class RoutedInvariants implements Observer, ClientsObserver {
   /** The connections that opened around a fault, on a kernel that alone had them then. */
   readonly #atRisk = new Set<RoutedConnection>();
   readonly #closedAtMs = new Map<RoutedConnection, number>();
+  /** By kernel: when its daemon last started. */
+  readonly #startedAtMs = new Map<object | null, number>();
   #calmAtMs = 0;
   #faults = 0;
   #appliedIndex = 0;
@@ -72,7 +73,7 @@ export class RoutedInvariants implements Observer, ClientsObserver {
     this.#site.world.violate(`opening: ${connection} needs a retransmission`, {
       'delayed: fault': !this.#isCalm(connection.openedAtMs),
       ...this.#clashes(connection, mayClash),
-      });
+    });
   }
 
   onMisdelivered(connection: RoutedConnection, other: RoutedConnection): void {
@@ -107,6 +108,7 @@ export class RoutedInvariants implements Observer, ClientsObserver {
       return;
     const isYoung = Math.abs(connection.openedAtMs - this.#faultAtMs) < this.#lossWindowMs;
     world.violate(`forwarding: ${host.id} deletes ${connection}, which it forwards`, {
+      'lost: generation': this.#hasLostGeneration(connection),
       'lost: new': isYoung || this.#atRisk.has(connection),
       ...this.#clashes(connection),
     });
@@ -125,7 +127,10 @@ export class RoutedInvariants implements Observer, ClientsObserver {
     this.#emptiedAtMs = this.#site.world.nowMs;
   }
 
-  onStart(): void {}
+  onStart(host: Host): void {
+    this.#startedAtMs.set(host.conntrack, host.world.nowMs);
+  }
+
   onReleased(): void {}
   onVip(): void {}
   onPowerLoss(): void {}
@@ -141,7 +146,7 @@ export class RoutedInvariants implements Observer, ClientsObserver {
   }
 
   get #lossWindowMs(): number {
-    return lossWindowMs + eventStallMsOf(this.#site.plan);
+    return lossWindowMs + (this.#site.plan.eventStallMs ?? 0);
   }
 
   #isCalm(sinceMs: number): boolean {
@@ -153,10 +158,20 @@ export class RoutedInvariants implements Observer, ClientsObserver {
     const isNew = connection.openedAtMs >= this.#faultAtMs - this.#lossWindowMs;
     const isKept = this.#site.firewalls.some(({ conntrack }) => conntrack === connection.origin);
     this.#site.world.violate(`survival: ${connection} is ${state}`, {
+      'lost: generation': this.#hasLostGeneration(connection),
       'lost: table emptied': connection.openedAtMs < this.#emptiedAtMs,
       'lost: new': isNew && (!isKept || this.#atRisk.has(connection)),
       ...this.#clashes(connection),
     });
+  }
+
+  #hasLostGeneration({ id, key, origin, openedAtMs }: RoutedConnection): boolean {
+    const isReused = this.clients.all.some((it) => it.id < id && it.key === key);
+    return (
+      isReused &&
+      openedAtMs >= this.#faultAtMs - this.#lossWindowMs &&
+      this.#startedAtMs.get(origin)! > openedAtMs
+    );
   }
 
   /** Whether a connection can open with the NAT port of another. With asymmetric paths it claims its port first. */
@@ -175,6 +190,6 @@ export class RoutedInvariants implements Observer, ClientsObserver {
     );
     return {
       'lost: NAT port': rivals.some((it) => mayClash || [connection, it].some(isUnsure)),
-      };
+    };
   }
 }

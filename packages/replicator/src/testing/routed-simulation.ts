@@ -5,7 +5,7 @@ import { expiredEntry, unrecovered } from './recovery.ts';
 import { RoutedInvariants } from './routed-invariants.ts';
 import type { SimulationReport } from './simulation.ts';
 import { Site } from './site.ts';
-import { drawRoutedPlan, firstHarshSeed, siteKindOf } from './site-plan.ts';
+import { drawRoutedPlan, siteKindOf } from './site-plan.ts';
 import { type Trace, Violation, World } from './world.ts';
 
 const recoveryMsMax = 90_000;
@@ -30,10 +30,7 @@ export class RoutedSimulation {
     const world = new World(seed, trace);
     this.#site = new Site(
       world,
-      {
-        ...drawRoutedPlan(world.random, siteKindOf(seed) === 'hasty'),
-        isHarsh: seed >= firstHarshSeed,
-      },
+      drawRoutedPlan(world.random, siteKindOf(seed) === 'hasty'),
       (it) => new RoutedInvariants(it),
     );
     this.#invariants = this.#site.observer as RoutedInvariants;
@@ -67,7 +64,7 @@ export class RoutedSimulation {
       await world.sleep(random.between(0, 60));
     }
     const running = this.#inflict();
-    if (plan.isHarsh && random.chance(0.25)) {
+    if (random.chance(0.25)) {
       coverage.add('overlapping faults');
       await world.sleep(random.between(0, 3_000));
       await this.#inflict();

@@ -9,7 +9,7 @@ export function simulationOf(seed: number, trace: Trace | null = null): Pick<Sim
   return isRouted ? new RoutedSimulation(seed, trace) : new Simulation(seed, trace);
 }
 
-/** The first of `count` harsh seeds of this kind, at random. */
+/** The first of `count` seeds of this kind, at random. */
 export function drawSeed(kind: SiteKind, count: number): number {
   const million = randomInt(1, 200) * siteKinds.length + siteKinds.indexOf(kind);
   return million * seedsPerKind + randomInt(1, Math.max(2, seedsPerKind - count));

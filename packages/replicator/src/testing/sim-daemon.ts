@@ -56,6 +56,7 @@ export class SimDaemon {
       conntrack,
       clock: this.process,
       random,
+      eventStallMs: host.plan.eventStallMs,
       dumpMs: () => plan.dumpMs * random.between(0.5, 1),
       onCreated: (flow) => observer.onCreated(host, flow),
       onDeleted: (entry) => observer.onDeleted(host, entry),

@@ -28,16 +28,12 @@ export const simTimeouts = { tcpEstablishedSeconds: 432_000, udpStreamSeconds: 1
 /** Events are gathered for at most so long before the daemon receives them. */
 export const eventDelayMsMax = 8;
 
-/** A thread may also wait so long for a CPU. */
-export function eventStallMsOf({ isHarsh }: { readonly isHarsh?: boolean }): number {
-  return isHarsh ? 40 : 0;
-}
-
 export interface SimKernelDependencies {
   readonly conntrack: ConntrackModel;
   /** Of the daemon's process. */
   readonly clock: Clock;
   readonly random: Random;
+  readonly eventStallMs?: number | undefined;
   /** How long a dump takes. A long one stands for a large table. */
   readonly dumpMs: () => number;
   /** A batch has deleted this entry, and has not created it again. */
@@ -98,10 +94,10 @@ export class SimKernel implements Kernel {
     const [doomed, errnos]: [Entry[], Int32Array] = [[], new Int32Array(requests.length)];
     const first = this.#turn();
     // Packets pass between the requests of a batch.
-    const turns = conntrack.isHarsh ? requests.map(() => this.#turn(0.3)) : [];
+    const turns = requests.map(() => this.#turn(0.3));
     await first;
     for (const [at, request] of requests.entries()) {
-      if (turns[at] !== undefined) await turns[at];
+      await turns[at];
       const entry = request.verb === 'delete' && conntrack.find(originalKeyOf(request.flow));
       if (entry) doomed.push(entry);
       errnos[at] = conntrack.execute(request);
@@ -190,9 +186,7 @@ export class SimKernel implements Kernel {
     }
     const events = this.#events;
     if (events.length === 0) {
-      const { conntrack } = this.#dependencies;
-      const stallMs =
-        conntrack.isHarsh && random.chance(stallChance) ? eventStallMsOf(conntrack) : 0;
+      const stallMs = random.chance(stallChance) ? (this.#dependencies.eventStallMs ?? 0) : 0;
       clock.setTimer(random.between(0, eventDelayMsMax + stallMs), () => this.#deliver());
     }
     const last = events.at(-1);

@@ -5,7 +5,7 @@ import { operations } from './operations.ts';
 import { rankFaults } from './rank-faults.ts';
 import { unrecovered } from './recovery.ts';
 import { Site } from './site.ts';
-import { drawPlan, firstHarshSeed, siteKindOf } from './site-plan.ts';
+import { drawPlan, siteKindOf } from './site-plan.ts';
 import { type Trace, Violation, World } from './world.ts';
 
 /** After the last fault ends, the cluster has recovered within this time. */
@@ -55,7 +55,6 @@ export class Simulation {
     const plan = {
       ...drawPlan(this.#world.random),
       isSync: siteKindOf(seed) === 'sync',
-      isHarsh: seed >= firstHarshSeed,
     };
     this.#site = new Site(this.#world, plan, (it) => new Invariants(it));
     this.#invariants = this.#site.observer as Invariants;

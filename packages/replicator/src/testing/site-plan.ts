@@ -35,8 +35,8 @@ export interface SitePlan {
   readonly trailingEntries: number;
   /** Every flow's mode is `sync`, and not `async`. */
   readonly isSync?: boolean;
-  /** The kernel reuses entries and runs batches as Linux does, events can be late, and routed faults overlap. */
-  readonly isHarsh?: boolean;
+  /** The thread that reads the events sometimes waits so long for a CPU. */
+  readonly eventStallMs?: number;
   /** Routers send the packets to any firewall. */
   readonly routes?: {
     readonly isAsymmetric: boolean;
@@ -53,8 +53,6 @@ export const seedsPerKind = 1_000_000;
 export const firstSyncSeed = 1_000_001;
 export const firstRoutedSeed = 2_000_001;
 export const firstHastySeed = 3_000_001;
-/** All later seeds are harsh. */
-export const firstHarshSeed = 4_000_001;
 
 export function siteKindOf(seed: number): SiteKind {
   return siteKinds[Math.floor((seed - 1) / seedsPerKind) % siteKinds.length]!;
@@ -90,6 +88,7 @@ function drawSite(random: Random): SitePlan {
     masquerades: random.chance(0.2),
     hasSlowFifo: random.chance(0.75),
     dumpMs: random.pick([3, 3, 30, 300, 1_500]),
+    eventStallMs: random.pick([0, 40]),
     trailingEntries: random.pick([4, 4_096]),
   };
 }

@@ -3,7 +3,6 @@ import type { Connection } from './connection.ts';
 import type { Entry } from './conntrack-model.ts';
 import type { Exemption, Exemptions } from './exemptions.ts';
 import type { Host } from './sim-host.ts';
-import { eventStallMsOf } from './sim-kernel.ts';
 import type { Site } from './site.ts';
 import { groupNameOf } from './site-plan.ts';
 
@@ -76,7 +75,7 @@ export class Survival {
       // The kernel destroys a masqueraded flow with the VIP, so nothing is left to hand over.
       const isDestroyed = plan.masquerades && connection.openedAtMs <= movedAtMs;
       const untilMs = isDestroyed || this.#isTakingOver(group) ? movedAtMs : world.nowMs;
-      if (untilMs - connection.openedAtMs < lossWindowMs + eventStallMsOf(plan)) continue;
+      if (untilMs - connection.openedAtMs < lossWindowMs + (plan.eventStallMs ?? 0)) continue;
       const isSafe = keepsQuorum || untilMs - connection.openedAtMs >= uncommittedMs;
       (isSafe ? this.#oldConnections : this.#newConnections).add(connection);
     }
@@ -154,6 +153,6 @@ export class Survival {
     const { clients } = this.#site;
     const clashes = (other: Connection): boolean =>
       other.key !== connection.key && other.replyKey === connection.replyKey;
-return clients.floodKeys.has(connection.replyKey) || clients.all.some(clashes);
+    return clients.floodKeys.has(connection.replyKey) || clients.all.some(clashes);
   }
 }

@@ -82,7 +82,7 @@ export interface CaptureStatus {
 
 /** Flows in mode `sync` that this firewall has forwarded since the daemon started. */
 export interface SyncStatus {
-  /** They were committed before their first reply passed. */
+  /** They were replicated before their first reply passed. */
   readonly protected: number;
   /** The others, by reason. */
   readonly unprotected: Readonly<Record<string, number>>;

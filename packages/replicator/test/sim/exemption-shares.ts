@@ -1,6 +1,6 @@
 import { exemptions } from '../../src/testing/exemptions.ts';
 
-/** By kind of site: the percentage of seeds that use each exemption, in ordinary or harsh runs. Lower a figure when a change allows it. */
+/** By kind of site: the percentage of seeds that use each exemption. Lower a figure when a change allows it. */
 const percents = {
   async: {
     'lost: new': 6.7,

@@ -65,7 +65,10 @@ export const removedGuards: readonly RemovedGuard[] = [
   },
   {
     guard: 'a former MASTER hands over the flows that only it has',
-    patches: [patch('resync/rescue.ts', 'if (!this.#wasMaster) return null;', 'return null;')],
+    patches: [
+      patch('resync/rescue.ts', 'if (!this.#wasMaster) return null;', 'return null;'),
+      patch('path/reports.ts', 'repeatsMax = 4_000', 'repeatsMax = 0'),
+    ],
     found: /survival/,
   },
   {
@@ -185,50 +188,48 @@ export const removedGuards: readonly RemovedGuard[] = [
   },
   {
     guard: 'a standby creates new flows before they are committed',
-    patches: [patch('inject/early-copies.ts', 'this.#writer.add(copies);')],
+    patches: [patch('path/peer-records.ts', '!options.applier.writesKernel', 'true')],
     found: /survival/,
   },
   {
     guard: 'a standby reports the flows that it forwards',
-    patches: [patch('group-parts.ts', 'role.isBackup() && mayRelay()', 'false')],
+    patches: [patch('path/local-events.ts', 'portId === 0 &&', 'false &&')],
     found: /forwarding|survival|recovery/,
     firstSeed: firstRoutedSeed,
   },
   {
     guard: 'the firewall that saw the SYN leaves SYN_SENT before the SYN-ACK passes',
-    patches: [patch('relay/arrival-answers.ts', 'stageOf(entry) !== TcpState.synSent', 'true')],
+    patches: [
+      patch('path/arrivals.ts', "awaited.has(node ?? '') ||"),
+      patch('path/arrivals.ts', 'awaited.size > 0 &&', 'false &&'),
+    ],
     found: /opening/,
     firstSeed: firstRoutedSeed,
   },
   {
     guard: 'a flow with SNAT claims its port on all firewalls before its first reply passes',
-    patches: [patch('relay/first-replies.ts', 'return hasNat &&', 'return false &&')],
+    patches: [
+      patch('path/arrivals.ts', 'flow.status & ConntrackStatus.sourceNat', 'false'),
+      patch('path/plan.ts', 'verdict: Verdict.clashed', 'verdict: Verdict.taken'),
+    ],
     found: /delivery|forwarding/,
     firstSeed: firstRoutedSeed,
   },
   {
-    guard: 'a close is reported although its tuple has a new connection',
-    patches: [
-      patch('relay/relay.ts', 'if (!this.#isFull) this.#superseded', 'if (false) this.#superseded'),
-    ],
+    guard: 'a commit changes only its own generation',
+    patches: [patch('path/commits.ts', 'else if (!known.isLogged) continue;')],
     found: /forwarding|survival|recovery|no return/,
     firstSeed: firstHastySeed,
   },
   {
-    guard: 'a held reply waits for the commit',
-    patches: [
-      patch(
-        'capture/sync-gate.ts',
-        'this.#isCommitted(found.entry, found.group)',
-        'held.isProposed',
-      ),
-    ],
+    guard: 'a held reply waits for the kernels or the commit',
+    patches: [patch('path/sync-replies.ts', 'takenBy.includes(id)', 'true')],
     found: /sync/,
     firstSeed: firstSyncSeed,
   },
   {
     guard: "a held flow is looked up after the kernel's earlier events",
-    patches: [patch('capture/sync-gate.ts', 'kernel.caughtUp()', 'Promise.resolve()')],
+    patches: [patch('path/rounds.ts', 'await readEvents(ports.kernel, ports.clock);')],
     found: /survival|sync/,
     firstSeed: firstSyncSeed,
   },

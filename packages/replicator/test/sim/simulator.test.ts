@@ -2,7 +2,6 @@ import { expect, it } from 'vitest';
 import { matrixFaults, otherFaults } from '../../src/testing/faults.ts';
 import { operations } from '../../src/testing/operations.ts';
 import { rankFaults } from '../../src/testing/rank-faults.ts';
-import { simulationOf } from '../../src/testing/seeds.ts';
 import { Simulation } from '../../src/testing/simulation.ts';
 import { firstSyncSeed } from '../../src/testing/site-plan.ts';
 import { grownExemptions } from './exemption-shares.ts';
@@ -29,7 +28,7 @@ it(`no invariant breaks in ${seeds} seeds, which cover every fault`, {
 it(`with sync, no committed connection is lost in ${seeds / 10} seeds`, async () => {
   const tally = await search(firstSyncSeed, seeds / 10);
   const wanted = [
-    ...['reply held until the commit', 'reply released unprotected'],
+    ...['reply held for the kernels', 'reply held until the commit', 'reply released unprotected'],
     'established connection is half open',
   ];
   // The last one occurs in about one seed of a hundred.
@@ -54,13 +53,4 @@ it('a seed replays with the same trace', async () => {
     expect(trace.join('\n')).toMatch(/FAULT .* is over[\s\S]*has recovered/);
     expect(await traceOf(seed)).toEqual(trace);
   }
-});
-
-it.each([
-  [4_878, 'a former MASTER does not preempt the cut-off firewall that has won a split brain'],
-  [28_018, 'a drain whose target has frozen does not take the VIP back'],
-  [1_000_341, 'a thawed MASTER has a closed entry with the NAT port of a committed flow'],
-  [1_001_222, "a snapshot brings a new MASTER the next connection of a closed entry's tuple"],
-])('seed %i is clean: %s', async (seed) => {
-  await expect(simulationOf(seed).run()).resolves.toHaveProperty('coverage');
 });

@@ -1,0 +1,50 @@
+import type { FlowFields, FlowKeyProbe } from '@raftwall/flow-table';
+import { TcpState } from '@raftwall/netlink/constants';
+import { isClosingTcp } from '../flows/flow-progress.ts';
+import { Verb } from './channel.ts';
+import type { PathContext } from './context.ts';
+import type { Pending } from './pending-records.ts';
+
+/** Whether the node's request for a row is outdated, because the entry is ahead of the log. If not, the request is about to run. */
+export function isOverruled(
+  context: PathContext,
+  key: FlowKeyProbe,
+  verb: number,
+  row: FlowFields,
+): boolean {
+  const { records, newEntries, nowMs } = context;
+  const record = records.find(key);
+  // The timeout is from the row of the tuple's earlier connection.
+  if (verb === Verb.touch) return record?.isLogged === false;
+  const isDelete = verb === Verb.delete;
+  const { mode, forwards } = record ? context.role(record.group) : context.roleOf(row);
+  if (mode === 'active') {
+    if (record !== undefined) record.entry = isDelete ? 'deleted' : 'present';
+    return false;
+  }
+  if (record !== undefined && decides(context, record, isDelete)) return true;
+  // The entry may be of the tuple's next connection. The resync decides.
+  if (forwards && context.events !== 'complete' && (isDelete || isClosingTcp(row))) return true;
+  if (newEntries.has(key.hash)) {
+    if ((isDelete || isClosingTcp(row)) && newEntries.isRecent(key.hash, nowMs)) return true;
+    newEntries.delete(key.hash);
+  }
+  return false;
+}
+
+/** Whether the record keeps its row from the kernel. */
+function decides(context: PathContext, record: Pending, isDelete: boolean): boolean {
+  const { records, nowMs } = context;
+  if (record.entry === 'missing' && (record.isCovered || record.phase <= TcpState.established)) {
+    if (record.isCovered) records.remove(record);
+    else records.unwritten.add(record);
+    return false;
+  }
+  // Another flow may need the closed entry's NAT port.
+  if (isDelete && !record.isCovered && !record.isLocal && record.phase === TcpState.lastAck) {
+    if (record.entry === 'present') record.entry = 'missing';
+    return false;
+  }
+  if (!isDelete && record.isCovered && record.phase !== TcpState.synReceived) record.dueMs = nowMs;
+  return true;
+}

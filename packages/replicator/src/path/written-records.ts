@@ -1,0 +1,61 @@
+import type { FlowFields } from '@raftwall/flow-table';
+import { TcpState } from '@raftwall/netlink/constants';
+import { isClosedTcp, isHalfOpenTcp, isOpenTcp } from '../flows/tcp-tracking.ts';
+import { graceSeconds } from '../inject/hold.ts';
+import { PathEvent } from './channel.ts';
+import type { PathContext } from './context.ts';
+import { Verdict } from './peer-message.ts';
+import type { Pending } from './pending-records.ts';
+import { repeatMs } from './reports.ts';
+
+/** Notes the result of a write, and passes it on to the node. */
+export function finish(
+  context: PathContext,
+  record: Pending,
+  verdict: number,
+  hasRaced = false,
+): void {
+  const { records, feed, newEntries } = context;
+  record.verdict = verdict;
+  if (record.isRemoved || record.entry === 'deleted') return;
+  const { mode, epoch } = context.role(record.group);
+  if (verdict !== Verdict.taken && verdict !== Verdict.clashed) {
+    // A close stays, to keep the connection's late commits from the tuple's next handshake.
+    if (mode !== 'active' && record.phase > TcpState.established) record.entry = 'missing';
+    else {
+      if (record.entry === 'present') feed.add(PathEvent.dropped, records.read(record));
+      records.remove(record);
+    }
+    return;
+  }
+  if (record.entry === 'missing') {
+    record.entry = 'present';
+    if (!hasRaced) newEntries.delete(record.hash);
+    if (!record.isLogged && mode !== 'active') feed.counts.earlyCopies += 1;
+  }
+  if (mode === 'active' && !record.isCovered && record.reportedIn !== epoch) {
+    const flow = records.read(record);
+    flow.timeoutSeconds = timeoutOf(context, record, flow);
+    const opens = !record.isLogged && record.openedIn !== epoch;
+    feed.add(PathEvent.written, flow, opens ? record.generation : 0);
+    record.openedIn = record.reportedIn = epoch;
+  } else if (feed.isWatched) {
+    feed.add(PathEvent.ahead, records.read(record));
+    feed.expedite();
+  }
+}
+
+export function timeoutOf(context: PathContext, record: Pending, flow: FlowFields): number {
+  const { hold, admission, generations } = context;
+  const { mode, forwards } = context.role(record.group);
+  const isUsed = mode === 'active' || mode === 'addOnly';
+  // A closed entry that packets may meet expires by itself.
+  if (isClosedTcp(flow) && (isUsed || forwards)) return flow.timeoutSeconds + 1;
+  if (!isUsed) return hold.timeoutSeconds(flow);
+  // The firewall that saw the end of an older handshake may have died.
+  const isOrphan =
+    isHalfOpenTcp(flow) &&
+    (admission.isSync(flow) || generations.ageMs(record.generation) > repeatMs);
+  if (isOpenTcp(flow) || isOrphan || record.source === 'active') return hold.rearmedSeconds(flow);
+  return flow.timeoutSeconds + (record.isLocal ? 0 : graceSeconds);
+}
