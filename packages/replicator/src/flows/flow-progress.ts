@@ -26,7 +26,7 @@ export function isClosingTcp(flow: FlowFields): boolean {
  * @returns whether `flow` has changed
  */
 export function addProgress(flow: FlowFields, seen: FlowFields): boolean {
-  const { status, tcpState } = flow;
+  const { status, tcpState, tcpFlagsOriginal, tcpFlagsReply } = flow;
   flow.status |= seen.status & trafficStatus;
   if (seen.attributes & FlowAttribute.tcp) {
     const { closeInit } = ConntrackTcpFlag;
@@ -38,5 +38,6 @@ export function addProgress(flow: FlowFields, seen: FlowFields): boolean {
     const isOver = stage === TcpState.lastAck || (bothClosed !== 0 && tcpClosingStates.has(stage));
     flow.tcpState = isOver ? Math.max(stage, TcpState.timeWait) : stage;
   }
-  return flow.status !== status || flow.tcpState !== tcpState;
+  const hasNewFin = flow.tcpFlagsOriginal !== tcpFlagsOriginal || flow.tcpFlagsReply !== tcpFlagsReply;
+return hasNewFin || flow.status !== status || flow.tcpState !== tcpState;
 }

@@ -1,3 +1,4 @@
+import { FlowAttribute } from '@raftwall/flow-table';
 import {
   type FlowFields,
   FlowKeyProbe,
@@ -9,7 +10,7 @@ import { sameReply } from '../flows/flow-place.ts';
 import { isClosingTcp } from '../flows/flow-progress.ts';
 import type { Commit } from './channel.ts';
 import type { PathContext } from './context.ts';
-import { covers } from './merge.ts';
+import { covers, phaseOf } from './merge.ts';
 import { olderCommitGeneration } from './older-records.ts';
 import type { Pending } from './pending-records.ts';
 
@@ -103,7 +104,9 @@ export class Commits {
         records.remove(known);
         return;
       }
-      known.isCovered = isCovered || covers(flow, records.read(known));
+      // A FIN from each end makes more than either version had.
+if (known.phase > phaseOf(flow) && flow.attributes & FlowAttribute.tcp && merged === 'advanced') known.noteChange(nowMs, 0);
+else known.isCovered = isCovered || covers(flow, records.read(known));
       // An entry that packets have used needs its extended timeout again.
       const isDue = merged === 'advanced' || (known.isLocal && known.isCovered);
       if (isDue && known.entry === 'present') records.unwritten.add(known);

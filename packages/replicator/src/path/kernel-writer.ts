@@ -12,7 +12,7 @@ import type { PathContext } from './context.ts';
 import { isOverruled } from './overrule.ts';
 import { recordsMax, Verdict } from './peer-message.ts';
 import type { Pending } from './pending-records.ts';
-import { endsHandshake, type Found, plan } from './plan.ts';
+import { establish, learn, type Found, plan } from './plan.ts';
 import { RecordReader } from './record-list.ts';
 import { finish, timeoutOf } from './written-records.ts';
 
@@ -228,8 +228,8 @@ export class KernelWriter {
     if (isHandshake && mayBeLate && context.newEntries.isRecent(record.hash, context.nowMs))
       return Verdict.later;
     if (other !== null) write.otherIs = this.#standingOf(other);
-    if (endsHandshake(flow, record, write, context.role(record.group)))
-      this.#completeHandshake(record, flow);
+    if (learn(flow, record, write, context.role(record.group)))
+      this.#advance(record, flow);
     const { command, verdict } = plan(flow, record, write, context.role(record.group));
     if (command === 'none') return verdict;
     const { count } = this.#batch;
@@ -309,7 +309,7 @@ export class KernelWriter {
       if (stages[at]! < 0)
         this.#batch.create(flow, { timeoutSeconds: flow.timeoutSeconds + 1, withStatus: true });
       else if (stages[at]! > TcpState.synReceived)
-        this.#open(established(flow), this.#context.groupOf(flow));
+        this.#open(establish(flow), this.#context.groupOf(flow));
     }
     await this.#execute();
     return raced.flatMap((flow) => {
@@ -318,10 +318,12 @@ export class KernelWriter {
     });
   }
 
-  #completeHandshake(record: Pending, flow: FlowRecord): void {
+  #advance(record: Pending, flow: FlowRecord): void {
     const { records, nowMs } = this.#context;
-    records.store(record, established(flow));
-    record.noteChange(nowMs, 0);
+    const { phase } = record;
+records.store(record, flow);
+if (record.phase === phase) return;
+record.noteChange(nowMs, 0);
     records.unsent.add(record);
   }
 
@@ -364,8 +366,3 @@ function writeOf(record: Pending): Write {
   };
 }
 
-function established(flow: FlowRecord): FlowRecord {
-  flow.status |= trafficStatus;
-  flow.tcpState = TcpState.established;
-  return flow;
-}

@@ -8,7 +8,7 @@ import { isClosedTcp, isHalfOpenTcp, isOpenTcp } from '../flows/tcp-tracking.ts'
 import { KernelEventKind } from '../ports.ts';
 import { PathEvent, withheld } from './channel.ts';
 import type { PathContext } from './context.ts';
-import { isRevised } from './merge.ts';
+import { isRevised, phaseOf } from './merge.ts';
 import { Note } from './new-entries.ts';
 import type { Pending } from './pending-records.ts';
 import { type Reports, repeatMs } from './reports.ts';
@@ -161,7 +161,9 @@ export class LocalEvents {
     const merged = records.merge(known, { flow: entry, generation: known.generation, revision });
     known.isLocal = true;
     if (known.entry === 'partial') return known.isLogged ? 0 : withheld;
-    // The standbys need the end of the handshake, or the next MASTER would let the idle connection expire. In mode `sync` it never does.
+    // The other end's FIN has passed another firewall.
+if (merged === 'advanced' && isClosingTcp(entry) && known.phase > phaseOf(entry)) records.unwritten.add(known);
+// The standbys need the end of the handshake, or the next MASTER would let the idle connection expire. In mode `sync` it never does.
     if (merged === 'advanced')
       this.#publish(known, isOpenTcp(entry) && !context.admission.isSync(entry));
     return 0;

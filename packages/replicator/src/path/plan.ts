@@ -1,7 +1,7 @@
 import type { FlowFields } from '@raftwall/flow-table';
-import { Protocol } from '@raftwall/netlink/constants';
+import { ConntrackStatus, Protocol, TcpState } from '@raftwall/netlink/constants';
 import { sameReply } from '../flows/flow-place.ts';
-import { isClosingTcp, stageOf } from '../flows/flow-progress.ts';
+import { addProgress, isClosingTcp, stageOf } from '../flows/flow-progress.ts';
 import { isClosedTcp, isHalfOpenTcp, isOpenTcp, isReplied } from '../flows/tcp-tracking.ts';
 import type { GroupSettings } from './channel.ts';
 import { covers, phaseOf, supersedes } from './merge.ts';
@@ -59,16 +59,25 @@ export function plan(flow: FlowFields, record: Wanted, found: Found, role: Role)
   return isFree ? take('create') : refuse(Verdict.replyInUse);
 }
 
+/** Adds the progress that only the entry shows. @returns whether `flow` has changed */
+export function learn(flow: FlowFields, record: Wanted, found: Found, role: Role): boolean {
+ const { same } = found;
+ if (same === null || !sameReply(same, flow)) return false;
+ if (isHalfOpenTcp(flow) && endsHandshake(record, same, found.hasRaced, role)) return Boolean(establish(flow));
+ const isOwn = record.isLogged || (record.entry === 'present' && !found.hasRaced);
+ return isOwn && isClosingTcp(flow) && isClosingTcp(same) && addProgress(flow, same);
+}
+
+export function establish(flow: FlowFields): FlowFields {
+ flow.status |= ConntrackStatus.seenReply | ConntrackStatus.assured;
+ flow.tcpState = TcpState.established;
+ return flow;
+}
+
 /** Whether the entry shows that the record's handshake has ended. Packets may be using it, so it must not be created again. */
-export function endsHandshake(
-  flow: FlowFields,
-  record: Wanted,
-  { same, hasRaced }: Found,
-  role: Role,
-): boolean {
-  if (same === null || !isHalfOpenTcp(flow) || !sameReply(same, flow)) return false;
-  // An overwritten entry passes the rest of its handshake without an event.
-  if (hasRaced && record.entry === 'present') return phaseOf(same) > phaseOf(flow);
+function endsHandshake(record: Wanted, same: FlowFields, hasRaced: boolean, role: Role): boolean {
+// An overwritten entry passes the rest of its handshake without an event.
+  if (hasRaced && record.entry === 'present') return phaseOf(same) > TcpState.synReceived;
   return (
     isOpenTcp(same) &&
     (record.entry === 'present' || (record.source !== 'claim' && !isDecided(record, role)))

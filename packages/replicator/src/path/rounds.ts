@@ -176,7 +176,7 @@ export class Rounds {
     this.context.nowMs = this.context.ports.clock.nowMs();
     while (events.next()) this.local.onEvent(events.kind, events.entry, events.portId);
     this.#flush();
-    if (this.local.hasPartial) this.#wake();
+    if (this.#hasWork) this.#wake();
   }
 
   /** The kernel may have lost any entry, so the rows' writes must not be overruled. */
@@ -195,7 +195,11 @@ export class Rounds {
     );
   }
 
-  #wake(): void {
+  get #hasWork(): boolean {
+return this.#tasks.length > 0 || this.local.hasPartial || this.context.records.unwritten.size > 0;
+}
+
+#wake(): void {
     if (this.#isRunning || this.#isStopped) return;
     this.#isRunning = true;
     // The caller may be reading events, and more tasks may follow.
@@ -204,7 +208,7 @@ export class Rounds {
 
   async #run(): Promise<void> {
     const { ports, records } = this.context;
-    while (!this.#isStopped && (this.#tasks.length > 0 || this.local.hasPartial)) {
+    while (!this.#isStopped && this.#hasWork) {
       const tasks = this.#tasks;
       this.#tasks = [];
       await readEvents(ports.kernel, ports.clock);

@@ -295,13 +295,14 @@ describe('a flow that passes a standby', () => {
     expect(fw2.kernel.get(nat(1))?.replyL4).toBe(nat(1).replyL4);
   });
 
-  it('is closed when each end has sent its FIN through another firewall', async () => {
-    const { clock, fw1, fw2, fw3 } = await site();
+  it.each([['fw2', 'fw3', 0], ['fw1', 'fw2', 0], ['fw2', 'fw1', 0], ['fw1', 'fw2', 1], ['fw2', 'fw3', 1]])('is closed when one FIN has passed %s, and the other %s %i ms later', async (one, other, afterMs) => {
+const { cluster, clock, fw1, fw2, fw3 } = await site();
     fw1.kernel.born(flowOf());
     await clock.advance(200);
     const fin = (flags: object) => Object.assign(flowOf({ state: FIN_WAIT }), flags);
-    fw2.kernel.changed(fin({ tcpFlagsOriginal: CLOSE_INIT }));
-    fw3.kernel.changed(fin({ tcpFlagsReply: CLOSE_INIT }));
+    cluster.node(one).kernel.changed(fin({ tcpFlagsOriginal: CLOSE_INIT }));
+if (afterMs > 0) await clock.advance(afterMs);
+cluster.node(other).kernel.changed(fin({ tcpFlagsReply: CLOSE_INIT }));
     await clock.advance(300);
     expect([fw1, fw2, fw3].map(({ kernel }) => kernel.get(flowOf())?.tcpState)).toEqual(
       Array(3).fill(TIME_WAIT),
