@@ -192,6 +192,7 @@ export class Firewall {
           isAgreed(state, CommandKind.question) && groups.every(isSteady)
             ? groups.reduce((sum, { name }) => sum + state.group(name).epoch, 0)
             : null,
+        activeOf: (flow) => this.groupOfFlow(flow)?.pathSettings.active ?? null,
         isStandby: () => groups.some(({ role }) => role.name === 'standby'),
         forwards: () => this.meter.forwards,
         capacity: () => groups[0]!.parts.room.capacity,

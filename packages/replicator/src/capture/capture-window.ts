@@ -148,7 +148,8 @@ export class CaptureWindow {
 
   create(probe: FlowKeyProbe, flow: FlowFields, generation = 0): void {
     if (this.expectations.waiting > 0) this.expectations.admit(probe.text());
-    const isReplaced = this.#kindHere(probe) === PendingKind.delete;
+    const kind = this.#kindHere(probe);
+    const isReplaced = kind === PendingKind.delete || kind === PendingKind.replace;
     this.put(probe, isReplaced ? PendingKind.replace : PendingKind.create, flow, generation);
   }
 

@@ -184,7 +184,8 @@ export class Capture {
     this.#destroys.onReuse(probe);
     this.#lookups.forget(probe);
     if (isUnheld && flow.status & seenReply) sync?.onReplied(flow);
-    if (this.#window.isKnown(probe)) this.#window.put(probe, PendingKind.replace, flow, generation);
+    // Without a delete: the row may be of this very connection, whose entries packets are using.
+    if (this.#window.isKnown(probe)) this.#window.create(probe, flow, generation);
     else this.#create(probe, flow, generation);
   }
 

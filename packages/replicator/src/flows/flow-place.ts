@@ -4,7 +4,10 @@ import {
   type FlowKeyFields,
   FlowRecord,
 } from '@raftwall/flow-table';
+import { ConntrackStatus } from '@raftwall/netlink/constants';
 import { type Prefix, prefixContains, sameAddress } from './address.ts';
+
+export const natStatus = ConntrackStatus.sourceNat | ConntrackStatus.destinationNat;
 
 /** Whether the flow is in one of these conntrack zones, in either direction. */
 export function isInZone(flow: FlowFields, zones: ReadonlySet<number>): boolean {

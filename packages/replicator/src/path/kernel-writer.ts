@@ -12,7 +12,7 @@ import type { PathContext } from './context.ts';
 import { isOverruled } from './overrule.ts';
 import { recordsMax, Verdict } from './peer-message.ts';
 import type { Pending } from './pending-records.ts';
-import { establish, learn, type Found, plan } from './plan.ts';
+import { establish, type Found, learn, plan } from './plan.ts';
 import { RecordReader } from './record-list.ts';
 import { finish, timeoutOf } from './written-records.ts';
 
@@ -68,6 +68,7 @@ export class KernelWriter {
   /** Writes the records that wait. */
   async writeRecords(): Promise<void> {
     const { records, feed } = this.#context;
+    if (!this.#context.options.applier.writesKernel) records.unwritten.clear();
     const waiting = [...records.unwritten];
     for (let at = 0; at < waiting.length; at += recordsMax) {
       const page = waiting.slice(at, at + recordsMax);
@@ -228,8 +229,7 @@ export class KernelWriter {
     if (isHandshake && mayBeLate && context.newEntries.isRecent(record.hash, context.nowMs))
       return Verdict.later;
     if (other !== null) write.otherIs = this.#standingOf(other);
-    if (learn(flow, record, write, context.role(record.group)))
-      this.#advance(record, flow);
+    if (learn(flow, record, write, context.role(record.group))) this.#advance(record, flow);
     const { command, verdict } = plan(flow, record, write, context.role(record.group));
     if (command === 'none') return verdict;
     const { count } = this.#batch;
@@ -321,9 +321,9 @@ export class KernelWriter {
   #advance(record: Pending, flow: FlowRecord): void {
     const { records, nowMs } = this.#context;
     const { phase } = record;
-records.store(record, flow);
-if (record.phase === phase) return;
-record.noteChange(nowMs, 0);
+    records.store(record, flow);
+    if (record.phase === phase) return;
+    record.noteChange(nowMs, 0);
     records.unsent.add(record);
   }
 
@@ -365,4 +365,3 @@ function writeOf(record: Pending): Write {
     verdict: null,
   };
 }
-

@@ -162,8 +162,9 @@ export class LocalEvents {
     known.isLocal = true;
     if (known.entry === 'partial') return known.isLogged ? 0 : withheld;
     // The other end's FIN has passed another firewall.
-if (merged === 'advanced' && isClosingTcp(entry) && known.phase > phaseOf(entry)) records.unwritten.add(known);
-// The standbys need the end of the handshake, or the next MASTER would let the idle connection expire. In mode `sync` it never does.
+    if (merged === 'advanced' && isClosingTcp(entry) && known.phase > phaseOf(entry))
+      records.unwritten.add(known);
+    // The standbys need the end of the handshake, or the next MASTER would let the idle connection expire. In mode `sync` it never does.
     if (merged === 'advanced')
       this.#publish(known, isOpenTcp(entry) && !context.admission.isSync(entry));
     return 0;
@@ -178,7 +179,8 @@ if (merged === 'advanced' && isClosingTcp(entry) && known.phase > phaseOf(entry)
     else if (newEntries.has(hash) || options.capture.admit === 'all')
       newEntries.set(hash, Note.partial, nowMs);
     if (known === undefined || known.entry === 'missing' || known.entry === 'deleted') return 0;
-    if (!sameReply(records.read(known), entry)) return withheld;
+    const isLate = isClosed && known.isLocal && known.phase === TcpState.synReceived;
+    if (isLate || !sameReply(records.read(known), entry)) return withheld;
     const { mode } = this.#context.role(known.group);
     const hasEnded = mode === 'standby' ? isClosed : !isSuspectDestroy(entry, portId);
     if (known.entry === 'partial') this.#onGone(known);

@@ -1,7 +1,6 @@
 import { type FlowFields, FlowKeyProbe, FlowRecord } from '@raftwall/flow-table';
-import { ConntrackStatus } from '@raftwall/netlink/constants';
 import { handshakeProtocols } from '../capture/admission.ts';
-import { sameKey } from '../flows/flow-place.ts';
+import { natStatus, sameKey } from '../flows/flow-place.ts';
 import { KeyQueue } from '../flows/key-queue.ts';
 import { isReplied } from '../flows/tcp-tracking.ts';
 import type { PathContext } from './context.ts';
@@ -15,8 +14,6 @@ interface Cohort {
   readonly timeoutsSeconds: number[];
 }
 
-/** Without NAT, a stream's next packet makes the same entry on any firewall. */
-const natStatus = ConntrackStatus.sourceNat | ConntrackStatus.destinationNat;
 const cohortMs = 250;
 const cohortBytesMax = 256 * 1024;
 /** A flow is looked up at these ages. A resync finds those with longer pauses, and those beyond the limit. */
@@ -48,6 +45,7 @@ export class OneWayFlows {
 
   onNew(key: FlowKeyProbe, entry: FlowFields): void {
     const { admission, nowMs } = this.#context;
+    // Without NAT, a stream's next packet makes the same entry on any firewall.
     if ((entry.status & natStatus) === 0) return;
     if (isReplied(entry) || handshakeProtocols.has(entry.protocol) || !admission.admitsUnreplied)
       return;

@@ -35,7 +35,16 @@ export function isOverruled(
 /** Whether the record keeps its row from the kernel. */
 function decides(context: PathContext, record: Pending, isDelete: boolean): boolean {
   const { records, nowMs } = context;
-  if (record.entry === 'missing' && (record.isCovered || record.phase <= TcpState.established)) {
+  // A standby follows the log, whatever its kernel saw while it forwarded.
+  const isOpen = record.phase <= TcpState.established;
+  if (
+    record.entry === 'deleted' &&
+    isOpen &&
+    record.isCovered &&
+    context.role(record.group).mode === 'standby'
+  )
+    record.entry = 'missing';
+  if (record.entry === 'missing' && (record.isCovered || isOpen)) {
     if (record.isCovered) records.remove(record);
     else records.unwritten.add(record);
     return false;

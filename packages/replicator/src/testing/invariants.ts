@@ -35,6 +35,8 @@ export class Invariants implements Observer {
   readonly #writers = new Map<string, string>();
   /** By node and connection: when the daemon last created the entry. */
   readonly #createdAtMs = new Map<string, number>();
+  /** By node and member: when it applied the member's readiness, which reaches its data path a moment later. */
+  readonly #announcedAtMs = new Map<string, number>();
   /** By the original tuple: the id of the connection that the log has under it. */
   readonly #rows = new Map<string, number>();
   /** By connection: the index of the entry that deleted it last. */
@@ -77,6 +79,9 @@ export class Invariants implements Observer {
 
   onApplied(host: Host, entries: readonly LogEntry[], outcomes: readonly Outcome[]): void {
     for (const [at, { index, type, data }] of entries.entries()) {
+      const command = this.#site.plan.isSync && type === EntryType.normal && decodeCommand(data);
+      if (command && command.kind === CommandKind.member)
+        this.#announcedAtMs.set(`${host.id} ${command.node}`, host.world.nowMs);
       const [outcome, first] = [outcomes[at]!, this.#outcomes.get(index)];
       if (first === undefined) {
         this.#outcomes.set(index, outcome);
@@ -123,11 +128,22 @@ export class Invariants implements Observer {
       return;
     }
     const daemon = this.#site.machine(host.id).daemon!;
-    const standbys = daemon.state.members().filter(({ id, ready }) => ready && id !== host.id);
+    const standbys = daemon.state
+      .members()
+      .filter(
+        ({ id, ready }) =>
+          ready &&
+          id !== host.id &&
+          world.nowMs - (this.#announcedAtMs.get(`${host.id} ${id}`) ?? 0) > 1,
+      );
     const hasIt = ({ id }: { id: string }): boolean =>
       this.#createdAtMs.has(`${id} ${connection.id}`) ||
       connection.entryIn(this.#site.machine(id).conntrack) !== undefined;
-    if (standbys.length > 0 && standbys.every(hasIt)) {
+    if (
+      standbys.every(hasIt) &&
+      this.#site.firewalls.some((it) => it !== host && hasIt(it)) &&
+      heldMs < replicationDefaults.syncDeadlineMs
+    ) {
       world.coverage.add('reply held for the kernels');
       this.survival.protectCommitted(connection);
       return;

@@ -38,7 +38,7 @@ export class VipMoves {
       const hasFlapped = this.#site.plan.masquerades && !target.daemon?.consensus && !isSingleFault;
       const unless = {
         ...this.#exemptions(master, group, isSingleFault),
-        'moved: both lack flows': !isSingleFault && this.#hasNewer(target, master, connection),
+        'moved: both lack flows': !isSingleFault && this.#hasOthers(target, master, connection),
         'moved: masquerade': hasFlapped || this.#restores(target, entry),
       };
       const text = `rank: ${target.id} takes the VIP from ${master.id} without ${connection}`;
@@ -56,10 +56,10 @@ export class VipMoves {
     };
   }
 
-  /** Whether the target has a later connection that the MASTER lacks. Then a second firewall had the VIP too. */
-  #hasNewer(target: Machine, master: Machine, { id, endpoint }: Connection): boolean {
+  /** Whether the target has a connection that the MASTER lacks. Then a second firewall had the VIP too. */
+  #hasOthers(target: Machine, master: Machine, { endpoint }: Connection): boolean {
     return [...this.#site.clients.open]
-      .filter((it) => it.id > id && it.endpoint.group === endpoint.group)
+      .filter((it) => it.endpoint.group === endpoint.group)
       .some((it) => it.entryIn(target.conntrack) && !it.entryIn(master.conntrack));
   }
 

@@ -1,7 +1,8 @@
-import { type FlowFields, FlowKeyProbe, type FlowRecord } from '@raftwall/flow-table';
-import { Protocol } from '@raftwall/netlink/constants';
+import { type FlowFields, FlowKeyProbe, FlowRecord } from '@raftwall/flow-table';
+import { ConntrackStatus, Protocol } from '@raftwall/netlink/constants';
 import type { NodeContext } from '../dependencies.ts';
-import { replyKeyOf, sameKey } from '../flows/flow-place.ts';
+import { natStatus, replyKeyOf, sameKey } from '../flows/flow-place.ts';
+import { KeyMemory } from '../flows/key-memory.ts';
 import { packFlows, unpackFlows } from '../flows/packed-flows.ts';
 import { isClosedTcp, isOpenTcp, isReplied } from '../flows/tcp-tracking.ts';
 import { isInjectable } from '../inject/refused-attributes.ts';
@@ -24,6 +25,8 @@ export interface AsymmetryProbeDependencies extends NodeContext {
   readonly epochs: () => number | null;
   /** Whether it is a standby of any traffic group. */
   readonly isStandby: () => boolean;
+  /** The active node of the flow's group. */
+  readonly activeOf: (flow: FlowFields) => string | null;
   readonly forwards: () => boolean;
   /** How many more entries the kernel may be given. */
   readonly capacity: () => number;
@@ -61,6 +64,8 @@ export class AsymmetryProbe {
   readonly #dependencies: AsymmetryProbeDependencies;
   readonly #sample: UnrepliedSample;
   readonly #probe = new FlowKeyProbe();
+  /** The UDP flows with NAT whose first packets have passed here. */
+  readonly #begun = new KeyMemory(1 << 17);
   readonly #watched = new Map<string, Watched>();
   /** The members that wait for the sample under way. */
   readonly #asking = new Set<string>();
@@ -100,6 +105,7 @@ export class AsymmetryProbe {
 
   /** An event that a packet or a timeout has caused. */
   onEvent(kind: number, entry: FlowFields): void {
+    if (entry.protocol === Protocol.udp && entry.status & natStatus) this.#onNatEvent(kind, entry);
     if (this.#watched.size === 0) return;
     const name = this.#probe.set(entry).text();
     const watched = this.#watched.get(name);
@@ -110,6 +116,26 @@ export class AsymmetryProbe {
       watched.hasReply = true;
       watched.dueAtMs = this.#dependencies.clock.nowMs() + handshakeMs;
     }
+  }
+
+  /** A stream with NAT is replicated before it can be sampled. Its first reply then passes a standby that never saw it begin. */
+  #onNatEvent(kind: number, entry: FlowFields): void {
+    const { table, activeOf, isCandidate } = this.#dependencies;
+    if (
+      !this.#options.asks ||
+      kind === KernelEventKind.destroy ||
+      entry.status & ConntrackStatus.assured
+    )
+      return;
+    const probe = this.#probe.set(entry);
+    if (kind === KernelEventKind.new) this.#begun.remember(probe, 1);
+    if (!isReplied(entry) || this.#begun.recall(probe) !== 0 || this.#watched.has(probe.text()))
+      return;
+    const [requestsVia, slot, row] = [activeOf(entry), table.findProbe(probe), new FlowRecord()];
+    if (slot >= 0) table.read(slot, row);
+    if (requestsVia === null || requestsVia === this.#options.node || isReplied(row)) return;
+    if (isCandidate(entry) && this.#isSettled())
+      this.#note({ requestsVia, example: flowText(entry) });
   }
 
   async onRequest({ node, id }: PeerMessage): Promise<void> {

@@ -1,0 +1,54 @@
+import { mkdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, it } from 'vitest';
+import { buildOlderTree, hasCommit, Traffic } from '../../src/index.ts';
+import { route } from '../support/routes.ts';
+import { withCluster } from '../support/with-cluster.ts';
+import { releases } from './releases.ts';
+
+const { commit } = releases.find(({ version }) => version === '0.2.0');
+const SESSIONS = 20;
+
+it.for([['fw1', 'fw2'], ['fw3']])(
+  'beside %s of release 0.2.0, sessions open on every path, and go on through every firewall',
+  async (olderIds, { skip }) => {
+    skip(!(await hasCommit(commit)), `this checkout lacks commit ${commit}`);
+    const prepare = async (cluster) => {
+      const older = join(cluster.directory, 'older');
+      mkdirSync(older);
+      await buildOlderTree(commit, older);
+      for (const id of olderIds) cluster.firewall(id).raftwall.install(older);
+    };
+    const scenario = async (cluster) => {
+      const [fw1, fw2, fw3] = cluster.firewalls;
+      const hosts = { a: cluster.topology.hostA, b: cluster.topology.hostB };
+      expect(await cluster.waitActive()).toBe(fw1);
+      await expect.poll(async () => (await fw3.raftwall.status()).featureLevel).toBe(2);
+      for (const [out, back] of [
+        [fw1, fw3],
+        [fw3, fw1],
+        [fw2, fw3],
+        [fw3, fw2],
+        [fw3, fw3],
+      ]) {
+        await route(cluster, out, back, 4);
+        const traffic = await Traffic.open(hosts, { sessions: SESSIONS });
+        for (const firewall of cluster.firewalls) {
+          const open = async () =>
+            (await firewall.namespace.exec('conntrack', ['-L'])).match(
+              /ESTABLISHED src=192.168.0.3 /g,
+            );
+          await expect
+            .poll(open, { timeout: 5_000, message: `${out.id} and ${back.id}, on ${firewall.id}` })
+            .toHaveLength(SESSIONS);
+          await route(cluster, firewall, firewall, 4);
+          await traffic.mark();
+          expect(await traffic.settle()).toMatchObject({ survived: SESSIONS, faults: {} });
+        }
+        expect(await cluster.invalidPackets()).toBe(0);
+        await traffic.close();
+      }
+    };
+    await withCluster({ replicationModes: { asymmetric: true } }, scenario, prepare);
+  },
+);
