@@ -204,8 +204,9 @@ export class Arrivals {
     const { feed, nowMs } = this.#context;
     const blocked = this.#blockedUntilMs;
     if (!held.isDecided) feed.counts.clashes += 1;
-    gate.drop([held]);
-    blocked.delete(held.name);
+    feed.expedite();
+gate.drop([held]);
+blocked.delete(held.name);
     blocked.set(held.name, nowMs + blockedMs);
     if (blocked.size > blockedMax) blocked.delete(blocked.keys().next().value!);
   }

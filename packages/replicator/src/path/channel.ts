@@ -109,8 +109,10 @@ export const PathEvent = {
   ahead: 9,
   /** The value is a position in `releaseReasons`. */
   unprotected: 10,
-  expected: 11,
-  unexpected: 12,
+  /** The log may have deleted the flow, and this MASTER keeps its entry. */
+  outlived: 11,
+  expected: 12,
+  unexpected: 13,
 } as const;
 export const portIdFactor = 16;
 export const eventsPerReceipt = 32;

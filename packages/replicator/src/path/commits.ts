@@ -1,5 +1,5 @@
-import { FlowAttribute } from '@raftwall/flow-table';
 import {
+  FlowAttribute,
   type FlowFields,
   FlowKeyProbe,
   OperationKind,
@@ -9,9 +9,11 @@ import { TcpState } from '@raftwall/netlink/constants';
 import { sameReply } from '../flows/flow-place.ts';
 import { isClosingTcp } from '../flows/flow-progress.ts';
 import type { Commit } from './channel.ts';
+import { PathEvent } from './channel.ts';
 import type { PathContext } from './context.ts';
 import { covers, phaseOf } from './merge.ts';
 import { olderCommitGeneration } from './older-records.ts';
+import { Verdict } from './peer-message.ts';
 import type { Pending } from './pending-records.ts';
 
 const buckets = 1 << 17;
@@ -47,7 +49,7 @@ export class Commits {
   restart(index: number): void {
     const { records } = this.#context;
     this.#firstIndex = this.#context.index = index;
-    records.forEach((record) => void records.remove(record));
+    records.forEach((record) => this.#forget(record));
   }
 
   apply({ index, operations, generations }: Commit): void {
@@ -73,10 +75,19 @@ export class Commits {
       if (kind === OperationKind.create || generation > 0)
         this.#onCreate(known, reader.fields, generation);
       else if (!known.isLogged) continue;
-      else if (kind === OperationKind.delete) context.records.remove(known);
+      else if (kind === OperationKind.delete) this.#forget(known);
       else this.#merge(known, reader.fields);
     }
     context.generations.observe(this.#newestGeneration);
+  }
+
+  /** A MASTER keeps the entry. If the others had the flow and the table lacks it, it is over, and a committed flow may take its NAT port. */
+  #forget(record: Pending): void {
+    const { records, feed } = this.#context;
+    const wasShared = record.isLogged || record.verdict === Verdict.taken;
+    if (wasShared && record.entry === 'present' && this.#context.role(record.group).isMaster)
+      feed.add(PathEvent.outlived, records.read(record));
+    records.remove(record);
   }
 
   /** @param generation 0 if a resync has found the flow */
@@ -105,8 +116,13 @@ export class Commits {
         return;
       }
       // A FIN from each end makes more than either version had.
-if (known.phase > phaseOf(flow) && flow.attributes & FlowAttribute.tcp && merged === 'advanced') known.noteChange(nowMs, 0);
-else known.isCovered = isCovered || covers(flow, records.read(known));
+      if (
+        known.phase > phaseOf(flow) &&
+        flow.attributes & FlowAttribute.tcp &&
+        merged === 'advanced'
+      )
+        known.noteChange(nowMs, 0);
+      else known.isCovered = isCovered || covers(flow, records.read(known));
       // An entry that packets have used needs its extended timeout again.
       const isDue = merged === 'advanced' || (known.isLocal && known.isCovered);
       if (isDue && known.entry === 'present') records.unwritten.add(known);

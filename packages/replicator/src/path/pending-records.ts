@@ -31,7 +31,7 @@ export class Pending {
   source: 'peer' | 'active' | 'claim' = 'peer';
   /** Packets have used its entry here. */
   isLocal = false;
-  /** Of the last write. */
+  /** Of the last write, here or for a held reply. */
   verdict: number = Verdict.later;
   /** The last epoch whose active node has got the connection, and the last that has got all of the record. */
   openedIn = 0;

@@ -132,7 +132,8 @@ export class SyncReplies {
     const records = page.map(({ record }) => record);
     this.#peers.sendState(this.#context.settings.peers, records, (from, answer) => {
       for (let at = 0; at < page.length; at += 1) {
-        const { takenBy, missedBy } = page[at]!;
+        const { record, takenBy, missedBy } = page[at]!;
+        if (answer?.body[at] === Verdict.taken) record.verdict = Verdict.taken;
         (answer?.body[at] === Verdict.taken ? takenBy : missedBy).push(from);
       }
     });

@@ -69,11 +69,12 @@ export class KernelEvents {
 
   /** An event of the data path itself. */
   handleRecord(kind: number, flow: FlowFields, value: number): void {
-    const { table, capture, reconciler, sync } = this.#dependencies;
+    const { table, applier, capture, reconciler, sync } = this.#dependencies;
     reconciler.noteEvent(flow);
     if (kind === PathEvent.held) sync?.onHeld(flow);
     if (!capture.running) {
       if (kind === PathEvent.displaced) this.#noteMissing(table.find(flow));
+      else if (kind === PathEvent.outlived) applier.outlived.add(new FlowKeyProbe().set(flow));
       else if (kind === PathEvent.dropped) this.#onDropped(flow, value);
     } else if (kind === PathEvent.displaced) capture.deleted(flow);
     else if (kind > PathEvent.written) return;
