@@ -9,7 +9,7 @@ import { releases } from './releases.ts';
 const { commit } = releases.find(({ version }) => version === '0.2.0');
 const SESSIONS = 20;
 
-it.for([['fw1', 'fw2'], ['fw3']])(
+it.for(['fw1 and fw2', 'fw3'])(
   'beside %s of release 0.2.0, sessions open on every path, and go on through every firewall',
   async (olderIds, { skip }) => {
     skip(!(await hasCommit(commit)), `this checkout lacks commit ${commit}`);
@@ -17,7 +17,7 @@ it.for([['fw1', 'fw2'], ['fw3']])(
       const older = join(cluster.directory, 'older');
       mkdirSync(older);
       await buildOlderTree(commit, older);
-      for (const id of olderIds) cluster.firewall(id).raftwall.install(older);
+      for (const id of olderIds.split(' and ')) cluster.firewall(id).raftwall.install(older);
     };
     const scenario = async (cluster) => {
       const [fw1, fw2, fw3] = cluster.firewalls;

@@ -1,11 +1,10 @@
-import { ownFeatureLevel } from '../../../replicator/src/log/feature-level.ts';
 import { type Cluster, type Firewall, firewallAddresses, plan, waitFor } from '../../src/index.ts';
 
 /** A new cluster raises its feature level a moment after its members are ready. A routing daemon waits for that too. */
 export async function waitFeatureLevel(firewalls: readonly Firewall[]): Promise<void> {
-  await waitFor('the firewalls have the newest feature level', async () => {
+  await waitFor('the firewalls have the feature level of routed clusters', async () => {
     const all = await Promise.all(firewalls.map(({ raftwall }) => raftwall.status()));
-    return all.every(({ featureLevel }) => featureLevel === ownFeatureLevel) || null;
+    return all.every(({ featureLevel }) => featureLevel >= 2) || null;
   });
 }
 

@@ -49,7 +49,7 @@ export class Commits {
   restart(index: number): void {
     const { records } = this.#context;
     this.#firstIndex = this.#context.index = index;
-    records.forEach((record) => this.#forget(record));
+    records.forEach((record) => void this.#forget(record));
   }
 
   apply({ index, operations, generations }: Commit): void {
