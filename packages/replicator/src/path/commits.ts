@@ -1,5 +1,4 @@
 import {
-  FlowAttribute,
   type FlowFields,
   FlowKeyProbe,
   OperationKind,
@@ -11,7 +10,7 @@ import { isClosingTcp } from '../flows/flow-progress.ts';
 import type { Commit } from './channel.ts';
 import { PathEvent } from './channel.ts';
 import type { PathContext } from './context.ts';
-import { covers, phaseOf } from './merge.ts';
+import { hasStatusOf, isRevised, phaseOf } from './merge.ts';
 import { olderCommitGeneration } from './older-records.ts';
 import { Verdict } from './peer-message.ts';
 import type { Pending } from './pending-records.ts';
@@ -103,30 +102,41 @@ export class Commits {
     }
   }
 
+  #checkCovered(known: Pending, committed: FlowFields): void {
+    if (known.isCovered) return;
+    const flow = this.#context.records.read(known);
+    if (!isRevised(committed, flow)) known.loggedRevision = known.revision;
+    known.isCovered =
+      known.loggedRevision === known.revision &&
+      known.loggedPhase >= known.phase &&
+      hasStatusOf(committed, flow);
+  }
+
   #merge(known: Pending, flow: FlowFields): void {
     const { records, nowMs } = this.#context;
     const { mode, epoch } = this.#context.role(known.group);
-    const isCovered = known.isCovered || covers(flow, records.read(known));
+    known.loggedPhase = Math.max(known.loggedPhase, phaseOf(flow));
+    this.#checkCovered(known, flow);
     if (mode !== 'active') {
       // The active node has seen this record's revision, so its own is newer.
-      const revision = isCovered || known.reportedIn === epoch ? known.revision + 1 : 0;
-      const merged = records.merge(known, { flow, generation: known.generation, revision });
+      const isNewer = known.loggedRevision === known.revision || known.reportedIn === epoch;
+      const merged = records.merge(known, {
+        flow,
+        generation: known.generation,
+        revision: isNewer ? known.revision + 1 : 0,
+      });
       if (merged === 'rival') {
         records.remove(known);
         return;
       }
+      if (isNewer) known.loggedRevision = known.revision;
       // A FIN from each end makes more than either version had.
-      if (
-        known.phase > phaseOf(flow) &&
-        flow.attributes & FlowAttribute.tcp &&
-        merged === 'advanced'
-      )
-        known.noteChange(nowMs, 0);
-      else known.isCovered = isCovered || covers(flow, records.read(known));
+      if (merged === 'advanced' && known.phase > known.loggedPhase) known.noteChange(nowMs, 0);
+      else this.#checkCovered(known, flow);
       // An entry that packets have used needs its extended timeout again.
       const isDue = merged === 'advanced' || (known.isLocal && known.isCovered);
       if (isDue && known.entry === 'present') records.unwritten.add(known);
-    } else known.isCovered = isCovered;
+    }
     const waits = mode !== 'active' || known.phase === TcpState.synReceived;
     if (known.isCovered) known.dueMs = nowMs + (waits ? lingerMs : 0);
   }

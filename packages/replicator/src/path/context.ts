@@ -81,8 +81,10 @@ export class PathContext {
     return this.settings.groups[group] ?? idle;
   }
 
-  /** A key without its NAT may show no group. */
+  /** A bare key may show no group. It is from one that follows the log, so it gets the role that needs the most care. */
   roleOf(flow: FlowFields): GroupSettings {
+    if (flow.attributes === 0 && !this.#selectors.isWhole)
+      return this.settings.groups.find(({ forwards }) => forwards) ?? idle;
     return this.role(this.#selectors.indexOf(flow));
   }
 

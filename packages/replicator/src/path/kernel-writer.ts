@@ -4,11 +4,13 @@ import { markOf, nameByReply, sameKey, sameReply } from '../flows/flow-place.ts'
 import { isClosingTcp, stageOf } from '../flows/flow-progress.ts';
 import { copyOfFlow } from '../flows/packed-flows.ts';
 import { checksWindows, isClosedTcp } from '../flows/tcp-tracking.ts';
+import { isInjectable, refusedAttributes } from '../inject/refused-attributes.ts';
 import { capacityOf } from '../inject/room.ts';
 import { Errno, type KernelBatch, KernelEventKind } from '../ports.ts';
 import { readEvents } from '../until.ts';
 import { PathEvent, Verb } from './channel.ts';
 import type { PathContext } from './context.ts';
+import { hasStatusOf } from './merge.ts';
 import { isOverruled } from './overrule.ts';
 import { recordsMax, Verdict } from './peer-message.ts';
 import type { Pending } from './pending-records.ts';
@@ -23,6 +25,8 @@ interface Write extends Found {
   other: FlowRecord | null;
   otherIs: Found['otherIs'];
   hasRaced: boolean;
+  /** The attributes that the kernel has refused. */
+  refused: number;
   /** Of its last message in the batch; -1 without one. */
   position: number;
   /** null: it needs another try. */
@@ -89,7 +93,7 @@ export class KernelWriter {
     const positions: number[] = [];
     this.#begin();
     for (let position = 0; reader.next(); position += 1) {
-      if (reader.tag <= Verb.touch && !this.#admit(reader.tag, reader.flow)) continue;
+      if (reader.tag <= Verb.mark && !this.#admit(reader.tag, reader.flow)) continue;
       positions.push(position);
       this.#addCommand(reader);
     }
@@ -104,7 +108,7 @@ export class KernelWriter {
     const key = this.#key.set(row);
     if (isOverruled(this.#context, key, verb, row)) return false;
     const { mode, forwards } = this.#context.roleOf(row);
-    if (verb === Verb.create || verb === Verb.touch || mode === 'active') return true;
+    if (verb === Verb.create || verb >= Verb.touch || mode === 'active') return true;
     if (forwards || mode !== 'standby') this.#watched.add(key.hash);
     if (forwards && verb !== Verb.delete) nameByReply(row);
     return true;
@@ -126,11 +130,13 @@ export class KernelWriter {
   }
 
   async #settle(writes: readonly Write[]): Promise<void> {
-    let left = writes;
-    for (let tries = 0; left.length > 0 && tries < triesMax; tries += 1) {
-      left = [...(await this.#try(left.slice(0, recordsMax), true)), ...left.slice(recordsMax)];
+    for (let at = 0; at < writes.length; at += recordsMax) {
+      let left: readonly Write[] = writes.slice(at, at + recordsMax);
+      for (let tries = 0; left.length > 0 && tries < triesMax; tries += 1) {
+        left = [...(await this.#try(left.slice(0, recordsMax), true)), ...left.slice(recordsMax)];
+      }
+      for (const { record } of left) finish(this.#context, record, Verdict.later);
     }
-    for (const { record } of left) finish(this.#context, record, Verdict.later);
     this.#begin();
   }
 
@@ -152,7 +158,8 @@ export class KernelWriter {
     const left: Write[] = [];
     for (const write of writes) {
       const errno = write.position < 0 ? Errno.none : errnos[write.position]!;
-      if (write.verdict === null || surprises.has(errno)) left.push(write);
+      if (write.verdict === null || this.#dropsAttribute(write, errno) || surprises.has(errno))
+        left.push(write);
       else
         finish(
           this.#context,
@@ -166,13 +173,27 @@ export class KernelWriter {
     return [...races, ...left.filter(({ record }) => races.every((it) => it.record !== record))];
   }
 
+  /** The active node logs only what its kernel has, so it takes a flow without its helper, master or labels. A standby waits for the row. */
+  #dropsAttribute(write: Write, errno: number): boolean {
+    const { record } = write;
+    if (errno === Errno.none || record.isRemoved || !this.#context.isActive(record.group))
+      return false;
+    const refused = refusedAttributes(
+      errno,
+      this.#context.records.read(record).attributes & ~write.refused,
+    );
+    write.refused |= refused;
+    return refused !== 0;
+  }
+
   /** Most records are new flows, or advance an entry that no packet uses. They need no look-up. */
   #addExpected(record: Pending): number | null {
     const { mode, forwards } = this.#context.role(record.group);
     const flow = this.#context.records.read(record, this.#flow);
     if (record.entry === 'missing') {
-      if (record.isLogged) return null;
-      if (!this.#takeCapacity()) return Verdict.later;
+      if (record.isLogged || !isInjectable(flow)) return null;
+      // The firewall that saw the request needs no capacity for its claim.
+      if (!this.#takeCapacity()) return record.source === 'claim' ? null : Verdict.later;
       this.#batch.create(flow, {
         timeoutSeconds: timeoutOf(this.#context, record, flow),
         withStatus: true,
@@ -195,7 +216,7 @@ export class KernelWriter {
       return records.read(write.record, cellOf(3 * at));
     });
     const note = (at: number, entry: FlowFields): void => {
-      const isSame = sameKey(entry, flows[at]!);
+      const isSame = entry.zone === flows[at]!.zone && sameKey(entry, flows[at]!);
       const cell = cellOf(3 * at + (isSame ? 1 : 2));
       cell.copyFrom(entry);
       writes[at]![isSame ? 'same' : 'other'] = cell;
@@ -235,7 +256,9 @@ export class KernelWriter {
     const { count } = this.#batch;
     const inject = { timeoutSeconds: timeoutOf(this.#context, record, flow), withStatus: true };
     if (command === 'create') {
-      if (record.isLogged && !context.admission.isAdmitted(flow)) return Verdict.obsolete;
+      flow.attributes &= ~write.refused;
+      if (!isInjectable(flow) || (record.isLogged && !context.admission.isAdmitted(flow)))
+        return Verdict.obsolete;
       if (same === null && other === null && !this.#takeCapacity()) return Verdict.later;
       if (other !== null) this.#displace(other);
       if (same !== null) this.#batch.delete(same);
@@ -244,6 +267,8 @@ export class KernelWriter {
       command === 'update' ||
       (record.entry === 'missing' && markOf(flow) !== markOf(same!))
     ) {
+      // The kernel refuses a status that lacks one of the entry's bits.
+      inject.withStatus = !hasStatusOf(same!, flow);
       flow.status |= same!.status & trafficStatus;
       flow.mark = markOf(flow);
       if (!record.isLogged) flow.attributes |= FlowAttribute.mark;
@@ -361,6 +386,7 @@ function writeOf(record: Pending): Write {
     other: null,
     otherIs: 'logged',
     hasRaced: false,
+    refused: 0,
     position: -1,
     verdict: null,
   };

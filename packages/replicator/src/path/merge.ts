@@ -37,8 +37,11 @@ export function merge(known: Version & { flow: FlowRecord }, incoming: Version):
 
 /** Whether `flow` has all that `seen` shows of the same connection, apart from the timeout. */
 export function covers(flow: FlowFields, seen: FlowFields): boolean {
-  if (seen.status & ~flow.status & trafficStatus) return false;
-  return phaseOf(flow) >= phaseOf(seen) && !isRevised(flow, seen);
+  return hasStatusOf(flow, seen) && phaseOf(flow) >= phaseOf(seen) && !isRevised(flow, seen);
+}
+
+export function hasStatusOf(flow: FlowFields, seen: FlowFields): boolean {
+  return (seen.status & ~flow.status & trafficStatus) === 0;
 }
 
 /** Whether `change` has another value of an attribute that has a revision. An event lacks those that it does not change. */

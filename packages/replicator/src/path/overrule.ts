@@ -16,6 +16,14 @@ export function isOverruled(
   const record = records.find(key);
   // The timeout is from the row of the tuple's earlier connection.
   if (verb === Verb.touch) return record?.isLogged === false;
+  if (verb === Verb.mark && record !== undefined) {
+    records.merge(record, {
+      flow: row,
+      generation: record.generation,
+      revision: context.generations.next(record.revision),
+    });
+  }
+  if (verb > Verb.touch) return false;
   const isDelete = verb === Verb.delete;
   const { mode, forwards } = record ? context.role(record.group) : context.roleOf(row);
   if (mode === 'active') {

@@ -83,7 +83,8 @@ export class PeerRecords {
   ): Outcome {
     const context = this.#context;
     const { records, options } = context;
-    if (group < 0 || !isInjectable(flow)) return Verdict.obsolete;
+    // The event of a close lacks attributes, and needs none.
+    if (group < 0 || !(isInjectable(flow) || isClosingTcp(flow))) return Verdict.obsolete;
     if (!options.applier.writesKernel || !Number.isSafeInteger(tag)) return Verdict.later;
     const known = records.find(this.#key.set(flow));
     const generation = this.#generationOf(message, known, flow, tag);

@@ -23,6 +23,9 @@ export class Pending {
   phase = 0;
   /** The log has created this connection, so its later operations on the key are of this connection too. */
   isLogged: boolean;
+  /** As far as the log has them. An update has only the attributes that have changed. */
+  loggedPhase = 0;
+  loggedRevision = -1;
   /** The log has all of the record. */
   isCovered = false;
   /** `partial`: present, and about to be looked up. `deleted`: the connection has ended in this kernel, which forwards. */

@@ -1,4 +1,4 @@
-import type { FlowFields } from '@raftwall/flow-table';
+import { FlowAttribute, type FlowFields } from '@raftwall/flow-table';
 import { ConntrackStatus, Protocol, TcpState } from '@raftwall/netlink/constants';
 import { sameReply } from '../flows/flow-place.ts';
 import { addProgress, isClosingTcp, stageOf } from '../flows/flow-progress.ts';
@@ -61,22 +61,34 @@ export function plan(flow: FlowFields, record: Wanted, found: Found, role: Role)
 
 /** Adds the progress that only the entry shows. @returns whether `flow` has changed */
 export function learn(flow: FlowFields, record: Wanted, found: Found, role: Role): boolean {
- const { same } = found;
- if (same === null || !sameReply(same, flow)) return false;
- if (isHalfOpenTcp(flow) && endsHandshake(record, same, found.hasRaced, role)) return Boolean(establish(flow));
- const isOwn = record.isLogged || (record.entry === 'present' && !found.hasRaced);
- return isOwn && isClosingTcp(flow) && isClosingTcp(same) && addProgress(flow, same);
+  const { same } = found;
+  if (same === null || !sameReply(same, flow)) return false;
+  if (record.isLogged || record.entry === 'present' || role.mode !== 'standby')
+    learnOffsets(flow, same);
+  if (isHalfOpenTcp(flow) && endsHandshake(record, same, found.hasRaced, role))
+    return Boolean(establish(flow));
+  const isOwn = record.isLogged || (record.entry === 'present' && !found.hasRaced);
+  return isOwn && isClosingTcp(flow) && isClosingTcp(same) && addProgress(flow, same);
+}
+
+/** A helper shifts sequence numbers without an event. An older shift would corrupt the stream. */
+function learnOffsets(flow: FlowFields, entry: FlowFields): void {
+  for (const side of ['sequenceAdjustOriginal', 'sequenceAdjustReply'] as const) {
+    if ((flow.attributes & entry.attributes & FlowAttribute[side]) === 0) continue;
+    const [own, its] = [flow[side].correctionPosition, entry[side].correctionPosition];
+    if (its !== 0 && (own === 0 || ((its - own) | 0) > 0)) Object.assign(flow[side], entry[side]);
+  }
 }
 
 export function establish(flow: FlowFields): FlowFields {
- flow.status |= ConntrackStatus.seenReply | ConntrackStatus.assured;
- flow.tcpState = TcpState.established;
- return flow;
+  flow.status |= ConntrackStatus.seenReply | ConntrackStatus.assured;
+  flow.tcpState = TcpState.established;
+  return flow;
 }
 
 /** Whether the entry shows that the record's handshake has ended. Packets may be using it, so it must not be created again. */
 function endsHandshake(record: Wanted, same: FlowFields, hasRaced: boolean, role: Role): boolean {
-// An overwritten entry passes the rest of its handshake without an event.
+  // An overwritten entry passes the rest of its handshake without an event.
   if (hasRaced && record.entry === 'present') return phaseOf(same) > TcpState.synReceived;
   return (
     isOpenTcp(same) &&

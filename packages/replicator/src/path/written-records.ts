@@ -4,6 +4,7 @@ import { isClosedTcp, isHalfOpenTcp, isOpenTcp } from '../flows/tcp-tracking.ts'
 import { graceSeconds } from '../inject/hold.ts';
 import { PathEvent } from './channel.ts';
 import type { PathContext } from './context.ts';
+import { Note } from './new-entries.ts';
 import { Verdict } from './peer-message.ts';
 import type { Pending } from './pending-records.ts';
 import { repeatMs } from './reports.ts';
@@ -26,6 +27,16 @@ export function finish(
       if (record.entry === 'present') feed.add(PathEvent.dropped, records.read(record));
       records.remove(record);
     }
+    return;
+  }
+  // The kernels need the flow for its handshake, but the log does not take it, or not yet.
+  if (
+    record.source === 'claim' &&
+    !record.isLogged &&
+    !context.admission.isAdmitted(records.read(record))
+  ) {
+    newEntries.set(record.hash, Note.partial, context.nowMs);
+    records.remove(record);
     return;
   }
   if (record.entry === 'missing') {

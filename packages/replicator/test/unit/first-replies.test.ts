@@ -11,12 +11,11 @@ const natRequest = (sport: number) =>
   request({ sport, natTo: '192.168.1.100', natPort: 5_000, status: Status.srcNat });
 
 /** fw1 is active. */
-async function site(deadlinesMs: Record<string, number> = {}) {
+async function site(mode = 'async') {
   const cluster = new FakeCluster(['fw1', 'fw2', 'fw3']);
   cluster.takesDirect = true;
   for (const node of cluster.nodes) {
-    const syncDeadlineMs = deadlinesMs[node.id] ?? replicationDefaults.syncDeadlineMs;
-    await node.start({ replication: { ...replicationDefaults, asymmetric: true, syncDeadlineMs } });
+    await node.start({ replication: { ...replicationDefaults, asymmetric: true, default: mode } });
   }
   const [fw1, fw2, fw3] = [cluster.node('fw1'), cluster.node('fw2'), cluster.node('fw3')];
   await cluster.clock.advance(500);
@@ -36,6 +35,18 @@ describe('a SYN-ACK on asymmetric paths', () => {
     fw3.kernel.resume();
     await clock.advance(50);
     expect([fw2.arrivals.released, fw2.kernel.has(request())]).toEqual([[id], true]);
+  });
+
+  it.each([
+    ['async', 1],
+    ['none', 0],
+  ])('in mode %s advances the entry of a full kernel, and makes %i rows', async (mode, rows) => {
+    const { clock, fw1, fw2, fw3 } = await site(mode);
+    fw3.kernel.born(request());
+    fw3.kernel.entriesMax = 1;
+    fw2.arrivals.holdReplyTo(request());
+    await clock.advance(1);
+    expect([fw3.kernel.get(request())?.tcpState, fw1.table.size]).toEqual([SYN_RECV, rows]);
   });
 
   it('is released after a second if its flow is not found, and at the deadline if it can pass', async () => {

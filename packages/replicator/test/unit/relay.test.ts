@@ -1,4 +1,4 @@
-import { FlowRecord } from '@raftwall/flow-table';
+import { FlowAttribute, FlowRecord } from '@raftwall/flow-table';
 import { describe, expect, it } from 'vitest';
 import { KernelEventKind } from '../../src/ports.ts';
 import { FakeCluster } from '../support/fake-cluster.ts';
@@ -295,19 +295,28 @@ describe('a flow that passes a standby', () => {
     expect(fw2.kernel.get(nat(1))?.replyL4).toBe(nat(1).replyL4);
   });
 
-  it.each([['fw2', 'fw3', 0], ['fw1', 'fw2', 0], ['fw2', 'fw1', 0], ['fw1', 'fw2', 1], ['fw2', 'fw3', 1]])('is closed when one FIN has passed %s, and the other %s %i ms later', async (one, other, afterMs) => {
-const { cluster, clock, fw1, fw2, fw3 } = await site();
-    fw1.kernel.born(flowOf());
-    await clock.advance(200);
-    const fin = (flags: object) => Object.assign(flowOf({ state: FIN_WAIT }), flags);
-    cluster.node(one).kernel.changed(fin({ tcpFlagsOriginal: CLOSE_INIT }));
-if (afterMs > 0) await clock.advance(afterMs);
-cluster.node(other).kernel.changed(fin({ tcpFlagsReply: CLOSE_INIT }));
-    await clock.advance(300);
-    expect([fw1, fw2, fw3].map(({ kernel }) => kernel.get(flowOf())?.tcpState)).toEqual(
-      Array(3).fill(TIME_WAIT),
-    );
-  });
+  it.each([
+    ['fw2', 'fw3', 0],
+    ['fw1', 'fw2', 0],
+    ['fw2', 'fw1', 0],
+    ['fw1', 'fw2', 1],
+    ['fw2', 'fw3', 1],
+  ])(
+    'is closed when one FIN has passed %s, and the other %s %i ms later',
+    async (one, other, afterMs) => {
+      const { cluster, clock, fw1, fw2, fw3 } = await site();
+      fw1.kernel.born(flowOf());
+      await clock.advance(200);
+      const fin = (flags: object) => Object.assign(flowOf({ state: FIN_WAIT }), flags);
+      cluster.node(one).kernel.changed(fin({ tcpFlagsOriginal: CLOSE_INIT }));
+      if (afterMs > 0) await clock.advance(afterMs);
+      cluster.node(other).kernel.changed(fin({ tcpFlagsReply: CLOSE_INIT }));
+      await clock.advance(300);
+      expect([fw1, fw2, fw3].map(({ kernel }) => kernel.get(flowOf())?.tcpState)).toEqual(
+        Array(3).fill(TIME_WAIT),
+      );
+    },
+  );
 
   it('is renewed in TIME_WAIT, which a half-closed connection reaches by a repeated FIN', async () => {
     const { clock, fw1, fw2 } = await site();
@@ -531,5 +540,71 @@ cluster.node(other).kernel.changed(fin({ tcpFlagsReply: CLOSE_INIT }));
       expect([kernel.has(nat(1)), kernel.has(nat(2))]).toEqual([true, false]);
     }
     expect(fw1.replicator.dependencies.counters.relayConflicts).toEqual({ reply: 1 });
+  });
+});
+
+describe('a flow with attributes that its later events lack', () => {
+  const SEQ_ADJUST = 0x40;
+  const bare = (spec = {}) => flowOf({ status: flowOf().status | SEQ_ADJUST, ...spec });
+  const shifted = (correctionPosition: number, spec = {}) => {
+    const flow = bare(spec);
+    flow.attributes |= FlowAttribute.sequenceAdjustOriginal;
+    Object.assign(flow.sequenceAdjustOriginal, {
+      correctionPosition,
+      offsetAfter: correctionPosition,
+    });
+    return flow;
+  };
+
+  it('is closed by a standby', async () => {
+    const { clock, fw1, fw2 } = await site();
+    fw1.kernel.born(shifted(1));
+    await clock.advance(3_000);
+    fw2.kernel.changed(bare({ state: TIME_WAIT }));
+    await clock.advance(500);
+    expect(fw1.kernel.get(flowOf())?.tcpState).toBe(TIME_WAIT);
+  });
+
+  it('keeps the sequence offsets that a helper has changed since its record', async () => {
+    const { clock, fw1, fw2 } = await site();
+    fw1.kernel.born(shifted(1));
+    await clock.advance(1);
+    fw1.kernel.unobserved(shifted(9));
+    fw2.kernel.changed(bare({ state: FIN_WAIT }));
+    await clock.advance(1);
+    expect(fw1.kernel.get(flowOf())).toMatchObject({
+      tcpState: FIN_WAIT,
+      sequenceAdjustOriginal: { offsetAfter: 9 },
+    });
+  });
+
+  it('follows the log again when its last change is committed', async () => {
+    const { clock, fw1, fw2 } = await site();
+    fw1.kernel.born(shifted(1, { state: 2 }));
+    await clock.advance(200);
+    fw1.kernel.changed(bare());
+    await clock.advance(3_000);
+    fw2.kernel.vanished(flowOf());
+    await Promise.all([fw2.replicator.reconcileNow(), clock.advance(50)]);
+    expect(fw2.kernel.has(flowOf())).toBe(true);
+  });
+
+  it('is logged although the active kernel refuses its helper', async () => {
+    const { clock, fw1, fw2 } = await site();
+    fw1.kernel.refuses = (_, { attributes }) => (attributes & FlowAttribute.helper ? 95 : 0);
+    fw2.kernel.born(flowOf({ helper: 'ftp' }));
+    await clock.advance(500);
+    expect(fw1.table.size).toBe(1);
+  });
+
+  it("keeps an operator's mark", async () => {
+    const { cluster, clock, fw1, fw2 } = await site();
+    cluster.drops = () => true;
+    fw1.kernel.born(flowOf({ mark: 1 }));
+    await fw1.replicator.markFlows([flowOf()], 2);
+    await clock.advance(1);
+    fw2.kernel.changed(flowOf({ mark: 1, state: FIN_WAIT }));
+    await clock.advance(1);
+    expect(fw1.kernel.get(flowOf())).toMatchObject({ mark: 2, tcpState: FIN_WAIT });
   });
 });

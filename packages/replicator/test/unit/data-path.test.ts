@@ -1,0 +1,91 @@
+import { expect, it } from 'vitest';
+import { replicationDefaults } from '../../src/options.ts';
+import { eventsPerReceipt } from '../../src/path/channel.ts';
+import { DataPath } from '../../src/path/data-path.ts';
+import { activeCluster } from '../support/fake-cluster.ts';
+import { FakeKernel } from '../support/fake-kernel.ts';
+import { flowOf, Status } from '../support/flows.ts';
+import { ManualClock } from '../support/manual-clock.ts';
+
+const synAck = flowOf({ state: 2, status: Status.confirmed | Status.seenReply });
+
+/** Two linked data paths whose nodes hang after the start. fw1 is active. */
+async function pair(mode = 'async') {
+  const clock = new ManualClock();
+  const { options } = (await activeCluster()).node('fw1').replicator;
+  const replication = { ...replicationDefaults, default: mode };
+  const nodes = ['fw1', 'fw2'].map((node, number) => {
+    const [kernel, posted, sent] = [new FakeKernel(), [], []];
+    const sendToPeer = (_, bytes) => {
+      sent.push(bytes);
+      queueMicrotask(() => nodes[1 - number].path.onPeerMessage(node, bytes));
+      return true;
+    };
+    const path = new DataPath({
+      kernel,
+      clock,
+      replyQueue: kernel.replyQueue,
+      sendToPeer,
+      post: (it) => posted.push(it),
+    });
+    const peers = [`fw${2 - number}`];
+    const groups = [{ mode: number === 0 ? 'active' : 'standby', epoch: 1, active: 'fw1' }];
+    const settings = {
+      number,
+      peers,
+      standbys: peers,
+      hasQuorum: true,
+      timeouts: options.applier,
+      groups,
+    };
+    path.onMessage({ kind: 'start', id: 1, options: { ...options, node, replication }, index: 0 });
+    path.onMessage({ kind: 'settings', settings });
+    return { kernel, path, posted, sent };
+  });
+  await clock.advance(1);
+  return { clock, fw1: nodes[0], fw2: nodes[1] };
+}
+
+it('a held reply passes, and its flow is in the other kernel, while both nodes hang', async () => {
+  const { clock, fw1, fw2 } = await pair('sync');
+  const id = fw1.kernel.holdReply(synAck);
+  await clock.advance(0);
+  expect([fw1.kernel.released, fw2.kernel.log]).toEqual([[id], ['create 40000']]);
+});
+
+it('events for a node that hangs are limited, and their loss is an overrun', async () => {
+  const { clock, fw1, fw2 } = await pair();
+  const overruns = () =>
+    fw1.posted.filter(({ kind }) => kind === 'overrun').map(({ times }) => times);
+  for (let sport = 1; sport <= 600; sport += 1) fw1.kernel.born(flowOf({ sport, helper: 'ftp' }));
+  await clock.advance(1);
+  expect(fw1.posted.filter(({ kind }) => kind === 'events')).toHaveLength(512);
+  expect([overruns(), fw2.kernel.count()]).toEqual([[1], 600]);
+  for (let read = 0; read < 512; read += eventsPerReceipt) fw1.path.onMessage({ kind: 'receipt' });
+  expect(overruns()).toEqual([1, 0]);
+});
+
+it('the record of a handshake does not recreate the established entry of a restarted node', async () => {
+  const { clock, fw1, fw2 } = await pair();
+  fw1.kernel.unobserved(flowOf());
+  fw2.kernel.born(synAck);
+  await clock.advance(1);
+  expect(fw1.kernel.log).not.toContain('delete 40000');
+  expect([fw1, fw2].map(({ kernel }) => kernel.get(synAck).tcpState)).toEqual([3, 3]);
+});
+
+it('a message that is cut short or damaged anywhere does not stop the data path', async () => {
+  const { clock, fw1, fw2 } = await pair();
+  fw1.kernel.born(flowOf({ mark: 1, helper: 'ftp' }));
+  const bytes = fw1.sent.at(-1);
+  for (let at = 0; at < bytes.length; at += 1) {
+    fw2.path.onPeerMessage('fw1', bytes.subarray(0, at));
+    fw2.path.onPeerMessage(
+      'fw1',
+      bytes.map((byte, place) => (place === at ? ~byte : byte)),
+    );
+  }
+  fw1.kernel.born(flowOf({ sport: 7 }));
+  await clock.advance(1);
+  expect(fw2.kernel.has(flowOf({ sport: 7 }))).toBe(true);
+});
