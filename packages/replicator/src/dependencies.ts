@@ -1,7 +1,6 @@
 import type { FlowTable } from '@raftwall/flow-table';
 import type { ClusterState } from './log/cluster-state.ts';
 import type { ReplicatorCounters } from './metrics.ts';
-import type { PathChannel } from './path/channel.ts';
 import type {
   Activity,
   AddressSource,
@@ -10,7 +9,6 @@ import type {
   Consensus,
   HostFacts,
   Kernel,
-  KernelTable,
   Logger,
   ReadinessSink,
   ReplyQueue,
@@ -39,8 +37,6 @@ export interface NodeDependencies {
 /** What a firewall's node is given. */
 export interface ReplicatorDependencies extends NodeDependencies {
   readonly kernel: Kernel;
-  /** A data path in another thread. It has the queues, and the node then uses only the `KernelTable` part of `kernel`. */
-  readonly dataPath?: PathChannel;
   /** Only where a flow's mode may be `sync`. */
   readonly replyQueue?: ReplyQueue | null;
   /** Only with asymmetric paths. It holds packets before conntrack sees them, and each `key` is the packet's own tuple. */
@@ -54,11 +50,6 @@ export interface ReplicatorDependencies extends NodeDependencies {
   readonly errnoName: (errno: number) => string;
   /** The name of the program that has a netlink port id, if it still runs. */
   readonly programOf: (portId: number) => string | null;
-}
-
-export interface ThreadedDependencies extends Omit<ReplicatorDependencies, 'kernel'> {
-  readonly kernel: KernelTable;
-  readonly dataPath: PathChannel;
 }
 
 /** What the parts of a node share. */

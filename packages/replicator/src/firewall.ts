@@ -16,6 +16,7 @@ import { type Command, CommandKind, decodeCommand } from './log/command.ts';
 import { isAgreed } from './log/feature-level.ts';
 import { countBy } from './metrics.ts';
 import { type ReplicatorOptions, replicationDefaults } from './options.ts';
+import type { PathChannel } from './path/channel.ts';
 import { localChannel, PathClient } from './path/path-client.ts';
 import { isPathMessage } from './path/peer-message.ts';
 import { PathLink } from './path-link.ts';
@@ -59,7 +60,8 @@ export class Firewall {
 
   constructor(
     options: ReplicatorOptions,
-    shared: Omit<FirewallContext, OwnParts> & ReplicatorDependencies,
+    shared: Omit<FirewallContext, OwnParts> &
+      ReplicatorDependencies & { readonly dataPath?: PathChannel },
   ) {
     const { replication = replicationDefaults } = options;
     const groupOf = (flow: FlowFields): TrafficGroup | undefined => this.groupOfFlow(flow);

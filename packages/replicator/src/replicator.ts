@@ -2,16 +2,20 @@ import type { AdmissionFilter } from './capture/admission.ts';
 import type { ForeignDeletes } from './capture/foreign-deletes.ts';
 import type { HooksWatch } from './checks/hooks-watch.ts';
 import type { LeaderDuties } from './cluster/leader-duties.ts';
-import type {
-  NodeDependencies,
-  ReplicatorDependencies,
-  ThreadedDependencies,
-} from './dependencies.ts';
+import type { NodeDependencies, ReplicatorDependencies } from './dependencies.ts';
 import type { FilterOptions } from './flows/domain.ts';
 import type { TrafficGroup } from './group.ts';
 import { ClusterNode } from './node.ts';
 import type { NodeParts } from './node-parts.ts';
 import type { NodeOptions, ReplicatorOptions } from './options.ts';
+import type { PathChannel } from './path/channel.ts';
+import type { KernelTable } from './ports.ts';
+
+/** For a data path in another thread, which has the kernel's sockets and the queues. */
+interface ThreadedDependencies extends Omit<ReplicatorDependencies, 'kernel'> {
+  readonly kernel: KernelTable;
+  readonly dataPath: PathChannel;
+}
 
 /** The node of a firewall. */
 export class Replicator extends ClusterNode<ReplicatorOptions, ReplicatorDependencies> {
