@@ -30,6 +30,7 @@ const percents = {
     'lost: NAT port': 5.5,
     'lost: table emptied': 0.2,
     'delayed: fault': 26,
+    'lost: generation': 1,
   },
 };
 /** For those that are not listed. */
