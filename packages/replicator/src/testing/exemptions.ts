@@ -5,7 +5,7 @@ export const exemptions = {
   'lost: masquerade': 'The kernel deleted it with the VIP, and no daemon could restore it.',
   'lost: NAT port': 'A firewall that lacked it gave its NAT port to another connection.',
   'lost: generation':
-    'It reused a tuple during a fault, and the only daemon that knew of it exited before the commit.',
+    'It reused a tuple during a fault, and no daemon held its reply, or its own exited before the commit.',
   'lost: keepalive': 'Its last UDP keepalive may have been lost with a firewall.',
   'delayed: fault': 'A packet was dropped or misdelivered during a fault in a routed site.',
   'moved: two faults': "The MASTER's daemon had exited, or had yet to raise its rank.",

@@ -33,6 +33,7 @@ export class RoutedConnection extends Connection {
   /** The kernel that its first packet passed, and the entry that it made there. */
   origin: ConntrackModel | null = null;
   keepaliveAtMs = 0;
+  wasHeld = false;
   /** Its own id, and those of a hasty client's other connections with both of its tuples. A kernel cannot tell them apart. */
   readonly marks = new Set<number>([this.id]);
   #first: Entry | null = null;
@@ -53,7 +54,8 @@ export class RoutedConnection extends Connection {
   reply(conntrack: ConntrackModel, onDone: (hasPassed: boolean, takenFor?: number) => void): void {
     const pass = (): void =>
       onDone(this.send(conntrack, 'reply', 'syn-ack'), conntrack.find(this.replyKey)?.flow.mark);
-    if (!conntrack.holdArrival(replyKeyOf(this.#first!.flow), pass)) pass();
+    this.wasHeld = conntrack.holdArrival(replyKeyOf(this.#first!.flow), pass);
+    if (!this.wasHeld) pass();
   }
 
   /** The handshake has failed. The next SYN would end a closed entry. */

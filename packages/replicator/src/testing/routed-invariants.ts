@@ -165,12 +165,14 @@ export class RoutedInvariants implements Observer, ClientsObserver {
     });
   }
 
-  #hasLostGeneration({ id, key, origin, openedAtMs }: RoutedConnection): boolean {
+  #hasLostGeneration({ id, key, origin, openedAtMs, wasHeld }: RoutedConnection): boolean {
+    // Each kernel sees half of the handshake, and sends no event.
+    const isUnseen = Boolean(this.#site.plan.routes?.isAsymmetric) && !wasHeld;
     const isReused = this.clients.all.some((it) => it.id < id && it.key === key);
     return (
       isReused &&
       openedAtMs >= this.#faultAtMs - this.#lossWindowMs &&
-      this.#startedAtMs.get(origin)! > openedAtMs
+      (isUnseen || this.#startedAtMs.get(origin)! > openedAtMs)
     );
   }
 

@@ -7,10 +7,13 @@ import { firstSyncSeed } from '../../src/testing/site-plan.ts';
 import { grownExemptions } from './exemption-shares.ts';
 import { search, seeds } from './search.ts';
 
-it(`no invariant breaks in ${seeds} seeds, which cover every fault`, {
+/** Fewer in the gate, which has twenty minutes. */
+const asyncSeeds = process.env['RAFTWALL_TEST_LONG'] ? seeds : 1_400;
+
+it(`no invariant breaks in ${asyncSeeds} seeds, which cover every fault`, {
   timeout: 1_500_000,
 }, async () => {
-  const tally = await search(1, seeds);
+  const tally = await search(1, asyncSeeds);
   const wanted = [
     ...Object.keys({ ...matrixFaults, ...otherFaults, ...rankFaults, ...operations }),
     ...['mode follow', 'mode lead', 'mode strict', 'two groups', 'witness'],
