@@ -48,20 +48,14 @@ export async function joinHost(
   stops.push(await blockConntrackd(config, logger));
   const kernel = new HostKernel(kernelOptions(config), { onFailure, logger });
   stops.push(() => kernel.close());
+  const dataPath = await startDataPath(config, kernel, dependencies);
   const addresses = new LocalAddresses(onFailure);
   stops.push(() => addresses.stop());
   const vrrp = await joinVrrp(config, addresses, logger);
   stops.push(() => vrrp.stop());
   const ruleset = new RulesetWatch();
   stops.push(async () => ruleset.stop());
-  return {
-    kernel,
-    ruleset,
-    addresses,
-    vrrp,
-    routeSink,
-    ...(await startDataPath(config, kernel, dependencies)),
-  };
+  return { kernel, ruleset, addresses, vrrp, routeSink, ...dataPath };
 }
 
 async function startDataPath(

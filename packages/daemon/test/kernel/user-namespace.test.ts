@@ -60,7 +60,7 @@ it.each([
   [
     'it lacks CAP_NET_ADMIN',
     'ip link set lo up && exec setpriv --bounding-set -net_admin --inh-caps -net_admin "$@"',
-    'needs CAP_NET_ADMIN',
+    'raftwalld needs CAP_NET_ADMIN',
   ],
 ])('with sync, raftwalld exits with 78 and the remedy if %s', (_, script, remedy) => {
   const directory = mkdtempSync(join(tmpdir(), 'raftwalld-'));

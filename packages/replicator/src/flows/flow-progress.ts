@@ -38,6 +38,7 @@ export function addProgress(flow: FlowFields, seen: FlowFields): boolean {
     const isOver = stage === TcpState.lastAck || (bothClosed !== 0 && tcpClosingStates.has(stage));
     flow.tcpState = isOver ? Math.max(stage, TcpState.timeWait) : stage;
   }
-  const hasNewFin = flow.tcpFlagsOriginal !== tcpFlagsOriginal || flow.tcpFlagsReply !== tcpFlagsReply;
-return hasNewFin || flow.status !== status || flow.tcpState !== tcpState;
+  const hasNewFin =
+    flow.tcpFlagsOriginal !== tcpFlagsOriginal || flow.tcpFlagsReply !== tcpFlagsReply;
+  return hasNewFin || flow.status !== status || flow.tcpState !== tcpState;
 }

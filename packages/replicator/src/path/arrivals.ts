@@ -205,8 +205,8 @@ export class Arrivals {
     const blocked = this.#blockedUntilMs;
     if (!held.isDecided) feed.counts.clashes += 1;
     feed.expedite();
-gate.drop([held]);
-blocked.delete(held.name);
+    gate.drop([held]);
+    blocked.delete(held.name);
     blocked.set(held.name, nowMs + blockedMs);
     if (blocked.size > blockedMax) blocked.delete(blocked.keys().next().value!);
   }

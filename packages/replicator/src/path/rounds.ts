@@ -196,10 +196,12 @@ export class Rounds {
   }
 
   get #hasWork(): boolean {
-return this.#tasks.length > 0 || this.local.hasPartial || this.context.records.unwritten.size > 0;
-}
+    return (
+      this.#tasks.length > 0 || this.local.hasPartial || this.context.records.unwritten.size > 0
+    );
+  }
 
-#wake(): void {
+  #wake(): void {
     if (this.#isRunning || this.#isStopped) return;
     this.#isRunning = true;
     // The caller may be reading events, and more tasks may follow.
