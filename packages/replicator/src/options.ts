@@ -112,7 +112,7 @@ export const captureDefaults: CaptureOptions = {
   tcpStates: [],
   marks: [],
   foreignDeletes: 'replicate',
-  windowOperationsMax: 500,
+  windowOperationsMax: 2_500,
   windowMsMin: 4,
   windowMsMax: 5,
   batchesInFlightMax: 16,

@@ -2,7 +2,7 @@ import { icmpInverseTypes, icmpv6InverseTypes, Protocol } from '@raftwall/netlin
 import { copyBytes, readUint16, readUint32, writeUint16, writeUint32 } from '../byte-order.ts';
 import { FlowCodecError, FlowValueError } from '../errors.ts';
 import { FlowAttribute, type FlowFields, type SequenceAdjust } from '../record/flow-fields.ts';
-import { addressLength, readAddress } from '../record/flow-key.ts';
+import { addressLength, copyAddress, readAddress } from '../record/flow-key.ts';
 
 /**
  * The attributes of a flow in packed form, after its key in an operation and as the value in the checkpoint: two bytes of
@@ -238,11 +238,11 @@ function writeReply(fields: FlowFields, buffer: Uint8Array, offset: number): num
   let end = offset + 1;
   if (!sameAddress(fields.replySource, fields.originalDestination, length)) {
     parts |= ReplyPart.source;
-    end = copyBytes(fields.replySource, 0, buffer, end, length);
+    end = copyAddress(fields.replySource, 0, buffer, end, length);
   }
   if (!sameAddress(fields.replyDestination, fields.originalSource, length)) {
     parts |= ReplyPart.destination;
-    end = copyBytes(fields.replyDestination, 0, buffer, end, length);
+    end = copyAddress(fields.replyDestination, 0, buffer, end, length);
   }
   if (fields.replyL4 >>> 0 !== invertL4(fields.protocol, fields.originalL4)) {
     parts |= ReplyPart.l4;
@@ -257,10 +257,10 @@ function readReply(buffer: Uint8Array, offset: number, fields: FlowFields): numb
   const parts = buffer[offset]!;
   let end = offset + 1;
   if (parts & ReplyPart.source) end = readAddress(buffer, end, fields.replySource, length);
-  else copyBytes(fields.originalDestination, 0, fields.replySource, 0, 16);
+  else readAddress(fields.originalDestination, 0, fields.replySource, length);
   if (parts & ReplyPart.destination)
     end = readAddress(buffer, end, fields.replyDestination, length);
-  else copyBytes(fields.originalSource, 0, fields.replyDestination, 0, 16);
+  else readAddress(fields.originalSource, 0, fields.replyDestination, length);
   if ((parts & ReplyPart.l4) === 0) {
     fields.replyL4 = invertL4(fields.protocol, fields.originalL4);
     return end;

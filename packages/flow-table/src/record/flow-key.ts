@@ -48,8 +48,8 @@ export function writeFlowKey(fields: FlowKeyFields, buffer: Uint8Array, offset: 
   buffer[offset] = fields.family;
   buffer[offset + 1] = fields.protocol;
   let end = writeUint16(buffer, offset + 2, fields.zone);
-  end = copyBytes(fields.originalSource, 0, buffer, end, length);
-  end = copyBytes(fields.originalDestination, 0, buffer, end, length);
+  end = copyAddress(fields.originalSource, 0, buffer, end, length);
+  end = copyAddress(fields.originalDestination, 0, buffer, end, length);
   return writeUint32(buffer, end, fields.originalL4) - offset;
 }
 
@@ -81,7 +81,28 @@ export function readAddress(
   address: Uint8Array,
   length: number,
 ): number {
-  copyBytes(buffer, offset, address, 0, length);
-  for (let index = length; index < 16; index += 1) address[index] = 0;
+  copyAddress(buffer, offset, address, 0, length);
+  if (length === 4) clearBehindIpv4(address);
   return offset + length;
+}
+
+/** Copies 4 or 16 bytes. IPv4 is faster without a loop. @returns the offset after them */
+export function copyAddress(
+  from: Uint8Array,
+  fromOffset: number,
+  to: Uint8Array,
+  toOffset: number,
+  length: number,
+): number {
+  if (length !== 4) return copyBytes(from, fromOffset, to, toOffset, length);
+  to[toOffset] = from[fromOffset]!;
+  to[toOffset + 1] = from[fromOffset + 1]!;
+  to[toOffset + 2] = from[fromOffset + 2]!;
+  to[toOffset + 3] = from[fromOffset + 3]!;
+  return toOffset + 4;
+}
+
+export function clearBehindIpv4(address: Uint8Array): void {
+  address[15] = address[14] = address[13] = address[12] = address[11] = address[10] = 0;
+  address[9] = address[8] = address[7] = address[6] = address[5] = address[4] = 0;
 }

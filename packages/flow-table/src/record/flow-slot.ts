@@ -1,6 +1,6 @@
 import { readUint32, writeUint32 } from '../byte-order.ts';
 import { FlowAttribute, type FlowFields, type FlowKeyFields } from './flow-fields.ts';
-import { FAMILY_IPV4 } from './flow-key.ts';
+import { clearBehindIpv4, FAMILY_IPV4 } from './flow-key.ts';
 
 /**
  * The words of a flow's slot: first what all flows have, then the packed key and the reply tuple, which are short in a flow
@@ -105,12 +105,6 @@ function unpackTuple(
     unpackAddress(words, at + 4, destination);
   }
   return words[at + length - 1]!;
-}
-
-function clearBehindIpv4(address: Uint8Array): void {
-  writeUint32(address, 4, 0);
-  writeUint32(address, 8, 0);
-  writeUint32(address, 12, 0);
 }
 
 /** Packs the key fields: four words, or ten. */

@@ -10,18 +10,27 @@ export class Ipv4Set {
   /** The ranges by their first address; of each the highest address that it, or one before it, reaches. */
   readonly #firsts: Uint32Array;
   readonly #reaches: Uint32Array;
+  /** These spare most searches: the first bytes of the prefixes, and the last bytes of the single addresses. */
+  readonly #heads = new Uint8Array(256);
+  readonly #tails = new Uint8Array(256);
 
   constructor(prefixes: readonly Prefix[]) {
     const ranges = prefixes.map(rangeOf).sort((left, right) => left.first - right.first);
     this.#firsts = Uint32Array.from(ranges, ({ first }) => first);
     this.#reaches = new Uint32Array(ranges.length);
-    for (const [at, { last }] of ranges.entries()) {
+    for (const [at, { first, last }] of ranges.entries()) {
+      if (first === last) this.#tails[first & 0xff] = 1;
+      else this.#heads.fill(1, first >>> 24, (last >>> 24) + 1);
       this.#reaches[at] = Math.max(last, this.#reaches[at - 1] ?? 0);
     }
   }
 
   /** @param word as {@link ipv4Word} gives it. */
   has(word: number): boolean {
+    return (this.#heads[word >>> 24]! | this.#tails[word & 0xff]!) !== 0 && this.#search(word);
+  }
+
+  #search(word: number): boolean {
     const address = word >>> 0;
     const firsts = this.#firsts;
     let begun = 0;

@@ -17,8 +17,9 @@ export class Pending {
   readonly generation: number;
   /** -1 once it is removed. */
   cell: number;
-  /** Another record with the same hash. */
-  next: Pending | undefined = undefined;
+  /** Its neighbours in the order of age. */
+  older: Pending | undefined = undefined;
+  newer: Pending | undefined = undefined;
   revision = 0;
   phase = 0;
   /** The log has created this connection, so its later operations on the key are of this connection too. */
@@ -66,28 +67,36 @@ export class Pending {
 
 /** Beyond it the oldest records are dropped, and left to a resync. */
 export const pendingMax = 65_536;
+const buckets = pendingMax / 2;
 
 /** The one table of pending records, with at most one for each key. While a key has one, that decides its entry, and the row does not. */
 export class PendingRecords {
   /** Those that wait for the kernel, and for the other firewalls. */
   readonly unwritten = new Set<Pending>();
   readonly unsent = new Set<Pending>();
-  readonly #byHash = new Map<number, Pending>();
+  /** Chains of cells, each as its number plus 1. Most keys have no record, and one read shows that. */
+  readonly #buckets = new Int32Array(buckets);
+  readonly #chained: number[] = [];
+  readonly #byCell: (Pending | undefined)[] = [];
   readonly #flows = new OperationCells();
   readonly #free: number[] = [];
   readonly #probe = new FlowKeyProbe();
   readonly #known = { flow: new FlowRecord(), generation: 0, revision: 0 };
   #keys = new Uint32Array(16 * PROBE_WORDS_MAX);
   #cells = 0;
+  #oldest: Pending | undefined;
+  #newest: Pending | undefined;
 
   get size(): number {
     return this.#cells - this.#free.length;
   }
 
   find(key: FlowKeyProbe): Pending | undefined {
-    let it = this.#byHash.get(key.hash);
-    while (it !== undefined && !key.isStored(this.#keys, it.cell * PROBE_WORDS_MAX)) it = it.next;
-    return it;
+    let link = this.#buckets[key.hash & (buckets - 1)]!;
+    for (; link > 0; link = this.#chained[link - 1]!) {
+      if (key.isStored(this.#keys, (link - 1) * PROBE_WORDS_MAX)) return this.#byCell[link - 1];
+    }
+    return undefined;
   }
 
   /** Takes the place of the key's record. */
@@ -96,8 +105,11 @@ export class PendingRecords {
     if (earlier !== undefined) this.remove(earlier);
     const record = new Pending(key.hash, this.#free.pop() ?? this.#newCell(), group, generation);
     record.revision = revision;
-    record.next = this.#byHash.get(key.hash);
-    this.#byHash.set(key.hash, record);
+    this.#chained[record.cell] = this.#buckets[key.hash & (buckets - 1)]!;
+    this.#buckets[key.hash & (buckets - 1)] = record.cell + 1;
+    this.#byCell[record.cell] = record;
+    this.#link(this.#newest, record);
+    this.#newest = record;
     key.store(this.#keys, record.cell * PROBE_WORDS_MAX);
     this.store(record, flow);
     return record;
@@ -132,12 +144,16 @@ export class PendingRecords {
 
   remove(record: Pending): void {
     assert(!record.isRemoved, 'a record is removed twice');
-    let before = this.#byHash.get(record.hash)!;
-    if (before !== record) {
-      while (before.next !== record) before = before.next!;
-      before.next = record.next;
-    } else if (record.next === undefined) this.#byHash.delete(record.hash);
-    else this.#byHash.set(record.hash, record.next);
+    const bucket = record.hash & (buckets - 1);
+    const chained = this.#chained;
+    let before = this.#buckets[bucket]! - 1;
+    if (before === record.cell) this.#buckets[bucket] = chained[before]!;
+    else {
+      while (chained[before] !== record.cell + 1) before = chained[before]! - 1;
+      chained[before] = chained[record.cell]!;
+    }
+    this.#link(record.older, record.newer);
+    record.older = record.newer = this.#byCell[record.cell] = undefined;
     this.#free.push(record.cell);
     record.cell = -1;
     this.unwritten.delete(record);
@@ -146,9 +162,18 @@ export class PendingRecords {
 
   /** Oldest first. `visit` may remove its record. */
   forEach(visit: (record: Pending) => void): void {
-    for (const first of this.#byHash.values()) {
-      for (let it: Pending | undefined = first; it !== undefined; it = it.next) visit(it);
+    for (let record = this.#oldest; record !== undefined; ) {
+      const { newer } = record;
+      visit(record);
+      record = newer;
     }
+  }
+
+  #link(older: Pending | undefined, newer: Pending | undefined): void {
+    if (older === undefined) this.#oldest = newer;
+    else older.newer = newer;
+    if (newer === undefined) this.#newest = older;
+    else newer.older = older;
   }
 
   #newCell(): number {
