@@ -1,6 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { parentPort, workerData } from 'node:worker_threads';
 import type { ArrivalQueue, Clock, ReplyQueue } from '@raftwall/replicator';
+import { Inbox } from './inbox.ts';
 import { PeerLinks } from './peer-links.ts';
 import { ThreadKernel } from './thread-kernel.ts';
 import type {
@@ -71,7 +72,7 @@ export function runDataThread<In, Out>(makeEngine: (ports: EnginePorts<Out>) => 
     if (request.kind === 'accept') links.accept(request.fd);
     else if (request.kind === 'filter') await kernel.setEventFilter(request.filter);
   };
-  parentPort!.on('message', (it: ToThread) => {
+  const inbox = new Inbox((it: ToThread) => {
     if (it.kind === 'engine') engine.onMessage(it.message as In);
     else if (it.kind === 'links') links.update(it.state);
     else if (it.kind === 'request') {
@@ -82,6 +83,7 @@ export function runDataThread<In, Out>(makeEngine: (ports: EnginePorts<Out>) => 
       setImmediate(() => process.exit());
     }
   });
+  parentPort!.on('message', (it: ToThread) => inbox.add(it));
 }
 
 function openQueues({

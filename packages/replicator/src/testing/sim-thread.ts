@@ -3,26 +3,26 @@ import type { FromPath, PathChannel } from '../path/channel.ts';
 import { DataPath, type PathPorts } from '../path/data-path.ts';
 
 const delayMsMax = 0.5;
-/** The node's thread is sometimes busy for longer. */
+/** Either thread is sometimes busy for longer. */
 const stallChance = 0.01;
 const stallMsMax = 20;
 
 /** A data path as raftwalld runs it: its messages to and from the node take time, and keep their order. */
 export function simThread(ports: Omit<PathPorts, 'post'>, random: Random): PathChannel {
-  const pipe = <Message>(deliver: (message: Message) => void, stalls: boolean) => {
+  const pipe = <Message>(deliver: (message: Message) => void) => {
     const queue: Message[] = [];
     return (message: Message): void => {
       if (queue.push(message) > 1) return;
-      const msMax = stalls && random.chance(stallChance) ? stallMsMax : delayMsMax;
+      const msMax = random.chance(stallChance) ? stallMsMax : delayMsMax;
       ports.clock.setTimer(random.between(0, msMax), () => {
         for (const it of queue.splice(0)) deliver(it);
       });
     };
   };
   let listener = (_: FromPath): void => {};
-  const path = new DataPath({ ...ports, post: pipe((message) => listener(message), true) });
+  const path = new DataPath({ ...ports, post: pipe((message) => listener(message)) });
   return {
-    post: pipe((message) => path.onMessage(message), false),
+    post: pipe((message) => path.onMessage(message)),
     listen: (it) => {
       listener = it;
     },
