@@ -30,6 +30,7 @@ import { Promotion } from './resync/promotion.ts';
 import { ReconcileSchedule } from './resync/reconcile-schedule.ts';
 import { Reconciler } from './resync/reconciler.ts';
 import { Rescue } from './resync/rescue.ts';
+import { ReturnedVips } from './resync/returned-vips.ts';
 import { activeOf, type Input } from './role/state.ts';
 import { CarriedFlows } from './traffic/carried-flows.ts';
 import type { Turns } from './turns.ts';
@@ -68,6 +69,7 @@ export interface GroupParts {
   readonly schedule: ReconcileSchedule;
   readonly promotion: Promotion;
   readonly rescue: Rescue;
+  readonly returnedVips: ReturnedVips;
   readonly forwarders: Forwarders;
   /** Whether packets pass this standby. */
   readonly isForwarding: () => boolean;
@@ -139,13 +141,14 @@ export function makeGroupParts(
     ...shared,
     ...{ reconciler, promotion, expectations, hasGap, onRound: poll },
   });
+  const returnedVips = new ReturnedVips(context.clock);
   const kernelEvents: KernelEvents = new KernelEvents({
     ...shared,
-    reconciler,
+    ...{ reconciler, returnedVips },
     notePacket: () => isRelaying() && forwarding.notePacket() && context.publish(),
   });
   return {
-    ...{ forwarders, isForwarding, kernelEvents, carried },
+    ...{ forwarders, isForwarding, kernelEvents, carried, returnedVips },
     ...{ domain, capture, room, applier, reconciler, schedule, promotion, rescue },
     changes: new CommittedChanges(node, { ...shared, fill: () => promotion.fill() }),
     census: { node, capture, domain, groupOf: (flow) => groupOf(flow, group, options, context) },

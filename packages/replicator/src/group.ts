@@ -271,6 +271,7 @@ export class TrafficGroup {
 
   /** A VIP may leave and return before VRRP reports either. Only a promotion restores the masqueraded flows that went with it. */
   onVipAdded(): void {
+    this.parts.returnedVips.onAdded();
     if (this.role.name !== 'active' || !this.parts.capture.hasLostAddress) return;
     this.dispatch({ kind: 'sequence-lost' });
   }

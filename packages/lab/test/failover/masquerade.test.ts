@@ -137,6 +137,19 @@ it.each(FAMILIES.flatMap((family) => [false, true].map((isPaused) => ({ ...famil
       );
       const { dead } = await talkers.settle(5_000);
       expect(dead.filter((it) => it.establishedAtMs < replicatedUntilMs)).toEqual([]);
+      // A connection that opened without the VIP has NAT to the firewall's own address, and is not replicated.
+      const ownAddress = firewallAddresses(master.index)[host.includes(':') ? 'right6' : 'right'];
+      await master.namespace
+        .exec('conntrack', [
+          '-D',
+          '-p',
+          'tcp',
+          '--dport',
+          `${plan.arrivalsPort}`,
+          '--reply-dst',
+          ownAddress,
+        ])
+        .catch(() => 'There was none.');
       expect(await surviveOne(cluster, sessions, source)).toBe(master);
       for (const { keepalived } of cluster.firewalls) keepalived.signal('SIGCONT');
       await sessions.close();

@@ -14,6 +14,7 @@ import { PathEvent, withheld } from '../path/channel.ts';
 import { KernelEventKind } from '../ports.ts';
 import type { Forwarders } from '../relay/forwarders.ts';
 import type { Reconciler } from './reconciler.ts';
+import type { ReturnedVips } from './returned-vips.ts';
 
 /** Rows by key, and the local flags beside each row. */
 interface ObservedTable {
@@ -31,6 +32,7 @@ export interface KernelEventsDependencies {
   readonly domain: Domain;
   readonly foreignDeletes: ForeignDeletes;
   readonly forwarders: Forwarders;
+  readonly returnedVips: ReturnedVips;
   readonly sync: UnprotectedFlows | null;
   /** A packet has passed this kernel, which is not the active node's. */
   readonly notePacket: () => void;
@@ -59,12 +61,26 @@ export class KernelEvents {
     if (entry.status & natClash) return;
     const { applier, capture, reconciler, domain, notePacket } = this.#dependencies;
     reconciler.noteEvent(entry);
+    if (kind === KernelEventKind.destroy && this.#isRestored(entry, portId)) return;
     if (kind === KernelEventKind.new && applier.truth === null) applier.outlived.noteNew(entry);
     if (capture.running) {
       if (generation > 0) capture.open(entry, generation, kind === KernelEventKind.update);
       else if (generation !== withheld) capture.handle(kind, entry, portId);
     } else if (kind === KernelEventKind.destroy) this.#onDestroyHere(entry, portId);
     else if (portId === 0 && domain.contains(entry)) notePacket();
+  }
+
+  #isRestored(entry: FlowFields, portId: number): boolean {
+    const { table, applier, returnedVips } = this.#dependencies;
+    const slot = returnedVips.hasDestroyed(entry, portId) ? table.find(entry) : -1;
+    if (slot < 0) return false;
+    // A change of the mode empties the applier's queue. With these flags, a promotion or a resync restores the flow.
+    table.setLocalFlags(
+      slot,
+      (table.localFlags(slot) | SlotFlag.cutShort) & ~SlotFlag.seenInKernel,
+    );
+    applier.restore(slot);
+    return true;
   }
 
   /** An event of the data path itself. */

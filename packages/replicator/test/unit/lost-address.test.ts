@@ -1,3 +1,4 @@
+import { ConntrackStatus } from '@raftwall/netlink/constants';
 import { describe, expect, it } from 'vitest';
 import { CommandKind } from '../../src/log/command.ts';
 import { activeCluster, FakeCluster } from '../support/fake-cluster.ts';
@@ -46,6 +47,26 @@ describe('K6 losing an address does not end a flow', () => {
     expect(fw1.kernel.has(cut(1))).toBe(true);
     await cluster.clock.advance(30_000);
     expect([fw1.kernel.count(), fw2.kernel.count()]).toEqual([1, 1]);
+  });
+
+  it('K6 a flow that the kernel destroys after its VIP has returned is restored', async () => {
+    const groups = [{ name: 'default', select: null, virtualAddresses: [virtual] }];
+    const cluster = await new FakeCluster(['fw1', 'fw2', 'fw3'], [], groups).start();
+    const fw1 = cluster.node('fw1');
+    const [fixed, flow] = [fw1.addresses, flowOf({ natTo: virtual, timeoutSeconds: 431_998 })];
+    flow.status |= ConntrackStatus.sourceNat;
+    fw1.setVrrp('MASTER');
+    fw1.setAddresses([...fixed, virtual]);
+    fw1.kernel.born(flow);
+    await cluster.clock.advance(1_000);
+    fw1.setAddresses(fixed);
+    fw1.setAddresses([...fixed, virtual]);
+    await cluster.clock.advance(500);
+    for (const left of [1, 0]) {
+      fw1.kernel.cutShort(flow);
+      await cluster.clock.advance(30_000);
+      expect(cluster.nodes.map(({ kernel }) => kernel.count())).toEqual([left, left, left]);
+    }
   });
 
   it('K6 a promotion restores those flows before it waits for a dump', async () => {
