@@ -116,12 +116,15 @@ export class KeepalivedDaemon {
     );
   }
 
-  /** Sends the signal to all its processes. */
-  signal(name: 'SIGSTOP' | 'SIGCONT' | 'SIGKILL'): void {
-    const pids = ['vrrp.pid', 'keepalived.pid'].map((file) =>
+  get pids(): number[] {
+    return ['vrrp.pid', 'keepalived.pid'].map((file) =>
       Number(readFileSync(join(this.#options.runDirectory, file), 'utf8')),
     );
-    killNow(pids, name);
+  }
+
+  /** Sends the signal to all its processes. */
+  signal(name: 'SIGSTOP' | 'SIGCONT' | 'SIGKILL'): void {
+    killNow(this.pids, name);
   }
 
   /** SIGKILL to all its processes, as a crash: the addresses stay. */

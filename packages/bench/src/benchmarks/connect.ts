@@ -24,7 +24,7 @@ export const connect: Benchmark = {
   title: 'Connect time',
   method: `3,000 TCP connections a second open through SNAT, in rounds of 2 s. The first round is cold and the third is warm. Then raftwall's disks are stalled
 with fsfreeze, and after at least 1 s of a fourth round the active firewall loses power. An established connection is dead if it gets no echo after the failover.
-Client and server have raftwalld's priority, and are cold in the first round too.`,
+Client, server and keepalived have raftwalld's priority. Client and server are cold in the first round too.`,
   rows: [
     ...syncRows('cold'),
     ...syncRows('warm').flatMap((row): Row[] => [
@@ -109,6 +109,8 @@ async function openTraffic({ cluster }: Lab): Promise<Traffic> {
   const traffic = await Traffic.open({ a, b }, { sessions: 0 });
   // At a lower priority than the daemons, client and server would mostly measure their own wait for a core.
   for (const host of [a, b]) for (const pid of await host.pids()) prefer(pid);
+  // Below all of these, keepalived could miss its adverts.
+  for (const { keepalived } of cluster.firewalls) for (const pid of keepalived.pids) prefer(pid);
   return traffic;
 }
 

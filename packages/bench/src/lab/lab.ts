@@ -107,7 +107,9 @@ export class Lab {
   /** @throws {Error} If the VIPs have moved, because the load then went to a standby. */
   assertNoFailover(): void {
     if (isRaftwall(this.#side) && this.cluster.holder !== this.active) {
-      throw new Error(`${this.active.id} lost the VIPs during the measurement.`);
+      throw new Error(
+        `${this.active.id} lost the VIPs during the measurement:\n${this.cluster.timeline}`,
+      );
     }
   }
 

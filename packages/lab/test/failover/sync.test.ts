@@ -123,3 +123,19 @@ it('a daemon that stops removes its rules, and doctor does not report them befor
     expect(await second.namespace.exec('nft', ['list tables'])).not.toContain('raftwall');
   });
 });
+
+it('P4 ten reloads that remove the rules cost only the replies that are held at those instants', async () => {
+  await withCluster({ replicationModes }, async (cluster) => {
+    const traffic = await open(cluster, 0);
+    await traffic.openIdle(100, 700);
+    for (let reload = 0; reload < 10; reload += 1) {
+      await cluster.holder!.namespace.exec('nft', ['delete table inet raftwall']);
+      await sleep(700);
+    }
+    await sleep(1_500);
+    const { established, dead, connectMs } = await traffic.probe();
+    expect({ established, dead }).toEqual({ established: 700, dead: 0 });
+    // A lost SYN-ACK is repeated after a second.
+    expect(connectMs.p99).toBeLessThan(1_000);
+  });
+});
