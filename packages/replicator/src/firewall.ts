@@ -34,6 +34,7 @@ type OwnParts =
   | 'path'
   | 'publish'
   | 'needsLog'
+  | 'hasUnreported'
   | 'hooksWatch'
   | 'foreignDeletes'
   | 'rules'
@@ -77,6 +78,7 @@ export class Firewall {
       sync: hasSync ? new UnprotectedFlows(shared) : null,
       rounds: new Turns(),
       ...{ path, kernel, publish: () => this.link.publish(), needsLog: () => this.link.needsLog },
+      hasUnreported: () => this.link.hasUnreported,
       hooksWatch: new HooksWatch(options.hooks, { ...shared, kernel }),
       foreignDeletes: new ForeignDeletes(shared),
     };
@@ -212,10 +214,10 @@ export class Firewall {
       mayRelay: isAgreed(context.state, CommandKind.question),
       isMaster: groups[0]!.activity.mastering,
     });
-    const hasUnreported = (): boolean => this.link.hasUnreported;
+
     return new RouteAnnouncer(
       { ...options.activity, movesVips: policyOf(options.vrrpMode).movesVips },
-      { ...context, routeSink, facts, hasUnreported },
+      { ...context, routeSink, facts },
     );
   }
 

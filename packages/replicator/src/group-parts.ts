@@ -42,6 +42,8 @@ export interface FirewallContext extends NodeContext, Omit<ReplicatorDependencie
   /** Sends the data path its settings, if they have changed. */
   readonly publish: () => void;
   readonly needsLog: () => boolean;
+  /** Whether packets have changed a flow here that another node has yet to commit. */
+  readonly hasUnreported: () => boolean;
   readonly selectors: GroupSelectors;
   /** Resyncs run one at a time, because they mark the same rows. */
   readonly rounds: Turns;
@@ -110,6 +112,12 @@ export function makeGroupParts(
     ...{ room, domain, isForwarding, onProgress: poll },
     mayHaveOpened: (flow) => capture.admission.isSync(flow),
     onAhead: (entry) => isForwarding() && context.path.share(entry),
+    onDeferred: () => {
+      // A former MASTER's own flow may lose the conflict. The active node's flows have won theirs.
+      if (applier.mode !== 'standby' || isForwarding() || !context.hasUnreported()) return;
+      applier.fallBehind();
+      schedule.requestSoon('demotion');
+    },
     sparesEntry: (row) => forwarded.sparesEntry(row),
     isComparing: () => reconciler.isComparing,
     onRepairNeeded: (reason) => schedule.request(reason),

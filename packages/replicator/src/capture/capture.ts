@@ -177,13 +177,16 @@ export class Capture {
     }
   }
 
-  /** A whole flow that the data path has given a generation. @param isUnheld whether its reply has passed this kernel without waiting */
-  open(flow: FlowFields, generation: number, isUnheld: boolean): void {
+  /** A new flow's reply has passed this kernel without waiting. It counts also while capture does not run. */
+  noteUnheld(flow: FlowFields): void {
+    if (flow.status & seenReply) this.#syncOf(flow)?.onReplied(flow);
+  }
+
+  /** A whole flow that the data path has given a generation. */
+  open(flow: FlowFields, generation: number): void {
     const probe = this.#probe.set(flow);
-    const sync = this.#syncOf(flow);
     this.#destroys.onReuse(probe);
     this.#lookups.forget(probe);
-    if (isUnheld && flow.status & seenReply) sync?.onReplied(flow);
     // Without a delete: the row may be of this very connection, whose entries packets are using.
     if (this.#window.isKnown(probe)) this.#window.create(probe, flow, generation);
     else this.#create(probe, flow, generation);
@@ -310,7 +313,7 @@ export class Capture {
       this.#dependencies.counters.notAdmitted += 1;
     } else if (this.isFull) this.#limit.refuse();
     else {
-      if (flow.status & seenReply) this.#syncOf(flow)?.onReplied(flow);
+      this.noteUnheld(flow);
       this.#lookups.add(probe, flow);
     }
   }

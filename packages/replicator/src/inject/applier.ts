@@ -35,6 +35,8 @@ export interface ApplierDependencies {
   readonly isForwarding?: () => boolean;
   /** A create has met an entry that is ahead of its row. */
   readonly onAhead?: (entry: FlowFields) => void;
+  /** A row stays out of the kernel until the log has decided about the entry in its way. */
+  readonly onDeferred: () => void;
   /** Whether the entry of a deleted row stays, because packets may use it. */
   readonly sparesEntry?: (row: FlowFields) => boolean;
   readonly counters: ReplicatorCounters;
@@ -179,6 +181,12 @@ export class Applier {
   /** This kernel may lack flows of the table that nobody has queued: an empty queue does not mean level. */
   get isBehind(): boolean {
     return this.#isBehind;
+  }
+
+  /** The kernel lacks a row that is not queued. Only a resync that begins after this proves it to be in sync. */
+  fallBehind(): void {
+    this.#isBehind = true;
+    this.#modeChanges += 1;
   }
 
   /** What this kernel lacked has been queued: from now on an empty queue means level. */
@@ -365,7 +373,7 @@ export class Applier {
 
   /** What was taken from the queue is not known to be in the kernel: only a comparison can tell. */
   #onSendFailed(error: unknown): void {
-    this.#isBehind = true;
+    this.fallBehind();
     this.#clear();
     countBy(this.#dependencies.counters.kernelFailures, 'send');
     this.#dependencies.onRepairNeeded(`sending to the kernel failed: ${String(error)}`);

@@ -26,6 +26,8 @@ export interface CollisionsDependencies {
   readonly isForwarding?: () => boolean;
   /** The entry is ahead of its row. */
   readonly onAhead?: (entry: FlowFields) => void;
+  /** A row stays out of the kernel, because an entry that is ahead of the log has one of its tuples. */
+  readonly onDeferred: () => void;
   /** Whether the log has deleted the entry's flow while this node was MASTER. */
   readonly isOutlived: (entry: FlowFields) => boolean;
   readonly isAddOnly: () => boolean;
@@ -49,12 +51,13 @@ export class Collisions {
 
   /** Looks at what was in the way of these creates, and settles each. */
   async resolve(flows: readonly FlowRecord[]): Promise<void> {
-    const { kernel, table } = this.#dependencies;
+    const { kernel, table, onDeferred } = this.#dependencies;
     const byReply: FlowRecord[] = [];
     const found = new Set<number>();
     await kernel.lookup(flows, 'original', (position, entry, isAhead) => {
       found.add(position);
-      if (!isAhead) this.#onSameOriginal(flows[position]!, entry);
+      if (isAhead) onDeferred();
+      else this.#onSameOriginal(flows[position]!, entry);
     });
     flows.forEach((flow, position) => {
       if (!found.has(position)) byReply.push(flow);
@@ -63,7 +66,8 @@ export class Collisions {
     found.clear();
     await kernel.lookup(byReply, 'reply', (position, entry, isAhead) => {
       found.add(position);
-      if (!isAhead || this.#dependencies.isTruth()) this.#onSameReply(byReply[position]!, entry);
+      if (isAhead && !this.#dependencies.isTruth()) onDeferred();
+      else this.#onSameReply(byReply[position]!, entry);
     });
     byReply.forEach((flow, position) => {
       const slot = found.has(position) ? -1 : table.find(flow);

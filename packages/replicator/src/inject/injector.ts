@@ -51,6 +51,7 @@ export interface InjectorDependencies {
   /** Whether packets may use this standby's entries. */
   readonly isForwarding?: () => boolean;
   readonly onAhead?: (entry: FlowFields) => void;
+  readonly onDeferred: () => void;
   readonly isOutlived: (entry: FlowFields) => boolean;
   /** The flow is to be sent once more, in its turn. */
   readonly enqueue: (slot: number) => void;

@@ -39,7 +39,8 @@ export function plan(flow: FlowFields, record: Wanted, found: Found, role: Role)
   if (same !== null && sameReply(same, flow)) return planSame(flow, record, same, hasRaced);
   if (record.isLogged && record.entry !== 'present') {
     if (isClosingTcp(flow)) return refuse(Verdict.obsolete);
-    if (role.mode !== 'active') return refuse(Verdict.later);
+    // The row brings it, but a claim has yet to find a clash.
+    if (role.mode !== 'active' && record.source !== 'claim') return refuse(Verdict.later);
   }
   if (same !== null && !isDecided(record, role) && !mayReplace(flow, record, same)) {
     return refuse(isClosingTcp(flow) ? Verdict.obsolete : Verdict.originalInUse);

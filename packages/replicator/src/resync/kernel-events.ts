@@ -63,8 +63,9 @@ export class KernelEvents {
     reconciler.noteEvent(entry);
     if (kind === KernelEventKind.destroy && this.#isRestored(entry, portId)) return;
     if (kind === KernelEventKind.new && applier.truth === null) applier.outlived.noteNew(entry);
+    if (generation > 0 && kind === KernelEventKind.update) capture.noteUnheld(entry);
     if (capture.running) {
-      if (generation > 0) capture.open(entry, generation, kind === KernelEventKind.update);
+      if (generation > 0) capture.open(entry, generation);
       else if (generation !== withheld) capture.handle(kind, entry, portId);
     } else if (kind === KernelEventKind.destroy) this.#onDestroyHere(entry, portId);
     else if (portId === 0 && domain.contains(entry)) notePacket();
@@ -88,13 +89,14 @@ export class KernelEvents {
     const { table, applier, capture, reconciler, sync } = this.#dependencies;
     reconciler.noteEvent(flow);
     if (kind === PathEvent.held) sync?.onHeld(flow);
+    else if (kind === PathEvent.found && value > 0) capture.noteUnheld(flow);
     if (!capture.running) {
       if (kind === PathEvent.displaced) this.#noteMissing(table.find(flow));
       else if (kind === PathEvent.outlived) applier.outlived.add(new FlowKeyProbe().set(flow));
       else if (kind === PathEvent.dropped) this.#onDropped(flow, value);
     } else if (kind === PathEvent.displaced) capture.deleted(flow);
     else if (kind > PathEvent.written) return;
-    else if (value > 0) capture.open(flow, value, kind === PathEvent.found);
+    else if (value > 0) capture.open(flow, value);
     else capture.adopt(flow);
   }
 

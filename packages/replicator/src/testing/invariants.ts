@@ -14,6 +14,7 @@ import { type Entry, originalKeyOf } from './conntrack-model.ts';
 import { NoReturn } from './no-return.ts';
 import type { Host, Observer } from './sim-host.ts';
 import { eventDelayMsMax } from './sim-kernel.ts';
+import { stallMsMax } from './sim-thread.ts';
 import type { Site } from './site.ts';
 import { groupNameOf } from './site-plan.ts';
 import { Survival } from './survival.ts';
@@ -134,7 +135,7 @@ export class Invariants implements Observer {
         ({ id, ready }) =>
           ready &&
           id !== host.id &&
-          world.nowMs - (this.#announcedAtMs.get(`${host.id} ${id}`) ?? 0) > 1,
+          world.nowMs - (this.#announcedAtMs.get(`${host.id} ${id}`) ?? 0) > stallMsMax,
       );
     const hasIt = ({ id }: { id: string }): boolean =>
       this.#createdAtMs.has(`${id} ${connection.id}`) ||
@@ -145,7 +146,10 @@ export class Invariants implements Observer {
       heldMs < replicationDefaults.syncDeadlineMs
     ) {
       world.coverage.add('reply held for the kernels');
-      this.survival.protectCommitted(connection);
+      this.survival.protectCopied(
+        connection,
+        this.#site.firewalls.filter(hasIt).map(({ conntrack }) => conntrack),
+      );
       return;
     }
     world.coverage.add('reply released unprotected');

@@ -109,6 +109,7 @@ export class RoutedInvariants implements Observer, ClientsObserver {
     const isYoung = Math.abs(connection.openedAtMs - this.#faultAtMs) < this.#lossWindowMs;
     world.violate(`forwarding: ${host.id} deletes ${connection}, which it forwards`, {
       'lost: generation': this.#hasLostGeneration(connection),
+      'lost: table emptied': connection.openedAtMs < this.#emptiedAtMs,
       'lost: new': isYoung || this.#atRisk.has(connection),
       ...this.#clashes(connection),
     });
@@ -129,6 +130,9 @@ export class RoutedInvariants implements Observer, ClientsObserver {
 
   onStart(host: Host): void {
     this.#startedAtMs.set(host.conntrack, host.world.nowMs);
+    this.#site.machine(host.id).daemon!.member.events.onEvent(({ kind, message }) => {
+      if (kind === 'snapshot') host.world.trace?.(host.id, `event: ${message}`);
+    });
   }
 
   onReleased(): void {}

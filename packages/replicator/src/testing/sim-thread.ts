@@ -5,7 +5,7 @@ import { DataPath, type PathPorts } from '../path/data-path.ts';
 const delayMsMax = 0.5;
 /** Either thread is sometimes busy for longer. */
 const stallChance = 0.01;
-const stallMsMax = 20;
+export const stallMsMax = 20;
 
 /** A data path as raftwalld runs it: its messages to and from the node take time, and keep their order. */
 export function simThread(ports: Omit<PathPorts, 'post'>, random: Random): PathChannel {

@@ -22,6 +22,8 @@ export class Survival {
   /** Those that two faults have put beyond reach. */
   readonly #released = new Map<Connection, Exemption>();
   readonly #logged = new Set<Connection>();
+  /** The kernels that had a connection when its held reply passed without a commit. */
+  readonly #kernels = new Map<Connection, readonly object[]>();
   /** By group. */
   readonly #vipMovedAtMs: number[] = [];
   /** By group: the node of the newest activation. */
@@ -86,6 +88,12 @@ export class Survival {
     this.#oldConnections.add(connection);
   }
 
+  /** Its first reply was held until these kernels had it. It survives while one of them does. */
+  protectCopied(connection: Connection, kernels: readonly object[]): void {
+    this.#oldConnections.add(connection);
+    this.#kernels.set(connection, kernels);
+  }
+
   /** A preferred node may preempt at any time. Its first connections reach the log only with the resync after its activation. */
   #isTakingOver(group: number): boolean {
     return this.#site.owners(group).some(({ daemon }) => {
@@ -119,8 +127,12 @@ export class Survival {
   }
 
   #exemptions(connection: Connection): Exemptions {
+    const isGone = (kernel: object): boolean =>
+      this.#site.firewalls.every(({ conntrack }) => conntrack !== kernel);
+    const hasNoCopy =
+      !this.#logged.has(connection) && this.#kernels.get(connection)?.every(isGone) === true;
     if (this.#oldConnections.has(connection))
-      return { 'lost: NAT port': this.#hasLostPort(connection) };
+      return { 'lost: NAT port': this.#hasLostPort(connection), 'lost: table emptied': hasNoCopy };
     if (!this.#newConnections.has(connection))
       return { [this.#released.get(connection) ?? 'lost: new']: true };
     return {

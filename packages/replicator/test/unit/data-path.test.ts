@@ -89,3 +89,25 @@ it('a message that is cut short or damaged anywhere does not stop the data path'
   await clock.advance(1);
   expect(fw2.kernel.has(flowOf({ sport: 7 }))).toBe(true);
 });
+
+it('a former MASTER is not ready while its own flow keeps a committed one from its NAT port', async () => {
+  const cluster = await activeCluster();
+  const [fw1, fw2] = cluster.nodes;
+  const [own, committed] = [1, 2].map((sport) =>
+    flowOf({ sport, natTo: '192.168.1.100', natPort: 9 }),
+  );
+  cluster.takesDirect = true;
+  fw1.connected = false;
+  cluster.elect('fw2');
+  fw2.setVrrp('MASTER');
+  await cluster.clock.advance(10_000);
+  fw1.kernel.born(own);
+  fw2.kernel.born(committed);
+  await cluster.clock.advance(10);
+  fw1.setVrrp('BACKUP');
+  fw1.connected = true;
+  fw1.catchUp();
+  for (let ms = 0; ms < 5_000 && !fw1.replicator.first.isReady; ms += 10)
+    await cluster.clock.advance(10);
+  expect([fw1.replicator.first.isReady, fw1.kernel.has(committed)]).toEqual([true, true]);
+});

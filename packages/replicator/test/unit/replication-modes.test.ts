@@ -166,6 +166,14 @@ describe('sync', () => {
     expect([fw1.kernel.released, counted(fw1)]).toEqual([[id], [['not-held', 1]]]);
   });
 
+  it('a reply that was not held is counted on a node that is not active', async () => {
+    const { clock, fw2 } = await site(sync);
+    fw2.kernel.born(flowOf(syn));
+    fw2.kernel.changed(flowOf(synAck));
+    await clock.advance(1);
+    expect(counted(fw2)).toEqual([['not-held', 1]]);
+  });
+
   it('a standby holds nothing, and neither does a daemon that stops', async () => {
     const { cluster, clock, fw1, fw2 } = await site(sync);
     cluster.drops = () => true;
