@@ -195,13 +195,10 @@ export class Applier {
     if (!this.#running) this.#level();
   }
 
-  /** A row is another flow now, of the same key. */
+  /** The log has created a row again. Packets may be using the entry, which can be of the same flow. If it is not, the create collides with it. */
   replaced(slot: number): void {
-    const { table, isForwarding } = this.#dependencies;
     if (this.truth === null) this.#noteOutlived(slot);
-    table.setLocalFlags(slot, 0);
-    // The entry may be the new flow's already. If it is not, the create collides with it.
-    if (!isForwarding?.()) this.#delete(table.readProbe(slot, this.#probe));
+    this.#dependencies.table.setLocalFlags(slot, 0);
   }
 
   /** A row is about to leave the table; what is outside of the domain stays in this kernel (rule K1). */
@@ -300,7 +297,7 @@ export class Applier {
 
   /** Takes an entry out of the kernel, whatever the table says of its key by then. */
   deleteKernelEntry(flow: FlowFields): void {
-    this.#delete(this.#probe.set(flow));
+    if (this.#mode === 'standby' && this.#push(this.#deletes, this.#probe.set(flow))) this.#run();
   }
 
   /** Everything up to `index` is applied to the table, and its changes are queued. */
@@ -314,10 +311,6 @@ export class Applier {
     if (!this.#running) return Promise.resolve();
     const pass = this.#pass + 1;
     return new Promise((resolve) => this.#waiters.push({ pass, resolve }));
-  }
-
-  #delete(key: FlowKeyProbe): void {
-    if (this.#mode === 'standby' && this.#push(this.#deletes, key)) this.#run();
   }
 
   /** The only way of a flow into a queue, so that a kernel which is not to be written is not. */

@@ -48,14 +48,7 @@ export class Commits {
   restart(index: number): void {
     const { records } = this.#context;
     this.#firstIndex = this.#context.index = index;
-    records.forEach((record) => {
-      // A resync could not tell such a connection from the tuple's earlier one.
-      const isInUse =
-        record.isLocal && record.entry === 'present' && record.phase === TcpState.established;
-      if (isInUse && !record.isLogged && this.#context.role(record.group).forwards)
-        record.noteChange(this.#context.nowMs, 0);
-      else this.#forget(record);
-    });
+    records.forEach((record) => void this.#forget(record));
   }
 
   apply({ index, operations, generations }: Commit): void {

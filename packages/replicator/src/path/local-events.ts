@@ -65,7 +65,8 @@ export class LocalEvents {
   share(entry: FlowFields, isNew: boolean): void {
     const group = this.#context.groupOf(entry);
     if (group < 0 || this.#context.records.find(this.#key.set(entry)) !== undefined) return;
-    if (isNew) this.open(entry, group);
+    // The tuple may have yet another connection by now.
+    if (isNew) this.#lookUp(this.#open(undefined, entry, group));
     else this.#publish(this.#add(entry, group, 0, 0), true);
   }
 
