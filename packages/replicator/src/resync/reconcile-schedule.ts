@@ -34,6 +34,9 @@ const activePausesMax = 2;
 /** Least pause between two rounds for the sake of flows that had no room. */
 const roomIntervalMs = 1_000;
 
+/** A round may request the next one, and that of a small table takes no time. */
+const pauseMsMin = 50;
+
 /** When kernel and table are compared: at every event that may have parted them, and at a pace in the background. */
 export class ReconcileSchedule {
   readonly #options: ReconcilerOptions;
@@ -153,7 +156,7 @@ export class ReconcileSchedule {
   get #pauseMs(): number {
     const { intervalMs, pausePerRound } = this.#options;
     const { last } = this.#dependencies.reconciler;
-    return Math.min(intervalMs, pausePerRound * (last?.durationMs ?? 0));
+    return Math.min(intervalMs, Math.max(pauseMsMin, pausePerRound * (last?.durationMs ?? 0)));
   }
 
   stop(): void {
