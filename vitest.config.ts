@@ -168,6 +168,7 @@ export default defineConfig({
       lab('remedies', ['remedies/**/*.test.ts']),
       lab('sites', ['sites/**/*.test.ts']),
       lab('routed', ['routed/**/*.test.ts']),
+      lab('steering', ['steering/**/*.test.ts']),
       lab('soak', SOAK),
       lab('verdict', ['verdict/**/*.test.ts']),
       lab('flowtable', ['platform/flowtable.test.ts']),

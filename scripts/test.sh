@@ -39,6 +39,7 @@ LONG=(
   "remedies       $VITEST --project remedies"
   "sites          $VITEST --project sites"
   "routed         scripts/platforms/routing-daemons.sh $VITEST --project routed"
+  "steering       scripts/platforms/routing-daemons.sh scripts/platforms/real-clients.sh $VITEST --project steering"
   "debian-13      scripts/platforms/routing-daemons.sh scripts/platforms/debian-13.sh frr,bird2 $VITEST --project routed routing-daemons"
   "bird-3         scripts/platforms/routing-daemons.sh scripts/platforms/debian-13.sh bird3 $VITEST --project routed routing-daemons"
   "new-nft        scripts/platforms/debian-13.sh nftables scripts/platforms/debian-kernel.sh $VITEST --project kernel saved-ruleset"

@@ -19,6 +19,7 @@ export interface Options extends Readonly<Partial<Record<Setting, number>>> {
 /** A limit for raftwall's figure, for its ratio to conntrackd's, or conntrackd's figure as the limit. */
 export type Goal =
   | { readonly max: number }
+  | { readonly min: number }
   | { readonly ratioMax: number }
   | { readonly ratioMin: number }
   | 'conntrackd';

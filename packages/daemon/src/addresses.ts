@@ -25,6 +25,10 @@ export class LocalAddresses {
     );
   }
 
+  get monitor(): AddressMonitor {
+    return this.#monitor;
+  }
+
   current(): readonly string[] {
     return this.#monitor
       .current()

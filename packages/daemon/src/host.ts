@@ -11,6 +11,7 @@ import { explainQueueError, QueueKeeper } from './queue-keeper.ts';
 import { queueSelectors } from './queue-selectors.ts';
 import { AddressSignals } from './route-signals.ts';
 import { RulesetWatch } from './ruleset-watch.ts';
+import { HostSteering } from './steering/host-steering.ts';
 import { type JoinedVrrp, joinVrrp } from './vrrp.ts';
 
 /** The parts of a firewall that a witness lacks. */
@@ -23,6 +24,7 @@ export interface Host {
   readonly vrrp: JoinedVrrp;
   readonly queueKeeper: QueueKeeper | null;
   readonly routeSink: AddressSignals | null;
+  readonly steering: HostSteering | null;
 }
 
 export interface HostDependencies {
@@ -44,18 +46,22 @@ export async function joinHost(
   const routeSink = apply && config.routing ? new AddressSignals(config.routing, logger) : null;
   stops.push(async () => routeSink?.stop());
   await routeSink?.start();
-  await removeStaleTables(logger);
+  const sides = apply ? (config.steering ?? null) : null;
+  await removeStaleTables(logger, sides !== null);
   stops.push(await blockConntrackd(config, logger));
   const kernel = new HostKernel(kernelOptions(config), { onFailure, logger });
   stops.push(() => kernel.close());
   const dataPath = await startDataPath(config, kernel, dependencies);
   const addresses = new LocalAddresses(onFailure);
   stops.push(() => addresses.stop());
+  const steering = sides && new HostSteering(config, sides, addresses.monitor, logger);
+  stops.push(async () => steering?.stop());
+  await steering?.start();
   const vrrp = await joinVrrp(config, addresses, logger);
   stops.push(() => vrrp.stop());
   const ruleset = new RulesetWatch();
   stops.push(async () => ruleset.stop());
-  return { kernel, ruleset, addresses, vrrp, routeSink, ...dataPath };
+  return { kernel, ruleset, addresses, vrrp, routeSink, steering, ...dataPath };
 }
 
 async function startDataPath(

@@ -1,14 +1,24 @@
-import { deleteInetTable } from '@raftwall/netlink';
-import { OWN_TABLES } from '@raftwall/netlink/constants';
+import { deleteTable } from '@raftwall/netlink';
+import {
+  CONNTRACKD_TABLE,
+  NFPROTO_INET,
+  OWN_TABLE,
+  STEERING_FAMILIES,
+  STEERING_TABLE,
+} from '@raftwall/netlink/constants';
 import { messageOf } from './failure-text.ts';
 import type { Logger } from './logger.ts';
 
-/** Removes the nftables tables of an earlier run, whatever its configuration was. A crash or a saved ruleset leaves them. */
-export async function removeStaleTables(logger: Logger): Promise<void> {
-  for (const name of OWN_TABLES) {
-    const table = `the nftables table inet ${name} of an earlier run`;
+/** Removes the nftables tables of an earlier run. A crash or a saved ruleset leaves them. Steering goes on through a restart. */
+export async function removeStaleTables(logger: Logger, steers: boolean): Promise<void> {
+  const tables = [
+    ...[OWN_TABLE, CONNTRACKD_TABLE].map((name) => ({ name, family: NFPROTO_INET })),
+    ...(steers ? [] : STEERING_FAMILIES).map((family) => ({ name: STEERING_TABLE, family })),
+  ];
+  for (const { name, family } of tables) {
+    const table = `the nftables table ${name} of an earlier run`;
     try {
-      if (await deleteInetTable(name)) logger.info(`Removed ${table}.`);
+      if (await deleteTable(name, family)) logger.info(`Removed ${table}.`);
     } catch (error) {
       logger.warn(`Could not check for ${table}: ${messageOf(error)}`);
     }

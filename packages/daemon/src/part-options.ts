@@ -186,12 +186,20 @@ export function filterOptions({ capture: { filter } }: DaemonConfig): FilterOpti
   };
 }
 
-export function replicationOptions({ replication }: DaemonConfig): ReplicationOptions {
+export function replicationOptions({ replication, steering }: DaemonConfig): ReplicationOptions {
   if (replication === undefined) return replicationDefaults;
   const { afterMs, rules } = replication;
+  // A bucket may move at any time, with all its flows.
+  const modeOf = (mode: ReplicationOptions['default']): typeof mode =>
+    steering && mode === 'delayed' ? 'async' : mode;
   return {
     ...replication,
-    rules: rules.map((rule) => ({ ...rule, afterMs: rule.afterMs ?? afterMs })),
+    default: modeOf(replication.default),
+    rules: rules.map((rule) => ({
+      ...rule,
+      mode: modeOf(rule.mode),
+      afterMs: rule.afterMs ?? afterMs,
+    })),
   };
 }
 

@@ -30,7 +30,8 @@ export function rulesetDigests(
   }
   for (const [name, rules] of nftTables(texts.nft)) {
     // keepalived and raftwalld write their own tables.
-    if (name.endsWith(' keepalived') || OWN_TABLES.some((own) => name === `inet ${own}`)) continue;
+    if (name.endsWith(' keepalived') || OWN_TABLES.some((own) => name.endsWith(` ${own}`)))
+      continue;
     // The same rules again, without what nft does not know of iptables' matches.
     if (!tables.has(iptablesName(name))) tables.set(`nft ${name}`, rules);
   }

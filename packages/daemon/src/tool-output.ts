@@ -22,9 +22,21 @@ export async function toolOutput(
   signal: AbortSignal,
 ): Promise<ToolOutput> {
   const startMs = performance.now();
+  const [result] = await Promise.all([
+    runTool(file, args, { signal }),
+    delay(pauseAfterFork * (performance.now() - startMs)),
+  ]);
+  return result;
+}
+
+export function runTool(
+  file: string,
+  args: readonly string[],
+  { signal, input }: { readonly signal?: AbortSignal; readonly input?: string } = {},
+): Promise<ToolOutput> {
   const env = { ...process.env, PATH: toolPath, LC_ALL: 'C' };
-  const output = new Promise<ToolOutput>((resolve) => {
-    execFile(
+  return new Promise((resolve) => {
+    const child = execFile(
       file,
       args,
       { timeout: timeoutMs, maxBuffer: outputBytesMax, env, signal },
@@ -39,10 +51,7 @@ export async function toolOutput(
         });
       },
     );
+    // A program that exits early reports its own error.
+    child.stdin?.on('error', () => undefined).end(input);
   });
-  const [result] = await Promise.all([
-    output,
-    delay(pauseAfterFork * (performance.now() - startMs)),
-  ]);
-  return result;
 }

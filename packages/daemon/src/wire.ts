@@ -248,6 +248,7 @@ class WiredNode implements RunningNode {
       kernel: host.kernel,
       dataPath: host.dataPath,
       routeSink: host.routeSink,
+      steeringKernel: host.steering,
       addresses: host.addresses,
       portsOf: (group) => host.vrrp.portsOf(group),
       clock: this.#clock,

@@ -42,6 +42,7 @@ export {
   type RoutedSiteOptions,
   routedPlan,
 } from './routed/routed-site.ts';
+export { routeOver, steeredInterfaces, waitOwners } from './routed/steering.ts';
 export { applyRuleset, type InvalidCounters, type RulesetOptions } from './ruleset.ts';
 export { schedule } from './soak/schedule.ts';
 export { type SoakOptions, type SoakReport, soak } from './soak/soak.ts';

@@ -95,6 +95,7 @@ export interface StatusView {
     readonly unprotected: Readonly<Record<string, number>>;
   } | null;
   readonly routing?: { readonly announces: string; readonly missingRouters: string[] } | null;
+  readonly steering?: { readonly owners: readonly { id: string; buckets: number }[] } | null;
   /** Absent in versions before there were levels. */
   readonly featureLevel?: number;
   readonly members: readonly {

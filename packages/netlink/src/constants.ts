@@ -14,14 +14,18 @@ export const AddressFamily = { ipv4: AF_INET, ipv6: AF_INET6 } as const;
 
 // linux/netfilter.h. NFPROTO_IPV4 and NFPROTO_IPV6 equal AF_INET and AF_INET6.
 export const NFPROTO_INET = 1;
+const NFPROTO_NETDEV = 5;
 export const NFPROTO_BRIDGE = 7;
 
 /** The nftables table, of the family inet, that has raftwalld's own rules. */
 export const OWN_TABLE = 'raftwall';
 /** The table with which raftwalld blocks conntrackd. */
 export const CONNTRACKD_TABLE = 'raftwall_conntrackd';
-/** All nftables tables of raftwalld. Their family is inet. */
-export const OWN_TABLES: readonly string[] = [OWN_TABLE, CONNTRACKD_TABLE];
+/** The tables with the steering rules, and their families. */
+export const STEERING_TABLE = 'raftwall_steering';
+export const STEERING_FAMILIES: readonly number[] = [NFPROTO_NETDEV, AF_INET, AF_INET6];
+/** All nftables tables of raftwalld. */
+export const OWN_TABLES: readonly string[] = [OWN_TABLE, CONNTRACKD_TABLE, STEERING_TABLE];
 
 /** IPPROTO_* of linux/in.h and linux/in6.h. */
 export const Protocol = {

@@ -42,6 +42,7 @@ export { kernelIncarnation } from './host/kernel-incarnation.ts';
 export { LegacyIptables } from './host/legacy-iptables.ts';
 export { type NatChains, NatProbe } from './host/nat-probe.ts';
 export { NftablesChanges } from './host/nftables-changes.ts';
+export { RouteLookup } from './host/route-lookup.ts';
 export type { AddressScope } from './host/route-message.ts';
 export { SetProbe } from './host/set-probe.ts';
 export { SignalLink } from './host/signal-link.ts';
@@ -59,14 +60,16 @@ export {
   eventListenerDefaults,
 } from './options.ts';
 export { type Pace, pauseMs } from './pace.ts';
-export { deleteInetTable } from './queue/nft-transaction.ts';
+export { deleteTable } from './queue/nft-transaction.ts';
 export { PacketQueue, type QueuedPacket } from './queue/packet-queue.ts';
 export { QueueRules } from './queue/queue-rules.ts';
 export type { QueueSelector } from './queue/queue-ruleset.ts';
+export { TableCheck } from './queue/table-check.ts';
 export type { DumpFilter } from './reading/dump-request.ts';
 export { Dumper, type DumpResult } from './reading/dumper.ts';
 export { EventListener, type EventListenerDependencies } from './reading/event-listener.ts';
 export { type DatagramSource, SingleDatagram } from './socket/datagram-source.ts';
+export { FrameSocket } from './socket/frame-socket.ts';
 export { formatAddress } from './socket/ip-address.ts';
 export { withNamespace } from './socket/namespace.ts';
 export { NETLINK_NETFILTER, NETLINK_ROUTE } from './socket/netlink-protocol.ts';

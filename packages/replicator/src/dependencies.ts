@@ -14,6 +14,7 @@ import type {
   ReplyQueue,
   RouteSink,
 } from './ports.ts';
+import type { SteeringKernel } from './steering/port.ts';
 import type { Tasks } from './tasks.ts';
 import type { EventLog } from './views/event-log.ts';
 
@@ -45,6 +46,8 @@ export interface ReplicatorDependencies extends NodeDependencies {
   readonly refusalQueue?: ReplyQueue | null;
   /** Only beside a routing daemon. */
   readonly routeSink?: RouteSink | null;
+  /** Only with the section `steering`. */
+  readonly steeringKernel?: SteeringKernel | null;
   readonly portsOf: (group: string) => GroupPorts;
   readonly addresses: AddressSource;
   readonly errnoName: (errno: number) => string;

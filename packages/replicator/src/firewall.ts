@@ -24,6 +24,7 @@ import { makeProofParts, type ProofParts } from './proof-parts.ts';
 import { decodePeerMessage, type PeerMessage, PeerMessageKind } from './relay/messages.ts';
 import { policyOf } from './role/modes/policies.ts';
 import { isCapturing } from './role/state.ts';
+import { leaveSteering, Steering } from './steering/steering.ts';
 import { AsymmetryProbe } from './traffic/asymmetry-probe.ts';
 import { PacketMeter } from './traffic/packet-meter.ts';
 import { Turns } from './turns.ts';
@@ -39,6 +40,7 @@ type OwnParts =
   | 'foreignDeletes'
   | 'rules'
   | 'sync'
+  | 'steering'
   | 'isMasterBeside';
 
 /** The part of a node that a witness lacks: the kernel, its addresses, and the traffic groups. */
@@ -77,6 +79,15 @@ export class Firewall {
       rules: new ReplicationRules(replication),
       sync: hasSync ? new UnprotectedFlows(shared) : null,
       rounds: new Turns(),
+      steering: shared.steeringKernel
+        ? new Steering(options, {
+            ...shared,
+            kernel: shared.steeringKernel,
+            isReady: () => this.isReady,
+            isCaughtUp: () => shared.appliedIndex() >= shared.replayedUntil(),
+            fault: (wasReady) => this.#forwardingFault(wasReady),
+          })
+        : null,
       ...{ path, kernel, publish: () => this.link.publish(), needsLog: () => this.link.needsLog },
       hasUnreported: () => this.link.hasUnreported,
       hooksWatch: new HooksWatch(options.hooks, { ...shared, kernel }),
@@ -121,11 +132,13 @@ export class Firewall {
     const { groups, asymmetry } = this;
     await this.link.start(new EventDispatch({ ...this.context, ...this.proof, groups, asymmetry }));
     for (const group of this.groups) group.start();
+    this.context.steering?.start();
     consensus.onDirect?.((message) => this.#onDirect(message));
   }
 
   stop(): void {
     this.link.stop();
+    this.context.steering?.stop();
     this.context.sync?.stop();
     this.proof.prover.stop();
     for (const group of this.groups) group.stop();
@@ -140,6 +153,7 @@ export class Firewall {
     this.meter.check();
     this.asymmetry.check();
     this.routes?.check();
+    if (this.context.steering === null) leaveSteering(this.options.node, this.context);
     this.proof.answers.check();
     this.proof.prover.check();
   }
@@ -178,12 +192,25 @@ export class Firewall {
     return this.groups[this.context.selectors.indexOf(flow)];
   }
 
+  /** A node that starts is barred until it has checked its kernel, which is no fault. */
+  #forwardingFault(wasReady: boolean): string | null {
+    const { routeSink, consensus } = this.context;
+    const [router] = routeSink?.status.missingRouters ?? [];
+    if (router !== undefined) return `it has no route to the router ${router}`;
+    if (consensus.isGuest) return 'its storage has failed';
+    return (
+      this.groups.find((it) => wasReady && it.isBarred && !it.state.isDrained)?.notReadyReason ??
+      null
+    );
+  }
+
   #makeAsymmetryProbe(): AsymmetryProbe {
     const { context, groups, options } = this;
     const { state } = context;
     const isSteady = ({ role, activity }: TrafficGroup): boolean =>
       role.name === (activity.mastering ? 'active' : 'standby');
-    const asks = options.applier.writesKernel && !options.replication?.asymmetric;
+    const asks =
+      options.applier.writesKernel && !options.replication?.asymmetric && !context.steering;
     return new AsymmetryProbe(
       { node: options.node, asks },
       {
@@ -245,6 +272,8 @@ export class Firewall {
     const onError = (): void => countBy(this.context.counters.retries, 'query');
     if (message.kind === PeerMessageKind.report) group?.parts.forwarders.onReport(message);
     if (message.kind === PeerMessageKind.beacon) group?.beacons.receive(message);
+    else if (message.kind === PeerMessageKind.ownerChanges)
+      group?.parts.ownerChanges.onMessage(message).catch(onError);
     else if (message.kind === PeerMessageKind.proofAnswer) this.proof.prover.onAnswer(message);
     else if (message.kind === PeerMessageKind.proofRequest)
       this.proof.answers.onRequest(message).catch(onError);

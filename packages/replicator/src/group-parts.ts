@@ -22,6 +22,7 @@ import type { NodeKernel } from './ports.ts';
 import { ForwardedFlows } from './relay/forwarded-flows.ts';
 import { Forwarders } from './relay/forwarders.ts';
 import type { Forwarding } from './relay/forwarding.ts';
+import { OwnerChanges } from './relay/owner-changes.ts';
 import { UnseenPackets } from './relay/unseen-packets.ts';
 import type { DumpObserver, Truth } from './resync/comparison.ts';
 import { ExpectationComparison } from './resync/expectation-comparison.ts';
@@ -32,6 +33,7 @@ import { Reconciler } from './resync/reconciler.ts';
 import { Rescue } from './resync/rescue.ts';
 import { ReturnedVips } from './resync/returned-vips.ts';
 import { activeOf, type Input } from './role/state.ts';
+import type { Steering } from './steering/steering.ts';
 import { CarriedFlows } from './traffic/carried-flows.ts';
 import type { Turns } from './turns.ts';
 
@@ -45,6 +47,7 @@ export interface FirewallContext extends NodeContext, Omit<ReplicatorDependencie
   /** Whether packets have changed a flow here that another node has yet to commit. */
   readonly hasUnreported: () => boolean;
   readonly selectors: GroupSelectors;
+  readonly steering: Steering | null;
   /** Resyncs run one at a time, because they mark the same rows. */
   readonly rounds: Turns;
   readonly questions: Questions;
@@ -73,6 +76,7 @@ export interface GroupParts {
   readonly rescue: Rescue;
   readonly returnedVips: ReturnedVips;
   readonly forwarders: Forwarders;
+  readonly ownerChanges: OwnerChanges;
   /** Whether packets pass this standby. */
   readonly isForwarding: () => boolean;
   readonly census: CensusDependencies;
@@ -130,7 +134,9 @@ export function makeGroupParts(
   const self = { group, node };
   const forwarded: ForwardedFlows = new ForwardedFlows({ ...injecting, admission });
   const forwarders = new Forwarders(self, context);
-  const shared = { ...injecting, group, capture, forwarded, forwarders, mayClean };
+  const replicatesDeletes = options.capture.foreignDeletes !== 'restore';
+  const ownerChanges = new OwnerChanges({ ...self, replicatesDeletes }, { ...context, capture });
+  const shared = { ...injecting, ownerChanges, group, capture, forwarded, forwarders, mayClean };
   const flowsMax = options.reconciler.deletesMax;
   const rescue: Rescue = new Rescue({ ...self, flowsMax, writesKernel }, shared);
   const carried = makeCarried(options, { ...injecting, capture });
@@ -156,7 +162,7 @@ export function makeGroupParts(
     notePacket: () => isRelaying() && forwarding.notePacket() && context.publish(),
   });
   return {
-    ...{ forwarders, isForwarding, kernelEvents, carried, returnedVips },
+    ...{ forwarders, ownerChanges, isForwarding, kernelEvents, carried, returnedVips },
     ...{ domain, capture, room, applier, reconciler, schedule, promotion, rescue },
     changes: new CommittedChanges(node, { ...shared, fill: () => promotion.fill() }),
     census: { node, capture, domain, groupOf: (flow) => groupOf(flow, group, options, context) },

@@ -99,7 +99,7 @@ export class TrafficGroup {
     this.#tasks = new Tasks(options.activity.retryMs, { clock, counters, poll });
     this.#alarm = new Alarm(clock, poll);
     this.#forwarding = new Forwarding(
-      { isAsymmetric, movesVips: this.#policy.movesVips },
+      { isAsymmetric, isSteered: context.steering !== null, movesVips: this.#policy.movesVips },
       { ...context, ...ports, carriesOtherGroup: () => context.isMasterBeside(name) },
     );
     this.parts = makeGroupParts(name, options, context, {
@@ -307,7 +307,8 @@ export class TrafficGroup {
       nowMs: clock.nowMs(),
       vrrp: { state: this.activity.state, mastering, advertIntervalMs, priority },
       peers: this.beacons.peers,
-      needsActiveNode: Boolean(routeSink) || this.#forwarding.isOnAsymmetricPath,
+      needsActiveNode:
+        Boolean(routeSink ?? this.#context.steering) || this.#forwarding.isOnAsymmetricPath,
       isGuest: consensus.isGuest,
       cluster: consensus.status(),
       quorumAgeMs: consensus.quorumAgeMs(),

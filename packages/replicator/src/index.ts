@@ -23,6 +23,7 @@ export {
 export { ClusterState } from './log/cluster-state.ts';
 export { RaftConsensus } from './log/raft-consensus.ts';
 export { ReplicatedStateMachine } from './log/state-machine.ts';
+export { bucketCount } from './log/steering-map.ts';
 export { isTokenRecord, type TokenRecord, TokenTable, tokenRecordsMax } from './log/token-table.ts';
 export { ReplicatorCounters } from './metrics.ts';
 export * from './options.ts';
@@ -31,6 +32,9 @@ export { Replicator, Witness, type WitnessOptions } from './replicator.ts';
 export { heirs } from './role/heirs.ts';
 export { policyOf } from './role/modes/policies.ts';
 export { TrackAge } from './role/rank.ts';
+export { bucketSeed } from './steering/buckets.ts';
+export { FrameKind, frameFields, steeringEtherType } from './steering/frames.ts';
+export * from './steering/port.ts';
 export type * from './views/admin-port.ts';
 export type * from './views/coverage.ts';
 export { compileQuery, viewFlow } from './views/flow-view.ts';

@@ -72,6 +72,11 @@ export function makeNodeParts(
   const firewall = setup && new Firewall(setup.options, { ...setup.dependencies, ...shared });
   const groups = firewall?.groups ?? [];
   const preparation = new Preparation({ ...activity, node }, { ...context, groups });
+  const routed = {
+    routes: firewall?.routes ?? null,
+    steering: firewall?.context.steering ?? null,
+    hasUnreported: () => firewall?.link.hasUnreported ?? false,
+  };
   const hurry = (): void => firewall?.context.kernel.hurry();
   return {
     ...{ consensus, firewall, questions, rollCall, announcer, preparation },
@@ -84,7 +89,7 @@ export function makeNodeParts(
     ),
     departure: new Departure(
       { ...activity, node },
-      { ...context, policy, groups, preparation, hurry, routes: firewall?.routes ?? null },
+      { ...context, policy, groups, preparation, hurry, ...routed },
     ),
     survey: new Survey(
       { ...checks, node },

@@ -222,6 +222,10 @@ export class ClusterNode<Options extends NodeOptions, Dependencies extends NodeD
     this.#wake();
   }
 
+  onSteering(): void {
+    if (this.#isRunning) this.parts.firewall?.context.steering?.onMap();
+  }
+
   onDigest(command: Log.DigestCommand, index: number): void {
     this.parts.digestWatch.onApplied(command, index);
   }

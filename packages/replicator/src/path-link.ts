@@ -90,6 +90,7 @@ export class PathLink {
     );
     return {
       number: firewalls.filter(({ id }) => id < node).length,
+      firewalls: firewalls.length,
       peers: connected.map(({ id }) => id),
       standbys: others.filter(({ ready }) => ready).map(({ id }) => id),
       hasQuorum: quorum,

@@ -33,6 +33,12 @@ const ExplanationSchema = schemaOf<Explanation>()(
               { description: 'The firewalls that its packets pass; only in a routed cluster.' },
             ),
           ),
+          owner: Type.Optional(
+            Type.String({ description: 'The firewall to which it is steered.' }),
+          ),
+          bucket: Type.Optional(
+            Type.Number({ description: 'Of its outside host, if it is steered.' }),
+          ),
           reason: Type.Unsafe<LossReason | null>(textOrNull),
           cause: textOrNull,
           remedy: textOrNull,

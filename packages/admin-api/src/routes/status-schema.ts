@@ -40,6 +40,19 @@ const VrrpSchema = Type.Object({
   priority: Type.Optional(VrrpPrioritySchema),
 });
 
+const SteeringSchema = Type.Object({
+  buckets: Type.Number(),
+  revision: Type.Number({ description: 'Of the committed map.' }),
+  owners: Type.Array(
+    Type.Object({
+      id: Type.String(),
+      buckets: Type.Number(),
+      share: Type.Number({ description: 'From 0 to 1.' }),
+    }),
+    { description: "All firewalls that steer, with their buckets in this firewall's kernel." },
+  ),
+});
+
 const RoutingSchema = Type.Object({
   announces: Type.Union(
     (['active', 'ready', 'was-ready', 'last-resort', 'withdrawn'] as const).map((it) =>
@@ -327,6 +340,7 @@ export const StatusSchema = schemaOf<NodeStatus>()(
       capture: CaptureSchema,
       sync: Type.Optional(Type.Union([SyncSchema, Type.Null()])),
       routing: Type.Optional(Type.Union([RoutingSchema, Type.Null()])),
+      steering: Type.Optional(Type.Union([SteeringSchema, Type.Null()])),
       groups: Type.Array(GroupSchema),
       members: Type.Array(MemberSchema),
       routed: Type.Optional(

@@ -7,6 +7,7 @@ import { idle } from './idle.ts';
 import { large } from './large.ts';
 import { rate } from './rate.ts';
 import { routed } from './routed.ts';
+import { steering } from './steering.ts';
 import { takeover } from './takeover.ts';
 import { wrk } from './wrk.ts';
 
@@ -24,4 +25,4 @@ export const mainBenchmarks: readonly Benchmark[] = [
 ];
 
 /** In the order of the page. */
-export const benchmarks: readonly Benchmark[] = [...mainBenchmarks, takeover, routed];
+export const benchmarks: readonly Benchmark[] = [...mainBenchmarks, takeover, steering, routed];

@@ -31,7 +31,7 @@ const warmUps = {
   ],
   conntrackd: [{ ...busy, seconds: 1 }],
 };
-const load = { kind: 'run', host: plan.hostB, port: plan.echoPort, limitMs: 4_000 } as const;
+const load = { kind: 'run', hosts: [plan.hostB], port: plan.echoPort, limitMs: 4_000 } as const;
 /** The daemons replicate the last closes in this time. */
 const tailMs = 500;
 /** As in `deploy/firewall/sysctl.conf`. */
@@ -99,7 +99,7 @@ async function measure(side: Side, options: Options): Promise<Sample> {
 }
 
 /** Client and server exit with the lab. */
-async function startHosts({ topology: { hostA: a, hostB: b } }: Cluster): Promise<Client> {
+export async function startHosts({ topology: { hostA: a, hostB: b } }: Cluster): Promise<Client> {
   const client: Client = new AskedProcess('connections-process.js', [], a.name);
   await Traffic.open({ a, b }, { sessions: 0 });
   // At a lower priority than the daemons, client and server would mostly measure their own wait for a core.

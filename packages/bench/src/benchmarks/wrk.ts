@@ -34,23 +34,11 @@ export const wrk: Benchmark = {
 };
 
 async function measure(lab: Lab, side: Side, options: Options): Promise<Sample> {
-  const run = async (seconds: number): Promise<WrkReport> => {
-    const args = [
-      '-t1',
-      `-c${connections}`,
-      `-d${seconds}s`,
-      '-H',
-      'Connection: close',
-      `http://${plan.hostB}/`,
-    ];
-    const timeoutMs = 1000 * (seconds + 30);
-    return parseWrk(await lab.cluster.topology.hostA.exec('wrk', args, { timeoutMs }));
-  };
   await startNginx(lab);
   // conntrackd gets the same warm-up, because ports that are used again cost more.
-  await run(options['warm-up'] ?? 3);
+  await runWrk(lab, options['warm-up'] ?? 3);
   const { value, activeUs, standbyUs } = await lab.observe('wrk', () =>
-    run(options.seconds ?? measuredSeconds),
+    runWrk(lab, options.seconds ?? measuredSeconds),
   );
   lab.assertNoFailover();
   return {
@@ -61,8 +49,25 @@ async function measure(lab: Lab, side: Side, options: Options): Promise<Sample> 
   };
 }
 
+export async function runWrk(
+  lab: Lab,
+  seconds: number,
+  flags: readonly string[] = ['-t1'],
+): Promise<WrkReport> {
+  const args = [
+    ...flags,
+    `-c${connections}`,
+    `-d${seconds}s`,
+    '-H',
+    'Connection: close',
+    `http://${plan.hostB}/`,
+  ];
+  const timeoutMs = 1000 * (seconds + 30);
+  return parseWrk(await lab.cluster.topology.hostA.exec('wrk', args, { timeoutMs }));
+}
+
 /** It exits with the lab. */
-async function startNginx({ cluster: { directory, topology } }: Lab): Promise<void> {
+export async function startNginx({ cluster: { directory, topology } }: Lab): Promise<void> {
   const file = join(directory, 'nginx.conf');
   writeFileSync(
     file,
@@ -72,7 +77,7 @@ pid ${directory}/nginx.pid;
 events { worker_connections 4096; }
 http {
   access_log off;
-  server { listen ${plan.hostB}:80 backlog=4096; return 200 "ok"; }
+  server { listen 80 backlog=4096; return 200 "ok"; }
 }
 `,
   );

@@ -3,7 +3,8 @@ import { LatencyHistogram, type LatencySummary } from './latency.ts';
 
 /** Short TCP connections at an even rate. Each sends a byte, waits for the echo, and closes. */
 export interface ConnectionLoad {
-  readonly host: string;
+  /** They take turns. */
+  readonly hosts: readonly string[];
   readonly port: number;
   readonly perSecond: number;
   readonly count: number;
@@ -27,7 +28,8 @@ export async function runConnections(load: ConnectionLoad): Promise<ConnectionsR
   const startMs = performance.now();
   while (visits.length < load.count) {
     const due = Math.min(load.count, ((performance.now() - startMs) * load.perSecond) / 1000);
-    while (visits.length < due) visits.push(visit(load));
+    while (visits.length < due)
+      visits.push(visit(load.hosts[visits.length % load.hosts.length]!, load));
     await new Promise((resolve) => setTimeout(resolve, 1));
   }
   const all = await Promise.all(visits);
@@ -49,7 +51,7 @@ interface Visit {
   echoMs?: number;
 }
 
-function visit({ host, port, limitMs }: ConnectionLoad): Promise<Visit> {
+function visit(host: string, { port, limitMs }: ConnectionLoad): Promise<Visit> {
   const times: Visit = {};
   const startMs = performance.now();
   const socket = connect({ host, port }, () => {

@@ -86,6 +86,7 @@ function goalText(goal: Goal, ours: number, theirs: number, ratio: number): stri
     Number.isNaN(margin) ? text : `${text}: ${margin >= 0 ? 'reached' : '**missed**'}`;
   if (goal === 'conntrackd') return judged('≤ conntrackd', theirs - ours);
   if ('max' in goal) return judged(`≤ ${goal.max}`, goal.max - ours);
+  if ('min' in goal) return judged(`≥ ${goal.min}`, ours - goal.min);
   if ('ratioMax' in goal) return judged(`ratio ≤ ${goal.ratioMax}`, goal.ratioMax - ratio);
   return judged(`ratio ≥ ${goal.ratioMin}`, ratio - goal.ratioMin);
 }

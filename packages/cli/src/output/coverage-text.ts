@@ -44,11 +44,12 @@ export function explanationText({ matched, flows, unanswered }: Explanation): st
 }
 
 function explanationLines(explanation: FlowExplanation): string[] {
-  const { flow, survives, members, path, cause, remedy } = explanation;
+  const { flow, survives, members, path, owner, bucket, cause, remedy } = explanation;
   return [
     flowLine(flow),
     `  survives:  ${survives ? 'yes' : `${explanation.reason === 'firewalls-differ' ? 'uncertain' : 'no'}. ${cause}`}`,
     `  in kernel: ${members.join(', ') || 'none'}`,
+    ...(owner ? [`  owner:     ${owner} (bucket ${bucket})`] : []),
     ...(path ? [`  path:      ${pathText(path)}`] : []),
     ...(survives ? [] : [`  remedy:    ${remedy}`]),
   ];

@@ -93,6 +93,7 @@ function kernelSide(status: NodeStatus, paint: Paint): [string, string][] {
   return [
     ['vrrp', vrrpText(status, paint)],
     ...routingEntry(status),
+    ...steeringEntry(status),
     ['flows', flowsText(status.flows, status.flowsMax)],
     ['index', indexText(status)],
     ['capture', captureText(status)],
@@ -103,6 +104,13 @@ function kernelSide(status: NodeStatus, paint: Paint): [string, string][] {
 
 function routingEntry({ routing }: NodeStatus): [string, string][] {
   return routing ? [['routing', `the signal to the routing daemon is ${routing.announces}`]] : [];
+}
+
+function steeringEntry({ steering }: NodeStatus): [string, string][] {
+  if (!steering) return [];
+  if (steering.owners.every(({ buckets }) => buckets === 0)) return [['steering', 'no owners yet']];
+  const shares = steering.owners.map(({ id, share }) => `${id} ${Math.round(100 * share)} %`);
+  return [['steering', `${shares.join(', ')} of ${steering.buckets} buckets`]];
 }
 
 function syncEntry({ sync }: NodeStatus, paint: Paint): [string, string][] {

@@ -141,7 +141,10 @@ export class MemberComparison implements Comparison {
   }
 
   async #compare(status: NodeStatus): Promise<void> {
-    const { node, active, routed } = status;
+    const { node, active } = status;
+    // With steering, one firewall assigns all NAT ports towards a host.
+    const routed =
+      status.routed && this.#dependencies.member.dependencies.state.steering.members.length === 0;
     const { profile, digest, clockMs } = this.#own;
     const { known, overdue } = this.#peers;
     const peers = [...known].filter(([id]) => this.#announced.get(id));

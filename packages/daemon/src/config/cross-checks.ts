@@ -6,6 +6,7 @@ import { type Endpoint, endpointOf } from './net-fields.ts';
 import { checkOwnPaths } from './own-paths.ts';
 import { reportRepeats } from './repeats.ts';
 import { checkReplication } from './replication-options.ts';
+import { checkSteering } from './steering-options.ts';
 import { bareAddresses, placementText } from './virtual-address.ts';
 import { checkVrrp } from './vrrp-checks.ts';
 
@@ -19,7 +20,14 @@ export function checkAcrossKeys(draft: DraftConfig, faults: Faults): void {
   checkVrrp(draft, faults);
   checkOwnPaths(draft, faults);
   checkReplication(draft.replication, faults);
-  if (draft.replication?.asymmetric && draft.kernel?.tcpWindowTracking === 'strict') {
+  checkSteering(draft.steering ?? {}, faults);
+  if (draft.steering && draft.kernel?.tcpWindowTracking === 'strict') {
+    faults.add(
+      ['kernel', 'tcpWindowTracking'],
+      'is strict, but steering moves flows between firewalls',
+      'liberal',
+    );
+  } else if (draft.replication?.asymmetric && draft.kernel?.tcpWindowTracking === 'strict') {
     const problem = 'is strict, but with replication.asymmetric a kernel sees only one direction';
     faults.add(['kernel', 'tcpWindowTracking'], problem, 'liberal');
   }

@@ -7,6 +7,7 @@ import { kernelFields } from './kernel-options.ts';
 import { logFields, nodeFields, peersFields } from './node-options.ts';
 import { replicationFields } from './replication-options.ts';
 import { routingFields } from './routing-options.ts';
+import { steeringFields } from './steering-options.ts';
 import { vrrpFields } from './vrrp-options.ts';
 
 /** The sections of the file, in the order of the reference. */
@@ -22,6 +23,10 @@ export const configFields = {
   routing: optional(
     'BIRD or FRR; with this section raftwalld signals its state to a [routing daemon](../operations/routing-daemons.md).',
     mapping(routingFields),
+  ),
+  steering: optional(
+    'Active-active; with this section the firewalls [steer](../operations/steering.md) both directions of a flow to one of them.',
+    mapping(steeringFields),
   ),
   capture: defaulted('Which flows are replicated, and when.', mapping(captureFields), {}),
   replication: defaulted(

@@ -6,6 +6,7 @@ import type { KernelOptions } from './kernel-options.ts';
 import type { LogOptions, NodeOptions, PeersOptions } from './node-options.ts';
 import type { ReplicationConfig } from './replication-options.ts';
 import type { RoutingOptions } from './routing-options.ts';
+import type { SteeringOptions } from './steering-options.ts';
 import type { VrrpOptions } from './vrrp-options.ts';
 
 export type { ApiOptions, ApiTlsFiles } from './api-options.ts';
@@ -45,6 +46,8 @@ export interface DaemonConfig {
   readonly vrrp: VrrpOptions | null;
   /** Null or absent: no routing daemon follows this node. */
   readonly routing?: RoutingOptions | null;
+  /** Null or absent: packets stay on the firewall that they reach. */
+  readonly steering?: SteeringOptions | null;
   readonly capture: CaptureOptions;
   /** Every flow is `async` when absent. */
   readonly replication?: ReplicationConfig;

@@ -13,6 +13,7 @@ export function warningsOf(config: DaemonConfig): string[] {
     ...groupWarnings(config),
     ...filterWarnings(config),
     ...hiddenRuleWarnings(config.replication?.rules ?? []),
+    ...steeringWarnings(config),
     ...timerWarnings(config),
     ...shadowWarnings(config),
     ...fileWarnings(config),
@@ -32,6 +33,19 @@ function voterWarnings({ cluster, node, peers }: DaemonConfig): string[] {
     );
   }
   return warnings;
+}
+
+function steeringWarnings({ steering, replication }: DaemonConfig): string[] {
+  if (!steering || !replication) return [];
+  const modes = [replication.default, ...replication.rules.map(({ mode }) => mode)];
+  return [
+    ...(modes.includes('delayed')
+      ? ['the replication mode delayed acts as async with steering']
+      : []),
+    ...(replication.asymmetric
+      ? ['replication.asymmetric only slows steering down: remove it when all firewalls steer']
+      : []),
+  ];
 }
 
 function witnessWarnings({ cluster, node, vrrp }: DaemonConfig): string[] {

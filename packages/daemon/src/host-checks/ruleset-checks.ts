@@ -90,7 +90,7 @@ const unmovable: readonly Unmovable[] = [
   },
 ];
 
-const ownTable = new RegExp(`^table inet (?:${OWN_TABLES.join('|')}) \\{$.*?^\\}$`, 'gms');
+const ownTable = new RegExp(`^table \\w+ (?:${OWN_TABLES.join('|')}) \\{$.*?^\\}$`, 'gms');
 
 /** What the tools print, in one text, without raftwalld's own rules. */
 async function rulesetText(host: Host): Promise<string | null> {

@@ -50,7 +50,7 @@ function connectionText({
 }
 
 /** What passes each firewall, unless only active nodes forward. */
-export function trafficTable({ routed, members }: NodeStatus): HTMLElement[] {
+export function trafficTable({ routed, members, steering }: NodeStatus): HTMLElement[] {
   if (!routed) return [];
   const count = (label: string, value: number | undefined): HTMLTableCellElement =>
     element(
@@ -58,6 +58,7 @@ export function trafficTable({ routed, members }: NodeStatus): HTMLElement[] {
       { 'data-label': label, class: 'number' },
       value === undefined ? '–' : countText(value),
     );
+  const shares = steering ? ['Steering share, %'] : [];
   const firewalls = members.filter(({ witness }) => !witness);
   const rows = firewalls.map(({ id, traffic }) =>
     row(
@@ -69,9 +70,12 @@ export function trafficTable({ routed, members }: NodeStatus): HTMLElement[] {
       ),
       count('Packets/s', traffic?.packetsPerSecond),
       count('TCP flows', traffic?.tcpFlows),
+      ...shares.map((name) =>
+        count(name, Math.round(100 * (steering?.owners.find((it) => it.id === id)?.share ?? 0))),
+      ),
     ),
   );
-  const head = ['Firewall', 'Forwards', 'Packets/s', 'TCP flows'].map((name, at) =>
+  const head = ['Firewall', 'Forwards', 'Packets/s', 'TCP flows', ...shares].map((name, at) =>
     element('th', { scope: 'col', class: at < 2 ? '' : 'number' }, name),
   );
   return [labelledTable('Traffic by firewall', head, rows)];

@@ -6,6 +6,7 @@ import { type Namespace, NamespaceSet } from '../namespace.ts';
 import { waitFor } from '../wait.ts';
 import { nextHops, startRouter } from './router.ts';
 import { type RoutingConfig, startRoutingDaemon } from './routing-daemon.ts';
+import { steeredInterfaces } from './steering.ts';
 
 /** The addresses of `deploy/routing`. The NAT addresses are in the inside prefixes. */
 export const routedPlan = {
@@ -34,12 +35,21 @@ export interface RoutedSiteOptions {
   readonly snat: boolean;
   /** Whether keepalived chooses the active node. Default false. */
   readonly vrrp?: boolean;
+  /** `steering` and one plain SNAT rule, in place of `replication.asymmetric` and port ranges. Default false. */
+  readonly steering?: boolean;
 }
 
 /** The flows that have reached a firewall in each direction, named by their ports before NAT. */
 export type Paths = Readonly<Record<'out' | 'back', ReadonlySet<string>>>;
 
 const { inside, outside } = routedPlan;
+const PLAIN_SNAT = `table inet plain {
+  chain out {
+    type nat hook postrouting priority 100;
+    oifname eth0 ip saddr ${inside.prefixes[0]} snat ip to ${routedPlan.nat[0]}
+    oifname eth0 ip6 saddr ${inside.prefixes[1]} snat ip6 to ${routedPlan.nat[1]}
+  }
+}`;
 const PATH_RECORDER = `table inet paths {
   set out { type inet_service . inet_service; flags dynamic; }
   set back { type inet_service . inet_service; flags dynamic; }
@@ -66,14 +76,18 @@ export class RoutedSite {
   }
 
   /** What the cluster of such a site is created with. Its rules drop INVALID packets, and pick up no TCP connection. */
-  static clusterOptions({ firewalls, config, vrrp }: RoutedSiteOptions): ClusterOptions {
+  static clusterOptions({ firewalls, config, vrrp, steering }: RoutedSiteOptions): ClusterOptions {
     const udp = ['-A FORWARD -i eth1 -p udp -m state --state NEW,ESTABLISHED -j ACCEPT'];
     const routing = { routers: [inside.loopback, outside.loopback] };
     return {
       firewalls,
       rules: { ipv6: true, extra: udp, extra6: udp },
-      replicationModes: { asymmetric: config.endsWith('ecmp') },
-      sections: vrrp ? { routing } : { routing, vrrp: undefined },
+      replicationModes: { asymmetric: config.endsWith('ecmp') && !steering },
+      sections: {
+        routing,
+        ...(steering && { steering: steeredInterfaces }),
+        ...(!vrrp && { vrrp: undefined }),
+      },
     };
   }
 
@@ -153,7 +167,9 @@ export class RoutedSite {
 
   async #addNat({ namespace, raftwall, id }: Firewall): Promise<void> {
     const sources = inside.prefixes.flatMap((prefix) => ['--source', prefix]);
-    const input = await raftwall.command(['nat-rules', 'eth0', ...routedPlan.nat, ...sources]);
+    const input = this.#options.steering
+      ? PLAIN_SNAT
+      : await raftwall.command(['nat-rules', 'eth0', ...routedPlan.nat, ...sources]);
     this.#natRules.set(id, input);
     await namespace.exec('nft', ['-f', '-'], { input });
   }

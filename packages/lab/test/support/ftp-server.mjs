@@ -25,7 +25,7 @@ const server = createServer((control) => {
       say(`200 ${target.host}:${target.port}`);
     } else if (verb === 'RETR' && target !== null) {
       say('150 opening');
-      send(target, `content of ${argument}`, say);
+      send({ ...target, localAddress: control.localAddress }, `content of ${argument}`, say);
     } else say('502 not known');
   });
   say('220 ready');

@@ -109,6 +109,10 @@ export class AddressMonitor {
     return [...this.#addresses.values()];
   }
 
+  links(): readonly Link[] {
+    return [...this.#links.values()];
+  }
+
   /** Whether an interface is up and has a carrier; false when there is none of that name. */
   isLinkUp(interfaceName: string): boolean {
     for (const link of this.#links.values()) {

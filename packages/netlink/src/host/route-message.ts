@@ -1,6 +1,6 @@
 import { AF_INET, AF_INET6 } from '../constants.ts';
 import type { DatagramSource } from '../socket/datagram-source.ts';
-import { formatAddress } from '../socket/ip-address.ts';
+import { formatAddress, macText } from '../socket/ip-address.ts';
 import type { MessageWriter } from '../socket/message-writer.ts';
 import {
   MESSAGE_HEADER_BYTES,
@@ -19,8 +19,12 @@ export const RTM_NEWLINK = 16;
 const RTM_DELLINK = 17;
 export const RTM_NEWADDR = 20;
 export const RTM_DELADDR = 21;
+export const RTM_GETROUTE = 26;
+export const RTA_DST = 1;
 export const RouteGroup = { link: 1, ipv4Address: 5, ipv6Address: 9 } as const;
 
+const ARPHRD_ETHER = 1;
+const IFLA_ADDRESS = 1;
 export const IFLA_IFNAME = 3;
 const IFLA_LINK = 5;
 const IFLA_LINK_NETNSID = 37;
@@ -54,6 +58,8 @@ export type RouteMessage =
       readonly hasNeighbors: boolean;
       /** The interface that a macvlan or VLAN is on; 0 for none. */
       readonly parentIndex: number;
+      /** null unless it is an Ethernet interface. */
+      readonly mac: string | null;
     }
   | {
       readonly kind: 'address';
@@ -137,11 +143,13 @@ function decodeLink(
   const flags = view.getUint32(at + 8, true);
   const isParentHere = attribute(view, at + LINK_HEADER_BYTES, end, IFLA_LINK_NETNSID) === null;
   const parent = isParentHere ? attribute(view, at + LINK_HEADER_BYTES, end, IFLA_LINK) : null;
+  const mac = attribute(view, at + LINK_HEADER_BYTES, end, IFLA_ADDRESS);
   return {
     kind: 'link',
     removed,
     index: view.getInt32(at + 4, true),
     name: text(name),
+    mac: mac !== null && view.getUint16(at + 2, true) === ARPHRD_ETHER ? macText(mac) : null,
     up: (flags & IFF_UP) !== 0 && (flags & IFF_LOWER_UP) !== 0,
     hasNeighbors: (flags & (IFF_LOOPBACK | IFF_NOARP)) === 0,
     parentIndex:

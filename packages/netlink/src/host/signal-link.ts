@@ -18,16 +18,16 @@ import {
   IFA_LOCAL,
   IFF_UP,
   IFLA_IFNAME,
+  RTA_DST,
   RTM_DELADDR,
   RTM_GETLINK,
+  RTM_GETROUTE,
   RTM_NEWADDR,
   RTM_NEWLINK,
 } from './route-message.ts';
 
 // linux/rtnetlink.h, if_link.h and if_addr.h.
-const RTM_GETROUTE = 26;
 const RTM_F_FIB_MATCH = 0x2000;
-const RTA_DST = 1;
 const NLM_F_REPLACE = 0x100;
 const IFLA_LINKINFO = 18;
 const IFLA_INFO_KIND = 1;

@@ -27,15 +27,16 @@ export const Message = {
   getGeneration: 16,
 } as const;
 
-/** Writes a request for the family inet. More attributes may follow; `end` the message again after them. */
+/** Writes a request. More attributes may follow; `end` the message again after them. */
 export function writeRequest(
   writer: MessageWriter,
   message: number,
   attributes: Attributes,
   flags: number,
+  family: number = NFPROTO_INET,
 ): void {
   writer.begin((SUBSYSTEM_NFTABLES << 8) | message, NLM_F_REQUEST | flags, 0);
-  writeFamilyHeader(writer, NFPROTO_INET, 0);
+  writeFamilyHeader(writer, family, 0);
   writeAttributes(writer, attributes);
   writer.end();
 }
@@ -59,11 +60,11 @@ export async function transact(
   return firstRefusal(socket);
 }
 
-/** Deletes an nftables table of the family inet. @returns whether it existed @throws {NetlinkError} If the kernel refuses. */
-export async function deleteInetTable(name: string): Promise<boolean> {
+/** Deletes an nftables table. @returns whether it existed @throws {NetlinkError} If the kernel refuses. */
+export async function deleteTable(name: string, family: number = NFPROTO_INET): Promise<boolean> {
   const socket = new NetlinkSocket({ protocol: NETLINK_NETFILTER });
   const writer = new MessageWriter();
-  const write = (): void => writeRequest(writer, Message.deleteTable, [name], 0);
+  const write = (): void => writeRequest(writer, Message.deleteTable, [name], 0, family);
   const errno = await transact(socket, writer, write).finally(() => socket.close());
   // EOPNOTSUPP: the kernel has no nftables.
   if (errno === constants.errno.ENOENT || errno === constants.errno.EOPNOTSUPP) return false;

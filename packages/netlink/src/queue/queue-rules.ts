@@ -1,17 +1,12 @@
 import { constants } from 'node:os';
-import { AF_INET, OWN_TABLE } from '../constants.ts';
+import { AF_INET, NFPROTO_INET, OWN_TABLE } from '../constants.ts';
 import { NetlinkError } from '../errors.ts';
 import { LoopbackSocket } from '../socket/loopback-socket.ts';
 import { MessageWriter } from '../socket/message-writer.ts';
 import { withNamespace } from '../socket/namespace.ts';
-import {
-  NETLINK_NETFILTER,
-  NLM_F_CREATE,
-  NLM_F_DUMP,
-  SUBSYSTEM_NFTABLES,
-} from '../socket/netlink-protocol.ts';
+import { NETLINK_NETFILTER, NLM_F_CREATE } from '../socket/netlink-protocol.ts';
 import { NetlinkSocket } from '../socket/netlink-socket.ts';
-import { answersOf, firstRefusal } from '../socket/nfnetlink.ts';
+import { firstRefusal } from '../socket/nfnetlink.ts';
 import { arrivalChains, arrivalSets } from './arrival-ruleset.ts';
 import * as nft from './nft-expressions.ts';
 import { Message, transact, writeRequest } from './nft-transaction.ts';
@@ -24,11 +19,10 @@ import {
   queueChains,
   queueSets,
 } from './queue-ruleset.ts';
+import { TableCheck } from './table-check.ts';
 
 // linux/netlink.h and linux/netfilter/nf_tables.h.
 const NLM_F_APPEND = 0x800;
-/** After the netlink header, the nfgenmsg and the header of NFTA_GEN_ID. */
-const GENERATION_OFFSET = 24;
 const NF_ACCEPT = 1;
 const NFTA_RULE_EXPRESSIONS = 4;
 const NFTA_RULE_USERDATA = 7;
@@ -67,11 +61,10 @@ export class QueueRules {
   readonly #options: QueueRulesOptions;
   readonly #socket: NetlinkSocket;
   readonly #heartbeat: LoopbackSocket;
+  readonly #check: TableCheck;
   readonly #writer = new MessageWriter();
   #ruleCount = 0;
   #hasStatement = true;
-  /** The ruleset's generation when the table last had all its rules. */
-  #completeAt: number | null = null;
 
   /** @throws {NetlinkError} If there is no netlink socket, or the loopback interface is down. */
   constructor(options: QueueRulesOptions) {
@@ -82,6 +75,7 @@ export class QueueRules {
       this.#heartbeat.connect(this.#heartbeat.port);
       const sendBufferBytes = SEND_BUFFER_BYTES;
       this.#socket = new NetlinkSocket({ protocol: NETLINK_NETFILTER, namespace, sendBufferBytes });
+      this.#check = new TableCheck(OWN_TABLE, [NFPROTO_INET], namespace);
     } catch (error) {
       this.#heartbeat.close();
       throw error;
@@ -125,7 +119,8 @@ export class QueueRules {
     const key = [[nft.hostU32(0)]];
     this.#add(Message.getElements, [OWN_TABLE, aliveSet.name, [key]], 0);
     this.#socket.send(this.#writer.bytes, this.#writer.length);
-    return firstRefusal(this.#socket) === 0 && isDropped && this.#isComplete();
+    // The heartbeat passes only one chain.
+    return firstRefusal(this.#socket) === 0 && isDropped && this.#check.has(this.#ruleCount, STAMP);
   }
 
   /** The kernel drops the packets that are still queued. */
@@ -136,40 +131,7 @@ export class QueueRules {
   close(): void {
     this.#heartbeat.close();
     this.#socket.close();
-  }
-
-  /** The heartbeat passes only one chain. The rules of all chains are counted after each change of any ruleset. */
-  #isComplete(): boolean {
-    const generation = this.#generation();
-    if (generation !== null && generation === this.#completeAt) return true;
-    let count = 0;
-    let isStamped = true;
-    for (const answer of this.#ask(Message.getRules, [OWN_TABLE], NLM_F_DUMP)) {
-      if (!isOfType(answer, Message.newRule)) continue;
-      count += 1;
-      isStamped &&= answer.includes(STAMP);
-    }
-    // A change during the dump spoils the count. The next heartbeat counts again.
-    if (generation !== this.#generation()) return true;
-    const isComplete = isStamped && count === this.#ruleCount;
-    if (isComplete) this.#completeAt = generation;
-    return isComplete;
-  }
-
-  #generation(): number | null {
-    let generation: number | null = null;
-    for (const answer of this.#ask(Message.getGeneration, [], 0)) {
-      if (isOfType(answer, Message.newGeneration))
-        generation = answer.readUInt32BE(GENERATION_OFFSET);
-    }
-    return generation;
-  }
-
-  #ask(message: number, attributes: nft.Attributes, flags: number): Iterable<Buffer> {
-    this.#writer.clear();
-    this.#add(message, attributes, flags);
-    this.#socket.send(this.#writer.bytes, this.#writer.length);
-    return answersOf(this.#socket);
+    this.#check.close();
   }
 
   #load(replaced: 'table' | 'rules'): Promise<number> {
@@ -236,8 +198,4 @@ export class QueueRules {
   #add(message: number, attributes: nft.Attributes, flags: number = NLM_F_CREATE): void {
     writeRequest(this.#writer, message, attributes, flags);
   }
-}
-
-function isOfType(answer: Buffer, message: number): boolean {
-  return answer.readUInt16LE(4) === ((SUBSYSTEM_NFTABLES << 8) | message);
 }

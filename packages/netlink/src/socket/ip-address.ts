@@ -11,3 +11,7 @@ export function formatAddress(family: number, bytes: Uint8Array): string {
   const address = new ipaddr.IPv6(Array.from({ length: 16 }, (_, index) => bytes[index] ?? 0));
   return address.isIPv4MappedAddress() ? `::ffff:${address.toIPv4Address()}` : address.toString();
 }
+
+export function macText(bytes: Uint8Array): string {
+  return Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join(':');
+}

@@ -11,6 +11,7 @@ import type { ReplicatorCounters } from '../metrics.ts';
 import type { VrrpMode } from '../options.ts';
 import type { Consensus } from '../ports.ts';
 import type { ProofParts } from '../proof-parts.ts';
+import type { Steering } from '../steering/steering.ts';
 import type { EventLog } from '../views/event-log.ts';
 import type { Problem } from '../views/health.ts';
 import type { LocalGroupStatus, MemberTraffic, NodeStatus } from '../views/status.ts';
@@ -37,6 +38,7 @@ export interface KernelSide
     | 'capture'
     | 'sync'
     | 'routing'
+    | 'steering'
     | 'kernel'
   > {
   /** Its part in each traffic group, by name; none on a witness. */
@@ -58,7 +60,10 @@ export interface AdministeredNode extends TableNode {
   readonly isBarred: boolean;
   readonly parts: {
     readonly consensus: Consensus;
-    readonly firewall?: { readonly proof: ProofParts } | null;
+    readonly firewall?: {
+      readonly proof: ProofParts;
+      readonly context?: { readonly steering: Steering | null };
+    } | null;
     readonly verification: Verification;
     readonly survey: Survey;
     readonly questions: Questions;

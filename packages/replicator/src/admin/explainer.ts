@@ -93,7 +93,8 @@ export class Explainer {
         reason ?? shortfall(standbys, holders),
         difference,
       );
-      return isRouted ? { ...it, path: pathOf(holders, seenBy) } : it;
+      const steered = this.#node.parts.firewall?.context?.steering?.ownerOf(flow);
+      return isRouted ? { ...it, ...steered, path: pathOf(holders, seenBy) } : it;
     });
     return {
       matched: matches.reduce((sum, { count }) => sum + count, 0),

@@ -3,6 +3,7 @@ import type { Firewall } from '../firewall.ts';
 import type { TrafficGroup } from '../group.ts';
 import type { KernelStatus, LocalGroupStatus, SyncStatus, VrrpStatus } from '../views/status.ts';
 import type { KernelSide } from './administered-node.ts';
+import { steeringStatusOf } from './steering-report.ts';
 import { trafficReportOf } from './traffic-report.ts';
 
 interface StatusParts {
@@ -25,6 +26,7 @@ export function kernelSideOf(
     name: group.name,
     local: localStatus(group, mode),
   }));
+  const steering = parts.firewall?.context.steering ?? null;
   const unready = groups.find(({ local }) => !local.ready);
   const reason = unready === undefined ? null : whyNot(unready, groups.length);
   return {
@@ -36,6 +38,7 @@ export function kernelSideOf(
     capture: groups[0]?.local.capture ?? noCapture,
     sync: syncStatus(parts.firewall),
     routing: parts.firewall?.context.routeSink?.status ?? null,
+    steering: steering && steeringStatusOf(steering),
     kernel: kernelStatus(parts),
     locals: new Map(groups.map(({ name, local }) => [name, local])),
     packets: parts.firewall && trafficReportOf(parts.firewall),

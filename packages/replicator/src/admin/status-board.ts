@@ -151,7 +151,8 @@ export class StatusBoard {
     return {
       ...status,
       health,
-      routed: forwardingStandbys(status).length > 0 || this.#own?.asymmetric === true,
+      routed:
+        forwardingStandbys(status).length > 0 || Boolean(status.steering ?? this.#own?.asymmetric),
       ...(lacksStandby ? { coverage: { ...coverage, share: 0, hasStandby: false } } : {}),
       ...(waitsForQuorum ? { notReadyReason: quorumText(members) } : {}),
     };

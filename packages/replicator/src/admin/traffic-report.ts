@@ -2,16 +2,23 @@ import type { Firewall } from '../firewall.ts';
 import { problem } from '../health/problems.ts';
 import type { Problem } from '../views/health.ts';
 import type { TrafficReport } from './administered-node.ts';
+import { steeringProblems } from './steering-report.ts';
 
 /** What a firewall reports of the packets that pass it. */
 export function trafficReportOf(firewall: Firewall): TrafficReport {
   const { forwards, packetsPerSecond } = firewall.meter;
   const flows = firewall.groups.reduce((sum, { parts }) => sum + parts.carried.tcpFlows, 0);
   const asymmetric = firewall.options.replication?.asymmetric ?? false;
+  const { steering } = firewall.context;
+  const problems = steering
+    ? steeringProblems(firewall.options.node, steering)
+    : asymmetric
+      ? []
+      : asymmetryProblems(firewall);
   return {
     traffic: { forwards, packetsPerSecond, tcpFlows: forwards ? flows : 0 },
     asymmetric,
-    problems: asymmetric ? [] : asymmetryProblems(firewall),
+    problems,
   };
 }
 

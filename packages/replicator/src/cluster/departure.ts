@@ -3,6 +3,8 @@ import { RefusalError } from '../errors.ts';
 import type { ActivityOptions } from '../options.ts';
 import { heirs } from '../role/heirs.ts';
 import type { ModePolicy } from '../role/modes/policy.ts';
+import { probeMs } from '../steering/paths.ts';
+import type { Steering } from '../steering/steering.ts';
 import { pause, until } from '../until.ts';
 import type { MovingGroup, Preparation } from './preparation.ts';
 import type { RouteAnnouncer } from './route-announcer.ts';
@@ -17,6 +19,9 @@ export interface DepartureDependencies extends NodeContext {
   readonly preparation: Pick<Preparation, 'run'>;
   /** null without a routing daemon. */
   readonly routes: RouteAnnouncer | null;
+  readonly steering: Steering | null;
+  /** Whether a standby's kernel has changes that the log lacks. */
+  readonly hasUnreported: () => boolean;
   /** Has the kernel's events delivered without delay. */
   readonly hurry: () => void;
 }
@@ -44,7 +49,7 @@ export class Departure {
     if (consensus.isGuest) return this.#leaveWithoutStorage();
     await this.#until(() => !this.#isSuccessorComing, leaveMs);
     // The last firewall keeps the traffic, because only its kernel stays up to date.
-    if (routes && this.#hasSuccessor()) await routes.withdraw('exit');
+    if (this.#isRouted && this.#hasSuccessor()) await this.#withdraw('exit');
     await this.#moveLeaseFirst(await this.#prepareSuccessors());
     this.#dispatch('yield');
     // A node that is about to become active waits too: no other node knows its new flows.
@@ -63,17 +68,21 @@ export class Departure {
    * @throws {RefusalError} If no node could take over, or none did. Then nothing has changed.
    */
   async drain(): Promise<void> {
-    const { groups, consensus, routes } = this.#dependencies;
+    const { groups, consensus, routes, steering } = this.#dependencies;
     const { leaveMs } = this.#options;
     const undrains = this.#undrains;
     if (this.#isSuccessorComing) await this.#until(() => !this.#isSuccessorComing, leaveMs);
     const active = (): MovingGroup | undefined => groups.find(({ isActive }) => isActive);
-    const carries = active() !== undefined || routes?.attractsTraffic;
+    const carries = active() !== undefined || routes?.attractsTraffic || steering?.isOwner;
     if (carries && !(consensus.status().quorum && this.#hasSuccessor())) {
       throw new RefusalError('not-ready', 'no other member in contact is ready to take over');
     }
     this.#begin();
-    if (routes && undrains === this.#undrains) await routes.withdraw('drain');
+    if (this.#isRouted && undrains === this.#undrains) await this.#withdraw('drain');
+    if (steering?.isOwner && undrains === this.#undrains) {
+      this.undrain();
+      throw new RefusalError('transfer-failed', 'no other firewall has taken the buckets in time');
+    }
     await this.#moveLeaseFirst(await this.#prepareSuccessors());
     if (undrains !== this.#undrains) {
       throw new RefusalError('transfer-failed', 'the drain was taken back before it began');
@@ -93,6 +102,25 @@ export class Departure {
     this.#undrains += 1;
     this.#dispatch('undrain');
     this.#dependencies.routes?.undrain();
+    this.#dependencies.steering?.undrain();
+  }
+
+  get #isRouted(): boolean {
+    return (this.#dependencies.routes ?? this.#dependencies.steering) !== null;
+  }
+
+  #withdraw(reason: 'drain' | 'exit'): Promise<unknown> {
+    return Promise.all([this.#dependencies.routes?.withdraw(reason), this.#giveBuckets(reason)]);
+  }
+
+  async #giveBuckets(reason: 'drain' | 'exit'): Promise<void> {
+    const { steering, clock, hasUnreported } = this.#dependencies;
+    const { leaveMs, settleMs } = this.#options;
+    steering?.withdraw(reason);
+    if (!steering?.isOwner || !(await this.#until(() => !steering.isOwner, leaveMs))) return;
+    // A firewall that is cut off from the log gets the map with the next hello.
+    await pause(clock, 2 * probeMs);
+    await this.#until(() => !hasUnreported(), settleMs);
   }
 
   #begin(): void {
@@ -149,9 +177,9 @@ export class Departure {
 
   /** Where only the leader may have the VIPs, the next leader must be eligible before this one is not. Without VRRP, nothing else makes another node active. */
   async #moveLeaseFirst(isPrepared: boolean): Promise<void> {
-    const { policy, groups, clock, consensus, routes } = this.#dependencies;
+    const { policy, groups, clock, consensus } = this.#dependencies;
     const { settleMs, leaveMs, handoverGraceMs } = this.#options;
-    if (!policy.needsLease && (policy.movesVips || routes === null)) return;
+    if (!policy.needsLease && (policy.movesVips || !this.#isRouted)) return;
     // The next leader activates within milliseconds, and later batches are refused.
     if (isPrepared) await this.#untilTwice(() => groups.every(isSettled), settleMs);
     // One transfer may fail on a busy machine.
@@ -189,7 +217,7 @@ export class Departure {
   /** This node applies nothing, so it never sees the next activation. It waits until VRRP has moved and the leader has its batches. */
   async #leaveWithoutStorage(): Promise<void> {
     if (this.#others('ready').length === 0) return;
-    const moved = this.#dependencies.routes?.withdraw('exit');
+    const moved = this.#withdraw('exit');
     const carries = (group: MovingGroup): boolean =>
       group.isActive && (group.activity.state === 'MASTER' || !isSettled(group));
     await this.#untilTwice(() => !this.#dependencies.groups.some(carries), this.#options.leaveMs);
@@ -206,8 +234,8 @@ export class Departure {
 
   /** The reachable members that VRRP or the routers could choose, and that are ready, or have been in sync. */
   #others(quality: 'ready' | 'level'): readonly string[] {
-    const { consensus, state, policy, routes } = this.#dependencies;
-    if (!policy.movesVips && routes === null) return [];
+    const { consensus, state, policy } = this.#dependencies;
+    if (!policy.movesVips && !this.#isRouted) return [];
     const { members } = consensus.status();
     const ids = members.flatMap(({ id, reachable }) => (reachable ? id : []));
     return ids.filter((id) => id !== this.#options.node && state.member(id)?.[quality]);

@@ -3,13 +3,14 @@ import { differenceKinds } from './difference-kinds.ts';
 import { harmKinds } from './harm-kinds.ts';
 import { hostKinds } from './host-kinds.ts';
 import type { ProblemKind } from './problem-kind.ts';
+import { steeringKinds } from './steering-kinds.ts';
 
 const rejoin =
   'run `systemctl stop raftwalld` and `raftwall reset --yes` there, and follow the steps that it prints';
 const renew =
   'Check the clocks. With peers.tls.caKey, raftwalld renews its own certificate: fix the error "Could not renew" in its log, and run `systemctl reload raftwalld`. Otherwise replace the file; that needs no restart.';
 const allowAsymmetry =
-  'Set `replication.asymmetric: true` and run `systemctl restart raftwalld` on every firewall, one at a time.';
+  'Set `replication.asymmetric: true` and run `systemctl restart raftwalld` on every firewall, one at a time. Where the firewalls share their segments, add the section steering instead.';
 
 const members = {
   'no-quorum': {
@@ -361,6 +362,7 @@ export type HealthCode = keyof (typeof members &
   typeof differenceKinds &
   typeof flows &
   typeof files &
+  typeof steeringKinds &
   typeof harmKinds &
   typeof hostKinds);
 
@@ -370,6 +372,7 @@ export const problemKinds: Readonly<Record<HealthCode, ProblemKind>> = {
   ...differenceKinds,
   ...flows,
   ...files,
+  ...steeringKinds,
   ...harmKinds,
   ...hostKinds,
 };

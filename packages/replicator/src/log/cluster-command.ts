@@ -1,5 +1,6 @@
 import { CommandKind } from './command-kind.ts';
 import type { FieldReader } from './field-reader.ts';
+import { readSteeringMap, type SteeringMap, steeringFieldsOf } from './steering-map.ts';
 import type { TokenRecord } from './token-table.ts';
 
 /** Every member is to say how its machine is set up (rule K15). */
@@ -60,6 +61,11 @@ interface TokenCommand {
   readonly record: TokenRecord;
 }
 
+interface SteeringCommand {
+  readonly kind: typeof CommandKind.steering;
+  readonly map: SteeringMap;
+}
+
 /** What members say to one another about their cluster. */
 export type ClusterCommand =
   | SurveyCommand
@@ -68,7 +74,8 @@ export type ClusterCommand =
   | ProgressCommand
   | QuestionCommand
   | AnswerCommand
-  | TokenCommand;
+  | TokenCommand
+  | SteeringCommand;
 
 /** The fields of the command's array, behind version and kind. */
 export function clusterFieldsOf(command: ClusterCommand): readonly unknown[] {
@@ -90,6 +97,8 @@ export function clusterFieldsOf(command: ClusterCommand): readonly unknown[] {
       return [command.request, command.topic, command.nodes, command.body];
     case CommandKind.answer:
       return [command.request, command.node, command.body];
+    case CommandKind.steering:
+      return steeringFieldsOf(command.map);
     case CommandKind.token: {
       const { type, name, version, details } = command.record;
       return [type, name, version, details];
@@ -148,6 +157,8 @@ export function clusterCommandOf(kind: number, read: FieldReader): ClusterComman
           details: read.text('details'),
         },
       };
+    case CommandKind.steering:
+      return { kind, map: readSteeringMap(read) };
     default:
       return null;
   }

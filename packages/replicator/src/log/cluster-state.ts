@@ -14,6 +14,8 @@ import type {
   MemberCommand,
   ReleaseCommand,
 } from './command.ts';
+import { FieldReader } from './field-reader.ts';
+import { noSteering, readSteeringMap, type SteeringMap, steeringFieldsOf } from './steering-map.ts';
 import { type TokenRecord, TokenTable } from './token-table.ts';
 
 const stateVersion = 1;
@@ -103,6 +105,7 @@ export class ClusterState {
   #flowsMax = flowsMaxDefault;
   #featureLevel = 0;
   #generation = 0;
+  #steering = noSteering;
   #config: ClusterConfig | null = null;
 
   /** How many flows capture may let into the table (rule T3). */
@@ -118,6 +121,10 @@ export class ClusterState {
   /** Raft's members as committed here, so that the log may be cut behind the entry that says so; null before any change. */
   get config(): ClusterConfig | null {
     return this.#config;
+  }
+
+  get steering(): SteeringMap {
+    return this.#steering;
   }
 
   group(name: string): GroupState {
@@ -249,6 +256,12 @@ export class ClusterState {
     return accepted;
   }
 
+  steer(map: SteeringMap): Outcome {
+    if (map.revision !== this.#steering.revision + 1) return refused('epoch-moved');
+    this.#steering = map;
+    return accepted;
+  }
+
   /** It never falls again. */
   raiseFeatureLevel({ level }: FeatureCommand): Outcome {
     if (level <= this.#featureLevel) return duplicate;
@@ -306,6 +319,7 @@ export class ClusterState {
     this.#featureLevel = other.#featureLevel;
     this.#generation = other.#generation;
     this.#config = other.#config;
+    this.#steering = other.#steering;
     this.expectations.clear();
     this.expectations.apply(other.expectations.encode());
     this.activations.replaceWith(other.activations.decided);
@@ -335,6 +349,7 @@ export class ClusterState {
       m.floating,
     ]);
     const tokens = this.tokens.all();
+    const hasSteering = this.#steering.revision > 0;
     const hasExpectations = this.expectations.size > 0;
     return new Packr({ useRecords: false }).pack([
       hasExpectations ? stateVersionExpectations : stateVersion,
@@ -346,7 +361,8 @@ export class ClusterState {
       // Older programs read none of these, nor are there any where the level is not 0.
       ...(hasExpectations || this.#featureLevel > 0 ? [this.expectations.encode()] : []),
       ...(this.#featureLevel > 0 ? [this.#featureLevel, this.activations.encode()] : []),
-      ...(tokens.length > 0 ? [tokens] : []),
+      ...(tokens.length > 0 || hasSteering ? [tokens] : []),
+      ...(hasSteering ? [steeringFieldsOf(this.#steering)] : []),
     ]);
   }
 
@@ -356,7 +372,8 @@ export class ClusterState {
     try {
       const content = new Unpackr({ useRecords: false }).unpack(bytes);
       const [version, groups, members, flowsMax, generation = 0, config = null] = content;
-      const [expectations, featureLevel = 0, activations = [], tokens = []] = content.slice(6);
+      const [expectations, featureLevel = 0, activations = [], tokens = [], steering] =
+        content.slice(6);
       if (version !== stateVersion && version !== stateVersionExpectations) {
         throw new ClusterStateFormatError(
           `format version ${version}, this program reads ${stateVersionExpectations}`,
@@ -368,6 +385,7 @@ export class ClusterState {
       state.#config = config && decodeConfig(config);
       state.activations.decode(activations);
       state.tokens.replaceWith(tokens);
+      if (steering) state.#steering = readSteeringMap(new FieldReader([version, ...steering]));
       if (expectations !== undefined) state.expectations.apply(expectations);
       for (const [
         name,

@@ -24,4 +24,5 @@ export const CommandKind = {
   question: 22,
   answer: 23,
   token: 24,
+  steering: 25,
 } as const;

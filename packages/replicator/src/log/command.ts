@@ -198,6 +198,7 @@ function fieldsOf(command: Command): readonly unknown[] {
     case CommandKind.question:
     case CommandKind.answer:
     case CommandKind.token:
+    case CommandKind.steering:
       return clusterFieldsOf(command);
     default:
       return verificationFieldsOf(command);

@@ -63,6 +63,7 @@ export interface AppliedListener {
   onSurvey(command: SurveyCommand, index: number): void;
   onSurveyed(command: SurveyedCommand): void;
   onProgress(command: ProgressCommand): void;
+  onSteering?(): void;
   onQuestion?(command: QuestionCommand | AnswerCommand, index: number): void;
   /** A row was created, replaced (another life of the tuple) or changed, by a batch of that node. */
   onFlowChanged(
@@ -261,6 +262,11 @@ export class ReplicatedStateMachine implements StateMachine<Outcome> {
         return accepted;
       case CommandKind.feature:
         return state.raiseFeatureLevel(command);
+      case CommandKind.steering: {
+        const outcome = state.steer(command.map);
+        listener.onSteering?.();
+        return outcome;
+      }
       case CommandKind.token:
         return state.noteToken(command.record);
       case CommandKind.progress:

@@ -12,6 +12,7 @@ import type { PathContext } from './context.ts';
 import { type Held, PacketGate } from './packet-gate.ts';
 import { MessageFlag, MessageKind, recordsMax, Verdict } from './peer-message.ts';
 import type { Peers } from './peers.ts';
+import { establish } from './plan.ts';
 import { RecordReader, RecordWriter } from './record-list.ts';
 
 /** An entry that a firewall has under a held packet's tuple. */
@@ -20,6 +21,8 @@ interface Sighting {
   readonly node: string | null;
   readonly isInSync: boolean;
   readonly flow: FlowRecord;
+  /** The firewall that saw the SYN may not get the claim. Then no kernel reports the end of the handshake. */
+  readonly isUnwatched?: boolean;
 }
 
 /** A flow for held packets, and the firewall that it is from. */
@@ -80,7 +83,7 @@ export class Arrivals {
       const [claims, copies]: [Choice[], Choice[]] = [[], []];
       const decide: Decide = (held, seen, isComplete) => {
         const local = seen.find(({ node }) => node === this.#context.options.node)?.flow;
-        const chosen = choose(held.key, seen, isComplete);
+        const chosen = choose(held.key, seen, isComplete, this.#context.settings.firewalls);
         if (chosen === undefined && !isComplete) return false;
         if (chosen === undefined) gate.release([held]);
         else if (isReplied(chosen.flow) || sameKey(chosen.flow, held.key)) {
@@ -163,8 +166,9 @@ export class Arrivals {
     if (claims.length === 0) return;
     const { generations, records, options, feed, deadlineMs } = this.#context;
     const awaited = new Set(this.#firewalls);
-    for (const { flow, node } of claims) {
+    for (const { flow, node, isUnwatched } of claims) {
       const replied = afterReply(flow);
+      if (isUnwatched) establish(replied);
       this.#writer.add(replied, generations.next(records.find(this.#probe.set(flow))?.generation));
       if (node !== options.node) feed.counts.asymmetricFetched += 1;
       // The reply will cause no event.
@@ -217,6 +221,7 @@ function choose(
   packet: FlowFields,
   seen: readonly Sighting[],
   isComplete: boolean,
+  firewalls: number,
 ): Sighting | undefined {
   const begun = seen.find(({ flow }) => isBegunHere(flow));
   if (begun !== undefined || !isComplete) return begun;
@@ -227,7 +232,7 @@ function choose(
   if (unreplied || !closing || open.some(({ flow }) => !sameKey(flow, closing.flow)))
     return unreplied ?? open[0];
   const flow = reopened(closing.flow, timeoutSeconds);
-  return { ...closing, node: null, flow };
+  return { ...closing, node: null, flow, isUnwatched: seen.length < firewalls };
 }
 
 /** A firewall that lacks flows may give out the port of an open one. If it lacks none, the open one has just expired. */

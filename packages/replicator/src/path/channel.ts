@@ -25,6 +25,8 @@ export interface GroupSettings {
 export interface PathSettings {
   /** This node's place among the members. */
   readonly number: number;
+  /** How many members have a kernel. */
+  readonly firewalls: number;
   /** The other firewalls that are connected, and those that the log shows as ready. */
   readonly peers: readonly string[];
   readonly standbys: readonly string[];

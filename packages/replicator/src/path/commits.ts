@@ -26,6 +26,9 @@ export class Commits {
   readonly #key = new FlowKeyProbe();
   /** By the hash of the key: the last entry with an operation. */
   readonly #changedAt = new Float64Array(buckets);
+  /** By the same hash: the whole hash and the generation of the last create. */
+  readonly #createdHash = new Int32Array(buckets);
+  readonly #created = new Float64Array(buckets);
   /** The operations up to this entry are not known. */
   #firstIndex = 0;
   #newestGeneration = 0;
@@ -44,11 +47,23 @@ export class Commits {
     return generation > this.#newestGeneration;
   }
 
-  /** The node starts, or has got a snapshot. A resync finds the entries that are still ahead. */
+  /** Whether the log is known to have had this connection, or a later one of its key. */
+  hasPassed({ hash }: FlowKeyProbe, generation: number): boolean {
+    const at = hash & (buckets - 1);
+    return this.#createdHash[at] === (hash | 0) && generation <= this.#created[at]!;
+  }
+
+  /** The node starts, or has got a snapshot. The active node decides about the connections that may be nowhere else. A resync finds the rest. */
   restart(index: number): void {
     const { records } = this.#context;
     this.#firstIndex = this.#context.index = index;
-    records.forEach((record) => void this.#forget(record));
+    records.forEach((record) => {
+      const isOpen = record.entry === 'present' && record.phase <= TcpState.established;
+      const isOwn =
+        record.source === 'claim' || (record.isLocal && record.verdict !== Verdict.taken);
+      if (isOpen && isOwn && !record.isLogged) record.reportedIn = record.dueMs = 0;
+      else this.#forget(record);
+    });
   }
 
   apply({ index, operations, generations }: Commit): void {
@@ -67,7 +82,7 @@ export class Commits {
       if (kind === OperationKind.create && numbers && at + 8 <= numbers.byteLength) {
         generation = numbers.getFloat64(at, true);
         at += 8;
-        if (generation > this.#newestGeneration) this.#newestGeneration = generation;
+        if (generation > 0) this.#noteCreate(key, generation);
       }
       if (known === undefined) continue;
       if (!numbers) generation = olderCommitGeneration(context, known, kind, reader.fields);
@@ -78,6 +93,12 @@ export class Commits {
       else this.#merge(known, reader.fields);
     }
     context.generations.observe(this.#newestGeneration);
+  }
+
+  #noteCreate({ hash }: FlowKeyProbe, generation: number): void {
+    this.#createdHash[hash & (buckets - 1)] = hash;
+    this.#created[hash & (buckets - 1)] = generation;
+    this.#newestGeneration = Math.max(this.#newestGeneration, generation);
   }
 
   /** A MASTER keeps the entry. If the others had the flow and the table lacks it, it is over, and a committed flow may take its NAT port. */

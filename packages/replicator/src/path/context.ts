@@ -66,7 +66,15 @@ export class PathContext {
     this.nowMs = ports.clock.nowMs();
     this.#selectors = new GroupSelectors(groups);
     this.settings = {
-      ...{ number: 0, peers: [], standbys: [], hasQuorum: false, isInSync: false, needsLog: true },
+      ...{
+        number: 0,
+        firewalls: 1,
+        peers: [],
+        standbys: [],
+        hasQuorum: false,
+        isInSync: false,
+        needsLog: true,
+      },
       ...{ timeouts: options.applier, groups: groups.map(() => idle) },
     };
   }

@@ -30,6 +30,9 @@ export function isOverruled(
     if (record !== undefined) record.entry = isDelete ? 'deleted' : 'present';
     return false;
   }
+  // The entry may have gone without an event. If it has not, the create fails.
+  if (verb === Verb.create && context.events === 'losing' && record?.entry === 'present')
+    return false;
   if (record !== undefined && decides(context, record, isDelete)) return true;
   // The entry may be of the tuple's next connection. The resync decides.
   if (forwards && context.events !== 'complete' && (isDelete || isClosingTcp(row))) return true;

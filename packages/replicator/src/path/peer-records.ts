@@ -27,6 +27,7 @@ export class PeerRecords {
     readonly outcomes: readonly Outcome[];
     readonly groups: readonly number[];
   }[] = [];
+  #isUrged = false;
 
   constructor(context: PathContext, commits: Commits, peers: Peers) {
     this.#context = context;
@@ -43,6 +44,7 @@ export class PeerRecords {
       groups.push(group);
       outcomes.push(this.#take(message, reader, group));
     }
+    this.#isUrged ||= (message.flags & MessageFlag.urgent) !== 0;
     if (message.id !== 0) this.#unanswered.push({ message, outcomes, groups });
   }
 
@@ -61,6 +63,8 @@ export class PeerRecords {
 
   /** Call it when the records are written. */
   answer(): void {
+    if (this.#isUrged) this.#context.feed.urge();
+    this.#isUrged = false;
     if (this.#unanswered.length === 0) return;
     for (const { message, outcomes, groups } of this.#unanswered.splice(0)) {
       const verdicts = outcomes.map((it, at) => {
@@ -89,6 +93,9 @@ export class PeerRecords {
     const known = records.find(this.#key.set(flow));
     const generation = this.#generationOf(message, known, flow, tag);
     if (generation === null || known?.entry === 'partial') return Verdict.later;
+    // A snapshot has hidden that commit from the sender.
+    const isNew = tag > 0 && generation > 0 && generation !== known?.generation;
+    if (isNew && this.#commits.hasPassed(this.#key, generation)) return Verdict.obsolete;
     const { mode, epoch, active } = context.role(group);
     const isFromActive = message.from === active;
     const version = { flow, generation, revision };

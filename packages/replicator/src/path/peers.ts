@@ -35,6 +35,11 @@ export class Peers {
     this.request(to, MessageKind.state, 0, this.#writer, onAnswer);
   }
 
+  /** Has an active node commit the records so far at once. */
+  urge(active: string): void {
+    this.request([active], MessageKind.state, MessageFlag.urgent, this.#writer);
+  }
+
   request(
     to: readonly string[],
     kind: number,

@@ -102,15 +102,15 @@ export class SyncReplies {
     const { feed, ports } = this.#context;
     const nowMs = ports.clock.nowMs();
     const passing: Held[] = [];
-    let isUrgent = false;
+    const urged = new Set<string>();
     for (const [held, waiting] of this.#waiting) {
       const decision = this.#decide(waiting, nowMs, nowMs >= held.deadlineMs);
       if (decision === 'wait' && nowMs < waiting.patientUntilMs)
         this.#alarm.set(waiting.patientUntilMs);
       else if (decision === 'wait' || decision === 'commit') {
-        const canCommit = waiting.record.openedIn > 0;
-        isUrgent ||= canCommit && !waiting.isUrged;
-        waiting.isUrged ||= canCommit;
+        const writer = waiting.isUrged ? null : this.#writerOf(waiting.record);
+        if (writer !== null) urged.add(writer);
+        waiting.isUrged ||= writer !== null;
       } else {
         if (decision === 'safe') feed.counts.syncProtected += 1;
         else this.#count(held.key, decision);
@@ -118,14 +118,22 @@ export class SyncReplies {
         passing.push(held);
       }
     }
-    if (isUrgent) feed.urge();
+    if (urged.delete(this.#context.options.node)) feed.urge();
     else feed.check(nowMs);
+    for (const active of urged) this.#peers.urge(active);
     this.gate.release(passing);
   }
 
   stop(): void {
     this.#alarm.stop();
     this.gate.stop();
+  }
+
+  /** The node that can commit the record now. */
+  #writerOf({ group, openedIn }: Pending): string | null {
+    const { forwards, active } = this.#context.role(group);
+    if (openedIn > 0) return this.#context.options.node;
+    return forwards ? active : null;
   }
 
   #send(page: readonly Waiting[]): void {
@@ -147,14 +155,15 @@ export class SyncReplies {
     const { standbys, peers, hasQuorum } = this.#context.settings;
     if (record.isLogged) return 'safe';
     if (standbys.length > 0 && standbys.every((id) => takenBy.includes(id))) return 'safe';
-    const { mode, isMaster } = this.#context.role(record.group);
+    const { mode, isMaster, forwards, active } = this.#context.role(record.group);
     const mayTake = (id: string): boolean => peers.includes(id) && !missedBy.includes(id);
     // During an election the standbys still answer.
     const isOver = isLate || (!hasQuorum && nowMs >= patientUntilMs);
     if (!isOver && standbys.length > 0 && standbys.every(mayTake)) return 'wait';
     if (!hasQuorum) return 'no-quorum';
     // A MASTER that is not active yet is about to be.
-    if (mode !== 'active' && (isLate || !isMaster)) return 'not-active';
+    const hasWriter = mode === 'active' || (forwards && active !== null && mayTake(active));
+    if (!hasWriter && (isLate || !isMaster)) return 'not-active';
     return isLate ? 'deadline' : 'commit';
   }
 

@@ -1,5 +1,5 @@
 import type { FlowFields } from '@raftwall/flow-table';
-import { TcpState } from '@raftwall/netlink/constants';
+import { Protocol, TcpState } from '@raftwall/netlink/constants';
 import type { Admission } from '../capture/admission.ts';
 import type { NodeContext } from '../dependencies.ts';
 import type { Domain } from '../flows/domain.ts';
@@ -86,7 +86,9 @@ export class ForwardedFlows {
       // The row may have a grace that a packet has since taken from the active node's entry.
       const grace = isClosedTcp(entry) ? 0 : graceSeconds;
       const isLater = entry.timeoutSeconds + grace > row.timeoutSeconds + roundingSeconds;
-      if (!isSame || stageOf(row) !== stageOf(entry) || !isLater) return false;
+      // Otherwise the resync extends its timeout, which would hide a packet that has come since the dump.
+      const isNews = isLater || entry.protocol !== Protocol.tcp;
+      if (!isSame || stageOf(row) !== stageOf(entry) || !isNews) return false;
       // A repeated FIN takes a half-closed connection to TIME_WAIT, where its data still passes.
       const isInUse = stageOf(entry) === TcpState.timeWait && !applier.hold.isExtended(entry);
       if (!isInUse && !this.#isRenewed(entry)) return false;

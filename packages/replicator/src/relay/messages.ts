@@ -16,6 +16,7 @@ export const PeerMessageKind = {
   beacon: 10,
   proofRequest: 12,
   proofAnswer: 13,
+  ownerChanges: 14,
   documentRequest: 20,
   document: 21,
 } as const;

@@ -9,6 +9,7 @@ import type { NodeDependencies } from '../dependencies.ts';
 import type { GroupSelectors } from '../flows/group-selectors.ts';
 import type { Applier } from '../inject/applier.ts';
 import { KernelEventKind, type NodeKernel } from '../ports.ts';
+import type { OwnerChanges } from '../relay/owner-changes.ts';
 
 export interface ExpectationComparisonDependencies
   extends Pick<NodeDependencies, 'state' | 'table'> {
@@ -17,6 +18,7 @@ export interface ExpectationComparisonDependencies
   readonly selectors: GroupSelectors;
   readonly capture: Capture;
   readonly applier: Applier;
+  readonly ownerChanges: OwnerChanges;
   /** Whether what the table lacks may leave this kernel (rule K10). */
   readonly mayClean: () => boolean;
 }
@@ -66,18 +68,17 @@ export class ExpectationComparison {
   }
 
   #mendKernel(found: ReadonlyMap<string, ExpectationRecord>): void {
-    const { applier, state, mayClean } = this.#dependencies;
+    const { applier, state, mayClean, ownerChanges } = this.#dependencies;
     const { expectations } = state;
     for (const expectation of expectations.values()) {
       if (this.#ownerOf(expectation.master) === 'other') continue;
       if (!found.has(expectationKey(expectation)))
         applier.expectationChanged(expectation, 'expected');
     }
-    if (!mayClean()) return;
     for (const expectation of found.values()) {
-      if (!expectations.has(expectation) && this.#ownerOf(expectation.master) === 'own') {
+      if (expectations.has(expectation) || this.#ownerOf(expectation.master) !== 'own') continue;
+      if (!ownerChanges.reportExpectation(KernelEventKind.new, expectation) && mayClean())
         applier.expectationChanged(expectation, 'gone');
-      }
     }
   }
 

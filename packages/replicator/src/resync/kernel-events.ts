@@ -13,6 +13,7 @@ import type { Applier } from '../inject/applier.ts';
 import { PathEvent, withheld } from '../path/channel.ts';
 import { KernelEventKind } from '../ports.ts';
 import type { Forwarders } from '../relay/forwarders.ts';
+import type { OwnerChanges } from '../relay/owner-changes.ts';
 import type { Reconciler } from './reconciler.ts';
 import type { ReturnedVips } from './returned-vips.ts';
 
@@ -32,6 +33,7 @@ export interface KernelEventsDependencies {
   readonly domain: Domain;
   readonly foreignDeletes: ForeignDeletes;
   readonly forwarders: Forwarders;
+  readonly ownerChanges: OwnerChanges;
   readonly returnedVips: ReturnedVips;
   readonly sync: UnprotectedFlows | null;
   /** A packet has passed this kernel, which is not the active node's. */
@@ -62,7 +64,9 @@ export class KernelEvents {
     const { applier, capture, reconciler, domain, notePacket } = this.#dependencies;
     reconciler.noteEvent(entry);
     if (kind === KernelEventKind.destroy && this.#isRestored(entry, portId)) return;
-    if (kind === KernelEventKind.new && applier.truth === null) applier.outlived.noteNew(entry);
+    // A handshake can reuse an entry without a NEW.
+    if ((kind === KernelEventKind.new || generation !== 0) && applier.truth === null)
+      applier.outlived.noteNew(entry);
     if (generation > 0 && kind === KernelEventKind.update) capture.noteUnheld(entry);
     if (capture.running) {
       if (generation > 0) capture.open(entry, generation);
@@ -91,7 +95,8 @@ export class KernelEvents {
     if (kind === PathEvent.held) sync?.onHeld(flow);
     else if (kind === PathEvent.found && value > 0) capture.noteUnheld(flow);
     if (!capture.running) {
-      if (kind === PathEvent.displaced) this.#noteMissing(table.find(flow));
+      if (kind === PathEvent.held) applier.outlived.noteNew(flow);
+      else if (kind === PathEvent.displaced) this.#noteMissing(table.find(flow));
       else if (kind === PathEvent.outlived) applier.outlived.add(new FlowKeyProbe().set(flow));
       else if (kind === PathEvent.dropped) this.#onDropped(flow, value);
     } else if (kind === PathEvent.displaced) capture.deleted(flow);
@@ -125,8 +130,9 @@ export class KernelEvents {
 
   /** What helpers expect, between the events of the batch that is being handled. */
   handleExpectation(kind: number, expectation: ExpectationFields): void {
-    const { capture, applier } = this.#dependencies;
+    const { capture, applier, ownerChanges } = this.#dependencies;
     if (capture.running) capture.handleExpectation(kind, expectation);
+    else if (applier.mode === 'standby') ownerChanges.reportExpectation(kind, expectation);
     else if (kind === KernelEventKind.destroy) applier.expectations.noteEnded(expectation);
   }
 
@@ -136,7 +142,7 @@ export class KernelEvents {
    * and the kernel follows the table.
    */
   #onDestroyHere(entry: FlowFields, portId: number): void {
-    const { table, applier, foreignDeletes } = this.#dependencies;
+    const { table, applier, foreignDeletes, ownerChanges } = this.#dependencies;
     const slot = table.find(entry);
     const isEnd = applier.mode === 'addOnly';
     const isSuspect = isSuspectDestroy(entry, portId);
@@ -144,9 +150,10 @@ export class KernelEvents {
     const flags = table.localFlags(slot) & ~SlotFlag.inKernel;
     const noted = isSuspect ? SlotFlag.cutShort : ended;
     table.setLocalFlags(slot, isEnd ? flags | noted : flags);
-    if (portId !== 0) foreignDeletes.note(portId, isEnd ? 'replicated' : 'restored');
+    const isReplicated = isEnd || (portId !== 0 && ownerChanges.reportDelete(entry));
+    if (portId !== 0) foreignDeletes.note(portId, isReplicated ? 'replicated' : 'restored');
     // A SYN has ended it, or its own time.
     const isOver = portId === 0 && isClosedTcp(entry) && this.#dependencies.isForwarding();
-    if (!isEnd && !isOver) applier.enqueue(slot);
+    if (!isReplicated && !isOver) applier.enqueue(slot);
   }
 }

@@ -5,6 +5,7 @@ import { VrrpInstance, type VrrpSegment } from './keepalived-model.ts';
 import { SimDaemon } from './sim-daemon.ts';
 import type { Disk, Host, Observer } from './sim-host.ts';
 import { SimProcess } from './sim-process.ts';
+import { SimSteering } from './sim-steering.ts';
 import { addressOf, groupNameOf, numberOf, type SitePlan, vipOf } from './site-plan.ts';
 import type { World } from './world.ts';
 
@@ -15,6 +16,7 @@ export interface Surroundings {
   readonly network: SimNetwork;
   readonly observer: Observer;
   readonly segments: readonly VrrpSegment[];
+  readonly byMac: Map<string, SimSteering>;
 }
 
 /** A firewall or a witness: its disk, kernel, keepalived and raftwalld. */
@@ -26,6 +28,7 @@ export class Machine implements Host {
   readonly network: SimNetwork;
   readonly observer: Observer;
   readonly instances: readonly VrrpInstance[];
+  readonly steering: SimSteering;
   boots = 0;
   hasPower = false;
   disk: Disk;
@@ -43,6 +46,7 @@ export class Machine implements Host {
     this.plan = plan;
     this.network = site.network;
     this.observer = site.observer;
+    this.steering = new SimSteering(id, world, site.byMac);
     this.disk = this.newDisk(joins);
     this.conntrack = new ConntrackModel(world.clock);
     const segments = this.isWitness ? [] : site.segments;
@@ -77,6 +81,7 @@ export class Machine implements Host {
     this.daemon.process.kill();
     this.daemon = null;
     this.conntrack.listener = null;
+    this.steering.onDaemonGone();
     this.network.disconnect(this.id);
     this.disk.log.crash(this.world.random.pick(['lost', 'hard-state', 'kept'] as const));
     this.disk.snapshots.crash();
@@ -100,6 +105,7 @@ export class Machine implements Host {
     this.killKeepalived();
     for (const instance of this.instances) instance.reset();
     this.conntrack = new ConntrackModel(this.world.clock);
+    this.steering.flush();
     this.boots += 1;
     this.hasPower = false;
   }

@@ -1,9 +1,11 @@
+import { bucketCount } from '../log/steering-map.ts';
 import type { Endpoint } from './connection.ts';
 import type { Machine } from './machine.ts';
 import { type Direction, type Packet, RoutedConnection } from './routed-connection.ts';
 import { simTimeouts } from './sim-kernel.ts';
 import type { Site } from './site.ts';
 import { numberOf } from './site-plan.ts';
+import { forwards, ownerFrom } from './steering-invariants.ts';
 
 /** The firewall of each direction. */
 export type Path = Record<Direction, Machine>;
@@ -56,9 +58,10 @@ export class RoutedClients {
   openOne(reuses: boolean = this.#site.world.random.chance(0.2)): void {
     const { world, plan } = this.#site;
     const reused = reuses ? this.#reusable.pop() : undefined;
-    const path = this.#route(reused?.path ?? null);
-    if (path === null) return;
     const id = this.all.length + 1;
+    const bucket = bucketOf(reused?.endpoint.client ?? id % 200);
+    const path = this.#route(reused?.path ?? null, bucket);
+    if (path === null) return;
     const isTcp = world.random.chance(0.7);
     const endpoint = reused?.endpoint ?? { group: 0, client: id % 200, port: 2_000 + id, isTcp };
     const connection = new RoutedConnection(id, endpoint, world.nowMs);
@@ -66,7 +69,9 @@ export class RoutedClients {
     // With a port range, the kernel picks at random. Without NAT, the next connection has the same tuples.
     const isRandom = plan.routes?.isHasty && world.random.chance(0.5);
     const offset = isRandom ? Math.floor(world.random.between(0, 100)) : 0;
-    const firstPort = 10_000 + portsPerFirewall * range + offset;
+    // The model has one server. A range for each bucket stands for the ports towards different hosts.
+    const firstPort =
+      10_000 + (plan.routes?.isSteered ? 200 * bucket : portsPerFirewall * range) + offset;
     connection.start(path.original.conntrack, firstPort);
     const earlier = this.all.findLast(({ key }) => key === connection.key);
     world.trace?.(
@@ -116,16 +121,23 @@ export class RoutedClients {
 
   /** The firewalls that are ready. If none is, those that have power. */
   #announcing(): readonly Machine[] {
-    const powered = this.#site.firewalls.filter((it) => it.hasPower && it.conntrack.hasRuleset);
+    const powered = this.#site.firewalls.filter(
+      (it) => it.hasPower && forwards(it) && it.conntrack.hasRuleset,
+    );
     const ready = powered.filter(({ daemon }) => daemon?.isReady);
     return ready.length > 0 ? ready : powered;
   }
 
   /** Keeps what it can of `path`. */
-  #route(path: Path | null): Path | null {
+  #route(path: Path | null, bucket: number): Path | null {
     const { world, plan } = this.#site;
     const machines = this.#announcing();
     if (machines.length === 0) return null;
+    if (plan.routes?.isSteered) {
+      const steer = (): Machine => ownerFrom(this.#site, world.random.pick(machines), bucket);
+      const steered = { original: steer(), reply: steer() };
+      return Object.values(steered).every(forwards) ? steered : null;
+    }
     const choose = (direction: Direction): Machine =>
       path && machines.includes(path[direction]) ? path[direction] : world.random.pick(machines);
     const original = choose('original');
@@ -149,7 +161,7 @@ export class RoutedClients {
     isMoved: boolean,
     packets: readonly Packet[],
   ): boolean {
-    const next = this.#route(isMoved ? null : path);
+    const next = this.#route(isMoved ? null : path, bucketOf(connection.endpoint.client));
     if (next === null) return false;
     if (nameOf(next) !== nameOf(path)) {
       this.#site.world.trace?.('clients', `${connection} moves to ${nameOf(next)}`);
@@ -187,6 +199,10 @@ export class RoutedClients {
 /** A third of the connections: TCP is idle, and UDP sends only keepalives. */
 export function isQuiet({ id }: RoutedConnection): boolean {
   return id % 3 === 0;
+}
+
+function bucketOf(client: number): number {
+  return (37 * client) % bucketCount;
 }
 
 function nameOf({ original, reply }: Path): string {

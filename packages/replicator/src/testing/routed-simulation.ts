@@ -5,7 +5,8 @@ import { expiredEntry, unrecovered } from './recovery.ts';
 import { RoutedInvariants } from './routed-invariants.ts';
 import type { SimulationReport } from './simulation.ts';
 import { Site } from './site.ts';
-import { drawRoutedPlan, siteKindOf } from './site-plan.ts';
+import { drawRoutedPlan } from './site-plan.ts';
+import { steeringFaults, unsteered, watchOutages } from './steering-invariants.ts';
 import { type Trace, Violation, World } from './world.ts';
 
 const recoveryMsMax = 90_000;
@@ -13,12 +14,15 @@ const allFaults: Readonly<Record<string, Fault>> = {
   ...matrixFaults,
   ...otherFaults,
   ...operations,
+  ...steeringFaults,
 };
 const names = [
   ...['power-loss', 'power-loss', 'killed-daemon', 'frozen-daemon', 'restarted-daemon'],
   ...['cut-member-link', 'cut-pair', 'deaf-member', 'mute-member', 'slow-link', 'lost-quorum'],
   ...['failed-sync', 'stalled-disk', 'event-overrun', 'transfer', 'drain'],
 ];
+
+const steeredNames = [...names, 'power-loss', 'cut-data-link', ...Object.keys(steeringFaults)];
 
 /** One run of a cluster behind routers, whose packets move between the firewalls at random. The seed decides everything. */
 export class RoutedSimulation {
@@ -30,7 +34,7 @@ export class RoutedSimulation {
     const world = new World(seed, trace);
     this.#site = new Site(
       world,
-      drawRoutedPlan(world.random, siteKindOf(seed) === 'hasty'),
+      drawRoutedPlan(world.random, seed),
       (it) => new RoutedInvariants(it),
     );
     this.#invariants = this.#site.observer as RoutedInvariants;
@@ -57,6 +61,7 @@ export class RoutedSimulation {
     // A firewall that was MASTER during the startup takes its first packets for strays.
     if (plan.routes?.isHasty) await world.sleep(strayMs);
     clients.start();
+    if (plan.routes?.isSteered) watchOutages(site);
     // Sometimes for longer than a UDP flow's timeout.
     await world.sleep(random.chance(0.2) ? 40_000 : 3_000);
     for (let count = 0; count < 3; count += 1) {
@@ -64,7 +69,7 @@ export class RoutedSimulation {
       await world.sleep(random.between(0, 60));
     }
     const running = this.#inflict();
-    if (random.chance(0.25)) {
+    if (random.chance(plan.routes?.isSteered ? 0.6 : 0.25)) {
       coverage.add('overlapping faults');
       await world.sleep(random.between(0, 3_000));
       await this.#inflict();
@@ -78,7 +83,10 @@ export class RoutedSimulation {
     const site = this.#site;
     const { world } = site;
     const { random, coverage } = world;
-    const [name, machine] = [random.pick(names), random.pick(site.firewalls)];
+    const [name, machine] = [
+      random.pick(site.plan.routes?.isSteered ? steeredNames : names),
+      random.pick(site.firewalls),
+    ];
     coverage.add(name);
     world.trace?.(machine.id, `FAULT ${name}`);
     this.#invariants.onFault(name === 'lost-quorum' ? site.firewalls : [machine]);
@@ -89,7 +97,10 @@ export class RoutedSimulation {
   async #recover(): Promise<void> {
     const { world } = this.#site;
     const sinceMs = world.nowMs;
-    const problem = (): string | null => unrecovered(this.#site) ?? expiredEntry(this.#site);
+    const problem = (): string | null =>
+      unrecovered(this.#site) ??
+      expiredEntry(this.#site) ??
+      (this.#site.plan.routes?.isSteered ? unsteered(this.#site) : null);
     await world.sleep(500);
     if (!(await world.until(() => problem() === null, recoveryMsMax))) {
       throw new Violation(`recovery: ${problem()}`);

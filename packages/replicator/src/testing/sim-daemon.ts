@@ -180,6 +180,7 @@ export class SimDaemon {
     return new Replicator(options, appliedIndex, {
       ...common,
       kernel: this.kernel,
+      steeringKernel: host.plan.routes?.isSteered ? host.steering.open() : null,
       dataPath: simThread(pathPorts, host.world.random),
       portsOf: (group) => ports[options.groups.findIndex(({ name }) => name === group)]!,
       addresses: {

@@ -4,6 +4,7 @@ import type { MemoryLogStore, MemorySnapshotStore, SimNetwork } from 'raft-ts/te
 import type { Consensus, Outcome } from '../ports.ts';
 import type { ConntrackModel, Entry } from './conntrack-model.ts';
 import type { VrrpInstance } from './keepalived-model.ts';
+import type { SimSteering } from './sim-steering.ts';
 import type { SitePlan } from './site-plan.ts';
 import type { World } from './world.ts';
 
@@ -36,6 +37,7 @@ export interface Observer {
 export interface Host {
   readonly id: string;
   readonly isWitness: boolean;
+  readonly steering: SimSteering;
   readonly boots: number;
   readonly world: World;
   readonly plan: SitePlan;

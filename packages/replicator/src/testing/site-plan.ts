@@ -43,6 +43,8 @@ export interface SitePlan {
     readonly hasPortRanges: boolean;
     /** Clients close at once and reuse their ports within milliseconds. */
     readonly isHasty: boolean;
+    /** The firewalls steer both directions to the owner. */
+    readonly isSteered?: boolean;
   };
 }
 
@@ -54,13 +56,19 @@ export const firstSyncSeed = 1_000_001;
 export const firstRoutedSeed = 2_000_001;
 export const firstHastySeed = 3_000_001;
 
+/** In the last tenth of each million of routed or hasty seeds, the firewalls steer. */
+export const steeredOffset = 900_000;
+
 export function siteKindOf(seed: number): SiteKind {
   return siteKinds[Math.floor((seed - 1) / seedsPerKind) % siteKinds.length]!;
 }
 
-export function drawRoutedPlan(random: Random, isHasty: boolean): SitePlan {
-  const isAsymmetric = random.chance(0.5);
-  const routes = { isAsymmetric, hasPortRanges: random.chance(0.8) || isHasty, isHasty };
+export function drawRoutedPlan(random: Random, seed: number): SitePlan {
+  const isHasty = siteKindOf(seed) === 'hasty';
+  const isSteered = (seed - 1) % seedsPerKind >= steeredOffset;
+  const isAsymmetric = random.chance(0.5) && !isSteered;
+  const hasPortRanges = random.chance(0.8) || isHasty || isSteered;
+  const routes = { isAsymmetric, hasPortRanges, isHasty, isSteered };
   const mode = random.pick([null, null, 'follow'] as const);
   return { ...drawSite(random), mode, groups: 1, masquerades: false, routes };
 }

@@ -3,6 +3,7 @@ import { Clients } from './clients.ts';
 import { VrrpSegment } from './keepalived-model.ts';
 import { Machine } from './machine.ts';
 import type { Observer } from './sim-host.ts';
+import type { SimSteering } from './sim-steering.ts';
 import { foundersOf, type SitePlan } from './site-plan.ts';
 import type { World } from './world.ts';
 
@@ -21,6 +22,7 @@ export class Site {
   readonly plan: SitePlan;
   readonly network: SimNetwork;
   readonly segments: readonly VrrpSegment[];
+  readonly byMac = new Map<string, SimSteering>();
   readonly clients: Clients;
   readonly observer: Observer;
   /** The members. */

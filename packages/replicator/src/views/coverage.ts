@@ -41,6 +41,9 @@ export interface FlowExplanation {
   readonly members: readonly string[];
   /** Only in a routed cluster. */
   readonly path?: FlowPath;
+  /** The next two only for a steered flow. */
+  readonly owner?: string;
+  readonly bucket?: number;
   /** The next three are null if it survives. */
   readonly reason: LossReason | null;
   readonly cause: string | null;

@@ -45,9 +45,11 @@ export interface NodeStatus {
   readonly sync?: SyncStatus | null;
   /** null without the section `routing`. */
   readonly routing?: RoutingStatus | null;
+  /** null without the section `steering`, and on a witness. */
+  readonly steering?: SteeringStatus | null;
   readonly groups: readonly GroupStatus[];
   readonly members: readonly MemberStatus[];
-  /** A standby forwards packets, or `replication.asymmetric` is set. Absent in release 0.1.0. */
+  /** A standby forwards packets, or `steering` or `replication.asymmetric` is set. Absent in release 0.1.0. */
   readonly routed?: boolean;
   /** How far the verification has come that this node was asked for; null while there is none. */
   readonly verifying: {
@@ -185,4 +187,17 @@ export interface KernelStatus {
     readonly deleted: number;
     readonly durationMs: number;
   } | null;
+}
+
+/** The owners as this firewall's kernel uses them. After a failure they are ahead of the log. */
+export interface SteeringStatus {
+  readonly buckets: number;
+  /** Of the committed map. */
+  readonly revision: number;
+  /** All firewalls that steer. `share` is from 0 to 1. */
+  readonly owners: readonly {
+    readonly id: string;
+    readonly buckets: number;
+    readonly share: number;
+  }[];
 }

@@ -7,6 +7,12 @@ it.each([
   [95432649, 'a resync keeps the connection that reused a tuple during an overrun'],
   [418702049, 'a flow that is logged twice stays in the kernels'],
   [194768458, 'a claim that arrives with its commit finds the clash of its NAT port'],
+  [637024606, 'an uncommitted connection with a reused tuple outlives a snapshot'],
+  [299626025, 'an uncommitted connection that is over does not return after a snapshot'],
+  [642700200, 'a reused tuple counts as established if a firewall cannot be asked'],
+  [670462307, "a resync does not hide a standby's last UDP packet"],
+  [253538863, 'a pending record does not keep a row out while events are lost'],
+  [589, "a handshake that reuses a fenced MASTER's entry is a new flow"],
 ])('seed %i: %s', async (seed) => {
   await expect(simulationOf(seed).run()).resolves.toHaveProperty('coverage');
 });

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { firstHastySeed, firstRoutedSeed } from '../../src/testing/site-plan.ts';
+import { firstHastySeed, firstRoutedSeed, steeredOffset } from '../../src/testing/site-plan.ts';
 import { search, seeds } from './search.ts';
 
 it(`with packets on any firewall, no invariant breaks in ${seeds / 10} seeds`, async () => {
@@ -10,4 +10,17 @@ it(`with packets on any firewall, no invariant breaks in ${seeds / 10} seeds`, a
 
 it(`with clients that reuse their ports within milliseconds, no invariant breaks in ${seeds / 20} seeds`, async () => {
   await search(firstHastySeed, seeds / 20);
+});
+
+it(`with steering, no invariant breaks in ${seeds / 20} seeds`, async () => {
+  const { seedsWith } = await search(firstRoutedSeed + steeredOffset, seeds / 25);
+  const wanted = [
+    'overlapping faults',
+    'cut-data-link',
+    'reloaded-ruleset',
+    'lost-quorum',
+    'drain',
+  ];
+  expect(Object.keys(seedsWith)).toEqual(expect.arrayContaining(wanted));
+  await search(firstHastySeed + steeredOffset, seeds / 100);
 });

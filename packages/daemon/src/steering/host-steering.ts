@@ -1,0 +1,170 @@
+import { isIP } from 'node:net';
+import { type AddressMonitor, FrameSocket, RouteLookup } from '@raftwall/netlink';
+import {
+  type SteeringKernel,
+  type SteeringLink,
+  type SteeringRules,
+  steeringEtherType,
+  uncomparedGateways,
+} from '@raftwall/replicator';
+import { isLinkLocal, overlap, parsePrefix } from '../config/ip.ts';
+import type { DaemonConfig } from '../config/options.ts';
+import type { SteeringOptions } from '../config/steering-options.ts';
+import { messageOf } from '../failure-text.ts';
+import type { Logger } from '../logger.ts';
+import { runTool } from '../tool-output.ts';
+import { readGateways } from './gateways.ts';
+import { RuleKeeper } from './rule-keeper.ts';
+
+interface Link extends SteeringLink {
+  readonly index: number;
+}
+
+const loopback = { index: 1, mac: '00:00:00:00:00:00' };
+const vrrpMacPrefix = '00:00:5e:00:0';
+const routesAgeMs = 500;
+
+/** The interfaces, routes and rules of this machine, for steering. */
+export class HostSteering implements SteeringKernel {
+  links: readonly Link[] = [];
+  gateways = uncomparedGateways;
+  readonly #config: DaemonConfig;
+  readonly #options: SteeringOptions;
+  readonly #monitor: AddressMonitor;
+  readonly #rules: RuleKeeper;
+  readonly #routes = new RouteLookup();
+  /** By interface index. */
+  readonly #sockets = new Map<number, FrameSocket>();
+  #linkError: string | null = null;
+  #vips: readonly string[] = [];
+  #readAtMs = Number.NEGATIVE_INFINITY;
+
+  constructor(
+    config: DaemonConfig,
+    options: SteeringOptions,
+    monitor: AddressMonitor,
+    logger: Logger,
+  ) {
+    this.#config = config;
+    this.#options = options;
+    this.#monitor = monitor;
+    this.#rules = new RuleKeeper(logger);
+  }
+
+  get error(): string | null {
+    return this.#linkError ?? this.#rules.error;
+  }
+
+  /** An interface may still appear, so a missing one is only a problem in the status. @throws {Error} If steering can never work here. */
+  async start(): Promise<void> {
+    const refusal = (reason: string): Error =>
+      new Error(`The section steering cannot work here: ${reason}.`);
+    const [unsupported] = this.#names.flatMap((name) => this.#unsupported(name) ?? []);
+    if (unsupported) throw refusal(`${unsupported}. Use replication.asymmetric instead`);
+    if ((await runTool('nft', ['--version'])).isMissing)
+      throw refusal('nft is not installed. Install the package nftables');
+    try {
+      this.#open([]);
+    } catch (error) {
+      throw refusal(
+        `${messageOf(error)}. raftwalld needs CAP_NET_RAW and the address family AF_PACKET`,
+      );
+    }
+  }
+
+  async stop(): Promise<void> {
+    await this.#rules.close();
+    for (const socket of [this.#routes, ...this.#sockets.values()]) socket.close();
+    this.#sockets.clear();
+  }
+
+  poll(): void {
+    try {
+      this.links = this.#names.map((name) => this.#find(name));
+      this.#open(this.links);
+      this.#linkError = null;
+      if (performance.now() - this.#readAtMs < routesAgeMs) return;
+      this.#readAtMs = performance.now();
+      this.#vips = this.#outsideVips();
+      if (!this.#config.routing?.routers.length) this.gateways = readGateways(this.#options);
+    } catch (error) {
+      [this.links, this.#linkError] = [[], messageOf(error)];
+    }
+  }
+
+  send(link: number, to: string, frame: Buffer): void {
+    const { index, mac } = this.links[link]!;
+    this.#sockets.get(index)?.send(mac, to, frame);
+  }
+
+  sendToSelf(frame: Buffer): void {
+    this.#sockets.get(loopback.index)?.send(loopback.mac, loopback.mac, frame);
+  }
+
+  receive(link: number, onFrame: (mac: string, frame: Buffer) => void): void {
+    this.#sockets.get(this.links[link]!.index)?.receive(onFrame);
+  }
+
+  ensure(rules: SteeringRules, owners: readonly number[]): boolean {
+    const inputs = {
+      ...rules,
+      peers: rules.peers.filter(({ macs }) => macs.length === this.links.length),
+      sharedAddresses: rules.sharedAddresses.filter((it) => isIP(it) !== 0),
+      links: this.links.map(({ name, index, mac }) => ({ name, index, mac })),
+      insideCount: this.#options.inside.length,
+      vips: this.#vips,
+    };
+    return this.#rules.ensure(inputs, owners);
+  }
+
+  linkTo(address: Uint8Array): number {
+    const index = this.#routes.interfaceTo(address);
+    return this.links.findIndex((it) => it.index === index);
+  }
+
+  get #names(): readonly string[] {
+    return [...this.#options.inside, ...this.#options.outside];
+  }
+
+  #find(name: string): Link {
+    const link = this.#monitor.links().find((it) => it.name === name);
+    const error = this.#unsupported(name);
+    if (error !== null || !link?.mac) throw new Error(error ?? `there is no interface ${name}`);
+    return { name, index: link.index, mac: link.mac, hasCarrier: link.up };
+  }
+
+  #unsupported(name: string): string | null {
+    const all = this.#monitor.links();
+    const link = all.find((it) => it.name === name);
+    if (link === undefined) return null;
+    if (link.mac === null)
+      return `${name} is not an Ethernet interface, so the firewalls share no segment on it`;
+    const virtual = all.find(
+      (it) => it.parentIndex === link.index && it.mac?.startsWith(vrrpMacPrefix),
+    );
+    return virtual ? `${virtual.name} on ${name} has a virtual MAC address (use_vmac)` : null;
+  }
+
+  #open(links: readonly Link[]): void {
+    const wanted = [loopback, ...links].map(({ index }) => index);
+    for (const [index, socket] of this.#sockets) {
+      if (!wanted.includes(index) && this.#sockets.delete(index)) socket.close();
+    }
+    for (const index of wanted) {
+      if (!this.#sockets.has(index))
+        this.#sockets.set(index, new FrameSocket(index, steeringEtherType));
+    }
+  }
+
+  /** A VIP in an inside subnet is the hosts' gateway, and no NAT address. */
+  #outsideVips(): readonly string[] {
+    const vips = this.#config.cluster.virtualAddresses;
+    const subnets = this.#monitor
+      .current()
+      .filter((it) => this.#options.inside.includes(it.interfaceName) && !vips.includes(it.address))
+      .map((it) => parsePrefix(`${it.address}/${it.prefixLength}`)!);
+    return vips.filter(
+      (vip) => !isLinkLocal(vip) && !subnets.some((it) => overlap(it, parsePrefix(vip)!)),
+    );
+  }
+}

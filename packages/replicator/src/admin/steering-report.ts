@@ -1,0 +1,52 @@
+import { problem } from '../health/problems.ts';
+import { listText } from '../health/summary.ts';
+import { bucketCount } from '../log/steering-map.ts';
+import { countOf } from '../steering/buckets.ts';
+import { lostRounds } from '../steering/paths.ts';
+import type { Steering } from '../steering/steering.ts';
+import type { Problem } from '../views/health.ts';
+import type { SteeringStatus } from '../views/status.ts';
+
+/** A firewall that has just started needs this long to load its rules. */
+const reportedRounds = 4 * lostRounds;
+
+export function steeringStatusOf({ map, owners }: Steering): SteeringStatus {
+  return {
+    buckets: bucketCount,
+    revision: map.revision,
+    owners: map.members
+      .map(({ id, slot }) => {
+        const buckets = countOf(owners, slot);
+        return { id, buckets, share: buckets / bucketCount };
+      })
+      .sort((a, b) => (a.id < b.id ? -1 : 1)),
+  };
+}
+
+/** A member that is not connected has another problem. */
+export function steeringProblems(node: string, steering: Steering): Problem[] {
+  const { kernel, map, paths, connected, fault, owners } = steering;
+  if (kernel.error !== null)
+    return [problem('steering-failed', node, `${node} cannot steer: ${kernel.error}.`)];
+  const peers = paths.peers.filter(({ member }) => connected.includes(member.id));
+  const problems = kernel.links.flatMap(({ name }, link) => {
+    const lost = peers.filter(({ missed }) => missed[link]! >= reportedRounds);
+    if (lost.length === 0) return [];
+    const hint =
+      lost.some(({ answer }) => answer === null) || owners.length === 0
+        ? ' They may share no segment.'
+        : '';
+    const text = `${node} cannot reach ${listText(lost.map(({ member }) => member.id))} on ${name}.${hint}`;
+    return problem('steering-path-down', node, text);
+  });
+  if (problems.length === 0 && fault !== null)
+    problems.push(problem('steering-no-share', node, `${node} gives up its buckets: ${fault}.`));
+  const missing = connected.filter((id) => map.members.every((it) => it.id !== id));
+  if (missing.length > 0) {
+    const text = `steering is set up on ${node}, but not on ${listText(missing)}.`;
+    problems.push(problem('steering-incomplete', node, text));
+  } else if (problems.length === 0 && owners.length === 0) {
+    problems.push(problem('steering-incomplete', node, `${node} has not begun to steer.`));
+  }
+  return problems;
+}

@@ -1,0 +1,39 @@
+import type { ProblemKind } from './problem-kind.ts';
+
+const shared = { severity: 'error', isShared: true } as const;
+
+export const steeringKinds = {
+  'steering-failed': {
+    ...shared,
+    title: 'A firewall cannot steer',
+    cause:
+      'An interface of the section steering cannot be used, or the rules cannot be loaded. New connections fail if one of their directions reaches this firewall.',
+    remedy:
+      'Check the interface names. Steering needs the program nft, and the kernel modules nft_fwd_netdev, nft_fib_netdev and nft_hash.',
+  },
+  'steering-path-down': {
+    ...shared,
+    title: 'A steering path does not work',
+    cause:
+      'Ethernet frames do not pass between two firewalls on that interface. A link is down, a switch isolates its ports, or the firewalls share no segment.',
+    remedy:
+      'Check the links, and list the interfaces in the same order on all firewalls. Allow the EtherType 0x88b5 between them. Without a shared segment, replace steering by `replication.asymmetric: true`.',
+  },
+  'steering-no-share': {
+    ...shared,
+    severity: 'warning',
+    title: 'A firewall gives up its buckets',
+    cause:
+      'It lacks a link, a route or a setting that it needs to forward. The other firewalls carry its share.',
+    remedy:
+      'Check its links and its routing daemon. If its routes differ on purpose, set routing.routers.',
+  },
+  'steering-incomplete': {
+    ...shared,
+    title: 'Not all firewalls steer',
+    cause:
+      'Steering begins when every reachable firewall has the section and is ready, and all members run release 0.3.0 or later. Until then, new connections fail on asymmetric paths.',
+    remedy:
+      'Add the section steering and run `systemctl restart raftwalld` on every firewall, one at a time.',
+  },
+} as const satisfies Record<string, ProblemKind>;
