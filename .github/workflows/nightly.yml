@@ -32,6 +32,7 @@ jobs:
           - { part: remedies, node: 20 }
           - { part: sites, node: 20 }
           - { part: routed, node: 20 }
+          - { part: steering, node: 20 }
           - { part: debian-13, node: 20 }
           - { part: bird-3, node: 20 }
           - { part: new-nft, node: 20 }

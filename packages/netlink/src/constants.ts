@@ -8,6 +8,7 @@ export const AF_UNIX = 1;
 export const AF_INET = 2;
 export const AF_INET6 = 10;
 export const AF_NETLINK = 16;
+export const AF_PACKET = 17;
 
 /** The address families of a flow. */
 export const AddressFamily = { ipv4: AF_INET, ipv6: AF_INET6 } as const;

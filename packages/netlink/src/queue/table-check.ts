@@ -1,3 +1,4 @@
+import { NFPROTO_INET } from '../constants.ts';
 import { MessageWriter } from '../socket/message-writer.ts';
 import { NETLINK_NETFILTER, NLM_F_DUMP, SUBSYSTEM_NFTABLES } from '../socket/netlink-protocol.ts';
 import { NetlinkSocket } from '../socket/netlink-socket.ts';
@@ -5,7 +6,6 @@ import { answersOf } from '../socket/nfnetlink.ts';
 import type { Attributes } from './nft-expressions.ts';
 import { Message, writeRequest } from './nft-transaction.ts';
 
-const NFPROTO_UNSPEC = 0;
 /** After the netlink header, the nfgenmsg and the header of NFTA_GEN_ID. */
 const GENERATION_OFFSET = 24;
 
@@ -51,7 +51,7 @@ export class TableCheck {
 
   #generation(): number | null {
     let generation: number | null = null;
-    for (const answer of this.#ask(Message.getGeneration, [], 0, NFPROTO_UNSPEC)) {
+    for (const answer of this.#ask(Message.getGeneration, [], 0, NFPROTO_INET)) {
       if (isOfType(answer, Message.newGeneration))
         generation = answer.readUInt32BE(GENERATION_OFFSET);
     }

@@ -1,8 +1,8 @@
+import { AF_PACKET } from '../constants.ts';
 import { macText } from './ip-address.ts';
 import { checked, libc, nativeBytes } from './libc.ts';
 
 // linux/socket.h and if_packet.h.
-const AF_PACKET = 17;
 const SOCK_RAW = 3;
 const SOCK_CLOEXEC = 0o2000000;
 const MSG_DONTWAIT = 0x40;

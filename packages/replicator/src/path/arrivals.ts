@@ -31,7 +31,12 @@ interface Choice extends Sighting {
 }
 
 /** @returns false to be called again after the next answer */
-type Decide = (held: Held, seen: readonly Sighting[], isComplete: boolean) => boolean;
+type Decide = (
+  held: Held,
+  seen: readonly Sighting[],
+  isComplete: boolean,
+  answers: number,
+) => boolean;
 
 /** The packet that follows sets the protocol's own timeout. */
 const timeoutSeconds = 30;
@@ -81,9 +86,14 @@ export class Arrivals {
         deadlineMs,
       );
       const [claims, copies]: [Choice[], Choice[]] = [[], []];
-      const decide: Decide = (held, seen, isComplete) => {
+      const decide: Decide = (held, seen, isComplete, answers) => {
         const local = seen.find(({ node }) => node === this.#context.options.node)?.flow;
-        const chosen = choose(held.key, seen, isComplete, this.#context.settings.firewalls);
+        const chosen = choose(
+          held.key,
+          seen,
+          isComplete,
+          answers < this.#context.settings.firewalls,
+        );
         if (chosen === undefined && !isComplete) return false;
         if (chosen === undefined) gate.release([held]);
         else if (isReplied(chosen.flow) || sameKey(chosen.flow, held.key)) {
@@ -134,13 +144,14 @@ export class Arrivals {
       const page = tuples.slice(start, start + recordsMax);
       const open = new Map(page.map((held) => [held.name, { held, seen: [] as Sighting[] }]));
       const awaited = new Set(this.#firewalls);
+      let answers = 0;
       const sightingsOf = (key: FlowFields): Sighting[] =>
         open.get(this.#probe.set(key).text())?.seen ?? [];
       // After the deadline, any entry is better than none.
       const check = (isLate: boolean): void => {
         for (const { held, seen } of open.values()) {
           const isComplete = awaited.size === 0 || (isLate && seen.length > 0);
-          if (held.isDecided || decide(held, seen, isComplete)) open.delete(held.name);
+          if (held.isDecided || decide(held, seen, isComplete, answers)) open.delete(held.name);
         }
         if (open.size === 0) cancel();
         flush();
@@ -149,6 +160,7 @@ export class Arrivals {
       for (const { key } of page) this.#writer.add(key);
       this.#peers.request([...awaited], MessageKind.ask, 0, this.#writer, (node, answer) => {
         awaited.delete(node);
+        if (answer !== null) answers += 1;
         const isInSync = ((answer?.flags ?? 0) & MessageFlag.inSync) !== 0;
         for (const reader = answer && this.#reader.reset(answer.body); reader?.next(); ) {
           const flow = copyOfFlow(reader.flow);
@@ -221,7 +233,7 @@ function choose(
   packet: FlowFields,
   seen: readonly Sighting[],
   isComplete: boolean,
-  firewalls: number,
+  isUnwatched: boolean,
 ): Sighting | undefined {
   const begun = seen.find(({ flow }) => isBegunHere(flow));
   if (begun !== undefined || !isComplete) return begun;
@@ -232,7 +244,7 @@ function choose(
   if (unreplied || !closing || open.some(({ flow }) => !sameKey(flow, closing.flow)))
     return unreplied ?? open[0];
   const flow = reopened(closing.flow, timeoutSeconds);
-  return { ...closing, node: null, flow, isUnwatched: seen.length < firewalls };
+  return { ...closing, node: null, flow, isUnwatched };
 }
 
 /** A firewall that lacks flows may give out the port of an open one. If it lacks none, the open one has just expired. */

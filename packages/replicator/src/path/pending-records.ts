@@ -7,6 +7,7 @@ import {
   OperationKind,
   PROBE_WORDS_MAX,
 } from '@raftwall/flow-table';
+import { TcpState } from '@raftwall/netlink/constants';
 import { type Merged, merge, phaseOf, type Version } from './merge.ts';
 import { Verdict } from './peer-message.ts';
 
@@ -33,6 +34,8 @@ export class Pending {
   entry: 'missing' | 'partial' | 'present' | 'deleted' = 'missing';
   /** Who opened it, which decides the entries that it may displace. */
   source: 'peer' | 'active' | 'claim' = 'peer';
+  /** It has replaced a record whose close the kernel may still lack. */
+  followsClose = false;
   /** Packets have used its entry here. */
   isLocal = false;
   /** Of the last write, here or for a held reply. */
@@ -105,6 +108,10 @@ export class PendingRecords {
     if (earlier !== undefined) this.remove(earlier);
     const record = new Pending(key.hash, this.#free.pop() ?? this.#newCell(), group, generation);
     record.revision = revision;
+    record.followsClose =
+      earlier?.entry === 'missing'
+        ? earlier.followsClose
+        : earlier?.entry === 'present' && earlier.phase > TcpState.established;
     this.#chained[record.cell] = this.#buckets[key.hash & (buckets - 1)]!;
     this.#buckets[key.hash & (buckets - 1)] = record.cell + 1;
     this.#byCell[record.cell] = record;

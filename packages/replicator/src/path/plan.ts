@@ -25,7 +25,7 @@ export interface Plan {
   readonly verdict: number;
 }
 
-type Wanted = Pick<Pending, 'entry' | 'isLogged' | 'source'>;
+type Wanted = Pick<Pending, 'entry' | 'isLogged' | 'source' | 'followsClose'>;
 type Role = Pick<GroupSettings, 'mode' | 'forwards'>;
 
 const refuse = (verdict: number): Plan => ({ command: 'none', verdict });
@@ -116,6 +116,10 @@ function planSame(flow: FlowFields, record: Wanted, entry: FlowFields, hasRaced:
 }
 
 /** A flow without a generation may be the older one. */
-function mayReplace(flow: FlowFields, { isLogged }: Wanted, entry: FlowFields): boolean {
-  return isLogged ? !isReplied(entry) : supersedes(flow, entry);
+function mayReplace(
+  flow: FlowFields,
+  { isLogged, followsClose }: Wanted,
+  entry: FlowFields,
+): boolean {
+  return isLogged ? !isReplied(entry) : followsClose || supersedes(flow, entry);
 }

@@ -13,6 +13,7 @@ it.each([
   [670462307, "a resync does not hide a standby's last UDP packet"],
   [253538863, 'a pending record does not keep a row out while events are lost'],
   [589, "a handshake that reuses a fenced MASTER's entry is a new flow"],
+  [211508856, 'a close that arrives with the whole next connection ends its own'],
 ])('seed %i: %s', async (seed) => {
   await expect(simulationOf(seed).run()).resolves.toHaveProperty('coverage');
 });

@@ -87,7 +87,8 @@ const map = { ...withMember(noSteering, fw1), cookie, revision: 1, owners: Array
 
 it('a firewall keeps its buckets through a restart of its daemon, and not through a boot', () => {
   expect(withMember(map, fw1)).toBe(map);
-  expect(countOf(withMember(map, { ...fw1, boot: 2 }).owners, noOwner)).toBe(120);
+  const pair = withMember(map, { ...fw1, id: 'fw2' });
+  expect(countOf(withMember(pair, { ...fw1, boot: 2 }).owners, noOwner)).toBe(120);
 });
 
 it('the map passes the log and a checkpoint, and the first proposal of a revision wins', () => {
