@@ -181,8 +181,9 @@ function ingress(device: string): string {
   return `ingress device "${device}" priority ${ingressPriority}`;
 }
 
+/** `ether type` does not match on the loopback interface, and nft 1.0 aborts when it lists raw fields after `meta protocol`. */
 function isFrame(kind: keyof typeof FrameKind): string {
-  return `meta protocol ${steeringEtherType} ${field('kind')} ${FrameKind[kind]}`;
+  return `@ll,96,16 ${steeringEtherType} ${field('kind')} ${FrameKind[kind]}`;
 }
 
 function field(name: keyof typeof frameFields): string {

@@ -61,7 +61,7 @@ test('both directions pass the owner that explain names, with SNAT to the VIP', 
   expect(Object.values(owned).flat()).toHaveLength(servers.length);
   await expect
     .poll(async () =>
-      (await raftwall.status()).health.problems.filter((it) => it.severity === 'error'),
+      (await raftwall.status()).health.problems.filter((it) => it.code !== 'peers-insecure'),
     )
     .toEqual([]);
   expect(await raftwall.command(['status'])).toContain('fw1 33 %, fw2 33 %, fw3 33 %');

@@ -70,6 +70,19 @@ export class LocalEvents {
     else this.#publish(this.#add(entry, group, 0, 0), true);
   }
 
+  /** A helper that makes an expectation may shift its flow's sequence numbers without an event. On the active node, capture reads them. */
+  async readOffsets(master: FlowFields): Promise<void> {
+    const context = this.#context;
+    const onFound = (_: number, entry: FlowFields): void => {
+      const group = context.groupOf(entry);
+      if (!context.role(group).forwards || !isOpenTcp(entry) || !sameKey(entry, master)) return;
+      this.#onUpdate(context.records.find(this.#key.set(entry)), entry, group);
+    };
+    await context.ports.kernel.lookup([master], 'original', onFound).catch(() => {
+      context.feed.counts.failedSends += 1;
+    });
+  }
+
   /** Looks up the flows whose events lack attributes. */
   async complete(): Promise<void> {
     const { records, feed, ports } = this.#context;

@@ -1,4 +1,10 @@
-import { FlowCodecError, type FlowFields, FlowKeyProbe } from '@raftwall/flow-table';
+import {
+  type ExpectationFields,
+  FlowCodecError,
+  type FlowFields,
+  FlowKeyProbe,
+  FlowRecord,
+} from '@raftwall/flow-table';
 import { TcpState } from '@raftwall/netlink/constants';
 import { copyOfFlow } from '../flows/packed-flows.ts';
 import { type KernelEventCursor, KernelEventKind, type LookupBy } from '../ports.ts';
@@ -70,11 +76,7 @@ export class Rounds {
     const { ports, feed, deadlineMs } = this.context;
     await ports.kernel.listen({
       onEvents: (events) => this.#onEvents(events),
-      onExpectation: (kind, it) =>
-        feed.addExpectation(
-          kind === KernelEventKind.destroy ? PathEvent.unexpected : PathEvent.expected,
-          it,
-        ),
+      onExpectation: (kind, it) => this.#onExpectation(kind, it),
       onMalformed: (messages) => {
         feed.counts.malformedMessages += messages;
         feed.flush();
@@ -177,6 +179,21 @@ export class Rounds {
     while (events.next()) this.local.onEvent(events.kind, events.entry, events.portId);
     this.#flush();
     if (this.#hasWork) this.#wake();
+  }
+
+  #onExpectation(kind: number, expectation: ExpectationFields): void {
+    const { feed, settings } = this.context;
+    const isGone = kind === KernelEventKind.destroy;
+    feed.addExpectation(isGone ? PathEvent.unexpected : PathEvent.expected, expectation);
+    if (
+      isGone ||
+      this.#tasks.length >= tasksMax ||
+      !settings.groups.some(({ forwards }) => forwards)
+    )
+      return;
+    const master = new FlowRecord();
+    master.copyKeyFrom(expectation.master);
+    this.add(() => this.local.readOffsets(master));
   }
 
   /** The kernel may have lost any entry, so the rows' writes must not be overruled. */
