@@ -4,7 +4,7 @@ import { afterReply, isBegunHere, reopened } from '../flows/first-reply.ts';
 import { replyKeyOf, sameKey } from '../flows/flow-place.ts';
 import { isClosingTcp } from '../flows/flow-progress.ts';
 import { copyOfFlow } from '../flows/packed-flows.ts';
-import { isReplied } from '../flows/tcp-tracking.ts';
+import { isClosedTcp, isReplied } from '../flows/tcp-tracking.ts';
 import { isInjectable } from '../inject/refused-attributes.ts';
 import type { ArrivalQueue, ReplyQueue } from '../ports.ts';
 import { PathEvent, Verb, withheld } from './channel.ts';
@@ -23,6 +23,8 @@ interface Sighting {
   readonly flow: FlowRecord;
   /** The firewall that saw the SYN may not get the claim. Then no kernel reports the end of the handshake. */
   readonly isUnwatched?: boolean;
+  /** Only a firewall that has missed the end of the close ignores a SYN. */
+  readonly isHalfClosed?: boolean;
 }
 
 /** A flow for held packets, and the firewall that it is from. */
@@ -178,10 +180,11 @@ export class Arrivals {
     if (claims.length === 0) return;
     const { generations, records, options, feed, deadlineMs } = this.#context;
     const awaited = new Set(this.#firewalls);
-    for (const { flow, node, isUnwatched } of claims) {
+    for (const { flow, node, isUnwatched, isHalfClosed } of claims) {
       const replied = afterReply(flow);
-      if (isUnwatched) establish(replied);
-      this.#writer.add(replied, generations.next(records.find(this.#probe.set(flow))?.generation));
+      const known = records.find(this.#probe.set(flow));
+      if (isUnwatched && (isHalfClosed || known !== undefined)) establish(replied);
+      this.#writer.add(replied, generations.next(known?.generation));
       if (node !== options.node) feed.counts.asymmetricFetched += 1;
       // The reply will cause no event.
       feed.add(PathEvent.update, replied, withheld);
@@ -244,7 +247,7 @@ function choose(
   if (unreplied || !closing || open.some(({ flow }) => !sameKey(flow, closing.flow)))
     return unreplied ?? open[0];
   const flow = reopened(closing.flow, timeoutSeconds);
-  return { ...closing, node: null, flow, isUnwatched };
+  return { ...closing, node: null, flow, isUnwatched, isHalfClosed: !isClosedTcp(closing.flow) };
 }
 
 /** A firewall that lacks flows may give out the port of an open one. If it lacks none, the open one has just expired. */

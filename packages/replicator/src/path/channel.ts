@@ -27,6 +27,8 @@ export interface PathSettings {
   readonly number: number;
   /** How many members have a kernel. */
   readonly firewalls: number;
+  /** All packets of a flow pass one firewall, which may be a standby. */
+  readonly isSteered: boolean;
   /** The other firewalls that are connected, and those that the log shows as ready. */
   readonly peers: readonly string[];
   readonly standbys: readonly string[];

@@ -135,7 +135,7 @@ export class Commits {
 
   #merge(known: Pending, flow: FlowFields): void {
     const { records, nowMs } = this.#context;
-    const { mode, epoch } = this.#context.role(known.group);
+    const { mode, epoch, forwards } = this.#context.role(known.group);
     known.loggedPhase = Math.max(known.loggedPhase, phaseOf(flow));
     this.#checkCovered(known, flow);
     if (mode !== 'active') {
@@ -155,7 +155,8 @@ export class Commits {
       if (merged === 'advanced' && known.phase > known.loggedPhase) known.noteChange(nowMs, 0);
       else this.#checkCovered(known, flow);
       // An entry that packets have used needs its extended timeout again.
-      const isDue = merged === 'advanced' || (known.isLocal && known.isCovered);
+      const isUsed = known.isLocal && !(forwards && known.phase === TcpState.lastAck);
+      const isDue = merged === 'advanced' || (isUsed && known.isCovered);
       if (isDue && known.entry === 'present') records.unwritten.add(known);
     }
     const waits = mode !== 'active' || known.phase === TcpState.synReceived;

@@ -69,6 +69,7 @@ export class PathContext {
       ...{
         number: 0,
         firewalls: 1,
+        isSteered: false,
         peers: [],
         standbys: [],
         hasQuorum: false,
@@ -98,6 +99,12 @@ export class PathContext {
 
   isActive(group: number): boolean {
     return this.role(group).mode === 'active';
+  }
+
+  /** Whether no other kernel sees this one's connections, and the log will bring it their closes. */
+  leavesToLog(group: number): boolean {
+    const { hasQuorum, isSteered } = this.settings;
+    return this.logs(group) || (hasQuorum && isSteered && this.role(group).active !== null);
   }
 
   /** Whether this kernel's events are about to be committed. */

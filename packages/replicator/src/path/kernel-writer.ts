@@ -189,6 +189,7 @@ export class KernelWriter {
   /** Most records are new flows, or advance an entry that no packet uses. They need no look-up. */
   #addExpected(record: Pending): number | null {
     const { mode, forwards } = this.#context.role(record.group);
+    const { isSteered } = this.#context.settings;
     const flow = this.#context.records.read(record, this.#flow);
     if (record.entry === 'missing') {
       if (record.isLogged || !isInjectable(flow)) return null;
@@ -198,7 +199,9 @@ export class KernelWriter {
         timeoutSeconds: timeoutOf(this.#context, record, flow),
         withStatus: true,
       });
-    } else if (mode === 'standby' && !forwards && !record.isLocal) {
+    } else if (!record.isLocal && (isSteered || (mode === 'standby' && !forwards))) {
+      // Its bucket may just have moved here.
+      if (isSteered) this.#watched.add(record.hash);
       this.#batch.update(flow, {
         timeoutSeconds: timeoutOf(this.#context, record, flow),
         withStatus: true,

@@ -214,7 +214,7 @@ export class LocalEvents {
   #open(known: Pending | undefined, entry: FlowFields, group: number): Pending {
     const context = this.#context;
     // The earlier connection's close frees its NAT port on the other firewalls.
-    if (known !== undefined && context.records.unsent.has(known)) this.#reports.send();
+    if (known !== undefined) this.#reports.sendLast(known);
     context.newEntries.delete(this.#key.hash);
     const record = this.#add(entry, group, context.generations.next(known?.generation), 0);
     if (context.isActive(group)) record.openedIn = context.role(group).epoch;

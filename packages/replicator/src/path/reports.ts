@@ -14,11 +14,16 @@ const closeAgeMsMax = 10_000;
 const ageMsMax = 60_000;
 /** By then the active node has the close of a connection that had the tuple before. */
 const conflictMs = 300;
+/** A message costs more than twenty records do. */
+const gatherMs = 25;
 
 /** Sends pending records to the other firewalls, repeats them until the active node has them, and removes them when the log does. */
 export class Reports {
   readonly #context: PathContext;
   readonly #peers: Peers;
+  /** The closes of a steering owner, which only the active node needs. */
+  readonly #closes = new Set<Pending>();
+  #closesDueMs = 0;
 
   constructor(context: PathContext, peers: Peers) {
     this.#context = context;
@@ -29,17 +34,28 @@ export class Reports {
   send(): void {
     const context = this.#context;
     const { records, settings, feed } = context;
+    if (context.nowMs >= this.#closesDueMs) this.#sendCloses();
     if (records.unsent.size === 0) return;
     const due: Pending[] = [];
     for (const record of records.unsent) {
       const isOver = record.phase === TcpState.lastAck || record.entry === 'deleted';
-      if (!isOver || !context.logs(record.group)) due.push(record);
+      if (context.logs(record.group)) {
+        if (!isOver) due.push(record);
+      } else if (record.phase > TcpState.established && context.leavesToLog(record.group))
+        this.#closes.add(record);
+      else due.push(record);
       if (!context.isActive(record.group)) feed.counts.relayed += 1;
     }
     records.unsent.clear();
     for (let at = 0; at < due.length; at += recordsMax) {
       this.#peers.sendState(settings.peers, due.slice(at, at + recordsMax));
     }
+  }
+
+  /** The record is about to be replaced. */
+  sendLast(record: Pending): void {
+    if (this.#context.records.unsent.has(record)) this.send();
+    if (this.#closes.has(record)) this.#sendCloses();
   }
 
   /** Every `repeatMs` while there are records. */
@@ -69,6 +85,19 @@ export class Reports {
     const { records, feed } = this.#context;
     if (record.entry !== 'deleted') feed.add(PathEvent.dropped, records.read(record), verdict);
     records.remove(record);
+  }
+
+  #sendCloses(): void {
+    if (this.#closes.size === 0) return;
+    const { settings, nowMs } = this.#context;
+    const closes = [...this.#closes].filter((it) => !it.isRemoved && !it.isCovered);
+    this.#closes.clear();
+    this.#closesDueMs = nowMs + gatherMs;
+    for (const group of settings.groups.keys())
+      this.#repeat(
+        group,
+        closes.filter((it) => it.group === group),
+      );
   }
 
   #isOverdue(record: Pending): boolean {
