@@ -16,6 +16,7 @@ export const keepalivedIdOption = [
   "keepalived's --config-id, for @ conditionals (default: the short host name)",
 ] as const;
 
+const repeatable = (value: string, others: readonly string[] = []): string[] => [...others, value];
 const fromSetup = lazy(() => import('./commands/setup.ts'));
 const fromTokens = lazy(() => import('./commands/tokens.ts'));
 
@@ -26,7 +27,7 @@ export function addSetup(add: Add, choose: Choose): void {
     .option(
       '--vip <address>',
       'generate keepalived.conf with this VIP, if there is none; repeat it for each VIP',
-      (vip: string, others: readonly string[] = []) => [...others, vip],
+      repeatable,
     );
   withNodeOptions(init).action((options: InitOptions, command: Command) =>
     choose(
@@ -132,6 +133,11 @@ function withNodeOptions(command: Command): Command {
       .requiredOption(
         '--address <ip[:port]>',
         'its address on the member link (default port: 7650)',
+      )
+      .option(
+        '--backup-address <ip[:port]>',
+        'its address on a spare link, such as the inside network; up to three times',
+        repeatable,
       )
       .option(
         '--api <ip[:port]>',

@@ -104,6 +104,12 @@ export function transportOptions(config: DaemonConfig): TcpTransportOptions {
   };
 }
 
+export function backupAddresses({ cluster }: DaemonConfig): ReadonlyMap<string, readonly string[]> {
+  return new Map(
+    cluster.members.map((it) => [it.id, (it.backupAddresses ?? []).map(({ text }) => text)]),
+  );
+}
+
 export function kernelOptions(config: DaemonConfig): NetlinkKernelOptions {
   const { filter } = config.capture;
   const { apply, tcpWindowTracking, eventBufferBytes } = config.kernel;

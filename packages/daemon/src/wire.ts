@@ -45,6 +45,7 @@ import type { Logger } from './logger.ts';
 import {
   adminApiOptions,
   adminOptions,
+  backupAddresses,
   checkpointerOptions,
   filterOptions,
   kernelOptions,
@@ -125,6 +126,7 @@ class WiredNode implements RunningNode {
   readonly #certificates: CertificateSet[] = [];
   #certificateWatch: CertificateWatch | null = null;
   #api: AdminApi | null = null;
+  #tcp: TcpTransport | null = null;
   #replicator: Replicator | null = null;
   #comparison: MemberComparison | null = null;
   #certificateFiles: readonly CertificateFile[] = [];
@@ -194,6 +196,7 @@ class WiredNode implements RunningNode {
       await this.#host?.thread.setEventFilter(kernelOptions(config));
       this.#replicator?.setFilter(filterOptions(config), config.capture.filter);
     }
+    this.#tcp?.setBackupAddresses(backupAddresses(config));
     this.#config = config;
     await this.#certificateWatch?.reload();
   }
@@ -342,6 +345,8 @@ class WiredNode implements RunningNode {
       onError: (err) =>
         this.#logger.error({ err }, 'The connections to the other members have an error'),
     });
+    tcp.setBackupAddresses(backupAddresses(this.#config));
+    this.#tcp = tcp;
     const transport = this.#seams.transport(tcp);
     const snapshots = new RepairingSnapshotStore(snapshotOptions(this.#config), {
       fileSystem,
@@ -417,6 +422,7 @@ class WiredNode implements RunningNode {
     const admin = new Admin(adminOptions(this.#config), member, probe, () => share.turn('scans'), {
       comparison,
       contactOf: (peer) => tcp.contactOf(peer),
+      linksOf: (peer) => tcp.linksOf(peer),
       problems: () => [...findings.addTo(host.problems), ...(this.#refusedPeers?.problems ?? [])],
     });
     const watch = new HealthWatch({

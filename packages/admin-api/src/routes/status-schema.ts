@@ -210,6 +210,22 @@ export const MemberSchema = schemaOf<MemberStatus>()(
       connectionError: Type.Optional(
         Nullable(Type.String({ description: 'Why this node cannot exchange messages with it.' })),
       ),
+      links: Type.Optional(
+        Type.Array(
+          Type.Object({
+            address: Type.String(),
+            state: Type.Union([
+              Type.Literal('in-use'),
+              Type.Literal('spare'),
+              Type.Literal('down'),
+            ]),
+          }),
+          {
+            description:
+              'From this node to the member, in the order of preference; absent if there is only one.',
+          },
+        ),
+      ),
       traffic: TrafficField,
       proof: ProofField,
     },

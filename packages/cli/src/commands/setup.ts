@@ -29,6 +29,7 @@ import { explained, planFirewall, planNode, readKeepalived } from '../setup/plan
 import { carryOut, type ProcedureOptions, type Setup } from '../setup/procedure.ts';
 import { placeAgain } from '../setup/realignment.ts';
 import { Services } from '../setup/services.ts';
+import { spareLinkNotes } from '../setup/spare-link.ts';
 import { clientOf } from '../setup/startup.ts';
 import { planUpdate } from '../setup/update-plan.ts';
 import { type VrrpSettings, vipsOf, vrrpSettings } from '../setup/vrrp-settings.ts';
@@ -39,6 +40,7 @@ export type CommonOptions = MachineOptions & ProcedureOptions;
 export interface NodeOptions extends CommonOptions {
   readonly id: string;
   readonly address: string;
+  readonly backupAddress?: readonly string[];
   readonly api?: string;
   readonly witness?: boolean;
 }
@@ -86,7 +88,13 @@ export function init(options: InitOptions): Run {
     const checks = imported.notes
       .filter(({ verdict }) => verdict === 'check')
       .map((it) => `${machine.conntrackdFile}:${it.line}: ${it.statement} ${it.text}`);
-    const notes = [...addresses, ...vrrp.notes, ...plan.notes, ...checks];
+    const notes = [
+      ...addresses,
+      ...vrrp.notes,
+      ...plan.notes,
+      ...checks,
+      ...spareLinkNotes(plan.config),
+    ];
     const next = [addOthers, ...(isImported ? [retireOthers] : [])];
     return { plan: { ...plan, notes }, machine, newNode: { settings, issuer: null }, next };
   });
@@ -110,7 +118,12 @@ export function joinCluster(token: string, options: NodeOptions): Run {
     const isUnused =
       plan.config.vrrp === null && !own.isWitness && existsSync(machine.keepalivedFile);
     const unused = `The cluster does not use keepalived, so ${machine.keepalivedFile} stays as it is.`;
-    const notes = [...addresses, ...(isUnused ? [unused] : []), ...plan.notes];
+    const notes = [
+      ...addresses,
+      ...(isUnused ? [unused] : []),
+      ...plan.notes,
+      ...spareLinkNotes(plan.config),
+    ];
     const next = [
       ...(plan.stopsConntrackd ? ['Run `raftwall retire-conntrackd` on the first firewall.'] : []),
       ...(voters.length === 1 ? ['Add a third member: a firewall, or `join --witness`.'] : []),
@@ -210,13 +223,21 @@ async function portsToBlock(
   return isStopped ? [] : [...new Set([...own, ...known])];
 }
 
-function ownSettings({ id, address, api, witness }: NodeOptions): OwnSettings {
+function ownSettings({ id, address, backupAddress = [], api, witness }: NodeOptions): OwnSettings {
   const { host, port, text } = endpointIn('--address', address, memberPort);
   if (isWildcard(host)) throw new UsageError(`--address must be one address of this machine`);
   // Several nodes on one address then get different API ports too.
   const shifted = port + (port > 65_000 ? -1 : 1) * (apiPort - memberPort);
   const listen = api === undefined ? endpointOf(host, shifted) : endpointIn('--api', api, apiPort);
-  return { id, address: text, apiListen: listen.text, isWitness: witness === true, voters: [] };
+  const backupAddresses = backupAddress.map((it) => endpointIn('--backup-address', it, port).text);
+  return {
+    id,
+    address: text,
+    backupAddresses,
+    apiListen: listen.text,
+    isWitness: witness === true,
+    voters: [],
+  };
 }
 
 function endpointIn(flag: string, text: string, defaultPort: number): Endpoint {
@@ -255,7 +276,7 @@ async function presentConfig(machine: Machine, own: OwnSettings): Promise<Daemon
 /** @throws {CommandError} If the options ask for something that the first run did not set up. */
 async function repeated(
   config: DaemonConfig,
-  { vip = [], api, keepalived }: NodeOptions & Pick<InitOptions, 'vip'>,
+  { vip = [], backupAddress = [], api, keepalived }: NodeOptions & Pick<InitOptions, 'vip'>,
   machine: Machine,
 ): Promise<Setup> {
   const exists = `${machine.configFile} exists`;
@@ -270,6 +291,15 @@ async function repeated(
   if (api !== undefined && endpointIn('--api', api, apiPort).text !== config.api.listen?.text) {
     const next = 'Nothing was changed. Set api.listen in that file, and restart raftwalld.';
     throw new CommandError(`${exists}, and has another api.listen than ${api}`, next);
+  }
+  const backups = cluster.members.find(({ id }) => id === node.id)?.backupAddresses ?? [];
+  for (const it of backupAddress) {
+    if (
+      backups.some(({ text }) => text === endpointIn('--backup-address', it, node.listen.port).text)
+    )
+      continue;
+    const next = `Nothing was changed. Add it to backupAddresses of ${node.id} in that file, and reload raftwalld.`;
+    throw new CommandError(`${exists}, and lacks the backup address ${it}`, next);
   }
   const { bands } = await readSettings(config);
   const plan = await planFirewall(config, { bands, place: placeAgain }, machine, node.join);

@@ -6,7 +6,11 @@ import type { Statement } from './parser.ts';
 /** The firewalls that a file names. */
 export interface Members {
   /** In the same order for every file of the cluster. A link-local host has its zone. */
-  readonly list: readonly { readonly id: string; readonly host: string }[];
+  readonly list: readonly {
+    readonly id: string;
+    readonly host: string;
+    readonly backups: readonly string[];
+  }[];
   /** The firewall that the file is from; null if it does not name its own address. */
   readonly ownId: string | null;
 }
@@ -20,7 +24,7 @@ interface Link {
 const byAddress = new Intl.Collator('en', { numeric: true }).compare;
 
 /**
- * A member has one address, so of redundant links one is taken: the default link, or else the one with the lowest address.
+ * The first link is the default one, or else the one with the lowest address. The others become spares.
  * @param sync The statements of all Sync sections.
  */
 export function membersOf(sync: readonly Statement[], note: TakeNote): Members {
@@ -34,9 +38,14 @@ export function membersOf(sync: readonly Statement[], note: TakeNote): Members {
   const hosts = [...new Set([...(own === null ? [] : [own]), ...peers])].sort(byAddress);
   // Numbers by position would collide between files that each know only some of the addresses.
   const isComplete = own !== null && peers.length > 0;
+  const spares = sorted.filter((link) => link.own !== own);
+  // With several peers it is not known whose address a spare has. Each member sends its own to the others.
+  const backupsOf = (host: string): string[] =>
+    spares.flatMap((it) => (host === own ? it.own : peers.length === 1 ? it.peer : null) ?? []);
   const list = hosts.map((host, index) => ({
     id: isComplete ? `fw${index + 1}` : `fw-${host.replace(/%.*/, '').replace(/\W+/g, '-')}`,
     host,
+    backups: [...new Set(backupsOf(host))].filter((it) => !hosts.includes(it)),
   }));
   return { list, ownId: list.find(({ host }) => host === own)?.id ?? null };
 }

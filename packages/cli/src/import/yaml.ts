@@ -31,7 +31,10 @@ function memberLines({ list: known }: Members): string {
   const lines = Array.from({ length: Math.max(3, known.length) }, (_, index) => {
     const member = known[index];
     const address = member === undefined ? FILL_IN : endpoint(member.host);
-    return `    - { id: ${member?.id ?? `fw${index + 1}`}, address: ${JSON.stringify(address)} }\n`;
+    const backups = member?.backups.length
+      ? `, backupAddresses: ${list(member.backups.map(endpoint))}`
+      : '';
+    return `    - { id: ${member?.id ?? `fw${index + 1}`}, address: ${JSON.stringify(address)}${backups} }\n`;
   });
   return lines.join('');
 }

@@ -94,6 +94,7 @@ function kernelSide(status: NodeStatus, paint: Paint): [string, string][] {
     ['vrrp', vrrpText(status, paint)],
     ...routingEntry(status),
     ...steeringEntry(status),
+    ...linksEntry(status),
     ['flows', flowsText(status.flows, status.flowsMax)],
     ['index', indexText(status)],
     ['capture', captureText(status)],
@@ -111,6 +112,19 @@ function steeringEntry({ steering }: NodeStatus): [string, string][] {
   if (steering.owners.every(({ buckets }) => buckets === 0)) return [['steering', 'no owners yet']];
   const shares = steering.owners.map(({ id, share }) => `${id} ${Math.round(100 * share)} %`);
   return [['steering', `${shares.join(', ')} of ${steering.buckets} buckets`]];
+}
+
+function linksEntry({ members }: NodeStatus): [string, string][] {
+  return members.flatMap(({ id, links }): [string, string][] =>
+    links
+      ? [
+          [
+            'links',
+            `to ${id}: ${links.map((it) => `${it.address} ${it.state.replace('-', ' ')}`).join(', ')}`,
+          ],
+        ]
+      : [],
+  );
 }
 
 function syncEntry({ sync }: NodeStatus, paint: Paint): [string, string][] {

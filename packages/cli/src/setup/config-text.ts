@@ -16,6 +16,7 @@ import { trackName } from './vrrp-settings.ts';
 export interface OwnSettings {
   readonly id: string;
   readonly address: string;
+  readonly backupAddresses?: readonly string[];
   readonly apiListen: string;
   readonly isWitness: boolean;
   readonly blockedPorts?: readonly number[];
@@ -39,9 +40,12 @@ export function configOf(
   machine: Machine,
   follow: Follow,
 ): { readonly text: string; readonly config: DaemonConfig } {
-  const { id, address, voters, isWitness } = own;
+  const { id, address, backupAddresses = [], voters, isWitness } = own;
   const defaults = sharedSections(parseConfig(minimalConfig).config);
-  const members = [...voters, { id, address }];
+  const members = [
+    ...voters,
+    { id, address, ...(backupAddresses.length > 0 && { backupAddresses }) },
+  ];
   // Members compare their traffic groups in the handshake, witnesses too.
   const hasVrrp = vrrp !== undefined && (!isWitness || 'groups' in vrrp);
   const vips = ((cluster['virtualAddresses'] ?? []) as string[]).map((it) => it.split(/[%/]/)[0]!);

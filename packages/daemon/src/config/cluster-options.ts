@@ -18,6 +18,7 @@ export interface TimingProfile {
 export interface MemberOption {
   readonly id: string;
   readonly address: Endpoint;
+  readonly backupAddresses?: readonly Endpoint[];
 }
 
 /** What all members must have equal (`members` only at the cluster's birth: later changes go through the API). */
@@ -61,6 +62,11 @@ const memberFields = {
   address: required(
     'Peer address of the member. The default port is 7650. A link-local address needs a zone.',
     endpoint(7650),
+  ),
+  backupAddresses: defaulted(
+    'Its addresses on [spare links](../operations/member-links.md), in the order of preference. A reload applies them, and each member sends its own to the others.',
+    list(endpoint(7650), { min: 0, max: 3 }),
+    [],
   ),
 };
 

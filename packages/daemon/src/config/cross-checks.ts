@@ -33,15 +33,29 @@ export function checkAcrossKeys(draft: DraftConfig, faults: Faults): void {
   }
 }
 
-function checkMembers({ cluster }: DraftConfig, faults: Faults): void {
-  const members = cluster?.members ?? [];
+function memberAddresses({ cluster }: DraftConfig): readonly {
+  readonly key: (string | number)[];
+  readonly address: Endpoint | undefined;
+}[] {
+  return (cluster?.members ?? []).flatMap(({ address, backupAddresses = [] }, index) => [
+    { key: ['cluster', 'members', index, 'address'], address },
+    ...backupAddresses.map((it, at) => ({
+      key: ['cluster', 'members', index, 'backupAddresses', at],
+      address: it,
+    })),
+  ]);
+}
+
+function checkMembers(draft: DraftConfig, faults: Faults): void {
+  const members = draft.cluster?.members ?? [];
   const at = ['cluster', 'members'];
   const ids = members.map((member) => member.id);
-  const addresses = members.map(
+  const all = memberAddresses(draft);
+  const addresses = all.map(
     ({ address }) => address && endpointOf(splitZone(address.host).address, address.port).text,
   );
   reportRepeats(ids, (index) => [...at, index, 'id'], faults);
-  reportRepeats(addresses, (index) => [...at, index, 'address'], faults);
+  reportRepeats(addresses, (index) => all[index]!.key, faults);
 }
 
 function checkOwnName({ cluster, node }: DraftConfig, faults: Faults): void {
@@ -100,10 +114,8 @@ function checkVirtualAddresses(draft: DraftConfig, faults: Faults): void {
     if (endpoint == null || !addresses.includes(splitZone(endpoint.host).address)) return;
     faults.add(key, `is ${endpoint.text}, a virtual IP, which moves between nodes`, allowed);
   };
-  cluster?.members?.forEach(({ address }, index) => {
-    const key = ['cluster', 'members', index, 'address'];
+  for (const { key, address } of memberAddresses(draft))
     reportIfVirtual(key, address, "the member's own address");
-  });
   // Only one firewall has it: the daemons of the others could not start.
   const own = 'an address of this node, or 0.0.0.0 for all of them';
   reportIfVirtual(['node', 'listen'], node?.listen && peerListen(draft), own);

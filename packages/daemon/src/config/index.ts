@@ -11,6 +11,7 @@ export {
   isGroupAddress,
   isLinkLocal,
   isWildcard,
+  overlap,
   parsePrefix,
 } from './ip.ts';
 export * from './options.ts';

@@ -11,9 +11,14 @@ export interface ReloadPlan {
 
 /** Takes from `wanted` the keys that can change while the daemon runs. */
 export function planReload(running: DaemonConfig, wanted: DaemonConfig): ReloadPlan {
-  const { api, capture } = running;
+  const { api, capture, cluster } = running;
+  const members = cluster.members.map((it) => ({
+    ...it,
+    backupAddresses: wanted.cluster.members.find(({ id }) => id === it.id)?.backupAddresses ?? [],
+  }));
   const config: DaemonConfig = {
     ...running,
+    cluster: { ...cluster, members },
     log: { ...running.log, level: wanted.log.level },
     capture: { ...capture, filter: wanted.capture.filter },
     comparison: wanted.comparison ?? { ignore: [] },

@@ -23,7 +23,11 @@ export function writtenConfig({
   replication,
   ...rest
 }: DaemonConfig): object {
-  const members = cluster.members.map(({ id, address }) => ({ id, address: address.text }));
+  const members = cluster.members.map(({ id, address, backupAddresses }) => ({
+    id,
+    address: address.text,
+    backupAddresses: backupAddresses?.length ? backupAddresses.map((it) => it.text) : null,
+  }));
   const { virtualAddressPlacements, ...keys } = cluster;
   const virtualAddresses = virtualAddressPlacements.map(placementText);
   return withoutNulls({

@@ -4,6 +4,7 @@ import { type JoinToken, LimitedLog, RateLimit, type TokenCreator } from '@raftw
 import type { MemberChange } from '@raftwall/replicator';
 import { parseEndpoint } from '../config/net-fields.ts';
 import { messageOf } from '../failure-text.ts';
+import { backupAddresses } from '../part-options.ts';
 import { type ClusterSettings, readSettings, withRanksOf } from '../setup/cluster-settings.ts';
 import {
   type Applicant,
@@ -50,7 +51,12 @@ export class Admission {
     const voters = members.filter(({ role }) => role !== 'learner');
     return {
       settings: await this.#settings(),
-      voters: voters.map(({ id, address }) => ({ id, address })),
+      voters: voters.map(({ id, address, links }) => {
+        const backups =
+          links?.slice(1).map((it) => it.address) ??
+          backupAddresses(this.#context.config()).get(id);
+        return { id, address, ...(backups?.length ? { backupAddresses: backups } : {}) };
+      }),
     };
   }
 

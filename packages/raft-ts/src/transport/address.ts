@@ -4,6 +4,9 @@ export interface Address {
   readonly port: number;
 }
 
+/** Of one member, beside its first address. */
+export const backupAddressesMax = 3;
+
 /** Reads `host:port` or `[v6]:port`; null when it is neither. Port 0 is allowed. */
 export function parseAddress(text: string): Address | null {
   const match = /^(?:\[([^\]]+)\]|([^:[\]]+)):(\d{1,5})$/.exec(text);

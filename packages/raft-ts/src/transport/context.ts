@@ -17,6 +17,7 @@ export interface TransportContext {
   readonly limits: TransportLimits;
   /** The local interface that reaches this peer's link-local address; null: the zone in that address. */
   readonly zoneOf: (peer: string) => string | null;
+  readonly ownBackups: () => readonly string[];
   readonly credentials: Credentials;
   readonly registry: PeerRegistry;
   readonly gate: Gate;
@@ -25,7 +26,7 @@ export interface TransportContext {
   /** See `TcpTransportDependencies`. */
   readonly note: () => Uint8Array | undefined;
   readonly onNote: (peer: NodeId, note: Uint8Array) => void;
-  /** A control lane has connected or was lost. */
+  /** A lane has connected or was lost, or another link is in use. */
   readonly onPeersChanged: () => void;
   readonly metrics: TransportMetrics;
   /** Content of snapshots that is being sent. */

@@ -21,6 +21,10 @@ export const FrameType = {
   snapshotRefusal: 11,
   /** Between hello and welcome: the accepting end asks a stranger, which answers with the same type. */
   joinedAt: 12,
+  /** From the dialling end, and echoed by the other. */
+  probe: 13,
+  /** From the dialling end: its backup addresses. */
+  addresses: 14,
 } as const;
 export type FrameType = (typeof FrameType)[keyof typeof FrameType];
 

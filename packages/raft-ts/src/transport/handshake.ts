@@ -1,5 +1,6 @@
 import type { Buffer } from 'node:buffer';
 import type { Index, NodeId } from '../core/types.ts';
+import { backupAddressesMax, isMemberAddress } from './address.ts';
 import { ProtocolError, type RefusalReason, refusalReasons } from './errors.ts';
 import { decodeFlat, encodeFlat } from './flat-codec.ts';
 import type { FeatureLevels } from './options.ts';
@@ -19,6 +20,8 @@ export const snapshotFeatureLevel = 1;
 export const directFeatureLevel = 2;
 /** A member that has this feature level knows the frame `joinedAt` and the refusal `not-member`. */
 export const strangerFeatureLevel = 3;
+/** A member that has this feature level takes connections on several links, and knows the frames `probe` and `addresses`. */
+export const linksFeatureLevel = 3;
 
 /** What the two ends of a connection tell each other first. */
 export interface Hello {
@@ -117,6 +120,17 @@ export function decodeJoinedAt(body: Buffer): Index {
   const [index] = decodeFlat(body);
   if (typeof index === 'number' && Number.isSafeInteger(index)) return index;
   throw new ProtocolError('no index');
+}
+
+/** @throws {ProtocolError} If it is no short list of addresses. */
+export function decodeAddresses(body: Buffer): readonly string[] {
+  const values = decodeFlat(body) as string[];
+  if (
+    values.length <= backupAddressesMax &&
+    values.every((it) => isText(it) && isMemberAddress(it))
+  )
+    return values;
+  throw new ProtocolError('no addresses');
 }
 
 /** An older release would discard the text together with a reason that it does not know. */

@@ -8,6 +8,7 @@ import { helloTo, refusedBySelf, type TransportContext } from './context.ts';
 import { PeerRefusedError, ProtocolError, ProtocolVersionError } from './errors.ts';
 import { FrameType } from './frame.ts';
 import {
+  decodeAddresses,
   decodeHello,
   decodeJoinedAt,
   encodeHello,
@@ -28,6 +29,7 @@ export interface InboundEvents {
   onAccepted(inbound: Inbound): void;
   onStrangerRefused(peer: NodeId, host: string): void;
   onMessage(message: Message): void;
+  onBackups(peer: NodeId, addresses: readonly string[]): void;
   /** Whether a snapshot can be taken now. */
   judgeOffer(inbound: Inbound): SnapshotRefusal | null;
   readonly onSnapshot: SnapshotOffered;
@@ -44,6 +46,8 @@ export class Inbound {
   readonly #connection: Connection;
   readonly #timer: NodeJS.Timeout;
   readonly remoteHost: string;
+  /** The address of this member that the peer has dialled. */
+  readonly link: string;
   #stage: Stage = 'waiting';
   #hello: Hello | null = null;
   /** As a stranger has answered; null if its release cannot be asked. */
@@ -56,6 +60,7 @@ export class Inbound {
     this.#events = events;
     this.#socket = socket;
     this.remoteHost = socket.remoteAddress ?? '';
+    this.link = `${socket.localAddress} ${socket.localPort}`;
     this.#connection = new Connection(
       socket,
       {
@@ -133,11 +138,19 @@ export class Inbound {
     if (this.#isExpelled) this.destroy();
     else if (this.#receiver !== null) this.#receiver.onFrame(type, body);
     else if (this.#stage === 'ready' && type === FrameType.message) this.#onMessage(body);
+    else if (this.#stage === 'ready' && type === FrameType.probe) this.#onProbe(body);
+    else if (this.#stage === 'ready' && type === FrameType.addresses)
+      this.#events.onBackups(this.#hello!.from, decodeAddresses(body));
     else if (this.#stage === 'waiting' && type === FrameType.hello)
       this.#onHello(decodeHello(body));
     else if (this.#stage === 'asking' && type === FrameType.joinedAt)
       this.#onJoinedAt(this.#hello!, decodeJoinedAt(body));
     else throw new ProtocolError(`frame type ${type} while ${this.#stage}`);
+  }
+
+  #onProbe(body: Buffer): void {
+    if (this.#connection.waitingBytes < this.#context.limits.controlBytesMax)
+      this.#connection.writeFrame(FrameType.probe, body);
   }
 
   /** A member of another release cannot even say who it is. */

@@ -21,5 +21,6 @@ export {
   type TransportLimits,
 } from './options.ts';
 export { isPeersFileDamaged } from './peers-file.ts';
+export type { LinkStatus } from './routes.ts';
 export type { ConnectedPeer, SideChannel, SideChannelState } from './side-channel.ts';
 export { TcpTransport, type TcpTransportDependencies } from './tcp-transport.ts';

@@ -1,17 +1,24 @@
-import type { NodeId } from '../core/types.ts';
-import type { Address } from './address.ts';
+import type { Buffer } from 'node:buffer';
 import { redialDelayMs, type TransportContext } from './context.ts';
 import { PeerRefusedError, ProtocolError } from './errors.ts';
+import { FrameType } from './frame.ts';
 import { type Hello, isSameGeneration, type MessageLane } from './handshake.ts';
 import type { EncodedFrame } from './message-codec.ts';
-import { Outbound } from './outbound.ts';
+import { type Destination, Outbound } from './outbound.ts';
+
+type LaneDestination = Omit<Destination, 'frameBytesMax'> & { readonly lane: MessageLane };
+
+interface LaneEvents {
+  /** It has connected or was lost. */
+  onChange(): void;
+  onProbe(body: Buffer): void;
+}
 
 /** One message lane of a peer: the connection that this member dials, and dials again when it is lost. */
 export class Lane {
   readonly #context: TransportContext;
-  readonly #peer: NodeId;
-  readonly #address: Address;
-  readonly #name: MessageLane;
+  readonly #destination: LaneDestination;
+  readonly #events: LaneEvents;
   readonly #bytesMax: number;
   #outbound: Outbound | null = null;
   /** Of the connection that is there. */
@@ -22,13 +29,12 @@ export class Lane {
   #failures = 0;
   #timer: NodeJS.Timeout | null = null;
 
-  constructor(context: TransportContext, peer: NodeId, address: Address, name: MessageLane) {
+  constructor(context: TransportContext, destination: LaneDestination, events: LaneEvents) {
     this.#context = context;
-    this.#peer = peer;
-    this.#address = address;
-    this.#name = name;
+    this.#destination = destination;
+    this.#events = events;
     const { controlBytesMax, bulkBytesMax } = context.limits;
-    this.#bytesMax = name === 'control' ? controlBytesMax : bulkBytesMax;
+    this.#bytesMax = destination.lane === 'control' ? controlBytesMax : bulkBytesMax;
     this.#dial();
   }
 
@@ -64,6 +70,15 @@ export class Lane {
     }
   }
 
+  /** Does nothing while the peer is not connected. */
+  sendFrame(type: FrameType, body: Uint8Array): void {
+    if (this.isReady && this.waitingBytes < this.#bytesMax) this.#outbound?.writeFrame(type, body);
+  }
+
+  redial(): void {
+    if (this.isReady) this.#outbound?.destroy();
+  }
+
   /** The peer is back: a wait that has grown while it was away is the shortest one again. */
   hurry(): void {
     if (this.#outbound !== null || this.#isClosed || this.#failures < 2) return;
@@ -92,20 +107,16 @@ export class Lane {
 
   #dial(): void {
     const { frameBytesMax } = this.#context.limits;
-    const destination = {
-      peer: this.#peer,
-      address: this.#address,
-      lane: this.#name,
-      frameBytesMax,
-    };
+    const destination = { ...this.#destination, frameBytesMax };
     this.#outbound = new Outbound(this.#context, destination, {
       onReady: (hello) => {
         this.#failures = 0;
         this.#setHello(hello);
       },
-      // The other end never speaks on this connection, but for its answer to the hello.
-      onFrame: (type) => {
-        throw new ProtocolError(`frame type ${type} from the accepting end`);
+      // The other end only answers.
+      onFrame: (type, body) => {
+        if (type === FrameType.probe) this.#events.onProbe(body);
+        else throw new ProtocolError(`frame type ${type} from the accepting end`);
       },
       onClose: (error) => this.#onClose(error),
     });
@@ -124,7 +135,7 @@ export class Lane {
   #setHello(hello: Hello | null): void {
     if (hello === this.#hello) return;
     this.#hello = hello;
-    if (this.#name === 'control') this.#context.onPeersChanged();
+    this.#events.onChange();
   }
 
   #dialLater(): void {

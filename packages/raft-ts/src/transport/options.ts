@@ -57,6 +57,10 @@ export interface TransportLimits {
   /** Wait before dialling again: doubled with each failure, and drawn between half and all of it. */
   readonly reconnectMsMin: number;
   readonly reconnectMsMax: number;
+  /** Between two probes of each link, to a peer that has several. */
+  readonly linkProbeMs: number;
+  /** A link that has failed is preferred again when it has worked for so long. */
+  readonly linkStableMs: number;
   /** Content of all snapshots that are being sent, together, in a second. */
   readonly snapshotBytesPerSecondMax: number;
   /** Snapshots that are being received at a time, of different members. */
@@ -75,6 +79,8 @@ export const defaultTransportLimits: TransportLimits = Object.freeze({
   idleTimeoutMs: 2000,
   reconnectMsMin: 50,
   reconnectMsMax: 1000,
+  linkProbeMs: 100,
+  linkStableMs: 5000,
   snapshotBytesPerSecondMax: 32 * 1024 * 1024,
   snapshotsInboundMax: 2,
   snapshotTimeoutMs: 30_000,
@@ -95,7 +101,7 @@ export interface ResolvedTransportOptions {
 
 const nameBytesMax = 255;
 
-/** What this version can do: 1 is snapshots, 2 direct messages, 3 the frame `joinedAt`. */
+/** What this version can do: 1 is snapshots, 2 direct messages, 3 the frame `joinedAt` and several links. */
 const defaultFeatureLevels: FeatureLevels = { min: 0, max: 3 };
 
 /** @throws {InvalidOptionError} If a value cannot work. */

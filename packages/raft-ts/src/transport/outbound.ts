@@ -32,6 +32,8 @@ export interface Destination {
   readonly peer: NodeId;
   readonly address: Address;
   readonly lane: LaneName;
+  /** False on a spare link, which says nothing about the contact with the peer. */
+  readonly isInUse?: () => boolean;
   /** Longest frame after the handshake. */
   readonly frameBytesMax: number;
 }
@@ -105,6 +107,11 @@ export class Outbound {
     this.#connection.destroy(error);
   }
 
+  get #isContact(): boolean {
+    const { lane, isInUse } = this.#destination;
+    return lane === 'control' && (isInUse?.() ?? true);
+  }
+
   #giveUp(reason: 'timeout' | 'silent'): void {
     const message = reason === 'timeout' ? 'the connection timed out' : 'the peer did not answer';
     this.#timeout = { reason, code: '', message };
@@ -112,8 +119,8 @@ export class Outbound {
   }
 
   #onPong(body: Buffer): void {
-    const { peer, lane } = this.#destination;
-    if (!this.#isReady || lane !== 'control') return;
+    const { peer } = this.#destination;
+    if (!this.#isReady || !this.#isContact) return;
     this.#context.contacts.onAnswer(peer);
     if (this.#context.gate.isStranger(peer)) return;
     if (body.length > 0 && body.length <= noteBytesMax) this.#context.onNote(peer, body);
@@ -136,7 +143,7 @@ export class Outbound {
 
   async #admit(hello: Hello): Promise<void> {
     const { identity, registry, metrics, refusals, contacts } = this.#context;
-    const { peer, lane, frameBytesMax } = this.#destination;
+    const { peer, frameBytesMax } = this.#destination;
     const wrongPeer: Refusal | null =
       hello.from === peer
         ? null
@@ -153,7 +160,7 @@ export class Outbound {
     this.#isReady = true;
     metrics.connectionsTotal.inc();
     refusals.clear('dialled', peer);
-    if (lane === 'control') contacts.onConnected(peer);
+    if (this.#isContact) contacts.onConnected(peer);
     this.#events.onReady(hello);
   }
 
@@ -167,9 +174,8 @@ export class Outbound {
     this.#isClosed = true;
     this.#isReady = false;
     clearTimeout(this.#timer);
-    const { peer, lane } = this.#destination;
-    if (lane === 'control')
-      this.#context.contacts.onFailure(peer, this.#timeout ?? failureOf(error));
+    const { peer } = this.#destination;
+    if (this.#isContact) this.#context.contacts.onFailure(peer, this.#timeout ?? failureOf(error));
     if (error === null || !isCertificateError(error)) {
       this.#events.onClose(error);
       return;

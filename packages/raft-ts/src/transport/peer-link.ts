@@ -1,12 +1,13 @@
 import type { Message } from '../core/message.ts';
 import type { NodeId } from '../core/types.ts';
 import type { Done } from '../ports.ts';
-import { type Address, formatAddress, inZone } from './address.ts';
+import { type Address, formatAddress } from './address.ts';
 import type { TransportContext } from './context.ts';
 import { SnapshotNotSentError, type SnapshotSendFailure } from './errors.ts';
 import { directFeatureLevel, snapshotFeatureLevel } from './handshake.ts';
-import { Lane } from './lane.ts';
+import type { Lane } from './lane.ts';
 import { encodeMessage, isBulk } from './message-codec.ts';
+import { Routes } from './routes.ts';
 import type { ConnectedPeer } from './side-channel.ts';
 import type { Shipment } from './snapshot-attempt.ts';
 import { encodeOffer } from './snapshot-codec.ts';
@@ -18,58 +19,57 @@ type SnapshotToSend = Pick<Shipment, 'message' | 'reader'>;
 /** A direct message is not queued behind more than this: it would be late, and take the place of entries. */
 const directBacklogBytesMax = 256 * 1024;
 
-/** The way to one peer: its two message lanes, and a snapshot beside them. */
+/** They prevent an election while a link's failure is not detected yet. Raft tolerates duplicates. */
+const onAllLinks: ReadonlySet<Message['kind']> = new Set(['heartbeat', 'heartbeat-response']);
+
+/** The way to one peer: its links, and a snapshot beside them. */
 export class PeerLink {
   /** `host:port`. */
   readonly address: string;
+  readonly routes: Routes;
   readonly #context: TransportContext;
   readonly #peer: NodeId;
-  readonly #dialled: Address;
-  readonly #control: Lane;
-  readonly #bulk: Lane;
   #snapshot: SnapshotSender | null = null;
 
   constructor(context: TransportContext, peer: NodeId, address: Address) {
     this.address = formatAddress(address);
     this.#context = context;
     this.#peer = peer;
-    this.#dialled = inZone(address, context.zoneOf(peer));
-    this.#control = new Lane(context, peer, this.#dialled, 'control');
-    this.#bulk = new Lane(context, peer, this.#dialled, 'bulk');
+    this.routes = new Routes(context, peer, address);
   }
 
-  /** Both lanes work: with one of them alone a leader could be elected that cannot replicate. */
   get isReachable(): boolean {
-    return this.#control.isReady && this.#bulk.isReady;
+    return this.routes.inUse.isReady;
   }
 
   get connected(): ConnectedPeer | null {
-    const { hello } = this.#control;
+    const { hello } = this.routes.inUse.control;
     if (hello === null) return null;
     const { incarnation, featureLevels } = hello;
     return {
       id: this.#peer,
-      address: this.#dialled,
+      address: this.routes.inUse.dialled,
       incarnation,
       featureLevelMax: featureLevels.max,
     };
   }
 
   get takesDirect(): boolean {
-    const { featureLevelMax, waitingBytes } = this.#bulk;
+    const { featureLevelMax, waitingBytes } = this.routes.inUse.bulk;
     return (featureLevelMax ?? 0) >= directFeatureLevel && waitingBytes < directBacklogBytesMax;
   }
 
   send(message: Message): void {
-    const lane = isBulk(message) ? this.#bulk : this.#control;
+    const lane = isBulk(message) ? this.routes.inUse.bulk : this.routes.inUse.control;
     const { metrics, limits } = this.#context;
-    if (!lane.isReady) {
+    if (!lane.isReady && this.routes.all.length === 1) {
       metrics.droppedUnreachableTotal.inc();
       return;
     }
     const frame = encodeMessage(message);
     if (frame.bytes > limits.frameBytesMax) metrics.droppedOversizeTotal.inc();
-    else lane.send(frame);
+    else if (!onAllLinks.has(message.kind)) lane.send(frame);
+    else for (const { control } of this.routes.all) if (control.isReady) control.send(frame);
   }
 
   /** One at a time. `done` gets a `SnapshotNotSentError` when it does not arrive. */
@@ -82,7 +82,7 @@ export class PeerLink {
       return;
     }
     const shipment = { message, offer, reader };
-    this.#snapshot = new SnapshotSender(this.#context, this.#dialled, shipment, {
+    this.#snapshot = new SnapshotSender(this.#context, () => this.routes.inUse.dialled, shipment, {
       signal,
       done: (error) => {
         this.#snapshot = null;
@@ -93,25 +93,25 @@ export class PeerLink {
 
   /** The peer has dialled this member, so it listens as well. */
   hurry(): void {
-    this.#control.hurry();
-    this.#bulk.hurry();
+    for (const lane of this.#lanes) lane.hurry();
   }
 
   checkAlive(): void {
-    this.#control.checkAlive();
-    this.#bulk.checkAlive();
+    for (const lane of this.#lanes) lane.checkAlive();
     this.#snapshot?.checkAlive();
   }
 
   checkGeneration(own: number | null): void {
-    this.#control.checkGeneration(own);
-    this.#bulk.checkGeneration(own);
+    for (const lane of this.#lanes) lane.checkGeneration(own);
   }
 
   close(): void {
-    this.#control.close();
-    this.#bulk.close();
+    for (const lane of this.#lanes) lane.close();
     this.#snapshot?.close();
+  }
+
+  get #lanes(): readonly Lane[] {
+    return this.routes.all.flatMap(({ lanes }) => lanes);
   }
 
   #oversize(): SnapshotNotSentError {
@@ -121,7 +121,7 @@ export class PeerLink {
   #refusal(): SnapshotNotSentError | null {
     const refusal = (reason: SnapshotSendFailure, detail: string): SnapshotNotSentError =>
       new SnapshotNotSentError(this.#peer, reason, detail);
-    const level = this.#control.featureLevelMax;
+    const level = this.routes.inUse.control.featureLevelMax;
     if (level === null) return refusal('unreachable', 'it is not connected');
     if (level < snapshotFeatureLevel) {
       const detail = `it has feature level ${level}, snapshots need ${snapshotFeatureLevel}`;

@@ -11,7 +11,7 @@ import { type Shipment, SnapshotAttempt } from './snapshot-attempt.ts';
  */
 export class SnapshotSender {
   readonly #context: TransportContext;
-  readonly #address: Address;
+  readonly #address: () => Address;
   readonly #shipment: Shipment;
   readonly #signal: AbortSignal;
   readonly #done: Done;
@@ -27,7 +27,7 @@ export class SnapshotSender {
   /** @param done Called once, in a later turn. */
   constructor(
     context: TransportContext,
-    address: Address,
+    address: () => Address,
     shipment: Shipment,
     end: { readonly signal: AbortSignal; readonly done: Done },
   ) {
@@ -61,7 +61,7 @@ export class SnapshotSender {
   }
 
   #dial(): void {
-    this.#attempt = new SnapshotAttempt(this.#context, this.#address, this.#shipment, {
+    this.#attempt = new SnapshotAttempt(this.#context, this.#address(), this.#shipment, {
       onProgress: (offset) => this.#onProgress(offset),
       onEnd: (error) => this.#onAttemptEnd(error),
     });

@@ -3,7 +3,16 @@ import type { Message, SnapshotMessage } from '../core/message.ts';
 import type { Index, NodeId } from '../core/types.ts';
 import { InvalidOptionError } from '../errors.ts';
 import type { Done, SnapshotOffered, SnapshotReader, StrangerPolicy, Transport } from '../ports.ts';
-import { formatAddress, isUnspecified, parseAddress, zoneOf } from './address.ts';
+import {
+  type Address,
+  backupAddressesMax,
+  formatAddress,
+  isMemberAddress,
+  isUnspecified,
+  parseAddress,
+  zoneOf,
+} from './address.ts';
+import { BackupListeners } from './backup-listeners.ts';
 import { checksPerIdleTimeout } from './connection.ts';
 import { Contacts, noteBytesMax, type PeerContact } from './contacts.ts';
 import type { TransportContext } from './context.ts';
@@ -21,6 +30,7 @@ import {
 import { PeerLink } from './peer-link.ts';
 import { PeerRegistry } from './peer-registry.ts';
 import { RefusalLog } from './refusal-log.ts';
+import type { LinkStatus } from './routes.ts';
 import { type SideChannel, sharePort } from './side-channel.ts';
 import { snapshotChunkBytes } from './snapshot-attempt.ts';
 import type { SnapshotRefusal } from './snapshot-codec.ts';
@@ -83,6 +93,11 @@ export class TcpTransport implements Transport {
   readonly #links = new Map<NodeId, PeerLink>();
   /** Addresses of members that spoke to this one before it learned their address from the log. */
   readonly #strangers = new Map<NodeId, string>();
+  /** By member: the backup addresses that it has sent, which count before those that were set here. */
+  readonly #announced = new Map<NodeId, readonly string[]>();
+  #backups: ReadonlyMap<NodeId, readonly string[]> = new Map();
+  #listeners: BackupListeners | null = null;
+  #probing: NodeJS.Timeout | undefined;
   /** Null until the members are known. */
   #addresses: ReadonlyMap<NodeId, string> | null = null;
   /** Members, and the index of the entry that added each, 0 for the first ones. */
@@ -143,6 +158,8 @@ export class TcpTransport implements Transport {
     this.#server = server;
     this.#raftServer = raftServer;
     this.#dependencies.onListening?.(server);
+    this.#listeners = new BackupListeners(server, (it) => this.#dependencies.onListening?.(it));
+    this.#updateBackups();
     this.#context = this.#makeContext(credentials, refusals);
     const { idleTimeoutMs } = this.#options.limits;
     this.#checking = setInterval(() => this.#checkAlive(), idleTimeoutMs / checksPerIdleTimeout);
@@ -197,6 +214,31 @@ export class TcpTransport implements Transport {
       if (!this.#links.has(peer)) this.#links.set(peer, new PeerLink(context, peer, address));
     }
     this.#contacts.keepOnly((peer) => this.#links.has(peer));
+    this.#updateBackups();
+  }
+
+  /**
+   * Further addresses of members, in the order of preference. This member listens on its own, and sends them to its peers.
+   *
+   * @throws {InvalidOptionError} If a member has more than three, or one is not `host:port`.
+   */
+  setBackupAddresses(addresses: ReadonlyMap<NodeId, readonly string[]>): void {
+    for (const [id, list] of addresses) {
+      if (list.length > backupAddressesMax || !list.every(isMemberAddress))
+        throw new InvalidOptionError(
+          `backup addresses of ${id}`,
+          `up to ${backupAddressesMax} of host:port`,
+          list.join(),
+        );
+    }
+    this.#backups = addresses;
+    this.#updateBackups();
+    for (const { routes } of this.#links.values()) routes.announce();
+  }
+
+  /** In the order of preference. Empty for a peer with one link. */
+  linksOf(peer: NodeId): readonly LinkStatus[] {
+    return this.#links.get(peer)?.routes.status ?? [];
   }
 
   setGeneration(generation: number | null): void {
@@ -220,8 +262,8 @@ export class TcpTransport implements Transport {
 
   /** Why a peer is not reachable, and since when. */
   contactOf(peer: NodeId): PeerContact {
-    const inbound = [...this.#inbound].find((it) => it.peer === peer && it.lane === 'control');
-    return this.#contacts.of(peer, inbound);
+    const inbound = [...this.#inbound].filter((it) => it.peer === peer && it.lane === 'control');
+    return this.#contacts.of(peer, inbound.find((it) => it.isLively) ?? inbound[0]);
   }
 
   /** The note has changed: the peers get it now. */
@@ -249,6 +291,9 @@ export class TcpTransport implements Transport {
     this.#checking = null;
     for (const link of this.#links.values()) link.close();
     this.#links.clear();
+    this.#listeners?.update([]);
+    this.#listeners = null;
+    this.#updateBackups();
     this.#updateSideChannel();
     this.#context = null;
     const server = this.#server;
@@ -272,6 +317,7 @@ export class TcpTransport implements Transport {
       },
       limits: this.#options.limits,
       zoneOf: this.#dependencies.zoneOf ?? (() => zoneOf(host)),
+      ownBackups: () => this.#backups.get(id) ?? [],
       credentials,
       registry: this.#registry,
       gate: this.#gate,
@@ -288,6 +334,21 @@ export class TcpTransport implements Transport {
       random: random ?? Math.random,
       onError: onError ?? (() => undefined),
     };
+  }
+
+  #updateBackups(): void {
+    const backupsOf = (id: NodeId): Address[] =>
+      (this.#announced.get(id) ?? this.#backups.get(id) ?? []).map((it) => parseAddress(it)!);
+    this.#listeners?.update(backupsOf(this.#options.id));
+    for (const [peer, { routes }] of this.#links) routes.setBackups(backupsOf(peer));
+    if ([...this.#links.keys()].some((peer) => backupsOf(peer).length > 0)) {
+      this.#probing ??= setInterval(() => {
+        for (const { routes } of this.#links.values()) routes.probe();
+      }, this.#options.limits.linkProbeMs);
+    } else {
+      clearInterval(this.#probing);
+      this.#probing = undefined;
+    }
   }
 
   #updateSideChannel(): void {
@@ -317,6 +378,10 @@ export class TcpTransport implements Transport {
       onAccepted: (accepted) => this.#onAccepted(accepted),
       onStrangerRefused: (peer, host) => this.#dependencies.onStrangerRefused?.(peer, host),
       onMessage: (message) => this.#receive(message),
+      onBackups: (peer, addresses) => {
+        if (this.#members.has(peer)) this.#announced.set(peer, addresses);
+        this.#updateBackups();
+      },
       judgeOffer: (asking) => this.#judgeOffer(asking),
       onSnapshot: (message, answer) => this.#onSnapshot?.(message, answer),
       onClose: (closed) => this.#inbound.delete(closed),
@@ -333,12 +398,12 @@ export class TcpTransport implements Transport {
     return { reason: 'busy', detail: `${others.length} snapshots are being received` };
   }
 
-  /** The newest connection of a peer's lane is the one that it uses. */
+  /** On each link, the newest connection of a peer's lane is the one that it uses. */
   #onAccepted(accepted: Inbound): void {
     for (const other of this.#inbound) {
       const isOld =
         other !== accepted && other.peer === accepted.peer && other.lane === accepted.lane;
-      if (isOld) other.destroy();
+      if (isOld && (other.link === accepted.link || other.lane === 'snapshot')) other.destroy();
     }
     this.#noteStranger(accepted);
     if (accepted.peer !== null) this.#links.get(accepted.peer)?.hurry();
@@ -347,6 +412,7 @@ export class TcpTransport implements Transport {
   /** The peer has become a member, anew perhaps, or is none any more: it says again which data directory stands behind its id. */
   #reconnect(peer: NodeId): void {
     this.#strangers.delete(peer);
+    this.#announced.delete(peer);
     this.#links.get(peer)?.close();
     this.#links.delete(peer);
     for (const inbound of this.#inbound) if (inbound.peer === peer) inbound.destroy();
@@ -370,6 +436,7 @@ export class TcpTransport implements Transport {
   }
 
   #checkAlive(): void {
+    this.#updateBackups();
     for (const link of this.#links.values()) link.checkAlive();
     for (const inbound of this.#inbound) inbound.checkAlive();
     for (const peer of this.#strangers.keys()) {

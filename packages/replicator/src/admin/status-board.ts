@@ -1,8 +1,9 @@
-import type { PeerContact } from 'raft-ts';
+import type { LinkStatus, PeerContact } from 'raft-ts';
 import { behindOf } from '../cluster/join-progress.ts';
 import { forwardingStandbys, healthOf, quorumText } from '../health/assessment.ts';
 import { type ConnectionProblem, connectionProblem } from '../health/connection-problem.ts';
 import { HarmWatch } from '../health/harm-watch.ts';
+import { linkProblems } from '../health/link-problems.ts';
 import { MasterOrder } from '../health/master-order.ts';
 import { problem } from '../health/problems.ts';
 import { ProofBoard } from '../health/proof-board.ts';
@@ -36,6 +37,7 @@ export interface Comparison {
 export interface HealthSources {
   readonly comparison?: Comparison;
   contactOf(member: string): PeerContact | null;
+  linksOf?(member: string): readonly LinkStatus[];
   /** Those of this machine: keepalived, files and rules. */
   problems(): readonly Problem[];
 }
@@ -166,6 +168,8 @@ export class StatusBoard {
     const harm = this.#harm.problems(node, counters, clock.nowMs());
     const problems = [...this.#sources.problems(), ...harm];
     problems.push(...(packets?.problems ?? []), ...routingProblems(node, routing));
+    for (const { id } of this.#node.dependencies.state.members())
+      problems.push(...linkProblems(node, id, this.#sources.linksOf?.(id) ?? []));
     // In mode strict the track file itself puts a standby into FAULT.
     const isFaulty = states.some(
       ({ state, mode, trackFileValue }) =>
@@ -223,6 +227,7 @@ export class StatusBoard {
     // Until a member has answered a new leader, the connection is all that is known.
     const reachable = member.reachable && (matchIndex !== null || connected);
     const contact = isSelf ? null : this.#sources.contactOf(id);
+    const links = this.#sources.linksOf?.(id) ?? [];
     const connection = connectionProblem({ ...member, reachable }, contact);
     const report = reachable ? this.reportOf(id) : null;
     const progress =
@@ -252,6 +257,7 @@ export class StatusBoard {
       lastContactMs: isSelf ? 0 : (contact?.silentMs ?? null),
       connectionError: connection?.error ?? null,
       traffic: report?.traffic ?? null,
+      ...(links.length > 0 && { links }),
     } as const;
     return { member: status, connection };
   }

@@ -22,6 +22,15 @@ const members = {
       'Fix the connection errors of the other members. If a majority is lost permanently, run `systemctl stop raftwalld` on all survivors. Then run `raftwall recover --yes` on one of them, the MASTER if possible, and follow the steps that it prints.',
     alert: 'RaftwallNoQuorum',
   },
+  'member-link-down': {
+    severity: 'warning',
+    title: 'One of the links to a member is down',
+    cause:
+      'It has no carrier, or drops packets in one direction or above some size. Replication goes on over another link.',
+    remedy:
+      'Check the cable, the switch and the MTU, and that the member has the address. Allow the member port on that interface in the input rules.',
+    isShared: true,
+  },
   'member-unreachable': {
     severity: 'error',
     title: 'A member is unreachable',

@@ -1,3 +1,4 @@
+import type { LinkStatus } from 'raft-ts';
 import type { VrrpMode } from '../options.ts';
 import type { RoutingStatus, VrrpPriority } from '../ports.ts';
 import type { Coverage } from './coverage.ts';
@@ -144,6 +145,8 @@ export interface MemberStatus {
   readonly lastContactMs?: number | null;
   /** Why this node cannot exchange messages with it; null if it can. */
   readonly connectionError?: string | null;
+  /** From this node to the member, in the order of preference. Absent if there is only one. */
+  readonly links?: readonly LinkStatus[];
   /** null if it is unreachable, a witness, or runs release 0.1.0. */
   readonly traffic?: MemberTraffic | null;
   /** The release that it runs; null if it is unreachable or has not reported yet. Absent before release 0.3.0. */
