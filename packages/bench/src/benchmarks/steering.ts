@@ -72,7 +72,11 @@ function measure(steers: boolean, options: Options): Promise<Sample> {
     const file = join(cluster.directory, 'servers.lua');
     writeFileSync(file, script);
     await startNginx(lab);
-    const http = await runWrk(lab, options.seconds ?? 4, [`-t${hosts.length}`, '-s', file]);
+    const flags = [`-t${hosts.length}`, '-s', file];
+    await runWrk(lab, options['warm-up'] ?? 3, flags);
+    const { value: http } = await lab.observe(`wrk-${steers}`, () =>
+      runWrk(lab, options.seconds ?? 4, flags),
+    );
     lab.assertNoFailover();
     return {
       p99: value.connect.p99Ms,

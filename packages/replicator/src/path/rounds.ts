@@ -28,6 +28,8 @@ type Task = () => Promise<void> | void;
 
 /** Further messages of other firewalls are dropped. They are repeated, or the log brings their flows. */
 const tasksMax = 4_096;
+/** Between two messages of a steering owner. Each round reads the events, so the owners' messages would cause each other. */
+const ownerGapMs = 5;
 
 /**
  * The data path's parts, and the order of their work. A round reads the kernel's events, runs the waiting tasks, writes the kernel, and
@@ -45,10 +47,12 @@ export class Rounds {
   readonly #sync: SyncReplies | null;
   readonly #arrivals: Arrivals;
   readonly #alarm: Alarm;
+  readonly #sendAlarm: Alarm;
   readonly #reader = new RecordReader();
   readonly #found = new RecordWriter();
   readonly #key = new FlowKeyProbe();
   #tasks: Task[] = [];
+  #sendAtMs = 0;
   #isRunning = false;
   #isStopped = false;
 
@@ -70,6 +74,11 @@ export class Rounds {
     this.#sync = replyQueue ? new SyncReplies(context, replyQueue, this.local, this.peers) : null;
     this.#arrivals = new Arrivals(context, this.peers, (it) => this.ask(() => this.write(it)));
     this.#alarm = new Alarm(clock, () => this.sweep());
+    this.#sendAlarm = new Alarm(clock, () => {
+      context.nowMs = clock.nowMs();
+      this.#sendAtMs = 0;
+      this.#flush();
+    });
   }
 
   async start(): Promise<void> {
@@ -90,7 +99,14 @@ export class Rounds {
 
   stop(): void {
     this.#isStopped = true;
-    for (const part of [this.#alarm, this.#sync, this.#arrivals, this.context.feed]) part?.stop();
+    for (const part of [
+      this.#alarm,
+      this.#sendAlarm,
+      this.#sync,
+      this.#arrivals,
+      this.context.feed,
+    ])
+      part?.stop();
   }
 
   /** The task runs after the events so far, and after earlier tasks. */
@@ -258,7 +274,10 @@ export class Rounds {
   #flush(): void {
     const { records, feed, settings, nowMs } = this.context;
     if (settings.needsLog && records.unsent.size > 0) feed.expedite();
-    this.#reports.send();
+    if (nowMs >= this.#sendAtMs) {
+      if (settings.isSteered && records.unsent.size > 0) this.#sendAtMs = nowMs + ownerGapMs;
+      this.#reports.send();
+    } else if (records.unsent.size > 0) this.#sendAlarm.set(this.#sendAtMs);
     feed.check(nowMs);
     this.#alarm.set(records.size > 0 || feed.hasUnreported ? nowMs + repeatMs : this.#oneWay.dueMs);
   }
