@@ -169,6 +169,7 @@ export default defineConfig({
       lab('sites', ['sites/**/*.test.ts']),
       lab('routed', ['routed/**/*.test.ts']),
       lab('steering', ['steering/**/*.test.ts']),
+      lab('layouts', ['layouts/**/*.test.ts']),
       lab('soak', SOAK),
       lab('verdict', ['verdict/**/*.test.ts']),
       lab('flowtable', ['platform/flowtable.test.ts']),

@@ -33,6 +33,8 @@ jobs:
           - { part: sites, node: 20 }
           - { part: routed, node: 20 }
           - { part: steering, node: 20 }
+          - { part: layouts, node: 20 }
+          - { part: full-cores, node: 20 }
           - { part: debian-13, node: 20 }
           - { part: bird-3, node: 20 }
           - { part: new-nft, node: 20 }

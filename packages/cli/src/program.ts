@@ -341,15 +341,15 @@ function addMembers(add: Add, choose: Choose): void {
         command,
       ),
     );
-  const changes = {
-    promote: 'promote a learner that has caught up to voter',
-    remove: 'remove a member; it can rejoin only after `raftwall reset`',
-  };
-  for (const [kind, description] of Object.entries(changes)) {
-    below(`${kind} <node>`, description).action((id: string, _options, command: Command) =>
-      choose(changeMembers({ kind: kind as 'promote' | 'remove', id }), command),
+  below('promote <node>', 'promote a learner that has caught up to voter').action(
+    (id: string, _options, command: Command) =>
+      choose(changeMembers({ kind: 'promote', id }), command),
+  );
+  below('remove <node>', 'remove a member; it can rejoin only after `raftwall reset`')
+    .option('--force', 'declare the other member of a pair lost permanently; never run it on both')
+    .action((id: string, { force }: { force?: true }, command: Command) =>
+      choose(changeMembers({ kind: 'remove', id, ...(force && { force }) }), command),
     );
-  }
 }
 
 /** `flows` with the commands below it, and `explain`, which has the same filters. */

@@ -28,6 +28,10 @@ export function addSetup(add: Add, choose: Choose): void {
       '--vip <address>',
       'generate keepalived.conf with this VIP, if there is none; repeat it for each VIP',
       repeatable,
+    )
+    .option(
+      '--fast-failover',
+      'with --vip: send VRRP adverts every 20 ms, for a failover within 100 ms',
     );
   withNodeOptions(init).action((options: InitOptions, command: Command) =>
     choose(

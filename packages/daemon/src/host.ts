@@ -3,6 +3,7 @@ import { LocalAddresses } from './addresses.ts';
 import type { DaemonConfig } from './config/options.ts';
 import { blockConntrackd } from './conntrackd-block.ts';
 import { DataThread } from './data-thread/data-thread.ts';
+import { HookRunner } from './hook-runner.ts';
 import { HostKernel } from './host-kernel.ts';
 import type { Logger } from './logger.ts';
 import { removeStaleTables } from './own-tables.ts';
@@ -25,6 +26,7 @@ export interface Host {
   readonly queueKeeper: QueueKeeper | null;
   readonly routeSink: AddressSignals | null;
   readonly steering: HostSteering | null;
+  readonly failoverManager: HookRunner | null;
 }
 
 export interface HostDependencies {
@@ -61,7 +63,9 @@ export async function joinHost(
   stops.push(() => vrrp.stop());
   const ruleset = new RulesetWatch();
   stops.push(async () => ruleset.stop());
-  return { kernel, ruleset, addresses, vrrp, routeSink, steering, ...dataPath };
+  const failoverManager = apply && config.failover ? new HookRunner(config.failover) : null;
+  stops.push(async () => failoverManager?.stop());
+  return { kernel, ruleset, addresses, vrrp, routeSink, steering, failoverManager, ...dataPath };
 }
 
 async function startDataPath(

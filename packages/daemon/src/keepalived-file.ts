@@ -30,7 +30,11 @@ export function keepalivedFile(
     ...{ mode: vrrp.mode, fifo: vrrp.fifo, fifoUser, firstRouterId },
     advertIntervalMs: vrrp.advertIntervalMs ?? advertIntervalMsDefault,
     index: index > 0 ? index : cluster.members.length + 1,
-    groups: vrrp.groups.map((group) => groupOf(group, placed)),
+    isFast: vrrp.fastFailover === true,
+    groups: vrrp.groups.map((group) => ({
+      ...groupOf(group, placed),
+      ...(vrrp.priority && { priority: vrrp.priority }),
+    })),
   });
   return `# keepalived for member ${node.id} of cluster ${cluster.name}, vrrp.mode ${vrrp.mode}\n${text}`;
 }

@@ -251,6 +251,7 @@ class WiredNode implements RunningNode {
       kernel: host.kernel,
       dataPath: host.dataPath,
       routeSink: host.routeSink,
+      failoverManager: host.failoverManager,
       steeringKernel: host.steering,
       addresses: host.addresses,
       portsOf: (group) => host.vrrp.portsOf(group),

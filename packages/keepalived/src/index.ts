@@ -8,6 +8,7 @@ export {
   VrrpFifoError,
   VrrpOptionsError,
 } from './errors.ts';
+export { fastFailover } from './fast-failover.ts';
 export {
   KeepalivedConfigError,
   type KeepalivedConfigOptions,

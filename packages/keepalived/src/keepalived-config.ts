@@ -1,5 +1,6 @@
 import { isIP } from 'node:net';
 import { isPlainWord, type KeepalivedTextKind, keepalivedTextRule } from './config-text.ts';
+import { fastFailover } from './fast-failover.ts';
 
 /** `vrrp.mode` of raftwalld. */
 export type KeepalivedMode = 'follow' | 'lead' | 'strict';
@@ -39,6 +40,8 @@ export interface KeepalivedConfigOptions {
   readonly firstRouterId: number;
   /** Whether a script looks at the track file's age, the daemon's sign of life. Default true. */
   readonly checksLiveness?: boolean;
+  /** For short adverts: keepalived runs in real time, and `index` decides the priority. Default false. */
+  readonly isFast?: boolean;
 }
 
 /** Thrown when no configuration can be made; the message names what does not fit. */
@@ -61,7 +64,7 @@ interface Instance {
 
 const basePriority = 100;
 const strictPriorityMax = 254;
-const weight = 20;
+const usualWeight = 20;
 const signOfLifeSeconds = 3;
 const routerIdMax = 255;
 
@@ -90,6 +93,7 @@ export function keepalivedConfig(options: KeepalivedConfigOptions): string {
       'script_user root',
       'enable_script_security',
       ...fifoLines(options),
+      ...(options.isFast ? fastFailover.globalLines : []),
     ]),
     ...groups.flatMap(({ group, instances }, i) =>
       groupLines(options, group, instances, `ready${i === 0 ? '' : i + 1}`),
@@ -143,6 +147,7 @@ function groupLines(
 ): readonly string[] {
   const isStrict = options.mode === 'strict';
   const { checksLiveness = true } = options;
+  const weight = options.isFast ? fastFailover.weight : usualWeight;
   const tracking = [
     ...block('track_file', [track]),
     ...(checksLiveness ? block('track_script', [`alive_${track}`]) : []),
@@ -154,7 +159,7 @@ function groupLines(
       `file "${checked(group.trackFile, 'word')}"`,
       isStrict ? 'weight 0 reverse' : `weight ${weight}`,
     ]),
-    ...(checksLiveness ? ['', ...scriptLines(group, track, isStrict)] : []),
+    ...(checksLiveness ? ['', ...scriptLines(group, track, isStrict ? null : weight)] : []),
     ...(group.kind === 'INSTANCE'
       ? []
       : ['', ...syncGroupLines(group, instances, tracking, isStrict)]),
@@ -165,9 +170,9 @@ function groupLines(
 function scriptLines(
   { trackFile }: KeepalivedGroup,
   track: string,
-  isStrict: boolean,
+  weight: number | null,
 ): readonly string[] {
-  const weighted = isStrict ? [] : [`weight ${weight}`];
+  const weighted = weight === null ? [] : [`weight ${weight}`];
   return block(`vrrp_script alive_${track}`, [...livenessScript(trackFile), ...weighted]);
 }
 
@@ -195,15 +200,21 @@ function syncGroupLines(
   ]);
 }
 
+function priorityOf({ mode, index, isFast }: KeepalivedConfigOptions): number {
+  if (mode === 'strict') return strictPriorityMax - index;
+  const { priorities } = fastFailover;
+  return isFast ? priorities[(index - 1) % priorities.length]! : basePriority;
+}
+
 function instanceLines(
-  { mode, index, advertIntervalMs }: KeepalivedConfigOptions,
+  options: KeepalivedConfigOptions,
   group: KeepalivedGroup,
   instance: Instance,
   tracking: readonly string[],
 ): readonly string[] {
-  const isStrict = mode === 'strict';
-  const priority = group.priority ?? (isStrict ? strictPriorityMax - index : basePriority);
-  const preempts = group.preempts ?? !isStrict;
+  const { mode, advertIntervalMs } = options;
+  const priority = group.priority ?? priorityOf(options);
+  const preempts = group.preempts ?? mode !== 'strict';
   return block(`vrrp_instance ${word(instance.name)}`, [
     'state BACKUP',
     `interface ${word(instance.device)}`,

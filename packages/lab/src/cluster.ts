@@ -23,6 +23,8 @@ export interface ClusterOptions {
   readonly mode?: VrrpMode;
   /** `cluster.timing` of raftwalld's configuration. Default `default`. */
   readonly timing?: RaftTiming;
+  /** `vrrp.fastFailover`. Default false. */
+  readonly fastFailover?: boolean;
   /** Whether the members prove by certificates who they are. Default false. */
   readonly tls?: boolean;
   /** What each raftwalld finds in its environment, by its firewall's directory. Default: nothing special. */
@@ -274,6 +276,7 @@ export class Cluster {
         directory: join(this.directory, `fw${index}`),
         rules: options.rules ?? {},
         twoPairs: options.twoPairs ?? false,
+        fastFailover: options.fastFailover ?? false,
         firstPairStays: options.firstPairStays ?? false,
         notifies: options.notifies ?? true,
         checksLiveness: options.checksLiveness ?? true,

@@ -34,6 +34,7 @@ export interface FirewallOptions {
   readonly rules: RulesetOptions;
   /** A second pair of virtual addresses. */
   readonly twoPairs: boolean;
+  readonly fastFailover?: boolean;
   /** The first pair has `nopreempt`. */
   readonly firstPairStays: boolean;
   /** Whether keepalived tells raftwalld what it does. */
@@ -91,9 +92,9 @@ export class Firewall extends EventEmitter<FirewallEvents> {
     const stateDirectory = join(options.directory, 'keepalived');
     const { dataDirectory } = this;
     const ipv6 = options.rules.ipv6 ?? false;
-    const { twoPairs } = options;
+    const { twoPairs, fastFailover = false } = options;
     this.keepalived = new KeepalivedDaemon({
-      ...{ index, runDirectory, stateDirectory, ipv6, mode },
+      ...{ index, runDirectory, stateDirectory, ipv6, mode, fastFailover },
       ...{ notifies: options.notifies, checksLiveness: options.checksLiveness },
       firstPairStays: options.firstPairStays,
       // The second pair's place is the second firewall, when that is ready.
@@ -106,7 +107,7 @@ export class Firewall extends EventEmitter<FirewallEvents> {
       replicationModes: options.replicationModes,
       ...{ node: options.node, witness: false, join: isJoining, mode, timing, tls },
       environment: options.environment(options.directory),
-      ...{ runDirectory, dataDirectory, stateDirectory },
+      ...{ runDirectory, dataDirectory, stateDirectory, fastFailover },
     });
   }
 

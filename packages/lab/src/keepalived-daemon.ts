@@ -1,6 +1,6 @@
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { keepalivedConfig, type PlacedAddress } from '@raftwall/keepalived';
+import { fastFailover, keepalivedConfig, type PlacedAddress } from '@raftwall/keepalived';
 import { plan, virtualAddresses } from './address-plan.ts';
 import { ManagedProcess } from './managed-process.ts';
 import { killNow, type Namespace } from './namespace.ts';
@@ -16,6 +16,7 @@ export interface KeepalivedOptions {
   readonly stateDirectory: string;
   readonly ipv6: boolean;
   readonly mode: VrrpMode;
+  readonly fastFailover?: boolean;
   /** A second pair of virtual addresses in an instance of its own, with this base priority. null: one pair. */
   readonly secondPriority: number | null;
   /** The sync group has `nopreempt`, which `strict` has anyway. */
@@ -155,6 +156,7 @@ function configOf(options: KeepalivedOptions, priority: number | undefined): str
   const { notifies, checksLiveness, firstPairStays } = options;
   const text = keepalivedConfig({
     ...{ mode, index, advertIntervalMs: ADVERT_INTERVAL_MS, firstRouterId: 51, checksLiveness },
+    ...(options.fastFailover && { isFast: true, advertIntervalMs: fastFailover.advertIntervalMs }),
     fifo: notifies ? join(stateDirectory, 'fifo') : null,
     groups: [
       {

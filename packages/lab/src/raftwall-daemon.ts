@@ -33,6 +33,7 @@ export interface RaftwallOptions {
   /** A member that has no say before the others have added it. */
   readonly join: boolean;
   readonly mode: VrrpMode;
+  readonly fastFailover?: boolean;
   readonly timing: RaftTiming;
   /** null: the members trust their link. */
   readonly tls: TlsFiles | null;
@@ -239,7 +240,7 @@ export class RaftwallDaemon {
   }
 
   /** A signal that does not end it. @throws {ProcessEndedError} If it has ended. */
-  signal(name: 'SIGSTOP' | 'SIGCONT'): void {
+  signal(name: 'SIGSTOP' | 'SIGCONT' | 'SIGHUP'): void {
     this.#running().signal(name);
   }
 
@@ -293,10 +294,10 @@ function allVirtualAddresses({ ipv6, twoPairs }: RaftwallOptions): string[] {
 }
 
 /** A sync group, and with two pairs an instance beside it. */
-function vrrpConfig({ mode, stateDirectory, twoPairs }: RaftwallOptions): object {
+function vrrpConfig({ mode, stateDirectory, twoPairs, fastFailover }: RaftwallOptions): object {
   const fifo = join(stateDirectory, 'fifo');
   const blue = { instance: { group: 'G1' }, trackFile: join(stateDirectory, 'ready') };
-  if (!twoPairs) return { mode, fifo, ...blue };
+  if (!twoPairs) return { mode, fifo, ...blue, ...(fastFailover && { fastFailover }) };
   const red = { instance: { instance: 'VI_red' }, trackFile: join(stateDirectory, 'ready-red') };
   const groups = [
     { name: 'blue', ...blue, select: { prefixes: prefixesOf(virtualAddresses(false)) } },

@@ -7,6 +7,7 @@ import type {
   ArrivalQueue,
   Clock,
   Consensus,
+  FailoverManager,
   HostFacts,
   Kernel,
   Logger,
@@ -46,6 +47,8 @@ export interface ReplicatorDependencies extends NodeDependencies {
   readonly refusalQueue?: ReplyQueue | null;
   /** Only beside a routing daemon. */
   readonly routeSink?: RouteSink | null;
+  /** Only with the section `failover`. */
+  readonly failoverManager?: FailoverManager | null;
   /** Only with the section `steering`. */
   readonly steeringKernel?: SteeringKernel | null;
   readonly portsOf: (group: string) => GroupPorts;

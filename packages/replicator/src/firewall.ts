@@ -3,6 +3,7 @@ import { ForeignDeletes } from './capture/foreign-deletes.ts';
 import { UnprotectedFlows } from './capture/unprotected-flows.ts';
 import { serveExplain } from './checks/explain-answers.ts';
 import { HooksWatch } from './checks/hooks-watch.ts';
+import { FailoverHook } from './cluster/failover-hook.ts';
 import { OwnAddresses } from './cluster/own-addresses.ts';
 import { RouteAnnouncer } from './cluster/route-announcer.ts';
 import type { ReplicatorDependencies } from './dependencies.ts';
@@ -55,6 +56,8 @@ export class Firewall {
   readonly proof: ProofParts;
   /** null without a routing daemon. */
   readonly routes: RouteAnnouncer | null;
+  /** null without the section `failover`. */
+  readonly hook: FailoverHook | null;
   readonly link: PathLink;
   #addresses: ReadonlySet<string>;
   #partialVips = '';
@@ -101,7 +104,12 @@ export class Firewall {
     this.#addresses = new Set(shared.addresses.current());
     const isMastering = (): boolean => groups.some(({ activity }) => activity.mastering);
     const { movesVips } = policyOf(options.vrrpMode);
-    this.meter = new PacketMeter({ ...context, hasVips: () => movesVips && isMastering() });
+    const manager = shared.failoverManager;
+    this.hook = manager
+      ? new FailoverHook(options.node, { ...context, manager, group: groups[0]! })
+      : null;
+    const hasVips = (): boolean => this.hook?.hasVips ?? (movesVips && isMastering());
+    this.meter = new PacketMeter({ ...context, hasVips });
     this.asymmetry = this.#makeAsymmetryProbe();
     this.proof = makeProofParts(options, context, groups, () => this.meter.forwards);
     this.ownAddresses = new OwnAddresses(
@@ -153,6 +161,7 @@ export class Firewall {
     this.meter.check();
     this.asymmetry.check();
     this.routes?.check();
+    this.hook?.check();
     if (this.context.steering === null) leaveSteering(this.options.node, this.context);
     this.proof.answers.check();
     this.proof.prover.check();

@@ -74,6 +74,7 @@ export function makeNodeParts(
   const preparation = new Preparation({ ...activity, node }, { ...context, groups });
   const routed = {
     routes: firewall?.routes ?? null,
+    hook: firewall?.hook ?? null,
     steering: firewall?.context.steering ?? null,
     hasUnreported: () => firewall?.link.hasUnreported ?? false,
   };

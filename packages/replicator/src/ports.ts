@@ -207,7 +207,12 @@ export interface ConsensusStatus {
 /** A change of who is a member. A member that is added gets the log and has no vote until it is promoted. */
 export type MemberChange =
   | { readonly kind: 'add'; readonly id: string; readonly address: string }
-  | { readonly kind: 'promote' | 'remove'; readonly id: string };
+  | {
+      readonly kind: 'promote' | 'remove';
+      readonly id: string;
+      /** Removes the other voter of a pair without a quorum. */
+      readonly force?: boolean;
+    };
 
 /** A snapshot of the replicated state, as a file that can be kept elsewhere. */
 export interface BackupInfo {
@@ -337,6 +342,20 @@ export interface RouteSink {
 export interface AddressSource {
   current(): readonly string[];
   onChange(listener: () => void): void;
+}
+
+/** Whether `node` should take or give up the traffic. */
+export interface HookCall {
+  readonly action: 'take' | 'release';
+  readonly node: string;
+  readonly active: string;
+  readonly epoch: number;
+}
+
+/** A program other than keepalived that moves the traffic. */
+export interface FailoverManager {
+  /** @throws {Error} If the operator's hook fails. */
+  run(call: HookCall): Promise<void>;
 }
 
 /** How a machine is set up, as far as all members should be set up alike (rule K15). */

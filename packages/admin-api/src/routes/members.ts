@@ -21,6 +21,18 @@ const AddSchema = Type.Object(
 
 const OneSchema = Type.Object({ id: IdSchema }, { additionalProperties: false });
 
+const RemoveSchema = Type.Object(
+  {
+    id: IdSchema,
+    force: Type.Optional(
+      Type.Boolean({
+        description: 'Declares the other voter of a pair lost permanently. It needs no quorum.',
+      }),
+    ),
+  },
+  { additionalProperties: false },
+);
+
 const response = { 200: Type.Array(MemberSchema) };
 
 /** `POST /v1/members/add`, `promote` and `remove`: answered with the members that are then. */
@@ -46,7 +58,11 @@ export function addMemberRoutes(app: App, { node }: RouteContext): void {
     remove: 'Remove a member; it can rejoin only after `raftwall reset`',
   };
   for (const kind of ['promote', 'remove'] as const) {
-    const schema = { summary: summaries[kind], body: OneSchema, response };
+    const schema = {
+      summary: summaries[kind],
+      body: kind === 'remove' ? RemoveSchema : OneSchema,
+      response,
+    };
     app.post(`/v1/members/${kind}`, { config, schema }, async ({ body }) => {
       await node.changeMembers({ kind, ...body });
       return [...node.status().members];

@@ -5,6 +5,7 @@ import { cpu } from './cpu.ts';
 import { disk } from './disk.ts';
 import { idle } from './idle.ts';
 import { large } from './large.ts';
+import { pause } from './pause.ts';
 import { rate } from './rate.ts';
 import { routed } from './routed.ts';
 import { steering } from './steering.ts';
@@ -25,4 +26,10 @@ export const mainBenchmarks: readonly Benchmark[] = [
 ];
 
 /** In the order of the page. */
-export const benchmarks: readonly Benchmark[] = [...mainBenchmarks, takeover, steering, routed];
+export const benchmarks: readonly Benchmark[] = [
+  ...mainBenchmarks,
+  takeover,
+  pause,
+  steering,
+  routed,
+];

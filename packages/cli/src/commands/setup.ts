@@ -24,7 +24,7 @@ import type { OwnSettings } from '../setup/config-text.ts';
 import { conntrackdPorts, conntrackdSections } from '../setup/conntrackd.ts';
 import { Issuer } from '../setup/issuer.ts';
 import { asMember, inspectMachine, type Machine, type MachineOptions } from '../setup/machine.ts';
-import { USUAL_BAND } from '../setup/placement.ts';
+import { FAST_BAND, USUAL_BAND } from '../setup/placement.ts';
 import { explained, planFirewall, planNode, readKeepalived } from '../setup/plan.ts';
 import { carryOut, type ProcedureOptions, type Setup } from '../setup/procedure.ts';
 import { placeAgain } from '../setup/realignment.ts';
@@ -48,11 +48,14 @@ export interface NodeOptions extends CommonOptions {
 export interface InitOptions extends NodeOptions {
   readonly name: string;
   readonly vip?: readonly string[];
+  readonly fastFailover?: boolean;
 }
 
 const [memberPort, apiPort] = [7650, 7680];
 const addOthers =
   'For each other firewall: run `raftwall token create` here, and `raftwall join` there.';
+const fastByHand =
+  'Nothing was changed. To speed up an existing keepalived.conf, see operations/fast-failover.md.';
 const retireOthers =
   'When a second firewall has joined, run `raftwall retire-conntrackd` on the first one.';
 
@@ -80,7 +83,7 @@ export function init(options: InitOptions): Run {
     };
     const settings = {
       sections,
-      bands: vrrp.isGenerated ? [USUAL_BAND] : [],
+      bands: vrrp.isGenerated ? [options.fastFailover ? FAST_BAND : USUAL_BAND] : [],
       isKeepalivedGenerated: vrrp.isGenerated,
       conntrackdPorts: await conntrackdPorts(machine.conntrackdFile),
     };
@@ -126,7 +129,9 @@ export function joinCluster(token: string, options: NodeOptions): Run {
     ];
     const next = [
       ...(plan.stopsConntrackd ? ['Run `raftwall retire-conntrackd` on the first firewall.'] : []),
-      ...(voters.length === 1 ? ['Add a third member: a firewall, or `join --witness`.'] : []),
+      ...(voters.length === 1
+        ? ['A pair is complete. You can add more firewalls, or a witness with `join --witness`.']
+        : []),
     ];
     return { plan: { ...plan, notes }, machine, newNode: { settings, issuer }, next };
   });
@@ -181,11 +186,15 @@ function run(options: CommonOptions, prepare: (machine: Machine) => Promise<Setu
 }
 
 function vrrpOf(
-  { id, vip = [], keepalived }: InitOptions,
+  { id, vip = [], keepalived, fastFailover }: InitOptions,
   machine: Machine,
 ): VrrpSettings & { readonly isGenerated: boolean } {
   const source = readKeepalived(machine, id);
   const file = machine.keepalivedFile;
+  if (fastFailover && (source !== null || vip.length === 0)) {
+    const cause = source === null ? 'no --vip is given' : `${file} exists`;
+    throw new CommandError(`--fast-failover generates keepalived.conf, but ${cause}`, fastByHand);
+  }
   if (source !== null) {
     const other = missingVip(vip, vipsOf(source.conf.instances));
     if (other === undefined)
@@ -194,7 +203,8 @@ function vrrpOf(
     throw new CommandError(`${file} exists, and lacks the VIP ${other}`, next);
   }
   if (vip.length > 0) {
-    const sections = { cluster: { virtualAddresses: vip }, vrrp: { advertIntervalMs: 300 } };
+    const vrrp = fastFailover ? { fastFailover } : { advertIntervalMs: 300 };
+    const sections = { cluster: { virtualAddresses: vip }, vrrp };
     return { sections, notes: [], isGenerated: true };
   }
   if (keepalived !== undefined) {
@@ -276,7 +286,7 @@ async function presentConfig(machine: Machine, own: OwnSettings): Promise<Daemon
 /** @throws {CommandError} If the options ask for something that the first run did not set up. */
 async function repeated(
   config: DaemonConfig,
-  { vip = [], backupAddress = [], api, keepalived }: NodeOptions & Pick<InitOptions, 'vip'>,
+  { vip = [], backupAddress = [], api, keepalived, fastFailover }: Omit<InitOptions, 'name'>,
   machine: Machine,
 ): Promise<Setup> {
   const exists = `${machine.configFile} exists`;
@@ -292,6 +302,8 @@ async function repeated(
     const next = 'Nothing was changed. Set api.listen in that file, and restart raftwalld.';
     throw new CommandError(`${exists}, and has another api.listen than ${api}`, next);
   }
+  if (fastFailover && !config.vrrp?.fastFailover)
+    throw new CommandError(`${exists}, and lacks vrrp.fastFailover`, fastByHand);
   const backups = cluster.members.find(({ id }) => id === node.id)?.backupAddresses ?? [];
   for (const it of backupAddress) {
     if (

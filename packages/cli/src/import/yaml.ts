@@ -15,7 +15,7 @@ export function configText(conversion: Conversion, hints: VrrpHints): string {
   return `# Made from a conntrackd.conf. Replace every ${FILL_IN}, then: raftwalld --check --config FILE
 cluster:
   name: ${FILL_IN}  # equal on all members
-  members:  # the same list on every member; at least three, of which one may be a witness; use each one's address on the sync link
+  members:  # the same list on every member; use each one's address on the sync link
 ${memberLines(members)}  virtualAddresses: ${list(hints.addressEntries ?? hints.virtualAddresses)}  # those of keepalived.conf
 ${timingLine(hints)}node:
   id: ${members.ownId ?? FILL_IN}  # different on each member
@@ -28,7 +28,7 @@ ${vrrpLines(hints)}${section('capture', capture)}${section('kernel', kernel)}${n
 }
 
 function memberLines({ list: known }: Members): string {
-  const lines = Array.from({ length: Math.max(3, known.length) }, (_, index) => {
+  const lines = Array.from({ length: Math.max(2, known.length) }, (_, index) => {
     const member = known[index];
     const address = member === undefined ? FILL_IN : endpoint(member.host);
     const backups = member?.backups.length

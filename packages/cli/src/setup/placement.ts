@@ -1,5 +1,5 @@
 // Where `init` and `join` put this firewall among the priorities of the cluster.
-import type { PriorityBand } from '@raftwall/daemon/setup';
+import { fastFailover, type PriorityBand } from '@raftwall/daemon/setup';
 import {
   fits,
   hasWeights,
@@ -22,6 +22,10 @@ export type Placer = (reading: UnitReading, band: PriorityBand | undefined, id: 
 
 /** The band of the files that `raftwall keepalived-config` generates. */
 export const USUAL_BAND: PriorityBand = { priority: 100, weight: 20 };
+export const FAST_BAND: PriorityBand = {
+  priority: fastFailover.priorities[0]!,
+  weight: fastFailover.weight,
+};
 
 /** Below the usual priorities, and enough for two weights of 21. */
 const priorityLow = 45;

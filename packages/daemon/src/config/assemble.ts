@@ -1,3 +1,4 @@
+import { fastFailover as fast } from '@raftwall/keepalived';
 import { TIMING_PROFILES } from './cluster-options.ts';
 import type { DraftConfig, DraftVrrp } from './draft.ts';
 import { groupOfAddress } from './group-addresses.ts';
@@ -35,7 +36,8 @@ export function assemble(draft: DraftConfig): DaemonConfig {
 }
 
 function assembleVrrp(vrrp: Complete<DraftVrrp>, addresses: readonly string[]): VrrpOptions {
-  const { mode, fifo, advertIntervalMs } = vrrp;
+  const { mode, fifo, fastFailover, priority } = vrrp;
+  const advertIntervalMs = vrrp.advertIntervalMs ?? (fastFailover ? fast.advertIntervalMs : null);
   const groups = vrrp.groups?.map((group, index, all) => ({
     ...assembleGroup(group),
     virtualAddresses:
@@ -43,7 +45,14 @@ function assembleVrrp(vrrp: Complete<DraftVrrp>, addresses: readonly string[]): 
         ? addresses
         : addresses.filter((it) => groupOfAddress(all, it) === index),
   }));
-  return { mode, fifo, advertIntervalMs, groups: groups ?? [onlyGroup(vrrp, addresses)] };
+  return {
+    mode,
+    fifo,
+    advertIntervalMs,
+    ...(fastFailover && { fastFailover }),
+    ...(priority && { priority }),
+    groups: groups ?? [onlyGroup(vrrp, addresses)],
+  };
 }
 
 function onlyGroup(

@@ -18,6 +18,8 @@ export function checkAcrossKeys(draft: DraftConfig, faults: Faults): void {
   checkApi(draft, faults);
   checkVirtualAddresses(draft, faults);
   checkVrrp(draft, faults);
+  if (draft.failover && draft.vrrp)
+    faults.add(['failover'], 'cannot be combined with vrrp', 'one of the two sections');
   checkOwnPaths(draft, faults);
   checkReplication(draft.replication, faults);
   checkSteering(draft.steering ?? {}, faults);

@@ -2,6 +2,7 @@ import { apiFields } from './api-options.ts';
 import { captureFields } from './capture-options.ts';
 import { clusterFields } from './cluster-options.ts';
 import { comparisonFields } from './comparison-options.ts';
+import { failoverFields } from './failover-options.ts';
 import { type Draft, defaulted, mapping, optional, required } from './field.ts';
 import { kernelFields } from './kernel-options.ts';
 import { logFields, nodeFields, peersFields } from './node-options.ts';
@@ -23,6 +24,10 @@ export const configFields = {
   routing: optional(
     'BIRD or FRR; with this section raftwalld signals its state to a [routing daemon](../operations/routing-daemons.md).',
     mapping(routingFields),
+  ),
+  failover: optional(
+    'Instead of `vrrp`: [another failover manager](../operations/failover-managers.md) moves the traffic.',
+    mapping(failoverFields),
   ),
   steering: optional(
     'Active-active; with this section the firewalls [steer](../operations/steering.md) both directions of a flow to one of them.',

@@ -2,6 +2,7 @@ import type { ApiOptions } from './api-options.ts';
 import type { CaptureOptions } from './capture-options.ts';
 import type { ClusterOptions } from './cluster-options.ts';
 import type { ComparisonOptions } from './comparison-options.ts';
+import type { FailoverOptions } from './failover-options.ts';
 import type { KernelOptions } from './kernel-options.ts';
 import type { LogOptions, NodeOptions, PeersOptions } from './node-options.ts';
 import type { ReplicationConfig } from './replication-options.ts';
@@ -46,6 +47,8 @@ export interface DaemonConfig {
   readonly vrrp: VrrpOptions | null;
   /** Null or absent: no routing daemon follows this node. */
   readonly routing?: RoutingOptions | null;
+  /** Null or absent: no other failover manager moves the traffic. */
+  readonly failover?: FailoverOptions | null;
   /** Null or absent: packets stay on the firewall that they reach. */
   readonly steering?: SteeringOptions | null;
   readonly capture: CaptureOptions;

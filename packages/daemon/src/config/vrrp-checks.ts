@@ -13,6 +13,8 @@ type DraftGroup = NonNullable<DraftVrrp['groups']>[number];
 export function checkVrrp({ vrrp, cluster }: DraftConfig, faults: Faults): void {
   if (vrrp === undefined || vrrp === null) return;
   checkText(vrrp.fifo, 'word', { at: ['vrrp', 'fifo'], faults });
+  if (vrrp.fastFailover && vrrp.mode !== undefined && vrrp.mode !== 'follow')
+    faults.add(['vrrp', 'mode'], `is ${vrrp.mode}, but fastFailover is true`, 'follow');
   if (vrrp.groups === null) checkOnlyGroup(vrrp, faults);
   else if (vrrp.groups !== undefined) {
     checkMode(vrrp.mode, vrrp.groups.length, faults);

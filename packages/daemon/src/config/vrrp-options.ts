@@ -1,6 +1,6 @@
 import { defaulted, list, mapping, optional, type Reader, required } from './field.ts';
 import { ipPrefix } from './net-fields.ts';
-import { absolutePath, identifier, integer, oneOf, vrrpName } from './scalar-fields.ts';
+import { absolutePath, flag, identifier, integer, oneOf, vrrpName } from './scalar-fields.ts';
 import { bareAddresses, virtualAddress } from './virtual-address.ts';
 
 /** Who decides where the virtual address is (design, section 7). */
@@ -39,6 +39,9 @@ export interface VrrpOptions {
   readonly fifo: string;
   /** keepalived's `advert_int`, if it is told here, for the checks of rules V7 and K6. */
   readonly advertIntervalMs: number | null;
+  /** These two affect only a generated keepalived.conf. */
+  readonly fastFailover?: boolean;
+  readonly priority?: number;
   /** At least one. */
   readonly groups: readonly TrafficGroupOptions[];
 }
@@ -121,6 +124,14 @@ export const vrrpFields = {
   advertIntervalMs: optional(
     "keepalived's `advert_int`. It sets the timeout of a planned handover, and is checked against the Raft timers at startup.",
     integer(10, 40_950_000, 'milliseconds'),
+  ),
+  fastFailover: optional(
+    'Generates keepalived.conf for a [failover within 100 ms](../operations/fast-failover.md), and makes 20 the default of `advertIntervalMs`. Only in the mode `follow`.',
+    flag,
+  ),
+  priority: optional(
+    "This firewall's `priority` in a generated keepalived.conf. Default: 100; with `fastFailover` or `strict`, by its position in `cluster.members`.",
+    integer(1, 254),
   ),
   groups: optional(
     'Several traffic groups, instead of `instance` and `trackFile`.',

@@ -20,11 +20,11 @@ export function warningsOf(config: DaemonConfig): string[] {
   ];
 }
 
-function voterWarnings({ cluster, node, peers }: DaemonConfig): string[] {
+function voterWarnings({ cluster, node, peers, vrrp }: DaemonConfig): string[] {
   const warnings: string[] = [];
-  if (cluster.members.length === 2 && !node.join) {
+  if (cluster.members.length === 2 && !node.join && vrrp?.mode !== 'follow') {
     warnings.push(
-      'cluster.members has two voters: replication stops if either fails; add a third member, which may be a witness',
+      'cluster.members has two voters: no leader is elected if either fails; use vrrp.mode follow, or add a witness',
     );
   }
   if (peers.insecure && cluster.members.length > 1) {
@@ -108,6 +108,7 @@ function groupWarnings({ cluster, vrrp }: DaemonConfig): string[] {
 
 /**
  * Rule V7: the largest election timeout plus 100 ms must be below the master-down interval, three adverts.
+ * In the mode follow it does not apply, because a takeover waits for no election.
  * @returns A sentence that says what does not fit, or null.
  */
 export function timingMisfit(timing: TimingProfile, advertIntervalMs: number): string | null {
@@ -121,7 +122,7 @@ function timerWarnings({ cluster, vrrp, capture }: DaemonConfig): string[] {
   if (vrrp === null) return [];
   const warnings: string[] = [];
   const misfit = timingMisfit(cluster.timing, vrrp.advertIntervalMs ?? ADVERT_INTERVAL_MS_DEFAULT);
-  if (misfit !== null) warnings.push(misfit);
+  if (misfit !== null && vrrp.mode !== 'follow') warnings.push(misfit);
   const heldMs = capture.destroyHoldMs;
   const adverts = 3 * (vrrp.advertIntervalMs ?? 0);
   if (heldMs < adverts) {

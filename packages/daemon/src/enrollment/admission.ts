@@ -5,7 +5,12 @@ import type { MemberChange } from '@raftwall/replicator';
 import { parseEndpoint } from '../config/net-fields.ts';
 import { messageOf } from '../failure-text.ts';
 import { backupAddresses } from '../part-options.ts';
-import { type ClusterSettings, readSettings, withRanksOf } from '../setup/cluster-settings.ts';
+import {
+  type ClusterSettings,
+  readSettings,
+  withFreePriority,
+  withRanksOf,
+} from '../setup/cluster-settings.ts';
 import {
   type Applicant,
   ask,
@@ -107,7 +112,11 @@ export class Admission {
     const byId = new Map(firewalls.map(({ id }, i) => [id, answers[i] ?? null]));
     const readyOf = (id: string, group: number): number | undefined =>
       members.find((it) => it.id === id)?.vrrpPriorities?.[groups[group]?.name ?? '']?.ready;
-    return withRanksOf(borrowed ?? (await readSettings(config())), byId, readyOf);
+    const settings = withRanksOf(borrowed ?? (await readSettings(config())), byId, readyOf);
+    return withFreePriority(
+      settings,
+      firewalls.map(({ id }) => readyOf(id, 0)),
+    );
   }
 
   /** A node that has just joined can be ready a moment before it is promoted. */

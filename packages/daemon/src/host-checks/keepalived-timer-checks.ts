@@ -57,7 +57,7 @@ function advertChecks(
 ): Finding[] {
   const findings: Finding[] = [];
   const misfit = timingMisfit(cluster.timing, ms);
-  if (misfit !== null) {
+  if (misfit !== null && vrrp.mode !== 'follow') {
     findings.push(
       warning('keepalived.timers', {
         found: misfit,

@@ -1,5 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { fastFailover } from '@raftwall/keepalived';
 import type { DaemonConfig } from '../config/options.ts';
 import { writtenConfig } from '../config/written-config.ts';
 
@@ -110,4 +111,16 @@ export function withRanksOf(
 function movedTo(rank: FirewallRank, ready: number | undefined): FirewallRank {
   if (ready === undefined || ready === Math.min(254, rank.ready)) return rank;
   return { ...rank, ready, before: rank.before + ready - rank.ready };
+}
+
+/** `vrrp.priority` is not shared. With `fastFailover`, a new firewall gets one that no member has. @param taken While ready. */
+export function withFreePriority(
+  settings: ClusterSettings,
+  taken: readonly (number | undefined)[],
+): ClusterSettings {
+  if (settings.sections.vrrp === undefined) return settings;
+  const { priority, ...vrrp } = settings.sections.vrrp;
+  const free = fastFailover.priorities.find((it) => !taken.includes(it + 2 * fastFailover.weight));
+  const own = vrrp['fastFailover'] ? { priority: free } : {};
+  return { ...settings, sections: { ...settings.sections, vrrp: { ...vrrp, ...own } } };
 }

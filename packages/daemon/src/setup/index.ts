@@ -1,5 +1,10 @@
 /** What `raftwall init`, `join`, `nat-rules` and `doctor` share with the daemon. Nothing native is loaded. */
-export { KeepalivedProcess, keepalivedWord, livenessScript } from '@raftwall/keepalived';
+export {
+  fastFailover,
+  KeepalivedProcess,
+  keepalivedWord,
+  livenessScript,
+} from '@raftwall/keepalived';
 export { certificatesIn } from '../config/certificate-terms.ts';
 export { overlap } from '../config/ip.ts';
 export { type Endpoint, endpointOf, parseEndpoint } from '../config/net-fields.ts';

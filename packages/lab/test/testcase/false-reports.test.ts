@@ -57,6 +57,6 @@ it('G8 a power loss of one of two firewalls is one failover, and no split brain'
       expect(Math.abs(atMs - during[0].atMs)).toBeLessThan(100);
       const codes = async () =>
         (await clientOf(firewall).status()).health.problems.map(({ code }) => code);
-      await expect.poll(codes).toEqual(['two-voters']);
+      await expect.poll(codes).toEqual([]);
     }
   }));

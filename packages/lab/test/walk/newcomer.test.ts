@@ -5,15 +5,12 @@ import { launchBrowser } from '../../../dashboard/test/support/watched-page.ts';
 import { Traffic } from '../../src/index.ts';
 import type { Machine } from './machine.ts';
 import { type Step, stepsOf } from './readme.ts';
-import { Site, sharedRoots } from './site.ts';
+import { OWN_RULES, Site, sharedRoots } from './site.ts';
 
 const FIREWALLS = 3;
 const SESSIONS = 200;
 const TYPED_LINES_MAX = 10;
 const CONFIG = '/etc/raftwall/raftwall.yaml';
-/** What a firewall has before raftwall: its rules. The lab has set its addresses and forwarding. */
-const OWN_RULES = `cp /usr/share/doc/raftwall/examples/firewall/testcase.nft /etc/nftables.conf
-  systemctl enable --now nftables`;
 
 const roots = sharedRoots();
 

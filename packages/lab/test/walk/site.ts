@@ -4,6 +4,10 @@ import { DebianRoots } from './debian-roots.ts';
 import type { Machine } from './machine.ts';
 import type { Step } from './readme.ts';
 
+/** What a firewall has before raftwall: its rules. The lab has set its addresses and forwarding. */
+export const OWN_RULES = `cp /usr/share/doc/raftwall/examples/firewall/testcase.nft /etc/nftables.conf
+  systemctl enable --now nftables`;
+
 /** One fresh Debian for all tests of a file. */
 export function sharedRoots(): () => DebianRoots {
   let roots: DebianRoots;

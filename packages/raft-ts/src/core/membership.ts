@@ -1,7 +1,7 @@
 import { encodeConfig } from './config.ts';
 import { Inflights } from './inflights.ts';
 import { Progress } from './progress.ts';
-import { isVoter, membersOf } from './quorum.ts';
+import { isVoter, membersOf, votersOf } from './quorum.ts';
 import { appendOwn, flushReplication, hasOwnTermCommit } from './replication.ts';
 import type { RaftState } from './state.ts';
 import { type ClusterConfig, type Entry, EntryType, type Index, type NodeId } from './types.ts';
@@ -164,6 +164,30 @@ export function changeMembership(
   const refusal = refusalOf(state, plain, expected);
   if (refusal !== null) return refusal;
   return proposeConfig(state, changedConfig(state.config, plain, state.log.lastIndex + 1));
+}
+
+/**
+ * Makes this member of a pair the only one, in a new generation (rule L4). Nothing is lost: a pair commits only entries that both have.
+ * The entry has a term of its own, in which the other voter cannot have led, and commits after this member's election.
+ */
+export function declareGone(state: RaftState, id: NodeId): Entry | MembershipRefusal {
+  const { config } = state;
+  const others = votersOf(config).filter((it) => it !== state.id);
+  if (!config.voters.includes(state.id) || others.length !== 1 || others[0] !== id)
+    return { reason: 'invalid', detail: `${state.id} and ${id} are not the only two voters` };
+  if (state.isStateLost) return { reason: 'invalid', detail: `${state.id} has lost its state` };
+  const generation = config.generation + 1;
+  const alone = withoutFormer({
+    ...leaveJoint(config),
+    voters: [state.id],
+    learners: [],
+    generation,
+  });
+  state.becomeFollower(state.term + 1, null);
+  const index = state.log.lastIndex + 1;
+  const entry = { index, term: state.term, type: EntryType.config, data: encodeConfig(alone) };
+  state.appendEntry(entry);
+  return entry;
 }
 
 /** The leader keeps a progress for every member; one that leaves keeps its own until it could learn of that. */

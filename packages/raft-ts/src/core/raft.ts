@@ -14,7 +14,12 @@ import {
   transferLeadership,
 } from './leader.ts';
 import { type LeaseRounds, leaseRounds } from './lease.ts';
-import { changeMembership, type MembershipChange, type MembershipRefusal } from './membership.ts';
+import {
+  changeMembership,
+  declareGone,
+  type MembershipChange,
+  type MembershipRefusal,
+} from './membership.ts';
 import type { RaftMessage, SnapshotMessage } from './message.ts';
 import { membersOf } from './quorum.ts';
 import type { Ready, ReadyAppend, SoftState } from './ready.ts';
@@ -152,6 +157,13 @@ export class RaftCore {
   /** Begins a change of the members; `expected` is the index of the configuration it builds on, or null for any. */
   changeMembership(change: MembershipChange, expected: Index | null): Entry | MembershipRefusal {
     return changeMembership(this.#state, change, expected);
+  }
+
+  /** Removes the other voter of a pair without a quorum. */
+  declareGone(id: NodeId): Entry | MembershipRefusal {
+    const begun = declareGone(this.#state, id);
+    if (!('reason' in begun)) this.campaign();
+    return begun;
   }
 
   /** Messages to `id` are probably lost. */

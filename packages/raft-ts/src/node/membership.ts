@@ -1,4 +1,4 @@
-import type { MembershipChange } from '../core/membership.ts';
+import type { MembershipChange, MembershipRefusal } from '../core/membership.ts';
 import type { RaftCore } from '../core/raft.ts';
 import type { ClusterConfig, Entry, Index, NodeId } from '../core/types.ts';
 import { InvalidOptionError } from '../errors.ts';
@@ -42,12 +42,20 @@ export class Membership {
 
   /** See `RaftNode.changeMembership`. */
   change(change: MembershipChange, ifConfigId: Index | null): Promise<ClusterConfig> {
-    const { core, clock, metrics, schedule } = this.#dependencies;
     for (const [id, address] of Object.entries(change.add ?? {})) {
       if (isMemberAddress(address)) continue;
       return Promise.reject(new InvalidOptionError(`address of ${id}`, 'host:port', address));
     }
-    const begun = core.changeMembership(change, ifConfigId);
+    return this.#wait(this.#dependencies.core.changeMembership(change, ifConfigId));
+  }
+
+  /** See `RaftNode.declareGone`. */
+  declareGone(id: NodeId): Promise<ClusterConfig> {
+    return this.#wait(this.#dependencies.core.declareGone(id));
+  }
+
+  #wait(begun: Entry | MembershipRefusal): Promise<ClusterConfig> {
+    const { core, clock, metrics, schedule } = this.#dependencies;
     if ('reason' in begun) return Promise.reject(membershipError(begun, core.state.leader));
     metrics?.membershipChangesTotal.inc();
     schedule();

@@ -205,6 +205,19 @@ export class RaftNode<R> extends Emitter<RaftEvents> {
     return this.changeMembership({ remove: [id] });
   }
 
+  /**
+   * Removes the other voter of a pair, and all learners, without a quorum. No committed entry is lost. The former members are refused
+   * until they join again with an empty log. Never call it on both voters: that makes two clusters.
+   *
+   * @throws {InvalidMembershipError} If this member and `id` are not the only two voters.
+   * @throws {ProposalUnknownError} If the outcome is not known.
+   */
+  declareGone(id: NodeId): Promise<ClusterConfig> {
+    this.#driver.catchUp();
+    if (this.#driver.stopped !== null) return Promise.reject(this.#driver.stopped);
+    return this.#driver.membership.declareGone(id);
+  }
+
   /** What this member knows now; read from memory, at any time, also after it has stopped. */
   status(): RaftStatus {
     return this.#driver.status();

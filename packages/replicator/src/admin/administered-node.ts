@@ -20,6 +20,7 @@ import type { TableNode } from './table-node.ts';
 
 /** What a firewall knows of the packets that pass it. */
 export interface TrafficReport {
+  readonly hasVips?: boolean | undefined;
   readonly traffic: MemberTraffic;
   /** Whether `replication.asymmetric` is set. */
   readonly asymmetric: boolean;

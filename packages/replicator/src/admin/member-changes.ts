@@ -1,6 +1,7 @@
 import { ConfigChangeInProgressError, LearnerNotLevelError, NotLeaderError } from 'raft-ts';
 import { behindOf } from '../cluster/join-progress.ts';
 import { RefusalError } from '../errors.ts';
+import { partnerOf } from '../health/pair.ts';
 import { isWitness } from '../log/cluster-state.ts';
 import type { MemberChange } from '../ports.ts';
 import { policyOf } from '../role/modes/policies.ts';
@@ -33,9 +34,15 @@ export class MemberChanges {
    *
    * @throws {RefusalError} If it is not made.
    */
-  async run(change: MemberChange): Promise<void> {
+  async run(asked: MemberChange): Promise<void> {
     const { clock } = this.#node.dependencies;
-    await requireQuorum(this.#node, 'members cannot be changed without a quorum');
+    try {
+      await requireQuorum(this.#node, 'members cannot be changed without a quorum');
+    } catch (refusal) {
+      if (asked.kind !== 'remove') throw refusal;
+      return this.#removeWithoutQuorum(asked.id, asked.force === true, refusal as RefusalError);
+    }
+    const change = asked.kind === 'add' ? asked : { kind: asked.kind, id: asked.id };
     this.#requirePossible(change);
     const deadlineMs = clock.nowMs() + this.#options.transferTimeoutMs;
     for (;;) {
@@ -44,6 +51,25 @@ export class MemberChanges {
       if (clock.nowMs() >= deadlineMs) throw new RefusalError('member-change-failed', obstacle);
       await pause(clock, retryMs);
     }
+  }
+
+  async #removeWithoutQuorum(id: string, force: boolean, refusal: RefusalError): Promise<void> {
+    const { consensus } = this.#node.parts;
+    const { node } = this.#node.options;
+    const change = { kind: 'remove', id, force } as const;
+    this.#requirePossible(change);
+    const refuse = (next: string): RefusalError =>
+      new RefusalError('no-quorum', `${refusal.message}. ${next}`);
+    if (partnerOf(node, consensus.status().members) !== id)
+      throw force
+        ? refuse(
+            '--force removes only the other voter of a pair. For a lost majority, see `raftwall recover`',
+          )
+        : refusal;
+    if (!force) throw refuse(`If ${id} is lost permanently, add --force`);
+    await consensus.changeMembers(change).catch(({ message }: Error) => {
+      throw new RefusalError('member-change-failed', message);
+    });
   }
 
   #requirePossible(change: MemberChange): void {

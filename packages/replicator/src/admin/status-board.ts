@@ -193,6 +193,7 @@ export class StatusBoard {
         states.flatMap((it) => (it.priority ? [[it.name, it.priority]] : [])),
       ),
       ...(packets && { traffic: packets.traffic, asymmetric: packets.asymmetric }),
+      hasVips: packets?.hasVips,
       problems,
     };
   }

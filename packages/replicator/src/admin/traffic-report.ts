@@ -15,7 +15,10 @@ export function trafficReportOf(firewall: Firewall): TrafficReport {
     : asymmetric
       ? []
       : asymmetryProblems(firewall);
+  const { hook, options } = firewall;
+  if (hook?.failure) problems.push(problem('failover-hook-failed', options.node, hook.failure));
   return {
+    hasVips: hook?.hasVips ?? undefined,
     traffic: { forwards, packetsPerSecond, tcpFlows: forwards ? flows : 0 },
     asymmetric,
     problems,

@@ -1,11 +1,13 @@
 import type { NodeContext } from '../dependencies.ts';
 import { RefusalError } from '../errors.ts';
 import type { ActivityOptions } from '../options.ts';
+import { strayMs } from '../relay/forwarding.ts';
 import { heirs } from '../role/heirs.ts';
 import type { ModePolicy } from '../role/modes/policy.ts';
 import { probeMs } from '../steering/paths.ts';
 import type { Steering } from '../steering/steering.ts';
 import { pause, until } from '../until.ts';
+import type { FailoverHook } from './failover-hook.ts';
 import type { MovingGroup, Preparation } from './preparation.ts';
 import type { RouteAnnouncer } from './route-announcer.ts';
 
@@ -20,6 +22,7 @@ export interface DepartureDependencies extends NodeContext {
   /** null without a routing daemon. */
   readonly routes: RouteAnnouncer | null;
   readonly steering: Steering | null;
+  readonly hook: FailoverHook | null;
   /** Whether a standby's kernel has changes that the log lacks. */
   readonly hasUnreported: () => boolean;
   /** Has the kernel's events delivered without delay. */
@@ -59,6 +62,7 @@ export class Departure {
     this.#dispatch('resign');
     await this.#until(() => !groups.some(({ isActive }) => isActive), settleMs);
     await this.#handLeadershipOver();
+    if (this.#hasSuccessor()) await this.#awaitRelease();
     await routes?.settle();
   }
 
@@ -94,6 +98,13 @@ export class Departure {
       throw new RefusalError('transfer-failed', message);
     }
     await this.#handLeadershipOver();
+    if (!(await this.#awaitRelease())) {
+      this.undrain();
+      throw new RefusalError(
+        'transfer-failed',
+        'the failover manager has not moved the traffic away in time',
+      );
+    }
     this.#dispatch('drained');
     await routes?.settle();
   }
@@ -106,7 +117,18 @@ export class Departure {
   }
 
   get #isRouted(): boolean {
-    return (this.#dependencies.routes ?? this.#dependencies.steering) !== null;
+    const { routes, steering, hook } = this.#dependencies;
+    return (routes ?? steering ?? hook) !== null;
+  }
+
+  /** Until another failover manager has moved the traffic, this node forwards it as a standby. */
+  async #awaitRelease(): Promise<boolean> {
+    const { hook, clock, hasUnreported } = this.#dependencies;
+    if (hook === null) return true;
+    if (!(await this.#until(() => !hook.carries, this.#options.leaveMs))) return false;
+    await pause(clock, strayMs);
+    await this.#until(() => !hasUnreported(), this.#options.settleMs);
+    return true;
   }
 
   #withdraw(reason: 'drain' | 'exit'): Promise<unknown> {

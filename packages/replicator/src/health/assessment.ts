@@ -1,6 +1,7 @@
 import { policyOf } from '../role/modes/policies.ts';
 import type { Health, Problem } from '../views/health.ts';
 import type { GroupStatus, MemberStatus, NodeStatus } from '../views/status.ts';
+import { loneMemberTexts, pairAdvice } from './pair.ts';
 import { priorityProblems } from './priority-problems.ts';
 import { kindOf, problem } from './problems.ts';
 import type { Report } from './report.ts';
@@ -28,17 +29,31 @@ export function isSilent({ lastContactMs }: MemberStatus): boolean {
 /** Derives the health from a node's status. It is a pure function. */
 export function healthOf(status: NodeStatus, evidence: Evidence): Health {
   const reported = [...evidence.reports.values()].flatMap(({ problems }) => problems);
-  const advice = reported.filter(({ code }) => kindOf(code)?.isAdvice);
+  const advice = [...reported.filter(({ code }) => kindOf(code)?.isAdvice), ...pairAdvice(status)];
   const blocked = reported.filter(({ code }) => kindOf(code)?.blocksTakeover);
   const able = status.members
     .filter(({ id, ready }) => ready && !blocked.some(({ member }) => member === id))
     .filter(({ reachable, witness, connectionError }) => reachable && !witness && !connectionError)
     .map(({ id }) => id);
+  const owners = vipOwners(status, evidence);
   const groups = status.groups.map((group) => trafficOf(group, status, evidence, able));
+  // Another failover manager may put the VIPs on any firewall.
+  const shown = owners
+    ? groups.map((it) => ({
+        ...it,
+        carriers: owners,
+        standbys: able.filter((id) => !owners.includes(id)),
+      }))
+    : groups;
   const found = [
-    ...(status.quorum ? [] : [problem('no-quorum', null, quorumText(status.members))]),
+    ...(status.quorum
+      ? []
+      : [
+          { ...problem('no-quorum', null, quorumText(status.members)), ...loneMemberTexts(status) },
+        ]),
     ...evidence.connections,
     ...groups.flatMap((group) => groupProblems(group, status)),
+    ...(owners && status.quorum ? ownerProblems(owners) : []),
     ...proofProblems(status, able),
     ...reported.filter((it) => !advice.includes(it)),
     ...mismatchProblems(status, evidence),
@@ -49,22 +64,37 @@ export function healthOf(status: NodeStatus, evidence: Evidence): Health {
   ];
   const errors = found.filter(({ severity }) => severity === 'error');
   const problems = [...errors, ...found.filter(({ severity }) => severity !== 'error')];
-  const forwarders = forwardingStandbys(status);
-  const carriers = carriersOf(groups, forwarders, status);
+  const forwarders = forwardingStandbys(status).filter((id) => !owners?.includes(id));
+  const carriers = carriersOf(shown, forwarders, status);
   const dropsReplies = errors.some(({ code }) => code === 'asymmetric-traffic');
   const risk = riskOf(groups, status, problems);
   return {
     severity: problems[0]?.severity ?? 'ok',
     summary: [
-      summaryOf(groups, status, risk, forwarders.length > 0 ? carriers : []),
+      summaryOf(shown, status, risk, forwarders.length > 0 ? carriers : []),
       ...(dropsReplies ? ['New sessions fail on asymmetric paths.'] : []),
     ].join(' '),
     sessionsSafe: risk === null,
     carriers,
-    standbys: [...new Set(groups.flatMap(({ standbys }) => standbys))],
+    standbys: [...new Set(shown.flatMap(({ standbys }) => standbys))],
     problems,
     ...(advice.length > 0 && { advice }),
   };
+}
+
+/** Null unless another failover manager moves VIPs. */
+function vipOwners({ members }: NodeStatus, { reports }: Evidence): string[] | null {
+  if ([...reports.values()].every(({ hasVips }) => hasVips === undefined)) return null;
+  return members.filter((it) => reports.get(it.id)?.hasVips && !isSilent(it)).map(({ id }) => id);
+}
+
+function ownerProblems(owners: readonly string[]): Problem[] {
+  if (owners.length === 1) return [];
+  const text =
+    owners.length === 0
+      ? 'No reachable firewall has the VIPs.'
+      : `${listText(owners)} each have VIPs.`;
+  return [problem('vips-misplaced', null, text)];
 }
 
 /** The firewalls that forward packets although they are neither active nor MASTER. */
@@ -196,7 +226,7 @@ function mismatchProblems({ members }: NodeStatus, { reports }: Evidence): Probl
   return [problem('asymmetric-mismatch', null, text)];
 }
 
-function capacityProblems({ members, flows, flowsMax, coverage }: NodeStatus): Problem[] {
+function capacityProblems({ flows, flowsMax, coverage }: NodeStatus): Problem[] {
   const problems: Problem[] = [];
   if (flows > tableShareMax * flowsMax) {
     const code = flows >= flowsMax ? 'table-full' : 'table-nearly-full';
@@ -207,10 +237,6 @@ function capacityProblems({ members, flows, flowsMax, coverage }: NodeStatus): P
     const text = `${coverage.forwarded - coverage.replicated} of ${coverage.forwarded} forwarded flows are not replicated.`;
     const { cause, remedy } = largest;
     problems.push({ ...problem('flows-not-replicated', null, text), cause, remedy });
-  }
-  const voters = members.filter(({ role }) => role !== 'learner').map(({ id }) => id);
-  if (voters.length === 2) {
-    problems.push(problem('two-voters', null, `The only voters are ${listText(voters)}.`));
   }
   return problems;
 }

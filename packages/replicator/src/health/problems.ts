@@ -100,8 +100,11 @@ const members = {
   'two-voters': {
     severity: 'warning',
     title: 'The cluster has two voters',
-    cause: 'Replication stops when either of them fails.',
-    remedy: 'Add a third member. It can be a witness, which carries no traffic.',
+    cause:
+      'In the VRRP mode follow, either firewall takes over the sessions of the other. While one is down, nothing is committed: the table is not saved to disk, and members and tokens cannot change.',
+    remedy:
+      'None is needed in the mode follow. A witness keeps the log going while a firewall is down, so that the sessions of the other also survive its reboot. It also decides a split brain.',
+    isAdvice: true,
   },
 } as const satisfies Record<string, ProblemKind>;
 
@@ -195,6 +198,23 @@ const failover = {
     remedy: 'Fix the error in the message. raftwalld keeps trying.',
     isShared: true,
     blocksTakeover: true,
+  },
+  'failover-hook-failed': {
+    severity: 'error',
+    title: 'The failover hook has failed',
+    cause:
+      'The program in failover.hook returned an error or timed out, so the traffic may not follow the active node.',
+    remedy:
+      'Fix the error in the message. The hook runs as the user of raftwalld, which repeats it every 2 s.',
+    isShared: true,
+    risksSessions: true,
+  },
+  'vips-misplaced': {
+    severity: 'error',
+    title: 'The VIPs are on no firewall, or on several',
+    cause: 'The failover manager is moving them, has stopped them, or has a split brain.',
+    remedy: 'Check the failover manager, and that cluster.virtualAddresses lists its addresses.',
+    risksSessions: true,
   },
   'fifo-unused': {
     severity: 'warning',

@@ -23,6 +23,8 @@ export interface Report {
   /** A witness reports neither its traffic nor whether `replication.asymmetric` is set. */
   readonly traffic?: MemberTraffic;
   readonly asymmetric?: boolean;
+  /** Only where another failover manager moves them. */
+  readonly hasVips?: boolean | undefined;
   /** Those that only this node can detect. */
   readonly problems: readonly Problem[];
 }
@@ -85,6 +87,7 @@ export function decodeReport(
       lossyModes: modes,
       traffic,
       asymmetric,
+      hasVips,
     } = JSON.parse(Buffer.from(bytes).toString());
     if (!Number.isSafeInteger(index)) return null;
     const states = Object.entries(vrrp).filter(([, state]) => vrrpStates.includes(state));
@@ -99,6 +102,7 @@ export function decodeReport(
       ...(priorities ? { priorities: prioritiesOf(priorities) } : {}),
       ...(modes ? { lossyModes: lossyModes.filter((it) => modes.includes(it)) } : {}),
       ...(traffic ? { traffic: trafficOf(traffic), asymmetric: asymmetric === true } : {}),
+      ...(typeof hasVips === 'boolean' ? { hasVips } : {}),
       problems: (problems as [HealthCode, string][])
         .filter(([code]) => kindOf(code)?.isShared)
         .map(([code, message]) => problem(code, member, plainText(message))),

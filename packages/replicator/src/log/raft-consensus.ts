@@ -65,6 +65,7 @@ export class RaftConsensus implements Consensus {
   async changeMembers(change: MemberChange): Promise<void> {
     if (change.kind === 'add') await this.#raft.addLearner(change.id, change.address);
     else if (change.kind === 'promote') await this.#raft.promote(change.id);
+    else if (change.force) await this.#raft.declareGone(change.id);
     else await this.#raft.removeMember(change.id);
   }
 

@@ -152,3 +152,31 @@ export const otherFaults: Readonly<Record<string, Fault>> = {
     }
   },
 };
+
+/** The first link of a member fails, in one direction or both, and the transport changes to a spare. */
+export async function changeLink(
+  machine: Machine,
+  { machines, clients, world }: Site,
+): Promise<void> {
+  const { random, coverage } = world;
+  const [isMute, isDeaf] = random.pick([
+    [true, true],
+    [true, false],
+    [false, true],
+  ]);
+  const hasLeader = (): boolean =>
+    machines.some(({ daemon }) => daemon?.consensus?.status().role === 'leader');
+  coverage.add('changed link');
+  world.trace?.(machine.id, 'FAULT changed-link');
+  for (const other of machines) {
+    if (isMute) machine.deadLinks.add(other.id);
+    if (isDeaf) other.deadLinks.add(machine.id);
+  }
+  for (let count = 0; count < 3; count += 1) {
+    clients.openOne();
+    await world.sleep(100);
+  }
+  for (const { deadLinks } of machines) deadLinks.clear();
+  await world.sleep(1_000);
+  if (!hasLeader()) world.fail('recovery: there is no leader after a change of link');
+}

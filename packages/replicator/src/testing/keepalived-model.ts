@@ -2,8 +2,6 @@ import type { VrrpPriority, VrrpState } from '../ports.ts';
 import type { SimProcess } from './sim-process.ts';
 import type { World } from './world.ts';
 
-export const advertMs = 300;
-const weight = 20;
 const scriptMs = 1_000;
 const scriptFall = 3;
 const trackFileAgeMsMax = 3_000;
@@ -14,6 +12,8 @@ export interface InstanceOptions {
   /** Breaks ties, as the source address does. */
   readonly address: number;
   readonly priority: number;
+  readonly advertMs: number;
+  readonly weight: number;
   /** `weight 0 reverse` and `nopreempt`: the track file and the liveness script decide between FAULT and eligible. */
   readonly isGated: boolean;
 }
@@ -89,14 +89,15 @@ export class VrrpInstance {
 
   get readyPriority(): VrrpPriority | null {
     if (this.options.isGated) return null;
-    const ready = this.options.priority + 2 * weight;
+    const { priority, weight } = this.options;
+    const ready = priority + 2 * weight;
     return { ready, weight, current: this.state === 'FAULT' ? 0 : ready + this.checkWeight };
   }
 
   /** Whether it has ignored the last advert of this MASTER, because that had a lower priority. */
   preempts(master: VrrpInstance): boolean {
     const { address, atMs } = this.#ignored;
-    return address === master.options.address && this.#world.nowMs - atMs <= advertMs;
+    return address === master.options.address && this.#world.nowMs - atMs <= this.options.advertMs;
   }
 
   get #isAlive(): boolean {
@@ -104,7 +105,7 @@ export class VrrpInstance {
   }
 
   get #priority(): number {
-    const { priority, isGated } = this.options;
+    const { priority, isGated, weight } = this.options;
     if (isGated) return priority;
     return priority + this.checkWeight + weight * (this.trackValue + Number(this.#isAlive));
   }
@@ -147,13 +148,14 @@ export class VrrpInstance {
   }
 
   #expectAdvert(intervals: number): void {
+    const { advertMs } = this.options;
     const skewMs = ((256 - this.#priority) * advertMs) / 256;
     const delayMs = intervals * advertMs + skewMs + this.#world.random.between(0, 1);
     this.#setTimer(delayMs, () => this.#enter('MASTER'));
   }
 
   #advertise(): void {
-    this.#setTimer(advertMs, () => this.#advertise());
+    this.#setTimer(this.options.advertMs, () => this.#advertise());
     this.#send(this.#priority);
   }
 

@@ -37,6 +37,7 @@ export class Machine implements Host {
   keepalived: SimProcess | null = null;
   /** Added to each fdatasync. */
   diskStallMs = 0;
+  readonly deadLinks = new Set<string>();
 
   constructor(id: string, joins: boolean, site: Surroundings) {
     const { world, plan } = site;
@@ -121,7 +122,8 @@ export class Machine implements Host {
     const isGated = plan.mode === 'strict';
     const priority = isGated ? 254 - numberOf(id) : (plan.priorities[id] ?? 100);
     const name = plan.groups === 1 ? id : `${id}/${groupNameOf(group)}`;
-    const options = { name, address: numberOf(id), priority, isGated };
+    const timing = plan.isFast ? { advertMs: 20, weight: 60 } : { advertMs: 300, weight: 20 };
+    const options = { name, address: numberOf(id), priority, isGated, ...timing };
     const instance = new VrrpInstance(options, segment, this.world);
     instance.onState = () => this.daemon?.onState(group);
     instance.onVip = () => {

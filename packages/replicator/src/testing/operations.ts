@@ -57,7 +57,16 @@ async function join(machine: Machine, site: Site): Promise<void> {
 export async function replaceMember(machine: Machine, site: Site, ms: number): Promise<void> {
   machine.killDaemon();
   await site.world.sleep(ms / 2);
-  await changeMembers(site, { kind: 'remove', id: machine.id });
+  const [partner, third] = site.machines.filter((it) => it !== machine);
+  const change = { kind: 'remove', id: machine.id, force: third === undefined } as const;
+  if (change.force) {
+    await site.world.sleep(1_000);
+    site.world.coverage.add('declared gone');
+    if (
+      !(await request(partner!, 'members remove --force', (admin) => admin.changeMembers(change)))
+    )
+      site.world.fail('recovery: members remove --force is refused');
+  } else await changeMembers(site, change);
   machine.disk = machine.newDisk(true);
   await join(machine, site);
 }

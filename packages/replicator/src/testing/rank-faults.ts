@@ -59,7 +59,9 @@ export const rankFaults: Readonly<Record<string, Fault>> = {
     const cut = matrixFaults['cut-member-link']!(master, site, 11_000 + ms);
     await matrixFaults['split-vrrp']!(master, site, 9_000 + ms);
     await site.world.sleep(1_500);
-    forbidOwner(master, site, 'although the others have gone on without it');
+    // Neither half of a pair has a majority.
+    if (site.machines.length > 2)
+      forbidOwner(master, site, 'although the others have gone on without it');
     await cut;
   }),
   'silent-standby-and-drain': ofMaster(async (master, standby, site, ms) => {
@@ -79,7 +81,7 @@ export const rankFaults: Readonly<Record<string, Fault>> = {
     const silent = standbys.map((it) => silence(it, site, 2 * noticedMs + 100));
     await site.world.sleep(noticedMs);
     // Just enough to move the VIP without raftwall.
-    master.instances[0]!.checkWeight = -20;
+    master.instances[0]!.checkWeight = -master.instances[0]!.options.weight;
     await site.world.sleep(noticedMs);
     forbidOwner(master, site, 'although its check has failed');
     await Promise.all(silent);

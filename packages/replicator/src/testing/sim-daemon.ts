@@ -9,7 +9,7 @@ import { ReplicatedStateMachine } from '../log/state-machine.ts';
 import { ReplicatorCounters } from '../metrics.ts';
 import type { Activity, Consensus, Logger, Outcome, VrrpState } from '../ports.ts';
 import { Replicator, Witness } from '../replicator.ts';
-import { advertMs, type VrrpInstance } from './keepalived-model.ts';
+import type { VrrpInstance } from './keepalived-model.ts';
 import { SimArrivalQueue } from './sim-arrival-queue.ts';
 import type { Host } from './sim-host.ts';
 import { SimKernel } from './sim-kernel.ts';
@@ -217,7 +217,7 @@ export class SimDaemon {
     const activity = {
       state: (instance.hasVip ? 'MASTER' : 'BACKUP') as VrrpState,
       mastering: instance.hasVip,
-      advertIntervalMs: advertMs,
+      advertIntervalMs: instance.options.advertMs,
       get priority() {
         return instance.readyPriority;
       },
@@ -270,7 +270,12 @@ export class SimDaemon {
           (message, answer) => process.deliver(() => onSnapshot!(message, answer)),
         ),
       takesDirect: (peer) => transport.isReachable(peer),
-      send: (message) => process.isAlive && transport.send(message),
+      send: (message) => {
+        // Heartbeats take the spare link too.
+        const isLost =
+          this.#host.deadLinks.has(message.to) && !message.kind.startsWith('heartbeat');
+        if (process.isAlive && !isLost) transport.send(message);
+      },
     };
   }
 

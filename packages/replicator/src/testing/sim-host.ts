@@ -42,6 +42,8 @@ export interface Host {
   readonly world: World;
   readonly plan: SitePlan;
   readonly network: SimNetwork;
+  /** The members to which the transport has yet to change to a spare link. */
+  readonly deadLinks: ReadonlySet<string>;
   readonly observer: Observer;
   readonly disk: Disk;
   readonly conntrack: ConntrackModel;

@@ -1,4 +1,4 @@
-import { type Fault, matrixFaults, otherFaults } from './faults.ts';
+import { changeLink, type Fault, matrixFaults, otherFaults } from './faults.ts';
 import { Invariants } from './invariants.ts';
 import type { Machine } from './machine.ts';
 import { operations } from './operations.ts';
@@ -53,7 +53,7 @@ export class Simulation {
   constructor(seed: number, trace: Trace | null = null) {
     this.#world = new World(seed, trace);
     const plan = {
-      ...drawPlan(this.#world.random),
+      ...drawPlan(this.#world.random, seed),
       isSync: siteKindOf(seed) === 'sync',
     };
     this.#site = new Site(this.#world, plan, (it) => new Invariants(it));
@@ -74,12 +74,16 @@ export class Simulation {
     world.trace?.('site', JSON.stringify(plan));
     coverage.add(`mode ${plan.mode}`).add(plan.groups === 1 ? 'one group' : 'two groups');
     if (plan.hasWitness) coverage.add('witness');
+    if (machines.length === 2) coverage.add('pair');
+    if (plan.isFast) coverage.add('fast adverts');
     for (const machine of machines) machine.boot();
     clients.start();
     await this.#recover();
     for (let count = 0; count < 4; count += 1) clients.openOne();
     for (let episodes = random.integer(1, 2); episodes > 0; episodes -= 1) {
       await world.sleep(random.between(0, 1_500));
+      if (plan.hasSpareLinks && random.chance(0.5))
+        await changeLink(random.pick(machines), this.#site);
       await this.#episode();
       await this.#recover();
     }

@@ -37,6 +37,9 @@ export interface SitePlan {
   readonly isSync?: boolean;
   /** The thread that reads the events sometimes waits so long for a CPU. */
   readonly eventStallMs?: number;
+  /** `vrrp.fastFailover`. */
+  readonly isFast?: boolean;
+  readonly hasSpareLinks?: boolean;
   /** Routers send the packets to any firewall. */
   readonly routes?: {
     readonly isAsymmetric: boolean;
@@ -56,16 +59,20 @@ export const firstSyncSeed = 1_000_001;
 export const firstRoutedSeed = 2_000_001;
 export const firstHastySeed = 3_000_001;
 
-/** In the last tenth of each million of routed or hasty seeds, the firewalls steer. */
-export const steeredOffset = 900_000;
+/** In the last tenth of each million of routed or hasty seeds, the firewalls steer. The other kinds have spare links there, and pairs or fast adverts. */
+export const lastTenth = 900_000;
 
 export function siteKindOf(seed: number): SiteKind {
   return siteKinds[Math.floor((seed - 1) / seedsPerKind) % siteKinds.length]!;
 }
 
+function isInLastTenth(seed: number): boolean {
+  return (seed - 1) % seedsPerKind >= lastTenth;
+}
+
 export function drawRoutedPlan(random: Random, seed: number): SitePlan {
   const isHasty = siteKindOf(seed) === 'hasty';
-  const isSteered = (seed - 1) % seedsPerKind >= steeredOffset;
+  const isSteered = isInLastTenth(seed);
   const isAsymmetric = random.chance(0.5) && !isSteered;
   const hasPortRanges = random.chance(0.8) || isHasty || isSteered;
   const routes = { isAsymmetric, hasPortRanges, isHasty, isSteered };
@@ -74,8 +81,19 @@ export function drawRoutedPlan(random: Random, seed: number): SitePlan {
 }
 
 /** In half of the sites, the priorities differ by up to just under one weight. */
-export function drawPlan(random: Random): SitePlan {
+export function drawPlan(random: Random, seed: number): SitePlan {
   const plan = drawSite(random);
+  if (isInLastTenth(seed)) {
+    const pair = { firewalls: 2, hasWitness: false };
+    const fast = { isFast: true, priorities: { fw1: 130, fw2: 102, fw3: 74, fw4: 116, fw5: 88 } };
+    return {
+      ...plan,
+      mode: 'follow',
+      hasSpareLinks: true,
+      ...random.pick([pair, fast, { ...pair, ...fast }]),
+    };
+  }
+
   if (random.chance(0.5)) return plan;
   const priorities = foundersOf(plan).map((id) => [id, random.integer(100, 119)]);
   return { ...plan, priorities: Object.fromEntries(priorities) };

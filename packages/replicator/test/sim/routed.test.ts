@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { firstHastySeed, firstRoutedSeed, steeredOffset } from '../../src/testing/site-plan.ts';
+import { firstHastySeed, firstRoutedSeed, lastTenth } from '../../src/testing/site-plan.ts';
 import { search, seeds } from './search.ts';
 
 it(`with packets on any firewall, no invariant breaks in ${seeds / 10} seeds`, async () => {
@@ -13,7 +13,7 @@ it(`with clients that reuse their ports within milliseconds, no invariant breaks
 });
 
 it(`with steering, no invariant breaks in ${seeds / 20} seeds`, async () => {
-  const { seedsWith } = await search(firstRoutedSeed + steeredOffset, seeds / 25);
+  const { seedsWith } = await search(firstRoutedSeed + lastTenth, seeds / 25);
   const wanted = [
     'overlapping faults',
     'cut-data-link',
@@ -22,5 +22,5 @@ it(`with steering, no invariant breaks in ${seeds / 20} seeds`, async () => {
     'drain',
   ];
   expect(Object.keys(seedsWith)).toEqual(expect.arrayContaining(wanted));
-  await search(firstHastySeed + steeredOffset, seeds / 100);
+  await search(firstHastySeed + lastTenth, seeds / 100);
 });

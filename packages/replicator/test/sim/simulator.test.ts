@@ -3,7 +3,7 @@ import { matrixFaults, otherFaults } from '../../src/testing/faults.ts';
 import { operations } from '../../src/testing/operations.ts';
 import { rankFaults } from '../../src/testing/rank-faults.ts';
 import { Simulation } from '../../src/testing/simulation.ts';
-import { firstSyncSeed } from '../../src/testing/site-plan.ts';
+import { firstSyncSeed, lastTenth } from '../../src/testing/site-plan.ts';
 import { grownExemptions } from './exemption-shares.ts';
 import { search, seeds } from './search.ts';
 
@@ -36,6 +36,12 @@ it(`with sync, no committed connection is lost in ${seeds / 10} seeds`, async ()
   ];
   // The last one occurs in about one seed of a hundred.
   expect(wanted.filter((name) => (tally.seedsWith[name] ?? 0) < tally.seeds / 200)).toEqual([]);
+});
+
+it(`no invariant breaks with pairs, spare links and fast adverts in ${seeds / 10} seeds`, async () => {
+  const { seedsWith } = await search(lastTenth + 1, seeds / 10);
+  const wanted = ['pair', 'declared gone', 'changed link', 'fast adverts', 'overlapping faults'];
+  expect(wanted.filter((name) => !seedsWith[name])).toEqual([]);
 });
 
 it('an exemption whose share has grown is named', () => {

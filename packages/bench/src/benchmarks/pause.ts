@@ -1,0 +1,109 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { Cluster, type Firewall, plan, waitFor } from '@raftwall/lab';
+import type { Benchmark, Options, Sample } from '../benchmark.ts';
+import { fill } from '../lab/flows.ts';
+import { Lab, namespaceOf } from '../lab/lab.ts';
+import { prefer, reniceMainThread } from '../lab/launcher.ts';
+import { AskedProcess } from '../load/asked-process.ts';
+import { repliedFlows } from '../load/flow-set.ts';
+import type { StreamAnswer, StreamRequest } from '../load/stream-process.ts';
+
+const tableFlows = 100_000;
+/** Those of ready firewalls, because the priority is part of a standby's wait. */
+const priorities = [250, 222, 194];
+
+export const pause: Benchmark = {
+  name: 'pause',
+  title: 'Fast failover',
+  method: `Three firewalls with \`vrrp.fastFailover\` hold 100,000 flows. A server sends a UDP datagram every millisecond through SNAT. The MASTER loses power, and the
+pause is the longest silence at the client. Then it boots and takes the VIPs back. The control is keepalived alone, with the same timing and priorities and no rules.`,
+  rows: [
+    { key: 'pause', title: 'pause, ms', goal: { max: 100 } },
+    { key: 'alone', title: 'pause with keepalived alone, ms' },
+    { key: 'ratio', title: 'raftwall / keepalived alone', goal: { max: 1.2 } },
+    {
+      key: 'rivals',
+      title: 'both standbys took the VIPs, all runs',
+      isTotal: true,
+      goal: { max: 0 },
+    },
+    { key: 'lost', title: 'flows lost, all runs', isTotal: true, goal: { max: 0 } },
+  ],
+  sides: ['raftwall'],
+  settings: ['flows'],
+  runs: 20,
+  flows: tableFlows,
+  async measure(_, options) {
+    const control = await withoutRaftwall(options);
+    return (await withRaftwall(options)).map((sample, run) => {
+      const alone = control[run]!['pause']!;
+      return { ...sample, alone, ratio: sample['pause']! / alone };
+    });
+  },
+};
+
+function withRaftwall(options: Options): Promise<Sample[]> {
+  const cluster = { fastFailover: true, rules: { extra: ['-A FORWARD -i eth1 -p udp -j ACCEPT'] } };
+  return Lab.use('raftwall', { ...options, cluster }, async (lab) => {
+    const expected = await fill(lab, options.flows ?? tableFlows);
+    return powerLosses(lab.cluster, options.runs, async (booted) => {
+      const lost = expected.missingIn(await repliedFlows(namespaceOf(lab.cluster.holder!)));
+      booted.startRaftwall();
+      booted.startKeepalived();
+      await lab.cluster.waitReady();
+      reniceMainThread(booted.raftwall.pid);
+      await booted.keepalived.waitForState('MASTER');
+      await lab.finishFailover();
+      return { lost };
+    });
+  });
+}
+
+async function withoutRaftwall({ runs }: Options): Promise<Sample[]> {
+  const cluster = await Cluster.create({ fastFailover: true, replication: false });
+  const start = async (firewall: Firewall): Promise<Sample> => {
+    await firewall.namespace.exec('nft', ['flush ruleset']);
+    firewall.startKeepalived(priorities[firewall.index - 1]);
+    return {};
+  };
+  try {
+    for (const firewall of cluster.firewalls) await start(firewall);
+    return await powerLosses(cluster, runs, start);
+  } finally {
+    cluster.remove();
+  }
+}
+
+/** @param start Starts the daemons of the first firewall after its boot. */
+async function powerLosses(
+  cluster: Cluster,
+  runs: number,
+  start: (booted: Firewall) => Promise<Sample>,
+): Promise<Sample[]> {
+  const first = cluster.firewalls[0]!;
+  const [client, server] = [cluster.topology.hostA, cluster.topology.hostB].map(
+    ({ name }) => new AskedProcess<StreamRequest, StreamAnswer>('stream-process.js', [], name),
+  );
+  const takers = new Set<Firewall>();
+  for (const it of cluster.firewalls) it.on('virtualAddress', (has) => has && takers.add(it));
+  const isHome = (): true | null =>
+    cluster.firewalls.every((it) => it.holdsVirtualAddress === (it === first)) || null;
+  await waitFor('the first firewall has the VIPs', isHome);
+  await server!.ask({ kind: 'serve' });
+  await client!.ask({ kind: 'open', host: plan.hostB });
+  for (const it of [client!, server!]) prefer(it.pid);
+  const samples: Sample[] = [];
+  while (samples.length < runs) {
+    await sleep(500);
+    takers.clear();
+    await client!.ask({ kind: 'pause' });
+    await first.powerLoss();
+    await sleep(1_000);
+    const { pauseMs } = await client!.ask({ kind: 'pause' });
+    const rivals = takers.size - 1;
+    await first.powerOn();
+    samples.push({ pause: pauseMs, rivals, ...(await start(first)) });
+    await waitFor('the first firewall has the VIPs again', isHome);
+  }
+  return samples;
+}

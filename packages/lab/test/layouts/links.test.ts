@@ -1,0 +1,98 @@
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { expect, it } from 'vitest';
+import { parse, stringify } from 'yaml';
+import { dropPackets } from '../../src/faults/dropped-packets.ts';
+import { Arrivals, firewallAddresses, Traffic } from '../../src/index.ts';
+import { withCluster } from '../support/with-cluster.ts';
+
+/** Each breaks fw1's member link, and returns its repair. */
+const faults = {
+  'loses carrier': async ({ topology }) => {
+    await topology.setLink(1, 'members', 'down');
+    return () => topology.setLink(1, 'members', 'up');
+  },
+  'drops silently': ({ holder }) =>
+    dropPackets(holder.namespace, ['PREROUTING -i eth2', 'OUTPUT -o eth2']),
+  'works one way': ({ holder }) => dropPackets(holder.namespace, ['PREROUTING -i eth2']),
+  'has a wrong MTU': async ({ topology }) => {
+    await topology.setMtu(1, 'members', 1_000);
+    return () => topology.setMtu(1, 'members', 1_500);
+  },
+};
+
+/** As the manual says: each firewall gets its own address, and a reload. */
+function addSpare({ directory, index, raftwall }) {
+  const file = join(directory, 'run/raftwall.yaml');
+  const config = parse(readFileSync(file, 'utf8'));
+  config.cluster.members[index - 1].backupAddresses = [firewallAddresses(index).left];
+  writeFileSync(file, stringify(config));
+  raftwall.signal('SIGHUP');
+}
+
+it.each(Object.keys(faults))(
+  'a member link that %s under 1,000 connections a second changes neither term nor MASTER, and a later crash loses no session',
+  (name) =>
+    withCluster(
+      { tls: true },
+      async (cluster) => {
+        const [fw1, fw2] = cluster.firewalls;
+        const hosts = { a: cluster.topology.hostA, b: cluster.topology.hostB };
+        const expectLinks = (states) =>
+          expect
+            .poll(
+              async () =>
+                (await fw1.raftwall.status()).members
+                  .slice(1)
+                  .map(({ links }) => links?.map((it) => it.state).join()),
+              { interval: 200 },
+            )
+            .toEqual([states, states]);
+        const roles = async () =>
+          [...(await cluster.statuses()).values()].map(({ term, leader, epoch }) => [
+            term,
+            leader,
+            epoch,
+          ]);
+        const problems = async () =>
+          (await fw2.raftwall.status()).health.problems.map((it) => it.code);
+        cluster.firewalls.forEach(addSpare);
+        await expectLinks('in-use,spare');
+        await expect
+          .poll(async () => (await roles()).map((it) => it[1]))
+          .toEqual(['fw1', 'fw1', 'fw1']);
+        const before = await roles();
+        const traffic = await Traffic.open(hosts, { sessions: 20 });
+        const arrivals = await Arrivals.start(hosts, { perSecond: 5 });
+
+        const repair = await faults[name](cluster);
+        await expectLinks('down,in-use');
+        await expect.poll(problems).toContain('member-link-down');
+        await repair();
+        await expectLinks('spare,in-use');
+        await traffic.openIdle(1_000, 15_000);
+        await expectLinks('in-use,spare');
+        await expect.poll(problems).not.toContain('member-link-down');
+        await faults[name](cluster);
+        await sleep(3_000);
+        await traffic.stopOpening();
+        await sleep(200);
+        expect([await roles(), cluster.holder.id]).toEqual([before, 'fw1']);
+
+        const crashedAtMs = Date.now();
+        await fw1.powerLoss();
+        const offAtMs = Date.now();
+        await cluster.waitActive();
+        const { established, dead } = await traffic.probe();
+        expect(dead).toBe(0);
+        expect(established).toBeGreaterThan(5_000);
+        const isLast = ({ establishedAtMs: atMs }) => atMs >= crashedAtMs && atMs <= offAtMs;
+        expect((await arrivals.settle()).dead.filter((it) => !isLast(it))).toEqual([]);
+      },
+      async ({ firewalls }) => {
+        // Otherwise the switch passes packets of any size.
+        for (const { namespace } of firewalls) await namespace.ip(['link set eth2 gso_max_segs 1']);
+      },
+    ),
+);

@@ -1,0 +1,32 @@
+import { availableParallelism } from 'node:os';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { expect, it } from 'vitest';
+import { Arrivals } from '../../src/index.ts';
+import { Sessions } from '../support/sessions.ts';
+import { withCluster } from '../support/with-cluster.ts';
+
+const seconds = 20 * 60;
+
+it(
+  'with fast adverts, the VIPs stay for 20 minutes while all cores are full',
+  { timeout: 1_000 * (seconds + 180) },
+  () =>
+    withCluster({ fastFailover: true, tls: true }, async (cluster) => {
+      const { hostA, hostB } = cluster.topology;
+      const moves = [];
+      const sessions = await Sessions.open(cluster);
+      const arrivals = await Arrivals.start({ a: hostA, b: hostB }, { perSecond: 1 });
+      for (const it of cluster.firewalls) it.on('virtualAddress', () => moves.push(it.id));
+      for (let loop = 0; loop < availableParallelism(); loop += 1)
+        hostA.spawn('timeout', [`${seconds}`, 'sh', '-c', 'while :; do :; done'], {
+          stdio: 'ignore',
+        });
+      for (let second = 0; second < seconds; second += 1) {
+        await sleep(1_000);
+        expect(moves).toEqual([]);
+      }
+      await sessions.mark();
+      await sessions.expectAllSurvive();
+      expect(await arrivals.settle()).toMatchObject({ dead: [], neverOpened: 0 });
+    }),
+);
