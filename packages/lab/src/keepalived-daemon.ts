@@ -64,7 +64,15 @@ export class KeepalivedDaemon {
     for (const pidFile of pidFiles) rmSync(pidFile, { force: true });
     const child = namespace.spawn(
       'keepalived',
-      ['--dont-fork', '--vrrp', '--log-console', '--log-detail', '--use-file', configFile]
+      [
+        '--dont-fork',
+        '--vrrp',
+        '--log-console',
+        '--no-syslog',
+        '--log-detail',
+        '--use-file',
+        configFile,
+      ]
         .concat(['--pid', pidFiles[0]!])
         .concat(['--vrrp_pid', pidFiles[1]!]),
       { stdio: ['ignore', 'pipe', 'pipe'] },

@@ -27,7 +27,7 @@ export const steering: Benchmark = {
   name: 'steering',
   title: 'Steering',
   method: `Three firewalls steer behind static ECMP routes with independent hashes, with SNAT and ${hosts.length} servers. In the other half of each run they do not
-steer, and all traffic passes the active node. 1,000 TCP connections a second each exchange a byte and close, for 6 s after a warm-up. CPU is that of
+steer, and all traffic passes the active node. 1,000 TCP connections a second each exchange a byte and close, for 10 s after a warm-up of 20 s. CPU is that of
 all daemons. Then wrk runs as above. The firewalls share their cores, so steering cannot add capacity here.`,
   rows: [
     ...Object.entries(figures).flatMap(([name, { title, goal }]): Row[] => [
@@ -62,8 +62,8 @@ function measure(steers: boolean, options: Options): Promise<Sample> {
     await routeOver(cluster, steers ? cluster.firewalls : [lab.active]);
     const client = await startHosts(cluster);
     const load = { kind: 'run', hosts, port: plan.echoPort, limitMs: 4_000, perSecond } as const;
-    await client.ask({ ...load, count: (options['warm-up'] ?? 6) * perSecond });
-    const count = (options.seconds ?? 6) * perSecond;
+    await client.ask({ ...load, count: (options['warm-up'] ?? 20) * perSecond });
+    const count = (options.seconds ?? 10) * perSecond;
     const { value, activeUs, standbyUs } = await lab.observe(`steering-${steers}`, async () => {
       const report = await client.ask({ ...load, count });
       await sleep(200);
@@ -73,7 +73,7 @@ function measure(steers: boolean, options: Options): Promise<Sample> {
     writeFileSync(file, script);
     await startNginx(lab);
     const flags = [`-t${hosts.length}`, '-s', file];
-    await runWrk(lab, options['warm-up'] ?? 3, flags);
+    await runWrk(lab, 3, flags);
     const { value: http } = await lab.observe(`wrk-${steers}`, () =>
       runWrk(lab, options.seconds ?? 4, flags),
     );

@@ -382,10 +382,13 @@ describe('doctor', () => {
       ['warning keepalived.liveness'],
     ],
     [
-      'adverts that are too fast',
+      'adverts that are too fast for the mode lead',
       {
         keepalived: (text) => text.replaceAll('advert_int 0.3', 'advert_int 0.2'),
-        config: edit('advertIntervalMs: 300', 'advertIntervalMs: 200'),
+        config: (text) =>
+          text
+            .replace('advertIntervalMs: 300', 'advertIntervalMs: 200')
+            .replace('mode: follow', 'mode: lead'),
       },
       ['warning config.warning', 'warning keepalived.timers'],
       /is not below keepalived's master-down interval/,
@@ -450,8 +453,11 @@ describe('doctor', () => {
       /cluster\.name/,
     ],
     [
-      'two voters',
-      { config: edit(/ {4}- \{ id: fw3.*\n/, '') },
+      'two voters in the mode lead',
+      {
+        config: (text) =>
+          text.replace(/ {4}- \{ id: fw3.*\n/, '').replace('mode: follow', 'mode: lead'),
+      },
       ['warning config.warning'],
       /two voters/,
     ],
@@ -495,7 +501,7 @@ describe('doctor', () => {
       { isOlder: true, status: { quorum: false } },
       ['error daemon.health', 'warning members.survey'],
     ],
-    ['two members', { status: { members: allReachable.slice(0, 2) } }, ['warning cluster.voters']],
+    ['nothing in a pair', { status: { members: allReachable.slice(0, 2) } }, []],
     [
       'two masters',
       { problems: [problem('split-brain', null, 'Split brain.')] },

@@ -24,7 +24,7 @@ function filledIn(text: string): string {
   return text
     .replace(/^ {2}tls: .*$/m, '  insecure: true')
     .replaceAll('"FILL-IN"', () => `"10.77.0.1:${port++}"`)
-    .replace('  id: FILL-IN', '  id: fw3')
+    .replace('  id: FILL-IN', '  id: fw2')
     .replaceAll('[FILL-IN]', '["192.168.0.100"]')
     .replaceAll('FILL-IN', 'edge');
 }
@@ -121,7 +121,7 @@ describe('grammar of conntrackd.conf', () => {
 describe('import', () => {
   it('gives a configuration that is valid once it is filled in, and not before', () => {
     const text = configText(converted(full), hints);
-    expect(() => parseConfig(text)).toThrow(/cluster\.members\[2\]\.address: is "FILL-IN"/);
+    expect(() => parseConfig(text)).toThrow(/cluster\.name: is "FILL-IN"/);
     const { config } = parseConfig(filledIn(text));
     expect(config.cluster.members.slice(0, 2).map(({ address }) => address.text)).toEqual([
       '172.16.1.1:7650',
@@ -244,12 +244,12 @@ describe('import', () => {
     [
       udp('10.0.0.1', '10.0.0.2') + udp('10.1.0.1', '10.1.0.2'),
       udp('10.1.0.2', '10.1.0.1') + udp('10.0.0.2', '10.0.0.1'),
-      ['10.0.0.1', '10.0.0.2'],
+      ['10.0.0.1 10.1.0.1', '10.0.0.2 10.1.0.2'],
     ],
     [
       udp('10.0.0.1', '10.0.0.2') + udp('10.1.0.1', '10.1.0.2', 'Default'),
       udp('10.0.0.2', '10.0.0.1') + udp('10.1.0.2', '10.1.0.1', 'Default'),
-      ['10.1.0.1', '10.1.0.2'],
+      ['10.1.0.1 10.0.0.1', '10.1.0.2 10.0.0.2'],
     ],
     [
       udp('10.0.0.1', '10.0.0.3') + udp('10.0.0.1', '10.0.0.2'),
@@ -257,7 +257,9 @@ describe('import', () => {
       ['10.0.0.1', '10.0.0.2', '10.0.0.3'],
     ],
   ])('gives two firewalls the same members and each its own id: %s', (first, second, hosts) => {
-    const list = hosts.map((host, index) => ({ id: `fw${index + 1}`, host }));
+    const list = hosts
+      .map((it) => it.split(' '))
+      .map(([host, ...backups], index) => ({ id: `fw${index + 1}`, host, backups }));
     expect(converted(`Sync { ${first} }`).members).toEqual({ list, ownId: 'fw1' });
     expect(converted(`Sync { ${second} }`).members).toEqual({ list, ownId: 'fw2' });
   });
@@ -267,7 +269,7 @@ describe('import', () => {
       'Sync { Multicast { IPv4_address 225.0.0.50 IPv4_interface 10.0.0.2 } }',
     );
     expect(members).toEqual({
-      list: [{ id: 'fw-10-0-0-2', host: '10.0.0.2' }],
+      list: [{ id: 'fw-10-0-0-2', host: '10.0.0.2', backups: [] }],
       ownId: 'fw-10-0-0-2',
     });
   });

@@ -14,6 +14,7 @@ import { type DaemonConfig, parseConfig } from '@raftwall/daemon/config';
 import { keepalivedChecks } from '@raftwall/daemon/host-checks';
 import { readKeepalivedConf } from '@raftwall/daemon/keepalived-conf';
 import { describe, expect, it } from 'vitest';
+import { spareLinkNotes } from '../../src/setup/spare-link.ts';
 import { directoryWith } from '../support/keepalived-files.ts';
 import { runMain } from '../support/run-main.ts';
 
@@ -263,4 +264,32 @@ it('refuses bad options, another node, and the data of an earlier one', async ()
   const used = directoryWith();
   mkdirSync(join(used, 'var/lib/raftwall/log'), { recursive: true });
   expect((await init(used)).err).toMatch(/has data of an earlier node/);
+});
+
+it('--fast-failover generates a keepalived.conf that doctor accepts, and edits no other', async () => {
+  const root = directoryWith({});
+  const flags = ['--vip', '198.18.1.1%lo/24', '--fast-failover'];
+  expect(await init(root, ...flags)).toMatchObject({ code: 0, err: '' });
+  expect(read(root, MAIN)).toMatch(/vrrp_rt_priority.*weight 60.*priority 130\s+advert_int 0.02/s);
+  const findings = keepalivedChecks(readKeepalivedConf(join(root, MAIN), 'fw1'), configIn(root));
+  expect(findings.filter(({ severity }) => severity !== 'ok')).toEqual([]);
+  const after = tree(root);
+  expect([(await init(root, ...flags)).code, tree(root)]).toEqual([0, after]);
+  expect((await init(directoryWith({ [MAIN]: instance(1) }), ...flags)).err).toContain(
+    'fast-failover.md',
+  );
+});
+
+it('offers a private address beside a VIP as a spare link, unless one is given', async () => {
+  const interfaces = {
+    eth0: [{ address: '198.18.1.2', cidr: '198.18.1.2/24' }],
+    eth1: [{ address: '10.1.2.2', cidr: '10.1.2.2/24' }],
+  };
+  const notesAfter = async (...flags) => {
+    const root = directoryWith({ [MAIN]: instance(1) + instance(2).replace('198.18', '10.1') });
+    await init(root, ...flags);
+    return spareLinkNotes(configIn(root), interfaces).join();
+  };
+  expect(await notesAfter()).toMatch(/add --backup-address 10.1.2.2 \(eth1\)\.$/);
+  expect(await notesAfter('--backup-address', '127.0.0.2')).toBe('');
 });

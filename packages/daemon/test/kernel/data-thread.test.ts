@@ -134,7 +134,7 @@ it("has the main thread's time", async () => {
   const { thread, seen } = await startThread(namespace);
   const beforeMs = performance.now();
   thread.post(['now']);
-await expect.poll(() => seen, { interval: 1 }).toHaveLength(1);
+  await expect.poll(() => seen, { interval: 1 }).toHaveLength(1);
   expect(seen[0]![1]).toBeGreaterThan(beforeMs);
   expect(seen[0]![1]).toBeLessThan(performance.now());
 });

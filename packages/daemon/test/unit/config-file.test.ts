@@ -76,6 +76,7 @@ describe('a valid configuration', () => {
     expect(config.cluster.members[1]).toEqual({
       id: 'fw2',
       address: { text: '10.77.0.2:7650', host: '10.77.0.2', port: 7650 },
+      backupAddresses: [],
     });
     expect(config.node.listen.text).toBe('10.77.0.1:7650');
     expect(config.vrrp?.groups).toEqual([
@@ -105,7 +106,13 @@ peers: { insecure: true }
     expect(config).toEqual({
       cluster: {
         name: 'c',
-        members: [{ id: 'a', address: { text: '[fd00::1]:7650', host: 'fd00::1', port: 7650 } }],
+        members: [
+          {
+            id: 'a',
+            address: { text: '[fd00::1]:7650', host: 'fd00::1', port: 7650 },
+            backupAddresses: [],
+          },
+        ],
         timing: {
           name: 'default',
           heartbeatMs: 75,
@@ -128,6 +135,8 @@ peers: { insecure: true }
       api: { socket: '/run/raftwall/raftwall.sock', listen: null, tls: null, tokensFile: null },
       vrrp: null,
       routing: null,
+      failover: null,
+      steering: null,
       capture: {
         admit: 'replied',
         filter: {
@@ -588,14 +597,13 @@ describe('warnings', () => {
   const warningsOf = (bend: (config: Sample) => void) =>
     parseConfig(bent(bend)).warnings.join('\n');
 
-  it('V10 two voters are warned of', () => {
-    const members = sample().cluster['members'] as unknown[];
-    expect(
-      warningsOf((it) => {
-        it.cluster['members'] = members.slice(0, 2);
-      }),
-    ).toContain('two voters');
-    expect(warningsOf(() => {})).not.toContain('two voters');
+  it('V10 two voters are warned of where a failover needs a leader', () => {
+    const pair = (mode) => (it) => {
+      it.cluster.members.pop();
+      it.vrrp.mode = mode;
+    };
+    expect(warningsOf(pair('lead'))).toContain('two voters');
+    expect(warningsOf(pair('follow'))).not.toContain('two voters');
   });
 
   it('V10 a witness is warned that it follows no VRRP, and that alone it serves nobody', () => {
@@ -627,8 +635,11 @@ describe('warnings', () => {
   it('V7 timers that do not fit the adverts are warned of', () => {
     const withAdvert = (timing: string, advertIntervalMs: number) => (it: Sample) => {
       it.cluster['timing'] = timing;
-      it.vrrp = { instance: { group: 'G' }, advertIntervalMs };
+      it.vrrp = { mode: 'lead', instance: { group: 'G' }, advertIntervalMs };
     };
+    expect(warningsOf((it) => Object.assign(it.vrrp, { fastFailover: true }))).not.toContain(
+      'master-down',
+    );
     expect(warningsOf(withAdvert('default', 233))).toContain('master-down interval');
     expect(warningsOf(withAdvert('default', 234))).not.toContain('master-down interval');
     expect(warningsOf(withAdvert('slow', 700))).toContain('master-down interval');
@@ -666,4 +677,19 @@ describe('a configuration file', () => {
       await rm(directory, { recursive: true });
     }
   });
+});
+
+it.each([
+  [{ failover: {} }, /^failover.*cannot be combined with vrrp/],
+  [{ vrrp: undefined, failover: { hook: '/bin/move now' } }, /^failover.hook.*a list of that path/],
+  [{ vrrp: undefined, failover: { hook: ['move'] } }, /^failover.hook.*an absolute path/],
+  [{ vrrp: undefined, failover: { hook: ['/bin/move', 7] } }, /^failover.hook\[1\].*in quotes/],
+  [
+    { vrrp: { mode: 'lead', instance: { group: 'G' }, fastFailover: true } },
+    /^vrrp.mode.*fastFailover/,
+  ],
+])('refuses %j', (sections, error) => {
+  expect(faultsOf(bent((it) => Object.assign(it, sections)))).toEqual([
+    expect.stringMatching(error),
+  ]);
 });

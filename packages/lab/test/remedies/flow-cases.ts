@@ -4,6 +4,8 @@ import { firewallAddresses, plan, waitFor } from '../../src/index.ts';
 import { outputOf } from './operator.ts';
 import { type RemedyCase, SESSIONS, type Site } from './site.ts';
 
+const steering = ['steering.outside: [eth0]', 'steering.inside: [eth1]'];
+
 function setOnAll(site: Site, lines: readonly string[], command: string): Promise<void> {
   return site.onEach((firewall) => {
     for (const line of lines) firewall.set(line);
@@ -133,6 +135,32 @@ export const routedCases: readonly RemedyCase[] = [
         await it.type(`${load} ${it.path('nat.nft')}`, `iptables -D ${sharedSnat}`);
       });
       await openSession(site, 10);
+    },
+  },
+  {
+    name: 'steering-incomplete',
+    cause: async ({ fw3 }) => {
+      for (const line of steering) fw3.set(line);
+      await fw3.type('systemctl restart raftwalld');
+      return await fw3.problem('steering-incomplete');
+    },
+    remedy: /Add the section steering and run `(.+?)` on every firewall/,
+    apply: (site, restart) =>
+      setOnAll(site, [...steering, 'replication.asymmetric: false'], restart),
+  },
+  {
+    name: 'steering-path-down',
+    cause: async ({ fw1, fw3 }) => {
+      await fw3.type(
+        'nft table netdev cut { chain in { type filter hook ingress device eth0 priority filter - 2000; ether type 0x88b5 drop; }; }',
+      );
+      return await fw1.problem('steering-path-down');
+    },
+    remedy: /replace steering by `(.+?)`/,
+    apply: async (site, line) => {
+      await site.onEach(async (it) => it.editConfig((config) => config.delete('steering')));
+      await setOnAll(site, [line], 'systemctl restart raftwalld');
+      await site.fw3.type('nft delete table netdev cut');
     },
   },
 ];

@@ -59,6 +59,19 @@ describe('membership of a node', () => {
   });
   afterEach(() => closeCluster(cluster));
 
+  it('L4 only a voter of a pair can declare the other gone, and then commits alone', async () => {
+    const { id } = leader.status();
+    const [other, third] = founders.filter((it) => it !== id);
+    const { node } = cluster.get(other);
+    await expect(node.declareGone(id)).rejects.toThrow(InvalidMembershipError);
+    await leader.removeMember(third);
+    await leader.close();
+    await expect(node.declareGone(other)).rejects.toThrow(InvalidMembershipError);
+    expect(await node.declareGone(id)).toMatchObject({ voters: [other], generation: 1 });
+    await node.propose(Uint8Array.of(2));
+    expect(node.status()).toMatchObject({ role: 'leader' });
+  });
+
   it('adds a learner, makes it a voter and removes a founder, while its transport follows', async () => {
     const newcomer = await openNewcomer();
     const configs: ClusterConfig[] = [];

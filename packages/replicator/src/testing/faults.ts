@@ -177,6 +177,7 @@ export async function changeLink(
     await world.sleep(100);
   }
   for (const { deadLinks } of machines) deadLinks.clear();
-  await world.sleep(1_000);
+  // An active node that does not lead sends a lost proposal again after its timeout.
+  await world.sleep(1_700);
   if (!hasLeader()) world.fail('recovery: there is no leader after a change of link');
 }

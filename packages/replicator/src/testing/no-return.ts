@@ -78,7 +78,9 @@ export class NoReturn {
     const holders = machines.filter((it) => it !== host && connection.entryIn(it.conntrack));
     // A daemon that started later can tell a closed flow from a lost one only if its kernel has been authoritative throughout.
     const tenure = this.#tenures.get(groupNameOf(connection.endpoint.group));
-    const wasActive = tenure?.node === host.id && tenure.atMs <= close.atMs;
+    // A new generation of the cluster forgets which node was active.
+    const wasActive =
+      tenure?.node === host.id && tenure.atMs <= close.atMs && !world.coverage.has('declared gone');
     world.violate(`no return: ${host.id} creates ${connection}, which it saw close`, {
       'returned: split brain': close.isSplit,
       'returned: missed close': this.#isMissed(host, connection, close.atMs, holders.length > 0),

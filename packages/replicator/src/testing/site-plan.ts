@@ -66,7 +66,7 @@ export function siteKindOf(seed: number): SiteKind {
   return siteKinds[Math.floor((seed - 1) / seedsPerKind) % siteKinds.length]!;
 }
 
-function isInLastTenth(seed: number): boolean {
+export function isInLastTenth(seed: number): boolean {
   return (seed - 1) % seedsPerKind >= lastTenth;
 }
 

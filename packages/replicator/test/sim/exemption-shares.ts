@@ -2,6 +2,15 @@ import { exemptions } from '../../src/testing/exemptions.ts';
 
 /** By kind of site: the percentage of seeds that use each exemption. Lower a figure when a change allows it. */
 const percents = {
+  // Pairs, spare links and fast adverts. The removal of a MASTER that has lost its disk ends its time as the active node.
+  layouts: {
+    'lost: new': 6.7,
+    'lost: table emptied': 0.2,
+    'returned: missed close': 5.3,
+    'returned: snapshot': 0.8,
+    'returned: restart': 2,
+    'returned: two faults': 1,
+  },
   async: {
     'lost: new': 6.7,
     'lost: table emptied': 0.2,

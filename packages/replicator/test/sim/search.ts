@@ -1,7 +1,7 @@
 import { availableParallelism } from 'node:os';
 import { Swarm } from 'raft-ts/testing';
 import { expect } from 'vitest';
-import { siteKindOf } from '../../src/testing/site-plan.ts';
+import { isInLastTenth, siteKindOf } from '../../src/testing/site-plan.ts';
 import { grownExemptions } from './exemption-shares.ts';
 
 export const seeds = process.env['RAFTWALL_TEST_LONG'] ? 30_000 : 2_000;
@@ -12,6 +12,8 @@ export async function search(firstSeed: number, count: number) {
   const tally = await new Swarm(options, { worker }).run();
   expect(tally.failures, 'npm run simulate:cluster -- --seed N replays a seed').toEqual([]);
   expect(tally.seeds).toBe(count);
-  expect(grownExemptions(siteKindOf(firstSeed), tally)).toEqual([]);
+  const kind = siteKindOf(firstSeed);
+  const hasLayouts = kind.endsWith('sync') && isInLastTenth(firstSeed + count - 1);
+  expect(grownExemptions(hasLayouts ? 'layouts' : kind, tally)).toEqual([]);
   return tally;
 }

@@ -1,0 +1,30 @@
+import { readFileSync } from 'node:fs';
+import { expect, it } from 'vitest';
+import { HookRunner } from '../../src/hook-runner.ts';
+
+const run = (hook, timeoutMs = 10_000) =>
+  new HookRunner({ hook, timeoutMs }).run({ action: 'take', node: 'fw1', active: 'fw1', epoch: 7 });
+
+it('passes its arguments as text, and reports the last line of stderr', async () => {
+  const script = 'echo first >&2; echo "$0|$1|$RAFTWALL_EPOCH" >&2; exit 3';
+  await expect(run(['/bin/sh', '-c', script, '$(id); *'])).rejects.toThrow(
+    '/bin/sh exited with 3: $(id); *|take|7',
+  );
+  await expect(run(['/bin/true'])).resolves.toBeUndefined();
+  await expect(run(['/no/such/hook'])).rejects.toThrow('could not be started (ENOENT)');
+});
+
+it('kills a hook that hangs, with its children', async () => {
+  const { message } = await run(['/bin/sh', '-c', 'sleep 60 & echo $! >&2; wait'], 1_000).catch(
+    (it) => it,
+  );
+  const [, pid] = /did not finish within 1000 ms: (\d+)$/.exec(message);
+  const commandLine = () => {
+    try {
+      return readFileSync(`/proc/${pid}/cmdline`, 'utf8');
+    } catch {
+      return '';
+    }
+  };
+  await expect.poll(commandLine).toBe('');
+});
