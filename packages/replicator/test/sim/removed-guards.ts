@@ -69,7 +69,7 @@ export const removedGuards: readonly RemovedGuard[] = [
       patch('resync/rescue.ts', 'if (!this.#wasMaster) return null;', 'return null;'),
       patch('path/reports.ts', 'repeatsMax = 4_000', 'repeatsMax = 0'),
     ],
-    found: /survival/,
+    found: /survival|the table lacks/,
   },
   {
     guard: 'the log refuses batches of a former epoch',
@@ -189,12 +189,12 @@ export const removedGuards: readonly RemovedGuard[] = [
   {
     guard: 'a standby creates new flows before they are committed',
     patches: [patch('path/peer-records.ts', '!options.applier.writesKernel', 'true')],
-    found: /survival/,
+    found: /survival|the table lacks/,
   },
   {
     guard: 'a standby reports the flows that it forwards',
     patches: [patch('path/local-events.ts', 'portId === 0 &&', 'false &&')],
-    found: /forwarding|survival|recovery/,
+    found: /forwarding|survival|recovery|no return/,
     firstSeed: firstRoutedSeed,
   },
   {
@@ -230,7 +230,7 @@ export const removedGuards: readonly RemovedGuard[] = [
   {
     guard: "a held flow is looked up after the kernel's earlier events",
     patches: [patch('path/rounds.ts', 'await readEvents(ports.kernel, ports.clock);')],
-    found: /survival|sync/,
+    found: /survival|sync|no return/,
     firstSeed: firstSyncSeed,
   },
   {

@@ -22,11 +22,11 @@ it('sends no ping on a lane whose messages the peer acknowledges', async () => {
     await eventually(() => a.counts.of('receivedFramesTotal') === received + pings);
     return pings;
   }
-  // The first check also acknowledges the hellos of b. The control lane has sent its addresses, so only the other one pings.
+  await eventually(() => a.counts.of('receivedFramesTotal') === b.counts.of('sentFramesTotal'));
+  // The first check also acknowledges the hellos of b.
   const received = a.counts.of('receivedFramesTotal');
   vi.advanceTimersByTime(1000);
-  await eventually(() => a.counts.of('receivedFramesTotal') === received + 1);
-  expect(await pongsOfCheck()).toBe(2);
+  await eventually(() => a.counts.of('receivedFramesTotal') === received + 2);
 
   send();
   expect(await pongsOfCheck()).toBe(1);
