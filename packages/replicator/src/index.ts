@@ -32,7 +32,7 @@ export { Replicator, Witness, type WitnessOptions } from './replicator.ts';
 export { heirs } from './role/heirs.ts';
 export { policyOf } from './role/modes/policies.ts';
 export { TrackAge } from './role/rank.ts';
-export { bucketSeed } from './steering/buckets.ts';
+export { bucketOf, bucketSeed } from './steering/buckets.ts';
 export { FrameKind, frameFields, steeringEtherType } from './steering/frames.ts';
 export * from './steering/port.ts';
 export type * from './views/admin-port.ts';

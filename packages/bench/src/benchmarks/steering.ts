@@ -28,7 +28,8 @@ export const steering: Benchmark = {
   title: 'Steering',
   method: `Three firewalls steer behind static ECMP routes with independent hashes, with SNAT and ${hosts.length} servers. In the other half of each run they do not
 steer, and all traffic passes the active node. 1,000 TCP connections a second each exchange a byte and close, for 10 s after a warm-up of 20 s. CPU is that of
-all daemons. Then wrk runs as above. The firewalls share their cores, so steering cannot add capacity here.`,
+all daemons. Then wrk runs as above. The firewalls share their cores, so steering cannot add capacity here.
+After a warm-up of only 6 s, Node.js is still compiling on those cores, and the ratio of the p99 is 4 to 6.`,
   rows: [
     ...Object.entries(figures).flatMap(([name, { title, goal }]): Row[] => [
       { key: `${name}One`, title: `${title}: one firewall` },

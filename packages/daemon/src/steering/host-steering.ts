@@ -1,6 +1,7 @@
 import { isIP } from 'node:net';
 import { type AddressMonitor, FrameSocket, RouteLookup } from '@raftwall/netlink';
 import {
+  bucketOf,
   type SteeringKernel,
   type SteeringLink,
   type SteeringRules,
@@ -28,6 +29,7 @@ const routesAgeMs = 500;
 export class HostSteering implements SteeringKernel {
   links: readonly Link[] = [];
   gateways = uncomparedGateways;
+  readonly bucketOf = bucketOf;
   readonly #config: DaemonConfig;
   readonly #options: SteeringOptions;
   readonly #monitor: AddressMonitor;

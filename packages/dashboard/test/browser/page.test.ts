@@ -87,6 +87,17 @@ describe('what the page shows', () => {
       'fw2yes12,00070',
       'fw3unknown––',
     ]);
+    const owners = [
+      { id: 'fw1', buckets: 90, share: 0.75 },
+      { id: 'fw2', buckets: 30, share: 0.25 },
+    ];
+    server.node.current = {
+      ...server.node.current,
+      steering: { buckets: 120, revision: 1, owners },
+    };
+    await expect
+      .poll(() => page.locator('#traffic td[data-label^=Steering]').allTextContents())
+      .toEqual(['75', '25', '0']);
     expect(faults).toEqual([]);
   });
 

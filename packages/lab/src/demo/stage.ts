@@ -70,6 +70,7 @@ function tell(report: TrafficReport, ssh: StreamReport, invalid: number): boolea
 export async function onCluster(
   replication: boolean,
   scenario: (cluster: Cluster) => Promise<boolean>,
+  isFast = false,
 ): Promise<boolean> {
   timeline.restart();
   // keepalived runs no script where it cannot set the script's groups.
@@ -79,6 +80,8 @@ export async function onCluster(
     replication,
     timeline,
     checksLiveness,
+    // A user namespace cannot give keepalived real-time priority.
+    fastFailover: isFast && checksLiveness,
   });
   const onInterrupt = (): void => cluster.remove();
   process.once('exit', onInterrupt);

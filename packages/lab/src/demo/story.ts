@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { Cluster } from '../cluster.ts';
 import { LabError } from '../errors.ts';
 import { Observer } from '../observer.ts';
@@ -13,6 +14,8 @@ import {
 
 /** Without replication nothing will come back; this long it is given the chance. */
 const HOPE_MS = 5000;
+/** With fast failover, the first firewall takes the VIPs back within this time. */
+const FAILBACK_MS = 3000;
 
 /** The holder loses power. @returns whether every session went on */
 async function crash(cluster: Cluster, load: Load, settleMs: number): Promise<boolean> {
@@ -49,6 +52,8 @@ async function withRaftwall(cluster: Cluster): Promise<boolean> {
     const survivedFirst = await crash(cluster, load, HOPE_MS * 2);
     if (first !== null) await powerOn(first);
     await cluster.waitReady();
+    await sleep(FAILBACK_MS);
+    await cluster.waitActive();
     await tellFlows(cluster);
     const survivedSecond = await crash(cluster, load, HOPE_MS * 2);
     await tellFlows(cluster);
@@ -65,10 +70,10 @@ export async function tellStory(): Promise<number> {
   timeline.heading('Three firewalls, each for itself');
   const luck = await onCluster(false, withoutReplication);
   timeline.heading('Three firewalls with raftwall');
-  const survived = await onCluster(true, withRaftwall);
+  const survived = await onCluster(true, withRaftwall, true);
   timeline.heading('Result');
   const verdict = survived
-    ? 'Two firewalls lost power, one after the other. Every session went on.'
+    ? 'The MASTER lost power twice. Every session went on.'
     : 'Sessions were lost: see above.';
   process.stdout.write(`${verdict}\n`);
   if (luck)

@@ -193,7 +193,11 @@ export class LocalEvents {
     else if (newEntries.has(hash) || options.capture.admit === 'all')
       newEntries.set(hash, Note.partial, nowMs);
     if (known === undefined || known.entry === 'missing' || known.entry === 'deleted') return 0;
-    const isLate = isClosed && known.isLocal && known.phase === TcpState.synReceived;
+    // The writer's create removes an expired entry, too.
+    const isOpen = known.isLocal
+      ? known.phase === TcpState.synReceived
+      : known.phase <= TcpState.established;
+    const isLate = isClosed && isOpen;
     if (isLate || !sameReply(records.read(known), entry)) return withheld;
     const { mode } = this.#context.role(known.group);
     const hasEnded = mode === 'standby' ? isClosed : !isSuspectDestroy(entry, portId);

@@ -19,6 +19,7 @@ import type { Applier } from '../inject/applier.ts';
 import { graceSeconds } from '../inject/hold.ts';
 import type { PathClient } from '../path/path-client.ts';
 import type { NodeKernel } from '../ports.ts';
+import type { Steering } from '../steering/steering.ts';
 
 export interface ForwardedFlowsDependencies extends Pick<NodeContext, 'table'> {
   readonly kernel: NodeKernel;
@@ -27,6 +28,7 @@ export interface ForwardedFlowsDependencies extends Pick<NodeContext, 'table'> {
   readonly applier: Applier;
   readonly isForwarding: () => boolean;
   readonly path: PathClient;
+  readonly steering: Steering | null;
 }
 
 /** An established connection with less left is about to expire: it is idle, and the kernel has seen only a part of it. */
@@ -74,12 +76,15 @@ export class ForwardedFlows {
 
   /** A dump shows an entry that has a row. @returns whether it is ahead of the row */
   inspect(slot: number, row: FlowFields, entry: FlowFields): boolean {
-    const { applier, path } = this.#dependencies;
+    const { applier, path, steering } = this.#dependencies;
     const isSame = sameReply(row, entry);
+    // A former owner may have the tuple's earlier connection.
+    if (isOpenTcp(row) && !(isSame && isOpenTcp(entry)) && steering?.isOwnedElsewhere(row))
+      return false;
     // The tuple's next handshake, whose events are still on their way.
     if (isClosingTcp(row) && stageOf(entry) < TcpState.established) return true;
-    // Packets have closed it, and its events may be unread.
-    const isCloser = isClosingTcp(entry) && stageOf(entry) > stageOf(row);
+    // Packets have finished its close. Beside an open row, a closed entry may be of the tuple's earlier connection.
+    const isCloser = isClosingTcp(row) && stageOf(entry) > stageOf(row);
     if (isSame && isCloser && !applier.hold.isExtended(entry)) return true;
     if (!isSame && !isReplied(entry)) return false;
     if (!isOpenTcp(entry)) {

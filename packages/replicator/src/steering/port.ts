@@ -39,4 +39,6 @@ export interface SteeringKernel {
   ensure(rules: SteeringRules, owners: readonly number[]): boolean;
   /** The link of the route to a host; -1 if it is none of them. */
   linkTo(address: Uint8Array): number;
+  /** As the rules compute it for an outside host. */
+  bucketOf(address: Uint8Array): number;
 }

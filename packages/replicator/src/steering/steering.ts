@@ -8,7 +8,6 @@ import { noOwner, type SteeringMap, type SteeringMember } from '../log/steering-
 import type { Clock, Consensus } from '../ports.ts';
 import { Alarm, type Tasks } from '../tasks.ts';
 import { Assignments } from './assignments.ts';
-import { bucketOf } from './buckets.ts';
 import { helloFrame } from './frames.ts';
 import {
   type Candidate,
@@ -116,14 +115,23 @@ export class Steering {
     if (!this.#isStalled) this.#steer();
   }
 
+  /** It works before this node steers, by the log's owners. */
+  isOwnedElsewhere(flow: FlowFields): boolean {
+    const found = this.ownerOf(flow, this.owners.length > 0 ? this.owners : this.map.owners);
+    return found !== null && found.owner !== this.#id;
+  }
+
   /** @returns null if the flow is not steered */
-  ownerOf(flow: FlowFields): { readonly bucket: number; readonly owner: string } | null {
+  ownerOf(
+    flow: FlowFields,
+    owners: readonly number[] = this.owners,
+  ): { readonly bucket: number; readonly owner: string } | null {
     const length = flow.family === AddressFamily.ipv4 ? 4 : 16;
     const client = flow.originalSource.subarray(0, length);
     const server = flow.replySource.subarray(0, length);
     const [from, to] = [this.kernel.linkTo(client), this.kernel.linkTo(server)];
-    const bucket = bucketOf(from > to ? client : server);
-    const owner = this.map.members.find(({ slot }) => slot === this.owners[bucket])?.id;
+    const bucket = this.kernel.bucketOf(from > to ? client : server);
+    const owner = this.map.members.find(({ slot }) => slot === owners[bucket])?.id;
     return from === to || Math.min(from, to) < 0 || owner === undefined ? null : { bucket, owner };
   }
 

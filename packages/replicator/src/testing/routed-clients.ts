@@ -1,8 +1,8 @@
-import { bucketCount } from '../log/steering-map.ts';
 import type { Endpoint } from './connection.ts';
 import type { Machine } from './machine.ts';
 import { type Direction, type Packet, RoutedConnection } from './routed-connection.ts';
 import { simTimeouts } from './sim-kernel.ts';
+import { bucketOfClient } from './sim-steering.ts';
 import type { Site } from './site.ts';
 import { numberOf } from './site-plan.ts';
 import { forwards, ownerFrom } from './steering-invariants.ts';
@@ -59,7 +59,7 @@ export class RoutedClients {
     const { world, plan } = this.#site;
     const reused = reuses ? this.#reusable.pop() : undefined;
     const id = this.all.length + 1;
-    const bucket = bucketOf(reused?.endpoint.client ?? id % 200);
+    const bucket = bucketOfClient(reused?.endpoint.client ?? id % 200);
     const path = this.#route(reused?.path ?? null, bucket);
     if (path === null) return;
     const isTcp = world.random.chance(0.7);
@@ -161,7 +161,7 @@ export class RoutedClients {
     isMoved: boolean,
     packets: readonly Packet[],
   ): boolean {
-    const next = this.#route(isMoved ? null : path, bucketOf(connection.endpoint.client));
+    const next = this.#route(isMoved ? null : path, bucketOfClient(connection.endpoint.client));
     if (next === null) return false;
     if (nameOf(next) !== nameOf(path)) {
       this.#site.world.trace?.('clients', `${connection} moves to ${nameOf(next)}`);
@@ -199,10 +199,6 @@ export class RoutedClients {
 /** A third of the connections: TCP is idle, and UDP sends only keepalives. */
 export function isQuiet({ id }: RoutedConnection): boolean {
   return id % 3 === 0;
-}
-
-function bucketOf(client: number): number {
-  return (37 * client) % bucketCount;
 }
 
 function nameOf({ original, reply }: Path): string {

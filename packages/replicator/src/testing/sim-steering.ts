@@ -1,4 +1,4 @@
-import { noOwner } from '../log/steering-map.ts';
+import { bucketCount, noOwner } from '../log/steering-map.ts';
 import { FrameKind, frameFields } from '../steering/frames.ts';
 import {
   type SteeringKernel,
@@ -90,8 +90,13 @@ export class SimSteering implements SteeringKernel {
     return false;
   }
 
-  linkTo(): number {
-    return -1;
+  /** The clients count as the outside, because the model has one server. */
+  linkTo(address: Uint8Array): number {
+    return Number(address[2] === 10);
+  }
+
+  bucketOf(address: Uint8Array): number {
+    return bucketOfClient(address[3]!);
   }
 
   #arrive(link: number, from: string, frame: Buffer): void {
@@ -107,4 +112,8 @@ export class SimSteering implements SteeringKernel {
       this.send(link, from, answer);
     } else if (this.#inboxes[link]!.length < inboxMax) this.#inboxes[link]!.push([from, frame]);
   }
+}
+
+export function bucketOfClient(client: number): number {
+  return (37 * client) % bucketCount;
 }

@@ -14,6 +14,12 @@ it.each([
   [253538863, 'a pending record does not keep a row out while events are lost'],
   [589, "a handshake that reuses a fenced MASTER's entry is a new flow"],
   [211508856, 'a close that arrives with the whole next connection ends its own'],
+  [
+    276472704,
+    'the DESTROY of an expired entry does not end the flow that the writer put in its place',
+  ],
+  [91980211, "a former owner's stale entry does not replace the owner's connection"],
+  [682952679, "a former owner replaces its closed entry by the tuple's next connection"],
 ])('seed %i: %s', async (seed) => {
   await expect(simulationOf(seed).run()).resolves.toHaveProperty('coverage');
 });
