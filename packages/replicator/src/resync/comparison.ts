@@ -12,6 +12,7 @@ import type { Capture } from '../capture/capture.ts';
 import type { Domain } from '../flows/domain.ts';
 import { flowDifference } from '../flows/flow-difference.ts';
 import { sameReply } from '../flows/flow-place.ts';
+import { isClosingTcp } from '../flows/flow-progress.ts';
 import { SlotFlag } from '../flows/local-flag.ts';
 import { isOffloaded } from '../flows/offload.ts';
 import {
@@ -254,12 +255,25 @@ export class Comparison {
     const flags = table.localFlags(slot) & ~(SlotFlag.missedOnce | SlotFlag.destroyedHere);
     table.setLocalFlags(slot, flags | found);
     const isExcused = (flags & SlotFlag.windowsExcused) !== 0;
-    if (this.#followsOthers && !isExcused && checksWindows(entry)) applier.excuseWindows(entry);
+    if (
+      this.#followsOthers &&
+      !isExcused &&
+      checksWindows(entry) &&
+      !this.#isSuccessor(slot, entry)
+    )
+      applier.excuseWindows(entry);
     if (!this.#isFresh(slot)) this.#compare(slot, entry);
     const isStale = this.#plan.truth === 'table' && !this.#plan.isShared;
     if (isStale && hasTrackedPackets(entry)) applier.recreate(slot);
     else if (this.#plan.holds === 'all') this.#thaw(entry);
     return true;
+  }
+
+  /** The tuple's next connection, whose events were lost. Until it is shared, only its window check distinguishes it from a stale copy. */
+  #isSuccessor(slot: number, entry: FlowFields): boolean {
+    if (!this.#isRelaying || !isOpenTcp(entry)) return false;
+    this.#dependencies.table.read(slot, this.#flow, this.#pageMs);
+    return !sameReply(this.#flow, entry) || isClosingTcp(this.#flow);
   }
 
   /** The VIPs may have come back before the entry was created again. Then its mark of unacknowledged data would never clear. */

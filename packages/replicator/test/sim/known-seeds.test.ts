@@ -14,6 +14,8 @@ it.each([
   [253538863, 'a pending record does not keep a row out while events are lost'],
   [589, "a handshake that reuses a fenced MASTER's entry is a new flow"],
   [211508856, 'a close that arrives with the whole next connection ends its own'],
+  [555375230, 'a resync leaves the window check of a connection that it has yet to share'],
+  [114365288, 'a standby that forwards replaces a closed entry beside an open row'],
   [
     276472704,
     'the DESTROY of an expired entry does not end the flow that the writer put in its place',
