@@ -102,13 +102,13 @@ export class Reports {
 
   #isOverdue(record: Pending): boolean {
     const { nowMs, settings } = this.#context;
-    if (record.phase > TcpState.established || record.entry === 'deleted') {
-      return nowMs - record.changedAtMs > closeAgeMsMax;
-    }
-    // This kernel may be the only one that has the flow.
+    const isOver = record.phase > TcpState.established || record.entry === 'deleted';
+    const limitMs = isOver ? closeAgeMsMax : ageMsMax;
+    // This kernel may be the only one that has the flow. Or the former active node's create may still be committed.
+    const waits = !isOver || (record.source === 'active' && !record.isLogged);
     const isStalled = !settings.hasQuorum || this.#context.role(record.group).active === null;
-    if (isStalled) record.changedAtMs = Math.max(record.changedAtMs, nowMs - ageMsMax / 2);
-    return nowMs - record.changedAtMs > ageMsMax;
+    if (waits && isStalled) record.changedAtMs = Math.max(record.changedAtMs, nowMs - limitMs / 2);
+    return nowMs - record.changedAtMs > limitMs;
   }
 
   #repeat(group: number, due: readonly Pending[]): void {

@@ -2,15 +2,6 @@ import { exemptions } from '../../src/testing/exemptions.ts';
 
 /** By kind of site: the percentage of seeds that use each exemption. Lower a figure when a change allows it. */
 const percents = {
-  // Pairs, spare links and fast adverts. The removal of a MASTER that has lost its disk ends its time as the active node.
-  layouts: {
-    'lost: new': 6.7,
-    'lost: table emptied': 0.2,
-    'returned: missed close': 5.3,
-    'returned: snapshot': 0.8,
-    'returned: restart': 2,
-    'returned: two faults': 1,
-  },
   async: {
     'lost: new': 6.7,
     'lost: table emptied': 0.2,
@@ -42,13 +33,28 @@ const percents = {
     'lost: generation': 1,
   },
 };
+/** In the last tenth of the seeds. A steering owner keeps its traffic without the member link. A pair forgets the active node when it removes a member. */
+const pairs = {
+  'lost: new': 6.7,
+  'returned: restart': 2,
+  'returned: snapshot': 2,
+  'returned: two faults': 0.3,
+  'returned: missed close': 6.3,
+};
+const lastTenth = {
+  async: pairs,
+  sync: pairs,
+  routed: { 'lost: new': 3 },
+  hasty: { 'lost: new': 4 },
+};
 /** For those that are not listed. */
 const rarePercent = 0.1;
 
 /** Those that more seeds use than chance explains: four standard deviations. */
-export function grownExemptions(kind: string, { seeds, seedsWith }): string[] {
+export function grownExemptions(kind: string, { seeds, seedsWith }, isLastTenth = false): string[] {
+  const shares = { ...percents[kind], ...(isLastTenth && lastTenth[kind]) };
   return Object.keys(exemptions).flatMap((name) => {
-    const expected = (seeds * (percents[kind][name] ?? rarePercent)) / 100;
+    const expected = (seeds * (shares[name] ?? rarePercent)) / 100;
     const limit = Math.ceil(expected + 4 * Math.sqrt(expected));
     return seedsWith[name] > limit ? `${name}: ${seedsWith[name]} seeds, at most ${limit}` : [];
   });

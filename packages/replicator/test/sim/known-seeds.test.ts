@@ -14,6 +14,7 @@ it.each([
   [253538863, 'a pending record does not keep a row out while events are lost'],
   [589, "a handshake that reuses a fenced MASTER's entry is a new flow"],
   [211508856, 'a close that arrives with the whole next connection ends its own'],
+  [900641, 'a close outlasts a long time without a quorum, after which its create is committed'],
   [555375230, 'a resync leaves the window check of a connection that it has yet to share'],
   [114365288, 'a standby that forwards replaces a closed entry beside an open row'],
   [

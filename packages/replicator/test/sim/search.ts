@@ -12,8 +12,7 @@ export async function search(firstSeed: number, count: number) {
   const tally = await new Swarm(options, { worker }).run();
   expect(tally.failures, 'npm run simulate:cluster -- --seed N replays a seed').toEqual([]);
   expect(tally.seeds).toBe(count);
-  const kind = siteKindOf(firstSeed);
-  const hasLayouts = kind.endsWith('sync') && isInLastTenth(firstSeed + count - 1);
-  expect(grownExemptions(hasLayouts ? 'layouts' : kind, tally)).toEqual([]);
+  const isLastTenth = isInLastTenth(firstSeed + count - 1);
+  expect(grownExemptions(siteKindOf(firstSeed), tally, isLastTenth)).toEqual([]);
   return tally;
 }
