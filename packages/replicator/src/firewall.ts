@@ -106,7 +106,12 @@ export class Firewall {
     const { movesVips } = policyOf(options.vrrpMode);
     const manager = shared.failoverManager;
     this.hook = manager
-      ? new FailoverHook(options.node, { ...context, manager, group: groups[0]! })
+      ? new FailoverHook(options.node, {
+          ...context,
+          manager,
+          group: groups[0]!,
+          virtualAddresses: options.domain.virtualAddresses,
+        })
       : null;
     const hasVips = (): boolean => this.hook?.hasVips ?? (movesVips && isMastering());
     this.meter = new PacketMeter({ ...context, hasVips });

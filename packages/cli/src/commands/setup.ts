@@ -258,15 +258,26 @@ function endpointIn(flag: string, text: string, defaultPort: number): Endpoint {
 
 /** If no service is started, the files may be for a machine that is not complete yet. */
 async function addressNotes(
-  { address, start }: NodeOptions,
+  { address, backupAddress = [], start }: NodeOptions,
   machine: Machine,
 ): Promise<readonly string[]> {
-  const host = endpointIn('--address', address, memberPort).host.replace(/%.*/, '');
-  if (host.startsWith('127.') || machine.addresses.includes(host)) return [];
+  const hostOf = (text: string): string =>
+    endpointIn('--address', text, memberPort).host.replace(/%.*/, '');
+  const isMissing = (it: string): boolean =>
+    !it.startsWith('127.') && !machine.addresses.includes(it);
+  const spares = backupAddress
+    .map(hostOf)
+    .filter(isMissing)
+    .map(
+      (it) =>
+        `${it} is not on a running interface of this machine, so that spare link will be down.`,
+    );
+  const host = hostOf(address);
+  if (!isMissing(host)) return spares;
   const problem = `${host} is not on a running interface of this machine`;
   if (start && (await Services.find(machine.root)) !== null)
     throw new CommandError(problem, "Give --address this machine's address on the member link.");
-  return [`${problem}. raftwalld does not start without it.`];
+  return [`${problem}. raftwalld does not start without it.`, ...spares];
 }
 
 /** @returns Null on a machine that was never set up. @throws {CommandError} If it is another node, or has data of one. */

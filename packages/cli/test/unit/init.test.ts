@@ -292,4 +292,7 @@ it('offers a private address beside a VIP as a spare link, unless one is given',
   };
   expect(await notesAfter()).toMatch(/add --backup-address 10.1.2.2 \(eth1\)\.$/);
   expect(await notesAfter('--backup-address', '127.0.0.2')).toBe('');
+  expect((await init(directoryWith({}), '--backup-address', '198.18.9.9')).out).toContain(
+    '198.18.9.9 is not on',
+  );
 });

@@ -33,3 +33,14 @@ it('with fast adverts, one standby takes the VIPs without a leader, and a failba
     await sessions.expectAllSurvive([]);
     expect(await arrivals.settle()).toMatchObject({ dead: [], neverOpened: 0 });
   }));
+
+it('a MASTER that is removed gives the VIPs up, although it has the higher priority', () =>
+  withCluster({ fastFailover: true, firewalls: 2 }, async (cluster) => {
+    const [fw1, fw2] = cluster.firewalls;
+    const sessions = await Sessions.open(cluster);
+    await fw1.raftwall.command(['members', 'remove', 'fw1']);
+    await sleep(8_000);
+    expect([fw1, fw2].map((it) => it.holdsVirtualAddress)).toEqual([false, true]);
+    await sessions.mark();
+    await sessions.expectAllSurvive([]);
+  }));

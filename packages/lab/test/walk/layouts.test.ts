@@ -63,6 +63,7 @@ it.each(['', '--fast-failover'])(
       problems: [],
       sessionsSafe: true,
     });
+    expect(await site.on('fw2').run('raftwall status')).toMatch(/^advice +fw1 and fw2 are a pair/m);
     const traffic = await startTraffic(site);
     const otherOf = (name) => (name === 'fw1' ? 'fw2' : 'fw1');
 
@@ -105,6 +106,11 @@ it.each(['', '--fast-failover'])(
       withProblem({ message: expect.stringMatching(/generation|recover/) }),
     );
     await sleep(8_000);
+    const returned = await site.on(master).run('raftwall status || true');
+    expect([
+      returned.includes('must join again'),
+      returned.includes(`remove ${left} --force`),
+    ]).toEqual([true, false]);
     expect(await site.on(master).status()).toMatchObject({
       ready: false,
       vrrp: { state: 'BACKUP' },

@@ -29,6 +29,11 @@ export function steeringProblems(node: string, steering: Steering): Problem[] {
   if (kernel.error !== null)
     return [problem('steering-failed', node, `${node} cannot steer: ${kernel.error}.`)];
   const peers = paths.peers.filter(({ member }) => connected.includes(member.id));
+  const odd = peers.find(({ member }) => member.macs.length !== kernel.links.length)?.member;
+  if (odd && kernel.links.length > 0) {
+    const text = `The section steering lists ${kernel.links.length} interfaces on ${node}, and ${odd.macs.length} on ${odd.id}.`;
+    return [problem('steering-path-down', node, text)];
+  }
   const problems = kernel.links.flatMap(({ name }, link) => {
     const lost = peers.filter(({ missed }) => missed[link]! >= reportedRounds);
     if (lost.length === 0) return [];

@@ -49,7 +49,10 @@ export function healthOf(status: NodeStatus, evidence: Evidence): Health {
     ...(status.quorum
       ? []
       : [
-          { ...problem('no-quorum', null, quorumText(status.members)), ...loneMemberTexts(status) },
+          {
+            ...problem('no-quorum', null, quorumText(status.members)),
+            ...loneMemberTexts(status, evidence.connections),
+          },
         ]),
     ...evidence.connections,
     ...groups.flatMap((group) => groupProblems(group, status)),

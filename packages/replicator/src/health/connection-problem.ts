@@ -78,6 +78,11 @@ function refusalOf({ reason, code }: ConnectionFailure): readonly [HealthCode, s
       return ['member-refused', 'a data directory was replaced'];
     case 'not-member':
       return ['member-refused', 'it does not know this node as a member'];
+    case 'cluster-generation':
+      return [
+        'member-refused',
+        'the node with the lower generation was removed by force or by a recovery, and must join again',
+      ];
     case 'options':
       return ['member-refused', 'its vrrp.groups differ'];
     default:

@@ -19,9 +19,17 @@ export function pairAdvice({ node, members }: NodeStatus): Problem[] {
 }
 
 /** Replaces the cause and the remedy of `no-quorum`. */
-export function loneMemberTexts({ node, members }: NodeStatus): Partial<Problem> {
+export function loneMemberTexts(
+  { node, members }: NodeStatus,
+  connections: readonly Problem[],
+): Partial<Problem> {
   const partner = partnerOf(node, members);
   if (partner === null) return {};
+  // The partner runs, and may have removed this node.
+  if (connections.some(({ code }) => code === 'member-refused'))
+    return {
+      remedy: `Fix the handshake with ${partner}. Only if ${partner} has lost its data, remove it here with --force first.`,
+    };
   return {
     cause: `A pair replicates only while both members run. Traffic goes on, and ${partner} catches up when it returns.`,
     remedy: `Repair ${partner} or its link. If it is lost permanently, run \`raftwall members remove ${partner} --force\` on ${node}.`,

@@ -26,7 +26,7 @@ const members = {
     severity: 'warning',
     title: 'One of the links to a member is down',
     cause:
-      'It has no carrier, or drops packets in one direction or above some size. Replication goes on over another link.',
+      'The member lacks the address, or the link has no carrier or drops packets in one direction or above some size. Replication goes on over another link.',
     remedy:
       'Check the cable, the switch and the MTU, and that the member has the address. Allow the member port on that interface in the input rules.',
     isShared: true,
@@ -130,8 +130,7 @@ const failover = {
   'not-ready': {
     severity: 'error',
     title: 'This node is not ready',
-    cause:
-      'A failover to this firewall could lose sessions, so its track file makes keepalived prefer another one.',
+    cause: 'A failover to this firewall could lose sessions, so raftwall prefers another one.',
     remedy:
       'Fix the reason in the message. If the node is only starting or catching up, wait with `raftwall status --wait-ready 60`.',
     alert: 'RaftwallNotReady',

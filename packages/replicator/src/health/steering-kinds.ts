@@ -5,6 +5,7 @@ const shared = { severity: 'error', isShared: true } as const;
 export const steeringKinds = {
   'steering-failed': {
     ...shared,
+    risksSessions: true,
     title: 'A firewall cannot steer',
     cause:
       'An interface of the section steering cannot be used, or the rules cannot be loaded. New connections fail if one of their directions reaches this firewall.',
@@ -13,6 +14,7 @@ export const steeringKinds = {
   },
   'steering-path-down': {
     ...shared,
+    risksSessions: true,
     title: 'A steering path does not work',
     cause:
       'Ethernet frames do not pass between two firewalls on that interface. A link is down, a switch isolates its ports, or the firewalls share no segment.',

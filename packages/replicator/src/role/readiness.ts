@@ -32,7 +32,10 @@ export function noteActiveReport({ state, facts, group }: Turn, report: ActiveRe
 /** @param mayAdvance false if `facts.kernelIndex` cannot be trusted */
 export function stepReadiness(turn: Turn, policy: ModePolicy, mayAdvance: boolean): void {
   const { options, state, facts, time } = turn;
-  const isBarred = state.failure !== null || state.isDrained || state.table === 'replacing';
+  // A removed MASTER has to yield while the standbys are still ready.
+  const isMember = facts.cluster.members.some(({ id }) => id === options.node);
+  const isBarred =
+    !isMember || state.failure !== null || state.isDrained || state.table === 'replacing';
   const isWaiting = isBarred || isBehind(turn, policy) || gapOf(options, state, facts) !== null;
   if (isWaiting || isSpoiled(turn)) resetReadiness(turn);
   while (mayAdvance && !isWaiting) {
