@@ -112,5 +112,10 @@ it.each([
       expect(await retransmissions(hosts.a, hosts.b)).toBe(before);
       await expectHarmlessFlood(site, client);
       expect(await revision()).toBe(first);
+      expect(
+        readFileSync(join(cluster.directory, 'fw1/run/raftwalld.log'), 'utf8').match(
+          /.*flows-incomplete.*/,
+        ),
+      ).toBeNull();
     }),
 );

@@ -3,6 +3,7 @@ import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { createServer as createHttpServer } from 'node:http';
 import { connect, createServer } from 'node:net';
+import { setPriority } from 'node:os';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 
@@ -67,6 +68,8 @@ const commands = {
   },
   /** @returns the rate that it reached */
   async flood(sources, host, perSecond, count) {
+    // Its sends also do the work of the router and the firewalls, so it needs most of a core.
+    setPriority(-20);
     const sockets = sources.map((it) => udpFor(it).bind(0, it));
     await Promise.all(sockets.map((it) => once(it, 'listening')));
     await Promise.all(sockets.map((it) => new Promise((resolve) => it.connect(9, host, resolve))));

@@ -7,6 +7,7 @@ import {
 } from '@raftwall/flow-table';
 import { Protocol } from '@raftwall/netlink/constants';
 import type { Domain } from '../flows/domain.ts';
+import { isClosingTcp } from '../flows/flow-progress.ts';
 import { SlotFlag } from '../flows/local-flag.ts';
 import { copyOfFlow } from '../flows/packed-flows.ts';
 import { countBy, type ReplicatorCounters } from '../metrics.ts';
@@ -142,7 +143,8 @@ export class Injector {
     const sent = this.#read(slot);
     if (!domain.contains(sent)) return;
     if (!isInjectable(sent)) {
-      this.#dependencies.counters.incomplete += 1;
+      // A short connection may close before its offsets are read, and then needs none.
+      if (!isClosingTcp(sent)) this.#dependencies.counters.incomplete += 1;
       return;
     }
     if (!exists && !this.#takeRoom(sent)) return;
