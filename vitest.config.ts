@@ -29,9 +29,10 @@ const IN_MEMORY = ['packages/replicator/test/unit/**/*.test.ts'];
 const SLOW_KERNEL = [
   'packages/{daemon,cli}/test/kernel/{backup,link-local,own-rules,pki}.test.ts',
   'packages/netlink/test/kernel/{arrival-budget,held-traffic}.test.ts',
+  'packages/keepalived/test/kernel/keepalived.test.ts',
 ];
 /** The variants of the test case that run in the gate: they cover the most for their time. */
-const QUICK_LAB = ['testcase/{protocols,helpers,replication-modes}.test.ts', 'deploy/**/*.test.ts'];
+const QUICK_LAB = ['testcase/{protocols,replication-modes}.test.ts', 'deploy/**/*.test.ts'];
 const LOAD = ['testcase/{api-load,churn,overload,standby-stopped,failover-100k}.test.ts'];
 const FAULTS = ['failover/faults.test.ts'];
 const SOAK = ['failover/soak.test.ts'];

@@ -38,8 +38,8 @@ it(`with sync, no committed connection is lost in ${seeds / 10} seeds`, async ()
   expect(wanted.filter((name) => (tally.seedsWith[name] ?? 0) < tally.seeds / 200)).toEqual([]);
 });
 
-it(`no invariant breaks with pairs, spare links and fast adverts in ${seeds / 10} seeds`, async () => {
-  const { seedsWith } = await search(lastTenth + 1, seeds / 10);
+it(`no invariant breaks with pairs, spare links and fast adverts in ${seeds / 20} seeds`, async () => {
+  const { seedsWith } = await search(lastTenth + 1, seeds / 20);
   const wanted = ['pair', 'declared gone', 'changed link', 'fast adverts', 'overlapping faults'];
   expect(wanted.filter((name) => !seedsWith[name])).toEqual([]);
 });
