@@ -46,6 +46,7 @@ export const removedGuards: readonly RemovedGuard[] = [
       patch('resync/comparison.ts', '(flags & SlotFlag.seenInKernel) === 0 &&', 'false &&'),
     ],
     found: /survival/,
+    firstSeed: firstSyncSeed,
   },
   {
     guard: 'a promotion does not restore what has ended in this kernel',
