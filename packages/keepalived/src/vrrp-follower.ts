@@ -46,7 +46,7 @@ export interface VrrpFollowerEvents {
 export class VrrpFollower extends EventEmitter<VrrpFollowerEvents> {
   readonly #options: Required<VrrpFollowerOptions>;
   readonly #dependencies: VrrpFollowerDependencies;
-  readonly #virtual: AddressSet;
+  #virtual: AddressSet;
   readonly #masterInstances = new Set<string>();
   readonly #onLine = (line: VrrpLine): void => this.#takeLine(line);
   #said: VrrpLineState | null = null;
@@ -79,6 +79,12 @@ export class VrrpFollower extends EventEmitter<VrrpFollowerEvents> {
     this.#dependencies.lines.on('line', this.#onLine);
     const update = (): void => this.#update();
     this.#unsubscribe = this.#dependencies.addresses?.onChange(update) ?? (() => undefined);
+    this.#update();
+  }
+
+  /** Other addresses show from now on that this node is MASTER. */
+  setVirtualAddresses(addresses: readonly string[]): void {
+    this.#virtual = new AddressSet(addresses);
     this.#update();
   }
 

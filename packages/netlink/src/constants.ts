@@ -28,6 +28,16 @@ export const STEERING_FAMILIES: readonly number[] = [NFPROTO_NETDEV, AF_INET, AF
 /** All nftables tables of raftwalld. */
 export const OWN_TABLES: readonly string[] = [OWN_TABLE, CONNTRACKD_TABLE, STEERING_TABLE];
 
+/** NFPROTO_*, by the names that nft uses. */
+export const NFT_FAMILIES: Readonly<Record<string, number>> = {
+  inet: 1,
+  ip: 2,
+  arp: 3,
+  netdev: 5,
+  bridge: 7,
+  ip6: 10,
+};
+
 /** IPPROTO_* of linux/in.h and linux/in6.h. */
 export const Protocol = {
   icmp: 1,

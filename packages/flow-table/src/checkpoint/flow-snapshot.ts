@@ -10,7 +10,7 @@ import { STORED_FLOW_BYTES_MAX, StoredFlow } from './stored-flow.ts';
 const FORMAT_VERSION = 1;
 const MAGIC = 0x52574654;
 const HEADER_BYTES = 12;
-const POSITION_BYTES_MAX = 16 * 1024 * 1024;
+const POSITION_BYTES_MAX = 48 * 1024 * 1024;
 const PAGE_HEADER_BYTES = 8;
 const PAGE_SLOTS = 1000;
 /** Slots looked at without letting other work run: a commit waits for them in each of its turns of the loop. */

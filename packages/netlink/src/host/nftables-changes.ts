@@ -10,10 +10,10 @@ import { answersOf } from '../socket/nfnetlink.ts';
 import { textAttribute } from './nftables-reader.ts';
 
 // linux/netfilter/nfnetlink.h and nf_tables.h. Every kind of object has its table in the first attribute.
-const NFNLGRP_NFTABLES = 7;
+export const NFNLGRP_NFTABLES = 7;
 const NFT_MSG_NEWSET = 9;
 const NFT_MSG_NEWGEN = 15;
-const ELEMENT_MESSAGES = [12, 14, 30];
+export const ELEMENT_MESSAGES: readonly number[] = [12, 14, 30];
 const [TABLE, SET] = [1, 2];
 
 export interface NftablesChange {

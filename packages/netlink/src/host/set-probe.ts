@@ -1,4 +1,5 @@
 import { crc32 } from 'node:zlib';
+import { NFT_FAMILIES } from '../constants.ts';
 import { MessageWriter } from '../socket/message-writer.ts';
 import {
   MESSAGE_HEADER_BYTES,
@@ -31,14 +32,6 @@ const IPSET = {
 };
 const IPSET_PROTOCOL = { attribute: 1, version: 6 } as const;
 const IPSET_HEADER = { flags: 0x4006, only: 4, data: 7, elements: 24 } as const;
-const FAMILIES: Readonly<Record<string, number>> = {
-  inet: 1,
-  ip: 2,
-  arp: 3,
-  netdev: 5,
-  bridge: 7,
-  ip6: 10,
-};
 
 /** Yields after each message of a dump, and must be run to its end. */
 export type SetChecksum = Generator<void, number>;
@@ -50,7 +43,7 @@ export class SetProbe {
   readonly #page = Buffer.alloc(32 * 1024);
 
   nftables(family: string, table: string, set: string): SetChecksum {
-    const writer = this.#begin(NFT.dump, FAMILIES[family] ?? 0);
+    const writer = this.#begin(NFT.dump, NFT_FAMILIES[family] ?? 0);
     writer.attributeText(NFT.table, table);
     writer.attributeText(NFT.set, set);
     return this.#sum((body) => elementSum(body, NFT));

@@ -13,16 +13,20 @@ import { firstRefusal, writeFamilyHeader } from '../socket/nfnetlink.ts';
 import { type Attributes, writeAttributes } from './nft-expressions.ts';
 
 // linux/netfilter/nfnetlink.h and nf_tables.h.
-const Batch = { begin: 16, end: 17 } as const;
+export const Batch = { begin: 16, end: 17 } as const;
 export const Message = {
   newTable: 0,
+  getTable: 1,
   deleteTable: 2,
   newChain: 3,
   newRule: 6,
   getRules: 7,
   deleteRules: 8,
   newSet: 9,
+  getSet: 10,
+  newElements: 12,
   getElements: 13,
+  deleteElements: 14,
   newGeneration: 15,
   getGeneration: 16,
 } as const;

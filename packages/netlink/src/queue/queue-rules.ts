@@ -58,7 +58,7 @@ export interface QueueRulesOptions {
  */
 export class QueueRules {
   static readonly leaseMs: number = aliveSet.timeoutMs;
-  readonly #options: QueueRulesOptions;
+  #options: QueueRulesOptions;
   readonly #socket: NetlinkSocket;
   readonly #heartbeat: LoopbackSocket;
   readonly #check: TableCheck;
@@ -110,6 +110,12 @@ export class QueueRules {
     return this.renew();
   }
 
+  /** Queues other flows from now on. Otherwise as `repair`. */
+  select(selectors: readonly QueueSelector[]): Promise<boolean> {
+    this.#options = { ...this.#options, selectors };
+    return this.repair();
+  }
+
   /** Sends a heartbeat. @returns whether the rules act; if not, they have to be repaired */
   renew(): boolean {
     // The heartbeat's own rule drops it.
@@ -153,8 +159,8 @@ export class QueueRules {
       for (const [id, set] of sets.entries()) this.#addSet(set, id);
       for (const { name, hook } of chains) {
         this.#add(Message.newChain, [OWN_TABLE, null, name, hook, hook && NF_ACCEPT]);
-        this.#add(Message.deleteRules, [OWN_TABLE, name], 0);
       }
+      this.#add(Message.deleteRules, [OWN_TABLE], 0);
       for (const chain of chains) this.#addRules(chain);
     });
   }

@@ -1,0 +1,47 @@
+/** Keys and values are the kernel's bytes, as Latin-1 strings. Times are those of `performance.now()`. */
+export interface KernelElement {
+  readonly value: string;
+  /** Infinite for a permanent element. */
+  readonly expiresMs: number;
+  readonly timeoutMs: number;
+  /** How far `expiresMs` may be off. */
+  readonly errorMs: number;
+}
+
+export interface SetFacts {
+  /** For operators, and equal for sets that can share elements. */
+  readonly type: string;
+  /** Changes when the set is created again; empty if the kernel does not show that. */
+  readonly instance: string;
+  /** Why its elements cannot be copied. */
+  readonly unsupported: string | null;
+  /** Whether elements change without events. */
+  readonly needsPolling: boolean;
+  /** Whether a new instance may have come by `ipset swap`, with all its elements. */
+  readonly mayBeSwapped: boolean;
+}
+
+export interface ElementWrite {
+  readonly key: string;
+  /** null deletes it. */
+  readonly element: Omit<KernelElement, 'errorMs'> | null;
+  /** A guess, which saves a transaction. */
+  readonly isPresent: boolean;
+}
+
+export const elementWritesMax = 500;
+
+/** A named set of nftables, or an ipset. All methods block, and throw `NetlinkError`. The others use the facts of the last `describe`. */
+export interface KernelSet {
+  /** The error of a written timeout. */
+  readonly roundingMs: number;
+  /** @returns null if there is no such set */
+  describe(): SetFacts | null;
+  /** Yields after each page, and must be run to its end. The other methods work meanwhile. @returns null if the set is larger */
+  dump(elementsMax: number): Generator<void, Map<string, KernelElement> | null>;
+  /** A dump can skip elements while others come and go. @returns those of the keys that the set really lacks */
+  confirmAbsent(keys: readonly string[]): readonly string[];
+  /** At most `elementWritesMax`. @returns the errno by key, for those that failed */
+  write(writes: readonly ElementWrite[]): ReadonlyMap<string, number>;
+  close(): void;
+}

@@ -1,0 +1,95 @@
+import { AF_INET, AF_INET6 } from '../constants.ts';
+import { NetlinkError } from '../errors.ts';
+import { ELEMENT_MESSAGES, NFNLGRP_NFTABLES } from '../host/nftables-changes.ts';
+import { textAttribute } from '../host/nftables-reader.ts';
+import { Message } from '../queue/nft-transaction.ts';
+import {
+  MESSAGE_HEADER_BYTES,
+  NETLINK_NETFILTER,
+  NFGEN_HEADER_BYTES,
+} from '../socket/netlink-protocol.ts';
+import { NetlinkSocket } from '../socket/netlink-socket.ts';
+import { answersOf } from '../socket/nfnetlink.ts';
+import type { Answer } from './set-socket.ts';
+
+/** About 100,000 events. After more, the sets are dumped. */
+const receiveBufferBytes = 8 * 1024 * 1024;
+
+export interface NftEvent extends Answer {
+  readonly type: number;
+  readonly transaction: number;
+  readonly portId: number;
+  readonly family: number;
+  readonly table: string;
+  /** null if the event is not about elements. */
+  readonly set: string | null;
+}
+
+/** The events of nftables, in whole transactions. */
+export class NftSetEvents {
+  /** When a rule of iptables-nft may last have been deleted. */
+  ruleDeletedAtMs = Number.NEGATIVE_INFINITY;
+  readonly #socket = new NetlinkSocket({
+    protocol: NETLINK_NETFILTER,
+    groups: [NFNLGRP_NFTABLES],
+    receiveBufferBytes,
+  });
+  #events: NftEvent[] = [];
+  #transaction = 0;
+  /** The start of the present transaction may be lost. */
+  #isBroken = false;
+
+  /** It does not wait. @returns null if events were lost */
+  take(): readonly NftEvent[] | null {
+    try {
+      if (!this.#read())
+        return this.#events.splice(
+          0,
+          this.#events.findLastIndex((it) => it.transaction < this.#transaction) + 1,
+        );
+    } catch (error) {
+      if (!(error instanceof NetlinkError) || error.errnoName !== 'ENOBUFS') throw error;
+      // The kernel drops events until the buffer is empty.
+      this.take();
+      this.#isBroken = true;
+    }
+    this.#events = this.#events.filter(
+      (it) => !this.#isBroken && it.transaction === this.#transaction,
+    );
+    this.ruleDeletedAtMs = performance.now();
+    return null;
+  }
+
+  close(): void {
+    this.#socket.close();
+  }
+
+  /** @returns whether a broken transaction has ended */
+  #read(): boolean {
+    const [nowMs, wasBroken] = [performance.now(), this.#isBroken];
+    for (const message of answersOf(this.#socket)) {
+      const type = message.readUInt8(4);
+      const family = message.readUInt8(MESSAGE_HEADER_BYTES);
+      if (type === Message.deleteRules && (family === AF_INET || family === AF_INET6))
+        this.ruleDeletedAtMs = nowMs;
+      if (type === Message.newGeneration) {
+        this.#transaction += 1;
+        this.#isBroken = false;
+        continue;
+      }
+      const body = Buffer.from(message.subarray(MESSAGE_HEADER_BYTES + NFGEN_HEADER_BYTES));
+      this.#events.push({
+        type,
+        body,
+        fromMs: nowMs,
+        untilMs: nowMs,
+        transaction: this.#transaction,
+        portId: message.readUInt32LE(12),
+        family,
+        table: textAttribute(body, 1),
+        set: ELEMENT_MESSAGES.includes(type) ? textAttribute(body, 2) : null,
+      });
+    }
+    return wasBroken && !this.#isBroken;
+  }
+}
