@@ -171,6 +171,7 @@ export default defineConfig({
       lab('routed', ['routed/**/*.test.ts']),
       lab('steering', ['steering/**/*.test.ts']),
       lab('layouts', ['layouts/**/*.test.ts']),
+      lab('shared', ['shared/**/*.test.ts']),
       lab('soak', SOAK),
       lab('verdict', ['verdict/**/*.test.ts']),
       lab('flowtable', ['platform/flowtable.test.ts']),

@@ -34,6 +34,7 @@ jobs:
           - { part: routed, node: 20 }
           - { part: steering, node: 20 }
           - { part: layouts, node: 20 }
+          - { part: shared, node: 20 }
           - { part: full-cores, node: 20 }
           - { part: debian-13, node: 20 }
           - { part: bird-3, node: 20 }
@@ -48,6 +49,7 @@ jobs:
           - { part: install, node: 20 }
           - { part: debian-kernel, node: 20 }
           - { part: debian-daemon, node: 20 }
+          - { part: debian-sets, node: 20 }
           - { part: flowtable, node: 20 }
           - { part: node-22, node: 22 }
           - { part: node-24, node: 24 }

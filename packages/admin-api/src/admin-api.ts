@@ -6,6 +6,7 @@ import type { Registry } from 'prom-client';
 import { type Access, replaceTokens, type TokenAccess } from './access.ts';
 import { buildApp } from './app.ts';
 import { Tokens } from './auth.ts';
+import type { ClusterPorts } from './cluster-ports.ts';
 import { UnprotectedListenError } from './errors.ts';
 import { LoopShare } from './load/loop-share.ts';
 import { createPacedServer } from './load/paced-server.ts';
@@ -20,7 +21,7 @@ import type { TokenPort } from './token-port.ts';
 import type { App } from './type-provider.ts';
 import { listenOnUnixSocket } from './unix-socket.ts';
 
-export interface AdminApiDependencies {
+export interface AdminApiDependencies extends ClusterPorts {
   readonly node: AdminPort;
   /** What `/metrics` shows. */
   readonly registry: Registry;
@@ -142,6 +143,7 @@ export class AdminApi {
     const { connectionsMax } = this.#limits;
     const server = { tls: tls === null ? null : await readTls(tls), connectionsMax };
     const app = await buildApp({
+      ...this.#dependencies,
       share,
       node,
       logger,
@@ -149,7 +151,7 @@ export class AdminApi {
       registry,
       config,
       shutDown,
-      tokens: this.#dependencies.tokens,
+
       limits: this.#limits,
       dashboardFiles: this.#options.dashboardFiles,
       stopping: this.#stopping.signal,

@@ -32,7 +32,9 @@ import { addFlowRoutes } from './routes/flows.ts';
 import { addHealthRoutes } from './routes/health.ts';
 import { addMemberRoutes } from './routes/members.ts';
 import { addMetricsRoutes } from './routes/metrics.ts';
+import { addReportRoutes } from './routes/reports.ts';
 import type { RouteContext } from './routes/route-context.ts';
+import { addSettingsRoutes } from './routes/settings.ts';
 import { addShutdownRoutes } from './routes/shutdown.ts';
 import { addSnapshotRoutes } from './routes/snapshot.ts';
 import { addStatusRoutes } from './routes/status.ts';
@@ -87,6 +89,8 @@ export async function buildApp(given: AppDependencies): Promise<App> {
   addExpectationRoutes(app, dependencies);
   addSurveyRoutes(app, dependencies);
   addConfigRoutes(app, dependencies);
+  addSettingsRoutes(app, dependencies, access);
+  addReportRoutes(app, dependencies);
   addChangeRoutes(app, dependencies);
   addDrillRoutes(app, dependencies);
   addMemberRoutes(app, dependencies);

@@ -40,6 +40,7 @@ export const PROBLEM_KINDS = {
   'not-active': { status: 409, title: 'The node is not the active node' },
   'body-too-large': { status: 413, title: 'The body is too large' },
   'unsupported-media-type': { status: 415, title: 'Unsupported media type' },
+  'invalid-settings': { status: 422, title: 'The settings are invalid' },
   'rate-limited': { status: 429, title: 'Too many requests' },
   'internal-error': { status: 500, title: 'Internal error' },
   unsupported: { status: 501, title: 'Not supported' },

@@ -2,7 +2,6 @@ import { Command } from 'commander';
 import {
   activations,
   changeMembers,
-  config,
   drain,
   members,
   transfer,
@@ -22,9 +21,11 @@ import type { Run } from './context.ts';
 import { UsageError } from './errors.ts';
 import { FLOW_FILTERS, type FlowFilterOptions, onlyFilters } from './flow-filters.ts';
 import { addGlobalOptions } from './global-options.ts';
+import { addConfig } from './settings-program.ts';
 import { addSetup, keepalivedIdOption, lazy } from './setup-program.ts';
 import { VERSION } from './version.ts';
 
+const fromBugreport = lazy(() => import('./commands/bugreport.ts'));
 const fromDoctor = lazy(() => import('./commands/doctor.ts'));
 const fromImport = lazy(() => import('./commands/import.ts'));
 const fromKeepalivedConfig = lazy(() => import('./commands/keepalived-config.ts'));
@@ -55,9 +56,7 @@ export function createProgram(choose: Choose): Command {
       choose(waitReady === undefined ? status : statusWhenReady(waitReady), command),
     );
   addFlows(add, choose);
-  add('config', 'print the running configuration, with secrets redacted').action(
-    (_options, command) => choose(config, command),
-  );
+  addConfig(add, choose);
   add('completion <shell>', 'print a completion script for bash, zsh or fish').action(
     (shell: string, _options, command: Command) => {
       const script = completionScript(program, shell);
@@ -77,9 +76,11 @@ export function createProgram(choose: Choose): Command {
     (_options, command) => choose(failovers, command),
   );
   addMoves(add, choose);
-  add('drain', 'move traffic and leadership off this node, for maintenance').action(
-    (_options, command: Command) => choose(drain, command),
-  );
+  add('drain', 'move traffic and leadership off this node, for maintenance')
+    .option('--persistent', 'stay drained after a restart or a reboot')
+    .action(({ persistent }: { persistent?: true }, command: Command) =>
+      choose(drain(persistent === true), command),
+    );
   add('undrain', 'return a drained node to service').action((_options, command: Command) =>
     choose(undrain, command),
   );
@@ -96,6 +97,7 @@ export function createProgram(choose: Choose): Command {
     );
   addSnapshots(add, choose);
   addHost(add, choose);
+  addBugreport(add, choose);
   addNatRules(add, choose);
   add('watch', 'show the cluster live; in a pipe or with --json, print one line per event')
     .option('--recent <count>', 'start the event lines with this many past events')
@@ -254,6 +256,28 @@ function addHost(add: Add, choose: Choose): void {
       ) =>
         choose(
           fromImport((it) => it.importConfig(file, keepalived, keepalivedId)),
+          command,
+        ),
+    );
+}
+
+function addBugreport(add: Add, choose: Choose): void {
+  add(
+    'bugreport [file]',
+    'write one .tar.gz with the status, configuration, rules and log of all members, without secrets',
+  )
+    .option('--config <file>', "raftwalld's configuration", CONFIG_DEFAULT)
+    .option('--keepalived <file>', "keepalived's configuration", KEEPALIVED_DEFAULT)
+    .action(
+      (
+        file: string | undefined,
+        options: { config: string; keepalived: string },
+        command: Command,
+      ) =>
+        choose(
+          fromBugreport((it) =>
+            it.bugreport(file, { configFile: options.config, keepalivedFile: options.keepalived }),
+          ),
           command,
         ),
     );

@@ -1,14 +1,21 @@
 import type { Command } from 'commander';
+import type { LeaveOptions } from './commands/leave.ts';
 import type { CommonOptions, InitOptions, NodeOptions } from './commands/setup.ts';
 import type { Run } from './context.ts';
 import { addGlobalOptions } from './global-options.ts';
 
-type Add = (synopsis: string, description: string) => Command;
-type Choose = (run: Run, command: Command) => void;
+export type Add = (synopsis: string, description: string) => Command;
+export type Choose = (run: Run, command: Command) => void;
 
 /** A command whose module is loaded only when it runs, so that the others start fast. */
 export function lazy<Module>(load: () => Promise<Module>): (make: (module: Module) => Run) => Run {
   return (make) => async (context) => make(await load())(context);
+}
+
+export function below(parent: Command, synopsis: string, description: string): Command {
+  return addGlobalOptions(parent.command(synopsis).description(description)).allowExcessArguments(
+    false,
+  );
 }
 
 export const keepalivedIdOption = [
@@ -18,6 +25,7 @@ export const keepalivedIdOption = [
 
 const repeatable = (value: string, others: readonly string[] = []): string[] => [...others, value];
 const fromSetup = lazy(() => import('./commands/setup.ts'));
+const fromLeave = lazy(() => import('./commands/leave.ts'));
 const fromTokens = lazy(() => import('./commands/tokens.ts'));
 
 /** The commands that set a cluster up. */
@@ -70,11 +78,28 @@ export function addSetup(add: Add, choose: Choose): void {
       command,
     ),
   );
+  addLeave(add, choose);
+}
+
+function addLeave(add: Add, choose: Choose): void {
+  const leave = add(
+    'leave',
+    "take this machine out of its cluster, and undo raftwall's lines in keepalived.conf",
+  )
+    .option('--config <file>', "raftwalld's configuration (default: /etc/raftwall/raftwall.yaml)")
+    .option(
+      '--keep-vrrp',
+      'keep keepalived running, although it may take the VIPs without the sessions',
+    );
+  withEditOptions(leave).action((options: LeaveOptions, command: Command) =>
+    choose(
+      fromLeave((it) => it.leave(options)),
+      command,
+    ),
+  );
 }
 
 function addTokens(add: Add, choose: Choose): void {
-  const below = (parent: Command, synopsis: string, description: string): Command =>
-    addGlobalOptions(parent.command(synopsis).description(description)).allowExcessArguments(false);
   const join = add('token', 'create, list or revoke join tokens');
   below(join, 'create', 'print a token for one `raftwall join`')
     .option('--ttl <duration>', 'lifetime, from 1s to 30d', '1h')

@@ -13,7 +13,11 @@ export class ConfigDrift {
   #text: string | null = null;
   #isChecking = false;
 
-  constructor(file: string) {
+  readonly #inForce: (config: DaemonConfig) => DaemonConfig;
+
+  /** @param inForce adds the cluster settings */
+  constructor(file: string, inForce = (config: DaemonConfig): DaemonConfig => config) {
+    this.#inForce = inForce;
     this.#file = file;
   }
 
@@ -36,11 +40,13 @@ export class ConfigDrift {
 
   /** The errors themselves are not given: they may quote the file, and the text goes to all members. */
   async #compare(running: DaemonConfig): Promise<string | null> {
-    const loaded = await readConfigFile(this.#file).catch(() => null);
+    const loaded = await readConfigFile(this.#file)
+      .then(({ config }) => this.#inForce(config))
+      .catch(() => null);
     if (loaded === null) {
       return `${this.#file} is unreadable or has errors, so raftwalld would not start again`;
     }
-    const keys = changedKeys(running, loaded.config);
+    const keys = changedKeys(running, loaded);
     if (keys.length === 0) return null;
     const more = keys.length > keysNamedMax ? ` and ${keys.length - keysNamedMax} more keys` : '';
     return `${this.#file} differs from the running configuration in ${keys.slice(0, keysNamedMax).join(', ')}${more}`;

@@ -7,12 +7,11 @@ import { HookRunner } from './hook-runner.ts';
 import { HostKernel } from './host-kernel.ts';
 import type { Logger } from './logger.ts';
 import { removeStaleTables } from './own-tables.ts';
-import { kernelOptions, replicationOptions } from './part-options.ts';
-import { explainQueueError, QueueKeeper } from './queue-keeper.ts';
-import { queueSelectors } from './queue-selectors.ts';
+import { kernelOptions } from './part-options.ts';
+import { QueueKeeper } from './queue-keeper.ts';
 import { AddressSignals } from './route-signals.ts';
 import { RulesetWatch } from './ruleset-watch.ts';
-import { HostSteering } from './steering/host-steering.ts';
+import { HostSteering, sidesOf } from './steering/host-steering.ts';
 import { type JoinedVrrp, joinVrrp } from './vrrp.ts';
 
 /** The parts of a firewall that a witness lacks. */
@@ -23,9 +22,9 @@ export interface Host {
   readonly addresses: LocalAddresses;
   readonly ruleset: RulesetWatch;
   readonly vrrp: JoinedVrrp;
-  readonly queueKeeper: QueueKeeper | null;
+  readonly queueKeeper: QueueKeeper;
   readonly routeSink: AddressSignals | null;
-  readonly steering: HostSteering | null;
+  steering: HostSteering | null;
   readonly failoverManager: HookRunner | null;
 }
 
@@ -48,24 +47,31 @@ export async function joinHost(
   const routeSink = apply && config.routing ? new AddressSignals(config.routing, logger) : null;
   stops.push(async () => routeSink?.stop());
   await routeSink?.start();
-  const sides = apply ? (config.steering ?? null) : null;
-  await removeStaleTables(logger, sides !== null);
+  await removeStaleTables(logger, sidesOf(config) !== null);
   stops.push(await blockConntrackd(config, logger));
   const kernel = new HostKernel(kernelOptions(config), { onFailure, logger });
   stops.push(() => kernel.close());
   const dataPath = await startDataPath(config, kernel, dependencies);
   const addresses = new LocalAddresses(onFailure);
   stops.push(() => addresses.stop());
-  const steering = sides && new HostSteering(config, sides, addresses.monitor, logger);
-  stops.push(async () => steering?.stop());
-  await steering?.start();
+  const steered = { steering: await HostSteering.open(config, addresses.monitor, logger) };
+  stops.push(async () => steered.steering?.stop());
   const vrrp = await joinVrrp(config, addresses, logger);
   stops.push(() => vrrp.stop());
   const ruleset = new RulesetWatch();
   stops.push(async () => ruleset.stop());
   const failoverManager = apply && config.failover ? new HookRunner(config.failover) : null;
   stops.push(async () => failoverManager?.stop());
-  return { kernel, ruleset, addresses, vrrp, routeSink, steering, failoverManager, ...dataPath };
+  // The cluster settings may replace the steering, and the newest one has to be stopped.
+  return Object.assign(steered, {
+    kernel,
+    ruleset,
+    addresses,
+    vrrp,
+    routeSink,
+    failoverManager,
+    ...dataPath,
+  });
 }
 
 async function startDataPath(
@@ -73,32 +79,20 @@ async function startDataPath(
   kernel: HostKernel,
   { logger, onFailure, stops, dataWorker }: HostDependencies,
 ): Promise<Pick<Host, 'thread' | 'dataPath' | 'queueKeeper'>> {
-  const replication = replicationOptions(config);
-  const selectors = config.kernel.apply ? queueSelectors(replication) : [];
-  const holdsArrivals = config.kernel.apply && replication.asymmetric === true;
-  const holdsReplies = selectors.length > 0;
+  const holdsArrivals = config.kernel.apply && config.replication?.asymmetric === true;
   kernel.applySettings();
-  try {
-    const thread = await DataThread.start<ToPath, FromPath>(
-      dataWorker,
-      { kernel: kernel.threadOptions, holdsReplies, holdsArrivals },
-      { onFailure, onListening: (bytes) => kernel.checkEventBuffer(bytes) },
-    );
-    stops.push(() => thread.stop());
-    const { queueNumber } = thread;
-    const parts = { logger, onFailure, ping: () => thread.ping() };
-    const queueKeeper =
-      queueNumber === null
-        ? null
-        : new QueueKeeper({ queueNumber, selectors, holdsArrivals }, parts);
-    stops.push(async () => queueKeeper?.stop());
-    await queueKeeper?.start();
-    const post = (message: ToPath): void => {
-      if (message.kind === 'settings') thread.setPeers(message.settings.peers);
-      thread.post(message);
-    };
-    return { thread, queueKeeper, dataPath: { post, listen: (it) => thread.listen(it) } };
-  } catch (error) {
-    throw holdsReplies || holdsArrivals ? explainQueueError(error, holdsReplies) : error;
-  }
+  const thread = await DataThread.start<ToPath, FromPath>(
+    dataWorker,
+    { kernel: kernel.threadOptions, holdsArrivals },
+    { onFailure, onListening: (bytes) => kernel.checkEventBuffer(bytes) },
+  );
+  stops.push(() => thread.stop());
+  const queueKeeper = new QueueKeeper(holdsArrivals, { logger, onFailure, thread });
+  stops.push(() => queueKeeper.stop());
+  await queueKeeper.follow(config);
+  const post = (message: ToPath): void => {
+    if (message.kind === 'settings') thread.setPeers(message.settings.peers);
+    thread.post(message);
+  };
+  return { thread, queueKeeper, dataPath: { post, listen: (it) => thread.listen(it) } };
 }

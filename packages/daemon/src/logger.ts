@@ -16,6 +16,18 @@ export interface LoggerOptions {
 }
 
 const STDERR_FD = 2;
+const recentLinesMax = 1_000;
+const recentLines: string[] = [];
+
+/** The newest lines of the log, for a bug report. */
+export function recentLog(): string {
+  return recentLines.join('');
+}
+
+function remember(line: string): string {
+  if (recentLines.push(line) > recentLinesMax) recentLines.shift();
+  return line;
+}
 
 /** A log that cannot be written, as on a full disk, loses lines; it must neither end the daemon nor hold it up. */
 const standardError = {
@@ -39,6 +51,7 @@ export function createLogger(
   const options = {
     level,
     base: null,
+    hooks: { streamWrite: remember },
     timestamp: pino.stdTimeFunctions.isoTime,
     // Filters written for release 0.1.0 compare `level` with a number.
     formatters: { level: (levelName: string, level: number) => ({ level, levelName }) },

@@ -7,6 +7,7 @@ import { ConfigError } from './config/fault.ts';
 import { listenWarnings } from './config/listen-address.ts';
 import { checkNamedFiles } from './config/named-files.ts';
 import type { DaemonConfig } from './config/options.ts';
+import { withSettingsCopy } from './config/settings-copy.ts';
 import { repairCredentials } from './enrollment/credentials.ts';
 import { EXIT, type ExitCode } from './exit-codes.ts';
 import { isJournal, printProblem } from './journal.ts';
@@ -57,7 +58,7 @@ export async function main(
     process.stdout.write(`${options.config}: valid\n`);
     return EXIT.ok;
   }
-  if (options.keepalivedConfig) return printKeepalivedConfig(loaded);
+  if (options.keepalivedConfig) return printKeepalivedConfig(await withSettingsCopy(loaded));
   if (offline !== null) {
     const { runOffline } = await import('./offline/command.ts');
     return await runOffline(loaded.config, offline);

@@ -143,29 +143,14 @@ export function replicatorOptions(
   kernelIncarnation: string,
   version: string,
 ): ReplicatorOptions {
-  const { cluster, node, capture, vrrp } = config;
+  const { cluster, node, vrrp } = config;
   return {
     cluster: cluster.name,
     node: node.id,
     version,
-    groups: groupOptions(config),
     kernelIncarnation,
     vrrpMode: vrrp?.mode ?? null,
-    domain: {
-      ...filterOptions(config),
-      virtualAddresses: cluster.virtualAddresses,
-      peerAddresses: cluster.members.map(({ address }) => address.host),
-    },
-    capture: {
-      ...captureDefaults,
-      admit: capture.admit,
-      tcpStates: capture.filter.tcpStates,
-      marks: capture.filter.marks,
-      foreignDeletes: capture.foreignDeletes,
-      // Rule K6: a lost address may be heard of as late as VRRP tells.
-      destroyHoldMs: Math.max(capture.destroyHoldMs, 3 * (config.vrrp?.advertIntervalMs ?? 0)),
-    },
-    replication: replicationOptions(config),
+    ...liveOptions(config),
     applier: {
       ...applierDefaults,
       writesKernel: config.kernel.apply,
@@ -182,7 +167,32 @@ export function replicatorOptions(
   };
 }
 
-export function filterOptions({ capture: { filter } }: DaemonConfig): FilterOptions {
+/** Those that the cluster settings can change. */
+export function liveOptions(
+  config: DaemonConfig,
+): Pick<ReplicatorOptions, 'domain' | 'capture' | 'replication' | 'groups'> {
+  const { cluster, capture } = config;
+  return {
+    groups: groupOptions(config),
+    domain: {
+      ...filterOptions(config),
+      virtualAddresses: cluster.virtualAddresses,
+      peerAddresses: cluster.members.map(({ address }) => address.host),
+    },
+    capture: {
+      ...captureDefaults,
+      admit: capture.admit,
+      tcpStates: capture.filter.tcpStates,
+      marks: capture.filter.marks,
+      foreignDeletes: capture.foreignDeletes,
+      // Rule K6: a lost address may be heard of as late as VRRP tells.
+      destroyHoldMs: Math.max(capture.destroyHoldMs, 3 * (config.vrrp?.advertIntervalMs ?? 0)),
+    },
+    replication: replicationOptions(config),
+  };
+}
+
+function filterOptions({ capture: { filter } }: DaemonConfig): FilterOptions {
   return {
     protocols: replicatedProtocols(filter),
     ignorePrefixes: filter.ignoreAddresses,

@@ -6,3 +6,12 @@ const OTHERS = 'conntrackd';
 export function takeProcessName(argv0: string): void {
   if (argv0.split(' ')[0] === OTHERS) writeFileSync('/proc/self/comm', OTHERS);
 }
+
+/** For `top -H` and perf. */
+export function nameThread(name: string): void {
+  try {
+    writeFileSync('/proc/thread-self/comm', name);
+  } catch {
+    // A sandbox may forbid it.
+  }
+}

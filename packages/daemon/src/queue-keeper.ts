@@ -1,6 +1,10 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { NetlinkError, QueueRules } from '@raftwall/netlink';
+import { isDeepStrictEqual } from 'node:util';
+import { NetlinkError, QueueRules, type QueueSelector } from '@raftwall/netlink';
+import type { DaemonConfig } from './config/options.ts';
 import type { Logger } from './logger.ts';
+import { replicationOptions } from './part-options.ts';
+import { queueSelectors } from './queue-selectors.ts';
 
 const renewMs = QueueRules.leaseMs / 4;
 /** A repair also fails if the operator reloads the ruleset during it, so the first few are repeated soon. */
@@ -32,31 +36,32 @@ class SyncUnsupportedError extends Error {
 }
 
 /** The error of a queue or of its rules, with the remedy. */
-export function explainQueueError(error: unknown, isSync: boolean): unknown {
+function explainQueueError(error: unknown, isSync: boolean): unknown {
   return error instanceof NetlinkError ? new SyncUnsupportedError(error, isSync) : error;
 }
 
 export interface QueueKeeperDependencies {
   readonly logger: Logger;
   readonly onFailure: (error: Error) => void;
-  /** Resolves when the thread that reads the queue has run. While it hangs, the rules must let packets pass. */
-  readonly ping: () => Promise<void>;
+  /** It reads the queue. While it hangs, the rules must let packets pass. */
+  readonly thread: { ping(): Promise<void>; openQueue(): Promise<number> };
 }
 
 /** Keeps the rules that fill the NFQUEUE: it renews their lease, and installs them again when they are gone. */
 export class QueueKeeper {
   readonly #dependencies: QueueKeeperDependencies;
-  readonly #stopping = new AbortController();
-  readonly #rules: QueueRules;
+  readonly #holdsArrivals: boolean;
+  /** null while no packets are held. */
+  #rules: QueueRules | null = null;
+  #selectors: readonly QueueSelector[] = [];
+  #deadlineMs = 0;
+  #renewing = new AbortController();
   #repairing: Promise<boolean> | null = null;
   #rulesError: string | null = null;
 
-  constructor(
-    options: ConstructorParameters<typeof QueueRules>[0],
-    dependencies: QueueKeeperDependencies,
-  ) {
+  constructor(holdsArrivals: boolean, dependencies: QueueKeeperDependencies) {
+    this.#holdsArrivals = holdsArrivals;
     this.#dependencies = dependencies;
-    this.#rules = new QueueRules(options);
   }
 
   /** Why the rules do not act; null while they do. */
@@ -64,27 +69,78 @@ export class QueueKeeper {
     return this.#rulesError;
   }
 
-  async start(): Promise<void> {
-    const isNative = await this.#rules.install();
-    this.#keep(this.#rules).catch(this.#dependencies.onFailure);
-    if (isNative) return;
-    this.#dependencies.logger.warn(
+  /** @throws {Error} If the configuration needs a queue, and none can be bound. */
+  async check(config: DaemonConfig): Promise<void> {
+    if (selectorsOf(config).length === 0) return;
+    await this.#dependencies.thread
+      .openQueue()
+      .catch((error) => Promise.reject(explainQueueError(error, true)));
+  }
+
+  /** Installs or changes the rules. One call at a time. @throws {Error} If the kernel cannot hold packets. */
+  async follow(config: DaemonConfig): Promise<void> {
+    const selectors = selectorsOf(config);
+    const isNeeded = selectors.length > 0 || this.#holdsArrivals;
+    if (this.#rules === null ? isNeeded : !isDeepStrictEqual(selectors, this.#selectors)) {
+      await this.#load(selectors).catch((error) =>
+        Promise.reject(explainQueueError(error, selectors.length > 0)),
+      );
+    }
+    if (isNeeded) this.#deadlineMs = replicationOptions(config).syncDeadlineMs;
+  }
+
+  /** Removes rules that select nothing. It waits, because the kernel would drop the packets that are still held. */
+  async removeUnused(): Promise<void> {
+    if (this.#rules === null || this.#holdsArrivals || this.#selectors.length > 0) return;
+    await delay(this.#deadlineMs + renewMs);
+    await this.stop();
+  }
+
+  async stop(): Promise<void> {
+    const rules = this.#rules;
+    await this.#pause();
+    [this.#rules, this.#rulesError] = [null, null];
+    await rules?.remove();
+    rules?.close();
+  }
+
+  async #pause(): Promise<void> {
+    this.#renewing.abort();
+    await this.#repairing;
+    this.#renewing = new AbortController();
+  }
+
+  async #load(selectors: readonly QueueSelector[]): Promise<void> {
+    await this.#pause();
+    try {
+      if (this.#rules === null) await this.#install(selectors);
+      else await this.#rules.select(selectors);
+    } catch (error) {
+      await this.stop();
+      throw error;
+    }
+    this.#selectors = selectors;
+    this.#keep(this.#rules!).catch(this.#dependencies.onFailure);
+  }
+
+  async #install(selectors: readonly QueueSelector[]): Promise<void> {
+    const { thread, logger } = this.#dependencies;
+    this.#rules = new QueueRules({
+      queueNumber: await thread.openQueue(),
+      selectors,
+      holdsArrivals: this.#holdsArrivals,
+    });
+    if (await this.#rules.install()) return;
+    logger.warn(
       'This kernel lacks nft_queue, so a ruleset that is saved as JSON does not load. Save it as text, with `nft list ruleset`.',
     );
   }
 
-  async stop(): Promise<void> {
-    this.#stopping.abort();
-    await this.#repairing;
-    await this.#rules.remove();
-    this.#rules.close();
-  }
-
   async #keep(rules: QueueRules): Promise<void> {
-    const { signal } = this.#stopping;
+    const { signal } = this.#renewing;
     let failures = 0;
     while (!signal.aborted) {
-      await this.#dependencies.ping();
+      await this.#dependencies.thread.ping();
       if (signal.aborted) return;
       this.#repairing = rules.renew() ? null : this.#reinstall(rules);
       const isActing = (await this.#repairing) ?? true;
@@ -109,4 +165,8 @@ export class QueueKeeper {
     else this.#rulesError = cause;
     return isActing;
   }
+}
+
+function selectorsOf(config: DaemonConfig): readonly QueueSelector[] {
+  return config.kernel.apply ? queueSelectors(replicationOptions(config)) : [];
 }

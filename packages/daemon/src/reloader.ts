@@ -1,6 +1,7 @@
 import type { LoadedConfig } from './config/config-file.ts';
 import type { DaemonConfig } from './config/options.ts';
 import { planReload } from './config/reload-plan.ts';
+import { isInSections } from './config/settings.ts';
 import { messageOf } from './failure-text.ts';
 import type { Logger } from './logger.ts';
 
@@ -9,6 +10,8 @@ export interface ReloaderDependencies {
   readonly load: () => Promise<LoadedConfig>;
   /** Makes the node run with this configuration, and reads its tokens and certificates again. */
   readonly apply: (config: DaemonConfig) => Promise<void>;
+  /** The sections that come from the cluster settings. */
+  readonly overridden?: () => readonly string[];
   readonly logger: Pick<Logger, 'level' | 'info' | 'warn' | 'error'>;
 }
 
@@ -48,7 +51,12 @@ export class Reloader {
     const { load, apply, logger } = this.#dependencies;
     const wanted = await load();
     if (this.#isStopped) return;
-    const { config, applied, needRestart } = planReload(this.#config, wanted.config);
+    const { config, ...plan } = planReload(this.#config, wanted.config);
+    const isIgnored = (key: string): boolean =>
+      isInSections(key, this.#dependencies.overridden?.() ?? []);
+    const applied = plan.applied.filter((key) => !isIgnored(key));
+    const needRestart = plan.needRestart.filter((key) => !isIgnored(key));
+    const ignored = [...plan.applied, ...plan.needRestart].filter(isIgnored);
     await apply(config);
     this.#config = config;
     logger.level = config.log.level;
@@ -59,6 +67,11 @@ export class Reloader {
     const changes =
       applied.length === 0 ? 'No running setting has changed' : `Applied: ${applied.join(', ')}`;
     logger.info({ applied }, `Configuration reloaded. ${changes}.`);
+    if (ignored.length > 0)
+      logger.warn(
+        { ignored },
+        `The cluster settings override the file for ${ignored.join(', ')}. Use \`raftwall config apply\`.`,
+      );
     if (needRestart.length === 0) return;
     logger.warn({ needRestart }, `Restart raftwalld to apply: ${needRestart.join(', ')}.`);
   }

@@ -12,6 +12,8 @@ export interface RunningNode {
   stop(): Promise<void>;
   /** Applies the `config` of a `ReloadPlan`, and reads tokens and certificates again. */
   reload(config?: DaemonConfig): Promise<void>;
+  /** The sections that come from the cluster settings. */
+  readonly overridden?: readonly string[];
   /** Resolves with the error when the node is unfit to go on, such as by a failed disk; pending as long as it is fit. */
   readonly failed: Promise<Error>;
 }
@@ -50,7 +52,12 @@ export async function run(loaded: LoadedConfig, dependencies: RunDependencies): 
   }
   await notifier.ready(`Member ${config.node.id} of cluster ${config.cluster.name}`);
   logger.info({ node: config.node.id, cluster: config.cluster.name }, 'The node is up');
-  const reloader = new Reloader(loaded, { load, logger, apply: (next) => node.reload(next) });
+  const reloader = new Reloader(loaded, {
+    load,
+    logger,
+    apply: (next) => node.reload(next),
+    overridden: () => node.overridden ?? [],
+  });
   dependencies.onHangUp(() => void reloader.reload());
   const code = await untilOver(node, dependencies);
   reloader.stop();

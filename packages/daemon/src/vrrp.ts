@@ -32,6 +32,7 @@ export interface JoinedVrrp {
   follow(consensus: Consensus): void;
   /** Those of keepalived.conf; null if it has not been read. */
   vips(): readonly VirtualAddress[] | null;
+  setVips(config: DaemonConfig): void;
   /** Checks keepalived now. */
   problems(): readonly Problem[];
   /** As of the last call of `problems`. */
@@ -43,6 +44,7 @@ interface JoinedGroup {
   readonly ports: GroupPorts;
   readonly trackFile: string;
   readonly writeError: () => Error | null;
+  setVips(config: DaemonConfig): void;
   /** After each poll of keepalived. */
   poll(): void;
   stop(): void;
@@ -79,7 +81,7 @@ export async function joinVrrp(
     watch,
     addresses,
     logger,
-    placements: config.cluster.virtualAddressPlacements,
+    config,
   };
   const groups = new Map(vrrp.groups.map((group) => [group.name, joinGroup(group, vrrp, host)]));
   const checked = { process, watch, fifo, groups: [...groups.values()] };
@@ -91,6 +93,9 @@ export async function joinVrrp(
     },
     follow: () => undefined,
     vips: () => watch.vips,
+    setVips: (next) => {
+      for (const group of groups.values()) group.setVips(next);
+    },
     problems: () => {
       watch.poll();
       for (const group of groups.values()) group.poll();
@@ -112,15 +117,15 @@ function joinGroup(
     readonly fifo: VrrpFifo;
     readonly watch: KeepalivedWatch;
     readonly addresses: LocalAddresses;
-    readonly placements: DaemonConfig['cluster']['virtualAddressPlacements'];
+    readonly config: DaemonConfig;
     readonly logger: Logger;
   },
 ): JoinedGroup {
   const { virtualAddresses } = group;
   const { fifo: lines, watch, addresses, logger } = host;
-  const vips = host.placements.filter(({ address }) => virtualAddresses.includes(address));
   const instance = vrrpName(group, groups.length === 1);
-  const present = addresses.virtual(vips);
+  let source = addresses.virtual(vipsOf(host.config, group.name));
+  const present: AddressSource = { ...source, current: () => source.current() };
   const follower = new VrrpFollower({ instance, virtualAddresses }, { lines, addresses: present });
   const stopLogging = logChanges(group.name, follower, present, logger);
   const trackFile = new TrackFile({ path: group.trackFile });
@@ -150,6 +155,11 @@ function joinGroup(
   return {
     ports: { activity, readinessSink },
     poll,
+    setVips: (config) => {
+      const vips = vipsOf(config, group.name);
+      source = addresses.virtual(vips);
+      follower.setVirtualAddresses(vips.map(({ address }) => address));
+    },
     trackFile: group.trackFile,
     writeError: () => readinessSink.error,
     stop: () => {
@@ -164,6 +174,14 @@ function joinGroup(
       }
     },
   };
+}
+
+export function vipsOf(
+  { cluster, vrrp }: DaemonConfig,
+  group: string,
+): DaemonConfig['cluster']['virtualAddressPlacements'] {
+  const own = vrrp?.groups.find(({ name }) => name === group)?.virtualAddresses;
+  return cluster.virtualAddressPlacements.filter(({ address }) => own?.includes(address));
 }
 
 /** Logs each change of the VRRP state and of the VIPs on this firewall. @returns the way to stop */
@@ -205,6 +223,7 @@ function withoutVrrp(): JoinedVrrp {
     portsOf: () => ports,
     follow: (consensus) => activity.follow(consensus),
     vips: () => null,
+    setVips: () => undefined,
     problems: () => [],
     conf: () => null,
     stop: () => Promise.resolve(),

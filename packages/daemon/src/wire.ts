@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { AdminApi, LoopShare, NodeRegistry } from '@raftwall/admin-api';
+import { AdminApi, ChartHistory, LoopShare, NodeRegistry } from '@raftwall/admin-api';
 import { dashboardFiles } from '@raftwall/dashboard';
 import { type Checkpoint, FlowTable } from '@raftwall/flow-table';
 import { errnoName, kernelIncarnation, limitTcpSegments } from '@raftwall/netlink';
@@ -7,8 +7,10 @@ import {
   Admin,
   Checkpointer,
   ClusterState,
+  type FlowProbe,
   HealthWatch,
   type Outcome,
+  PeerDocuments,
   RaftConsensus,
   ReplicatedStateMachine,
   Replicator,
@@ -17,20 +19,15 @@ import {
   Witness,
 } from '@raftwall/replicator';
 import { RaftNode, SegmentLogStore, SystemClock, TcpTransport } from 'raft-ts';
-import { type CertificateSet, CertificateWatch, signatureOf } from './certificate-watch.ts';
+import { BugReport } from './bug-report.ts';
 import { openCheckpoint } from './checkpoint-opening.ts';
 import { MemberComparison } from './compare/member-comparison.ts';
-import {
-  type CertificateFile,
-  certificateFiles,
-  earliestEndSeconds,
-} from './config/certificate-terms.ts';
 import { zoneOfPeer } from './config/listen-address.ts';
 import { checkOwner, readTokensText } from './config/named-files.ts';
 import type { DaemonConfig } from './config/options.ts';
-import { changedKeys } from './config/reload-plan.ts';
 import { writtenConfig } from './config/written-config.ts';
 import { ConfigDrift } from './config-drift.ts';
+import { isKeptDrained, keepDrained } from './drain-marker.ts';
 import { ownAddresses, pkiOptions } from './enrollment/credentials.ts';
 import { Enrollment } from './enrollment/enrollment.ts';
 import { Renewal } from './enrollment/renewal.ts';
@@ -42,13 +39,12 @@ import { thisHost } from './host-checks/host.ts';
 import { readFirewallFacts, readWitnessFacts } from './host-facts.ts';
 import { HostHealth } from './host-health.ts';
 import type { Logger } from './logger.ts';
+import { NodeCertificates } from './node-certificates.ts';
 import {
   adminApiOptions,
   adminOptions,
   backupAddresses,
   checkpointerOptions,
-  filterOptions,
-  kernelOptions,
   raftOptions,
   replicatorOptions,
   segmentLogOptions,
@@ -60,12 +56,13 @@ import { programOf } from './port-owner.ts';
 import { RefusedPeers } from './refused-peers.ts';
 import type { RunningNode } from './run.ts';
 import { openSeams, type Seams } from './seams.ts';
+import { RunningConfig } from './settings/running-config.ts';
 import { SETUP_PROTOCOL } from './setup/exchange.ts';
+import { SharedState } from './shared-state.ts';
 import { discardDamagedPeers, RepairingSnapshotStore } from './storage-repair.ts';
 import { UdpProbe, udpProbeDefaults } from './udp-probe.ts';
 import { VERSION } from './version.ts';
 
-const certificateLookMs = 2_000;
 /** The packets of member connections have at most 1,280 bytes, so they pass a switch or tunnel whose MTU is below that of the interfaces. */
 const segmentBytesMax = 1_220;
 
@@ -81,12 +78,7 @@ export async function startNode(
   file?: string,
 ): Promise<RunningNode> {
   const seams = await openSeams(process.env);
-  const node = new WiredNode(
-    config,
-    logger,
-    seams,
-    file === undefined ? null : new ConfigDrift(file),
-  );
+  const node = new WiredNode(config, logger, seams, file);
   try {
     await node.start();
     return node;
@@ -108,8 +100,7 @@ interface Storage {
 type Member = Replicator | Witness;
 
 class WiredNode implements RunningNode {
-  /** The running configuration: a reload replaces it. */
-  #config: DaemonConfig;
+  readonly #running: RunningConfig;
   readonly #logger: Logger;
   readonly #seams: Seams;
   readonly #drift: ConfigDrift | null;
@@ -122,14 +113,12 @@ class WiredNode implements RunningNode {
   /** null on a witness. */
   #host: Host | null = null;
   #leave: () => Promise<void> = () => Promise.resolve();
-  /** Who has read certificates, and reads them again. */
-  readonly #certificates: CertificateSet[] = [];
-  #certificateWatch: CertificateWatch | null = null;
+  readonly #certificates: NodeCertificates;
   #api: AdminApi | null = null;
   #tcp: TcpTransport | null = null;
-  #replicator: Replicator | null = null;
+  #shared: SharedState | null = null;
   #comparison: MemberComparison | null = null;
-  #certificateFiles: readonly CertificateFile[] = [];
+
   /** null until the API is served. */
   #admin: Admin | null = null;
   #healthWatch: HealthWatch | null = null;
@@ -138,9 +127,17 @@ class WiredNode implements RunningNode {
   #renewal: Renewal | null = null;
   #enrollment: Enrollment | null = null;
 
-  constructor(config: DaemonConfig, logger: Logger, seams: Seams, drift: ConfigDrift | null) {
-    this.#drift = drift;
-    this.#config = config;
+  constructor(config: DaemonConfig, logger: Logger, seams: Seams, file: string | undefined) {
+    this.#running = new RunningConfig(config, logger, async (next) => this.#shared?.apply(next));
+    this.#drift =
+      file === undefined ? null : new ConfigDrift(file, (it) => this.#running.merged(it));
+    this.#certificates = new NodeCertificates({
+      clock: this.#clock,
+      logger,
+      config: () => this.#config,
+      renew: async () => this.#renewal?.check(),
+      endSeconds: this.#metrics.certificates.endSeconds,
+    });
     this.#logger = logger;
     this.#seams = seams;
     this.#stops.push(async () => seams.close());
@@ -150,7 +147,16 @@ class WiredNode implements RunningNode {
     return this.#failure.occurred;
   }
 
+  get overridden(): readonly string[] {
+    return Object.keys(this.#running.settings.sections);
+  }
+
+  get #config(): DaemonConfig {
+    return this.#running.current;
+  }
+
   async start(): Promise<void> {
+    await this.#running.open();
     const storage = await this.#openStorage();
     const host = this.#host;
     const member = host === null ? this.#makeWitness(storage) : this.#makeReplicator(storage, host);
@@ -170,35 +176,43 @@ class WiredNode implements RunningNode {
     const consensus = new RaftConsensus(raft, { clusterId, snapshots });
     host?.vrrp.follow(consensus);
     this.#stops.push(async () => member.stop());
-    await member.start(consensus);
+    const documents = new PeerDocuments(this.#config.node.id, { consensus, clock: this.#clock });
+    const shared = new SharedState({
+      member,
+      host,
+      documents,
+      running: this.#running,
+      logger: this.#logger,
+    });
+    this.#shared = shared;
+    this.#stops.push(() => Promise.all([this.#running.stop(), shared.sets.stop()]));
+    await member.start(consensus, isKeptDrained(this.#config));
     checkpointer.start({
       position: () => stateMachine.position(),
       appliedBytes: () => stateMachine.appliedBytes,
       compact: (index) => raft.compact(index),
     });
     this.#stops.push(() => checkpointer.stop());
-    await this.#serve(member, tcp);
-    await this.#watchCertificates();
+    await this.#serve(member, tcp, documents);
+    this.#stops.push(async () => this.#certificates.stop());
+    await this.#certificates.start();
     this.#leave = () => member.leave();
   }
 
   /** Leaves in order (rule V4). */
   async stop(): Promise<void> {
     this.#healthWatch?.mute();
+    await this.#running.stop();
     await this.#leave();
+    await this.#shared?.sets.settle();
     await this.stopParts();
   }
 
-  async reload(config: DaemonConfig = this.#config): Promise<void> {
-    const changed = changedKeys(this.#config, config);
+  async reload(config: DaemonConfig = this.#running.file): Promise<void> {
     await this.#api?.reloadTokens(config.api.tokensFile);
-    if (changed.some((key) => key.startsWith('capture.filter.'))) {
-      await this.#host?.thread.setEventFilter(kernelOptions(config));
-      this.#replicator?.setFilter(filterOptions(config), config.capture.filter);
-    }
+    await this.#running.reload(config);
     this.#tcp?.setBackupAddresses(backupAddresses(config));
-    this.#config = config;
-    await this.#certificateWatch?.reload();
+    await this.#certificates.reload();
   }
 
   async stopParts(): Promise<void> {
@@ -253,6 +267,8 @@ class WiredNode implements RunningNode {
       routeSink: host.routeSink,
       failoverManager: host.failoverManager,
       steeringKernel: host.steering,
+      sharedStateLack: (isReady) => this.#shared?.lack(isReady) ?? null,
+      onSets: (...applied) => this.#shared?.sets.onApplied(...applied),
       addresses: host.addresses,
       portsOf: (group) => host.vrrp.portsOf(group),
       clock: this.#clock,
@@ -268,7 +284,7 @@ class WiredNode implements RunningNode {
       table: storage.table,
     });
     host.kernel.onMalformed = () => void replicator.dependencies.counters.malformedMessages++;
-    this.#replicator = replicator;
+
     return replicator;
   }
 
@@ -278,7 +294,7 @@ class WiredNode implements RunningNode {
     const renewal = new Renewal(options, {
       addresses: () => ownAddresses(this.#config),
       logger: this.#logger,
-      onRenewed: () => void this.#certificateWatch?.reload(),
+      onRenewed: () => void this.#certificates.reload(),
     });
     this.#renewal = renewal;
     this.#stops.push(() => renewal.stop());
@@ -319,7 +335,7 @@ class WiredNode implements RunningNode {
     });
     const { tls } = this.#config.peers;
     if (tls !== null) {
-      await this.#addCertificates('the members', [tls.ca, tls.cert, tls.key], async () => {
+      await this.#certificates.add('the members', [tls.ca, tls.cert, tls.key], async () => {
         await checkOwner(tls.cert, this.#config.node.id);
         tcp.reloadTls();
       });
@@ -400,20 +416,24 @@ class WiredNode implements RunningNode {
     });
   }
 
-  #makeAdmin(member: Member, tcp: TcpTransport, share: LoopShare): Admin {
-    const { cluster, node } = this.#config;
-    const probe = new UdpProbe({ ...udpProbeDefaults, virtualAddresses: cluster.virtualAddresses });
+  #makeAdmin(member: Member, tcp: TcpTransport, share: LoopShare, documents: PeerDocuments): Admin {
+    const [{ node }, shared] = [this.#config, this.#shared!];
+    const probe: FlowProbe = {
+      start: (...request) =>
+        new UdpProbe({ ...udpProbeDefaults, ...this.#config.cluster }).start(...request),
+    };
     const findings = this.#watchFindings();
     const host = new HostHealth(
       { node: node.id },
       {
         keepalivedProblems: () => this.#host?.vrrp.problems() ?? [],
-        syncRulesError: () => this.#host?.queueKeeper?.rulesError ?? null,
-        certificates: () => this.#certificateFiles,
+        syncRulesError: () => this.#host?.queueKeeper.rulesError ?? null,
+        certificates: () => this.#certificates.files,
         configDrift: () => this.#drift?.text ?? null,
       },
     );
     const comparison = new MemberComparison({
+      documents,
       member,
       host: this.#host,
       config: () => this.#config,
@@ -422,15 +442,23 @@ class WiredNode implements RunningNode {
     this.#stops.push(() => comparison.stop());
     const admin = new Admin(adminOptions(this.#config), member, probe, () => share.turn('scans'), {
       comparison,
+      sharedState: () => shared.status,
+      verifySets: (members) => shared.sets.verify(members),
+      keepDrained: (isDrained) => keepDrained(this.#config, isDrained),
       contactOf: (peer) => tcp.contactOf(peer),
       linksOf: (peer) => tcp.linksOf(peer),
-      problems: () => [...findings.addTo(host.problems), ...(this.#refusedPeers?.problems ?? [])],
+      problems: () => [
+        ...findings.addTo(host.problems),
+        ...shared.problems,
+        ...(this.#refusedPeers?.problems ?? []),
+      ],
     });
     const watch = new HealthWatch({
       ...{ node: member, board: admin.board, logger: this.#logger },
       poll: () => {
         void this.#drift?.check(this.#config);
         host.poll();
+        shared.poll();
         void findings.poll();
         this.#enrollment?.poll();
       },
@@ -443,24 +471,37 @@ class WiredNode implements RunningNode {
     return admin;
   }
 
-  async #serve(member: Member, tcp: TcpTransport): Promise<void> {
+  async #serve(member: Member, tcp: TcpTransport, documents: PeerDocuments): Promise<void> {
     const share = new LoopShare();
-    const node = this.#makeAdmin(member, tcp, share);
+    const node = this.#makeAdmin(member, tcp, share, documents);
+    const settings = this.#shared!.serveChanges(node);
     const { counters, table } = member.dependencies;
     this.#metrics.observe({ node, counters, tableUsage: () => table.usage() });
     const { tls } = this.#config.api;
     if (tls !== null) {
       const files = [tls.cert, tls.key, ...(tls.ca === null ? [] : [tls.ca])];
-      await this.#addCertificates('the API', files, () => api.reloadTls());
+      await this.#certificates.add('the API', files, () => api.reloadTls());
     }
     this.#enrollment = await this.#openEnrollment(node, member);
+    const { registry } = this.#metrics;
+    const charts = new ChartHistory(registry, () => this.#healthWatch?.status ?? null);
+    this.#stops.push(async () => charts.stop());
+    const bugReport = new BugReport({
+      node,
+      documents,
+      config: () => this.#config,
+      metrics: () => registry.metrics(),
+      settings: () => settings.history(),
+      rules: () => this.#host?.ruleset.texts ?? null,
+    });
     const api: AdminApi = new AdminApi(adminApiOptions(this.#config, dashboardFiles), {
       node,
       share,
       readText: (file) => this.#enrollment?.readApiTokens(file) ?? readTokensText(file),
       tokens: this.#enrollment ?? undefined,
       config: () => writtenConfig(this.#config),
-      registry: this.#metrics.registry,
+      ...{ registry, settings, charts },
+      bugReport: () => bugReport.collect(),
       logger: this.#logger,
       // As from a service manager: one way to leave.
       shutDown: () => process.kill(process.pid, 'SIGTERM'),
@@ -468,38 +509,5 @@ class WiredNode implements RunningNode {
     this.#api = api;
     await api.start();
     this.#stops.push(() => api.stop());
-  }
-
-  /** Call it before the files are first read, so that a renewal during the start is not missed. */
-  async #addCertificates(
-    name: string,
-    files: readonly string[],
-    reload: CertificateSet['reload'],
-  ): Promise<void> {
-    this.#certificates.push({ name, files, reload, readAs: await signatureOf(files) });
-  }
-
-  async #watchCertificates(): Promise<void> {
-    const options = { intervalMs: certificateLookMs };
-    const parts = { clock: this.#clock, logger: this.#logger };
-    const sets = this.#certificates.map((set) => ({
-      ...set,
-      reload: async () => {
-        await this.#renewal?.check();
-        await set.reload();
-        await this.#showCertificateEnd();
-      },
-    }));
-    await this.#showCertificateEnd();
-    const watch = new CertificateWatch(options, sets, parts);
-    this.#stops.push(async () => watch.stop());
-    await watch.start();
-    this.#certificateWatch = watch;
-  }
-
-  async #showCertificateEnd(): Promise<void> {
-    const files = await certificateFiles(this.#config);
-    this.#certificateFiles = files;
-    this.#metrics.certificates.endSeconds.set(earliestEndSeconds(files));
   }
 }

@@ -15,6 +15,7 @@ import type {
   ReplyQueue,
   RouteSink,
 } from './ports.ts';
+import type { SetBatch } from './sets/set-table.ts';
 import type { SteeringKernel } from './steering/port.ts';
 import type { Tasks } from './tasks.ts';
 import type { EventLog } from './views/event-log.ts';
@@ -34,6 +35,8 @@ export interface NodeDependencies {
   readonly hostFacts: () => Promise<HostFacts>;
   readonly state: ClusterState;
   readonly table: FlowTable;
+  /** `state.sets` has applied a batch. */
+  readonly onSets?: (batch: SetBatch, index: number, members: readonly string[]) => void;
 }
 
 /** What a firewall's node is given. */
@@ -51,6 +54,8 @@ export interface ReplicatorDependencies extends NodeDependencies {
   readonly failoverManager?: FailoverManager | null;
   /** Only with the section `steering`. */
   readonly steeringKernel?: SteeringKernel | null;
+  /** Why this firewall lacks settings or set elements. Once it is ready, only a lasting cause counts. */
+  readonly sharedStateLack?: (isReady: boolean) => string | null;
   readonly portsOf: (group: string) => GroupPorts;
   readonly addresses: AddressSource;
   readonly errnoName: (errno: number) => string;

@@ -62,6 +62,7 @@ export type RefusalCode =
   | 'member-change-failed'
   | 'not-active'
   | 'unknown-group'
+  | 'invalid-settings'
   | 'busy'
   | 'unsupported';
 

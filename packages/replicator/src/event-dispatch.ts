@@ -21,7 +21,7 @@ export interface EventDispatchDependencies extends ProofParts {
   readonly table: FlowTable;
   readonly counters: ReplicatorCounters;
   readonly asymmetry: Pick<AsymmetryProbe, 'onEvent'>;
-  readonly sync: UnprotectedFlows | null;
+  readonly sync: UnprotectedFlows;
 }
 
 /** Gives each event of the data path to the traffic group of its flow. */
@@ -44,7 +44,7 @@ export class EventDispatch {
       if (kind <= PathEvent.destroy)
         this.#onKernelEvent(kind, flow, (tag - kind) / portIdFactor, value);
       else if (kind >= PathEvent.expected) this.#onExpectation(kind, reader.expectation);
-      else if (kind === PathEvent.unprotected) sync?.count(flow, releaseReasons[value]!);
+      else if (kind === PathEvent.unprotected) sync.count(flow, releaseReasons[value]!);
       else groups[selectors.indexOf(flow)]?.parts.kernelEvents.handleRecord(kind, flow, value);
     }
     if (isUrgent) for (const { parts } of groups) parts.capture.hurry();

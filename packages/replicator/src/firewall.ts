@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import { FlowCodecError, type FlowFields } from '@raftwall/flow-table';
 import { ForeignDeletes } from './capture/foreign-deletes.ts';
 import { UnprotectedFlows } from './capture/unprotected-flows.ts';
@@ -25,6 +26,7 @@ import { makeProofParts, type ProofParts } from './proof-parts.ts';
 import { decodePeerMessage, type PeerMessage, PeerMessageKind } from './relay/messages.ts';
 import { policyOf } from './role/modes/policies.ts';
 import { isCapturing } from './role/state.ts';
+import type { SteeringKernel } from './steering/port.ts';
 import { leaveSteering, Steering } from './steering/steering.ts';
 import { AsymmetryProbe } from './traffic/asymmetry-probe.ts';
 import { PacketMeter } from './traffic/packet-meter.ts';
@@ -46,7 +48,7 @@ type OwnParts =
 
 /** The part of a node that a witness lacks: the kernel, its addresses, and the traffic groups. */
 export class Firewall {
-  readonly options: ReplicatorOptions;
+  options: ReplicatorOptions;
   readonly context: FirewallContext;
   /** In the order of the configuration. */
   readonly groups: readonly TrafficGroup[];
@@ -60,6 +62,7 @@ export class Firewall {
   readonly hook: FailoverHook | null;
   readonly link: PathLink;
   #addresses: ReadonlySet<string>;
+  #steering: Steering | null = null;
   #partialVips = '';
   /** What the address roles were last made from, apart from the other members' announcements. */
   #rolesMadeFrom: readonly unknown[] = [];
@@ -72,25 +75,15 @@ export class Firewall {
     const { replication = replicationDefaults } = options;
     const groupOf = (flow: FlowFields): TrafficGroup | undefined => this.groupOfFlow(flow);
     const path = new PathClient(shared.dataPath ?? localChannel(shared));
-    const hasSync =
-      replication.default === 'sync' || replication.rules.some(({ mode }) => mode === 'sync');
     const kernel = path.kernelOver(shared.kernel);
     const context: FirewallContext = {
       isMasterBeside: (name: string): boolean =>
         this.groups.some((it) => it.name !== name && it.activity.mastering),
       ...shared,
       rules: new ReplicationRules(replication),
-      sync: hasSync ? new UnprotectedFlows(shared) : null,
+      sync: new UnprotectedFlows(shared),
       rounds: new Turns(),
-      steering: shared.steeringKernel
-        ? new Steering(options, {
-            ...shared,
-            kernel: shared.steeringKernel,
-            isReady: () => this.isReady,
-            isCaughtUp: () => shared.appliedIndex() >= shared.replayedUntil(),
-            fault: (wasReady) => this.#forwardingFault(wasReady),
-          })
-        : null,
+      steering: () => this.#steering,
       ...{ path, kernel, publish: () => this.link.publish(), needsLog: () => this.link.needsLog },
       hasUnreported: () => this.link.hasUnreported,
       hooksWatch: new HooksWatch(options.hooks, { ...shared, kernel }),
@@ -100,6 +93,8 @@ export class Firewall {
     this.options = options;
     this.context = context;
     this.groups = groups;
+    this.#steering = this.#makeSteering(shared.steeringKernel ?? null);
+    const virtualAddresses = (): readonly string[] => this.options.domain.virtualAddresses;
     this.link = new PathLink(options, context, groups);
     this.#addresses = new Set(shared.addresses.current());
     const isMastering = (): boolean => groups.some(({ activity }) => activity.mastering);
@@ -110,7 +105,7 @@ export class Firewall {
           ...context,
           manager,
           group: groups[0]!,
-          virtualAddresses: options.domain.virtualAddresses,
+          virtualAddresses,
         })
       : null;
     const hasVips = (): boolean => this.hook?.hasVips ?? (movesVips && isMastering());
@@ -118,7 +113,7 @@ export class Firewall {
     this.asymmetry = this.#makeAsymmetryProbe();
     this.proof = makeProofParts(options, context, groups, () => this.meter.forwards);
     this.ownAddresses = new OwnAddresses(
-      { node: options.node, virtualAddresses: options.domain.virtualAddresses },
+      { node: options.node, virtualAddresses },
       { ...shared, isMastering },
     );
     this.routes = this.#makeRoutes();
@@ -145,14 +140,14 @@ export class Firewall {
     const { groups, asymmetry } = this;
     await this.link.start(new EventDispatch({ ...this.context, ...this.proof, groups, asymmetry }));
     for (const group of this.groups) group.start();
-    this.context.steering?.start();
+    this.#steering?.start();
     consensus.onDirect?.((message) => this.#onDirect(message));
   }
 
   stop(): void {
     this.link.stop();
-    this.context.steering?.stop();
-    this.context.sync?.stop();
+    this.#steering?.stop();
+    this.context.sync.stop();
     this.proof.prover.stop();
     for (const group of this.groups) group.stop();
     this.context.foreignDeletes.stop();
@@ -167,9 +162,34 @@ export class Firewall {
     this.asymmetry.check();
     this.routes?.check();
     this.hook?.check();
-    if (this.context.steering === null) leaveSteering(this.options.node, this.context);
+    if (this.#steering === null) leaveSteering(this.options.node, this.context);
     this.proof.answers.check();
     this.proof.prover.check();
+  }
+
+  /** Takes the filter, the replication rules and the VIPs of these options. */
+  reconfigure(options: ReplicatorOptions): void {
+    const { path, rules, sync, wake } = this.context;
+    const differs = (key: keyof ReplicatorOptions): boolean =>
+      !isDeepStrictEqual(this.options[key], options[key]);
+    const isWider =
+      differs('domain') || differs('capture') || (differs('replication') && rules.skipsFlows);
+    if (isWider || differs('replication')) sync.onRulesChanged();
+    this.options = options;
+    rules.replace(options.replication ?? replicationDefaults);
+    path.post({ kind: 'options', options });
+    for (const group of this.groups) group.reconfigure(options, isWider);
+    this.ownAddresses.check();
+    wake();
+  }
+
+  /** Steers on other interfaces from now on, or not at all. The kernel keeps its rules meanwhile, as in a restart. */
+  setSteering(kernel: SteeringKernel | null): void {
+    this.#steering?.stop();
+    this.#steering = this.#makeSteering(kernel);
+    if (this.groups.some(({ state }) => state.isDrained)) this.#steering?.withdraw('drain');
+    this.#steering?.start();
+    this.context.wake();
   }
 
   /** The members or their addresses may have changed. */
@@ -206,6 +226,20 @@ export class Firewall {
     return this.groups[this.context.selectors.indexOf(flow)];
   }
 
+  #makeSteering(kernel: SteeringKernel | null): Steering | null {
+    const { context } = this;
+    return (
+      kernel &&
+      new Steering(this.options, {
+        ...context,
+        kernel,
+        isReady: () => this.isReady,
+        isCaughtUp: () => context.appliedIndex() >= context.replayedUntil(),
+        fault: (wasReady) => this.#forwardingFault(wasReady),
+      })
+    );
+  }
+
   /** A node that starts is barred until it has checked its kernel, which is no fault. */
   #forwardingFault(wasReady: boolean): string | null {
     const { routeSink, consensus } = this.context;
@@ -223,8 +257,8 @@ export class Firewall {
     const { state } = context;
     const isSteady = ({ role, activity }: TrafficGroup): boolean =>
       role.name === (activity.mastering ? 'active' : 'standby');
-    const asks =
-      options.applier.writesKernel && !options.replication?.asymmetric && !context.steering;
+    const asks = (): boolean =>
+      options.applier.writesKernel && !options.replication?.asymmetric && !this.#steering;
     return new AsymmetryProbe(
       { node: options.node, asks },
       {

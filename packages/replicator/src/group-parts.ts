@@ -47,7 +47,7 @@ export interface FirewallContext extends NodeContext, Omit<ReplicatorDependencie
   /** Whether packets have changed a flow here that another node has yet to commit. */
   readonly hasUnreported: () => boolean;
   readonly selectors: GroupSelectors;
-  readonly steering: Steering | null;
+  readonly steering: () => Steering | null;
   /** Resyncs run one at a time, because they mark the same rows. */
   readonly rounds: Turns;
   readonly questions: Questions;
@@ -58,8 +58,8 @@ export interface FirewallContext extends NodeContext, Omit<ReplicatorDependencie
   readonly rules: ReplicationRules;
   /** Whether this node is MASTER of another group than that. */
   readonly isMasterBeside: (group: string) => boolean;
-  /** null if no flow's mode is `sync`. */
-  readonly sync: UnprotectedFlows | null;
+
+  readonly sync: UnprotectedFlows;
 }
 
 /** The data path of one traffic group. */

@@ -44,7 +44,7 @@ type EffectHandlers = {
 /** One node's part in one traffic group: it feeds the role state machine, and runs its effects on the data path. */
 export class TrafficGroup {
   readonly name: string;
-  readonly virtualAddresses: ReadonlySet<string>;
+  virtualAddresses: ReadonlySet<string>;
   readonly activity: Activity;
   readonly readinessSink: ReadinessSink;
   readonly parts: GroupParts;
@@ -52,7 +52,7 @@ export class TrafficGroup {
   readonly applier: Applier;
   readonly beacons: Beacons;
   readonly #options: ReplicatorOptions;
-  readonly #roleOptions: RoleOptions;
+  #roleOptions: RoleOptions;
   readonly #policy: ModePolicy;
   readonly #context: FirewallContext;
   readonly #heartbeat: Heartbeat;
@@ -99,7 +99,11 @@ export class TrafficGroup {
     this.#tasks = new Tasks(options.activity.retryMs, { clock, counters, poll });
     this.#alarm = new Alarm(clock, poll);
     this.#forwarding = new Forwarding(
-      { isAsymmetric, isSteered: context.steering !== null, movesVips: this.#policy.movesVips },
+      {
+        isAsymmetric,
+        isSteered: () => context.steering() !== null,
+        movesVips: this.#policy.movesVips,
+      },
       { ...context, ...ports, carriesOtherGroup: () => context.isMasterBeside(name) },
     );
     this.parts = makeGroupParts(name, options, context, {
@@ -212,6 +216,22 @@ export class TrafficGroup {
       part.stop();
   }
 
+  /** @param isWider flows may be replicated now that were not */
+  reconfigure({ groups, domain, capture, replication }: ReplicatorOptions, isWider: boolean): void {
+    this.virtualAddresses = new Set(
+      groups.find(({ name }) => name === this.name)?.virtualAddresses,
+    );
+    this.#roleOptions = {
+      ...this.#roleOptions,
+      isLossless: lossyModesOf(replication).length === 0,
+    };
+    this.domain.reconfigure(domain);
+    this.parts.capture.admission.setFilter(capture);
+    if (!isWider) return;
+    this.dispatch({ kind: 'events-lost' });
+    this.parts.schedule.request('filter');
+  }
+
   fail(reason: string): void {
     this.dispatch({ kind: 'fail', reason });
     this.#heartbeat.hurry();
@@ -308,7 +328,7 @@ export class TrafficGroup {
       vrrp: { state: this.activity.state, mastering, advertIntervalMs, priority },
       peers: this.beacons.peers,
       needsActiveNode:
-        Boolean(routeSink ?? this.#context.steering) || this.#forwarding.isOnAsymmetricPath,
+        Boolean(routeSink ?? this.#context.steering()) || this.#forwarding.isOnAsymmetricPath,
       isGuest: consensus.isGuest,
       cluster: consensus.status(),
       quorumAgeMs: consensus.quorumAgeMs(),
@@ -320,6 +340,7 @@ export class TrafficGroup {
       missingHooks: hooksWatch.lack,
       areHooksChecked: hooksWatch.isChecked,
       shortage: this.parts.room.shortage,
+      sharedStateLack: this.#context.sharedStateLack?.(this.isReady) ?? null,
     };
   }
 

@@ -4,6 +4,7 @@ export type { FlowProbe } from './admin/drill.ts';
 export { explainLimits } from './admin/explainer.ts';
 export { HealthWatch } from './admin/health-watch.ts';
 export { PeerDocuments } from './admin/peer-documents.ts';
+export { SharedLog } from './admin/shared-log.ts';
 export type { Comparison, HealthSources } from './admin/status-board.ts';
 export { TokenLog } from './admin/token-log.ts';
 export type { GroupPorts, ReplicatorDependencies } from './dependencies.ts';
@@ -22,6 +23,7 @@ export {
 } from './log/checkpointer.ts';
 export { ClusterState } from './log/cluster-state.ts';
 export { RaftConsensus } from './log/raft-consensus.ts';
+export type { SettingsRevision } from './log/settings-history.ts';
 export { ReplicatedStateMachine } from './log/state-machine.ts';
 export { bucketCount } from './log/steering-map.ts';
 export { isTokenRecord, type TokenRecord, TokenTable, tokenRecordsMax } from './log/token-table.ts';

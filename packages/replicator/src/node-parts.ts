@@ -75,7 +75,7 @@ export function makeNodeParts(
   const routed = {
     routes: firewall?.routes ?? null,
     hook: firewall?.hook ?? null,
-    steering: firewall?.context.steering ?? null,
+    steering: () => firewall?.context.steering() ?? null,
     hasUnreported: () => firewall?.link.hasUnreported ?? false,
   };
   const hurry = (): void => firewall?.context.kernel.hurry();

@@ -18,6 +18,7 @@ import type { AppliedListener } from './log/state-machine.ts';
 import { type FirewallSetup, makeNodeParts, type NodeParts } from './node-parts.ts';
 import { type NodeOptions, readinessDefaults, type VrrpMode } from './options.ts';
 import type { Consensus, Outcome } from './ports.ts';
+import type { SetBatch } from './sets/set-table.ts';
 import { Alarm, Tasks } from './tasks.ts';
 import { pause } from './until.ts';
 import { EventLog } from './views/event-log.ts';
@@ -29,7 +30,7 @@ const promotionMs = 3_000;
 export class ClusterNode<Options extends NodeOptions, Dependencies extends NodeDependencies>
   implements AppliedListener, AdministeredNode
 {
-  readonly options: Options;
+  options: Options;
   readonly dependencies: Dependencies;
   readonly selectors: GroupSelectors;
   readonly events = new EventLog();
@@ -82,6 +83,11 @@ export class ClusterNode<Options extends NodeOptions, Dependencies extends NodeD
     return this.#appliedIndex;
   }
 
+  /** It has applied all that was committed when it started, or when it got a snapshot. */
+  get isCaughtUp(): boolean {
+    return this.#appliedIndex >= this.#replayedUntil;
+  }
+
   get kernelIndex(): number {
     return Math.min(this.#appliedIndex, ...this.groups.map(({ applier }) => applier.kernelIndex));
   }
@@ -91,8 +97,9 @@ export class ClusterNode<Options extends NodeOptions, Dependencies extends NodeD
   }
 
   /** Joins the log, and on a firewall the kernel and VRRP. */
-  async start(consensus: Consensus): Promise<void> {
+  async start(consensus: Consensus, isDrained = false): Promise<void> {
     this.#consensus.attach(consensus);
+    if (isDrained) this.parts.departure.startDrained();
     this.parts.promotionTimes.start();
     await this.parts.firewall?.start();
     this.#isRunning = true;
@@ -223,7 +230,11 @@ export class ClusterNode<Options extends NodeOptions, Dependencies extends NodeD
   }
 
   onSteering(): void {
-    if (this.#isRunning) this.parts.firewall?.context.steering?.onMap();
+    if (this.#isRunning) this.parts.firewall?.context.steering()?.onMap();
+  }
+
+  onSets(batch: SetBatch, index: number, members: readonly string[]): void {
+    this.dependencies.onSets?.(batch, index, members);
   }
 
   onDigest(command: Log.DigestCommand, index: number): void {
@@ -331,7 +342,7 @@ export class ClusterNode<Options extends NodeOptions, Dependencies extends NodeD
     if (!this.#isRunning) return;
     const status = parts.consensus.status();
     parts.leadershipWatch.check(status);
-    if (this.#appliedIndex >= this.#replayedUntil) parts.leadershipWatch.checkActive();
+    if (this.isCaughtUp) parts.leadershipWatch.checkActive();
     if (this.#replayedUntil === Number.POSITIVE_INFINITY && status.quorum) {
       this.#tasks.run('living', () => this.#findEndOfHistory());
     }

@@ -91,7 +91,7 @@ export class PathLink {
     return {
       number: firewalls.filter(({ id }) => id < node).length,
       firewalls: firewalls.length,
-      isSteered: this.#context.steering !== null && !this.#options.replication?.asymmetric,
+      isSteered: this.#context.steering() !== null && !this.#options.replication?.asymmetric,
       peers: connected.map(({ id }) => id),
       standbys: others.filter(({ ready }) => ready).map(({ id }) => id),
       hasQuorum: quorum,

@@ -50,13 +50,20 @@ export class Replicator extends ClusterNode<ReplicatorOptions, ReplicatorDepende
 
   /** Replaces the replication filter. The resync adds the flows that pass now; on the active node it drops the others from the table. */
   setFilter(filter: FilterOptions, admission?: AdmissionFilter): void {
-    this.parts.firewall!.context.path.post({ kind: 'filter', filter, admission });
-    for (const group of this.groups) {
-      group.domain.setFilter(filter);
-      if (admission !== undefined) group.parts.capture.admission.setFilter(admission);
-      group.dispatch({ kind: 'events-lost' });
-      group.parts.schedule.request('filter');
-    }
+    const { domain, capture } = this.options;
+    const { tcpStates, marks } = admission ?? capture;
+    this.reconfigure({
+      domain: { ...domain, ignoreEndpoints: [], ...filter },
+      capture: { ...capture, tcpStates, marks },
+    });
+  }
+
+  /** Changes the filter, the VIPs and the replication rules, apart from `asymmetric`, of a running node. */
+  reconfigure(
+    changed: Partial<Pick<ReplicatorOptions, 'domain' | 'capture' | 'replication' | 'groups'>>,
+  ): void {
+    this.options = { ...this.options, ...changed };
+    this.parts.firewall!.reconfigure(this.options);
   }
 
   /** This firewall's addresses that are neither virtual IPs nor presumed to be. */

@@ -17,6 +17,7 @@ import type {
   SurveyReport,
   VerifyReport,
 } from '@raftwall/replicator';
+import type { ChartSample, MemberReport, SettingsResult, SettingsView } from '../cluster-ports.ts';
 import type {
   ApiToken,
   ApiTokenDelivery,
@@ -150,8 +151,11 @@ export class AdminClient {
   }
 
   /** Resolves when another node carries the traffic. */
-  async drain(): Promise<void> {
-    await this.#object({ method: 'POST', path: '/v1/drain' });
+  async drain({ persistent = false }: { readonly persistent?: boolean } = {}): Promise<void> {
+    await this.#object({
+      method: 'POST',
+      path: persistent ? '/v1/drain?persistent=true' : '/v1/drain',
+    });
   }
 
   async undrain(): Promise<void> {
@@ -292,6 +296,45 @@ export class AdminClient {
   /** The configuration in force, without what names secrets. */
   config(): Promise<Record<string, unknown>> {
     return this.#object(soon('/v1/config'));
+  }
+
+  /** Resolves when the reachable members run the settings. @param text YAML or JSON */
+  async applySettings(
+    text: string,
+    { dryRun = false }: { readonly dryRun?: boolean } = {},
+  ): Promise<SettingsResult> {
+    const path = dryRun ? '/v1/config/diff' : '/v1/config/apply';
+    return (await this.#object({
+      method: 'POST',
+      path,
+      body: { text },
+    })) as unknown as SettingsResult;
+  }
+
+  async rollBackSettings(
+    body: { readonly revision?: number; readonly dryRun?: boolean } = {},
+  ): Promise<SettingsResult> {
+    return (await this.#object({
+      method: 'POST',
+      path: '/v1/config/rollback',
+      body,
+    })) as unknown as SettingsResult;
+  }
+
+  /** Oldest first. */
+  async settingsHistory(): Promise<readonly SettingsView[]> {
+    return (await this.#array(soon('/v1/config/history'))) as SettingsView[];
+  }
+
+  async bugReport(): Promise<readonly MemberReport[]> {
+    return (await this.#array(
+      soon('/v1/bugreport', AbortSignal.timeout(SILENCE_MS_MAX)),
+    )) as MemberReport[];
+  }
+
+  /** The last ten minutes, oldest first. */
+  async charts(): Promise<readonly ChartSample[]> {
+    return (await this.#array(soon('/v1/charts'))) as ChartSample[];
   }
 
   /**

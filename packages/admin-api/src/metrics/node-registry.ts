@@ -9,6 +9,7 @@ import { type MetricsOf, register } from './described-metrics.ts';
 import { registerProblemMetrics } from './problem-metrics.ts';
 import { registerProofMetrics } from './proof-metrics.ts';
 import { RAFT_METRICS } from './raft-metrics.ts';
+import { registerSharedStateMetrics } from './shared-state-metrics.ts';
 import { CHECKPOINT_METRICS, LOG_METRICS, SNAPSHOT_METRICS } from './storage-metrics.ts';
 import { registerTableMetrics, type TableUsage } from './table-metrics.ts';
 import { TakeoverMetrics } from './takeover-metrics.ts';
@@ -62,6 +63,7 @@ export class NodeRegistry {
     registerCoverageMetrics(this.registry, node);
     registerProblemMetrics(this.registry, node);
     registerProofMetrics(this.registry, node);
+    registerSharedStateMetrics(this.registry, node);
     new TakeoverMetrics(this.registry, node);
     if (counters !== null) registerReplicatorMetrics(this.registry, counters);
     if (tableUsage !== null) registerTableMetrics(this.registry, tableUsage);

@@ -56,20 +56,36 @@ export function addChangeRoutes(app: App, { node }: RouteContext): void {
       return { target: body.target };
     },
   );
-  const drains = {
-    drain: 'Move traffic and leadership off this node until `undrain` or a restart',
-    undrain: 'Return a drained node to service',
-  } as const;
-  for (const [verb, summary] of Object.entries(drains) as [keyof typeof drains, string][]) {
-    app.post(
-      `/v1/${verb}`,
-      { config: { role: 'operator' }, schema: { summary, response: { 200: DrainedSchema } } },
-      async () => {
-        await node[verb]();
-        return { drained: verb === 'drain' };
+  app.post(
+    '/v1/drain',
+    {
+      config: { role: 'operator' },
+      schema: {
+        summary: 'Move traffic and leadership off this node until `undrain` or a restart',
+        querystring: Type.Object({
+          persistent: Type.Optional(
+            Type.Boolean({ description: 'Stay drained after a restart or a reboot.' }),
+          ),
+        }),
+        response: { 200: DrainedSchema },
       },
-    );
-  }
+    },
+    async ({ query }) => {
+      await node.drain(query.persistent);
+      return { drained: true };
+    },
+  );
+  app.post(
+    '/v1/undrain',
+    {
+      config: { role: 'operator' },
+      schema: { summary: 'Return a drained node to service', response: { 200: DrainedSchema } },
+    },
+    async () => {
+      await node.undrain();
+      return { drained: false };
+    },
+  );
   app.put(
     '/v1/flows/limit',
     {

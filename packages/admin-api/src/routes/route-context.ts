@@ -1,12 +1,13 @@
 import type { AdminPort } from '@raftwall/replicator';
 import type { Registry } from 'prom-client';
+import type { ClusterPorts } from '../cluster-ports.ts';
 import type { Turn } from '../load/loop-share.ts';
 import type { TimeBudget } from '../load/time-budget.ts';
 import type { ApiLimits } from '../options.ts';
 import type { TokenPort } from '../token-port.ts';
 
 /** What the routes are made from. */
-export interface RouteContext {
+export interface RouteContext extends ClusterPorts {
   readonly node: AdminPort;
   readonly registry: Registry;
   readonly limits: ApiLimits;

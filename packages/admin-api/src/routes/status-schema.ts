@@ -357,6 +357,26 @@ export const StatusSchema = schemaOf<NodeStatus>()(
       sync: Type.Optional(Type.Union([SyncSchema, Type.Null()])),
       routing: Type.Optional(Type.Union([RoutingSchema, Type.Null()])),
       steering: Type.Optional(Type.Union([SteeringSchema, Type.Null()])),
+      settings: Type.Optional(
+        Type.Object({
+          revision: Type.Number({ description: 'Of the cluster settings that this node runs.' }),
+          sections: Type.Array(Type.String(), {
+            description: 'Those that come from the log, and not from the file.',
+          }),
+        }),
+      ),
+      sets: Type.Optional(
+        Type.Array(
+          Type.Object({
+            name: Type.String(),
+            elements: Type.Number(),
+            pollMs: Type.Union([Type.Number(), Type.Null()], {
+              description: 'Null if events show all changes.',
+            }),
+            error: Type.Union([Type.String(), Type.Null()]),
+          }),
+        ),
+      ),
       groups: Type.Array(GroupSchema),
       members: Type.Array(MemberSchema),
       routed: Type.Optional(

@@ -52,6 +52,20 @@ const VerifySchema = schemaOf<VerifyReport>()(
       }),
       nodes: Type.Array(NodeSchema),
       coverage: CoverageField,
+      sets: Type.Optional(
+        Type.Array(
+          Type.Object({
+            node: Type.String(),
+            name: Type.String(),
+            elements: Type.Number(),
+            missing: Type.Number(),
+            extra: Type.Number(),
+            different: Type.Number(),
+            error: Type.Union([Type.String(), Type.Null()]),
+          }),
+          { description: 'Each replicated set in each kernel, against the log.' },
+        ),
+      ),
     },
     { $id: 'VerifyReport' },
   ),

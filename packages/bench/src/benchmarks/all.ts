@@ -8,6 +8,7 @@ import { large } from './large.ts';
 import { pause } from './pause.ts';
 import { rate } from './rate.ts';
 import { routed } from './routed.ts';
+import { sets } from './sets.ts';
 import { steering } from './steering.ts';
 import { takeover } from './takeover.ts';
 import { wrk } from './wrk.ts';
@@ -32,4 +33,5 @@ export const benchmarks: readonly Benchmark[] = [
   pause,
   steering,
   routed,
+  sets,
 ];

@@ -69,7 +69,11 @@ async function requireStopped({ api }: DaemonConfig): Promise<void> {
 }
 
 /** The configuration moves first: after a crash in between, raftwalld must not start as a new cluster. */
-async function moveAside(dataDir: string, configFile: string | null, undo: Undo): Promise<Move[]> {
+export async function moveAside(
+  dataDir: string,
+  configFile: string | null,
+  undo: Undo,
+): Promise<Move[]> {
   const directory = await mkdtemp(join(dataDir, 'before-reset-'));
   undo.add(`remove ${directory}`, () => rmdir(directory));
   const suffix = basename(directory);

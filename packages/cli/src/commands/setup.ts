@@ -5,6 +5,7 @@ import {
   type DaemonConfig,
   isWildcard,
   readConfigFile,
+  withSettingsCopy,
 } from '@raftwall/daemon/config';
 import {
   type ClusterSettings,
@@ -332,12 +333,14 @@ async function repeated(
   return { plan: { ...plan, notes }, machine, newNode: null, next: [] };
 }
 
-function readConfig({ configFile }: Machine): ReturnType<typeof readConfigFile> {
-  return readConfigFile(configFile).catch((cause: Error) => {
-    throw new CommandError(`${configFile}: ${cause.message}`, 'Fix the file, or move it away.', {
-      cause,
+export function readConfig({ configFile }: Machine): ReturnType<typeof readConfigFile> {
+  return readConfigFile(configFile)
+    .then(withSettingsCopy)
+    .catch((cause: Error) => {
+      throw new CommandError(`${configFile}: ${cause.message}`, 'Fix the file, or move it away.', {
+        cause,
+      });
     });
-  });
 }
 
 function otherNode({ node, cluster }: DaemonConfig, machine: Machine): CommandError {

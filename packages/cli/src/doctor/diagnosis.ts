@@ -5,7 +5,13 @@ import {
   type SurveyReport,
   UnreachableError,
 } from '@raftwall/admin-api/client';
-import { ConfigError, formatFault, type LoadedConfig, parseConfig } from '@raftwall/daemon/config';
+import {
+  ConfigError,
+  formatFault,
+  type LoadedConfig,
+  parseConfig,
+  withSettingsCopy,
+} from '@raftwall/daemon/config';
 import {
   certificateChecks,
   codeOf,
@@ -91,7 +97,7 @@ async function readConfig(
     return { loaded: null, findings: [error('config.file', trouble)] };
   }
   try {
-    const loaded = parseConfig(text);
+    const loaded = await withSettingsCopy(parseConfig(text));
     const warnings = loaded.warnings.map(configWarning);
     return { loaded, findings: [ok('config.file', `${file} is valid`), ...warnings] };
   } catch (cause) {

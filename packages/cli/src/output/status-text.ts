@@ -33,6 +33,7 @@ export function statusText(
     ...proofEntries(status, paint),
     ...coverageEntry(status, paint),
     ...(status.witness ? tableSide(status) : kernelSide(status, paint)),
+    ...sharedEntries(status, paint),
   ];
   return `${healthText(status, paint, isBrief)}${membersText(status.members, status.quorum)}\n${trafficText(status)}${groupsText(status)}${pairs(entries)}`;
 }
@@ -100,6 +101,26 @@ function kernelSide(status: NodeStatus, paint: Paint): [string, string][] {
     ['capture', captureText(status)],
     ...syncEntry(status, paint),
     ['kernel', kernelText(status)],
+  ];
+}
+
+function sharedEntries({ settings, sets = [] }: NodeStatus, paint: Paint): [string, string][] {
+  if (settings === undefined) return [];
+  const { revision, sections } = settings;
+  return [
+    [
+      'settings',
+      sections.length === 0
+        ? "from this node's file"
+        : `revision ${revision} of the cluster settings for ${sections.join(', ')}; the file for the rest`,
+    ],
+    ...sets.map(({ name, elements, pollMs, error }): [string, string] => {
+      const polled = pollMs === null ? '' : `, polled every ${Math.round(pollMs / 1000)} s`;
+      return [
+        'set',
+        `${name}: ${error === null ? `${elements} ${elements === 1 ? 'element' : 'elements'}${polled}` : paint('bad', error)}`,
+      ];
+    }),
   ];
 }
 

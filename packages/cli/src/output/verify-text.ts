@@ -16,6 +16,10 @@ export function verifyText(report: VerifyReport): string {
   ]);
   const heading = ['NODE', 'KERNEL', 'TABLE', ...(isRouted ? ['TCP FLOWS CARRIED'] : [])];
   const lines = report.nodes.flatMap((it) => differenceLines(it));
+  for (const it of report.sets ?? [])
+    lines.push(
+      `${it.node} set ${it.name}: ${it.error ?? `${it.elements} elements, ${countsText(it)}`}`,
+    );
   if (report.coverage) lines.push(...coverageLines(report.coverage));
   return `${[table(heading, rows).trimEnd(), ...lines, verdict(report)].join('\n')}\n`;
 }
@@ -56,6 +60,7 @@ function verdict({ equal, nodes, reference, rangesCompared }: VerifyReport): str
         `${node} did not answer${connectionError ? ` (${connectionError})` : ''}`,
     );
   const differs = nodes.some((it) => it.missing + it.extra + it.different + it.tableRanges > 0);
+  if (!differs && silent.length === 0) return 'not equal: see the sets above';
   if (!differs) return `incomplete: ${silent.join('; ')}. The members that answered are equal.`;
   const tables = nodes.some(({ tableRanges }) => tableRanges > 0)
     ? [

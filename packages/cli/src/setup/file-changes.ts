@@ -23,14 +23,13 @@ export interface FileChange {
 export function keepalivedChanges(
   contents: ReadonlyMap<string, Buffer>,
   mainFile: string,
+  suffix?: string,
 ): readonly FileChange[] {
   const backups: string[] = [];
   return [...contents].map(([path, after]) => {
     if (!existsSync(path))
       return { path, before: null, after, rights: { mode: 0o644 }, backup: null };
-    const isBeside = dirname(path) === realpathSync(dirname(mainFile));
-    const dot = isBeside && path !== realpathSync(mainFile) ? '.' : '';
-    const name = join(dirname(mainFile), `${dot}${basename(path)}.before-raftwall`);
+    const name = backupOf(path, mainFile, suffix);
     let backup = name;
     for (let n = 2; existsSync(backup) || backups.includes(backup); n += 1) backup = `${name}.${n}`;
     backups.push(backup);
@@ -38,6 +37,13 @@ export function keepalivedChanges(
     const rights = { mode: mode & 0o7777, owner: { uid, gid } };
     return { path, before: readFileSync(path), after, rights, backup };
   });
+}
+
+/** The name of a file's first backup. */
+export function backupOf(path: string, mainFile: string, suffix = 'before-raftwall'): string {
+  const isBeside = dirname(path) === realpathSync(dirname(mainFile));
+  const dot = isBeside && path !== realpathSync(mainFile) ? '.' : '';
+  return join(dirname(mainFile), `${dot}${basename(path)}.${suffix}`);
 }
 
 /** A unified diff, without VRRP passwords and without control characters for the terminal. */

@@ -16,6 +16,7 @@ import { block, type SourceEditor } from './source-editor.ts';
 import { UnitEdits } from './unit-edits.ts';
 import { UnitReading } from './unit-reading.ts';
 
+export const addedHeading = '# Added by raftwall: a firewall that is ready gets a higher priority.';
 const fifoKeywords = ['vrrp_notify_fifo', 'notify_fifo'];
 /** With `enable_script_security`, keepalived might stop running such a script of the operator. */
 const scriptKeyword =
@@ -69,8 +70,7 @@ export class KeepalivedEdits {
       ...units.flatMap((it) => it.definitions),
     ];
     if (definitions.length > 0) {
-      const heading = '# Added by raftwall: a firewall that is ready gets a higher priority.';
-      this.#editor.prepend(this.#machine.keepalivedFile, [heading, ...definitions]);
+      this.#editor.prepend(this.#machine.keepalivedFile, [addedHeading, ...definitions]);
     }
     this.notes.push(...units.flatMap(({ notes }) => notes));
     this.#verify(config, units);

@@ -110,7 +110,7 @@ function planText(setup: Setup, changes: readonly FileChange[], services: Servic
   return `${lines.join('\n')}\n\n`;
 }
 
-async function confirm(write: (text: string) => void): Promise<void> {
+export async function confirm(write: (text: string) => void): Promise<void> {
   write('Continue? [y/N] ');
   const lines = createInterface({ input: process.stdin, terminal: false });
   const { value = '' } = await lines[Symbol.asyncIterator]().next();

@@ -26,6 +26,7 @@ interface Source {
   readonly edits: Edit[];
 }
 
+export const disabledMark = '# disabled by raftwall: ';
 const byteOrderMark = '\xef\xbb\xbf';
 /** A comment, a brace, or a statement. Quoted text and `${NAME}` are part of a statement. */
 const pieceForm = /[#!].*|[{}]|(?:"[^"\n]*"|\$\{[^}\n]*\}|[^{}#!\r\n])+/g;
@@ -82,8 +83,28 @@ export class SourceEditor {
   disable(statement: Statement): void {
     const { source, piece } = this.#find(statement);
     const isAlone = source.pieces.filter(({ line }) => line === piece.line).length === 1;
-    if (isAlone) this.#edit(source, piece.start, piece.start, '# disabled by raftwall: ');
+    if (isAlone) this.#edit(source, piece.start, piece.start, disabledMark);
     else this.replace(statement, '');
+  }
+
+  /** Deletes a statement with its block, and the lines that it has alone. */
+  remove(statement: Statement): void {
+    const { source, piece, index } = this.#find(statement);
+    let [last, depth] = [piece, 0];
+    for (const it of source.pieces.slice(index + 1)) {
+      if (depth === 0 && it.text !== '{') break;
+      depth += Number(it.text === '{') - Number(it.text === '}');
+      last = it;
+    }
+    if (depth > 0) throw uneditable(statement);
+    const [lineStart, end] = [
+      source.text.lastIndexOf('\n', piece.start) + 1,
+      last.start + last.text.length,
+    ];
+    const rest = /^[ \t]*\r?\n/.exec(source.text.slice(end))?.[0];
+    if (rest === undefined || source.text.slice(lineStart, piece.start).trim() !== '')
+      this.#edit(source, piece.start, end, '');
+    else this.#edit(source, lineStart, end + rest.length, '');
   }
 
   /** The new content of each changed file, by its path without symbolic links. */

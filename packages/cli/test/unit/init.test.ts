@@ -8,6 +8,7 @@ import {
   readFileSync,
   statSync,
   symlinkSync,
+  writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
 import { type DaemonConfig, parseConfig } from '@raftwall/daemon/config';
@@ -57,6 +58,41 @@ async function converted(files: Readonly<Record<string, string | Buffer>>): Prom
   expect(tree(root)).toEqual(after);
   return root;
 }
+
+it.each([
+  [
+    'one instance',
+    {
+      [MAIN]: `# caf\xe9\n\n${instance(1, 'state MASTER\n\tpriority 150')}`.replaceAll(
+        '\n',
+        '\r\n',
+      ),
+    },
+  ],
+  [
+    'an include',
+    {
+      [MAIN]: 'global_defs {\n router_id a\n}\ninclude vips.conf\n',
+      'etc/keepalived/vips.conf': instance(1, 'nopreempt') + instance(2, 'nopreempt'),
+    },
+  ],
+  [
+    'a sync group with a check',
+    {
+      [MAIN]: `vrrp_script up {\n script /bin/true\n}\nvrrp_sync_group G {\n group {\n  VI_1\n }\n track_script {\n  up\n }\n}\n${instance(1)}`,
+    },
+  ],
+])('leave restores keepalived.conf with %s, and keeps a later edit', async (_, files) => {
+  const root = await converted(files);
+  const edit = (text) => text.replace('198.18.1.1/24', '198.18.1.1/25');
+  const textOf = (name) => readFileSync(join(root, name), 'utf8');
+  for (const name of Object.keys(files)) writeFileSync(join(root, name), edit(textOf(name)));
+  expect(await runMain('/nowhere', ['leave', '--root', root, '--yes'])).toMatchObject({
+    code: 0,
+    err: '',
+  });
+  for (const [name, text] of Object.entries(files)) expect(textOf(name)).toBe(edit(text));
+});
 
 describe('keepalived.conf', () => {
   it('keeps every byte that needs no change: comments in Latin-1, CRLF, tabs and scripts', async () => {

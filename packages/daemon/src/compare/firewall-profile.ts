@@ -150,7 +150,9 @@ export class FirewallProfile {
     for (const [name, lines] of tables) {
       listings.set(name, await inSlices(listingOf(lines, (it) => normalizer.line(it))));
     }
-    const sets = (await inSlices(usedSets(tables))).filter(({ name }) => !normalizer.ignores(name));
+    const sets = (await inSlices(usedSets(tables))).filter(
+      ({ name }) => !normalizer.ignoresSet(name),
+    );
     this.#interfaces = await inSlices(vipInterfaces(tables, this.#sources.vrrp.vips() ?? []));
     this.#sets.watch(sets, normalizer);
     this.#hasMoreSets = sets.length > SETS_MAX;

@@ -1,13 +1,14 @@
 import {
   type Comparison,
   type NodeStatus,
-  PeerDocuments,
+  type PeerDocuments,
   type Problem,
   problem,
   type Replicator,
   type Witness,
 } from '@raftwall/replicator';
 import type { DaemonConfig } from '../config/options.ts';
+import { setName } from '../config/set-options.ts';
 import { messageOf } from '../failure-text.ts';
 import { coalesced } from '../pacing.ts';
 import type { FirewallSources } from './firewall-profile.ts';
@@ -29,6 +30,7 @@ import { interfaceProblems } from './vip-interfaces.ts';
 
 export interface MemberComparisonDependencies {
   readonly member: Replicator | Witness;
+  readonly documents: PeerDocuments;
   /** null on a witness. */
   readonly host: FirewallSources | null;
   readonly config: () => DaemonConfig;
@@ -62,12 +64,8 @@ export class MemberComparison implements Comparison {
   };
 
   constructor(dependencies: MemberComparisonDependencies) {
-    const { member, host } = dependencies;
-    const documents = new PeerDocuments(member.options.node, {
-      consensus: member.parts.consensus,
-      clock: member.dependencies.clock,
-      read: (name) => this.#own.document(name),
-    });
+    const { documents, host } = dependencies;
+    documents.serve((name) => this.#own.document(name));
     this.#dependencies = dependencies;
     this.#own = new OwnProfile(host);
     this.#peers = new PeerProfiles(documents);
@@ -136,6 +134,7 @@ export class MemberComparison implements Comparison {
         .members()
         .map(({ id }) => id)
         .sort(),
+      sets: config().sets?.map(setName) ?? [],
       ignore: [...new Set([...(config().comparison?.ignore ?? []), ...ofPeers])].sort(),
     };
   }

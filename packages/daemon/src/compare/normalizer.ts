@@ -6,6 +6,8 @@ export interface Intended {
   readonly addresses: readonly string[];
   /** The members' ids. */
   readonly names?: readonly string[];
+  /** The replicated sets, which have their own checks. */
+  readonly sets?: readonly string[];
   /** `comparison.ignore` of all members. */
   readonly ignore: readonly string[];
 }
@@ -22,7 +24,10 @@ export class Normalizer {
   /** The parts of each text between its wildcards. They are searched one by one, which needs no backtracking. */
   readonly #ignored: readonly (readonly RegExp[])[];
 
-  constructor({ addresses, names = [], ignore }: Intended) {
+  readonly #sets: readonly string[];
+
+  constructor({ addresses, names = [], sets = [], ignore }: Intended) {
+    this.#sets = sets;
     this.#names = names
       .toSorted((a, b) => b.length - a.length)
       .map((id) => new RegExp(`\\b${id.replace(/\W/g, '\\$&')}\\b`, 'g'));
@@ -35,6 +40,10 @@ export class Normalizer {
         .split('*')
         .map((part) => new RegExp(part, 'g')),
     );
+  }
+
+  ignoresSet(name: string): boolean {
+    return this.#sets.includes(name.replace(/^(?:set|map) /, 'nft ')) || this.ignores(name);
   }
 
   ignores(text: string): boolean {

@@ -19,6 +19,7 @@ export class OwnProfile {
   /** null on a witness. */
   readonly firewall: FirewallProfile | null;
   #intended = '';
+  #basis = '';
   #normalizer = new Normalizer({ addresses: [], ignore: [] });
   #config: DaemonConfig | null = null;
   #isStale = true;
@@ -41,6 +42,8 @@ export class OwnProfile {
     const text = JSON.stringify(intended);
     if (text !== this.#intended) {
       this.#intended = text;
+      // A witness need not list the sets.
+      this.#basis = digestOf(JSON.stringify({ ...intended, sets: undefined }));
       this.#normalizer = new Normalizer(intended);
       this.#isStale = true;
     }
@@ -62,7 +65,7 @@ export class OwnProfile {
     return {
       ...rest,
       ignore: config.comparison?.ignore ?? [],
-      basis: digestOf(this.#intended),
+      basis: this.#basis,
       values: Object.fromEntries(all.filter(([name]) => isCompared(name))),
       vips: vips?.filter((it) => isCompared(`VIP ${it}`)) ?? null,
       gaps: gaps.filter(isCompared),

@@ -1,4 +1,5 @@
 import type { DaemonConfig } from '../config/options.ts';
+import { setName } from '../config/set-options.ts';
 import { writtenConfig } from '../config/written-config.ts';
 import type { Texts } from './profile.ts';
 
@@ -17,6 +18,7 @@ export function sharedSettings(config: DaemonConfig): Texts {
         ),
         // In their order: keepalived's router ids count up with it.
         'cluster.virtualAddresses': cluster.virtualAddresses,
+        sets: config.sets?.map(setName).sort(),
         'kernel.maxEntries': kernel.maxEntries,
         'vrrp.mode': vrrp?.mode,
         'vrrp.groups': vrrp?.groups.map(({ name, select }) => ({ name, select })),

@@ -6,7 +6,7 @@ import { mapping } from './field.ts';
 import type { DaemonConfig } from './options.ts';
 import { readTextFile } from './text-file.ts';
 import { warningsOf } from './warnings.ts';
-import { readYaml } from './yaml-document.ts';
+import { readYaml, type YamlDocument } from './yaml-document.ts';
 
 /** Largest configuration file in bytes; a cluster of 64 members needs a few thousand. */
 export const FILE_BYTES_MAX = 1 << 20;
@@ -40,7 +40,11 @@ export function parseConfig(text: string): LoadedConfig {
   if (text.length > FILE_BYTES_MAX) {
     throw fileFault('is too long', `at most ${FILE_BYTES_MAX} characters`);
   }
-  const { value, locate } = readYaml(text);
+  return validateConfig(readYaml(text));
+}
+
+/** @throws {ConfigError} As `parseConfig`. */
+export function validateConfig({ value, locate }: YamlDocument): LoadedConfig {
   const faults = new Faults(locate);
   const draft = mapping(configFields).read(value, [], faults);
   if (draft !== undefined) checkAcrossKeys(draft, faults);

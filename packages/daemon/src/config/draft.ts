@@ -8,6 +8,7 @@ import { kernelFields } from './kernel-options.ts';
 import { logFields, nodeFields, peersFields } from './node-options.ts';
 import { replicationFields } from './replication-options.ts';
 import { routingFields } from './routing-options.ts';
+import { setList } from './set-options.ts';
 import { steeringFields } from './steering-options.ts';
 import { vrrpFields } from './vrrp-options.ts';
 
@@ -39,6 +40,7 @@ export const configFields = {
     mapping(replicationFields),
     {},
   ),
+  sets: optional('The [sets](../operations/sets.md) whose elements are replicated.', setList),
   kernel: defaulted("This node's kernel.", mapping(kernelFields), {}),
   comparison: defaulted(
     'The [comparison of the firewalls](../operations/differences.md).',

@@ -3,7 +3,7 @@ export { PROTOCOL_NUMBERS } from '@raftwall/netlink/constants';
 export { CAPTURE_FILTER_DEFAULTS, TCP_STATE_NAMES } from './capture-options.ts';
 export { certificateFiles, TERM_REMEDY, termTroubles } from './certificate-terms.ts';
 export { TIMING_PROFILES } from './cluster-options.ts';
-export { type LoadedConfig, parseConfig, readConfigFile } from './config-file.ts';
+export { FILE_BYTES_MAX, type LoadedConfig, parseConfig, readConfigFile } from './config-file.ts';
 export { ConfigError, type Fault, formatFault } from './fault.ts';
 export {
   canonicalIp,
@@ -16,6 +16,7 @@ export {
 } from './ip.ts';
 export * from './options.ts';
 export { configReference } from './reference.ts';
+export { withSettingsCopy } from './settings-copy.ts';
 export { readTextFile } from './text-file.ts';
 export { ADVERT_INTERVAL_MS_DEFAULT } from './vrrp-options.ts';
 export { ignoringPrefix, timingMisfit } from './warnings.ts';

@@ -1,5 +1,17 @@
+export const settingsCopyName = 'settings.json';
+export const setPositionsName = 'sets.json';
+export const drainMarkerName = 'drained';
+
 /** What a daemon keeps in its data directory; what else is there, such as the track file, is none of ours. */
-export const stateNames: readonly string[] = ['log', 'table', 'snapshots', 'peers.json'];
+export const stateNames: readonly string[] = [
+  'log',
+  'table',
+  'snapshots',
+  'peers.json',
+  settingsCopyName,
+  setPositionsName,
+  drainMarkerName,
+];
 
 /** The node's copy of the token records, in its data directory. A restore keeps it, so that revoked tokens stay revoked. */
 export const tokenRecordsName = 'tokens.json';

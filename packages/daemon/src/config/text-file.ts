@@ -3,13 +3,16 @@ import { buffer } from 'node:stream/consumers';
 
 /**
  * Reads a text file as editors save it: UTF-8 or UTF-16, with or without a byte-order mark, with any line ends.
+ * @param file 0 for standard input
  * @returns The text with `\n` as line end.
  * @throws {Error} If it cannot be read or is larger than `bytesMax`. No more than that is read.
  */
-export async function readTextFile(file: string, bytesMax: number): Promise<string> {
-  const bytes = await buffer(createReadStream(file, { end: bytesMax }));
+export async function readTextFile(file: string | 0, bytesMax: number): Promise<string> {
+  const bytes = await buffer(
+    createReadStream(file || '', { end: bytesMax, ...(file === 0 && { fd: 0 }) }),
+  );
   if (bytes.length > bytesMax) {
-    throw new RangeError(`${file} is larger than the limit of ${bytesMax} bytes`);
+    throw new RangeError(`${file || 'the input'} is larger than the limit of ${bytesMax} bytes`);
   }
   return new TextDecoder(encodingOf(bytes)).decode(bytes).replace(/\r\n?/g, '\n');
 }

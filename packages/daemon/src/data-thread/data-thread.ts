@@ -87,9 +87,10 @@ export class DataThread<In, Out> {
     return thread;
   }
 
-  /** The bound NFQUEUE; null if no packets are held. */
-  get queueNumber(): number | null {
-    return this.#queueNumber;
+  /** Binds an NFQUEUE, unless one is bound. @returns its number @throws {NetlinkError} */
+  async openQueue(): Promise<number> {
+    await this.#request({ kind: 'queue' });
+    return this.#queueNumber!;
   }
 
   /** The size that the kernel granted; the configured one until the engine listens. */
@@ -130,8 +131,8 @@ export class DataThread<In, Out> {
     this.#updateLinks();
   }
 
-  setEventFilter({ protocols, ignorePrefixes, zones }: EventFilter): Promise<void> {
-    return this.#request({ kind: 'filter', filter: { protocols, ignorePrefixes, zones } });
+  setEventFilter({ protocols, ignorePrefixes, zones, pace = {} }: EventFilter): Promise<void> {
+    return this.#request({ kind: 'filter', filter: { protocols, ignorePrefixes, zones, pace } });
   }
 
   /** Resolves when the thread has handled all earlier messages. Rejects if it has stopped. */
@@ -195,7 +196,7 @@ export class DataThread<In, Out> {
       this.#eventBufferBytes = it.eventBufferBytes;
       this.#dependencies.onListening?.(it.eventBufferBytes);
     } else {
-      this.#requests.get(it.id)?.(it.error);
+      this.#requests.get(it.id)?.(it.error && restored(Object.assign(it.error, it.fields)));
       this.#requests.delete(it.id);
     }
   }

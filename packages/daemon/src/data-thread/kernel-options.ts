@@ -17,7 +17,10 @@ export interface NetlinkKernelOptions {
 }
 
 /** The options that the kernel filters events by. */
-export type EventFilter = Pick<NetlinkKernelOptions, 'protocols' | 'ignorePrefixes' | 'zones'>;
+export type EventFilter = Pick<
+  NetlinkKernelOptions,
+  'protocols' | 'ignorePrefixes' | 'zones' | 'pace'
+>;
 
 export interface ThreadKernelOptions extends NetlinkKernelOptions {
   /** The port id of the main thread's tracking probe, whose deletes cause no events. */

@@ -1,16 +1,10 @@
-import { writeFileSync } from 'node:fs';
 import { parentPort, workerData } from 'node:worker_threads';
 import type { ArrivalQueue, Clock, ReplyQueue } from '@raftwall/replicator';
+import { nameThread } from '../process-name.ts';
 import { Inbox } from './inbox.ts';
 import { PeerLinks } from './peer-links.ts';
 import { ThreadKernel } from './thread-kernel.ts';
-import type {
-  FromThread,
-  Request,
-  ThreadData,
-  ThreadOptions,
-  ToThread,
-} from './thread-messages.ts';
+import type { FromThread, Request, ThreadData, ToThread } from './thread-messages.ts';
 import { ThreadQueue } from './thread-queue.ts';
 
 /** The I/O of the data thread. */
@@ -49,7 +43,7 @@ export function runDataThread<In, Out>(makeEngine: (ports: EnginePorts<Out>) => 
     Atomics.store(options.closed, 0, 1);
     Atomics.notify(options.closed, 0);
   });
-  nameThread();
+  nameThread('raftwall-data');
   const kernel = new ThreadKernel(options.kernel, {
     onFailure,
     onListening: (eventBufferBytes) => post({ kind: 'listening', eventBufferBytes }),
@@ -60,23 +54,30 @@ export function runDataThread<In, Out>(makeEngine: (ports: EnginePorts<Out>) => 
     onMessage: (from, bytes) => engine.onPeerMessage(from, bytes),
     onChange: (peers) => post({ kind: 'linked', peers }),
   });
+  const queue = new ThreadQueue();
+  process.prependListener('exit', () => queue.close());
   const ports: EnginePorts<Out> = {
     kernel,
     clock,
-    ...openQueues(options),
+    replyQueue: queue.portOf('reply'),
+    arrivalQueue: options.holdsArrivals ? queue.portOf('arrival') : null,
+    refusalQueue: options.holdsArrivals ? queue.portOf('refusal') : null,
     sendToPeer: (to, bytes) => links.send(to, bytes),
     post: (message) => post({ kind: 'engine', message }),
   };
   const engine = makeEngine(ports);
   const serve = async (request: Request): Promise<void> => {
     if (request.kind === 'accept') links.accept(request.fd);
+    else if (request.kind === 'queue')
+      post({ kind: 'queue', number: queue.open(options.kernel.namespace, onFailure) });
     else if (request.kind === 'filter') await kernel.setEventFilter(request.filter);
   };
   const inbox = new Inbox((it: ToThread) => {
     if (it.kind === 'engine') engine.onMessage(it.message as In);
     else if (it.kind === 'links') links.update(it.state);
     else if (it.kind === 'request') {
-      const done = (error: Error | null): void => post({ kind: 'done', id: it.id, error });
+      const done = (error: Error | null): void =>
+        post({ kind: 'done', id: it.id, error, fields: { ...error } });
       serve(it.request).then(() => done(null), done);
     } else {
       // In a worker this ends only the thread.
@@ -84,32 +85,6 @@ export function runDataThread<In, Out>(makeEngine: (ports: EnginePorts<Out>) => 
     }
   });
   parentPort!.on('message', (it: ToThread) => inbox.add(it));
-}
-
-function openQueues({
-  kernel,
-  holdsReplies,
-  holdsArrivals,
-}: ThreadOptions): Pick<EnginePorts<never>, 'replyQueue' | 'arrivalQueue' | 'refusalQueue'> {
-  if (!holdsReplies && !holdsArrivals)
-    return { replyQueue: null, arrivalQueue: null, refusalQueue: null };
-  const queue = new ThreadQueue(kernel.namespace, onFailure);
-  process.prependListener('exit', () => queue.close());
-  post({ kind: 'queue', number: queue.number });
-  return {
-    replyQueue: holdsReplies ? queue.portOf('reply') : null,
-    arrivalQueue: holdsArrivals ? queue.portOf('arrival') : null,
-    refusalQueue: holdsArrivals ? queue.portOf('refusal') : null,
-  };
-}
-
-/** For `top -H` and perf. */
-function nameThread(): void {
-  try {
-    writeFileSync('/proc/thread-self/comm', 'raftwall-data');
-  } catch {
-    // A sandbox may forbid it.
-  }
 }
 
 function post(message: FromThread): void {

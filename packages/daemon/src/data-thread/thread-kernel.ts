@@ -52,8 +52,8 @@ export class ThreadKernel {
   }
 
   /** Moves to a socket with another filter. Events of the moment of the change are lost, which is reported as the end of an overrun. */
-  async setEventFilter({ protocols, ignorePrefixes, zones }: EventFilter): Promise<void> {
-    const options = { ...this.#options, protocols, ignorePrefixes, zones };
+  async setEventFilter(filter: EventFilter): Promise<void> {
+    const options = { ...this.#options, ...filter };
     if (isDeepStrictEqual(options, this.#options)) return;
     const [old, handlers] = [this.#listener, this.#handlers];
     old?.drain();

@@ -4,8 +4,7 @@ import type { EventFilter, ThreadKernelOptions } from './kernel-options.ts';
 /** What the data thread is started with. */
 export interface ThreadOptions {
   readonly kernel: ThreadKernelOptions;
-  /** Whether packets are held for the mode `sync`, and for asymmetric paths. With neither, no NFQUEUE is bound. */
-  readonly holdsReplies: boolean;
+  /** Whether packets are held for asymmetric paths. */
   readonly holdsArrivals: boolean;
 }
 
@@ -16,7 +15,7 @@ export interface ThreadData extends ThreadOptions {
 
 /** The thread answers each with `done`. */
 export type Request =
-  | { readonly kind: 'ping' }
+  | { readonly kind: 'ping' | 'queue' }
   | { readonly kind: 'accept'; readonly fd: number }
   | { readonly kind: 'filter'; readonly filter: EventFilter };
 
@@ -28,7 +27,12 @@ export type ToThread =
 
 export type FromThread =
   | { readonly kind: 'engine'; readonly message: unknown }
-  | { readonly kind: 'done'; readonly id: number; readonly error: Error | null }
+  | {
+      readonly kind: 'done';
+      readonly id: number;
+      readonly error: Error | null;
+      readonly fields?: object;
+    }
   | { readonly kind: 'queue'; readonly number: number }
   | { readonly kind: 'listening'; readonly eventBufferBytes: number }
   | { readonly kind: 'linked'; readonly peers: readonly string[] };

@@ -25,13 +25,18 @@ const loopback = { index: 1, mac: '00:00:00:00:00:00' };
 const vrrpMacPrefix = '00:00:5e:00:0';
 const routesAgeMs = 500;
 
+/** In shadow mode the node leaves the traffic alone. */
+export function sidesOf({ kernel, steering }: DaemonConfig): SteeringOptions | null {
+  return kernel.apply ? (steering ?? null) : null;
+}
+
 /** The interfaces, routes and rules of this machine, for steering. */
 export class HostSteering implements SteeringKernel {
   links: readonly Link[] = [];
   gateways = uncomparedGateways;
   readonly bucketOf = bucketOf;
-  readonly #config: DaemonConfig;
-  readonly #options: SteeringOptions;
+  config: DaemonConfig;
+  readonly sides: SteeringOptions;
   readonly #monitor: AddressMonitor;
   readonly #rules: RuleKeeper;
   readonly #routes = new RouteLookup();
@@ -47,18 +52,35 @@ export class HostSteering implements SteeringKernel {
     monitor: AddressMonitor,
     logger: Logger,
   ) {
-    this.#config = config;
-    this.#options = options;
+    this.config = config;
+    this.sides = options;
     this.#monitor = monitor;
     this.#rules = new RuleKeeper(logger);
+  }
+
+  /** @returns null without steering @throws {Error} If it can never work here. */
+  static async open(
+    config: DaemonConfig,
+    monitor: AddressMonitor,
+    logger: Logger,
+  ): Promise<HostSteering | null> {
+    const sides = sidesOf(config);
+    const steering = sides && new HostSteering(config, sides, monitor, logger);
+    try {
+      if (steering) await steering.#start();
+      return steering;
+    } catch (error) {
+      await steering?.stop();
+      throw error;
+    }
   }
 
   get error(): string | null {
     return this.#linkError ?? this.#rules.error;
   }
 
-  /** An interface may still appear, so a missing one is only a problem in the status. @throws {Error} If steering can never work here. */
-  async start(): Promise<void> {
+  /** An interface may still appear, so a missing one is only a problem in the status. */
+  async #start(): Promise<void> {
     const refusal = (reason: string): Error =>
       new Error(`The section steering cannot work here: ${reason}.`);
     const [unsupported] = this.#names.flatMap((name) => this.#unsupported(name) ?? []);
@@ -88,7 +110,7 @@ export class HostSteering implements SteeringKernel {
       if (performance.now() - this.#readAtMs < routesAgeMs) return;
       this.#readAtMs = performance.now();
       this.#vips = this.#outsideVips();
-      if (!this.#config.routing?.routers.length) this.gateways = readGateways(this.#options);
+      if (!this.config.routing?.routers.length) this.gateways = readGateways(this.sides);
     } catch (error) {
       [this.links, this.#linkError] = [[], messageOf(error)];
     }
@@ -113,7 +135,7 @@ export class HostSteering implements SteeringKernel {
       peers: rules.peers.filter(({ macs }) => macs.length === this.links.length),
       sharedAddresses: rules.sharedAddresses.filter((it) => isIP(it) !== 0),
       links: this.links.map(({ name, index, mac }) => ({ name, index, mac })),
-      insideCount: this.#options.inside.length,
+      insideCount: this.sides.inside.length,
       vips: this.#vips,
     };
     return this.#rules.ensure(inputs, owners);
@@ -125,7 +147,7 @@ export class HostSteering implements SteeringKernel {
   }
 
   get #names(): readonly string[] {
-    return [...this.#options.inside, ...this.#options.outside];
+    return [...this.sides.inside, ...this.sides.outside];
   }
 
   #find(name: string): Link {
@@ -160,10 +182,10 @@ export class HostSteering implements SteeringKernel {
 
   /** A VIP in an inside subnet is the hosts' gateway, and no NAT address. */
   #outsideVips(): readonly string[] {
-    const vips = this.#config.cluster.virtualAddresses;
+    const vips = this.config.cluster.virtualAddresses;
     const subnets = this.#monitor
       .current()
-      .filter((it) => this.#options.inside.includes(it.interfaceName) && !vips.includes(it.address))
+      .filter((it) => this.sides.inside.includes(it.interfaceName) && !vips.includes(it.address))
       .map((it) => parsePrefix(`${it.address}/${it.prefixLength}`)!);
     return vips.filter(
       (vip) => !isLinkLocal(vip) && !subnets.some((it) => overlap(it, parsePrefix(vip)!)),

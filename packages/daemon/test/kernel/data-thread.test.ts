@@ -140,9 +140,9 @@ it("has the main thread's time", async () => {
 });
 
 it('holds a packet until the engine releases it', async () => {
-  const { thread, seen } = await startThread(namespace, true);
+  const { thread, seen } = await startThread(namespace);
   inside(
-    `iptables -A OUTPUT -p udp -j NFQUEUE --queue-num ${thread.queueNumber}; echo > /dev/udp/127.0.0.1/9`,
+    `iptables -A OUTPUT -p udp -j NFQUEUE --queue-num ${await thread.openQueue()}; echo > /dev/udp/127.0.0.1/9`,
   );
   const delivered = (): string => inside('nstat -asz UdpNoPorts').split(/\s+/)[2]!;
   await expect.poll(() => seen).toEqual([['held', 1]]);
@@ -156,7 +156,8 @@ it('passes on an error of the start', async () => {
 });
 
 it('reports an exception of the engine, and unbinds its queue', async () => {
-  const { thread, seen } = await startThread(namespace, true);
+  const { thread, seen } = await startThread(namespace);
+  await thread.openQueue();
   thread.post(['listen', true]);
   await thread.ping();
   create(1);

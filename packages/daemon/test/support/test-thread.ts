@@ -23,11 +23,11 @@ export function kernelIn(namespace: string): ThreadKernelOptions {
 }
 
 /** Runs `test-engine.mjs` until the test ends. */
-export async function startThread(namespace: string, holdsReplies = false): Promise<TestThread> {
+export async function startThread(namespace: string): Promise<TestThread> {
   const seen: unknown[][] = [];
   const thread = await DataThread.start<unknown[], unknown[]>(
     new URL('./test-engine.mjs', import.meta.url),
-    { kernel: kernelIn(namespace), holdsReplies, holdsArrivals: false },
+    { kernel: kernelIn(namespace), holdsArrivals: false },
     { onFailure: ({ message }) => seen.push(['failed', message]) },
   );
   thread.listen((message) => seen.push(message));

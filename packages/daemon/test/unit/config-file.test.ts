@@ -137,6 +137,7 @@ peers: { insecure: true }
       routing: null,
       failover: null,
       steering: null,
+      sets: null,
       capture: {
         admit: 'replied',
         filter: {

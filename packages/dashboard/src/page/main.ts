@@ -10,8 +10,9 @@ import { clockText } from './format.ts';
 import { kernelNotes } from './kernel-facts.ts';
 import { trafficOf } from './member-state.ts';
 import { groupTable, memberRows, trafficTable } from './member-view.ts';
+import { Scrape } from './metrics-text.ts';
 import { type FeedListener, type Link, NodeFeed } from './node-feed.ts';
-import { type Look, SampleWindow, sampleOf } from './samples.ts';
+import { GAP_MS, type Look, SampleWindow, sampleOf } from './samples.ts';
 import { Shortcuts } from './shortcuts.ts';
 import { Theme } from './theme.ts';
 import { TimedTransport } from './timed-transport.ts';
@@ -22,8 +23,6 @@ import { type Reason, type Verdict, verdictOf } from './verdict.ts';
 const ANSWER_TIMEOUT_MS = 5000;
 /** Ten minutes, at one look every two seconds. */
 const SAMPLES = 300;
-/** Longer than some looks: the page was hidden, or the node was away. */
-const GAP_MS = 10_000;
 
 /** The page: takes what the feed brings to the places where it is shown. */
 class Page implements FeedListener {
@@ -85,11 +84,22 @@ class Page implements FeedListener {
   }
 
   onLook(look: Look): void {
-    if (this.#status === null) return;
-    const before = this.#look !== null && look.atMs - this.#look.atMs < GAP_MS ? this.#look : null;
-    this.#samples.add(sampleOf(this.#status, look, before));
-    this.#look = look;
+    if (this.#status !== null) this.#addSample(this.#status, look);
     this.#charts.show(this.#samples);
+  }
+
+  onHistory(history: Parameters<FeedListener['onHistory']>[0]): void {
+    for (const it of history) {
+      const atMs = Date.now() - it.ageMs;
+      if (atMs > (this.#look?.atMs ?? 0))
+        this.#addSample(it, { atMs, scrape: new Scrape(it.metrics) });
+    }
+  }
+
+  #addSample(status: Parameters<typeof sampleOf>[0], look: Look): void {
+    const before = this.#look !== null && look.atMs - this.#look.atMs < GAP_MS ? this.#look : null;
+    this.#samples.add(sampleOf(status, look, before));
+    this.#look = look;
   }
 
   repaint(): void {

@@ -1,5 +1,6 @@
 import {
   type AdminClient,
+  type ChartSample,
   type Failover,
   type NodeEvent,
   type NodeStatus,
@@ -8,6 +9,8 @@ import {
 import { Scrape } from './metrics-text.ts';
 import { Repeater } from './repeater.ts';
 import type { Look } from './samples.ts';
+import { GAP_MS } from './samples.ts';
+import { ENTRIES_MAX } from './timeline.ts';
 
 /** How the page stands with its node. */
 export type Link =
@@ -21,6 +24,7 @@ export interface FeedListener {
   onEvent(event: NodeEvent): void;
   onFailovers(failovers: readonly Failover[]): void;
   onLook(look: Look): void;
+  onHistory(history: readonly ChartSample[]): void;
 }
 
 const STATUS_INTERVAL_MS = 1000;
@@ -38,6 +42,7 @@ export class NodeFeed {
   readonly #metrics: Repeater;
   readonly #failovers: Repeater;
   readonly #events: Repeater;
+  #scrapedAtMs = 0;
   #streaming = new AbortController();
   #link: Link = { kind: 'connecting' };
 
@@ -93,6 +98,9 @@ export class NodeFeed {
   }
 
   async #readMetrics(): Promise<void> {
+    if (Date.now() - this.#scrapedAtMs > GAP_MS)
+      this.#listener.onHistory(await this.#client.charts());
+    this.#scrapedAtMs = Date.now();
     const scrape = new Scrape(await this.#client.metrics());
     this.#listener.onLook({ atMs: Date.now(), scrape });
   }
@@ -106,7 +114,8 @@ export class NodeFeed {
     this.#streaming = new AbortController();
     const { signal } = this.#streaming;
     try {
-      for await (const event of this.#client.events(signal)) this.#onEvent(event);
+      for await (const event of this.#client.events(signal, { recent: ENTRIES_MAX }))
+        this.#onEvent(event);
     } catch (error) {
       if (!signal.aborted) throw error;
     }

@@ -18,11 +18,18 @@ export interface Look {
   readonly scrape: Scrape;
 }
 
+/** Longer than some looks: the page was hidden, or the node was away. */
+export const GAP_MS = 10_000;
+const WINDOW_SECONDS = 600;
 const EVENTS = 'raftwall_capture_events_total';
 const LATENCY = 'raftwall_raft_proposal_seconds';
 
 /** @param before the look before, null at the first one and after a gap */
-export function sampleOf(status: NodeStatus, now: Look, before: Look | null): Sample {
+export function sampleOf(
+  status: Pick<NodeStatus, 'flows' | 'commitIndex' | 'kernelIndex'>,
+  now: Look,
+  before: Look | null,
+): Sample {
   const quantileMs = (quantile: number) => {
     if (before === null) return null;
     const [earlier, later] = [before, now].map(({ scrape }) => scrape.buckets(LATENCY));
@@ -58,7 +65,10 @@ export class SampleWindow {
   }
 
   add(sample: Sample): void {
-    this.#samples = [...this.#samples, sample].slice(-this.#length);
+    this.#samples = [
+      ...this.#samples.filter(({ atSeconds }) => atSeconds >= sample.atSeconds - WINDOW_SECONDS),
+      sample,
+    ].slice(-this.#length);
   }
 
   /** One column of the window, oldest first. */

@@ -3,9 +3,9 @@ import { timelineItems } from './event-view.ts';
 import type { TimelineEntry } from './timeline-entry.ts';
 
 /** Older ones are forgotten. */
-const ENTRIES_MAX = 200;
+export const ENTRIES_MAX = 200;
 
-/** The events since the page was opened. */
+/** The node's events. A stream that is opened again repeats the recent ones. */
 export class Timeline {
   readonly #items: Place<readonly TimelineEntry[]>;
   #entries: readonly TimelineEntry[] = [];
@@ -16,6 +16,8 @@ export class Timeline {
   }
 
   add(entry: TimelineEntry): void {
+    const text = JSON.stringify(entry);
+    if (this.#entries.some((it) => it.atMs === entry.atMs && JSON.stringify(it) === text)) return;
     this.#entries = [entry, ...this.#entries].slice(0, ENTRIES_MAX);
     this.#items.show(this.#entries);
   }

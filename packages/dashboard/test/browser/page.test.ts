@@ -134,6 +134,25 @@ describe('what the page shows', () => {
 });
 
 describe('charts', () => {
+  it('open with the last ten minutes, and so do the events', async () => {
+    const bucket = (le, count) => `raftwall_raft_proposal_seconds_bucket{le="${le}"} ${count}\n`;
+    server.history = Array.from({ length: 119 }, (_, at) => ({
+      ageMs: 595_000 - 5_000 * at,
+      metrics: bucket(0.004, at) + bucket('+Inf', at),
+      flows: 2,
+      commitIndex: 1,
+      kernelIndex: 1,
+    }));
+    server.node.recentEvents = () => [
+      { atMs: Date.now() - 500_000, kind: 'vrrp', message: 'long ago', details: {} },
+    ];
+    const { page } = await open();
+    await expect.poll(() => textOf(page, '#timeline')).toContain('long ago');
+    await expect
+      .poll(() => linePixels(page.locator('figure', { hasText: 'Commit latency' })))
+      .toBeGreaterThan(150);
+  });
+
   it('a latency that is known of single moments only is a dot, and then a line', async () => {
     const { page } = await open();
     const latency = page.locator('figure', { hasText: 'Commit latency' });

@@ -14,6 +14,7 @@ import { dashboardFiles } from '../../src/index.ts';
 /** The real API with the real page, on a node in memory that tests lead. */
 export class PageServer {
   readonly node: FakeNode;
+  history = [];
   /** Metrics of the node. */
   readonly #registry = new NodeRegistry().registry;
   readonly #directory: string;
@@ -66,7 +67,13 @@ export class PageServer {
     const socket = join(this.#directory, 's');
     return new AdminApi(
       { socket, listen, tls: null, tokensFile, dashboardFiles },
-      { node: this.node, registry: this.#registry, config: {}, logger: null },
+      {
+        node: this.node,
+        registry: this.#registry,
+        config: {},
+        logger: null,
+        charts: { samples: () => this.history },
+      },
     );
   }
 }

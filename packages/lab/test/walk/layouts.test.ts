@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { beforeAll, expect, it } from 'vitest';
-import { Arrivals, plan, Traffic } from '../../src/index.ts';
+import { plan } from '../../src/index.ts';
 import { stepsOf } from './readme.ts';
-import { OWN_RULES, Site, sharedRoots } from './site.ts';
+import { health, OWN_RULES, Site, sharedRoots, startTraffic } from './site.ts';
 
 const roots = sharedRoots();
 const [install, init] = stepsOf('README.md');
@@ -31,22 +31,6 @@ async function join(site, name, through, flags = '') {
   });
 }
 
-/** @returns Checks the long sessions, and at the end those that have kept opening. */
-async function startTraffic({ topology }) {
-  const hosts = { a: topology.hostA, b: topology.hostB };
-  const traffic = await Traffic.open(hosts, { sessions: 50 });
-  const arrivals = await Arrivals.start(hosts, { perSecond: 5 });
-  return {
-    async expectAlive() {
-      await traffic.mark();
-      expect(await traffic.settle()).toMatchObject({ survived: 50, faults: {}, silent: 0 });
-    },
-    expectNoneLost: async () => expect((await arrivals.settle()).dead).toEqual([]),
-  };
-}
-
-const health = (machine) =>
-  expect.poll(async () => (await machine.status()).health, { interval: 500, timeout: 60_000 });
 const withProblem = (fields) => ({
   problems: expect.arrayContaining([expect.objectContaining(fields)]),
 });

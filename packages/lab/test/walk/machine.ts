@@ -63,6 +63,10 @@ export class Machine {
     return machine;
   }
 
+  get pid(): string {
+    return this.#init;
+  }
+
   /** Runs a script as root, and answers its question with yes. @returns its standard output */
   run(script: string): Promise<string> {
     return run('nsenter', ['--all', '--target', this.#init, ...login(script)], {

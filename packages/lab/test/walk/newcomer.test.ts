@@ -107,12 +107,13 @@ async function expectDifference(machine: Machine): Promise<void> {
 it('the manual setup gives a cluster too; under the unit, the mode sync, the priority and reload work', async () => {
   const [install, ...steps] = stepsOf('docs/reference/manual-setup.md');
   const site = await installed(install!);
+  const toTokens = steps.pop()!;
   for (const step of steps) await site.take(step);
+  await site.on('fw1').run('for id in fw1 fw2 fw3; do scp pki/ca.key "root@$id:/root/"; done');
   for (const machine of site.machines.values()) {
-    await machine.run(`echo 'replication: { default: sync }' >>${CONFIG}
-      systemctl restart raftwalld
-      raftwall status --wait-ready 60`);
+    await machine.run(`echo 'replication: { default: sync }' >>${CONFIG}\n${toTokens.script}`);
   }
+  expect(await site.on('fw2').run('raftwall token create')).toMatch(/^rw1\./m);
   const traffic = await openSessions(site);
   const holder = await site.activeHolder();
   expect(await site.on(holder).run('nft list table inet raftwall')).toContain('chain hold');

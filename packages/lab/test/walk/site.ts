@@ -1,5 +1,5 @@
-import { afterAll, beforeAll, onTestFinished } from 'vitest';
-import { NamespaceSet, plan, Topology, waitFor } from '../../src/index.ts';
+import { afterAll, beforeAll, expect, onTestFinished } from 'vitest';
+import { Arrivals, NamespaceSet, plan, Topology, Traffic, waitFor } from '../../src/index.ts';
 import { DebianRoots } from './debian-roots.ts';
 import type { Machine } from './machine.ts';
 import type { Step } from './readme.ts';
@@ -94,3 +94,20 @@ export class Site {
     });
   }
 }
+
+/** @returns Checks the long sessions, and at the end those that have kept opening. */
+export async function startTraffic({ topology }) {
+  const hosts = { a: topology.hostA, b: topology.hostB };
+  const traffic = await Traffic.open(hosts, { sessions: 50 });
+  const arrivals = await Arrivals.start(hosts, { perSecond: 5 });
+  return {
+    async expectAlive() {
+      await traffic.mark();
+      expect(await traffic.settle()).toMatchObject({ survived: 50, faults: {}, silent: 0 });
+    },
+    expectNoneLost: async () => expect((await arrivals.settle()).dead).toEqual([]),
+  };
+}
+
+export const health = (machine) =>
+  expect.poll(async () => (await machine.status()).health, { interval: 500, timeout: 60_000 });

@@ -1,4 +1,3 @@
-import { RaftError } from 'raft-ts';
 import { RefusalError } from '../errors.ts';
 import { quorumText } from '../health/assessment.ts';
 import { failoversOf } from '../health/failover-history.ts';
@@ -17,6 +16,7 @@ import type {
   FlowQuery,
   FlowView,
   NodeEvent,
+  SetVerification,
   SurveyReport,
   VerifyReport,
 } from '../views/admin-port.ts';
@@ -30,11 +30,17 @@ import { Explainer } from './explainer.ts';
 import { FlowListing } from './flow-listing.ts';
 import { MemberChanges } from './member-changes.ts';
 import { Owners } from './owners.ts';
-import { requireQuorum } from './quorum.ts';
-import { type Comparison, type HealthSources, StatusBoard } from './status-board.ts';
+import { requireQuorum, throughLog } from './quorum.ts';
+import { type HealthSources, StatusBoard } from './status-board.ts';
 import { Switchover, type SwitchoverOptions } from './switchover.ts';
 
 export type AdminOptions = SwitchoverOptions;
+
+interface AdminSources extends HealthSources {
+  /** Stores whether the node is to start drained. */
+  keepDrained?(isDrained: boolean): Promise<void>;
+  verifySets?(members: readonly string[]): Promise<readonly SetVerification[]>;
+}
 
 /** Between two questions for what is committed. */
 const readRetryMs = 50;
@@ -49,7 +55,7 @@ export class Admin implements AdminPort {
   readonly #listing: FlowListing;
   readonly #switchover: Switchover;
   readonly #drill: Drill;
-  readonly #comparison: Comparison | undefined;
+  readonly #sources: AdminSources | undefined;
   readonly #explainer: Explainer;
   readonly #memberChanges: MemberChanges;
 
@@ -58,25 +64,33 @@ export class Admin implements AdminPort {
     node: AdministeredNode,
     probe: FlowProbe = noProbe,
     nextTurn?: () => Promise<void>,
-    sources?: HealthSources,
+    sources?: AdminSources,
   ) {
     this.board = new StatusBoard(options.vrrpMode, node, sources);
     this.#options = options;
     this.#node = node;
     this.#explainer = new Explainer(node, () => this.status());
-    this.#comparison = sources?.comparison;
+    this.#sources = sources;
     this.#listing = new FlowListing(node, nextTurn);
     this.#switchover = new Switchover(options, node);
     this.#memberChanges = new MemberChanges(options, node);
-    this.#drill = new Drill(node.options, {
-      clock: node.dependencies.clock,
-      probe,
-      status: () => this.status(),
-      // It measures the move, so that it waits itself for a target that is not ready.
-      requireLasting: (target, group) =>
-        this.#switchover.requireLasting(target, group, this.status()),
-      transfer: (target, group) => throughLog(this.#switchover.run(target, group, 0)),
-    });
+    this.#drill = new Drill(
+      {
+        node: node.options.node,
+        get groups() {
+          return node.options.groups;
+        },
+      },
+      {
+        clock: node.dependencies.clock,
+        probe,
+        status: () => this.status(),
+        // It measures the move, so that it waits itself for a target that is not ready.
+        requireLasting: (target, group) =>
+          this.#switchover.requireLasting(target, group, this.status()),
+        transfer: (target, group) => throughLog(this.#switchover.run(target, group, 0)),
+      },
+    );
   }
 
   status(): NodeStatus {
@@ -150,11 +164,13 @@ export class Admin implements AdminPort {
     return this.#drill.run(request);
   }
 
-  drain(): Promise<void> {
-    return this.#node.drain();
+  async drain(isPersistent = false): Promise<void> {
+    await this.#node.drain();
+    if (isPersistent) await this.#sources?.keepDrained?.(true);
   }
 
   async undrain(): Promise<void> {
+    await this.#sources?.keepDrained?.(false);
     this.#node.undrain();
   }
 
@@ -178,7 +194,12 @@ export class Admin implements AdminPort {
       const known = routed ? { ...it, traffic } : it;
       return it.answered || !connectionError ? known : { ...known, connectionError };
     });
-    return { ...report, nodes, coverage };
+    const answered = nodes.flatMap((it) => (it.answered ? it.node : []));
+    const sets = (await this.#sources?.verifySets?.(answered)) ?? [];
+    const equal =
+      report.equal &&
+      sets.every((it) => it.error === null && it.missing + it.extra + it.different === 0);
+    return { ...report, equal, nodes, coverage, ...(sets.length > 0 && { sets }) };
   }
 
   explain(query: FlowQuery): Promise<Explanation> {
@@ -188,7 +209,7 @@ export class Admin implements AdminPort {
   async survey(): Promise<SurveyReport> {
     await this.#requireQuorum();
     const report = await throughLog(this.#node.parts.survey.run());
-    await this.#comparison?.compareNow();
+    await this.#sources?.comparison?.compareNow();
     return report;
   }
 
@@ -240,13 +261,4 @@ export class Admin implements AdminPort {
 
 function unknowable(cause: string): string {
   return `cannot confirm that the data is current (${cause}); local reads still work`;
-}
-
-/** The log may lose its quorum at any time: whoever has asked for something hears that, and that it may have been done. */
-function throughLog<T>(asked: Promise<T>): Promise<T> {
-  return asked.catch((cause) => {
-    if (!(cause instanceof RaftError)) throw cause;
-    const message = `the request was not committed in time (${cause.message}); it may still take effect`;
-    throw new RefusalError('no-quorum', message);
-  });
 }

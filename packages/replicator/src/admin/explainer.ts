@@ -93,7 +93,7 @@ export class Explainer {
         reason ?? shortfall(standbys, holders),
         difference,
       );
-      const steered = this.#node.parts.firewall?.context?.steering?.ownerOf(flow);
+      const steered = this.#node.parts.firewall?.context?.steering()?.ownerOf(flow);
       return isRouted ? { ...it, ...steered, path: pathOf(holders, seenBy) } : it;
     });
     return {

@@ -26,7 +26,7 @@ export function kernelSideOf(
     name: group.name,
     local: localStatus(group, mode),
   }));
-  const steering = parts.firewall?.context.steering ?? null;
+  const steering = parts.firewall?.context.steering() ?? null;
   const unready = groups.find(({ local }) => !local.ready);
   const reason = unready === undefined ? null : whyNot(unready, groups.length);
   return {
@@ -80,7 +80,7 @@ function localStatus(group: TrafficGroup, mode: VrrpStatus['mode'] | null): Loca
 }
 
 function syncStatus(firewall: Firewall | null): SyncStatus | null {
-  if (!firewall?.context.sync) return null;
+  if (!firewall?.context.rules.hasSync) return null;
   const { syncProtected, syncUnprotected } = firewall.context.counters;
   return { protected: syncProtected, unprotected: { ...syncUnprotected } };
 }

@@ -3,9 +3,11 @@ import { behindOf } from '../cluster/join-progress.ts';
 import { RefusalError } from '../errors.ts';
 import { partnerOf } from '../health/pair.ts';
 import { isWitness } from '../log/cluster-state.ts';
+import { CommandKind } from '../log/command.ts';
+import { isAgreed } from '../log/feature-level.ts';
 import type { MemberChange } from '../ports.ts';
 import { policyOf } from '../role/modes/policies.ts';
-import { pause } from '../until.ts';
+import { pause, until } from '../until.ts';
 import type { AdministeredNode } from './administered-node.ts';
 import { addressProblem, isSameEndpoint } from './member-address.ts';
 import { requireQuorum } from './quorum.ts';
@@ -17,6 +19,7 @@ const retryMs = 200;
 const leadershipTriesMax = 3;
 /** So near to the end of the log a learner is level before leadership has moved for it. */
 const nearEntries = 1_000;
+const leaveTopic = 'leave';
 
 /** Changes of who is a member. Only the leader makes them; where leadership carries nothing else, a node that is asked takes it. */
 export class MemberChanges {
@@ -26,6 +29,12 @@ export class MemberChanges {
   constructor(options: SwitchoverOptions, node: AdministeredNode) {
     this.#options = options;
     this.#node = node;
+    node.parts.questions.serve(leaveTopic, (body) =>
+      this.run({ kind: 'remove', id: Buffer.from(body).toString() }).then(
+        () => Buffer.alloc(0),
+        ({ message }: Error) => Buffer.from(message),
+      ),
+    );
   }
 
   /**
@@ -44,6 +53,7 @@ export class MemberChanges {
     }
     const change = asked.kind === 'add' ? asked : { kind: asked.kind, id: asked.id };
     this.#requirePossible(change);
+    if (change.kind === 'remove' && this.#mayAskLeader(change.id)) return this.#leave();
     const deadlineMs = clock.nowMs() + this.#options.transferTimeoutMs;
     for (;;) {
       const obstacle = await this.#try(change);
@@ -51,6 +61,43 @@ export class MemberChanges {
       if (clock.nowMs() >= deadlineMs) throw new RefusalError('member-change-failed', obstacle);
       await pause(clock, retryMs);
     }
+  }
+
+  #mayAskLeader(id: string): boolean {
+    const { options, parts, dependencies } = this.#node;
+    const { leader } = parts.consensus.status();
+    return (
+      id === options.node &&
+      leader !== null &&
+      leader !== id &&
+      isAgreed(dependencies.state, CommandKind.settings)
+    );
+  }
+
+  /** A removed member gets no answer any more, so only a refusal has one. */
+  async #leave(): Promise<void> {
+    const { options, parts, dependencies } = this.#node;
+    const leader = parts.consensus.status().leader!;
+    let refusal = '';
+    void parts.questions
+      .ask([leader], leaveTopic, Buffer.from(options.node))
+      .then(
+        (answers) => Buffer.from(answers.get(leader) ?? []).toString(),
+        () => '',
+      )
+      .then((it) => {
+        refusal = it;
+      });
+    const isRemoved = (): boolean =>
+      parts.consensus.status().members.every(({ id }) => id !== options.node);
+    await until(dependencies.clock, () => isRemoved() || refusal !== '', {
+      timeoutMs: this.#options.transferTimeoutMs,
+    });
+    if (isRemoved()) return;
+    throw new RefusalError(
+      'member-change-failed',
+      refusal || `${leader} has not confirmed the removal; check \`raftwall members\` there`,
+    );
   }
 
   async #removeWithoutQuorum(id: string, force: boolean, refusal: RefusalError): Promise<void> {

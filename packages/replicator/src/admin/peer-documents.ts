@@ -7,12 +7,13 @@ import { until } from '../until.ts';
 export interface PeerDocumentsDependencies {
   readonly consensus: Pick<Consensus, 'sendDirect' | 'onDirect'>;
   readonly clock: Clock;
-  /** This member's document of that name. */
-  readonly read: (name: string) => string | undefined;
 }
 
+/** This member's document of that name, if the reader has one. */
+type Reader = (name: string) => Promise<string> | string | undefined;
+
 const { documentRequest, document } = PeerMessageKind;
-const timeoutMs = 1_000;
+
 const documentBytesMax = 2 * 1024 * 1024;
 /** A message has its kind in this byte. Those with flows are frequent, and are not decoded again. */
 const kindAt = 3;
@@ -21,6 +22,7 @@ const kindAt = 3;
 export class PeerDocuments {
   readonly #node: string;
   readonly #dependencies: PeerDocumentsDependencies;
+  readonly #readers: Reader[] = [];
   /** By request; null until it is answered. */
   readonly #answers = new Map<string, string | null>();
 
@@ -32,9 +34,13 @@ export class PeerDocuments {
     });
   }
 
+  serve(reader: Reader): void {
+    this.#readers.push(reader);
+  }
+
   /** @returns null if the member lacks the document, or did not answer in time */
-  async fetch(member: string, name: string): Promise<string | null> {
-    if (member === this.#node) return this.#dependencies.read(name) ?? null;
+  async fetch(member: string, name: string, timeoutMs = 1_000): Promise<string | null> {
+    if (member === this.#node) return (await this.#read(name)) || null;
     const id = randomUUID();
     this.#answers.set(id, null);
     if (this.#send(member, documentRequest, id, name)) {
@@ -48,6 +54,14 @@ export class PeerDocuments {
     return answer || null;
   }
 
+  async #read(name: string): Promise<string> {
+    for (const reader of this.#readers) {
+      const text = reader(name);
+      if (text !== undefined) return await text;
+    }
+    return '';
+  }
+
   #receive(bytes: Uint8Array): void {
     try {
       const message = decodePeerMessage(bytes);
@@ -55,7 +69,7 @@ export class PeerDocuments {
       const { kind, node, id, operations } = message;
       const text = Buffer.from(operations).toString();
       if (kind === documentRequest)
-        this.#send(node, document, id, this.#dependencies.read(text) ?? '');
+        void this.#read(text).then((it) => this.#send(node, document, id, it));
       else if (this.#answers.has(id)) this.#answers.set(id, text);
     } catch (error) {
       if (!(error instanceof CommandFormatError)) throw error;

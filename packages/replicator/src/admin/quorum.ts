@@ -1,3 +1,4 @@
+import { RaftError } from 'raft-ts';
 import { RefusalError } from '../errors.ts';
 import { electionMs } from '../log/propose-request.ts';
 import { until } from '../until.ts';
@@ -13,4 +14,13 @@ export async function requireQuorum(node: AdministeredNode, refusal: string): Pr
   const hasQuorum = (): boolean => consensus.status().quorum;
   const isThere = await until(node.dependencies.clock, hasQuorum, { timeoutMs: electionMs });
   if (!isThere) throw new RefusalError('no-quorum', refusal);
+}
+
+/** The log may lose its quorum at any time: whoever has asked for something hears that, and that it may have been done. */
+export function throughLog<T>(asked: Promise<T>): Promise<T> {
+  return asked.catch((cause) => {
+    if (!(cause instanceof RaftError)) throw cause;
+    const message = `the request was not committed in time (${cause.message}); it may still take effect`;
+    throw new RefusalError('no-quorum', message);
+  });
 }

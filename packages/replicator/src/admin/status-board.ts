@@ -36,6 +36,7 @@ export interface Comparison {
 /** What the health depends on outside the replicator. */
 export interface HealthSources {
   readonly comparison?: Comparison;
+  sharedState?(): Pick<NodeStatus, 'settings' | 'sets'>;
   contactOf(member: string): PeerContact | null;
   linksOf?(member: string): readonly LinkStatus[];
   /** Those of this machine: keepalived, files and rules. */
@@ -125,6 +126,7 @@ export class StatusBoard {
         nowMs,
       ),
       verifying: parts.verification.progress,
+      ...this.#sources.sharedState?.(),
       ...kernelSide,
     };
     const connections = peers.flatMap(({ connection }) => connection?.problem ?? []);

@@ -9,7 +9,7 @@ export function trafficReportOf(firewall: Firewall): TrafficReport {
   const { forwards, packetsPerSecond } = firewall.meter;
   const flows = firewall.groups.reduce((sum, { parts }) => sum + parts.carried.tcpFlows, 0);
   const asymmetric = firewall.options.replication?.asymmetric ?? false;
-  const { steering } = firewall.context;
+  const steering = firewall.context.steering();
   const problems = steering
     ? steeringProblems(firewall.options.node, steering)
     : asymmetric

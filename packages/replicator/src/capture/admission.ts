@@ -52,7 +52,7 @@ export class Admission {
 
   /** Such a flow is admitted with its first reply, whatever the status and TCP state that others need. */
   isSync(flow: FlowFields): boolean {
-    return this.rules.of(flow).mode === 'sync' && this.#passesMarks(flow);
+    return this.rules.hasSync && this.rules.of(flow).mode === 'sync' && this.#passesMarks(flow);
   }
 
   /** Whether the flow's state, mark and mode pass the filter; a TCP flow whose state is not told does not if states are named. */

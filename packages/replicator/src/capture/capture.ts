@@ -25,7 +25,7 @@ import type { UnprotectedFlows } from './unprotected-flows.ts';
 
 export interface CaptureDependencies extends Omit<DestroysDependencies, 'window'> {
   readonly rules: ReplicationRules;
-  readonly sync: UnprotectedFlows | null;
+  readonly sync: UnprotectedFlows;
   /** Whether the kernel may have flows that capture has missed. */
   readonly hasGap: () => boolean;
   readonly kernel: NodeKernel;
@@ -330,7 +330,7 @@ export class Capture {
 
   #syncOf(flow: FlowFields): UnprotectedFlows | null {
     const { sync, domain } = this.#dependencies;
-    return sync !== null && this.admission.isSync(flow) && domain.isForwarded(flow) ? sync : null;
+    return this.admission.isSync(flow) && domain.isForwarded(flow) ? sync : null;
   }
 
   /**

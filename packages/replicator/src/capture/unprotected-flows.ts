@@ -13,6 +13,8 @@ export interface UnprotectedFlowsDependencies {
 
 const Note = { counted: 1, new: 2 } as const;
 const flowsRemembered = 1 << 17;
+/** The events and the resync of the flows from before a change of the rules come within this time. */
+const changeMs = 3_000;
 const logIntervalMs = 60_000;
 
 const causes: Readonly<Record<UnprotectedReason, string>> = {
@@ -29,7 +31,8 @@ const causes: Readonly<Record<UnprotectedReason, string>> = {
 export class UnprotectedFlows {
   readonly #dependencies: UnprotectedFlowsDependencies;
   readonly #expected: ExpectedReplies;
-  readonly #notes = new KeyMemory(flowsRemembered);
+  #notes: KeyMemory | null = null;
+  #countsFromMs = Number.NEGATIVE_INFINITY;
   readonly #probe = new FlowKeyProbe();
   readonly #nextLogAtMs = new Map<UnprotectedReason, number>();
 
@@ -44,8 +47,14 @@ export class UnprotectedFlows {
     this.#expected.stop();
   }
 
+  /** Flows that were opened in another mode have broken no promise. */
+  onRulesChanged(): void {
+    this.#countsFromMs = this.#dependencies.clock.nowMs() + changeMs;
+  }
+
   /** The flow has a reply that the data path has not held so far. */
   onReplied(flow: FlowFields): void {
+    if (this.#dependencies.clock.nowMs() < this.#countsFromMs) return;
     // Every SYN-ACK is queued. Other replies are queued only until one has passed, so a queued one proves that none has.
     if (flow.protocol === Protocol.tcp) this.count(flow, 'not-held');
     else this.#expected.add(this.#probe.set(flow).text(), flow);
@@ -59,12 +68,13 @@ export class UnprotectedFlows {
   onNew(flow: FlowFields): void {
     const probe = this.#probe.set(flow);
     if (!this.#expected.isEmpty) this.#expected.giveUp(probe.text());
-    if (this.#notes.recall(probe) === Note.counted) this.#notes.remember(probe, Note.new);
+    if (this.#notes?.recall(probe) === Note.counted) this.#notes.remember(probe, Note.new);
   }
 
   count(flow: FlowFields, reason: UnprotectedReason): void {
     const { clock, logger, counters } = this.#dependencies;
     const probe = this.#probe.set(flow);
+    this.#notes ??= new KeyMemory(flowsRemembered);
     // Several replies, events and a dump may show one flow. Only an active node learns that a tuple is used again.
     const mayBeNew = reason === 'no-quorum' || reason === 'not-active';
     if (!mayBeNew && this.#notes.recall(probe) === Note.counted) return;

@@ -21,7 +21,7 @@ export interface DepartureDependencies extends NodeContext {
   readonly preparation: Pick<Preparation, 'run'>;
   /** null without a routing daemon. */
   readonly routes: RouteAnnouncer | null;
-  readonly steering: Steering | null;
+  readonly steering: () => Steering | null;
   readonly hook: FailoverHook | null;
   /** Whether a standby's kernel has changes that the log lacks. */
   readonly hasUnreported: () => boolean;
@@ -77,13 +77,13 @@ export class Departure {
     const undrains = this.#undrains;
     if (this.#isSuccessorComing) await this.#until(() => !this.#isSuccessorComing, leaveMs);
     const active = (): MovingGroup | undefined => groups.find(({ isActive }) => isActive);
-    const carries = active() !== undefined || routes?.attractsTraffic || steering?.isOwner;
+    const carries = active() !== undefined || routes?.attractsTraffic || steering()?.isOwner;
     if (carries && !(consensus.status().quorum && this.#hasSuccessor())) {
       throw new RefusalError('not-ready', 'no other member in contact is ready to take over');
     }
     this.#begin();
     if (this.#isRouted && undrains === this.#undrains) await this.#withdraw('drain');
-    if (steering?.isOwner && undrains === this.#undrains) {
+    if (steering()?.isOwner && undrains === this.#undrains) {
       this.undrain();
       throw new RefusalError('transfer-failed', 'no other firewall has taken the buckets in time');
     }
@@ -109,16 +109,23 @@ export class Departure {
     await routes?.settle();
   }
 
+  /** Continues the drain of an earlier run. Call it before the node starts. */
+  startDrained(): void {
+    this.#dispatch('drain');
+    this.#dependencies.steering()?.withdraw('drain');
+    this.#dependencies.routes?.startDrained();
+  }
+
   undrain(): void {
     this.#undrains += 1;
     this.#dispatch('undrain');
     this.#dependencies.routes?.undrain();
-    this.#dependencies.steering?.undrain();
+    this.#dependencies.steering()?.undrain();
   }
 
   get #isRouted(): boolean {
     const { routes, steering, hook } = this.#dependencies;
-    return (routes ?? steering ?? hook) !== null;
+    return (routes ?? steering() ?? hook) !== null;
   }
 
   /** Until another failover manager has moved the traffic, this node forwards it as a standby. */
@@ -138,8 +145,8 @@ export class Departure {
   async #giveBuckets(reason: 'drain' | 'exit'): Promise<void> {
     const { steering, clock, hasUnreported } = this.#dependencies;
     const { leaveMs, settleMs } = this.#options;
-    steering?.withdraw(reason);
-    if (!steering?.isOwner || !(await this.#until(() => !steering.isOwner, leaveMs))) return;
+    steering()?.withdraw(reason);
+    if (!steering()?.isOwner || !(await this.#until(() => !steering()?.isOwner, leaveMs))) return;
     // A firewall that is cut off from the log gets the map with the next hello.
     await pause(clock, 2 * probeMs);
     await this.#until(() => !hasUnreported(), settleMs);

@@ -9,7 +9,7 @@ export interface FailoverHookDependencies extends NodeContext {
   readonly manager: FailoverManager;
   readonly addresses: AddressSource;
   readonly questions: Questions;
-  readonly virtualAddresses: readonly string[];
+  readonly virtualAddresses: () => readonly string[];
   readonly group: { readonly name: string; readonly isReady: boolean };
 }
 
@@ -42,7 +42,8 @@ export class FailoverHook {
 
   /** Null if no VIP is configured, as with a cloud's route table. */
   get hasVips(): boolean | null {
-    const { virtualAddresses: vips, addresses } = this.#dependencies;
+    const { virtualAddresses, addresses } = this.#dependencies;
+    const vips = virtualAddresses();
     return vips.length === 0 ? null : addresses.current().some((it) => vips.includes(it));
   }
 

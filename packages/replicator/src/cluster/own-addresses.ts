@@ -4,7 +4,7 @@ import type { AddressSource, Clock } from '../ports.ts';
 
 export interface OwnAddressesOptions {
   readonly node: string;
-  readonly virtualAddresses: readonly string[];
+  readonly virtualAddresses: () => readonly string[];
 }
 
 export interface OwnAddressesDependencies {
@@ -81,7 +81,7 @@ export class OwnAddresses {
   }
 
   #read(): readonly string[] {
-    const virtual = new Set(this.#options.virtualAddresses);
+    const virtual = new Set(this.#options.virtualAddresses());
     const all = new Set(this.#dependencies.addresses.current());
     return [...all].filter((address) => !virtual.has(address)).sort();
   }

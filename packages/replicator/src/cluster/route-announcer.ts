@@ -78,6 +78,10 @@ export class RouteAnnouncer {
     return this.settle();
   }
 
+  startDrained(): void {
+    this.#withdrawnFor = 'drain';
+  }
+
   undrain(): void {
     if (this.#withdrawnFor === 'drain') this.#withdrawnFor = null;
     this.check();

@@ -37,7 +37,7 @@ const neverForwarded = [
  * source and its reply source; its other two addresses differ from those only by NAT.
  */
 export class Domain {
-  readonly #options: DomainOptions;
+  #options: DomainOptions;
   readonly #isInGroup: (flow: FlowFields) => boolean;
   readonly #protocols = new Uint8Array(256);
   #ignored = new PrefixSet();
@@ -61,6 +61,14 @@ export class Domain {
     this.#isInGroup = isInGroup;
     this.setFilter(options);
     this.setMemberAddresses([]);
+  }
+
+  /** Takes another filter and other VIPs. */
+  reconfigure(options: DomainOptions): void {
+    const roles = this.#roles!;
+    [this.#options, this.#roles] = [options, null];
+    this.setFilter(options);
+    this.setAddressRoles(roles);
   }
 
   /** Flows that no longer pass are left alone in every kernel. */

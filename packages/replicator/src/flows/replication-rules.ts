@@ -8,11 +8,22 @@ type FlowTest = (flow: FlowFields) => boolean;
 
 /** Decides a flow's replication mode. The first rule that matches wins. */
 export class ReplicationRules {
-  readonly #default: Replication;
-  readonly #rules: readonly (Replication & { readonly matches: FlowTest })[];
+  /** Whether a flow can be in mode `sync`. */
+  hasSync = false;
+  /** Whether a flow can be left out, or left for later. */
+  skipsFlows = false;
+  #default!: Replication;
+  #rules: readonly (Replication & { readonly matches: FlowTest })[] = [];
 
   /** @throws {AddressFormatError} If a prefix is invalid. */
   constructor(options: ReplicationOptions) {
+    this.replace(options);
+  }
+
+  replace(options: ReplicationOptions): void {
+    const modes = [options.default, ...options.rules.map(({ mode }) => mode)];
+    this.hasSync = modes.includes('sync');
+    this.skipsFlows = modes.includes('none') || modes.includes('delayed');
     this.#default = { mode: options.default, afterMs: options.afterMs };
     this.#rules = options.rules.map((rule) => ({ ...rule, matches: compile(rule.match) }));
   }

@@ -16,14 +16,14 @@ export const differenceKinds = {
     title: 'A set has different elements on the firewalls',
     cause:
       'Rules depend on the set, and its elements are not replicated. After a failover these rules match other packets.',
-    remedy: `Fill the set on all firewalls. ${accept}`,
+    remedy: `Add the set to \`sets\` with \`raftwall config apply\`, or fill it on all firewalls. ${accept}`,
     risksSessions: true,
   },
   'blocklists-differ': {
     severity: 'warning',
     title: 'A standby lacks elements of a blocklist',
     cause: 'Rules drop the packets that match the set. After a failover these packets pass.',
-    remedy: `Fill the set on all firewalls. ${accept}`,
+    remedy: `Add the set to \`sets\` with \`raftwall config apply\`, or fill it on all firewalls. ${accept}`,
   },
   'vips-differ': {
     severity: 'error',

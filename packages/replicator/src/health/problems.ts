@@ -3,6 +3,7 @@ import { differenceKinds } from './difference-kinds.ts';
 import { harmKinds } from './harm-kinds.ts';
 import { hostKinds } from './host-kinds.ts';
 import type { ProblemKind } from './problem-kind.ts';
+import { sharedStateKinds } from './shared-state-kinds.ts';
 import { steeringKinds } from './steering-kinds.ts';
 
 const rejoin =
@@ -103,7 +104,7 @@ const members = {
     cause:
       'In the VRRP mode follow, either firewall takes over the sessions of the other. While one is down, nothing is committed: the table is not saved to disk, and members and tokens cannot change.',
     remedy:
-      'None is needed in the mode follow. A witness keeps the log going while a firewall is down, so that the sessions of the other also survive its reboot. It also decides a split brain.',
+      'None is needed in the mode follow. A witness keeps the log going while a firewall is down, so that the sessions of the other also survive its reboot. It also decides between two MASTERs.',
     isAdvice: true,
   },
 } as const satisfies Record<string, ProblemKind>;
@@ -391,6 +392,7 @@ export type HealthCode = keyof (typeof members &
   typeof flows &
   typeof files &
   typeof steeringKinds &
+  typeof sharedStateKinds &
   typeof harmKinds &
   typeof hostKinds);
 
@@ -401,6 +403,7 @@ export const problemKinds: Readonly<Record<HealthCode, ProblemKind>> = {
   ...flows,
   ...files,
   ...steeringKinds,
+  ...sharedStateKinds,
   ...harmKinds,
   ...hostKinds,
 };

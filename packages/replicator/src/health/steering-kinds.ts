@@ -36,6 +36,6 @@ export const steeringKinds = {
     cause:
       'Steering begins when every reachable firewall has the section and is ready, and all members run release 0.3.0 or later. Until then, new connections fail on asymmetric paths.',
     remedy:
-      'Add the section steering and run `systemctl restart raftwalld` on every firewall, one at a time.',
+      'Apply the section steering with `raftwall config apply`. Or add it to the file and run `systemctl restart raftwalld` on every firewall, one at a time.',
   },
 } as const satisfies Record<string, ProblemKind>;

@@ -26,6 +26,9 @@ export const checkpointerDefaults: CheckpointerOptions = {
   intervalMsMax: 30_000,
 };
 
+/** Each round writes all elements of the sets, so large sets space the rounds out. */
+const metaBytesPerMs = 8;
+
 export interface CheckpointerDependencies {
   readonly store: CheckpointStore;
   readonly clock: Clock;
@@ -50,6 +53,7 @@ export class Checkpointer {
   #source: CheckpointSource | null = null;
   #writtenIndex: number;
   #writtenBytes = 0;
+  #metaBytes = 0;
   #writtenAtMs = Number.NEGATIVE_INFINITY;
   #cancel: (() => void) | null = null;
   #round: Promise<void> = Promise.resolve();
@@ -130,7 +134,10 @@ export class Checkpointer {
 
   get #isDue(): boolean {
     const sinceMs = this.#dependencies.clock.nowMs() - this.#writtenAtMs;
-    return this.#hasLogGrown || sinceMs >= this.#options.intervalMsMax;
+    return (
+      this.#hasLogGrown ||
+      sinceMs >= Math.max(this.#options.intervalMsMax, this.#metaBytes / metaBytesPerMs)
+    );
   }
 
   /** By all that it may, since the last round began. */
@@ -150,6 +157,7 @@ export class Checkpointer {
     const { index } = position;
     if (index === this.#writtenIndex) return;
     this.#writtenBytes = this.#source.appliedBytes();
+    this.#metaBytes = position.meta.length;
     this.#writtenAtMs = this.#dependencies.clock.nowMs();
     try {
       await store.write(position, () => this.#mayPause);

@@ -1,5 +1,11 @@
+import type { SetBatch } from '../sets/set-table.ts';
 import { CommandKind } from './command-kind.ts';
 import type { FieldReader } from './field-reader.ts';
+import {
+  readSettingsRevision,
+  type SettingsRevision,
+  settingsFieldsOf,
+} from './settings-history.ts';
 import { readSteeringMap, type SteeringMap, steeringFieldsOf } from './steering-map.ts';
 import type { TokenRecord } from './token-table.ts';
 
@@ -75,7 +81,9 @@ export type ClusterCommand =
   | QuestionCommand
   | AnswerCommand
   | TokenCommand
-  | SteeringCommand;
+  | SteeringCommand
+  | { readonly kind: typeof CommandKind.settings; readonly settings: SettingsRevision }
+  | { readonly kind: typeof CommandKind.sets; readonly batch: SetBatch };
 
 /** The fields of the command's array, behind version and kind. */
 export function clusterFieldsOf(command: ClusterCommand): readonly unknown[] {
@@ -99,6 +107,12 @@ export function clusterFieldsOf(command: ClusterCommand): readonly unknown[] {
       return [command.request, command.node, command.body];
     case CommandKind.steering:
       return steeringFieldsOf(command.map);
+    case CommandKind.settings:
+      return settingsFieldsOf(command.settings);
+    case CommandKind.sets: {
+      const { node, run, sequence, atMs, wallMs, declared, set, rows } = command.batch;
+      return [node, run, sequence, atMs, wallMs, declared, set, rows];
+    }
     case CommandKind.token: {
       const { type, name, version, details } = command.record;
       return [type, name, version, details];
@@ -159,9 +173,26 @@ export function clusterCommandOf(kind: number, read: FieldReader): ClusterComman
       };
     case CommandKind.steering:
       return { kind, map: readSteeringMap(read) };
+    case CommandKind.settings:
+      return { kind, settings: readSettingsRevision(read) };
+    case CommandKind.sets:
+      return { kind, batch: readSetBatch(read) };
     default:
       return null;
   }
+}
+
+function readSetBatch(read: FieldReader): SetBatch {
+  return {
+    node: read.text('node'),
+    run: read.text('run'),
+    sequence: read.integer('sequence'),
+    atMs: read.integer('atMs'),
+    wallMs: read.integer('wallMs'),
+    declared: read.texts('declared'),
+    set: read.text('set'),
+    rows: read.bytes('rows'),
+  };
 }
 
 /** Names and values by turns. */

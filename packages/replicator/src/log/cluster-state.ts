@@ -3,6 +3,7 @@ import { Packr, Unpackr } from 'msgpackr';
 import { type ClusterConfig, decodeConfig, encodeConfig } from 'raft-ts';
 import { ClusterStateFormatError } from '../errors.ts';
 import type { Outcome, RefusedReason } from '../ports.ts';
+import { SetTable } from '../sets/set-table.ts';
 import { ActivationLog } from './activation-log.ts';
 import type {
   ActivateCommand,
@@ -15,6 +16,7 @@ import type {
   ReleaseCommand,
 } from './command.ts';
 import { FieldReader } from './field-reader.ts';
+import { type SettingsRevision, settingsRevisionsKept } from './settings-history.ts';
 import { noSteering, readSteeringMap, type SteeringMap, steeringFieldsOf } from './steering-map.ts';
 import { type TokenRecord, TokenTable } from './token-table.ts';
 
@@ -100,6 +102,9 @@ export class ClusterState {
   readonly expectations = new ExpectationTable();
   readonly activations = new ActivationLog();
   readonly tokens = new TokenTable();
+  sets = new SetTable();
+  /** The newest last. */
+  settings: readonly SettingsRevision[] = [];
   readonly #groups = new Map<string, GroupState>();
   readonly #members = new Map<string, MemberState>();
   #flowsMax = flowsMaxDefault;
@@ -262,6 +267,12 @@ export class ClusterState {
     return accepted;
   }
 
+  reviseSettings(next: SettingsRevision): Outcome {
+    if (next.revision !== (this.settings.at(-1)?.revision ?? 0) + 1) return refused('epoch-moved');
+    this.settings = [...this.settings, next].slice(-settingsRevisionsKept);
+    return accepted;
+  }
+
   /** It never falls again. */
   raiseFeatureLevel({ level }: FeatureCommand): Outcome {
     if (level <= this.#featureLevel) return duplicate;
@@ -320,6 +331,8 @@ export class ClusterState {
     this.#generation = other.#generation;
     this.#config = other.#config;
     this.#steering = other.#steering;
+    this.settings = other.settings;
+    this.sets = other.sets;
     this.expectations.clear();
     this.expectations.apply(other.expectations.encode());
     this.activations.replaceWith(other.activations.decided);
@@ -349,7 +362,12 @@ export class ClusterState {
       m.floating,
     ]);
     const tokens = this.tokens.all();
-    const hasSteering = this.#steering.revision > 0;
+    const optional = [
+      tokens.length > 0 ? tokens : null,
+      this.#steering.revision > 0 ? steeringFieldsOf(this.#steering) : null,
+      this.settings.length > 0 ? this.settings : null,
+      this.sets.writers.size > 0 ? this.sets.pack() : null,
+    ];
     const hasExpectations = this.expectations.size > 0;
     return new Packr({ useRecords: false }).pack([
       hasExpectations ? stateVersionExpectations : stateVersion,
@@ -361,8 +379,7 @@ export class ClusterState {
       // Older programs read none of these, nor are there any where the level is not 0.
       ...(hasExpectations || this.#featureLevel > 0 ? [this.expectations.encode()] : []),
       ...(this.#featureLevel > 0 ? [this.#featureLevel, this.activations.encode()] : []),
-      ...(tokens.length > 0 || hasSteering ? [tokens] : []),
-      ...(hasSteering ? [steeringFieldsOf(this.#steering)] : []),
+      ...optional.slice(0, optional.findLastIndex((it) => it !== null) + 1),
     ]);
   }
 
@@ -372,7 +389,7 @@ export class ClusterState {
     try {
       const content = new Unpackr({ useRecords: false }).unpack(bytes);
       const [version, groups, members, flowsMax, generation = 0, config = null] = content;
-      const [expectations, featureLevel = 0, activations = [], tokens = [], steering] =
+      const [expectations, featureLevel = 0, activations = [], tokens, steering, settings, sets] =
         content.slice(6);
       if (version !== stateVersion && version !== stateVersionExpectations) {
         throw new ClusterStateFormatError(
@@ -384,7 +401,9 @@ export class ClusterState {
       state.#generation = generation;
       state.#config = config && decodeConfig(config);
       state.activations.decode(activations);
-      state.tokens.replaceWith(tokens);
+      state.tokens.replaceWith(tokens ?? []);
+      state.settings = settings ?? [];
+      state.sets = new SetTable(sets);
       if (steering) state.#steering = readSteeringMap(new FieldReader([version, ...steering]));
       if (expectations !== undefined) state.expectations.apply(expectations);
       for (const [

@@ -25,4 +25,6 @@ export const CommandKind = {
   answer: 23,
   token: 24,
   steering: 25,
+  settings: 26,
+  sets: 27,
 } as const;

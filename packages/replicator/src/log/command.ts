@@ -199,6 +199,8 @@ function fieldsOf(command: Command): readonly unknown[] {
     case CommandKind.answer:
     case CommandKind.token:
     case CommandKind.steering:
+    case CommandKind.settings:
+    case CommandKind.sets:
       return clusterFieldsOf(command);
     default:
       return verificationFieldsOf(command);

@@ -1,5 +1,5 @@
 import { NotLeaderError, ProposalDroppedError } from 'raft-ts';
-import type { Clock, Consensus } from '../ports.ts';
+import type { Clock, Consensus, Outcome } from '../ports.ts';
 import { pause } from '../until.ts';
 import { type Command, encodeCommand } from './command.ts';
 
@@ -16,11 +16,10 @@ const retryMs = 50;
 export async function proposeRequest(
   command: Command,
   { consensus, clock }: { readonly consensus: Consensus; readonly clock: Clock },
-): Promise<void> {
+): Promise<Outcome> {
   for (const deadlineMs = clock.nowMs() + electionMs; ; await pause(clock, retryMs)) {
     try {
-      await consensus.propose(encodeCommand(command));
-      return;
+      return await consensus.propose(encodeCommand(command));
     } catch (error) {
       const isRefused = error instanceof NotLeaderError || error instanceof ProposalDroppedError;
       if (!isRefused || clock.nowMs() >= deadlineMs) throw error;

@@ -25,6 +25,7 @@ import {
 import { CommandFormatError, EntryUnreadableError } from '../errors.ts';
 import { countBy, type ReplicatorCounters } from '../metrics.ts';
 import type { Outcome } from '../ports.ts';
+import type { SetBatch } from '../sets/set-table.ts';
 import { accepted, ClusterState, type GroupState, refused } from './cluster-state.ts';
 import {
   type ActivateCommand,
@@ -64,6 +65,7 @@ export interface AppliedListener {
   onSurveyed(command: SurveyedCommand): void;
   onProgress(command: ProgressCommand): void;
   onSteering?(): void;
+  onSets?(batch: SetBatch, index: number, members: readonly string[]): void;
   onQuestion?(command: QuestionCommand | AnswerCommand, index: number): void;
   /** A row was created, replaced (another life of the tuple) or changed, by a batch of that node. */
   onFlowChanged(
@@ -267,6 +269,10 @@ export class ReplicatedStateMachine implements StateMachine<Outcome> {
         listener.onSteering?.();
         return outcome;
       }
+      case CommandKind.settings:
+        return state.reviseSettings(command.settings);
+      case CommandKind.sets:
+        return this.#applySets(command.batch, index);
       case CommandKind.token:
         return state.noteToken(command.record);
       case CommandKind.progress:
@@ -277,6 +283,14 @@ export class ReplicatedStateMachine implements StateMachine<Outcome> {
         listener.onQuestion?.(command, index);
         return accepted;
     }
+  }
+
+  #applySets(batch: SetBatch, index: number): Outcome {
+    const { state, listener } = this.#dependencies;
+    const members = state.members().map(({ id }) => id);
+    state.sets.apply(batch, index, members);
+    listener.onSets?.(batch, index, members);
+    return accepted;
   }
 
   #applyBatch(command: BatchCommand, index: number): Outcome {

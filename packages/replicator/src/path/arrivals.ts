@@ -73,63 +73,69 @@ export class Arrivals {
   }
 
   holdReplies(queue: ArrivalQueue): void {
-    const { ports, feed, deadlineMs } = this.#context;
+    const { ports, feed } = this.#context;
     const gate = new PacketGate(queue, ports.clock, (late) => {
       feed.counts.asymmetricLate += late.length;
       feed.check(ports.clock.nowMs());
     });
     this.#gates.push(gate);
-    gate.listen(Math.max(deadlineMs, handshakeMs), (added) => {
-      const nowMs = ports.clock.nowMs();
-      gate.drop(added.filter(({ name }) => (this.#blockedUntilMs.get(name) ?? nowMs) > nowMs));
-      // A UDP packet may begin a flow.
-      gate.limit(
-        added.filter(({ key }) => key.protocol === Protocol.udp),
-        deadlineMs,
-      );
-      const [claims, copies]: [Choice[], Choice[]] = [[], []];
-      const decide: Decide = (held, seen, isComplete, answers) => {
-        const local = seen.find(({ node }) => node === this.#context.options.node)?.flow;
-        const chosen = choose(
-          held.key,
-          seen,
-          isComplete,
-          answers < this.#context.settings.firewalls,
+    gate.listen(
+      () => Math.max(this.#context.deadlineMs, handshakeMs),
+      (added) => {
+        const nowMs = ports.clock.nowMs();
+        gate.drop(added.filter(({ name }) => (this.#blockedUntilMs.get(name) ?? nowMs) > nowMs));
+        // A UDP packet may begin a flow.
+        gate.limit(
+          added.filter(({ key }) => key.protocol === Protocol.udp),
+          this.#context.deadlineMs,
         );
-        if (chosen === undefined && !isComplete) return false;
-        if (chosen === undefined) gate.release([held]);
-        else if (isReplied(chosen.flow) || sameKey(chosen.flow, held.key)) {
-          if (local === undefined) copies.push({ ...chosen, held });
-          else gate.release([held]);
-        } else if (hasLiveRival(chosen, local)) this.#block(gate, held);
-        else claims.push({ ...chosen, held });
-        return true;
-      };
-      this.#ask(added, decide, () => {
-        this.#claim(gate, claims.splice(0));
-        this.#copy(gate, copies.splice(0), timeoutSeconds);
-      });
-    });
+        const [claims, copies]: [Choice[], Choice[]] = [[], []];
+        const decide: Decide = (held, seen, isComplete, answers) => {
+          const local = seen.find(({ node }) => node === this.#context.options.node)?.flow;
+          const chosen = choose(
+            held.key,
+            seen,
+            isComplete,
+            answers < this.#context.settings.firewalls,
+          );
+          if (chosen === undefined && !isComplete) return false;
+          if (chosen === undefined) gate.release([held]);
+          else if (isReplied(chosen.flow) || sameKey(chosen.flow, held.key)) {
+            if (local === undefined) copies.push({ ...chosen, held });
+            else gate.release([held]);
+          } else if (hasLiveRival(chosen, local)) this.#block(gate, held);
+          else claims.push({ ...chosen, held });
+          return true;
+        };
+        this.#ask(added, decide, () => {
+          this.#claim(gate, claims.splice(0));
+          this.#copy(gate, copies.splice(0), timeoutSeconds);
+        });
+      },
+    );
   }
 
   /** An RST or an ICMP error for an unreplied flow gets a copy of it for one second. No other kernel changes. */
   holdRefusals(queue: ReplyQueue): void {
-    const { ports, options, deadlineMs } = this.#context;
+    const { ports, options } = this.#context;
     const gate = new PacketGate(queue, ports.clock, () => {});
     this.#gates.push(gate);
-    gate.listen(deadlineMs, (added) => {
-      const copies: Choice[] = [];
-      const decide: Decide = (held, seen, isComplete) => {
-        const isLocal = seen.some(({ node }) => node === options.node);
-        if (!isLocal && !isComplete) return false;
-        // Two firewalls may have given out the same NAT port.
-        const isSure = seen.every(({ flow }) => !isReplied(flow) && sameKey(flow, seen[0]!.flow));
-        if (isLocal || seen.length === 0 || !isSure) gate.release([held]);
-        else copies.push({ ...seen[0]!, held });
-        return true;
-      };
-      this.#ask(added, decide, () => this.#copy(gate, copies.splice(0), 1));
-    });
+    gate.listen(
+      () => this.#context.deadlineMs,
+      (added) => {
+        const copies: Choice[] = [];
+        const decide: Decide = (held, seen, isComplete) => {
+          const isLocal = seen.some(({ node }) => node === options.node);
+          if (!isLocal && !isComplete) return false;
+          // Two firewalls may have given out the same NAT port.
+          const isSure = seen.every(({ flow }) => !isReplied(flow) && sameKey(flow, seen[0]!.flow));
+          if (isLocal || seen.length === 0 || !isSure) gate.release([held]);
+          else copies.push({ ...seen[0]!, held });
+          return true;
+        };
+        this.#ask(added, decide, () => this.#copy(gate, copies.splice(0), 1));
+      },
+    );
   }
 
   stop(): void {

@@ -1,6 +1,4 @@
-import type { AdmissionFilter } from '../capture/admission.ts';
 import type { AddressRoles } from '../flows/address-roles.ts';
-import type { FilterOptions } from '../flows/domain.ts';
 import type { ReplicatorOptions } from '../options.ts';
 import { type FlowTimeouts, type InjectionMode, KernelEventKind, type LookupBy } from '../ports.ts';
 
@@ -81,11 +79,7 @@ export type ToPath =
   | { readonly kind: 'restored'; readonly index: number }
   | { readonly kind: 'settings'; readonly settings: PathSettings }
   | { readonly kind: 'addresses'; readonly group: number; readonly roles: AddressRoles }
-  | {
-      readonly kind: 'filter';
-      readonly filter: FilterOptions;
-      readonly admission: AdmissionFilter | undefined;
-    }
+  | { readonly kind: 'options'; readonly options: ReplicatorOptions }
   | { readonly kind: 'peer'; readonly bytes: Uint8Array }
   | { readonly kind: 'undelivered'; readonly to: string; readonly id: number }
   /** The node has handled `eventsPerReceipt` more messages with events. */

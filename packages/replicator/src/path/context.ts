@@ -42,7 +42,7 @@ export class PathContext {
   readonly feed: NodeFeed;
   readonly records = new PendingRecords();
   readonly newEntries = new NewEntries();
-  readonly deadlineMs: number;
+  deadlineMs: number;
   settings: PathSettings;
   /** The last log entry that the pending records reflect. */
   index = 0;
@@ -78,6 +78,13 @@ export class PathContext {
       },
       ...{ timeouts: options.applier, groups: groups.map(() => idle) },
     };
+  }
+
+  reconfigure({ domain, capture, replication = replicationDefaults }: ReplicatorOptions): void {
+    for (const it of this.domains) it.reconfigure(domain);
+    this.admission.setFilter(capture);
+    this.admission.rules.replace(replication);
+    this.deadlineMs = replication.syncDeadlineMs;
   }
 
   /** The position of the flow's traffic group; -1 if the flow is not replicated. */

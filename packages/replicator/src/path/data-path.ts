@@ -37,7 +37,7 @@ export class DataPath {
     if (message.kind === 'start')
       this.#rounds = new Rounds(new PathContext(message.options, this.#ports));
     const rounds = this.#rounds!;
-    const { domains, admission, feed } = rounds.context;
+    const { domains, feed } = rounds.context;
     switch (message.kind) {
       case 'commit':
         rounds.add(() => rounds.commits.apply(message));
@@ -69,9 +69,8 @@ export class DataPath {
       case 'addresses':
         domains[message.group]!.setAddressRoles(message.roles);
         break;
-      case 'filter':
-        for (const domain of domains) domain.setFilter(message.filter);
-        if (message.admission !== undefined) admission.setFilter(message.admission);
+      case 'options':
+        rounds.context.reconfigure(message.options);
         break;
       case 'hurry':
         this.#ports.kernel.hurry();

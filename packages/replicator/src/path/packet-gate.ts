@@ -30,10 +30,10 @@ export class PacketGate {
   }
 
   /** @param onHeld gets the tuples that were not held yet */
-  listen(waitMs: number, onHeld: (added: readonly Held[]) => void): void {
+  listen(waitMs: () => number, onHeld: (added: readonly Held[]) => void): void {
     this.#queue.listen((packets) => {
       const added = this.#add(packets);
-      this.limit(added, waitMs);
+      this.limit(added, waitMs());
       if (this.#isStopped) this.release(added);
       else if (added.length > 0) onHeld(added);
     });

@@ -66,7 +66,7 @@ export class Rounds {
       this.#writer.onEvent(key, kind, entry);
       if (kind !== KernelEventKind.new) return;
       this.#oneWay.onNew(key, entry);
-      this.#sync?.onNew(entry);
+      if (context.admission.rules.hasSync) this.#sync?.onNew(entry);
     });
     this.#writer = new KernelWriter(context, (entry, group) => this.local.open(entry, group));
     this.peerRecords = new PeerRecords(context, this.commits, this.peers);
@@ -82,7 +82,7 @@ export class Rounds {
   }
 
   async start(): Promise<void> {
-    const { ports, feed, deadlineMs } = this.context;
+    const { ports, feed } = this.context;
     await ports.kernel.listen({
       onEvents: (events) => this.#onEvents(events),
       onExpectation: (kind, it) => this.#onExpectation(kind, it),
@@ -92,7 +92,10 @@ export class Rounds {
       },
       onOverrun: (times) => this.onOverrun(times),
     });
-    this.#sync?.gate.listen(deadlineMs, (held) => this.add(() => this.#sync!.onHeld(held)));
+    this.#sync?.gate.listen(
+      () => this.context.deadlineMs,
+      (held) => this.add(() => this.#sync!.onHeld(held)),
+    );
     if (ports.arrivalQueue) this.#arrivals.holdReplies(ports.arrivalQueue);
     if (ports.refusalQueue) this.#arrivals.holdRefusals(ports.refusalQueue);
   }

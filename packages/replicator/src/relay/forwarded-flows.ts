@@ -28,7 +28,7 @@ export interface ForwardedFlowsDependencies extends Pick<NodeContext, 'table'> {
   readonly applier: Applier;
   readonly isForwarding: () => boolean;
   readonly path: PathClient;
-  readonly steering: Steering | null;
+  readonly steering: () => Steering | null;
 }
 
 /** An established connection with less left is about to expire: it is idle, and the kernel has seen only a part of it. */
@@ -79,7 +79,7 @@ export class ForwardedFlows {
     const { applier, path, steering } = this.#dependencies;
     const isSame = sameReply(row, entry);
     // A former owner may have the tuple's earlier connection.
-    if (isOpenTcp(row) && !(isSame && isOpenTcp(entry)) && steering?.isOwnedElsewhere(row))
+    if (isOpenTcp(row) && !(isSame && isOpenTcp(entry)) && steering()?.isOwnedElsewhere(row))
       return false;
     // The tuple's next handshake, whose events are still on their way.
     if (isClosingTcp(row) && stageOf(entry) < TcpState.established) return true;

@@ -2,7 +2,7 @@ import type { Activity, Clock, NodeKernel } from '../ports.ts';
 
 export interface ForwardingOptions {
   readonly isAsymmetric: boolean;
-  readonly isSteered: boolean;
+  readonly isSteered: () => boolean;
   /** Whether the traffic leaves a node that stops being MASTER. */
   readonly movesVips: boolean;
 }
@@ -37,7 +37,7 @@ export class Forwarding {
 
   get isOn(): boolean {
     this.check();
-    return this.#options.isAsymmetric || this.#options.isSteered || this.#hasPackets;
+    return this.#options.isAsymmetric || this.#options.isSteered() || this.#hasPackets;
   }
 
   /** As of the last check, packets pass here whose replies may pass another firewall. */

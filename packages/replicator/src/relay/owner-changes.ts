@@ -25,7 +25,7 @@ export interface OwnerChangesOptions {
 export interface OwnerChangesDependencies extends NodeContext {
   readonly kernel: NodeKernel;
   readonly capture: Capture;
-  readonly steering: Steering | null;
+  readonly steering: () => Steering | null;
 }
 
 const operationsMax = 80;
@@ -47,7 +47,7 @@ export class OwnerChanges {
 
   /** Another program has deleted a flow here. @returns whether that ends it on all firewalls */
   reportDelete(entry: FlowFields): boolean {
-    const isReported = this.#options.replicatesDeletes && this.#dependencies.steering?.isOwner;
+    const isReported = this.#options.replicatesDeletes && this.#dependencies.steering()?.isOwner;
     if (!isReported || this.#active === null) return false;
     // Whole, so that the active node can tell it from the tuple's next flow.
     this.#next().create(entry);
@@ -56,7 +56,8 @@ export class OwnerChanges {
 
   /** @returns whether this kernel decides about the expectation, because it carries the flow that has it */
   reportExpectation(kind: number, expectation: ExpectationFields): boolean {
-    const { steering, table } = this.#dependencies;
+    const { table } = this.#dependencies;
+    const steering = this.#dependencies.steering();
     if (steering === null) return false;
     const slot = table.find(expectation.master);
     // A flow without a row is too new to have come from another firewall.

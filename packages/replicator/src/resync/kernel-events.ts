@@ -35,7 +35,7 @@ export interface KernelEventsDependencies {
   readonly forwarders: Forwarders;
   readonly ownerChanges: OwnerChanges;
   readonly returnedVips: ReturnedVips;
-  readonly sync: UnprotectedFlows | null;
+  readonly sync: UnprotectedFlows;
   /** A packet has passed this kernel, which is not the active node's. */
   readonly notePacket: () => void;
   readonly isForwarding: () => boolean;
@@ -92,7 +92,7 @@ export class KernelEvents {
   handleRecord(kind: number, flow: FlowFields, value: number): void {
     const { table, applier, capture, reconciler, sync } = this.#dependencies;
     reconciler.noteEvent(flow);
-    if (kind === PathEvent.held) sync?.onHeld(flow);
+    if (kind === PathEvent.held) sync.onHeld(flow);
     else if (kind === PathEvent.found && value > 0) capture.noteUnheld(flow);
     if (!capture.running) {
       if (kind === PathEvent.held) applier.outlived.noteNew(flow);

@@ -66,7 +66,7 @@ function isSpoiled({ options, state, facts, time }: Turn): boolean {
   const lags = facts.cluster.commitIndex - facts.kernelIndex > lagEntriesMax;
   state.laggingSinceMs = time.since(isReady && lags, state.laggingSinceMs);
   if (!isReady) return false;
-  const isImpaired = (facts.missingHooks ?? facts.shortage) !== null;
+  const isImpaired = impairmentOf(facts) !== null;
   return isImpaired || time.hasPassed(state.laggingSinceMs + lagMsMax);
 }
 
@@ -141,7 +141,16 @@ function obstacleOf(options: RoleOptions, state: Readonly<RoleState>, facts: Fac
   if (state.injection === 'blocked' && !facts.isTableEmpty) {
     return 'no heartbeat from an active node since startup';
   }
-  return facts.missingHooks ?? facts.shortage;
+  return impairmentOf(facts);
+}
+
+function impairmentOf({
+  missingHooks,
+  shortage,
+  sharedStateLack = null,
+  vrrp,
+}: Facts): string | null {
+  return missingHooks ?? shortage ?? (vrrp.mastering ? null : sharedStateLack);
 }
 
 function gapOf(options: RoleOptions, state: Readonly<RoleState>, facts: Facts): string | null {

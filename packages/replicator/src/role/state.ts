@@ -169,6 +169,8 @@ export interface Facts {
   readonly areHooksChecked: boolean;
   /** Why the kernel has no capacity for all flows, or null. */
   readonly shortage: string | null;
+  /** Why it lacks the cluster settings or the elements of a set. That never moves the VIPs away. */
+  readonly sharedStateLack?: string | null;
 }
 
 export type Input =

@@ -15,7 +15,7 @@ import { sampleSize, UnrepliedSample } from './unreplied-sample.ts';
 export interface AsymmetryProbeOptions {
   readonly node: string;
   /** false if this node only answers: it handles asymmetric paths, or may not write to its kernel. */
-  readonly asks: boolean;
+  readonly asks: () => boolean;
 }
 
 export interface AsymmetryProbeDependencies extends NodeContext {
@@ -100,7 +100,7 @@ export class AsymmetryProbe {
       this.#watched.delete(name);
       if (watched.hasReply) this.#note(watched);
     }
-    if (this.#options.asks && this.#isSuspicious()) this.#ask();
+    if (this.#options.asks() && this.#isSuspicious()) this.#ask();
   }
 
   /** An event that a packet or a timeout has caused. */
@@ -122,7 +122,7 @@ export class AsymmetryProbe {
   #onNatEvent(kind: number, entry: FlowFields): void {
     const { table, activeOf, isCandidate } = this.#dependencies;
     if (
-      !this.#options.asks ||
+      !this.#options.asks() ||
       kind === KernelEventKind.destroy ||
       entry.status & ConntrackStatus.assured
     )
@@ -152,7 +152,7 @@ export class AsymmetryProbe {
   /** The kernel looks among the tuples of both directions. */
   async onSample({ node, operations }: PeerMessage): Promise<void> {
     const { kernel, table, isCandidate } = this.#dependencies;
-    if (!this.#options.asks || !this.#isSettled()) return;
+    if (!this.#options.asks() || !this.#isSettled()) return;
     const flows = unpackFlows(operations)
       .slice(0, 2 * sampleSize)
       .filter((flow) => isCandidate(flow) && isInjectable(flow));

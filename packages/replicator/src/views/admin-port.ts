@@ -116,6 +116,18 @@ export interface VerifyReport {
   readonly nodes: readonly VerifyNodeReport[];
   /** `equal` is about replicated flows only; this has the others. */
   readonly coverage?: Coverage | null;
+  readonly sets?: readonly SetVerification[];
+}
+
+/** The elements of one set in one kernel, against the replicated ones. */
+export interface SetVerification {
+  readonly node: string;
+  readonly name: string;
+  readonly elements: number;
+  readonly missing: number;
+  readonly extra: number;
+  readonly different: number;
+  readonly error: string | null;
 }
 
 /** What a member said of its machine. */
@@ -218,7 +230,7 @@ export interface AdminPort {
   /** Has a ready member take over and, if wanted, gives it back, and measures both; asked of the active node. Rejects with an `RefusalError`. */
   drill(request: DrillRequest): Promise<DrillReport>;
   /** Hands everything over and carries nothing until `undrain`, also not by accident. Rejects with an `RefusalError`. */
-  drain(): Promise<void>;
+  drain(isPersistent?: boolean): Promise<void>;
   undrain(): Promise<void>;
   /**
    * Changes who is a member. Only the leader does it: in VRRP's mode `follow` a firewall takes leadership for it, elsewhere the refusal

@@ -32,7 +32,8 @@ export interface Advice {
   readonly remedy: string;
 }
 
-const reloadAll = 'Do that on every firewall, and run `systemctl reload raftwalld`.';
+const reloadAll =
+  'Use `raftwall config apply`, or edit the file on every firewall and run `systemctl reload raftwalld`.';
 
 const advice: Readonly<Record<LossReason, (flow: FlowView) => Advice>> = {
   'ends-on-firewall': () => ({

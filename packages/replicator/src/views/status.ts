@@ -48,6 +48,9 @@ export interface NodeStatus {
   readonly routing?: RoutingStatus | null;
   /** null without the section `steering`, and on a witness. */
   readonly steering?: SteeringStatus | null;
+  /** The revision of the cluster settings that this node runs, and the sections that come from it and not from the file. */
+  readonly settings?: { readonly revision: number; readonly sections: readonly string[] };
+  readonly sets?: readonly SetStatus[];
   readonly groups: readonly GroupStatus[];
   readonly members: readonly MemberStatus[];
   /** A standby forwards packets, or `steering` or `replication.asymmetric` is set. Absent in release 0.1.0. */
@@ -203,4 +206,13 @@ export interface SteeringStatus {
     readonly buckets: number;
     readonly share: number;
   }[];
+}
+
+/** A replicated set in this node's kernel. */
+export interface SetStatus {
+  readonly name: string;
+  readonly elements: number;
+  /** The time between two polls; null if events show all changes. */
+  readonly pollMs: number | null;
+  readonly error: string | null;
 }

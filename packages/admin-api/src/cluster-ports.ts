@@ -1,0 +1,60 @@
+/** One revision of the cluster settings. */
+export interface SettingsView {
+  readonly revision: number;
+  readonly atMs: number;
+  readonly by: string;
+  readonly summary: string;
+  readonly sections: Readonly<Record<string, unknown>>;
+}
+
+/** One section as these members run it, and as they will. */
+export interface SettingsDifference {
+  readonly section: string;
+  readonly members: readonly string[];
+  readonly before: unknown;
+  readonly after: unknown;
+}
+
+export interface SettingsResult {
+  readonly revision: number;
+  readonly changed: boolean;
+  readonly committed: boolean;
+  readonly sections: readonly string[];
+  readonly differences: readonly SettingsDifference[];
+  readonly warnings: readonly string[];
+  readonly members: readonly {
+    readonly id: string;
+    readonly reachable: boolean;
+    readonly error: string | null;
+  }[];
+}
+
+/** The changes reject with a `RefusalError`. */
+export interface SettingsPort {
+  history(): readonly SettingsView[];
+  apply(text: string, by: string, isDryRun: boolean): Promise<SettingsResult>;
+  rollback(revision: number | undefined, by: string, isDryRun: boolean): Promise<SettingsResult>;
+}
+
+/** One member's part of a bug report. */
+export interface MemberReport {
+  readonly id: string;
+  readonly files: Readonly<Record<string, string>>;
+  readonly error: string | null;
+}
+
+/** What the dashboard's charts need of one moment. */
+export interface ChartSample {
+  readonly ageMs: number;
+  readonly metrics: string;
+  readonly flows: number;
+  readonly commitIndex: number;
+  readonly kernelIndex: number;
+}
+
+/** Without one of these, its routes refuse or are empty. */
+export interface ClusterPorts {
+  readonly settings?: SettingsPort | undefined;
+  readonly bugReport?: (() => Promise<readonly MemberReport[]>) | undefined;
+  readonly charts?: { samples(): readonly ChartSample[] } | undefined;
+}

@@ -1,0 +1,44 @@
+import { Type } from '@sinclair/typebox';
+import type { App } from '../type-provider.ts';
+import type { RouteContext } from './route-context.ts';
+
+const ReportSchema = Type.Object({
+  id: Type.String(),
+  files: Type.Record(Type.String(), Type.String(), {
+    description: 'The text of each file, by its name.',
+  }),
+  error: Type.Union([Type.String(), Type.Null()], { description: 'Why files are missing.' }),
+});
+
+const SampleSchema = Type.Object({
+  ageMs: Type.Number(),
+  metrics: Type.String({ description: 'The charted metrics, in Prometheus text format.' }),
+  flows: Type.Number(),
+  commitIndex: Type.Number(),
+  kernelIndex: Type.Number(),
+});
+
+/** `GET /v1/bugreport` and `GET /v1/charts`. */
+export function addReportRoutes(app: App, { bugReport, charts }: RouteContext): void {
+  app.get(
+    '/v1/bugreport',
+    {
+      config: { role: 'admin' },
+      schema: {
+        summary: 'Collect status, configuration, rules and log of all members, without secrets',
+        response: { 200: Type.Array(ReportSchema) },
+      },
+    },
+    async (_request, reply) => reply.send((await bugReport?.()) ?? []),
+  );
+  app.get(
+    '/v1/charts',
+    {
+      schema: {
+        summary: "The last ten minutes of the dashboard's charts, oldest first",
+        response: { 200: Type.Array(SampleSchema) },
+      },
+    },
+    (_request, reply) => reply.send(charts?.samples() ?? []),
+  );
+}

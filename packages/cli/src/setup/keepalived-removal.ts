@@ -1,0 +1,131 @@
+import { existsSync, readFileSync, realpathSync } from 'node:fs';
+import type { VrrpOptions } from '@raftwall/daemon/config';
+import {
+  all,
+  descendants,
+  type KeepalivedSource,
+  readKeepalivedSource,
+  type Statement,
+  scriptsReading,
+} from '@raftwall/daemon/keepalived-conf';
+import { backupOf } from './file-changes.ts';
+import { addedHeading } from './keepalived-edits.ts';
+import { disabledMark, SourceEditor } from './source-editor.ts';
+
+/** The statements that the setup adds or changes, by their block. */
+const editedKeywords: Readonly<Record<string, readonly string[]>> = {
+  global_defs: [
+    'vrrp_higher_prio_send_advert',
+    'vrrp_notify_priority_changes',
+    'enable_script_security',
+  ],
+  vrrp_sync_group: ['sync_group_tracking_weight'],
+  vrrp_instance: ['priority', 'state', 'notify_priority_changes'],
+};
+
+/**
+ * Undoes the edits of the setup, and keeps the operator's later ones. The old values come from the first backups.
+ * @returns the new content of each changed file
+ * @throws {KeepalivedConfError}
+ */
+export function withoutRaftwall(
+  source: KeepalivedSource,
+  vrrp: VrrpOptions,
+): ReadonlyMap<string, Buffer> {
+  const editor = new SourceEditor(source.top);
+  const removed = new Set(ownStatements(source, vrrp));
+  const before = removed.size > 0 ? originalOf(source) : null;
+  if (before !== null)
+    for (const head of source.top)
+      for (const it of restore(head, before, editor, vrrp)) removed.add(it);
+  const isGone = (it: Statement): boolean =>
+    removed.has(it) || (it.body.length > 0 && it.body.every(isGone));
+  const remove = (statements: readonly Statement[]): void => {
+    for (const it of statements) {
+      if (isGone(it)) editor.remove(it);
+      else remove(it.body);
+    }
+  };
+  remove(source.top);
+  const edited = editor.result();
+  const heading = new RegExp(`${addedHeading}(?:\\r?\\n){1,2}`, 'g');
+  return new Map(
+    source.files
+      .map((it) => realpathSync.native(it))
+      .flatMap((path) => {
+        const present = readFileSync(path);
+        const text = (edited.get(path) ?? present)
+          .toString('latin1')
+          .replace(heading, '')
+          .replaceAll(disabledMark, '');
+        const content = Buffer.from(text, 'latin1');
+        return content.equals(present) ? [] : [[path, content] as const];
+      }),
+  );
+}
+
+function ownStatements(
+  { top, conf }: KeepalivedSource,
+  { groups, fifo }: VrrpOptions,
+): Statement[] {
+  const paths = groups.map(({ trackFile }) => trackFile);
+  const files = conf.trackFiles
+    .filter(({ file }) => paths.some((it) => it === file))
+    .map(({ name }) => name);
+  const scripts = paths.flatMap((path) => scriptsReading(conf, path)).map(({ name }) => name);
+  const inner = descendants(top.flatMap(({ body }) => body));
+  const entries = (list: string, names: readonly string[]): Statement[] =>
+    all(inner, list).flatMap(({ body }) => all(body, ...names));
+  return [
+    ...all(top, 'track_file', 'vrrp_track_file').filter(({ words }) => files.includes(words[0]!)),
+    ...all(top, 'vrrp_script').filter(({ words }) => scripts.includes(words[0]!)),
+    ...entries('track_file', files),
+    ...entries('track_script', scripts),
+    ...all(inner, 'vrrp_notify_fifo', 'notify_fifo').filter(({ words }) => words[0] === fifo),
+  ];
+}
+
+/** null for a generated file, and for one that was edited by hand. */
+function originalOf({ file, files, configId }: KeepalivedSource): readonly Statement[] | null {
+  const backups = files
+    .map((it) => realpathSync.native(it))
+    .flatMap((path) => {
+      const backup = backupOf(path, file);
+      return existsSync(backup) ? [[path, readFileSync(backup)] as const] : [];
+    });
+  return backups.length === 0 ? null : readKeepalivedSource(file, configId, new Map(backups)).top;
+}
+
+/** Gives the block its old values. @returns the statements that the setup has added */
+function restore(
+  head: Statement,
+  before: readonly Statement[],
+  editor: SourceEditor,
+  { groups }: VrrpOptions,
+): Statement[] {
+  const { keyword, words, body } = head;
+  const old = all(before, keyword).filter((it) => it.words[0] === words[0]);
+  if (old.length === 0 && keyword !== 'global_defs') {
+    const isOurs =
+      keyword === 'vrrp_sync_group' && groups.some(({ instance }) => instance.name === words[0]);
+    return isOurs &&
+      body.every((it) =>
+        /^(?:group|sync_group_tracking_weight|track_file|track_script)$/.test(it.keyword),
+      )
+      ? [head]
+      : [];
+  }
+  return (editedKeywords[keyword] ?? []).flatMap((name) => {
+    const [now, was] = [
+      all(body, name).at(-1),
+      all(
+        old.flatMap((it) => it.body),
+        name,
+      ).at(-1),
+    ];
+    if (now === undefined || now.words.join() === was?.words.join()) return [];
+    if (was === undefined || keyword === 'global_defs') return now;
+    editor.replace(now, [name, ...was.words].join(' '));
+    return [];
+  });
+}

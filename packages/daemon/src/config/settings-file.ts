@@ -1,0 +1,61 @@
+import { validateConfig } from './config-file.ts';
+import { ConfigError, Faults } from './fault.ts';
+import { describe, isMapping } from './field.ts';
+import type { DaemonConfig } from './options.ts';
+import { changedKeys } from './reload-plan.ts';
+import {
+  isInSections,
+  type Sections,
+  sectionNames,
+  sectionsOf,
+  valueAt,
+  withSections,
+} from './settings.ts';
+import { readYaml } from './yaml-document.ts';
+
+export interface SettingsFile {
+  /** In canonical form. */
+  readonly sections: Sections;
+  /** The other keys of a whole raftwall.yaml that differ from the running ones. */
+  readonly ignoredKeys: readonly string[];
+}
+
+/**
+ * Reads the file of `raftwall config apply`: some of the sections, or a whole raftwall.yaml, which sets them all.
+ * @throws {ConfigError} With the place of each error.
+ */
+export function parseSettingsFile(text: string, running: DaemonConfig): SettingsFile {
+  const document = readYaml(text.replace(/^\ufeff/, '').replace(/\r\n?/g, '\n'));
+  const { value, locate } = document;
+  const otherKeys = (config: DaemonConfig): string[] =>
+    changedKeys(running, config).filter((key) => !isInSections(key, sectionNames));
+  if (['node', 'peers', 'cluster.name'].every((key) => valueAt(value, key) !== undefined)) {
+    const { config } = validateConfig(document);
+    return { sections: sectionsOf(config), ignoredKeys: otherKeys(config) };
+  }
+  const faults = new Faults(locate);
+  const { config } = withSections(running, isMapping(value) ? givenKeys(value) : {}, locate);
+  const names = sectionNames.filter((name) => valueAt(value, name) !== undefined);
+  for (const key of otherKeys(config).filter((it) => valueAt(value, it) !== undefined)) {
+    faults.add(
+      key.split('.'),
+      'is not a cluster setting, so it has to be changed in raftwall.yaml',
+      sectionNames.join(', '),
+    );
+  }
+  if (names.length + faults.list.length === 0)
+    faults.add([], `is ${describe(value)}, without cluster settings`, sectionNames.join(', '));
+  if (faults.list.length > 0) throw new ConfigError(faults.list);
+  return { sections: sectionsOf(config, names), ignoredKeys: [] };
+}
+
+/** A key beside the sections replaces only itself, so that it is validated with its neighbors. */
+function givenKeys(document: Sections): Sections {
+  return Object.fromEntries(
+    Object.entries(document).flatMap(([name, value]) => {
+      if (isInSections(name.toLowerCase(), sectionNames)) return [[name, value]];
+      if (!isMapping(value)) return value === null ? [] : [[name, value]];
+      return Object.entries(value).map(([key, it]) => [`${name}.${key}`, it]);
+    }),
+  );
+}

@@ -1,0 +1,50 @@
+import type { PeerDocuments } from '@raftwall/replicator';
+
+const documentName = 'set-clock';
+const intervalMs = 10_000;
+/** A correction makes the node check the expiry of every element. */
+const stepMsMin = 150;
+
+/**
+ * The time by which elements expire. It runs with the monotonic clocks, so wall clocks may differ and jump. Each node follows the one that
+ * is furthest ahead. Only if no member has kept it running does the wall clock show how long they were down.
+ */
+export class ClusterClock {
+  /** From `performance.now()`; null until it is set. */
+  offsetMs: number | null = null;
+  readonly #documents: Pick<PeerDocuments, 'fetch' | 'serve'>;
+  #dueMs = 0;
+
+  constructor(documents: Pick<PeerDocuments, 'fetch' | 'serve'>) {
+    this.#documents = documents;
+    documents.serve((name) => (name === documentName ? String(this.nowMs ?? 'unset') : undefined));
+  }
+
+  get nowMs(): number | null {
+    return this.offsetMs === null ? null : performance.now() + this.offsetMs;
+  }
+
+  /** @param last the times of the newest batch in the log @returns whether the clock has changed */
+  async synchronize(
+    peers: readonly string[],
+    last: { readonly atMs: number; readonly wallMs: number },
+  ): Promise<boolean> {
+    const isBehind = last.atMs > (this.nowMs ?? 0) + stepMsMin;
+    if (performance.now() < this.#dueMs && !isBehind) return false;
+    const answers = await Promise.all(
+      peers.map(async (id) => {
+        const text = await this.#documents.fetch(id, documentName);
+        return text === null ? null : Number(text) - performance.now();
+      }),
+    );
+    const offsets = [this.offsetMs, ...answers].filter((it): it is number => Number.isFinite(it));
+    if (offsets.length === 0 && answers.includes(null)) return false;
+    const downMs = offsets.length === 0 ? Math.max(0, Date.now() - last.wallMs) : 0;
+    const offsetMs = Math.max(...offsets, last.atMs + downMs - performance.now());
+    // Members that start together have each taken their own wall clock.
+    this.#dueMs = offsets.length === 0 ? 0 : performance.now() + intervalMs;
+    if (this.offsetMs !== null && offsetMs - this.offsetMs < stepMsMin) return false;
+    this.offsetMs = offsetMs;
+    return true;
+  }
+}

@@ -1,0 +1,214 @@
+import { setTimeout as delay } from 'node:timers/promises';
+import type {
+  PeerDocuments,
+  Replicator,
+  SetStatus,
+  SetVerification,
+  SharedLog,
+  Witness,
+} from '@raftwall/replicator';
+import type { SetBatch, SetTable } from '@raftwall/replicator/sets';
+import { coalesced } from '../pacing.ts';
+import { ClusterClock } from './cluster-clock.ts';
+import { SetHealth } from './set-health.ts';
+import type { SetReport, SetThreadOptions } from './set-messages.ts';
+import { SetThread } from './set-thread.ts';
+
+export interface ReplicatedSetsDependencies {
+  readonly member: Replicator | Witness;
+  readonly log: SharedLog;
+  readonly documents: PeerDocuments;
+}
+
+const topic = 'sets-verify';
+const verifyMs = 10_000;
+const retryMs = 100;
+const restartMs = 5_000;
+/** After so many batches that the thread has not taken, it gets the whole table instead. */
+const backlogMax = 1_000;
+
+/** Connects the sets' thread with the log. The thread runs only while there are sets. */
+export class ReplicatedSets {
+  readonly health = new SetHealth();
+  names: readonly string[] = [];
+  /** Call it twice a second. */
+  readonly poll: () => Promise<void> = coalesced(() => this.#poll());
+  readonly #options: SetThreadOptions;
+  readonly #dependencies: ReplicatedSetsDependencies;
+  readonly #clock: ClusterClock;
+  #thread: SetThread | null = null;
+  /** The table of which the thread has a copy. A snapshot replaces the node's. */
+  #shared: SetTable | null = null;
+  #restartAtMs = 0;
+  #isStopped = false;
+
+  constructor(options: SetThreadOptions, dependencies: ReplicatedSetsDependencies) {
+    this.#options = options;
+    this.#dependencies = dependencies;
+    this.#clock = new ClusterClock(dependencies.documents);
+    dependencies.log.serve(topic, () => this.#verifyOwn());
+  }
+
+  get status(): readonly SetStatus[] {
+    return this.#reports.map(({ name, elements, pollMs }) => ({
+      name,
+      elements,
+      pollMs,
+      error: this.health.errors.get(name) ?? null,
+    }));
+  }
+
+  watch(names: readonly string[]): void {
+    this.names = names;
+    this.#thread?.post({ kind: 'names', names });
+    void this.poll();
+  }
+
+  onApplied(batch: SetBatch, index: number, members: readonly string[]): void {
+    if (this.#thread === null || this.#shared !== this.#table) return;
+    if (this.#thread.backlog >= backlogMax) this.#shared = null;
+    // The rows are a view on the log's buffer.
+    else
+      this.#thread.post({
+        kind: 'applied',
+        batch: { ...batch, rows: new Uint8Array(batch.rows) },
+        index,
+        members,
+      });
+  }
+
+  lack(isReady: boolean): string | null {
+    if (this.names.length === 0) return null;
+    if (isReady) return this.health.lack(true);
+    const isBehind = this.#shared !== this.#table || (this.#thread?.backlog ?? 0) > 2;
+    const loading = this.#reports.find(
+      ({ isLoading, fault }) => isLoading || (isBehind && fault === null),
+    );
+    if (loading) return `the set ${loading.name} is being loaded`;
+    this.#assess();
+    return this.health.lack(false);
+  }
+
+  async verify(members: readonly string[]): Promise<readonly SetVerification[]> {
+    const { log } = this.#dependencies;
+    if (!log.isAgreed) return await this.#verifyOwn();
+    const asked = members.filter((id) => this.#table.writers.get(id)?.declared.length);
+    if (asked.length === 0) return [];
+    const answers = await log.ask<readonly SetVerification[]>(asked, topic, null);
+    return asked.flatMap((node) => answers.get(node) ?? unanswered(node, 'all sets'));
+  }
+
+  /** Brings the changes since the last poll into the log. */
+  async settle(): Promise<void> {
+    if (this.#dependencies.member.parts.consensus.status().quorum)
+      await this.#thread?.verify(2_500);
+  }
+
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    await this.#stopThread();
+  }
+
+  get #table(): SetTable {
+    return this.#dependencies.member.dependencies.state.sets;
+  }
+
+  get #reports(): readonly SetReport[] {
+    const cause = this.#dependencies.log.isAgreed
+      ? this.#thread?.error
+      : 'not all members run release 0.3.0 or later';
+    const fault = cause
+      ? ({ code: 'set-incomplete', text: `is not replicated: ${cause}` } as const)
+      : null;
+    return this.names.map((name) => {
+      const reported = fault ? undefined : this.#thread?.reports.find((it) => it.name === name);
+      return (
+        reported ?? { name, type: '', elements: 0, pollMs: null, fault, isLoading: fault === null }
+      );
+    });
+  }
+
+  #assess(): void {
+    const { options, dependencies } = this.#dependencies.member;
+    const active = dependencies.state.group(options.groups[0]!.name).node;
+    this.health.update(this.#reports, {
+      node: options.node,
+      active,
+      table: this.#table,
+      nowMs: this.#clock.nowMs ?? this.#table.atMs,
+    });
+  }
+
+  async #poll(): Promise<void> {
+    const { node } = this.#options;
+    this.#assess();
+    // The thread also withdraws this node's last sets from the log.
+    const isNeeded =
+      this.names.length > 0 || Boolean(this.#table.writers.get(node)?.declared.length);
+    if (!this.#thread?.error) this.#restartAtMs = performance.now() + restartMs;
+    if (!isNeeded || performance.now() > this.#restartAtMs) await this.#stopThread();
+    if (!isNeeded || this.#isStopped) return;
+    const thread = this.#thread ?? this.#startThread();
+    const { member, log } = this.#dependencies;
+    if (!member.isCaughtUp || !log.isAgreed) return;
+    const peers = member.parts.consensus
+      .status()
+      .members.flatMap(({ id, connected }) => (connected && id !== node ? id : []));
+    const isChanged = await this.#clock.synchronize(peers, this.#table);
+    const { offsetMs } = this.#clock;
+    const lacksTable = this.#shared !== this.#table && thread.backlog === 0 && member.isCaughtUp;
+    if (offsetMs === null || !(isChanged || lacksTable)) return;
+    thread.post({ kind: 'clock', offsetMs });
+    if (!lacksTable) return;
+    this.#shared = this.#table;
+    thread.post({ kind: 'table', table: this.#table.pack(), index: member.appliedIndex });
+  }
+
+  #startThread(): SetThread {
+    const thread: SetThread = new SetThread(
+      this.#options,
+      (batch) => void this.#commit(thread, batch),
+    );
+    thread.post({ kind: 'names', names: this.names });
+    [this.#thread, this.#shared] = [thread, null];
+    return thread;
+  }
+
+  async #stopThread(): Promise<void> {
+    const thread = this.#thread;
+    this.#thread = null;
+    await thread?.stop();
+  }
+
+  async #commit(thread: SetThread, batch: SetBatch): Promise<void> {
+    while (this.#thread === thread && !this.#table.hasApplied(batch)) {
+      await this.#dependencies.log.commitSets(batch).catch(() => undefined);
+      await delay(retryMs, null, { ref: false });
+    }
+  }
+
+  async #verifyOwn(): Promise<readonly SetVerification[]> {
+    const { node } = this.#options;
+    const counts = await this.#thread?.verify(this.#shared === null ? 0 : verifyMs);
+    this.#assess();
+    return this.status.map(({ name, error }) => {
+      const found = counts?.find((it) => it.name === name);
+      const isLoading = this.#reports.some((it) => it.name === name && it.isLoading);
+      return found
+        ? { ...found, node, error: error ?? (isLoading ? 'is being loaded' : null) }
+        : unanswered(node, name);
+    });
+  }
+}
+
+function unanswered(node: string, name: string): SetVerification {
+  return {
+    node,
+    name,
+    elements: 0,
+    missing: 0,
+    extra: 0,
+    different: 0,
+    error: 'could not be read in time',
+  };
+}

@@ -1,0 +1,172 @@
+import { randomUUID } from 'node:crypto';
+import { setTimeout as delay } from 'node:timers/promises';
+import { NftSetEvents } from '@raftwall/netlink';
+import { encodeRows, type SetBatch, type SetMerge, SetTable } from '@raftwall/replicator/sets';
+import type { FromSetThread, SetThreadOptions, ToSetThread } from './set-messages.ts';
+import { SetPositions } from './set-positions.ts';
+import { type SetContext, SetReplica } from './set-replica.ts';
+
+/** Events wait for so long at most. */
+const tickMs = 50;
+const batchElementsMax = 1_000;
+/** Leaves the log to the flows for most of the time. */
+const batchGapMs = 10;
+/** Dumps take one part in so many of a core. A set with events is dumped only to forget its expired elements. */
+const pace = { polled: { parts: 30, minMs: 1_000 }, other: { parts: 300, minMs: 5_000 } } as const;
+
+/** The logic of the sets' thread. It keeps a copy of the node's `SetTable`. */
+export class SetEngine implements SetContext {
+  readonly node: string;
+  readonly boot: string;
+  table: SetTable | null = null;
+  index = 0;
+  offsetMs = 0;
+  readonly #post: (message: FromSetThread) => void;
+  readonly #events = new NftSetEvents();
+  readonly #positions: SetPositions;
+  readonly #run = randomUUID();
+  readonly #timer = setInterval(() => this.#wake(), tickMs);
+  #replicas: readonly SetReplica[] = [];
+  #sent: { readonly batch: SetBatch; readonly merge: SetMerge | undefined } | null = null;
+  #sequence = 0;
+  #sendAtMs = 0;
+  #saveAtMs = 0;
+  #reported = '';
+  #isClosed = false;
+  #nextStep: NodeJS.Immediate | undefined;
+
+  constructor(options: SetThreadOptions, post: (message: FromSetThread) => void) {
+    this.node = options.node;
+    this.boot = options.kernelIncarnation;
+    this.#positions = new SetPositions(options.positionsFile);
+    this.#post = post;
+  }
+
+  get ruleDeletedAtMs(): number {
+    return this.#events.ruleDeletedAtMs;
+  }
+
+  /** Sets of one size share a budget, and a large set does not slow a small one down. */
+  intervalOf({ facts, costMs }: SetReplica): number {
+    const { parts, minMs } = facts?.needsPolling ? pace.polled : pace.other;
+    const sharers = this.#replicas.filter((it) => it.facts?.needsPolling === facts?.needsPolling);
+    return Math.max(
+      minMs,
+      parts * sharers.reduce((sum, it) => sum + Math.min(it.costMs, costMs), 0),
+    );
+  }
+
+  onMessage(message: Exclude<ToSetThread, { kind: 'stop' }>): void {
+    if (message.kind === 'names') this.#watch(message.names);
+    else if (message.kind === 'verify') void this.#verify(message.timeoutMs);
+    else if (message.kind === 'clock') this.#rebase(this.table, this.index, message.offsetMs);
+    else if (message.kind === 'table')
+      this.#rebase(new SetTable(message.table), message.index, this.offsetMs);
+    else {
+      const merge = this.#replicas.find(({ id }) => id === message.batch.set)?.merge;
+      for (const key of this.table!.apply(message.batch, message.index, message.members))
+        merge?.onLogged(key);
+      this.index = message.index;
+    }
+    if (this.#sent !== null && this.table?.hasApplied(this.#sent.batch)) {
+      this.#sent.merge?.acknowledge();
+      this.#sent = null;
+      this.#sendAtMs = performance.now() + batchGapMs;
+      setTimeout(() => this.#wake(), batchGapMs + 1);
+    }
+    this.#wake();
+  }
+
+  save(): Promise<void> {
+    this.#saveAtMs = performance.now() + 1_000;
+    return this.#positions.save(this.#replicas.map(({ name, position }) => [name, position]));
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    clearInterval(this.#timer);
+    this.#watch([]);
+    this.#events.close();
+  }
+
+  #watch(names: readonly string[]): void {
+    const before = this.#replicas;
+    for (const it of before) if (!names.includes(it.name)) it.close();
+    this.#replicas = names.map(
+      (name) =>
+        before.find((it) => it.name === name) ??
+        new SetReplica(name, this.#positions.get(name), this),
+    );
+  }
+
+  #rebase(table: SetTable | null, index: number, offsetMs: number): void {
+    for (const { id, merge } of this.#replicas) {
+      const stored = table?.sets.get(id);
+      merge.offsetMs = offsetMs;
+      if (stored) merge.replaceStored(stored, this.index);
+    }
+    [this.table, this.index, this.offsetMs] = [table, index, offsetMs];
+  }
+
+  #wake(): void {
+    this.#nextStep ??= setImmediate(() => this.#step());
+  }
+
+  #step(): void {
+    if (this.#isClosed) return;
+    this.#nextStep = undefined;
+    const events = this.#events.take();
+    for (const it of this.#replicas) it.step(events);
+    this.#send();
+    this.#report();
+    if (this.table !== null && performance.now() >= this.#saveAtMs) void this.save();
+    if (this.#replicas.some(({ isBusy }) => isBusy)) this.#wake();
+  }
+
+  #send(): void {
+    if (this.table === null || this.#sent !== null || performance.now() < this.#sendAtMs) return;
+    const waiting = this.#replicas.filter(({ maySend }) => maySend);
+    const replica = waiting[this.#sequence % waiting.length];
+    const rows = replica?.merge.take(batchElementsMax) ?? new Map();
+    const declared = this.#replicas.map(({ id }) => id);
+    if (
+      rows.size === 0 &&
+      declared.join() === (this.table.writers.get(this.node)?.declared.join() ?? '')
+    )
+      return;
+    const batch: SetBatch = {
+      ...{ node: this.node, run: this.#run, sequence: ++this.#sequence, declared },
+      ...{ atMs: Math.floor(performance.now() + this.offsetMs), wallMs: Date.now() },
+      ...{ set: replica?.id ?? '', rows: new Uint8Array(encodeRows(rows)) },
+    };
+    this.#sent = { batch, merge: replica?.merge };
+    this.#post({ kind: 'propose', batch });
+  }
+
+  #report(): void {
+    const message = {
+      kind: 'reports',
+      reports: this.#replicas.map(({ report }) => report),
+      index: this.index,
+    } as const;
+    const text = JSON.stringify(message);
+    if (text !== this.#reported) this.#post(message);
+    this.#reported = text;
+  }
+
+  async #verify(timeoutMs: number): Promise<void> {
+    const startMs = performance.now();
+    let waiting = this.#replicas;
+    for (const it of waiting) it.dumpSoon();
+    do {
+      await delay(5);
+      waiting = waiting.filter((it) => !it.isSettledSince(startMs));
+    } while (waiting.length > 0 && performance.now() - startMs < timeoutMs);
+    const counts = this.#replicas.map(({ name, merge }) => ({
+      name,
+      elements: merge.known.size,
+      ...merge.differences(performance.now()),
+    }));
+    this.#post({ kind: 'verified', counts });
+  }
+}

@@ -1,0 +1,65 @@
+import { type Problem, problem } from '@raftwall/replicator';
+import { type SetTable, setId } from '@raftwall/replicator/sets';
+import type { SetReport } from './set-messages.ts';
+
+/** A reload may remove a set for a moment. */
+const graceMs = 3_000;
+
+export interface SetFacts {
+  readonly node: string;
+  readonly active: string | null;
+  readonly table: SetTable;
+  /** By the cluster's clock. */
+  readonly nowMs: number;
+}
+
+/** What the reports of the sets mean for the status and for readiness. */
+export class SetHealth {
+  errors: ReadonlyMap<string, string> = new Map();
+  problems: readonly Problem[] = [];
+  /** The others have elements that this kernel cannot take. */
+  #lacks: readonly { readonly text: string; readonly isLasting: boolean }[] = [];
+  #sinceMs = new Map<string, number>();
+
+  lack(isReady: boolean): string | null {
+    return this.#lacks.find(({ isLasting }) => isLasting || !isReady)?.text ?? null;
+  }
+
+  update(reports: readonly SetReport[], facts: SetFacts): void {
+    const nowMs = performance.now();
+    const faults = reports.flatMap((report) => {
+      const { name } = report;
+      const fault = report.fault ?? typeFault(report, facts);
+      const sinceMs = this.#sinceMs.get(name) ?? nowMs;
+      return fault ? { ...fault, name, sinceMs, isLasting: nowMs - sinceMs >= graceMs } : [];
+    });
+    this.#sinceMs = new Map(faults.map(({ name, sinceMs }) => [name, sinceMs]));
+    this.errors = new Map(faults.map(({ name, text }) => [name, text]));
+    this.problems = faults
+      .filter(({ isLasting }) => isLasting)
+      .map(({ code, name, text }) =>
+        problem(code, facts.node, `On ${facts.node}, the set ${name} ${text}.`),
+      );
+    this.#lacks = faults
+      .filter(
+        ({ code, name }) =>
+          (code === 'set-missing' || code === 'set-type-differs') && hasElements(name, facts),
+      )
+      .map(({ name, text, isLasting }) => ({ text: `the set ${name} ${text}`, isLasting }));
+  }
+}
+
+function typeFault(
+  { name, type }: SetReport,
+  { node, active, table }: SetFacts,
+): { code: 'set-type-differs'; text: string } | null {
+  const theirs = active === null || active === node ? '' : table.typeOn(active, name);
+  if (theirs === '' || type === '' || theirs === type) return null;
+  return { code: 'set-type-differs', text: `has the type "${type}", but on ${active} "${theirs}"` };
+}
+
+function hasElements(name: string, { node, active, table, nowMs }: SetFacts): boolean {
+  const rows = table.sets.get(setId(name, table.typeOn(active ?? node, name)))?.rows.values() ?? [];
+  for (const { expiresMs } of rows) if (expiresMs > nowMs) return true;
+  return false;
+}

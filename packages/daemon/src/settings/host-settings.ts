@@ -1,0 +1,88 @@
+import { isDeepStrictEqual } from 'node:util';
+import { deleteTable } from '@raftwall/netlink';
+import { STEERING_FAMILIES, STEERING_TABLE } from '@raftwall/netlink/constants';
+import type { Replicator } from '@raftwall/replicator';
+import type { DaemonConfig } from '../config/options.ts';
+import type { Host } from '../host.ts';
+import type { Logger } from '../logger.ts';
+import { kernelOptions, liveOptions } from '../part-options.ts';
+import { HostSteering, sidesOf } from '../steering/host-steering.ts';
+import { vipsOf } from '../vrrp.ts';
+
+/** Checks and applies the cluster settings on a running firewall, apart from the sets. */
+export class HostSettings {
+  readonly #host: Host;
+  readonly #replicator: Replicator;
+  readonly #logger: Logger;
+
+  constructor(host: Host, replicator: Replicator, logger: Logger) {
+    this.#host = host;
+    this.#replicator = replicator;
+    this.#logger = logger;
+  }
+
+  /** @returns warnings @throws {Error} If the configuration cannot work on this machine. */
+  async check(running: DaemonConfig, config: DaemonConfig): Promise<readonly string[]> {
+    await this.#host.queueKeeper.check(config);
+    if (!isDeepStrictEqual(sidesOf(running), sidesOf(config))) {
+      const steering = await HostSteering.open(config, this.#host.addresses.monitor, this.#logger);
+      steering?.poll();
+      await steering?.stop();
+      if (steering?.error) throw new Error(`steering: ${steering.error}`);
+    }
+    return this.#checkVips(running, config);
+  }
+
+  /** The steps that can fail come first. */
+  async apply(config: DaemonConfig): Promise<void> {
+    const host = this.#host;
+
+    await host.thread.setEventFilter(kernelOptions(config));
+    await this.#steer(config);
+    await host.queueKeeper.follow(config);
+    host.vrrp.setVips(config);
+    this.#replicator.reconfigure(liveOptions(config));
+    await host.thread.ping();
+    await host.queueKeeper.removeUnused();
+  }
+
+  async #steer(config: DaemonConfig): Promise<void> {
+    const host = this.#host;
+    const old = host.steering;
+    if (old !== null) old.config = config;
+    if (isDeepStrictEqual(old?.sides ?? null, sidesOf(config))) return;
+    host.steering = await HostSteering.open(config, host.addresses.monitor, this.#logger);
+    this.#replicator.parts.firewall!.setSteering(host.steering);
+    await old?.stop();
+    if (host.steering === null)
+      for (const family of STEERING_FAMILIES) await deleteTable(STEERING_TABLE, family);
+  }
+
+  /** A node takes the presence of a VIP for the state MASTER, so a wrong list would change the roles. */
+  #checkVips(running: DaemonConfig, config: DaemonConfig): readonly string[] {
+    const { addresses, vrrp } = this.#host;
+    const added = config.cluster.virtualAddresses.filter(
+      (it) => !running.cluster.virtualAddresses.includes(it),
+    );
+    for (const { name } of config.vrrp?.groups ?? []) {
+      const vips = vipsOf(config, name);
+      if (isDeepStrictEqual(vips, vipsOf(running, name))) continue;
+      const present = addresses.virtual(vips).current();
+      const isMaster = vrrp.portsOf(name).activity.mastering;
+      if (isMaster && present.length === 0)
+        throw new Error(
+          'cluster.virtualAddresses: this MASTER has none of the VIPs. Keep one that it has, or change keepalived.conf first',
+        );
+      const isMoved = (vip: string): boolean =>
+        isMaster && (vrrp.vips()?.some(({ address }) => address === vip) ?? true);
+      const own = present.find((it) => added.includes(it) && !isMoved(it));
+      if (own !== undefined)
+        throw new Error(
+          `cluster.virtualAddresses: ${own} is an address of this firewall, which keepalived does not move`,
+        );
+    }
+    return added
+      .filter((vip) => vrrp.vips()?.every(({ address }) => address !== vip))
+      .map((vip) => `${vip} is not in keepalived.conf yet. Add it there, and reload keepalived`);
+  }
+}

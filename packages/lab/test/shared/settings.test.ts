@@ -1,0 +1,113 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect } from 'vitest';
+import { Arrivals, plan, waitOwners } from '../../src/index.ts';
+import { sharedCluster } from '../support/with-cluster.ts';
+
+let arrivals = null;
+let activations = null;
+const step = sharedCluster({ witness: true }, async (cluster) => {
+  await cluster.start();
+  arrivals = await Arrivals.start({ a: cluster.topology.hostA, b: cluster.topology.hostB });
+  activations = await cluster.firewalls[0].raftwall.activations();
+});
+
+function send({ directory, raftwall }, text, verb = 'apply') {
+  writeFileSync(join(directory, 'settings.yaml'), text);
+  return raftwall.command(['config', verb, join(directory, 'settings.yaml')]);
+}
+const statusOf = ({ raftwall }) => expect.poll(() => raftwall.status(), { interval: 200 });
+const tablesOf = ({ namespace }) => namespace.exec('nft', ['list', 'tables']);
+const isWell = { health: { sessionsSafe: true, problems: [] } };
+
+step('bad settings and a diff change nothing', async ({ firewalls: [fw1, fw2, fw3] }) => {
+  await fw3.namespace.exec('nft', [
+    'table inet t { set s { type ipv4_addr; flags dynamic; }; chain c { add @s { ip saddr limit rate over 9/second }; }; }',
+  ]);
+  for (const [text, error] of [
+    ['replication:\n  default: synch', /replication.default.*line 2/],
+    [
+      'steering: { outside: eth0, inside: eth9 }',
+      /fw1, fw2, fw3: steering: there is no interface eth9/,
+    ],
+    ['cluster: { virtualAddresses: 192.168.0.77 }', /fw1: .*has none of the VIPs/],
+    [
+      `cluster: { virtualAddresses: [${plan.virtualLeft}, 192.168.0.13] }`,
+      /fw3: .*is an address of this firewall/,
+    ],
+    ['sets: [{ nft: inet t s }]', /fw3: sets: nft inet t s cannot be copied safely: .* limit/],
+  ])
+    await expect(send(fw2, text)).rejects.toThrow(error);
+  await fw3.namespace.exec('nft', ['delete table inet t']);
+  expect(await send(fw2, 'replication: { default: sync }', 'diff')).toContain(
+    '- default: async\n+ default: sync',
+  );
+  expect(await fw1.raftwall.command(['config', 'history', '--json'])).toBe('[]\n');
+  expect(await tablesOf(fw1)).not.toContain('raftwall');
+});
+
+step(
+  'the mode sync begins and ends, also through the witness',
+  async ({ firewalls: [fw1, fw2], witness }) => {
+    await send(
+      { directory: fw1.directory, raftwall: witness.raftwall },
+      'replication: { rules: [{ match: { ports: 22 }, mode: sync }] }',
+    );
+    expect((await fw1.raftwall.status()).sync.protected).toBe(0);
+    await send(fw2, 'replication: { default: sync }');
+    await expect.poll(async () => (await fw1.raftwall.status()).sync.protected).toBeGreaterThan(80);
+    await statusOf(fw1).toMatchObject({
+      ...isWell,
+      settings: { revision: 2, sections: ['replication'] },
+    });
+    expect(await send(fw1, 'Replication:\r\n  Default: SYNC\r\n')).toContain('No change');
+    await fw2.raftwall.command(['config', 'rollback', '0']);
+    expect(await tablesOf(fw1)).not.toContain('raftwall');
+    expect(await fw1.raftwall.status()).toMatchObject({
+      sync: null,
+      settings: { revision: 3, sections: [] },
+    });
+  },
+);
+
+step('steering begins and ends', async (cluster) => {
+  const [fw1, fw2] = cluster.firewalls;
+  await send(fw2, 'steering: { outside: eth0, inside: eth1 }');
+  await waitOwners(cluster, cluster.firewalls);
+  await statusOf(fw1).toMatchObject(isWell);
+  await send(fw2, 'steering:');
+  for (const it of cluster.firewalls) expect(await tablesOf(it)).not.toContain('raftwall');
+});
+
+step(
+  'a member that was down catches up, and flows that were left out survive a later power loss',
+  async (cluster) => {
+    const [fw1, fw2, fw3] = cluster.firewalls;
+    await send(fw1, 'replication: { default: none }\ncapture: { filter: { protocols: udp } }');
+    await fw3.stopDaemon();
+    await expect.poll(() => fw1.raftwall.command(['status'])).toContain('fw3 is unreachable');
+    expect(await send(fw1, 'replication: { default: sync }\ncapture: { filter: {} }')).toContain(
+      'fw3 is unreachable and was not checked',
+    );
+    fw3.startRaftwall();
+    expect(await fw3.raftwall.waitReady(30)).toMatchObject({ settings: { revision: 7 } });
+    expect(await send(fw2, await fw3.raftwall.command(['config', 'history', '7']))).toContain(
+      'No change',
+    );
+    await statusOf(fw2).toMatchObject(isWell);
+    expect(await fw1.raftwall.activations()).toEqual(activations);
+    await fw1.powerLoss();
+    await cluster.waitActive();
+    expect((await arrivals.settle()).dead).toEqual([]);
+  },
+);
+
+step(
+  'without a quorum a node starts with its settings, and changes none',
+  async ({ firewalls: [, fw2, fw3] }) => {
+    await Promise.all([fw2.killDaemon(), fw3.killDaemon()]);
+    fw2.startRaftwall();
+    await statusOf(fw2).toMatchObject({ quorum: false, sync: {}, settings: { revision: 7 } });
+    await expect(send(fw2, 'replication: {}')).rejects.toThrow(/without a quorum/);
+  },
+);

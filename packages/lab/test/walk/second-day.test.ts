@@ -1,0 +1,148 @@
+import { readdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { expect, it } from 'vitest';
+import { run } from '../../src/command.ts';
+import { REPOSITORY } from './debian-roots.ts';
+import { stepsOf } from './readme.ts';
+import { health, Site, sharedRoots, startTraffic } from './site.ts';
+
+const roots = sharedRoots();
+const [install] = stepsOf('README.md');
+const BASE = 'apt-get install -y python3-apt nftables xz-utils';
+const CONF = '/etc/keepalived/keepalived.conf';
+
+function playbook(site, ...more) {
+  const home = join(site.on('fw1').root, 'root');
+  const hosts = Object.fromEntries(
+    [...site.machines].map(([name, it]) => [name, { ansible_host: it.pid }]),
+  );
+  const vars = {
+    ansible_ssh_executable: join(import.meta.dirname, 'ssh'),
+    ansible_ssh_transfer_method: 'piped',
+    ansible_pipelining: true,
+    ansible_user: 'root',
+    raftwall_package: join(
+      home,
+      readdirSync(home).find((it) => it.endsWith('.deb')),
+    ),
+  };
+  writeFileSync(join(home, 'hosts.json'), JSON.stringify({ all: { hosts, vars } }));
+  const example = (name) => join(REPOSITORY, 'deploy/ansible', name);
+  const files = [
+    '-i',
+    example('inventory.yml'),
+    '-i',
+    join(home, 'hosts.json'),
+    example('raftwall.yml'),
+  ];
+  return run(
+    'bash',
+    [
+      '-c',
+      'out=$(LC_ALL=C.UTF-8 ansible-playbook "$@" 2>&1 </dev/null) || { echo "$out" | tail -20 >&2; exit 1; }; echo "$out"',
+      '-',
+      ...files,
+      ...more,
+    ],
+    { timeoutMs: 400_000 },
+  );
+}
+
+async function expectLiveSettings(site) {
+  const [fw1, fw2, fw3] = site.machines.values();
+  const state = () =>
+    site.take({
+      where: 'every',
+      script: 'systemctl show -p MainPID raftwalld\nraftwall activations',
+    });
+  const before = await state();
+  const [rules, vip] = stepsOf('docs/operations/settings.md');
+  expect((await site.take(rules))[0]).toMatch(
+    /\+ .*- 5432.*Revision 2 is committed, and in force on fw1, fw2, fw3/s,
+  );
+  await site.take({
+    where: 'every',
+    script: `sed -i '/192.168.1.100/{p;s/1\\.100/1.101/}' ${CONF}\nsystemctl reload keepalived`,
+  });
+  await site.take(vip);
+  expect(await fw3.run('raftwall config\nraftwall keepalived-config')).toMatch(
+    /192.168.1.101.*5432.*192.168.1.101/s,
+  );
+  await fw2.run(`echo 'sets: [{ nft: inet portal paid }]' | raftwall config apply -
+    nft add element inet portal paid '{ 10.0.0.1 }'`);
+  await expect.poll(() => fw1.run('nft list set inet portal paid')).toContain('10.0.0.1');
+  expect(
+    await fw1.run(
+      'ps -L -o comm,ni -C raftwalld -p "$(systemctl show --value -p MainPID raftwalld)"',
+    ),
+  ).toMatch(/raftwall-sets +-10/);
+  await health(fw3).toMatchObject({ problems: [], sessionsSafe: true });
+  expect(await state()).toEqual(before);
+}
+
+async function expectLastingDrain(site) {
+  await site.on('fw1').run('raftwall drain --persistent');
+  await site.powerOff('fw1');
+  const fw2 = site.on('fw2');
+  const token = /^rw1\.\S+/m.exec(await fw2.run('raftwall token create'))[0];
+  expect(await fw2.run('raftwall bugreport report.tar.gz')).toMatch(/from fw2, fw3.*lacks fw1/s);
+  expect(
+    await fw2.run(
+      'tar -xzOf report.tar.gz bugreport/fw3/keepalived.conf bugreport/fw3/ruleset.txt bugreport/fw3/log.jsonl bugreport/journal.txt',
+    ),
+  ).toMatch(/vrrp_instance.*set paid.*The node is up.*systemd/s);
+  expect(
+    await fw2.run(`tar -xzOf report.tar.gz | grep -cF -e 'PRIVATE KEY' -e '${token}' || true`),
+  ).toBe('0\n');
+  await site.powerOn('fw1');
+  await sleep(6_000);
+  const fw1 = site.on('fw1');
+  expect(await fw1.status()).toMatchObject({
+    quorum: true,
+    notReadyReason: expect.stringContaining('drained'),
+    vrrp: { state: 'BACKUP' },
+  });
+  expect(
+    await fw1.run(
+      'raftwall undrain\nsystemctl restart raftwalld\nraftwall status --wait-ready 60\nnft list set inet portal paid',
+    ),
+  ).toContain('{ 10.0.0.1 }');
+}
+
+it('Ansible sets a cluster up, and no session is lost in changes of settings, a lasting drain and the removal of raftwall', async () => {
+  for (const line of [install.script, BASE]) roots().download(line);
+  const site = await Site.create(roots(), 3);
+  for (const { root } of site.machines.values())
+    await run('cp', [join(REPOSITORY, 'deploy/firewall/testcase.nft'), join(root, 'root')]);
+  await site.take({
+    where: 'every',
+    script: `${BASE}
+    { cat testcase.nft; echo 'table inet portal { set paid { type ipv4_addr; }; }'; } >/etc/nftables.conf
+    systemctl enable --now nftables`,
+  });
+  await playbook(site, '-e', 'raftwall_new_cluster=true');
+  const traffic = await startTraffic(site);
+  expect((await playbook(site)).match(/changed=0 .* failed=0/g)).toHaveLength(3);
+  await expectLiveSettings(site);
+  await expectLastingDrain(site);
+  await traffic.expectAlive();
+
+  await site.on('fw1').run('raftwall transfer fw1');
+  for (const [name, machine] of site.machines) {
+    await machine.run('raftwall leave');
+    expect(await machine.run(`grep -v '^#' ${CONF}\nkeepalived -t`)).not.toContain('raftwall');
+    expect(await machine.run('systemctl is-active raftwalld keepalived || true')).toBe(
+      `inactive\n${name === 'fw3' ? 'active' : 'inactive'}\n`,
+    );
+    if (name === 'fw1') await health(site.on('fw2')).toMatchObject({ sessionsSafe: true });
+  }
+  // As after the README's command, which installs it as a recommendation.
+  await site
+    .on('fw3')
+    .run(
+      'apt-mark auto keepalived\napt-get purge -y --autoremove raftwall\napt-get autoremove -y\nsystemctl is-active keepalived',
+    );
+  await traffic.expectAlive();
+  await traffic.expectNoneLost();
+}, 900_000);

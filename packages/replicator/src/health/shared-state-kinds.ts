@@ -1,0 +1,44 @@
+import type { ProblemKind } from './problem-kind.ts';
+
+const risk = { severity: 'error', isShared: true, risksSessions: true } as const;
+
+/** The cluster settings and the replicated sets. */
+export const sharedStateKinds = {
+  'settings-not-applied': {
+    ...risk,
+    title: 'A member cannot apply the cluster settings',
+    cause:
+      'The settings do not fit its file or its kernel. It may have been down when they were checked. It tries again every 5 seconds.',
+    remedy: 'Fix the cause on that member, or run `raftwall config rollback`.',
+  },
+  'set-missing': {
+    ...risk,
+    title: 'A replicated set does not exist',
+    cause:
+      'raftwall copies elements, but it creates neither sets nor rules. A standby is not ready while it lacks a set that has elements.',
+    remedy:
+      'Create the set on this firewall, or correct its name in `sets`. For fail2ban, set actionstart_on_demand=false.',
+  },
+  'set-type-differs': {
+    ...risk,
+    title: 'A replicated set has different types',
+    cause:
+      'Only firewalls with the same type share elements. A standby is not ready while it cannot take those of the active node.',
+    remedy: 'Declare the set with the same type and flags on all firewalls.',
+  },
+  'set-unsupported': {
+    ...risk,
+    title: 'A set cannot be copied safely',
+    cause:
+      'A copy of its elements would match other packets than the original, so the set is left alone.',
+    remedy: 'Remove it from `sets`.',
+  },
+  'set-incomplete': {
+    ...risk,
+    title: 'Elements of a set are not replicated',
+    cause:
+      'The set is full on this firewall, two ranges overlap, the limit of elements is reached, or a member runs a release before 0.3.0.',
+    remedy:
+      'Give the set the same size on all firewalls, delete elements, or upgrade. raftwalld tries again by itself.',
+  },
+} as const satisfies Record<string, ProblemKind>;

@@ -1,0 +1,271 @@
+import { deleted, Operation, rowOf, type SetElement, type SetRow } from './set-row.ts';
+import type { StoredSet } from './set-table.ts';
+
+/** An element as the kernel has it. Its expiry is by this machine's monotonic clock. */
+export interface Reading extends SetElement {
+  /** How far `expiresMs` may be off. */
+  readonly errorMs: number;
+}
+
+/** How the kernel's set relates to the log when the two are merged. */
+export interface Origin {
+  /**
+   * - `same`: this very set was in sync before.
+   * - `reloaded`: the set was created again since, in the same boot.
+   * - `booted`: its elements may come from a saved ruleset of any age.
+   */
+  readonly kind: 'same' | 'reloaded' | 'booted';
+  /** The kernel had all changes up to this log index. */
+  readonly index: number;
+}
+
+export interface SetDifferences {
+  readonly missing: number;
+  readonly extra: number;
+  readonly different: number;
+}
+
+/** A smaller change of an expiry is not replicated. */
+const toleranceMs = 300;
+
+/**
+ * The three-way merge of one set (docs/internals/sets.md). A difference between the kernel and `known` is a local change, and goes to the
+ * log. A difference between the log and `known` is another firewall's, and goes to the kernel. It does no I/O.
+ */
+export class SetMerge {
+  /** The kernel's elements as last read or written. */
+  readonly known = new Map<string, Reading>();
+  /** The keys that may need a write, in log order. */
+  readonly dirty = new Set<string>();
+  /** The cluster's clock minus the local one. */
+  offsetMs = 0;
+  #stored: StoredSet | null = null;
+  /** Local changes, in local time. */
+  readonly #unsent = new Map<string, SetRow>();
+  readonly #sent = new Map<string, SetRow>();
+  /** Keys to delete from the kernel although the log has no delete for them. */
+  readonly #stale = new Set<string>();
+
+  get hasUnsent(): boolean {
+    return this.#unsent.size > 0;
+  }
+
+  get isSettled(): boolean {
+    return this.#unsent.size + this.#sent.size + this.dirty.size === 0;
+  }
+
+  isPending(key: string): boolean {
+    return this.#pending(key) !== undefined;
+  }
+
+  /** A dump or an event shows the element. */
+  see(key: string, reading: Reading, nowMs: number): void {
+    const before = this.known.get(key);
+    if (before !== undefined && isAlike(before, reading, before.errorMs + reading.errorMs)) return;
+    this.known.set(key, reading);
+    const isNew = before === undefined || (before.expiresMs < nowMs && !this.dirty.has(key));
+    if (isNew) this.#note(key, reading, Operation.add);
+    else this.#note(key, reading, isLonger(reading, before) ? Operation.extend : Operation.change);
+  }
+
+  /** The event of an own write. It matters if that has overwritten a program's change, whose event came just before. */
+  onEcho(key: string, reading: Reading | null): void {
+    if (!this.isPending(key)) return;
+    this.wrote(key, reading);
+    this.dirty.add(key);
+  }
+
+  /** The kernel no longer has the element. @param last from the event of a delete */
+  lose(key: string, nowMs: number, last?: Reading): void {
+    const before = this.known.get(key) ?? last;
+    if (before === undefined) return;
+    this.known.delete(key);
+    if (!mayHaveExpired(before, nowMs)) this.#note(key, deleted, Operation.delete);
+    else if (this.#unsent.get(key)?.tag === Operation.add && !this.#stored?.rows.has(key))
+      this.#unsent.delete(key);
+  }
+
+  /** The log has changed the key. It may forget a delete before the kernel has it. */
+  onLogged(key: string): void {
+    const row = this.#stored?.rows.get(key);
+    if (row === undefined) return;
+    if (row.expiresMs === 0) this.#stale.add(key);
+    else this.#stale.delete(key);
+    this.dirty.add(key);
+  }
+
+  /** The set was flushed only to be removed, as fail2ban does when it stops. */
+  cancelDeletes(): void {
+    for (const [key, { tag }] of this.#unsent)
+      if (tag === Operation.delete) this.#unsent.delete(key);
+  }
+
+  /** Decides about all differences between `known` and the log, when it is not known which side has changed. */
+  join(stored: StoredSet, origin: Origin, nowMs: number): void {
+    this.#stored = stored;
+    this.#stale.clear();
+    for (const [key, own] of this.known)
+      if (!this.isPending(key)) this.#joinOwn(key, own, origin, nowMs);
+    for (const [key, { tag, expiresMs }] of stored.rows) {
+      if (this.known.has(key) || this.isPending(key)) continue;
+      // The last two seconds may be the difference between this kernel's expiry and the log's.
+      const leftMs = expiresMs - this.offsetMs - nowMs;
+      if (origin.kind === 'same' && tag <= origin.index && leftMs > 2_000)
+        this.#note(key, deleted, Operation.delete);
+      else if (leftMs > 0) this.dirty.add(key);
+    }
+    for (const key of [...this.#unsent.keys(), ...this.#sent.keys()]) this.dirty.add(key);
+  }
+
+  /** The kernel's set is gone or new. Local changes that the log lacks are kept for the next `join`. */
+  leave(): void {
+    this.#stored = null;
+    this.known.clear();
+    this.dirty.clear();
+  }
+
+  /** A snapshot has replaced the table. It may have forgotten deletes. */
+  replaceStored(stored: StoredSet, index: number): void {
+    if (this.#stored === null) return;
+    for (const key of stored.forgottenIndex > index ? this.known.keys() : []) {
+      if (this.#stored.rows.has(key) && !stored.rows.has(key)) this.#discard(key);
+    }
+    this.#stored = stored;
+    for (const key of stored.rows.keys()) this.onLogged(key);
+  }
+
+  /** Offers the elements again that a full table has refused. @returns their number */
+  offerRefused(hasCapacity: boolean, nowMs: number): number {
+    let count = 0;
+    this.known.forEach((own, key) => {
+      if (this.#stored?.rows.has(key) !== false || this.dirty.has(key) || this.isPending(key))
+        return;
+      if (this.#stale.has(key) || mayHaveExpired(own, nowMs)) return;
+      count += 1;
+      if (hasCapacity) this.#note(key, own, Operation.add);
+    });
+    return count;
+  }
+
+  /** The next operations for the log. Call `acknowledge` when they are applied. */
+  take(countMax: number): ReadonlyMap<string, SetRow> {
+    const batch = new Map<string, SetRow>();
+    for (const [key, operation] of this.#unsent) {
+      if (batch.size === countMax) break;
+      this.#unsent.delete(key);
+      const row = this.#logged(key);
+      if (row !== undefined && isAlike(row, operation, 0)) continue;
+      this.#sent.set(key, operation);
+      batch.set(key, this.#shifted(operation, this.offsetMs));
+    }
+    return batch;
+  }
+
+  acknowledge(): void {
+    for (const key of this.#sent.keys()) this.dirty.add(key);
+    this.#sent.clear();
+  }
+
+  /** What the kernel needs for a key: an element, `deleted`, or nothing. It expires elements by itself. */
+  wanted(key: string, nowMs: number): SetElement | undefined {
+    const own = this.known.get(key);
+    const row = this.#pending(key) ?? this.#logged(key);
+    if (own === undefined) this.#stale.delete(key);
+    if (row !== undefined && row.expiresMs > nowMs + toleranceMs)
+      return own !== undefined && isAlike(own, row, own.errorMs) ? undefined : row;
+    if (own === undefined) return undefined;
+    const outlasts =
+      row !== undefined && own.expiresMs - own.errorMs > row.expiresMs + 2 * toleranceMs;
+    return this.#stale.has(key) || outlasts ? deleted : undefined;
+  }
+
+  /** This node has changed the kernel. */
+  wrote(key: string, reading: Reading | null): void {
+    this.#stale.delete(key);
+    if (reading === null) this.known.delete(key);
+    else this.known.set(key, reading);
+  }
+
+  /** Between `known` and the log, without the changes that are on their way. */
+  differences(nowMs: number): SetDifferences {
+    const counts = { missing: 0, extra: this.offerRefused(false, nowMs), different: 0 };
+    for (const key of this.#stored?.rows.keys() ?? []) {
+      const wanted = this.dirty.has(key) ? undefined : this.wanted(key, nowMs);
+      if (wanted === deleted) counts.extra += 1;
+      else if (wanted !== undefined && wanted.expiresMs > nowMs + 2_000)
+        counts[this.known.has(key) ? 'different' : 'missing'] += 1;
+    }
+    return counts;
+  }
+
+  #joinOwn(key: string, own: Reading, { kind, index }: Origin, nowMs: number): void {
+    const row = this.#logged(key);
+    const hadRow = kind !== 'booted' && row !== undefined && row.tag <= index;
+    if (row === undefined || row.expiresMs <= nowMs) {
+      if (this.#isOutdated(own, row, { kind, index })) this.#discard(key);
+      else this.#note(key, own, Operation.add);
+    } else if (isAlike(own, row, own.errorMs)) return;
+    else if (kind === 'same' && isLonger(own, row)) this.#note(key, own, Operation.extend);
+    else if (hadRow && (kind === 'same' || own.value !== row.value))
+      this.#note(key, own, Operation.change);
+    else this.dirty.add(key);
+  }
+
+  /** For an element that only this kernel has: whether the others may have lost it while this one was away. */
+  #isOutdated(own: Reading, row: SetRow | undefined, { kind, index }: Origin): boolean {
+    if (row === undefined) return this.#stored!.forgottenIndex > index;
+    if (row.expiresMs === 0) return kind === 'booted' || row.tag > index;
+    return kind === 'booted' && Number.isFinite(own.expiresMs);
+  }
+
+  #discard(key: string): void {
+    this.#stale.add(key);
+    this.dirty.add(key);
+  }
+
+  /** An operation keeps the strength of the one that it replaces. */
+  #note(key: string, element: SetElement, operation: number): void {
+    const before = this.#unsent.get(key)?.tag ?? operation;
+    this.#unsent.delete(key);
+    if (operation === Operation.add) this.#stale.delete(key);
+    if (operation !== Operation.delete)
+      this.#unsent.set(key, rowOf(element, Math.min(before, operation)));
+    else if (
+      before !== Operation.add ||
+      this.#sent.has(key) ||
+      this.#stored?.rows.has(key) !== false
+    )
+      this.#unsent.set(key, rowOf(element, operation));
+  }
+
+  #pending(key: string): SetRow | undefined {
+    return this.#unsent.get(key) ?? this.#sent.get(key);
+  }
+
+  /** In local time. */
+  #logged(key: string): SetRow | undefined {
+    const row = this.#stored?.rows.get(key);
+    return row && this.#shifted(row, -this.offsetMs);
+  }
+
+  #shifted(row: SetRow, byMs: number): SetRow {
+    return row.expiresMs === 0
+      ? row
+      : { ...row, expiresMs: Math.round(row.expiresMs + byMs) || -1 };
+  }
+}
+
+export function mayHaveExpired({ expiresMs, errorMs }: Reading, nowMs: number): boolean {
+  return expiresMs - errorMs - toleranceMs <= nowMs;
+}
+
+function isAlike(a: SetElement, b: SetElement, errorMs: number): boolean {
+  if (a.value !== b.value) return false;
+  return (
+    a.expiresMs === b.expiresMs || Math.abs(a.expiresMs - b.expiresMs) <= errorMs + toleranceMs
+  );
+}
+
+function isLonger(a: SetElement, b: SetElement): boolean {
+  return a.value === b.value && a.expiresMs > b.expiresMs;
+}

@@ -1,0 +1,166 @@
+import {
+  bytesOf,
+  decodeRows,
+  deleted,
+  encodeRows,
+  Operation,
+  rowOf,
+  type SetRow,
+} from './set-row.ts';
+
+/** Of all sets together. Deleted and expired elements count until their capacity is needed. */
+export const setLimits = { elements: 250_000, bytes: 24 * 1024 * 1024 } as const;
+const sweepIntervalMs = 60_000;
+/** A saved ruleset brings elements back with the time that they had left, so expired ones are remembered too. */
+const expiredKeptMs = 86_400_000;
+
+/** A firewall has one batch on its way at a time, and repeats it until it is applied. */
+export interface SetBatch {
+  readonly node: string;
+  readonly run: string;
+  readonly sequence: number;
+  /** By the cluster's clock, as all times in the table, and by this firewall's wall clock. */
+  readonly atMs: number;
+  readonly wallMs: number;
+  /** The ids of all sets that this firewall replicates. */
+  readonly declared: readonly string[];
+  /** The id of the set that the rows belong to. */
+  readonly set: string;
+  readonly rows: Uint8Array;
+}
+
+export interface StoredSet {
+  readonly rows: Map<string, SetRow>;
+  /** The newest delete that is no longer remembered. */
+  forgottenIndex: number;
+}
+
+type Writer = Pick<SetBatch, 'run' | 'sequence' | 'declared'>;
+
+/** Plain data, for the checkpoint and for another thread. */
+export type PackedSets = readonly [
+  times: readonly [atMs: number, wallMs: number, sweptAtMs: number],
+  writers: readonly (readonly [string, Writer])[],
+  sets: readonly (readonly [id: string, forgottenIndex: number, rows: Uint8Array])[],
+];
+
+/** Sets with one name and different types share no elements. The type of a set that was never seen is empty. */
+export function setId(name: string, type: string): string {
+  return `${name}\n${type}`;
+}
+
+/** The replicated elements of named sets. It is a pure function of the log. */
+export class SetTable {
+  readonly sets = new Map<string, StoredSet>();
+  readonly writers = new Map<string, Writer>();
+  /** Of the newest batch. */
+  atMs = 0;
+  wallMs = 0;
+  #sweptAtMs = 0;
+  #rows = 0;
+  #bytes = 0;
+
+  constructor([times, writers, sets]: PackedSets = [[0, 0, 0], [], []]) {
+    [this.atMs, this.wallMs, this.#sweptAtMs] = times;
+    for (const [node, writer] of writers) this.writers.set(node, writer);
+    for (const [id, forgottenIndex, bytes] of sets) {
+      const rows = decodeRows(bytes);
+      this.sets.set(id, { rows, forgottenIndex });
+      this.#rows += rows.size;
+      this.#bytes += bytes.length - 4;
+    }
+  }
+
+  pack(): PackedSets {
+    return [
+      [this.atMs, this.wallMs, this.#sweptAtMs],
+      [...this.writers],
+      [...this.sets].map(([id, it]) => [id, it.forgottenIndex, encodeRows(it.rows)]),
+    ];
+  }
+
+  /** Whether a new element may be taken at this time. */
+  hasCapacity(atMs: number): boolean {
+    return this.#usage < 1 || atMs - this.#sweptAtMs >= sweepIntervalMs;
+  }
+
+  /** As a firewall has declared it; empty if it has not. */
+  typeOn(node: string, name: string): string {
+    const start = setId(name, '');
+    return (
+      this.writers
+        .get(node)
+        ?.declared.find((id) => id.startsWith(start))
+        ?.slice(start.length) ?? ''
+    );
+  }
+
+  hasApplied({ node, run, sequence }: SetBatch): boolean {
+    const known = this.writers.get(node);
+    return known?.run === run && known.sequence >= sequence;
+  }
+
+  /** @returns the keys in the batch, whether they have changed or not */
+  apply(batch: SetBatch, index: number, members: readonly string[]): Iterable<string> {
+    if (this.hasApplied(batch)) return [];
+    const { node, run, sequence, declared, atMs } = batch;
+    const operations = decodeRows(batch.rows);
+    if (atMs >= this.atMs) [this.atMs, this.wallMs] = [atMs, batch.wallMs];
+    for (const id of this.writers.keys()) if (!members.includes(id)) this.writers.delete(id);
+    this.writers.set(node, { run, sequence, declared });
+    this.#keepDeclared();
+    if (atMs - this.#sweptAtMs >= sweepIntervalMs) this.#sweep(atMs);
+    const set = this.sets.get(batch.set);
+    if (set) for (const [key, operation] of operations) this.#change(set, key, operation, index);
+    return operations.keys();
+  }
+
+  get #usage(): number {
+    return Math.max(this.#rows / setLimits.elements, this.#bytes / setLimits.bytes);
+  }
+
+  #change(set: StoredSet, key: string, operation: SetRow, index: number): void {
+    const row = set.rows.get(key);
+    const { tag } = operation;
+    if (tag !== Operation.add && (row === undefined || row.expiresMs === 0)) return;
+    if (tag !== Operation.extend) {
+      const next = rowOf(tag === Operation.delete ? deleted : operation, index);
+      const fits = row === undefined ? this.#usage < 1 : this.#bytes < setLimits.bytes;
+      if (fits || bytesOf(key, next) <= bytesOf(key, row)) this.#put(set, key, next);
+    } else if (operation.expiresMs > row!.expiresMs)
+      this.#put(set, key, rowOf({ ...operation, value: row!.value }, index));
+  }
+
+  #put({ rows }: StoredSet, key: string, row: SetRow | undefined): void {
+    this.#bytes += bytesOf(key, row) - bytesOf(key, rows.get(key));
+    this.#rows -= rows.size;
+    if (row === undefined) rows.delete(key);
+    else rows.set(key, row);
+    this.#rows += rows.size;
+  }
+
+  #keepDeclared(): void {
+    const ids = new Set([...this.writers.values()].flatMap(({ declared }) => declared));
+    for (const id of ids)
+      if (!this.sets.has(id)) this.sets.set(id, { rows: new Map(), forgottenIndex: 0 });
+    for (const [id, set] of this.sets) {
+      if (ids.has(id) || ids.has(setId(id.split('\n')[0]!, ''))) continue;
+      for (const key of set.rows.keys()) this.#put(set, key, undefined);
+      this.sets.delete(id);
+    }
+  }
+
+  /** Half of the capacity stays free for new elements, if live ones do not need it. */
+  #sweep(atMs: number): void {
+    this.#sweptAtMs = atMs;
+    const isTight = this.#usage > 0.5;
+    for (const set of this.sets.values()) {
+      set.rows.forEach(({ expiresMs, tag }, key) => {
+        const isOld = expiresMs > 0 && expiresMs < atMs - expiredKeptMs;
+        if (!(isTight ? expiresMs < atMs : isOld)) return;
+        if (expiresMs === 0) set.forgottenIndex = Math.max(set.forgottenIndex, tag);
+        this.#put(set, key, undefined);
+      });
+    }
+  }
+}

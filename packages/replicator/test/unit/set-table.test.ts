@@ -1,0 +1,67 @@
+import { expect, it } from 'vitest';
+import { ClusterState } from '../../src/log/cluster-state.ts';
+import {
+  deleted,
+  encodeRows,
+  Operation,
+  SetMerge,
+  SetTable,
+  setLimits,
+} from '../../src/sets/index.ts';
+
+const set = 'ipset s\nhash:ip';
+const element = { value: '', expiresMs: Number.POSITIVE_INFINITY, timeoutMs: 0, errorMs: 0 };
+let sequence = 0;
+const batchOf = (tag, keys, more = {}) => ({
+  ...{ node: 'fw1', run: 'r', sequence: ++sequence, atMs: 1e6, wallMs: 0, declared: [set], set },
+  rows: encodeRows(new Map(keys.map((key) => [key, { ...element, tag }]))),
+  ...more,
+});
+const apply = (table, batch) => table.apply(batch, batch.sequence, ['fw1', 'fw2']);
+
+it('a batch that is repeated after a delete brings nothing back, also after a restart', () => {
+  const state = new ClusterState();
+  const added = batchOf(Operation.add, ['\0\xff']);
+  state.raiseFeatureLevel({ level: 3 });
+  const revise = () =>
+    state.reviseSettings({ revision: 1, atMs: 1, by: 'root', summary: '', sections: '{}' }).kind;
+  expect([revise(), revise()]).toEqual(['accepted', 'refused']);
+  apply(state.sets, added);
+  apply(state.sets, batchOf(Operation.delete, ['\0\xff'], { node: 'fw2' }));
+  const { sets, settings } = ClusterState.decode(state.encode());
+  apply(sets, added);
+  expect([sets.sets.get(set).rows.get('\0\xff'), settings]).toMatchObject([
+    deleted,
+    state.settings,
+  ]);
+});
+
+it('a full table refuses elements and forgets deletes, and a member that was away still brings none back', () => {
+  const table = new SetTable();
+  apply(
+    table,
+    batchOf(
+      Operation.add,
+      Array.from({ length: setLimits.elements + 1 }, (_, at) => `${at}`),
+    ),
+  );
+  const [stored, index] = [table.sets.get(set), sequence];
+  expect(stored.rows.size).toBe(setLimits.elements);
+  apply(table, batchOf(Operation.delete, ['7']));
+  apply(table, batchOf(Operation.add, ['new'], { atMs: 2e6 }));
+  expect([stored.rows.has('7'), stored.rows.has('new')]).toEqual([false, true]);
+  const merge = new SetMerge();
+  merge.known.set('7', element);
+  merge.join(stored, { kind: 'reloaded', index }, 0);
+  expect([merge.wanted('7', 0), merge.hasUnsent]).toEqual([deleted, false]);
+});
+
+it('elements stay until no firewall lists their set', () => {
+  const table = new SetTable();
+  apply(table, batchOf(Operation.add, ['a']));
+  apply(table, batchOf(0, [], { node: 'fw2', declared: ['ipset s\n'] }));
+  apply(table, batchOf(0, [], { declared: [] }));
+  expect(table.sets.get(set).rows.size).toBe(1);
+  apply(table, batchOf(0, [], { node: 'fw2', declared: [] }));
+  expect(table.sets.size).toBe(0);
+});
