@@ -71,9 +71,8 @@ documents() {
   mkdir -p "$doc/examples" "$1/man/man8"
   for page in docs/man/*.8; do gzip -9n <"$page" >"$1/man/man8/${page##*/}.gz"; done
   gzip -9n <CHANGELOG.md >"$doc/changelog.gz"
-  cp -r LICENSE docs/operations docs/reference docs/*.md "$doc"
-  cp README.md "$doc"
-  cp -r deploy/keepalived deploy/routing deploy/firewall deploy/prometheus deploy/grafana "$doc/examples"
+  cp LICENSE "$doc"
+  node deploy/packages/manual.mjs "$doc"
   chmod -R a=,u+rwX,go+rX "$doc"
 }
 

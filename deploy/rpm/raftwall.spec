@@ -24,7 +24,9 @@ Requires: nodejs(engine) >= 20.19
 Requires(post): systemd
 Requires(post): (policycoreutils if selinux-policy-base)
 OrderWithRequires: selinux-policy-base
-Recommends: keepalived, conntrack-tools, nftables, kmod
+Recommends: conntrack-tools, kmod
+# dnf would remove a recommended package together with this one.
+Suggests: keepalived, nftables
 
 %description
 raftwall replicates the connection-tracking table of a firewall cluster with

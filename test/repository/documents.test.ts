@@ -1,6 +1,7 @@
 import { execFileSync, spawnSync } from 'node:child_process';
-import { existsSync, readFileSync, statSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join, relative } from 'node:path';
 import { ConfigError, parseConfig } from '@raftwall/daemon/config';
 import { describe, expect, it } from 'vitest';
 
@@ -75,7 +76,7 @@ const AROUND: Readonly<Record<string, string>> = {
   node: 'node: { id: fw1 }',
   peers: 'peers: { insecure: true }',
 };
-const OPTIONAL_SECTIONS = ['api', 'vrrp', 'capture', 'kernel', 'log'];
+const OPTIONAL_SECTIONS = ['api', 'vrrp', 'capture', 'kernel', 'log', 'sets'];
 
 /** Faults of a block that is a configuration or a part of one; blocks for other programs have none. */
 function configFaults({ page, line, text }: Block): string[] {
@@ -137,6 +138,30 @@ describe('documents', () => {
     });
     expect(faults.length).toBeGreaterThan(40);
     expect(faults.filter((fault) => fault !== null)).toEqual([]);
+  });
+
+  it('the packaged manual has its index, and its links stay inside it', ({ onTestFinished }) => {
+    const directory = mkdtempSync(join(tmpdir(), 'raftwall-manual-'));
+    onTestFinished(() => rmSync(directory, { recursive: true }));
+    const manual = relative(ROOT, join(directory, 'share/doc/raftwall'));
+    execFileSync(
+      'bash',
+      ['-ec', 'source deploy/packages/tree.sh; documents "$0/share"', directory],
+      { cwd: ROOT },
+    );
+    const packaged = readdirSync(join(ROOT, manual), { recursive: true })
+      .filter((it) => it.endsWith('.md'))
+      .map((it) => join(manual, it));
+    const faults = packaged.flatMap((page) =>
+      [...withoutCode(read(page)).matchAll(/(?:\]\(|src(?:set)?=")([^)"\s]+)/g)].map(([, link]) =>
+        faultOf(page, link),
+      ),
+    );
+    expect(faults.length).toBeGreaterThan(400);
+    expect(faults.filter((fault) => fault !== null)).toEqual([]);
+    expect(read(join(manual, 'README.md'))).toMatch(
+      /^# raftwall manual.*\(overview.md#install\).*\(examples\/ansible/s,
+    );
   });
 
   it('pictures exist', () => {
