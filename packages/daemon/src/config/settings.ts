@@ -26,7 +26,7 @@ export interface Settings {
 export const noSettings: Settings = { revision: 0, sections: {} };
 
 /** It decides which queues the data path has, so it needs a restart. */
-export const fileOnlyKey = 'replication.asymmetric';
+const fileOnlyKey = 'replication.asymmetric';
 
 export function isInSections(key: string, names: readonly string[]): boolean {
   return key !== fileOnlyKey && names.some((name) => `${key}.`.startsWith(`${name}.`));
@@ -41,7 +41,7 @@ export function valueAt(document: unknown, key: string): unknown {
 }
 
 /** A copy of the document with another value at a key. null removes the key. */
-export function withValue(document: unknown, key: string, value: unknown): unknown {
+function withValue(document: unknown, key: string, value: unknown): unknown {
   if (document != null && !isMapping(document)) return document;
   const [name = '', ...rest] = key.split('.');
   const inner =
@@ -50,6 +50,17 @@ export function withValue(document: unknown, key: string, value: unknown): unkno
     ([it]) => it.toLowerCase() !== name.toLowerCase(),
   );
   return Object.fromEntries(inner == null ? others : [...others, [name, inner]]);
+}
+
+/** A document with other values at some keys. */
+export function overlaid(document: unknown, sections: Sections): unknown {
+  const result = Object.entries(sections).reduce(
+    (it, [key, value]) => withValue(it, key, value),
+    document,
+  );
+  return valueAt(result, fileOnlyKey) === undefined
+    ? withValue(result, fileOnlyKey, valueAt(document, fileOnlyKey))
+    : result;
 }
 
 export function sectionsOf(
@@ -69,10 +80,7 @@ export function withSections(
   sections: Sections,
   locate: Locate = () => null,
 ): LoadedConfig {
-  let document: unknown = writtenConfig(config);
-  for (const [key, value] of Object.entries(sections)) document = withValue(document, key, value);
-  if (valueAt(document, fileOnlyKey) === undefined)
-    document = withValue(document, fileOnlyKey, config.replication?.asymmetric);
+  const document = overlaid(writtenConfig(config), sections);
   const written = valueAt(document, 'vrrp.groups');
   if (!Array.isArray(written) || 'vrrp.groups' in sections)
     return validateConfig({ value: document, locate });

@@ -11,44 +11,51 @@ export class SetDump {
   /** The set was replaced after the dump began. */
   isVoid = false;
   costMs = 0;
-  /** undefined while it runs; null if the set is too large. */
-  elements: Map<string, KernelElement> | null | undefined;
+  state: 'running' | 'done' | 'too-large' = 'running';
+  count = 0;
+  /** Only new and changed elements are kept, which spares the garbage collector. */
+  readonly #news = new Map<string, KernelElement>();
+  readonly #stamp = {};
   readonly #kernel: KernelSet;
+  readonly #merge: SetMerge;
   readonly #pages: ReturnType<KernelSet['dump']>;
 
-  constructor(kernel: KernelSet) {
+  constructor(kernel: KernelSet, merge: SetMerge) {
     this.#kernel = kernel;
-    this.#pages = kernel.dump(setLimits.elements);
+    this.#merge = merge;
+    this.#pages = kernel.dump(setLimits.elements, (element, key) => {
+      this.count += 1;
+      if (!merge.confirm(key, element, this.#stamp)) this.#news.set(key, element);
+    });
   }
 
   advance(): void {
     const startMs = performance.now();
-    while (this.elements === undefined && performance.now() - startMs < sliceMs) {
+    while (this.state === 'running' && performance.now() - startMs < sliceMs) {
       const step = this.#pages.next();
-      if (step.done) this.elements = step.value;
+      if (step.done) this.state = step.value ? 'done' : 'too-large';
     }
     this.costMs += performance.now() - startMs;
   }
 
   /** The first dump shows no changes, only what the set has. */
-  load({ known }: SetMerge): void {
-    for (const [key, element] of this.elements!)
-      if (!this.changed.has(key)) known.set(key, element);
+  load(): void {
+    for (const [key, element] of this.#news)
+      if (!this.changed.has(key)) this.#merge.known.set(key, element);
   }
 
   /** Deletes go first, because a new range may cover old ones. */
-  compare(merge: SetMerge): void {
-    const [elements, nowMs] = [this.elements!, performance.now()];
+  compare(): void {
+    const [merge, nowMs] = [this.#merge, performance.now()];
     const absent: string[] = [];
     merge.known.forEach((known, key) => {
-      if (elements.has(key) || this.changed.has(key)) return;
-      if (elements.size === 0 || mayHaveExpired(known, nowMs)) merge.lose(key, nowMs);
+      if (known.seenIn === this.#stamp || this.changed.has(key)) return;
+      if (this.count === 0 || mayHaveExpired(known, nowMs)) merge.lose(key, nowMs);
       else absent.push(key);
     });
     for (const key of this.#kernel.confirmAbsent(absent)) merge.lose(key, performance.now());
-    elements.forEach((element, key) => {
+    for (const [key, element] of this.#news)
       if (!this.changed.has(key)) merge.see(key, element, this.startMs);
-    });
     this.costMs += performance.now() - nowMs;
   }
 }

@@ -69,7 +69,9 @@ export class SetEngine implements SetContext {
       this.index = message.index;
     }
     if (this.#sent !== null && this.table?.hasApplied(this.#sent.batch)) {
-      this.#sent.merge?.acknowledge();
+      const { merge } = this.#sent;
+      if (merge?.acknowledge() === false)
+        this.#replicas.find((it) => it.merge === merge)?.onTableFull();
       this.#sent = null;
       this.#sendAtMs = performance.now() + batchGapMs;
       setTimeout(() => this.#wake(), batchGapMs + 1);

@@ -97,6 +97,11 @@ export class SetReplica {
     return this.dumpedAtMs >= atMs && this.merge.isSettled;
   }
 
+  /** A dump counts the elements that the table has refused. */
+  onTableFull(): void {
+    if (this.#trouble === null) this.dumpSoon();
+  }
+
   dumpSoon(): void {
     [this.#dumpAtMs, this.#describeAtMs] = [0, 0];
   }
@@ -134,7 +139,7 @@ export class SetReplica {
     const isAffected = kernel instanceof NftSet && kernel.isAffectedBy(events);
     const changes =
       isAffected && events && this.#stage !== 'unusable' ? kernel.elementEvents(events) : [];
-    const isDumped = this.#dump?.elements !== undefined;
+    const isDumped = this.#dump !== null && this.#dump.state !== 'running';
     const hasWrites = this.#stage === 'joined' && this.merge.dirty.size > 0;
     const hasWaited = this.#isFlushHeld && performance.now() >= this.#emptiedAtMs + flushHoldMs;
     // Whatever was read, or is to be written, must belong to the set that was merged.
@@ -211,8 +216,11 @@ export class SetReplica {
     const dump = this.#dump;
     if (dump === null) {
       if (this.#stage === 'unusable' || performance.now() < this.#dumpAtMs) return;
-      [this.#dump, this.#dumpAtMs] = [new SetDump(this.#kernel), Number.POSITIVE_INFINITY];
-    } else if (dump.elements === undefined) dump.advance();
+      [this.#dump, this.#dumpAtMs] = [
+        new SetDump(this.#kernel, this.merge),
+        Number.POSITIVE_INFINITY,
+      ];
+    } else if (dump.state === 'running') dump.advance();
     else {
       this.#dump = null;
       if (dump.isVoid) return;
@@ -227,18 +235,22 @@ export class SetReplica {
   #takeDump(dump: SetDump): string | null {
     const { table, offsetMs } = this.#context;
     const limit = `the limit for all sets is ${setLimits.elements} elements or ${setLimits.bytes >> 20} MiB`;
-    if (!dump.elements) {
+    if (dump.state === 'too-large') {
       this.#restart('reading');
       return `is too large to be replicated: ${limit}`;
     }
     // An ipset that is restored from a file looks like the old one. It has lost most of its elements together with its rules.
     const isReloaded =
       this.#kernel instanceof Ipset && this.#context.ruleDeletedAtMs > this.dumpedAtMs;
-    if (isReloaded && 2 * dump.elements.size <= this.merge.known.size) this.#restart('reading');
+    if (isReloaded && this.#stage !== 'reading' && 2 * dump.count <= this.merge.known.size) {
+      this.#restart('reading');
+      this.dumpSoon();
+      return null;
+    }
     if (this.#stage === 'reading') {
-      dump.load(this.merge);
+      dump.load();
       this.#stage = 'watching';
-    } else dump.compare(this.merge);
+    } else dump.compare();
     const startMs = performance.now();
     const refused = this.merge.offerRefused(
       table?.hasCapacity(startMs + offsetMs) ?? false,
@@ -257,7 +269,9 @@ export class SetReplica {
     const kind: Origin['kind'] =
       this.position.boot !== boot ? 'booted' : isSame ? 'same' : 'reloaded';
     this.merge.offsetMs = offsetMs;
-    this.merge.join(stored, { kind, index }, performance.now());
+    this.merge.join(stored, { kind, index }, performance.now(), (keys) =>
+      this.#kernel.confirmAbsent(keys),
+    );
     this.#stage = 'joined';
   }
 

@@ -41,6 +41,12 @@ export class RunningConfig {
   async open(): Promise<void> {
     const { config, settings } = await withSettingsCopy({ config: this.file, warnings: [] });
     [this.current, this.settings] = [config, settings];
+    const names = Object.keys(settings.sections).join(', ');
+    if (names !== '')
+      this.#logger.info(
+        { copy: settingsCopyFile(config) },
+        `Revision ${settings.revision} of the cluster settings overrides the file in: ${names}`,
+      );
   }
 
   /** @throws {ConfigError} If the sections do not fit that file. */

@@ -2,6 +2,8 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fastFailover } from '@raftwall/keepalived';
 import type { DaemonConfig } from '../config/options.ts';
+import { overlaid } from '../config/settings.ts';
+import { withSettingsCopy } from '../config/settings-copy.ts';
 import { writtenConfig } from '../config/written-config.ts';
 
 /** One firewall in one traffic group. The priorities are those with passing checks, and are not capped at 254. */
@@ -64,12 +66,14 @@ export function sharedSections(config: DaemonConfig): SharedSections {
   return { cluster: shared, ...rest };
 }
 
-/** A firewall's running configuration is newer than the stored sections. A witness has only those. */
+/** A firewall's running configuration is newer than the stored sections. A witness has only those, and the cluster settings. */
 export async function readSettings(config: DaemonConfig): Promise<ClusterSettings> {
   const found = await readStored(settingsFile(config.node.dataDir));
   const sections = sharedSections(config);
   const stored = { sections, bands: [], isKeepalivedGenerated: false, ...found };
-  return config.node.witness ? stored : { ...stored, sections };
+  if (!config.node.witness) return { ...stored, sections };
+  const { settings } = await withSettingsCopy({ config, warnings: [] });
+  return { ...stored, sections: overlaid(stored.sections, settings.sections) as SharedSections };
 }
 
 /** A cluster that was set up by hand has no such file. */

@@ -184,6 +184,22 @@ describe('replicated sets', { concurrent: slowdown === 1 }, () => {
     }
   });
 
+  it('a range stays when its neighbor expires', async (test) => {
+    const { a, b, settle } = await setSite(
+      test,
+      [both[0]],
+      "nft 'table inet t { set s { type ipv4_addr; flags interval, timeout; }; }'",
+    );
+    const elements = Array.from(
+      { length: 100 },
+      (_, at) => `10.0.0.${at} ${at % 2 ? 'timeout 1s' : ''}`,
+    );
+    await a.nft(`add element inet t s { ${elements} }`);
+    await test.expect.poll(() => a.nft('list set inet t s')).not.toContain('expires');
+    await settle();
+    await test.expect.poll(() => b.verify()).toMatchObject([{ elements: 50, missing: 0 }]);
+  });
+
   it('a set that is missing, unsafe or full is named, and another type gets no elements', async (test) => {
     const { a, b, settle } = await setSite(test, [...both, 'nft inet t busy', 'ipset none'], '');
     await a.sh(

@@ -91,7 +91,7 @@ async function expectLastingDrain(site) {
     await fw2.run(
       'tar -xzOf report.tar.gz bugreport/fw3/keepalived.conf bugreport/fw3/ruleset.txt bugreport/fw3/log.jsonl bugreport/journal.txt',
     ),
-  ).toMatch(/vrrp_instance.*set paid.*The node is up.*systemd/s);
+  ).toMatch(/systemd.*The node is up.*set paid.*vrrp_instance/s);
   expect(
     await fw2.run(`tar -xzOf report.tar.gz | grep -cF -e 'PRIVATE KEY' -e '${token}' || true`),
   ).toBe('0\n');

@@ -1,7 +1,13 @@
 import { attribute, textAttribute } from '../host/nftables-reader.ts';
 import type { MessageWriter } from '../socket/message-writer.ts';
 import { NLM_F_DUMP } from '../socket/netlink-protocol.ts';
-import type { ElementWrite, KernelElement, KernelSet, SetFacts } from './kernel-set.ts';
+import type {
+  ElementVisitor,
+  ElementWrite,
+  KernelElement,
+  KernelSet,
+  SetFacts,
+} from './kernel-set.ts';
 import { type Answer, forEachAttribute, rawAttribute, SetSocket, writeRaw } from './set-socket.ts';
 
 // linux/netfilter/ipset/ip_set.h.
@@ -72,17 +78,17 @@ export class Ipset implements KernelSet {
   }
 
   /** The kernel refuses `ipset swap` and `destroy` during a dump, so all pages are read before they are decoded. */
-  *dump(elementsMax: number): Generator<void, Map<string, KernelElement> | null> {
-    if (this.#count > elementsMax) return null;
-    const elements = new Map<string, KernelElement>();
+  *dump(elementsMax: number, visit: ElementVisitor): Generator<void, boolean> {
+    if (this.#count > elementsMax) return false;
     for (const page of this.#list(0)) {
       const list = attribute(page.body, Top.elements) ?? Buffer.alloc(0);
       forEachAttribute(list, 0, list.length, (_, start, end) => {
-        elements.set(...readElement(list, start, end, page));
+        const [key, element] = readElement(list, start, end, page);
+        visit(element, key);
       });
       yield;
     }
-    return elements;
+    return true;
   }
 
   /** Its dump goes bucket by bucket, and skips nothing. */

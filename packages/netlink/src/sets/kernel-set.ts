@@ -29,6 +29,8 @@ export interface ElementWrite {
   readonly isPresent: boolean;
 }
 
+export type ElementVisitor = (element: KernelElement, key: string) => void;
+
 export const elementWritesMax = 500;
 
 /** A named set of nftables, or an ipset. All methods block, and throw `NetlinkError`. The others use the facts of the last `describe`. */
@@ -37,8 +39,8 @@ export interface KernelSet {
   readonly roundingMs: number;
   /** @returns null if there is no such set */
   describe(): SetFacts | null;
-  /** Yields after each page, and must be run to its end. The other methods work meanwhile. @returns null if the set is larger */
-  dump(elementsMax: number): Generator<void, Map<string, KernelElement> | null>;
+  /** Yields after each page, and must be run to its end. The other methods work meanwhile. @returns false if the set is larger */
+  dump(elementsMax: number, visit: ElementVisitor): Generator<void, boolean>;
   /** A dump can skip elements while others come and go. @returns those of the keys that the set really lacks */
   confirmAbsent(keys: readonly string[]): readonly string[];
   /** At most `elementWritesMax`. @returns the errno by key, for those that failed */

@@ -11,6 +11,7 @@ import {
   SUBSYSTEM_NFTABLES,
 } from '../socket/netlink-protocol.ts';
 import {
+  type ElementVisitor,
   type ElementWrite,
   elementWritesMax,
   type KernelElement,
@@ -41,7 +42,7 @@ export class NftSet implements KernelSet {
   readonly #table: string;
   readonly #name: string;
   readonly #socket = new SetSocket();
-  readonly #dumps = new SetSocket();
+  #dumps = new SetSocket();
   #layout!: NftLayout;
   /** null after a change of the table's rules. */
   #fillers: readonly Buffer[] | null = null;
@@ -97,24 +98,49 @@ export class NftSet implements KernelSet {
     }));
   }
 
-  *dump(elementsMax: number): Generator<void, Map<string, KernelElement> | null> {
+  *dump(elementsMax: number, visit: ElementVisitor): Generator<void, boolean> {
     const layout = this.#layout;
-    const listedMax = layout.hasPairs ? 2 * elementsMax : elementsMax;
-    const listed: Listed[] = [];
+    const halves: Listed[] = [];
+    let left = layout.hasPairs ? 2 * elementsMax : elementsMax;
     this.#add(this.#dumps, { message: Message.getElements, flags: NLM_F_DUMP });
     for (const page of this.#dumps.answers()) {
-      if (listed.length <= listedMax) listed.push(...readElements(page, layout));
+      for (const it of readElements(page, layout)) {
+        this.#unsupported ??= it.unsupported;
+        left -= 1;
+        if (layout.hasPairs) halves.push(it);
+        else visit(it.element, it.key);
+      }
+      if (left < 0) {
+        // Nothing else ends a dump.
+        this.#dumps.close();
+        this.#dumps = new SetSocket();
+        return false;
+      }
       yield;
     }
-    if (listed.length > listedMax) return null;
-    const elements = this.#byKey(listed);
-    // A dump that has skipped one end and the next start shows a range that does not exist.
-    if (layout.hasPairs)
-      for (const key of this.confirmAbsent([...elements.keys()])) elements.delete(key);
-    return elements;
+    const ranges = byKey(halves, layout);
+    this.#dropFalseRanges(ranges);
+    ranges.forEach(visit);
+    return true;
   }
 
   confirmAbsent(keys: readonly string[]): readonly string[] {
+    const found = this.#lookUp(keys);
+    return keys.filter((key) => !found.has(key));
+  }
+
+  /** A dump that has skipped an end shows a wider range. A look-up that finds nothing proves nothing: an expired neighbor can hide a range. */
+  #dropFalseRanges(elements: Map<string, KernelElement>): void {
+    const { keyBytes } = this.#layout;
+    const found = [...this.#lookUp([...elements.keys()])].filter((key) => key.length > keyBytes);
+    const byStart = new Map(found.map((key) => [key.slice(0, keyBytes), key]));
+    for (const key of elements.keys()) {
+      const real = byStart.get(key.slice(0, keyBytes));
+      if (real !== undefined && (real < key || key.length === keyBytes)) elements.delete(key);
+    }
+  }
+
+  #lookUp(keys: readonly string[]): ReadonlySet<string> {
     const found = new Set<string>();
     for (let at = 0; at < keys.length; at += elementWritesMax) {
       for (const key of keys.slice(at, at + elementWritesMax)) {
@@ -126,7 +152,7 @@ export class NftSet implements KernelSet {
       const listed = this.#socket.allAnswers().flatMap((it) => readElements(it, this.#layout));
       for (const key of byKey(listed, this.#layout).keys()) found.add(key);
     }
-    return keys.filter((key) => !found.has(key));
+    return found;
   }
 
   /**

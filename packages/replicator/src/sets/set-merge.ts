@@ -5,6 +5,8 @@ import type { StoredSet } from './set-table.ts';
 export interface Reading extends SetElement {
   /** How far `expiresMs` may be off. */
   readonly errorMs: number;
+  /** The last dump that has shown it. */
+  seenIn?: object;
 }
 
 /** How the kernel's set relates to the log when the two are merged. */
@@ -46,6 +48,9 @@ export class SetMerge {
   /** Keys to delete from the kernel although the log has no delete for them. */
   readonly #stale = new Set<string>();
 
+  /** The table may lack elements that were sent. */
+  #hasRefused = false;
+
   get hasUnsent(): boolean {
     return this.#unsent.size > 0;
   }
@@ -56,6 +61,14 @@ export class SetMerge {
 
   isPending(key: string): boolean {
     return this.#pending(key) !== undefined;
+  }
+
+  /** Marks a known element as seen. @returns whether the dump shows nothing new of it */
+  confirm(key: string, reading: Reading, dump: object): boolean {
+    const before = this.known.get(key);
+    if (before === undefined) return false;
+    before.seenIn = dump;
+    return isAlike(before, reading, before.errorMs + reading.errorMs);
   }
 
   /** A dump or an event shows the element. */
@@ -100,8 +113,14 @@ export class SetMerge {
       if (tag === Operation.delete) this.#unsent.delete(key);
   }
 
-  /** Decides about all differences between `known` and the log, when it is not known which side has changed. */
-  join(stored: StoredSet, origin: Origin, nowMs: number): void {
+  /** Decides about all differences between `known` and the log, when it is not known which side has changed. @param confirmAbsent checks keys that the dump may have skipped */
+  join(
+    stored: StoredSet,
+    origin: Origin,
+    nowMs: number,
+    confirmAbsent: (keys: readonly string[]) => readonly string[],
+  ): void {
+    const absent: string[] = [];
     this.#stored = stored;
     this.#stale.clear();
     for (const [key, own] of this.known)
@@ -110,10 +129,10 @@ export class SetMerge {
       if (this.known.has(key) || this.isPending(key)) continue;
       // The last two seconds may be the difference between this kernel's expiry and the log's.
       const leftMs = expiresMs - this.offsetMs - nowMs;
-      if (origin.kind === 'same' && tag <= origin.index && leftMs > 2_000)
-        this.#note(key, deleted, Operation.delete);
-      else if (leftMs > 0) this.dirty.add(key);
+      if (origin.kind === 'same' && tag <= origin.index && leftMs > 2_000) absent.push(key);
+      if (leftMs > 0) this.dirty.add(key);
     }
+    for (const key of confirmAbsent(absent)) this.#note(key, deleted, Operation.delete);
     for (const key of [...this.#unsent.keys(), ...this.#sent.keys()]) this.dirty.add(key);
   }
 
@@ -127,6 +146,7 @@ export class SetMerge {
   /** A snapshot has replaced the table. It may have forgotten deletes. */
   replaceStored(stored: StoredSet, index: number): void {
     if (this.#stored === null) return;
+    this.#hasRefused = true;
     for (const key of stored.forgottenIndex > index ? this.known.keys() : []) {
       if (this.#stored.rows.has(key) && !stored.rows.has(key)) this.#discard(key);
     }
@@ -136,6 +156,7 @@ export class SetMerge {
 
   /** Offers the elements again that a full table has refused. @returns their number */
   offerRefused(hasCapacity: boolean, nowMs: number): number {
+    if (!this.#hasRefused) return 0;
     let count = 0;
     this.known.forEach((own, key) => {
       if (this.#stored?.rows.has(key) !== false || this.dirty.has(key) || this.isPending(key))
@@ -144,6 +165,7 @@ export class SetMerge {
       count += 1;
       if (hasCapacity) this.#note(key, own, Operation.add);
     });
+    this.#hasRefused = count > 0 || !this.isSettled;
     return count;
   }
 
@@ -161,9 +183,16 @@ export class SetMerge {
     return batch;
   }
 
-  acknowledge(): void {
-    for (const key of this.#sent.keys()) this.dirty.add(key);
+  /** @returns whether the table has all elements that were sent */
+  acknowledge(): boolean {
+    const keys = [...this.#sent.keys()];
+    for (const key of keys) this.dirty.add(key);
     this.#sent.clear();
+    const hasAll = keys.every(
+      (key) => !this.known.has(key) || this.#stored?.rows.has(key) !== false,
+    );
+    this.#hasRefused ||= !hasAll;
+    return hasAll;
   }
 
   /** What the kernel needs for a key: an element, `deleted`, or nothing. It expires elements by itself. */

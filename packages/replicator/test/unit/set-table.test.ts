@@ -52,7 +52,7 @@ it('a full table refuses elements and forgets deletes, and a member that was awa
   expect([stored.rows.has('7'), stored.rows.has('new')]).toEqual([false, true]);
   const merge = new SetMerge();
   merge.known.set('7', element);
-  merge.join(stored, { kind: 'reloaded', index }, 0);
+  merge.join(stored, { kind: 'reloaded', index }, 0, (keys) => keys);
   expect([merge.wanted('7', 0), merge.hasUnsent]).toEqual([deleted, false]);
 });
 
@@ -64,4 +64,11 @@ it('elements stay until no firewall lists their set', () => {
   expect(table.sets.get(set).rows.size).toBe(1);
   apply(table, batchOf(0, [], { node: 'fw2', declared: [] }));
   expect(table.sets.size).toBe(0);
+});
+
+it('after a restart, an element that the first dump has skipped is not deleted', () => {
+  const [table, merge] = [new SetTable(), new SetMerge()];
+  apply(table, batchOf(Operation.add, ['skipped', 'gone']));
+  merge.join(table.sets.get(set), { kind: 'same', index: sequence }, 0, () => ['gone']);
+  expect([...merge.take(9).keys()]).toEqual(['gone']);
 });
