@@ -6,13 +6,12 @@ import type { FromSetThread, SetThreadOptions, ToSetThread } from './set-message
 import { SetPositions } from './set-positions.ts';
 import { type SetContext, SetReplica } from './set-replica.ts';
 
-/** Events wait for so long at most. */
-const tickMs = 50;
+const tickMs = 250;
 const batchElementsMax = 1_000;
 /** Leaves the log to the flows for most of the time. */
 const batchGapMs = 10;
 /** Dumps take one part in so many of a core. A set with events is dumped only to forget its expired elements. */
-const pace = { polled: { parts: 30, minMs: 1_000 }, other: { parts: 300, minMs: 5_000 } } as const;
+const pace = { polled: { parts: 35, minMs: 900 }, other: { parts: 300, minMs: 5_000 } } as const;
 
 /** The logic of the sets' thread. It keeps a copy of the node's `SetTable`. */
 export class SetEngine implements SetContext {
@@ -22,7 +21,7 @@ export class SetEngine implements SetContext {
   index = 0;
   offsetMs = 0;
   readonly #post: (message: FromSetThread) => void;
-  readonly #events = new NftSetEvents();
+  readonly #events = new NftSetEvents(() => this.#wake());
   readonly #positions: SetPositions;
   readonly #run = randomUUID();
   readonly #timer = setInterval(() => this.#wake(), tickMs);
@@ -130,6 +129,7 @@ export class SetEngine implements SetContext {
     const waiting = this.#replicas.filter(({ maySend }) => maySend);
     const replica = waiting[this.#sequence % waiting.length];
     const rows = replica?.merge.take(batchElementsMax) ?? new Map();
+    if (replica && rows.size === 0) this.#wake();
     const declared = this.#replicas.map(({ id }) => id);
     if (
       rows.size === 0 &&
@@ -160,6 +160,7 @@ export class SetEngine implements SetContext {
     const startMs = performance.now();
     let waiting = this.#replicas;
     for (const it of waiting) it.dumpSoon();
+    this.#wake();
     do {
       await delay(5);
       waiting = waiting.filter((it) => !it.isSettledSince(startMs));

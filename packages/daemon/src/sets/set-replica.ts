@@ -74,7 +74,8 @@ export class SetReplica {
   }
 
   get isBusy(): boolean {
-    return this.#dump !== null || (this.#stage === 'joined' && this.merge.dirty.size > 0);
+    const isDue = this.#stage !== 'unusable' && this.#dumpAtMs === 0;
+    return isDue || this.#dump !== null || (this.#stage === 'joined' && this.merge.dirty.size > 0);
   }
 
   get maySend(): boolean {

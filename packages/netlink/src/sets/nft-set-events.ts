@@ -10,10 +10,13 @@ import {
 } from '../socket/netlink-protocol.ts';
 import { NetlinkSocket } from '../socket/netlink-socket.ts';
 import { answersOf } from '../socket/nfnetlink.ts';
+import { ReadWatch } from '../socket/read-watch.ts';
 import type { Answer } from './set-socket.ts';
 
 /** About 100,000 events. After more, the sets are dumped. */
 const receiveBufferBytes = 8 * 1024 * 1024;
+
+const pauseMs = 20;
 
 export interface NftEvent extends Answer {
   readonly type: number;
@@ -39,6 +42,17 @@ export class NftSetEvents {
   /** The start of the present transaction may be lost. */
   #isBroken = false;
 
+  readonly #watch: ReadWatch;
+
+  /** @param onEvents is called when there are some, with a pause between calls */
+  constructor(onEvents: () => void) {
+    this.#watch = new ReadWatch(this.#socket.fd, () => {
+      this.#watch.stop();
+      setTimeout(() => this.#watch.start(), pauseMs);
+      onEvents();
+    });
+  }
+
   /** It does not wait. @returns null if events were lost */
   take(): readonly NftEvent[] | null {
     try {
@@ -61,6 +75,7 @@ export class NftSetEvents {
   }
 
   close(): void {
+    this.#watch.close();
     this.#socket.close();
   }
 
