@@ -27,7 +27,7 @@ const CORE = [
 const IN_MEMORY = ['packages/replicator/test/unit/**/*.test.ts'];
 /** Several daemons start several times in these, or they send floods. */
 const SLOW_KERNEL = [
-  'packages/{daemon,cli}/test/kernel/{backup,link-local,own-rules,pki}.test.ts',
+  'packages/{daemon,cli}/test/kernel/{backup,link-local,one-member,own-rules,pki,user-namespace}.test.ts',
   'packages/netlink/test/kernel/{arrival-budget,held-traffic}.test.ts',
   'packages/keepalived/test/kernel/keepalived.test.ts',
 ];

@@ -129,7 +129,8 @@ it('Ansible sets a cluster up, and no session is lost in changes of settings, a 
   await traffic.expectAlive();
 
   await site.on('fw1').run('raftwall transfer fw1');
-  for (const [name, machine] of site.machines) {
+  for (const name of ['fw1', 'fw2', 'fw3']) {
+    const machine = site.on(name);
     await machine.run('raftwall leave');
     expect(await machine.run(`grep -v '^#' ${CONF}\nkeepalived -t`)).not.toContain('raftwall');
     expect(await machine.run('systemctl is-active raftwalld keepalived || true')).toBe(
