@@ -27,7 +27,7 @@ By default, only the main faults are measured on a standby and in \`lead\` and \
 
 | column | meaning |
 |---|---|
-| survived | sessions that continued, with every number answered once and in order |
+| survived | sessions from before the fault that continued, with every number answered once and in order |
 | new: dead | new connections that were established, and were later reset or stayed silent |
 | never opened | new connections that were refused, or not established within 5 s |
 | gap | the longest time without an answer in any session |

@@ -5,8 +5,8 @@ const introduction = `# Troubleshooting
 
 <!-- Generated from packages/replicator/src/health/problems.ts by \`npm run docs -w @raftwall/replicator\`. -->
 
-Run \`raftwall status\` on any firewall. Its first line says who carries the traffic, who can take over, and whether sessions would survive a failure now.
-Below it are the current problems, each with a code from this page. Every warning and error of \`raftwall doctor\` has such a code too. raftwalld runs the same checks all the time, except those marked *doctor only*.
+Run \`raftwall status\` on any firewall, and look up the code of each problem here. Its alert is \`RaftwallProblem\`, unless another is named.
+Every warning and error of \`raftwall doctor\` has such a code too. raftwalld runs the same checks all the time, except those marked *doctor only*.
 
 | where | what it shows |
 |---|---|
@@ -29,24 +29,20 @@ function levelOf({ severity, isAdvice, isDoctorOnly }: ProblemKind): string {
   return isDoctorOnly ? `${severity}, doctor only` : severity;
 }
 
-function alertText({ alert = 'RaftwallProblem', isAdvice, isDoctorOnly }: ProblemKind): string {
-  return isAdvice || isDoctorOnly ? '' : ` Alert: \`${alert}\`.`;
+function alertText({ alert }: ProblemKind): string {
+  return alert === undefined ? '' : ` Alert: \`${alert}\`.`;
 }
 
 /** The text of docs/operations/troubleshooting.md. */
 export function troubleshootingPage(): string {
   const kinds = Object.entries(problemKinds);
-  const rows = kinds.map(
-    ([code, kind]) => `| [\`${code}\`](#${code}) | ${levelOf(kind)} | ${kind.title} |`,
-  );
   const sections = kinds.map(([code, kind]) =>
     [
       `## ${code}`,
-      `${kind.title}. Severity: ${levelOf(kind)}.${alertText(kind)}`,
+      `${kind.title} (${levelOf(kind)}).${alertText(kind)}`,
       `**Cause.** ${kind.cause}`,
       `**Remedy.** ${kind.remedy}`,
     ].join('\n\n'),
   );
-  const table = ['| code | severity | problem |', '|---|---|---|', ...rows].join('\n');
-  return `${[introduction.trimEnd(), table, ...sections].join('\n\n')}\n`;
+  return `${[introduction.trimEnd(), ...sections].join('\n\n')}\n`;
 }
