@@ -29,7 +29,7 @@ export const ADVICE: Readonly<Record<ProblemCode, string>> = {
   'setup-refused': 'See operations/members.md and reference/manual-setup.md in the manual.',
   'body-too-large': 'Send a smaller request.',
   'unsupported-media-type': OTHER_VERSION,
-  'invalid-settings': 'Nothing was changed. Correct the settings, and try again.',
+  'invalid-settings': 'Nothing was changed. raftwall config prints the running settings.',
   'rate-limited': 'Wait a second and try again.',
   'internal-error': SEE_LOG,
   unsupported: 'Use another node, or upgrade this one.',

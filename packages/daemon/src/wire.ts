@@ -433,6 +433,7 @@ class WiredNode implements RunningNode {
       },
     );
     const comparison = new MemberComparison({
+      revision: () => this.#running.settings.revision,
       documents,
       member,
       host: this.#host,

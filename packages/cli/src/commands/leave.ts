@@ -184,8 +184,11 @@ function machineSteps({ config, machine, services, changes, keepsVrrp }: Departu
         'disable',
       );
   const moved = `Move ${machine.configFile} and the replicated data aside`;
+  // Deleting a table that does not exist would fail the whole command.
   const steering = ['netdev', 'ip', 'ip6']
-    .map((family) => `delete table ${family} ${STEERING_TABLE}`)
+    .flatMap((family) =>
+      ['add', 'delete'].map((verb) => `${verb} table ${family} ${STEERING_TABLE}`),
+    )
     .join('; ');
   return [
     ...(changes.length > 0

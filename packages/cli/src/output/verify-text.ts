@@ -18,7 +18,7 @@ export function verifyText(report: VerifyReport): string {
   const lines = report.nodes.flatMap((it) => differenceLines(it));
   for (const it of report.sets ?? [])
     lines.push(
-      `${it.node} set ${it.name}: ${it.error ?? `${it.elements} elements, ${countsText(it)}`}`,
+      `${it.node} set ${it.name}: ${it.error ?? `${countsText(it)} (elements: ${it.elements})`}`,
     );
   if (report.coverage) lines.push(...coverageLines(report.coverage));
   return `${[table(heading, rows).trimEnd(), ...lines, verdict(report)].join('\n')}\n`;

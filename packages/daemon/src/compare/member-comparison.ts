@@ -33,6 +33,7 @@ export interface MemberComparisonDependencies {
   readonly documents: PeerDocuments;
   /** null on a witness. */
   readonly host: FirewallSources | null;
+  readonly revision: () => number;
   readonly config: () => DaemonConfig;
 }
 
@@ -134,6 +135,7 @@ export class MemberComparison implements Comparison {
         .members()
         .map(({ id }) => id)
         .sort(),
+      revision: this.#dependencies.revision(),
       sets: config().sets?.map(setName) ?? [],
       ignore: [...new Set([...(config().comparison?.ignore ?? []), ...ofPeers])].sort(),
     };

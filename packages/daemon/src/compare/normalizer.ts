@@ -6,6 +6,8 @@ export interface Intended {
   readonly addresses: readonly string[];
   /** The members' ids. */
   readonly names?: readonly string[];
+  /** Of the cluster settings, which the members apply one after the other. */
+  readonly revision?: number;
   /** The replicated sets, which have their own checks. */
   readonly sets?: readonly string[];
   /** `comparison.ignore` of all members. */

@@ -12,7 +12,7 @@ export class SetDump {
   isVoid = false;
   costMs = 0;
   state: 'running' | 'done' | 'too-large' = 'running';
-  count = 0;
+  #count = 0;
   /** Only new and changed elements are kept, which spares the garbage collector. */
   readonly #news = new Map<string, KernelElement>();
   readonly #stamp = {};
@@ -24,9 +24,17 @@ export class SetDump {
     this.#kernel = kernel;
     this.#merge = merge;
     this.#pages = kernel.dump(setLimits.elements, (element, key) => {
-      this.count += 1;
+      this.#count += 1;
       if (!merge.confirm(key, element, this.#stamp)) this.#news.set(key, element);
     });
+  }
+
+  get hasLosses(): boolean {
+    const nowMs = performance.now();
+    return [...this.#merge.known].some(
+      ([key, it]) =>
+        it.seenIn !== this.#stamp && !this.changed.has(key) && !mayHaveExpired(it, nowMs),
+    );
   }
 
   advance(): void {
@@ -50,7 +58,7 @@ export class SetDump {
     const absent: string[] = [];
     merge.known.forEach((known, key) => {
       if (known.seenIn === this.#stamp || this.changed.has(key)) return;
-      if (this.count === 0 || mayHaveExpired(known, nowMs)) merge.lose(key, nowMs);
+      if (this.#count === 0 || mayHaveExpired(known, nowMs)) merge.lose(key, nowMs);
       else absent.push(key);
     });
     for (const key of this.#kernel.confirmAbsent(absent)) merge.lose(key, performance.now());

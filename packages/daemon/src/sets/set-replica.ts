@@ -47,6 +47,7 @@ export class SetReplica {
   /** `watching`: the set is read, but not merged with the log yet. */
   #stage: 'unusable' | 'reading' | 'watching' | 'joined' = 'unusable';
   #type = '';
+  #hasJoined = false;
   #dump: SetDump | null = null;
   #costsMs: readonly number[] = [];
   #describeAtMs = 0;
@@ -195,8 +196,9 @@ export class SetReplica {
     this.merge.leave();
     if (this.facts !== null && this.facts.type !== this.#type)
       [this.merge, this.#type] = [new SetMerge(), this.facts.type];
-    // `ipset restore` brings the old instance back.
-    if (this.#stage === 'joined') this.position = { ...this.position, instance: '' };
+    // `ipset restore` brings the old instance back, with elements of any age.
+    if (stage === 'reading' && this.#hasJoined && this.facts?.instance === this.position.instance)
+      this.position = { ...this.position, boot: '' };
     this.#writer = new SetWriter(this.#kernel, this.merge);
     this.#stage = stage;
   }
@@ -240,10 +242,10 @@ export class SetReplica {
       this.#restart('reading');
       return `is too large to be replicated: ${limit}`;
     }
-    // An ipset that is restored from a file looks like the old one. It has lost most of its elements together with its rules.
+    // An ipset that is restored from a file looks like the old one. Only the deletion of its rules shows the reload.
     const isReloaded =
       this.#kernel instanceof Ipset && this.#context.ruleDeletedAtMs > this.dumpedAtMs;
-    if (isReloaded && this.#stage !== 'reading' && 2 * dump.count <= this.merge.known.size) {
+    if (isReloaded && this.#stage !== 'reading' && dump.hasLosses) {
       this.#restart('reading');
       this.dumpSoon();
       return null;
@@ -274,6 +276,7 @@ export class SetReplica {
       this.#kernel.confirmAbsent(keys),
     );
     this.#stage = 'joined';
+    this.#hasJoined = true;
   }
 
   #write(hasWrites: boolean): void {

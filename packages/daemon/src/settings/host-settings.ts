@@ -81,8 +81,18 @@ export class HostSettings {
           `cluster.virtualAddresses: ${own} is an address of this firewall, which keepalived does not move`,
         );
     }
-    return added
-      .filter((vip) => vrrp.vips()?.every(({ address }) => address !== vip))
-      .map((vip) => `${vip} is not in keepalived.conf yet. Add it there, and reload keepalived`);
+    const isKept = (vip: string): boolean | undefined =>
+      vrrp.vips()?.some(({ address }) => address === vip);
+    const removed = running.cluster.virtualAddresses.filter(
+      (it) => !config.cluster.virtualAddresses.includes(it),
+    );
+    return [
+      ...added
+        .filter((vip) => isKept(vip) === false)
+        .map((vip) => `${vip} is not in keepalived.conf yet. Add it there, and reload keepalived`),
+      ...removed
+        .filter(isKept)
+        .map((vip) => `${vip} is no longer listed, but keepalived.conf still has it`),
+    ];
   }
 }

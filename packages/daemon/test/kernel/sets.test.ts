@@ -122,6 +122,21 @@ describe('replicated sets', { concurrent: slowdown === 1 }, () => {
     test.expect(await contents(a)).toEqual(['123', '4']);
   });
 
+  it('an ipset that is restored with its rules from an old file changes nothing', async (test) => {
+    const rule = 'iptables -A FORWARD -m set --match-set s src';
+    const { a, b, settle } = await setSite(test, both, `${CREATE}; ${rule}`);
+    await change(a, 'add', 1, 2);
+    await settle();
+    const saved = await b.sh('ipset save');
+    await Promise.all([change(a, 'add', 3), change(a, 'delete', 1)]);
+    await settle();
+    await b.sh(
+      `iptables -F; until ipset destroy; do :; done; echo '${saved}' | ipset restore; ${rule}`,
+    );
+    await settle();
+    test.expect([await contents(a), await contents(b)].flat()).toEqual(Array(4).fill('23'));
+  });
+
   it('after a restart the changes of both sides count, and a saved ruleset brings no deleted element back', async (test) => {
     const { a, b, settle } = await setSite(test, both, CREATE);
     await change(a, 'add', 1, 2, 3, 4);

@@ -153,7 +153,7 @@ it(
         await expectExpiry(it, added);
       }
       expect(await fw2.raftwall.command(['verify'])).toContain(
-        'fw1 set ipset f2b-mail: 1 elements, ok',
+        'fw1 set ipset f2b-mail: ok (elements: 1)',
       );
       // An emulated CPU is too slow for the time that a flush is held.
       if (slowdown > 1) return;

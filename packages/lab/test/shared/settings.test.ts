@@ -42,6 +42,9 @@ step('bad settings and a diff change nothing', async ({ firewalls: [fw1, fw2, fw
   expect(await send(fw2, 'replication: { default: sync }', 'diff')).toContain(
     '- default: async\n+ default: sync',
   );
+  expect(await send(fw2, `cluster: { virtualAddresses: ${plan.virtualLeft} }`, 'diff')).toContain(
+    `${plan.virtualRight} is no longer listed`,
+  );
   expect(await fw1.raftwall.command(['config', 'history', '--json'])).toBe('[]\n');
   expect(await tablesOf(fw1)).not.toContain('raftwall');
 });
@@ -55,7 +58,14 @@ step(
     );
     expect((await fw1.raftwall.status()).sync.protected).toBe(0);
     await send(fw2, 'replication: { default: sync }');
-    await expect.poll(async () => (await fw1.raftwall.status()).sync.protected).toBeGreaterThan(80);
+    const codes = new Set();
+    const protectedFlows = async () => {
+      const { sync, health } = await fw1.raftwall.status();
+      for (const { code } of health.problems) codes.add(code);
+      return sync.protected;
+    };
+    await expect.poll(protectedFlows).toBeGreaterThan(80);
+    expect([...codes]).not.toContain('settings-differ');
     await statusOf(fw1).toMatchObject({
       ...isWell,
       settings: { revision: 2, sections: ['replication'] },

@@ -1,4 +1,3 @@
-import { AF_INET, AF_INET6 } from '../constants.ts';
 import { NetlinkError } from '../errors.ts';
 import { ELEMENT_MESSAGES, NFNLGRP_NFTABLES } from '../host/nftables-changes.ts';
 import { textAttribute } from '../host/nftables-reader.ts';
@@ -16,6 +15,8 @@ import type { Answer } from './set-socket.ts';
 /** About 100,000 events. After more, the sets are dumped. */
 const receiveBufferBytes = 8 * 1024 * 1024;
 
+/** The attributes that name iptables' match `set` and its target `SET`. */
+const ipsetExtensions = ['set', 'SET'].map((name) => Buffer.from(`\x08\0\x01\0${name}\0`));
 const pauseMs = 20;
 
 export interface NftEvent extends Answer {
@@ -30,7 +31,7 @@ export interface NftEvent extends Answer {
 
 /** The events of nftables, in whole transactions. */
 export class NftSetEvents {
-  /** When a rule of iptables-nft may last have been deleted. */
+  /** When a rule of iptables-nft that uses an ipset was last deleted. */
   ruleDeletedAtMs = Number.NEGATIVE_INFINITY;
   readonly #socket = new NetlinkSocket({
     protocol: NETLINK_NETFILTER,
@@ -70,7 +71,6 @@ export class NftSetEvents {
     this.#events = this.#events.filter(
       (it) => !this.#isBroken && it.transaction === this.#transaction,
     );
-    this.ruleDeletedAtMs = performance.now();
     return null;
   }
 
@@ -85,7 +85,7 @@ export class NftSetEvents {
     for (const message of answersOf(this.#socket)) {
       const type = message.readUInt8(4);
       const family = message.readUInt8(MESSAGE_HEADER_BYTES);
-      if (type === Message.deleteRules && (family === AF_INET || family === AF_INET6))
+      if (type === Message.deleteRules && ipsetExtensions.some((it) => message.includes(it)))
         this.ruleDeletedAtMs = nowMs;
       if (type === Message.newGeneration) {
         this.#transaction += 1;

@@ -45,7 +45,8 @@ export const differenceKinds = {
     severity: 'error',
     title: 'A shared setting differs between the members',
     cause: 'The members treat the same flows differently, so a failover may lose some.',
-    remedy: 'Set the same value on all members, and restart raftwalld on one at a time.',
+    remedy:
+      'Set the same value on all members, and restart raftwalld on one at a time. For a cluster setting, `raftwall config apply` does that without a restart.',
     risksSessions: true,
   },
   'sysctls-differ': {

@@ -39,6 +39,6 @@ export const sharedStateKinds = {
     cause:
       'The set is full on this firewall, two ranges overlap, the limit of elements is reached, or a member runs a release before 0.3.0.',
     remedy:
-      'Give the set the same size on all firewalls, delete elements, or upgrade. raftwalld tries again by itself.',
+      'Give a full set the same size on all firewalls, or delete elements. For an overlap, compare `nft list set` on the firewalls, and delete one of the two ranges. raftwalld tries again by itself.',
   },
 } as const satisfies Record<string, ProblemKind>;
