@@ -36,7 +36,17 @@ export async function apiUnderTest(limits: Partial<ApiLimits> = {}): Promise<Api
   const file = Object.entries(TOKENS).map(
     ([role, token]) => `${role} ${role} sha256:${createHash('sha256').update(token).digest('hex')}`,
   );
+  const change = async () => ({
+    ...{ revision: 1, changed: true, committed: true, sections: ['sets'], warnings: [] },
+    differences: [{ section: 'sets', members: ['fw1'], before: [{ ipset: 'a' }], after: null }],
+    members: [{ id: 'fw1', reachable: true, error: null }],
+  });
   const app = await buildApp({
+    settings: {
+      apply: change,
+      rollback: change,
+      history: () => [{ revision: 1, atMs: 1, by: 'a', summary: 'b', sections: { sets: null } }],
+    },
     node,
     registry: wholeRegistry(node).registry,
     limits: { ...DEFAULT_LIMITS, requestsPerSecondMax: 1e9, requestBurstMax: 1e9, ...limits },

@@ -28,6 +28,12 @@ const GOOD: Readonly<
   'get /v1/activations': {},
   'get /v1/failovers': {},
   'get /v1/config': {},
+  'get /v1/config/history': {},
+  'post /v1/config/apply': { payload: { text: 'sets: []' } },
+  'post /v1/config/diff': { payload: { text: 'sets: []' } },
+  'post /v1/config/rollback': { payload: { revision: 0 } },
+  'get /v1/bugreport': {},
+  'get /v1/charts': {},
   'get /v1/events/recent': { query: '?kinds=leader,role' },
   'get /v1/flows': { query: '?proto=tcp&limit=5' },
   'get /v1/flows/count': { query: '?proto=tcp' },
@@ -150,7 +156,7 @@ describe.each(plain)('$name', (route) => {
       for (const payload of ['{', '[]', '1', 'null', '{"target":{}}', '{"id":[]}', '{"other":1}']) {
         await expectProblem(route, 'bad-request', { payload, headers });
       }
-      const long = JSON.stringify({ id: 'a'.repeat(70_000) });
+      const long = JSON.stringify({ id: 'a'.repeat(GOOD[name].payload.text ? 2 << 20 : 70_000) });
       await expectProblem(route, 'body-too-large', { payload: long, headers });
       await expectProblem(route, 'unsupported-media-type', {
         payload: '<a/>',

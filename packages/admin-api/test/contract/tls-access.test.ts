@@ -76,7 +76,8 @@ describe('over a real TLS socket', () => {
         path: path.replace('{key}', sampleFlow().key),
         method: method.toUpperCase(),
         isOpen: security === undefined,
-        isRead: method === 'get' && !/^\/v1\/(snapshot|join-tokens|api-tokens)$/.test(path),
+        isRead:
+          method === 'get' && !/^\/v1\/(snapshot|bugreport|join-tokens|api-tokens)$/.test(path),
       })),
     );
   });

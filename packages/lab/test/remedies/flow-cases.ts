@@ -144,7 +144,7 @@ export const routedCases: readonly RemedyCase[] = [
       await fw3.type('systemctl restart raftwalld');
       return await fw3.problem('steering-incomplete');
     },
-    remedy: /Add the section steering and run `(.+?)` on every firewall/,
+    remedy: /add it to the file and run `(.+?)` on every firewall/,
     apply: (site, restart) =>
       setOnAll(site, [...steering, 'replication.asymmetric: false'], restart),
   },

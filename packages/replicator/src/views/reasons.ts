@@ -33,7 +33,7 @@ export interface Advice {
 }
 
 const reloadAll =
-  'Use `raftwall config apply`, or edit the file on every firewall and run `systemctl reload raftwalld`.';
+  'Use `raftwall config apply`, or edit the file on every firewall, and run `systemctl reload raftwalld`.';
 
 const advice: Readonly<Record<LossReason, (flow: FlowView) => Advice>> = {
   'ends-on-firewall': () => ({
