@@ -153,7 +153,7 @@ describe('over a real TLS socket', () => {
   });
 
   it('the audit log has the remote address', async () => {
-    await ask('POST', '/v1/drain', null);
+    await ask('POST', '/v1/drain', tokens.admin);
     await expect.poll(() => logged.at(-1)).toContain('"ip":"127.0.0.1"');
   });
 
