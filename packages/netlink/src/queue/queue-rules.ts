@@ -63,6 +63,8 @@ export class QueueRules {
   readonly #heartbeat: LoopbackSocket;
   readonly #check: TableCheck;
   readonly #writer = new MessageWriter();
+  /** All that it has added. Other selectors may leave some of them empty. */
+  readonly #chains = new Set<string>();
   #ruleCount = 0;
   #hasStatement = true;
 
@@ -155,12 +157,14 @@ export class QueueRules {
       if (replaced === 'table') {
         this.#add(Message.deleteTable, [OWN_TABLE], 0);
         this.#add(Message.newTable, [OWN_TABLE]);
+        this.#chains.clear();
       }
       for (const [id, set] of sets.entries()) this.#addSet(set, id);
       for (const { name, hook } of chains) {
         this.#add(Message.newChain, [OWN_TABLE, null, name, hook, hook && NF_ACCEPT]);
+        this.#chains.add(name);
       }
-      this.#add(Message.deleteRules, [OWN_TABLE], 0);
+      for (const name of this.#chains) this.#add(Message.deleteRules, [OWN_TABLE, name], 0);
       for (const chain of chains) this.#addRules(chain);
     });
   }

@@ -150,6 +150,17 @@ it('P4 a repair drops no held packet', async () => {
   expect(await answers).toHaveLength(1);
 });
 
+it('drops no held packet when the last selector goes, and holds no more', async () => {
+  const answers = net.client.ask('udp-ask', 'udp4', '4015', '10.2.0.2', '5000');
+  await expect.poll(() => held.length).toBe(1);
+  clearInterval(heartbeat);
+  expect(await rules.select([])).toBe(true);
+  await release();
+  expect(await answers).toHaveLength(1);
+  expect(await net.client.ask('udp-ask', 'udp4', '4016', '10.2.0.2', '5000')).toHaveLength(1);
+  expect(held).toEqual([]);
+});
+
 it.each([
   'delete table inet raftwall',
   'add table inet raftwall { flags dormant; }',
