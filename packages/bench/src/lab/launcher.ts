@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process';
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { getPriority, setPriority } from 'node:os';
 import { join } from 'node:path';
@@ -7,9 +8,7 @@ const unit = readFileSync(
   'utf8',
 );
 const processNice = Number(/^Nice=(-?\d+)$/m.exec(unit)?.[1] ?? 0);
-const mainThreadNice = /^ExecStartPost=.*renice --priority (-?\d+) --pid \$MAINPID$/m.exec(
-  unit,
-)?.[1];
+const afterStart = [...unit.matchAll(/^ExecStartPost=[-+]*(.*)$/gm)].map(([, command]) => command);
 
 /** The environment in which raftwalld starts at the unit's `Nice=`, through a `node` that comes first in PATH. */
 export function launcherEnvironment(
@@ -32,9 +31,11 @@ export function profileRequest(directory: string): string {
   return join(directory, 'profile-request');
 }
 
-/** As the unit's `ExecStartPost=`. Other threads keep their priority. */
+/** Runs the unit's `ExecStartPost=`. The data thread and the compiler keep their priority. */
 export function reniceMainThread(pid: number): void {
-  if (mainThreadNice !== undefined) setPriority(pid, Number(mainThreadNice));
+  execFileSync('sh', ['-ec', afterStart.join('\n')], {
+    env: { ...process.env, MAINPID: `${pid}` },
+  });
 }
 
 /** Gives a running process the priority of raftwalld's data thread. */

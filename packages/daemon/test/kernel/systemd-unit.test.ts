@@ -98,6 +98,7 @@ describe('raftwalld as the unit starts it', () => {
     run('ip', '-n', namespace, 'link', 'set', 'lo', 'up');
     inside('iptables', '-w', ...'-A FORWARD -m state --state ESTABLISHED -j ACCEPT'.split(' '));
     inside('iptables', '-w', ...'-t nat -A POSTROUTING -j SNAT --to 192.0.2.1'.split(' '));
+    inside('nft', 'table inet fw { set paid { type ipv4_addr; }; }');
     // Loads the module of legacy iptables, as systemd does at boot.
     inside('iptables-legacy', '-w', '-L');
     directory = mkdtempSync(join(tmpdir(), 'raftwall-unit-'));
@@ -126,6 +127,7 @@ node: { id: a, dataDir: ${STATE} }
 peers: { insecure: true }
 api: { socket: ${directory}/run/raftwall.sock }
 replication: { default: sync }
+sets: [{ nft: "inet fw paid" }]
 vrrp:
   instance: { group: G1 }
   fifo: ${STATE}/keepalived/fifo
@@ -182,7 +184,11 @@ vrrp:
     const pid = daemonPid();
     run('env', `MAINPID=${pid}`, 'sh', '-ec', unit.all('ExecStartPost').flatMap(asRoot).join('\n'));
     const threads = readdirSync(`/proc/${pid}/task`).map(Number);
-    expect(threads.filter((it) => getPriority(it) === -15)).toEqual([pid]);
+    const sets = threads.filter(
+      (it) => readFileSync(`/proc/${pid}/task/${it}/comm`, 'utf8') === 'raftwall-sets\n',
+    );
+    expect(sets).toHaveLength(1);
+    expect(threads.filter((it) => getPriority(it) === -15)).toEqual([pid, ...sets]);
     expect(Number(unit.one('Nice'))).toBeLessThan(getPriority(pid));
     run('ip', '-n', namespace, 'address', 'add', '192.0.2.1/32', 'dev', 'lo');
     appendFileSync(`${directory}/state/keepalived/fifo`, 'GROUP "G1" MASTER 100\n');
