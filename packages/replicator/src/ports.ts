@@ -175,6 +175,8 @@ export type InjectionMode = 'blocked' | 'standby' | 'addOnly' | 'active';
 export const Errno = {
   none: 0,
   enoent: 2,
+  /** Not from the kernel: the entry may be newer than its row, so the request is left to the next resync. */
+  eagain: 11,
   ebusy: 16,
   eexist: 17,
   einval: 22,

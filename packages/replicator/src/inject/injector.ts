@@ -247,6 +247,7 @@ export class Injector {
     const verb = this.#verbs[position]!;
     const attributes = this.#attributes[position]!;
     if (errno === Errno.none) this.#onDone(verb, slot);
+    else if (errno === Errno.eagain) return false;
     else if (verb === Verb.create && errno === Errno.eexist) return true;
     else if (verb >= Verb.rearm && errno === Errno.enoent) return false;
     else if (verb === Verb.delete && errno === Errno.enoent) {

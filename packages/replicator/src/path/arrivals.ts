@@ -4,7 +4,7 @@ import { afterReply, isBegunHere, reopened } from '../flows/first-reply.ts';
 import { replyKeyOf, sameKey } from '../flows/flow-place.ts';
 import { isClosingTcp } from '../flows/flow-progress.ts';
 import { copyOfFlow } from '../flows/packed-flows.ts';
-import { isClosedTcp, isReplied } from '../flows/tcp-tracking.ts';
+import { isClosedTcp, isOpenTcp, isReplied } from '../flows/tcp-tracking.ts';
 import { isInjectable } from '../inject/refused-attributes.ts';
 import type { ArrivalQueue, ReplyQueue } from '../ports.ts';
 import { PathEvent, Verb, withheld } from './channel.ts';
@@ -100,6 +100,7 @@ export class Arrivals {
           );
           if (chosen === undefined && !isComplete) return false;
           if (chosen === undefined) gate.release([held]);
+          else if (this.#mayReopen(held.key, chosen.flow)) claims.push({ ...chosen, held });
           else if (isReplied(chosen.flow) || sameKey(chosen.flow, held.key)) {
             if (local === undefined) copies.push({ ...chosen, held });
             else gate.release([held]);
@@ -140,6 +141,15 @@ export class Arrivals {
 
   stop(): void {
     for (const gate of this.#gates) gate.stop();
+  }
+
+  /**
+   * A SYN-ACK for an established connection is of the tuple's next one if the close passed a firewall that has not reported it. No kernel
+   * shows that, so the entries get a new generation, which that close does not end.
+   */
+  #mayReopen(packet: FlowFields, flow: FlowFields): boolean {
+    if (!isOpenTcp(flow) || sameKey(flow, packet)) return false;
+    return this.#context.records.find(this.#probe.set(flow)) === undefined;
   }
 
   get #firewalls(): readonly string[] {

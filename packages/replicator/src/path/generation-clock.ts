@@ -29,9 +29,9 @@ export class GenerationClock {
     this.#offset += Math.max(0, time - this.now);
   }
 
-  /** It is higher than `earlier`, and than every time that was observed. */
-  next(earlier = 0): number {
-    const tick = Math.floor(Math.max(this.now, earlier) / membersMax) + 1;
+  /** It is higher than `earlier`. Without an age, it is also higher than every time that was observed. */
+  next(earlier = 0, ageMs = 0): number {
+    const tick = Math.floor(Math.max(this.now - ageMs * unitsPerMs, earlier) / membersMax) + 1;
     return tick * membersMax + (this.memberNumber % membersMax);
   }
 }

@@ -3,7 +3,7 @@ import { ConntrackStatus, Protocol, TcpState } from '@raftwall/netlink/constants
 import { markOf, nameByReply, sameKey, sameReply } from '../flows/flow-place.ts';
 import { isClosingTcp, stageOf } from '../flows/flow-progress.ts';
 import { copyOfFlow } from '../flows/packed-flows.ts';
-import { checksWindows, isClosedTcp } from '../flows/tcp-tracking.ts';
+import { checksWindows, isClosedTcp, isReplied } from '../flows/tcp-tracking.ts';
 import { isInjectable, refusedAttributes } from '../inject/refused-attributes.ts';
 import { capacityOf } from '../inject/room.ts';
 import { Errno, type KernelBatch, KernelEventKind } from '../ports.ts';
@@ -11,7 +11,7 @@ import { readEvents } from '../until.ts';
 import { PathEvent, Verb } from './channel.ts';
 import type { PathContext } from './context.ts';
 import { hasStatusOf } from './merge.ts';
-import { isOverruled } from './overrule.ts';
+import { overrule } from './overrule.ts';
 import { recordsMax, Verdict } from './peer-message.ts';
 import type { Pending } from './pending-records.ts';
 import { establish, type Found, learn, plan } from './plan.ts';
@@ -93,9 +93,12 @@ export class KernelWriter {
     const positions: number[] = [];
     this.#begin();
     for (let position = 0; reader.next(); position += 1) {
-      if (reader.tag <= Verb.mark && !this.#admit(reader.tag, reader.flow)) continue;
-      positions.push(position);
-      this.#addCommand(reader);
+      const errno = reader.tag <= Verb.mark ? this.#admit(reader.tag, reader.flow) : null;
+      if (errno !== null) errnos[position] = errno;
+      else {
+        positions.push(position);
+        this.#addCommand(reader);
+      }
     }
     const results = await this.#execute();
     for (let at = 0; at < positions.length; at += 1) errnos[positions[at]!] = results[at]!;
@@ -104,14 +107,16 @@ export class KernelWriter {
     return errnos;
   }
 
-  #admit(verb: number, row: FlowRecord): boolean {
+  /** @returns as `overrule` */
+  #admit(verb: number, row: FlowRecord): number | null {
     const key = this.#key.set(row);
-    if (isOverruled(this.#context, key, verb, row)) return false;
+    const errno = overrule(this.#context, key, verb, row);
+    if (errno !== null || verb === Verb.create || verb >= Verb.touch) return errno;
     const { mode, forwards } = this.#context.roleOf(row);
-    if (verb === Verb.create || verb >= Verb.touch || mode === 'active') return true;
+    if (mode === 'active') return null;
     if (forwards || mode !== 'standby') this.#watched.add(key.hash);
     if (forwards && verb !== Verb.delete) nameByReply(row);
-    return true;
+    return null;
   }
 
   #addCommand(reader: RecordReader): void {
@@ -301,8 +306,10 @@ export class KernelWriter {
   }
 
   #standingOf(entry: FlowFields): Found['otherIs'] {
-    const { records } = this.#context;
+    const { records, newEntries } = this.#context;
     const record = records.find(this.#key.set(entry));
+    // The record is of the tuple's earlier connection.
+    if (record !== undefined && !isReplied(entry) && newEntries.has(this.#key.hash)) return 'new';
     if (isClosedTcp(entry) || record?.phase === TcpState.lastAck) return 'over';
     if (record === undefined) return 'logged';
     if (!sameReply(records.read(record), entry)) return 'over';

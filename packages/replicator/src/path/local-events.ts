@@ -8,6 +8,7 @@ import { isClosedTcp, isHalfOpenTcp, isOpenTcp } from '../flows/tcp-tracking.ts'
 import { KernelEventKind } from '../ports.ts';
 import { PathEvent, withheld } from './channel.ts';
 import type { PathContext } from './context.ts';
+import type { LateEvents } from './late-events.ts';
 import { isRevised, phaseOf } from './merge.ts';
 import { Note } from './new-entries.ts';
 import type { Pending } from './pending-records.ts';
@@ -20,13 +21,15 @@ export type EventObserver = (key: FlowKeyProbe, kind: number, entry: FlowFields)
 export class LocalEvents {
   readonly #context: PathContext;
   readonly #reports: Reports;
+  readonly #late: LateEvents;
   readonly #observe: EventObserver;
   readonly #key = new FlowKeyProbe();
   #partial: Pending[] = [];
 
-  constructor(context: PathContext, reports: Reports, observe: EventObserver) {
+  constructor(context: PathContext, reports: Reports, late: LateEvents, observe: EventObserver) {
     this.#context = context;
     this.#reports = reports;
+    this.#late = late;
     this.#observe = observe;
   }
 
@@ -98,9 +101,10 @@ export class LocalEvents {
       flow.copyFrom(entry);
       mergeFlow(flow, records.read(record));
       records.store(record, flow);
-      record.entry = 'present';
-      feed.add(PathEvent.found, flow, record.generation);
-      this.#publish(record, !isClosedTcp(flow));
+      const found = this.#dated(record);
+      found.entry = 'present';
+      feed.add(PathEvent.found, flow, found.generation);
+      this.#publish(found, !isClosedTcp(flow));
     };
     feed.counts.lookups += flows.length;
     await ports.kernel.lookup(flows, 'original', onFound).catch(() => {
@@ -136,7 +140,7 @@ export class LocalEvents {
     const hasState = entry.protocol !== Protocol.tcp || entry.attributes & FlowAttribute.tcp;
     const isWhole = hasState && newEntries.get(hash) === Note.plain;
     const record = this.#open(known, entry, group);
-    if (!isWhole) return this.#lookUp(record);
+    if (this.#late.onOpen(record, known, context.nowMs) || !isWhole) return this.#lookUp(record);
     this.#publish(record, true);
     return record.generation;
   }
@@ -210,9 +214,21 @@ export class LocalEvents {
   #onGone(record: Pending): void {
     if (record.phase <= TcpState.established) this.#reports.drop(record);
     else {
-      record.entry = 'deleted';
-      this.#publish(record, false);
+      const gone = this.#dated(record);
+      gone.entry = 'deleted';
+      this.#publish(gone, false);
     }
+  }
+
+  /** @returns the record, or the one that replaces it if its connection may have closed long ago */
+  #dated(record: Pending): Pending {
+    const generation = this.#late.generationOf(record);
+    if (generation === undefined || record.phase < TcpState.lastAck) return record;
+    const flow = this.#context.records.read(record, new FlowRecord());
+    this.#key.set(flow);
+    const dated = this.#add(flow, record.group, generation, record.revision);
+    dated.openedIn = record.openedIn;
+    return dated;
   }
 
   #open(known: Pending | undefined, entry: FlowFields, group: number): Pending {

@@ -1,46 +1,53 @@
 import type { FlowFields, FlowKeyProbe } from '@raftwall/flow-table';
 import { TcpState } from '@raftwall/netlink/constants';
 import { isClosingTcp } from '../flows/flow-progress.ts';
+import { Errno } from '../ports.ts';
 import { Verb } from './channel.ts';
 import type { PathContext } from './context.ts';
 import type { Pending } from './pending-records.ts';
 
-/** Whether the node's request for a row is outdated, because the entry is ahead of the log. If not, the request is about to run. */
-export function isOverruled(
+/**
+ * Checks whether the node's request for a row is outdated, because the entry is ahead of the log.
+ *
+ * @returns the errno that answers it instead of the kernel; null if it is about to run
+ */
+export function overrule(
   context: PathContext,
   key: FlowKeyProbe,
   verb: number,
   row: FlowFields,
-): boolean {
-  const { records, newEntries, nowMs } = context;
+): number | null {
+  const { records, newEntries, events, nowMs } = context;
   const record = records.find(key);
   // The timeout is from the row of the tuple's earlier connection.
-  if (verb === Verb.touch) return record?.isLogged === false;
-  if (verb === Verb.mark && record !== undefined) {
-    records.merge(record, {
-      flow: row,
-      generation: record.generation,
-      revision: context.generations.next(record.revision),
-    });
+  if (verb === Verb.touch) return record?.isLogged === false ? Errno.none : null;
+  if (verb === Verb.mark) {
+    if (record === undefined) return null;
+    const revision = context.generations.next(record.revision);
+    records.merge(record, { flow: row, generation: record.generation, revision });
+    return null;
   }
-  if (verb > Verb.touch) return false;
-  const isDelete = verb === Verb.delete;
   const { mode, forwards } = record ? context.role(record.group) : context.roleOf(row);
+  // Without events, only the window check shows that packets have made an entry.
+  if (verb === Verb.excuse)
+    return forwards && (events === 'losing' || events === 'lost') ? Errno.eagain : null;
+  const isDelete = verb === Verb.delete;
   if (mode === 'active') {
     if (record !== undefined) record.entry = isDelete ? 'deleted' : 'present';
-    return false;
+    return null;
   }
   // The entry may have gone without an event. If it has not, the create fails.
-  if (verb === Verb.create && context.events === 'losing' && record?.entry === 'present')
-    return false;
-  if (record !== undefined && decides(context, record, isDelete)) return true;
-  // The entry may be of the tuple's next connection. The resync decides.
-  if (forwards && context.events !== 'complete' && (isDelete || isClosingTcp(row))) return true;
-  if (newEntries.has(key.hash)) {
-    if ((isDelete || isClosingTcp(row)) && newEntries.isRecent(key.hash, nowMs)) return true;
-    newEntries.delete(key.hash);
-  }
-  return false;
+  if (verb === Verb.create && events === 'losing' && record?.entry === 'present') return null;
+  if (record !== undefined && decides(context, record, isDelete)) return Errno.none;
+  const isEnd = isDelete || isClosingTcp(row);
+  // The entry may be of the tuple's next connection.
+  if (isEnd && forwards && events !== 'complete') return Errno.eagain;
+  if (!newEntries.has(key.hash)) return null;
+  if (!newEntries.isRecent(key.hash, nowMs)) newEntries.delete(key.hash);
+  else if (isEnd) return isDelete ? Errno.eagain : Errno.none;
+  // A create only collides with the handshake. At a takeover the row wins, because its packets are about to arrive.
+  else if (verb !== Verb.create || mode !== 'standby') newEntries.delete(key.hash);
+  return null;
 }
 
 /** Whether the record keeps its row from the kernel. */

@@ -15,6 +15,7 @@ import { PathEvent } from './channel.ts';
 import { Commits } from './commits.ts';
 import type { PathContext } from './context.ts';
 import { KernelWriter } from './kernel-writer.ts';
+import { LateEvents } from './late-events.ts';
 import { LocalEvents } from './local-events.ts';
 import { OneWayFlows } from './one-way-flows.ts';
 import { decodePathMessage, MessageKind, type PathMessage } from './peer-message.ts';
@@ -41,6 +42,7 @@ export class Rounds {
   readonly commits: Commits;
   readonly local: LocalEvents;
   readonly #reports: Reports;
+  readonly #late: LateEvents;
   readonly #writer: KernelWriter;
   readonly peerRecords: PeerRecords;
   readonly #oneWay: OneWayFlows;
@@ -62,7 +64,8 @@ export class Rounds {
     this.peers = new Peers(context, (bytes) => this.onPeerMessage(bytes));
     this.commits = new Commits(context);
     this.#reports = new Reports(context, this.peers);
-    this.local = new LocalEvents(context, this.#reports, (key, kind, entry) => {
+    this.#late = new LateEvents(clock, context.generations, () => this.sweep());
+    this.local = new LocalEvents(context, this.#reports, this.#late, (key, kind, entry) => {
       this.#writer.onEvent(key, kind, entry);
       if (kind !== KernelEventKind.new) return;
       this.#oneWay.onNew(key, entry);
@@ -105,6 +108,7 @@ export class Rounds {
     for (const part of [
       this.#alarm,
       this.#sendAlarm,
+      this.#late,
       this.#sync,
       this.#arrivals,
       this.context.feed,
@@ -252,6 +256,7 @@ export class Rounds {
       await readEvents(ports.kernel, ports.clock);
       this.context.nowMs = ports.clock.nowMs();
       while (this.local.hasPartial) await this.local.complete();
+      this.#late.end();
       for (const task of tasks) {
         const work = this.#start(task);
         if (work !== undefined) await work;

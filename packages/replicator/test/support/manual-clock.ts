@@ -20,6 +20,11 @@ export class ManualClock implements Clock {
     };
   }
 
+  /** Time passes, and no timer runs until the next `advance`. */
+  freeze(ms: number): void {
+    this.#nowMs += ms;
+  }
+
   /** Runs everything that falls due within `ms`, in order, letting promises settle after each. */
   async advance(ms: number): Promise<void> {
     const endMs = this.#nowMs + ms;

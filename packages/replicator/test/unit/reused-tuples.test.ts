@@ -1,0 +1,117 @@
+import { describe, expect, it } from 'vitest';
+import { replicationDefaults } from '../../src/options.ts';
+import { FakeCluster } from '../support/fake-cluster.ts';
+import { flowOf, Status } from '../support/flows.ts';
+
+const [SYN_SENT, SYN_RECV, ESTABLISHED, TIME_WAIT] = [1, 2, 3, 7];
+const use = (natPort: number, spec = {}) => flowOf({ natTo: '192.168.1.100', natPort, ...spec });
+const syn = (natPort: number, spec = {}) =>
+  use(natPort, { state: SYN_SENT, status: Status.confirmed | Status.srcNat, ...spec });
+
+/** fw1 is active, and packets pass the standbys too. */
+async function site() {
+  const cluster = new FakeCluster(['fw1', 'fw2', 'fw3']);
+  cluster.takesDirect = true;
+  for (const node of cluster.nodes)
+    await node.start({ replication: { ...replicationDefaults, asymmetric: true } });
+  const [fw1, fw2, fw3] = cluster.nodes;
+  await cluster.clock.advance(500);
+  fw1.setVrrp('MASTER');
+  await cluster.clock.advance(2_000);
+  const reconnect = (node) => {
+    node.connected = true;
+    node.catchUp();
+  };
+  return { clock: cluster.clock, fw1, fw2, fw3, reconnect };
+}
+
+describe('an open connection is not ended', () => {
+  it('by the old events of a daemon that was frozen', async () => {
+    const { clock, fw1, fw3, reconnect } = await site();
+    fw3.connected = false;
+    clock.freeze(2_000);
+    fw1.kernel.born(use(5_000));
+    fw3.kernel.born(use(5_000, { state: SYN_RECV, status: Status.confirmed | Status.seenReply }));
+    fw3.kernel.changed(use(5_000, { state: TIME_WAIT }));
+    await clock.advance(300);
+    reconnect(fw3);
+    await clock.advance(1_000);
+    expect(fw1.kernel.get(flowOf())?.tcpState).toBe(ESTABLISHED);
+  });
+
+  it('by a late close, if its SYN-ACK has met the established entry of the earlier one', async () => {
+    const { clock, fw1, fw2, fw3, reconnect } = await site();
+    fw1.kernel.born(use(5_000));
+    await clock.advance(3_000);
+    fw3.connected = false;
+    fw3.kernel.changed(use(5_000, { state: TIME_WAIT }));
+    await clock.advance(200);
+    const id = fw2.arrivals.holdReplyTo(use(5_000));
+    await clock.advance(300);
+    reconnect(fw3);
+    await clock.advance(1_000);
+    expect(fw2.arrivals.released).toEqual([id]);
+    expect([fw1, fw2].map(({ kernel }) => kernel.get(flowOf())?.tcpState)).toEqual([3, 3]);
+  });
+});
+
+describe("the row of a tuple's earlier connection", () => {
+  it('does not take the place of a handshake that has just begun', async () => {
+    const { clock, fw1, fw2, reconnect } = await site();
+    fw2.connected = false;
+    fw1.kernel.born(use(5_000));
+    await clock.advance(200);
+    fw2.kernel.born(syn(5_001));
+    reconnect(fw2);
+    await clock.advance(50);
+    expect(fw2.kernel.get(flowOf())).toMatchObject({ replyL4: syn(5_001).replyL4 });
+  });
+
+  it('is not written in a loop while events are lost', async () => {
+    const { clock, fw1, fw2, reconnect } = await site();
+    fw2.connected = false;
+    fw1.kernel.born(use(5_000));
+    await clock.advance(200);
+    fw2.kernel.overrun();
+    fw2.kernel.unobserved(use(5_001));
+    let creates = 0;
+    fw2.kernel.refuses = (verb) => (verb === 'create' && ++creates > 20 ? 22 : 0);
+    reconnect(fw2);
+    await clock.advance(1);
+    expect(creates).toBeGreaterThan(0);
+    expect(creates).toBeLessThan(10);
+  });
+
+  it('does not make the next connection look stale while events are lost', async () => {
+    const { clock, fw2 } = await site();
+    fw2.kernel.born(use(5_000));
+    await clock.advance(3_000);
+    fw2.kernel.overrun();
+    await clock.advance(200);
+    fw2.kernel.unobserved(use(5_001));
+    // As a resync does whose dump has the earlier connection.
+    fw2.replicator.first.parts.applier.excuseWindows(use(5_000));
+    await clock.advance(500);
+    fw2.kernel.overrun(0);
+    await clock.advance(2_000);
+    expect(fw2.kernel.get(flowOf())).toMatchObject({ replyL4: use(5_001).replyL4 });
+  });
+});
+
+it('a reply is not delivered to another client, whose SYN has just got its NAT port', async () => {
+  const { clock, fw2, fw3 } = await site();
+  const [first, other] = [{ sport: 1 }, { sport: 2 }];
+  fw3.kernel.born(use(5_001, other));
+  fw3.kernel.changed(use(5_001, { ...other, state: TIME_WAIT }));
+  fw2.kernel.born(syn(5_000, first));
+  fw2.kernel.pause();
+  const id = fw2.arrivals.holdReplyTo(syn(5_000, first));
+  fw3.kernel.pause();
+  await clock.advance(0);
+  fw3.kernel.died(use(5_001, { ...other, state: TIME_WAIT }));
+  fw3.kernel.born(syn(5_000, other));
+  fw2.kernel.resume();
+  fw3.kernel.resume();
+  await clock.advance(10);
+  expect([fw2.arrivals.released, fw2.arrivals.dropped]).toEqual([[], [id]]);
+});
