@@ -218,9 +218,9 @@ export class Admin implements AdminPort {
   }
 
   async changeMembers(change: MemberChange): Promise<void> {
-    if (change.kind === 'remove')
-      await throughLog(this.#switchover.relieve(change.id, this.status()));
-    await this.#memberChanges.run(change);
+    await this.#memberChanges.run(change, (id) =>
+      throughLog(this.#switchover.relieve(id, this.status())),
+    );
   }
 
   onEvent(listener: (event: NodeEvent) => void): () => void {

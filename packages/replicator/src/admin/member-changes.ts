@@ -41,9 +41,10 @@ export class MemberChanges {
    * Resolves when the change is committed. What passes by itself is waited for: an earlier change, and a learner that is to get a vote
    * and lacks a part of the log.
    *
+   * @param relieve moves the traffic away from a member that is about to be removed. It needs a quorum.
    * @throws {RefusalError} If it is not made.
    */
-  async run(asked: MemberChange): Promise<void> {
+  async run(asked: MemberChange, relieve?: (id: string) => Promise<void>): Promise<void> {
     const { clock } = this.#node.dependencies;
     try {
       await requireQuorum(this.#node, 'members cannot be changed without a quorum');
@@ -53,6 +54,7 @@ export class MemberChanges {
     }
     const change = asked.kind === 'add' ? asked : { kind: asked.kind, id: asked.id };
     this.#requirePossible(change);
+    if (change.kind === 'remove') await relieve?.(change.id);
     if (change.kind === 'remove' && this.#mayAskLeader(change.id)) return this.#leave();
     const deadlineMs = clock.nowMs() + this.#options.transferTimeoutMs;
     for (;;) {

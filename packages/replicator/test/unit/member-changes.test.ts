@@ -144,3 +144,19 @@ describe('a change that cannot be made yet', () => {
     await refused;
   });
 });
+
+it('the active node of a pair is removed by force while its connection still looks open', async () => {
+  const cluster = new FakeCluster(['fw1', 'fw2']);
+  for (const node of cluster.nodes) await node.start();
+  await cluster.clock.advance(500);
+  cluster.node('fw1').setVrrp('MASTER');
+  await cluster.clock.advance(2_000);
+  const fw2 = cluster.node('fw2');
+  const status = fw2.status();
+  vi.spyOn(fw2, 'status').mockReturnValue({ ...status, quorum: false, leader: null });
+  fw2.changeMembers = async (change) => void fw2.memberChanges.push(change);
+  const change = { kind: 'remove', id: 'fw1', force: true } as const;
+  const removed = adminOf(fw2).changeMembers(change);
+  await Promise.all([removed, cluster.clock.advance(2_100)]);
+  expect(fw2.memberChanges).toEqual([change]);
+});
