@@ -1,4 +1,4 @@
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 
 const OTHERS = 'conntrackd';
 
@@ -13,5 +13,16 @@ export function nameThread(name: string): void {
     writeFileSync('/proc/thread-self/comm', name);
   } catch {
     // A sandbox may forbid it.
+  }
+}
+
+/** A thread that `start` creates has the name from its first moment, because it inherits it. */
+export function withThreadName<Result>(name: string, start: () => Result): Result {
+  const own = readFileSync('/proc/thread-self/comm', 'utf8').trimEnd();
+  nameThread(name);
+  try {
+    return start();
+  } finally {
+    nameThread(own);
   }
 }

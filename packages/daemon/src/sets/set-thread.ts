@@ -2,6 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { Worker } from 'node:worker_threads';
 import type { SetBatch } from '@raftwall/replicator/sets';
 import { messageOf } from '../failure-text.ts';
+import { withThreadName } from '../process-name.ts';
 import type {
   FromSetThread,
   SetCounts,
@@ -26,10 +27,12 @@ export class SetThread {
   #verifying: Promise<readonly SetCounts[] | null> | null = null;
 
   constructor(options: SetThreadOptions, onBatch: (batch: SetBatch) => void) {
-    this.#worker = new Worker(new URL('./set-worker.js', import.meta.url), {
-      workerData: options,
-      execArgv: [],
-    });
+    const script = new URL('./set-worker.js', import.meta.url);
+    // The systemd unit lowers its priority by this name, as soon as the node is up.
+    this.#worker = withThreadName(
+      'raftwall-sets',
+      () => new Worker(script, { workerData: options, execArgv: [] }),
+    );
     this.#worker.on('error', (error) => {
       this.error = messageOf(error);
     });

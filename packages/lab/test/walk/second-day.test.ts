@@ -49,6 +49,13 @@ function playbook(site, ...more) {
   );
 }
 
+async function expectFlowsFirst(machine) {
+  const threads = await machine.run(
+    'ps -L -o comm,ni -p "$(systemctl show --value -p MainPID raftwalld)"',
+  );
+  expect(threads).toMatch(/raftwall-data +-20.*raftwall-sets +-15/s);
+}
+
 async function expectLiveSettings(site) {
   const [fw1, fw2, fw3] = site.machines.values();
   const state = () =>
@@ -72,11 +79,7 @@ async function expectLiveSettings(site) {
   await fw2.run(`echo 'sets: [{ nft: inet portal paid }]' | raftwall config apply -
     nft add element inet portal paid '{ 10.0.0.1 }'`);
   await expect.poll(() => fw1.run('nft list set inet portal paid')).toContain('10.0.0.1');
-  expect(
-    await fw1.run(
-      'ps -L -o comm,ni -C raftwalld -p "$(systemctl show --value -p MainPID raftwalld)"',
-    ),
-  ).toMatch(/raftwall-sets +-10/);
+  await expectFlowsFirst(fw1);
   await health(fw3).toMatchObject({ problems: [], sessionsSafe: true });
   expect(await state()).toEqual(before);
 }
@@ -108,6 +111,7 @@ async function expectLastingDrain(site) {
       'raftwall undrain\nsystemctl restart raftwalld\nraftwall status --wait-ready 60\nnft list set inet portal paid',
     ),
   ).toContain('{ 10.0.0.1 }');
+  await expectFlowsFirst(fw1);
 }
 
 it('Ansible sets a cluster up, and no session is lost in changes of settings, a lasting drain and the removal of raftwall', async () => {
