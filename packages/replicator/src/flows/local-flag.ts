@@ -32,4 +32,6 @@ export const SlotFlag = {
   frozen: 1 << 15,
   /** This active node has given the idle connection its whole timeout, and has seen no packet of it since. */
   keptIdle: 1 << 16,
+  /** This connection was sent to the kernel. A row without it has been replaced by the tuple's next one since. */
+  sent: 1 << 17,
 } as const;

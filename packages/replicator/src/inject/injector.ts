@@ -137,7 +137,8 @@ export class Injector {
     const slot = table.findProbe(key);
     if (slot < 0) return;
     const flags = table.localFlags(slot);
-    table.setLocalFlags(slot, flags & ~(SlotFlag.queued | SlotFlag.restored | SlotFlag.frozen));
+    const done = SlotFlag.queued | SlotFlag.restored | SlotFlag.frozen;
+    table.setLocalFlags(slot, (flags & ~done) | SlotFlag.sent);
     const exists = (flags & SlotFlag.inKernel) !== 0;
     if (!mayUpsert(mode(), flags)) return;
     const sent = this.#read(slot);
@@ -265,7 +266,8 @@ export class Injector {
     else if (verb === Verb.rearm) counters.rearmed += 1;
     else if (verb === Verb.excuse) counters.windowsExcused += 1;
     else counters.kernelDeletes += 1;
-    if (slot < 0) return;
+    // An update could not give the entry the NAT of a row that has been replaced meanwhile.
+    if (slot < 0 || (verb <= Verb.update && (table.localFlags(slot) & SlotFlag.sent) === 0)) return;
     this.#markInKernel(slot, verb !== Verb.delete);
     // The row may catch up with the entry, or the tuple's next connection may need a status.
     if (verb <= Verb.update)

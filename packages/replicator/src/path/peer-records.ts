@@ -100,7 +100,9 @@ export class PeerRecords {
     const isFromActive = message.from === active;
     const version = { flow, generation, revision };
     const merged = known === undefined ? 'replaced' : records.merge(known, version);
-    if (merged === 'older') return Verdict.later;
+    // The next connection is over too, so no commit will replace the sender's record. It would keep its NAT port.
+    if (merged === 'older')
+      return known!.entry === 'deleted' && !isClosingTcp(flow) ? Verdict.obsolete : Verdict.later;
     // The active node has seen the end of the earlier flow.
     const wins =
       merged === 'rival' && isFromActive && !known!.isLocal && generation > known!.generation;

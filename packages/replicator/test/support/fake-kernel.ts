@@ -352,7 +352,11 @@ export class FakeKernel implements Kernel {
     else if (verb === 'excuse') {
       excused(entry).tcpFlagsOriginal &= ~0x10;
       entry.tcpFlagsReply &= ~0x10;
-    } else mergeFlow(entry, excused(flow));
+    } else {
+      // An update cannot change NAT.
+      flow.attributes &= ~FlowAttribute.reply;
+      mergeFlow(entry, excused(flow));
+    }
     return 0;
   }
 }

@@ -2,6 +2,7 @@ import { expect, it } from 'vitest';
 import { replicationDefaults } from '../../src/options.ts';
 import { eventsPerReceipt } from '../../src/path/channel.ts';
 import { DataPath } from '../../src/path/data-path.ts';
+import { RecordReader, RecordWriter } from '../../src/path/record-list.ts';
 import { activeCluster } from '../support/fake-cluster.ts';
 import { FakeKernel } from '../support/fake-kernel.ts';
 import { flowOf, Status } from '../support/flows.ts';
@@ -40,7 +41,7 @@ async function pair(mode = 'async') {
     };
     path.onMessage({ kind: 'start', id: 1, options: { ...options, node, replication }, index: 0 });
     path.onMessage({ kind: 'settings', settings });
-    return { kernel, path, posted, sent };
+    return { kernel, path, posted, sent, settings };
   });
   await clock.advance(1);
   return { clock, fw1: nodes[0], fw2: nodes[1] };
@@ -72,6 +73,29 @@ it('the record of a handshake does not recreate the established entry of a resta
   await clock.advance(1);
   expect(fw1.kernel.log).not.toContain('delete 40000');
   expect([fw1, fw2].map(({ kernel }) => kernel.get(synAck).tcpState)).toEqual([3, 3]);
+});
+
+it('a copy that the log never got is given up when the next connection of its tuple is over', async () => {
+  const { clock, fw1, fw2 } = await pair();
+  const closed = flowOf({ state: 7 });
+  fw1.kernel.born(synAck);
+  await clock.advance(1);
+  fw1.kernel.died(closed);
+  fw1.kernel.born(closed);
+  await clock.advance(1);
+  fw1.kernel.died(closed);
+  for (const { path, settings } of [fw1, fw2]) {
+    const groups = settings.groups.map((it) => ({ ...it, epoch: 2 }));
+    path.onMessage({ kind: 'settings', settings: { ...settings, groups } });
+  }
+  await clock.advance(500);
+  const records = new RecordWriter();
+  records.add(synAck);
+  fw2.path.onMessage({ kind: 'lookup', id: 2, by: 'original', records: records.take() });
+  await clock.advance(0);
+  const entry = new RecordReader().reset(fw2.posted.findLast(({ id }) => id === 2).result);
+  // An entry that is ahead of the log keeps committed flows from its NAT port.
+  expect({ isFound: entry.next(), isAhead: entry.value }).toEqual({ isFound: true, isAhead: 0 });
 });
 
 it('a message that is cut short or damaged anywhere does not stop the data path', async () => {

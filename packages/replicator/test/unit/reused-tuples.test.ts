@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { replicationDefaults } from '../../src/options.ts';
-import { FakeCluster } from '../support/fake-cluster.ts';
+import { activeCluster, FakeCluster } from '../support/fake-cluster.ts';
 import { flowOf, Status } from '../support/flows.ts';
 
 const [SYN_SENT, SYN_RECV, ESTABLISHED, TIME_WAIT] = [1, 2, 3, 7];
@@ -114,4 +114,17 @@ it('a reply is not delivered to another client, whose SYN has just got its NAT p
   fw3.kernel.resume();
   await clock.advance(10);
   expect([fw2.arrivals.released, fw2.arrivals.dropped]).toEqual([[], [id]]);
+});
+
+it('a standby gets the NAT port of a row that is replaced while its kernel creates the earlier one', async () => {
+  const cluster = await activeCluster();
+  const [fw1, fw2] = cluster.nodes;
+  fw2.kernel.pause();
+  fw1.kernel.born(use(5_000));
+  await cluster.clock.advance(200);
+  fw1.kernel.unobserved(use(5_001));
+  await Promise.all([fw1.replicator.reconcileNow(), cluster.clock.advance(200)]);
+  fw2.kernel.resume();
+  await cluster.clock.advance(10);
+  expect(fw2.kernel.get(flowOf())).toMatchObject({ replyL4: use(5_001).replyL4 });
 });
