@@ -72,12 +72,15 @@ export class Departure {
    * @throws {RefusalError} If no node could take over, or none did. Then nothing has changed.
    */
   async drain(): Promise<void> {
-    const { groups, consensus, routes, steering } = this.#dependencies;
+    const { groups, consensus, routes, steering, policy } = this.#dependencies;
     const { leaveMs } = this.#options;
     const undrains = this.#undrains;
     if (this.#isSuccessorComing) await this.#until(() => !this.#isSuccessorComing, leaveMs);
     const active = (): MovingGroup | undefined => groups.find(({ isActive }) => isActive);
-    const carries = active() !== undefined || routes?.attractsTraffic || steering()?.isOwner;
+    // Without a quorum, a new MASTER cannot become active.
+    const isMaster = policy.movesVips && groups.some(({ activity }) => activity.mastering);
+    const carries =
+      active() !== undefined || isMaster || routes?.attractsTraffic || steering()?.isOwner;
     if (carries && !(consensus.status().quorum && this.#hasSuccessor())) {
       throw new RefusalError('not-ready', 'no other member in contact is ready to take over');
     }

@@ -192,6 +192,16 @@ describe('V4 leaving', () => {
     expect(fw1.trackFile).toBe(1);
   });
 
+  it('V4 a drain is refused on a MASTER that has taken over without a quorum', async () => {
+    const cluster = await activeCluster();
+    const fw2 = cluster.node('fw2');
+    cluster.elect('');
+    fw2.connected = false;
+    fw2.setVrrp('MASTER');
+    const refused = expect(fw2.replicator.drain()).rejects.toMatchObject({ code: 'not-ready' });
+    await Promise.all([refused, cluster.clock.advance(1_000)]);
+  });
+
   it('V4 leaving: what was captured in the last window is in the log before the release', async () => {
     const cluster = await activeCluster();
     const fw1 = cluster.node('fw1');
