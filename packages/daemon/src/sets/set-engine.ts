@@ -41,7 +41,7 @@ export class SetEngine implements SetContext {
     this.#post = post;
   }
 
-  get ruleDeletedAtMs(): number {
+  get ruleDeletedAtMs(): ReadonlyMap<number, number> {
     return this.#events.ruleDeletedAtMs;
   }
 

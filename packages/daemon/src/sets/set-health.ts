@@ -1,6 +1,6 @@
 import { type Problem, problem } from '@raftwall/replicator';
-import { type SetTable, setId } from '@raftwall/replicator/sets';
-import type { SetReport } from './set-messages.ts';
+import { type SetTable, type StoredSet, setId } from '@raftwall/replicator/sets';
+import type { SetFault, SetReport } from './set-messages.ts';
 
 /** A reload may remove a set for a moment. */
 const graceMs = 3_000;
@@ -20,6 +20,8 @@ export class SetHealth {
   /** The others have elements that this kernel cannot take. */
   #lacks: readonly { readonly text: string; readonly isLasting: boolean }[] = [];
   #sinceMs = new Map<string, number>();
+  /** By set: when the last element of each earlier type expires. Their rows do not change, and may be many. */
+  readonly #expiries = new Map<string, ReadonlyMap<string, number>>();
 
   lack(isReady: boolean): string | null {
     return this.#lacks.find(({ isLasting }) => isLasting || !isReady)?.text ?? null;
@@ -29,7 +31,7 @@ export class SetHealth {
     const nowMs = performance.now();
     const faults = reports.flatMap((report) => {
       const { name } = report;
-      const fault = report.fault ?? typeFault(report, facts);
+      const fault = report.fault ?? typeFault(report, facts) ?? this.#earlierFault(report, facts);
       const sinceMs = this.#sinceMs.get(name) ?? nowMs;
       return fault ? { ...fault, name, sinceMs, isLasting: nowMs - sinceMs >= graceMs } : [];
     });
@@ -47,6 +49,24 @@ export class SetHealth {
       )
       .map(({ name, text, isLasting }) => ({ text: `the set ${name} ${text}`, isLasting }));
   }
+
+  #earlierFault({ name, type, isLoading }: SetReport, { table, nowMs }: SetFacts): SetFault | null {
+    const known = this.#expiries.get(name);
+    const expiries = new Map(
+      table.earlierTypes(name).map(([it, set]) => [it, known?.get(it) ?? lastExpiry(set)]),
+    );
+    this.#expiries.set(name, expiries);
+    const [earlier] = [...expiries].find(([it, atMs]) => it !== type && atMs > nowMs) ?? [];
+    if (earlier === undefined || isLoading) return null;
+    const text = `lacks the elements that it had with the type "${earlier}"`;
+    return { code: 'set-incomplete', text };
+  }
+}
+
+function lastExpiry({ rows }: StoredSet): number {
+  let lastMs = 0;
+  for (const { expiresMs } of rows.values()) lastMs = Math.max(lastMs, expiresMs);
+  return lastMs;
 }
 
 function typeFault(

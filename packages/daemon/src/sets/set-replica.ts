@@ -22,7 +22,8 @@ export interface SetContext {
   readonly table: SetTable | null;
   readonly index: number;
   readonly offsetMs: number;
-  readonly ruleDeletedAtMs: number;
+  /** By the index of an ipset. */
+  readonly ruleDeletedAtMs: ReadonlyMap<number, number>;
   /** The time between two dumps. */
   intervalOf(replica: SetReplica): number;
 }
@@ -53,6 +54,8 @@ export class SetReplica {
   #describeAtMs = 0;
   #dumpAtMs = 0;
   #emptiedAtMs = Number.NEGATIVE_INFINITY;
+  /** Of an ipset. A reload may give it another index. */
+  #ruleDeletedAtMs = Number.NEGATIVE_INFINITY;
   #trouble: string | null = null;
 
   constructor(name: string, position: SetPosition | undefined, context: SetContext) {
@@ -138,6 +141,8 @@ export class SetReplica {
 
   #step(events: readonly NftEvent[] | null): void {
     const kernel = this.#kernel;
+    const deletedAtMs = kernel instanceof Ipset && this.#context.ruleDeletedAtMs.get(kernel.index);
+    if (deletedAtMs) this.#ruleDeletedAtMs = Math.max(this.#ruleDeletedAtMs, deletedAtMs);
     const isAffected = kernel instanceof NftSet && kernel.isAffectedBy(events);
     const changes =
       isAffected && events && this.#stage !== 'unusable' ? kernel.elementEvents(events) : [];
@@ -178,10 +183,7 @@ export class SetReplica {
     if (facts?.needsPolling !== before?.needsPolling) this.#dumpAtMs = 0;
     if (!isSame) {
       const isSwapped =
-        isUsable &&
-        isSameType &&
-        facts!.mayBeSwapped &&
-        nowMs - this.#context.ruleDeletedAtMs > reloadMs;
+        isUsable && isSameType && facts!.mayBeSwapped && nowMs - this.#ruleDeletedAtMs > reloadMs;
       if (this.#dump !== null) this.#dump.isVoid = true;
       this.#dumpAtMs = 0;
       if (!isSwapped || this.#stage === 'unusable')
@@ -243,8 +245,7 @@ export class SetReplica {
       return `is too large to be replicated: ${limit}`;
     }
     // An ipset that is restored from a file looks like the old one. Only the deletion of its rules shows the reload.
-    const isReloaded =
-      this.#kernel instanceof Ipset && this.#context.ruleDeletedAtMs > this.dumpedAtMs;
+    const isReloaded = this.#ruleDeletedAtMs > this.dumpedAtMs;
     if (isReloaded && this.#stage !== 'reading' && dump.hasLosses) {
       this.#restart('reading');
       this.dumpSoon();

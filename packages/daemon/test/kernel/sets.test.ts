@@ -137,6 +137,34 @@ describe('replicated sets', { concurrent: slowdown === 1 }, () => {
     test.expect([await contents(a), await contents(b)].flat()).toEqual(Array(4).fill('23'));
   });
 
+  it('a delete and a swap count although rules are loaded again, or deleted for another ipset', async (test) => {
+    const rule = (verb, set) => `iptables -${verb} FORWARD -m set --match-set ${set} src`;
+    const script = `ipset create other hash:ip; ${CREATE}; ${rule('A', 's')}; ${rule('A', 'other')}`;
+    const { a, b, settle } = await setSite(test, both, script);
+    await change(a, 'add', 1, 2);
+    await settle();
+    await b.sh(`${rule('D', 'other')}; ipset del s 10.0.0.1`);
+    await settle();
+    test.expect(await contents(a)).toEqual(['12', '2']);
+    await b.sh(`iptables-save | iptables-restore
+      ipset create new hash:ip; ipset add new 10.0.0.4; until ipset swap new s; do :; done`);
+    await settle();
+    test.expect(await contents(a)).toEqual(['12', '4']);
+  });
+
+  it('the elements come back when a change of the flags is taken back', async (test) => {
+    const load = (flags) =>
+      `nft 'flush ruleset; table inet t { set s { type ipv4_addr; ${flags} }; }'`;
+    const { a, b, settle } = await setSite(test, [both[0]], load(''));
+    await a.nft('add element inet t s { 10.0.0.1 }');
+    for (const flags of ['flags interval;', '']) {
+      await settle();
+      await Promise.all([a, b].map((it) => it.sh(load(flags))));
+    }
+    await settle();
+    test.expect(await b.nft('list set inet t s')).toContain('10.0.0.1');
+  });
+
   it('after a restart the changes of both sides count, and a saved ruleset brings no deleted element back', async (test) => {
     const { a, b, settle } = await setSite(test, both, CREATE);
     await change(a, 'add', 1, 2, 3, 4);

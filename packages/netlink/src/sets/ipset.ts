@@ -12,7 +12,16 @@ import { type Answer, forEachAttribute, rawAttribute, SetSocket, writeRaw } from
 
 // linux/netfilter/ipset/ip_set.h.
 const Command = { list: 0x607, add: 0x609, delete: 0x60a } as const;
-const Top = { version: 1, name: 2, type: 3, family: 5, flags: 6, data: 7, elements: 8 } as const;
+const Top = {
+  version: 1,
+  name: 2,
+  type: 3,
+  family: 5,
+  flags: 6,
+  data: 7,
+  elements: 8,
+  index: 11,
+} as const;
 const Header = {
   timeout: 6,
   flags: 8,
@@ -32,13 +41,16 @@ const Element = {
 } as const;
 const Option = { comment: 16, forceadd: 32, skbinfo: 64 } as const;
 const NETWORK_ORDER = 0x4000;
-const VERSION = 6;
+/** The first that lists the index. */
+const VERSION = 7;
 const LIST_HEADER = 4;
 const families: Readonly<Record<number, string>> = { 2: 'inet', 10: 'inet6' };
 
 /** An element's key is the attributes that the kernel lists for it, so every type works. */
 export class Ipset implements KernelSet {
   readonly roundingMs = 700;
+  /** By which rules name the set, as of the last `describe` that has found it. */
+  index = -1;
   readonly #name: string;
   readonly #socket = new SetSocket();
   #hasTimeouts = false;
@@ -56,6 +68,7 @@ export class Ipset implements KernelSet {
     const kind = textAttribute(body, Top.type);
     const mask = header(Header.markMask) ?? header(Header.bitMask)?.subarray(4);
     this.#hasTimeouts = header(Header.timeout) !== undefined;
+    this.index = attribute(body, Top.index)?.readUInt16BE() ?? -1;
     this.#count = header(Header.count)?.readUInt32BE() ?? 0;
     const words = [
       kind,

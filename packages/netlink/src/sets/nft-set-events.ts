@@ -17,6 +17,8 @@ const receiveBufferBytes = 8 * 1024 * 1024;
 
 /** The attributes that name iptables' match `set` and its target `SET`. */
 const ipsetExtensions = ['set', 'SET'].map((name) => Buffer.from(`\x08\0\x01\0${name}\0`));
+/** From that attribute, past the revision, to the set's index. The target has a second one. */
+const indexOffsets = [[20], [20, 24]];
 const pauseMs = 20;
 
 export interface NftEvent extends Answer {
@@ -31,8 +33,10 @@ export interface NftEvent extends Answer {
 
 /** The events of nftables, in whole transactions. */
 export class NftSetEvents {
-  /** When a rule of iptables-nft that uses an ipset was last deleted. */
-  ruleDeletedAtMs = Number.NEGATIVE_INFINITY;
+  /** By the index of an ipset: when a transaction of iptables-nft last deleted a rule that uses it, and added none. Only then can it be destroyed. */
+  readonly ruleDeletedAtMs = new Map<number, number>();
+  /** Of the present transaction, by the same index: whether it has added a rule. */
+  readonly #ipsetRules = new Map<number, boolean>();
   readonly #socket = new NetlinkSocket({
     protocol: NETLINK_NETFILTER,
     groups: [NFNLGRP_NFTABLES],
@@ -85,9 +89,14 @@ export class NftSetEvents {
     for (const message of answersOf(this.#socket)) {
       const type = message.readUInt8(4);
       const family = message.readUInt8(MESSAGE_HEADER_BYTES);
-      if (type === Message.deleteRules && ipsetExtensions.some((it) => message.includes(it)))
-        this.ruleDeletedAtMs = nowMs;
+      if (type === Message.deleteRules || type === Message.newRule) {
+        for (const index of ipsetsOf(message))
+          this.#ipsetRules.set(index, this.#ipsetRules.get(index) || type === Message.newRule);
+      }
       if (type === Message.newGeneration) {
+        for (const [index, isAdded] of this.#ipsetRules)
+          if (!isAdded) this.ruleDeletedAtMs.set(index, nowMs);
+        this.#ipsetRules.clear();
         this.#transaction += 1;
         this.#isBroken = false;
         continue;
@@ -106,5 +115,15 @@ export class NftSetEvents {
       });
     }
     return wasBroken && !this.#isBroken;
+  }
+}
+
+/** The indexes of the ipsets that a rule uses. */
+function* ipsetsOf(rule: Buffer): Generator<number> {
+  for (const [kind, name] of ipsetExtensions.entries()) {
+    for (let at = rule.indexOf(name); at >= 0; at = rule.indexOf(name, at + 1)) {
+      for (const offset of indexOffsets[kind]!)
+        if (at + offset + 2 <= rule.length) yield rule.readUInt16LE(at + offset);
+    }
   }
 }

@@ -37,8 +37,8 @@ export const sharedStateKinds = {
     ...risk,
     title: 'Elements of a set are not replicated',
     cause:
-      'The set is full on this firewall, two ranges overlap, the limit of elements is reached, or a member runs a release before 0.3.0.',
+      'The set is full on this firewall, two ranges overlap, its type or flags were changed, the limit of elements is reached, or a member runs a release before 0.3.0.',
     remedy:
-      'Give a full set the same size on all firewalls, or delete elements. For an overlap, compare `nft list set` on the firewalls, and delete one of the two ranges. raftwalld tries again by itself.',
+      'Give a full set the same size on all firewalls, or delete elements. For an overlap, delete the range that this firewall has. The range of the cluster then takes its place: delete that too before you add another. The elements of an earlier type come back with its declaration. To give them up, apply `sets` once without the set.',
   },
 } as const satisfies Record<string, ProblemKind>;

@@ -49,6 +49,10 @@ export function setId(name: string, type: string): string {
   return `${name}\n${type}`;
 }
 
+function nameOf(id: string): string {
+  return id.split('\n')[0]!;
+}
+
 /** The replicated elements of named sets. It is a pure function of the log. */
 export class SetTable {
   readonly sets = new Map<string, StoredSet>();
@@ -93,6 +97,15 @@ export class SetTable {
         ?.declared.find((id) => id.startsWith(start))
         ?.slice(start.length) ?? ''
     );
+  }
+
+  /** The types of a set that no firewall has any more, with their rows. */
+  earlierTypes(name: string): (readonly [type: string, set: StoredSet])[] {
+    const start = setId(name, '');
+    const writers = [...this.writers.values()];
+    return [...this.sets]
+      .filter(([id]) => id.startsWith(start) && writers.every((it) => !it.declared.includes(id)))
+      .map(([id, set]) => [id.slice(start.length), set]);
   }
 
   hasApplied({ node, run, sequence }: SetBatch): boolean {
@@ -143,8 +156,10 @@ export class SetTable {
     const ids = new Set([...this.writers.values()].flatMap(({ declared }) => declared));
     for (const id of ids)
       if (!this.sets.has(id)) this.sets.set(id, { rows: new Map(), forgottenIndex: 0 });
+    // The elements of an earlier type stay, so that a changed declaration can be taken back.
+    const names = new Set([...ids].map(nameOf));
     for (const [id, set] of this.sets) {
-      if (ids.has(id) || ids.has(setId(id.split('\n')[0]!, ''))) continue;
+      if (names.has(nameOf(id))) continue;
       for (const key of set.rows.keys()) this.#put(set, key, undefined);
       this.sets.delete(id);
     }
