@@ -33,7 +33,7 @@ export class BugReport {
     this.#dependencies = dependencies;
     this.#files = new Map<string, () => unknown>([
       ['status.json', () => node.status()],
-      ['config.json', () => withoutSecrets(writtenConfig(withoutHookArguments(config())))],
+      ['config.json', () => withoutSecrets(writtenConfig(config()))],
       ['settings-history.json', settings],
       ['events.json', () => node.recentEvents()],
       ['failovers.json', () => node.failovers()],
@@ -76,13 +76,6 @@ export class BugReport {
       return `Could not be read: ${messageOf(error)}\n`;
     }
   }
-}
-
-function withoutHookArguments(config: DaemonConfig): DaemonConfig {
-  const { failover } = config;
-  return failover?.hook
-    ? { ...config, failover: { ...failover, hook: failover.hook.slice(0, 1) } }
-    : config;
 }
 
 function hostFacts(): object {

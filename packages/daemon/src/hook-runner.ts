@@ -5,6 +5,8 @@ import type { FailoverOptions } from './config/failover-options.ts';
 const stderrLengthMax = 1_000;
 /** A background process of the hook may keep its stderr open. */
 const stderrWaitMs = 100;
+/** A shorter argument is no secret. */
+const secretLengthMin = 8;
 
 /** Runs `failover.hook`. */
 export class HookRunner implements FailoverManager {
@@ -36,7 +38,7 @@ export class HookRunner implements FailoverManager {
       });
       let stderr = '';
       const fail = (cause: string): void => {
-        const line = stderr.trim().split('\n').at(-1);
+        const line = withoutArguments(stderr.trim().split('\n').at(-1)!, args);
         reject(new Error(`${file} ${cause}${line ? `: ${line}` : ''}`));
       };
       this.#kill = () => process.kill(-child.pid!, 'SIGKILL');
@@ -68,4 +70,11 @@ export class HookRunner implements FailoverManager {
       // It has just exited.
     }
   }
+}
+
+/** An argument may be a token, and the message reaches the status of all members. */
+function withoutArguments(line: string, args: readonly string[]): string {
+  return args
+    .filter((it) => it.length >= secretLengthMin)
+    .reduce((text, it) => text.replaceAll(it, '(hidden)'), line);
 }

@@ -246,10 +246,9 @@ export class Firewall {
     const [router] = routeSink?.status.missingRouters ?? [];
     if (router !== undefined) return `it has no route to the router ${router}`;
     if (consensus.isGuest) return 'its storage has failed';
-    return (
-      this.groups.find((it) => wasReady && it.isBarred && !it.state.isDrained)?.notReadyReason ??
-      null
-    );
+    if (!wasReady) return null;
+    const barred = this.groups.find((it) => it.isBarred && !it.state.isDrained);
+    return barred?.notReadyReason ?? this.context.sharedStateLack?.(true) ?? null;
   }
 
   #makeAsymmetryProbe(): AsymmetryProbe {

@@ -23,6 +23,9 @@ export function withoutSecrets(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(withoutSecrets);
   if (typeof value !== 'object' || value === null) return value;
   const entries = Object.entries(value).map(([key, it]) => {
+    // A program's arguments may be secrets.
+    if (key === 'hook' && Array.isArray(it))
+      return [key, it.map((word, at) => (at === 0 ? word : HIDDEN))];
     const isSecret = /key|token|secret|password/i.test(key) && it !== null;
     return [key, isSecret ? HIDDEN : withoutSecrets(it)];
   });

@@ -10,7 +10,9 @@ import {
   sectionsOf,
   valueAt,
   withSections,
+  withValue,
 } from './settings.ts';
+import { writtenConfig } from './written-config.ts';
 import { readYaml } from './yaml-document.ts';
 
 export interface SettingsFile {
@@ -26,11 +28,12 @@ export interface SettingsFile {
  */
 export function parseSettingsFile(text: string, running: DaemonConfig): SettingsFile {
   const document = readYaml(text.replace(/^\ufeff/, '').replace(/\r\n?/g, '\n'));
-  const { value, locate } = document;
+  const { locate } = document;
+  const value = nested(document.value);
   const otherKeys = (config: DaemonConfig): string[] =>
     changedKeys(running, config).filter((key) => !isInSections(key, sectionNames));
   if (['node', 'peers', 'cluster.name'].every((key) => valueAt(value, key) !== undefined)) {
-    const { config } = validateConfig(document);
+    const { config } = validateConfig({ value: unhidden(value, writtenConfig(running)), locate });
     return { sections: sectionsOf(config), ignoredKeys: otherKeys(config) };
   }
   const faults = new Faults(locate);
@@ -43,6 +46,10 @@ export function parseSettingsFile(text: string, running: DaemonConfig): Settings
       sectionNames.join(', '),
     );
   }
+  for (const [name, it] of Object.entries(isMapping(value) ? value : {})) {
+    if (it === null && valueAt(writtenConfig(running), name) === undefined && !isSection(name))
+      faults.add([name], 'is not a cluster setting', sectionNames.join(', '));
+  }
   if (names.length + faults.list.length === 0)
     faults.add([], `is ${describe(value)}, without cluster settings`, sectionNames.join(', '));
   if (faults.list.length > 0) throw new ConfigError(faults.list);
@@ -53,9 +60,38 @@ export function parseSettingsFile(text: string, running: DaemonConfig): Settings
 function givenKeys(document: Sections): Sections {
   return Object.fromEntries(
     Object.entries(document).flatMap(([name, value]) => {
-      if (isInSections(name.toLowerCase(), sectionNames)) return [[name, value]];
+      if (isSection(name)) return [[name, value]];
       if (!isMapping(value)) return value === null ? [] : [[name, value]];
       return Object.entries(value).map(([key, it]) => [`${name}.${key}`, it]);
     }),
+  );
+}
+
+function isSection(name: string): boolean {
+  return isInSections(name.toLowerCase(), sectionNames);
+}
+
+/** The manual names sections as `capture.filter`, so a file may too. */
+function nested(document: unknown): unknown {
+  if (!isMapping(document)) return document;
+  return Object.entries(document).reduce<unknown>(
+    (result, [name, value]) =>
+      name.includes('.')
+        ? withValue(result, name, value ?? {})
+        : { ...(result as object), [name]: merged(valueAt(result, name), value) },
+    {},
+  );
+}
+
+function merged(earlier: unknown, value: unknown): unknown {
+  return isMapping(earlier) && isMapping(value) ? { ...earlier, ...value } : value;
+}
+
+/** `raftwall config` prints `(hidden)` for secrets, which are no cluster settings. */
+function unhidden(value: unknown, running: unknown): unknown {
+  if (value === '(hidden)' || (Array.isArray(value) && value.includes('(hidden)'))) return running;
+  if (!isMapping(value)) return value;
+  return Object.fromEntries(
+    Object.entries(value).map(([key, it]) => [key, unhidden(it, valueAt(running, key))]),
   );
 }

@@ -41,7 +41,7 @@ export function valueAt(document: unknown, key: string): unknown {
 }
 
 /** A copy of the document with another value at a key. null removes the key. */
-function withValue(document: unknown, key: string, value: unknown): unknown {
+export function withValue(document: unknown, key: string, value: unknown): unknown {
   if (document != null && !isMapping(document)) return document;
   const [name = '', ...rest] = key.split('.');
   const inner =

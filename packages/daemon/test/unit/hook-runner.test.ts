@@ -7,8 +7,8 @@ const run = (hook, timeoutMs = 10_000) =>
 
 it('passes its arguments as text, and reports the last line of stderr', async () => {
   const script = 'echo first >&2; echo "$0|$1|$RAFTWALL_EPOCH" >&2; exit 3';
-  await expect(run(['/bin/sh', '-c', script, '$(id); *'])).rejects.toThrow(
-    '/bin/sh exited with 3: $(id); *|take|7',
+  await expect(run(['/bin/sh', '-c', script, '$(id);*'])).rejects.toThrow(
+    '/bin/sh exited with 3: $(id);*|take|7',
   );
   await expect(run(['/bin/true'])).resolves.toBeUndefined();
   await expect(run(['/no/such/hook'])).rejects.toThrow('could not be started (ENOENT)');
@@ -27,4 +27,9 @@ it('kills a hook that hangs, with its children', async () => {
     }
   };
   await expect.poll(commandLine).toBe('');
+});
+
+it('does not report its arguments, which may be secrets', async () => {
+  const hook = ['/bin/sh', '-c', 'echo "POST /?key=$0 failed" >&2; exit 1', 'hunter2hunter2'];
+  await expect(run(hook)).rejects.toThrow('exited with 1: POST /?key=(hidden) failed');
 });

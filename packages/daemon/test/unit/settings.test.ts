@@ -1,8 +1,10 @@
+import { withoutSecrets } from '@raftwall/admin-api';
 import { SetTable } from '@raftwall/replicator/sets';
 import { expect, it } from 'vitest';
 import { parseConfig } from '../../src/config/config-file.ts';
 import { withSections } from '../../src/config/settings.ts';
 import { parseSettingsFile } from '../../src/config/settings-file.ts';
+import { writtenConfig } from '../../src/config/written-config.ts';
 import { redactedText } from '../../src/keepalived-conf/redacted.ts';
 import { ClusterClock } from '../../src/sets/cluster-clock.ts';
 import { SetHealth } from '../../src/sets/set-health.ts';
@@ -38,6 +40,8 @@ it.each([
   ['sets: []\nreplicaton: { default: sync }', /did you mean replication.*line 2/],
   ['capture:\n  admit: all', /capture.admit: is not a cluster setting.*line 2/],
   ['replication: { asymmetric: false }', /replication.asymmetric: is not a cluster setting/],
+  ['sets: []\nstering:', /stering: is not a cluster setting.*line 2/],
+  ['sets: []\ncapture.admit: all', /capture.admit: is not a cluster setting/],
   ['replication: sync', /replication: is "sync"/],
   ['sets:\n  - nft: inet fw x; flush ruleset', /sets\[0\].nft.*line 2/],
   ['sets: [{ ipset: a }, { ipset: a }]', /listed twice/],
@@ -50,6 +54,41 @@ it('a whole file sets all sections, and its other changes are named', () => {
     sections: { steering: null, sets: null },
     ignoredKeys: ['log.level'],
   });
+});
+
+it('a section may be named as in the manual', () => {
+  const dotted =
+    'capture.filter: { protocols: [tcp] }\ncluster.virtualAddresses: [10.1.0.1, 10.2.0.9]';
+  const clean =
+    'capture: { filter: { protocols: [tcp] } }\ncluster: { virtualAddresses: [10.1.0.1, 10.2.0.9] }';
+  expect(read(`sets: []\n${dotted}`)).toEqual(read(`sets: []\n${clean}`));
+  expect(read('capture.filter:')).toEqual(read('capture: { filter: }'));
+});
+
+it('the output of `raftwall config` has no secrets, and can be applied', () => {
+  const running = parseConfig(`cluster: { name: edge, members: [{ id: fw1, address: 10.77.0.1 }] }
+node: { id: fw1 }
+peers: { tls: { ca: /ca.pem, cert: /node.pem, key: /node.key } }
+failover: { hook: [/bin/move, hunter2] }`).config;
+  const printed = JSON.stringify(withoutSecrets(writtenConfig(running)));
+  expect(printed).not.toMatch(/hunter2|node\.key/);
+  expect(parseSettingsFile(printed, running).ignoredKeys).toEqual([]);
+});
+
+it('elements of an earlier type of a set are a problem until they expire', () => {
+  const [table, health] = [new SetTable(), new SetHealth()];
+  table.writers.set('fw1', { declared: ['ipset s\nhash:net'] });
+  table.sets.set('ipset s\nhash:ip', { rows: new Map([['a', { expiresMs: 10 }]]) });
+  const errorAt = (nowMs) => {
+    const reports = [{ name: 'ipset s', type: 'hash:net', fault: null }];
+    health.update(reports, { node: 'fw1', active: 'fw1', table, nowMs });
+    return health.errors.get('ipset s');
+  };
+  expect([errorAt(5), health.lack(false), errorAt(15)]).toEqual([
+    'lacks the elements that it had with the type "hash:ip"',
+    null,
+    undefined,
+  ]);
 });
 
 it('a new VIP goes to the group whose prefixes have it', () => {

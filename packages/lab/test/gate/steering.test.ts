@@ -130,3 +130,21 @@ test('sessions outlive reloads, a dead daemon, a power loss that ends the quorum
   expect(await client('query', servers, 200, 72)).toBe(0);
   expect(await arrivals.settle()).toMatchObject({ dead: [], neverOpened: 0 });
 });
+
+test('two firewalls that each steer everything to the other loop no packet', async (cluster) => {
+  const buckets = Array.from({ length: 120 }, (_, at) => at);
+  for (const it of cluster.powered) {
+    const listed = await nft(it, 'list table netdev raftwall_steering');
+    const [, others] = /set (buckets_\d+) \{[^}]*elements/.exec(listed);
+    await nft(it, `add element netdev raftwall_steering ${others} { ${buckets} }`);
+    await conntrack(it, '-F');
+  }
+  const other = cluster.powered.find((it) => it !== cluster.holder);
+  const flows = `-L -p udp -d ${servers[0]}`;
+  await routeOver(cluster, [cluster.holder]);
+  expect(await client('query', servers, 200, servers.length)).toBe(0);
+  expect([await conntrack(cluster.holder, flows), await conntrack(other, flows)]).toEqual([
+    '',
+    expect.stringContaining(servers[0]),
+  ]);
+});

@@ -31,6 +31,7 @@ it('the VIP stays while take fails, a drain fails while release does, and status
     writeFileSync(join(second.directory, 'take'), '');
     await first.raftwall.command(['transfer', second.id]);
     await expect.poll(health).toEqual({ carriers: [first.id], codes: ['failover-hook-failed'] });
+    expect((await first.raftwall.status()).health.standbys).not.toContain(second.id);
     await expect(first.raftwall.command(['drain'])).rejects.toThrow(/has not moved the traffic/);
     expect(cluster.holder.id).toBe(first.id);
     rmSync(join(second.directory, 'take'));

@@ -50,11 +50,16 @@ it.each([
     }),
 );
 
-it('a firewall gives up its buckets while it lacks a path, a carrier or its routes, and when it stops', () =>
-  withSteeredSite({ firewalls: 3, mode: 'sync', sections: { routing: {} } }, async (site) => {
+const sets = [{ ipset: 'banned' }];
+
+it('a firewall gives up its buckets while it lacks a path, a carrier, its routes or a set, and when it stops', () =>
+  withSteeredSite({ firewalls: 3, mode: 'sync', sections: { routing: {}, sets } }, async (site) => {
     const { cluster } = site;
     const all = cluster.firewalls;
     const [fw1, fw2, fw3] = all;
+    const ipset = ({ namespace }, line) => namespace.exec('ipset', line.split(' '));
+    for (const it of all) await ipset(it, 'create banned hash:ip');
+    await ipset(fw1, 'add banned 192.0.2.1');
     const arrivals = await Arrivals.start(site.hosts, { targets });
     const expectOut = async (firewall, problem, repair) => {
       await waitOwners(cluster, without(all, firewall));
@@ -77,6 +82,11 @@ it('a firewall gives up its buckets while it lacks a path, a carrier or its rout
       fw3.namespace.exec('iptables', `${verb} INPUT -i eth0 -j DROP`.split(' '));
     await bgp('-I');
     await expectOut(fw3, 'fw3 gives up its buckets: it has no route', () => bgp('-D'));
+
+    await expect.poll(() => ipset(fw3, 'destroy banned')).toBe('');
+    await expectOut(fw3, 'fw3 gives up its buckets: the set', () =>
+      ipset(fw3, 'create banned hash:ip'),
+    );
 
     expect(await fw2.stopDaemon()).toBe(0);
     await expectOut(fw2, 'fw2', () => fw2.startRaftwall());

@@ -218,6 +218,10 @@ export class Admin implements AdminPort {
   }
 
   async changeMembers(change: MemberChange): Promise<void> {
+    if (change.kind === 'remove' && change.force && this.board.isRemovedBy(change.id)) {
+      const message = `${change.id} runs, and has removed this node. This node must join again: run \`raftwall reset\``;
+      throw new RefusalError('member-change-failed', message);
+    }
     await this.#memberChanges.run(change, (id) =>
       throughLog(this.#switchover.relieve(id, this.status())),
     );

@@ -69,6 +69,11 @@ export class StatusBoard {
     this.#sources = sources;
   }
 
+  /** Whether that member has gone on without this one, by a forced removal or a recovery. */
+  isRemovedBy(member: string): boolean {
+    return this.#sources.contactOf(member)?.failure?.reason === 'cluster-generation';
+  }
+
   /** The report of this node or of a reachable member, as of the last status. */
   reportOf(member: string): Report | null {
     return member === this.#node.options.node

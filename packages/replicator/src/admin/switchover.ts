@@ -126,7 +126,7 @@ export class Switchover {
     }
     const isLevel = (): boolean => state.member(target)?.level === true;
     if (!(await until(clock, isLevel, { timeoutMs: levelMsMax }))) {
-      throw refusal(`the kernel of ${target} is not in sync with the table yet`);
+      throw refusal(`the kernel of ${target} is not in sync with the table yet, or it is drained`);
     }
     const isReady = (): boolean => state.member(target)?.ready === true;
     if (!(await until(clock, isReady, { timeoutMs: Math.min(levelMsMax, readyMsMax) }))) {

@@ -42,7 +42,7 @@ export function healthOf(status: NodeStatus, evidence: Evidence): Health {
     ? groups.map((it) => ({
         ...it,
         carriers: owners,
-        standbys: able.filter((id) => !owners.includes(id)),
+        standbys: canFailOver(status) ? able.filter((id) => !owners.includes(id)) : [],
       }))
     : groups;
   const found = [

@@ -207,6 +207,7 @@ const failover = {
     remedy:
       'Fix the error in the message. The hook runs as the user of raftwalld, which repeats it every 2 s.',
     isShared: true,
+    blocksTakeover: true,
     risksSessions: true,
   },
   'vips-misplaced': {

@@ -380,3 +380,12 @@ describe("a member's report", () => {
     expect(decodeReport('fw2', bytes)?.report.problems.length).toBeGreaterThan(5);
   });
 });
+
+it('a member that was removed by force cannot remove its partner in turn', async () => {
+  const { fw1 } = await watchedCluster();
+  fw1.contacts.set('fw2', { failure: failure('cluster-generation'), silentMs: 7_000 });
+  await expect(fw1.admin.changeMembers({ kind: 'remove', id: 'fw2', force: true })).rejects.toThrow(
+    'fw2 runs, and has removed this node',
+  );
+  expect(fw1.node.memberChanges).toEqual([]);
+});

@@ -64,7 +64,7 @@ describe('a move to a member that is not ready', () => {
     await cluster.clock.advance(transferTimeoutMs + 100);
     expect(await refused).toMatchObject({
       code: 'not-ready',
-      message: 'the kernel of fw2 is not in sync with the table yet',
+      message: 'the kernel of fw2 is not in sync with the table yet, or it is drained',
     });
   });
 
