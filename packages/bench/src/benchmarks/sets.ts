@@ -1,7 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Firewall, waitFor } from '@raftwall/lab';
 import type { Benchmark, Options, Sample } from '../benchmark.ts';
-import { Lab } from '../lab/lab.ts';
+import { churn, drain } from '../lab/flows.ts';
+import { Lab, namespaceOf } from '../lab/lab.ts';
+import { probeLatency } from '../load/flow-traffic.ts';
 import { median } from '../report/statistics.ts';
 
 const additions = 5;
@@ -33,7 +35,8 @@ export const sets: Benchmark = {
   name: 'sets',
   title: 'Replicated sets',
   method: `One set with timeouts is replicated at a time. A delay is the longest of ${additions}, from the start of the command until both standbys have written the element, as their
-status shows. CPU is that of the whole daemon over at least two polls, less its idle CPU without sets. The runs share one cluster, and one measurement of the CPU.`,
+status shows. CPU is that of the whole daemon over at least two polls, less its idle CPU without sets. The runs share one cluster, and one measurement of the CPU.
+The flows' delay is measured once for 3 s, as above but without other flows.`,
   rows: [
     { key: 'addedMs', title: '10,000 elements: nft adds one, ms', goal: { max: 200 } },
     { key: 'polledMs', title: '10,000 elements: a packet adds one, ms', goal: { max: 2_000 } },
@@ -42,6 +45,8 @@ status shows. CPU is that of the whole daemon over at least two polls, less its 
     { key: 'polledSeconds', title: '100,000 elements, nftables: time between polls, s' },
     { key: 'ipsetCpu', title: '100,000 elements, ipset: % of a core', goal: { max: 5 } },
     { key: 'ipsetSeconds', title: '100,000 elements, ipset: time between polls, s' },
+    { key: 'quietP99', title: 'delay of flows, p99, ms' },
+    { key: 'busyP99', title: 'the same while an ipset gets 90,000 elements' },
   ],
   sides: ['raftwall'],
   settings: [],
@@ -63,7 +68,12 @@ async function measure(lab: Lab, { runs }: Options): Promise<Sample[]> {
       sample[`${kind}Ms`] = Math.max(...delays);
     }
     if (kind === 'added') continue;
-    await fill(lab, kind, count, 100_000);
+    if (kind === 'ipset') {
+      await churn(lab, 5_000, 3);
+      await drain(lab);
+      shared['quietP99'] = await flowDelayMs(lab);
+      [shared['busyP99']] = await Promise.all([flowDelayMs(lab), fill(lab, kind, count, 100_000)]);
+    } else await fill(lab, kind, count, 100_000);
     for (const _ of ['warm-up', 'pace']) await lab.active.raftwall.command(['verify']);
     const pollMs = median(
       await Promise.all(lab.cluster.firewalls.map(async (it) => (await statusOf(it))?.pollMs ?? 0)),
@@ -88,6 +98,11 @@ async function measure(lab: Lab, { runs }: Options): Promise<Sample[]> {
     polledCpu: shared['polledCpu']! - idle,
     ipsetCpu: shared['ipsetCpu']! - idle,
   }));
+}
+
+async function flowDelayMs({ active, standbys }: Lab): Promise<number> {
+  const paths = { active: namespaceOf(active), standby: namespaceOf(standbys[0]!) };
+  return (await probeLatency(paths, 3_000)).p99Ms;
 }
 
 async function cpuPercent(lab: Lab, label: string, ms: number): Promise<number> {
