@@ -1,4 +1,4 @@
-import type { FlowFields, FlowRecord } from '@raftwall/flow-table';
+import { type FlowFields, FlowRecord } from '@raftwall/flow-table';
 import type { Domain } from '../flows/domain.ts';
 import { sameReply } from '../flows/flow-place.ts';
 import { SlotFlag } from '../flows/local-flag.ts';
@@ -9,6 +9,7 @@ import type { NodeKernel } from '../ports.ts';
 /** What collisions need of the replicated table. */
 interface CollidingTable {
   find(flow: FlowFields): number;
+  read(slot: number, into: FlowFields): void;
   localFlags(slot: number): number;
   setLocalFlags(slot: number, flags: number): void;
   /** Log index of the last change of the row. */
@@ -44,6 +45,7 @@ export interface CollisionsDependencies {
 /** Rule K12: a create that finds something in its way has met its own original tuple, or somebody else's reply tuple. */
 export class Collisions {
   readonly #dependencies: CollisionsDependencies;
+  readonly #row = new FlowRecord();
 
   constructor(dependencies: CollisionsDependencies) {
     this.#dependencies = dependencies;
@@ -102,7 +104,7 @@ export class Collisions {
     if (slot < 0) return;
     // The entry has expired here, and packets have taken its port.
     if (isClosedTcp(flow) && !isClosedTcp(entry) && this.#dependencies.isForwarding?.()) return;
-    const other = table.find(entry);
+    const other = this.#rowOf(entry);
     const isNewer = other < 0 || table.localIndex(slot) > table.localIndex(other);
     // The active node keeps an open flow that it has logged. Standbys would keep the newer row's entry in its place.
     const yields = !isNewer || (other >= 0 && !isClosedTcp(entry));
@@ -112,6 +114,15 @@ export class Collisions {
       table.setLocalFlags(slot, table.localFlags(slot) | ended);
     } else if (!isNewer || !domain.contains(entry)) this.#giveUp(slot);
     else this.#clearTheWay(slot, entry, other < 0 && !isClosedTcp(flow));
+  }
+
+  /** On a standby, the row with the entry's key may be of the tuple's next connection. @returns its slot, or -1 */
+  #rowOf(entry: FlowFields): number {
+    const { table, mayDelete } = this.#dependencies;
+    const slot = table.find(entry);
+    if (slot < 0 || !mayDelete()) return slot;
+    table.read(slot, this.#row);
+    return sameReply(this.#row, entry) ? slot : -1;
   }
 
   /** A kernel that is only added to has missed the delete of the tuple's earlier use. It would drop the new connection's packets. */

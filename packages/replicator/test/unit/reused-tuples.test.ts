@@ -128,3 +128,18 @@ it('a standby gets the NAT port of a row that is replaced while its kernel creat
   await cluster.clock.advance(10);
   expect(fw2.kernel.get(flowOf())).toMatchObject({ replyL4: use(5_001).replyL4 });
 });
+
+it("a flow gets its NAT port on a standby if the same batch gives that port's former tuple another one", async () => {
+  const cluster = await activeCluster();
+  const [fw1, fw2] = cluster.nodes;
+  const [next, moved] = [use(5_000, { sport: 2 }), use(5_001, { sport: 1 })];
+  fw1.kernel.born(use(5_000, { sport: 1 }));
+  await cluster.clock.advance(200);
+  fw1.kernel.vanished(moved);
+  for (const flow of [next, moved]) fw1.kernel.unobserved(flow);
+  await Promise.all([fw1.replicator.reconcileNow(), cluster.clock.advance(200)]);
+  expect([next, moved].map((it) => fw2.kernel.get(it)?.replyL4)).toEqual([
+    next.replyL4,
+    moved.replyL4,
+  ]);
+});
