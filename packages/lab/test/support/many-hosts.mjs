@@ -7,6 +7,9 @@ import { setPriority } from 'node:os';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 
+// Hosts are other machines. If they waited for the daemons' cores, the load would sag and their own timeouts would fire.
+setPriority(-10);
+
 const ECHO = 7;
 const udpFor = (host) => createSocket(host.includes(':') ? 'udp6' : 'udp4');
 
@@ -21,16 +24,21 @@ async function paced(perSecond, count, act) {
 }
 
 const isAnswered = (socket, event) =>
-  once(socket, event, { signal: AbortSignal.timeout(3_000) }).then(
-    () => true,
-    () => false,
-  );
+  new Promise((resolve) => {
+    const timer = setTimeout(resolve, 3_000, false);
+    socket.on('error', () => resolve(false));
+    socket.on(event, () => {
+      clearTimeout(timer);
+      resolve(true);
+    });
+  });
 const failures = (results) => results.filter((it) => !it).length;
 
 const commands = {
   /** TCP and UDP echo, and HTTP. */
   async serve(hosts) {
-    createServer((it) => it.on('error', () => {}).pipe(it)).listen({ port: ECHO, backlog: 4096 });
+    const echo = (it) => it.on('error', () => {}).on('data', (data) => it.write(data));
+    createServer(echo).listen({ port: ECHO, backlog: 4096 });
     createHttpServer((_, response) => response.end()).listen(80);
     for (const host of hosts) {
       const socket = udpFor(host).bind(ECHO, host);
@@ -41,7 +49,7 @@ const commands = {
   /** @returns how many got no echo */
   connect: (hosts, perSecond, count, port = ECHO) =>
     paced(perSecond, count, (at) => {
-      const socket = connect(port, hosts[at % hosts.length]).on('error', () => {});
+      const socket = connect(port, hosts[at % hosts.length]);
       socket.write('?');
       return isAnswered(socket, 'data').finally(() => socket.destroy());
     }).then(failures),
