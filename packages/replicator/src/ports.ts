@@ -123,7 +123,7 @@ export interface NodeKernel extends KernelTable, Pick<Kernel, 'hurry' | 'caughtU
 /** A packet that the kernel holds. */
 export interface HeldReply {
   readonly id: number;
-  /** The flow that it replies to, without its zone. */
+  /** The flow that it replies to, without its zone. The listener may keep it. */
   readonly key: FlowKeyFields;
 }
 

@@ -111,4 +111,7 @@ export class FlowRecord implements FlowFields {
   }
 }
 
+// V8 lays a field out for the numbers that it has seen. Otherwise the first port above 32767 would discard the compiled code of all readers.
+Object.assign(new FlowRecord(), { originalL4: 2 ** 31, replyL4: 2 ** 31 });
+
 const EMPTY = new FlowRecord();

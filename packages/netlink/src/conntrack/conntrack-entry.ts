@@ -88,6 +88,9 @@ export class ConntrackEntry {
   id = 0;
 }
 
+// V8 lays a field out for the numbers that it has seen. Otherwise the first port above 32767 would discard the compiled code of all readers.
+Object.assign(new ConntrackEntry(), { originalL4: 2 ** 31, replyL4: 2 ** 31, id: 2 ** 31 });
+
 /** What encoding reads: any cell with the fields of an entry will do. */
 export type ConntrackFields = Readonly<Omit<ConntrackEntry, 'id' | 'addressWords'>>;
 

@@ -36,6 +36,11 @@ const QUEUE_NUMBERS = Array.from({ length: 16 }, (_, at) => 7650 + at);
 /** Packets beyond this many pass without being queued. */
 const PACKETS_MAX = 4096;
 const VERDICTS_PER_SEND = 256;
+/**
+ * A connection causes three or four events, and a turn reads 256 of those. With more packets, a busy thread would begin their deadlines
+ * long before it gets to them, and release them unprotected.
+ */
+const PACKETS_PER_TURN = 64;
 
 export interface QueuedPacket extends PacketKey {
   readonly id: number;
@@ -83,7 +88,7 @@ export class PacketQueue {
       handlers: { onDatagrams, onFailure, onOverrun: () => {} },
     };
     this.#reader = inline
-      ? new LoopReader(pace, parts)
+      ? new LoopReader(pace, parts, PACKETS_PER_TURN)
       : new DatagramReader(
           {
             script: new URL('../reading/reader-worker.js', import.meta.url),

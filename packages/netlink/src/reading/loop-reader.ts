@@ -7,8 +7,6 @@ import { DatagramRing } from './datagram-ring.ts';
 import { loopLoad } from './loop-load.ts';
 import { receiveNow } from './receive-loop.ts';
 
-/** Most datagrams of one batch, and of one turn of the event loop. */
-const SLOTS = 256;
 const SLOT_BYTES = 1024;
 /** A queued datagram takes more than this of the receive buffer. */
 const QUEUED_BYTES_MIN = 512;
@@ -20,7 +18,8 @@ export class LoopReader {
   readonly #pace: Pace;
   readonly #socket: NetlinkSocket;
   readonly #handlers: DatagramReaderHandlers;
-  readonly #ring = DatagramRing.allocate(SLOTS, SLOT_BYTES);
+  readonly #slots: number;
+  readonly #ring: DatagramRing;
   readonly #watch: ReadWatch;
   #timer: NodeJS.Timeout | undefined;
   /** The delay of `#timer`; 0 if it cannot be used again. */
@@ -31,10 +30,14 @@ export class LoopReader {
   #isReading = false;
   #isStopped = false;
 
+  /** @param slots Most datagrams of one batch, and of one turn of the event loop. A power of two. */
   constructor(
     pace: Pace,
     dependencies: { socket: NetlinkSocket; handlers: DatagramReaderHandlers },
+    slots = 256,
   ) {
+    this.#slots = slots;
+    this.#ring = DatagramRing.allocate(slots, SLOT_BYTES);
     this.#pace = pace;
     this.#socket = dependencies.socket;
     this.#handlers = dependencies.handlers;
@@ -50,7 +53,7 @@ export class LoopReader {
   /** Delivers all that is queued now, and returns under a flood too. It does nothing inside a handler. */
   drain(): void {
     if (this.#isReading || this.#read() === 0 || this.#isStopped) return;
-    for (let left = this.#socket.queuedBytes() / QUEUED_BYTES_MIN; left > 0; left -= SLOTS) {
+    for (let left = this.#socket.queuedBytes() / QUEUED_BYTES_MIN; left > 0; left -= this.#slots) {
       if (this.#read() === 0) return;
     }
     // Only a read of the empty socket shows the end of a loss.
@@ -60,7 +63,7 @@ export class LoopReader {
   /** Delivers one batch. @returns whether that was all; if not, the next turns deliver the rest */
   poll(): boolean {
     if (this.#isReading) return false;
-    if (this.#read() < SLOTS && !this.#ring.isLosing) return true;
+    if (this.#read() < this.#slots && !this.#ring.isLosing) return true;
     this.#readNextTurn();
     return false;
   }
@@ -89,7 +92,7 @@ export class LoopReader {
     } finally {
       if (this.#isStopped) this.#watch.stop();
       else if (this.#ring.isLosing) this.#readNextTurn();
-      else this.#pause(count === 0 || count === SLOTS ? 0 : this.#pauseAfter(count));
+      else this.#pause(count === 0 || count === this.#slots ? 0 : this.#pauseAfter(count));
     }
   };
 

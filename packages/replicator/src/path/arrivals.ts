@@ -1,4 +1,4 @@
-import { type FlowFields, FlowKeyProbe, type FlowRecord } from '@raftwall/flow-table';
+import { type FlowFields, type FlowKeyFields, FlowKeyProbe, type FlowRecord } from '@raftwall/flow-table';
 import { ConntrackStatus, Protocol } from '@raftwall/netlink/constants';
 import { afterReply, isBegunHere, reopened } from '../flows/first-reply.ts';
 import { replyKeyOf, sameKey } from '../flows/flow-place.ts';
@@ -147,7 +147,7 @@ export class Arrivals {
    * A SYN-ACK for an established connection is of the tuple's next one if the close passed a firewall that has not reported it. No kernel
    * shows that, so the entries get a new generation, which that close does not end.
    */
-  #mayReopen(packet: FlowFields, flow: FlowFields): boolean {
+  #mayReopen(packet: FlowKeyFields, flow: FlowFields): boolean {
     if (!isOpenTcp(flow) || sameKey(flow, packet)) return false;
     return this.#context.records.find(this.#probe.set(flow)) === undefined;
   }
@@ -175,7 +175,7 @@ export class Arrivals {
         flush();
       };
       const cancel = ports.clock.setTimer(deadlineMs, () => check(true));
-      for (const { key } of page) this.#writer.add(key);
+      for (const { key } of page) this.#writer.addKey(key);
       this.#peers.request([...awaited], MessageKind.ask, 0, this.#writer, (node, answer) => {
         awaited.delete(node);
         if (answer !== null) answers += 1;
@@ -249,7 +249,7 @@ export class Arrivals {
 
 /** Only the firewall that has begun a flow is sure to have the tuple's newest use. The others count when all have answered. */
 function choose(
-  packet: FlowFields,
+  packet: FlowKeyFields,
   seen: readonly Sighting[],
   isComplete: boolean,
   isUnwatched: boolean,

@@ -16,6 +16,9 @@ import { Verdict } from './peer-message.ts';
 import type { Pending } from './pending-records.ts';
 
 const buckets = 1 << 17;
+/** Each has the last entry with an operation, and the whole hash and the generation of the last create. */
+const [changedAt, createdHash, created, bucketNumbers] = [0, 1, 2, 3];
+const bucketOf = ({ hash }: FlowKeyProbe): number => bucketNumbers * (hash & (buckets - 1));
 /** A covered record waits so long for the end of its handshake, or for the node's write of its row. */
 const lingerMs = 2_000;
 
@@ -24,11 +27,8 @@ export class Commits {
   readonly #context: PathContext;
   readonly #reader = new OperationReader();
   readonly #key = new FlowKeyProbe();
-  /** By the hash of the key: the last entry with an operation. */
-  readonly #changedAt = new Float64Array(buckets);
-  /** By the same hash: the whole hash and the generation of the last create. */
-  readonly #createdHash = new Int32Array(buckets);
-  readonly #created = new Float64Array(buckets);
+  /** By the hash of the key. One array makes it one cache miss. */
+  readonly #buckets = new Float64Array(bucketNumbers * buckets);
   /** The operations up to this entry are not known. */
   #firstIndex = 0;
   #newestGeneration = 0;
@@ -38,8 +38,8 @@ export class Commits {
   }
 
   /** Whether a node at this log index had merged every committed change of the key. */
-  isCurrent({ hash }: FlowKeyProbe, index: number): boolean {
-    return index >= this.#firstIndex && index >= this.#changedAt[hash & (buckets - 1)]!;
+  isCurrent(key: FlowKeyProbe, index: number): boolean {
+    return index >= this.#firstIndex && index >= this.#buckets[bucketOf(key) + changedAt]!;
   }
 
   /** Whether the connection began after all that the log has. */
@@ -48,9 +48,9 @@ export class Commits {
   }
 
   /** Whether the log is known to have had this connection, or a later one of its key. */
-  hasPassed({ hash }: FlowKeyProbe, generation: number): boolean {
-    const at = hash & (buckets - 1);
-    return this.#createdHash[at] === (hash | 0) && generation <= this.#created[at]!;
+  hasPassed(key: FlowKeyProbe, generation: number): boolean {
+    const at = bucketOf(key);
+    return this.#buckets[at + createdHash] === key.hash && generation <= this.#buckets[at + created]!;
   }
 
   /** The node starts, or has got a snapshot. The active node decides about the connections that may be nowhere else. A resync finds the rest. */
@@ -78,7 +78,7 @@ export class Commits {
       const key = this.#key.read(keys, reader.keyOffset);
       const known = context.records.find(key);
       let generation = 0;
-      this.#changedAt[key.hash & (buckets - 1)] = index;
+      this.#buckets[bucketOf(key) + changedAt] = index;
       if (kind === OperationKind.create && numbers && at + 8 <= numbers.byteLength) {
         generation = numbers.getFloat64(at, true);
         at += 8;
@@ -95,9 +95,9 @@ export class Commits {
     context.generations.observe(this.#newestGeneration);
   }
 
-  #noteCreate({ hash }: FlowKeyProbe, generation: number): void {
-    this.#createdHash[hash & (buckets - 1)] = hash;
-    this.#created[hash & (buckets - 1)] = generation;
+  #noteCreate(key: FlowKeyProbe, generation: number): void {
+    this.#buckets[bucketOf(key) + createdHash] = key.hash;
+    this.#buckets[bucketOf(key) + created] = generation;
     this.#newestGeneration = Math.max(this.#newestGeneration, generation);
   }
 

@@ -1,11 +1,11 @@
-import { FlowKeyProbe, FlowRecord } from '@raftwall/flow-table';
+import { type FlowKeyFields, FlowKeyProbe } from '@raftwall/flow-table';
 import type { ArrivalQueue, Clock, HeldReply, ReplyQueue } from '../ports.ts';
 import { Alarm } from '../tasks.ts';
 
 /** The held packets of one tuple. */
 export interface Held {
   readonly name: string;
-  readonly key: FlowRecord;
+  readonly key: FlowKeyFields;
   readonly packets: number[];
   deadlineMs: number;
   isDecided: boolean;
@@ -64,17 +64,15 @@ export class PacketGate {
 
   #add(packets: readonly HeldReply[]): readonly Held[] {
     const added: Held[] = [];
-    for (const packet of packets) {
-      const name = this.#probe.set(packet.key).text();
+    for (const { id, key } of packets) {
+      const name = this.#probe.set(key).text();
       let held = this.#held.get(name);
       if (held === undefined) {
-        const key = new FlowRecord();
-        key.copyKeyFrom(packet.key);
         held = { name, key, packets: [], deadlineMs: Number.POSITIVE_INFINITY, isDecided: false };
         this.#held.set(name, held);
         added.push(held);
       }
-      held.packets.push(packet.id);
+      held.packets.push(id);
     }
     return added;
   }

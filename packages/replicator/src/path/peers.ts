@@ -18,6 +18,7 @@ export class Peers {
   readonly #writer = new RecordWriter();
   readonly #linked = new Set<string>();
   readonly #requests = new Map<number, { left: number; readonly onAnswer: OnAnswer }>();
+  readonly #answeredAtMs = new Map<string, number>();
   /** An answer to an earlier run of this daemon must not match. */
   #lastId = Math.floor(Math.random() * 2 ** 30);
 
@@ -28,10 +29,7 @@ export class Peers {
 
   /** @param records at most `recordsMax` */
   sendState(to: readonly string[], records: readonly Pending[], onAnswer?: OnAnswer): void {
-    for (const it of records) {
-      const generation = it.isLogged ? 0 - it.generation : it.generation;
-      this.#writer.add(this.#context.records.read(it), generation, it.revision);
-    }
+    for (const it of records) this.#context.records.writeTo(this.#writer, it);
     this.request(to, MessageKind.state, 0, this.#writer, onAnswer);
   }
 
@@ -57,9 +55,15 @@ export class Peers {
     this.#send(from, this.#encode(MessageKind.answer, flags, id, body), 0);
   }
 
+  /** For how long the firewall has answered nothing. */
+  silenceMs(id: string): number {
+    return this.#context.nowMs - (this.#answeredAtMs.get(id) ?? Number.NEGATIVE_INFINITY);
+  }
+
   onAnswer(id: number, from: string, answer: PathMessage | null): void {
     const request = this.#requests.get(id);
     if (request === undefined) return;
+    if (answer !== null) this.#answeredAtMs.set(from, this.#context.nowMs);
     request.left -= 1;
     if (request.left === 0) this.#requests.delete(id);
     request.onAnswer(from, answer);

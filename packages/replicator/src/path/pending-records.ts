@@ -10,6 +10,7 @@ import {
 import { TcpState } from '@raftwall/netlink/constants';
 import { type Merged, merge, phaseOf, type Version } from './merge.ts';
 import { Verdict } from './peer-message.ts';
+import type { RecordWriter } from './record-list.ts';
 
 /** A connection of which this node knows more than the log, or did a moment ago. Its flow is packed in `PendingRecords`. */
 export class Pending {
@@ -139,6 +140,12 @@ export class PendingRecords {
     assert(!record.isRemoved, 'a removed record is read');
     this.#flows.read(record.cell, into);
     return into;
+  }
+
+  /** Packs the record as a `state` message has it. */
+  writeTo(writer: RecordWriter, { cell, generation, isLogged, revision }: Pending): void {
+    assert(cell >= 0, 'a removed record is sent');
+    writer.addPacked(this.#flows, cell, isLogged ? 0 - generation : generation, revision);
   }
 
   store(record: Pending, flow: FlowFields): void {

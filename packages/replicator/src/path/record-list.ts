@@ -3,12 +3,15 @@ import {
   type ExpectationRecord,
   FlowCodecError,
   type FlowFields,
-  type FlowRecord,
+  type FlowKeyFields,
+  FlowRecord,
+  type OperationCells,
   OperationReader,
   OperationWriter,
 } from '@raftwall/flow-table';
 
 const numberBytes = 16;
+const bareKey = new FlowRecord();
 
 /** Packs flows with two numbers each, for another thread or firewall: their count, the numbers, and the flows as operations. */
 export class RecordWriter {
@@ -22,6 +25,17 @@ export class RecordWriter {
   add(flow: FlowFields, tag = 0, value = 0): void {
     this.#note(tag, value);
     this.#operations.create(flow);
+  }
+
+  addKey(key: FlowKeyFields): void {
+    bareKey.copyKeyFrom(key);
+    this.add(bareKey);
+  }
+
+  /** A flow that is packed already. */
+  addPacked(cells: OperationCells, cell: number, tag: number, value: number): void {
+    this.#note(tag, value);
+    cells.writeTo(cell, this.#operations);
   }
 
   addExpectation(expectation: ExpectationFields, tag: number): void {

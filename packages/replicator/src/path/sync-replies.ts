@@ -42,6 +42,8 @@ export class SyncReplies {
   readonly #zones = new Map<string, number>();
   readonly #probe = new FlowKeyProbe();
   readonly #tuple = new FlowRecord();
+  /** For one look-up at a time. */
+  readonly #keys: FlowRecord[] = [];
 
   constructor(context: PathContext, queue: ReplyQueue, local: LocalEvents, peers: Peers) {
     const { clock } = context.ports;
@@ -66,8 +68,6 @@ export class SyncReplies {
   async onHeld(tuples: readonly Held[]): Promise<void> {
     const context = this.#context;
     const found: Waiting[] = [];
-    if (this.#zones.size > 0)
-      for (const { name, key } of tuples) key.zone = this.#zones.get(name) ?? 0;
     const onFound = (position: number, entry: FlowFields): void => {
       const [held, group] = [tuples[position]!, context.groupOf(entry)];
       if (held.isDecided || group < 0 || !context.admission.isSync(entry)) return;
@@ -88,7 +88,7 @@ export class SyncReplies {
       this.#waiting.set(held, waiting);
       found.push(waiting);
     };
-    const keys = tuples.map(({ key }) => key);
+    const keys = tuples.map((held, at) => this.#keyOf(held, (this.#keys[at] ??= new FlowRecord())));
     // After a failure the flows' events have them counted and replicated.
     await context.ports.kernel.lookup(keys, 'original', onFound).catch(() => undefined);
     while (found.length > 0)
@@ -113,7 +113,7 @@ export class SyncReplies {
         waiting.isUrged ||= writer !== null;
       } else {
         if (decision === 'safe') feed.counts.syncProtected += 1;
-        else this.#count(held.key, decision);
+        else this.#count(this.#keyOf(held, this.#tuple), decision);
         this.#waiting.delete(held);
         passing.push(held);
       }
@@ -127,6 +127,12 @@ export class SyncReplies {
   stop(): void {
     this.#alarm.stop();
     this.gate.stop();
+  }
+
+  #keyOf({ name, key }: Held, into: FlowRecord): FlowRecord {
+    into.copyKeyFrom(key);
+    into.zone = this.#zones.get(name) ?? 0;
+    return into;
   }
 
   /** The node that can commit the record now. */
@@ -157,8 +163,9 @@ export class SyncReplies {
     if (standbys.length > 0 && standbys.every((id) => takenBy.includes(id))) return 'safe';
     const { mode, isMaster, forwards, active } = this.#context.role(record.group);
     const mayTake = (id: string): boolean => peers.includes(id) && !missedBy.includes(id);
-    // During an election the standbys still answer.
-    const isOver = isLate || (!hasQuorum && nowMs >= patientUntilMs);
+    const isSilent = (id: string): boolean => this.#peers.silenceMs(id) >= this.#context.deadlineMs;
+    // During an election the standbys still answer, if slowly.
+    const isOver = isLate || (!hasQuorum && nowMs >= patientUntilMs && standbys.some(isSilent));
     if (!isOver && standbys.length > 0 && standbys.every(mayTake)) return 'wait';
     if (!hasQuorum) return 'no-quorum';
     // A MASTER that is not active yet is about to be.

@@ -1,3 +1,4 @@
+import { copyOfFlow } from '../flows/packed-flows.ts';
 import type { HeldReply, ReplyQueue } from '../ports.ts';
 import type { Entry, HoldReply } from './conntrack-model.ts';
 import type { Host } from './sim-host.ts';
@@ -26,7 +27,8 @@ export class SimReplyQueue implements ReplyQueue {
       if (isExpired || world.random.chance(overflowChance)) return false;
       const id = ++this.#lastId;
       this.#packets.set(id, { entry, sinceMs: world.nowMs, pass });
-      process.setTimer(world.random.between(0, 1), () => onReplies([{ id, key: entry.flow }]));
+      const key = copyOfFlow(entry.flow);
+      process.setTimer(world.random.between(0, 1), () => onReplies([{ id, key }]));
       return true;
     };
     conntrack.holdReply = hold;

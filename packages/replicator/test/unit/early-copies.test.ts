@@ -257,6 +257,24 @@ describe('a held reply in mode sync', () => {
     expect(fw1.counters.syncProtected).toBe(1);
   });
 
+  it.each([
+    ['waits for a slow standby that has answered lately', 0, 1],
+    ['does not wait long for a standby that has stopped answering', 200, 0],
+  ])('without a quorum %s', async (_, silenceMs, protectedFlows) => {
+    const { cluster, clock, fw1, fw3, stall } = await site(sync);
+    stall();
+    fw1.kernel.holdReply(flowOf({ ...synAck, sport: 2 }));
+    await clock.advance(1 + silenceMs);
+    cluster.elect('');
+    fw3.kernel.pause();
+    const id = fw1.kernel.holdReply(flowOf(synAck));
+    await clock.advance(100);
+    expect(fw1.kernel.released.includes(id)).toBe(protectedFlows === 0);
+    fw3.kernel.resume();
+    await clock.advance(1);
+    expect(fw1.counters.syncProtected).toBe(1 + protectedFlows);
+  });
+
   it('is protected on a standby', async () => {
     const { cluster, clock, fw2 } = await site(sync);
     fw2.kernel.holdReply(flowOf(synAck));
