@@ -1,5 +1,5 @@
-/** `raftwall` has the mode `async`, `conntrackd` has DisableExternalCache, and `cache` is conntrackd with its external cache. */
-export type Side = 'raftwall' | 'sync' | 'conntrackd' | 'cache';
+/** `raftwall` has the mode `async`, `conntrackd` has DisableExternalCache, `cache` is conntrackd with its external cache, and `relay` is the floor. */
+export type Side = 'raftwall' | 'sync' | 'conntrackd' | 'cache' | 'relay';
 
 /** The figures of one run, by the keys of the rows. */
 export type Sample = Record<string, number>;

@@ -39,6 +39,12 @@ Client, server and keepalived have raftwalld's priority. Client and server are c
       isTotal: true,
     },
     {
+      key: 'unprotected',
+      side: 'sync',
+      title: '`sync`: released unprotected in the first three rounds, all runs',
+      isTotal: true,
+    },
+    {
       key: 'dead',
       side: 'sync',
       title: '`sync`, stalled: dead, all runs',

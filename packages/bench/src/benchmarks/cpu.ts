@@ -22,7 +22,7 @@ export const cpu: Benchmark = {
   title: 'CPU and replication delay',
   method: `A process creates flows in the active kernel through ctnetlink: half TCP and half UDP, half with NAT, each open for a second, with ${eventsPerFlow} events
 on average. CPU is the daemon's user and system time until the last delete has arrived. Each rate runs for 10 s after a warm-up, and for 3 s with
-conntrackd. That includes a resync of the active node, but usually not the checkpoint and the standbys' resync, which come every 30 s and cost more with a large table.
+the other sides. That includes a resync of the active node, but usually not the checkpoint and the standbys' resync, which come every 30 s and cost more with a large table.
 The delay is from a create in the active kernel to its event in a standby's kernel.`,
   rows: [
     ...rates.flatMap((rate): Row[] => [
@@ -33,7 +33,7 @@ The delay is from a create in the active kernel to its event in a standby's kern
     { key: 'delayP50', title: 'delay at 5,000 flows/s, p50, ms', goal: { max: 1 } },
     { key: 'delayP99', title: 'delay at 5,000 flows/s, p99, ms', goal: { max: 5 } },
   ],
-  sides: ['raftwall', 'conntrackd', 'cache'],
+  sides: ['raftwall', 'conntrackd', 'cache', 'relay'],
   settings: ['rate', 'seconds', 'warm-up'],
   measure: (side, options) => Lab.use(side, options, (lab) => measure(lab, side, options)),
 };
@@ -42,7 +42,7 @@ async function measure(lab: Lab, side: Side, options: Options): Promise<Sample> 
   const chosen = options.rate === undefined ? rates : [options.rate];
   // conntrackd has no periodic work and compiles nothing.
   const seconds = options.seconds ?? (isRaftwall(side) ? 10 : 3);
-  if (isRaftwall(side)) await churn(lab, 10_000, options['warm-up'] ?? 5);
+  if (isRaftwall(side) || side === 'relay') await churn(lab, 10_000, options['warm-up'] ?? 5);
   await drain(lab);
   const sample = side !== 'cache' && chosen.includes(delayRate) ? await measureDelay(lab) : {};
   for (const rate of chosen) {

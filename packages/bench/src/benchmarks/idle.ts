@@ -10,14 +10,14 @@ export const idle: Benchmark = {
   name: 'idle',
   title: 'Idle CPU',
   method: `CPU of the daemon and the programs that it starts, over 30 s, which include every node's resync. The measurement begins 60 s after startup, and 30 s after the
-last flow. Node.js still compiles a little then. conntrackd is measured for 3 s. The runs share one cluster.`,
+last flow. Node.js still compiles a little then. The other sides are measured for 3 s. The runs share one cluster.`,
   rows: [
     { key: 'emptyActive', title: 'no flows: active node, % of a core', goal },
     { key: 'emptyStandby', title: 'no flows: standby, % of a core', goal },
     { key: 'fullActive', title: '100,000 flows: active node, % of a core', goal },
     { key: 'fullStandby', title: '100,000 flows: standby, % of a core', goal },
   ],
-  sides: ['raftwall', 'conntrackd', 'cache'],
+  sides: ['raftwall', 'conntrackd', 'cache', 'relay'],
   settings: ['flows', 'seconds', 'warm-up'],
   runs: 1,
   flows,

@@ -18,7 +18,7 @@ The rate rises until the cores are full or flows are missing. Each cold step has
     { key: 'warm', title: 'sustained, flows/s', goal: { ratioMin: 2 } },
     { key: 'cold', title: 'from a cold start, flows/s', goal: { ratioMin: 1 } },
   ],
-  sides: ['raftwall', 'conntrackd', 'cache'],
+  sides: ['raftwall', 'conntrackd', 'cache', 'relay'],
   settings: ['rate', 'seconds'],
   flows: 200_000,
   measure,

@@ -27,7 +27,7 @@ export const wrk: Benchmark = {
       isTotal: true,
     },
   ],
-  sides: ['raftwall', 'sync', 'conntrackd', 'cache'],
+  sides: ['raftwall', 'sync', 'conntrackd', 'cache', 'relay'],
   settings: ['seconds', 'warm-up'],
   measure: (side, options) =>
     Lab.use(side, { ...options, needsVips: true }, (lab) => measure(lab, side, options)),

@@ -6,6 +6,7 @@ import { type FlowSet, repliedFlows } from '../load/flow-set.ts';
 import { FlowTraffic } from '../load/flow-traffic.ts';
 import { cpuUsWithChildren } from '../load/process-cpu.ts';
 import { threadCpuUs, threadsText } from '../load/thread-cpu.ts';
+import { startBareRelay } from './bare-relay.ts';
 import { ConntrackdDaemon } from './conntrackd-daemon.ts';
 import { parseCache } from './conntrackd-output.ts';
 import { launcherEnvironment, profileRequest, reniceMainThread } from './launcher.ts';
@@ -35,6 +36,7 @@ export class Lab {
   readonly #side: Side;
   readonly #options: LabOptions;
   readonly #conntrackds = new Map<Firewall, ConntrackdDaemon>();
+  #relays = new Map<Firewall, { readonly pid: number }>();
   #traffic: FlowTraffic | null = null;
 
   private constructor(cluster: Cluster, side: Side, options: LabOptions) {
@@ -52,20 +54,20 @@ export class Lab {
     work: (lab: Lab) => Promise<Value>,
   ): Promise<Value> {
     const ours: ClusterOptions = {
-      tls: true,
       replicationModes: { default: side === 'sync' ? 'sync' : 'async' },
       environment: (directory) => launcherEnvironment(directory, options.profile !== null),
     };
     const cluster = await Cluster.create({
       sysctls: { 'net.netfilter.nf_conntrack_events': 1 },
-      ...(isRaftwall(side) ? ours : { firewalls: 2, replication: false }),
+      ...(isRaftwall(side) ? ours : { replication: false }),
+      ...(side === 'conntrackd' || side === 'cache' ? { firewalls: 2 } : { tls: true }),
       ...options.cluster,
     });
     const lab = new Lab(cluster, side, options);
     try {
       // connect() becomes slow when half of the ports are in use.
       await cluster.topology.hostA.sysctl({ 'net.ipv4.ip_local_port_range': '10000 65000' });
-      await (isRaftwall(side) ? lab.#startRaftwall() : lab.#startConntrackd());
+      await (isRaftwall(side) ? lab.#startRaftwall() : lab.#startOther());
       return await work(lab);
     } finally {
       await lab.#traffic?.end();
@@ -82,7 +84,7 @@ export class Lab {
   /** Of the daemons, the active one first. */
   get pids(): number[] {
     return [this.active, ...this.standbys].map(
-      (it) => (this.#conntrackds.get(it) ?? it.raftwall).pid,
+      (it) => (this.#conntrackds.get(it) ?? this.#relays.get(it) ?? it.raftwall).pid,
     );
   }
 
@@ -149,6 +151,12 @@ export class Lab {
     this.assertNoFailover();
   }
 
+  async #startOther(): Promise<void> {
+    if (this.#side === 'relay') this.#relays = await startBareRelay(this.cluster);
+    else await this.#startConntrackd();
+    if (this.#options.needsVips) await this.cluster.start();
+  }
+
   async #startConntrackd(): Promise<void> {
     for (const firewall of this.cluster.firewalls) {
       this.#conntrackds.set(
@@ -156,7 +164,6 @@ export class Lab {
         await ConntrackdDaemon.ofPair(firewall, this.#side !== 'cache'),
       );
     }
-    if (this.#options.needsVips) await this.cluster.start();
   }
 
   async #toggleProfilers(label: string): Promise<void> {

@@ -22,6 +22,8 @@ const introduction = `# Performance
 - raftwall runs on three firewalls, with TLS, the priorities of its systemd unit, and the mode \`async\` unless a row names \`sync\`.
 - conntrackd runs FT-FW on two, unencrypted, with real-time priority and enlarged buffers. The column "conntrackd" has
   \`DisableExternalCache\`. With the "external cache", flows reach the standby's kernel only at a failover.
+- The "bare relay" is the floor for Node.js on three firewalls. It sends events and heartbeats over TLS and makes the same kernel writes,
+  without a log, a table or resyncs. [The hot path](../internals/hot-path.md) explains the difference.
 - The sides run in turns. Figures are medians, with raftwall's range in brackets. The ratio is the median of raftwall / conntrackd over the pairs.
 - All firewalls and the load share one machine, so times include the wait for a core. Ratios are more reliable than absolute figures.`;
 
@@ -45,10 +47,10 @@ function originOf({ runs, machine }: Result): string {
 /** A Markdown table, without the columns of sides that the benchmark lacks. */
 export function tableOf({ rows, sides }: Benchmark, samples: Samples): string {
   const isPaired = sides.includes('conntrackd');
-  const isShown = [true, true, isPaired, isPaired, sides.includes('cache'), true];
+  const isShown = [true, true, isPaired, isPaired, sides.includes('cache'), sides.includes('relay'), true];
   return [
-    ['measurement', 'raftwall', 'conntrackd', 'ratio', 'external cache', 'goal'],
-    ['---', '---:', '---:', '---:', '---:', '---'],
+    ['measurement', 'raftwall', 'conntrackd', 'ratio', 'external cache', 'bare relay', 'goal'],
+    ['---', '---:', '---:', '---:', '---:', '---:', '---'],
     ...rows.map((row, at) => cellsOf(row, samples, rows[at - 1]?.key === row.key)),
   ]
     .map((cells) => `| ${cells.filter((_, at) => isShown[at]).join(' | ')} |`)
@@ -76,6 +78,7 @@ function cellsOf(row: Row, samples: Samples, isRepeat: boolean): string[] {
     other('conntrackd'),
     figure(ratio),
     other('cache'),
+    other('relay'),
     row.goal === undefined ? '' : goalText(row.goal, summary(ours), summary(theirs), ratio),
   ];
 }

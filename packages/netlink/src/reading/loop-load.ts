@@ -2,7 +2,7 @@ import { performance } from 'node:perf_hooks';
 
 const sampleMs = 25;
 /** Shares of the time in which the loop is not idle. */
-const [light, heavy] = [0.2, 0.5];
+const [light, heavy] = [0.35, 0.75];
 
 let sampledAtMs = 0;
 let idleMs = 0;
