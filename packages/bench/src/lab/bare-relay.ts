@@ -1,7 +1,13 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { type Cluster, type Firewall, firewallAddresses, ManagedProcess, waitFor } from '@raftwall/lab';
+import {
+  type Cluster,
+  type Firewall,
+  firewallAddresses,
+  ManagedProcess,
+  waitFor,
+} from '@raftwall/lab';
 import { prefer } from './launcher.ts';
 
 const program = fileURLToPath(new URL('../load/relay-process.js', import.meta.url));

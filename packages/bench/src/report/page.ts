@@ -47,7 +47,15 @@ function originOf({ runs, machine }: Result): string {
 /** A Markdown table, without the columns of sides that the benchmark lacks. */
 export function tableOf({ rows, sides }: Benchmark, samples: Samples): string {
   const isPaired = sides.includes('conntrackd');
-  const isShown = [true, true, isPaired, isPaired, sides.includes('cache'), sides.includes('relay'), true];
+  const isShown = [
+    true,
+    true,
+    isPaired,
+    isPaired,
+    sides.includes('cache'),
+    sides.includes('relay'),
+    true,
+  ];
   return [
     ['measurement', 'raftwall', 'conntrackd', 'ratio', 'external cache', 'bare relay', 'goal'],
     ['---', '---:', '---:', '---:', '---:', '---:', '---'],

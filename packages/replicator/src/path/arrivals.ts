@@ -1,4 +1,9 @@
-import { type FlowFields, type FlowKeyFields, FlowKeyProbe, type FlowRecord } from '@raftwall/flow-table';
+import {
+  type FlowFields,
+  type FlowKeyFields,
+  FlowKeyProbe,
+  type FlowRecord,
+} from '@raftwall/flow-table';
 import { ConntrackStatus, Protocol } from '@raftwall/netlink/constants';
 import { afterReply, isBegunHere, reopened } from '../flows/first-reply.ts';
 import { replyKeyOf, sameKey } from '../flows/flow-place.ts';

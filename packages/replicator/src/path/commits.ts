@@ -50,7 +50,9 @@ export class Commits {
   /** Whether the log is known to have had this connection, or a later one of its key. */
   hasPassed(key: FlowKeyProbe, generation: number): boolean {
     const at = bucketOf(key);
-    return this.#buckets[at + createdHash] === key.hash && generation <= this.#buckets[at + created]!;
+    return (
+      this.#buckets[at + createdHash] === key.hash && generation <= this.#buckets[at + created]!
+    );
   }
 
   /** The node starts, or has got a snapshot. The active node decides about the connections that may be nowhere else. A resync finds the rest. */
