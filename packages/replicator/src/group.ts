@@ -293,6 +293,7 @@ export class TrafficGroup {
   onVipAdded(): void {
     this.parts.returnedVips.onAdded();
     if (this.role.name !== 'active' || !this.parts.capture.hasLostAddress) return;
+    this.parts.promotion.onBackup();
     this.dispatch({ kind: 'sequence-lost' });
   }
 
