@@ -86,6 +86,25 @@ export class LocalEvents {
     });
   }
 
+  /** After lost events, a record may be of its tuple's earlier connection. A resync would take it for newer than the entry. */
+  async findSuccessors(): Promise<void> {
+    const context = this.#context;
+    const flows: FlowRecord[] = [];
+    context.records.forEach((it) => {
+      if (it.entry === 'present' && context.role(it.group).forwards)
+        flows.push(context.records.read(it, new FlowRecord()));
+    });
+    const onFound = (at: number, entry: FlowFields): void => {
+      const group = context.groupOf(entry);
+      const isNext = sameKey(entry, flows[at]!) && !sameReply(entry, flows[at]!);
+      if (isNext && !isClosingTcp(entry) && group >= 0 && this.#isDue(entry, group))
+        this.open(entry, group);
+    };
+    await context.ports.kernel.lookup(flows, 'original', onFound).catch(() => {
+      context.feed.counts.failedSends += 1;
+    });
+  }
+
   /** Looks up the flows whose events lack attributes. */
   async complete(): Promise<void> {
     const { records, feed, ports } = this.#context;

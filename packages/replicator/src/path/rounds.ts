@@ -233,6 +233,7 @@ export class Rounds {
         else if (record.entry === 'present' && !record.isLocal) records.unwritten.add(record);
       }),
     );
+    this.add(() => this.local.findSuccessors());
   }
 
   get #hasWork(): boolean {

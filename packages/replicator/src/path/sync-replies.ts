@@ -88,7 +88,8 @@ export class SyncReplies {
       this.#waiting.set(held, waiting);
       found.push(waiting);
     };
-    const keys = tuples.map((held, at) => this.#keyOf(held, (this.#keys[at] ??= new FlowRecord())));
+    while (this.#keys.length < tuples.length) this.#keys.push(new FlowRecord());
+    const keys = tuples.map((held, at) => this.#keyOf(held, this.#keys[at]!));
     // After a failure the flows' events have them counted and replicated.
     await context.ports.kernel.lookup(keys, 'original', onFound).catch(() => undefined);
     while (found.length > 0)

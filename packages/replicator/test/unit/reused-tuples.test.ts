@@ -82,6 +82,20 @@ describe("the row of a tuple's earlier connection", () => {
     expect(creates).toBeLessThan(10);
   });
 
+  it('does not replace the next connection if that began while events were lost', async () => {
+    const { clock, fw2, reconnect } = await site();
+    fw2.connected = false;
+    fw2.kernel.born(use(5_000));
+    await clock.advance(1);
+    fw2.kernel.overrun();
+    fw2.kernel.unobserved(use(5_001));
+    fw2.kernel.overrun(0);
+    await clock.advance(500);
+    reconnect(fw2);
+    await clock.advance(2_000);
+    expect(fw2.kernel.get(flowOf())).toMatchObject({ replyL4: use(5_001).replyL4 });
+  });
+
   it('does not make the next connection look stale while events are lost', async () => {
     const { clock, fw2 } = await site();
     fw2.kernel.born(use(5_000));
