@@ -1,4 +1,4 @@
-import { execFile } from 'node:child_process';
+import { execFile, execFileSync } from 'node:child_process';
 import { setTimeout as delay } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { formatAddress, PacketQueue, type QueuedPacket, QueueRules } from '@raftwall/netlink';
@@ -65,6 +65,19 @@ it('holds the first UDP reply only, and names the original tuple through SNAT an
   expect(await release()).toBe('17 10.1.0.2 4000 > 10.1.0.1 53');
   expect(await answers).toHaveLength(5);
   expect(held).toEqual([]);
+});
+
+it('a backlog is read 64 packets at a time, so that a busy thread keeps up with their events', async () => {
+  const namespace = net.router.path;
+  const batches: number[] = [];
+  const onPackets = (packets: QueuedPacket[]) => void batches.push(packets.length);
+  await queue.stop();
+  queue = new PacketQueue({ namespace, inline: true }, { onPackets, onFailure: expect.fail });
+  rules.renew();
+  const queries = 'for _ in {1..100}; do echo >/dev/udp/10.2.0.2/5000; done; sleep 0.2';
+  execFileSync('ip', ['netns', 'exec', net.client.name, 'bash', '-c', queries]);
+  await expect.poll(() => batches.reduce((sum, count) => sum + count, 0)).toBeGreaterThan(64);
+  expect(Math.max(...batches)).toBeLessThanOrEqual(64);
 });
 
 it('holds the SYN-ACK over IPv6', async () => {
