@@ -160,16 +160,12 @@ export class TrafficGroup {
     const { epoch } = this.#context.state.group(this.name);
     const { capture, isForwarding } = this.parts;
     return {
-      ...{
-        mode: this.applier.mode,
-        epoch: epochOf(this.role) || epoch,
-        active: this.#activeNode,
-      },
-      ...{
-        isMaster: this.activity.mastering,
-        forwards: isForwarding(),
-        isTableFull: capture.isFull,
-      },
+      mode: this.applier.mode,
+      epoch: epochOf(this.role) || epoch,
+      active: this.#activeNode,
+      isMaster: this.activity.mastering,
+      forwards: isForwarding(),
+      isTableFull: capture.isFull,
     };
   }
 
