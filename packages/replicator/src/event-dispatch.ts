@@ -64,13 +64,13 @@ export class EventDispatch {
     for (const { parts } of this.#dependencies.groups) parts.capture.flushEvents();
   };
 
-  #onKernelEvent(kind: number, entry: FlowFields, portId: number, generation: number): void {
+  #onKernelEvent(kind: number, entry: FlowFields, portId: number, value: number): void {
     const { groups, selectors, counters, asymmetry, synthetic } = this.#dependencies;
     if (portId !== 0 && synthetic.takeEvent(entry)) return;
     this.#count(kind);
     const group = groups[selectors.indexOf(entry)];
     if (group === undefined) counters.outsideGroups += 1;
-    else group.parts.kernelEvents.handle(kind, entry, portId, generation);
+    else group.parts.kernelEvents.handle(kind, entry, portId, value);
     if (kind !== KernelEventKind.destroy) this.#sample(entry, portId, group);
     if (portId !== 0) return;
     asymmetry.onEvent(kind, entry);

@@ -21,6 +21,7 @@ import type { ReturnedVips } from './returned-vips.ts';
 interface ObservedTable {
   find(flow: FlowFields): number;
   findOpposite(key: FlowKeyProbe): number;
+  localIndex(slot: number): number;
   localFlags(slot: number): number;
   setLocalFlags(slot: number, flags: number): void;
 }
@@ -58,9 +59,10 @@ export class KernelEvents {
     this.#dependencies = dependencies;
   }
 
-  /** @param generation as in `PathEvent` */
-  handle(kind: number, entry: FlowFields, portId: number, generation: number): void {
+  /** @param value as in `PathEvent` */
+  handle(kind: number, entry: FlowFields, portId: number, value: number): void {
     if (entry.status & natClash) return;
+    const generation = kind === KernelEventKind.destroy ? Math.min(value, 0) : value;
     const { applier, capture, reconciler, domain, notePacket } = this.#dependencies;
     reconciler.noteEvent(entry);
     if (kind === KernelEventKind.destroy && this.#isRestored(entry, portId)) return;
@@ -71,7 +73,7 @@ export class KernelEvents {
     if (capture.running) {
       if (generation > 0) capture.open(entry, generation);
       else if (generation !== withheld) capture.handle(kind, entry, portId);
-    } else if (kind === KernelEventKind.destroy) this.#onDestroyHere(entry, portId);
+    } else if (kind === KernelEventKind.destroy) this.#onDestroyHere(entry, portId, value);
     else if (portId === 0 && domain.contains(entry)) notePacket();
   }
 
@@ -140,13 +142,15 @@ export class KernelEvents {
    * A flow left this kernel while another node's, or nobody's, is the truth. Once this node may be carrying traffic that is
    * the flow's end (rule K8), unless it may have gone with an address (rule K6); before, it is a hold that ran out or somebody's delete,
    * and the kernel follows the table.
+   *
+   * @param index A row that has changed after this log entry may be of the tuple's next connection.
    */
-  #onDestroyHere(entry: FlowFields, portId: number): void {
+  #onDestroyHere(entry: FlowFields, portId: number, index: number): void {
     const { table, applier, foreignDeletes, ownerChanges } = this.#dependencies;
     const slot = table.find(entry);
-    const isEnd = applier.mode === 'addOnly';
-    const isSuspect = isSuspectDestroy(entry, portId);
     if (slot < 0) return;
+    const isEnd = applier.mode === 'addOnly' && table.localIndex(slot) <= index;
+    const isSuspect = isSuspectDestroy(entry, portId);
     const flags = table.localFlags(slot) & ~SlotFlag.inKernel;
     const noted = isSuspect ? SlotFlag.cutShort : ended;
     table.setLocalFlags(slot, isEnd ? flags | noted : flags);

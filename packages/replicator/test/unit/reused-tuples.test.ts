@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { replicationDefaults } from '../../src/options.ts';
+import { KernelEventKind } from '../../src/ports.ts';
 import { activeCluster, FakeCluster } from '../support/fake-cluster.ts';
 import { flowOf, Status } from '../support/flows.ts';
 
@@ -37,6 +38,23 @@ describe('an open connection is not ended', () => {
     reconnect(fw3);
     await clock.advance(1_000);
     expect(fw1.kernel.get(flowOf())?.tcpState).toBe(ESTABLISHED);
+  });
+
+  it("by the earlier one's DESTROY, which a MASTER's main thread handles after the commit", async () => {
+    const cluster = await activeCluster();
+    const [fw1, fw2] = cluster.nodes;
+    fw2.setMastering(true);
+    await cluster.clock.advance(100);
+    fw2.connected = false;
+    const readAt = fw2.replicator.appliedIndex;
+    fw1.kernel.born(use(5_000));
+    await cluster.clock.advance(200);
+    fw2.connected = true;
+    fw2.catchUp();
+    const earlier = use(5_000, { state: TIME_WAIT, timeoutSeconds: 0 });
+    fw2.replicator.first.parts.kernelEvents.handle(KernelEventKind.destroy, earlier, 0, readAt);
+    await cluster.clock.advance(200);
+    expect(fw2.kernel.get(flowOf())?.tcpState).toBe(ESTABLISHED);
   });
 
   it('by a late close, if its SYN-ACK has met the established entry of the earlier one', async () => {
