@@ -124,11 +124,9 @@ function follow(rounds: Rounds, settings: PathSettings): void {
   context.generations.memberNumber = settings.number;
   context.hold.follow(settings.timeouts);
   rounds.add(() => {
-    // An empty message sets their clocks.
-    peers.sendState(
-      settings.peers.filter((id) => !before.peers.includes(id)),
-      [],
-    );
+    // An empty message sets their clocks, and its answer sets this one. They may not have noticed a restart.
+    const connected = settings.peers.filter((id) => !before.peers.includes(id));
+    peers.sendState(connected, [], () => {});
     context.records.forEach((record) => {
       const [was, is] = [before.groups[record.group]!, settings.groups[record.group]!];
       if (!record.isCovered && (was.mode !== is.mode || was.active !== is.active)) record.dueMs = 0;

@@ -85,6 +85,20 @@ describe("the row of a tuple's earlier connection", () => {
     expect(fw2.kernel.get(flowOf())).toMatchObject({ replyL4: syn(5_001).replyL4 });
   });
 
+  it('does not replace the next connection on a node that has just restarted', async () => {
+    const { clock, fw1, fw2 } = await site();
+    fw1.kernel.born(use(5_000));
+    await clock.advance(3_000);
+    fw2.kill();
+    await fw2.start({ replication: { ...replicationDefaults, asymmetric: true } });
+    await clock.advance(500);
+    fw2.kernel.died(use(5_000, { state: TIME_WAIT }));
+    fw2.kernel.born(use(5_001));
+    await clock.advance(2_000);
+    for (const { kernel } of [fw1, fw2])
+      expect(kernel.get(flowOf())).toMatchObject({ replyL4: use(5_001).replyL4 });
+  });
+
   it('is not written in a loop while events are lost', async () => {
     const { clock, fw1, fw2, reconnect } = await site();
     fw2.connected = false;
