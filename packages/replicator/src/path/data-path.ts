@@ -1,3 +1,4 @@
+import { TcpState } from '@raftwall/netlink/constants';
 import { unpackFlows } from '../flows/packed-flows.ts';
 import {
   PathEvent,
@@ -129,7 +130,12 @@ function follow(rounds: Rounds, settings: PathSettings): void {
     peers.sendState(connected, [], () => {});
     context.records.forEach((record) => {
       const [was, is] = [before.groups[record.group]!, settings.groups[record.group]!];
-      if (!record.isCovered && (was.mode !== is.mode || was.active !== is.active)) record.dueMs = 0;
+      if (record.isCovered) return;
+      if (was.mode !== is.mode || was.active !== is.active) record.dueMs = 0;
+      // Without a quorum no promotion extends the copy of a handshake whose end was lost with the former MASTER.
+      const isHalfOpen = record.entry === 'present' && record.phase === TcpState.synReceived;
+      if (isHalfOpen && !record.isLocal && was.mode !== is.mode && is.mode === 'addOnly')
+        context.records.unwritten.add(record);
     });
   });
   rounds.sweep();

@@ -285,6 +285,18 @@ describe('a held reply in mode sync', () => {
 });
 
 describe('after a failover, a connection in SYN_RECV', () => {
+  it('outlives two idle hours on a MASTER without a quorum, as in a pair', async () => {
+    const { clock, fw1, fw2, fw3, stall } = await site();
+    stall();
+    fw1.kernel.born(flowOf(synAck));
+    await clock.advance(1);
+    fw1.losePower();
+    fw1.connected = fw2.connected = fw3.connected = false;
+    fw2.setVrrp('MASTER');
+    await clock.advance(1_000);
+    expect(fw2.kernel.get(flowOf())?.timeoutSeconds).toBeGreaterThan(7_200);
+  });
+
   it.each([
     ['outlives two idle hours if only its copy had come', false, false, true],
     ['outlives them if the end of its handshake was not committed', true, true, true],
