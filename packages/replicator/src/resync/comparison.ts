@@ -13,6 +13,7 @@ import type { Domain } from '../flows/domain.ts';
 import { flowDifference } from '../flows/flow-difference.ts';
 import { sameReply } from '../flows/flow-place.ts';
 import { isClosingTcp } from '../flows/flow-progress.ts';
+import type { KeySet } from '../flows/key-set.ts';
 import { SlotFlag } from '../flows/local-flag.ts';
 import { isOffloaded } from '../flows/offload.ts';
 import {
@@ -99,8 +100,8 @@ export interface ComparisonDependencies {
   readonly unseen: UnseenPackets;
   readonly clock: Clock;
   readonly appliedIndex: () => number;
-  /** Flows, by hash of the key, of which an event came since the dump began. */
-  readonly touched: ReadonlySet<number>;
+  /** Flows of which an event came since the dump began. */
+  readonly touched: KeySet;
   readonly deadlines: DeadlineMemory;
   /** Whether what is found means nothing any more. */
   readonly isOver: () => boolean;
@@ -243,7 +244,7 @@ export class Comparison {
     const slot = table.findProbe(this.#probe.set(entry));
     this.hasTimedFlows ||= slot < 0 || !isEstablishedTcp(entry);
     if (slot < 0) {
-      const isAhead = this.#dependencies.touched.has(this.#probe.hash);
+      const isAhead = this.#dependencies.touched.has(this.#probe);
       if (!isAhead) this.#onUnknownEntry(entry);
       return isAhead && this.#plan.truth === 'table';
     }
@@ -369,7 +370,7 @@ export class Comparison {
     const { table, touched } = this.#dependencies;
     if (table.localIndex(slot) > this.#plan.startIndex) return true;
     if (table.localFlags(slot) & (SlotFlag.queued | SlotFlag.injectedSince)) return true;
-    return touched.size > 0 && touched.has(table.readProbe(slot, this.#probe).hash);
+    return touched.size > 0 && touched.has(table.readProbe(slot, this.#probe));
   }
 
   async #walkTable(): Promise<void> {
@@ -482,7 +483,7 @@ export class Comparison {
 
   #removeExtra(extra: FlowFields): void {
     const { table, applier, touched } = this.#dependencies;
-    if (table.find(extra) >= 0 || touched.has(this.#probe.set(extra).hash)) return;
+    if (table.find(extra) >= 0 || touched.has(this.#probe.set(extra))) return;
     this.deleted += 1;
     applier.deleteKernelEntry(extra);
   }

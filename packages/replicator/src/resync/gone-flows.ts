@@ -1,5 +1,6 @@
 import { type FlowFields, FlowKeyProbe, FlowRecord } from '@raftwall/flow-table';
 import type { Capture } from '../capture/capture.ts';
+import type { KeySet } from '../flows/key-set.ts';
 import type { NodeKernel } from '../ports.ts';
 import type { FlowKeyList } from './flow-key-list.ts';
 import type { TimeSlice } from './time-slice.ts';
@@ -13,8 +14,8 @@ export interface GoneFlowsDependencies {
   readonly kernel: NodeKernel;
   readonly table: { find(flow: FlowFields): number };
   readonly capture: Capture;
-  /** Flows, by hash of the key, of which an event came since the dump began. */
-  readonly touched: ReadonlySet<number>;
+  /** Flows of which an event came since the dump began. */
+  readonly touched: KeySet;
   readonly isOver: () => boolean;
   readonly slice: TimeSlice;
 }
@@ -39,7 +40,7 @@ export async function proposeGone(
       if (table.find(entry) === table.find(page[position]!)) alive.add(position);
     });
     for (const [position, flow] of page.entries()) {
-      if (alive.has(position) || touched.has(probe.set(flow).hash)) continue;
+      if (alive.has(position) || touched.has(probe.set(flow))) continue;
       ended += 1;
       capture.reportGone(flow);
       if (!slice.isOver) continue;

@@ -1,6 +1,7 @@
 import { type FlowFields, FlowKeyProbe } from '@raftwall/flow-table';
 import type { Capture } from '../capture/capture.ts';
 import type { Domain } from '../flows/domain.ts';
+import { KeySet } from '../flows/key-set.ts';
 import type { Applier } from '../inject/applier.ts';
 import type { ReplicatorCounters } from '../metrics.ts';
 import type { ReconcilerOptions } from '../options.ts';
@@ -92,7 +93,7 @@ export class Reconciler {
   readonly #dependencies: ReconcilerDependencies;
   readonly #probe = new FlowKeyProbe();
   readonly #deadlines: DeadlineMemory;
-  readonly #touched = new Set<number>();
+  readonly #touched = new KeySet();
   /** Rounds that wait for the one that runs, at most one of each purpose. */
   readonly #waiting = new Map<Purpose, Promise<ReconcileResult | null>>();
   #running: { readonly reason: string; readonly comparison: Comparison } | null = null;
@@ -153,7 +154,7 @@ export class Reconciler {
   noteEvent(flow: FlowFields): void {
     this.#hasEvents = true;
     if (this.#running !== null && this.#touched.size < touchedMax) {
-      this.#touched.add(this.#probe.set(flow).hash);
+      this.#touched.add(this.#probe.set(flow));
     }
   }
 
