@@ -115,11 +115,12 @@ function planSame(flow: FlowFields, record: Wanted, entry: FlowFields, hasRaced:
   return take(covers(entry, flow) && !isStuck ? 'renew' : 'update');
 }
 
-/** A flow without a generation may be the older one. */
+/** A flow without a generation may be the older one. A claim has one, even if its commit came with it. */
 function mayReplace(
   flow: FlowFields,
-  { isLogged, followsClose }: Wanted,
+  { isLogged, followsClose, source }: Wanted,
   entry: FlowFields,
 ): boolean {
-  return isLogged ? !isReplied(entry) : followsClose || supersedes(flow, entry);
+  if (isLogged && source !== 'claim') return !isReplied(entry);
+  return followsClose || supersedes(flow, entry);
 }

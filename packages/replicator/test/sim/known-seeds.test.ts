@@ -7,6 +7,7 @@ it.each([
   [95432649, 'a resync keeps the connection that reused a tuple during an overrun'],
   [418702049, 'a flow that is logged twice stays in the kernels'],
   [194768458, 'a claim that arrives with its commit finds the clash of its NAT port'],
+  [2000065, "it does so too beside the entry of its tuple's earlier connection"],
   [637024606, 'an uncommitted connection with a reused tuple outlives a snapshot'],
   [299626025, 'an uncommitted connection that is over does not return after a snapshot'],
   [642700200, 'a reused tuple counts as established if a firewall cannot be asked'],
