@@ -18,13 +18,13 @@ function lineOf(row: Partial<Row>, ours: number[], theirs: number[]): string {
 describe('a row', () => {
   it("is judged by the median of the pairs' ratios", () => {
     expect(lineOf({ goal: { ratioMax: 0.5 } }, [1, 2, 9], [1, 8, 10])).toBe(
-      '| x | 2 (1 to 9) | 8 | 0.9 |  | ratio ≤ 0.5: **missed** |',
+      '| x | 2 (1 to 9) | 8 | 0.9 |  |  | ratio ≤ 0.5: **missed** |',
     );
   });
 
   it('has no verdict without its figures', () => {
     expect(lineOf({ goal: { max: 0 }, isTotal: true }, [], [])).toBe(
-      '| x | not measured |  |  |  | ≤ 0 |',
+      '| x | not measured |  |  |  |  | ≤ 0 |',
     );
     expect(lineOf({ goal: { ratioMin: 1 } }, [1], [])).not.toMatch(/reached|missed/);
   });

@@ -28,7 +28,7 @@ it('sides take turns, unless one call returns all runs', async () => {
     return side === 'cache' ? [{}, {}] : {};
   };
   await runInTurns({ ...cpu, measure }, parseOptions(cpu, ['--runs=2']));
-  expect(order).toEqual(['raftwall', 'conntrackd', 'cache', 'conntrackd', 'raftwall']);
+  expect(order.join(' ')).toBe('raftwall conntrackd cache relay conntrackd relay raftwall');
 });
 
 describe('the search for the highest rate', () => {
