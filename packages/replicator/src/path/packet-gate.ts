@@ -11,6 +11,9 @@ export interface Held {
   isDecided: boolean;
 }
 
+/** A timer that is so late shows that the thread has not run. The packets then get this time once more, because their answers may be unread. */
+const stalledMs = 50;
+
 /** Holds the packets of one kernel queue, by tuple, until its owner decides or their deadline comes. The queue limits their number. */
 export class PacketGate {
   readonly #queue: ReplyQueue & Partial<ArrivalQueue>;
@@ -20,6 +23,7 @@ export class PacketGate {
   readonly #probe = new FlowKeyProbe();
   readonly #held = new Map<string, Held>();
   #isStopped = false;
+  #wasStalled = false;
 
   /** @param onLate is called before those packets pass */
   constructor(queue: ReplyQueue, clock: Clock, onLate: (late: readonly Held[]) => void) {
@@ -91,7 +95,10 @@ export class PacketGate {
   #releaseLate(): void {
     const nowMs = this.#clock.nowMs();
     const late: Held[] = [];
-    for (const held of this.#held.values()) {
+    const all = [...this.#held.values()];
+    this.#wasStalled = !this.#wasStalled && all.some((it) => nowMs - it.deadlineMs >= stalledMs);
+    for (const held of all) {
+      if (this.#wasStalled) held.deadlineMs = Math.max(held.deadlineMs, nowMs + stalledMs);
       if (held.deadlineMs > nowMs) this.#alarm.set(held.deadlineMs);
       else late.push(held);
     }

@@ -37,6 +37,30 @@ describe('a SYN-ACK on asymmetric paths', () => {
     expect([fw2.arrivals.released, fw2.kernel.has(request())]).toEqual([[id], true]);
   });
 
+  it('gets its flow when a frozen daemon runs again, before its deadline releases it', async () => {
+    const { clock, fw2, fw3 } = await site();
+    fw3.kernel.born(request());
+    fw3.kernel.pause();
+    const id = fw2.arrivals.holdReplyTo(request());
+    clock.freeze(3_000);
+    await clock.advance(5);
+    expect(fw2.arrivals.released).toEqual([]);
+    fw3.kernel.resume();
+    await clock.advance(5);
+    expect([fw2.arrivals.released, fw2.kernel.has(request())]).toEqual([[id], true]);
+  });
+
+  it('is released by a thread whose timers are always late', async () => {
+    const { clock, fw2, fw3 } = await site();
+    fw3.kill();
+    const id = fw2.arrivals.holdReplyTo(request());
+    for (let turn = 0; turn < 2; turn += 1) {
+      clock.freeze(2_000);
+      await clock.advance(0);
+    }
+    expect(fw2.arrivals.released).toEqual([id]);
+  });
+
   it.each([
     ['async', 1],
     ['none', 0],
