@@ -135,6 +135,8 @@ export class Reports {
   #onVerdict(record: Pending, verdict: number, epoch: number): void {
     const { nowMs } = this.#context;
     if (verdict === Verdict.taken) record.reportedIn = epoch;
+    // No row could replace the entry now, and a resync would later report it as the tuple's next connection.
+    else if (this.#context.role(record.group).mode === 'blocked') return;
     else if (verdict === Verdict.obsolete) this.drop(record);
     else if (verdict >= Verdict.originalInUse && nowMs - record.changedAtMs >= conflictMs) {
       this.drop(record, record.entry === 'present' ? verdict * (record.isLocal ? 1 : -1) : 0);

@@ -40,6 +40,27 @@ describe('an open connection is not ended', () => {
     expect(fw1.kernel.get(flowOf())?.tcpState).toBe(ESTABLISHED);
   });
 
+  it('by a firewall that was cut off, missed the close of the earlier one, and gets a snapshot', async () => {
+    const { clock, fw1, fw3 } = await site();
+    fw3.connected = false;
+    fw3.kernel.born(use(5_000));
+    await clock.advance(500);
+    fw1.kernel.born(use(5_001));
+    await clock.advance(500);
+    // Its record is refused while the table is being replaced.
+    const content = (async function* () {
+      await new Promise((resolve) => clock.setTimer(500, resolve));
+      yield* fw1.machine.snapshot();
+    })();
+    fw3.deaf = fw3.connected = true;
+    await Promise.all([fw3.machine.restore(fw1.snapshotMeta(), content), clock.advance(600)]);
+    fw3.deaf = false;
+    fw3.catchUp();
+    await clock.advance(3_000);
+    for (const { kernel } of [fw1, fw3])
+      expect(kernel.get(flowOf())).toMatchObject({ replyL4: use(5_001).replyL4 });
+  });
+
   it("by the earlier one's DESTROY, which a MASTER's main thread handles after the commit", async () => {
     const cluster = await activeCluster();
     const [fw1, fw2] = cluster.nodes;
