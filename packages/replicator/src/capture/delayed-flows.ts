@@ -34,7 +34,7 @@ const keysPerTurn = 4_096;
 export class DelayedFlows {
   readonly #dependencies: DelayedFlowsDependencies;
   readonly #lines = new Map<number, Line>();
-  /** A forgotten note costs a look-up. A flow that shares a note with another is found by the next resync. */
+  /** A forgotten note costs a look-up. */
   readonly #notes = new KeyMemory(flowsRemembered);
   readonly #probe = new FlowKeyProbe();
   readonly #flow = new FlowRecord();

@@ -7,6 +7,7 @@ import {
   OperationReader,
   OperationWriter,
 } from '@raftwall/flow-table';
+import { KeyMemory } from '../flows/key-memory.ts';
 import type { KeyRanges } from '../flows/key-ranges.ts';
 import { DifferenceKind, DifferenceList } from '../resync/difference-list.ts';
 
@@ -63,8 +64,7 @@ export class TableComparison {
   readonly #index: number;
   readonly #found: DifferenceList;
   readonly #listed = new Set<number>();
-  /** Hashes of the keys of flows that have ended since. */
-  readonly #removed = new Set<number>();
+  readonly #removed = new KeyMemory(removedMax);
   readonly #digest = new FlowDigest();
   readonly #probe = new FlowKeyProbe();
   readonly #reader = new OperationReader();
@@ -83,8 +83,8 @@ export class TableComparison {
 
   /** The flow is about to leave the table. */
   noteRemoved(flow: FlowFields): void {
-    if (this.#removed.size >= removedMax || !this.#ranges.has(this.#digest.rangeOf(flow))) return;
-    this.#removed.add(this.#probe.set(flow).hash);
+    if (this.#removed.isFull || !this.#ranges.has(this.#digest.rangeOf(flow))) return;
+    this.#removed.remember(this.#probe.set(flow));
   }
 
   /** Compares a page of the other member's rows. @throws {FlowCodecError} If it is malformed. */
@@ -112,8 +112,7 @@ export class TableComparison {
     const table = this.#table;
     const slot = table.find(flow);
     if (slot < 0) {
-      const isUnsure = this.#removed.size >= removedMax;
-      if (isUnsure || this.#removed.has(this.#probe.set(flow).hash)) return;
+      if (this.#removed.isFull || this.#removed.has(this.#probe.set(flow))) return;
       this.#found.add(DifferenceKind.missing, flow);
       return;
     }

@@ -1,84 +1,91 @@
-import type { FlowKeyProbe } from '@raftwall/flow-table';
+import { randomInt } from 'node:crypto';
+import { type FlowKeyProbe, WordHash } from '@raftwall/flow-table';
 
-const wordsMin = 256;
+const placesMin = 256;
+const growth = 8;
+const secondHash = new WordHash(randomInt(2 ** 32), randomInt(2 ** 32));
 
 /**
- * Remembers one of three notes (1 to 3) for each of many flow keys, by their hashes: two generations of bounded size. When
- * the young one is full, or on demand, the old one is forgotten. Keys of equal hash share a note, so whoever reads one
- * makes sure.
+ * Remembers one of three notes (1 to 3) for each of many flow keys, in two generations of bounded size. When the young one is full, the
+ * old one is forgotten. It keeps two hashes of a key: with one, 10,000 keys would match nine other flows in a table of a million.
  */
 export class KeyMemory {
-  readonly #wordsMax: number;
-  #young: Int32Array;
-  #old: Int32Array;
-  #count = 0;
+  readonly #capacity: number;
+  #young = new Notes(placesMin);
+  #old = new Notes(1);
 
-  /** @param capacity Keys remembered in one generation, a power of two. */
+  /** @param capacity Keys remembered in one generation. */
   constructor(capacity: number) {
-    this.#wordsMax = capacity * 2;
-    this.#young = new Int32Array(Math.min(wordsMin, this.#wordsMax));
-    this.#old = new Int32Array(this.#young.length);
+    this.#capacity = capacity;
   }
 
-  remember(probe: FlowKeyProbe, note: number): void {
-    if (this.#count * 4 >= this.#young.length * 3) {
-      if (this.#young.length < this.#wordsMax) this.#grow();
-      else this.rotate();
-    }
-    this.#count += put(this.#young, noted(probe, note));
+  /** Whether the next key makes it begin another generation. */
+  get isFull(): boolean {
+    return this.#young.count >= this.#capacity;
+  }
+
+  get isEmpty(): boolean {
+    return this.#young.count === 0;
+  }
+
+  remember({ hash, words, length }: FlowKeyProbe, note = 1): void {
+    if (this.isFull) [this.#young, this.#old] = [new Notes(this.#young.places), this.#young];
+    else if (2 * this.#young.count >= this.#young.places)
+      this.#young = this.#young.copy(Math.min(growth * this.#young.places, 2 * this.#capacity));
+    this.#young.put((hash & ~3) | note, secondHash.words(words, 0, length));
   }
 
   /** The note, or 0. */
-  recall(probe: FlowKeyProbe): number {
-    return get(this.#young, probe) || get(this.#old, probe);
+  recall(key: FlowKeyProbe): number {
+    return this.#young.get(key) || this.#old.get(key);
   }
 
-  /** Begins a generation, and forgets the one before the last. */
-  rotate(): void {
-    const oldest = this.#old;
-    this.#old = this.#young;
-    this.#young = oldest.fill(0);
-    this.#count = 0;
+  has(key: FlowKeyProbe): boolean {
+    return this.recall(key) !== 0;
   }
 
   clear(): void {
-    this.#young.fill(0);
-    this.#old.fill(0);
-    this.#count = 0;
-  }
-
-  /** In one step, so that a burst does not pay for it again and again. */
-  #grow(): void {
-    const grown = new Int32Array(this.#wordsMax);
-    for (const word of this.#young) if (word !== 0) put(grown, word);
-    this.#young = grown;
+    if (!this.isEmpty) [this.#young, this.#old] = [new Notes(placesMin), new Notes(1)];
   }
 }
 
-// The two low bits of a stored word are the note, the others the key's hash; 0 is a free place.
-function noted(probe: FlowKeyProbe, note: number): number {
-  return (probe.hash & ~3) | note;
-}
+/** Open addressing. A place has the key's hash with the note in its two low bits, or 0, and the second hash. */
+class Notes {
+  readonly places: number;
+  readonly #words: Int32Array;
+  count = 0;
 
-function put(words: Int32Array, word: number): number {
-  const mask = words.length - 1;
-  let place = (word >>> 2) & mask;
-  while (words[place] !== 0) {
-    if (((words[place]! ^ word) & ~3) === 0) {
-      words[place] = word;
-      return 0;
+  constructor(places: number) {
+    this.places = places;
+    this.#words = new Int32Array(2 * places);
+  }
+
+  get({ hash, words, length }: FlowKeyProbe): number {
+    const own = this.#words;
+    for (let at = this.#first(hash); own[at] !== 0; at = (at + 2) % own.length) {
+      if (((own[at]! ^ hash) & ~3) === 0 && own[at + 1] === secondHash.words(words, 0, length))
+        return own[at]! & 3;
     }
-    place = (place + 1) & mask;
+    return 0;
   }
-  words[place] = word;
-  return 1;
-}
 
-function get(words: Int32Array, probe: FlowKeyProbe): number {
-  const mask = words.length - 1;
-  let place = (probe.hash >>> 2) & mask;
-  for (; words[place] !== 0; place = (place + 1) & mask) {
-    if (((words[place]! ^ probe.hash) & ~3) === 0) return words[place]! & 3;
+  put(noted: number, second: number): void {
+    const own = this.#words;
+    let at = this.#first(noted);
+    while (own[at] !== 0 && (((own[at]! ^ noted) & ~3) !== 0 || own[at + 1] !== second))
+      at = (at + 2) % own.length;
+    if (own[at] === 0) this.count += 1;
+    own[at] = noted;
+    own[at + 1] = second;
   }
-  return 0;
+
+  copy(places: number): Notes {
+    const [own, copy] = [this.#words, new Notes(places)];
+    for (let at = 0; at < own.length; at += 2) if (own[at] !== 0) copy.put(own[at]!, own[at + 1]!);
+    return copy;
+  }
+
+  #first(hash: number): number {
+    return 2 * ((hash >>> 2) % this.places);
+  }
 }

@@ -13,7 +13,7 @@ import type { Domain } from '../flows/domain.ts';
 import { flowDifference } from '../flows/flow-difference.ts';
 import { sameReply } from '../flows/flow-place.ts';
 import { isClosingTcp } from '../flows/flow-progress.ts';
-import type { KeySet } from '../flows/key-set.ts';
+import type { KeyMemory } from '../flows/key-memory.ts';
 import { SlotFlag } from '../flows/local-flag.ts';
 import { isOffloaded } from '../flows/offload.ts';
 import {
@@ -101,7 +101,7 @@ export interface ComparisonDependencies {
   readonly clock: Clock;
   readonly appliedIndex: () => number;
   /** Flows of which an event came since the dump began. */
-  readonly touched: KeySet;
+  readonly touched: KeyMemory;
   readonly deadlines: DeadlineMemory;
   /** Whether what is found means nothing any more. */
   readonly isOver: () => boolean;
@@ -203,7 +203,7 @@ export class Comparison {
   get #isDigestTelling(): boolean {
     const { appliedIndex, touched } = this.#dependencies;
     const { truth, startIndex } = this.#plan;
-    const isQuiet = touched.size === 0 && appliedIndex() === startIndex && this.#passedOver === 0;
+    const isQuiet = touched.isEmpty && appliedIndex() === startIndex && this.#passedOver === 0;
     const isClean = this.#differences + this.#extras.count === 0;
     return this.#isDigestWhole && truth !== 'kernel' && isQuiet && isClean;
   }
@@ -370,7 +370,7 @@ export class Comparison {
     const { table, touched } = this.#dependencies;
     if (table.localIndex(slot) > this.#plan.startIndex) return true;
     if (table.localFlags(slot) & (SlotFlag.queued | SlotFlag.injectedSince)) return true;
-    return touched.size > 0 && touched.has(table.readProbe(slot, this.#probe));
+    return !touched.isEmpty && touched.has(table.readProbe(slot, this.#probe));
   }
 
   async #walkTable(): Promise<void> {

@@ -1,6 +1,6 @@
 import { type FlowFields, FlowKeyProbe, FlowRecord } from '@raftwall/flow-table';
 import type { Capture } from '../capture/capture.ts';
-import type { KeySet } from '../flows/key-set.ts';
+import type { KeyMemory } from '../flows/key-memory.ts';
 import type { NodeKernel } from '../ports.ts';
 import type { FlowKeyList } from './flow-key-list.ts';
 import type { TimeSlice } from './time-slice.ts';
@@ -15,7 +15,7 @@ export interface GoneFlowsDependencies {
   readonly table: { find(flow: FlowFields): number };
   readonly capture: Capture;
   /** Flows of which an event came since the dump began. */
-  readonly touched: KeySet;
+  readonly touched: KeyMemory;
   readonly isOver: () => boolean;
   readonly slice: TimeSlice;
 }

@@ -1,7 +1,7 @@
 import { type FlowFields, FlowKeyProbe } from '@raftwall/flow-table';
 import type { Capture } from '../capture/capture.ts';
 import type { Domain } from '../flows/domain.ts';
-import { KeySet } from '../flows/key-set.ts';
+import { KeyMemory } from '../flows/key-memory.ts';
 import type { Applier } from '../inject/applier.ts';
 import type { ReplicatorCounters } from '../metrics.ts';
 import type { ReconcilerOptions } from '../options.ts';
@@ -93,7 +93,7 @@ export class Reconciler {
   readonly #dependencies: ReconcilerDependencies;
   readonly #probe = new FlowKeyProbe();
   readonly #deadlines: DeadlineMemory;
-  readonly #touched = new KeySet();
+  readonly #touched = new KeyMemory(touchedMax);
   /** Rounds that wait for the one that runs, at most one of each purpose. */
   readonly #waiting = new Map<Purpose, Promise<ReconcileResult | null>>();
   #running: { readonly reason: string; readonly comparison: Comparison } | null = null;
@@ -153,9 +153,8 @@ export class Reconciler {
   /** An event came for this flow while a dump runs: what the dump says of it may be older. */
   noteEvent(flow: FlowFields): void {
     this.#hasEvents = true;
-    if (this.#running !== null && this.#touched.size < touchedMax) {
-      this.#touched.add(this.#probe.set(flow));
-    }
+    if (this.#running !== null && !this.#touched.isFull)
+      this.#touched.remember(this.#probe.set(flow));
   }
 
   /**
@@ -183,8 +182,7 @@ export class Reconciler {
     this.#enqueued = applier.enqueued;
     const found = purpose === 'inspect' ? new DifferenceList(foundMax) : null;
     const isSameMode = applier.watchMode();
-    const isOver = (): boolean =>
-      this.#touched.size >= touchedMax || (truth !== 'none' && !isSameMode());
+    const isOver = (): boolean => this.#touched.isFull || (truth !== 'none' && !isSameMode());
     const comparison = this.#compare(truth, this.#holdsToEnd(truth, purpose), found, isOver);
     let isComplete = false;
     this.#entriesExpected = kernel.count();

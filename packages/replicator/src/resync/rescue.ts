@@ -80,7 +80,7 @@ export class Rescue {
   /** A flow is about to leave the table. */
   onFlowRemoved(flow: FlowFields): void {
     if (!this.#wasMaster || this.#dependencies.applier.mode === 'active') return;
-    this.#deleted.remember(this.#probe.set(flow), 1);
+    this.#deleted.remember(this.#probe.set(flow));
   }
 
   /** For a standby's resync: collects the flows that the table never had. null if there can be none. */
@@ -91,7 +91,7 @@ export class Rescue {
     return {
       onEntry: (entry, isInTable) => {
         if (isInTable || isClosedTcp(entry) || !domain.contains(entry)) return;
-        const isDeleted = this.#deleted.recall(this.#probe.set(entry)) !== 0;
+        const isDeleted = this.#deleted.has(this.#probe.set(entry));
         if (isDeleted || !capture.admission.isAdmitted(entry)) return;
         flows += 1;
         this.#add(entry);

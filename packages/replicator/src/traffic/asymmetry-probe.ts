@@ -128,9 +128,8 @@ export class AsymmetryProbe {
     )
       return;
     const probe = this.#probe.set(entry);
-    if (kind === KernelEventKind.new) this.#begun.remember(probe, 1);
-    if (!isReplied(entry) || this.#begun.recall(probe) !== 0 || this.#watched.has(probe.text()))
-      return;
+    if (kind === KernelEventKind.new) this.#begun.remember(probe);
+    if (!isReplied(entry) || this.#begun.has(probe) || this.#watched.has(probe.text())) return;
     const [requestsVia, slot, row] = [activeOf(entry), table.findProbe(probe), new FlowRecord()];
     if (slot >= 0) table.read(slot, row);
     if (requestsVia === null || requestsVia === this.#options.node || isReplied(row)) return;

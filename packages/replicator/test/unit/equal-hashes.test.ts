@@ -1,5 +1,8 @@
-import { FlowKeyProbe } from '@raftwall/flow-table';
+import { FlowKeyProbe, FlowTable, OperationWriter } from '@raftwall/flow-table';
 import { expect, it } from 'vitest';
+import { TableComparison } from '../../src/checks/table-comparison.ts';
+import { KeyMemory } from '../../src/flows/key-memory.ts';
+import { KeyRanges } from '../../src/flows/key-ranges.ts';
 import { activeCluster } from '../support/fake-cluster.ts';
 import { flowOf, Status } from '../support/flows.ts';
 
@@ -29,4 +32,39 @@ it('a resync restores a flow although another one with the same hash has an even
   void fw2.replicator.reconcileNow();
   await cluster.clock.advance(100);
   expect(fw2.kernel.has(flowOf(missing))).toBe(true);
+});
+
+it('a former MASTER hands a flow over although the log has deleted another one with the same hash', async () => {
+  const [own, ended] = collidingPorts().map((it) => flowOf(it));
+  const cluster = await activeCluster();
+  const [fw1, fw2] = cluster.nodes;
+  fw1.kernel.born(ended);
+  await cluster.clock.advance(200);
+  fw2.setMastering(true);
+  fw2.kernel.unobserved(own);
+  fw1.kernel.died(ended);
+  await cluster.clock.advance(2_000);
+  fw2.setMastering(false);
+  await cluster.clock.advance(2_000);
+  expect([own, ended].map((it) => fw1.kernel.has(it))).toEqual([true, false]);
+});
+
+it('verify reports a missing row although another one with the same hash is deleted meanwhile', async () => {
+  const [missing, ended] = collidingPorts().map((it) => flowOf(it));
+  const options = { ranges: new KeyRanges(new Uint8Array(32).fill(255)), index: 1, namedMax: 1 };
+  const comparison = new TableComparison(options, new FlowTable({}, { nowMs: () => 0 }));
+  const page = new OperationWriter();
+  for (const flow of [missing, ended]) page.create(flow);
+  comparison.noteRemoved(ended);
+  comparison.onPage(page.finish());
+  expect((await comparison.finish()).missing).toBe(1);
+});
+
+it('a memory of keys has at least its capacity of the newest, and at most twice that', () => {
+  const [memory, probe] = [new KeyMemory(3_000), new FlowKeyProbe()];
+  const ports = Array.from({ length: 8_000 }, (_, at) => at + 1);
+  for (const sport of ports) memory.remember(probe.set(flowOf({ sport })), 1 + (sport % 3));
+  expect(ports.map((sport) => memory.recall(probe.set(flowOf({ sport }))))).toEqual(
+    ports.map((sport) => (sport <= 3_000 ? 0 : 1 + (sport % 3))),
+  );
 });
