@@ -89,7 +89,7 @@ export type ToPath =
 
 /**
  * A record's tag in `events` is one of these, plus `portIdFactor` times the port id of the program that caused it. Its value is the
- * generation if it opens a connection for the log, and otherwise 0. That of a DESTROY is the last log entry that was merged before it.
+ * generation if it opens a connection for the log, and otherwise 0.
  */
 export const PathEvent = {
   ...KernelEventKind,

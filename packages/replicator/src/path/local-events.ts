@@ -46,8 +46,7 @@ export class LocalEvents {
       const key = this.#key.set(entry);
       const known = context.records.find(key);
       this.#observe(key, kind, entry);
-      if (kind === KernelEventKind.destroy)
-        value = this.#onDestroy(known, entry, portId) || context.index;
+      if (kind === KernelEventKind.destroy) value = this.#onDestroy(known, entry, portId);
       else if (context.isActive(group) || (portId === 0 && context.options.applier.writesKernel)) {
         if (kind === KernelEventKind.new) this.#onNew(known);
         value = this.#onChange(known, entry, group);

@@ -252,9 +252,10 @@ export class Comparison {
     if (attributesRefused(table.localFlags(slot)) & FlowAttribute.master)
       this.#isDigestWhole = false;
     if (this.#isDigestWhole) this.#digest.add(entry);
-    const found = SlotFlag.dumped | SlotFlag.inKernel | SlotFlag.seenInKernel;
     const flags = table.localFlags(slot) & ~(SlotFlag.missedOnce | SlotFlag.destroyedHere);
-    table.setLocalFlags(slot, flags | found);
+    // The entry may be of the tuple's earlier connection.
+    const found = this.#isRowNewer(slot) ? 0 : SlotFlag.inKernel | SlotFlag.seenInKernel;
+    table.setLocalFlags(slot, flags | found | SlotFlag.dumped);
     const isExcused = (flags & SlotFlag.windowsExcused) !== 0;
     if (
       this.#followsOthers &&
@@ -368,9 +369,14 @@ export class Comparison {
   /** Whether something newer than the dump is known of the row. */
   #isFresh(slot: number): boolean {
     const { table, touched } = this.#dependencies;
-    if (table.localIndex(slot) > this.#plan.startIndex) return true;
-    if (table.localFlags(slot) & (SlotFlag.queued | SlotFlag.injectedSince)) return true;
+    if (this.#isRowNewer(slot)) return true;
     return !touched.isEmpty && touched.has(table.readProbe(slot, this.#probe));
+  }
+
+  #isRowNewer(slot: number): boolean {
+    const { table } = this.#dependencies;
+    if (table.localIndex(slot) > this.#plan.startIndex) return true;
+    return (table.localFlags(slot) & (SlotFlag.queued | SlotFlag.injectedSince)) !== 0;
   }
 
   async #walkTable(): Promise<void> {

@@ -21,7 +21,6 @@ import type { ReturnedVips } from './returned-vips.ts';
 interface ObservedTable {
   find(flow: FlowFields): number;
   findOpposite(key: FlowKeyProbe): number;
-  localIndex(slot: number): number;
   localFlags(slot: number): number;
   setLocalFlags(slot: number, flags: number): void;
 }
@@ -59,10 +58,9 @@ export class KernelEvents {
     this.#dependencies = dependencies;
   }
 
-  /** @param value as in `PathEvent` */
-  handle(kind: number, entry: FlowFields, portId: number, value: number): void {
+  /** @param generation the value of the `PathEvent` */
+  handle(kind: number, entry: FlowFields, portId: number, generation: number): void {
     if (entry.status & natClash) return;
-    const generation = kind === KernelEventKind.destroy ? Math.min(value, 0) : value;
     const { applier, capture, reconciler, domain, notePacket } = this.#dependencies;
     reconciler.noteEvent(entry);
     if (kind === KernelEventKind.destroy && this.#isRestored(entry, portId)) return;
@@ -73,7 +71,7 @@ export class KernelEvents {
     if (capture.running) {
       if (generation > 0) capture.open(entry, generation);
       else if (generation !== withheld) capture.handle(kind, entry, portId);
-    } else if (kind === KernelEventKind.destroy) this.#onDestroyHere(entry, portId, value);
+    } else if (kind === KernelEventKind.destroy) this.#onDestroyHere(entry, portId, generation);
     else if (portId === 0 && domain.contains(entry)) notePacket();
   }
 
@@ -141,19 +139,17 @@ export class KernelEvents {
   /**
    * A flow left this kernel while another node's, or nobody's, is the truth. Once this node may be carrying traffic that is
    * the flow's end (rule K8), unless it may have gone with an address (rule K6); before, it is a hold that ran out or somebody's delete,
-   * and the kernel follows the table.
-   *
-   * @param index A row that has changed after this log entry may be of the tuple's next connection.
+   * and the kernel follows the table. If the kernel is not known to have had the row, the entry may be of the tuple's earlier connection.
    */
-  #onDestroyHere(entry: FlowFields, portId: number, index: number): void {
+  #onDestroyHere(entry: FlowFields, portId: number, value: number): void {
     const { table, applier, foreignDeletes, ownerChanges } = this.#dependencies;
     const slot = table.find(entry);
     if (slot < 0) return;
-    const isEnd = applier.mode === 'addOnly' && table.localIndex(slot) <= index;
-    const isSuspect = isSuspectDestroy(entry, portId);
-    const flags = table.localFlags(slot) & ~SlotFlag.inKernel;
-    const noted = isSuspect ? SlotFlag.cutShort : ended;
-    table.setLocalFlags(slot, isEnd ? flags | noted : flags);
+    const isEnd = applier.mode === 'addOnly' && value !== withheld;
+    let flags = table.localFlags(slot);
+    if (isEnd && isSuspectDestroy(entry, portId)) flags |= SlotFlag.cutShort;
+    else if (isEnd && flags & SlotFlag.inKernel) flags |= ended;
+    table.setLocalFlags(slot, flags & ~SlotFlag.inKernel);
     const isReplicated = isEnd || (portId !== 0 && ownerChanges.reportDelete(entry));
     if (portId !== 0) foreignDeletes.note(portId, isReplicated ? 'replicated' : 'restored');
     // A SYN has ended it, or its own time.

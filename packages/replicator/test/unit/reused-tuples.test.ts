@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest';
 import { replicationDefaults } from '../../src/options.ts';
-import { KernelEventKind } from '../../src/ports.ts';
 import { activeCluster, FakeCluster } from '../support/fake-cluster.ts';
 import { flowOf, Status } from '../support/flows.ts';
 
@@ -24,6 +23,24 @@ async function site() {
     node.catchUp();
   };
   return { clock: cluster.clock, fw1, fw2, fw3, reconnect };
+}
+
+/** fw2 has the VIPs and a closed entry, and missed the commit of the tuple's next connection. */
+async function masterThatLags() {
+  const cluster = await activeCluster();
+  const [fw1, fw2] = cluster.nodes;
+  const earlier = use(5_000, { state: TIME_WAIT, timeoutSeconds: 0 });
+  fw2.setMastering(true);
+  await cluster.clock.advance(100);
+  fw2.connected = false;
+  fw2.kernel.unobserved(earlier);
+  fw1.kernel.born(use(5_000));
+  await cluster.clock.advance(200);
+  const catchUp = () => {
+    fw2.connected = true;
+    fw2.catchUp();
+  };
+  return { clock: cluster.clock, fw2, earlier, catchUp };
 }
 
 describe('an open connection is not ended', () => {
@@ -61,20 +78,24 @@ describe('an open connection is not ended', () => {
       expect(kernel.get(flowOf())).toMatchObject({ replyL4: use(5_001).replyL4 });
   });
 
-  it("by the earlier one's DESTROY, which a MASTER's main thread handles after the commit", async () => {
-    const cluster = await activeCluster();
-    const [fw1, fw2] = cluster.nodes;
-    fw2.setMastering(true);
-    await cluster.clock.advance(100);
-    fw2.connected = false;
-    const readAt = fw2.replicator.appliedIndex;
-    fw1.kernel.born(use(5_000));
-    await cluster.clock.advance(200);
-    fw2.connected = true;
-    fw2.catchUp();
-    const earlier = use(5_000, { state: TIME_WAIT, timeoutSeconds: 0 });
-    fw2.replicator.first.parts.kernelEvents.handle(KernelEventKind.destroy, earlier, 0, readAt);
-    await cluster.clock.advance(200);
+  it("by the earlier one's DESTROY on a MASTER that has the commit, and has yet to write it", async () => {
+    const { clock, fw2, earlier, catchUp } = await masterThatLags();
+    // The create waits for this command.
+    fw2.kernel.pause();
+    fw2.replicator.first.applier.excuseWindows(earlier);
+    catchUp();
+    await clock.advance(1);
+    fw2.kernel.died(earlier);
+    fw2.kernel.resume();
+    await clock.advance(200);
+    expect(fw2.kernel.get(flowOf())?.tcpState).toBe(ESTABLISHED);
+  });
+
+  it("by the earlier one's entry in a dump of that MASTER", async () => {
+    const { clock, fw2, catchUp } = await masterThatLags();
+    fw2.kernel.duringDump = catchUp;
+    void fw2.replicator.first.parts.reconciler.run('promotion', 'inspect');
+    await clock.advance(200);
     expect(fw2.kernel.get(flowOf())?.tcpState).toBe(ESTABLISHED);
   });
 
