@@ -7,6 +7,7 @@ import type { World } from './world.ts';
 export interface ClientsDependencies {
   readonly world: World;
   readonly groups: number;
+  readonly reusesTuples: boolean;
   /** The firewall that receives a packet for the group's VIP now, or null. */
   readonly route: (group: number) => Machine | null;
   /** Whether several firewalls have the group's VIP. */
@@ -53,9 +54,9 @@ export class Clients {
   }
 
   start(): void {
-    const { world } = this.#dependencies;
+    const { world, reusesTuples } = this.#dependencies;
     const act = (): void => {
-      world.clock.setTimer(world.random.between(0, 500), act);
+      world.clock.setTimer(world.random.between(0, reusesTuples ? 100 : 500), act);
       this.#useAll();
       if (world.random.chance(this.open.size / openMax / 2)) this.#closeOne();
       else if (this.open.size < openMax && world.random.chance(0.5)) this.openOne();
@@ -64,8 +65,8 @@ export class Clients {
   }
 
   openOne(): void {
-    const { world, route } = this.#dependencies;
-    const isReused = this.#reusable.length > 0 && world.random.chance(0.2);
+    const { world, route, reusesTuples } = this.#dependencies;
+    const isReused = this.#reusable.length > 0 && world.random.chance(reusesTuples ? 0.8 : 0.2);
     const endpoint = isReused ? this.#reusable.pop()! : this.#drawEndpoint();
     const machine = route(endpoint.group);
     const connection = new Connection(this.all.length + 1, endpoint, world.nowMs);
@@ -76,7 +77,8 @@ export class Clients {
       const hasVip = machine.instances[endpoint.group]!.hasVip;
       if (hasVip) this.forwarders.set(connection, machine);
     };
-    connection.open(machine.conntrack, onOpen);
+    const isRandom = reusesTuples && world.random.chance(0.5);
+    connection.open(machine.conntrack, onOpen, isRandom ? 10_000 + connection.id : endpoint.port);
     this.all.push(connection);
     this.openers.set(connection, machine.daemon);
     if (machine.daemon?.process.isRunning === false) this.openedFrozen.add(connection);

@@ -84,8 +84,8 @@ export class Connection {
   }
 
   /** The whole handshake, which waits while the kernel holds the reply. */
-  open(conntrack: ConntrackModel, onOpen: () => void = () => {}): void {
-    const entry = this.begin(conntrack);
+  open(conntrack: ConntrackModel, onOpen: () => void = () => {}, natPort?: number): void {
+    const entry = this.begin(conntrack, natPort);
     this.replyKey = entry.replyKey;
     this.reuse(entry);
     this.#change(conntrack, entry, seenReply, synReceived, unrepliedSeconds);

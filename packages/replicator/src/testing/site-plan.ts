@@ -40,6 +40,8 @@ export interface SitePlan {
   /** `vrrp.fastFailover`. */
   readonly isFast?: boolean;
   readonly hasSpareLinks?: boolean;
+  /** Clients of the VIPs open five times as many connections, and reuse most tuples, half of them with another NAT port. */
+  readonly reusesTuples?: boolean;
   /** Routers send the packets to any firewall. */
   readonly routes?: {
     readonly isAsymmetric: boolean;
@@ -70,6 +72,11 @@ export function isInLastTenth(seed: number): boolean {
   return (seed - 1) % seedsPerKind >= lastTenth;
 }
 
+/** In the second half of the last two tenths of the kinds with VIPs. */
+export function isReusing(seed: number): boolean {
+  return (seed - 1) % seedsPerKind >= 800_000 && (seed - 1) % 100_000 >= 50_000;
+}
+
 export function drawRoutedPlan(random: Random, seed: number): SitePlan {
   const isHasty = siteKindOf(seed) === 'hasty';
   const isSteered = isInLastTenth(seed);
@@ -82,7 +89,7 @@ export function drawRoutedPlan(random: Random, seed: number): SitePlan {
 
 /** In half of the sites, the priorities differ by up to just under one weight. */
 export function drawPlan(random: Random, seed: number): SitePlan {
-  const plan = drawSite(random);
+  const plan = { ...drawSite(random), reusesTuples: isReusing(seed) };
   if (isInLastTenth(seed)) {
     const pair = { firewalls: 2, hasWitness: false };
     const fast = { isFast: true, priorities: { fw1: 130, fw2: 102, fw3: 74, fw4: 116, fw5: 88 } };

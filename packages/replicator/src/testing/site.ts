@@ -37,6 +37,7 @@ export class Site {
     this.clients = new Clients({
       world,
       groups: plan.groups,
+      reusesTuples: plan.reusesTuples ?? false,
       route: (it) => this.#route(it),
       isSplit: (it) => this.machines.filter(({ instances }) => instances[it]?.hasVip).length > 1,
     });
