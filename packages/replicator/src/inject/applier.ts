@@ -86,7 +86,11 @@ export class Applier {
   #waiters: { readonly pass: number; readonly resolve: () => void }[] = [];
   #appliedIndex = 0;
   #kernelIndex = 0;
+  /** The applied index when the last pass began. */
+  #passedIndex = 0;
   #isBehind = false;
+  /** The running pass has queued a row again, as after a collision. */
+  #hasRetries = false;
 
   constructor(options: ApplierOptions, dependencies: ApplierDependencies) {
     this.#options = options;
@@ -107,7 +111,10 @@ export class Applier {
       hold: this.hold,
       isOutlived: (entry: FlowFields) => this.outlived.has(entry),
       mode: () => this.#mode,
-      enqueue: (slot: number) => this.enqueue(slot),
+      enqueue: (slot: number) => {
+        this.#hasRetries = true;
+        this.enqueue(slot);
+      },
       restore: (slot: number) => this.restore(slot),
       deleteKernelEntry: (flow: FlowFields) => {
         if (this.#push(this.#deletes, this.#probe.set(flow))) this.#run();
@@ -394,7 +401,9 @@ export class Applier {
     await this.expectations.send(expectations);
     if (related > 0) await this.#drainQueue(this.#related, related, addUpsert);
     if (rearms > 0) await this.#drainQueue(this.#rearms, rearms, addRearm);
-    if (!this.#isBehind && target > this.#kernelIndex) this.#kernelIndex = target;
+    const reached = this.#hasRetries ? this.#passedIndex : target;
+    if (!this.#isBehind && reached > this.#kernelIndex) this.#kernelIndex = reached;
+    [this.#passedIndex, this.#hasRetries] = [target, false];
     this.#wake(this.#pass);
     this.#dependencies.onProgress();
   }

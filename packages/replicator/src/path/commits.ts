@@ -7,6 +7,7 @@ import {
 import { TcpState } from '@raftwall/netlink/constants';
 import { sameReply } from '../flows/flow-place.ts';
 import { isClosingTcp } from '../flows/flow-progress.ts';
+import { isOpenTcp } from '../flows/tcp-tracking.ts';
 import type { Commit } from './channel.ts';
 import { PathEvent } from './channel.ts';
 import type { PathContext } from './context.ts';
@@ -138,6 +139,11 @@ export class Commits {
   #merge(known: Pending, flow: FlowFields): void {
     const { records, nowMs } = this.#context;
     const { mode, epoch, forwards } = this.#context.role(known.group);
+    // The log goes back only when a resync has found the tuple's next connection.
+    if (known.loggedPhase > TcpState.established && isOpenTcp(flow)) {
+      records.remove(known);
+      return;
+    }
     known.loggedPhase = Math.max(known.loggedPhase, phaseOf(flow));
     this.#checkCovered(known, flow);
     if (mode !== 'active') {

@@ -115,6 +115,7 @@ export class PeerRecords {
     if (merged === 'unchanged' && record.entry === 'present' && !isAwaited) return Verdict.taken;
     if (message.flags & MessageFlag.claim) record.source = 'claim';
     else if (record !== known && isFromActive) record.source = 'active';
+    record.isProposed ||= isFromActive;
     record.noteChange(context.nowMs, repeatMs);
     if (record.source === 'active' && isFromActive && !record.isLocal) record.reportedIn = epoch;
     record.verdict = Verdict.later;

@@ -37,6 +37,8 @@ export class Pending {
   source: 'peer' | 'active' | 'claim' = 'peer';
   /** It has replaced a record whose close the kernel may still lack. */
   followsClose = false;
+  /** The active node has sent it, or the uncommitted record that it has replaced. So a create may be committed even after an election. */
+  isProposed = false;
   /** Packets have used its entry here. */
   isLocal = false;
   /** Of the last write, here or for a held reply. */
@@ -109,6 +111,7 @@ export class PendingRecords {
     if (earlier !== undefined) this.remove(earlier);
     const record = new Pending(key.hash, this.#free.pop() ?? this.#newCell(), group, generation);
     record.revision = revision;
+    record.isProposed = earlier?.isProposed === true && !earlier.isLogged;
     record.followsClose =
       earlier?.entry === 'missing'
         ? earlier.followsClose

@@ -105,7 +105,7 @@ export class Reports {
     const isOver = record.phase > TcpState.established || record.entry === 'deleted';
     const limitMs = isOver ? closeAgeMsMax : ageMsMax;
     // This kernel may be the only one that has the flow. Or the former active node's create may still be committed.
-    const waits = !isOver || (record.source === 'active' && !record.isLogged);
+    const waits = !isOver || (record.isProposed && !record.isLogged);
     const isStalled = !settings.hasQuorum || this.#context.role(record.group).active === null;
     if (waits && isStalled) record.changedAtMs = Math.max(record.changedAtMs, nowMs - limitMs / 2);
     return nowMs - record.changedAtMs > limitMs;

@@ -21,6 +21,7 @@ import {
   hasTrackedPackets,
   hasUnacknowledgedData,
   isClosedTcp,
+  isEarlierUse,
   isOpenTcp,
 } from '../flows/tcp-tracking.ts';
 import type { Applier } from '../inject/applier.ts';
@@ -339,6 +340,9 @@ export class Comparison {
     else if (truth === 'table') {
       if (differs === FlowAttribute.reply) applier.deleteKernelEntry(entry);
       applier.enqueue(slot);
+    } else if (isEarlierUse(entry, this.#flow)) {
+      // A promotion then replaces the entry, which would otherwise replace the row.
+      table.setLocalFlags(slot, table.localFlags(slot) & ~SlotFlag.inKernel);
     }
   }
 

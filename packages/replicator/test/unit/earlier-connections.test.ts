@@ -1,0 +1,98 @@
+import { describe, expect, it } from 'vitest';
+import { CommandKind } from '../../src/log/command.ts';
+import { activeCluster, FakeCluster } from '../support/fake-cluster.ts';
+import { flowOf } from '../support/flows.ts';
+
+const [ESTABLISHED, TIME_WAIT] = [3, 7];
+const use = (natPort: number, spec = {}) => flowOf({ natTo: '192.168.1.100', natPort, ...spec });
+const portIn = ({ kernel }) => (kernel.get(flowOf())?.replyL4 ?? 0) & 0xffff;
+
+/** fw1 is active, and sends early copies. */
+async function site() {
+  const cluster = new FakeCluster(['fw1', 'fw2', 'fw3']);
+  cluster.takesDirect = true;
+  await cluster.start();
+  const [fw1, fw2, fw3] = cluster.nodes;
+  fw1.setVrrp('MASTER');
+  await cluster.clock.advance(1_000);
+  return { cluster, clock: cluster.clock, fw1, fw2, fw3 };
+}
+
+describe("the entry of a tuple's earlier connection", () => {
+  it('is replaced when its firewall gets the VIPs while its daemon is down', async () => {
+    const { clock, fw1, fw2, fw3 } = await site();
+    fw1.kernel.born(use(5_000));
+    await clock.advance(3_000);
+    fw2.kill();
+    fw1.kernel.died(use(5_000, { state: TIME_WAIT }));
+    fw1.kernel.born(use(5_001));
+    await clock.advance(1_000);
+    fw1.setVrrp('BACKUP');
+    await clock.advance(1_000);
+    fw2.setVrrp('MASTER');
+    await fw2.start();
+    await clock.advance(3_000);
+    expect([fw2, fw3].map(portIn)).toEqual([5_001, 5_001]);
+  });
+
+  it('is replaced before a standby counts as caught up', async () => {
+    const cluster = await activeCluster();
+    const [fw1, fw2] = cluster.nodes;
+    fw1.kernel.born(use(5_000));
+    await cluster.clock.advance(200);
+    const { applier } = fw2.replicator.first;
+    const caughtUp: boolean[] = [];
+    fw2.kernel.refuses = (verb) => {
+      if (verb === 'create') caughtUp.push(applier.kernelIndex >= fw2.table.localIndex(0));
+      return 0;
+    };
+    fw1.kernel.unobserved(use(5_001));
+    await Promise.all([fw1.replicator.reconcileNow(), cluster.clock.advance(200)]);
+    expect([caughtUp, portIn(fw2)]).toEqual([[false, false], 5_001]);
+  });
+
+  it('is opened again if a resync logs the next one while its close is pending', async () => {
+    const { clock, fw1, fw2 } = await site();
+    fw1.kernel.born(use(5_000));
+    await clock.advance(3_000);
+    fw2.kernel.changed(use(5_000, { state: TIME_WAIT }));
+    for (let ms = 0; ms < 200 && fw1.kernel.get(flowOf())?.tcpState !== TIME_WAIT; ms += 1)
+      await clock.advance(1);
+    await clock.advance(30);
+    fw1.kernel.unobserved(use(5_000));
+    await Promise.all([fw1.replicator.reconcileNow(), clock.advance(500)]);
+    expect(fw2.kernel.get(flowOf())?.tcpState).toBe(ESTABLISHED);
+  });
+});
+
+describe('a create that is committed long after its MASTER has failed', () => {
+  it.each([1, 2])(
+    'does not bring its connection back after %i closes of its tuple',
+    async (uses) => {
+      const { cluster, clock, fw1, fw2, fw3 } = await site();
+      let late = null;
+      cluster.drops = (command) => {
+        if (command.kind === CommandKind.batch) late ??= command;
+        return command.kind === CommandKind.batch;
+      };
+      fw1.kernel.born(use(5_000));
+      await clock.advance(200);
+      fw1.losePower();
+      for (const node of [fw1, fw2, fw3]) node.connected = false;
+      fw2.setVrrp('MASTER');
+      for (let port = 5_000; port < 5_000 + uses; port += 1) {
+        if (port > 5_000) fw2.kernel.born(use(port));
+        await clock.advance(100);
+        fw2.kernel.changed(use(port, { state: TIME_WAIT }));
+        fw2.kernel.died(use(port, { state: TIME_WAIT }));
+      }
+      await clock.advance(20_000);
+      cluster.drops = () => false;
+      fw2.connected = fw3.connected = true;
+      cluster.inject(late);
+      cluster.elect('fw2');
+      await clock.advance(5_000);
+      expect(fw2.kernel.get(flowOf())?.tcpState).not.toBe(ESTABLISHED);
+    },
+  );
+});
