@@ -260,28 +260,22 @@ export class Injector {
   }
 
   #onDone(verb: number, slot: number): void {
-    const { counters, table } = this.#dependencies;
+    const { counters, table, isComparing } = this.#dependencies;
     if (verb === Verb.create) counters.kernelCreates += 1;
     else if (verb === Verb.update) counters.kernelUpdates += 1;
     else if (verb === Verb.rearm) counters.rearmed += 1;
     else if (verb === Verb.excuse) counters.windowsExcused += 1;
     else counters.kernelDeletes += 1;
-    // An update could not give the entry the NAT of a row that has been replaced meanwhile.
-    if (slot < 0 || (verb <= Verb.update && (table.localFlags(slot) & SlotFlag.sent) === 0)) return;
-    this.#markInKernel(slot, verb !== Verb.delete);
-    // The row may catch up with the entry, or the tuple's next connection may need a status.
-    if (verb <= Verb.update)
-      table.setLocalFlags(slot, table.localFlags(slot) & ~SlotFlag.statusRefused);
-    if (verb <= Verb.update || verb === Verb.excuse) this.#markExcused(slot, verb);
-  }
-
-  /** An entry that only got `be_liberal` may still differ from its row, so a resync has to compare it. */
-  #markExcused(slot: number, verb: number): void {
-    const { table, isComparing } = this.#dependencies;
-    const set =
-      SlotFlag.windowsExcused |
-      (verb !== Verb.excuse && isComparing() ? SlotFlag.injectedSince : 0);
-    table.setLocalFlags(slot, table.localFlags(slot) | set);
+    if (slot < 0) return;
+    const flags = table.localFlags(slot);
+    // Only a write of this very row shows that the entry is not of the tuple's earlier connection.
+    if (verb <= Verb.update && flags & SlotFlag.sent) {
+      const set = SlotFlag.windowsExcused | (isComparing() ? SlotFlag.injectedSince : 0);
+      // The row may catch up with the entry, or the tuple's next connection may need a status.
+      table.setLocalFlags(slot, (flags | set) & ~SlotFlag.statusRefused);
+      this.#markInKernel(slot, true);
+    } else if (verb === Verb.excuse) table.setLocalFlags(slot, flags | SlotFlag.windowsExcused);
+    else if (verb === Verb.delete) this.#markInKernel(slot, false);
   }
 
   /** Whether a create or update that failed is worth sending otherwise. */

@@ -1,12 +1,12 @@
 import type { ExpectationFields, FlowFields } from '@raftwall/flow-table';
-import { FlowKeyProbe } from '@raftwall/flow-table';
+import { FlowKeyProbe, FlowRecord } from '@raftwall/flow-table';
 import { ConntrackStatus } from '@raftwall/netlink/constants';
 import type { Capture } from '../capture/capture.ts';
 import type { ForeignDeletes } from '../capture/foreign-deletes.ts';
 import { isSuspectDestroy } from '../capture/held-destroys.ts';
 import type { UnprotectedFlows } from '../capture/unprotected-flows.ts';
 import type { Domain } from '../flows/domain.ts';
-import { replyKeyOf } from '../flows/flow-place.ts';
+import { replyKeyOf, sameReply } from '../flows/flow-place.ts';
 import { SlotFlag } from '../flows/local-flag.ts';
 import { isClosedTcp } from '../flows/tcp-tracking.ts';
 import type { Applier } from '../inject/applier.ts';
@@ -21,6 +21,7 @@ import type { ReturnedVips } from './returned-vips.ts';
 interface ObservedTable {
   find(flow: FlowFields): number;
   findOpposite(key: FlowKeyProbe): number;
+  read(slot: number, into: FlowFields): void;
   localFlags(slot: number): number;
   setLocalFlags(slot: number, flags: number): void;
 }
@@ -53,6 +54,7 @@ const ended = SlotFlag.destroyedHere | SlotFlag.seenInKernel;
 /** What this kernel reports of a group's flows: to capture while this node is active, else only for the repair of this kernel. */
 export class KernelEvents {
   readonly #dependencies: KernelEventsDependencies;
+  readonly #row = new FlowRecord();
 
   constructor(dependencies: KernelEventsDependencies) {
     this.#dependencies = dependencies;
@@ -139,7 +141,7 @@ export class KernelEvents {
   /**
    * A flow left this kernel while another node's, or nobody's, is the truth. Once this node may be carrying traffic that is
    * the flow's end (rule K8), unless it may have gone with an address (rule K6); before, it is a hold that ran out or somebody's delete,
-   * and the kernel follows the table. If the kernel is not known to have had the row, the entry may be of the tuple's earlier connection.
+   * and the kernel follows the table.
    */
   #onDestroyHere(entry: FlowFields, portId: number, value: number): void {
     const { table, applier, foreignDeletes, ownerChanges } = this.#dependencies;
@@ -148,12 +150,21 @@ export class KernelEvents {
     const isEnd = applier.mode === 'addOnly' && value !== withheld;
     let flags = table.localFlags(slot);
     if (isEnd && isSuspectDestroy(entry, portId)) flags |= SlotFlag.cutShort;
-    else if (isEnd && flags & SlotFlag.inKernel) flags |= ended;
+    else if (isEnd && this.#isOfRow(entry, slot)) flags |= ended;
     table.setLocalFlags(slot, flags & ~SlotFlag.inKernel);
     const isReplicated = isEnd || (portId !== 0 && ownerChanges.reportDelete(entry));
     if (portId !== 0) foreignDeletes.note(portId, isReplicated ? 'replicated' : 'restored');
     // A SYN has ended it, or its own time.
     const isOver = portId === 0 && isClosedTcp(entry) && this.#dependencies.isForwarding();
     if (!isReplicated && !isOver) applier.enqueue(slot);
+  }
+
+  /** A MASTER keeps the entry of a tuple's earlier connection until the row of the next one has replaced it. */
+  #isOfRow(entry: FlowFields, slot: number): boolean {
+    const { table } = this.#dependencies;
+    const flags = table.localFlags(slot);
+    if (flags & SlotFlag.inKernel) return true;
+    table.read(slot, this.#row);
+    return (flags & (SlotFlag.queued | SlotFlag.sent)) === 0 && sameReply(this.#row, entry);
   }
 }

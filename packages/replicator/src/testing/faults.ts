@@ -179,5 +179,7 @@ export async function changeLink(
   for (const { deadLinks } of machines) deadLinks.clear();
   // An active node that does not lead sends a lost proposal again after its timeout.
   await world.sleep(1_700);
+  // A transfer of the leadership may be under way.
+  if (!hasLeader()) await world.sleep(10);
   if (!hasLeader()) world.fail('recovery: there is no leader after a change of link');
 }

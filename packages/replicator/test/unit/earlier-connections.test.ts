@@ -19,21 +19,25 @@ async function site() {
 }
 
 describe("the entry of a tuple's earlier connection", () => {
-  it('is replaced when its firewall gets the VIPs while its daemon is down', async () => {
-    const { clock, fw1, fw2, fw3 } = await site();
-    fw1.kernel.born(use(5_000));
-    await clock.advance(3_000);
-    fw2.kill();
-    fw1.kernel.died(use(5_000, { state: TIME_WAIT }));
-    fw1.kernel.born(use(5_001));
-    await clock.advance(1_000);
-    fw1.setVrrp('BACKUP');
-    await clock.advance(1_000);
-    fw2.setVrrp('MASTER');
-    await fw2.start();
-    await clock.advance(3_000);
-    expect([fw2, fw3].map(portIn)).toEqual([5_001, 5_001]);
-  });
+  it.each(['stays', 'is destroyed'])(
+    'is replaced if it %s on a firewall that got the VIPs while its daemon was down',
+    async (fate) => {
+      const { clock, fw1, fw2, fw3 } = await site();
+      fw1.kernel.born(use(5_000));
+      await clock.advance(3_000);
+      fw2.kill();
+      fw1.kernel.died(use(5_000, { state: TIME_WAIT }));
+      fw1.kernel.born(use(5_001));
+      await clock.advance(1_000);
+      fw1.setVrrp('BACKUP');
+      await clock.advance(1_000);
+      fw2.setVrrp('MASTER');
+      await fw2.start();
+      if (fate !== 'stays') fw2.kernel.died(use(5_000, { state: TIME_WAIT }));
+      await clock.advance(3_000);
+      expect([fw2, fw3].map(portIn)).toEqual([5_001, 5_001]);
+    },
+  );
 
   it('is replaced before a standby counts as caught up', async () => {
     const cluster = await activeCluster();

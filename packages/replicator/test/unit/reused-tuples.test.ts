@@ -91,6 +91,14 @@ describe('an open connection is not ended', () => {
     expect(fw2.kernel.get(flowOf())?.tcpState).toBe(ESTABLISHED);
   });
 
+  it("by a command for the earlier one's entry on that MASTER", async () => {
+    const { clock, fw2, earlier, catchUp } = await masterThatLags();
+    fw2.replicator.first.applier.excuseWindows(earlier);
+    catchUp();
+    await clock.advance(200);
+    expect(fw2.kernel.get(flowOf())?.tcpState).toBe(ESTABLISHED);
+  });
+
   it("by the earlier one's entry in a dump of that MASTER", async () => {
     const { clock, fw2, catchUp } = await masterThatLags();
     fw2.kernel.duringDump = catchUp;
