@@ -340,7 +340,7 @@ export class Comparison {
     else if (truth === 'table') {
       if (differs === FlowAttribute.reply) applier.deleteKernelEntry(entry);
       applier.enqueue(slot);
-    } else if (isEarlierUse(entry, this.#flow)) {
+    } else if (isEarlierUse(entry, this.#flow) || (!isSameFlow && applier.outlived.has(entry))) {
       // A promotion then replaces the entry, which would otherwise replace the row.
       table.setLocalFlags(slot, table.localFlags(slot) & ~SlotFlag.inKernel);
     }

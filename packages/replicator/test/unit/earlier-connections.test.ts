@@ -1,3 +1,4 @@
+import { ConntrackTcpFlag } from '@raftwall/netlink/constants';
 import { describe, expect, it } from 'vitest';
 import { CommandKind } from '../../src/log/command.ts';
 import { activeCluster, FakeCluster } from '../support/fake-cluster.ts';
@@ -38,6 +39,22 @@ describe("the entry of a tuple's earlier connection", () => {
       expect([fw2, fw3].map(portIn)).toEqual([5_001, 5_001]);
     },
   );
+
+  it('is replaced on a MASTER that has forwarded it, and gets the next one in a snapshot', async () => {
+    const { clock, fw1, fw2, fw3 } = await site();
+    fw1.kernel.born(use(5_000));
+    await clock.advance(3_000);
+    fw2.connected = false;
+    fw2.setVrrp('MASTER');
+    fw2.kernel.get(flowOf())!.tcpFlagsOriginal |= ConntrackTcpFlag.maxAckSet;
+    fw1.kernel.died(use(5_000, { state: TIME_WAIT }));
+    fw1.kernel.born(use(5_001));
+    await clock.advance(1_000);
+    fw1.setVrrp('BACKUP');
+    await Promise.all([fw2.restoreFrom(fw1), clock.advance(3_000)]);
+    await clock.advance(3_000);
+    expect([fw2, fw3].map(portIn)).toEqual([5_001, 5_001]);
+  });
 
   it('is replaced before a standby counts as caught up', async () => {
     const cluster = await activeCluster();
