@@ -204,15 +204,16 @@ export class Applier {
 
   /** The log has created a row again. Packets may be using the entry, which can be of the same flow. If it is not, the create collides with it. */
   replaced(slot: number): void {
-    if (this.truth === null) this.#noteOutlived(slot);
-    this.#dependencies.table.setLocalFlags(slot, 0);
+    const { table } = this.#dependencies;
+    if (this.#outlives(slot)) this.outlived.add(table.readProbe(slot, this.#probe));
+    table.setLocalFlags(slot, 0);
   }
 
   /** A row is about to leave the table; what is outside of the domain stays in this kernel (rule K1). */
   removed(flow: FlowFields): void {
-    const { domain, sparesEntry } = this.#dependencies;
+    const { table, domain, sparesEntry } = this.#dependencies;
     if (this.#mode === 'active' || !(domain.contains(flow) || domain.isStranded(flow))) return;
-    if (this.truth === null) this.#noteOutlived(this.#dependencies.table.find(flow));
+    if (this.truth === null && this.#outlives(table.find(flow))) this.outlived.addFlow(flow);
     if (this.#mode === 'standby' && sparesEntry?.(flow)) return;
     if (this.#mode === 'standby') this.deleteKernelEntry(flow);
     // A flow that has only expired elsewhere may live in a kernel that forwards.
@@ -220,10 +221,9 @@ export class Applier {
   }
 
   /** Only if this process knows the entry: a replayed delete may be of an earlier use of its tuple. */
-  #noteOutlived(slot: number): void {
+  #outlives(slot: number): boolean {
     const { table } = this.#dependencies;
-    if (slot < 0 || (table.localFlags(slot) & SlotFlag.inKernel) === 0) return;
-    this.outlived.add(table.readProbe(slot, this.#probe));
+    return this.truth === null && slot >= 0 && (table.localFlags(slot) & SlotFlag.inKernel) !== 0;
   }
 
   /** What a node has missed ends here as soon as it follows: else it would be the truth again at the next promotion. */

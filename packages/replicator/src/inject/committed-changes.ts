@@ -36,7 +36,7 @@ export class CommittedChanges {
   /** @param source the node whose kernel reported it */
   flowChanged(slot: number, replaced: boolean, source: string): void {
     const { applier } = this.#dependencies;
-    if (applier.mode === 'active' || this.#isOwn(source)) {
+    if (applier.mode === 'active' || (this.#isOwn(source) && !this.#isHistory)) {
       this.#markOwn(slot, replaced);
       return;
     }

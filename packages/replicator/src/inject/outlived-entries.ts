@@ -1,4 +1,5 @@
 import { type FlowFields, FlowKeyProbe } from '@raftwall/flow-table';
+import { replyKeyOf } from '../flows/flow-place.ts';
 import { KeyMemory } from '../flows/key-memory.ts';
 
 const remembered = 1 << 16;
@@ -10,10 +11,17 @@ const Note = { outlived: 1, reborn: 2 } as const;
  */
 export class OutlivedEntries {
   readonly #notes = new KeyMemory(remembered);
+  readonly #replies = new KeyMemory(remembered);
   readonly #probe = new FlowKeyProbe();
 
   add(key: FlowKeyProbe): void {
     if (this.#notes.recall(key) !== Note.reborn) this.#notes.remember(key, Note.outlived);
+  }
+
+  /** The same with the flow's NAT. */
+  addFlow(flow: FlowFields): void {
+    this.add(this.#probe.set(flow));
+    this.#replies.remember(this.#probe.set(replyKeyOf(flow)));
   }
 
   /** Packets have begun another flow with this key. */
@@ -25,7 +33,13 @@ export class OutlivedEntries {
     return this.#notes.recall(this.#probe.set(entry)) === Note.outlived;
   }
 
+  /** A snapshot deletes all rows and brings most of them again, so only the NAT shows that the entry is not of a later connection. */
+  hasFlow(entry: FlowFields): boolean {
+    return this.has(entry) && this.#replies.has(this.#probe.set(replyKeyOf(entry)));
+  }
+
   clear(): void {
+    this.#replies.clear();
     this.#notes.clear();
   }
 }

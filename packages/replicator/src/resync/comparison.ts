@@ -340,7 +340,10 @@ export class Comparison {
     else if (truth === 'table') {
       if (differs === FlowAttribute.reply) applier.deleteKernelEntry(entry);
       applier.enqueue(slot);
-    } else if (isEarlierUse(entry, this.#flow) || (!isSameFlow && applier.outlived.has(entry))) {
+    } else if (
+      isEarlierUse(entry, this.#flow) ||
+      (!isSameFlow && applier.outlived.hasFlow(entry))
+    ) {
       // A promotion then replaces the entry, which would otherwise replace the row.
       table.setLocalFlags(slot, table.localFlags(slot) & ~SlotFlag.inKernel);
     }

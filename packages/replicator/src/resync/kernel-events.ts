@@ -99,7 +99,7 @@ export class KernelEvents {
     if (!capture.running) {
       if (kind === PathEvent.held) applier.outlived.noteNew(flow);
       else if (kind === PathEvent.displaced) this.#noteMissing(table.find(flow));
-      else if (kind === PathEvent.outlived) applier.outlived.add(new FlowKeyProbe().set(flow));
+      else if (kind === PathEvent.outlived) applier.outlived.addFlow(flow);
       else if (kind === PathEvent.dropped) this.#onDropped(flow, value);
     } else if (kind === PathEvent.displaced) capture.deleted(flow);
     else if (kind > PathEvent.written) return;

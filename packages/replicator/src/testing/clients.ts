@@ -58,7 +58,8 @@ export class Clients {
     const act = (): void => {
       world.clock.setTimer(world.random.between(0, reusesTuples ? 100 : 500), act);
       this.#useAll();
-      if (world.random.chance(this.open.size / openMax / 2)) this.#closeOne();
+      if (world.random.chance(this.open.size / openMax / 2))
+        this.#close(world.random.pick([...this.open]));
       else if (this.open.size < openMax && world.random.chance(0.5)) this.openOne();
     };
     act();
@@ -76,6 +77,11 @@ export class Clients {
       this.open.add(connection);
       const hasVip = machine.instances[endpoint.group]!.hasVip;
       if (hasVip) this.forwarders.set(connection, machine);
+      if (!reusesTuples || !endpoint.isTcp || world.random.chance(0.6)) return;
+      world.clock.setTimer(world.random.between(0, 15), () => {
+        if (this.open.has(connection) && this.#close(connection))
+          world.clock.setTimer(world.random.between(0, 10), () => this.openOne());
+      });
     };
     const isRandom = reusesTuples && world.random.chance(0.5);
     connection.open(machine.conntrack, onOpen, isRandom ? 10_000 + connection.id : endpoint.port);
@@ -111,11 +117,10 @@ export class Clients {
     }
   }
 
-  #closeOne(): void {
+  #close(connection: Connection): boolean {
     const { world, route } = this.#dependencies;
-    const connection = world.random.pick([...this.open]);
     const machine = route(connection.endpoint.group);
-    if (machine === null || !connection.close(machine.conntrack)) return;
+    if (machine === null || !connection.close(machine.conntrack)) return false;
     world.trace?.(machine.id, `connection ${connection} closes`);
     this.abandon(connection);
     const { conntrack } = machine;
@@ -123,6 +128,7 @@ export class Clients {
     const isSplit = this.#dependencies.isSplit(connection.endpoint.group);
     this.closed.set(connection, { conntrack, atMs: world.nowMs, listener, isSplit });
     if (connection.endpoint.isTcp) this.#reusable.push(connection.endpoint);
+    return true;
   }
 
   #drawEndpoint(): Endpoint {

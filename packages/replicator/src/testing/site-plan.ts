@@ -40,7 +40,7 @@ export interface SitePlan {
   /** `vrrp.fastFailover`. */
   readonly isFast?: boolean;
   readonly hasSpareLinks?: boolean;
-  /** Clients of the VIPs open five times as many connections, and reuse most tuples, half of them with another NAT port. */
+  /** Clients of the VIPs open five times as many connections, and reuse most tuples, often within milliseconds or with another NAT port. */
   readonly reusesTuples?: boolean;
   /** Routers send the packets to any firewall. */
   readonly routes?: {

@@ -266,6 +266,11 @@ export class FakeNode implements Consensus {
     }
   }
 
+  /** The next start replays the whole log. */
+  loseCheckpoint(): void {
+    [this.machine, this.state, this.table] = [undefined!, new ClusterState(), this.#newTable()];
+  }
+
   /** The machine goes down; it comes back with an empty kernel. */
   losePower(): void {
     this.kill();

@@ -6,6 +6,7 @@ import { flowOf } from '../support/flows.ts';
 
 const [ESTABLISHED, TIME_WAIT] = [3, 7];
 const use = (natPort: number, spec = {}) => flowOf({ natTo: '192.168.1.100', natPort, ...spec });
+const tracked = (flow) => Object.assign(flow, { tcpFlagsOriginal: ConntrackTcpFlag.maxAckSet });
 const portIn = ({ kernel }) => (kernel.get(flowOf())?.replyL4 ?? 0) & 0xffff;
 
 /** fw1 is active, and sends early copies. */
@@ -46,7 +47,7 @@ describe("the entry of a tuple's earlier connection", () => {
     await clock.advance(3_000);
     fw2.connected = false;
     fw2.setVrrp('MASTER');
-    fw2.kernel.get(flowOf())!.tcpFlagsOriginal |= ConntrackTcpFlag.maxAckSet;
+    tracked(fw2.kernel.get(flowOf()));
     fw1.kernel.died(use(5_000, { state: TIME_WAIT }));
     fw1.kernel.born(use(5_001));
     await clock.advance(1_000);
@@ -83,6 +84,40 @@ describe("the entry of a tuple's earlier connection", () => {
     fw1.kernel.unobserved(use(5_000));
     await Promise.all([fw1.replicator.reconcileNow(), clock.advance(500)]);
     expect(fw2.kernel.get(flowOf())?.tcpState).toBe(ESTABLISHED);
+  });
+});
+
+describe("a MASTER keeps a tuple's newest connection, which the log lacks,", () => {
+  it('when it replays the delete of an earlier one with the same NAT port', async () => {
+    const { clock, fw1, fw2 } = await site();
+    for (const port of [5_000, 5_001]) {
+      fw1.kernel.died(use(5_000, { state: TIME_WAIT }));
+      fw1.kernel.born(use(port));
+      await clock.advance(500);
+    }
+    fw1.kill();
+    fw1.kernel.unobserved(tracked(use(5_000)));
+    fw1.loseCheckpoint();
+    fw2.setVrrp('MASTER');
+    await clock.advance(3_000);
+    fw2.setVrrp('BACKUP');
+    await fw1.start();
+    await clock.advance(5_000);
+    expect([fw1, fw2].map(portIn)).toEqual([5_000, 5_000]);
+  });
+
+  it('when a snapshot brings the earlier one again', async () => {
+    const { clock, fw1, fw2, fw3 } = await site();
+    fw1.kernel.born(use(5_000));
+    await clock.advance(3_000);
+    fw2.connected = false;
+    fw2.setVrrp('MASTER');
+    fw2.kernel.unobserved(tracked(use(5_001)));
+    fw1.setVrrp('BACKUP');
+    await clock.advance(1_000);
+    await Promise.all([fw2.restoreFrom(fw1), clock.advance(3_000)]);
+    await clock.advance(3_000);
+    expect([fw2, fw3].map(portIn)).toEqual([5_001, 5_001]);
   });
 });
 
