@@ -7,8 +7,8 @@ const tickMs = 500;
 const frozenMsMin = 2 * tickMs;
 
 /**
- * Detects that this thread was frozen. An event has no time, so those that wait then may be as old as the freeze. If their connection has
- * closed, another firewall may have the tuple's next one by now. So it gets a generation from the start of the freeze.
+ * Detects that this thread was frozen. An event has no time, so those that wait then may be as old as the freeze. Another firewall may
+ * have the tuple's next connection by now. So theirs gets a generation from the start of the freeze, or from its last packet if it is open.
  */
 export class LateEvents {
   readonly #clock: Clock;
@@ -39,9 +39,10 @@ export class LateEvents {
     return true;
   }
 
-  /** For a connection that has closed; undefined if its events were in time. */
-  generationOf(record: Pending): number | undefined {
-    return this.#backdated.get(record);
+  /** @returns undefined if its events were in time */
+  generationOf(record: Pending, idleMs: number): number | undefined {
+    const earliest = this.#backdated.get(record);
+    return earliest && Math.max(earliest, this.#generations.next(0, idleMs));
   }
 
   /** All events so far are read, and their records are complete. */

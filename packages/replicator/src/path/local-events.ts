@@ -120,7 +120,7 @@ export class LocalEvents {
       flow.copyFrom(entry);
       mergeFlow(flow, records.read(record));
       records.store(record, flow);
-      const found = this.#dated(record);
+      const found = this.#dated(record, this.#idleMs(entry));
       found.entry = 'present';
       feed.add(PathEvent.found, flow, found.generation);
       this.#publish(found, !isClosedTcp(flow));
@@ -233,16 +233,24 @@ export class LocalEvents {
   #onGone(record: Pending): void {
     if (record.phase <= TcpState.established) this.#reports.drop(record);
     else {
-      const gone = this.#dated(record);
+      const gone = this.#dated(record, 0);
       gone.entry = 'deleted';
       this.#publish(gone, false);
     }
   }
 
-  /** @returns the record, or the one that replaces it if its connection may have closed long ago */
-  #dated(record: Pending): Pending {
-    const generation = this.#late.generationOf(record);
-    if (generation === undefined || record.phase < TcpState.lastAck) return record;
+  /** At least. A packet gives an established connection its whole timeout, unless data is unacknowledged. */
+  #idleMs(entry: FlowFields): number {
+    const whole = this.#context.hold.timeouts.tcpEstablishedSeconds;
+    const isKnown = isOpenTcp(entry) && 2 * entry.timeoutSeconds > whole;
+    return isKnown ? 1_000 * Math.max(0, whole - entry.timeoutSeconds - 1) : 0;
+  }
+
+  /** @returns the record, or the one that replaces it if its connection may have ended long ago */
+  #dated(record: Pending, idleMs: number): Pending {
+    const ageMs = record.phase < TcpState.lastAck ? idleMs : Number.POSITIVE_INFINITY;
+    const generation = ageMs > 0 ? this.#late.generationOf(record, ageMs) : undefined;
+    if (generation === undefined) return record;
     const flow = this.#context.records.read(record, new FlowRecord());
     this.#key.set(flow);
     const dated = this.#add(flow, record.group, generation, record.revision);

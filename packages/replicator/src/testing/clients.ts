@@ -79,6 +79,8 @@ export class Clients {
       if (hasVip) this.forwarders.set(connection, machine);
       if (!reusesTuples || !endpoint.isTcp || world.random.chance(0.6)) return;
       world.clock.setTimer(world.random.between(0, 15), () => {
+        // Otherwise it would choose a firewall for each packet, faster than any message between them.
+        if (this.#dependencies.isSplit(endpoint.group)) return;
         if (this.open.has(connection) && this.#close(connection))
           world.clock.setTimer(world.random.between(0, 10), () => this.openOne());
       });

@@ -57,6 +57,20 @@ describe('an open connection is not ended', () => {
     expect(fw1.kernel.get(flowOf())?.tcpState).toBe(ESTABLISHED);
   });
 
+  it("by a frozen daemon's open one, whose last packet is older", async () => {
+    const { clock, fw1, fw3, reconnect } = await site();
+    fw3.connected = false;
+    clock.freeze(9_000);
+    fw1.kernel.born(use(5_001));
+    fw3.kernel.born(use(5_000, { timeoutSeconds: 432_000 }));
+    fw3.kernel.get(flowOf())!.timeoutSeconds -= 5;
+    await clock.advance(300);
+    reconnect(fw3);
+    await clock.advance(1_000);
+    for (const { kernel } of [fw1, fw3])
+      expect(kernel.get(flowOf())).toMatchObject({ replyL4: use(5_001).replyL4 });
+  });
+
   it('by a firewall that was cut off, missed the close of the earlier one, and gets a snapshot', async () => {
     const { clock, fw1, fw3 } = await site();
     fw3.connected = false;
