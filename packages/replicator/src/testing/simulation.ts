@@ -75,6 +75,7 @@ export class Simulation {
     coverage.add(`mode ${plan.mode}`).add(plan.groups === 1 ? 'one group' : 'two groups');
     if (plan.hasWitness) coverage.add('witness');
     if (machines.length === 2) coverage.add('pair');
+    if (plan.reusesTuples) coverage.add('reused tuples');
     if (plan.isFast) coverage.add('fast adverts');
     for (const machine of machines) machine.boot();
     clients.start();

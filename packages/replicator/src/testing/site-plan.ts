@@ -74,7 +74,8 @@ export function isInLastTenth(seed: number): boolean {
 
 /** In the second half of the last two tenths of the kinds with VIPs. */
 export function isReusing(seed: number): boolean {
-  return (seed - 1) % seedsPerKind >= 800_000 && (seed - 1) % 100_000 >= 50_000;
+  const at = (seed - 1) % seedsPerKind;
+  return ['async', 'sync'].includes(siteKindOf(seed)) && at >= 800_000 && at % 100_000 >= 50_000;
 }
 
 export function drawRoutedPlan(random: Random, seed: number): SitePlan {

@@ -1,4 +1,5 @@
 import { exemptions } from '../../src/testing/exemptions.ts';
+import { isInLastTenth, isReusing, siteKindOf } from '../../src/testing/site-plan.ts';
 
 /** By kind of site: the percentage of seeds that use each exemption. Lower a figure when a change allows it. */
 const percents = {
@@ -47,12 +48,27 @@ const lastTenth = {
   routed: { 'lost: new': 3 },
   hasty: { 'lost: new': 4 },
 };
+/** Clients of VIPs that reuse tuples. They open five times as many connections in a seed. */
+const reusing = {
+  'lost: new': 13,
+  'lost: table emptied': 0.6,
+  'returned: missed close': 13,
+  'returned: split brain': 1,
+  'returned: snapshot': 2.2,
+  'returned: restart': 1.4,
+  'returned: two faults': 0.6,
+};
 /** For those that are not listed. */
 const rarePercent = 0.1;
 
 /** Those that more seeds use than chance explains: four standard deviations. */
-export function grownExemptions(kind: string, { seeds, seedsWith }, isLastTenth = false): string[] {
-  const shares = { ...percents[kind], ...(isLastTenth && lastTenth[kind]) };
+export function grownExemptions(firstSeed: number, { seeds, seedsWith }): string[] {
+  const [kind, ends] = [siteKindOf(firstSeed), [firstSeed, firstSeed + seeds - 1]];
+  const shares = {
+    ...percents[kind],
+    ...(ends.some(isInLastTenth) && lastTenth[kind]),
+    ...(ends.some(isReusing) && reusing),
+  };
   return Object.keys(exemptions).flatMap((name) => {
     const expected = (seeds * (shares[name] ?? rarePercent)) / 100;
     const limit = Math.ceil(expected + 4 * Math.sqrt(expected));

@@ -1,7 +1,6 @@
 import { availableParallelism } from 'node:os';
 import { Swarm } from 'raft-ts/testing';
 import { expect } from 'vitest';
-import { isInLastTenth, siteKindOf } from '../../src/testing/site-plan.ts';
 import { grownExemptions } from './exemption-shares.ts';
 
 export const seeds = process.env['RAFTWALL_TEST_LONG'] ? 30_000 : 2_000;
@@ -12,7 +11,6 @@ export async function search(firstSeed: number, count: number) {
   const tally = await new Swarm(options, { worker }).run();
   expect(tally.failures, 'npm run simulate:cluster -- --seed N replays a seed').toEqual([]);
   expect(tally.seeds).toBe(count);
-  const isLastTenth = isInLastTenth(firstSeed + count - 1);
-  expect(grownExemptions(siteKindOf(firstSeed), tally, isLastTenth)).toEqual([]);
+  expect(grownExemptions(firstSeed, tally)).toEqual([]);
   return tally;
 }

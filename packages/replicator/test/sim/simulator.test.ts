@@ -44,9 +44,14 @@ it(`no invariant breaks with pairs, spare links and fast adverts in ${seeds / 20
   expect(wanted.filter((name) => !seedsWith[name])).toEqual([]);
 });
 
+it('no invariant breaks when the clients of VIPs reuse most tuples', async () => {
+  const { seedsWith } = await search(936_850_001, Math.floor(seeds / 60));
+  expect(seedsWith['reused tuples']).toBe(Math.floor(seeds / 60));
+});
+
 it('an exemption whose share has grown is named', () => {
   const seedsWith = { 'lost: new': 110, 'moved: two faults': 20 };
-  expect(grownExemptions('async', { seeds: 2_000, seedsWith })).toEqual([
+  expect(grownExemptions(1, { seeds: 2_000, seedsWith })).toEqual([
     'moved: two faults: 20 seeds, at most 8',
   ]);
 });
