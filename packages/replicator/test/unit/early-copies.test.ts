@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { packFlows } from '../../src/flows/packed-flows.ts';
 import { CommandKind, encodeCommand } from '../../src/log/command.ts';
 import { replicationDefaults } from '../../src/options.ts';
+import { KernelEventKind } from '../../src/ports.ts';
 import { FakeCluster } from '../support/fake-cluster.ts';
 import { flowOf, Status } from '../support/flows.ts';
 
@@ -206,6 +207,45 @@ describe('a new flow', () => {
     fw1.kernel.born(nat(2));
     await clock.advance(200);
     expect(fw2.kernel.get(nat(2))?.replyL4).toBe(nat(2).replyL4);
+  });
+
+  it('does not return after a snapshot that hides its commit and its close', async () => {
+    const { clock, fw1, fw2 } = await site();
+    fw1.kernel.born(flowOf());
+    await clock.advance(1);
+    fw2.connected = false;
+    await clock.advance(200);
+    fw1.kernel.died(flowOf({ state: TIME_WAIT }));
+    await clock.advance(200);
+    fw1.kill();
+    await fw1.start();
+    await clock.advance(3_000);
+    await Promise.all([fw2.restoreFrom(fw1), clock.advance(3_000)]);
+    await clock.advance(3_000);
+    expect(fw1.kernel.has(flowOf())).toBe(false);
+  });
+
+  it('is handed over although its create has removed an expired entry of its tuple', async () => {
+    const { clock, fw1, fw2, fw3, stall, failOver } = await site();
+    stall();
+    fw2.connected = false;
+    fw1.kernel.born(flowOf());
+    await clock.advance(1);
+    fw3.kernel.emit(KernelEventKind.destroy, flowOf({ state: TIME_WAIT }));
+    fw2.connected = true;
+    await failOver();
+    expect(fw2.kernel.has(flowOf())).toBe(true);
+  });
+
+  it('is created by its commit while events are still being lost', async () => {
+    const { clock, fw1, fw2 } = await site();
+    fw1.kernel.born(flowOf());
+    await clock.advance(1);
+    fw2.kernel.overrun();
+    await clock.advance(1);
+    fw2.kernel.vanished(flowOf());
+    await clock.advance(100);
+    expect(fw2.kernel.has(flowOf())).toBe(true);
   });
 
   it('is created again if its copy has gone during an overrun', async () => {

@@ -3,7 +3,7 @@ import { replicationDefaults } from '../../src/options.ts';
 import { activeCluster, FakeCluster } from '../support/fake-cluster.ts';
 import { flowOf, Status } from '../support/flows.ts';
 
-const [SYN_SENT, SYN_RECV, ESTABLISHED, TIME_WAIT] = [1, 2, 3, 7];
+const [SYN_SENT, SYN_RECV, ESTABLISHED, FIN_WAIT, TIME_WAIT] = [1, 2, 3, 4, 7];
 const use = (natPort: number, spec = {}) => flowOf({ natTo: '192.168.1.100', natPort, ...spec });
 const syn = (natPort: number, spec = {}) =>
   use(natPort, { state: SYN_SENT, status: Status.confirmed | Status.srcNat, ...spec });
@@ -206,6 +206,54 @@ describe("the row of a tuple's earlier connection", () => {
     await clock.advance(2_000);
     expect(fw2.kernel.get(flowOf())).toMatchObject({ replyL4: use(5_001).replyL4 });
   });
+});
+
+describe('a connection that a resync finds under the row of an earlier one', () => {
+  it('is not reported if its tuple has yet another one by then', async () => {
+    const { clock, fw1, fw2 } = await site();
+    fw1.kernel.born(use(5_000));
+    await clock.advance(3_000);
+    fw2.kernel.unobserved(use(5_001));
+    fw2.kernel.duringDump = () => fw2.kernel.unobserved(use(5_002));
+    await Promise.all([fw2.replicator.reconcileNow(), clock.advance(20)]);
+    expect(fw1.kernel.get(flowOf())).not.toMatchObject({ replyL4: use(5_001).replyL4 });
+  });
+
+  it('keeps its window check until the active node has it', async () => {
+    const { clock, fw1, fw2 } = await site();
+    fw1.kernel.born(use(5_000));
+    await clock.advance(3_000);
+    fw2.connected = false;
+    fw2.table.setLocalFlags(fw2.table.find(flowOf()), 0);
+    fw2.kernel.unobserved(use(5_001));
+    await Promise.all([fw2.replicator.reconcileNow(), clock.advance(20)]);
+    expect(fw2.kernel.get(flowOf())).toMatchObject({ replyL4: use(5_001).replyL4 });
+    expect(fw2.kernel.log).not.toContain('excuse 40000');
+  });
+});
+
+it("a handshake that reuses the entry of a deleted row is a MASTER's new flow", async () => {
+  const { clock, fw1, fw2 } = await site();
+  fw1.kernel.born(use(5_000));
+  await clock.advance(3_000);
+  fw2.setMastering(true);
+  fw1.kernel.died(use(5_000, { state: TIME_WAIT }));
+  await clock.advance(500);
+  const { outlived } = fw2.replicator.first.applier;
+  expect(outlived.has(flowOf())).toBe(true);
+  fw2.kernel.changed(use(5_000, { state: SYN_RECV }));
+  await clock.advance(1);
+  expect(outlived.has(flowOf())).toBe(false);
+});
+
+it('a reused tuple counts as established if a firewall cannot be asked', async () => {
+  const { clock, fw1, fw2, fw3 } = await site();
+  fw3.connected = false;
+  await clock.advance(500);
+  fw1.kernel.unobserved(use(5_000, { state: FIN_WAIT }));
+  fw2.arrivals.holdReplyTo(use(5_000));
+  await clock.advance(300);
+  expect(fw1.kernel.get(flowOf())?.tcpState).toBe(ESTABLISHED);
 });
 
 it('a reply is not delivered to another client, whose SYN has just got its NAT port', async () => {
