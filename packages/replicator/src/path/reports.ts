@@ -14,6 +14,7 @@ const closeAgeMsMax = 10_000;
 const ageMsMax = 60_000;
 /** By then the active node has the close of a connection that had the tuple before. */
 const conflictMs = 300;
+const refusedMs = 2_000;
 /** A message costs more than twenty records do. */
 const gatherMs = 25;
 
@@ -87,6 +88,16 @@ export class Reports {
     records.remove(record);
   }
 
+  /** The log has a later connection. The record stays until the row is written, because a resync may have dumped its entry already. */
+  #onObsolete(record: Pending): void {
+    const { records, feed, nowMs } = this.#context;
+    if (record.entry !== 'present' || record.phase > TcpState.established) this.drop(record);
+    else {
+      feed.add(PathEvent.dropped, records.read(record));
+      [record.entry, record.isCovered, record.dueMs] = ['missing', true, nowMs + refusedMs];
+    }
+  }
+
   #sendCloses(): void {
     if (this.#closes.size === 0) return;
     const { settings, nowMs } = this.#context;
@@ -137,7 +148,7 @@ export class Reports {
     if (verdict === Verdict.taken) record.reportedIn = epoch;
     // No row could replace the entry now, and a resync would later report it as the tuple's next connection.
     else if (this.#context.role(record.group).mode === 'blocked') return;
-    else if (verdict === Verdict.obsolete) this.drop(record);
+    else if (verdict === Verdict.obsolete) this.#onObsolete(record);
     else if (verdict >= Verdict.originalInUse && nowMs - record.changedAtMs >= conflictMs) {
       this.drop(record, record.entry === 'present' ? verdict * (record.isLocal ? 1 : -1) : 0);
     }
