@@ -69,7 +69,7 @@ export class LocalEvents {
     const group = this.#context.groupOf(entry);
     if (group < 0 || this.#context.records.find(this.#key.set(entry)) !== undefined) return;
     // The tuple may have yet another connection by now.
-    if (isNew) this.#lookUp(this.#open(undefined, entry, group));
+    if (isNew) this.#lookUp(this.#open(undefined, entry, group, this.#idleMs(entry)));
     else this.#publish(this.#add(entry, group, 0, 0), true);
   }
 
@@ -248,7 +248,7 @@ export class LocalEvents {
 
   /** @returns the record, or the one that replaces it if its connection may have ended long ago */
   #dated(record: Pending, idleMs: number): Pending {
-    const ageMs = record.phase < TcpState.lastAck ? idleMs : Number.POSITIVE_INFINITY;
+    const ageMs = record.phase <= TcpState.established ? idleMs : Number.POSITIVE_INFINITY;
     const generation = ageMs > 0 ? this.#late.generationOf(record, ageMs) : undefined;
     if (generation === undefined) return record;
     const flow = this.#context.records.read(record, new FlowRecord());
@@ -258,12 +258,12 @@ export class LocalEvents {
     return dated;
   }
 
-  #open(known: Pending | undefined, entry: FlowFields, group: number): Pending {
+  #open(known: Pending | undefined, entry: FlowFields, group: number, ageMs = 0): Pending {
     const context = this.#context;
     // The earlier connection's close frees its NAT port on the other firewalls.
     if (known !== undefined) this.#reports.sendLast(known);
     context.newEntries.delete(this.#key.hash);
-    const record = this.#add(entry, group, context.generations.next(known?.generation), 0);
+    const record = this.#add(entry, group, context.generations.next(known?.generation, ageMs), 0);
     if (context.isActive(group)) record.openedIn = context.role(group).epoch;
     return record;
   }

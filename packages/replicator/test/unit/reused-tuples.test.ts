@@ -44,13 +44,16 @@ async function masterThatLags() {
 }
 
 describe('an open connection is not ended', () => {
-  it('by the old events of a daemon that was frozen', async () => {
+  it.each([
+    ['closed', TIME_WAIT],
+    ['closing', FIN_WAIT],
+  ])("by a frozen daemon's old events of one that is %s", async (_, state) => {
     const { clock, fw1, fw3, reconnect } = await site();
     fw3.connected = false;
     clock.freeze(2_000);
     fw1.kernel.born(use(5_000));
     fw3.kernel.born(use(5_000, { state: SYN_RECV, status: Status.confirmed | Status.seenReply }));
-    fw3.kernel.changed(use(5_000, { state: TIME_WAIT }));
+    fw3.kernel.changed(use(5_000, { state }));
     await clock.advance(300);
     reconnect(fw3);
     await clock.advance(1_000);
@@ -67,6 +70,19 @@ describe('an open connection is not ended', () => {
     await clock.advance(300);
     reconnect(fw3);
     await clock.advance(1_000);
+    for (const { kernel } of [fw1, fw3])
+      expect(kernel.get(flowOf())).toMatchObject({ replyL4: use(5_001).replyL4 });
+  });
+
+  it('by an entry that a restarted daemon finds, whose last packet is older', async () => {
+    const { clock, fw1, fw3 } = await site();
+    fw3.kill();
+    await clock.advance(5_000);
+    fw1.kernel.born(use(5_001));
+    await clock.advance(1_000);
+    fw3.kernel.unobserved(use(5_000, { timeoutSeconds: 432_000 - 5 }));
+    await fw3.start({ replication: { ...replicationDefaults, asymmetric: true } });
+    await clock.advance(3_000);
     for (const { kernel } of [fw1, fw3])
       expect(kernel.get(flowOf())).toMatchObject({ replyL4: use(5_001).replyL4 });
   });
