@@ -8,31 +8,18 @@ import {
 } from '@raftwall/flow-table';
 import { ConntrackStatus } from '@raftwall/netlink/constants';
 import { handshakeProtocols } from '../capture/admission.ts';
-import type { Capture } from '../capture/capture.ts';
 import type { Domain } from '../flows/domain.ts';
-import { flowDifference } from '../flows/flow-difference.ts';
-import { sameReply } from '../flows/flow-place.ts';
-import { isClosingTcp } from '../flows/flow-progress.ts';
 import type { KeyMemory } from '../flows/key-memory.ts';
 import { SlotFlag } from '../flows/local-flag.ts';
 import { isOffloaded } from '../flows/offload.ts';
-import {
-  checksWindows,
-  hasTrackedPackets,
-  hasUnacknowledgedData,
-  isClosedTcp,
-  isEarlierUse,
-  isOpenTcp,
-} from '../flows/tcp-tracking.ts';
-import type { Applier } from '../inject/applier.ts';
+import { isClosedTcp } from '../flows/tcp-tracking.ts';
 import { isEstablishedTcp } from '../inject/hold.ts';
 import { attributesRefused } from '../inject/refused-attributes.ts';
 import type { ReconcilerOptions } from '../options.ts';
 import type { Clock, KernelEntryCursor, NodeKernel } from '../ports.ts';
-import type { ForwardedFlows } from '../relay/forwarded-flows.ts';
-import type { UnseenPackets } from '../relay/unseen-packets.ts';
 import type { DeadlineMemory } from './deadline-memory.ts';
-import { DifferenceKind, type DifferenceList } from './difference-list.ts';
+import { DifferenceKind } from './difference-list.ts';
+import { type CheckPlan, EntryCheck, type EntryCheckDependencies } from './entry-check.ts';
 import { FlowKeyList } from './flow-key-list.ts';
 import { deleteStranded, proposeGone } from './gone-flows.ts';
 import { TimeSlice } from './time-slice.ts';
@@ -54,20 +41,6 @@ export interface ComparedTable {
   digest(): DigestSummary;
 }
 
-/**
- * Which side is the truth.
- * - `kernel`: this node is active, what the dump shows is proposed.
- * - `table`: this node is a standby, the kernel is repaired.
- * - `none`: neither is repaired; the local flags are brought up to date and differences are counted.
- */
-export type Truth = 'kernel' | 'table' | 'none';
-
-/**
- * What is still to be done for rule K14 in a kernel that was a standby's: `all`; or `rest` after a whole round, since a flow may have begun to
- * close while its timeout was set.
- */
-export type Holds = 'all' | 'rest' | 'none';
-
 /** Sees every entry of the dump that a comparison reads. */
 export interface DumpObserver {
   /** @param isInTable Whether the flow is of the comparison's group, passes the filter, and has a row. */
@@ -76,29 +49,18 @@ export interface DumpObserver {
   onEnd(): void;
 }
 
-export interface ComparisonPlan {
-  readonly truth: Truth;
-  /** Those that this comparison ends. */
-  readonly holds: Holds;
-  /** Packets pass this kernel and the active node's, or this active node's and others. */
-  readonly isShared: boolean;
+export interface ComparisonPlan extends CheckPlan {
   /** Log index of the table when the comparison begins. */
   readonly startIndex: number;
-  /** Where what is found is named one by one, if anybody wants to know. */
-  readonly found: DifferenceList | null;
   readonly observer: DumpObserver | null;
 }
 
 export type ComparisonOptions = Pick<ReconcilerOptions, 'deletesMax' | 'sliceMs'>;
 
-export interface ComparisonDependencies {
+export interface ComparisonDependencies extends EntryCheckDependencies {
   readonly kernel: NodeKernel;
   readonly table: ComparedTable;
   readonly domain: Domain;
-  readonly capture: Capture;
-  readonly applier: Applier;
-  readonly forwarded: ForwardedFlows;
-  readonly unseen: UnseenPackets;
   readonly clock: Clock;
   readonly appliedIndex: () => number;
   /** Flows of which an event came since the dump began. */
@@ -121,6 +83,7 @@ const { seenReply } = ConntrackStatus;
 export class Comparison {
   readonly #plan: ComparisonPlan;
   readonly #dependencies: ComparisonDependencies;
+  readonly #check: EntryCheck;
   readonly #flow = new FlowRecord();
   readonly #probe = new FlowKeyProbe();
   /** Entries that the table lacks, and rows that the kernel has lost. */
@@ -142,9 +105,8 @@ export class Comparison {
   /** Entries of the dump and rows of the table looked at so far. */
   entries = 0;
   rows = 0;
-  /** Flows that the side to be repaired lacked, had otherwise, and had too many. */
+  /** Flows that the side to be repaired lacked, and had too many. */
   created = 0;
-  updated = 0;
   deleted = 0;
   /** Rows that the kernel has lost: the next round may say so (rule K9). */
   #missedOnce = 0;
@@ -158,10 +120,15 @@ export class Comparison {
   ) {
     this.#plan = plan;
     this.#dependencies = dependencies;
+    this.#check = new EntryCheck(plan, dependencies);
     this.#slice = new TimeSlice(options.sliceMs, dependencies.clock);
     this.#extras = new FlowKeyList(options.deletesMax);
     this.#gone = new FlowKeyList(options.deletesMax);
     this.#stranded = new FlowKeyList(options.deletesMax);
+  }
+
+  get updated(): number {
+    return this.#check.differences;
   }
 
   async run(): Promise<void> {
@@ -241,7 +208,7 @@ export class Comparison {
 
   /** @returns whether the table has the flow, or is about to */
   #onEntry(entry: FlowFields): boolean {
-    const { table, applier } = this.#dependencies;
+    const { table } = this.#dependencies;
     const slot = table.findProbe(this.#probe.set(entry));
     this.hasTimedFlows ||= slot < 0 || !isEstablishedTcp(entry);
     if (slot < 0) {
@@ -257,43 +224,8 @@ export class Comparison {
     // The entry may be of the tuple's earlier connection.
     const found = this.#isRowNewer(slot) ? 0 : SlotFlag.inKernel | SlotFlag.seenInKernel;
     table.setLocalFlags(slot, flags | found | SlotFlag.dumped);
-    const isExcused = (flags & SlotFlag.windowsExcused) !== 0;
-    if (
-      this.#followsOthers &&
-      !isExcused &&
-      checksWindows(entry) &&
-      !this.#isSuccessor(slot, entry)
-    )
-      applier.excuseWindows(entry);
-    if (!this.#isFresh(slot)) this.#compare(slot, entry);
-    const isStale = this.#plan.truth === 'table' && !this.#plan.isShared;
-    if (isStale && hasTrackedPackets(entry)) applier.recreate(slot);
-    else if (this.#plan.holds === 'all') this.#thaw(entry);
+    this.#check.run(slot, entry, this.#pageMs, this.#isFresh(slot));
     return true;
-  }
-
-  /** The tuple's next connection, whose events were lost. Until it is shared, only its window check distinguishes it from a stale copy. */
-  #isSuccessor(slot: number, entry: FlowFields): boolean {
-    if (!this.#isRelaying || !isOpenTcp(entry)) return false;
-    this.#dependencies.table.read(slot, this.#flow, this.#pageMs);
-    return !sameReply(this.#flow, entry) || isClosingTcp(this.#flow);
-  }
-
-  /** The VIPs may have come back before the entry was created again. Then its mark of unacknowledged data would never clear. */
-  #thaw(entry: FlowFields): void {
-    if (!isEstablishedTcp(entry) || checksWindows(entry) || !hasUnacknowledgedData(entry)) return;
-    this.#dependencies.applier.excuseWindows(entry);
-    this.#dependencies.applier.rearm(entry);
-  }
-
-  /** Others forward the packets, or may: this kernel's own windows stand still (rule K10). */
-  get #followsOthers(): boolean {
-    const { truth, holds } = this.#plan;
-    return truth === 'table' || (truth === 'none' && holds !== 'none');
-  }
-
-  get #isRelaying(): boolean {
-    return this.#plan.truth === 'table' && this.#plan.isShared;
   }
 
   #onUnknownEntry(entry: FlowFields): void {
@@ -306,7 +238,7 @@ export class Comparison {
     }
     // Rule K1: an unreplied entry that the table does not know is left to expire.
     if ((entry.status & seenReply) === 0 || this.#hasEnded(entry)) return;
-    if ((this.#isRelaying && forwarded.keepsExtra(entry)) || !this.#extras.add(entry)) return;
+    if ((this.#check.isRelaying && forwarded.keepsExtra(entry)) || !this.#extras.add(entry)) return;
     const isWanted = capture.admission.isAdmitted(entry) && capture.isDue(entry);
     if (this.#plan.truth === 'none' && isWanted) this.#plan.found?.add(DifferenceKind.extra, entry);
   }
@@ -319,58 +251,6 @@ export class Comparison {
     if (!admission.admitsUnreplied || !admission.passes(entry)) return false;
     if (handshakeProtocols.has(entry.protocol)) return false;
     return deadlines.hasMoved(this.#probe, clock.nowMs(), entry.timeoutSeconds);
-  }
-
-  #compare(slot: number, entry: FlowFields): void {
-    const { table, capture, applier, unseen } = this.#dependencies;
-    const { truth, holds } = this.#plan;
-    table.read(slot, this.#flow, this.#pageMs);
-    if (this.#isRelaying && this.#dependencies.forwarded.inspect(slot, this.#flow, entry)) return;
-    if (truth === 'kernel' && this.#plan.isShared) unseen.inspect(slot, this.#flow, entry);
-    const isSameFlow = sameReply(this.#flow, entry);
-    const differs = isSameFlow ? flowDifference(truth, this.#flow, entry) : FlowAttribute.reply;
-    if (holds !== 'none') this.#endHold(entry, holds);
-    if (differs === 0) {
-      this.#compareTimes(slot, entry);
-      return;
-    }
-    this.updated += 1;
-    this.#plan.found?.add(DifferenceKind.different, entry, differs);
-    if (truth === 'kernel') capture.report(entry, differs !== FlowAttribute.reply);
-    else if (truth === 'table') {
-      if (differs === FlowAttribute.reply) applier.deleteKernelEntry(entry);
-      applier.enqueue(slot);
-    } else if (
-      isEarlierUse(entry, this.#flow) ||
-      (!isSameFlow && applier.outlived.hasFlow(entry))
-    ) {
-      // A promotion then replaces the entry, which would otherwise replace the row.
-      table.setLocalFlags(slot, table.localFlags(slot) & ~SlotFlag.inKernel);
-    }
-  }
-
-  /** This node has begun to see the packets: from now on a flow has here what it has left, and an established one its whole timeout. */
-  #endHold(entry: FlowFields, holds: Holds): void {
-    const { applier } = this.#dependencies;
-    const isHeld = applier.hold.isHeld(this.#flow, entry);
-    const isWorn = holds === 'all' && applier.hold.isWorn(this.#flow, entry);
-    if (isHeld || isWorn) applier.rearm(entry);
-    // What a held entry has left is the hold's rest, and no news of the flow.
-    if (isHeld) entry.timeoutSeconds = applier.hold.ownSeconds(this.#flow);
-    else if (isWorn) entry.timeoutSeconds = applier.hold.rearmedSeconds(this.#flow);
-  }
-
-  /** Rule K14: the active node says how far ends have moved, a standby renews its holds. */
-  #compareTimes(slot: number, entry: FlowFields): void {
-    const { applier, capture } = this.#dependencies;
-    if (this.#plan.truth === 'table') {
-      // A closed tuple's next handshake may have begun since the dump, and a write would close it.
-      const isInUse =
-        this.#isRelaying && (isClosedTcp(entry) || (isOpenTcp(entry) && hasTrackedPackets(entry)));
-      if (!isInUse && applier.hold.isDue(this.#flow, entry)) applier.restoreHold(slot, entry);
-    } else if (this.#plan.truth === 'kernel' && entry.attributes & FlowAttribute.timeout) {
-      if (applier.hold.hasMoved(this.#flow, entry)) capture.touch(entry);
-    }
   }
 
   /** Whether something newer than the dump is known of the row. */

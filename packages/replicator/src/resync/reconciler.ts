@@ -10,15 +10,10 @@ import type { Clock, Logger, NodeKernel } from '../ports.ts';
 import type { ForwardedFlows } from '../relay/forwarded-flows.ts';
 import type { UnseenPackets } from '../relay/unseen-packets.ts';
 import type { Turns } from '../turns.ts';
-import {
-  type ComparedTable,
-  Comparison,
-  type DumpObserver,
-  type Holds,
-  type Truth,
-} from './comparison.ts';
+import { type ComparedTable, Comparison, type DumpObserver } from './comparison.ts';
 import { DeadlineMemory } from './deadline-memory.ts';
 import { DifferenceList } from './difference-list.ts';
+import type { Holds, Truth } from './entry-check.ts';
 import { resyncText } from './resync-text.ts';
 
 export interface ReconcileResult {
