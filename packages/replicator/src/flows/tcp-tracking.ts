@@ -1,6 +1,5 @@
 import { FlowAttribute, type FlowFields } from '@raftwall/flow-table';
 import { ConntrackStatus, ConntrackTcpFlag, TcpState } from '@raftwall/netlink/constants';
-import { sameReply } from './flow-place.ts';
 
 const { beLiberal, dataUnacknowledged, maxAckSet } = ConntrackTcpFlag;
 const { seenReply } = ConntrackStatus;
@@ -29,13 +28,6 @@ export function isHalfOpenTcp(flow: FlowFields): boolean {
 /** Whether the entry is of a SYN whose retransmission has opened the flow through another firewall. It would drop the flow's packets. */
 export function isStraySyn(entry: FlowFields, flow: FlowFields): boolean {
   return hasTcpState(entry) && entry.tcpState === TcpState.synSent && isOpenTcp(flow);
-}
-
-/** Whether the entry is of an earlier use of the row's tuple, and no packets use it: it is a stray SYN, is closed, or has another NAT port. */
-export function isEarlierUse(entry: FlowFields, row: FlowFields): boolean {
-  if (isStraySyn(entry, row)) return true;
-  if (!hasTcpState(entry) || isClosedTcp(row) || hasTrackedPackets(entry)) return false;
-  return isClosedTcp(entry) || (!sameReply(entry, row) && (entry.status & seenReply) !== 0);
 }
 
 /** Whether the kernel drops packets of this entry that are outside the windows it has seen. */

@@ -2,9 +2,10 @@ import { type FlowFields, FlowRecord } from '@raftwall/flow-table';
 import type { Domain } from '../flows/domain.ts';
 import { sameReply } from '../flows/flow-place.ts';
 import { SlotFlag } from '../flows/local-flag.ts';
-import { isClosedTcp, isEarlierUse, isHalfOpenTcp, isOpenTcp } from '../flows/tcp-tracking.ts';
+import { isClosedTcp, isHalfOpenTcp, isOpenTcp } from '../flows/tcp-tracking.ts';
 import { countBy, type ReplicatorCounters } from '../metrics.ts';
 import type { NodeKernel } from '../ports.ts';
+import type { Hold } from './hold.ts';
 
 /** What collisions need of the replicated table. */
 interface CollidingTable {
@@ -20,6 +21,7 @@ export interface CollisionsDependencies {
   readonly kernel: NodeKernel;
   readonly table: CollidingTable;
   readonly domain: Domain;
+  readonly hold: Hold;
   readonly counters: ReplicatorCounters;
   /** Whether this kernel may be cleaned now: only a standby deletes (rules K8, K10). */
   readonly mayDelete: () => boolean;
@@ -79,13 +81,13 @@ export class Collisions {
   }
 
   #onSameOriginal(flow: FlowRecord, entry: FlowFields): void {
-    const { table, domain, mayDelete, onFound, enqueue } = this.#dependencies;
+    const { table, domain, hold, mayDelete, onFound, enqueue } = this.#dependencies;
     const slot = table.find(flow);
     if (slot < 0) return;
     // The kernel looks among the tuples of both directions: this may be the other way of another flow.
     if (table.find(entry) !== slot) this.#onSameReply(flow, entry);
     else if (!domain.contains(entry)) this.#giveUp(slot);
-    else if (this.#dependencies.isAddOnly() && isEarlierUse(entry, flow)) this.#replace(slot);
+    else if (this.#dependencies.isAddOnly() && hold.isEarlierUse(entry, flow)) this.#replace(slot);
     else if (sameReply(flow, entry)) {
       onFound(slot);
       // Its handshake ended while this node was active, so nobody has reported that.

@@ -1,7 +1,15 @@
 import { FlowAttribute, type FlowFields } from '@raftwall/flow-table';
 import { ConntrackStatus, Protocol, TcpState, tcpClosingStates } from '@raftwall/netlink/constants';
+import { sameReply } from '../flows/flow-place.ts';
 import { isOffloaded } from '../flows/offload.ts';
-import { hasUnacknowledgedData, isHalfOpenTcp } from '../flows/tcp-tracking.ts';
+import {
+  hasTrackedPackets,
+  hasUnacknowledgedData,
+  isClosedTcp,
+  isHalfOpenTcp,
+  isReplied,
+  isStraySyn,
+} from '../flows/tcp-tracking.ts';
 import type { ApplierOptions } from '../options.ts';
 import type { FlowTimeouts } from '../ports.ts';
 
@@ -128,6 +136,15 @@ export class Hold {
   /** Whether the entry has as much left as a hold always has. */
   isExtended(entry: FlowFields): boolean {
     return !isEstablishedTcp(entry) && entry.timeoutSeconds > 0.4 * this.#lengthOf(entry);
+  }
+
+  /** Whether the entry is of an earlier use of the row's tuple, and no packets use it: it is a stray SYN, is closed, or has another NAT port. */
+  isEarlierUse(entry: FlowFields, row: FlowFields): boolean {
+    if (isStraySyn(entry, row)) return true;
+    const isUnused =
+      entry.attributes & FlowAttribute.tcp ? !hasTrackedPackets(entry) : this.isExtended(entry);
+    if (!isUnused || isClosedTcp(row) || isOffloaded(entry)) return false;
+    return isClosedTcp(entry) || (!sameReply(entry, row) && isReplied(entry));
   }
 
   /** Whether the entry of an expired flow has more left than its hold, as after a packet of a protocol with a timeout of hours. */

@@ -9,7 +9,6 @@ import {
   hasTrackedPackets,
   hasUnacknowledgedData,
   isClosedTcp,
-  isEarlierUse,
   isOpenTcp,
 } from '../flows/tcp-tracking.ts';
 import type { Applier } from '../inject/applier.ts';
@@ -116,7 +115,10 @@ export class EntryCheck {
     else if (truth === 'table') {
       if (differs === FlowAttribute.reply) applier.deleteKernelEntry(entry);
       applier.enqueue(slot);
-    } else if (isEarlierUse(entry, this.#row) || (!isSameFlow && applier.outlived.hasFlow(entry))) {
+    } else if (
+      applier.hold.isEarlierUse(entry, this.#row) ||
+      (!isSameFlow && applier.outlived.hasFlow(entry))
+    ) {
       // A promotion then replaces the entry, which would otherwise replace the row.
       table.setLocalFlags(slot, table.localFlags(slot) & ~SlotFlag.inKernel);
     }

@@ -41,6 +41,24 @@ describe("the entry of a tuple's earlier connection", () => {
     },
   );
 
+  it('is replaced there too if it is a UDP flow that no packet has used', async () => {
+    const { clock, fw1, fw2, fw3 } = await site();
+    const udp = (natPort: number) => use(natPort, { protocol: 17 });
+    fw1.kernel.born(udp(5_000));
+    await clock.advance(3_000);
+    fw2.kill();
+    fw1.kernel.died(udp(5_000));
+    fw1.kernel.born(udp(5_001));
+    await clock.advance(1_000);
+    fw1.setVrrp('BACKUP');
+    await clock.advance(1_000);
+    fw2.setVrrp('MASTER');
+    await fw2.start();
+    await clock.advance(3_000);
+    for (const { kernel } of [fw2, fw3])
+      expect(kernel.get(udp(0))?.replyL4).toBe(udp(5_001).replyL4);
+  });
+
   it('is replaced on a MASTER that has forwarded it, and gets the next one in a snapshot', async () => {
     const { clock, fw1, fw2, fw3 } = await site();
     fw1.kernel.born(use(5_000));
