@@ -63,7 +63,9 @@ function masterRank(turn: Turn, offered: TrackValue): Rank {
   // Its route signal brings both directions here while the daemon runs, unless the paths are asymmetric.
   if (facts.needsActiveNode)
     return { value: options.isAsymmetric && isIsolated(turn) ? 0 : value, ageMs: TrackAge.fresh };
+  // A node without storage has no quorum. It still sends its flows until it exits, so the standbys are ready and would preempt it.
   const isSilent =
+    !facts.isGuest &&
     isIsolated(turn) &&
     (state.trackAgeMs === TrackAge.old || time.hasPassed(state.contact.atMs + isolatedAfterMs));
   return { value, ageMs: isSilent ? TrackAge.old : TrackAge.ahead };

@@ -6,6 +6,7 @@ import {
   type ReplicationOptions,
   replicationDefaults,
 } from '../../src/options.ts';
+import { TrackAge } from '../../src/role/rank.ts';
 import { FakeCluster } from '../support/fake-cluster.ts';
 import { established, type FlowSpec, flowOf, Status } from '../support/flows.ts';
 
@@ -262,4 +263,13 @@ describe('a handshake at a failover', () => {
   it('it does so in every mode if the log has the end of the handshake', async () => {
     expect(await timeoutAfterFailover({}, true)).toBeGreaterThan(7_200);
   });
+});
+
+it('a MASTER that keeps the VIPs after its disk has failed keeps its rank while it feeds the standbys', async () => {
+  const { cluster, fw1 } = await site({ default: 'none' });
+  await cluster.clock.advance(5_000);
+  fw1.loseStorage();
+  cluster.elect('fw2');
+  await cluster.clock.advance(4_900);
+  expect(fw1.replicator.first.state).toMatchObject({ trackValue: 1, trackAgeMs: TrackAge.ahead });
 });
