@@ -86,11 +86,12 @@ export class Rescue {
   /** For a standby's resync: collects the flows that the table never had. null if there can be none. */
   observer(): DumpObserver | null {
     if (!this.#wasMaster) return null;
-    const { domain, capture, logger } = this.#dependencies;
+    const { table, domain, capture, logger } = this.#dependencies;
     let flows = 0;
     return {
-      onEntry: (entry, isInTable) => {
-        if (isInTable || isClosedTcp(entry) || !domain.contains(entry)) return;
+      // An event during the dump does not prove that the flow has a pending record.
+      onEntry: (entry) => {
+        if (table.find(entry) >= 0 || isClosedTcp(entry) || !domain.contains(entry)) return;
         const isDeleted = this.#deleted.has(this.#probe.set(entry));
         if (isDeleted || !capture.admission.isAdmitted(entry)) return;
         flows += 1;

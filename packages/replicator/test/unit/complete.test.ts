@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { Admin } from '../../src/admin/admin.ts';
 import { CommandKind } from '../../src/log/command.ts';
+import { KernelEventKind } from '../../src/ports.ts';
 import { pause } from '../../src/until.ts';
 import { activeCluster, type FakeCluster, type FakeNode } from '../support/fake-cluster.ts';
 import { flowOf } from '../support/flows.ts';
@@ -249,6 +250,18 @@ describe('K18 a deposed node hands over the flows that only it has', () => {
     fw2.setMastering(true);
     fw2.kernel.born(flowOf());
     await cluster.clock.advance(100);
+    fw2.setMastering(false);
+    await cluster.clock.advance(60_000);
+    expect(counts(cluster)).toEqual([1, 1, 1]);
+  });
+
+  it('K18: also a flow that has an event during the resync, and no pending record', async () => {
+    const cluster = await activeCluster();
+    const fw2 = cluster.node('fw2');
+    fw2.setMastering(true);
+    fw2.kernel.unobserved(flowOf());
+    await cluster.clock.advance(100);
+    fw2.kernel.duringDump = () => fw2.kernel.emit(KernelEventKind.new, flowOf(), 4_711);
     fw2.setMastering(false);
     await cluster.clock.advance(60_000);
     expect(counts(cluster)).toEqual([1, 1, 1]);
