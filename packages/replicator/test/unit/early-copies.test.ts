@@ -1,41 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import { packFlows } from '../../src/flows/packed-flows.ts';
 import { CommandKind, encodeCommand } from '../../src/log/command.ts';
-import { replicationDefaults } from '../../src/options.ts';
 import { KernelEventKind } from '../../src/ports.ts';
-import { FakeCluster } from '../support/fake-cluster.ts';
+import { site } from '../support/copying-site.ts';
 import { flowOf, Status } from '../support/flows.ts';
 
 const [SYN_RECV, ESTABLISHED, TIME_WAIT] = [2, 3, 7];
 const synAck = { status: Status.confirmed | Status.seenReply, state: SYN_RECV, timeoutSeconds: 60 };
 const nat = (natPort: number, sport = 40_000) => flowOf({ sport, natTo: '192.168.1.100', natPort });
-
-/** fw1 is active, and has just proposed a batch. */
-async function site(overrides = {}) {
-  const cluster = new FakeCluster(['fw1', 'fw2', 'fw3']);
-  cluster.takesDirect = true;
-  for (const node of cluster.nodes) await node.start(overrides);
-  const { clock } = cluster;
-  const [fw1, fw2, fw3] = [cluster.node('fw1'), cluster.node('fw2'), cluster.node('fw3')];
-  await clock.advance(500);
-  fw1.setVrrp('MASTER');
-  await clock.advance(1_000);
-  fw1.kernel.born(flowOf({ sport: 1 }));
-  await clock.advance(1);
-  fw2.kernel.log.length = 0;
-  const stall = () => {
-    cluster.drops = ({ kind }) => kind === CommandKind.batch;
-  };
-  const failOver = async () => {
-    fw1.losePower();
-    fw1.connected = false;
-    cluster.drops = () => false;
-    cluster.elect('fw2');
-    fw2.setVrrp('MASTER');
-    await clock.advance(5_000);
-  };
-  return { cluster, clock, fw1, fw2, fw3, stall, failOver };
-}
 
 describe('a new flow', () => {
   it('is in the kernels of the standbys at once, and in the log with the next window', async () => {
@@ -256,71 +228,6 @@ describe('a new flow', () => {
     fw2.kernel.overrun(0);
     await clock.advance(1);
     expect(fw2.kernel.has(flowOf())).toBe(true);
-  });
-});
-
-describe('a held reply in mode sync', () => {
-  const sync = { replication: { ...replicationDefaults, default: 'sync' } };
-
-  it('passes without a commit when every ready standby has its flow, which then survives', async () => {
-    const { clock, fw1, fw3, stall, failOver } = await site(sync);
-    stall();
-    fw3.kernel.pause();
-    const id = fw1.kernel.holdReply(flowOf(synAck));
-    await clock.advance(100);
-    expect(fw1.kernel.released).toEqual([]);
-    fw3.kernel.resume();
-    await clock.advance(0);
-    expect([fw1.kernel.released, fw1.counters.syncProtected]).toEqual([[id], 1]);
-    await failOver();
-    expect(fw3.table.find(flowOf())).toBeGreaterThanOrEqual(0);
-  });
-
-  it.each([
-    ['is silent', 51, (node) => node.kernel.pause()],
-    ['refuses the flow', 1, (node) => Object.assign(node.kernel, { refuses: () => 22 })],
-    ['is not connected', 1, (node) => Object.assign(node, { connected: false })],
-  ])('passes with the commit if a ready standby %s', async (_, afterMs, fail) => {
-    const { clock, fw1, fw3 } = await site(sync);
-    fail(fw3);
-    await clock.advance(0);
-    const id = fw1.kernel.holdReply(flowOf(synAck));
-    await clock.advance(afterMs);
-    expect([fw1.kernel.released, fw1.counters.syncProtected, fw1.table.size]).toEqual([[id], 1, 2]);
-  });
-
-  it('is protected during an election', async () => {
-    const { cluster, clock, fw1 } = await site(sync);
-    cluster.elect('');
-    fw1.kernel.holdReply(flowOf(synAck));
-    await clock.advance(1);
-    expect(fw1.counters.syncProtected).toBe(1);
-  });
-
-  it.each([
-    ['waits for a slow standby that has answered lately', 0, 1],
-    ['does not wait long for a standby that has stopped answering', 200, 0],
-  ])('without a quorum %s', async (_, silenceMs, protectedFlows) => {
-    const { cluster, clock, fw1, fw3, stall } = await site(sync);
-    stall();
-    fw1.kernel.holdReply(flowOf({ ...synAck, sport: 2 }));
-    await clock.advance(1 + silenceMs);
-    cluster.elect('');
-    fw3.kernel.pause();
-    const id = fw1.kernel.holdReply(flowOf(synAck));
-    await clock.advance(100);
-    expect(fw1.kernel.released.includes(id)).toBe(protectedFlows === 0);
-    fw3.kernel.resume();
-    await clock.advance(1);
-    expect(fw1.counters.syncProtected).toBe(1 + protectedFlows);
-  });
-
-  it('is protected on a standby', async () => {
-    const { cluster, clock, fw2 } = await site(sync);
-    fw2.kernel.holdReply(flowOf(synAck));
-    await clock.advance(1);
-    expect(fw2.counters.syncProtected).toBe(1);
-    expect(cluster.nodes.map(({ kernel }) => kernel.has(flowOf()))).toEqual([true, true, true]);
   });
 });
 
