@@ -239,7 +239,7 @@ export class LocalEvents {
     }
   }
 
-  /** At least. A packet gives an established connection its whole timeout, unless data is unacknowledged. */
+  /** A lower bound of the time since the entry's last packet. A packet gives an established connection its whole timeout, unless data is unacknowledged. */
   #idleMs(entry: FlowFields): number {
     const whole = this.#context.hold.timeouts.tcpEstablishedSeconds;
     const isKnown = isOpenTcp(entry) && 2 * entry.timeoutSeconds > whole;

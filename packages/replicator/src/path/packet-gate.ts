@@ -43,7 +43,7 @@ export class PacketGate {
     });
   }
 
-  /** The packets pass after this time at the latest. */
+  /** The packets pass after this time, or a little later if the thread is stalled then. */
   limit(tuples: readonly Held[], waitMs: number): void {
     const deadlineMs = this.#clock.nowMs() + waitMs;
     for (const held of tuples) held.deadlineMs = Math.min(held.deadlineMs, deadlineMs);

@@ -18,26 +18,26 @@ import type { UnseenPackets } from '../relay/unseen-packets.ts';
 import { DifferenceKind, type DifferenceList } from './difference-list.ts';
 
 /**
- * Which side is the truth.
- * - `kernel`: this node is active, what the dump shows is proposed.
+ * The authoritative side.
+ * - `kernel`: this node is active, and the dump's differences are proposed to the log.
  * - `table`: this node is a standby, the kernel is repaired.
  * - `none`: neither is repaired; the local flags are brought up to date and differences are counted.
  */
 export type Truth = 'kernel' | 'table' | 'none';
 
 /**
- * What is still to be done for rule K14 in a kernel that was a standby's: `all`; or `rest` after a whole round, since a flow may have begun to
- * close while its timeout was set.
+ * The extended timeouts that are still to be reset in a former standby's kernel: `all`, or the `rest` after a complete resync, since a flow
+ * may have begun to close while its timeout was set.
  */
 export type Holds = 'all' | 'rest' | 'none';
 
 export interface CheckPlan {
   readonly truth: Truth;
-  /** Those that this comparison ends. */
+  /** The extended timeouts that this resync resets. */
   readonly holds: Holds;
   /** Packets pass this kernel and the active node's, or this active node's and others. */
   readonly isShared: boolean;
-  /** Where what is found is named one by one, if anybody wants to know. */
+  /** Collects the differences; null if the caller needs no list. */
   readonly found: DifferenceList | null;
 }
 
@@ -87,7 +87,7 @@ export class EntryCheck {
     this.#dependencies.applier.rearm(entry);
   }
 
-  /** Others forward the packets, or may: this kernel's own windows stand still (rule K10). */
+  /** Other firewalls may be forwarding the packets, so this kernel's TCP windows go stale. */
   get #followsOthers(): boolean {
     const { truth, holds } = this.#plan;
     return truth === 'table' || (truth === 'none' && holds !== 'none');
@@ -124,18 +124,18 @@ export class EntryCheck {
     }
   }
 
-  /** This node has begun to see the packets: from now on a flow has here what it has left, and an established one its whole timeout. */
+  /** Packets pass this node now. A flow gets its remaining timeout, and an established one its whole timeout. */
   #endHold(entry: FlowFields, holds: Holds): void {
     const { applier } = this.#dependencies;
     const isHeld = applier.hold.isHeld(this.#row, entry);
     const isWorn = holds === 'all' && applier.hold.isWorn(this.#row, entry);
     if (isHeld || isWorn) applier.rearm(entry);
-    // What a held entry has left is the hold's rest, and no news of the flow.
+    // An extended timeout shows nothing about the flow's packets.
     if (isHeld) entry.timeoutSeconds = applier.hold.ownSeconds(this.#row);
     else if (isWorn) entry.timeoutSeconds = applier.hold.rearmedSeconds(this.#row);
   }
 
-  /** Rule K14: the active node says how far ends have moved, a standby renews its holds. */
+  /** The active node logs timeouts that packets have renewed. A standby renews its extended timeouts. */
   #compareTimes(slot: number, entry: FlowFields): void {
     const { applier, capture } = this.#dependencies;
     if (this.#plan.truth === 'table') {
