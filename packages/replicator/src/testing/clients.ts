@@ -1,13 +1,14 @@
-import { Connection, type Endpoint } from './connection.ts';
+import { Connection, type Endpoint, queriedSeconds } from './connection.ts';
 import type { ConntrackModel } from './conntrack-model.ts';
+import { waitMsOf } from './lossy-modes.ts';
 import type { Machine } from './machine.ts';
-import { groupNameOf } from './site-plan.ts';
+import { simTimeouts } from './sim-kernel.ts';
+import { groupNameOf, type SitePlan } from './site-plan.ts';
 import type { World } from './world.ts';
 
 export interface ClientsDependencies {
   readonly world: World;
-  readonly groups: number;
-  readonly reusesTuples: boolean;
+  readonly plan: SitePlan;
   /** The firewall that receives a packet for the group's VIP now, or null. */
   readonly route: (group: number) => Machine | null;
   /** Whether several firewalls have the group's VIP. */
@@ -25,6 +26,7 @@ interface Close {
 }
 
 const openMax = 10;
+const pauseMsMax = 500;
 /** Few, so that clients choose the same port and NAT has to change it. */
 const ports = 200;
 
@@ -45,8 +47,9 @@ export class Clients {
   readonly floodKeys = new Set<string>();
   readonly closed = new Map<Connection, Close>();
   readonly #dependencies: ClientsDependencies;
-  /** Every endpoint is used once, or again after its TCP connection has closed. */
+  /** Every endpoint is used once, or again after its connection has closed. */
   readonly #used = new Set<string>();
+  readonly #usedAtMs = new Map<Connection, number>();
   readonly #reusable: Endpoint[] = [];
 
   constructor(dependencies: ClientsDependencies) {
@@ -54,9 +57,9 @@ export class Clients {
   }
 
   start(): void {
-    const { world, reusesTuples } = this.#dependencies;
+    const { world, plan } = this.#dependencies;
     const act = (): void => {
-      world.clock.setTimer(world.random.between(0, reusesTuples ? 100 : 500), act);
+      world.clock.setTimer(world.random.between(0, plan.reusesTuples ? 100 : pauseMsMax), act);
       this.#useAll();
       if (world.random.chance(this.open.size / openMax / 2))
         this.#close(world.random.pick([...this.open]));
@@ -66,12 +69,13 @@ export class Clients {
   }
 
   openOne(): void {
-    const { world, route, reusesTuples } = this.#dependencies;
+    const { world, route, plan } = this.#dependencies;
+    const { reusesTuples } = plan;
     const isReused = this.#reusable.length > 0 && world.random.chance(reusesTuples ? 0.8 : 0.2);
     const endpoint = isReused ? this.#reusable.pop()! : this.#drawEndpoint();
     const machine = route(endpoint.group);
     const connection = new Connection(this.all.length + 1, endpoint, world.nowMs);
-    if (machine === null) return;
+    if (machine === null || this.#resumes(connection, machine)) return;
     const onOpen = (): void => {
       world.trace?.(machine.id, `connection ${connection} opens`);
       this.open.add(connection);
@@ -86,8 +90,45 @@ export class Clients {
       });
     };
     const isRandom = reusesTuples && world.random.chance(0.5);
-    connection.open(machine.conntrack, onOpen, isRandom ? 10_000 + connection.id : endpoint.port);
+    const natPort = isRandom ? 10_000 + connection.id : endpoint.port;
+    if (plan.reusesUdp && !endpoint.isTcp && world.random.chance(0.6))
+      this.#query(connection, machine, natPort);
+    else connection.open(machine.conntrack, onOpen, natPort);
     this.all.push(connection);
+    this.#noteOpener(connection, machine);
+  }
+
+  /** The client asks again at about the time when the entry expires. */
+  #query(connection: Connection, machine: Machine, natPort: number): void {
+    const { world } = this.#dependencies;
+    world.trace?.(machine.id, `connection ${connection} queries`);
+    connection.query(machine.conntrack, natPort);
+    world.clock.setTimer(1_000 * queriedSeconds * world.random.between(0.9, 1.5), () => {
+      this.#reusable.push(connection.endpoint);
+      if (this.open.size < openMax) this.openOne();
+    });
+  }
+
+  /** @returns whether an earlier UDP flow's entry takes the first packet. That flow then goes on. */
+  #resumes({ endpoint, key }: Connection, machine: Machine): boolean {
+    const entry = endpoint.isTcp ? undefined : machine.conntrack.find(key);
+    if (entry === undefined) return false;
+    const { world } = this.#dependencies;
+    const earlier = this.all[entry.flow.mark - 1]!;
+    // The server has seen a later NAT port, and does not answer this one.
+    if (earlier !== this.all.findLast((it) => it.key === key)) return true;
+    world.trace?.(machine.id, `connection ${earlier} opens again`);
+    earlier.openedAtMs = world.nowMs;
+    earlier.use(machine.conntrack);
+    this.closed.delete(earlier);
+    this.open.add(earlier);
+    this.forwarders.set(earlier, machine);
+    this.#noteOpener(earlier, machine);
+    return true;
+  }
+
+  #noteOpener(connection: Connection, machine: Machine): void {
+    const { endpoint } = connection;
     this.openers.set(connection, machine.daemon);
     if (machine.daemon?.process.isRunning === false) this.openedFrozen.add(connection);
     if (!machine.daemon?.readyIn.has(groupNameOf(endpoint.group))) this.openedEarly.add(connection);
@@ -99,6 +140,13 @@ export class Clients {
       const entry = new Connection(0, this.#drawEndpoint(), 0).begin(machine.conntrack);
       this.floodKeys.add(entry.replyKey);
     }
+  }
+
+  /** Whether a UDP flow has had no packet for its whole timeout, or will not have had one by its next. */
+  hasTimedOut(connection: Connection): boolean {
+    const usedAtMs = Math.max(connection.openedAtMs, this.#usedAtMs.get(connection) ?? 0);
+    const idleMs = this.#dependencies.world.nowMs + pauseMsMax - usedAtMs;
+    return !connection.endpoint.isTcp && idleMs >= 1_000 * simTimeouts.udpStreamSeconds;
   }
 
   /** Its ends give up without a packet. */
@@ -113,14 +161,19 @@ export class Clients {
       // A third of the TCP connections are idle.
       if (connection.endpoint.isTcp && connection.id % 3 === 0) continue;
       const machine = route(connection.endpoint.group);
-      if (machine === null) continue;
-      if (connection.use(machine.conntrack)) this.forwarders.set(connection, machine);
-      else world.trace?.(machine.id, `drops a packet of ${connection}`);
+      if (machine === null) {
+        if (this.hasTimedOut(connection)) this.abandon(connection);
+        continue;
+      }
+      if (connection.use(machine.conntrack)) {
+        this.forwarders.set(connection, machine);
+        this.#usedAtMs.set(connection, world.nowMs);
+      } else world.trace?.(machine.id, `drops a packet of ${connection}`);
     }
   }
 
   #close(connection: Connection): boolean {
-    const { world, route } = this.#dependencies;
+    const { world, route, plan } = this.#dependencies;
     const machine = route(connection.endpoint.group);
     if (machine === null || !connection.close(machine.conntrack)) return false;
     world.trace?.(machine.id, `connection ${connection} closes`);
@@ -129,20 +182,24 @@ export class Clients {
     const { listener } = conntrack;
     const isSplit = this.#dependencies.isSplit(connection.endpoint.group);
     this.closed.set(connection, { conntrack, atMs: world.nowMs, listener, isSplit });
-    if (connection.endpoint.isTcp) this.#reusable.push(connection.endpoint);
+    if (connection.endpoint.isTcp || plan.reusesUdp) this.#reusable.push(connection.endpoint);
     return true;
   }
 
   #drawEndpoint(): Endpoint {
-    const { world, groups } = this.#dependencies;
+    const { world, plan } = this.#dependencies;
     const { random } = world;
     for (;;) {
-      const [group, client] = [random.integer(0, groups - 1), random.integer(1, 50)];
+      const [group, client] = [
+        random.integer(0, plan.groups - 1),
+        random.integer(1, plan.hasLossyModes ? 55 : 50),
+      ];
       const port = 2_000 + random.integer(0, ports);
       const name = `${group} ${client} ${port}`;
       if (this.#used.has(name)) continue;
       this.#used.add(name);
-      return { group, client, port, isTcp: random.chance(0.75) };
+      const isTcp = random.chance(plan.reusesUdp ? 0.5 : 0.75);
+      return { group, client, port, isTcp, waitMs: plan.hasLossyModes ? waitMsOf(client) : 0 };
     }
   }
 }

@@ -14,6 +14,7 @@ const { seenReply, assured, confirmed, sourceNat } = ConntrackStatus;
 const { closeInit, maxAckSet } = ConntrackTcpFlag;
 const timeWaitSeconds = 1;
 const unrepliedSeconds = 5;
+export const queriedSeconds = 2;
 const server = parseAddress('192.168.1.3').bytes;
 const vips = [0, 1].map((group) => parseAddress(vipOf(group)).bytes);
 
@@ -23,6 +24,8 @@ export interface Endpoint {
   readonly isTcp: boolean;
   readonly client: number;
   readonly port: number;
+  /** How long its mode keeps a new connection from the other firewalls. */
+  readonly waitMs?: number;
 }
 
 /** A connection through SNAT, and what its packets do to a kernel. Its entries carry its id as their mark. */
@@ -30,7 +33,8 @@ export class Connection {
   readonly id: number;
   readonly endpoint: Endpoint;
   readonly key: string;
-  readonly openedAtMs: number;
+  /** A UDP flow may open again, with its old entry. */
+  openedAtMs: number;
   /** The server knows the connection by this tuple. */
   replyKey = '';
   readonly #flow = new FlowRecord();
@@ -58,6 +62,11 @@ export class Connection {
 
   toString(): string {
     return `#${this.id} (${this.endpoint.isTcp ? 'tcp' : 'udp'})`;
+  }
+
+  /** From then on it is replicated. */
+  get dueAtMs(): number {
+    return this.openedAtMs + (this.endpoint.waitMs ?? 0);
   }
 
   /** The entry with which this kernel would forward its packets. */
@@ -94,7 +103,20 @@ export class Connection {
       this.#advance(conntrack, entry, assured, established, this.#timeoutSeconds);
       onOpen();
     };
-    if (!conntrack.holdReply(entry, pass)) pass();
+    this.#reply(conntrack, entry, pass);
+  }
+
+  /** One UDP datagram each way. The entry soon expires. */
+  query(conntrack: ConntrackModel, natPort: number): void {
+    const entry = this.begin(conntrack, natPort);
+    this.replyKey = entry.replyKey;
+    this.#change(conntrack, entry, seenReply, 0, queriedSeconds);
+    this.#reply(conntrack, entry, () => conntrack.emit(KernelEventKind.update, entry));
+  }
+
+  /** The rules hold only the replies of flows in mode `sync`. */
+  #reply(conntrack: ConntrackModel, entry: Entry, pass: () => void): void {
+    if (this.endpoint.waitMs || !conntrack.holdReply(entry, pass)) pass();
   }
 
   /** A SYN-ACK restarts an earlier connection's entry, if the SYN has passed that too. The status stays. */

@@ -1,6 +1,7 @@
 /** The cases in which a broken invariant does not fail a run. Each is a limit of raftwall, so runs count them. */
 export const exemptions = {
   'lost: new': 'It opened just before a fault, or on a firewall that could not hand it over.',
+  'lost: mode': 'Its replication mode is `none`, or `delayed` and it was too young.',
   'lost: table emptied': 'Two faults left no reachable node whose kernel had it.',
   'lost: masquerade': 'The kernel deleted it with the VIP, and no daemon could restore it.',
   'lost: NAT port': 'A firewall that lacked it gave its NAT port to another connection.',

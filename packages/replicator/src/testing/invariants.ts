@@ -38,6 +38,8 @@ export class Invariants implements Observer {
   readonly #createdAtMs = new Map<string, number>();
   /** By node and member: when it applied the member's readiness, which reaches its data path a moment later. */
   readonly #announcedAtMs = new Map<string, number>();
+  /** By node: the kernel of its last daemon. Its answer may arrive after its power has failed. */
+  readonly #kernels = new Map<string, Host['conntrack']>();
   /** By the original tuple: the id of the connection that the log has under it. */
   readonly #rows = new Map<string, number>();
   /** By connection: the index of the entry that deleted it last. */
@@ -54,6 +56,7 @@ export class Invariants implements Observer {
 
   onStart(host: Host, consensus: Consensus): void {
     const { world } = host;
+    this.#kernels.set(host.id, host.conntrack);
     if (!this.isSingleFault) this.survival.onStartAfterFaults(host);
     /** By group: when the node first asked for the commit index since it was last ready. */
     const askedAtMs = host.instances.map(() => Number.POSITIVE_INFINITY);
@@ -110,6 +113,8 @@ export class Invariants implements Observer {
     world.trace?.(host.id, `raftwalld creates #${flow.mark}`);
     this.#createdAtMs.set(`${host.id} ${flow.mark}`, world.nowMs);
     const connection = clients.all[flow.mark - 1];
+    if (connection?.dueAtMs === Number.POSITIVE_INFINITY)
+      world.fail(`mode: ${host.id} creates ${connection}, whose mode is none`);
     if (connection !== undefined && isEstablishedTcp(flow)) {
       this.#noReturn.onCreated(host, connection, this.isSingleFault);
       const { appliedIndex } = this.#site.machine(host.id).daemon!.member;
@@ -139,7 +144,7 @@ export class Invariants implements Observer {
       );
     const hasIt = ({ id }: { id: string }): boolean =>
       this.#createdAtMs.has(`${id} ${connection.id}`) ||
-      connection.entryIn(this.#site.machine(id).conntrack) !== undefined;
+      connection.entryIn(this.#kernels.get(id) ?? this.#site.machine(id).conntrack) !== undefined;
     if (
       standbys.every(hasIt) &&
       this.#site.firewalls.some((it) => it !== host && hasIt(it)) &&
@@ -185,7 +190,7 @@ export class Invariants implements Observer {
   }
 
   #sinceMs(id: string, connection: Connection): number {
-    return this.#createdAtMs.get(`${id} ${connection.id}`) ?? connection.openedAtMs;
+    return Math.max(this.#createdAtMs.get(`${id} ${connection.id}`) ?? 0, connection.dueAtMs);
   }
 
   #checkWriter(command: Command): void {

@@ -1,4 +1,5 @@
 import { FlowRecord } from '@raftwall/flow-table';
+import { isClosedTcp } from '../flows/tcp-tracking.ts';
 import { originalKeyOf, replyKeyOf } from './conntrack-model.ts';
 import type { Machine } from './machine.ts';
 import type { Site } from './site.ts';
@@ -23,7 +24,7 @@ export function unrecovered(site: Site): string | null {
     if (!ready) return `${id} is not ready: ${notReadyReason}`;
   }
   for (const firewall of firewalls) {
-    const difference = kernelDifference(firewall);
+    const difference = kernelDifference(firewall, site);
     if (difference !== null) return `${firewall.id}: ${difference}`;
   }
   const [first, ...others] = machines.map(({ daemon }) => daemon!.table.digest().records);
@@ -52,13 +53,18 @@ function groupProblem(site: Site, group: number): string | null {
   return barred === undefined ? null : `the track file of ${barred.id} is 0`;
 }
 
-function kernelDifference({ conntrack, daemon }: Machine): string | null {
+function kernelDifference({ conntrack, daemon }: Machine, { clients, world }: Site): string | null {
   const { table } = daemon!;
   let rows = 0;
   for (const { flow, replyKey } of conntrack.entries) {
     // Flood packets, which nobody replies to.
     if (flow.mark === 0) continue;
     const slot = table.find(flow);
+    const connection = clients.all[flow.mark - 1];
+    // Its mode leaves it out so far, or permanently if it has closed.
+    const isLeftOut =
+      connection?.endpoint.waitMs && (connection.dueAtMs > world.nowMs || isClosedTcp(flow));
+    if (slot < 0 && isLeftOut) continue;
     if (slot < 0) return `the table lacks #${flow.mark}`;
     table.read(slot, row);
     const isSame =

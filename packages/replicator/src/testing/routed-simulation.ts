@@ -5,7 +5,7 @@ import { expiredEntry, unrecovered } from './recovery.ts';
 import { RoutedInvariants } from './routed-invariants.ts';
 import type { SimulationReport } from './simulation.ts';
 import { Site } from './site.ts';
-import { drawRoutedPlan } from './site-plan.ts';
+import { drawLongFaultMs, drawRoutedPlan } from './site-plan.ts';
 import { steeringFaults, unsteered, watchOutages } from './steering-invariants.ts';
 import { type Trace, Violation, World } from './world.ts';
 
@@ -90,7 +90,12 @@ export class RoutedSimulation {
     coverage.add(name);
     world.trace?.(machine.id, `FAULT ${name}`);
     this.#invariants.onFault(name === 'lost-quorum' ? site.firewalls : [machine]);
-    await allFaults[name]!(machine, site, random.between(0, random.pick([1_500, 8_000])));
+    const shortMs = random.between(0, random.pick([1_500, 8_000]));
+    await allFaults[name]!(
+      machine,
+      site,
+      site.plan.hasLongFaults ? drawLongFaultMs(random) : shortMs,
+    );
     world.trace?.(machine.id, `FAULT ${name} is over`);
   }
 

@@ -5,7 +5,7 @@ import { operations } from './operations.ts';
 import { rankFaults } from './rank-faults.ts';
 import { unrecovered } from './recovery.ts';
 import { Site } from './site.ts';
-import { drawPlan, siteKindOf } from './site-plan.ts';
+import { drawLongFaultMs, drawPlan, siteKindOf } from './site-plan.ts';
 import { type Trace, Violation, World } from './world.ts';
 
 /** After the last fault ends, the cluster has recovered within this time. */
@@ -76,6 +76,8 @@ export class Simulation {
     if (plan.hasWitness) coverage.add('witness');
     if (machines.length === 2) coverage.add('pair');
     if (plan.reusesTuples) coverage.add('reused tuples');
+    if (plan.reusesUdp) coverage.add('reused UDP tuples');
+    if (plan.hasLossyModes) coverage.add('lossy modes');
     if (plan.isFast) coverage.add('fast adverts');
     for (const machine of machines) machine.boot();
     clients.start();
@@ -120,7 +122,8 @@ export class Simulation {
   async #inflict(name: string): Promise<void> {
     const { random, coverage, trace } = this.#world;
     const machine = this.#drawTarget(name);
-    const ms = random.chance(0.5) ? random.between(0, 1_500) : random.between(1_500, 11_000);
+    const shortMs = random.chance(0.5) ? random.between(0, 1_500) : random.between(1_500, 11_000);
+    const ms = this.#site.plan.hasLongFaults ? drawLongFaultMs(random) : shortMs;
     coverage.add(name);
     trace?.(machine.id, `FAULT ${name} for ${Math.round(ms)} ms`);
     await allFaults[name]!(machine, this.#site, ms);

@@ -14,6 +14,7 @@ import {
   roomDefaults,
   type VrrpMode,
 } from '../options.ts';
+import { lossyRules } from './lossy-modes.ts';
 import { simTimeouts } from './sim-kernel.ts';
 
 /** How a simulated site is set up. */
@@ -42,6 +43,11 @@ export interface SitePlan {
   readonly hasSpareLinks?: boolean;
   /** Clients of the VIPs open five times as many connections, and reuse most tuples, often within milliseconds or with another NAT port. */
   readonly reusesTuples?: boolean;
+  /** They also reuse UDP tuples, before or after the entry has expired. */
+  readonly reusesUdp?: boolean;
+  /** Rules give some clients the modes `none` and `delayed`. */
+  readonly hasLossyModes?: boolean;
+  readonly hasLongFaults?: boolean;
   /** Routers send the packets to any firewall. */
   readonly routes?: {
     readonly isAsymmetric: boolean;
@@ -72,10 +78,24 @@ export function isInLastTenth(seed: number): boolean {
   return (seed - 1) % seedsPerKind >= lastTenth;
 }
 
-/** In the second half of the last two tenths of the kinds with VIPs. */
+/** In the second half of the last three tenths of the kinds with VIPs. */
 export function isReusing(seed: number): boolean {
   const at = (seed - 1) % seedsPerKind;
-  return ['async', 'sync'].includes(siteKindOf(seed)) && at >= 800_000 && at % 100_000 >= 50_000;
+  return ['async', 'sync'].includes(siteKindOf(seed)) && at >= 700_000 && at % 100_000 >= 50_000;
+}
+
+/** The first of those three parts also reuses UDP tuples, and half of its sites have lossy modes. */
+export function isMixed(seed: number): boolean {
+  return isReusing(seed) && (seed - 1) % seedsPerKind < 800_000;
+}
+
+/** In the seventh tenth of each kind, faults outlast the UDP timeouts and the age limits of pending records. */
+export function hasLongFaults(seed: number): boolean {
+  return Math.floor(((seed - 1) % seedsPerKind) / 100_000) === 6;
+}
+
+export function drawLongFaultMs(random: Random): number {
+  return random.between(11_000, random.chance(0.8) ? 30_000 : 80_000);
 }
 
 export function drawRoutedPlan(random: Random, seed: number): SitePlan {
@@ -85,12 +105,24 @@ export function drawRoutedPlan(random: Random, seed: number): SitePlan {
   const hasPortRanges = random.chance(0.8) || isHasty || isSteered;
   const routes = { isAsymmetric, hasPortRanges, isHasty, isSteered };
   const mode = random.pick([null, null, 'follow'] as const);
-  return { ...drawSite(random), mode, groups: 1, masquerades: false, routes };
+  return {
+    ...drawSite(random),
+    mode,
+    groups: 1,
+    masquerades: false,
+    routes,
+    hasLongFaults: hasLongFaults(seed),
+  };
 }
 
 /** In half of the sites, the priorities differ by up to just under one weight. */
 export function drawPlan(random: Random, seed: number): SitePlan {
-  const plan = { ...drawSite(random), reusesTuples: isReusing(seed) };
+  const plan = {
+    ...drawSite(random),
+    reusesTuples: isReusing(seed),
+    hasLongFaults: hasLongFaults(seed),
+  };
+  if (isMixed(seed)) Object.assign(plan, { reusesUdp: true, hasLossyModes: random.chance(0.5) });
   if (isInLastTenth(seed)) {
     const pair = { firewalls: 2, hasWitness: false };
     const fast = { isFast: true, priorities: { fw1: 130, fw2: 102, fw3: 74, fw4: 116, fw5: 88 } };
@@ -194,6 +226,7 @@ export function replicatorOptionsOf(
     replication: {
       ...replicationDefaults,
       default: plan.isSync ? 'sync' : 'async',
+      rules: plan.hasLossyModes ? lossyRules : [],
       asymmetric: plan.routes?.isAsymmetric ?? false,
     },
     applier: { ...applierDefaults, ...simTimeouts, batchMessagesMax: 8, batchesInFlightMax: 2 },

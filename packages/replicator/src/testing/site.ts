@@ -36,8 +36,7 @@ export class Site {
     this.segments = Array.from({ length }, () => new VrrpSegment());
     this.clients = new Clients({
       world,
-      groups: plan.groups,
-      reusesTuples: plan.reusesTuples ?? false,
+      plan,
       route: (it) => this.#route(it),
       isSplit: (it) => this.machines.filter(({ instances }) => instances[it]?.hasVip).length > 1,
     });

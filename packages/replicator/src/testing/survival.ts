@@ -77,8 +77,8 @@ export class Survival {
       // The kernel destroys a masqueraded flow with the VIP, so nothing is left to hand over.
       const isDestroyed = plan.masquerades && connection.openedAtMs <= movedAtMs;
       const untilMs = isDestroyed || this.#isTakingOver(group) ? movedAtMs : world.nowMs;
-      if (untilMs - connection.openedAtMs < lossWindowMs + (plan.eventStallMs ?? 0)) continue;
-      const isSafe = keepsQuorum || untilMs - connection.openedAtMs >= uncommittedMs;
+      if (untilMs - connection.dueAtMs < lossWindowMs + (plan.eventStallMs ?? 0)) continue;
+      const isSafe = keepsQuorum || untilMs - connection.dueAtMs >= uncommittedMs;
       (isSafe ? this.#oldConnections : this.#newConnections).add(connection);
     }
   }
@@ -109,7 +109,11 @@ export class Survival {
     for (const connection of clients.open) {
       // The VIP may have moved to the fault's machine meanwhile.
       const isAlive = clients.openers.get(connection)?.process.isAlive;
-      if (isAlive && !clients.openedEarly.has(connection)) this.#newConnections.add(connection);
+      const isReplicated = Number.isFinite(connection.dueAtMs);
+      // It has expired on the only firewall that had it before that could hand it over.
+      if (!this.#logged.has(connection) && clients.hasTimedOut(connection)) continue;
+      if (isAlive && isReplicated && !clients.openedEarly.has(connection))
+        this.#newConnections.add(connection);
     }
   }
 
@@ -133,8 +137,9 @@ export class Survival {
       !this.#logged.has(connection) && this.#kernels.get(connection)?.every(isGone) === true;
     if (this.#oldConnections.has(connection))
       return { 'lost: NAT port': this.#hasLostPort(connection), 'lost: table emptied': hasNoCopy };
+    const young = connection.endpoint.waitMs ? 'lost: mode' : 'lost: new';
     if (!this.#newConnections.has(connection))
-      return { [this.#released.get(connection) ?? 'lost: new']: true };
+      return { [this.#released.get(connection) ?? young]: true };
     return {
       // The standbys' copies go with their power, and a masqueraded entry with its VIP. Then only the log can have the connection.
       'lost: masquerade': this.#site.plan.masquerades && !this.#logged.has(connection),
