@@ -40,8 +40,9 @@ export type FlowChange = 'created' | 'replaced' | 'updated' | 'touched' | 'delet
 /**
  * Told of each flow that an apply changes: after the change, but of a delete before it, so that the slot can be read. It
  * may read and set local words; it must not change flows. The slot stays the flow's until the flow is deleted.
+ * `hasOtherReply` is true if an update has changed the reply tuple.
  */
-export type FlowObserver = (slot: number, change: FlowChange) => void;
+export type FlowObserver = (slot: number, change: FlowChange, hasOtherReply?: boolean) => void;
 
 /** What the operations of one blob did; `ignored` are updates, touches and deletes of flows that are not there (K5). */
 export interface ApplyCounts {
@@ -360,9 +361,9 @@ export class FlowTable {
     } else if (slot < 0) {
       counts.ignored += 1;
     } else if (kind === OperationKind.update) {
-      this.#update(slot, view, payload, nowMs);
+      const changes = this.#update(slot, view, payload, nowMs);
       counts.updated += 1;
-      observer?.(slot, 'updated');
+      observer?.(slot, 'updated', (changes & FlowAttribute.reply) !== 0);
     } else if (kind === OperationKind.delete) {
       counts.deleted += 1;
       observer?.(slot, 'deleted');
@@ -416,13 +417,14 @@ export class FlowTable {
   }
 
   /** Every event repeats the reply tuple, which hardly ever changes: then it is hashed neither for its index nor for the digest. */
-  #update(slot: number, view: DataView, payload: number, nowMs: number): void {
+  #update(slot: number, view: DataView, payload: number, nowMs: number): number {
     const indexed = this.#replies.covers(slot);
     this.#fold(slot, -1);
-    const isAnother = this.#merge(slot, view, payload, nowMs);
-    if (isAnother || !indexed) this.#replies.update(slot, indexed);
-    if (isAnother) this.#fold(slot, 1);
+    const changes = this.#merge(slot, view, payload, nowMs);
+    if (changes !== 0 || !indexed) this.#replies.update(slot, indexed);
+    if (changes !== 0) this.#fold(slot, 1);
     else this.#foldAgain(slot);
+    return changes;
   }
 
   /** Neither digest counts time. */
@@ -433,14 +435,14 @@ export class FlowTable {
     writePair(words, this.#at(slot, SlotWord.deadline), deadlineMs);
   }
 
-  /** Sets the payload's attributes in a flow that the digest does not count. @returns whether its identity may have changed. */
-  #merge(slot: number, view: DataView, payload: number, nowMs: number): boolean {
+  /** Sets the payload's attributes in a flow that the digest does not count. @returns those that may have changed its identity */
+  #merge(slot: number, view: DataView, payload: number, nowMs: number): number {
     const arena = this.#arena;
-    const isAnother = mergePayload(view, payload, arena.words(slot), arena.base(slot), nowMs);
-    const hasRare = (view.getUint16(payload) & RARE_ATTRIBUTES) !== 0;
-    if (hasRare) this.#mergeExtras(slot, view, payload);
+    const changes = mergePayload(view, payload, arena.words(slot), arena.base(slot), nowMs);
+    const rare = view.getUint16(payload) & RARE_ATTRIBUTES;
+    if (rare !== 0) this.#mergeExtras(slot, view, payload);
     this.changes.mark(slot);
-    return isAnother || hasRare;
+    return changes | rare;
   }
 
   #mergeExtras(slot: number, view: DataView, payload: number): void {

@@ -9,7 +9,7 @@ import { keyWords, SlotWord, writePair } from '../record/flow-slot.ts';
  *
  * @param offset of the attribute set, in bytes that `checkPayload` has accepted.
  * @param nowMs from which the timeout counts.
- * @returns whether reply tuple or mark have changed, which are part of the flow's identity (rule T6).
+ * @returns the `FlowAttribute` bits of reply tuple and mark if they have changed. They are part of the flow's identity.
  */
 export function mergePayload(
   view: DataView,
@@ -17,14 +17,14 @@ export function mergePayload(
   words: Uint32Array,
   base: number,
   nowMs: number,
-): boolean {
+): number {
   const set = view.getUint16(offset);
   let at = offset + 2;
   let changes = 0;
   words[base + SlotWord.attributes]! |= set << 16;
   if (set & FlowAttribute.reply) {
     const key = base + SlotWord.key;
-    changes = mergeReply(view, at, words, key);
+    if (mergeReply(view, at, words, key) !== 0) changes = FlowAttribute.reply;
     at += replyBytes(view.getUint8(at), addressLength(words[key]! >>> 24));
   }
   if (set & FlowAttribute.status) {
@@ -36,7 +36,8 @@ export function mergePayload(
     at += 4;
   }
   if (set & FlowAttribute.mark) {
-    changes |= exchange(words, base + SlotWord.mark, view.getInt32(at));
+    if (exchange(words, base + SlotWord.mark, view.getInt32(at)) !== 0)
+      changes |= FlowAttribute.mark;
     at += 4;
   }
   if (set & FlowAttribute.tcp) {
@@ -45,7 +46,7 @@ export function mergePayload(
     words[state] = (words[state]! & ~0xffff) | view.getUint16(at);
     words[tcp] = (words[tcp]! & 0xff) | (view.getInt32(at + 1) << 8);
   }
-  return changes !== 0;
+  return changes;
 }
 
 /** What is not written out comes from the key's words. @returns 0 if the tuple is what it was. */

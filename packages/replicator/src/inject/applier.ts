@@ -213,7 +213,7 @@ export class Applier {
   removed(flow: FlowFields): void {
     const { table, domain, sparesEntry } = this.#dependencies;
     if (this.#mode === 'active' || !(domain.contains(flow) || domain.isStranded(flow))) return;
-    if (this.truth === null && this.#outlives(table.find(flow))) this.outlived.addFlow(flow);
+    if (this.truth === null) this.outlived.addFlow(flow, this.#outlives(table.find(flow)));
     if (this.#mode === 'standby' && sparesEntry?.(flow)) return;
     if (this.#mode === 'standby') this.deleteKernelEntry(flow);
     // A flow that has only expired elsewhere may live in a kernel that forwards.

@@ -1,6 +1,7 @@
 import { type FlowFields, FlowKeyProbe } from '@raftwall/flow-table';
 import { replyKeyOf } from '../flows/flow-place.ts';
 import { KeyMemory } from '../flows/key-memory.ts';
+import { checksWindows, isOpenTcp } from '../flows/tcp-tracking.ts';
 
 const remembered = 1 << 16;
 const Note = { outlived: 1, reborn: 2 } as const;
@@ -18,9 +19,9 @@ export class OutlivedEntries {
     if (this.#notes.recall(key) !== Note.reborn) this.#notes.remember(key, Note.outlived);
   }
 
-  /** The same with the flow's NAT. */
-  addFlow(flow: FlowFields): void {
-    this.add(this.#probe.set(flow));
+  /** The same with the flow's NAT. @param isKnown whether the kernel's entry is known to be of this flow */
+  addFlow(flow: FlowFields, isKnown = true): void {
+    if (isKnown) this.add(this.#probe.set(flow));
     this.#replies.remember(this.#probe.set(replyKeyOf(flow)));
   }
 
@@ -34,8 +35,11 @@ export class OutlivedEntries {
   }
 
   /** A snapshot deletes all rows and brings most of them again, so only the NAT shows that the entry is not of a later connection. */
-  hasFlow(entry: FlowFields): boolean {
-    return this.has(entry) && this.#replies.has(this.#probe.set(replyKeyOf(entry)));
+  recognize(entry: FlowFields): boolean {
+    if (!this.#replies.has(this.#probe.set(replyKeyOf(entry)))) return false;
+    // A later connection would check its windows: only replicated ones are liberal.
+    if (isOpenTcp(entry) && !checksWindows(entry)) this.add(this.#probe.set(entry));
+    return this.has(entry);
   }
 
   clear(): void {

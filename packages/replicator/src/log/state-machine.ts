@@ -108,7 +108,9 @@ const emptyPageRows = 10_000;
 export class ReplicatedStateMachine implements StateMachine<Outcome> {
   readonly #dependencies: StateMachineDependencies;
   readonly #flow = new FlowRecord();
-  readonly #observer: FlowObserver;
+  /** No kernel can change an entry's NAT. The active node has missed the start of the tuple's next connection. */
+  readonly #observer: FlowObserver = (slot, change, hasOtherReply) =>
+    this.#onFlow(slot, hasOtherReply ? 'replaced' : change);
   #appliedIndex: number;
   #appliedTerm: number;
   #appliedBytes = 0;
@@ -121,7 +123,6 @@ export class ReplicatedStateMachine implements StateMachine<Outcome> {
     this.#appliedIndex = applied.index;
     this.#appliedTerm = applied.term;
     this.#dependencies = dependencies;
-    this.#observer = (slot, change) => this.#onFlow(slot, change);
   }
 
   get appliedIndex(): number {

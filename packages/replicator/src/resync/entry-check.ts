@@ -117,7 +117,7 @@ export class EntryCheck {
       applier.enqueue(slot);
     } else if (
       applier.hold.isEarlierUse(entry, this.#row) ||
-      (!isSameFlow && applier.outlived.hasFlow(entry))
+      (!isSameFlow && applier.outlived.recognize(entry))
     ) {
       // A promotion then replaces the entry, which would otherwise replace the row.
       table.setLocalFlags(slot, table.localFlags(slot) & ~SlotFlag.inKernel);

@@ -75,6 +75,33 @@ describe("the entry of a tuple's earlier connection", () => {
     expect([fw2, fw3].map(portIn)).toEqual([5_001, 5_001]);
   });
 
+  it('is replaced on a MASTER that has forwarded its copy, and has restarted since', async () => {
+    const { clock, fw1, fw2, fw3 } = await site();
+    fw1.kernel.born(use(5_000));
+    await clock.advance(3_000);
+    fw2.kill();
+    fw2.kernel.get(flowOf()).tcpFlagsOriginal |= ConntrackTcpFlag.maxAckSet;
+    fw1.kernel.died(use(5_000, { state: TIME_WAIT }));
+    fw1.kernel.born(use(5_001));
+    await clock.advance(1_000);
+    fw1.setVrrp('BACKUP');
+    await clock.advance(1_000);
+    fw2.setVrrp('MASTER');
+    await fw2.start();
+    await clock.advance(3_000);
+    expect([fw2, fw3].map(portIn)).toEqual([5_001, 5_001]);
+  });
+
+  it('is replaced on the standbys if the active node sees only an update of the next one', async () => {
+    const { clock, fw1, fw2, fw3 } = await site();
+    fw1.kernel.born(use(5_000));
+    await clock.advance(3_000);
+    fw1.kernel.unobserved(use(5_001));
+    fw1.kernel.changed(use(5_001));
+    await clock.advance(200);
+    expect([fw2, fw3].map(portIn)).toEqual([5_001, 5_001]);
+  });
+
   it('is replaced before a standby counts as caught up', async () => {
     const cluster = await activeCluster();
     const [fw1, fw2] = cluster.nodes;
