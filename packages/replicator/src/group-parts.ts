@@ -159,7 +159,7 @@ export function makeGroupParts(
   const returnedVips = new ReturnedVips(context.clock);
   const kernelEvents: KernelEvents = new KernelEvents({
     ...shared,
-    ...{ reconciler, returnedVips },
+    ...{ reconciler, returnedVips, hasGap },
     notePacket: () => isRelaying() && forwarding.notePacket() && context.publish(),
   });
   return {

@@ -29,6 +29,7 @@ export interface CaptureDependencies extends Omit<DestroysDependencies, 'window'
   /** Whether the kernel may have flows that capture has missed. */
   readonly hasGap: () => boolean;
   readonly kernel: NodeKernel;
+  readonly path: { openDelayed(keys: readonly FlowFields[]): Promise<unknown> };
   readonly consensus: Consensus;
   /** Whether a standby gets new flows from the log alone. */
   readonly needsLog: () => boolean;
@@ -82,9 +83,8 @@ export class Capture {
     );
     this.#delayed = new DelayedFlows({
       clock,
-      hasCapacity: () => this.#lookups.hasCapacity && this.hasRoom,
-      onDue: (probe, flow) => this.#lookups.add(probe, flow),
-      flush: () => this.flushEvents(),
+      hasCapacity: () => this.hasRoom,
+      onDue: (keys) => dependencies.path.openDelayed(keys).catch(dependencies.onLostEvents),
     });
     this.#destroys = new Destroys(options, {
       ...dependencies,
@@ -124,6 +124,7 @@ export class Capture {
   /** Begins the sequence of an epoch that this node holds (rule A2). */
   start(group: string, epoch: number): void {
     this.stop();
+    this.#delayed.forgetNotes();
     this.#window.open(group, epoch);
   }
 
@@ -138,7 +139,7 @@ export class Capture {
   stop(): void {
     this.#window.close();
     this.#lookups.clear();
-    this.#delayed.clear();
+    this.#delayed.expedite();
     this.#destroys.clear();
   }
 
@@ -361,8 +362,7 @@ export class Capture {
     if (this.isFull) this.#limit.refuse();
     else this.#window.create(probe, flow, generation);
     // No other firewall has a flow without a generation.
-    if (generation === 0 && this.admission.rules.of(flow).mode !== 'delayed')
-      this.#window.expedite();
+    if (generation === 0) this.#window.expedite();
   }
 
   #onLookedUp(entry: FlowFields): void {

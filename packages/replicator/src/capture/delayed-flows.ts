@@ -9,10 +9,8 @@ export interface DelayedFlowsDependencies {
   readonly clock: Clock;
   /** Whether `onDue` may be called now. */
   readonly hasCapacity: () => boolean;
-  /** The flow's delay is over, and it may still be open. Only the key fields are set. */
-  readonly onDue: (probe: FlowKeyProbe, flow: FlowFields) => void;
-  /** After the last `onDue` of a turn. */
-  readonly flush: () => void;
+  /** Their delay is over, and they may still be open. Only the key fields are set. It must not reject. */
+  readonly onDue: (keys: readonly FlowFields[]) => Promise<unknown>;
 }
 
 /** The flows of one delay, oldest first. */
@@ -29,6 +27,7 @@ const lineBytesMax = 32 * 1024 * 1024;
 /** A flow is due this part of its delay late at most. */
 const tolerance = 0.02;
 const keysPerTurn = 4_096;
+const pageFlows = 500;
 
 /** Flows in mode `delayed` that are too young to be replicated. One that closes in time costs no look-up and no log entry. */
 export class DelayedFlows {
@@ -37,17 +36,21 @@ export class DelayedFlows {
   /** A forgotten note costs a look-up. */
   readonly #notes = new KeyMemory(flowsRemembered);
   readonly #probe = new FlowKeyProbe();
-  readonly #flow = new FlowRecord();
   readonly #alarm: Alarm;
+  /** When the page that `onDue` works on was due; infinite without one. */
+  #releasedDueMs = Number.POSITIVE_INFINITY;
 
   constructor(dependencies: DelayedFlowsDependencies) {
     this.#dependencies = dependencies;
-    this.#alarm = new Alarm(dependencies.clock, () => this.#releaseDue());
+    this.#alarm = new Alarm(dependencies.clock, () => void this.#releaseDue());
   }
 
   /** For how long a flow has been due and has had to wait; 0 if none has. */
   get overdueMs(): number {
-    return Math.max(0, this.#dependencies.clock.nowMs() - this.#nextDueMs);
+    return Math.max(
+      0,
+      this.#dependencies.clock.nowMs() - Math.min(this.#releasedDueMs, this.#nextDueMs),
+    );
   }
 
   isWaiting(probe: FlowKeyProbe): boolean {
@@ -74,11 +77,11 @@ export class DelayedFlows {
     for (const { runs } of this.#lines.values()) {
       for (const run of runs) run.dueMs = Math.min(run.dueMs, nowMs);
     }
-    if (this.#nextDueMs <= nowMs) this.#releaseDue();
+    void this.#releaseDue();
   }
 
-  clear(): void {
-    this.#lines.clear();
+  /** Events were not seen for a while. */
+  forgetNotes(): void {
     this.#notes.clear();
   }
 
@@ -101,26 +104,31 @@ export class DelayedFlows {
     return true;
   }
 
-  #releaseDue(): void {
-    const { clock, flush } = this.#dependencies;
-    const nowMs = clock.nowMs();
-    for (const line of this.#lines.values()) this.#release(line, nowMs);
-    flush();
-    this.#alarm.set(Math.max(this.#nextDueMs, nowMs + 1));
+  async #releaseDue(): Promise<void> {
+    const { clock, hasCapacity, onDue } = this.#dependencies;
+    if (Number.isFinite(this.#releasedDueMs)) return;
+    while (this.#nextDueMs <= clock.nowMs() && hasCapacity()) {
+      const page: FlowRecord[] = [];
+      this.#releasedDueMs = this.#nextDueMs;
+      for (const line of this.#lines.values()) this.#take(line, clock.nowMs(), page);
+      if (page.length === 0) break;
+      await onDue(page);
+    }
+    this.#releasedDueMs = Number.POSITIVE_INFINITY;
+    this.#alarm.set(Math.max(this.#nextDueMs, clock.nowMs() + 1));
   }
 
-  #release({ keys, runs }: Line, nowMs: number): void {
-    const { hasCapacity, onDue } = this.#dependencies;
-    for (let left = keysPerTurn; left > 0 && hasCapacity(); left -= 1) {
+  #take({ keys, runs }: Line, nowMs: number, page: FlowRecord[]): void {
+    for (let left = keysPerTurn; left > 0 && page.length < pageFlows; left -= 1) {
       const run = runs[0];
       if (run === undefined || run.dueMs > nowMs) return;
       run.count -= 1;
       if (run.count === 0) runs.shift();
       keys.shift(this.#probe);
-      if (this.#notes.recall(this.#probe) === Note.closed) continue;
+      if (this.#notes.recall(this.#probe) > Note.waiting) continue;
       this.#notes.remember(this.#probe, Note.due);
-      this.#probe.unpack(this.#flow);
-      onDue(this.#probe, this.#flow);
+      page.push(new FlowRecord());
+      this.#probe.unpack(page.at(-1)!);
     }
   }
 }

@@ -35,11 +35,6 @@ export class FlowLookups {
     return this.#waiting.size === 0 ? 0 : this.#dependencies.clock.nowMs() - this.#sinceMs;
   }
 
-  /** Whether it can take flows that could also wait elsewhere. */
-  get hasCapacity(): boolean {
-    return this.#waiting.size < this.#flowsMax / 2;
-  }
-
   add(probe: FlowKeyProbe, flow: FlowFields): void {
     if (this.#waiting.size >= this.#flowsMax) {
       this.#dependencies.counters.lookupsDropped += 1;

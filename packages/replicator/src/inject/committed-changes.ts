@@ -1,13 +1,11 @@
-import type { ExpectationFields } from '@raftwall/flow-table';
+import { type ExpectationFields, FlowRecord, type FlowTable } from '@raftwall/flow-table';
 import { SlotFlag } from '../flows/local-flag.ts';
 import type { Logger } from '../ports.ts';
 import type { Applier } from './applier.ts';
+import { isRenewedElsewhere } from './hold.ts';
 
 export interface CommittedChangesDependencies {
-  readonly table: {
-    localFlags(slot: number): number;
-    setLocalFlags(slot: number, flags: number): void;
-  };
+  readonly table: Pick<FlowTable, 'localFlags' | 'setLocalFlags' | 'read'>;
   readonly applier: Applier;
   readonly logger: Logger;
   readonly appliedIndex: () => number;
@@ -21,6 +19,7 @@ export interface CommittedChangesDependencies {
 export class CommittedChanges {
   readonly #node: string;
   readonly #dependencies: CommittedChangesDependencies;
+  readonly #row = new FlowRecord();
   #isFilling = false;
 
   constructor(node: string, dependencies: CommittedChangesDependencies) {
@@ -30,7 +29,10 @@ export class CommittedChanges {
 
   flowTouched(slot: number): void {
     // A standby's hold outlasts what the flow has left; only a comparison renews it (rule K14).
-    if (this.#dependencies.applier.mode === 'active') this.#markOwn(slot, false);
+    const { mode } = this.#dependencies.applier;
+    if (mode === 'active') this.#markOwn(slot, false);
+    else if (mode === 'addOnly') this.flowChanged(slot, false, '');
+    else this.#revive(slot);
   }
 
   /** @param source the node whose kernel reported it */
@@ -41,6 +43,7 @@ export class CommittedChanges {
       return;
     }
     if (replaced) applier.replaced(slot);
+    else this.#revive(slot);
     if (!this.#isHistory) applier.enqueue(slot);
   }
 
@@ -86,6 +89,16 @@ export class CommittedChanges {
   get #isHistory(): boolean {
     const { applier, appliedIndex, replayedUntil } = this.#dependencies;
     return applier.mode === 'addOnly' && appliedIndex() < replayedUntil();
+  }
+
+  /** The flow may have expired here only because its packets pass another firewall. */
+  #revive(slot: number): void {
+    const { table } = this.#dependencies;
+    const flags = table.localFlags(slot);
+    if ((flags & SlotFlag.destroyedHere) === 0) return;
+    table.read(slot, this.#row);
+    if (!isRenewedElsewhere(this.#row)) return;
+    table.setLocalFlags(slot, flags & ~(SlotFlag.destroyedHere | SlotFlag.inKernel));
   }
 
   #markOwn(slot: number, replaced: boolean): void {

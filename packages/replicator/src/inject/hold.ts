@@ -78,16 +78,18 @@ export class Hold {
   }
 
   /**
-   * Whether an established connection has less left in a kernel that has begun to see its packets than it may need until the next one.
+   * Whether a flow has less left in a kernel that has begun to see its packets than it may need until the next one.
    * Its entry was written some time ago, and packets went through another kernel since.
    */
   isWorn(row: FlowFields, entry: FlowFields): boolean {
     // The end of the handshake may have been committed after the VIP came.
     if (isHalfOpenTcp(entry)) return isEstablishedTcp(row) || this.#mayBeEstablished(row);
-    if (!isEstablishedTcp(row) || !isEstablishedTcp(entry) || !isTimed(entry)) return false;
+    if (!isTimed(entry) || this.isFixed(entry)) return false;
+    if (!isEstablishedTcp(row) || !isEstablishedTcp(entry))
+      return isRenewedElsewhere(row, entry.timeoutSeconds);
     if (hasUnacknowledgedData(entry)) return false;
     const whole = this.#timeouts.tcpEstablishedSeconds - movedSecondsMin;
-    return !this.isFixed(entry) && entry.timeoutSeconds < Math.min(whole, quietSecondsMax);
+    return entry.timeoutSeconds < Math.min(whole, quietSecondsMax);
   }
 
   /**
@@ -158,6 +160,15 @@ export class Hold {
     const moved = Math.abs(entry.timeoutSeconds - leftSeconds(row));
     return moved >= movedSecondsMin && 4 * moved > Math.max(entry.timeoutSeconds, leftSeconds(row));
   }
+}
+
+/** Whether the row outlasts this kernel's entry. In a protocol without a close, only packets through another firewall explain that. */
+export function isRenewedElsewhere(row: FlowFields, entrySeconds = 0): boolean {
+  return (
+    row.protocol !== Protocol.tcp &&
+    !longLived.has(row.protocol) &&
+    leftSeconds(row) - entrySeconds > movedSecondsMin
+  );
 }
 
 /** Whether the protocol's own long timeout counts, which is no hold and neither touched nor re-armed. */

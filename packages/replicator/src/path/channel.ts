@@ -58,6 +58,8 @@ export type PathRequest =
   | { readonly kind: 'start'; readonly options: ReplicatorOptions; readonly index: number }
   | { readonly kind: 'write'; readonly records: Uint8Array }
   | { readonly kind: 'lookup'; readonly by: LookupBy; readonly records: Uint8Array }
+  /** The keys of flows in mode `delayed` that are due. */
+  | { readonly kind: 'open'; readonly records: Uint8Array }
   | { readonly kind: 'catch-up' };
 
 export interface Commit {

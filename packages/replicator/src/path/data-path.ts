@@ -8,7 +8,7 @@ import {
   type ToPath,
 } from './channel.ts';
 import { PathContext, type PathPorts } from './context.ts';
-import { RecordReader } from './record-list.ts';
+import { flowsOf, RecordReader } from './record-list.ts';
 import { Rounds } from './rounds.ts';
 
 export type { FromPath, PathChannel } from './channel.ts';
@@ -98,6 +98,7 @@ export class DataPath {
 async function serve(rounds: Rounds, request: PathRequest): Promise<PathResult> {
   if (request.kind === 'write') return await rounds.write(request.records);
   if (request.kind === 'lookup') return await rounds.lookUp(request.records, request.by);
+  if (request.kind === 'open') await rounds.local.openDelayed(flowsOf(request.records));
   if (request.kind === 'start') {
     rounds.commits.restart(request.index);
     await rounds.start();

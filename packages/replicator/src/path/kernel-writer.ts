@@ -1,7 +1,7 @@
 import { FlowAttribute, type FlowFields, FlowKeyProbe, FlowRecord } from '@raftwall/flow-table';
 import { ConntrackStatus, Protocol, TcpState } from '@raftwall/netlink/constants';
 import { markOf, nameByReply, sameKey, sameReply } from '../flows/flow-place.ts';
-import { isClosingTcp, stageOf } from '../flows/flow-progress.ts';
+import { stageOf } from '../flows/flow-progress.ts';
 import { copyOfFlow } from '../flows/packed-flows.ts';
 import { checksWindows, isClosedTcp, isReplied } from '../flows/tcp-tracking.ts';
 import { isInjectable, refusedAttributes } from '../inject/refused-attributes.ts';
@@ -11,7 +11,7 @@ import { readEvents } from '../until.ts';
 import { PathEvent, Verb } from './channel.ts';
 import type { PathContext } from './context.ts';
 import { hasStatusOf } from './merge.ts';
-import { overrule } from './overrule.ts';
+import { mayBeSuccessor, overrule } from './overrule.ts';
 import { recordsMax, Verdict } from './peer-message.ts';
 import type { Pending } from './pending-records.ts';
 import { establish, type Found, learn, plan } from './plan.ts';
@@ -251,12 +251,7 @@ export class KernelWriter {
     const flow = context.records.read(record, this.#flow);
     if (same !== null && context.groupOf(same) < 0) return Verdict.originalInUse;
     if (other !== null && context.groupOf(other) < 0) return Verdict.replyInUse;
-    // A late record of the tuple's earlier connection must not complete or replace the next handshake.
-    const isHandshake =
-      same !== null && stageOf(same) === TcpState.synSent && context.newEntries.has(record.hash);
-    const mayBeLate = record.source === 'peer' && !isClosingTcp(flow);
-    if (isHandshake && mayBeLate && context.newEntries.isRecent(record.hash, context.nowMs))
-      return Verdict.later;
+    if (same !== null && mayBeSuccessor(context, record, same)) return Verdict.later;
     if (other !== null) write.otherIs = this.#standingOf(other);
     if (learn(flow, record, write, context.role(record.group))) this.#advance(record, flow);
     const { command, verdict } = plan(flow, record, write, context.role(record.group));

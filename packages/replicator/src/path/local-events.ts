@@ -57,11 +57,31 @@ export class LocalEvents {
   }
 
   /** A whole entry of a new connection that no event has shown. */
-  open(entry: FlowFields, group: number, event: number = PathEvent.found): Pending {
-    const record = this.#open(this.#context.records.find(this.#key.set(entry)), entry, group);
+  open(entry: FlowFields, group: number, event: number = PathEvent.found, ageMs = 0): Pending {
+    const record = this.#open(
+      this.#context.records.find(this.#key.set(entry)),
+      entry,
+      group,
+      ageMs,
+    );
     this.#context.feed.add(event, entry, record.generation);
     this.#publish(record, true);
     return record;
+  }
+
+  /** Their delay is over. From now on they are pending like other new flows, also if this node is no longer active. */
+  async openDelayed(keys: readonly FlowFields[]): Promise<void> {
+    const context = this.#context;
+    context.feed.counts.lookups += keys.length;
+    await context.ports.kernel.lookup(keys, 'original', (at, entry) => {
+      const group = context.groupOf(entry);
+      if (group < 0 || !sameKey(entry, keys[at]!) || !context.admission.isAdmitted(entry)) return;
+      if (isClosedTcp(entry) || entry.status & ConntrackStatus.dying) return;
+      if (context.records.find(this.#key.set(entry))?.entry === 'present') return;
+      // Capture counts the flows that a full table refuses.
+      if (context.role(group).isTableFull) context.feed.add(PathEvent.found, entry);
+      else this.open(entry, group, PathEvent.found, this.#idleMs(entry));
+    });
   }
 
   /** A whole entry that a dump has found to be ahead of the log. A pending record is newer. */

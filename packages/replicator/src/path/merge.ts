@@ -58,7 +58,10 @@ export function phaseOf(flow: FlowFields): number {
 /** Whether a newer flow takes the tuple from one with other NAT. A server answers a SYN only if the client has given up the old connection. */
 export function supersedes(newer: FlowFields, older: FlowFields): boolean {
   if (isClosingTcp(older) || !isReplied(older)) return true;
-  return newer.protocol === Protocol.tcp && isReplied(newer) && !isClosingTcp(newer);
+  // The client of a single UDP exchange has moved on too. A stream may depend on its NAT port.
+  const wasQuery =
+    newer.protocol === Protocol.udp && (older.status & ConntrackStatus.assured) === 0;
+  return (newer.protocol === Protocol.tcp || wasQuery) && isReplied(newer) && !isClosingTcp(newer);
 }
 
 function isRival(known: Version, { flow, generation }: Version): boolean {

@@ -1,6 +1,6 @@
 import type { FlowFields, FlowKeyProbe } from '@raftwall/flow-table';
 import { TcpState } from '@raftwall/netlink/constants';
-import { isClosingTcp } from '../flows/flow-progress.ts';
+import { isClosingTcp, stageOf } from '../flows/flow-progress.ts';
 import { Errno } from '../ports.ts';
 import { Verb } from './channel.ts';
 import type { PathContext } from './context.ts';
@@ -50,9 +50,23 @@ export function overrule(
   return null;
 }
 
+/** Whether the entry may be of the tuple's next connection, which has no record yet. This record must not change it. */
+export function mayBeSuccessor(context: PathContext, record: Pending, entry: FlowFields): boolean {
+  const { newEntries, events, nowMs } = context;
+  if (record.phase > TcpState.established)
+    return events !== 'complete' && context.role(record.group).forwards && !isClosingTcp(entry);
+  if (record.source !== 'peer' || stageOf(entry) !== TcpState.synSent) return false;
+  return newEntries.has(record.hash) && newEntries.isRecent(record.hash, nowMs);
+}
+
 /** Whether the record keeps its row from the kernel. */
 function decides(context: PathContext, record: Pending, isDelete: boolean): boolean {
   const { records, nowMs } = context;
+  // An expiry is no close, so the node decides whether the flow returns.
+  if (record.entry === 'deleted' && record.phase === TcpState.none) {
+    records.remove(record);
+    return false;
+  }
   // A standby follows the log, whatever its kernel saw while it forwarded.
   const isOpen = record.phase <= TcpState.established;
   if (

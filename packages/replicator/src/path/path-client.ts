@@ -85,6 +85,12 @@ export class PathClient {
     this.#shared.add(entry, Number(isNew));
   }
 
+  /** Resolves when capture has the events of those flows that are still open. */
+  openDelayed(keys: readonly FlowFields[]): Promise<unknown> {
+    for (const key of keys) this.#keys.add(key);
+    return this.#request({ kind: 'open', records: this.#keys.take() });
+  }
+
   /** While it is on, `ahead` events name the entries that are ahead of the log. */
   watch(isOn: boolean): void {
     this.post({ kind: 'watch', isOn });

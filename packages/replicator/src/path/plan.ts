@@ -2,7 +2,13 @@ import { FlowAttribute, type FlowFields } from '@raftwall/flow-table';
 import { ConntrackStatus, Protocol, TcpState } from '@raftwall/netlink/constants';
 import { sameReply } from '../flows/flow-place.ts';
 import { addProgress, isClosingTcp, stageOf } from '../flows/flow-progress.ts';
-import { isClosedTcp, isHalfOpenTcp, isOpenTcp, isReplied } from '../flows/tcp-tracking.ts';
+import {
+  checksWindows,
+  isClosedTcp,
+  isHalfOpenTcp,
+  isOpenTcp,
+  isReplied,
+} from '../flows/tcp-tracking.ts';
 import type { GroupSettings } from './channel.ts';
 import { covers, phaseOf, supersedes } from './merge.ts';
 import { Verdict } from './peer-message.ts';
@@ -35,7 +41,7 @@ const take = (command: Plan['command']): Plan => ({ command, verdict: Verdict.ta
 export function plan(flow: FlowFields, record: Wanted, found: Found, role: Role): Plan {
   const { same, other, hasRaced } = found;
   // A close never touches the tuple's next handshake.
-  if (same !== null && isClosingTcp(flow) && !isReplied(same)) return refuse(Verdict.obsolete);
+  if (same !== null && isClosingTcp(flow) && isNextHandshake(same)) return refuse(Verdict.obsolete);
   if (same !== null && sameReply(same, flow)) return planSame(flow, record, same, hasRaced);
   if (record.isLogged && record.entry !== 'present') {
     if (isClosingTcp(flow)) return refuse(Verdict.obsolete);
@@ -58,6 +64,14 @@ export function plan(flow: FlowFields, record: Wanted, found: Found, role: Role)
   const isFree =
     isDecided(record, role) && found.otherIs === 'logged' && (isReplied(other) || !role.forwards);
   return isFree ? take('create') : refuse(Verdict.replyInUse);
+}
+
+/** A handshake that restarts an entry keeps its status, and makes it check windows. While its SYN-ACK is held, no event shows that. */
+function isNextHandshake(entry: FlowFields): boolean {
+  if (!isReplied(entry)) return true;
+  return (
+    isHalfOpenTcp(entry) && (entry.status & ConntrackStatus.assured) !== 0 && checksWindows(entry)
+  );
 }
 
 /** Adds the progress that only the entry shows. @returns whether `flow` has changed */

@@ -9,6 +9,7 @@ import {
   OperationReader,
   OperationWriter,
 } from '@raftwall/flow-table';
+import { copyOfFlow } from '../flows/packed-flows.ts';
 
 const numberBytes = 16;
 const bareKey = new FlowRecord();
@@ -114,4 +115,13 @@ export class RecordReader {
     this.#at += numberBytes;
     return true;
   }
+}
+
+const listReader = new RecordReader();
+
+/** Copies of the flows in the bytes of a `RecordWriter`. */
+export function flowsOf(bytes: Uint8Array): FlowRecord[] {
+  const flows: FlowRecord[] = [];
+  for (listReader.reset(bytes); listReader.next(); ) flows.push(copyOfFlow(listReader.flow));
+  return flows;
 }

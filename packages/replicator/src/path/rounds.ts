@@ -6,7 +6,6 @@ import {
   FlowRecord,
 } from '@raftwall/flow-table';
 import { TcpState } from '@raftwall/netlink/constants';
-import { copyOfFlow } from '../flows/packed-flows.ts';
 import { type KernelEventCursor, KernelEventKind, type LookupBy } from '../ports.ts';
 import { Alarm } from '../tasks.ts';
 import { readEvents } from '../until.ts';
@@ -21,7 +20,7 @@ import { OneWayFlows } from './one-way-flows.ts';
 import { decodePathMessage, MessageKind, type PathMessage } from './peer-message.ts';
 import { PeerRecords } from './peer-records.ts';
 import { Peers } from './peers.ts';
-import { RecordReader, RecordWriter } from './record-list.ts';
+import { flowsOf, RecordWriter } from './record-list.ts';
 import { Reports, repeatMs } from './reports.ts';
 import { SyncReplies } from './sync-replies.ts';
 
@@ -50,7 +49,6 @@ export class Rounds {
   readonly #arrivals: Arrivals;
   readonly #alarm: Alarm;
   readonly #sendAlarm: Alarm;
-  readonly #reader = new RecordReader();
   readonly #found = new RecordWriter();
   readonly #key = new FlowKeyProbe();
   #tasks: Task[] = [];
@@ -169,9 +167,7 @@ export class Rounds {
     isWanted?: (entry: FlowFields) => boolean,
   ): Promise<Uint8Array> {
     const { ports, records } = this.context;
-    const flows: FlowFields[] = [];
-    for (const reader = this.#reader.reset(keys); reader.next(); )
-      flows.push(copyOfFlow(reader.flow));
+    const flows = flowsOf(keys);
     if (records.unwritten.size > 0) await this.#writer.writeRecords();
     this.#found.reset();
     await ports.kernel.lookup(flows, by, (position, entry) => {

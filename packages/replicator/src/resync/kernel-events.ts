@@ -10,6 +10,7 @@ import { replyKeyOf, sameReply } from '../flows/flow-place.ts';
 import { SlotFlag } from '../flows/local-flag.ts';
 import { isClosedTcp } from '../flows/tcp-tracking.ts';
 import type { Applier } from '../inject/applier.ts';
+import { isRenewedElsewhere } from '../inject/hold.ts';
 import { PathEvent, withheld } from '../path/channel.ts';
 import { KernelEventKind } from '../ports.ts';
 import type { Forwarders } from '../relay/forwarders.ts';
@@ -40,6 +41,7 @@ export interface KernelEventsDependencies {
   /** A packet has passed this kernel, which is not the active node's. */
   readonly notePacket: () => void;
   readonly isForwarding: () => boolean;
+  readonly hasGap: () => boolean;
 }
 
 /**
@@ -79,7 +81,9 @@ export class KernelEvents {
 
   #isRestored(entry: FlowFields, portId: number): boolean {
     const { table, applier, returnedVips } = this.#dependencies;
-    const slot = returnedVips.hasDestroyed(entry, portId) ? table.find(entry) : -1;
+    const livesOn =
+      returnedVips.hasDestroyed(entry, portId) || this.#hasExpiredEarly(entry, portId);
+    const slot = livesOn ? table.find(entry) : -1;
     if (slot < 0) return false;
     // A change of the mode empties the applier's queue. With these flags, a promotion or a resync restores the flow.
     table.setLocalFlags(
@@ -88,6 +92,15 @@ export class KernelEvents {
     );
     applier.restore(slot);
     return true;
+  }
+
+  /** Until its first resync, a MASTER's timeouts lack the packets that have passed other firewalls. */
+  #hasExpiredEarly(entry: FlowFields, portId: number): boolean {
+    const { table, applier, hasGap } = this.#dependencies;
+    if (applier.mode !== 'addOnly' && !hasGap()) return false;
+    const slot = portId !== 0 || isSuspectDestroy(entry, portId) ? -1 : table.find(entry);
+    if (slot >= 0) table.read(slot, this.#row);
+    return slot >= 0 && isRenewedElsewhere(this.#row);
   }
 
   /** An event of the data path itself. */

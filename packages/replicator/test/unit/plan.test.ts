@@ -37,3 +37,17 @@ it.each([
     );
   },
 );
+
+it.each([
+  ['spares a handshake that has restarted the entry', {}, 'none'],
+  [
+    "ends its own connection's handshake",
+    { status: Status.confirmed | Status.seenReply },
+    'update',
+  ],
+])('a close %s', (_, spec, command) => {
+  const [flow, same] = [use(5_000, { state: TIME_WAIT }), use(5_000, { state: SYN_RECV, ...spec })];
+  expect(plan(flow, { ...record, entry: 'present' }, { ...found, same }, standby).command).toBe(
+    command,
+  );
+});

@@ -7,6 +7,7 @@ import {
   replicationDefaults,
 } from '../../src/options.ts';
 import { TrackAge } from '../../src/role/rank.ts';
+import { site as copyingSite } from '../support/copying-site.ts';
 import { FakeCluster } from '../support/fake-cluster.ts';
 import { established, type FlowSpec, flowOf, Status } from '../support/flows.ts';
 
@@ -92,6 +93,27 @@ describe('delayed', () => {
     fw1.kernel.died(flowOf(reset));
     await clock.advance(31_000);
     expect(fw1.counters).toMatchObject({ lookups: 0, operationsProposed: 0 });
+  });
+
+  it('a flow that is due reaches the standbys while the log stalls', async () => {
+    const { clock, fw1, fw2, stall } = await copyingSite({
+      replication: { ...replicationDefaults, ...delayed },
+    });
+    stall();
+    fw1.kernel.born(flowOf());
+    await clock.advance(3_100);
+    expect([fw2.table.size, fw2.kernel.has(flowOf())]).toEqual([0, true]);
+  });
+
+  it('young flows reach a second MASTER as soon as that is active', async () => {
+    const { clock, fw1, fw2 } = await copyingSite({
+      replication: { ...replicationDefaults, ...delayed },
+    });
+    fw1.kernel.born(flowOf());
+    await clock.advance(100);
+    fw2.setVrrp('MASTER');
+    await clock.advance(500);
+    expect(fw2.table.find(flowOf())).toBeGreaterThanOrEqual(0);
   });
 
   it('a flow of unknown age is replicated by the resync that finds it', async () => {

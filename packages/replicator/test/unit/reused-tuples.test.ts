@@ -208,6 +208,19 @@ describe("the row of a tuple's earlier connection", () => {
     expect(fw2.kernel.get(flowOf())).toMatchObject({ replyL4: use(5_001).replyL4 });
   });
 
+  it('does not close the next connection at its commit while events are lost', async () => {
+    const { clock, fw1, fw2 } = await site();
+    fw2.kernel.born(use(5_000));
+    await clock.advance(5);
+    fw2.kernel.changed(use(5_000, { state: 4 }));
+    await clock.advance(5);
+    fw2.kernel.overrun();
+    fw2.kernel.unobserved(use(5_000));
+    fw1.kernel.changed(use(5_000, { state: 7 }));
+    await clock.advance(500);
+    expect(fw2.kernel.get(flowOf())).toMatchObject({ tcpState: 3 });
+  });
+
   it('does not make the next connection look stale while events are lost', async () => {
     const { clock, fw2 } = await site();
     fw2.kernel.born(use(5_000));

@@ -10,7 +10,7 @@ describe('K7 everybody listens', () => {
     const cluster = await activeCluster();
     const [fw1, fw2, fw3] = ['fw1', 'fw2', 'fw3'].map((id) => cluster.node(id));
     fw1!.kernel.born(flowOf({ sport: 1, timeoutSeconds: 400_000 }));
-    fw1!.kernel.born(flowOf({ sport: 2, protocol: 17 }));
+    fw1!.kernel.born(flowOf({ sport: 2, protocol: 17, timeoutSeconds: 1 }));
     await cluster.clock.advance(100);
     fw1!.connected = false;
     fw2!.connected = false;
