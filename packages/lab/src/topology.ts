@@ -142,6 +142,16 @@ export class Topology {
     await this.#switch.ip([`link set ${portName(index, link)} ${state}`]);
   }
 
+  /** The switch passes no frames of a firewall, whose links keep their carrier. */
+  async setBlocked(index: number, isBlocked: boolean): Promise<void> {
+    await this.#switch.ip(
+      Object.values(FIREWALL_LINKS).map(
+        (bridge) =>
+          `link set ${portName(index, bridge)} ${isBlocked ? 'nomaster' : `master ${bridge}`}`,
+      ),
+    );
+  }
+
   /** The switch drops larger packets of this wire without a notice, unless the sender offloads their segmentation. */
   async setMtu(index: number, link: LinkName, bytes: number): Promise<void> {
     await this.#switch.ip([`link set ${portName(index, link)} mtu ${bytes}`]);

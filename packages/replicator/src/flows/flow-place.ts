@@ -2,6 +2,7 @@ import {
   FlowAttribute,
   type FlowFields,
   type FlowKeyFields,
+  FlowKeyProbe,
   FlowRecord,
 } from '@raftwall/flow-table';
 import { ConntrackStatus } from '@raftwall/netlink/constants';
@@ -37,9 +38,15 @@ export function sameKey(left: FlowKeyFields, right: FlowKeyFields): boolean {
   );
 }
 
+const [replyKey, replyProbe] = [new FlowRecord(), new FlowKeyProbe()];
+
+/** The reply tuple as a hashed key, valid until the next call. */
+export function replyProbeOf(flow: FlowFields): FlowKeyProbe {
+  return replyProbe.set(replyKeyOf(flow, replyKey));
+}
+
 /** The reply tuple as a key. */
-export function replyKeyOf(flow: FlowFields): FlowRecord {
-  const key = new FlowRecord();
+export function replyKeyOf(flow: FlowFields, key: FlowRecord = new FlowRecord()): FlowRecord {
   key.copyKeyFrom(flow);
   key.originalSource.set(flow.replySource);
   key.originalDestination.set(flow.replyDestination);

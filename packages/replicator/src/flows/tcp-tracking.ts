@@ -25,11 +25,6 @@ export function isHalfOpenTcp(flow: FlowFields): boolean {
   return hasTcpState(flow) && flow.tcpState === TcpState.synReceived;
 }
 
-/** Whether the entry is of a SYN whose retransmission has opened the flow through another firewall. It would drop the flow's packets. */
-export function isStraySyn(entry: FlowFields, flow: FlowFields): boolean {
-  return hasTcpState(entry) && entry.tcpState === TcpState.synSent && isOpenTcp(flow);
-}
-
 /** Whether the kernel drops packets of this entry that are outside the windows it has seen. */
 export function checksWindows(entry: FlowFields): boolean {
   return hasTcpState(entry) && (entry.tcpFlagsOriginal & entry.tcpFlagsReply & beLiberal) === 0;

@@ -109,6 +109,7 @@ export class Applier {
     const injected = {
       ...dependencies,
       hold: this.hold,
+      onStray: (entry: FlowFields) => this.outlived.addStray(entry),
       isOutlived: (entry: FlowFields) => this.outlived.has(entry),
       mode: () => this.#mode,
       enqueue: (slot: number) => {

@@ -1,7 +1,9 @@
 import { type FlowFields, FlowRecord } from '@raftwall/flow-table';
 import type { Domain } from '../flows/domain.ts';
-import { sameReply } from '../flows/flow-place.ts';
+import { sameKey, sameReply } from '../flows/flow-place.ts';
 import { SlotFlag } from '../flows/local-flag.ts';
+import { copyOfFlow } from '../flows/packed-flows.ts';
+import { isStray } from '../flows/stray-entry.ts';
 import { isClosedTcp, isHalfOpenTcp, isOpenTcp } from '../flows/tcp-tracking.ts';
 import { countBy, type ReplicatorCounters } from '../metrics.ts';
 import type { NodeKernel } from '../ports.ts';
@@ -33,6 +35,8 @@ export interface CollisionsDependencies {
   readonly onDeferred: () => void;
   /** Whether the log has deleted the entry's flow while this node was MASTER. */
   readonly isOutlived: (entry: FlowFields) => boolean;
+  /** From now on the entry counts as outlived. */
+  readonly onStray: (entry: FlowFields) => void;
   readonly isAddOnly: () => boolean;
   /** This kernel is the truth: what it cannot have has ended. */
   readonly isTruth: () => boolean;
@@ -54,8 +58,9 @@ export class Collisions {
   }
 
   /** Looks at what was in the way of these creates, and settles each. */
-  async resolve(flows: readonly FlowRecord[]): Promise<void> {
-    const { kernel, table, onDeferred } = this.#dependencies;
+  async resolve(collided: readonly FlowRecord[]): Promise<void> {
+    const { kernel, table, onDeferred, isAddOnly } = this.#dependencies;
+    const flows = isAddOnly() ? await this.#replaceStrays(collided) : collided;
     const byReply: FlowRecord[] = [];
     const found = new Set<number>();
     await kernel.lookup(flows, 'original', (position, entry, isAhead) => {
@@ -78,6 +83,27 @@ export class Collisions {
       // It had run out of time, and is gone now: the kernel takes such an entry away when it is looked for.
       if (slot >= 0) this.#createOnceMore(slot, null);
     });
+  }
+
+  /** The servers' packets may have reached this MASTER before the rows. @returns the other flows */
+  async #replaceStrays(flows: readonly FlowRecord[]): Promise<readonly FlowRecord[]> {
+    const { kernel, table, domain, onStray } = this.#dependencies;
+    const strays = new Map<FlowRecord, FlowRecord>();
+    await kernel.lookup(flows, 'reply', (at, entry) => {
+      if (!sameKey(entry, flows[at]!) && isStray(entry, flows[at]!) && domain.contains(entry))
+        strays.set(flows[at]!, copyOfFlow(entry));
+    });
+    const blocked = [...strays.keys()];
+    // The client may have begun another flow.
+    await kernel.lookup(blocked, 'original', (at, entry) => {
+      if (!isStray(entry, blocked[at]!) || !domain.contains(entry)) strays.delete(blocked[at]!);
+    });
+    for (const [flow, entry] of strays) {
+      const slot = table.find(flow);
+      onStray(entry);
+      if (slot >= 0) this.#replace(slot);
+    }
+    return flows.filter((it) => !strays.has(it));
   }
 
   #onSameOriginal(flow: FlowRecord, entry: FlowFields): void {
@@ -106,6 +132,7 @@ export class Collisions {
     if (slot < 0) return;
     // The entry has expired here, and packets have taken its port.
     if (isClosedTcp(flow) && !isClosedTcp(entry) && this.#dependencies.isForwarding?.()) return;
+
     const other = this.#rowOf(entry);
     const isNewer = other < 0 || table.localIndex(slot) > table.localIndex(other);
     // The active node keeps an open flow that it has logged. Standbys would keep the newer row's entry in its place.

@@ -2,13 +2,13 @@ import { FlowAttribute, type FlowFields } from '@raftwall/flow-table';
 import { ConntrackStatus, Protocol, TcpState, tcpClosingStates } from '@raftwall/netlink/constants';
 import { sameReply } from '../flows/flow-place.ts';
 import { isOffloaded } from '../flows/offload.ts';
+import { isStray } from '../flows/stray-entry.ts';
 import {
   hasTrackedPackets,
   hasUnacknowledgedData,
   isClosedTcp,
   isHalfOpenTcp,
   isReplied,
-  isStraySyn,
 } from '../flows/tcp-tracking.ts';
 import type { ApplierOptions } from '../options.ts';
 import type { FlowTimeouts } from '../ports.ts';
@@ -140,9 +140,9 @@ export class Hold {
     return !isEstablishedTcp(entry) && entry.timeoutSeconds > 0.4 * this.#lengthOf(entry);
   }
 
-  /** Whether the entry is of an earlier use of the row's tuple, and no packets use it: it is a stray SYN, is closed, or has another NAT port. */
+  /** Whether the entry is of an earlier use of the row's tuple, and no packets use it: it is closed, or has another NAT port. A stray entry counts too. */
   isEarlierUse(entry: FlowFields, row: FlowFields): boolean {
-    if (isStraySyn(entry, row)) return true;
+    if (isStray(entry, row)) return true;
     const isUnused =
       entry.attributes & FlowAttribute.tcp ? !hasTrackedPackets(entry) : this.isExtended(entry);
     if (!isUnused || isClosedTcp(row) || isOffloaded(entry)) return false;

@@ -7,6 +7,7 @@ import {
 } from '@raftwall/flow-table';
 import { Protocol } from '@raftwall/netlink/constants';
 import type { Domain } from '../flows/domain.ts';
+import { replyKeyOf } from '../flows/flow-place.ts';
 import { isClosingTcp } from '../flows/flow-progress.ts';
 import { SlotFlag } from '../flows/local-flag.ts';
 import { copyOfFlow } from '../flows/packed-flows.ts';
@@ -53,6 +54,7 @@ export interface InjectorDependencies {
   readonly isForwarding?: () => boolean;
   readonly onAhead?: (entry: FlowFields) => void;
   readonly onDeferred: () => void;
+  readonly onStray: (entry: FlowFields) => void;
   readonly isOutlived: (entry: FlowFields) => boolean;
   /** The flow is to be sent once more, in its turn. */
   readonly enqueue: (slot: number) => void;
@@ -85,8 +87,8 @@ export class Injector {
 
   constructor(options: { readonly batchMessagesMax: number }, dependencies: InjectorDependencies) {
     this.#dependencies = dependencies;
-    // The last flow of a batch may take two messages.
-    const messagesMax = options.batchMessagesMax + 1;
+    // The last flow of a batch may take three messages.
+    const messagesMax = options.batchMessagesMax + 2;
     this.#keys = new Uint32Array(messagesMax * PROBE_WORDS_MAX);
     this.#attributes = new Uint16Array(messagesMax);
     this.#verbs = new Uint8Array(messagesMax);
@@ -155,15 +157,21 @@ export class Injector {
       withStatus: (flags & SlotFlag.statusRefused) === 0,
     };
     const isReplaced = (flags & SlotFlag.frozen) !== 0;
-    if (isReplaced) {
-      // In one send with the create, so that the kernel is never without the flow for longer than a message takes.
-      this.#note(Verb.delete, key);
-      this.#batch.delete(sent);
-    }
+    if (isReplaced) this.#addDeletes(key, sent);
     const isUpdate = exists && !isReplaced;
     this.#note(isUpdate ? Verb.update : Verb.create, key);
     if (isUpdate) this.#batch.update(withMark(sent), inject);
     else this.#batch.create(sent, inject);
+  }
+
+  /** In one send with the create, so that packets hardly ever find the tuples free. */
+  #addDeletes(key: FlowKeyProbe, row: FlowFields): void {
+    const { mode, isOutlived } = this.#dependencies;
+    const strays = mode() === 'addOnly' ? [replyKeyOf(row)].filter(isOutlived) : [];
+    for (const entry of [row, ...strays]) {
+      this.#note(Verb.delete, key);
+      this.#batch.delete(entry);
+    }
   }
 
   #takeRoom(flow: FlowFields): boolean {

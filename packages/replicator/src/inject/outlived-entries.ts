@@ -1,5 +1,5 @@
 import { type FlowFields, FlowKeyProbe } from '@raftwall/flow-table';
-import { replyKeyOf } from '../flows/flow-place.ts';
+import { replyProbeOf } from '../flows/flow-place.ts';
 import { KeyMemory } from '../flows/key-memory.ts';
 import { checksWindows, isOpenTcp } from '../flows/tcp-tracking.ts';
 
@@ -22,7 +22,12 @@ export class OutlivedEntries {
   /** The same with the flow's NAT. @param isKnown whether the kernel's entry is known to be of this flow */
   addFlow(flow: FlowFields, isKnown = true): void {
     if (isKnown) this.add(this.#probe.set(flow));
-    this.#replies.remember(this.#probe.set(replyKeyOf(flow)));
+    this.#replies.remember(replyProbeOf(flow));
+  }
+
+  /** Packets have made it, but they belong to a row. */
+  addStray(entry: FlowFields): void {
+    this.#notes.remember(this.#probe.set(entry), Note.outlived);
   }
 
   /** Packets have begun another flow with this key. */
@@ -36,7 +41,7 @@ export class OutlivedEntries {
 
   /** A snapshot deletes all rows and brings most of them again, so only the NAT shows that the entry is not of a later connection. */
   recognize(entry: FlowFields): boolean {
-    if (!this.#replies.has(this.#probe.set(replyKeyOf(entry)))) return false;
+    if (!this.#replies.has(replyProbeOf(entry))) return false;
     // A later connection would check its windows: only replicated ones are liberal.
     if (isOpenTcp(entry) && !checksWindows(entry)) this.add(this.#probe.set(entry));
     return this.has(entry);

@@ -24,7 +24,7 @@ export class LateEvents {
     this.#generations = generations;
     this.#tickedAtMs = clock.nowMs();
     this.#alarm = new Alarm(clock, () => {
-      if (this.#isLate()) onThaw();
+      if (this.isLate()) onThaw();
       this.#tickedAtMs = clock.nowMs();
       this.#alarm.set(this.#tickedAtMs + tickMs);
     });
@@ -33,7 +33,7 @@ export class LateEvents {
 
   /** An event has opened the record. @returns whether it is late */
   onOpen(record: Pending, earlier: Pending | undefined, nowMs: number): boolean {
-    if (!this.#isLate(nowMs)) return false;
+    if (!this.isLate(nowMs)) return false;
     const floor = earlier && (this.#backdated.get(earlier) ?? earlier.generation);
     this.#backdated.set(record, this.#generations.next(floor, nowMs - this.#frozenSinceMs!));
     return true;
@@ -56,7 +56,7 @@ export class LateEvents {
     this.#alarm.stop();
   }
 
-  #isLate(nowMs: number = this.#clock.nowMs()): boolean {
+  isLate(nowMs: number = this.#clock.nowMs()): boolean {
     if (nowMs - this.#tickedAtMs >= frozenMsMin) this.#frozenSinceMs ??= this.#tickedAtMs;
     return this.#frozenSinceMs !== null;
   }

@@ -14,6 +14,9 @@ import { Note } from './new-entries.ts';
 import type { Pending } from './pending-records.ts';
 import { type Reports, repeatMs } from './reports.ts';
 
+/** No open flow of another firewall is written with so short a timeout. */
+const freshMs = 500;
+
 /** Sees each event of a replicated tuple first. */
 export type EventObserver = (key: FlowKeyProbe, kind: number, entry: FlowFields) => void;
 
@@ -196,7 +199,9 @@ export class LocalEvents {
     const { admission } = this.#context;
     const { mode, isTableFull } = this.#context.role(group);
     if (isTableFull || !admission.isAdmitted(entry)) return false;
-    return mode !== 'active' || admission.rules.of(entry).mode !== 'delayed';
+    if (mode !== 'active' || admission.rules.of(entry).mode !== 'delayed') return true;
+    // Its delay may be over already.
+    return this.#late.isLate(this.#context.nowMs);
   }
 
   #onUpdate(known: Pending | undefined, entry: FlowFields, group: number): number {
@@ -240,7 +245,9 @@ export class LocalEvents {
     const isOpen = known.isLocal
       ? known.phase === TcpState.synReceived
       : known.phase <= TcpState.established;
-    const isLate = isClosed && isOpen;
+    const isFresh = !known.isLocal && nowMs - known.changedAtMs < freshMs;
+    const hasExpired = portId === 0 && !isSuspectDestroy(entry, portId);
+    const isLate = isOpen && (isClosed || (isFresh && hasExpired));
     if (isLate || !sameReply(records.read(known), entry)) return withheld;
     const { mode } = this.#context.role(known.group);
     const hasEnded = mode === 'standby' ? isClosed : !isSuspectDestroy(entry, portId);

@@ -1,5 +1,6 @@
 import type { FlowFields, FlowKeyProbe } from '@raftwall/flow-table';
 import { TcpState } from '@raftwall/netlink/constants';
+import { replyProbeOf } from '../flows/flow-place.ts';
 import { isClosingTcp, stageOf } from '../flows/flow-progress.ts';
 import { Errno } from '../ports.ts';
 import { Verb } from './channel.ts';
@@ -42,6 +43,8 @@ export function overrule(
   const isEnd = isDelete || isClosingTcp(row);
   // The entry may be of the tuple's next connection.
   if (isEnd && forwards && events !== 'complete') return Errno.eagain;
+  // The server's packets may have come before the row.
+  if (verb === Verb.create && mode === 'addOnly') newEntries.delete(replyProbeOf(row).hash);
   if (!newEntries.has(key.hash)) return null;
   if (!newEntries.isRecent(key.hash, nowMs)) newEntries.delete(key.hash);
   else if (isEnd) return isDelete ? Errno.eagain : Errno.none;

@@ -2,6 +2,7 @@ import { FlowAttribute, type FlowFields } from '@raftwall/flow-table';
 import { ConntrackStatus, Protocol, TcpState } from '@raftwall/netlink/constants';
 import { sameReply } from '../flows/flow-place.ts';
 import { addProgress, isClosingTcp, stageOf } from '../flows/flow-progress.ts';
+import { isStray } from '../flows/stray-entry.ts';
 import {
   checksWindows,
   isClosedTcp,
@@ -53,7 +54,7 @@ export function plan(flow: FlowFields, record: Wanted, found: Found, role: Role)
   }
   if (other === null) return take('create');
   if (isClosedTcp(flow)) return refuse(Verdict.obsolete);
-  if (found.otherIs === 'over') return take('create');
+  if (found.otherIs === 'over' || isStray(other, flow)) return take('create');
   if (record.source === 'claim' && !isReplied(other))
     return { command: 'create', verdict: Verdict.clashed };
   if (record.source === 'claim' && isHalfOpenTcp(other)) return take('create');

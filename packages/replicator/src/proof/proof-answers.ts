@@ -3,7 +3,8 @@ import { ConntrackStatus } from '@raftwall/netlink/constants';
 import type { NodeContext } from '../dependencies.ts';
 import { markOf, sameKey, sameReply } from '../flows/flow-place.ts';
 import { copyOfFlow, unpackFlows } from '../flows/packed-flows.ts';
-import { isClosedTcp, isStraySyn } from '../flows/tcp-tracking.ts';
+import { isStray } from '../flows/stray-entry.ts';
+import { isClosedTcp } from '../flows/tcp-tracking.ts';
 import type { NodeKernel } from '../ports.ts';
 import { type PeerMessage, PeerMessageKind } from '../relay/messages.ts';
 import { encodeProofMessage, StandbyState } from './proof-messages.ts';
@@ -90,7 +91,7 @@ export class ProofAnswers {
 
   #wouldCarry(entry: FlowFields, flow: FlowFields): boolean {
     const hasNat = sameReply(entry, flow) && (flow.status & ~entry.status & natBits) === 0;
-    const isOpen = !isClosedTcp(entry) && !isStraySyn(entry, flow);
+    const isOpen = !isClosedTcp(entry) && !isStray(entry, flow);
     return sameKey(entry, flow) && hasNat && isOpen && this.#hasMark(entry, flow);
   }
 

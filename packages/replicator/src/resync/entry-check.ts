@@ -4,6 +4,7 @@ import { flowDifference } from '../flows/flow-difference.ts';
 import { sameReply } from '../flows/flow-place.ts';
 import { isClosingTcp } from '../flows/flow-progress.ts';
 import { SlotFlag } from '../flows/local-flag.ts';
+import { isStray } from '../flows/stray-entry.ts';
 import {
   checksWindows,
   hasTrackedPackets,
@@ -69,6 +70,7 @@ export class EntryCheck {
     if (this.#followsOthers && !isExcused && checksWindows(entry) && !this.#isSuccessor(entry))
       applier.excuseWindows(entry);
     if (!isOutdated) this.#compare(slot, entry);
+    else if (this.#plan.truth === 'none' && isStray(entry, this.#row)) this.#noteMissing(slot);
     const isStale = this.#plan.truth === 'table' && !this.#plan.isShared;
     if (isStale && hasTrackedPackets(entry)) applier.recreate(slot);
     else if (this.#plan.holds === 'all') this.#thaw(entry);
@@ -98,7 +100,7 @@ export class EntryCheck {
   }
 
   #compare(slot: number, entry: FlowFields): void {
-    const { table, capture, applier, unseen } = this.#dependencies;
+    const { capture, applier, unseen } = this.#dependencies;
     const { truth, holds } = this.#plan;
     if (this.isRelaying && this.#dependencies.forwarded.inspect(slot, this.#row, entry)) return;
     if (truth === 'kernel' && this.#plan.isShared) unseen.inspect(slot, this.#row, entry);
@@ -119,9 +121,14 @@ export class EntryCheck {
       applier.hold.isEarlierUse(entry, this.#row) ||
       (!isSameFlow && applier.outlived.recognize(entry))
     ) {
-      // A promotion then replaces the entry, which would otherwise replace the row.
-      table.setLocalFlags(slot, table.localFlags(slot) & ~SlotFlag.inKernel);
+      this.#noteMissing(slot);
     }
+  }
+
+  /** A promotion then replaces the entry, which would otherwise replace the row. */
+  #noteMissing(slot: number): void {
+    const { table } = this.#dependencies;
+    table.setLocalFlags(slot, table.localFlags(slot) & ~SlotFlag.inKernel);
   }
 
   /** Packets pass this node now. A flow gets its remaining timeout, and an established one its whole timeout. */

@@ -1,12 +1,12 @@
 import type { ExpectationFields, FlowFields } from '@raftwall/flow-table';
-import { FlowKeyProbe, FlowRecord } from '@raftwall/flow-table';
+import { type FlowKeyProbe, FlowRecord } from '@raftwall/flow-table';
 import { ConntrackStatus } from '@raftwall/netlink/constants';
 import type { Capture } from '../capture/capture.ts';
 import type { ForeignDeletes } from '../capture/foreign-deletes.ts';
 import { isSuspectDestroy } from '../capture/held-destroys.ts';
 import type { UnprotectedFlows } from '../capture/unprotected-flows.ts';
 import type { Domain } from '../flows/domain.ts';
-import { replyKeyOf, sameReply } from '../flows/flow-place.ts';
+import { replyProbeOf, sameReply } from '../flows/flow-place.ts';
 import { SlotFlag } from '../flows/local-flag.ts';
 import { isClosedTcp } from '../flows/tcp-tracking.ts';
 import type { Applier } from '../inject/applier.ts';
@@ -129,10 +129,7 @@ export class KernelEvents {
       applier.deleteKernelEntry(flow);
       if (verdict > 0) forwarders.announce(verdict);
     }
-    for (const slot of [
-      table.find(flow),
-      table.findOpposite(new FlowKeyProbe().set(replyKeyOf(flow))),
-    ]) {
+    for (const slot of [table.find(flow), table.findOpposite(replyProbeOf(flow))]) {
       this.#noteMissing(slot);
       if (slot >= 0) applier.enqueue(slot);
     }

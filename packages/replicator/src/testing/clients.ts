@@ -116,7 +116,11 @@ export class Clients {
     const { world } = this.#dependencies;
     const earlier = this.all[entry.flow.mark - 1]!;
     // The server has seen a later NAT port, and does not answer this one.
-    if (earlier !== this.all.findLast((it) => it.key === key)) return true;
+    if (
+      entry.replyKey !== earlier.replyKey ||
+      earlier !== this.all.findLast((it) => it.key === key)
+    )
+      return true;
     world.trace?.(machine.id, `connection ${earlier} opens again`);
     earlier.openedAtMs = world.nowMs;
     earlier.use(machine.conntrack);
@@ -156,7 +160,7 @@ export class Clients {
   }
 
   #useAll(): void {
-    const { world, route } = this.#dependencies;
+    const { world, route, plan } = this.#dependencies;
     for (const connection of this.open) {
       // A third of the TCP connections are idle.
       if (connection.endpoint.isTcp && connection.id % 3 === 0) continue;
@@ -168,7 +172,10 @@ export class Clients {
       if (connection.use(machine.conntrack)) {
         this.forwarders.set(connection, machine);
         this.#usedAtMs.set(connection, world.nowMs);
-      } else world.trace?.(machine.id, `drops a packet of ${connection}`);
+      } else {
+        world.trace?.(machine.id, `drops a packet of ${connection}`);
+        if (plan.hasRandomNat && !connection.endpoint.isTcp) connection.stray(machine.conntrack);
+      }
     }
   }
 

@@ -2,7 +2,7 @@ import { FlowAttribute, FlowRecord } from '@raftwall/flow-table';
 import { ConntrackStatus, ConntrackTcpFlag, Protocol, TcpState } from '@raftwall/netlink/constants';
 import { parseAddress } from '../flows/address.ts';
 import { copyOfFlow } from '../flows/packed-flows.ts';
-import { isClosedTcp } from '../flows/tcp-tracking.ts';
+import { isClosedTcp, isReplied } from '../flows/tcp-tracking.ts';
 import { KernelEventKind } from '../ports.ts';
 import { type ConntrackModel, type Entry, originalKeyOf, replyKeyOf } from './conntrack-model.ts';
 import { simTimeouts } from './sim-kernel.ts';
@@ -37,6 +37,7 @@ export class Connection {
   openedAtMs: number;
   /** The server knows the connection by this tuple. */
   replyKey = '';
+  #natPort = 0;
   readonly #flow = new FlowRecord();
 
   constructor(id: number, endpoint: Endpoint, nowMs: number) {
@@ -95,7 +96,7 @@ export class Connection {
   /** The whole handshake, which waits while the kernel holds the reply. */
   open(conntrack: ConntrackModel, onOpen: () => void = () => {}, natPort?: number): void {
     const entry = this.begin(conntrack, natPort);
-    this.replyKey = entry.replyKey;
+    [this.replyKey, this.#natPort] = [entry.replyKey, entry.flow.replyL4 & 0xffff];
     this.reuse(entry);
     this.#change(conntrack, entry, seenReply, synReceived, unrepliedSeconds);
     const pass = (): void => {
@@ -109,7 +110,7 @@ export class Connection {
   /** One UDP datagram each way. The entry soon expires. */
   query(conntrack: ConntrackModel, natPort: number): void {
     const entry = this.begin(conntrack, natPort);
-    this.replyKey = entry.replyKey;
+    [this.replyKey, this.#natPort] = [entry.replyKey, entry.flow.replyL4 & 0xffff];
     this.#change(conntrack, entry, seenReply, 0, queriedSeconds);
     this.#reply(conntrack, entry, () => conntrack.emit(KernelEventKind.update, entry));
   }
@@ -140,6 +141,28 @@ export class Connection {
     if (flow.status & assured) conntrack.refresh(entry, this.#timeoutSeconds);
     else this.#advance(conntrack, entry, seenReply | assured, established, this.#timeoutSeconds);
     return true;
+  }
+
+  /** A UDP packet that meets no entry makes one that nobody answers. The client's gets a random NAT port, and the server's ends at the VIP. */
+  stray(conntrack: ConntrackModel): void {
+    const entry = conntrack.find(this.key) ?? this.begin(conntrack, 20_000 + this.id);
+    const inbound =
+      this.id % 2 === 0
+        ? entry
+        : (conntrack.find(this.replyKey) ?? conntrack.insert(this.#inbound()));
+    for (const it of [entry, inbound])
+      if (!isReplied(it.flow)) conntrack.refresh(it, unrepliedSeconds);
+  }
+
+  #inbound(): FlowRecord {
+    const flow = copyOfFlow(this.#flow);
+    const vip = vips[this.endpoint.group]!;
+    for (const address of [flow.originalSource, flow.replyDestination]) address.set(server);
+    for (const address of [flow.originalDestination, flow.replySource]) address.set(vip);
+    flow.originalL4 = (22 << 16) | this.#natPort;
+    flow.replyL4 = (this.#natPort << 16) | 22;
+    flow.status = confirmed;
+    return flow;
   }
 
   /** UDP only falls silent. @returns whether the packets passed */

@@ -113,7 +113,7 @@ export class Invariants implements Observer {
     world.trace?.(host.id, `raftwalld creates #${flow.mark}`);
     this.#createdAtMs.set(`${host.id} ${flow.mark}`, world.nowMs);
     const connection = clients.all[flow.mark - 1];
-    if (connection?.dueAtMs === Number.POSITIVE_INFINITY)
+    if (connection?.dueAtMs === Number.POSITIVE_INFINITY && connection.key === originalKeyOf(flow))
       world.fail(`mode: ${host.id} creates ${connection}, whose mode is none`);
     if (connection !== undefined && isEstablishedTcp(flow)) {
       this.#noReturn.onCreated(host, connection, this.isSingleFault);

@@ -1,5 +1,5 @@
 import { FlowRecord } from '@raftwall/flow-table';
-import { isClosedTcp } from '../flows/tcp-tracking.ts';
+import { isClosedTcp, isReplied } from '../flows/tcp-tracking.ts';
 import { originalKeyOf, replyKeyOf } from './conntrack-model.ts';
 import type { Machine } from './machine.ts';
 import type { Site } from './site.ts';
@@ -64,7 +64,7 @@ function kernelDifference({ conntrack, daemon }: Machine, { clients, world }: Si
     // Its mode leaves it out so far, or permanently if it has closed.
     const isLeftOut =
       connection?.endpoint.waitMs && (connection.dueAtMs > world.nowMs || isClosedTcp(flow));
-    if (slot < 0 && isLeftOut) continue;
+    if (slot < 0 && (isLeftOut || !isReplied(flow))) continue;
     if (slot < 0) return `the table lacks #${flow.mark}`;
     table.read(slot, row);
     const isSame =

@@ -47,6 +47,8 @@ export interface SitePlan {
   readonly reusesUdp?: boolean;
   /** Rules give some clients the modes `none` and `delayed`. */
   readonly hasLossyModes?: boolean;
+  /** A UDP flow gets another NAT port on a VIP's owner that lacks it. */
+  readonly hasRandomNat?: boolean;
   readonly hasLongFaults?: boolean;
   /** Routers send the packets to any firewall. */
   readonly routes?: {
@@ -122,6 +124,7 @@ export function drawPlan(random: Random, seed: number): SitePlan {
     reusesTuples: isReusing(seed),
     hasLongFaults: hasLongFaults(seed),
   };
+  if (isMixed(seed) || plan.hasLongFaults) Object.assign(plan, { hasRandomNat: seed % 2 === 0 });
   if (isMixed(seed)) Object.assign(plan, { reusesUdp: true, hasLossyModes: random.chance(0.5) });
   if (isInLastTenth(seed)) {
     const pair = { firewalls: 2, hasWitness: false };

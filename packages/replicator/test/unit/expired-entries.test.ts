@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
+import { KernelEventKind } from '../../src/ports.ts';
 import { site } from '../support/copying-site.ts';
-import { flowOf, Status } from '../support/flows.ts';
+import { endOf, flowOf, Status } from '../support/flows.ts';
 
 const udp = (timeoutSeconds = 100, spec = {}) =>
   flowOf({ protocol: 17, natTo: '192.168.1.100', timeoutSeconds, ...spec });
@@ -101,4 +102,13 @@ it.each([
     port,
     port,
   ]);
+});
+
+it("the DESTROY of an expired entry that a create has removed does not end the tuple's next flow", async () => {
+  const { cluster, clock, fw1, fw2 } = await site();
+  fw2.kernel.born(udp());
+  await clock.advance(5);
+  fw1.kernel.emit(KernelEventKind.destroy, endOf(udp()));
+  await clock.advance(500);
+  expect(holders(cluster)).toEqual(['fw1', 'fw2', 'fw3']);
 });

@@ -116,6 +116,15 @@ describe('delayed', () => {
     expect(fw2.table.find(flowOf())).toBeGreaterThanOrEqual(0);
   });
 
+  it('the delay does not begin again when a frozen daemon reads the events', async () => {
+    const { clock, fw1, fw2 } = await site({ ...delayed, afterMs: 1_000 });
+    await clock.advance(1_000);
+    clock.freeze(1_500);
+    fw1.kernel.born(flowOf());
+    await clock.advance(200);
+    expect(fw2.kernel.has(flowOf())).toBe(true);
+  });
+
   it('a flow of unknown age is replicated by the resync that finds it', async () => {
     const { clock, fw1, fw2 } = await site(delayed);
     fw1.kernel.unobserved(flowOf());

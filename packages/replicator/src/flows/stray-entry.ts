@@ -1,0 +1,16 @@
+import type { FlowFields } from '@raftwall/flow-table';
+import { ConntrackStatus, TcpState } from '@raftwall/netlink/constants';
+import { replyKeyOf, sameKey, sameReply } from './flow-place.ts';
+import { isClosingTcp, stageOf } from './flow-progress.ts';
+import { isOpenTcp, isReplied } from './tcp-tracking.ts';
+
+/**
+ * Whether a packet of the flow has made this entry in a kernel that lacked the flow. It has another NAT port or runs the other way, so
+ * nobody answers it. Or it is of a SYN whose retransmission has opened the flow through another firewall.
+ */
+export function isStray(entry: FlowFields, flow: FlowFields): boolean {
+  if (stageOf(entry) === TcpState.synSent) return isOpenTcp(flow) && sameKey(entry, flow);
+  if (isReplied(entry) || isClosingTcp(flow) || (flow.status & ConntrackStatus.assured) === 0)
+    return false;
+  return sameKey(entry, flow) ? !sameReply(entry, flow) : sameKey(entry, replyKeyOf(flow));
+}
