@@ -4,10 +4,11 @@ import {
   OperationKind,
   OperationReader,
 } from '@raftwall/flow-table';
-import { TcpState } from '@raftwall/netlink/constants';
+import { Protocol, TcpState } from '@raftwall/netlink/constants';
 import { sameReply } from '../flows/flow-place.ts';
 import { isClosingTcp } from '../flows/flow-progress.ts';
-import { isOpenTcp } from '../flows/tcp-tracking.ts';
+import { isStray } from '../flows/stray-entry.ts';
+import { isOpenTcp, isReplied } from '../flows/tcp-tracking.ts';
 import type { Commit } from './channel.ts';
 import { PathEvent } from './channel.ts';
 import type { PathContext } from './context.ts';
@@ -85,7 +86,7 @@ export class Commits {
       if (kind === OperationKind.create && numbers && at + 8 <= numbers.byteLength) {
         generation = numbers.getFloat64(at, true);
         at += 8;
-        if (generation > 0) this.#noteCreate(key, generation);
+        if (generation > 0) this.#noteCreate(key, generation, reader.fields);
       }
       if (known === undefined) continue;
       if (!numbers) generation = olderCommitGeneration(context, known, kind, reader.fields);
@@ -98,10 +99,12 @@ export class Commits {
     context.generations.observe(this.#newestGeneration);
   }
 
-  #noteCreate(key: FlowKeyProbe, generation: number): void {
+  #noteCreate(key: FlowKeyProbe, generation: number, flow: FlowFields): void {
+    this.#newestGeneration = Math.max(this.#newestGeneration, generation);
+    // It may be a stray entry of an older flow that is still pending elsewhere.
+    if (flow.protocol !== Protocol.tcp && !isReplied(flow)) return;
     this.#buckets[bucketOf(key) + createdHash] = key.hash;
     this.#buckets[bucketOf(key) + created] = generation;
-    this.#newestGeneration = Math.max(this.#newestGeneration, generation);
   }
 
   /** A MASTER keeps the entry. If the others had the flow and the table lacks it, it is over, and a committed flow may take its NAT port. */
@@ -120,7 +123,11 @@ export class Commits {
     if (isSame) {
       known.isLogged = true;
       this.#merge(known, flow);
-    } else if (known.isLogged || generation > known.generation) records.remove(known);
+    } else if (
+      known.isLogged ||
+      (generation > known.generation && !isStray(flow, records.read(known)))
+    )
+      records.remove(known);
     else if (generation === 0 && known.phase > TcpState.established && !isClosingTcp(flow)) {
       if (!sameReply(records.read(known), flow)) records.remove(known);
     }

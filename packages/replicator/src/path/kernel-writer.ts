@@ -1,9 +1,9 @@
 import { FlowAttribute, type FlowFields, FlowKeyProbe, FlowRecord } from '@raftwall/flow-table';
 import { ConntrackStatus, Protocol, TcpState } from '@raftwall/netlink/constants';
-import { markOf, nameByReply, sameKey, sameReply } from '../flows/flow-place.ts';
+import { markOf, nameByReply, sameKey } from '../flows/flow-place.ts';
 import { stageOf } from '../flows/flow-progress.ts';
 import { copyOfFlow } from '../flows/packed-flows.ts';
-import { checksWindows, isClosedTcp, isReplied } from '../flows/tcp-tracking.ts';
+import { checksWindows, isClosedTcp } from '../flows/tcp-tracking.ts';
 import { isInjectable, refusedAttributes } from '../inject/refused-attributes.ts';
 import { capacityOf } from '../inject/room.ts';
 import { Errno, type KernelBatch, KernelEventKind } from '../ports.ts';
@@ -11,7 +11,7 @@ import { readEvents } from '../until.ts';
 import { PathEvent, Verb } from './channel.ts';
 import type { PathContext } from './context.ts';
 import { hasStatusOf } from './merge.ts';
-import { mayBeSuccessor, overrule } from './overrule.ts';
+import { mayBeSuccessor, overrule, standingOf } from './overrule.ts';
 import { recordsMax, Verdict } from './peer-message.ts';
 import type { Pending } from './pending-records.ts';
 import { establish, type Found, learn, plan } from './plan.ts';
@@ -252,7 +252,7 @@ export class KernelWriter {
     if (same !== null && context.groupOf(same) < 0) return Verdict.originalInUse;
     if (other !== null && context.groupOf(other) < 0) return Verdict.replyInUse;
     if (same !== null && mayBeSuccessor(context, record, same)) return Verdict.later;
-    if (other !== null) write.otherIs = this.#standingOf(other);
+    if (other !== null) write.otherIs = standingOf(context, this.#key.set(other), other);
     if (learn(flow, record, write, context.role(record.group))) this.#advance(record, flow);
     const { command, verdict } = plan(flow, record, write, context.role(record.group));
     if (command === 'none') return verdict;
@@ -298,17 +298,6 @@ export class KernelWriter {
       nameByReply(entry);
       this.#batch.touch(entry, timeoutSeconds);
     }
-  }
-
-  #standingOf(entry: FlowFields): Found['otherIs'] {
-    const { records, newEntries } = this.#context;
-    const record = records.find(this.#key.set(entry));
-    // The record is of the tuple's earlier connection.
-    if (record !== undefined && !isReplied(entry) && newEntries.has(this.#key.hash)) return 'new';
-    if (isClosedTcp(entry) || record?.phase === TcpState.lastAck) return 'over';
-    if (record === undefined) return 'logged';
-    if (!sameReply(records.read(record), entry)) return 'over';
-    return record.source === 'active' && !record.isLocal ? 'logged' : 'new';
   }
 
   #displace(entry: FlowRecord): void {

@@ -1,11 +1,14 @@
 import type { FlowFields, FlowKeyProbe } from '@raftwall/flow-table';
 import { TcpState } from '@raftwall/netlink/constants';
-import { replyProbeOf } from '../flows/flow-place.ts';
+import { replyProbeOf, sameReply } from '../flows/flow-place.ts';
 import { isClosingTcp, stageOf } from '../flows/flow-progress.ts';
+import { isStray } from '../flows/stray-entry.ts';
+import { isClosedTcp, isReplied } from '../flows/tcp-tracking.ts';
 import { Errno } from '../ports.ts';
 import { Verb } from './channel.ts';
 import type { PathContext } from './context.ts';
 import type { Pending } from './pending-records.ts';
+import type { Found } from './plan.ts';
 
 /**
  * Checks whether the node's request for a row is outdated, because the entry is ahead of the log.
@@ -39,7 +42,7 @@ export function overrule(
   }
   // The entry may have gone without an event. If it has not, the create fails.
   if (verb === Verb.create && events === 'losing' && record?.entry === 'present') return null;
-  if (record !== undefined && decides(context, record, isDelete)) return Errno.none;
+  if (record !== undefined && decides(context, record, row, isDelete)) return Errno.none;
   const isEnd = isDelete || isClosingTcp(row);
   // The entry may be of the tuple's next connection.
   if (isEnd && forwards && events !== 'complete') return Errno.eagain;
@@ -62,11 +65,42 @@ export function mayBeSuccessor(context: PathContext, record: Pending, entry: Flo
   return newEntries.has(record.hash) && newEntries.isRecent(record.hash, nowMs);
 }
 
+/** What the pending records show of an entry that has another flow's reply tuple. */
+export function standingOf(
+  { records, newEntries }: PathContext,
+  key: FlowKeyProbe,
+  entry: FlowFields,
+): Found['otherIs'] {
+  const record = records.find(key);
+  // The record is of the tuple's earlier connection.
+  if (record !== undefined && !isReplied(entry) && newEntries.has(key.hash)) return 'new';
+  if (isClosedTcp(entry)) return 'over';
+  if (record === undefined) return 'logged';
+  const isClosed = record.phase === TcpState.lastAck;
+  if (!sameReply(records.read(record), entry)) {
+    // Or it is a late report of one, which will not replace the entry.
+    const isLate =
+      isClosed && record.source === 'peer' && record.entry === 'missing' && !record.followsClose;
+    return isLate ? 'logged' : 'over';
+  }
+  if (isClosed) return 'over';
+  return record.source === 'active' && !record.isLocal ? 'logged' : 'new';
+}
+
 /** Whether the record keeps its row from the kernel. */
-function decides(context: PathContext, record: Pending, isDelete: boolean): boolean {
+function decides(
+  context: PathContext,
+  record: Pending,
+  row: FlowFields,
+  isDelete: boolean,
+): boolean {
   const { records, nowMs } = context;
-  // An expiry is no close, so the node decides whether the flow returns.
-  if (record.entry === 'deleted' && record.phase === TcpState.none) {
+  // An expiry is no close, so the node decides whether the flow returns. A stray entry may have been taken for a one-way flow.
+  const yields =
+    record.phase === TcpState.none &&
+    (record.entry === 'deleted' ||
+      (!isDelete && !record.isLogged && isStray(records.read(record), row)));
+  if (yields) {
     records.remove(record);
     return false;
   }

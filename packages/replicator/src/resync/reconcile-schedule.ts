@@ -31,6 +31,8 @@ const background = 'background';
 /** The active node's interval is a third of the shortest timeout. */
 const activePausesMax = 2;
 
+/** A standby must report a stream's keepalive before the active node lets it expire, and gives its NAT port away. */
+const reportsPerTimeout = 5;
 /** Least pause between two rounds for the sake of flows that had no room. */
 const roomIntervalMs = 1_000;
 
@@ -147,7 +149,13 @@ export class ReconcileSchedule {
     }
     const pauseMs = Math.min(this.#pauseMs, activePausesMax * activeIntervalMs);
     const isPaused = sinceMs < Math.max(activeIntervalMs, pauseMs);
-    if (applier.mode !== 'active') return sinceMs >= intervalMs || (!isPaused && isForwarding());
+    const reportMs = Math.max(
+      unfinishedIntervalMs,
+      last?.durationMs ?? 0,
+      (1_000 * applier.hold.timeouts.udpStreamSeconds) / reportsPerTimeout,
+    );
+    if (applier.mode !== 'active')
+      return sinceMs >= intervalMs || ((!isPaused || sinceMs >= reportMs) && isForwarding());
     if (isPaused) return false;
     return sinceMs >= intervalMs || !reconciler.isAtRest;
   }

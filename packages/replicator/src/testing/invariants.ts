@@ -5,6 +5,7 @@ import {
   OperationReader,
 } from '@raftwall/flow-table';
 import { EntryType, type Entry as LogEntry } from 'raft-ts';
+import { isReplied } from '../flows/tcp-tracking.ts';
 import { isEstablishedTcp } from '../inject/hold.ts';
 import { type BatchCommand, type Command, CommandKind, decodeCommand } from '../log/command.ts';
 import { replicationDefaults } from '../options.ts';
@@ -258,7 +259,7 @@ export class Invariants implements Observer {
       text += ` ${operationSigns.get(kind) ?? '~'}${id}`;
       if (connection === undefined) continue;
       if (kind === OperationKind.create) {
-        this.survival.onLogCreate(connection);
+        if (isReplied(fields)) this.survival.onLogCreate(connection);
         deleted.delete(connection);
       }
       if (kind === OperationKind.delete) {

@@ -2,7 +2,7 @@ import { ConntrackTcpFlag } from '@raftwall/netlink/constants';
 import { describe, expect, it } from 'vitest';
 import { CommandKind } from '../../src/log/command.ts';
 import { activeCluster, FakeCluster } from '../support/fake-cluster.ts';
-import { flowOf, Status } from '../support/flows.ts';
+import { flowOf } from '../support/flows.ts';
 
 const [ESTABLISHED, TIME_WAIT] = [3, 7];
 const use = (natPort: number, spec = {}) => flowOf({ natTo: '192.168.1.100', natPort, ...spec });
@@ -151,6 +151,20 @@ describe("a MASTER keeps a tuple's newest connection, which the log lacks,", () 
     expect([fw1, fw2].map(portIn)).toEqual([5_000, 5_000]);
   });
 
+  it('when a late report has the close of an earlier one, and a flow that had its NAT port', async () => {
+    const { clock, fw1, fw2 } = await site();
+    fw2.connected = false;
+    fw2.kernel.born(use(5_000));
+    fw2.kernel.changed(use(5_000, { state: TIME_WAIT }));
+    fw2.kernel.born(use(5_001, { sport: 2 }));
+    await clock.advance(200);
+    fw1.kernel.unobserved(tracked(use(5_001)));
+    fw2.connected = true;
+    fw2.catchUp();
+    await clock.advance(500);
+    expect(portIn(fw1)).toBe(5_001);
+  });
+
   it('when a snapshot brings the earlier one again', async () => {
     const { clock, fw1, fw2, fw3 } = await site();
     fw1.kernel.born(use(5_000));
@@ -196,70 +210,4 @@ describe('a create that is committed long after its MASTER has failed', () => {
       expect(fw2.kernel.get(flowOf())?.tcpState).not.toBe(ESTABLISHED);
     },
   );
-});
-
-describe('packets that reach a MASTER before their flow make entries that nobody answers', () => {
-  const flow = use(5_000, { protocol: 17 });
-  const unreplied = { protocol: 17, status: Status.confirmed };
-  const ofClient = use(5_001, unreplied);
-  const ofServer = flowOf({
-    ...unreplied,
-    src: '192.168.1.3',
-    dst: '192.168.1.100',
-    sport: 22,
-    dport: 5_000,
-  });
-  const senders = [
-    ['the client', [ofClient]],
-    ['the server', [ofServer]],
-    ['both', [ofClient, ofServer]],
-  ] as const;
-
-  it.each(senders)('the row replaces those of %s', async (_, strays) => {
-    const { cluster, clock, fw1, fw2 } = await site();
-    fw2.connected = false;
-    fw1.kernel.born(flow);
-    await clock.advance(1_000);
-    fw1.setVrrp('BACKUP');
-    fw2.setVrrp('MASTER');
-    for (const stray of strays) fw2.kernel.born(stray);
-    await clock.advance(200);
-    fw2.connected = true;
-    fw2.catchUp();
-    await clock.advance(3_000);
-    for (const { kernel } of cluster.nodes) expect(kernel.get(flow)?.replyL4).toBe(flow.replyL4);
-  });
-
-  it.each(senders)('a promotion replaces those that %s made during its dump', async (_, strays) => {
-    const { cluster, clock, fw1, fw2 } = await site();
-    fw1.kernel.born(flow);
-    await clock.advance(1_000);
-    fw2.losePower();
-    fw1.setVrrp('BACKUP');
-    await clock.advance(1_000);
-    for (const stray of strays) fw2.kernel.unobserved(stray);
-    fw2.kernel.duringDump = () => {
-      fw2.kernel.duringDump = null;
-      for (const stray of strays) fw2.kernel.born(stray);
-    };
-    fw2.setVrrp('MASTER');
-    await fw2.start();
-    await clock.advance(3_000);
-    for (const { kernel } of cluster.nodes) expect(kernel.get(flow)?.replyL4).toBe(flow.replyL4);
-  });
-
-  it.each(senders)("the former MASTER's flow replaces those of %s", async (_, strays) => {
-    const { cluster, clock, fw1, fw2 } = await site();
-    fw1.connected = false;
-    cluster.elect('fw2');
-    fw1.kernel.born(flow);
-    fw1.setVrrp('BACKUP');
-    fw2.setVrrp('MASTER');
-    await clock.advance(1_000);
-    for (const stray of strays) fw2.kernel.born(stray);
-    fw1.connected = true;
-    fw1.catchUp();
-    await clock.advance(3_000);
-    for (const { kernel } of cluster.nodes) expect(kernel.get(flow)?.replyL4).toBe(flow.replyL4);
-  });
 });

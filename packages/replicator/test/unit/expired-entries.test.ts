@@ -112,3 +112,15 @@ it("the DESTROY of an expired entry that a create has removed does not end the t
   await clock.advance(500);
   expect(holders(cluster)).toEqual(['fw1', 'fw2', 'fw3']);
 });
+
+it('a standby reports a keepalive within a fifth of the stream timeout', async () => {
+  const { clock, fw1, fw2 } = await site();
+  fw2.kernel.flowTimeouts = { ...fw2.kernel.flowTimeouts, udpStreamSeconds: 20 };
+  fw2.kernel.born(flowOf({ sport: 2 }));
+  fw1.kernel.born(udp(8));
+  await clock.advance(500);
+  await Promise.all([fw2.replicator.reconcileNow(), clock.advance(100)]);
+  fw2.kernel.get(udp()).timeoutSeconds = 20;
+  await clock.advance(4_600);
+  expect(fw1.kernel.get(udp()).timeoutSeconds).toBeGreaterThanOrEqual(20);
+});
