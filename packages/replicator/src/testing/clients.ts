@@ -174,7 +174,9 @@ export class Clients {
         this.#usedAtMs.set(connection, world.nowMs);
       } else {
         world.trace?.(machine.id, `drops a packet of ${connection}`);
-        if (plan.hasRandomNat && !connection.endpoint.isTcp) connection.stray(machine.conntrack);
+        if (!plan.hasRandomNat || connection.endpoint.isTcp) continue;
+        world.coverage.add('stray entry');
+        connection.stray(machine.conntrack);
       }
     }
   }

@@ -78,6 +78,7 @@ export class Simulation {
     if (plan.reusesTuples) coverage.add('reused tuples');
     if (plan.reusesUdp) coverage.add('reused UDP tuples');
     if (plan.hasLossyModes) coverage.add('lossy modes');
+    if (plan.hasLongFaults) coverage.add('long faults');
     if (plan.isFast) coverage.add('fast adverts');
     for (const machine of machines) machine.boot();
     clients.start();

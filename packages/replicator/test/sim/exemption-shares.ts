@@ -1,5 +1,11 @@
 import { exemptions } from '../../src/testing/exemptions.ts';
-import { isInLastTenth, isReusing, siteKindOf } from '../../src/testing/site-plan.ts';
+import {
+  hasLongFaults,
+  isInLastTenth,
+  isMixed,
+  isReusing,
+  siteKindOf,
+} from '../../src/testing/site-plan.ts';
 
 /** By kind of site: the percentage of seeds that use each exemption. Lower a figure when a change allows it. */
 const percents = {
@@ -58,6 +64,30 @@ const reusing = {
   'returned: restart': 1.4,
   'returned: two faults': 0.6,
 };
+/** Half of those sites have clients in the modes `none` and `delayed`. */
+const mixed = { 'lost: mode': 23 };
+/** More connections open and close during a long fault. */
+const longWithVips = {
+  'returned: missed close': 11,
+  'returned: snapshot': 1.5,
+  'returned: split brain': 0.6,
+  'returned: restart': 0.4,
+  'returned: two faults': 0.3,
+  'lost: table emptied': 0.3,
+};
+const longRouted = {
+  'lost: new': 2.6,
+  'lost: NAT port': 18,
+  'lost: table emptied': 0.6,
+  'lost: generation': 1,
+  'delayed: fault': 43,
+};
+const longFaults = {
+  async: longWithVips,
+  sync: longWithVips,
+  routed: longRouted,
+  hasty: longRouted,
+};
 /** For those that are not listed. */
 const rarePercent = 0.1;
 
@@ -68,6 +98,8 @@ export function grownExemptions(firstSeed: number, { seeds, seedsWith }): string
     ...percents[kind],
     ...(ends.some(isInLastTenth) && lastTenth[kind]),
     ...(ends.some(isReusing) && reusing),
+    ...(ends.some(isMixed) && mixed),
+    ...(ends.some(hasLongFaults) && longFaults[kind]),
   };
   return Object.keys(exemptions).flatMap((name) => {
     const expected = (seeds * (shares[name] ?? rarePercent)) / 100;

@@ -8,7 +8,7 @@ import { grownExemptions } from './exemption-shares.ts';
 import { search, seeds } from './search.ts';
 
 /** Fewer in the gate, which has twenty minutes. */
-const asyncSeeds = process.env['RAFTWALL_TEST_LONG'] ? seeds : 1_400;
+const asyncSeeds = process.env['RAFTWALL_TEST_LONG'] ? seeds : 1_100;
 
 it(`no invariant breaks in ${asyncSeeds} seeds, which cover every fault`, {
   timeout: 1_500_000,
@@ -47,6 +47,14 @@ it(`no invariant breaks with pairs, spare links and fast adverts in ${seeds / 20
 it('no invariant breaks when the clients of VIPs reuse most tuples', async () => {
   const { seedsWith } = await search(936_850_001, Math.floor(seeds / 60));
   expect(seedsWith['reused tuples']).toBe(Math.floor(seeds / 60));
+});
+
+it.each([
+  [964_750_001, ['reused UDP tuples', 'lossy modes', 'stray entry']],
+  [964_600_001, ['long faults']],
+])('no invariant breaks from seed %i on, with %j', async (first, wanted) => {
+  const { seedsWith } = await search(first, Math.floor(seeds / 60));
+  expect(wanted.filter((name) => !seedsWith[name])).toEqual([]);
 });
 
 it('an exemption whose share has grown is named', () => {
