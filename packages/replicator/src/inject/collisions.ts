@@ -142,7 +142,11 @@ export class Collisions {
       const ended = SlotFlag.seenInKernel | SlotFlag.destroyedHere;
       table.setLocalFlags(slot, table.localFlags(slot) | ended);
     } else if (!isNewer || !domain.contains(entry)) this.#giveUp(slot);
-    else this.#clearTheWay(slot, entry, other < 0 && !isClosedTcp(flow));
+    else {
+      this.#clearTheWay(slot, entry, other < 0 && !isClosedTcp(flow));
+      // The entry has kept its tuple's next connection out, too.
+      if (other < 0 && table.find(entry) >= 0) this.#dependencies.enqueue(table.find(entry));
+    }
   }
 
   /** On a standby, the row with the entry's key may be of the tuple's next connection. @returns its slot, or -1 */

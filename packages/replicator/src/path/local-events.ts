@@ -246,7 +246,7 @@ export class LocalEvents {
       ? known.phase === TcpState.synReceived
       : known.phase <= TcpState.established;
     const isFresh = !known.isLocal && nowMs - known.changedAtMs < freshMs;
-    const hasExpired = portId === 0 && !isSuspectDestroy(entry, portId);
+    const hasExpired = !isSuspectDestroy(entry, portId) && portId === 0;
     const isLate = isOpen && (isClosed || (isFresh && hasExpired));
     if (isLate || !sameReply(records.read(known), entry)) return withheld;
     const { mode } = this.#context.role(known.group);

@@ -42,7 +42,11 @@ export function overrule(
   }
   // The entry may have gone without an event. If it has not, the create fails.
   if (verb === Verb.create && events === 'losing' && record?.entry === 'present') return null;
-  if (record !== undefined && decides(context, record, row, isDelete)) return Errno.none;
+  if (record !== undefined && yields(context, record, isDelete ? null : row)) {
+    records.remove(record);
+    // An update would keep the stray entry's NAT.
+    if (!isDelete && verb !== Verb.create) return Errno.enoent;
+  } else if (record !== undefined && decides(context, record, isDelete)) return Errno.none;
   const isEnd = isDelete || isClosingTcp(row);
   // The entry may be of the tuple's next connection.
   if (isEnd && forwards && events !== 'complete') return Errno.eagain;
@@ -87,23 +91,18 @@ export function standingOf(
   return record.source === 'active' && !record.isLocal ? 'logged' : 'new';
 }
 
+/** An expiry is no close, so the node decides whether the flow returns. And a stray entry may have been taken for a one-way flow. */
+function yields({ records }: PathContext, record: Pending, row: FlowFields | null): boolean {
+  if (record.phase !== TcpState.none) return false;
+  return (
+    record.entry === 'deleted' ||
+    (row !== null && !record.isLogged && isStray(records.read(record), row))
+  );
+}
+
 /** Whether the record keeps its row from the kernel. */
-function decides(
-  context: PathContext,
-  record: Pending,
-  row: FlowFields,
-  isDelete: boolean,
-): boolean {
+function decides(context: PathContext, record: Pending, isDelete: boolean): boolean {
   const { records, nowMs } = context;
-  // An expiry is no close, so the node decides whether the flow returns. A stray entry may have been taken for a one-way flow.
-  const yields =
-    record.phase === TcpState.none &&
-    (record.entry === 'deleted' ||
-      (!isDelete && !record.isLogged && isStray(records.read(record), row)));
-  if (yields) {
-    records.remove(record);
-    return false;
-  }
   // A standby follows the log, whatever its kernel saw while it forwarded.
   const isOpen = record.phase <= TcpState.established;
   if (

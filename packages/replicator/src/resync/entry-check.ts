@@ -1,8 +1,9 @@
 import { FlowAttribute, type FlowFields, FlowRecord, type FlowTable } from '@raftwall/flow-table';
+import { TcpState } from '@raftwall/netlink/constants';
 import type { Capture } from '../capture/capture.ts';
 import { flowDifference } from '../flows/flow-difference.ts';
 import { sameReply } from '../flows/flow-place.ts';
-import { isClosingTcp } from '../flows/flow-progress.ts';
+import { isClosingTcp, stageOf } from '../flows/flow-progress.ts';
 import { SlotFlag } from '../flows/local-flag.ts';
 import { isStray } from '../flows/stray-entry.ts';
 import {
@@ -70,7 +71,13 @@ export class EntryCheck {
     if (this.#followsOthers && !isExcused && checksWindows(entry) && !this.#isSuccessor(entry))
       applier.excuseWindows(entry);
     if (!isOutdated) this.#compare(slot, entry);
-    else if (this.#plan.truth === 'none' && isStray(entry, this.#row)) this.#noteMissing(slot);
+    // A stray entry's own event must not hide it. A recent SYN may begin the tuple's next connection.
+    else if (
+      this.#plan.truth === 'none' &&
+      stageOf(entry) !== TcpState.synSent &&
+      isStray(entry, this.#row)
+    )
+      this.#noteMissing(slot);
     const isStale = this.#plan.truth === 'table' && !this.#plan.isShared;
     if (isStale && hasTrackedPackets(entry)) applier.recreate(slot);
     else if (this.#plan.holds === 'all') this.#thaw(entry);

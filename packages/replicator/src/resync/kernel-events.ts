@@ -105,19 +105,29 @@ export class KernelEvents {
 
   /** An event of the data path itself. */
   handleRecord(kind: number, flow: FlowFields, value: number): void {
-    const { table, applier, capture, reconciler, sync } = this.#dependencies;
+    const { applier, capture, reconciler, sync } = this.#dependencies;
     reconciler.noteEvent(flow);
     if (kind === PathEvent.held) sync.onHeld(flow);
     else if (kind === PathEvent.found && value > 0) capture.noteUnheld(flow);
     if (!capture.running) {
       if (kind === PathEvent.held) applier.outlived.noteNew(flow);
-      else if (kind === PathEvent.displaced) this.#noteMissing(table.find(flow));
+      else if (kind === PathEvent.displaced) this.#onDisplaced(flow);
       else if (kind === PathEvent.outlived) applier.outlived.addFlow(flow);
       else if (kind === PathEvent.dropped) this.#onDropped(flow, value);
     } else if (kind === PathEvent.displaced) capture.deleted(flow);
     else if (kind > PathEvent.written) return;
     else if (value > 0) capture.open(flow, value);
     else capture.adopt(flow);
+  }
+
+  /** The entry may have kept the tuple's next connection from the kernel. A running resync now skips that row. */
+  #onDisplaced(entry: FlowFields): void {
+    const { table, applier } = this.#dependencies;
+    const slot = table.find(entry);
+    if (slot < 0) return;
+    this.#noteMissing(slot);
+    table.read(slot, this.#row);
+    if (!sameReply(this.#row, entry)) applier.enqueue(slot);
   }
 
   /** The rows that have the flow's tuples were kept from the kernel. */

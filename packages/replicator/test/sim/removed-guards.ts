@@ -186,6 +186,7 @@ export const removedGuards: readonly RemovedGuard[] = [
       patch('role/readiness.ts', "state.injection === 'addOnly' && active !== null", 'false'),
     ],
     found: /readiness/,
+    firstSeed: 964_750_001,
   },
   {
     guard: 'a standby creates new flows before they are committed',

@@ -102,6 +102,20 @@ describe("the entry of a tuple's earlier connection", () => {
     expect([fw2, fw3].map(portIn)).toEqual([5_001, 5_001]);
   });
 
+  it.each(['row', 'early copy'])(
+    "is replaced if another flow's %s takes its NAT port",
+    async (source) => {
+      const { cluster, clock, fw1, fw2 } = await site();
+      fw1.kernel.born(use(5_001));
+      await clock.advance(3_000);
+      cluster.drops = ({ kind }) => source !== 'row' && kind === CommandKind.batch;
+      fw2.kernel.unobserved(use(5_000));
+      fw1.kernel.born(use(5_000, { sport: 2 }));
+      await clock.advance(200);
+      expect(portIn(fw2)).toBe(5_001);
+    },
+  );
+
   it('is replaced before a standby counts as caught up', async () => {
     const cluster = await activeCluster();
     const [fw1, fw2] = cluster.nodes;

@@ -1,4 +1,10 @@
+import { constants } from 'node:os';
+import { FlowKeyProbe } from '@raftwall/flow-table';
 import { describe, expect, it } from 'vitest';
+import { Verb } from '../../src/path/channel.ts';
+import { NewEntries } from '../../src/path/new-entries.ts';
+import { overrule } from '../../src/path/overrule.ts';
+import { PendingRecords } from '../../src/path/pending-records.ts';
 import { site } from '../support/copying-site.ts';
 import { flowOf, Status } from '../support/flows.ts';
 
@@ -89,4 +95,18 @@ describe('packets that reach a MASTER before their flow make entries that nobody
       for (const { kernel } of cluster.nodes) expect(kernel.get(flow)?.replyL4).toBe(flow.replyL4);
     },
   );
+});
+
+it("a row's update fails on a stray entry that is pending, so that a create replaces it", () => {
+  const [stray, row] = [
+    use(5_001, { protocol: 17, status: Status.confirmed }),
+    use(5_000, { protocol: 17 }),
+  ];
+  const [records, key] = [new PendingRecords(), new FlowKeyProbe().set(row)];
+  records.add(key, 0, { flow: stray, generation: 1, revision: 0 }).entry = 'present';
+  const context = { records, newEntries: new NewEntries(), role: () => ({ mode: 'standby' }) };
+  expect([overrule(context, key, Verb.update, row), records.size]).toEqual([
+    constants.errno.ENOENT,
+    0,
+  ]);
 });
