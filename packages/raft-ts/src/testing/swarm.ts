@@ -17,6 +17,8 @@ export interface SwarmOptions {
 export interface SwarmDependencies {
   /** `sim-worker.js`, compiled. */
   readonly worker: URL;
+  /** Threads are taken from here and put back, so that the next swarm finds their code compiled. The caller terminates them. */
+  readonly idle?: Worker[];
   /** Called about every `progressMs` with what there is so far. */
   readonly onProgress?: (tally: SwarmTally, elapsedMs: number) => void;
 }
@@ -59,14 +61,16 @@ export class Swarm {
   }
 
   async #work(): Promise<void> {
-    const worker = new Worker(this.#dependencies.worker);
+    const { idle, worker: script } = this.#dependencies;
+    const worker = idle?.pop() ?? new Worker(script);
     try {
       for (let chunk = this.#take(); chunk !== null; chunk = this.#take()) {
         addTally(this.#tally, await this.#runOn(worker, chunk));
         this.#showProgress();
       }
+      idle?.push(worker);
     } finally {
-      await worker.terminate();
+      if (!idle?.includes(worker)) await worker.terminate();
     }
   }
 
