@@ -8,11 +8,11 @@ export const disk: Benchmark = {
   name: 'disk',
   title: 'Disk writes',
   method: `Each firewall has its own ext4 on a loop device, and the busiest device counts. A run has 30 s of short flows and one checkpoint. The log's bytes are added
-once more, because each segment is filled with zeros before its use. conntrackd writes nothing.`,
+once more, because each segment is filled with zeros before its use. conntrackd writes nothing.
+The log is compressed. The load has 131,072 servers but consecutive client ports, so a site with many clients or random NAT ports writes more.`,
   rows: [{ key: 'total', title: '500 flows/s, GB a day', goal: { max: 5 } }],
   sides: ['raftwall'],
   settings: ['rate', 'seconds'],
-  runs: 1,
   measure: (side, options) =>
     Lab.use(side, { ...options, needsDisks: true }, (lab) => measure(lab, options)),
 };

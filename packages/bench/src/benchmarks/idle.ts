@@ -19,7 +19,6 @@ last flow. Node.js still compiles a little then. The other sides are measured fo
   ],
   sides: ['raftwall', 'conntrackd', 'cache', 'relay'],
   settings: ['flows', 'seconds', 'warm-up'],
-  runs: 1,
   flows,
   measure: (side, options) => Lab.use(side, options, (lab) => measure(lab, side, options)),
 };

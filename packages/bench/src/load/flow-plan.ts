@@ -61,16 +61,22 @@ const portMin = 20_000;
 const serviceMin = 10_000;
 /** 10.50.0.0/16 holds the sources. */
 const network = [10, 50] as const;
-const server = [192, 168, 1, 3] as const;
 const translated = [192, 168, 1, 100] as const;
 /** A day: no benchmark sees a flow end by its age. */
 const timeoutSeconds = 86_400;
+
+/** Scattered over 198.18.0.0/15 (RFC 2544). With one server, the log would compress far better than on a real site. */
+function serverOf(number: number): readonly number[] {
+  const host = Math.imul(number, 0x9e3779b1) >>> 15;
+  return [198, 18 + (host >>> 16), (host >>> 8) & 0xff, host & 0xff];
+}
 
 /** Fills in tuples and life of a flow, every second pair of flows translated to the virtual address. */
 export function fillFlow(number: number, into: ConntrackEntry): void {
   const block = Math.floor(number / portsPerSource);
   const port = portMin + (number % portsPerSource);
   const service = serviceMin + block;
+  const server = serverOf(number);
   into.protocol = number % 2 === 0 ? Protocol.tcp : Protocol.udp;
   into.originalSource.set([...network, block >>> 8, block & 0xff]);
   into.originalDestination.set(server);
