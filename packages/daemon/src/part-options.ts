@@ -80,7 +80,14 @@ function founders({ cluster, node }: DaemonConfig): Readonly<Record<string, stri
 export function segmentLogOptions(config: DaemonConfig): SegmentLogSettings {
   const { dataDir, raftLog } = config.node;
   const { segmentBytes } = raftLog;
-  return { directory: `${dataDir}/log`, clusterId: config.cluster.name, segmentBytes };
+  // Each note of the log's end writes two blocks.
+  const positionIntervalMs = 1_000;
+  return {
+    directory: `${dataDir}/log`,
+    clusterId: config.cluster.name,
+    segmentBytes,
+    positionIntervalMs,
+  };
 }
 
 /** The log is cut in whole segments: a round for less would not let it be cut. */

@@ -13,7 +13,7 @@ import type { ReplicationRules } from './flows/replication-rules.ts';
 import { Applier } from './inject/applier.ts';
 import { CommittedChanges } from './inject/committed-changes.ts';
 import { Room } from './inject/room.ts';
-import { CommandKind } from './log/command.ts';
+import { CommandKind, encodeCommand, encodeDeflated } from './log/command.ts';
 import { isAgreed } from './log/feature-level.ts';
 import type { Questions } from './log/questions.ts';
 import type { ReplicatorOptions } from './options.ts';
@@ -194,6 +194,10 @@ function makeCapture(
     {
       ...context,
       ...{ domain, hasGap, onUnnotedLoss },
+      encode: (batch) =>
+        isAgreed(context.state, CommandKind.deflated)
+          ? encodeDeflated(batch)
+          : encodeCommand(batch),
       restore: (slot) => applier.restore(slot),
       flowsMax: () => context.state.flowsMax,
       onLostSequence: () => dispatch({ kind: 'sequence-lost' }),

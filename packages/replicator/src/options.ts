@@ -124,10 +124,10 @@ export const captureDefaults: CaptureOptions = {
 };
 
 /**
- * Of the log in one turn of the loop, about one full window: the first burst meets code that is not compiled yet, and heartbeats
+ * Of the log in one turn of the loop, about one full window when compressed: the first burst meets code that is not compiled yet, and heartbeats
  * must get in between (rule V8).
  */
-export const applyBytesMax = 32 * 1024;
+export const applyBytesMax = 16 * 1024;
 
 export interface ApplierOptions {
   /** Whether this kernel is written at all; without it the node watches, and is never ready. */

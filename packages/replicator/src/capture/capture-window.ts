@@ -6,10 +6,9 @@ import {
 } from '@raftwall/flow-table';
 import type { ReplicatorCounters } from '../metrics.ts';
 import { type CaptureOptions, copiedWindowMs } from '../options.ts';
-import type { Clock, Consensus } from '../ports.ts';
 import { Alarm } from '../tasks.ts';
 import { ExpectationCapture } from './expectation-capture.ts';
-import { Outbox } from './outbox.ts';
+import { Outbox, type OutboxDependencies } from './outbox.ts';
 import { PendingFlows, PendingKind } from './pending-flows.ts';
 
 /** What the window asks of the replicated table. */
@@ -30,10 +29,9 @@ export type CaptureWindowOptions = Pick<
   | 'expectationsMax'
 > & { readonly node: string; readonly retryMs: number };
 
-export interface CaptureWindowDependencies {
-  readonly consensus: Consensus;
+export interface CaptureWindowDependencies
+  extends Pick<OutboxDependencies, 'consensus' | 'clock' | 'encode'> {
   readonly needsLog: () => boolean;
-  readonly clock: Clock;
   readonly table: CapturedTable;
   readonly counters: ReplicatorCounters;
   /** The epoch is not this node's any more, or too much is uncommitted. */
@@ -104,12 +102,10 @@ export class CaptureWindow {
   /** Begins the sequence of an epoch that this node holds (rule A2). */
   open(group: string, epoch: number): void {
     this.close();
-    const { consensus, clock } = this.#dependencies;
     this.#outbox = new Outbox(
       { ...this.#options, group, epoch },
       {
-        consensus,
-        clock,
+        ...this.#dependencies,
         onProgress: () => {
           this.flush();
           this.#wakeRoomWaiters();

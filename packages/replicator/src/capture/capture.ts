@@ -11,6 +11,7 @@ import type { Domain } from '../flows/domain.ts';
 import { promptAttributes } from '../flows/merge-flow.ts';
 import type { ReplicationRules } from '../flows/replication-rules.ts';
 import { isClosedTcp } from '../flows/tcp-tracking.ts';
+import type { BatchCommand } from '../log/command.ts';
 import type { ReplicatorCounters } from '../metrics.ts';
 import type { CaptureOptions } from '../options.ts';
 import { type Consensus, KernelEventKind, type Logger, type NodeKernel } from '../ports.ts';
@@ -31,6 +32,7 @@ export interface CaptureDependencies extends Omit<DestroysDependencies, 'window'
   readonly kernel: NodeKernel;
   readonly path: { openDelayed(keys: readonly FlowFields[]): Promise<unknown> };
   readonly consensus: Consensus;
+  readonly encode: (batch: BatchCommand) => Uint8Array;
   /** Whether a standby gets new flows from the log alone. */
   readonly needsLog: () => boolean;
   readonly logger: Logger;

@@ -1,7 +1,7 @@
 import type { FlowKeyProbe } from '@raftwall/flow-table';
 import { refused } from '../log/cluster-state.ts';
 import type { BatchCommand } from '../log/command.ts';
-import { CommandKind, encodeCommand } from '../log/command.ts';
+import { CommandKind } from '../log/command.ts';
 import type { Clock, Consensus, Outcome } from '../ports.ts';
 import { PendingFlows, PendingKind } from './pending-flows.ts';
 
@@ -18,6 +18,7 @@ interface OutboxBatch {
 export interface OutboxDependencies {
   readonly consensus: Consensus;
   readonly clock: Clock;
+  readonly encode: (batch: BatchCommand) => Uint8Array;
   /** A batch was applied, or the source may send more. */
   readonly onProgress: () => void;
   /** The epoch is over: nothing of this outbox will be taken any more. */
@@ -91,7 +92,7 @@ export class Outbox {
   ): void {
     this.#lastSequence += 1;
     this.#pendingFlows += flows.live;
-    const command = encodeCommand({
+    const command = this.#dependencies.encode({
       kind: CommandKind.batch,
       ...this.#writer,
       sequence: this.#lastSequence,

@@ -27,4 +27,6 @@ export const CommandKind = {
   steering: 25,
   settings: 26,
   sets: 27,
+  /** Another command, compressed with DEFLATE (RFC 1951). */
+  deflated: 28,
 } as const;

@@ -2,6 +2,7 @@ import { Packr, Unpackr } from 'msgpackr';
 import { CommandFormatError } from '../errors.ts';
 import { type ClusterCommand, clusterCommandOf, clusterFieldsOf } from './cluster-command.ts';
 import { CommandKind } from './command-kind.ts';
+import { deflate, inflate } from './deflated-command.ts';
 import { FieldReader } from './field-reader.ts';
 import { type MoveCommand, moveCommandOf, moveFieldsOf } from './move-command.ts';
 import {
@@ -139,6 +140,13 @@ export function encodeCommand(command: Command): Uint8Array {
   return packr.pack([commandVersion, command.kind, ...fieldsOf(command)]);
 }
 
+/** The same, compressed if it is long. Every member must read the kind `deflated`. */
+export function encodeDeflated(command: Command): Uint8Array {
+  const plain = encodeCommand(command);
+  const deflated = deflate(plain);
+  return deflated ? packr.pack([commandVersion, CommandKind.deflated, deflated]) : plain;
+}
+
 function fieldsOf(command: Command): readonly unknown[] {
   switch (command.kind) {
     case CommandKind.batch:
@@ -208,11 +216,19 @@ function fieldsOf(command: Command): readonly unknown[] {
 }
 
 /**
- * The command in `data`; its `operations` are a view on `data`.
+ * The command in `data`; its `operations` may be a view on `data`.
  *
  * @throws {CommandFormatError} If `data` is no command, or one of a newer format version.
  */
 export function decodeCommand(data: Uint8Array): Command {
+  const read = readerOf(data);
+  const kind = read.integer('kind');
+  if (kind !== CommandKind.deflated) return commandOf(kind, read);
+  const inner = readerOf(inflate(read.bytes('command')));
+  return commandOf(inner.integer('kind'), inner);
+}
+
+function readerOf(data: Uint8Array): FieldReader {
   const fields = unpackArray(data);
   const version = fields[0];
   if (version !== commandVersion) {
@@ -220,7 +236,7 @@ export function decodeCommand(data: Uint8Array): Command {
       `format version ${String(version)}, this program reads ${commandVersion}`,
     );
   }
-  return commandOf(new FieldReader(fields));
+  return new FieldReader(fields);
 }
 
 function unpackArray(data: Uint8Array): readonly unknown[] {
@@ -234,8 +250,7 @@ function unpackArray(data: Uint8Array): readonly unknown[] {
   return value;
 }
 
-function commandOf(read: FieldReader): Command {
-  const kind = read.integer('kind');
+function commandOf(kind: number, read: FieldReader): Command {
   switch (kind) {
     case CommandKind.batch:
       return batchOf(read);

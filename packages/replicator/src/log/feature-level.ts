@@ -7,7 +7,7 @@ import { CommandKind } from './command-kind.ts';
 /**
  * What this program understands in the log. 0: kinds up to `rollCall`. 1: surveys, comparison flow by flow, progress of members that
  * join, preparation of planned moves, and members that are removed are forgotten. 2: questions and answers, the active node
- * reports whether its kernel is in the log, and standbys report the flows that they forward. 3: token records, generations, the steering map, settings and sets.
+ * reports whether its kernel is in the log, and standbys report the flows that they forward. 3: token records, generations, the steering map, settings, sets and compressed batches.
  * A program reads every level up to its own (ADR 5).
  */
 export const ownFeatureLevel = 3;

@@ -137,7 +137,7 @@ export class ReplicatedStateMachine implements StateMachine<Outcome> {
     return this.#appliedTerm;
   }
 
-  /** Bytes of the entries that were applied since the start. */
+  /** Bytes of the entries that were applied since the start, uncompressed: they measure the work of a replay. */
   get appliedBytes(): number {
     return this.#appliedBytes;
   }
@@ -206,7 +206,10 @@ export class ReplicatedStateMachine implements StateMachine<Outcome> {
     if (entry.type !== EntryType.normal) return accepted;
     this.#index = entry.index;
     this.#begunMs = this.#dependencies.table.nowMs();
-    return this.#applyCommand(decodeCommand(entry.data), entry.index);
+    const command = decodeCommand(entry.data);
+    if (command.kind === CommandKind.batch)
+      this.#appliedBytes += Math.max(0, command.operations.length - entry.data.length);
+    return this.#applyCommand(command, entry.index);
   }
 
   #applyCommand(command: Command, index: number): Outcome {
