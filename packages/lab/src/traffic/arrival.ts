@@ -14,7 +14,9 @@ export interface ArrivalTarget {
 /** The outcome of one connection. */
 export interface ArrivalOutcome {
   readonly port: number;
-  /** As `Date.now()` on the client; null: it never opened. */
+  /** As `Date.now()` on the client. */
+  readonly begunAtMs: number;
+  /** null: it never opened. */
   readonly establishedAtMs: number | null;
   /** Whether the server has ever echoed a number. */
   readonly wasAnswered: boolean;
@@ -25,6 +27,7 @@ export interface ArrivalOutcome {
 /** The client's end of one connection, which stays open and sends numbers. */
 export class Arrival {
   readonly #port: number;
+  readonly #begunAtMs = Date.now();
   readonly #socket: Socket;
   readonly #stream = new NumberedStream();
   #establishedAtMs: number | null = null;
@@ -60,6 +63,7 @@ export class Arrival {
     const failure = survived ? null : (fault ?? 'silent');
     return {
       port: this.#port,
+      begunAtMs: this.#begunAtMs,
       establishedAtMs: this.#establishedAtMs,
       wasAnswered: echoed > 0,
       failure,

@@ -22,6 +22,8 @@ export interface ArrivalsReport {
   readonly dead: readonly ArrivalOutcome[];
   /** Refused, or not established within 5 s. */
   readonly neverOpened: number;
+  /** Those connections. */
+  readonly unopened: readonly ArrivalOutcome[];
 }
 
 /** TCP connections that keep opening and all stay open. Both ends of each send twice a second. */
@@ -64,6 +66,7 @@ export class Arrivals {
       established: established.length,
       dead: established.filter(({ failure }) => failure !== null),
       neverOpened: all.length - established.length,
+      unopened: all.filter(({ establishedAtMs }) => establishedAtMs === null),
     };
   }
 

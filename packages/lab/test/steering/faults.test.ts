@@ -90,5 +90,5 @@ it('a firewall gives up its buckets while it lacks a path, a carrier, its routes
 
     expect(await fw2.stopDaemon()).toBe(0);
     await expectOut(fw2, 'fw2', () => fw2.startRaftwall());
-    expect(await arrivals.settle()).toMatchObject({ dead: [], neverOpened: 0 });
+    expect(await arrivals.settle()).toMatchObject({ dead: [], unopened: [] });
   }));
