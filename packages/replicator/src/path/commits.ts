@@ -93,7 +93,7 @@ export class Commits {
       if (kind === OperationKind.create || generation > 0)
         this.#onCreate(known, reader.fields, generation);
       else if (!known.isLogged) continue;
-      else if (kind === OperationKind.delete) this.#forget(known);
+      else if (kind === OperationKind.delete) this.#onDelete(known);
       else this.#merge(known, reader.fields);
     }
     context.generations.observe(this.#newestGeneration);
@@ -105,6 +105,17 @@ export class Commits {
     if (flow.protocol !== Protocol.tcp && !isReplied(flow)) return;
     this.#buckets[bucketOf(key) + createdHash] = key.hash;
     this.#buckets[bucketOf(key) + created] = generation;
+  }
+
+  /** An expiry is no close. If packets have used the flow here since, the active node gets it again. */
+  #onDelete(record: Pending): void {
+    const isUsed =
+      record.isLocal &&
+      !record.isCovered &&
+      (record.entry === 'present' || record.entry === 'partial');
+    if (isUsed && record.phase === TcpState.none && !this.#context.isActive(record.group))
+      record.reportedIn = record.dueMs = 0;
+    else this.#forget(record);
   }
 
   /** A MASTER keeps the entry. If the others had the flow and the table lacks it, it is over, and a committed flow may take its NAT port. */

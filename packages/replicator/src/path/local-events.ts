@@ -200,6 +200,8 @@ export class LocalEvents {
     const { mode, isTableFull } = this.#context.role(group);
     if (isTableFull || !admission.isAdmitted(entry)) return false;
     if (mode !== 'active' || admission.rules.of(entry).mode !== 'delayed') return true;
+    // It has restarted an entry, so the other firewalls would take it for the earlier connection.
+    if (isHalfOpenTcp(entry) && entry.status & ConntrackStatus.assured) return true;
     // Its delay may be over already.
     return this.#late.isLate(this.#context.nowMs);
   }

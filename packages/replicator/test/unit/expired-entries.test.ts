@@ -124,3 +124,20 @@ it('a standby reports a keepalive within a fifth of the stream timeout', async (
   await clock.advance(4_600);
   expect(fw1.kernel.get(udp()).timeoutSeconds).toBeGreaterThanOrEqual(20);
 });
+
+it('a flow that becomes a stream on a second MASTER survives its expiry on the active node', async () => {
+  const { cluster, clock, fw1, fw2 } = await site();
+  const query = udp(4, { status: Status.confirmed | Status.seenReply });
+  fw2.setVrrp('MASTER');
+  await clock.advance(2_000);
+  fw2.kernel.born(query);
+  await clock.advance(4_000);
+  fw1.connected = false;
+  fw2.kernel.died(query);
+  fw1.kernel.changed(udp());
+  await clock.advance(50);
+  fw1.connected = true;
+  fw1.catchUp();
+  await clock.advance(1_000);
+  expect(holders(cluster)).toEqual(['fw1', 'fw2', 'fw3']);
+});

@@ -116,6 +116,26 @@ describe('delayed', () => {
     expect(fw2.table.find(flowOf())).toBeGreaterThanOrEqual(0);
   });
 
+  it.each(['restarted', 'replaced'])(
+    "another firewall's close does not end the tuple's next connection, which has %s the entry",
+    async (way) => {
+      const { cluster, clock, fw1, fw2 } = await copyingSite({
+        replication: { ...replicationDefaults, ...delayed },
+      });
+      fw1.kernel.born(flowOf());
+      await clock.advance(6_000);
+      fw2.kernel.changed(flowOf({ state: TIME_WAIT }));
+      if (way === 'replaced') fw1.kernel.born(flowOf(syn));
+      fw1.kernel.changed(flowOf(way === 'replaced' ? synAck : { ...synAck, status: established }));
+      fw1.kernel.changed(flowOf());
+      await clock.advance(500);
+      expect(fw1.kernel.get(flowOf()).tcpState).toBe(flowOf().tcpState);
+      await clock.advance(3_000);
+      for (const { kernel } of cluster.nodes)
+        expect(kernel.get(flowOf()).tcpState).toBe(flowOf().tcpState);
+    },
+  );
+
   it('the delay does not begin again when a frozen daemon reads the events', async () => {
     const { clock, fw1, fw2 } = await site({ ...delayed, afterMs: 1_000 });
     await clock.advance(1_000);
