@@ -4,7 +4,7 @@ import { isSuspectDestroy } from '../capture/held-destroys.ts';
 import { sameKey, sameReply } from '../flows/flow-place.ts';
 import { isClosingTcp } from '../flows/flow-progress.ts';
 import { mergeFlow, promptAttributes, specialAttributes } from '../flows/merge-flow.ts';
-import { isClosedTcp, isHalfOpenTcp, isOpenTcp } from '../flows/tcp-tracking.ts';
+import { isClosedTcp, isHalfOpenTcp, isOpenTcp, isReplied } from '../flows/tcp-tracking.ts';
 import { KernelEventKind } from '../ports.ts';
 import { PathEvent, withheld } from './channel.ts';
 import type { PathContext } from './context.ts';
@@ -237,11 +237,13 @@ export class LocalEvents {
   #onDestroy(known: Pending | undefined, entry: FlowFields, portId: number): number {
     const { newEntries, records, options, nowMs } = this.#context;
     const { hash } = this.#key;
-    // The DESTROY of a closed connection may come after the first events of the next one.
+    // The DESTROY of a closed or answered flow may come after the first events of the next one.
     const isClosed = isClosedTcp(entry);
-    if (!isClosed) newEntries.set(hash, Note.destroyed, nowMs);
-    else if (newEntries.has(hash) || options.capture.admit === 'all')
-      newEntries.set(hash, Note.partial, nowMs);
+    const mayHaveNext = newEntries.has(hash)
+      ? isClosed || isReplied(entry)
+      : isClosed && options.capture.admit === 'all';
+    if (mayHaveNext) newEntries.set(hash, Note.partial, nowMs);
+    else if (!isClosed) newEntries.set(hash, Note.destroyed, nowMs);
     if (known === undefined || known.entry === 'missing' || known.entry === 'deleted') return 0;
     // The writer's create removes an expired entry, too.
     const isOpen = known.isLocal

@@ -1,5 +1,5 @@
 import type { FlowFields, FlowKeyProbe } from '@raftwall/flow-table';
-import { TcpState } from '@raftwall/netlink/constants';
+import { Protocol, TcpState } from '@raftwall/netlink/constants';
 import { replyProbeOf } from '../flows/flow-place.ts';
 import { isClosingTcp } from '../flows/flow-progress.ts';
 import { isStray } from '../flows/stray-entry.ts';
@@ -51,7 +51,9 @@ export function overrule(
   // The server's packets may have come before the row.
   if (verb === Verb.create && mode === 'addOnly') newEntries.delete(replyProbeOf(row).hash);
   if (!newEntries.has(key.hash)) return null;
-  if (!newEntries.isRecent(key.hash, nowMs)) newEntries.delete(key.hash);
+  // A MASTER deletes an entry only for a row. Only a TCP handshake shows that the entry is no stray.
+  const mayBeStray = mode !== 'standby' && row.protocol !== Protocol.tcp;
+  if (mayBeStray || !newEntries.isRecent(key.hash, nowMs)) newEntries.delete(key.hash);
   else if (isEnd) return isDelete ? Errno.eagain : Errno.none;
   // A create only collides with the handshake. At a takeover the row wins, because its packets are about to arrive.
   else if (verb !== Verb.create || mode !== 'standby') newEntries.delete(key.hash);

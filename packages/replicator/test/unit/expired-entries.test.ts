@@ -141,3 +141,17 @@ it('a flow that becomes a stream on a second MASTER survives its expiry on the a
   await clock.advance(1_000);
   expect(holders(cluster)).toEqual(['fw1', 'fw2', 'fw3']);
 });
+
+it("a DESTROY that comes after the NEW of the tuple's next flow does not keep that from the standbys", async () => {
+  const { clock, fw1, fw2, stall } = await site();
+  const query = udp(4, { natPort: 5_000, status: Status.confirmed | Status.seenReply });
+  const next = udp(100, { natPort: 5_001 });
+  fw1.kernel.born(query);
+  await clock.advance(4_000);
+  stall();
+  fw1.kernel.born(udp(30, { natPort: 5_001, status: Status.confirmed }));
+  fw1.kernel.emit(KernelEventKind.destroy, endOf(query));
+  fw1.kernel.changed(next);
+  await clock.advance(50);
+  expect(fw2.kernel.get(next)?.replyL4).toBe(next.replyL4);
+});

@@ -2,7 +2,7 @@ import { constants } from 'node:os';
 import { FlowKeyProbe } from '@raftwall/flow-table';
 import { describe, expect, it } from 'vitest';
 import { Verb } from '../../src/path/channel.ts';
-import { NewEntries } from '../../src/path/new-entries.ts';
+import { NewEntries, Note } from '../../src/path/new-entries.ts';
 import { overrule } from '../../src/path/overrule.ts';
 import { PendingRecords } from '../../src/path/pending-records.ts';
 import { site } from '../support/copying-site.ts';
@@ -141,4 +141,21 @@ it("a row's update fails on a stray entry that is pending, so that a create repl
     constants.errno.ENOENT,
     0,
   ]);
+});
+
+it.each([
+  ['runs on a MASTER, where it may be a stray', 'addOnly', 17, null],
+  ['waits if it may be a TCP handshake', 'addOnly', 6, constants.errno.EAGAIN],
+  ['waits on a standby', 'standby', 17, constants.errno.EAGAIN],
+])('the delete of an entry that packets have just made %s', (_, mode, protocol, errno) => {
+  const row = use(5_000, { protocol });
+  const [newEntries, key] = [new NewEntries(), new FlowKeyProbe().set(row)];
+  newEntries.set(key.hash, Note.plain, 0);
+  const context = {
+    records: new PendingRecords(),
+    newEntries,
+    nowMs: 10,
+    roleOf: () => ({ mode }),
+  };
+  expect(overrule(context, key, Verb.delete, row)).toBe(errno);
 });
