@@ -155,3 +155,19 @@ it("a DESTROY that comes after the NEW of the tuple's next flow does not keep th
   await clock.advance(50);
   expect(fw2.kernel.get(next)?.replyL4).toBe(next.replyL4);
 });
+
+it("a second MASTER's uncommitted change does not bring a deleted TCP connection back", async () => {
+  const { cluster, clock, fw1, fw2 } = await site();
+  fw2.setVrrp('MASTER');
+  await clock.advance(2_000);
+  fw2.kernel.born(flowOf());
+  await clock.advance(4_000);
+  fw1.connected = false;
+  fw2.kernel.deletedBy(4_711, flowOf());
+  fw1.kernel.changed(flowOf({ mark: 7 }));
+  await clock.advance(50);
+  fw1.connected = true;
+  fw1.catchUp();
+  await clock.advance(1_000);
+  expect(cluster.nodes.map(({ table }) => table.find(flowOf()))).toEqual([-1, -1, -1]);
+});
