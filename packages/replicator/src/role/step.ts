@@ -229,7 +229,8 @@ function takeActivation(turn: Turn, before: GroupState): void {
   state.activeHasGap = false;
   const report = { index: 0, capture: CaptureState.gap, asOfIndex: 0 };
   if (before.node === group.node) noteActiveReport(turn, report);
-  if (group.node !== options.node && facts.kernelIndex < facts.appliedIndex) resetReadiness(turn);
+  const isInSync = state.readiness.name === 'ready' && facts.kernelIndex >= facts.appliedIndex;
+  if (group.node !== options.node && !isInSync) resetReadiness(turn);
 }
 
 /** A result counts only in the state that asked for it. */

@@ -105,6 +105,32 @@ describe('the role state machine', () => {
     expect(state.trackAgeMs).toBe(TrackAge.fresh);
   });
 
+  it('does not become ready by an index from before another node activated', () => {
+    const log = new ClusterState();
+    const facts = {
+      ...{ nowMs: 0, log, appliedIndex: 0, kernelIndex: 0, peers: new Map(), isTableEmpty: true },
+      ...{ missingHooks: null, shortage: null, vrrp: { state: 'BACKUP', advertIntervalMs: 300 } },
+      cluster: { role: 'follower', commitIndex: 2, quorum: true, members: [{ id: 'fw1' }] },
+    };
+    const next = (state, input, more = {}) =>
+      step(options, policyOf('follow'), state, input, { ...facts, ...more }).state;
+    let state = next(next(initialState, { kind: 'start', trackValue: 0 }), { kind: 'poll' });
+    state = next(state, { kind: 'commit-index', request: state.serial, index: 1 });
+    expect(state.readiness.name).toBe('catching-up');
+    const before = log.group('g');
+    const fields = {
+      group: 'g',
+      node: 'fw2',
+      attempt: 'a',
+      kernelIncarnation: 'boot',
+      rollCallIndex: 0,
+    };
+    log.activate({ kind: CommandKind.activate, ...fields, expectedEpoch: 0 }, 2);
+    state = next(state, { kind: 'activation', index: 2, before });
+    state = next(state, { kind: 'poll' }, { appliedIndex: 2, kernelIndex: 2 });
+    expect(state.readiness.name).toBe('asking');
+  });
+
   it('gives the same step for the same arguments', () => {
     for (const { next, again } of walk(20)) expect(again()).toEqual(next);
   });
