@@ -77,7 +77,9 @@ export class Destroys {
 
   /** Until it is clear that no address has gone with the flow. */
   #defer(probe: FlowKeyProbe, flow: FlowFields): void {
-    if (!this.#mark(probe, SlotFlag.cutShort)) this.#dependencies.onUnnotedLoss();
+    const { window, onUnnotedLoss } = this.#dependencies;
+    // A pending operation may replace the row, and its flags with it.
+    if (!this.#mark(probe, SlotFlag.cutShort) || window.pendingKind(probe) >= 0) onUnnotedLoss();
     if (!this.areSuspended) this.#held.hold(probe.text(), flow);
   }
 
