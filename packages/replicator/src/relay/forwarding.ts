@@ -33,6 +33,8 @@ export class Forwarding {
   constructor(options: ForwardingOptions, dependencies: ForwardingDependencies) {
     this.#options = options;
     this.#dependencies = dependencies;
+    // Connections may have opened while the daemon was down, and be idle now.
+    if (!options.movesVips) this.#packets = 0;
   }
 
   get isOn(): boolean {

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { reconcilerDefaults } from '../../src/options.ts';
+import { site as copyingSite } from '../support/copying-site.ts';
 import { activeCluster } from '../support/fake-cluster.ts';
 import { flowOf } from '../support/flows.ts';
 
@@ -38,4 +39,14 @@ it('a kernel that takes long to be filled is not compared again meanwhile', asyn
   await cluster.clock.advance(reconcilerDefaults.intervalMs + 1_000);
   expect(fw2.kernel.has(flow)).toBe(true);
   expect(fw2.kernel.dumps).toBe(before + 2);
+});
+
+it('without VRRP, a standby reports an idle connection that opened while its daemon was down', async () => {
+  const { clock, fw1, fw2 } = await copyingSite({ vrrpMode: null });
+  fw2.kill();
+  fw2.kernel.unobserved(flowOf());
+  fw2.kernel.forwarded = 3;
+  await fw2.start({ vrrpMode: null });
+  await clock.advance(20_000);
+  expect([fw1, fw2].map(({ kernel }) => kernel.has(flowOf()))).toEqual([true, true]);
 });
