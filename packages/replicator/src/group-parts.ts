@@ -117,12 +117,6 @@ export function makeGroupParts(
     ...{ room, domain, isForwarding, onProgress: poll },
     mayHaveOpened: (flow) => capture.admission.isSync(flow),
     onAhead: (entry) => isForwarding() && context.path.share(entry),
-    onDeferred: () => {
-      // A former MASTER's own flow may lose the conflict. The active node's flows have won theirs.
-      if (applier.mode !== 'standby' || isForwarding() || !context.hasUnreported()) return;
-      applier.fallBehind();
-      schedule.requestSoon('demotion');
-    },
     sparesEntry: (row) => forwarded.sparesEntry(row),
     isComparing: () => reconciler.isComparing,
     onRepairNeeded: (reason) => schedule.request(reason),

@@ -208,7 +208,8 @@ export class TrafficGroup {
 
   stop(): void {
     this.dispatch({ kind: 'stop' });
-    const { schedule } = this.parts;
+    const { schedule, applier } = this.parts;
+    applier.deferred.stop();
     for (const part of [schedule, this.beacons, this.#heartbeat, this.#tasks, this.#alarm])
       part.stop();
   }

@@ -12,6 +12,7 @@ export interface EnginePorts<Out> {
   readonly kernel: ThreadKernel;
   /** It shows the same time as the main thread's. */
   readonly clock: Required<Clock>;
+  readonly wallClockMs: () => number;
   readonly replyQueue: ReplyQueue | null;
   readonly arrivalQueue: ArrivalQueue | null;
   readonly refusalQueue: ReplyQueue | null;
@@ -59,6 +60,7 @@ export function runDataThread<In, Out>(makeEngine: (ports: EnginePorts<Out>) => 
   const ports: EnginePorts<Out> = {
     kernel,
     clock,
+    wallClockMs: Date.now,
     replyQueue: queue.portOf('reply'),
     arrivalQueue: options.holdsArrivals ? queue.portOf('arrival') : null,
     refusalQueue: options.holdsArrivals ? queue.portOf('refusal') : null,

@@ -43,3 +43,8 @@ export function hasTrackedPackets(entry: FlowFields): boolean {
     hasTcpState(entry) && (flags & (maxAckSet | dataUnacknowledged)) !== 0 && !isClosedTcp(entry)
   );
 }
+
+/** A SYN replaces a closed entry after a FIN or an RST. A copy cannot show the RST, so it gets the flag of a FIN. */
+export function markReset(copy: FlowFields): void {
+  if (copy.tcpState === TcpState.close) copy.tcpFlagsOriginal |= ConntrackTcpFlag.closeInit;
+}

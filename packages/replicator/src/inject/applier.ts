@@ -10,10 +10,12 @@ import { SlotFlag } from '../flows/local-flag.ts';
 import { isClosedTcp } from '../flows/tcp-tracking.ts';
 import { countBy, type ReplicatorCounters } from '../metrics.ts';
 import type { ApplierOptions } from '../options.ts';
-import type { InjectionMode, NodeKernel } from '../ports.ts';
+import type { Clock, InjectionMode, NodeKernel } from '../ports.ts';
+import { DeferredRows } from './deferred-rows.ts';
 import { ExpectationInjector } from './expectation-injector.ts';
 import { Hold } from './hold.ts';
-import { type InjectedTable, Injector } from './injector.ts';
+import type { InjectedTable } from './injector.ts';
+import { InjectorPool } from './injector-pool.ts';
 import { OutlivedEntries } from './outlived-entries.ts';
 import type { Room } from './room.ts';
 
@@ -21,7 +23,6 @@ import type { Room } from './room.ts';
 interface AppliedTable extends InjectedTable {
   readonly size: number;
   attributes(slot: number): number;
-  readProbe(slot: number, into: FlowKeyProbe): FlowKeyProbe;
 }
 
 export interface ApplierDependencies {
@@ -29,14 +30,13 @@ export interface ApplierDependencies {
   readonly table: AppliedTable;
   readonly domain: Domain;
   readonly room: Room;
+  readonly clock: Clock;
   /** Whether the client may take a half-open connection for established; none when absent. */
   readonly mayHaveOpened?: (flow: FlowFields) => boolean;
   /** Whether packets may use this standby's entries. */
   readonly isForwarding?: () => boolean;
   /** A create has met an entry that is ahead of its row. */
   readonly onAhead?: (entry: FlowFields) => void;
-  /** A row stays out of the kernel until the log has decided about the entry in its way. */
-  readonly onDeferred: () => void;
   /** Whether the entry of a deleted row stays, because packets may use it. */
   readonly sparesEntry?: (row: FlowFields) => boolean;
   readonly counters: ReplicatorCounters;
@@ -49,13 +49,6 @@ export interface ApplierDependencies {
   readonly onRepairNeeded: (reason: string) => void;
 }
 
-/** What a queue's keys are in a batch. */
-type Add = (injector: Injector, key: FlowKeyProbe) => void;
-const addExcuse: Add = (injector, key) => injector.addExcuse(key);
-const addDelete: Add = (injector, key) => injector.addDelete(key);
-const addUpsert: Add = (injector, key) => injector.addUpsert(key);
-const addRearm: Add = (injector, key) => injector.addRearm(key);
-
 /**
  * Brings committed changes into this node's kernel. It keeps keys, not messages (rule K11): what to send for a flow is
  * read from the table when its turn comes, deletes first, then flows that others depend on, then what those expect, then
@@ -65,6 +58,7 @@ export class Applier {
   readonly hold: Hold;
   readonly expectations: ExpectationInjector;
   readonly outlived = new OutlivedEntries();
+  readonly deferred: DeferredRows;
   readonly #options: ApplierOptions;
   readonly #dependencies: ApplierDependencies;
   readonly #deletes: KeyQueue;
@@ -75,8 +69,7 @@ export class Applier {
   /** Flows that the log has ended while this kernel could not follow it. */
   readonly #ended: KeyQueue;
   readonly #probe = new FlowKeyProbe();
-  /** One for each batch that may be on its way. */
-  readonly #injectors: readonly Injector[];
+  readonly #injectors: InjectorPool;
   #mode: InjectionMode = 'blocked';
   #modeChanges = 0;
   #enqueued = 0;
@@ -106,11 +99,16 @@ export class Applier {
       ...dependencies,
       mode: () => this.#mode,
     });
-    const injected = {
+    this.deferred = new DeferredRows({
+      ...dependencies,
+      enqueue: (slot) => this.enqueue(slot),
+      onChecked: () => this.setAppliedIndex(this.#appliedIndex),
+    });
+    this.#injectors = new InjectorPool(options, {
       ...dependencies,
       hold: this.hold,
-      onStray: (entry: FlowFields) => this.outlived.addStray(entry),
-      isOutlived: (entry: FlowFields) => this.outlived.has(entry),
+      outlived: this.outlived,
+      defer: (slot: number) => this.#mode === 'standby' && this.deferred.add(slot),
       mode: () => this.#mode,
       enqueue: (slot: number) => {
         this.#hasRetries = true;
@@ -120,12 +118,7 @@ export class Applier {
       deleteKernelEntry: (flow: FlowFields) => {
         if (this.#push(this.#deletes, this.#probe.set(flow))) this.#run();
       },
-    };
-    const { batchesInFlightMax } = options;
-    this.#injectors = Array.from(
-      { length: batchesInFlightMax },
-      () => new Injector(options, injected),
-    );
+    });
   }
 
   get mode(): InjectionMode {
@@ -174,6 +167,7 @@ export class Applier {
     this.#mode = mode;
     this.#modeChanges += 1;
     this.expectations.clear();
+    this.deferred.clear();
     if (this.truth !== null) this.outlived.clear();
     if (mode === 'standby') this.#deleteEnded();
     else if (mode === 'active') this.#ended.clear();
@@ -191,12 +185,6 @@ export class Applier {
     return this.#isBehind;
   }
 
-  /** The kernel lacks a row that is not queued. Only a resync that begins after this proves it to be in sync. */
-  fallBehind(): void {
-    this.#isBehind = true;
-    this.#modeChanges += 1;
-  }
-
   /** What this kernel lacked has been queued: from now on an empty queue means level. */
   confirmLevel(): void {
     this.#isBehind = false;
@@ -206,7 +194,7 @@ export class Applier {
   /** The log has created a row again. Packets may be using the entry, which can be of the same flow. If it is not, the create collides with it. */
   replaced(slot: number): void {
     const { table } = this.#dependencies;
-    if (this.#outlives(slot)) this.outlived.add(table.readProbe(slot, this.#probe));
+    if (this.#outlives(slot)) this.outlived.addKey(table.readProbe(slot, this.#probe));
     table.setLocalFlags(slot, 0);
   }
 
@@ -214,7 +202,7 @@ export class Applier {
   removed(flow: FlowFields): void {
     const { table, domain, sparesEntry } = this.#dependencies;
     if (this.#mode === 'active' || !(domain.contains(flow) || domain.isStranded(flow))) return;
-    if (this.truth === null) this.outlived.addFlow(flow, this.#outlives(table.find(flow)));
+    if (this.truth === null) this.outlived.addRow(flow, this.#outlives(table.find(flow)));
     if (this.#mode === 'standby' && sparesEntry?.(flow)) return;
     if (this.#mode === 'standby') this.deleteKernelEntry(flow);
     // A flow that has only expired elsewhere may live in a kernel that forwards.
@@ -348,8 +336,9 @@ export class Applier {
   #level(): void {
     if (this.#isBehind || this.queued > 0) return;
     if (this.#mode === 'blocked' && this.#dependencies.table.size > 0) return;
-    if (this.#kernelIndex === this.#appliedIndex) return;
-    this.#kernelIndex = this.#appliedIndex;
+    const reached = Math.min(this.#appliedIndex, this.deferred.index);
+    if (reached <= this.#kernelIndex) return;
+    this.#kernelIndex = reached;
     this.#dependencies.onProgress();
   }
 
@@ -374,7 +363,8 @@ export class Applier {
 
   /** What was taken from the queue is not known to be in the kernel: only a comparison can tell. */
   #onSendFailed(error: unknown): void {
-    this.fallBehind();
+    this.#isBehind = true;
+    this.#modeChanges += 1;
     this.#clear();
     countBy(this.#dependencies.counters.kernelFailures, 'send');
     this.#dependencies.onRepairNeeded(`sending to the kernel failed: ${String(error)}`);
@@ -396,13 +386,13 @@ export class Applier {
     const excuses = this.#excuses.count;
     const expectations = this.expectations.take();
     // First: packets that come meanwhile are dropped.
-    if (excuses > 0) await this.#drainQueue(this.#excuses, excuses, addExcuse);
-    await this.#drainQueue(this.#deletes, this.#deletes.count, addDelete);
-    await this.#drainQueue(this.#upserts, upserts, addUpsert);
+    if (excuses > 0) await this.#injectors.send(this.#excuses, excuses, 'addExcuse');
+    await this.#injectors.send(this.#deletes, this.#deletes.count, 'addDelete');
+    await this.#injectors.send(this.#upserts, upserts, 'addUpsert', this.#deletes);
     await this.expectations.send(expectations);
-    if (related > 0) await this.#drainQueue(this.#related, related, addUpsert);
-    if (rearms > 0) await this.#drainQueue(this.#rearms, rearms, addRearm);
-    const reached = this.#hasRetries ? this.#passedIndex : target;
+    if (related > 0) await this.#injectors.send(this.#related, related, 'addUpsert', this.#deletes);
+    if (rearms > 0) await this.#injectors.send(this.#rearms, rearms, 'addRearm');
+    const reached = Math.min(this.#hasRetries ? this.#passedIndex : target, this.deferred.index);
     if (!this.#isBehind && reached > this.#kernelIndex) this.#kernelIndex = reached;
     [this.#passedIndex, this.#hasRetries] = [target, false];
     this.#wake(this.#pass);
@@ -413,28 +403,6 @@ export class Applier {
     const woken = this.#waiters.filter((waiter) => waiter.pass <= pass);
     this.#waiters = this.#waiters.filter((waiter) => waiter.pass > pass);
     for (const { resolve } of woken) resolve();
-  }
-
-  /** Fills batches while the kernel works on those before; no flow is in two of them. Resolves when all are answered. */
-  async #drainQueue(queue: KeyQueue, count: number, add: Add): Promise<void> {
-    const inFlight: Promise<void>[] = [];
-    try {
-      for (let left = count, batch = 0; left > 0; batch += 1) {
-        if (inFlight.length === this.#injectors.length) await inFlight.shift();
-        const injector = this.#injectors[batch % this.#injectors.length]!;
-        injector.begin();
-        for (; left > 0 && injector.count < this.#options.batchMessagesMax; left -= 1) {
-          if (queue.shift(this.#probe)) add(injector, this.#probe);
-        }
-        const sent = injector.send();
-        // It may fail before its turn to be awaited, which tells of it.
-        sent.catch(() => undefined);
-        inFlight.push(sent);
-      }
-      await Promise.all(inFlight);
-    } finally {
-      await Promise.allSettled(inFlight);
-    }
   }
 
   #unmarkQueued(slot: number): void {

@@ -4,10 +4,17 @@ import { sameKey, sameReply } from '../flows/flow-place.ts';
 import { SlotFlag } from '../flows/local-flag.ts';
 import { copyOfFlow } from '../flows/packed-flows.ts';
 import { isStray } from '../flows/stray-entry.ts';
-import { isClosedTcp, isHalfOpenTcp, isOpenTcp } from '../flows/tcp-tracking.ts';
+import {
+  checksWindows,
+  isClosedTcp,
+  isHalfOpenTcp,
+  isOpenTcp,
+  isReplied,
+} from '../flows/tcp-tracking.ts';
 import { countBy, type ReplicatorCounters } from '../metrics.ts';
 import type { NodeKernel } from '../ports.ts';
 import type { Hold } from './hold.ts';
+import type { OutlivedEntries } from './outlived-entries.ts';
 
 /** What collisions need of the replicated table. */
 interface CollidingTable {
@@ -31,12 +38,9 @@ export interface CollisionsDependencies {
   readonly isForwarding?: () => boolean;
   /** The entry is ahead of its row. */
   readonly onAhead?: (entry: FlowFields) => void;
-  /** A row stays out of the kernel, because an entry that is ahead of the log has one of its tuples. */
-  readonly onDeferred: () => void;
-  /** Whether the log has deleted the entry's flow while this node was MASTER. */
-  readonly isOutlived: (entry: FlowFields) => boolean;
-  /** From now on the entry counts as outlived. */
-  readonly onStray: (entry: FlowFields) => void;
+  /** The row cannot be written yet. */
+  readonly defer: (slot: number) => void;
+  readonly outlived: OutlivedEntries;
   readonly isAddOnly: () => boolean;
   /** This kernel is the truth: what it cannot have has ended. */
   readonly isTruth: () => boolean;
@@ -59,13 +63,13 @@ export class Collisions {
 
   /** Looks at what was in the way of these creates, and settles each. */
   async resolve(collided: readonly FlowRecord[]): Promise<void> {
-    const { kernel, table, onDeferred, isAddOnly } = this.#dependencies;
+    const { kernel, table, isAddOnly } = this.#dependencies;
     const flows = isAddOnly() ? await this.#replaceStrays(collided) : collided;
     const byReply: FlowRecord[] = [];
     const found = new Set<number>();
     await kernel.lookup(flows, 'original', (position, entry, isAhead) => {
       found.add(position);
-      if (isAhead) onDeferred();
+      if (isAhead) this.#defer(flows[position]!);
       else this.#onSameOriginal(flows[position]!, entry);
     });
     flows.forEach((flow, position) => {
@@ -75,7 +79,7 @@ export class Collisions {
     found.clear();
     await kernel.lookup(byReply, 'reply', (position, entry, isAhead) => {
       found.add(position);
-      if (isAhead && !this.#dependencies.isTruth()) onDeferred();
+      if (isAhead && !this.#dependencies.isTruth()) this.#defer(byReply[position]!);
       else this.#onSameReply(byReply[position]!, entry);
     });
     byReply.forEach((flow, position) => {
@@ -87,7 +91,7 @@ export class Collisions {
 
   /** The servers' packets may have reached this MASTER before the rows. @returns the other flows */
   async #replaceStrays(flows: readonly FlowRecord[]): Promise<readonly FlowRecord[]> {
-    const { kernel, table, domain, onStray } = this.#dependencies;
+    const { kernel, table, domain, outlived } = this.#dependencies;
     const strays = new Map<FlowRecord, FlowRecord>();
     await kernel.lookup(flows, 'reply', (at, entry) => {
       if (!sameKey(entry, flows[at]!) && isStray(entry, flows[at]!) && domain.contains(entry))
@@ -100,7 +104,7 @@ export class Collisions {
     });
     for (const [flow, entry] of strays) {
       const slot = table.find(flow);
-      onStray(entry);
+      outlived.allowDelete(entry);
       if (slot >= 0) this.#replace(slot);
     }
     return flows.filter((it) => !strays.has(it));
@@ -121,7 +125,7 @@ export class Collisions {
       if (mayDelete()) enqueue(slot);
     } else {
       // Another life of the tuple, translated otherwise: it cannot be changed into this one.
-      this.#clearTheWay(slot, entry, !isClosedTcp(flow));
+      this.#clearTheWay(slot, entry, this.#supersedes(flow, entry));
     }
   }
 
@@ -143,7 +147,7 @@ export class Collisions {
       table.setLocalFlags(slot, table.localFlags(slot) | ended);
     } else if (!isNewer || !domain.contains(entry)) this.#giveUp(slot);
     else {
-      this.#clearTheWay(slot, entry, other < 0 && !isClosedTcp(flow));
+      this.#clearTheWay(slot, entry, other < 0 && this.#supersedes(flow, entry));
       // The entry has kept its tuple's next connection out, too.
       if (other < 0 && table.find(entry) >= 0) this.#dependencies.enqueue(table.find(entry));
     }
@@ -167,20 +171,36 @@ export class Collisions {
     this.#createOnceMore(slot, null);
   }
 
-  /** @param isSuperseded the row is of an open flow, and no row is the entry's */
+  /** Whether a MASTER gives up an entry that has no row. A copy that no packet has used is never the newer flow. */
+  #supersedes(row: FlowFields, entry: FlowFields): boolean {
+    const { outlived, hold, isAddOnly } = this.#dependencies;
+    if (!isAddOnly() || isClosedTcp(row) || (isReplied(entry) && !isReplied(row))) return false;
+    return (
+      outlived.has(entry) || isClosedTcp(entry) || (hold.isUnused(entry) && !checksWindows(entry))
+    );
+  }
+
+  #defer(row: FlowFields): void {
+    const slot = this.#dependencies.table.find(row);
+    if (slot >= 0 && !isClosedTcp(row)) this.#dependencies.defer(slot);
+  }
+
   #clearTheWay(slot: number, entry: FlowFields, isSuperseded: boolean): void {
-    const { mayDelete, isOutlived } = this.#dependencies;
-    if (mayDelete() || (isSuperseded && isOutlived(entry))) this.#createOnceMore(slot, entry);
+    const { mayDelete, outlived } = this.#dependencies;
+    if (isSuperseded) outlived.allowDelete(entry);
+    if (mayDelete() || isSuperseded) this.#createOnceMore(slot, entry);
     else this.#giveUp(slot);
   }
 
-  /** Behind the end of what is in the way. Not twice: a second collision is left to reconcile. */
+  /** After the delete of the entry that is in the way. A second collision defers the row. */
   #createOnceMore(slot: number, inTheWay: FlowFields | null): void {
     const { table, deleteKernelEntry, enqueue, restore, isTruth } = this.#dependencies;
     const flags = table.localFlags(slot);
     const hasEnded = isTruth() && (flags & SlotFlag.destroyedHere) !== 0;
     if (flags & SlotFlag.retried || hasEnded) {
       this.#giveUp(slot);
+      table.read(slot, this.#row);
+      this.#defer(this.#row);
       return;
     }
     table.setLocalFlags(slot, flags | SlotFlag.retried);

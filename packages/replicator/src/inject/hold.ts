@@ -143,10 +143,16 @@ export class Hold {
   /** Whether the entry is of an earlier use of the row's tuple, and no packets use it: it is closed, or has another NAT port. A stray entry counts too. */
   isEarlierUse(entry: FlowFields, row: FlowFields): boolean {
     if (isStray(entry, row)) return true;
-    const isUnused =
-      entry.attributes & FlowAttribute.tcp ? !hasTrackedPackets(entry) : this.isExtended(entry);
-    if (!isUnused || isClosedTcp(row) || isOffloaded(entry)) return false;
+    if (!this.isUnused(entry) || isClosedTcp(row)) return false;
     return isClosedTcp(entry) || (!sameReply(entry, row) && isReplied(entry));
+  }
+
+  /** Whether the entry shows no packets. */
+  isUnused(entry: FlowFields): boolean {
+    if (isOffloaded(entry)) return false;
+    return entry.attributes & FlowAttribute.tcp
+      ? !hasTrackedPackets(entry)
+      : this.isExtended(entry);
   }
 
   /** Whether the entry of an expired flow has more left than its hold, as after a packet of a protocol with a timeout of hours. */

@@ -16,6 +16,7 @@ import type { InjectionMode } from '../ports.ts';
 import { Errno, type KernelBatch, type NodeKernel } from '../ports.ts';
 import { Collisions } from './collisions.ts';
 import { type Hold, isEstablishedTcp } from './hold.ts';
+import type { OutlivedEntries } from './outlived-entries.ts';
 import {
   attributesRefused,
   isInjectable,
@@ -31,6 +32,7 @@ export interface InjectedTable {
   find(flow: FlowFields): number;
   /** A flow whose reply tuple is this key, or -1. */
   findOpposite(key: FlowKeyProbe): number;
+  readProbe(slot: number, into: FlowKeyProbe): FlowKeyProbe;
   nowMs(): number;
   read(slot: number, into: FlowFields, nowMs?: number): void;
   localFlags(slot: number): number;
@@ -53,9 +55,8 @@ export interface InjectorDependencies {
   /** Whether packets may use this standby's entries. */
   readonly isForwarding?: () => boolean;
   readonly onAhead?: (entry: FlowFields) => void;
-  readonly onDeferred: () => void;
-  readonly onStray: (entry: FlowFields) => void;
-  readonly isOutlived: (entry: FlowFields) => boolean;
+  readonly defer: (slot: number) => void;
+  readonly outlived: OutlivedEntries;
   /** The flow is to be sent once more, in its turn. */
   readonly enqueue: (slot: number) => void;
   readonly restore: (slot: number) => void;
@@ -118,9 +119,10 @@ export class Injector {
   }
 
   addDelete(key: FlowKeyProbe): void {
-    const { mode, isOutlived } = this.#dependencies;
+    const { mode, outlived } = this.#dependencies;
     key.unpack(this.#flow);
-    const mayDelete = mode() === 'standby' || (mode() === 'addOnly' && isOutlived(this.#flow));
+    const mayDelete =
+      mode() === 'standby' || (mode() === 'addOnly' && outlived.mayDelete(this.#flow));
     if (!mayDelete || this.#isOtherWay(key)) return;
     this.#flow.attributes = 0;
     this.#note(Verb.delete, key);
@@ -166,8 +168,9 @@ export class Injector {
 
   /** In one send with the create, so that packets hardly ever find the tuples free. */
   #addDeletes(key: FlowKeyProbe, row: FlowFields): void {
-    const { mode, isOutlived } = this.#dependencies;
-    const strays = mode() === 'addOnly' ? [replyKeyOf(row)].filter(isOutlived) : [];
+    const { mode, outlived } = this.#dependencies;
+    const strays =
+      mode() === 'addOnly' ? [replyKeyOf(row)].filter((it) => outlived.mayDelete(it)) : [];
     for (const entry of [row, ...strays]) {
       this.#note(Verb.delete, key);
       this.#batch.delete(entry);
@@ -256,8 +259,9 @@ export class Injector {
     const verb = this.#verbs[position]!;
     const attributes = this.#attributes[position]!;
     if (errno === Errno.none) this.#onDone(verb, slot);
-    else if (errno === Errno.eagain) return false;
-    else if (verb === Verb.create && errno === Errno.eexist) return true;
+    else if (errno === Errno.eagain) {
+      if (verb <= Verb.update && slot >= 0) this.#dependencies.defer(slot);
+    } else if (verb === Verb.create && errno === Errno.eexist) return true;
     else if (verb >= Verb.rearm && errno === Errno.enoent) return false;
     else if (verb === Verb.delete && errno === Errno.enoent) {
       if (slot >= 0) this.#markInKernel(slot, false);

@@ -49,9 +49,6 @@ type Decide = (
 const timeoutSeconds = 30;
 /** A SYN-ACK is dropped without its flow, and TCP takes a second to repeat it. */
 const handshakeMs = 1_000;
-/** The server may answer the deleted flow of a clash for so long. */
-const blockedMs = 5_000;
-const blockedMax = 4_096;
 
 /**
  * Asymmetric paths: holds a packet that may be the first reply to a flow which another firewall has begun, and asks all firewalls for the
@@ -62,7 +59,6 @@ export class Arrivals {
   readonly #peers: Peers;
   readonly #write: (commands: Uint8Array) => Promise<unknown>;
   readonly #gates: PacketGate[] = [];
-  readonly #blockedUntilMs = new Map<string, number>();
   readonly #writer = new RecordWriter();
   readonly #reader = new RecordReader();
   readonly #probe = new FlowKeyProbe();
@@ -88,7 +84,7 @@ export class Arrivals {
       () => Math.max(this.#context.deadlineMs, handshakeMs),
       (added) => {
         const nowMs = ports.clock.nowMs();
-        gate.drop(added.filter(({ name }) => (this.#blockedUntilMs.get(name) ?? nowMs) > nowMs));
+        gate.drop(added.filter(({ name }) => this.#context.clashed.has(name, nowMs)));
         // A UDP packet may begin a flow.
         gate.limit(
           added.filter(({ key }) => key.protocol === Protocol.udp),
@@ -239,16 +235,12 @@ export class Arrivals {
     this.#write(this.#writer.take()).then(release, release);
   }
 
-  /** Two flows have the tuple, so nobody knows whose packets these are. */
   #block(gate: PacketGate, held: Held): void {
-    const { feed, nowMs } = this.#context;
-    const blocked = this.#blockedUntilMs;
+    const { feed, clashed, nowMs } = this.#context;
     if (!held.isDecided) feed.counts.clashes += 1;
     feed.expedite();
     gate.drop([held]);
-    blocked.delete(held.name);
-    blocked.set(held.name, nowMs + blockedMs);
-    if (blocked.size > blockedMax) blocked.delete(blocked.keys().next().value!);
+    clashed.add(held.name, nowMs);
   }
 }
 

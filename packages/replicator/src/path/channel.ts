@@ -109,7 +109,7 @@ export const PathEvent = {
   ahead: 9,
   /** The value is a position in `releaseReasons`. */
   unprotected: 10,
-  /** The log may have deleted the flow, and this MASTER keeps its entry. */
+  /** This MASTER keeps the entry of a connection that is over. The value is 0 if a snapshot leaves that open. */
   outlived: 11,
   expected: 12,
   unexpected: 13,

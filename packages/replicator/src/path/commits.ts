@@ -10,7 +10,6 @@ import { isClosingTcp } from '../flows/flow-progress.ts';
 import { isStray } from '../flows/stray-entry.ts';
 import { isOpenTcp, isReplied } from '../flows/tcp-tracking.ts';
 import type { Commit } from './channel.ts';
-import { PathEvent } from './channel.ts';
 import type { PathContext } from './context.ts';
 import { hasStatusOf, isRevised, phaseOf } from './merge.ts';
 import { olderCommitGeneration } from './older-records.ts';
@@ -57,6 +56,15 @@ export class Commits {
     );
   }
 
+  /** Whether another firewall is known to have opened the log's last connection with this key. */
+  isForeign(flow: FlowFields): boolean {
+    const key = this.#key.set(flow);
+    return (
+      this.hasPassed(key, 0) &&
+      !this.#context.generations.isOwn(this.#buckets[bucketOf(key) + created]!)
+    );
+  }
+
   /** The node starts, or has got a snapshot. The active node decides about the connections that may be nowhere else. A resync finds the rest. */
   restart(index: number): void {
     const { records } = this.#context;
@@ -66,7 +74,12 @@ export class Commits {
       const isOwn =
         record.source === 'claim' || (record.isLocal && record.verdict !== Verdict.taken);
       if (isOpen && isOwn && !record.isLogged) record.reportedIn = record.dueMs = 0;
-      else this.#forget(record);
+      else {
+        // If the others had the flow and the table lacks it, it is over.
+        if (record.isLogged || record.verdict === Verdict.taken)
+          this.#context.noteOutlived(record, false);
+        records.remove(record);
+      }
     });
   }
 
@@ -118,13 +131,9 @@ export class Commits {
     else this.#forget(record);
   }
 
-  /** A MASTER keeps the entry. If the others had the flow and the table lacks it, it is over, and a committed flow may take its NAT port. */
   #forget(record: Pending): void {
-    const { records, feed } = this.#context;
-    const wasShared = record.isLogged || record.verdict === Verdict.taken;
-    if (wasShared && record.entry === 'present' && this.#context.role(record.group).isMaster)
-      feed.add(PathEvent.outlived, records.read(record));
-    records.remove(record);
+    this.#context.noteOutlived(record, true);
+    this.#context.records.remove(record);
   }
 
   /** @param generation 0 if a resync has found the flow */
@@ -137,9 +146,10 @@ export class Commits {
     } else if (
       known.isLogged ||
       (generation > known.generation && !isStray(flow, records.read(known)))
-    )
+    ) {
+      if (generation > known.generation) this.#context.noteReplaced(known, flow);
       records.remove(known);
-    else if (generation === 0 && known.phase > TcpState.established && !isClosingTcp(flow)) {
+    } else if (generation === 0 && known.phase > TcpState.established && !isClosingTcp(flow)) {
       if (!sameReply(records.read(known), flow)) records.remove(known);
     }
   }

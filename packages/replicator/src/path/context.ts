@@ -1,16 +1,19 @@
 import type { FlowFields } from '@raftwall/flow-table';
 import { Admission } from '../capture/admission.ts';
 import { Domain } from '../flows/domain.ts';
+import { sameReply } from '../flows/flow-place.ts';
 import { GroupSelectors } from '../flows/group-selectors.ts';
 import { ReplicationRules } from '../flows/replication-rules.ts';
 import { Hold } from '../inject/hold.ts';
 import { type ReplicatorOptions, replicationDefaults } from '../options.ts';
 import type { ArrivalQueue, Clock, Kernel, ReplyQueue } from '../ports.ts';
-import type { FromPath, GroupSettings, PathSettings } from './channel.ts';
+import { type FromPath, type GroupSettings, PathEvent, type PathSettings } from './channel.ts';
+import { ClashedTuples } from './clashed-tuples.ts';
 import { GenerationClock } from './generation-clock.ts';
+import { supersedes } from './merge.ts';
 import { NewEntries } from './new-entries.ts';
 import { NodeFeed } from './node-feed.ts';
-import { PendingRecords } from './pending-records.ts';
+import { type Pending, PendingRecords } from './pending-records.ts';
 
 export interface PathPorts {
   readonly kernel: Pick<
@@ -18,6 +21,7 @@ export interface PathPorts {
     'listen' | 'hurry' | 'caughtUp' | 'newBatch' | 'execute' | 'lookup' | 'count' | 'countMax'
   >;
   readonly clock: Clock;
+  readonly wallClockMs?: () => number;
   readonly replyQueue?: ReplyQueue | null;
   readonly arrivalQueue?: ArrivalQueue | null;
   readonly refusalQueue?: ReplyQueue | null;
@@ -42,6 +46,7 @@ export class PathContext {
   readonly feed: NodeFeed;
   readonly records = new PendingRecords();
   readonly newEntries = new NewEntries();
+  readonly clashed = new ClashedTuples();
   deadlineMs: number;
   settings: PathSettings;
   /** The last log entry that the pending records reflect. */
@@ -60,7 +65,7 @@ export class PathContext {
     this.admission = new Admission(options.capture, new ReplicationRules(replication));
     // The end of an uncommitted handshake may be lost with the firewall that saw it.
     this.hold = new Hold(options.applier, () => true);
-    this.generations = new GenerationClock(ports.clock);
+    this.generations = new GenerationClock(ports.clock, ports.wallClockMs?.());
     this.feed = new NodeFeed(ports, ports.sendToPeer !== undefined);
     this.deadlineMs = replication.syncDeadlineMs;
     this.nowMs = ports.clock.nowMs();
@@ -102,6 +107,23 @@ export class PathContext {
     if (flow.attributes === 0 && !this.#selectors.isWhole)
       return this.settings.groups.find(({ forwards }) => forwards) ?? idle;
     return this.role(this.#selectors.indexOf(flow));
+  }
+
+  /** A MASTER keeps the entry of a connection that is over, until a committed flow needs one of its tuples. */
+  noteOutlived(record: Pending, isSure: boolean): void {
+    if (
+      record.entry === 'present' &&
+      this.role(record.group).isMaster &&
+      !this.isActive(record.group)
+    )
+      this.feed.add(PathEvent.outlived, this.records.read(record), Number(isSure));
+  }
+
+  /** The tuple has a later generation. With the same NAT, that may be the same connection. */
+  noteReplaced(record: Pending, next: FlowFields): void {
+    if (!this.role(record.group).isMaster) return;
+    const flow = this.records.read(record);
+    if (!sameReply(flow, next) && supersedes(next, flow)) this.noteOutlived(record, true);
   }
 
   isActive(group: number): boolean {

@@ -49,7 +49,12 @@ export class DataPath {
       case 'share':
         rounds.add(() => {
           const reader = new RecordReader().reset(message.records);
-          while (reader.next()) rounds.local.share(reader.flow, reader.tag === 1);
+          while (reader.next())
+            rounds.local.share(
+              reader.flow,
+              reader.tag === 1,
+              rounds.commits.isForeign(reader.flow),
+            );
         });
         break;
       case 'watch':

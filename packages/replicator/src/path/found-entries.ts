@@ -4,6 +4,7 @@ import { sameReply } from '../flows/flow-place.ts';
 import { isClosingTcp, stageOf } from '../flows/flow-progress.ts';
 import { isClosedTcp, isReplied } from '../flows/tcp-tracking.ts';
 import type { PathContext } from './context.ts';
+import { supersedes } from './merge.ts';
 import type { Pending } from './pending-records.ts';
 import type { Found } from './plan.ts';
 
@@ -35,7 +36,10 @@ export function standingOf(
   if (!sameReply(records.read(record), entry)) {
     // Or it is a late report of one, which will not replace the entry.
     const isLate =
-      isClosed && record.source === 'peer' && record.entry === 'missing' && !record.followsClose;
+      record.source === 'peer' &&
+      record.entry === 'missing' &&
+      !record.followsClose &&
+      (isClosed || !supersedes(records.read(record), entry));
     return isLate ? 'logged' : 'over';
   }
   if (isClosed) return 'over';

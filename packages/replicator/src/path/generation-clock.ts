@@ -2,6 +2,8 @@ import type { Clock } from '../ports.ts';
 
 const membersMax = 64;
 const unitsPerMs = 16 * membersMax;
+/** The year 2109. Generations stay safe integers, whatever a wall clock shows. */
+const startMsMax = 2 ** 52 / unitsPerMs;
 
 /**
  * Gives out generations and revisions: a time, with the member's number in the low bits. The time jumps forward to each one that is
@@ -12,9 +14,12 @@ export class GenerationClock {
   readonly #clock: Pick<Clock, 'nowMs'>;
   #offset: number;
 
-  constructor(clock: Pick<Clock, 'nowMs'>) {
+  /** @param wallClockMs orders the connections that open before another member is reached */
+  constructor(clock: Pick<Clock, 'nowMs'>, wallClockMs = 0) {
     this.#clock = clock;
-    this.#offset = -Math.floor(clock.nowMs() * unitsPerMs);
+    this.#offset =
+      Math.floor(Math.min(Math.max(0, wallClockMs), startMsMax) * unitsPerMs) -
+      Math.floor(clock.nowMs() * unitsPerMs);
   }
 
   get now(): number {
@@ -23,6 +28,10 @@ export class GenerationClock {
 
   ageMs(generation: number): number {
     return (this.now - generation) / unitsPerMs;
+  }
+
+  isOwn(generation: number): boolean {
+    return generation % membersMax === this.memberNumber % membersMax;
   }
 
   observe(time: number): void {

@@ -3,7 +3,7 @@ import { ConntrackStatus, Protocol, TcpState } from '@raftwall/netlink/constants
 import { markOf, nameByReply, sameKey } from '../flows/flow-place.ts';
 import { stageOf } from '../flows/flow-progress.ts';
 import { copyOfFlow } from '../flows/packed-flows.ts';
-import { checksWindows, isClosedTcp } from '../flows/tcp-tracking.ts';
+import { checksWindows, isClosedTcp, markReset } from '../flows/tcp-tracking.ts';
 import { isInjectable, refusedAttributes } from '../inject/refused-attributes.ts';
 import { capacityOf } from '../inject/room.ts';
 import { Errno, type KernelBatch, KernelEventKind } from '../ports.ts';
@@ -123,6 +123,7 @@ export class KernelWriter {
   #addCommand(reader: RecordReader): void {
     const batch = this.#batch;
     const { tag, flow, value: timeoutSeconds } = reader;
+    markReset(flow);
     if (tag === Verb.create) batch.create(flow, { timeoutSeconds, withStatus: true });
     else if (tag < Verb.delete)
       batch.update(flow, { timeoutSeconds, withStatus: tag === Verb.update });
@@ -197,6 +198,7 @@ export class KernelWriter {
     const { mode, forwards } = this.#context.role(record.group);
     const { isSteered } = this.#context.settings;
     const flow = this.#context.records.read(record, this.#flow);
+    markReset(flow);
     if (record.entry === 'missing') {
       if (record.isLogged || !isInjectable(flow)) return null;
       // The firewall that saw the request needs no capacity for its claim.
@@ -257,6 +259,7 @@ export class KernelWriter {
     if (learn(flow, record, write, context.role(record.group))) this.#advance(record, flow);
     const { command, verdict } = plan(flow, record, write, context.role(record.group));
     if (command === 'none') return verdict;
+    markReset(flow);
     const { count } = this.#batch;
     const inject = { timeoutSeconds: timeoutOf(this.#context, record, flow), withStatus: true };
     if (command === 'create') {

@@ -58,6 +58,8 @@ export class LateEvents {
 
   isLate(nowMs: number = this.#clock.nowMs()): boolean {
     if (nowMs - this.#tickedAtMs >= frozenMsMin) this.#frozenSinceMs ??= this.#tickedAtMs;
+    // A freeze begins after the generations of this round.
+    else this.#tickedAtMs = Math.max(this.#tickedAtMs, nowMs + 1);
     return this.#frozenSinceMs !== null;
   }
 }

@@ -88,11 +88,13 @@ export class LocalEvents {
   }
 
   /** A whole entry that a dump has found to be ahead of the log. A pending record is newer. */
-  share(entry: FlowFields, isNew: boolean): void {
+  share(entry: FlowFields, isNew: boolean, isRowForeign: boolean): void {
     const group = this.#context.groupOf(entry);
     if (group < 0 || this.#context.records.find(this.#key.set(entry)) !== undefined) return;
+    // Without lost events it is from before a restart, and the traffic has left since.
+    const roundsUp = isRowForeign && this.#context.events === 'complete';
     // The tuple may have yet another connection by now.
-    if (isNew) this.#lookUp(this.#open(undefined, entry, group, this.#idleMs(entry)));
+    if (isNew) this.#lookUp(this.#open(undefined, entry, group, this.#idleMs(entry, roundsUp)));
     else this.#publish(this.#add(entry, group, 0, 0), true);
   }
 
@@ -143,7 +145,8 @@ export class LocalEvents {
       flow.copyFrom(entry);
       mergeFlow(flow, records.read(record));
       records.store(record, flow);
-      const found = this.#dated(record, this.#idleMs(entry));
+      // Traffic leaves a frozen firewall, so within the same second another firewall's connection is the later one.
+      const found = this.#dated(record, this.#idleMs(entry, true));
       found.entry = 'present';
       feed.add(PathEvent.found, flow, found.generation);
       this.#publish(found, !isClosedTcp(flow));
@@ -270,11 +273,11 @@ export class LocalEvents {
     }
   }
 
-  /** A lower bound of the time since the entry's last packet. A packet gives an established connection its whole timeout, unless data is unacknowledged. */
-  #idleMs(entry: FlowFields): number {
+  /** The time since the entry's last packet, in whole seconds. A packet gives an established connection its whole timeout, unless data is unacknowledged. */
+  #idleMs(entry: FlowFields, roundsUp = false): number {
     const whole = this.#context.hold.timeouts.tcpEstablishedSeconds;
     const isKnown = isOpenTcp(entry) && 2 * entry.timeoutSeconds > whole;
-    return isKnown ? 1_000 * Math.max(0, whole - entry.timeoutSeconds - 1) : 0;
+    return isKnown ? 1_000 * Math.max(0, whole - entry.timeoutSeconds - Number(!roundsUp)) : 0;
   }
 
   /** @returns the record, or the one that replaces it if its connection may have ended long ago */

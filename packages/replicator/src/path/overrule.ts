@@ -1,6 +1,6 @@
 import type { FlowFields, FlowKeyProbe } from '@raftwall/flow-table';
 import { Protocol, TcpState } from '@raftwall/netlink/constants';
-import { replyProbeOf } from '../flows/flow-place.ts';
+import { replyProbeOf, sameReply } from '../flows/flow-place.ts';
 import { isClosingTcp } from '../flows/flow-progress.ts';
 import { isStray } from '../flows/stray-entry.ts';
 import { Errno } from '../ports.ts';
@@ -44,7 +44,8 @@ export function overrule(
     records.remove(record);
     // An update would keep the stray entry's NAT.
     if (!isDelete && verb !== Verb.create) return Errno.enoent;
-  } else if (record !== undefined && decides(context, record, isDelete)) return Errno.none;
+  } else if (record !== undefined && decides(context, record, isDelete))
+    return !isDelete && isContested(context, record, row) ? Errno.eagain : Errno.none;
   const isEnd = isDelete || isClosingTcp(row);
   // The entry may be of the tuple's next connection.
   if (isEnd && forwards && events !== 'complete') return Errno.eagain;
@@ -93,4 +94,11 @@ function decides(context: PathContext, record: Pending, isDelete: boolean): bool
   }
   if (!isDelete && record.isCovered && record.phase !== TcpState.synReceived) record.dueMs = nowMs;
   return true;
+}
+
+/** Whether the record may be of an earlier connection than the row. The active node has yet to decide that. */
+function isContested(context: PathContext, record: Pending, row: FlowFields): boolean {
+  const { mode, epoch } = context.role(record.group);
+  if (mode !== 'standby' || record.isLogged || record.reportedIn === epoch) return false;
+  return !isClosingTcp(row) && !sameReply(context.records.read(record), row);
 }

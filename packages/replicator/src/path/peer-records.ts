@@ -108,6 +108,7 @@ export class PeerRecords {
       merged === 'rival' && isFromActive && !known!.isLocal && generation > known!.generation;
     if (merged === 'rival' && !wins)
       return isClosingTcp(flow) ? Verdict.obsolete : Verdict.originalInUse;
+    if (merged === 'replaced' && known !== undefined) context.noteReplaced(known, flow);
     const record = merged === 'replaced' || wins ? records.add(this.#key, group, version) : known!;
     if (record.entry === 'deleted') return Verdict.obsolete;
     // The sender of a covered record waits for an operation in the log.

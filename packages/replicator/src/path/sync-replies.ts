@@ -1,4 +1,6 @@
 import { type FlowFields, FlowKeyProbe, FlowRecord } from '@raftwall/flow-table';
+import { ConntrackStatus } from '@raftwall/netlink/constants';
+import { afterReply, reopened } from '../flows/first-reply.ts';
 import { isClosingTcp } from '../flows/flow-progress.ts';
 import { isReplied } from '../flows/tcp-tracking.ts';
 import type { ReplyQueue } from '../ports.ts';
@@ -25,6 +27,7 @@ interface Waiting {
 
 /** Of the deadline. A standby that takes longer may be dead. */
 const patienceShare = 0.25;
+const handshakeSeconds = 60;
 const zonesRemembered = 65_536;
 
 /**
@@ -71,12 +74,13 @@ export class SyncReplies {
     const onFound = (position: number, entry: FlowFields): void => {
       const [held, group] = [tuples[position]!, context.groupOf(entry)];
       if (held.isDecided || group < 0 || !context.admission.isSync(entry)) return;
-      if (isClosingTcp(entry) || !isReplied(entry)) return;
+      if (!isReplied(entry) || (isClosingTcp(entry) && !(entry.status & ConntrackStatus.assured)))
+        return;
       if (context.role(group).isTableFull) {
         this.#count(entry, 'table-full');
         return;
       }
-      const record = this.#local.open(entry, group, PathEvent.held);
+      const record = this.#open(entry, group);
       const waiting = {
         record,
         takenBy: [],
@@ -128,6 +132,19 @@ export class SyncReplies {
   stop(): void {
     this.#alarm.stop();
     this.gate.stop();
+  }
+
+  /** A closing entry is of the tuple's earlier connection: it has missed the SYN, or a late close has overwritten the handshake. */
+  #open(entry: FlowFields, group: number): Pending {
+    if (!isClosingTcp(entry)) return this.#local.open(entry, group, PathEvent.held);
+    const record = this.#local.open(
+      afterReply(reopened(entry, handshakeSeconds)),
+      group,
+      PathEvent.held,
+    );
+    record.entry = 'missing';
+    this.#context.records.unwritten.add(record);
+    return record;
   }
 
   #keyOf({ name, key }: Held, into: FlowRecord): FlowRecord {

@@ -1,5 +1,6 @@
 import type { FlowFields } from '@raftwall/flow-table';
 import { TcpState } from '@raftwall/netlink/constants';
+import { replyProbeOf } from '../flows/flow-place.ts';
 import { isClosedTcp, isHalfOpenTcp, isOpenTcp } from '../flows/tcp-tracking.ts';
 import { graceSeconds } from '../inject/hold.ts';
 import { PathEvent } from './channel.ts';
@@ -19,6 +20,9 @@ export function finish(
   const { records, feed, newEntries } = context;
   record.verdict = verdict;
   if (record.isRemoved || record.entry === 'deleted') return;
+  // The reply to the deleted flow may take another path than the claimed one.
+  if (verdict === Verdict.clashed)
+    context.clashed.add(replyProbeOf(records.read(record)).text(), context.nowMs);
   const { mode, epoch } = context.role(record.group);
   if (verdict !== Verdict.taken && verdict !== Verdict.clashed) {
     // A close stays, to keep the connection's late commits from the tuple's next handshake.

@@ -6,7 +6,7 @@ import {
   FlowKeyProbe,
   FlowRecord,
 } from '@raftwall/flow-table';
-import { ConntrackStatus } from '@raftwall/netlink/constants';
+import { ConntrackStatus, Protocol } from '@raftwall/netlink/constants';
 import { handshakeProtocols } from '../capture/admission.ts';
 import type { Domain } from '../flows/domain.ts';
 import type { KeyMemory } from '../flows/key-memory.ts';
@@ -132,7 +132,9 @@ export class Comparison {
   }
 
   async run(): Promise<void> {
-    const { table, kernel } = this.#dependencies;
+    const { table, kernel, applier } = this.#dependencies;
+    // A row that is being written has no flag. Its tuple's earlier entry would look like the next connection.
+    if (this.#check.isRelaying) await applier.drained();
     // Rows that were written late in the previous round are still marked. This dump is newer, and shows whether they are lost.
     for (let cursor = 0; cursor >= 0; ) {
       cursor = table.forEachPage(cursor, pageRows, (slot) => {
@@ -281,7 +283,7 @@ export class Comparison {
   }
 
   #onRow(slot: number): void {
-    const { table, domain, isOver } = this.#dependencies;
+    const { table, domain, applier, isOver } = this.#dependencies;
     this.rows += 1;
     const flags = table.localFlags(slot);
     table.setLocalFlags(slot, flags & ~SlotFlag.dumped);
@@ -293,7 +295,13 @@ export class Comparison {
       if (this.#plan.truth === 'kernel') this.#onOutsider();
       return;
     }
-    if (this.#isFresh(slot) || this.#hasEnded(this.#flow)) this.#passedOver += 1;
+    // The event may be of a stray entry. If it is not, the promotion's create only collides.
+    const ignoresEvents = applier.mode === 'addOnly' && this.#flow.protocol !== Protocol.tcp;
+    if (
+      (ignoresEvents ? this.#isRowNewer(slot) : this.#isFresh(slot)) ||
+      this.#hasEnded(this.#flow)
+    )
+      this.#passedOver += 1;
     else if (this.#plan.truth === 'kernel') this.#onGoneFromKernel(slot, flags);
     else this.#onMissingInKernel(slot, flags);
   }

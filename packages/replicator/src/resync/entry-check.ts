@@ -126,7 +126,7 @@ export class EntryCheck {
       applier.enqueue(slot);
     } else if (
       applier.hold.isEarlierUse(entry, this.#row) ||
-      (!isSameFlow && applier.outlived.recognize(entry))
+      (!isSameFlow && applier.outlived.has(entry))
     ) {
       this.#noteMissing(slot);
     }

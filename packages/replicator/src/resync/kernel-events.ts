@@ -112,7 +112,8 @@ export class KernelEvents {
     if (!capture.running) {
       if (kind === PathEvent.held) applier.outlived.noteNew(flow);
       else if (kind === PathEvent.displaced) this.#onDisplaced(flow);
-      else if (kind === PathEvent.outlived) applier.outlived.addFlow(flow);
+      else if (kind === PathEvent.outlived && value > 0) applier.outlived.addConnection(flow);
+      else if (kind === PathEvent.outlived) applier.outlived.addRow(flow, true);
       else if (kind === PathEvent.dropped) this.#onDropped(flow, value);
     } else if (kind === PathEvent.displaced) capture.deleted(flow);
     else if (kind > PathEvent.written) return;

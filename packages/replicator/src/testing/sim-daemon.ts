@@ -16,7 +16,10 @@ import { SimKernel } from './sim-kernel.ts';
 import { SimProcess } from './sim-process.ts';
 import { SimReplyQueue } from './sim-reply-queue.ts';
 import { simThread } from './sim-thread.ts';
-import { raftOptionsOf, replicatorOptionsOf } from './site-plan.ts';
+import { numberOf, raftOptionsOf, replicatorOptionsOf } from './site-plan.ts';
+
+/** Between the wall clocks of two neighbours. */
+const clockSkewMs = 100;
 
 /** The follower trusts the VIPs over the FIFO after so long. */
 const settleMs = 500;
@@ -171,6 +174,7 @@ export class SimDaemon {
     if (host.plan.mode === null) ports.push(this.#leaderPorts());
     const pathPorts = {
       clock: this.process,
+      wallClockMs: () => Date.UTC(2026, 0) + host.world.nowMs + numberOf(host.id) * clockSkewMs,
       sendToPeer: (to: string, bytes: Uint8Array) =>
         this.#followed?.sendDirect?.(to, bytes) ?? false,
       kernel: this.kernel,

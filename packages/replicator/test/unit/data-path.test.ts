@@ -3,6 +3,8 @@ import { packFlows } from '../../src/flows/packed-flows.ts';
 import { replicationDefaults } from '../../src/options.ts';
 import { eventsPerReceipt } from '../../src/path/channel.ts';
 import { DataPath } from '../../src/path/data-path.ts';
+import { GenerationClock } from '../../src/path/generation-clock.ts';
+import { LateEvents } from '../../src/path/late-events.ts';
 import { RecordReader, RecordWriter } from '../../src/path/record-list.ts';
 import { activeCluster } from '../support/fake-cluster.ts';
 import { FakeKernel } from '../support/fake-kernel.ts';
@@ -155,4 +157,37 @@ it('a former MASTER is not ready while its own flow keeps a committed one from i
   for (let ms = 0; ms < 5_000 && !fw1.replicator.first.isReady; ms += 10)
     await cluster.clock.advance(10);
   expect([fw1.replicator.first.isReady, fw1.kernel.has(committed)]).toEqual([true, true]);
+});
+
+it("a held SYN-ACK that meets the earlier connection's closed entry opens it in both kernels", async () => {
+  const { clock, fw1, fw2 } = await pair('sync');
+  const id = fw1.kernel.holdReply(flowOf({ state: 7 }));
+  await clock.advance(0);
+  expect(fw1.kernel.released).toEqual([id]);
+  expect([fw1, fw2].map(({ kernel }) => kernel.get(synAck)?.tcpState)).toEqual([2, 2]);
+});
+
+it('a node that has restarted, and has reached no member, gives out later generations than before', () => {
+  const clock = new ManualClock();
+  const first = new GenerationClock(clock, clock.nowMs());
+  clock.freeze(60_000);
+  const before = first.next();
+  clock.freeze(100);
+  expect(new GenerationClock(clock, clock.nowMs()).next()).toBeGreaterThan(before);
+  for (const wallClockMs of [-1e12, 8e15]) {
+    const generation = new GenerationClock(clock, wallClockMs).next();
+    expect([generation > 0, Number.isSafeInteger(generation)]).toEqual([true, true]);
+  }
+});
+
+it('a connection from a freeze is later than one that opened just before the freeze', async () => {
+  const clock = new ManualClock();
+  const generations = new GenerationClock(clock);
+  const late = new LateEvents(clock, generations, () => {});
+  await clock.advance(400);
+  const [earlier, frozen] = [{ generation: generations.next() }, {}];
+  late.onOpen(earlier, undefined, clock.nowMs());
+  clock.freeze(2_000);
+  late.onOpen(frozen, undefined, clock.nowMs());
+  expect(late.generationOf(frozen, 3_000)).toBeGreaterThan(earlier.generation);
 });

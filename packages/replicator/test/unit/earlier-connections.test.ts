@@ -225,3 +225,17 @@ describe('a create that is committed long after its MASTER has failed', () => {
     },
   );
 });
+
+it('a UDP stream keeps its NAT port when a late report has two earlier flows with its tuples', async () => {
+  const { clock, fw1, fw2 } = await site();
+  const udp = (natPort: number, spec = {}) => use(natPort, { protocol: 17, ...spec });
+  fw2.connected = false;
+  fw2.kernel.born(udp(5_001, { sport: 2 }));
+  fw2.kernel.born(udp(5_000));
+  await clock.advance(200);
+  fw1.kernel.unobserved(udp(5_001));
+  fw2.connected = true;
+  fw2.catchUp();
+  await clock.advance(500);
+  expect(fw1.kernel.get(udp(0))?.replyL4).toBe(udp(5_001).replyL4);
+});

@@ -1,3 +1,4 @@
+import { ConntrackTcpFlag } from '@raftwall/netlink/constants';
 import { describe, expect, it } from 'vitest';
 import { replicationDefaults } from '../../src/options.ts';
 import { activeCluster, FakeCluster } from '../support/fake-cluster.ts';
@@ -60,32 +61,41 @@ describe('an open connection is not ended', () => {
     expect(fw1.kernel.get(flowOf())?.tcpState).toBe(ESTABLISHED);
   });
 
-  it("by a frozen daemon's open one, whose last packet is older", async () => {
-    const { clock, fw1, fw3, reconnect } = await site();
-    fw3.connected = false;
-    clock.freeze(9_000);
-    fw1.kernel.born(use(5_001));
-    fw3.kernel.born(use(5_000, { timeoutSeconds: 432_000 }));
-    fw3.kernel.get(flowOf())!.timeoutSeconds -= 5;
-    await clock.advance(300);
-    reconnect(fw3);
-    await clock.advance(1_000);
-    for (const { kernel } of [fw1, fw3])
-      expect(kernel.get(flowOf())).toMatchObject({ replyL4: use(5_001).replyL4 });
-  });
+  it.each([5, 1])(
+    "by a frozen daemon's open one, whose last packet is up to %i s older",
+    async (seconds) => {
+      const { clock, fw1, fw3, reconnect } = await site();
+      fw3.connected = false;
+      clock.freeze(9_000);
+      fw1.kernel.born(use(5_001));
+      fw3.kernel.born(use(5_000, { timeoutSeconds: 432_000 }));
+      fw3.kernel.get(flowOf())!.timeoutSeconds -= seconds;
+      await clock.advance(300);
+      reconnect(fw3);
+      await clock.advance(1_000);
+      for (const { kernel } of [fw1, fw3])
+        expect(kernel.get(flowOf())).toMatchObject({ replyL4: use(5_001).replyL4 });
+    },
+  );
 
-  it('by an entry that a restarted daemon finds, whose last packet is older', async () => {
-    const { clock, fw1, fw3 } = await site();
-    fw3.kill();
-    await clock.advance(5_000);
-    fw1.kernel.born(use(5_001));
-    await clock.advance(1_000);
-    fw3.kernel.unobserved(use(5_000, { timeoutSeconds: 432_000 - 5 }));
-    await fw3.start({ replication: { ...replicationDefaults, asymmetric: true } });
-    await clock.advance(3_000);
-    for (const { kernel } of [fw1, fw3])
-      expect(kernel.get(flowOf())).toMatchObject({ replyL4: use(5_001).replyL4 });
-  });
+  it.each([
+    [5, 1_000],
+    [1, 200],
+  ])(
+    'by an entry that a restarted daemon finds, whose last packet is up to %i s old',
+    async (seconds, ageMs) => {
+      const { clock, fw1, fw3 } = await site();
+      fw3.kill();
+      await clock.advance(5_000);
+      fw1.kernel.born(use(5_001));
+      await clock.advance(ageMs);
+      fw3.kernel.unobserved(use(5_000, { timeoutSeconds: 432_000 - seconds }));
+      await fw3.start({ replication: { ...replicationDefaults, asymmetric: true } });
+      await clock.advance(3_000);
+      for (const { kernel } of [fw1, fw3])
+        expect(kernel.get(flowOf())).toMatchObject({ replyL4: use(5_001).replyL4 });
+    },
+  );
 
   it('by a firewall that was cut off, missed the close of the earlier one, and gets a snapshot', async () => {
     const { clock, fw1, fw3 } = await site();
@@ -269,10 +279,10 @@ it("a handshake that reuses the entry of a deleted row is a MASTER's new flow", 
   fw1.kernel.died(use(5_000, { state: TIME_WAIT }));
   await clock.advance(500);
   const { outlived } = fw2.replicator.first.applier;
-  expect(outlived.has(flowOf())).toBe(true);
+  expect(outlived.has(use(5_000))).toBe(true);
   fw2.kernel.changed(use(5_000, { state: SYN_RECV }));
   await clock.advance(1);
-  expect(outlived.has(flowOf())).toBe(false);
+  expect(outlived.has(use(5_000))).toBe(false);
 });
 
 it('a reused tuple counts as established if a firewall cannot be asked', async () => {
@@ -329,4 +339,47 @@ it("a flow gets its NAT port on a standby if the same batch gives that port's fo
     next.replyL4,
     moved.replyL4,
   ]);
+});
+
+it('the firewall that has lost a clash drops the replies to that NAT port too', async () => {
+  const { clock, fw2, fw3 } = await site();
+  const [first, other] = [1, 2].map((sport) => syn(5_000, { sport }));
+  fw2.kernel.born(first);
+  fw3.kernel.pause();
+  fw2.arrivals.holdReplyTo(first);
+  await clock.advance(0);
+  fw3.kernel.born(other);
+  fw3.kernel.resume();
+  await clock.advance(10);
+  const id = fw3.arrivals.holdReplyTo(other);
+  await clock.advance(10);
+  expect([fw3.arrivals.released, fw3.arrivals.dropped]).toEqual([[], [id]]);
+});
+
+it("a resync does not report the earlier connection's entry while the row is being written", async () => {
+  const { clock, fw1, fw2, reconnect } = await site();
+  fw2.connected = false;
+  fw1.kernel.born(use(5_001));
+  await clock.advance(200);
+  fw2.kernel.unobserved(use(5_000));
+  fw2.kernel.pause();
+  reconnect(fw2);
+  await clock.advance(1);
+  const resync = fw2.replicator.reconcileNow();
+  await clock.advance(1);
+  fw2.kernel.resume();
+  await Promise.all([resync, clock.advance(1_000)]);
+  for (const { kernel } of [fw1, fw2])
+    expect(kernel.get(flowOf())?.replyL4).toBe(use(5_001).replyL4);
+});
+
+it('a SYN can replace the copies of a connection that an RST has closed', async () => {
+  const { clock, fw1, fw2, fw3 } = await site();
+  fw1.kernel.born(use(5_000));
+  await clock.advance(3_000);
+  fw2.kernel.changed(use(5_000, { state: 8 }));
+  await clock.advance(500);
+  const { closeInit } = ConntrackTcpFlag;
+  for (const { kernel } of [fw1, fw3])
+    expect(kernel.get(flowOf()).tcpFlagsOriginal & closeInit).toBe(closeInit);
 });

@@ -159,3 +159,18 @@ it.each([
   };
   expect(overrule(context, key, Verb.delete, row)).toBe(errno);
 });
+
+it('a promotion replaces a stray entry that its dump has missed', async () => {
+  const { cluster, clock, fw1, fw2 } = await site();
+  const flow = use(5_000, { protocol: 17 });
+  fw1.kernel.born(flow);
+  await clock.advance(3_000);
+  fw2.kernel.vanished(flow);
+  fw2.replicator.first.parts.promotion.forget();
+  fw2.kernel.duringDump = () =>
+    fw2.kernel.born(use(5_001, { protocol: 17, status: Status.confirmed }));
+  fw1.setVrrp('BACKUP');
+  fw2.setVrrp('MASTER');
+  await clock.advance(3_000);
+  for (const { kernel } of cluster.nodes) expect(kernel.get(flow)?.replyL4).toBe(flow.replyL4);
+});
