@@ -83,8 +83,9 @@ export class Arrivals {
     gate.listen(
       () => Math.max(this.#context.deadlineMs, handshakeMs),
       (added) => {
-        const nowMs = ports.clock.nowMs();
-        gate.drop(added.filter(({ name }) => this.#context.clashed.has(name, nowMs)));
+        const hasClashed = ({ name }: Held): boolean =>
+          this.#context.clashed.has(name, ports.clock.nowMs());
+        gate.drop(added.filter(hasClashed));
         // A UDP packet may begin a flow.
         gate.limit(
           added.filter(({ key }) => key.protocol === Protocol.udp),
@@ -100,7 +101,8 @@ export class Arrivals {
             answers < this.#context.settings.firewalls,
           );
           if (chosen === undefined && !isComplete) return false;
-          if (chosen === undefined) gate.release([held]);
+          if (hasClashed(held)) gate.drop([held]);
+          else if (chosen === undefined) gate.release([held]);
           else if (this.#mayReopen(held.key, chosen.flow)) claims.push({ ...chosen, held });
           else if (isReplied(chosen.flow) || sameKey(chosen.flow, held.key)) {
             if (local === undefined) copies.push({ ...chosen, held });

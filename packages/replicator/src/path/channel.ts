@@ -53,6 +53,9 @@ export const Verb = {
   unexpect: 10,
 } as const;
 
+/** The tag of a record in a `share`. A `successor` of a closing row and a `rival` of an open one get new generations. */
+export const Shared = { same: 0, successor: 1, rival: 2 } as const;
+
 /** These are answered by a `done` with their id. */
 export type PathRequest =
   | { readonly kind: 'start'; readonly options: ReplicatorOptions; readonly index: number }
@@ -76,7 +79,7 @@ export type ToPath =
   | { readonly kind: 'watch'; readonly isOn: boolean }
   /** Flows that a former MASTER hands to this active node. */
   | { readonly kind: 'adopt'; readonly operations: Uint8Array }
-  /** Entries for the log. The tag 1 gives one a new generation. */
+  /** Entries for the log. */
   | { readonly kind: 'share'; readonly records: Uint8Array }
   | { readonly kind: 'restored'; readonly index: number }
   | { readonly kind: 'settings'; readonly settings: PathSettings }

@@ -56,12 +56,12 @@ export class Commits {
     );
   }
 
-  /** Whether another firewall is known to have opened the log's last connection with this key. */
-  isForeign(flow: FlowFields): boolean {
+  /** Whether this firewall is known to have opened the log's last connection with this key. */
+  isOwn(flow: FlowFields): boolean {
     const key = this.#key.set(flow);
     return (
       this.hasPassed(key, 0) &&
-      !this.#context.generations.isOwn(this.#buckets[bucketOf(key) + created]!)
+      this.#context.generations.isOwn(this.#buckets[bucketOf(key) + created]!)
     );
   }
 

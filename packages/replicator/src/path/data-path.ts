@@ -5,6 +5,7 @@ import {
   type PathRequest,
   type PathResult,
   type PathSettings,
+  Shared,
   type ToPath,
 } from './channel.ts';
 import { PathContext, type PathPorts } from './context.ts';
@@ -52,8 +53,8 @@ export class DataPath {
           while (reader.next())
             rounds.local.share(
               reader.flow,
-              reader.tag === 1,
-              rounds.commits.isForeign(reader.flow),
+              reader.tag !== Shared.same,
+              reader.tag === Shared.rival && !rounds.commits.isOwn(reader.flow),
             );
         });
         break;

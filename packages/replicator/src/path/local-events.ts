@@ -88,11 +88,11 @@ export class LocalEvents {
   }
 
   /** A whole entry that a dump has found to be ahead of the log. A pending record is newer. */
-  share(entry: FlowFields, isNew: boolean, isRowForeign: boolean): void {
+  share(entry: FlowFields, isNew: boolean, isRivalElsewhere: boolean): void {
     const group = this.#context.groupOf(entry);
     if (group < 0 || this.#context.records.find(this.#key.set(entry)) !== undefined) return;
     // Without lost events it is from before a restart, and the traffic has left since.
-    const roundsUp = isRowForeign && this.#context.events === 'complete';
+    const roundsUp = isRivalElsewhere && this.#context.events === 'complete';
     // The tuple may have yet another connection by now.
     if (isNew) this.#lookUp(this.#open(undefined, entry, group, this.#idleMs(entry, roundsUp)));
     else this.#publish(this.#add(entry, group, 0, 0), true);

@@ -14,6 +14,7 @@ import {
   type PathChannel,
   type PathRequest,
   type PathResult,
+  Shared,
   type ToPath,
   Verb,
 } from './channel.ts';
@@ -79,10 +80,10 @@ export class PathClient {
     } else if (message.kind !== 'commit' && message.kind !== 'restored') this.#early.push(message);
   }
 
-  /** Has the active node log an entry of this kernel. @param isNew whether the table has another connection under its key */
-  share(entry: FlowFields, isNew = false): void {
+  /** Has the active node log an entry of this kernel. */
+  share(entry: FlowFields, tag: number = Shared.same): void {
     if (this.#shared.count === 0) queueMicrotask(() => this.#sendShared());
-    this.#shared.add(entry, Number(isNew));
+    this.#shared.add(entry, tag);
   }
 
   /** Resolves when capture has the events of those flows that are still open. */

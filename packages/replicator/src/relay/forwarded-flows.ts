@@ -17,6 +17,7 @@ import {
 } from '../flows/tcp-tracking.ts';
 import type { Applier } from '../inject/applier.ts';
 import { graceSeconds } from '../inject/hold.ts';
+import { Shared } from '../path/channel.ts';
 import type { PathClient } from '../path/path-client.ts';
 import type { NodeKernel } from '../ports.ts';
 import type { Steering } from '../steering/steering.ts';
@@ -99,7 +100,8 @@ export class ForwardedFlows {
       if (!isInUse && !this.#isRenewed(entry)) return false;
       path.share(entry);
     } else if (isSame && stageOf(row) < TcpState.established) path.share(entry);
-    else if (checksWindows(entry) && (!isSame || isClosingTcp(row))) path.share(entry, true);
+    else if (checksWindows(entry) && (!isSame || isClosingTcp(row)))
+      path.share(entry, isClosingTcp(row) ? Shared.successor : Shared.rival);
     else if (!isSame || isClosingTcp(row) || !hasTrackedPackets(entry)) return false;
     else if (entry.timeoutSeconds >= expiringSeconds) {
       // Its packets renew it here alone. Five days later the active node would let it expire.

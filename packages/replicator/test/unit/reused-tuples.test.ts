@@ -341,20 +341,23 @@ it("a flow gets its NAT port on a standby if the same batch gives that port's fo
   ]);
 });
 
-it('the firewall that has lost a clash drops the replies to that NAT port too', async () => {
-  const { clock, fw2, fw3 } = await site();
-  const [first, other] = [1, 2].map((sport) => syn(5_000, { sport }));
-  fw2.kernel.born(first);
-  fw3.kernel.pause();
-  fw2.arrivals.holdReplyTo(first);
-  await clock.advance(0);
-  fw3.kernel.born(other);
-  fw3.kernel.resume();
-  await clock.advance(10);
-  const id = fw3.arrivals.holdReplyTo(other);
-  await clock.advance(10);
-  expect([fw3.arrivals.released, fw3.arrivals.dropped]).toEqual([[], [id]]);
-});
+it.each(['before', 'after'])(
+  'a firewall drops a reply that comes %s its flow has lost a clash',
+  async (time) => {
+    const { clock, fw2, fw3 } = await site();
+    const [first, other] = [1, 2].map((sport) => syn(5_000, { sport }));
+    fw2.kernel.born(first);
+    fw3.kernel.pause();
+    fw2.arrivals.holdReplyTo(first);
+    await clock.advance(0);
+    fw3.kernel.born(other);
+    fw3.kernel.resume();
+    if (time === 'after') await clock.advance(10);
+    const id = fw3.arrivals.holdReplyTo(other);
+    await clock.advance(10);
+    expect([fw3.arrivals.released, fw3.arrivals.dropped]).toEqual([[], [id]]);
+  },
+);
 
 it("a resync does not report the earlier connection's entry while the row is being written", async () => {
   const { clock, fw1, fw2, reconnect } = await site();
