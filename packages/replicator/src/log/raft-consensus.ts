@@ -88,13 +88,15 @@ export class RaftConsensus implements Consensus {
     const { role, leader, term, commitIndex, appliedIndex, quorum, config, members } =
       this.#raft.status();
     const isLearner = config.learners.includes(this.#raft.id);
+    // A follower may receive heartbeats while its own connection to the leader is blocked. It then gets no entries.
+    const isMute = members.some(({ id, connected }) => id === leader && !connected);
     return {
       role: isLearner ? 'learner' : role === 'pre-candidate' ? 'candidate' : role,
       leader,
       term,
       commitIndex,
       appliedIndex,
-      quorum,
+      quorum: quorum && !isMute,
       members: members.map(({ id, role: say, matchIndex, reachable, connected }) => ({
         id,
         address: config.addresses[id] ?? '',
