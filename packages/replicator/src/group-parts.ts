@@ -117,6 +117,7 @@ export function makeGroupParts(
     ...{ room, domain, isForwarding, onProgress: poll },
     mayHaveOpened: (flow) => capture.admission.isSync(flow),
     onAhead: (entry) => isForwarding() && context.path.share(entry),
+    inspect: (slot, row, entry) => isForwarding() && forwarded.inspect(slot, row, entry),
     sparesEntry: (row) => forwarded.sparesEntry(row),
     isComparing: () => reconciler.isComparing,
     onRepairNeeded: (reason) => schedule.request(reason),
@@ -159,7 +160,11 @@ export function makeGroupParts(
   return {
     ...{ forwarders, ownerChanges, isForwarding, kernelEvents, carried, returnedVips },
     ...{ domain, capture, room, applier, reconciler, schedule, promotion, rescue },
-    changes: new CommittedChanges(node, { ...shared, fill: () => promotion.fill() }),
+    changes: new CommittedChanges(node, {
+      ...shared,
+      wasBackup: () => promotion.wasBackup,
+      fill: () => promotion.fill(),
+    }),
     census: { node, capture, domain, groupOf: (flow) => groupOf(flow, group, options, context) },
   };
 }

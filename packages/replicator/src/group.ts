@@ -105,7 +105,12 @@ export class TrafficGroup {
         isSteered: () => context.steering() !== null,
         movesVips: this.#policy.movesVips,
       },
-      { ...context, ...ports, carriesOtherGroup: () => context.isMasterBeside(name) },
+      {
+        ...context,
+        ...ports,
+        carriesOtherGroup: () => context.isMasterBeside(name),
+        isShared: () => this.parts.forwarders.isShared,
+      },
     );
     this.parts = makeGroupParts(name, options, context, {
       forwarding: this.#forwarding,

@@ -34,4 +34,6 @@ export const SlotFlag = {
   keptIdle: 1 << 16,
   /** This connection was sent to the kernel. A row without it has been replaced by the tuple's next one since. */
   sent: 1 << 17,
+  /** A resync skipped it, because it changed during the dump. Its entry may be of the tuple's next connection. */
+  uninspected: 1 << 18,
 } as const;

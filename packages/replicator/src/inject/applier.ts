@@ -11,6 +11,7 @@ import { isClosedTcp } from '../flows/tcp-tracking.ts';
 import { countBy, type ReplicatorCounters } from '../metrics.ts';
 import type { ApplierOptions } from '../options.ts';
 import type { Clock, InjectionMode, NodeKernel } from '../ports.ts';
+import type { CollisionsDependencies } from './collisions.ts';
 import { DeferredRows } from './deferred-rows.ts';
 import { ExpectationInjector } from './expectation-injector.ts';
 import { Hold } from './hold.ts';
@@ -37,6 +38,7 @@ export interface ApplierDependencies {
   readonly isForwarding?: () => boolean;
   /** A create has met an entry that is ahead of its row. */
   readonly onAhead?: (entry: FlowFields) => void;
+  readonly inspect?: CollisionsDependencies['inspect'];
   /** Whether the entry of a deleted row stays, because packets may use it. */
   readonly sparesEntry?: (row: FlowFields) => boolean;
   readonly counters: ReplicatorCounters;

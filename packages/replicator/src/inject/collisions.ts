@@ -38,6 +38,8 @@ export interface CollisionsDependencies {
   readonly isForwarding?: () => boolean;
   /** The entry is ahead of its row. */
   readonly onAhead?: (entry: FlowFields) => void;
+  /** Reports an entry that packets have made or changed without an event, as a resync does. @returns whether it is ahead of the row */
+  readonly inspect?: (slot: number, row: FlowFields, entry: FlowFields) => boolean;
   /** The row cannot be written yet. */
   readonly defer: (slot: number) => void;
   readonly outlived: OutlivedEntries;
@@ -118,6 +120,7 @@ export class Collisions {
     if (table.find(entry) !== slot) this.#onSameReply(flow, entry);
     else if (!domain.contains(entry)) this.#giveUp(slot);
     else if (this.#dependencies.isAddOnly() && hold.isEarlierUse(entry, flow)) this.#replace(slot);
+    else if (this.#isAhead(slot, flow, entry)) onFound(slot);
     else if (sameReply(flow, entry)) {
       onFound(slot);
       // Its handshake ended while this node was active, so nobody has reported that.
@@ -127,6 +130,14 @@ export class Collisions {
       // Another life of the tuple, translated otherwise: it cannot be changed into this one.
       this.#clearTheWay(slot, entry, this.#supersedes(flow, entry));
     }
+  }
+
+  /** Only once, so the row wins if the active node refuses the entry. */
+  #isAhead(slot: number, row: FlowFields, entry: FlowFields): boolean {
+    const { table, inspect } = this.#dependencies;
+    const flags = table.localFlags(slot);
+    table.setLocalFlags(slot, flags & ~SlotFlag.uninspected);
+    return (flags & SlotFlag.uninspected) !== 0 && (inspect?.(slot, row, entry) ?? false);
   }
 
   /** A translated port that was given to a new flow: the old one leaves, if the table has forgotten it or knows it as older. */

@@ -11,6 +11,8 @@ export interface CommittedChangesDependencies {
   readonly appliedIndex: () => number;
   /** Entries up to this index were committed before this node started. */
   readonly replayedUntil: () => number;
+  /** Whether the VIPs have left since this node was last active. The kernel destroys masqueraded flows with them. */
+  readonly wasBackup: () => boolean;
   /** Brings into the kernel what it lacks of the table. */
   readonly fill: () => Promise<void>;
 }
@@ -82,7 +84,8 @@ export class CommittedChanges {
 
   /** Rule K8: what this kernel reported is not brought into it; if it is gone again, it has ended. */
   #isOwn(source: string): boolean {
-    return source === this.#node && this.#dependencies.applier.mode === 'addOnly';
+    const { applier, wasBackup } = this.#dependencies;
+    return source === this.#node && applier.mode === 'addOnly' && !wasBackup();
   }
 
   /** Rule K8: a kernel that is only added to would keep every flow that has ended since. */

@@ -138,8 +138,15 @@ export class Commits {
 
   /** @param generation 0 if a resync has found the flow */
   #onCreate(known: Pending, flow: FlowFields, generation: number): void {
-    const { records } = this.#context;
-    const isSame = generation === 0 ? known.isLogged : generation === known.generation;
+    const { records, generations } = this.#context;
+    // A replayed create is older than any event of this run.
+    const isReplayed =
+      known.generation === 0 &&
+      known.isLocal &&
+      generations.isBeforeStart(generation) &&
+      sameReply(records.read(known), flow);
+    const isSame =
+      generation === 0 ? known.isLogged : isReplayed || generation === known.generation;
     if (isSame) {
       known.isLogged = true;
       this.#merge(known, flow);

@@ -51,8 +51,8 @@ export class PathContext {
   settings: PathSettings;
   /** The last log entry that the pending records reflect. */
   index = 0;
-  /** `lost`: the kernel has dropped events. `resyncing`: a dump has begun since. */
-  events: 'complete' | 'losing' | 'lost' | 'resyncing' = 'complete';
+  /** `lost`: the kernel has dropped events, or the daemon was down. `resyncing`: a dump has begun since. */
+  events: 'complete' | 'losing' | 'lost' | 'resyncing' = 'lost';
   /** Read once for each batch of work. */
   nowMs: number;
   readonly #selectors: GroupSelectors;

@@ -2,7 +2,7 @@ import type { FlowFields, FlowKeyProbe } from '@raftwall/flow-table';
 import { TcpState } from '@raftwall/netlink/constants';
 import { sameReply } from '../flows/flow-place.ts';
 import { isClosingTcp, stageOf } from '../flows/flow-progress.ts';
-import { isClosedTcp, isReplied } from '../flows/tcp-tracking.ts';
+import { checksWindows, isClosedTcp, isOpenTcp, isReplied } from '../flows/tcp-tracking.ts';
 import type { PathContext } from './context.ts';
 import { supersedes } from './merge.ts';
 import type { Pending } from './pending-records.ts';
@@ -19,6 +19,18 @@ export function mayBeSuccessor(context: PathContext, record: Pending, entry: Flo
   }
   if (record.source !== 'peer' || stageOf(entry) !== TcpState.synSent) return false;
   return newEntries.has(record.hash) && newEntries.isRecent(record.hash, nowMs);
+}
+
+/** Whether packets made the entry while the daemon was down, in the place of the record's. This firewall had opened that connection too. */
+export function isUnseenSuccessor(
+  { generations }: PathContext,
+  { generation, entry: state, isLogged }: Pending,
+  flow: FlowFields,
+  entry: FlowFields,
+): boolean {
+  if (isLogged || state !== 'missing' || sameReply(flow, entry)) return false;
+  const isEarlierRun = generations.isOwn(generation) && generations.isBeforeStart(generation);
+  return isEarlierRun && isOpenTcp(entry) && checksWindows(entry);
 }
 
 /** What the pending records show of an entry that has another flow's reply tuple. */

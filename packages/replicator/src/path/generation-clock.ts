@@ -12,11 +12,13 @@ const startMsMax = 2 ** 52 / unitsPerMs;
 export class GenerationClock {
   memberNumber = 0;
   readonly #clock: Pick<Clock, 'nowMs'>;
+  readonly #startedAtMs: number;
   #offset: number;
 
   /** @param wallClockMs orders the connections that open before another member is reached */
   constructor(clock: Pick<Clock, 'nowMs'>, wallClockMs = 0) {
     this.#clock = clock;
+    this.#startedAtMs = clock.nowMs();
     this.#offset =
       Math.floor(Math.min(Math.max(0, wallClockMs), startMsMax) * unitsPerMs) -
       Math.floor(clock.nowMs() * unitsPerMs);
@@ -28,6 +30,14 @@ export class GenerationClock {
 
   ageMs(generation: number): number {
     return (this.now - generation) / unitsPerMs;
+  }
+
+  get uptimeMs(): number {
+    return this.#clock.nowMs() - this.#startedAtMs;
+  }
+
+  isBeforeStart(generation: number): boolean {
+    return this.ageMs(generation) > this.uptimeMs;
   }
 
   isOwn(generation: number): boolean {

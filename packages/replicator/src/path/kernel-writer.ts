@@ -10,7 +10,7 @@ import { Errno, type KernelBatch, KernelEventKind } from '../ports.ts';
 import { readEvents } from '../until.ts';
 import { PathEvent, Verb } from './channel.ts';
 import type { PathContext } from './context.ts';
-import { mayBeSuccessor, standingOf } from './found-entries.ts';
+import { isUnseenSuccessor, mayBeSuccessor, standingOf } from './found-entries.ts';
 import { hasStatusOf } from './merge.ts';
 import { overrule } from './overrule.ts';
 import { recordsMax, Verdict } from './peer-message.ts';
@@ -115,7 +115,8 @@ export class KernelWriter {
     if (errno !== null || verb === Verb.create || verb >= Verb.touch) return errno;
     const { mode, forwards } = this.#context.roleOf(row);
     if (mode === 'active') return null;
-    if (forwards || mode !== 'standby') this.#watched.add(key.hash);
+    // The VIPs may be arriving.
+    this.#watched.add(key.hash);
     if (forwards && verb !== Verb.delete) nameByReply(row);
     return null;
   }
@@ -255,6 +256,10 @@ export class KernelWriter {
     if (same !== null && context.groupOf(same) < 0) return Verdict.originalInUse;
     if (other !== null && context.groupOf(other) < 0) return Verdict.replyInUse;
     if (same !== null && mayBeSuccessor(context, record, same)) return Verdict.later;
+    if (same !== null && isUnseenSuccessor(context, record, flow, same)) {
+      this.#open(same, record.group);
+      return Verdict.obsolete;
+    }
     if (other !== null) write.otherIs = standingOf(context, this.#key.set(other), other);
     if (learn(flow, record, write, context.role(record.group))) this.#advance(record, flow);
     const { command, verdict } = plan(flow, record, write, context.role(record.group));

@@ -89,10 +89,13 @@ export class LocalEvents {
 
   /** A whole entry that a dump has found to be ahead of the log. A pending record is newer. */
   share(entry: FlowFields, isNew: boolean, isRivalElsewhere: boolean): void {
+    const { records, generations, events } = this.#context;
     const group = this.#context.groupOf(entry);
-    if (group < 0 || this.#context.records.find(this.#key.set(entry)) !== undefined) return;
-    // Without lost events it is from before a restart, and the traffic has left since.
-    const roundsUp = isRivalElsewhere && this.#context.events === 'complete';
+    if (group < 0 || records.find(this.#key.set(entry)) !== undefined) return;
+    // It is from before a restart, and the traffic has left since.
+    const roundsUp =
+      isRivalElsewhere &&
+      (events === 'complete' || this.#idleMs(entry, true) > generations.uptimeMs);
     // The tuple may have yet another connection by now.
     if (isNew) this.#lookUp(this.#open(undefined, entry, group, this.#idleMs(entry, roundsUp)));
     else this.#publish(this.#add(entry, group, 0, 0), true);

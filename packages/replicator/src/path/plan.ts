@@ -136,6 +136,7 @@ function mayReplace(
   { isLogged, followsClose, source }: Wanted,
   entry: FlowFields,
 ): boolean {
-  if (isLogged && source !== 'claim') return !isReplied(entry);
-  return followsClose || supersedes(flow, entry);
+  if (!isLogged || source === 'claim') return followsClose || supersedes(flow, entry);
+  // A standby that forwards has found it, and would lose it to the closed one.
+  return !isReplied(entry) || (source === 'peer' && isOpenTcp(flow) && isClosedTcp(entry));
 }

@@ -13,6 +13,8 @@ export interface ForwardingDependencies {
   readonly activity: Activity;
   /** Whether this node is MASTER of another group, whose packets the kernel counts too. */
   readonly carriesOtherGroup: () => boolean;
+  /** Whether standbys have reported that they forward. */
+  readonly isShared: () => boolean;
 }
 
 /** Longer than `nf_conntrack_tcp_timeout_unacknowledged`, so that it outlasts every timeout that packets can shorten. */
@@ -53,11 +55,13 @@ export class Forwarding {
 
   /** Packets of an established flow cause no event, so the kernel's count of forwarded packets is read as well. */
   check(): void {
-    const { kernel, clock, activity, carriesOtherGroup } = this.#dependencies;
+    const { kernel, clock, activity, carriesOtherGroup, isShared } = this.#dependencies;
     const nowMs = clock.nowMs();
     if (this.#options.movesVips && activity.mastering) {
       this.#packets = undefined;
-      this.#packetAtMs = Number.NEGATIVE_INFINITY;
+      // Where standbys forward, this firewall keeps its traffic when the VIPs leave.
+      this.#packetAtMs =
+        isShared() && !this.#options.isAsymmetric ? nowMs : Number.NEGATIVE_INFINITY;
       this.#strayUntilMs = nowMs + strayMs;
     }
     if (nowMs < this.#strayUntilMs || nowMs - this.#countedAtMs < countAgeMs) return;

@@ -71,6 +71,8 @@ export class EntryCheck {
     if (this.#followsOthers && !isExcused && checksWindows(entry) && !this.#isSuccessor(entry))
       applier.excuseWindows(entry);
     if (!isOutdated) this.#compare(slot, entry);
+    else if (this.#isSuccessor(entry))
+      table.setLocalFlags(slot, table.localFlags(slot) | SlotFlag.uninspected);
     // A stray entry's own event must not hide it. A recent SYN may begin the tuple's next connection.
     else if (
       this.#plan.truth === 'none' &&

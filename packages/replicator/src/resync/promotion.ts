@@ -44,7 +44,7 @@ export class Promotion {
   /** This process has carried the traffic, and no flags were forgotten since. */
   #hasCarried = false;
   /** The node has been without the VIPs since its last promotion or the start. The kernel destroys masqueraded flows with them. */
-  #wasBackup = false;
+  wasBackup = false;
   /** The group before this node's newest own activation. */
   #before: GroupState | null = null;
 
@@ -89,7 +89,7 @@ export class Promotion {
   }
 
   onBackup(): void {
-    this.#wasBackup = true;
+    this.wasBackup = true;
   }
 
   noteActivation(before: GroupState): void {
@@ -107,7 +107,7 @@ export class Promotion {
     for (let left = retriesMax; left > 0; left -= 1) await applier.drained();
     if (isBehind && !continued) await this.#prepareExpectations();
     this.#hasCarried = true;
-    this.#wasBackup = false;
+    this.wasBackup = false;
   }
 
   /** Brings into the kernel what it lacks, without a promotion. */
@@ -188,7 +188,7 @@ export class Promotion {
   #continuesOwnEpoch(): boolean {
     const before = this.#before;
     return (
-      (this.#hasCarried || !this.#wasBackup) &&
+      (this.#hasCarried || !this.wasBackup) &&
       before?.promoted === true &&
       before.node === this.#self.node &&
       before.kernelIncarnation === this.#self.kernelIncarnation

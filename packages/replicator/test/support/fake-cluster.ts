@@ -133,6 +133,7 @@ export class FakeNode implements Consensus {
   /** What VRRP says of single groups; of the others it says `vrrp`. */
   readonly #roles = new Map<string, VrrpState>();
   routeSink: RouteSink | null = null;
+  wallClockMs: (() => number) | undefined;
   kernelIncarnation = 'boot-1';
   addresses: string[] = [];
   /** What its machine says of itself; null: it cannot be read. */
@@ -227,6 +228,7 @@ export class FakeNode implements Consensus {
       arrivalQueue: overrides.replication?.asymmetric ? this.arrivals : null,
       refusalQueue: overrides.replication?.asymmetric ? this.refusals : null,
       routeSink: this.routeSink,
+      wallClockMs: this.wallClockMs,
       portsOf: (group) => ({
         activity: this.#activity(group),
         readinessSink: this.#sink(group),

@@ -87,6 +87,28 @@ describe('K6 losing an address does not end a flow', () => {
     expect(cluster.nodes.map(({ kernel }) => kernel.count())).toEqual([1, 1, 1]);
   });
 
+  it('K6 so does a flow whose commit the node applies only after the VIP is back', async () => {
+    const cluster = await activeCluster();
+    const fw1 = cluster.node('fw1');
+    const fixed = fw1.addresses;
+    fw1.setAddresses([...fixed, virtual]);
+    await cluster.clock.advance(1_000);
+    fw1.deaf = true;
+    fw1.kernel.born(cut(1));
+    await cluster.clock.advance(20);
+    fw1.setAddresses(fixed);
+    fw1.kernel.cutShort(cut(1));
+    fw1.setVrrp('BACKUP');
+    await cluster.clock.advance(1_500);
+    fw1.setAddresses([...fixed, virtual]);
+    fw1.setVrrp('MASTER');
+    await cluster.clock.advance(20);
+    fw1.deaf = false;
+    fw1.catchUp();
+    await cluster.clock.advance(60_000);
+    expect(cluster.nodes.map(({ kernel }) => kernel.count())).toEqual([1, 1, 1]);
+  });
+
   it('K6 a flow that the kernel destroys after its VIP has returned is restored', async () => {
     const groups = [{ name: 'default', select: null, virtualAddresses: [virtual] }];
     const cluster = await new FakeCluster(['fw1', 'fw2', 'fw3'], [], groups).start();

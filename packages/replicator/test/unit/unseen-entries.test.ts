@@ -1,0 +1,128 @@
+import { describe, expect, it } from 'vitest';
+import { replicationDefaults } from '../../src/options.ts';
+import { activeCluster, FakeCluster } from '../support/fake-cluster.ts';
+import { flowOf } from '../support/flows.ts';
+
+const [ESTABLISHED, TIME_WAIT] = [3, 7];
+const routed = { replication: { ...replicationDefaults, asymmetric: true } };
+const use = (natPort: number, spec = {}) =>
+  flowOf({ natTo: '192.168.1.100', natPort, timeoutSeconds: 432_000, ...spec });
+const closed = (natPort: number) => use(natPort, { state: TIME_WAIT, timeoutSeconds: 100 });
+
+/** fw1 is active. */
+async function site(overrides = routed) {
+  const cluster = new FakeCluster(['fw1', 'fw2', 'fw3']);
+  cluster.takesDirect = true;
+  for (const node of cluster.nodes) await node.start(overrides);
+  const [fw1, fw2, fw3] = cluster.nodes;
+  await cluster.clock.advance(500);
+  fw1.setVrrp('MASTER');
+  await cluster.clock.advance(2_000);
+  const expectEverywhere = (flow) => {
+    for (const { kernel } of cluster.nodes)
+      expect(kernel.get(flow)).toMatchObject({ replyL4: flow.replyL4, tcpState: ESTABLISHED });
+  };
+  return { cluster, clock: cluster.clock, fw1, fw2, fw3, expectEverywhere };
+}
+
+describe('a connection that opened on a used tuple while the daemon was down survives', () => {
+  it("the delete of the earlier one's row", async () => {
+    const { clock, fw1, fw2, expectEverywhere } = await site();
+    fw1.kernel.born(use(5_000));
+    await clock.advance(3_000);
+    fw2.kill();
+    fw1.kernel.died(closed(5_000));
+    await clock.advance(1_000);
+    fw2.kernel.unobserved(use(5_001));
+    await fw2.start(routed);
+    await clock.advance(15_000);
+    expectEverywhere(use(5_001));
+  });
+
+  it("a change of the earlier one's row before the first resync", async () => {
+    const { clock, fw1, fw2, expectEverywhere } = await site();
+    fw1.kernel.born(use(5_000));
+    await clock.advance(3_000);
+    fw2.kill();
+    fw2.kernel.unobserved(use(5_001));
+    fw2.kernel.duringDump = async () => {
+      fw1.kernel.changed(closed(5_000));
+      await new Promise((resolve) => clock.setTimer(300, resolve));
+    };
+    await fw2.start(routed);
+    await clock.advance(1_000);
+    expect(fw2.kernel.get(flowOf())).toMatchObject({ replyL4: use(5_001).replyL4 });
+    await clock.advance(30_000);
+    expectEverywhere(use(5_001));
+  });
+
+  it('a closed entry in the active kernel that has no row', async () => {
+    const { clock, fw1, fw2, expectEverywhere } = await site();
+    fw2.kill();
+    fw1.kernel.unobserved(closed(5_000));
+    fw2.kernel.unobserved(use(5_001));
+    await fw2.start(routed);
+    await clock.advance(15_000);
+    expectEverywhere(use(5_001));
+  });
+
+  it("the standbys' uncommitted copies of the earlier one", async () => {
+    const { cluster, clock, fw1, expectEverywhere } = await site();
+    cluster.drops = () => true;
+    fw1.kernel.born(use(5_000));
+    await clock.advance(20);
+    fw1.kill();
+    cluster.drops = () => false;
+    fw1.kernel.unobserved(use(5_001));
+    await clock.advance(1_000);
+    await fw1.start(routed);
+    await clock.advance(3_000);
+    expectEverywhere(use(5_001));
+  });
+});
+
+it('a connection that closes while the daemon replays its create stays closed', async () => {
+  const { clock, fw1 } = await site({});
+  fw1.wallClockMs = () => clock.nowMs();
+  fw1.kernel.born(use(5_000));
+  await clock.advance(3_000);
+  fw1.kill();
+  fw1.loseCheckpoint();
+  fw1.kernelIncarnation = 'unknown';
+  fw1.deaf = true;
+  await fw1.start();
+  await clock.advance(100);
+  fw1.kernel.changed(closed(5_000));
+  await clock.advance(100);
+  fw1.deaf = false;
+  fw1.catchUp();
+  await clock.advance(3_000);
+  expect(fw1.kernel.get(flowOf())?.tcpState).toBe(TIME_WAIT);
+});
+
+it("a standby restores the connection that began during the delete of its tuple's earlier one", async () => {
+  const { clock, nodes } = await activeCluster();
+  const [fw1, fw2] = nodes;
+  fw1.kernel.born(use(5_000));
+  await clock.advance(3_000);
+  fw2.kernel.pause();
+  fw1.kernel.died(closed(5_000));
+  await clock.advance(200);
+  fw2.kernel.born(use(5_001));
+  fw2.kernel.resume();
+  await clock.advance(10);
+  expect(fw2.kernel.get(flowOf())).toMatchObject({ replyL4: use(5_001).replyL4 });
+});
+
+it('a former MASTER leaves its entries to their packets if standbys forward at this site', async () => {
+  const { clock, fw1, fw2 } = await site({});
+  fw2.kernel.born(use(5_001, { sport: 2 }));
+  fw1.kernel.born(Object.assign(use(5_000), { tcpFlagsOriginal: 0x20 }));
+  await clock.advance(3_000);
+  fw1.kernel.log.length = 0;
+  fw1.setVrrp('BACKUP');
+  fw2.setVrrp('MASTER');
+  await clock.advance(1_500);
+  expect(fw1.replicator.first.role.name).toBe('standby');
+  expect(fw1.kernel.log).not.toContain('delete 40000');
+});
