@@ -89,6 +89,7 @@ export interface RolePort {
   readonly dispatch: (input: Input) => void;
   readonly mayClean: () => boolean;
   readonly hasGap: () => boolean;
+  readonly isReady: () => boolean;
   /** Whether the node is neither MASTER nor active. */
   readonly isBackup: () => boolean;
   readonly forwarding: Forwarding;
@@ -103,7 +104,7 @@ export function makeGroupParts(
   role: RolePort,
 ): GroupParts {
   const { node } = options;
-  const { hasGap, forwarding } = role;
+  const { hasGap, isReady, forwarding } = role;
   const mayClean = (): boolean => role.mayClean() && !rescue.isPending;
   const { writesKernel } = options.applier;
   const mayRelay = (): boolean => writesKernel && isAgreed(context.state, CommandKind.question);
@@ -128,7 +129,7 @@ export function makeGroupParts(
   const { admission } = capture;
   const injecting = { ...context, domain, room, applier, isForwarding };
   const self = { group, node };
-  const forwarded: ForwardedFlows = new ForwardedFlows({ ...injecting, admission });
+  const forwarded: ForwardedFlows = new ForwardedFlows({ ...injecting, admission, isReady });
   const forwarders = new Forwarders(self, context);
   const replicatesDeletes = options.capture.foreignDeletes !== 'restore';
   const ownerChanges = new OwnerChanges({ ...self, replicatesDeletes }, { ...context, capture });

@@ -118,6 +118,7 @@ export class TrafficGroup {
       dispatch: (input) => this.dispatch(input),
       mayClean: () => mayClean(this.#state, clock.nowMs(), options.reconciler.cleanAfterBackupMs),
       hasGap: () => this.gap !== 0,
+      isReady: () => this.isReady,
       observeDump: (truth) => this.#observeDump(truth),
     });
     this.domain = this.parts.domain;

@@ -34,6 +34,6 @@ export const SlotFlag = {
   keptIdle: 1 << 16,
   /** This connection was sent to the kernel. A row without it has been replaced by the tuple's next one since. */
   sent: 1 << 17,
-  /** A resync skipped it, because it changed during the dump. Its entry may be of the tuple's next connection. */
+  /** A dump could not show whether its entry is of the tuple's earlier or next connection. The look-up after its create decides. */
   uninspected: 1 << 18,
 } as const;

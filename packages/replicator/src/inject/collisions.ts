@@ -134,10 +134,11 @@ export class Collisions {
 
   /** Only once, so the row wins if the active node refuses the entry. */
   #isAhead(slot: number, row: FlowFields, entry: FlowFields): boolean {
-    const { table, inspect } = this.#dependencies;
+    const { table, inspect, outlived, isAddOnly } = this.#dependencies;
     const flags = table.localFlags(slot);
     table.setLocalFlags(slot, flags & ~SlotFlag.uninspected);
-    return (flags & SlotFlag.uninspected) !== 0 && (inspect?.(slot, row, entry) ?? false);
+    if ((flags & SlotFlag.uninspected) === 0) return false;
+    return isAddOnly() ? !outlived.has(entry) : (inspect?.(slot, row, entry) ?? false);
   }
 
   /** A translated port that was given to a new flow: the old one leaves, if the table has forgotten it or knows it as older. */

@@ -8,6 +8,7 @@ import {
   hasUnacknowledgedData,
   isClosedTcp,
   isHalfOpenTcp,
+  isOpenTcp,
   isReplied,
 } from '../flows/tcp-tracking.ts';
 import type { ApplierOptions } from '../options.ts';
@@ -145,6 +146,13 @@ export class Hold {
     if (isStray(entry, row)) return true;
     if (!this.isUnused(entry) || isClosedTcp(row)) return false;
     return isClosedTcp(entry) || (!sameReply(entry, row) && isReplied(entry));
+  }
+
+  /** The time since the entry's last packet, in whole seconds. A packet gives an established connection its whole timeout, unless data is unacknowledged. */
+  idleMs(entry: FlowFields, roundsUp = false): number {
+    const whole = this.#timeouts.tcpEstablishedSeconds;
+    const isKnown = isOpenTcp(entry) && 2 * entry.timeoutSeconds > whole;
+    return isKnown ? 1_000 * Math.max(0, whole - entry.timeoutSeconds - Number(!roundsUp)) : 0;
   }
 
   /** Whether the entry shows no packets. */

@@ -22,6 +22,8 @@ const [changedAt, createdHash, created, bucketNumbers] = [0, 1, 2, 3];
 const bucketOf = ({ hash }: FlowKeyProbe): number => bucketNumbers * (hash & (buckets - 1));
 /** A covered record waits so long for the end of its handshake, or for the node's write of its row. */
 const lingerMs = 2_000;
+/** From a packet to the generation of its flow. A later event is dated by the packet. */
+const eventDelayMsMax = 1_000;
 
 /** Merges the log's operations into the pending records, and remembers enough of them to recognize an outdated record. */
 export class Commits {
@@ -63,6 +65,13 @@ export class Commits {
       this.hasPassed(key, 0) &&
       this.#context.generations.isOwn(this.#buckets[bucketOf(key) + created]!)
     );
+  }
+
+  /** Whether the log's last connection with this key began well after the entry's last packet. */
+  isOutlived(entry: FlowFields): boolean {
+    const { generations, hold } = this.#context;
+    const idleMs = hold.idleMs(entry) - eventDelayMsMax;
+    return idleMs > 0 && this.hasPassed(this.#key.set(entry), generations.next(0, idleMs));
   }
 
   /** The node starts, or has got a snapshot. The active node decides about the connections that may be nowhere else. A resync finds the rest. */

@@ -1,5 +1,6 @@
+import type { FlowFields } from '@raftwall/flow-table';
 import { TcpState } from '@raftwall/netlink/constants';
-import { unpackFlows } from '../flows/packed-flows.ts';
+import { copyOfFlow, unpackFlows } from '../flows/packed-flows.ts';
 import {
   PathEvent,
   type PathRequest,
@@ -48,15 +49,7 @@ export class DataPath {
         rounds.add(() => rounds.commits.restart(message.index));
         break;
       case 'share':
-        rounds.add(() => {
-          const reader = new RecordReader().reset(message.records);
-          while (reader.next())
-            rounds.local.share(
-              reader.flow,
-              reader.tag !== Shared.same,
-              reader.tag === Shared.rival && !rounds.commits.isOwn(reader.flow),
-            );
-        });
+        rounds.add(() => share(rounds, message.records));
         break;
       case 'watch':
         rounds.add(() => watch(rounds.context, message.isOn));
@@ -110,6 +103,18 @@ async function serve(rounds: Rounds, request: PathRequest): Promise<PathResult> 
     await rounds.start();
   }
   return null;
+}
+
+async function share({ local, commits }: Rounds, records: Uint8Array): Promise<void> {
+  const [successors, isRivalElsewhere]: [FlowFields[], boolean[]] = [[], []];
+  for (const reader = new RecordReader().reset(records); reader.next(); ) {
+    if (reader.tag === Shared.same) local.share(reader.flow);
+    else {
+      successors.push(copyOfFlow(reader.flow));
+      isRivalElsewhere.push(reader.tag === Shared.rival && !commits.isOwn(reader.flow));
+    }
+  }
+  if (successors.length > 0) await local.shareSuccessors(successors, isRivalElsewhere);
 }
 
 function watch(context: PathContext, isOn: boolean): void {

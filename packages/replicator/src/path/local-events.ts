@@ -83,22 +83,39 @@ export class LocalEvents {
       if (context.records.find(this.#key.set(entry))?.entry === 'present') return;
       // Capture counts the flows that a full table refuses.
       if (context.role(group).isTableFull) context.feed.add(PathEvent.found, entry);
-      else this.open(entry, group, PathEvent.found, this.#idleMs(entry));
+      else this.open(entry, group, PathEvent.found, context.hold.idleMs(entry));
     });
   }
 
-  /** A whole entry that a dump has found to be ahead of the log. A pending record is newer. */
-  share(entry: FlowFields, isNew: boolean, isRivalElsewhere: boolean): void {
-    const { records, generations, events } = this.#context;
+  /** A whole entry that a dump has found to be ahead of its row. A pending record is newer. */
+  share(entry: FlowFields): void {
     const group = this.#context.groupOf(entry);
-    if (group < 0 || records.find(this.#key.set(entry)) !== undefined) return;
-    // It is from before a restart, and the traffic has left since.
-    const roundsUp =
-      isRivalElsewhere &&
-      (events === 'complete' || this.#idleMs(entry, true) > generations.uptimeMs);
-    // The tuple may have yet another connection by now.
-    if (isNew) this.#lookUp(this.#open(undefined, entry, group, this.#idleMs(entry, roundsUp)));
-    else this.#publish(this.#add(entry, group, 0, 0), true);
+    if (group >= 0 && this.#context.records.find(this.#key.set(entry)) === undefined)
+      this.#publish(this.#add(entry, group, 0, 0), true);
+  }
+
+  /**
+   * A dump has found these connections under the rows of others. They are looked up, because its timeouts are too old to date them.
+   *
+   * @param isRivalElsewhere whether the row is open, and may be of another firewall
+   */
+  async shareSuccessors(
+    flows: readonly FlowFields[],
+    isRivalElsewhere: readonly boolean[],
+  ): Promise<void> {
+    const context = this.#context;
+    const { records, generations, hold } = context;
+    const onFound = (at: number, entry: FlowFields): void => {
+      const group = context.groupOf(entry);
+      const isSame = sameKey(entry, flows[at]!) && sameReply(entry, flows[at]!);
+      if (group < 0 || !isSame || !isOpenTcp(entry) || records.find(this.#key.set(entry))) return;
+      // It is from before a restart, and the traffic has left since.
+      const roundsUp =
+        isRivalElsewhere[at] &&
+        (context.events === 'complete' || hold.idleMs(entry, true) > generations.uptimeMs);
+      this.open(entry, group, PathEvent.found, hold.idleMs(entry, roundsUp));
+    };
+    await this.#tryLookUp(flows, onFound);
   }
 
   /** A helper that makes an expectation may shift its flow's sequence numbers without an event. On the active node, capture reads them. */
@@ -109,9 +126,7 @@ export class LocalEvents {
       if (!context.role(group).forwards || !isOpenTcp(entry) || !sameKey(entry, master)) return;
       this.#onUpdate(context.records.find(this.#key.set(entry)), entry, group);
     };
-    await context.ports.kernel.lookup([master], 'original', onFound).catch(() => {
-      context.feed.counts.failedSends += 1;
-    });
+    await this.#tryLookUp([master], onFound);
   }
 
   /** After lost events, a record may be of its tuple's earlier connection. A resync would take it for newer than the entry. */
@@ -128,9 +143,7 @@ export class LocalEvents {
       if (isNext && !isClosingTcp(entry) && group >= 0 && this.#isDue(entry, group))
         this.open(entry, group);
     };
-    await context.ports.kernel.lookup(flows, 'original', onFound).catch(() => {
-      context.feed.counts.failedSends += 1;
-    });
+    await this.#tryLookUp(flows, onFound);
   }
 
   /** Looks up the flows whose events lack attributes. */
@@ -149,7 +162,7 @@ export class LocalEvents {
       mergeFlow(flow, records.read(record));
       records.store(record, flow);
       // Traffic leaves a frozen firewall, so within the same second another firewall's connection is the later one.
-      const found = this.#dated(record, this.#idleMs(entry, true));
+      const found = this.#dated(record, this.#context.hold.idleMs(entry, true));
       found.entry = 'present';
       feed.add(PathEvent.found, flow, found.generation);
       this.#publish(found, !isClosedTcp(flow));
@@ -276,11 +289,15 @@ export class LocalEvents {
     }
   }
 
-  /** The time since the entry's last packet, in whole seconds. A packet gives an established connection its whole timeout, unless data is unacknowledged. */
-  #idleMs(entry: FlowFields, roundsUp = false): number {
-    const whole = this.#context.hold.timeouts.tcpEstablishedSeconds;
-    const isKnown = isOpenTcp(entry) && 2 * entry.timeoutSeconds > whole;
-    return isKnown ? 1_000 * Math.max(0, whole - entry.timeoutSeconds - Number(!roundsUp)) : 0;
+  /** After a failure the next resync finds them. */
+  async #tryLookUp(
+    flows: readonly FlowFields[],
+    onFound: (at: number, entry: FlowFields) => void,
+  ): Promise<void> {
+    const { ports, feed } = this.#context;
+    await ports.kernel.lookup(flows, 'original', onFound).catch(() => {
+      feed.counts.failedSends += 1;
+    });
   }
 
   /** @returns the record, or the one that replaces it if its connection may have ended long ago */

@@ -118,10 +118,16 @@ export class PeerRecords {
     else if (record !== known && isFromActive) record.source = 'active';
     record.isProposed ||= isFromActive;
     record.noteChange(context.nowMs, repeatMs);
-    if (record.source === 'active' && isFromActive && !record.isLocal) record.reportedIn = epoch;
+    const isProposed = record.source === 'active' && isFromActive && !this.#hasWaited(message);
+    if (isProposed && !record.isLocal) record.reportedIn = epoch;
     record.verdict = Verdict.later;
     records.unwritten.add(record);
     return record;
+  }
+
+  /** Then it may be from the sender's earlier epoch. Older releases send no time. */
+  #hasWaited({ flags, clock }: PathMessage): boolean {
+    return (flags & MessageFlag.older) === 0 && this.#context.generations.ageMs(clock) >= repeatMs;
   }
 
   /** @returns null if the sender has yet to apply a commit of the key, or this node has */

@@ -166,7 +166,7 @@ export class Rounds {
     by: LookupBy,
     isWanted?: (entry: FlowFields) => boolean,
   ): Promise<Uint8Array> {
-    const { ports, records } = this.context;
+    const { ports, records, feed } = this.context;
     const flows = flowsOf(keys);
     if (records.unwritten.size > 0) await this.#writer.writeRecords();
     this.#found.reset();
@@ -174,6 +174,9 @@ export class Rounds {
       const record = records.find(this.#key.set(entry));
       const isAhead =
         record?.entry === 'present' && !record.isCovered && record.phase < TcpState.lastAck;
+      const isMaster = this.context.roleOf(entry).mode === 'addOnly';
+      if (isMaster && record === undefined && this.commits.isOutlived(entry))
+        feed.add(PathEvent.outlived, entry, 1);
       if (isWanted?.(entry) ?? true) this.#found.add(entry, position, Number(isAhead));
     });
     return this.#found.take();

@@ -28,6 +28,7 @@ export interface ForwardedFlowsDependencies extends Pick<NodeContext, 'table'> {
   readonly admission: Admission;
   readonly applier: Applier;
   readonly isForwarding: () => boolean;
+  readonly isReady: () => boolean;
   readonly path: PathClient;
   readonly steering: () => Steering | null;
 }
@@ -55,8 +56,9 @@ export class ForwardedFlows {
   /** The log deletes a row. @returns whether its entry stays, or is deleted later */
   sparesEntry(row: FlowFields): boolean {
     // The flow has closed, or an operator has deleted it.
-    if (isOpenTcp(row) || isClosedTcp(row) || row.timeoutSeconds > expiredRowSecondsMax)
-      return false;
+    if (isOpenTcp(row) || isClosedTcp(row)) return false;
+    // A row's timeout counts from when it is applied, so it shows nothing on a node that is catching up.
+    if (row.timeoutSeconds > expiredRowSecondsMax && this.#dependencies.isReady()) return false;
     if (!this.#dependencies.isForwarding() || this.#examining >= flowsMax) return false;
     this.#examining += 1;
     if (this.#expired.push(copyOfFlow(row)) === 1) void this.#examineExpired();

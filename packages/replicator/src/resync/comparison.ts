@@ -174,7 +174,7 @@ export class Comparison {
     const { appliedIndex, touched } = this.#dependencies;
     const { truth, startIndex } = this.#plan;
     const isQuiet = touched.isEmpty && appliedIndex() === startIndex && this.#passedOver === 0;
-    const isClean = this.#differences + this.#extras.count === 0;
+    const isClean = this.#differences + this.#extras.count === 0 && !this.#check.hasAhead;
     return this.#isDigestWhole && truth !== 'kernel' && isQuiet && isClean;
   }
 

@@ -57,6 +57,8 @@ export class EntryCheck {
   readonly #dependencies: EntryCheckDependencies;
   readonly #row = new FlowRecord();
   differences = 0;
+  /** Whether an entry was ahead of its row. */
+  hasAhead = false;
 
   constructor(plan: CheckPlan, dependencies: EntryCheckDependencies) {
     this.#plan = plan;
@@ -71,8 +73,7 @@ export class EntryCheck {
     if (this.#followsOthers && !isExcused && checksWindows(entry) && !this.#isSuccessor(entry))
       applier.excuseWindows(entry);
     if (!isOutdated) this.#compare(slot, entry);
-    else if (this.#isSuccessor(entry))
-      table.setLocalFlags(slot, table.localFlags(slot) | SlotFlag.uninspected);
+    else if (this.#isSuccessor(entry)) this.#noteMissing(slot, SlotFlag.uninspected);
     // A stray entry's own event must not hide it. A recent SYN may begin the tuple's next connection.
     else if (
       this.#plan.truth === 'none' &&
@@ -111,7 +112,9 @@ export class EntryCheck {
   #compare(slot: number, entry: FlowFields): void {
     const { capture, applier, unseen } = this.#dependencies;
     const { truth, holds } = this.#plan;
-    if (this.isRelaying && this.#dependencies.forwarded.inspect(slot, this.#row, entry)) return;
+    const isAhead = this.isRelaying && this.#dependencies.forwarded.inspect(slot, this.#row, entry);
+    this.hasAhead ||= isAhead;
+    if (isAhead) return;
     if (truth === 'kernel' && this.#plan.isShared) unseen.inspect(slot, this.#row, entry);
     const isSameFlow = sameReply(this.#row, entry);
     const differs = isSameFlow ? flowDifference(truth, this.#row, entry) : FlowAttribute.reply;
@@ -131,13 +134,14 @@ export class EntryCheck {
       (!isSameFlow && applier.outlived.has(entry))
     ) {
       this.#noteMissing(slot);
-    }
+    } else if (!isSameFlow && isOpenTcp(entry) && isOpenTcp(this.#row))
+      this.#noteMissing(slot, SlotFlag.uninspected);
   }
 
   /** A promotion then replaces the entry, which would otherwise replace the row. */
-  #noteMissing(slot: number): void {
+  #noteMissing(slot: number, flag = 0): void {
     const { table } = this.#dependencies;
-    table.setLocalFlags(slot, table.localFlags(slot) & ~SlotFlag.inKernel);
+    table.setLocalFlags(slot, (table.localFlags(slot) & ~SlotFlag.inKernel) | flag);
   }
 
   /** Packets pass this node now. A flow gets its remaining timeout, and an established one its whole timeout. */

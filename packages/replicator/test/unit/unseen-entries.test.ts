@@ -1,9 +1,11 @@
+import { ConntrackTcpFlag } from '@raftwall/netlink/constants';
 import { describe, expect, it } from 'vitest';
 import { replicationDefaults } from '../../src/options.ts';
 import { activeCluster, FakeCluster } from '../support/fake-cluster.ts';
 import { flowOf } from '../support/flows.ts';
 
 const [ESTABLISHED, TIME_WAIT] = [3, 7];
+const { maxAckSet } = ConntrackTcpFlag;
 const routed = { replication: { ...replicationDefaults, asymmetric: true } };
 const use = (natPort: number, spec = {}) =>
   flowOf({ natTo: '192.168.1.100', natPort, timeoutSeconds: 432_000, ...spec });
@@ -81,6 +83,87 @@ describe('a connection that opened on a used tuple while the daemon was down sur
   });
 });
 
+describe('the entry of a connection that closed elsewhere while the daemon was down', () => {
+  it('is dated when it is reported, and not by a late page of the dump', async () => {
+    const { clock, fw1, fw3, expectEverywhere } = await site();
+    fw3.kill();
+    await clock.advance(5_000);
+    fw1.kernel.born(use(5_001));
+    await clock.advance(200);
+    fw3.kernel.unobserved(use(5_000, { timeoutSeconds: 431_999 }));
+    fw3.kernel.duringDump = async () => {
+      await new Promise((resolve) => clock.setTimer(2_000, resolve));
+      fw3.kernel.get(flowOf())!.timeoutSeconds -= 2;
+    };
+    await fw3.start(routed);
+    await clock.advance(5_000);
+    expectEverywhere(use(5_001));
+  });
+
+  it.each([
+    ['yields on a MASTER if its last packet is older than the row', 8, 5_001],
+    ['stays if packets have used it since', 1, 5_000],
+  ])('%s', async (_, idleSeconds, natPort) => {
+    const { clock, fw1, fw2, expectEverywhere } = await site({});
+    fw2.kill();
+    await clock.advance(3_000);
+    fw1.kernel.born(use(5_001));
+    await clock.advance(3_000);
+    fw1.setVrrp('BACKUP');
+    await clock.advance(1_000);
+    const entry = use(5_000, { timeoutSeconds: 432_000 - idleSeconds });
+    fw2.kernel.unobserved(Object.assign(entry, { tcpFlagsOriginal: maxAckSet }));
+    fw2.setVrrp('MASTER');
+    await fw2.start();
+    await clock.advance(3_000);
+    expectEverywhere(use(natPort));
+    expect(fw2.counters.kernelFailures).toEqual({});
+  });
+});
+
+it('a UDP stream survives on a standby that applies its expiry late', async () => {
+  const { cluster, clock, fw1, fw2 } = await site();
+  const stream = (timeoutSeconds: number) => use(5_000, { protocol: 17, timeoutSeconds });
+  fw2.connected = false;
+  fw1.kernel.born(stream(120));
+  fw2.kernel.unobserved(stream(120));
+  await clock.advance(5_000);
+  fw1.kernel.died(stream(0));
+  await clock.advance(1_000);
+  fw2.connected = true;
+  fw2.catchUp();
+  await clock.advance(3_000);
+  expect(cluster.nodes.map(({ kernel }) => kernel.has(stream(0)))).toEqual([true, true, true]);
+});
+
+it('an entry that is ahead of its row is no difference of the digests', async () => {
+  const { clock, fw1, fw2 } = await site();
+  fw1.kernel.born(closed(5_000));
+  await clock.advance(3_000);
+  fw2.kernel.unobserved(use(5_001, { state: 1, status: 8 }));
+  await Promise.all([fw2.replicator.reconcileNow(), clock.advance(20)]);
+  expect(fw2.counters.kernelDigestsDifferent).toBe(0);
+});
+
+it("a standby reports a record whose message from the active node is older than that node's epoch", async () => {
+  const { cluster, clock, fw1, fw2, expectEverywhere } = await site({});
+  const [send, delayed] = [fw1.sendDirect.bind(fw1), []];
+  fw1.sendDirect = (to, data) => (to === 'fw2' ? delayed.push(data) > 0 : true);
+  cluster.drops = () => true;
+  fw1.kernel.born(use(5_000));
+  await clock.advance(20);
+  fw1.kill();
+  fw1.kernel.vanished(use(5_000));
+  fw1.sendDirect = send;
+  cluster.drops = () => false;
+  await fw1.start();
+  await clock.advance(3_000);
+  for (const data of delayed) send('fw2', data);
+  await clock.advance(2_000);
+  expect(fw2.table.size).toBe(1);
+  expectEverywhere(use(5_000));
+});
+
 it('a connection that closes while the daemon replays its create stays closed', async () => {
   const { clock, fw1 } = await site({});
   fw1.wallClockMs = () => clock.nowMs();
@@ -117,7 +200,7 @@ it("a standby restores the connection that began during the delete of its tuple'
 it('a former MASTER leaves its entries to their packets if standbys forward at this site', async () => {
   const { clock, fw1, fw2 } = await site({});
   fw2.kernel.born(use(5_001, { sport: 2 }));
-  fw1.kernel.born(Object.assign(use(5_000), { tcpFlagsOriginal: 0x20 }));
+  fw1.kernel.born(Object.assign(use(5_000), { tcpFlagsOriginal: maxAckSet }));
   await clock.advance(3_000);
   fw1.kernel.log.length = 0;
   fw1.setVrrp('BACKUP');
