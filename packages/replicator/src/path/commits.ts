@@ -22,8 +22,6 @@ const [changedAt, createdHash, created, bucketNumbers] = [0, 1, 2, 3];
 const bucketOf = ({ hash }: FlowKeyProbe): number => bucketNumbers * (hash & (buckets - 1));
 /** A covered record waits so long for the end of its handshake, or for the node's write of its row. */
 const lingerMs = 2_000;
-/** From a packet to the generation of its flow. A later event is dated by the packet. */
-const eventDelayMsMax = 1_000;
 
 /** Merges the log's operations into the pending records, and remembers enough of them to recognize an outdated record. */
 export class Commits {
@@ -67,10 +65,10 @@ export class Commits {
     );
   }
 
-  /** Whether the log's last connection with this key began well after the entry's last packet. */
+  /** Whether the log's last connection with this key began after the entry's last packet. */
   isOutlived(entry: FlowFields): boolean {
     const { generations, hold } = this.#context;
-    const idleMs = hold.idleMs(entry) - eventDelayMsMax;
+    const idleMs = hold.idleMs(entry);
     return idleMs > 0 && this.hasPassed(this.#key.set(entry), generations.next(0, idleMs));
   }
 

@@ -1,4 +1,5 @@
 import { type FlowFields, FlowKeyProbe } from '@raftwall/flow-table';
+import { Protocol } from '@raftwall/netlink/constants';
 import { isClosingTcp } from '../flows/flow-progress.ts';
 import { isInjectable } from '../inject/refused-attributes.ts';
 import type { Commits } from './commits.ts';
@@ -90,6 +91,9 @@ export class PeerRecords {
     // The event of a close lacks attributes, and needs none.
     if (group < 0 || !(isInjectable(flow) || isClosingTcp(flow))) return Verdict.obsolete;
     if (!options.applier.writesKernel || !Number.isSafeInteger(tag)) return Verdict.later;
+    // Its timeout would hide newer packets. The log has the change by now, or the sender repeats it.
+    if (tag <= 0 && flow.protocol !== Protocol.tcp && this.#hasWaited(message))
+      return Verdict.later;
     const known = records.find(this.#key.set(flow));
     const generation = this.#generationOf(message, known, flow, tag);
     if (generation === null || known?.entry === 'partial') return Verdict.later;
@@ -118,6 +122,7 @@ export class PeerRecords {
     else if (record !== known && isFromActive) record.source = 'active';
     record.isProposed ||= isFromActive;
     record.noteChange(context.nowMs, repeatMs);
+    // A message that has waited may be from the sender's earlier epoch.
     const isProposed = record.source === 'active' && isFromActive && !this.#hasWaited(message);
     if (isProposed && !record.isLocal) record.reportedIn = epoch;
     record.verdict = Verdict.later;
@@ -125,7 +130,7 @@ export class PeerRecords {
     return record;
   }
 
-  /** Then it may be from the sender's earlier epoch. Older releases send no time. */
+  /** Older releases send no time. */
   #hasWaited({ flags, clock }: PathMessage): boolean {
     return (flags & MessageFlag.older) === 0 && this.#context.generations.ageMs(clock) >= repeatMs;
   }

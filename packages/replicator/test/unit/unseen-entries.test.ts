@@ -1,6 +1,7 @@
 import { ConntrackTcpFlag } from '@raftwall/netlink/constants';
 import { describe, expect, it } from 'vitest';
 import { replicationDefaults } from '../../src/options.ts';
+import { isPathMessage } from '../../src/path/peer-message.ts';
 import { activeCluster, FakeCluster } from '../support/fake-cluster.ts';
 import { flowOf } from '../support/flows.ts';
 
@@ -134,6 +135,23 @@ it('a UDP stream survives on a standby that applies its expiry late', async () =
   fw2.catchUp();
   await clock.advance(3_000);
   expect(cluster.nodes.map(({ kernel }) => kernel.has(stream(0)))).toEqual([true, true, true]);
+});
+
+it("a report that has waited does not hide a UDP stream's newer packets", async () => {
+  const { clock, fw1, fw2, fw3 } = await site();
+  const stream = (timeoutSeconds: number) => use(5_000, { protocol: 17, timeoutSeconds });
+  fw1.kernel.born(stream(20));
+  await clock.advance(3_000);
+  const [send, delayed] = [fw3.sendDirect.bind(fw3), []];
+  fw3.sendDirect = (to, data) => (to === 'fw2' ? delayed.push(data) > 0 : send(to, data));
+  fw2.deaf = true;
+  fw3.kernel.unobserved(stream(100));
+  await Promise.all([fw3.replicator.reconcileNow(), clock.advance(1_000)]);
+  fw2.kernel.unobserved(stream(120));
+  expect(delayed.some(isPathMessage)).toBe(true);
+  for (const data of delayed) send('fw2', data);
+  await clock.advance(10);
+  expect(fw2.kernel.get(stream(0))?.timeoutSeconds).toBe(120);
 });
 
 it('an entry that is ahead of its row is no difference of the digests', async () => {
