@@ -12,7 +12,7 @@ import { PathEvent, Verb } from './channel.ts';
 import type { PathContext } from './context.ts';
 import { isUnseenSuccessor, mayBeSuccessor, standingOf } from './found-entries.ts';
 import { hasStatusOf } from './merge.ts';
-import { overrule } from './overrule.ts';
+import { findUnseen, overrule } from './overrule.ts';
 import { recordsMax, Verdict } from './peer-message.ts';
 import type { Pending } from './pending-records.ts';
 import { establish, type Found, learn, plan } from './plan.ts';
@@ -89,12 +89,15 @@ export class KernelWriter {
 
   /** Runs the node's commands. @returns their errnos; 0 also for a command that a pending record has overruled */
   async writeRows(commands: Uint8Array): Promise<Int32Array> {
+    const { events } = this.#context;
+    const unseen = events === 'complete' ? null : await findUnseen(this.#context, commands);
     const reader = this.#reader.reset(commands);
     const errnos = new Int32Array(reader.count);
     const positions: number[] = [];
     this.#begin();
     for (let position = 0; reader.next(); position += 1) {
-      const errno = reader.tag <= Verb.mark ? this.#admit(reader.tag, reader.flow) : null;
+      const isUnseen = unseen?.has(position) ?? false;
+      const errno = reader.tag <= Verb.mark ? this.#admit(reader.tag, reader.flow, isUnseen) : null;
       if (errno !== null) errnos[position] = errno;
       else {
         positions.push(position);
@@ -109,9 +112,9 @@ export class KernelWriter {
   }
 
   /** @returns as `overrule` */
-  #admit(verb: number, row: FlowRecord): number | null {
+  #admit(verb: number, row: FlowRecord, isUnseen: boolean): number | null {
     const key = this.#key.set(row);
-    const errno = overrule(this.#context, key, verb, row);
+    const errno = overrule(this.#context, key, verb, row, isUnseen);
     if (errno !== null || verb === Verb.create || verb >= Verb.touch) return errno;
     const { mode, forwards } = this.#context.roleOf(row);
     if (mode === 'active') return null;

@@ -2,15 +2,21 @@ import type { FlowFields, FlowKeyProbe } from '@raftwall/flow-table';
 import { Protocol, TcpState } from '@raftwall/netlink/constants';
 import { replyProbeOf, sameReply } from '../flows/flow-place.ts';
 import { isClosingTcp } from '../flows/flow-progress.ts';
+import { copyOfFlow } from '../flows/packed-flows.ts';
 import { isStray } from '../flows/stray-entry.ts';
+import { checksWindows } from '../flows/tcp-tracking.ts';
 import { Errno } from '../ports.ts';
 import { Verb } from './channel.ts';
 import type { PathContext } from './context.ts';
 import type { Pending } from './pending-records.ts';
+import { RecordReader } from './record-list.ts';
+
+const reader = new RecordReader();
 
 /**
  * Checks whether the node's request for a row is outdated, because the entry is ahead of the log.
  *
+ * @param isUnseen whether `findUnseen` has found its entry
  * @returns the errno that answers it instead of the kernel; null if it is about to run
  */
 export function overrule(
@@ -18,6 +24,7 @@ export function overrule(
   key: FlowKeyProbe,
   verb: number,
   row: FlowFields,
+  isUnseen: boolean,
 ): number | null {
   const { records, newEntries, events, nowMs } = context;
   const record = records.find(key);
@@ -46,19 +53,48 @@ export function overrule(
     if (!isDelete && verb !== Verb.create) return Errno.enoent;
   } else if (record !== undefined && decides(context, record, isDelete))
     return !isDelete && isContested(context, record, row) ? Errno.eagain : Errno.none;
-  const isEnd = isDelete || isClosingTcp(row);
-  // The entry may be of the tuple's next connection.
-  if (isEnd && forwards && events !== 'complete') return Errno.eagain;
+  if (isUnseen) return Errno.eagain;
   // The server's packets may have come before the row.
   if (verb === Verb.create && mode === 'addOnly') newEntries.delete(replyProbeOf(row).hash);
   if (!newEntries.has(key.hash)) return null;
   // A MASTER deletes an entry only for a row. Only a TCP handshake shows that the entry is no stray.
   const mayBeStray = mode !== 'standby' && row.protocol !== Protocol.tcp;
   if (mayBeStray || !newEntries.isRecent(key.hash, nowMs)) newEntries.delete(key.hash);
-  else if (isEnd) return isDelete ? Errno.eagain : Errno.none;
+  else if (isEnd(verb, row)) return isDelete ? Errno.eagain : Errno.none;
   // A create only collides with the handshake. At a takeover the row wins, because its packets are about to arrive.
   else if (verb !== Verb.create || mode !== 'standby') newEntries.delete(key.hash);
   return null;
+}
+
+/**
+ * After lost events, a delete or close may meet the tuple's next connection in a kernel that forwards. A resync decides about such entries.
+ *
+ * @returns the positions of those requests whose entries packets have made, or have renewed if the protocol has no close
+ */
+export async function findUnseen(
+  context: PathContext,
+  requests: Uint8Array,
+): Promise<ReadonlySet<number>> {
+  const [positions, rows]: [number[], FlowFields[]] = [[], []];
+  reader.reset(requests);
+  for (let position = 0; reader.next(); position += 1) {
+    if (!isEnd(reader.tag, reader.flow) || !context.roleOf(reader.flow).forwards) continue;
+    positions.push(position);
+    rows.push(copyOfFlow(reader.flow));
+  }
+  const unseen = new Set<number>();
+  await context.ports.kernel.lookup(rows, 'original', (at, entry) => {
+    const isUsed =
+      entry.protocol === Protocol.tcp
+        ? checksWindows(entry) && !isClosingTcp(entry)
+        : !context.hold.isUnused(entry);
+    if (isUsed) unseen.add(positions[at]!);
+  });
+  return unseen;
+}
+
+function isEnd(verb: number, row: FlowFields): boolean {
+  return verb === Verb.delete || (verb < Verb.delete && isClosingTcp(row));
 }
 
 /** An expiry is no close, so the node decides whether the flow returns. And a stray entry may have been taken for a one-way flow. */

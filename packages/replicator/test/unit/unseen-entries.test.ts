@@ -5,7 +5,7 @@ import { isPathMessage } from '../../src/path/peer-message.ts';
 import { activeCluster, FakeCluster } from '../support/fake-cluster.ts';
 import { flowOf } from '../support/flows.ts';
 
-const [ESTABLISHED, TIME_WAIT] = [3, 7];
+const [ESTABLISHED, FIN_WAIT, TIME_WAIT] = [3, 4, 7];
 const { maxAckSet } = ConntrackTcpFlag;
 const routed = { replication: { ...replicationDefaults, asymmetric: true } };
 const use = (natPort: number, spec = {}) =>
@@ -120,6 +120,21 @@ describe('the entry of a connection that closed elsewhere while the daemon was d
     expectEverywhere(use(natPort));
     expect(fw2.counters.kernelFailures).toEqual({});
   });
+});
+
+it('a standby follows the log in all other entries during a long first resync', async () => {
+  const { clock, fw1, fw2 } = await site();
+  const [ended, halfClosed] = [use(5_000), use(5_001, { sport: 2, state: FIN_WAIT })];
+  fw1.kernel.born(ended);
+  await clock.advance(3_000);
+  fw2.kill();
+  fw2.kernel.duringDump = () => new Promise((resolve) => clock.setTimer(5_000, resolve));
+  await fw2.start(routed);
+  await clock.advance(1_000);
+  fw1.kernel.died(closed(5_000));
+  fw1.kernel.unobserved(halfClosed);
+  await Promise.all([fw1.replicator.reconcileNow(), clock.advance(1_000)]);
+  expect([ended, halfClosed].map((it) => fw2.kernel.has(it))).toEqual([false, true]);
 });
 
 it('a UDP stream survives on a standby that applies its expiry late', async () => {
