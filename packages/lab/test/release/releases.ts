@@ -10,6 +10,7 @@ export const releases: readonly Release[] = [
   { version: '0.1.0', commit: '630aeefe190698763750be6eedf9f2d916ba8bd4' },
   // Its programs print 0.1.0.
   { version: '0.2.0', commit: '2f5b4e206e399c8c90fe6da03e551b38dce4e594' },
+  { version: '0.3.0', commit: '252fc33a50c1b87a70e47f9c145bb24e0c061ca9' },
 ];
 
 /** The directory of a release's recorded names and data. */
