@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { isPlainWord, type KeepalivedTextKind, keepalivedTextRule } from './config-text.ts';
 import { fastFailover } from './fast-failover.ts';
@@ -181,7 +182,9 @@ export function livenessScript(trackFile: string): readonly string[] {
   const isFresh = `-newermt -${signOfLifeSeconds}seconds ! -newermt +${signOfLifeSeconds}seconds`;
   // keepalived turns \042 into a double quote for the shell. After \" it would take braces in the path for its own.
   const file = isPlainWord(trackFile) ? trackFile : `\\042${checked(trackFile, 'shell')}\\042`;
-  return [`script "/bin/sh -c 'find ${file} ${isFresh} | grep -q .'"`, 'interval 1', 'fall 3'];
+  // keepalived 2.3 disables a script whose directory is a link, as /bin is where /usr is merged.
+  const shell = existsSync('/usr/bin/sh') ? '/usr/bin/sh' : '/bin/sh';
+  return [`script "${shell} -c 'find ${file} ${isFresh} | grep -q .'"`, 'interval 1', 'fall 3'];
 }
 
 function syncGroupLines(

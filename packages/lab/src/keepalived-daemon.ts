@@ -1,6 +1,11 @@
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fastFailover, keepalivedConfig, type PlacedAddress } from '@raftwall/keepalived';
+import {
+  fastFailover,
+  keepalivedConfig,
+  livenessScript,
+  type PlacedAddress,
+} from '@raftwall/keepalived';
 import { plan, virtualAddresses } from './address-plan.ts';
 import { ManagedProcess } from './managed-process.ts';
 import { killNow, type Namespace } from './namespace.ts';
@@ -194,9 +199,7 @@ function secondPairConfig(stateDirectory: string, priority: number): string {
   weight 20
 }
 vrrp_script alive_red {
-  script "/bin/sh -c 'find ${join(stateDirectory, 'ready-red')} -newermt -3seconds ! -newermt +3seconds | grep -q .'"
-  interval 1
-  fall 3
+  ${livenessScript(join(stateDirectory, 'ready-red')).join('\n  ')}
   weight 20
 }
 vrrp_instance ${SECOND} {
