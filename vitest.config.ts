@@ -172,6 +172,7 @@ export default defineConfig({
       lab('steering', ['steering/**/*.test.ts']),
       lab('layouts', ['layouts/**/*.test.ts']),
       lab('shared', ['shared/**/*.test.ts']),
+      lab('front-ends', ['front-ends/**/*.test.ts']),
       lab('soak', SOAK),
       lab('verdict', ['verdict/**/*.test.ts']),
       lab('flowtable', ['platform/flowtable.test.ts']),

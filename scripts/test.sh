@@ -42,6 +42,7 @@ LONG=(
   "steering       scripts/platforms/routing-daemons.sh scripts/platforms/real-clients.sh $VITEST --project steering"
   "layouts        $VITEST --project layouts"
   "shared         scripts/platforms/site-tools.sh $VITEST --project shared"
+  "front-ends     scripts/platforms/front-ends.sh scripts/platforms/debian-13.sh suricata $VITEST --project front-ends"
   "full-cores     $VITEST --project verdict no-false-takeover"
   "debian-13      scripts/platforms/routing-daemons.sh scripts/platforms/debian-13.sh frr,bird2 $VITEST --project routed routing-daemons"
   "bird-3         scripts/platforms/routing-daemons.sh scripts/platforms/debian-13.sh bird3 $VITEST --project routed routing-daemons"

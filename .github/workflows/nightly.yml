@@ -35,6 +35,7 @@ jobs:
           - { part: steering, node: 20 }
           - { part: layouts, node: 20 }
           - { part: shared, node: 20 }
+          - { part: front-ends, node: 20 }
           - { part: full-cores, node: 20 }
           - { part: debian-13, node: 20 }
           - { part: bird-3, node: 20 }

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# debian-13.sh PACKAGE[,PACKAGE...] COMMAND...: runs a command with Debian 13's frr, bird2, bird3, keepalived or nftables first in PATH.
+# debian-13.sh PACKAGE[,PACKAGE...] COMMAND...: runs a command with Debian 13's frr, bird2, bird3, keepalived, nftables or suricata first in PATH.
 # The packages are unpacked with their libraries, and not installed.
 set -euo pipefail
 # shellcheck source=scripts/apt.sh
@@ -21,7 +21,7 @@ write_launchers() {
   local program lib
   lib=$root/usr/lib/$(uname -m)-linux-gnu
   mkdir "$root"/{launchers.new,loaders}
-  for program in "$root"/usr/{sbin/{nft,bird,keepalived},bin/vtysh,lib/frr/{zebra,mgmtd,staticd,bfdd,bgpd}}; do
+  for program in "$root"/usr/{sbin/{nft,bird,keepalived},bin/{vtysh,suricata},lib/frr/{zebra,mgmtd,staticd,bfdd,bgpd}}; do
     [[ -e $program ]] || continue
     # A process is named after the file that was executed, and raftwalld finds keepalived by its name.
     ln -s "$lib"/ld-linux-* "$root/loaders/${program##*/}"

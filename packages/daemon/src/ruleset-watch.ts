@@ -4,7 +4,11 @@ import { coalesced, inSlices, ListingBudget, PollPace } from './pacing.ts';
 import type { RulesetTexts } from './ruleset-digest.ts';
 import { type ToolOutput, toolOutput } from './tool-output.ts';
 
-const pollMs = 2_000;
+const pollMs = 500;
+const legacyPollMs = 1_900;
+/** A front end reloads in several transactions. The rules are listed after a pause of this length, or after the longest wait. */
+const quietMs = 1_400;
+const waitMsMax = 5_000;
 const retryMsMin = 2_000;
 const retryMsMax = 3_600_000;
 
@@ -25,12 +29,16 @@ export class RulesetWatch {
   readonly #stopped = new AbortController();
   readonly #poll = coalesced(() => this.#check());
   readonly #timer = setInterval(this.#poll, pollMs).unref();
+  /** The changes that have not been listed. */
+  #pending: { readonly firstMs: number; readonly lastMs: number } | null = null;
+  #legacyDueMs = 0;
   #legacySizes = '';
   #legacyChecksums = '';
   /** When the next listing is needed. */
   #dueMs = 0;
   #retryMs = retryMsMin;
   #isUrgent = false;
+  #isListing = false;
 
   constructor() {
     void this.#poll();
@@ -46,6 +54,21 @@ export class RulesetWatch {
   refresh(): Promise<void> {
     this.#isUrgent = true;
     return this.#poll();
+  }
+
+  /** Whether `texts` is about to follow a change. */
+  isChanging(): boolean {
+    return (
+      this.#awaitsPause() || this.#isListing || (this.#pending !== null && this.#budget.isAvailable)
+    );
+  }
+
+  #awaitsPause(): boolean {
+    const nowMs = performance.now();
+    if (!this.#stopped.signal.aborted && this.#changes.take().hasRules)
+      this.#pending = { firstMs: this.#pending?.firstMs ?? nowMs, lastMs: nowMs };
+    if (this.#pending === null) return false;
+    return nowMs < Math.min(this.#pending.lastMs + quietMs, this.#pending.firstMs + waitMsMax);
   }
 
   /** A current listing with the elements of all sets. It can take seconds. */
@@ -68,13 +91,17 @@ export class RulesetWatch {
     const [isUrgent, startMs, { texts, error }] = [this.#isUrgent, performance.now(), this];
     this.#isUrgent = false;
     try {
-      if (this.#changes.take().hasRules || (isUrgent && error !== null)) this.#dueMs = 0;
+      if (this.#awaitsPause() && !isUrgent && texts !== null) return;
+      if (this.#pending !== null || (isUrgent && error !== null)) this.#dueMs = 0;
       if (this.#hasLegacyChanged(isUrgent)) this.#dueMs = 0;
       if (startMs < this.#dueMs || !(isUrgent || this.#budget.isAvailable)) return;
+      this.#pending = null;
+      this.#isListing = true;
       await this.#list();
     } catch (cause) {
       this.error = messageOf(cause);
     }
+    this.#isListing = false;
     this.#budget.ran(startMs);
     this.#dueMs = this.error === null ? Number.POSITIVE_INFINITY : startMs + this.#retryMs;
     this.#retryMs = this.error === null ? retryMsMin : Math.min(4 * this.#retryMs, retryMsMax);
@@ -84,6 +111,8 @@ export class RulesetWatch {
 
   /** Legacy iptables has no events. Most changes alter a table's size, and the checksum finds the others. */
   #hasLegacyChanged(isUrgent: boolean): boolean {
+    if (!isUrgent && performance.now() < this.#legacyDueMs) return false;
+    this.#legacyDueMs = performance.now() + legacyPollMs;
     const families = [...this.#legacy.values()];
     const sizes = families.map((it) => it.sizes()).join('');
     const isDue = sizes !== '' && (isUrgent || this.#legacyPace.isDue);

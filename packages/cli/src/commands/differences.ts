@@ -7,7 +7,7 @@ export async function warnOfDifferences({
 }: Pick<CommandContext, 'client' | 'terminal'>): Promise<void> {
   for (const { code, message } of (await client.status()).health?.problems ?? []) {
     if (
-      /-differ$|^(?:proof-failed|comparison-incomplete|vrrp-priorities|asymmetric-mismatch)$/.test(
+      /-differ$|^(?:proof-failed|foreign-queue|comparison-incomplete|vrrp-priorities|asymmetric-mismatch)$/.test(
         code,
       )
     ) {

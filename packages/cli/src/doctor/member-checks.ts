@@ -32,6 +32,10 @@ export function surveyChecks({ nodes }: SurveyReport, { health, members }: NodeS
     );
   const named = nodes.map(({ node }) => node).join(', ');
   const facts = [...new Set(nodes.flatMap((it) => Object.keys(it.facts)))];
+  const scopeOf = (prefix: string): string =>
+    prefix === 'ruleset ' && health?.advice?.some(({ code }) => code === 'local-difference')
+      ? ' for forwarded traffic'
+      : '';
   // A daemon that does not know whether sessions are safe compares nothing.
   const passed = (health?.sessionsSafe === undefined ? [] : comparisonChecks)
     .filter(
@@ -43,7 +47,7 @@ export function surveyChecks({ nodes }: SurveyReport, { health, members }: NodeS
         check,
         prefix === undefined
           ? 'no conflict between the members'
-          : `equal on all members (${facts.filter((it) => it.startsWith(prefix)).length} compared)`,
+          : `equal on all members${scopeOf(prefix)} (${facts.filter((it) => it.startsWith(prefix)).length} compared)`,
       ),
     );
   return [

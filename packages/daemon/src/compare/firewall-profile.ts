@@ -1,16 +1,19 @@
+import { existsSync, readFileSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { hasRouted } from '@raftwall/netlink';
 import { messageOf } from '../failure-text.ts';
 import type { VirtualAddress } from '../keepalived-conf/values.ts';
 import { coalesced, inSlices, PollPace } from '../pacing.ts';
+import { tablesOf } from '../rules/rule-lines.ts';
 import type { RulesetWatch } from '../ruleset-watch.ts';
 import { sourceNatFacts } from '../source-nat-facts.ts';
+import { wholeView } from './forwarded-views.ts';
+import { ForwardedWatch } from './forwarded-watch.ts';
 import { loadedHelpers } from './helper-modules.ts';
 import { type Listing, listingOf } from './listing.ts';
 import type { Normalizer } from './normalizer.ts';
-import type { Profile, Texts } from './profile.ts';
-import { tablesOf } from './rule-lines.ts';
+import type { Links, Profile, Texts } from './profile.ts';
 import { usedSets } from './set-lines.ts';
 import { SETS_MAX, SetWatch } from './set-watch.ts';
 import { SysctlReader } from './sysctl-reader.ts';
@@ -24,18 +27,26 @@ export interface FirewallSources {
 /** The kernel sums its packet counters over all CPUs. */
 const routesPollMs = 10_000;
 
+function hasVirtualServers(): boolean {
+  const file = '/proc/net/ip_vs';
+  return existsSync(file) && /^(?:TCP|UDP|SCTP|FWM) /m.test(readFileSync(file, 'latin1'));
+}
+
 /** Keeps the part of the profile current that a witness lacks. */
 export class FirewallProfile {
   readonly #sources: FirewallSources;
   readonly #onChange: () => void;
   readonly #sysctls = new SysctlReader();
   readonly #pace = new PollPace();
+  readonly #forwarded = new ForwardedWatch();
   readonly #sets: SetWatch;
   /** A large set takes seconds, so nothing but an operator waits for it. */
   readonly #checkSets = coalesced(() => this.#runSetCheck());
   #isUrgent = false;
   #setError: string | null = null;
   #hasMoreSets = false;
+  #isDirector = false;
+  #isChanging = false;
   #values = new Map<string, string>();
   #routes: readonly string[] = [];
   #tables: ReadonlyMap<string, Listing> | null = null;
@@ -55,8 +66,11 @@ export class FirewallProfile {
     const { ruleset, vrrp } = this.#sources;
     const { sets } = this.#sets;
     const tables = ruleset.error === null ? this.#tables : null;
+    const forwarded = this.#forwarded.current?.forwarded ?? null;
+    const needed = forwarded && wholeView(forwarded)?.sets;
+    const setErrors = sets.filter(({ used }) => needed?.includes(used.name)).map((it) => it.error);
     const gaps = [
-      ...[ruleset.error, this.#setError, ...sets.map(({ error }) => error)],
+      ...[ruleset.error, this.#setError, ...setErrors],
       this.#hasMoreSets ? `the rules use more than ${SETS_MAX} sets` : null,
     ];
     return {
@@ -65,6 +79,8 @@ export class FirewallProfile {
       sets: Object.fromEntries(
         sets.flatMap(({ used, listing }) => (listing ? [[used.name, listing.digest]] : [])),
       ),
+      forwarded,
+      isChanging: this.#isChanging,
       blocklists: sets.filter(({ used }) => used.isBlocklist).map(({ used }) => used.name),
       vips: vrrp.vips()?.map(({ address }) => address) ?? null,
       interfaces: this.#interfaces,
@@ -85,23 +101,37 @@ export class FirewallProfile {
   document(digest: string): string | undefined {
     const listings = [
       ...(this.#tables?.values() ?? []),
+      ...(this.#forwarded.current?.listings ?? []),
       ...this.#sets.sets.map((it) => it.listing),
     ];
     return listings.find((it) => it?.documents.has(digest))?.documents.get(digest);
   }
 
   /** One call at a time. @param isUrgent an operator waits, so the pacing does not apply */
-  async check(normalizer: Normalizer, isUrgent: boolean): Promise<void> {
+  async check(
+    normalizer: Normalizer,
+    isUrgent: boolean,
+    peers: readonly Links[] = [],
+  ): Promise<void> {
     const { ruleset, vrrp } = this.#sources;
     if (isUrgent) await ruleset.refresh();
     if (isUrgent || this.#pace.isDue) this.#readValues(isUrgent);
-    const inputs = [ruleset.texts, ruleset.error, normalizer, vrrp.vips()];
-    if (inputs.some((it, at) => it !== this.#inputs[at])) {
-      await this.#readTables(normalizer);
+    const inputs = [ruleset.texts, ruleset.error, normalizer, vrrp.vips(), this.#isDirector];
+    const isNew = inputs.some((it, at) => it !== this.#inputs[at]);
+    if (isNew) {
+      await this.#readTables(normalizer, peers);
       this.#inputs = inputs;
       this.#routesDueMs = 0;
       this.#onChange();
     }
+    // Rules that never stop changing are compared after each listing.
+    const isChanging = !isNew && ruleset.isChanging();
+    if (isChanging !== this.#isChanging) this.#onChange();
+    this.#isChanging = isChanging;
+    // Interfaces and sets change together with the rules.
+    const when = isUrgent ? 'now' : isChanging ? 'later' : 'paced';
+    if (await this.#forwarded.check(peers, when)) this.#onChange();
+    if (when === 'later') return;
     this.#isUrgent ||= isUrgent;
     const checked = this.#checkSets();
     if (isUrgent) await checked;
@@ -126,6 +156,7 @@ export class FirewallProfile {
       this.#sysctls.read(isUrgent).set('helpers', loadedHelpers()),
     ];
     this.#pace.ran(startMs);
+    this.#isDirector = hasVirtualServers();
     const isSame =
       values.size === before.size && [...values].every(([name, it]) => before.get(name) === it);
     if (isSame && startMs < this.#routesDueMs) return;
@@ -141,7 +172,7 @@ export class FirewallProfile {
     this.#onChange();
   }
 
-  async #readTables(normalizer: Normalizer): Promise<void> {
+  async #readTables(normalizer: Normalizer, peers: readonly Links[]): Promise<void> {
     const { texts } = this.#sources.ruleset;
     if (texts === null) return;
     const all = await inSlices(tablesOf(texts, this.current.vips ?? []));
@@ -154,6 +185,11 @@ export class FirewallProfile {
       ({ name }) => !normalizer.ignoresSet(name),
     );
     this.#interfaces = await inSlices(vipInterfaces(tables, this.#sources.vrrp.vips() ?? []));
+    const withVips = [...this.devices(4), ...this.devices(6)];
+    await this.#forwarded.onRules(
+      { tables, normalizer, withVips, isDirector: this.#isDirector },
+      peers,
+    );
     this.#sets.watch(sets, normalizer);
     this.#hasMoreSets = sets.length > SETS_MAX;
     this.#tables = listings;

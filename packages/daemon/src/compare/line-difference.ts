@@ -14,6 +14,8 @@ export interface LineDifference {
   readonly text: string;
   /** The right side surely has no line that the left one lacks. */
   readonly isSubset: boolean;
+  /** The fetched lines that only one side has. */
+  readonly lines: readonly string[];
 }
 
 /** Of each side. */
@@ -22,7 +24,11 @@ const shownLinesMax = 3;
 const shownLengthMax = 200;
 
 /** Fetches the chunks that differ, and shows the first differing lines. @returns null if a side did not send them */
-export async function lineDifference(left: Side, right: Side): Promise<LineDifference | null> {
+export async function lineDifference(
+  left: Side,
+  right: Side,
+  isShown: (line: string) => boolean = () => true,
+): Promise<LineDifference | null> {
   const [leftChunks, rightChunks] = await Promise.all(
     [left, right].map((it) => linesOf(it, it.digest ? [it.digest] : [])),
   );
@@ -35,15 +41,16 @@ export async function lineDifference(left: Side, right: Side): Promise<LineDiffe
   if (!leftLines || !rightLines) return null;
   const [isLeftWhole, isRightWhole] = [leftOwn.length <= chunksMax, rightOwn.length <= chunksMax];
   // A line may be in a chunk that was not fetched.
-  const onlyLeft = isRightWhole ? without(leftLines, rightLines) : [];
-  const onlyRight = isLeftWhole ? without(rightLines, leftLines) : [];
+  const onlyLeft = isRightWhole ? without(leftLines, rightLines).filter(isShown) : [];
+  const onlyRight = isLeftWhole ? without(rightLines, leftLines).filter(isShown) : [];
   const isSubset =
     rightOwn.length === 0 || (isRightWhole && without(rightLines, leftLines).length === 0);
   const sentences = [
     ...onlyText(left, onlyLeft, onlyRight, isLeftWhole),
     ...onlyText(right, onlyRight, onlyLeft, isRightWhole),
   ];
-  if (sentences.length > 0) return { text: sentences.join(' '), isSubset };
+  if (sentences.length > 0)
+    return { text: sentences.join(' '), isSubset, lines: [...onlyLeft, ...onlyRight] };
   const at = firstMismatch(leftChunks, rightChunks);
   const [first, second] = await Promise.all([
     linesOf(left, leftChunks.slice(at, at + 1)),
@@ -55,6 +62,7 @@ export async function lineDifference(left: Side, right: Side): Promise<LineDiffe
   return {
     text: `${what}, first at ${shown(first[line])} on ${left.name} and ${shown(second[line])} on ${right.name}.`,
     isSubset,
+    lines: [],
   };
 }
 

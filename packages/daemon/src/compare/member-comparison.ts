@@ -10,8 +10,9 @@ import {
 import type { DaemonConfig } from '../config/options.ts';
 import { setName } from '../config/set-options.ts';
 import { messageOf } from '../failure-text.ts';
-import { coalesced } from '../pacing.ts';
+import { coalesced, inSlices } from '../pacing.ts';
 import type { FirewallSources } from './firewall-profile.ts';
+import { haveMutualViews } from './forwarded-views.ts';
 import { forwardingLack } from './forwarding.ts';
 import { ListingDifferences } from './listing-differences.ts';
 import { natPortProblems } from './nat-ports.ts';
@@ -37,8 +38,10 @@ export interface MemberComparisonDependencies {
   readonly config: () => DaemonConfig;
 }
 
-/** The members learn of a new address or a new `comparison.ignore` one after the other. Their digests differ meanwhile. */
+/** The members learn of a new address, interface or `comparison.ignore` one after the other. Their digests differ meanwhile. */
 const settlingMs = 4_000;
+/** The same change of the rules is listed later on a firewall whose reload takes longer. */
+const changingMs = 6_000;
 /** Every other status of the health watch. */
 const intervalMs = 900;
 
@@ -111,7 +114,10 @@ export class MemberComparison implements Comparison {
     try {
       await this.#peers.update(this.#announced, urgent.peers);
       if (this.#isStopped) return;
-      await this.#own.check(this.#dependencies.config(), this.#intended(), urgent.own);
+      const links = [...this.#peers.known.values()].flatMap(
+        (it) => it.profile.forwarded?.links ?? [],
+      );
+      await this.#own.check(this.#dependencies.config(), this.#intended(), urgent.own, links);
       await this.#compare(status);
     } catch (error) {
       this.#inputs = '';
@@ -165,9 +171,16 @@ export class MemberComparison implements Comparison {
     );
     this.#lastActive = active ?? this.#lastActive;
     this.#informFirewall(profiles);
-    const isSettled = peers.every(([, it]) => it.profile.basis === profile.basis);
+    const isChanging = [...profiles.values()].some((it) => it.isChanging);
+    const isSettled =
+      !isChanging &&
+      peers.every(([, it]) => it.profile.basis === profile.basis) &&
+      (await inSlices(haveMutualViews(profiles)));
     this.#unsettledSinceMs = isSettled ? null : (this.#unsettledSinceMs ?? performance.now());
-    if (this.#unsettledSinceMs !== null && performance.now() - this.#unsettledSinceMs < settlingMs)
+    if (
+      this.#unsettledSinceMs !== null &&
+      performance.now() - this.#unsettledSinceMs < (isChanging ? changingMs : settlingMs)
+    )
       return;
     this.problems = [
       ...vipProblems(profiles),

@@ -2,7 +2,7 @@ import type { DaemonConfig } from '../config/options.ts';
 import { FirewallProfile, type FirewallSources } from './firewall-profile.ts';
 import { digestOf } from './listing.ts';
 import { type Intended, Normalizer } from './normalizer.ts';
-import { emptyProfile, type Profile } from './profile.ts';
+import { emptyProfile, type Links, type Profile } from './profile.ts';
 import { sharedSettings } from './shared-settings.ts';
 
 /** The name of the document with the profile. The others are named by their digests. */
@@ -38,7 +38,12 @@ export class OwnProfile {
   }
 
   /** One call at a time. */
-  async check(config: DaemonConfig, intended: Intended, isUrgent: boolean): Promise<void> {
+  async check(
+    config: DaemonConfig,
+    intended: Intended,
+    isUrgent: boolean,
+    peers: readonly Links[],
+  ): Promise<void> {
     const text = JSON.stringify(intended);
     if (text !== this.#intended) {
       this.#intended = text;
@@ -47,7 +52,7 @@ export class OwnProfile {
       this.#normalizer = new Normalizer(intended);
       this.#isStale = true;
     }
-    await this.firewall?.check(this.#normalizer, isUrgent);
+    await this.firewall?.check(this.#normalizer, isUrgent, peers);
     const clockMs = Date.now() - performance.now();
     if (!this.#isStale && config === this.#config && Math.abs(clockMs - this.clockMs) < clockStepMs)
       return;

@@ -4,6 +4,33 @@ import { canonicalIp } from '../config/ip.ts';
 
 export type Texts = Readonly<Record<string, string>>;
 
+/** The interfaces of a firewall. */
+export interface Links {
+  /** By interface: the prefixes of its addresses, with spaces between them. */
+  readonly networks: Texts;
+  readonly withVips: readonly string[];
+  /** The names and wildcards in the rules that forwarded packets can reach. */
+  readonly named: readonly string[];
+}
+
+/** The rules that can affect forwarded packets, while some interfaces count as absent. */
+export interface ForwardedView {
+  /** By table: the digest of its `ForwardedRules`. */
+  readonly effects: Texts;
+  /** By table: the digest of the listing of these rules. */
+  readonly tables: Texts;
+  /** The sets that they use. */
+  readonly sets: readonly string[];
+}
+
+export interface Forwarded {
+  readonly links: Links;
+  /** By a digest of the absent interfaces, which can differ for each other firewall. */
+  readonly views: Readonly<Record<string, ForwardedView>>;
+}
+
+export const VIEWS_MAX = 8;
+
 /** What a member offers for comparison. null stands for a part that is not known, or that a witness lacks. */
 export interface Profile {
   /** Its `comparison.ignore`. */
@@ -15,6 +42,10 @@ export interface Profile {
   /** The digests of the listings, by name. */
   readonly tables: Texts | null;
   readonly sets: Texts;
+  /** Release 0.3.0 lacks it. */
+  readonly forwarded: Forwarded | null;
+  /** Its rules have just changed, and a newer profile will follow. */
+  readonly isChanging: boolean;
   readonly blocklists: readonly string[];
   /** Of keepalived.conf. */
   readonly vips: readonly string[] | null;
@@ -37,6 +68,8 @@ export const emptyProfile: Profile = {
   values: {},
   tables: null,
   sets: {},
+  forwarded: null,
+  isChanging: false,
   blocklists: [],
   vips: null,
   interfaces: {},
@@ -52,13 +85,28 @@ const itemsMax = 2_048;
 export function decodeProfile(
   text: string,
 ): { readonly profile: Profile; readonly digest: string; readonly wallClockMs: number } | null {
-  const list = (all: string[]): string[] => all.slice(0, itemsMax).map(plainText);
+  const list = (all: readonly string[]): string[] => all.slice(0, itemsMax).map(plainText);
   const texts = (all: Texts): Texts =>
     Object.fromEntries(
       Object.entries(all)
         .slice(0, itemsMax)
         .map(([name, value]) => [plainText(name), String(value)]),
     );
+  const forwarded = ({ links, views }: Forwarded): Forwarded => ({
+    links: {
+      networks: texts(links.networks),
+      withVips: list(links.withVips),
+      named: list(links.named),
+    },
+    views: Object.fromEntries(
+      Object.entries(views)
+        .slice(0, VIEWS_MAX)
+        .map(([key, it]) => [
+          key,
+          { effects: texts(it.effects), tables: texts(it.tables), sets: list(it.sets) },
+        ]),
+    ),
+  });
   try {
     const { profile: it, digest, wallClockMs } = JSON.parse(text);
     const profile = {
@@ -67,6 +115,8 @@ export function decodeProfile(
       values: texts(it.values),
       tables: it.tables === null ? null : texts(it.tables),
       sets: texts(it.sets),
+      forwarded: it.forwarded ? forwarded(it.forwarded) : null,
+      isChanging: it.isChanging === true,
       blocklists: list(it.blocklists),
       vips: it.vips === null ? null : list(it.vips).flatMap((vip) => canonicalIp(vip) ?? []),
       interfaces: texts(it.interfaces),

@@ -1,4 +1,4 @@
-import type { Tables } from './rule-lines.ts';
+import type { Tables } from '../rules/rule-lines.ts';
 
 /** A set or map in which rules look packets up. Those that rules only fill, such as rate-limit meters, decide nothing about a session. */
 export interface UsedSet {

@@ -1,7 +1,7 @@
 import { listText, type Problem, plainText, problem } from '@raftwall/replicator';
 import type { VirtualAddress } from '../keepalived-conf/values.ts';
+import type { Tables } from '../rules/rule-lines.ts';
 import type { Profiles, Texts } from './profile.ts';
-import type { Tables } from './rule-lines.ts';
 import { groupsBy, PROBLEMS_MAX } from './value-differences.ts';
 
 /** iptables names an interface after `-i` or `-o`, and nft in quotes. A final `+` or `*` is a wildcard. */

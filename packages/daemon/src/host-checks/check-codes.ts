@@ -48,6 +48,7 @@ export const checkCodes: Readonly<Record<string, Codes>> = {
   'ruleset.nat-ignored': 'nat-not-replicated',
   'ruleset.pptp': 'state-not-replicated',
   'ruleset.proxy': 'state-not-replicated',
+  'ruleset.queue': 'foreign-queue',
   'ruleset.quota': 'state-not-replicated',
   'ruleset.read': 'check-skipped',
   'ruleset.recent': 'state-not-replicated',

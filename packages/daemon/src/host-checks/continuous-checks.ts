@@ -11,6 +11,7 @@ import type { Host } from './host.ts';
 import { keepalivedChecks } from './keepalived-checks.ts';
 import { keepalivedUserChecks } from './keepalived-user-checks.ts';
 import { conntrackChecks, grantedBufferCheck } from './kernel-checks.ts';
+import { type QueueRules, queueChecks, queueRules } from './queue-checks.ts';
 import { RepeatedCheck } from './repeated-check.ts';
 import { movableChecks } from './ruleset-checks.ts';
 import { selinuxChecks } from './selinux-checks.ts';
@@ -38,6 +39,8 @@ export class ContinuousChecks {
   readonly #access = new RepeatedCheck();
   readonly #rules = new RepeatedCheck();
   readonly #conntrackd = new RepeatedCheck();
+  readonly #queueReaders = new RepeatedCheck();
+  readonly #queues = new WeakMap<object, QueueRules>();
 
   constructor(host: Host) {
     this.#host = host;
@@ -73,8 +76,23 @@ export class ContinuousChecks {
         const text = [...Object.values(rules?.saved ?? {}), rules?.nft].join('\n');
         return movableChecks(text, host, { config, elsewhere });
       })),
+      ...(await this.#queueChecks(config, rules, sockets)),
       ...warnings,
     ];
+  }
+
+  /** A program that reads a queue has a netfilter socket, so `sockets` shows its restart. */
+  async #queueChecks(
+    config: DaemonConfig,
+    rules: CheckInputs['rules'],
+    sockets: string,
+  ): Promise<readonly Finding[]> {
+    if (rules === null) return [];
+    const queues = this.#queues.get(rules) ?? (await queueRules(rules));
+    this.#queues.set(rules, queues);
+    return await this.#queueReaders.findings([config, queues, sockets], () =>
+      queueChecks(queues, this.#host, config.comparison?.ignore ?? []),
+    );
   }
 
   /** These run programs. Writes change the times of the FIFO and the track files, so those are no input. */

@@ -1,7 +1,9 @@
 import { OWN_TABLES } from '@raftwall/netlink/constants';
+import type { RulesetTexts } from '../ruleset-digest.ts';
 import { error, type Finding, ok, orOk, warning } from './finding.ts';
 import type { Host } from './host.ts';
 import { type NatContext, natChecks } from './nat-checks.ts';
+import { queueChecks, queueRules } from './queue-checks.ts';
 
 /** A kind of rule that replication cannot follow. */
 interface Unmovable {
@@ -92,25 +94,22 @@ const unmovable: readonly Unmovable[] = [
 
 const ownTable = new RegExp(`^table \\w+ (?:${OWN_TABLES.join('|')}) \\{$.*?^\\}$`, 'gms');
 
-/** What the tools print, in one text, without raftwalld's own rules. */
-async function rulesetText(host: Host): Promise<string | null> {
-  const tools: readonly (readonly [string, readonly string[]])[] = [
-    // First in the words in which rules of iptables were written.
-    ['iptables-save', []],
-    ['ip6tables-save', []],
-    ['nft', ['--stateless', 'list', 'ruleset']],
-  ];
-  const legacy = await Promise.all(
-    ['ip', 'ip6'].map(async (family) => {
-      const names = await host.read(`/proc/net/${family}_tables_names`);
-      return names?.trim() ? [[`${family}tables-legacy-save`, []] as const] : [];
-    }),
-  );
-  const texts = await Promise.all(
-    [...tools, ...legacy.flat()].map(([file, args]) => host.output(file, args)),
-  );
-  const found = texts.filter((text) => text !== null);
-  return found.length === 0 ? null : found.join('\n').replace(ownTable, '');
+/** null if no tool can list the rules. */
+async function rulesetTexts(host: Host): Promise<RulesetTexts | null> {
+  const tools = ['iptables', 'ip6tables'];
+  for (const family of ['ip', 'ip6']) {
+    const names = await host.read(`/proc/net/${family}_tables_names`);
+    if (names?.trim()) tools.push(`${family}tables-legacy`);
+  }
+  const [nft, ...saved] = await Promise.all([
+    host.output('nft', ['--stateless', 'list', 'ruleset']),
+    ...tools.map((tool) => host.output(`${tool}-save`, [])),
+  ]);
+  if ([nft, ...saved].every((it) => it === null)) return null;
+  return {
+    nft: nft ?? '',
+    saved: Object.fromEntries(tools.map((it, at) => [it, saved[at] ?? ''])),
+  };
 }
 
 /**
@@ -119,8 +118,8 @@ async function rulesetText(host: Host): Promise<string | null> {
  * @param nat null: the configuration cannot be read, so it is not known which addresses move.
  */
 export async function rulesetChecks(host: Host, nat: NatContext | null): Promise<Finding[]> {
-  const text = await rulesetText(host);
-  if (text === null) {
+  const texts = await rulesetTexts(host);
+  if (texts === null) {
     const trouble = {
       found: 'neither nft nor iptables-save could list the rules',
       meaning: 'the rules were not checked',
@@ -128,7 +127,14 @@ export async function rulesetChecks(host: Host, nat: NatContext | null): Promise
     };
     return [warning('ruleset.read', trouble)];
   }
-  return [trackingCheck(text), ...movableChecks(text, host, nat), ...helperCheck(text)];
+  // First in the words in which rules of iptables were written.
+  const text = [...Object.values(texts.saved), texts.nft].join('\n').replace(ownTable, '');
+  const queues = await queueChecks(
+    await queueRules(texts),
+    host,
+    nat?.config.comparison?.ignore ?? [],
+  );
+  return [trackingCheck(text), ...movableChecks(text, host, nat), ...queues, ...helperCheck(text)];
 }
 
 /** The rules in a listing whose state or NAT a failover loses. */

@@ -10,7 +10,7 @@ function apply(firewall, command, text) {
 
 const setsOf = (...names) => `sets: [${names.map((it) => `{ nft: inet ${it} s }`)}]`;
 const declare = (table, verdict) =>
-  `nft table inet ${table} { set s { type ipv4_addr; }; chain c { ip saddr @s ${verdict}; }; }`;
+  `nft table inet ${table} { set s { type ipv4_addr; }; chain c { type filter hook forward priority 0; ip saddr @s ${verdict}; }; }`;
 
 function setCase(name, verdict, ...tables): RemedyCase {
   return {

@@ -18,7 +18,7 @@ export interface RemedyCase {
 }
 
 /** With an operator's own file, `init` chooses other weights than those of the generated files. */
-function keepalivedConf(priority: number): string {
+export function keepalivedConf(priority: number): string {
   const instances = [plan.virtualRight, plan.virtualLeft].map(
     (vip, n) => `vrrp_instance VI_${n} {
   state BACKUP

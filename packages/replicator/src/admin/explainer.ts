@@ -135,6 +135,7 @@ function pathOf(holders: readonly string[], seenBy: (id: string) => number): Flo
 
 /** It is not known which flows a rule or setting affects. Those of a VIP have their own reason. */
 function concernsEveryFlow({ code }: Problem): boolean {
+  if (code === 'foreign-queue') return true;
   return code in differenceKinds && code !== 'vips-differ' && kindOf(code)?.risksSessions === true;
 }
 

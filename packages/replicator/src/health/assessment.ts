@@ -29,7 +29,11 @@ export function isSilent({ lastContactMs }: MemberStatus): boolean {
 /** Derives the health from a node's status. It is a pure function. */
 export function healthOf(status: NodeStatus, evidence: Evidence): Health {
   const reported = [...evidence.reports.values()].flatMap(({ problems }) => problems);
-  const advice = [...reported.filter(({ code }) => kindOf(code)?.isAdvice), ...pairAdvice(status)];
+  const { differences = [] } = evidence;
+  const advice = [
+    ...[...reported, ...differences].filter(({ code }) => kindOf(code)?.isAdvice),
+    ...pairAdvice(status),
+  ];
   const blocked = reported.filter(({ code }) => kindOf(code)?.blocksTakeover);
   const able = status.members
     .filter(({ id, ready }) => ready && !blocked.some(({ member }) => member === id))
@@ -61,7 +65,7 @@ export function healthOf(status: NodeStatus, evidence: Evidence): Health {
     ...reported.filter((it) => !advice.includes(it)),
     ...mismatchProblems(status, evidence),
     ...readinessProblems(status, evidence),
-    ...(evidence.differences ?? []),
+    ...differences.filter((it) => !advice.includes(it)),
     ...priorityProblems(status),
     ...capacityProblems(status),
   ];

@@ -11,6 +11,15 @@ export const differenceKinds = {
     remedy: `Load the same rules on all firewalls. ${accept}`,
     risksSessions: true,
   },
+  'local-difference': {
+    severity: 'warning',
+    title: 'Rules or sets differ, with no effect on a failover',
+    cause:
+      "The difference concerns only a firewall's own traffic, rules without effect, or an interface that one of the firewalls lacks.",
+    remedy:
+      'None is needed for forwarded sessions. If the interface appears at a failover, check that its rules appear with it.',
+    isAdvice: true,
+  },
   'sets-differ': {
     severity: 'error',
     title: 'A set has different elements on the firewalls',

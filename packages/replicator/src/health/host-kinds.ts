@@ -22,6 +22,16 @@ export const hostKinds = {
     remedy: askDoctor,
     risksSessions: true,
   },
+  'foreign-queue': {
+    severity: 'warning',
+    isShared: true,
+    title: 'Another program decides on forwarded packets',
+    cause:
+      'A rule passes them to a queue, as for an inline IPS. The state of that program is not replicated, so it may drop connections whose start it has not seen.',
+    remedy:
+      'For Suricata, set stream.midstream to true and restart it. If the program accepts such connections, list "program on queue NUMBER" in comparison.ignore on each firewall.',
+    risksSessions: true,
+  },
   'kernel-nearly-full': {
     ...error,
     title: 'A conntrack table is nearly full',
