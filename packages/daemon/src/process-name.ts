@@ -2,9 +2,9 @@ import { readFileSync, writeFileSync } from 'node:fs';
 
 const OTHERS = 'conntrackd';
 
-/** A daemon that was started in conntrackd's place bears its name: agents and scripts look for the process by it. */
+/** Node.js 24 calls every process MainThread. A daemon that was started in conntrackd's place takes that name: scripts search for it. */
 export function takeProcessName(argv0: string): void {
-  if (argv0.split(' ')[0] === OTHERS) writeFileSync('/proc/self/comm', OTHERS);
+  nameThread(argv0.split(' ')[0] === OTHERS ? OTHERS : 'raftwalld');
 }
 
 /** For `top -H` and perf. */
@@ -16,12 +16,12 @@ export function nameThread(name: string): void {
   }
 }
 
-/** A thread that `start` creates has the name from its first moment, because it inherits it. */
-export function withThreadName<Result>(name: string, start: () => Result): Result {
+/** A thread that `start` creates has the name from its first moment, because it inherits it. Pass the name to a Worker too, or Node.js 24 replaces it. */
+export function withThreadName<Result>(name: string, start: (name: string) => Result): Result {
   const own = readFileSync('/proc/thread-self/comm', 'utf8').trimEnd();
   nameThread(name);
   try {
-    return start();
+    return start(name);
   } finally {
     nameThread(own);
   }

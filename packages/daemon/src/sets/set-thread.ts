@@ -31,7 +31,7 @@ export class SetThread {
     // The systemd unit lowers its priority by this name, as soon as the node is up.
     this.#worker = withThreadName(
       'raftwall-sets',
-      () => new Worker(script, { workerData: options, execArgv: [] }),
+      (name) => new Worker(script, { name, workerData: options, execArgv: [] }),
     );
     this.#worker.on('error', (error) => {
       this.error = messageOf(error);

@@ -53,7 +53,7 @@ async function expectFlowsFirst(machine) {
   const threads = await machine.run(
     'ps -L -o comm,ni -p "$(systemctl show --value -p MainPID raftwalld)"',
   );
-  expect(threads).toMatch(/raftwall-data +-20.*raftwall-sets +-15/s);
+  expect(threads).toMatch(/raftwalld +-15.*raftwall-data +-20.*raftwall-sets +-15/s);
 }
 
 async function expectLiveSettings(site) {
