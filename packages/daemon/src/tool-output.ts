@@ -1,4 +1,4 @@
-import { execFile } from 'node:child_process';
+import { type ExecFileException, execFile } from 'node:child_process';
 import { setTimeout as delay } from 'node:timers/promises';
 
 /** Forking blocks the event loop, about 10 ms per 100 MiB of memory. The pause after each fork is so many times as long. */
@@ -7,6 +7,10 @@ const timeoutMs = 30_000;
 const outputBytesMax = 64 * 1024 * 1024;
 /** A service's PATH may lack where the tools are. */
 const toolPath = `${process.env['PATH'] ?? ''}:/usr/sbin:/sbin`;
+/** Node.js gives a child a socket as its input, which nft 1.0.9 refuses. A here-document is a pipe or a file. */
+const withPlainInput = 'exec "$0" "$@" <<END\n$(cat)\nEND';
+/** The shell's exit status for a missing program. */
+const notFound = 127;
 
 export interface ToolOutput {
   /** Empty after an error. */
@@ -35,15 +39,16 @@ export function runTool(
   { signal, input }: { readonly signal?: AbortSignal; readonly input?: string } = {},
 ): Promise<ToolOutput> {
   const env = { ...process.env, PATH: toolPath, LC_ALL: 'C' };
+  const isFed = input !== undefined;
   return new Promise((resolve) => {
     const child = execFile(
-      file,
-      args,
+      isFed ? '/bin/sh' : file,
+      isFed ? ['-c', withPlainInput, file, ...args] : args,
       { timeout: timeoutMs, maxBuffer: outputBytesMax, env, signal },
       (failure, text, stderr) => {
         if (failure === null) return resolve({ text, error: null, isMissing: false });
-        const isMissing = failure.code === 'ENOENT';
-        const reason = /^[^#\n].*/m.exec(stderr)?.[0] ?? failure.message;
+        const isMissing = failure.code === (isFed ? notFound : 'ENOENT');
+        const reason = /^[^#\n].*/m.exec(stderr)?.[0] ?? silentReason(failure);
         resolve({
           text: '',
           error: isMissing ? `${file} is not installed` : `${file} failed: ${reason}`,
@@ -54,4 +59,9 @@ export function runTool(
     // A program that exits early reports its own error.
     child.stdin?.on('error', () => undefined).end(input);
   });
+}
+
+function silentReason({ code, killed, signal, message }: ExecFileException): string {
+  if (typeof code === 'string') return message;
+  return killed ? `it did not finish within ${timeoutMs} ms` : `it exited with ${code ?? signal}`;
 }

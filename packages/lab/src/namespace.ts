@@ -15,7 +15,9 @@ export class Namespace {
 
   /** Runs a command inside. @returns its standard output */
   exec(file: string, args: readonly string[], options?: CommandOptions): Promise<string> {
-    return run('ip', ['netns', 'exec', this.name, file, ...args], options);
+    // nft 1.0.9 refuses the socket that Node.js gives it as its input.
+    const pipe = file === 'nft' && options?.input ? ['sh', '-c', 'cat | "$0" "$@"'] : [];
+    return run('ip', ['netns', 'exec', this.name, ...pipe, file, ...args], options);
   }
 
   /** Runs lines of `ip` inside, all in one process. */

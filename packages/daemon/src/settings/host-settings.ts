@@ -24,11 +24,11 @@ export class HostSettings {
   /** @returns warnings @throws {Error} If the configuration cannot work on this machine. */
   async check(running: DaemonConfig, config: DaemonConfig): Promise<readonly string[]> {
     await this.#host.queueKeeper.check(config);
-    if (!isDeepStrictEqual(sidesOf(running), sidesOf(config))) {
+    const ruleInputs = (it: DaemonConfig): unknown => [sidesOf(it), it.cluster.virtualAddresses];
+    if (!isDeepStrictEqual(ruleInputs(running), ruleInputs(config))) {
       const steering = await HostSteering.open(config, this.#host.addresses.monitor, this.#logger);
-      steering?.poll();
-      await steering?.stop();
-      if (steering?.error) throw new Error(`steering: ${steering.error}`);
+      const error = await steering?.check().finally(() => steering.stop());
+      if (error) throw new Error(`steering: ${error}`);
     }
     return this.#checkVips(running, config);
   }

@@ -15,7 +15,8 @@ import { messageOf } from '../failure-text.ts';
 import type { Logger } from '../logger.ts';
 import { runTool } from '../tool-output.ts';
 import { readGateways } from './gateways.ts';
-import { RuleKeeper } from './rule-keeper.ts';
+import { RuleKeeper, tryRules } from './rule-keeper.ts';
+import type { RulesetInputs } from './ruleset.ts';
 
 interface Link extends SteeringLink {
   readonly index: number;
@@ -24,6 +25,8 @@ interface Link extends SteeringLink {
 const loopback = { index: 1, mac: '00:00:00:00:00:00' };
 const vrrpMacPrefix = '00:00:5e:00:0';
 const routesAgeMs = 500;
+const rulesRemedy =
+  'Check the version of nft, and the kernel modules nft_fwd_netdev, nft_fib_netdev, nft_hash, nft_dup_ipv4 and nft_dup_ipv6';
 
 /** In shadow mode the node leaves the traffic alone. */
 export function sidesOf({ kernel, steering }: DaemonConfig): SteeringOptions | null {
@@ -130,7 +133,21 @@ export class HostSteering implements SteeringKernel {
   }
 
   ensure(rules: SteeringRules, owners: readonly number[]): boolean {
-    const inputs = {
+    return this.#rules.ensure(this.#inputsOf(rules), owners);
+  }
+
+  /** Tries the rules with an example peer, since the real ones are not known yet. @returns why steering would fail */
+  async check(): Promise<string | null> {
+    this.poll();
+    if (this.#linkError !== null) return this.#linkError;
+    const peers = [{ slot: 1, macs: this.links.map(({ mac }) => mac) }];
+    const rules = { cookie: '1'.repeat(16), boot: 1, layout: 1, peers, sharedAddresses: [] };
+    const error = await tryRules(this.#inputsOf(rules));
+    return error && `the rules do not load: ${error}. ${rulesRemedy}`;
+  }
+
+  #inputsOf(rules: SteeringRules): RulesetInputs {
+    return {
       ...rules,
       peers: rules.peers.filter(({ macs }) => macs.length === this.links.length),
       sharedAddresses: rules.sharedAddresses.filter((it) => isIP(it) !== 0),
@@ -138,7 +155,6 @@ export class HostSteering implements SteeringKernel {
       insideCount: this.sides.inside.length,
       vips: this.#vips,
     };
-    return this.#rules.ensure(inputs, owners);
   }
 
   linkTo(address: Uint8Array): number {

@@ -27,6 +27,8 @@ export interface Ruleset {
   readonly ruleCount: number;
   /** Replaces the tables in one transaction. */
   script(owners: readonly number[]): string;
+  /** For `nft --check`. Its tables are dormant, because the kernel drops all queued packets when it removes a hook. */
+  trialScript(owners: readonly number[]): string;
 }
 
 interface Chain {
@@ -63,18 +65,22 @@ export function rulesetOf(inputs: RulesetInputs): Ruleset {
       ...(hook ? [`type filter hook ${hook};`] : []),
       ...rules.map((rule) => `${rule} comment "${stamp}"`),
     ]);
-  const tableText = (family: string, sets: readonly string[]): string => {
+  const tableText = (family: string, head: readonly string[]): string => {
     const table = `table ${family} ${STEERING_TABLE}`;
     const own = chains.filter((it) => (it.family ?? 'netdev') === family).map(chainText);
-    return `${table}\ndelete ${table}\n${own.length === 0 ? '' : block(table, [...sets, ...own])}\n`;
+    return `${table}\ndelete ${table}\n${own.length === 0 ? '' : block(table, [...head, ...own])}\n`;
+  };
+  const script = (owners: readonly number[], flags: readonly string[]): string => {
+    const sets = inputs.peers.map(({ slot }) => bucketSet(slot, owners));
+    return (
+      tableText('netdev', [...flags, ...sets]) + tableText('ip', flags) + tableText('ip6', flags)
+    );
   };
   return {
     stamp: Buffer.from(stamp),
     ruleCount: chains.reduce((sum, { rules }) => sum + rules.length, 0),
-    script: (owners) => {
-      const sets = inputs.peers.map(({ slot }) => bucketSet(slot, owners));
-      return tableText('netdev', sets) + tableText('ip', []) + tableText('ip6', []);
-    },
+    script: (owners) => script(owners, []),
+    trialScript: (owners) => script(owners, ['flags dormant;']),
   };
 }
 

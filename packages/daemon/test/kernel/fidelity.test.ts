@@ -27,7 +27,9 @@ class Machine {
 
   constructor() {
     execFileSync('ip', ['netns', 'add', this.name]);
-    execFileSync('ip', ['netns', 'exec', this.name, 'nft', '-f', '-'], { input: rules });
+    execFileSync('ip', ['netns', 'exec', this.name, 'sh', '-c', 'cat | nft -f -'], {
+      input: rules,
+    });
     this.kernel = new NetlinkKernel(
       {
         namespace: `/run/netns/${this.name}`,

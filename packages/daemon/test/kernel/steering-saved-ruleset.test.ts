@@ -11,7 +11,7 @@ it.each([[[]], [[1]], [[1, 2]]])(
     const host = new TestNamespace('steer');
     onTestFinished(() => host.dispose());
     for (const name of names) host.run(`ip link add name ${name} type veth peer name p${name}`);
-    const { script, ruleCount, stamp } = rulesetOf({
+    const { script, trialScript, ruleCount, stamp } = rulesetOf({
       ...{ cookie: 'f123456789abcdef', boot: 0xffff_fffe, layout: 3, insideCount: 2 },
       links: names.map((name, index) => ({ name, index, mac: macOf(0, index) })),
       peers: slots.map((slot) => ({ slot, macs: names.map((_, link) => macOf(slot, link)) })),
@@ -24,6 +24,8 @@ it.each([[[]], [[1]], [[1, 2]]])(
     expect(
       JSON.parse(host.run('nft -j list ruleset')).nftables.filter((it) => it.rule),
     ).toHaveLength(ruleCount);
+    host.nft(trialScript([0, 1, 1]), '--check');
+    expect(host.run('nft list ruleset')).toBe(saved);
     host.nft(`flush ruleset\n${saved}`);
     expect(host.run('nft list ruleset')).toBe(saved);
   },

@@ -82,7 +82,9 @@ it('H8 a ruleset that is saved as JSON loads', async ({ skip }) => {
   if (!(await install(hasTypeof ? everyForm : []))) skip('JSON needs a kernel with nft_queue');
   const input = net.router.run('nft --json list ruleset');
   net.router.nft('flush ruleset');
-  execFileSync('ip', ['netns', 'exec', net.router.name, 'nft', '--json', '-f', '-'], { input });
+  execFileSync('ip', ['netns', 'exec', net.router.name, 'sh', '-c', 'cat | nft --json -f -'], {
+    input,
+  });
   await converse();
   expect(rules.renew()).toBe(false);
 });

@@ -33,8 +33,11 @@ export class TestNamespace {
     });
   }
 
-  nft(rules: string): void {
-    execFileSync('ip', ['netns', 'exec', this.name, 'nft', '-f', '-'], { input: rules });
+  /** Through a pipe, because nft 1.0.9 refuses a socket. */
+  nft(rules: string, options = ''): void {
+    execFileSync('ip', ['netns', 'exec', this.name, 'sh', '-c', `cat | nft ${options} -f -`], {
+      input: rules,
+    });
   }
 
   /** Packets are tracked only while some rule asks for it; a NAT chain without a rule does not. */
