@@ -5,5 +5,5 @@ set -euo pipefail
 source "$(dirname "$0")/../apt.sh"
 PATH="$PATH:/usr/sbin:/sbin"
 
-install_packages dnsmasq=dnsmasq-base fail2ban-server=fail2ban ansible-playbook=ansible-core
+install_packages dnsmasq=dnsmasq-base fail2ban-server=fail2ban ansible-playbook=ansible-core crm_simulate=pacemaker-cli-utils
 exec "$@"

@@ -143,11 +143,12 @@ rm -f /var/lib/pacemaker/cib/*
 systemctl start corosync pacemaker`;
 
 const vip = (id, ip) => `<primitive id="${id}" class="ocf" provider="heartbeat" type="IPaddr2">
-  <instance_attributes id="${id}-set"><nvpair id="${id}-ip" name="ip" value="${ip}"/></instance_attributes></primitive>`;
+  <instance_attributes id="${id}-set"><nvpair id="${id}-ip" name="ip" value="${ip}"/></instance_attributes>
+  <meta_attributes id="${id}-meta"><nvpair id="${id}-sticky" name="resource-stickiness" value="1"/></meta_attributes></primitive>`;
 const RESOURCES = `until crm_attribute --name stonith-enabled --update false; do sleep 1; done
 cibadmin --create --scope resources --xml-text '<group id="vips">${vip('outside', plan.virtualRight)}${vip('inside', plan.virtualLeft)}</group>'`;
 
-it('as the guide sets it up, Pacemaker follows the active node through a transfer, a drain, a stop and a power loss', async () => {
+it('as the guide sets it up, Pacemaker follows the active node through a transfer, a drain, a stop, a power loss and a dead daemon', async () => {
   const site = await installed(3);
   const [fw1, fw2, fw3] = site.machines.values();
   const carries = (name) => health(fw2).toMatchObject({ carriers: [name], sessionsSafe: true });
@@ -193,4 +194,12 @@ it('as the guide sets it up, Pacemaker follows the active node through a transfe
   await site.activeHolder();
   await traffic.expectAlive();
   await traffic.expectNoneLost();
+
+  // Connections that open through a firewall without a daemon are not replicated, so this comes last.
+  await site.powerOn('fw1');
+  await site.on('fw1').run('raftwall status --wait-ready 60\nraftwall transfer fw3');
+  await carries('fw3');
+  await fw3.run('systemctl kill --signal=KILL raftwalld\nsystemctl stop raftwalld');
+  await expect.poll(() => fw3.run('ip -br address')).not.toContain(plan.virtualLeft);
+  await traffic.expectAlive();
 }, 600_000);
