@@ -1,4 +1,4 @@
-# For a version tag: builds the packages and the image with the current Node.js LTS, and drafts a release.
+# For a version tag: builds the packages and the image, and drafts a release.
 name: release
 on:
   push:
@@ -20,7 +20,7 @@ jobs:
       - uses: actions/checkout@v4
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: test "$GITHUB_REF_NAME" = "v$(node -p 'require("./lerna.json").version')"
-      - run: npm test cluster package
+      - run: scripts/platforms/packaged-node.sh npm test cluster package
       - run: npm run dist
       - uses: actions/upload-artifact@v4
         with:

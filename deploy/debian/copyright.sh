@@ -48,8 +48,8 @@ const parts = [
   `Files: *\nCopyright: the authors of raftwall\nLicense: Apache-2.0\n ${APACHE}`,
 ];
 if (existsSync(join(process.argv[2], 'bin/node'))) {
-  const text = ` Node.js ${process.versions.node} and its libraries: see /usr/share/doc/raftwall/LICENSE.node.`;
-  parts.push(`Files: usr/lib/raftwall/bin/node\nCopyright: Node.js contributors\nLicense: MIT-of-node\n${text}`);
+  const text = ' /usr/share/doc/raftwall/LICENSE.node has the versions and licenses of Node.js and its libraries.';
+  parts.push(`Files: usr/lib/raftwall/bin/node usr/lib/raftwall/node-libraries/*\nCopyright: Node.js contributors and the authors of its libraries\nLicense: licenses-of-node\n${text}`);
 }
 for (const module of manifests(root)) if (!isOwn(module.manifest.name)) parts.push(paragraph(module));
 console.log(parts.join('\n\n'));

@@ -31,12 +31,12 @@ deb_documents() {
 }
 
 deb_control_files() {
-  local control=$1/DEBIAN runtime='nodejs (>= 20.19), '
-  if $has_runtime; then runtime=$(runtime_libraries | sed -n 's/^libatomic$/libatomic1, /p'); fi
+  local control=$1/DEBIAN depends='nodejs (>= 20.19), '
+  if $has_runtime; then depends=$(ldd "$runtime/bin/node" | sed -n 's/^\s*libatomic\..*/libatomic1, /p'); fi
   mkdir "$control"
   install -m 755 deploy/debian/{postinst,prerm,postrm} "$control"
   echo /etc/sysctl.d/60-raftwall.conf >"$control/conffiles"
   (cd "$1" && find usr lib -type f -print0 | sort -z | xargs -0 md5sum) >"$control/md5sums"
-  sed -e "s/@VERSION@/$version-$revision/" -e "s/@ARCHITECTURE@/$2/" -e "s/@RUNTIME@/$runtime/" \
+  sed -e "s/@VERSION@/$version-$revision/" -e "s/@ARCHITECTURE@/$2/" -e "s/@RUNTIME@/$depends/" \
     -e "s/@SIZE@/$(du -sk --exclude=DEBIAN "$1" | cut -f1)/" deploy/debian/control >"$control/control"
 }

@@ -42,7 +42,10 @@ done
 ((${#formats[@]} > 0)) || formats=(deb rpm tar)
 
 check_node
-if $has_runtime; then check_runtime; fi
+if $has_runtime; then
+  runtime=$(bash deploy/packages/node.sh)
+  say "The packages carry $(<"$runtime/ORIGIN"), which is kept in $runtime." >&2
+fi
 [[ " ${formats[*]} " != *' deb '* ]] || install_packages dpkg-deb=dpkg
 [[ " ${formats[*]} " != *' rpm '* ]] || install_packages rpmbuild=rpm
 if $builds; then build_checkout; fi

@@ -11,6 +11,10 @@ build_rpm() {
   set_dates "$top"
   if $is_fast; then payload=w1.gzdio; fi
   $has_runtime || options=(--with system_node)
+  if [[ -d $top/usr/lib/raftwall/node-libraries ]]; then
+    # The system need not have the libraries that the package carries.
+    options=(--define "__requires_exclude ^($(find "$top/usr/lib/raftwall/node-libraries" -type f -printf '%f\n' | sed 's/[.+]/[&]/g' | paste -sd '|'))")
+  fi
   rpmbuild -bb --quiet "${options[@]}" --define "_topdir $top" --define "_rpmdir $top/RPMS" --define "_binary_payload $payload" \
     --define "package_version ${version/-/\~}" --define "package_release $revision" \
     --define "package_date $(LC_ALL=C date -ud "@$SOURCE_DATE_EPOCH" '+%a %b %d %Y')" deploy/rpm/raftwall.spec

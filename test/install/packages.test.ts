@@ -44,6 +44,9 @@ it('one command in a fresh clone builds packages without a lint error; the tarba
   succeed(clone, 'npm', 'run', 'dist');
   const packages = packagesIn(join(clone, 'dist'));
   expectNoLintError(packages);
+  expect(succeed('/', 'rpm', '--query', '--requires', '--package', packages.rpm)).not.toMatch(
+    /libnode|libicu|libuv/,
+  );
   const [top, links] = [unpack(packages.tar), scratch()];
   for (const name of ['raftwall', 'raftwalld'])
     symlinkSync(join(top, 'bin', name), join(links, name));

@@ -12,7 +12,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { expectPages } from './pages.ts';
@@ -142,6 +142,23 @@ describe('the Debian package on a machine without Node.js', () => {
     expect(verified.stderr.split('\n').filter((line) => line.includes('raftwalld'))).toEqual([]);
     expect(root.has('/usr/sbin/conntrackd')).toBe(conntrackdBefore);
     expect(root.has('/usr/lib/raftwall/conntrackd')).toBe(true);
+  });
+
+  it('has the pinned Node.js 24, whichever one built it, and a code cache that fits', () => {
+    const node = (code: string): string => root.run('/usr/lib/raftwall/bin/node', '-p', code);
+    const script = readFileSync(join(REPOSITORY, 'deploy/packages/node.sh'), 'utf8');
+    expect(node('process.versions.node')).toBe(/VERSION=(24\..*\n)/.exec(script)![1]);
+    const isRejected = `let script;
+      vm.Script = class extends vm.Script { constructor(...args) { script = super(...args); } };
+      require('${MODULES}/@raftwall/cli/bin/load-bundle.js')();
+      script.cachedDataRejected`;
+    expect(node(isRejected)).toBe('false\n');
+  });
+
+  it('names no directory of the builder, where OpenSSL would read its configuration', () => {
+    const cache = dirname(run('bash', 'deploy/packages/node.sh'));
+    const found = spawnSync('grep', ['-rlF', cache, join(root.path, 'usr/lib/raftwall')]);
+    expect([found.status, String(found.stdout)]).toEqual([1, '']);
   });
 
   it('runs as its user from the installed files alone', async () => {

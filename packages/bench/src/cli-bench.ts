@@ -5,6 +5,7 @@ import { Cluster } from '@raftwall/lab';
 import { median } from './report/statistics.ts';
 
 const RAFTWALL = fileURLToPath(new URL('../../cli/bin/raftwall', import.meta.url));
+const CODE_CACHE = fileURLToPath(new URL('../../cli/scripts/code-cache.js', import.meta.url));
 const run = promisify(execFile);
 const pairs = 31;
 /** Node.js would parse those certificates at every start, which inflates the bare time and flatters the ratio. */
@@ -17,6 +18,8 @@ const ratioMax = 1.5;
  * runs. Without options it starts a cluster of its own.
  */
 export async function benchCli(options: readonly string[]): Promise<void> {
+  // Another Node.js may have built the checkout.
+  await run(process.execPath, [CODE_CACHE]);
   if (options.length > 0) return measure(options);
   const cluster = await Cluster.create();
   try {

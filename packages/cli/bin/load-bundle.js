@@ -20,6 +20,6 @@ module.exports = function loadBundle() {
   require.cache[filename] = core;
   const requireInDist = (name) => require(name.startsWith('.') ? join(dist, name) : name);
   script.runInThisContext()(core.exports, requireInDist, filename, dist);
-  const saveCache = () => writeFileSync(cacheFile, script.createCachedData());
+  const saveCache = (file = cacheFile) => writeFileSync(file, script.createCachedData());
   return { ...core.exports, saveCache };
 };
