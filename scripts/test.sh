@@ -54,13 +54,14 @@ LONG=(
   "dashboard      $VITEST --project dashboard packages/lab"
   "package        $VITEST --project package"
   "walk           scripts/platforms/site-tools.sh $VITEST --project walk"
+  "walk-13        env RAFTWALL_WALK_SUITE=trixie scripts/platforms/site-tools.sh $VITEST --project walk walk/newcomer walk/own-tools walk/second-day"
   "install        $VITEST --project install"
   "debian-kernel  scripts/platforms/debian-kernel.sh $VITEST --project kernel --project slow-kernel packages/netlink packages/keepalived packages/cli"
   "debian-daemon  scripts/platforms/debian-kernel.sh $VITEST --project kernel --project slow-kernel packages/daemon"
   "debian-sets    scripts/platforms/site-tools.sh scripts/platforms/debian-kernel.sh $VITEST --project shared sets"
   "flowtable      scripts/platforms/debian-kernel.sh $VITEST --project flowtable"
   "node-22        scripts/platforms/node.sh 22 $VITEST --project cluster test-case"
-  "node-24        scripts/platforms/node.sh 24 $VITEST --project cluster test-case"
+  "node-24        scripts/platforms/packaged-node.sh $VITEST --project cluster test-case"
 )
 
 passed=0

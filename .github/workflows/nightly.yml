@@ -47,13 +47,14 @@ jobs:
           - { part: dashboard, node: 20 }
           - { part: package, node: 20 }
           - { part: walk, node: 20 }
+          - { part: walk-13, node: 20 }
           - { part: install, node: 20 }
           - { part: debian-kernel, node: 20 }
           - { part: debian-daemon, node: 20 }
           - { part: debian-sets, node: 20 }
           - { part: flowtable, node: 20 }
           - { part: node-22, node: 22 }
-          - { part: node-24, node: 24 }
+          - { part: node-24, node: 20 }
     container:
       image: node:${{ matrix.node }}-bookworm
       # Network namespaces, mounts, and connection tracking of its own.

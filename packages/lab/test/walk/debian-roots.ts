@@ -11,7 +11,11 @@ export const REPOSITORY = fileURLToPath(new URL('../../../..', import.meta.url))
 const run = (file: string, ...args: string[]): string =>
   execFileSync(file, args, { encoding: 'utf8', stdio: 'pipe', cwd: REPOSITORY });
 
-/** A fresh Debian 12 with raftwall's packages in /root, and machines that are copies of it. It needs root and Debian's archive. */
+const SUITE = process.env['RAFTWALL_WALK_SUITE'] ?? 'bookworm';
+/** A directory with packages that are already built. */
+const PACKAGES = process.env['RAFTWALL_WALK_PACKAGES'];
+
+/** A fresh Debian with raftwall's packages in /root, and machines that are copies of it. It needs root and Debian's archive. */
 export class DebianRoots {
   readonly #directory = mkdtempSync(join(tmpdir(), 'raftwall-walk-'));
   readonly #cgroup = join(this.#directory, 'cgroups', basename(this.#directory));
@@ -27,24 +31,11 @@ export class DebianRoots {
     chmodSync(this.#directory, 0o755);
     run('mount', '--mkdir', '-t', 'cgroup2', 'cgroup2', join(this.#directory, 'cgroups'));
     mkdirSync(this.#cgroup);
-    run(
-      'mmdebstrap',
-      '--quiet',
-      '--variant=apt',
-      '--include=systemd-sysv,dbus',
-      'bookworm',
-      this.#image,
-    );
-    rmSync(join(this.#image, 'etc/hostname'), { force: true });
+    run('cp', '-a', run('scripts/platforms/debian-root.sh', SUITE).trim(), this.#image);
     run('chroot', this.#image, ...login('apt-get update'));
-    run(
-      'bash',
-      'deploy/packages/build.sh',
-      '--no-build',
-      '--fast',
-      '--output',
-      join(this.#image, 'root'),
-    );
+    const home = join(this.#image, 'root');
+    if (PACKAGES) run('cp', '-rT', PACKAGES, home);
+    else run('bash', 'deploy/packages/build.sh', '--no-build', '--fast', '--output', home);
   }
 
   /** Downloads what a line of `apt-get install` needs, and installs nothing: the machines cannot reach the archive. Call it before {@link add}. */

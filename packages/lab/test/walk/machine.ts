@@ -40,7 +40,7 @@ export class Machine {
       mount -t cgroup2 cgroup2 /sys/fs/cgroup
       mkdir -p /run/systemd && mount -t tmpfs tmpfs /run/systemd
       export SYSTEMD_NSPAWN_API_VFS_WRITABLE=network
-      exec systemd-nspawn --quiet --boot --register=no --keep-unit --console=passive --link-journal=no --resolv-conf=off \\
+      exec systemd-nspawn --quiet --boot --register=no --keep-unit --console=passive --link-journal=no --resolv-conf=off --timezone=off \\
         --machine=${name} --directory=${this.root} --bind=${roots}:/machines \\
         --capability=CAP_NET_ADMIN --network-namespace-path=/run/netns/${namespace.name}`;
     this.#container = spawn('unshare', ['--mount', 'sh', '-euc', enter], {
