@@ -31,7 +31,10 @@ export function bugreport(given: string | undefined, options: DiagnosisOptions):
       ),
     ];
     const archive = createTar(
-      files.map(([name, data = '']) => ({ name: `bugreport/${name}`, data })),
+      files.map(([name = '', text = '']) => ({
+        name: `bugreport/${name}`,
+        data: withoutQuotedSecrets(name, text),
+      })),
       { attrs: { mode: '600', uid: 0, gid: 0 } },
     );
     await writeFile(file, gzipSync(archive), { mode: 0o600, flag: 'wx' }).catch((cause: Error) => {
@@ -66,14 +69,14 @@ async function localFiles(
     '-u',
     'raftwalld',
   ]);
-  // A finding may quote a damaged line of keepalived.conf.
-  const doctor = JSON.stringify(
-    findings,
-    (_, it) =>
-      typeof it === 'string' ? it.replace(/(auth_pass|unmatched quote in).*/s, '$1 (hidden)') : it,
-    2,
-  );
-  return { 'doctor.json': doctor, 'journal.txt': journal ?? '' };
+  return { 'doctor.json': JSON.stringify(findings, null, 2), 'journal.txt': journal ?? '' };
+}
+
+/** Release 0.3.0 quotes lines of keepalived.conf. It may run on another member, or have written the journal. */
+export function withoutQuotedSecrets(name: string, text: string): string {
+  const start = /(auth.?pass|unmatched quote in|the invalid loop)/;
+  const rest = /\.jsonl?$/.test(name) ? /(?:[^"\\\n]|\\.)*/ : /.*/;
+  return text.replace(new RegExp(start.source + rest.source, 'gi'), '$1 (hidden)');
 }
 
 function safeName(name: string): string {

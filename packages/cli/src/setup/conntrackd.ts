@@ -44,7 +44,7 @@ export async function disableConntrackdScripts(
 ): Promise<readonly string[]> {
   const notes = new Map<string, string>();
   for (const it of descendants(top)) {
-    if (!/^notify(_master|_backup|_fault|_stop)?$/.test(it.keyword)) continue;
+    if (it.isUnknown || !/^notify(_master|_backup|_fault|_stop)?$/.test(it.keyword)) continue;
     const [program = ''] = scriptWordsOf(it.words[0] ?? '') ?? [];
     if (ownScript.test(program)) editor.disable(it);
     else if (/conntrackd/.test(it.text + (await readTextFile(program, 1 << 20).catch(() => '')))) {

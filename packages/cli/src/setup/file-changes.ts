@@ -1,9 +1,11 @@
 import { existsSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { chmod, chown, mkdir, rm, writeFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
+import { redactedLines } from '@raftwall/daemon/keepalived-conf';
 import { type FileRights, replaceFile } from '@raftwall/daemon/setup';
-import { createTwoFilesPatch, FILE_HEADERS_ONLY } from 'diff';
+import { FILE_HEADERS_ONLY, formatPatch, structuredPatch } from 'diff';
 import { CommandError } from '../errors.ts';
+import { disabledMark } from './source-editor.ts';
 import type { Undo } from './undo.ts';
 
 /** A file that the operator is shown before it is written. */
@@ -46,14 +48,36 @@ export function backupOf(path: string, mainFile: string, suffix = 'before-raftwa
   return join(dirname(mainFile), `${dot}${basename(path)}.${suffix}`);
 }
 
-/** A unified diff, without VRRP passwords and without control characters for the terminal. */
+/** A unified diff, without secrets and without control characters for the terminal. Only keepalived's files exist before. */
 export function diffOf({ path, before, after }: FileChange): string {
   const texts = [before?.toString() ?? '', after.toString()] as const;
-  const options = { context: 3, headerOptions: FILE_HEADERS_ONLY };
   const old = before === null ? '/dev/null' : path;
-  return createTwoFilesPatch(old, path, ...texts, undefined, undefined, options)
-    .replace(/(auth_pass[ \t]+)\S+/g, '$1(hidden)')
-    .replace(/(?![\n\t])\p{Cc}/gu, '');
+  const patch = structuredPatch(old, path, ...texts, undefined, undefined, { context: 3 });
+  const [oldLines, newLines] = [shownLines(texts[0]), shownLines(texts[1])];
+  for (const hunk of before === null ? [] : patch.hunks) {
+    let [oldAt, newAt] = [hunk.oldStart - 1, hunk.newStart - 1];
+    hunk.lines = hunk.lines.map((line) => {
+      if (line[0] === '\\') return line;
+      if (line[0] === '-') return `-${oldLines[oldAt++]}`;
+      if (line[0] === ' ') oldAt += 1;
+      return `${line[0]}${newLines[newAt++]}`;
+    });
+  }
+  return formatPatch(patch, FILE_HEADERS_ONLY).replace(/(?![\n\t])\p{Cc}/gu, '');
+}
+
+/** The comment and the script that raftwall writes. */
+const ownLine =
+  /^\s*(?:# Added by raftwall: .*|script "\S+ -c '(?:true <\S+ )?find \S+(?: !| -newermt \S+)+ \| grep -q \.'")\s*$/;
+
+function shownLines(text: string): readonly string[] {
+  const redacted = redactedLines(text.replaceAll(disabledMark, ''));
+  return text.split('\n').map((line, i) => {
+    if (ownLine.test(line)) return line;
+    return line.includes(disabledMark)
+      ? redacted[i]!.replace(/^\s*/, `$&${disabledMark}`)
+      : redacted[i]!;
+  });
 }
 
 /** Writes files and directories, and records how to put each back. */

@@ -25,7 +25,7 @@ import { vipsOf } from './vrrp-settings.ts';
 
 /** After such a mistake, statements are in other blocks than they seem to be. */
 const braceError =
-  / has no closing \}$|: \{ is missing after |unknown keyword (vrrp_instance|vrrp_sync_group|virtual_ipaddress) /;
+  / has no closing \}$|: \{ is missing after |unknown (keyword|block) (vrrp_instance|vrrp_sync_group|virtual_ipaddress) /;
 
 /** What a command will do on this machine. Making it changes nothing. */
 export interface Plan {

@@ -226,8 +226,8 @@ ${instance(1, 'track_file {\n ready\n }\n track_script { check }')}`,
   it.each([
     [`$HOW=nopreempt\n${instance(1, '$HOW')}`, 'conf:5: nopreempt comes from a parameter', []],
     [instance(1).slice(0, -2), 'conf:1: vrrp_instance has no closing }', []],
-    [instance(1).slice(0, -2) + instance(2), 'keyword vrrp_instance in vrrp_instance', []],
-    [instance(1).replace('ipaddress', 'ipadress'), 'conf:5: keepalived 2.2.7 ignores', []],
+    [instance(1).slice(0, -2) + instance(2), 'block vrrp_instance in vrrp_instance', []],
+    [instance(1).replace('ipaddress', 'ipadress'), 'conf:5: raftwall skips the unknown block', []],
     ['include absent/*.conf\n', 'conf:1: no file matches absent/*.conf', []],
     ['virtual_server 198.18.1.1 80 {\n}\n', 'conf:1: a generated', ['--vip', '127.0.0.9']],
   ])('names the line and changes nothing: case %#', async (text, message, options) => {

@@ -81,17 +81,10 @@ describe('keepalived.conf', () => {
         "mistakes.conf:14: keepalived ignores fd00::1 in an IPv4 instance",
         "mistakes.conf:15: keepalived ignores the invalid prefix length of 192.0.2.3/33",
         "mistakes.conf:16: keepalived ignores the address 192.0.2.4 because of its invalid dev",
-        "mistakes.conf:17: keepalived ignores the invalid loop ~SEQ(I, 1, 0, 3) 192.0.2.\${I}",
-        "mistakes.conf:20: keepalived 2.2.7 ignores the unknown keyword virtual_ip_address in vrrp_instance",
-        "mistakes.conf:20: keepalived ignores this {, and its } closes vrrp_instance",
-        "mistakes.conf:21: keepalived 2.2.7 ignores the unknown keyword 192.0.2.6 in vrrp_instance",
-        "mistakes.conf:23: keepalived 2.2.7 ignores the unknown keyword 192.0.2.7 outside a block",
-        "mistakes.conf:23: keepalived 2.2.7 ignores the unknown keyword virtual_ipaddress outside a block",
-        "mistakes.conf:23: keepalived ignores this {",
-        "mistakes.conf:23: keepalived ignores this }",
-        "mistakes.conf:24: keepalived ignores this }",
-        "mistakes.conf:26: keepalived ignores a second vrrp_instance A",
-        "mistakes.conf:27: no file matches missing.conf",
+        "mistakes.conf:17: keepalived ignores this invalid loop",
+        "mistakes.conf:20: raftwall skips the unknown block virtual_ip_address in vrrp_instance. If keepalived does not know it either, its } closes vrrp_instance",
+        "mistakes.conf:25: keepalived ignores a second vrrp_instance A",
+        "mistakes.conf:26: no file matches missing.conf",
       ]
     `);
   });

@@ -33,6 +33,10 @@ export interface KeepalivedConf {
   readonly notifiesPriority: boolean;
   /** Whether it has a `virtual_server` but no IPVS sync daemon. */
   readonly hasUnsyncedIpvs: boolean;
+  /** `enable_script_security` */
+  readonly hasScriptSecurity?: boolean;
+  /** `vrrp_rt_priority` */
+  readonly isRealtime?: boolean;
   readonly remarks: readonly Remark[];
 }
 
@@ -126,7 +130,7 @@ function definitionsOf(
   const groups = new Map<string, SyncGroup>();
   const instances = new Map<string, VrrpInstance>();
   let scriptUser: readonly string[] = [];
-  for (const block of top) {
+  for (const block of top.filter(({ isUnknown }) => !isUnknown)) {
     const { keyword, body } = block;
     const define = (known: ReadonlyMap<string, unknown>, add: (name: string) => void): void => {
       const name = block.words.length === 1 ? values.word(block) : null;
@@ -155,6 +159,8 @@ function definitionsOf(
   }
   return {
     notifiesPriority: values.switch(all(globals, 'vrrp_notify_priority_changes').at(-1)) ?? false,
+    hasScriptSecurity: all(globals, 'enable_script_security').length > 0,
+    isRealtime: all(globals, 'vrrp_rt_priority').length > 0,
     trackFiles: [...tracking.files.values()],
     scripts: [...tracking.scripts.values()],
     groups: withoutSharedMembers(groups.values(), values),

@@ -2,6 +2,7 @@ import { type ConfFile, ConfFiles, type Drafts, type Line } from './files.ts';
 import { Budget, DEPTH_MAX, LINE_BYTES_MAX } from './limits.ts';
 import { parseLoop } from './loops.ts';
 import { KeepalivedConfError, type Place, type Remarks } from './remarks.ts';
+import { secretStart } from './secrets.ts';
 import { firstStatement, trimBlanks, withoutComment } from './words.ts';
 
 export interface Expansion {
@@ -104,6 +105,7 @@ class Expander implements Expansion {
       else {
         const [statement, rest] = firstStatement(text);
         const unknown = statement.endsWith('$') ? /^\{\w+\}/.exec(rest) : null;
+        if (secretStart(statement) !== null) this.#remarks.conceal(source);
         if (unknown) this.#remarks.add(source, `$${unknown[0]} is not a defined parameter`);
         if (statement !== '') this.lines.push({ ...source, text: statement });
         return rest;
@@ -134,7 +136,7 @@ class Expander implements Expansion {
   #loop(text: string, source: Line): void {
     const loop = parseLoop(text, (bounds) => this.#substitute(bounds, source, []) ?? bounds);
     if (loop === null) {
-      this.#remarks.add(source, `keepalived ignores the invalid loop ${text}`);
+      this.#remarks.add(source, 'keepalived ignores this invalid loop');
       return;
     }
     for (const row of loop.rows) {

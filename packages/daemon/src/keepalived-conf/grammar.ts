@@ -16,6 +16,13 @@ const trackLists = 'track_bfd track_file track_interface track_process track_scr
 
 const globalDefs = grammar(
   ['notification_email', 'list'],
+  // Added after 2.2.7.
+  [
+    `dbus_no_interface_name iproute_etc_dir iproute_usr_dir json_dump_file json_version snmp_rs_stats_update_interval
+    snmp_vs_stats_update_interval state_dump_file stats_dump_file use_symlink_paths v3_checksum_as_v2
+    vrrp_owner_ignore_adverts`,
+    'value',
+  ],
   [
     `bfd_cpu_affinity bfd_no_swap bfd_priority bfd_process_name bfd_rlimit_rtime bfd_rlimit_rttime bfd_rt_priority
     checker_cpu_affinity checker_log_all_failures checker_no_swap checker_priority checker_process_name
@@ -61,6 +68,12 @@ const instance = grammar(
     'list',
   ],
   ['authentication', grammar(['auth_pass auth_type', 'value'])],
+  // Added after 2.2.7.
+  ['auth_hmac', grammar(['active_key anti_replay key mode time_window', 'value'])],
+  [
+    'no_virtual_ipaddress owner_ignore_adverts thread_timer_expired timer_expired_backup v3_checksum_as_v2',
+    'value',
+  ],
   [
     `accept advert_int check_unicast_src debug dont_track_primary down_timer_adverts garp_extra_if
     garp_lower_prio_delay garp_lower_prio_repeat garp_master_delay garp_master_refresh
@@ -75,7 +88,7 @@ const instance = grammar(
   ],
 );
 
-/** The keywords of keepalived 2.2.7. */
+/** The keywords of keepalived 2.2.7 to 2.3.3, and `auth_hmac` of 2.4. */
 export const keepalivedGrammar: Grammar = grammar(
   ['global_defs', globalDefs],
   ['vrrp_sync_group', syncGroup],
@@ -104,3 +117,21 @@ export const keepalivedGrammar: Grammar = grammar(
     'value',
   ],
 );
+
+function entriesOf(form: Form): readonly (readonly [string, Form])[] {
+  return typeof form === 'string' ? [] : [...form].flatMap((it) => [it, ...entriesOf(it[1])]);
+}
+
+const entries = entriesOf(keepalivedGrammar);
+const keywords = new Set(entries.map(([keyword]) => keyword));
+const lists = new Set(entries.filter(([, form]) => form === 'list').map(([keyword]) => keyword));
+
+/** Whether any block has this keyword. */
+export function isKeyword(word: string): boolean {
+  return keywords.has(word);
+}
+
+/** Whether the keyword opens a list in any block. */
+export function isList(word: string): boolean {
+  return lists.has(word);
+}

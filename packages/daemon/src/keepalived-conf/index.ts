@@ -11,7 +11,7 @@ export {
 } from './conf.ts';
 export { OWNER_PRIORITY, type VrrpInstance } from './instance.ts';
 export { isRaftwallCheck, type PriorityRule, priorityRuleOf } from './priority-rule.ts';
-export { redactedText } from './redacted.ts';
+export { redactedLines, redactedText } from './redacted.ts';
 export { KeepalivedConfError, placeText, visible } from './remarks.ts';
 export { all, descendants, type Statement } from './statements.ts';
 export type { Check, Tracker, TrackFile, VrrpScript, Weighted } from './tracking.ts';

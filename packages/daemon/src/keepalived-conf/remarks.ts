@@ -22,13 +22,30 @@ export class KeepalivedConfError extends Error {
 }
 
 const warningsMax = 100;
+const concealedProblem =
+  'keepalived ignores or misreads a part of this line, which is not shown because it may have a secret';
 
 /** Collects remarks. A line that a loop repeats is reported once. */
 export class Remarks {
   readonly #remarks = new Map<string, Remark['severity']>();
+  readonly #concealed = new Set<string>();
   #unlisted = 0;
 
+  /** From now on, remarks quote nothing from this line. */
+  conceal(place: Place): void {
+    this.#concealed.add(placeText(place));
+  }
+
   add(place: Place, problem: string, severity: Remark['severity'] = 'warning'): void {
+    this.addUnconcealed(
+      place,
+      this.#concealed.has(placeText(place)) ? concealedProblem : problem,
+      severity,
+    );
+  }
+
+  /** For a problem that quotes only keywords. */
+  addUnconcealed(place: Place, problem: string, severity: Remark['severity'] = 'warning'): void {
     if (severity === 'warning' && this.#remarks.size >= warningsMax) this.#unlisted += 1;
     else this.#remarks.set(visible(`${placeText(place)}: ${problem}`), severity);
   }
