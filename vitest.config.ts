@@ -175,6 +175,7 @@ export default defineConfig({
       lab('front-ends', ['front-ends/**/*.test.ts']),
       lab('soak', SOAK),
       lab('verdict', ['verdict/**/*.test.ts']),
+      lab('new-keepalived', ['platform/new-keepalived.test.ts']),
       lab('flowtable', ['platform/flowtable.test.ts']),
       lab('walk', ['walk/**/*.test.ts']),
       {

@@ -47,6 +47,7 @@ LONG=(
   "debian-13      scripts/platforms/routing-daemons.sh scripts/platforms/debian-13.sh frr,bird2 $VITEST --project routed routing-daemons"
   "bird-3         scripts/platforms/routing-daemons.sh scripts/platforms/debian-13.sh bird3 $VITEST --project routed routing-daemons"
   "new-nft        scripts/platforms/debian-13.sh nftables scripts/platforms/debian-kernel.sh $VITEST --project kernel saved-ruleset"
+  "new-keepalived scripts/platforms/debian-13.sh keepalived $VITEST --project new-keepalived"
   "soak           $VITEST --project soak"
   "verdict        $VITEST --project verdict random-faults"
   "quiet          $VITEST --project verdict no-false-alarm"

@@ -40,6 +40,7 @@ jobs:
           - { part: debian-13, node: 20 }
           - { part: bird-3, node: 20 }
           - { part: new-nft, node: 20 }
+          - { part: new-keepalived, node: 20 }
           - { part: soak, node: 20 }
           - { part: verdict, node: 20 }
           - { part: quiet, node: 20 }

@@ -1,7 +1,10 @@
 import type { KeepalivedProcess, VrrpFifo } from '@raftwall/keepalived';
 import { type Problem, problem } from '@raftwall/replicator';
 import type { PriorityRule } from './keepalived-conf/index.ts';
+import type { KeepalivedEffects } from './keepalived-effects.ts';
 import type { KeepalivedWatch } from './keepalived-watch.ts';
+
+type Effects = Pick<KeepalivedEffects, 'ignoresFile' | 'idleScript'>;
 
 export interface KeepalivedHealthOptions {
   readonly node: string;
@@ -16,6 +19,7 @@ export interface KeepalivedHealthDependencies {
   readonly fifo: Pick<VrrpFifo, 'hasWriter'>;
   readonly groups: readonly {
     readonly trackFile: string;
+    readonly effects: Effects;
     /** Why the last write of the track file failed. */
     readonly writeError: () => Error | null;
   }[];
@@ -40,11 +44,9 @@ export function keepalivedProblems(
       ...unwritable,
     ];
   }
-  const untracked = groups.flatMap(({ trackFile }) => {
-    const file = process.configWithout(trackFile);
-    return file === null
-      ? []
-      : problem('track-file-unused', node, `On ${node}, ${file} does not track ${trackFile}.`);
+  const untracked = groups.flatMap(({ trackFile, effects }) => {
+    const reason = disuseOf(trackFile, process.configWithout(trackFile), effects);
+    return reason === null ? [] : problem('track-file-unused', node, `On ${node}, ${reason}.`);
   });
   const silent = fifo.hasWriter()
     ? []
@@ -63,6 +65,14 @@ export function keepalivedProblems(
   const outdated =
     usesWeights && defect ? [problem('keepalived-outdated', node, `On ${node}, ${defect}.`)] : [];
   return [...hung, ...untracked, ...silent, ...outdated, ...unwritable];
+}
+
+/** @param lackingFile keepalived.conf, if it lacks the track file. */
+function disuseOf(trackFile: string, lackingFile: string | null, effects: Effects): string | null {
+  if (lackingFile !== null) return `${lackingFile} does not track ${trackFile}`;
+  if (effects.ignoresFile) return `the running keepalived does not read ${trackFile}`;
+  if (effects.idleScript === null) return null;
+  return `keepalived does not run the script ${effects.idleScript}, so it would not detect a dead raftwalld`;
 }
 
 function defectOf(rule: PriorityRule | null): string | null {

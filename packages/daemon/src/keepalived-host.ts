@@ -1,4 +1,5 @@
-import { spawnSync } from 'node:child_process';
+import { type ExecFileOptionsWithStringEncoding, execFile, spawnSync } from 'node:child_process';
+import { lstat } from 'node:fs/promises';
 import { type NetworkInterfaceInfo, networkInterfaces } from 'node:os';
 import { dirname } from 'node:path';
 import type { Interfaces } from './address-placement.ts';
@@ -17,6 +18,16 @@ export function fifoUser(fifo: string): string | null {
     if (entry !== null) return entry.replace(/:.*/s, '');
   }
   return null;
+}
+
+/** Whether `enable_script_security` makes the installed keepalived disable a program: from 2.3 on, its directory must be no link. */
+export async function isRefusedProgram(program: string): Promise<boolean> {
+  if (!(await lstat(dirname(program)).catch(() => null))?.isSymbolicLink()) return false;
+  const banner = await new Promise<string>((resolve) => {
+    execFile('keepalived', ['--version'], toolOptions(), (_, out, err) => resolve(out + err));
+  }).catch(() => '');
+  const version = /^Keepalived v([\d.]+)/m.exec(banner)?.[1] ?? '0';
+  return version.localeCompare('2.3', 'en', { numeric: true }) >= 0;
 }
 
 interface IpLink {
@@ -42,8 +53,11 @@ export function deviceInterfaces(): Interfaces {
 
 /** Null if the program is missing or fails. */
 function output(program: string, args: readonly string[]): string | null {
-  const env = { ...process.env, PATH: `${process.env['PATH'] ?? ''}:/usr/sbin:/sbin` };
-  const options = { encoding: 'utf8', env, timeout: 15_000, maxBuffer: 64 * 1024 * 1024 } as const;
-  const { status, stdout } = spawnSync(program, args, options);
+  const { status, stdout } = spawnSync(program, args, toolOptions());
   return status === 0 ? stdout.trim() : null;
+}
+
+function toolOptions(): ExecFileOptionsWithStringEncoding & { readonly encoding: 'utf8' } {
+  const env = { ...process.env, PATH: `${process.env['PATH'] ?? ''}:/usr/sbin:/sbin` };
+  return { encoding: 'utf8', env, timeout: 15_000, maxBuffer: 64 * 1024 * 1024 };
 }

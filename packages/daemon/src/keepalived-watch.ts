@@ -5,9 +5,11 @@ import {
   descendants,
   type KeepalivedConf,
   KeepalivedConfError,
+  livenessScriptOf,
   type PriorityRule,
   priorityRuleOf,
   readKeepalivedSource,
+  type VrrpScript,
 } from './keepalived-conf/index.ts';
 import type { VirtualAddress } from './keepalived-conf/values.ts';
 
@@ -25,6 +27,7 @@ export class KeepalivedWatch {
   readonly #trackFiles: readonly string[];
   readonly #process: Pick<KeepalivedProcess, 'isRunning' | 'configFile' | 'configId'>;
   #rules = new Map<string, PriorityRule | null>();
+  #scripts = new Map<string, VrrpScript | undefined>();
   #conf: KeepalivedConf | null = null;
   #includes: readonly string[] = [];
   #signature = '';
@@ -46,6 +49,11 @@ export class KeepalivedWatch {
   /** @returns null if that is not known, or if keepalived does not use the file */
   ruleOf(trackFile: string): PriorityRule | null {
     return this.#rules.get(trackFile) ?? null;
+  }
+
+  /** The liveness script, as last read. It is the same object until the configuration changes. */
+  scriptOf(trackFile: string): VrrpScript | undefined {
+    return this.#scripts.get(trackFile);
   }
 
   /** Whether an old track file costs one weight. With another script it could put the only MASTER into FAULT. */
@@ -72,7 +80,10 @@ export class KeepalivedWatch {
   #read(file: string, configId: string | undefined): void {
     try {
       const { conf, top } = readKeepalivedSource(file, configId);
-      if (!isDeepStrictEqual(conf, this.#conf)) this.#conf = conf;
+      if (!isDeepStrictEqual(conf, this.#conf)) {
+        this.#conf = conf;
+        this.#scripts = new Map(this.#trackFiles.map((it) => [it, livenessScriptOf(conf, it)]));
+      }
       const vips = conf.instances.flatMap(({ addresses }) => addresses);
       if (JSON.stringify(vips) !== JSON.stringify(this.vips)) this.vips = vips;
       this.#includes = [...new Set(descendants(top).map((it) => it.file))];

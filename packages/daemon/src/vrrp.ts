@@ -6,6 +6,7 @@ import {
   VrrpFollower,
   type VrrpName,
 } from '@raftwall/keepalived';
+import { FileAccessCounter } from '@raftwall/netlink';
 import {
   type Consensus,
   type GroupPorts,
@@ -18,7 +19,9 @@ import type { LocalAddresses } from './addresses.ts';
 import type { DaemonConfig, TrafficGroupOptions, VrrpOptions } from './config/options.ts';
 import type { KeepalivedConf } from './keepalived-conf/index.ts';
 import type { VirtualAddress } from './keepalived-conf/values.ts';
+import { KeepalivedEffects } from './keepalived-effects.ts';
 import { keepalivedProblems } from './keepalived-health.ts';
+import { isRefusedProgram } from './keepalived-host.ts';
 import { KeepalivedWatch } from './keepalived-watch.ts';
 import type { Logger } from './logger.ts';
 import { TrackFileReadiness } from './track-file-readiness.ts';
@@ -40,9 +43,20 @@ export interface JoinedVrrp {
   stop(): Promise<void>;
 }
 
+/** What all traffic groups share. */
+interface GroupHost {
+  readonly fifo: VrrpFifo;
+  readonly process: KeepalivedProcess;
+  readonly watch: KeepalivedWatch;
+  readonly addresses: LocalAddresses;
+  readonly config: DaemonConfig;
+  readonly logger: Logger;
+}
+
 interface JoinedGroup {
   readonly ports: GroupPorts;
   readonly trackFile: string;
+  readonly effects: KeepalivedEffects;
   readonly writeError: () => Error | null;
   setVips(config: DaemonConfig): void;
   /** After each poll of keepalived. */
@@ -78,6 +92,7 @@ export async function joinVrrp(
   watch.poll();
   const host = {
     fifo,
+    process,
     watch,
     addresses,
     logger,
@@ -113,13 +128,7 @@ export async function joinVrrp(
 function joinGroup(
   group: TrafficGroupOptions,
   { mode, groups, advertIntervalMs }: VrrpOptions,
-  host: {
-    readonly fifo: VrrpFifo;
-    readonly watch: KeepalivedWatch;
-    readonly addresses: LocalAddresses;
-    readonly config: DaemonConfig;
-    readonly logger: Logger;
-  },
+  host: GroupHost,
 ): JoinedGroup {
   const { virtualAddresses } = group;
   const { fifo: lines, watch, addresses, logger } = host;
@@ -139,6 +148,7 @@ function joinGroup(
   );
   const [activity, meter] = [new VrrpActivity(follower), new PriorityMeter()];
   lines.on('line', (line) => meter.onLine(line, performance.now()));
+  const observer = observeEffects(group.trackFile, trackFile, host);
   const poll = (): void => {
     const rule = watch.ruleOf(group.trackFile);
     const file = { value: trackFile.value(), ageMs: trackFile.ageMs() };
@@ -150,6 +160,7 @@ function joinGroup(
     );
     activity.advertIntervalMs = rule?.advertIntervalMs ?? advertIntervalMs;
     activity.priority = meter.priority;
+    observer.poll();
   };
   poll();
   return {
@@ -161,9 +172,11 @@ function joinGroup(
       follower.setVirtualAddresses(vips.map(({ address }) => address));
     },
     trackFile: group.trackFile,
+    effects: observer.effects,
     writeError: () => readinessSink.error,
     stop: () => {
       stopLogging();
+      observer.stop();
       follower.stop();
       readinessSink.stopStarting();
       try {
@@ -174,6 +187,24 @@ function joinGroup(
       }
     },
   };
+}
+
+function observeEffects(
+  path: string,
+  file: TrackFile,
+  { process, watch }: GroupHost,
+): Pick<JoinedGroup, 'effects' | 'poll' | 'stop'> {
+  const accesses = new FileAccessCounter(path);
+  const effects = new KeepalivedEffects({
+    ...{ file, accesses, process },
+    isRefused: async ({ command }) =>
+      watch.conf?.hasScriptSecurity === true && (await isRefusedProgram(command[0]!)),
+  });
+  const poll = (): void => {
+    const isWorking = watch.isRunning === true && !process.isHung();
+    effects.poll(isWorking, watch.scriptOf(path), performance.now());
+  };
+  return { effects, poll, stop: () => accesses.close() };
 }
 
 export function vipsOf(

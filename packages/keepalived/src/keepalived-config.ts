@@ -68,6 +68,8 @@ const strictPriorityMax = 254;
 const usualWeight = 20;
 const signOfLifeSeconds = 3;
 const routerIdMax = 255;
+/** A longer path does not fit twice into keepalived's line of 1,023 bytes. */
+const repeatedPathBytesMax = 400;
 
 /**
  * keepalived's configuration for a node.
@@ -184,7 +186,13 @@ export function livenessScript(trackFile: string): readonly string[] {
   const file = isPlainWord(trackFile) ? trackFile : `\\042${checked(trackFile, 'shell')}\\042`;
   // keepalived 2.3 disables a script whose directory is a link, as /bin is where /usr is merged.
   const shell = existsSync('/usr/bin/sh') ? '/usr/bin/sh' : '/bin/sh';
-  return [`script "${shell} -c 'find ${file} ${isFresh} | grep -q .'"`, 'interval 1', 'fall 3'];
+  // raftwalld sees from this that the script runs.
+  const opening = Buffer.byteLength(file) <= repeatedPathBytesMax ? `true <${file}; ` : '';
+  return [
+    `script "${shell} -c '${opening}find ${file} ${isFresh} | grep -q .'"`,
+    'interval 1',
+    'fall 3',
+  ];
 }
 
 function syncGroupLines(

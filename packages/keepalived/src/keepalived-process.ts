@@ -7,6 +7,8 @@ const vrrpSocket =
 const unreadMsMax = 1_500;
 const configFileDefault = '/etc/keepalived/keepalived.conf';
 const configBytesMax = 1 << 20;
+/** In /proc/PID/stat, after the name. */
+const statFields = { parent: 1, childFaults: 8 } as const;
 
 /** The adverts that wait in a socket. */
 interface Backlog {
@@ -23,6 +25,8 @@ export class KeepalivedProcess {
   #sockets = '';
   /** Its arguments; empty if its files are not visible here. */
   #commandLine = '';
+  /** Its processes and their children. */
+  #pids: readonly string[] = [];
   /** By inode. */
   #backlogs = new Map<string, Backlog>();
 
@@ -38,8 +42,7 @@ export class KeepalivedProcess {
     const found = Array.from(tables.join('').matchAll(vrrpSocket), ({ groups }) => groups!);
     this.#noteBacklogs(found, nowMs);
     const sockets = found.map(({ inode }) => inode).join();
-    if (sockets !== this.#sockets)
-      this.#commandLine = sockets === '' ? '' : this.#findCommandLine();
+    if (sockets !== this.#sockets) this.#findProcesses(sockets === '' ? [] : this.#neighbors());
     this.#sockets = sockets;
     return sockets !== '';
   }
@@ -47,6 +50,17 @@ export class KeepalivedProcess {
   /** As of the last `isRunning`; null if it is not known. */
   get configFile(): string | null {
     return configFileOf(this.#commandLine);
+  }
+
+  /** As of the last `isRunning`; null if the process is not visible. A reload keeps it. */
+  get pid(): number | null {
+    return this.#pids.length === 0 ? null : Number(this.#pids[0]);
+  }
+
+  /** A number that changes whenever one of its scripts has ended: their page faults. Null if the process is not visible. */
+  scriptActivity(): number | null {
+    const counts = this.#pids.flatMap((pid) => this.#stat(pid)[statFields.childFaults] ?? []);
+    return counts.length === 0 ? null : counts.reduce((sum, it) => sum + Number(it), 0);
   }
 
   /** Its `--config-id`. */
@@ -88,20 +102,36 @@ export class KeepalivedProcess {
     }
   }
 
-  /** The files below `net` have one inode for each network namespace, and everybody may read them. */
-  #findCommandLine(): string {
+  /** The processes of this network namespace. The files below `net` have one inode for each, and everybody may read them. */
+  #neighbors(): readonly string[] {
     const namespaceOf = (pid: string): number | undefined =>
       inodeOf(`${this.#proc}/${pid}/net/raw`);
-    for (const pid of readdirSync(this.#proc).filter((name) => /^\d+$/.test(name))) {
-      if (readText(`${this.#proc}/${pid}/comm`) !== 'keepalived\n') continue;
-      if (namespaceOf(pid) !== namespaceOf('self')) continue;
-      const commandLine = readText(`${this.#proc}/${pid}/cmdline`) ?? '';
-      // A keepalived in a container has other files under the same names.
-      const mountsOf = (of: string): string | undefined =>
-        readText(`${this.#proc}/${of}/mountinfo`)?.match(/^\S+ \S+ (\S+ \S+) \/ /m)?.[1];
-      return mountsOf(pid) === mountsOf('self') ? commandLine : '';
-    }
-    return '';
+    const own = namespaceOf('self');
+    return readdirSync(this.#proc).filter(
+      (name) => /^\d+$/.test(name) && namespaceOf(name) === own,
+    );
+  }
+
+  #findProcesses(pids: readonly string[]): void {
+    const read = (pid: string, name: string): string =>
+      readText(`${this.#proc}/${pid}/${name}`) ?? '';
+    const named = pids.filter((pid) => read(pid, 'comm') === 'keepalived\n');
+    // `process_names` gives the VRRP process another name.
+    const children = pids.filter((pid) => named.includes(this.#stat(pid)[statFields.parent] ?? ''));
+    this.#pids = [...named.filter((pid) => !children.includes(pid)), ...children];
+    // A keepalived in a container has other files under the same names.
+    const mountsOf = (pid: string): string | undefined =>
+      read(pid, 'mountinfo').match(/^\S+ \S+ (\S+ \S+) \/ /m)?.[1];
+    const [main] = this.#pids;
+    this.#commandLine = main && mountsOf(main) === mountsOf('self') ? read(main, 'cmdline') : '';
+  }
+
+  #stat(pid: string): readonly string[] {
+    return (
+      readText(`${this.#proc}/${pid}/stat`)
+        ?.replace(/^.*\) /s, '')
+        .split(' ') ?? []
+    );
   }
 }
 

@@ -8,6 +8,7 @@ import {
   utimesSync,
   writeFileSync,
 } from 'node:fs';
+import { open } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { TrackFileError } from './errors.ts';
 import { checkAbsolute } from './options.ts';
@@ -25,6 +26,7 @@ export class TrackFile {
   readonly #path: string;
   /** What was written last; null when that is not known. */
   #last: TrackValue | null = null;
+  #reads = 0;
   #isRenewing = false;
   #renewalError: Error | null = null;
 
@@ -36,11 +38,22 @@ export class TrackFile {
 
   /** What the file says: an absent or empty one, or one with anything else than our values, counts as 0. */
   value(): TrackValue {
+    const text = this.#written()?.trim();
+    return text === '1' ? 1 : text === '2' ? 2 : 0;
+  }
+
+  /** How often this object has read the file. */
+  get reads(): number {
+    return this.#reads;
+  }
+
+  /** Makes keepalived read the file again, which it does whenever a writer closes it. Nothing is changed. @returns false on an error */
+  async announce(): Promise<boolean> {
     try {
-      const text = readFileSync(this.#path, 'utf8').trim();
-      return text === '1' ? 1 : text === '2' ? 2 : 0;
+      await (await open(this.#path, 'r+')).close();
+      return true;
     } catch {
-      return 0;
+      return false;
     }
   }
 
@@ -119,7 +132,9 @@ export class TrackFile {
 
   #written(): string | null {
     try {
-      return readFileSync(this.#path, 'utf8');
+      const text = readFileSync(this.#path, 'utf8');
+      this.#reads += 1;
+      return text;
     } catch {
       return null;
     }

@@ -73,6 +73,7 @@ export * from './sets/kernel-set.ts';
 export { NftSet } from './sets/nft-set.ts';
 export { type NftEvent, NftSetEvents } from './sets/nft-set-events.ts';
 export { type DatagramSource, SingleDatagram } from './socket/datagram-source.ts';
+export { FileAccessCounter, type FileAccesses } from './socket/file-access.ts';
 export { FrameSocket } from './socket/frame-socket.ts';
 export { formatAddress } from './socket/ip-address.ts';
 export { withNamespace } from './socket/namespace.ts';

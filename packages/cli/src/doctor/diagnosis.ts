@@ -22,6 +22,7 @@ import {
   grantedBufferChecks,
   type Host,
   keepalivedChecks,
+  keepalivedRealtimeChecks,
   keepalivedUserChecks,
   kernelChecks,
   ok,
@@ -140,6 +141,7 @@ async function vrrpChecks(
     const conf = readKeepalivedConf(keepalivedFile, keepalivedId);
     const findings = [
       ...keepalivedChecks(conf, config, siteOf(status, conf).arePrioritiesKnown),
+      ...(await keepalivedRealtimeChecks(conf, host)),
       ...(await keepalivedUserChecks(conf, config.vrrp, host)),
       ...(await selinuxChecks(
         [config.vrrp.fifo, ...config.vrrp.groups.map((it) => it.trackFile)],

@@ -126,6 +126,8 @@ export class KeepalivedEdits {
       ...conf.remarks.map(({ text }) => text).filter((text) => !known.has(unplaced(text))),
       ...keepalivedChecks(conf, config)
         .filter(({ check, severity }) => severity !== 'ok' && fixedChecks.test(check))
+        // An outdated script works, and a file for the mode strict is only checked.
+        .filter(({ code }) => code !== 'keepalived-settings')
         .map(({ found }) => found),
     ];
     if (problems.length > 0) {

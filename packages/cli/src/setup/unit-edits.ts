@@ -3,6 +3,7 @@ import {
   bonusOf,
   type Check,
   checksInForce,
+  isOutdatedScript,
   type KeepalivedConf,
   KeepalivedConfError,
   priorityRuleOf,
@@ -150,7 +151,9 @@ export class UnitEdits {
       this.definitions.push(...block(`${definitionKeywords[kind][0]} ${name}`, [...lines, weight]));
       return name;
     }
-    if (!right.some((it) => it.name === name)) this.#editor.set(head, lines[0]!);
+    const isOutdated =
+      !isFile && this.#conf.scripts.some((it) => it.name === name && isOutdatedScript(it, path));
+    if (isOutdated || !right.some((it) => it.name === name)) this.#editor.set(head, lines[0]!);
     const hasWeight = known.some((it) => it.name === name && weightText(it) === weight);
     if (!isWeightRight && !hasWeight) this.#editor.set(head, weight);
     return name;

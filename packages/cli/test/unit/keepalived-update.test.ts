@@ -131,6 +131,23 @@ it('H4: brings back the checks that release 0.2.0 hid above 254, but not while a
   expect(finding()).toMatchObject({ severity: 'ok' });
 });
 
+it("replaces the script of release 0.3.0, and keeps an operator's own", async () => {
+  const cluster = await joined(100);
+  const firewall = cluster[0]!;
+  const current = firewall.text;
+  const older = current.replace(/"\S+ -c 'true <\S+ /, `"/bin/sh -c '`);
+  const own = older.replace('-3seconds', '-2seconds');
+  expect(older).not.toBe(current);
+  for (const [before, after] of [
+    [older, current],
+    [own, own],
+  ] as const) {
+    firewall.text = before;
+    await firewall.update(cluster);
+    expect(firewall.text).toBe(after);
+  }
+});
+
 describe('the command', () => {
   const update = (root: string, ...more: readonly string[]): ReturnType<typeof runMain> =>
     runMain('/nowhere', ['keepalived-update', '--root', root, '--yes', ...more]);

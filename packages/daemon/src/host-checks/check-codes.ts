@@ -22,6 +22,7 @@ export const checkCodes: Readonly<Record<string, Codes>> = {
   'keepalived.liveness': ['keepalived-outdated', 'keepalived-misconfigured'],
   'keepalived.preempt': ['keepalived-settings', 'keepalived-misconfigured'],
   'keepalived.priority': 'keepalived-settings',
+  'keepalived.realtime': 'keepalived-settings',
   'keepalived.script-user': ['check-skipped', 'keepalived-misconfigured'],
   'keepalived.selinux': 'selinux-label',
   'keepalived.state': 'keepalived-settings',

@@ -9,6 +9,7 @@ import { conntrackdChecks } from './conntrackd-checks.ts';
 import type { Finding } from './finding.ts';
 import type { Host } from './host.ts';
 import { keepalivedChecks } from './keepalived-checks.ts';
+import { keepalivedRealtimeChecks } from './keepalived-realtime-checks.ts';
 import { keepalivedUserChecks } from './keepalived-user-checks.ts';
 import { conntrackChecks, grantedBufferCheck } from './kernel-checks.ts';
 import { type QueueRules, queueChecks, queueRules } from './queue-checks.ts';
@@ -105,6 +106,7 @@ export class ContinuousChecks {
     const paths = new Set([vrrp.fifo, ...files.map((file) => dirname(file)), '/etc/passwd']);
     return await this.#access.findings([vrrp, conf, [...paths].map(accessOf).join()], async () => [
       ...(await keepalivedUserChecks(conf, vrrp, this.#host)),
+      ...(await keepalivedRealtimeChecks(conf, this.#host)),
       ...(await selinuxChecks(files, this.#host)),
     ]);
   }

@@ -6,6 +6,7 @@ export { conntrackdChecks } from './conntrackd-checks.ts';
 export { error, type Finding, ok, orOk, type Severity, warning } from './finding.ts';
 export { type Host, thisHost } from './host.ts';
 export { keepalivedChecks } from './keepalived-checks.ts';
+export { keepalivedRealtimeChecks } from './keepalived-realtime-checks.ts';
 export { keepalivedUserChecks } from './keepalived-user-checks.ts';
 export { grantedBufferChecks, kernelChecks } from './kernel-checks.ts';
 export { rulesetChecks } from './ruleset-checks.ts';

@@ -1,5 +1,6 @@
 import type { DaemonConfig, VrrpOptions } from '../config/index.ts';
 import {
+  isOutdatedScript,
   type KeepalivedConf,
   type PriorityRule,
   placeText,
@@ -276,6 +277,18 @@ function livenessCheck(
     });
   }
   const meaning = scriptTrouble(mode, own, weight);
+  if (
+    meaning === null &&
+    reading.some((it) => it.name === name && isOutdatedScript(it, trackFile))
+  ) {
+    return warning(check, {
+      code: 'keepalived-settings',
+      found: `vrrp_script ${name} is from an earlier release of raftwall, or from another system`,
+      meaning:
+        'keepalived 2.3 and later may disable it, and would then not detect a dead raftwalld',
+      remedy: update,
+    });
+  }
   if (meaning === null) return ok(check, `a track_script checks the age of ${trackFile}`);
   return warning(check, {
     found: `track_script ${name} has weight ${own}, the track file ${weight}`,

@@ -10,6 +10,7 @@ export {
   scriptsReading,
 } from './conf.ts';
 export { OWNER_PRIORITY, type VrrpInstance } from './instance.ts';
+export { isOutdatedScript, livenessScriptOf, opensTrackFile } from './liveness.ts';
 export { isRaftwallCheck, type PriorityRule, priorityRuleOf } from './priority-rule.ts';
 export { redactedLines, redactedText } from './redacted.ts';
 export { KeepalivedConfError, placeText, visible } from './remarks.ts';

@@ -19,6 +19,8 @@ export interface TrackFile extends Weighted {
 export interface VrrpScript extends Weighted {
   /** The program and its arguments. */
   readonly command: readonly string[];
+  /** The time between two runs, at least a second. */
+  readonly intervalMs?: number;
   /** User and optional group, from its `user` or from `script_user`. Empty: keepalived's default. */
   readonly runsAs: readonly string[];
 }
@@ -39,6 +41,11 @@ export interface Tracker {
   readonly checks: readonly Check[];
   readonly trackFiles: readonly Weighted[];
   readonly trackScripts: readonly Weighted[];
+}
+
+/** The first pass takes the command from a `script` statement, and the second splits it into arguments. Empty if it is invalid. */
+export function commandOf(statement: string): readonly string[] {
+  return scriptWordsOf(scriptWordsOf(statement)?.[1] ?? '') ?? [];
 }
 
 /** The checks defined so far. keepalived does not find one that is defined after its use. */
@@ -68,11 +75,10 @@ export class Tracking {
   }
 
   defineScript(name: string, block: Statement, scriptUser: readonly string[]): void {
-    const [script, weight, user] = ['script', 'weight', 'user'].map((it) =>
+    const [script, weight, user, interval] = ['script', 'weight', 'user', 'interval'].map((it) =>
       all(block.body, it).at(-1),
     );
-    // The first pass takes the command from the statement, and the second splits it into arguments.
-    const command = scriptWordsOf(scriptWordsOf(script?.text ?? '')?.[1] ?? '') ?? [];
+    const command = commandOf(script?.text ?? '');
     if (command.length === 0) {
       this.#values.ignore(script ?? block, `vrrp_script ${name}, which has no valid script`);
       return;
@@ -80,6 +86,7 @@ export class Tracking {
     this.scripts.set(name, {
       ...this.#weighted(weight, weight?.words, { name, weight: 0, reverse: false }),
       command,
+      intervalMs: 1_000 * Math.max(1, Number(interval?.words[0]) || 1),
       runsAs: user?.words ?? scriptUser,
     });
   }

@@ -67,7 +67,7 @@ it.each([
       },
       process: { isHung: () => isHung, configWithout: () => conf },
       fifo: { hasWriter: () => hasWriter },
-      groups: [{ trackFile: '/ready', writeError: () => error }],
+      groups: [{ trackFile: '/ready', effects: { idleScript: null }, writeError: () => error }],
     },
   );
   expect(problems.map(({ message }) => message)).toEqual(messages);

@@ -68,6 +68,17 @@ export const libc = {
     command: number,
     value: number,
   ) => number,
+  read: library.func('intptr_t read(int fd, void *data, size_t length)') as (
+    fd: number,
+    data: NativeBytes,
+    length: number,
+  ) => number,
+  inotifyInit: library.func('int inotify_init1(int flags)') as (flags: number) => number,
+  inotifyAddWatch: library.func('int inotify_add_watch(int fd, const char *path, uint mask)') as (
+    fd: number,
+    path: string,
+    mask: number,
+  ) => number,
   setns: library.func('int setns(int fd, int type)') as (fd: number, type: number) => number,
 };
 

@@ -58,6 +58,8 @@ export class StatusBoard {
   readonly #proofs = new ProofBoard();
   /** The newest report of each member. */
   readonly #received = new Map<string, Received>();
+  /** The problems of unreachable members that still count. */
+  #lasting: readonly Problem[] = [];
   /** This node's report, as of the last status. */
   #own: Report | null = null;
   readonly #harm = new HarmWatch();
@@ -153,6 +155,7 @@ export class StatusBoard {
     const health = healthOf(status, {
       reports,
       connections,
+      lasting: this.#lasting,
       differences: this.#sources.comparison?.problems,
     });
     const lacksStandby = coverage && health.problems.some(({ code }) => code === 'no-standby');
@@ -207,9 +210,17 @@ export class StatusBoard {
 
   /** A member that returns may run another release, which sends no report. */
   #forgetUnreachable(members: readonly MemberStatus[]): void {
-    for (const id of this.#received.keys()) {
-      if (!members.some((it) => it.id === id && it.reachable)) this.#received.delete(id);
+    const lasting = [...this.#lasting];
+    for (const [id, { report }] of this.#received) {
+      if (members.some((it) => it.id === id && it.reachable)) continue;
+      this.#received.delete(id);
+      if (lasting.some(({ member }) => member === id)) continue;
+      // Its keepalived may still run, and take the VIPs without the flows.
+      lasting.push(...report.problems.filter(({ code }) => code === 'track-file-unused'));
     }
+    this.#lasting = lasting.filter(({ member }) =>
+      members.some((it) => it.id === member && !it.reachable),
+    );
   }
 
   /** The configured groups in their order, and after them those that only the log knows. */

@@ -13,6 +13,8 @@ export interface Evidence {
   readonly reports: ReadonlyMap<string, Report>;
   /** One for each member with a `connectionError`. */
   readonly connections: readonly Problem[];
+  /** From the last reports of unreachable members. */
+  readonly lasting?: readonly Problem[];
   /** From the comparison of the members. */
   readonly differences?: readonly Problem[] | undefined;
 }
@@ -59,6 +61,7 @@ export function healthOf(status: NodeStatus, evidence: Evidence): Health {
           },
         ]),
     ...evidence.connections,
+    ...(evidence.lasting ?? []),
     ...groups.flatMap((group) => groupProblems(group, status)),
     ...(owners && status.quorum ? ownerProblems(owners) : []),
     ...proofProblems(status, able),

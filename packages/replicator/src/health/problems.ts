@@ -227,9 +227,9 @@ const failover = {
   },
   'track-file-unused': {
     severity: 'error',
-    title: 'keepalived does not use the track file',
+    title: 'keepalived does not use the track file or its liveness script',
     cause:
-      'keepalived.conf has no track_file with this path, or nothing tracks it. keepalived can give the VIPs to a firewall that is not ready.',
+      'keepalived.conf does not track the file, keepalived was not reloaded, or it has disabled the script and logged the reason. keepalived 2.3 disables the script of raftwall 0.3.0 and earlier. It can then give the VIPs to a firewall that is not ready.',
     remedy: 'Run `raftwall keepalived-update` on that firewall.',
     isShared: true,
     risksSessions: true,

@@ -1,0 +1,86 @@
+import { closeSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { TrackFile } from '@raftwall/keepalived';
+import { FileAccessCounter } from '@raftwall/netlink';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { KeepalivedEffects } from '../../src/keepalived-effects.ts';
+
+const older = { name: 'alive', runsAs: ['root'], intervalMs: 1_000, command: ['sh', '-c', 'find'] };
+const current = { ...older, command: ['sh', '-c', 'true <ready; find'] };
+const healthy = {
+  reads: true,
+  opens: true,
+  forks: true,
+  isWorking: true,
+  script: current,
+  stepMs: 500,
+};
+
+/** A real file and real inotify. @returns a function that polls while keepalived behaves in one way */
+function observed(isRefused = false) {
+  const directory = mkdtempSync(join(tmpdir(), 'raftwall-effects-'));
+  const path = join(directory, 'ready');
+  const [file, accesses] = [new TrackFile({ path }), new FileAccessCounter(path)];
+  onTestFinished(() => {
+    accesses.close();
+    rmSync(directory, { recursive: true });
+  });
+  const announce = vi.spyOn(file, 'announce');
+  let [nowMs, activity] = [0, 0];
+  const process = { pid: 7, scriptActivity: () => activity };
+  const effects = new KeepalivedEffects({
+    file,
+    accesses,
+    process,
+    isRefused: async () => isRefused,
+  });
+  return async (polls: number, changes: Partial<typeof healthy> = {}) => {
+    const { reads, opens, forks, isWorking, script, stepMs } = { ...healthy, ...changes };
+    for (let i = 0; i < polls; i += 1) {
+      file.set(nowMs < 2_000 ? 0 : 1);
+      if (reads) readFileSync(path);
+      if (opens) closeSync(openSync(path, 'r'));
+      if (forks) activity += 1;
+      nowMs += stepMs;
+      effects.poll(isWorking, script, nowMs);
+      await announce.mock.results.at(-1)?.value;
+    }
+    return [effects.ignoresFile, effects.idleScript];
+  };
+}
+
+it.each([
+  ['reads the file and runs the script', {}, [false, null]],
+  ['does not read the file', { reads: false }, [true, null]],
+  ['runs only other scripts', { opens: false }, [false, 'alive']],
+  [
+    'runs the script rarely',
+    { opens: false, script: { ...current, intervalMs: 9_000 } },
+    [false, null],
+  ],
+  ['runs an older script', { opens: false, script: older }, [false, null]],
+  ['has disabled an older script', { opens: false, forks: false, script: older }, [false, 'alive']],
+  ['is stopped', { reads: false, opens: false, isWorking: false }, [false, null]],
+])('a keepalived that %s', async (_, changes, expected) => {
+  const run = observed();
+  expect(await run(14, changes)).toEqual(expected);
+  expect(await run(2)).toEqual([false, null]);
+});
+
+it('a paused machine raises no alarm, and one read by an operator clears none', async () => {
+  const [run, silent] = [observed(), { reads: false, opens: false }];
+  await run(5);
+  expect(await run(1, { ...silent, stepMs: 60_000 })).toEqual([false, null]);
+  await run(10, silent);
+  expect(await run(1)).toEqual([true, 'alive']);
+});
+
+it.each([
+  [false, null],
+  [true, 'alive'],
+])('an older script counts until the reload (refused: %s)', async (isRefused, idle) => {
+  const run = observed(isRefused);
+  await run(4, { opens: false, script: older });
+  expect(await run(14, { opens: false })).toEqual([false, idle]);
+});
