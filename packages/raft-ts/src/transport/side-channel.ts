@@ -1,6 +1,4 @@
-import type { Buffer } from 'node:buffer';
-import net from 'node:net';
-import tls from 'node:tls';
+import type net from 'node:net';
 import type { NodeId } from '../core/types.ts';
 import type { Address } from './address.ts';
 import type { Pem } from './credentials.ts';
@@ -31,24 +29,4 @@ export interface SideChannel {
   readonly onConnection: (socket: net.Socket) => void;
   /** A peer has connected, was lost or was removed, or the TLS files were read again. */
   readonly onChange: (state: SideChannelState) => void;
-}
-
-/** A server that passes each connection to the side channel or to `server`, by its first byte. */
-export function sharePort(server: net.Server, side: SideChannel, timeoutMs: number): net.Server {
-  return net.createServer({ noDelay: true }, (socket) => {
-    const timer = setTimeout(() => socket.destroy(), timeoutMs);
-    socket.on('error', () => socket.destroy());
-    socket.once('close', () => clearTimeout(timer));
-    socket.once('data', (chunk: Buffer) => {
-      clearTimeout(timer);
-      socket.pause();
-      if (chunk.length === 1 && chunk[0] === side.marker) {
-        side.onConnection(socket);
-        return;
-      }
-      socket.unshift(chunk);
-      server.emit('connection', socket);
-      if (!(server instanceof tls.Server)) socket.resume();
-    });
-  });
 }

@@ -21,6 +21,7 @@ import { ListenError, PeerRefusedError, SnapshotNotSentError } from './errors.ts
 import { Gate } from './gate.ts';
 import { isSameGeneration } from './handshake.ts';
 import { Inbound } from './inbound.ts';
+import { createMemberPort, plainHost } from './member-port.ts';
 import { noMetrics, type TransportMetrics } from './metrics.ts';
 import {
   type ResolvedTransportOptions,
@@ -31,7 +32,7 @@ import { PeerLink } from './peer-link.ts';
 import { PeerRegistry } from './peer-registry.ts';
 import { RefusalLog } from './refusal-log.ts';
 import type { LinkStatus } from './routes.ts';
-import { type SideChannel, sharePort } from './side-channel.ts';
+import type { SideChannel } from './side-channel.ts';
 import { snapshotChunkBytes } from './snapshot-attempt.ts';
 import type { SnapshotRefusal } from './snapshot-codec.ts';
 import { TokenBucket } from './token-bucket.ts';
@@ -96,6 +97,7 @@ export class TcpTransport implements Transport {
   /** By member: the backup addresses that it has sent, which count before those that were set here. */
   readonly #announced = new Map<NodeId, readonly string[]>();
   #backups: ReadonlyMap<NodeId, readonly string[]> = new Map();
+  #memberHosts: ReadonlySet<string> = new Set();
   #listeners: BackupListeners | null = null;
   #probing: NodeJS.Timeout | undefined;
   /** Null until the members are known. */
@@ -105,7 +107,7 @@ export class TcpTransport implements Transport {
   #generation: number | null;
   #context: TransportContext | null = null;
   #server: net.Server | null = null;
-  /** Terminates TLS. It is `#server`, unless a side channel shares the port. */
+  /** Terminates TLS. */
   #raftServer: net.Server | null = null;
   #checking: NodeJS.Timeout | null = null;
   #receive: (message: Message) => void = () => undefined;
@@ -148,7 +150,11 @@ export class TcpTransport implements Transport {
       connectTimeoutMs,
       this.#dependencies.sideProtocol,
     );
-    const server = sideChannel ? sharePort(raftServer, sideChannel, connectTimeoutMs) : raftServer;
+    const server = createMemberPort(this.#options.limits, {
+      raftServer,
+      sideChannel,
+      isMemberHost: (host) => this.#memberHosts.has(host),
+    });
     server.on('connection', (socket: net.Socket) => {
       this.#sockets.add(socket);
       socket.once('close', () => this.#sockets.delete(socket));
@@ -339,6 +345,11 @@ export class TcpTransport implements Transport {
   #updateBackups(): void {
     const backupsOf = (id: NodeId): Address[] =>
       (this.#announced.get(id) ?? this.#backups.get(id) ?? []).map((it) => parseAddress(it)!);
+    const all = [...(this.#addresses ?? [])].flatMap(([id, it]) => [
+      parseAddress(it),
+      ...backupsOf(id),
+    ]);
+    this.#memberHosts = new Set(all.map((it) => plainHost(it?.host)));
     this.#listeners?.update(backupsOf(this.#options.id));
     for (const [peer, { routes }] of this.#links) routes.setBackups(backupsOf(peer));
     if ([...this.#links.keys()].some((peer) => backupsOf(peer).length > 0)) {

@@ -1,4 +1,4 @@
-/** Limits a rate of bytes, and lets a small burst pass at once. */
+/** Limits a rate of bytes or of other units, and lets a small burst pass at once. */
 export class TokenBucket {
   readonly #bytesPerSecond: number;
   readonly #burstBytes: number;

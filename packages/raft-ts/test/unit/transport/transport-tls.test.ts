@@ -239,3 +239,30 @@ describe('TcpTransport with mutual TLS', () => {
     await eventually(() => a.transport.isReachable('b'));
   });
 });
+
+describe('clients without a certificate', () => {
+  it('get few handshakes and fill no connection limit, so a member still connects', async () => {
+    const a = await start('a', tlsOf('a'));
+    const b = await start('b', tlsOf('b'));
+    a.knows(b);
+    const from = (host: number) =>
+      net
+        .connect({ host: '127.0.0.1', port: a.transport.port!, localAddress: `127.0.0.${host}` })
+        .on('error', () => undefined);
+    const secureContext = tls.createSecureContext();
+    const beginMs = performance.now();
+    let handshakes = 0;
+    const clients = Array.from({ length: 400 }, (_, i) =>
+      tls
+        .connect({ socket: from(2 + (i % 20)), secureContext, rejectUnauthorized: false }, () => {
+          handshakes += 1;
+        })
+        .on('error', () => undefined)
+        .resume(),
+    );
+    b.knows(a);
+    await eventually(() => b.transport.isReachable('a') && clients.every((it) => it.destroyed));
+    expect(handshakes).toBeGreaterThan(0);
+    expect(handshakes).toBeLessThan(34 + (performance.now() - beginMs) / 100);
+  });
+});
