@@ -33,7 +33,9 @@ const SLOW_KERNEL = [
 ];
 /** The variants of the test case that run in the gate: they cover the most for their time. */
 const QUICK_LAB = ['testcase/{protocols,replication-modes}.test.ts', 'deploy/**/*.test.ts'];
-const LOAD = ['testcase/{api-load,churn,overload,standby-stopped,failover-100k}.test.ts'];
+const LOAD = [
+  'testcase/{api-load,costly-requests,churn,overload,standby-stopped,failover-100k}.test.ts',
+];
 const FAULTS = ['failover/faults.test.ts'];
 const SOAK = ['failover/soak.test.ts'];
 const BROKEN_RULES = ['packages/*/test/sim/{broken-rules,removed-guards}.test.ts'];

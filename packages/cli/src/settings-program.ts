@@ -1,30 +1,33 @@
 import type { Command } from 'commander';
 import { config } from './commands/cluster.ts';
+import type { ChangeOptions } from './commands/settings.ts';
 import { type Add, below, type Choose, lazy } from './setup-program.ts';
 
 const fromSettings = lazy(() => import('./commands/settings.ts'));
+const yesOption = ['--yes', 'do not ask before a protection ends'] as const;
 
 /** `config`, and below it the cluster settings. */
 export function addConfig(add: Add, choose: Choose): void {
   const parent = add('config', 'print the running configuration, with secrets redacted').action(
     (_options, command) => choose(config, command),
   );
-  const verbs = [
-    [
-      'apply',
-      'check cluster settings on all members, and put them in force without a restart; - reads standard input',
-    ],
-    ['diff', 'check cluster settings on all members, and show what they would change'],
-  ] as const;
-  for (const [verb, description] of verbs) {
-    below(parent, `${verb} <file>`, description).action(
-      (file: string, _options, command: Command) =>
-        choose(
-          fromSettings((it) => it.sendSettings(verb, file)),
-          command,
-        ),
+  const send = (file: string, options: ChangeOptions, command: Command): void =>
+    choose(
+      fromSettings((it) => it.sendSettings(file, options)),
+      command,
     );
-  }
+  below(
+    parent,
+    'apply <file>',
+    'check cluster settings on all members, and put them in force without a restart; - reads standard input',
+  )
+    .option(...yesOption)
+    .action(send);
+  below(
+    parent,
+    'diff <file>',
+    'check cluster settings on all members, and show what they would change',
+  ).action((file: string, _options, command: Command) => send(file, { dryRun: true }, command));
   below(
     parent,
     'history [revision]',
@@ -41,9 +44,10 @@ export function addConfig(add: Add, choose: Choose): void {
     'return to a revision (default: the one before the newest); 0 returns to the files',
   )
     .option('--dry-run', 'show the changes, and make none')
-    .action((revision: string | undefined, { dryRun }: { dryRun?: true }, command: Command) =>
+    .option(...yesOption)
+    .action((revision: string | undefined, options: ChangeOptions, command: Command) =>
       choose(
-        fromSettings((it) => it.rollBack(revision, dryRun === true)),
+        fromSettings((it) => it.rollBack(revision, options)),
         command,
       ),
     );

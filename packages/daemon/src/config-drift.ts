@@ -1,5 +1,6 @@
 import { signatureOf } from './certificate-watch.ts';
-import { readConfigFile } from './config/config-file.ts';
+import { readConfigText } from './config/config-file.ts';
+import { offLoop } from './config/config-thread.ts';
 import type { DaemonConfig } from './config/options.ts';
 import { changedKeys } from './config/reload-plan.ts';
 
@@ -13,10 +14,10 @@ export class ConfigDrift {
   #text: string | null = null;
   #isChecking = false;
 
-  readonly #inForce: (config: DaemonConfig) => DaemonConfig;
+  readonly #inForce: (config: DaemonConfig) => Promise<DaemonConfig>;
 
   /** @param inForce adds the cluster settings */
-  constructor(file: string, inForce = (config: DaemonConfig): DaemonConfig => config) {
+  constructor(file: string, inForce = (config: DaemonConfig) => Promise.resolve(config)) {
     this.#inForce = inForce;
     this.#file = file;
   }
@@ -40,7 +41,8 @@ export class ConfigDrift {
 
   /** The errors themselves are not given: they may quote the file, and the text goes to all members. */
   async #compare(running: DaemonConfig): Promise<string | null> {
-    const loaded = await readConfigFile(this.#file)
+    const loaded = await readConfigText(this.#file)
+      .then((text) => offLoop('parseConfig', text))
       .then(({ config }) => this.#inForce(config))
       .catch(() => null);
     if (loaded === null) {

@@ -2,7 +2,8 @@ import { resolve } from 'node:path';
 import { KeepalivedConfigError } from '@raftwall/keepalived';
 import { CommanderError } from 'commander';
 import { certificateFiles, TERM_REMEDY, termTroubles } from './config/certificate-terms.ts';
-import { type LoadedConfig, readConfigFile } from './config/config-file.ts';
+import { type LoadedConfig, readConfigFile, readConfigText } from './config/config-file.ts';
+import { offLoop } from './config/config-thread.ts';
 import { ConfigError } from './config/fault.ts';
 import { listenWarnings } from './config/listen-address.ts';
 import { checkNamedFiles } from './config/named-files.ts';
@@ -132,7 +133,7 @@ async function orPrintErrors(loading: Promise<LoadedConfig>): Promise<LoadedConf
 
 /** @throws {ConfigError} If the configuration, or a certificate, key or tokens file that it names, cannot be used. */
 async function readWithNamedFiles(file: string): Promise<LoadedConfig> {
-  return await withNamedFiles(await readConfigFile(file));
+  return await withNamedFiles(await offLoop('parseConfig', await readConfigText(file)));
 }
 
 /** As `readWithNamedFiles`, after rebuilding the files that can be rebuilt. */

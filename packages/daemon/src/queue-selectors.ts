@@ -18,7 +18,7 @@ export function queueSelectors(options: ReplicationOptions): readonly QueueSelec
 
 function select({ protocols, ports }: FlowMatch, isQueued: boolean): QueueSelector[] {
   const any = ports.length > 0 ? serviceProtocols : [null];
-  return (protocols.length > 0 ? protocols : any).flatMap((protocol) =>
+  return (protocols.length > 0 ? [...new Set(protocols)] : any).flatMap((protocol) =>
     (ports.length > 0 ? ports : [null]).map((range) => ({ protocol, ports: range, isQueued })),
   );
 }

@@ -7,6 +7,7 @@ export interface TlsFiles {
   readonly ca: string;
   readonly cert: string;
   readonly key: string;
+  readonly caKey?: string;
 }
 
 const NEW_KEY = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256', '-nodes'];
@@ -14,14 +15,16 @@ const NEW_KEY = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256', '-nodes
 /** A certificate authority of the lab; its files lie in one directory. */
 export class ClusterAuthority {
   readonly #directory: string;
+  readonly #sharesKey: boolean;
 
-  private constructor(directory: string) {
+  private constructor(directory: string, sharesKey: boolean) {
+    this.#sharesKey = sharesKey;
     this.#directory = directory;
   }
 
-  static create(directory: string): ClusterAuthority {
+  static create(directory: string, sharesKey = false): ClusterAuthority {
     mkdirSync(directory, { recursive: true });
-    const authority = new ClusterAuthority(directory);
+    const authority = new ClusterAuthority(directory, sharesKey);
     authority.#openssl(
       'req',
       '-x509',
@@ -66,7 +69,12 @@ export class ClusterAuthority {
       ...['-days', String(days), '-extfile', `${id}.ext`, '-out', `${id}.pem`],
     );
     const file = (name: string): string => join(this.#directory, name);
-    return { ca: file('ca.pem'), cert: file(`${id}.pem`), key: file(`${id}.key`) };
+    return {
+      ca: file('ca.pem'),
+      cert: file(`${id}.pem`),
+      key: file(`${id}.key`),
+      ...(this.#sharesKey && { caKey: file('ca.key') }),
+    };
   }
 
   #openssl(...args: string[]): void {

@@ -27,6 +27,8 @@ export interface ClusterOptions {
   readonly fastFailover?: boolean;
   /** Whether the members prove by certificates who they are. Default false. */
   readonly tls?: boolean;
+  /** With `tls`: the members have the CA's key, as after `init`, and so they serve tokens. Default false. */
+  readonly hasCaKey?: boolean;
   /** What each raftwalld finds in its environment, by its firewall's directory. Default: nothing special. */
   readonly environment?: (directory: string) => Readonly<Record<string, string>>;
   readonly rules?: RulesetOptions;
@@ -92,7 +94,7 @@ export class Cluster {
     this.timeline = options.timeline ?? new Timeline();
     this.#replication = options.replication ?? true;
     const pki = join(parts.directory, 'pki');
-    this.authority = options.tls === true ? ClusterAuthority.create(pki) : null;
+    this.authority = options.tls === true ? ClusterAuthority.create(pki, options.hasCaKey) : null;
     this.#firewalls = Array.from({ length: firewalls }, (_, i) => this.#makeFirewall(i + 1, false));
     this.witness = options.witness ? this.#makeWitness(this.#founders, options) : null;
   }

@@ -1,13 +1,21 @@
+import { isatty } from 'node:tty';
 import type { SettingsResult } from '@raftwall/admin-api/client';
 import { FILE_BYTES_MAX, readTextFile } from '@raftwall/daemon/config';
 import type { CommandContext, Run } from '../context.ts';
+import { endedProtections } from '../ended-protections.ts';
 import { CommandError, UsageError } from '../errors.ts';
 import { EXIT, type ExitCode } from '../exit-codes.ts';
-import { historyText, resultText, sectionsText } from '../output/settings-text.ts';
+import { changeLines, historyText, outcomeLines, sectionsText } from '../output/settings-text.ts';
 import { jsonText } from '../output/table.ts';
+import { confirm } from '../setup/procedure.ts';
+
+export interface ChangeOptions {
+  readonly dryRun?: boolean;
+  readonly yes?: boolean;
+}
 
 /** `config apply` and `config diff`. */
-export function sendSettings(verb: 'apply' | 'diff', file: string): Run {
+export function sendSettings(file: string, options: ChangeOptions): Run {
   return async (context) => {
     const text = await readTextFile(file === '-' ? 0 : file, FILE_BYTES_MAX).catch(
       (cause: Error) => {
@@ -18,17 +26,22 @@ export function sendSettings(verb: 'apply' | 'diff', file: string): Run {
         );
       },
     );
-    return await print(
-      await context.client.applySettings(text, { dryRun: verb === 'diff' }),
+    return await change(
+      (dryRun) => context.client.applySettings(text, { dryRun }),
+      options,
       context,
     );
   };
 }
 
-export function rollBack(revision: string | undefined, dryRun: boolean): Run {
+export function rollBack(revision: string | undefined, options: ChangeOptions): Run {
   return async (context) => {
     const target = revision === undefined ? {} : { revision: numberOf(revision) };
-    return await print(await context.client.rollBackSettings({ ...target, dryRun }), context);
+    return await change(
+      (dryRun) => context.client.rollBackSettings({ ...target, dryRun }),
+      options,
+      context,
+    );
   };
 }
 
@@ -50,11 +63,19 @@ export function history(revision: string | undefined): Run {
   };
 }
 
-async function print(
-  result: SettingsResult,
+/** On a terminal, a change that ends a protection is shown first. A script is never asked. */
+async function change(
+  send: (dryRun: boolean) => Promise<SettingsResult>,
+  { dryRun = false, yes = false }: ChangeOptions,
   { terminal, json }: CommandContext,
 ): Promise<ExitCode> {
-  await terminal.out(json ? jsonText(result) : resultText(result));
+  const preview = !dryRun && !yes && isatty(0) && isatty(2) ? await send(true) : null;
+  const asks = preview !== null && endedProtections(preview).length > 0;
+  if (asks)
+    await confirm((question) => terminal.err([...changeLines(preview), question].join('\n')));
+  const result = await send(dryRun);
+  const lines = (): string[] => [...(asks ? [] : changeLines(result)), ...outcomeLines(result)];
+  await terminal.out(json ? jsonText(result) : `${lines().join('\n')}\n`);
   return result.members.some(({ error }) => error !== null) ? EXIT.refused : EXIT.done;
 }
 

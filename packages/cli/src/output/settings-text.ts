@@ -1,7 +1,11 @@
 import type { SettingsResult, SettingsView } from '@raftwall/admin-api/client';
 import { structuredPatch } from 'diff';
 import { stringify } from 'yaml';
+import { endedProtections } from '../ended-protections.ts';
 import { table } from './table.ts';
+
+/** The time of a diff grows with the square of this. Beyond it, both versions are printed whole. */
+const changedLinesMax = 2000;
 
 /** As a settings file. No two sections have the same first key. */
 export function sectionsText(sections: SettingsView['sections']): string {
@@ -23,13 +27,11 @@ export function historyText(history: readonly SettingsView[]): string {
   return table(['REVISION', 'TIME', 'BY', 'CHANGE'], rows);
 }
 
-export function resultText(result: SettingsResult): string {
-  const lines = [
+export function changeLines(result: SettingsResult): string[] {
+  return [
     ...result.differences.flatMap(differenceLines),
-    ...result.warnings.map((it) => `warning: ${it}`),
-    ...outcomeLines(result),
+    ...[...result.warnings, ...endedProtections(result)].map((it) => `warning: ${it}`),
   ];
-  return `${lines.join('\n')}\n`;
 }
 
 function differenceLines({
@@ -39,14 +41,21 @@ function differenceLines({
   after,
 }: SettingsResult['differences'][number]): string[] {
   const textOf = (value: unknown): string => (value === null ? '' : stringify(value));
-  const { hunks } = structuredPatch('', '', textOf(before), textOf(after), undefined, undefined, {
+  const [old, next] = [textOf(before), textOf(after)];
+  const marked = (sign: string, text: string): string[] =>
+    text
+      .split('\n')
+      .slice(0, -1)
+      .map((it) => sign + it);
+  const hunks = structuredPatch('', '', old, next, undefined, undefined, {
     context: 6,
-  });
+    maxEditLength: changedLinesMax,
+  })?.hunks ?? [{ lines: [...marked('-', old), ...marked('+', next)] }];
   const lines = hunks.map((it) => it.lines.map((line) => `${line[0]} ${line.slice(1)}`).join('\n'));
   return [`${section} on ${members.join(', ')}:`, lines.join('\n  ...\n'), ''];
 }
 
-function outcomeLines({
+export function outcomeLines({
   revision,
   changed,
   committed,

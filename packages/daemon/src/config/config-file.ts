@@ -1,7 +1,7 @@
 import { assemble } from './assemble.ts';
 import { checkAcrossKeys } from './cross-checks.ts';
 import { configFields } from './draft.ts';
-import { ConfigError, Faults } from './fault.ts';
+import { ConfigError, Faults, fileFault } from './fault.ts';
 import { mapping } from './field.ts';
 import type { DaemonConfig } from './options.ts';
 import { readTextFile } from './text-file.ts';
@@ -22,14 +22,17 @@ export interface LoadedConfig {
  * @throws {ConfigError} If the file cannot be read or has faults; all of them are named.
  */
 export async function readConfigFile(file: string): Promise<LoadedConfig> {
-  let text: string;
+  return parseConfig(await readConfigText(file));
+}
+
+/** @throws {ConfigError} If the file cannot be read. */
+export async function readConfigText(file: string): Promise<string> {
   try {
-    text = await readTextFile(file, FILE_BYTES_MAX);
+    return await readTextFile(file, FILE_BYTES_MAX);
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);
     throw fileFault(`cannot be read: ${reason}`, `a readable YAML file at ${file}`);
   }
-  return parseConfig(text);
 }
 
 /**
@@ -51,8 +54,4 @@ export function validateConfig({ value, locate }: YamlDocument): LoadedConfig {
   if (draft === undefined || faults.list.length > 0) throw new ConfigError(faults.list);
   const config = assemble(draft);
   return { config, warnings: warningsOf(config) };
-}
-
-function fileFault(problem: string, allowed: string | null): ConfigError {
-  return new ConfigError([{ key: '(file)', problem, allowed, line: null, column: null }]);
 }

@@ -64,3 +64,8 @@ export class ConfigError extends Error {
     this.faults = faults;
   }
 }
+
+/** An error in the file as a whole. */
+export function fileFault(problem: string, allowed: string | null = null): ConfigError {
+  return new ConfigError([{ key: '(file)', problem, allowed, line: null, column: null }]);
+}

@@ -1,5 +1,5 @@
 import type { FlowMatch } from '@raftwall/replicator';
-import { overlap, parsePrefix } from './ip.ts';
+import { overlap, type Prefix, parsePrefixes } from './ip.ts';
 import type { ReplicationRule } from './replication-options.ts';
 
 /** Warns of each replication rule whose flows all match one earlier rule with another mode. */
@@ -12,13 +12,13 @@ export function hiddenRuleWarnings(rules: readonly ReplicationRule[]): string[] 
 }
 
 function contains(outer: FlowMatch, inner: FlowMatch): boolean {
-  const same = (a: unknown, b: unknown): boolean => JSON.stringify(a) === JSON.stringify(b);
+  const same = (a: unknown, b: unknown): boolean => a === b;
   return (
     covers(outer.protocols, inner.protocols, same) &&
     covers(outer.zones, inner.zones, same) &&
-    covers(outer.marks, inner.marks, same) &&
+    covers(outer.marks, inner.marks, (a, b) => a.value === b.value && a.mask === b.mask) &&
     covers(outer.ports, inner.ports, (a, b) => a.first <= b.first && b.last <= a.last) &&
-    covers(outer.prefixes, inner.prefixes, containsPrefix)
+    covers(parsePrefixes(outer.prefixes), parsePrefixes(inner.prefixes), containsPrefix)
   );
 }
 
@@ -32,7 +32,6 @@ function covers<T>(
   return inner.length > 0 && inner.every((b) => outer.some((a) => has(a, b)));
 }
 
-function containsPrefix(outer: string, inner: string): boolean {
-  const [a, b] = [parsePrefix(outer)!, parsePrefix(inner)!];
-  return a.bits <= b.bits && overlap(a, b);
+function containsPrefix(outer: Prefix, inner: Prefix): boolean {
+  return outer.bits <= inner.bits && overlap(outer, inner);
 }

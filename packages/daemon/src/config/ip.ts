@@ -30,6 +30,18 @@ export function parsePrefix(text: string): Prefix | null {
   return bits <= bytes.length * 8 ? { bytes, bits } : null;
 }
 
+const parsedLists = new WeakMap<readonly string[], readonly Prefix[]>();
+
+/** A list of a valid configuration. It is parsed once, however often it is compared. */
+export function parsePrefixes(texts: readonly string[]): readonly Prefix[] {
+  if (!parsedLists.has(texts))
+    parsedLists.set(
+      texts,
+      texts.map((it) => parsePrefix(it)!),
+    );
+  return parsedLists.get(texts)!;
+}
+
 /** The prefix's own address: all bits behind the prefix are zero. */
 export function networkOf({ bytes, bits }: Prefix): Uint8Array {
   return bytes.map(
@@ -47,7 +59,10 @@ export function canonicalPrefix(text: string): string | null {
 export function overlap(left: Prefix, right: Prefix): boolean {
   if (left.bytes.length !== right.bytes.length) return false;
   const bits = Math.min(left.bits, right.bits);
-  return ipaddr.fromByteArray([...left.bytes]).match(ipaddr.fromByteArray([...right.bytes]), bits);
+  for (let at = 0; 8 * at < bits; at += 1) {
+    if ((left.bytes[at]! ^ right.bytes[at]!) >> Math.max(0, 8 * at + 8 - bits) !== 0) return false;
+  }
+  return true;
 }
 
 /** `127.0.0.0/8` and `::1`. */

@@ -13,7 +13,9 @@ import {
   withValue,
 } from './settings.ts';
 import { writtenConfig } from './written-config.ts';
-import { readYaml } from './yaml-document.ts';
+import { checkValueCount, readYaml } from './yaml-document.ts';
+
+const valuesMax = 100_000;
 
 export interface SettingsFile {
   /** In canonical form. */
@@ -27,6 +29,7 @@ export interface SettingsFile {
  * @throws {ConfigError} With the place of each error.
  */
 export function parseSettingsFile(text: string, running: DaemonConfig): SettingsFile {
+  checkValueCount(text, valuesMax);
   const document = readYaml(text.replace(/^\ufeff/, '').replace(/\r\n?/g, '\n'));
   const { locate } = document;
   const value = nested(document.value);

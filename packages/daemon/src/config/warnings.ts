@@ -1,7 +1,7 @@
 import { CAPTURE_FILTER_DEFAULTS } from './capture-options.ts';
 import type { TimingProfile } from './cluster-options.ts';
 import { hiddenRuleWarnings } from './hidden-rules.ts';
-import { overlap, parsePrefix } from './ip.ts';
+import { overlap, parsePrefix, parsePrefixes } from './ip.ts';
 import type { DaemonConfig } from './options.ts';
 import { ADVERT_INTERVAL_MS_DEFAULT } from './vrrp-options.ts';
 
@@ -63,11 +63,8 @@ function witnessWarnings({ cluster, node, vrrp }: DaemonConfig): string[] {
 /** The entry of `capture.filter.ignoreAddresses` that contains the address, or null. */
 export function ignoringPrefix({ capture }: DaemonConfig, address: string): string | null {
   const host = parsePrefix(address);
-  const contains = (text: string): boolean => {
-    const prefix = parsePrefix(text);
-    return host !== null && prefix !== null && overlap(prefix, host);
-  };
-  return capture.filter.ignoreAddresses.find(contains) ?? null;
+  const texts = capture.filter.ignoreAddresses;
+  return texts[parsePrefixes(texts).findIndex((it) => host !== null && overlap(it, host))] ?? null;
 }
 
 /** Link-local virtual IPs are only next hops, and are in the default list. */

@@ -12,7 +12,7 @@ import {
   type YAMLMap,
   type YAMLSeq,
 } from 'yaml';
-import { ConfigError, type Locate, type Path } from './fault.ts';
+import { ConfigError, fileFault, type Locate, type Path } from './fault.ts';
 import { isMapping } from './field.ts';
 
 /** Most values that the aliases of a file may expand to. */
@@ -37,6 +37,18 @@ export function readYaml(written: string): YamlDocument {
   checkDepth(text);
   const reader = new YamlReader(text);
   return { value: reader.read(), locate: (path) => reader.locate(path) };
+}
+
+/**
+ * Counting takes a small part of the time and memory of `readYaml`.
+ * @throws {ConfigError} If the text has more keys, list entries and brackets than that.
+ */
+export function checkValueCount(text: string, max: number): void {
+  let count = 0;
+  for (const lexeme of new Lexer().lex(text)) {
+    if (lexeme.length === 1 && ',-:?[{'.includes(lexeme)) count += 1;
+    if (count > max) throw fileFault('has too many values', `at most ${max}`);
+  }
 }
 
 /** The library builds a document recursively, and a stack overflow in it can abort the process. */

@@ -1,8 +1,8 @@
 import { statSync } from 'node:fs';
 import { dirname } from 'node:path';
 import type { NodeStatus } from '@raftwall/replicator';
+import { offLoop } from '../config/config-thread.ts';
 import type { DaemonConfig } from '../config/options.ts';
-import { warningsOf } from '../config/warnings.ts';
 import type { KeepalivedConf } from '../keepalived-conf/index.ts';
 import { configWarning } from './config-checks.ts';
 import { conntrackdChecks } from './conntrackd-checks.ts';
@@ -55,8 +55,8 @@ export class ContinuousChecks {
     eventBufferBytes,
   }: CheckInputs): Promise<readonly Finding[]> {
     const host = this.#host;
-    const warnings = await this.#config.findings([config], () =>
-      warningsOf(config).map(configWarning),
+    const warnings = await this.#config.findings([config], async () =>
+      (await offLoop('warningsOf', config)).map(configWarning),
     );
     if (config.node.witness) return warnings;
     const { arePrioritiesKnown, elsewhere } = siteOf(status, conf);

@@ -1,8 +1,9 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { SettingsRevision } from '@raftwall/replicator';
+import { offLoop } from '../config/config-thread.ts';
 import type { DaemonConfig } from '../config/options.ts';
 import { changedKeys } from '../config/reload-plan.ts';
-import { noSettings, type Sections, type Settings, withSections } from '../config/settings.ts';
+import { noSettings, type Sections, type Settings } from '../config/settings.ts';
 import { settingsCopyFile, withSettingsCopy } from '../config/settings-copy.ts';
 import { messageOf } from '../failure-text.ts';
 import type { Logger } from '../logger.ts';
@@ -50,13 +51,18 @@ export class RunningConfig {
   }
 
   /** @throws {ConfigError} If the sections do not fit that file. */
-  merged(file: DaemonConfig, sections: Sections = this.settings.sections): DaemonConfig {
-    return Object.keys(sections).length === 0 ? file : withSections(file, sections).config;
+  async merged(
+    file: DaemonConfig,
+    sections: Sections = this.settings.sections,
+  ): Promise<DaemonConfig> {
+    return Object.keys(sections).length === 0
+      ? file
+      : (await offLoop('withSections', file, sections)).config;
   }
 
   reload(file: DaemonConfig): Promise<void> {
     return this.#inTurn(async () => {
-      await this.#change(this.merged(file));
+      await this.#change(await this.merged(file));
       this.file = file;
     });
   }
@@ -79,7 +85,7 @@ export class RunningConfig {
     try {
       const [settings, before] = [settingsOf(logged), this.current];
       if (this.error === null && isDeepStrictEqual(settings, this.settings)) return;
-      await this.#change(this.merged(this.file, settings.sections));
+      await this.#change(await this.merged(this.file, settings.sections));
       this.settings = settings;
       await replaceFile(settingsCopyFile(this.file), JSON.stringify(settings));
       this.error = null;

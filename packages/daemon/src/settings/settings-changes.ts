@@ -11,10 +11,10 @@ import {
   type SettingsRevision,
   type SharedLog,
 } from '@raftwall/replicator';
+import { offLoop } from '../config/config-thread.ts';
 import { ConfigError } from '../config/fault.ts';
 import type { DaemonConfig } from '../config/options.ts';
-import { type Sections, sectionNames, sectionsOf, withSections } from '../config/settings.ts';
-import { parseSettingsFile } from '../config/settings-file.ts';
+import { type Sections, sectionNames, sectionsOf } from '../config/settings.ts';
 import { messageOf } from '../failure-text.ts';
 import { type RunningConfig, settingsOf } from './running-config.ts';
 
@@ -34,11 +34,13 @@ interface Verdict {
 }
 
 const sectionsBytesMax = 256 * 1024;
+const requestsMax = 4;
 const Topic = { check: 'settings-check', follow: 'settings-follow' } as const;
 
 /** Changes of the cluster settings: every reachable member checks them, and then they are committed. */
 export class SettingsChanges implements SettingsPort {
   readonly #dependencies: SettingsChangesDependencies;
+  #requests = 0;
 
   constructor(dependencies: SettingsChangesDependencies) {
     const { log, running, history } = dependencies;
@@ -51,10 +53,37 @@ export class SettingsChanges implements SettingsPort {
     return this.#dependencies.history().map((it) => ({ ...it, ...settingsOf(it) }));
   }
 
-  async apply(text: string, by: string, isDryRun: boolean): Promise<SettingsResult> {
+  apply(text: string, by: string, isDryRun: boolean): Promise<SettingsResult> {
+    return this.#limited(() => this.#apply(text, by, isDryRun));
+  }
+
+  rollback(wanted: number | undefined, by: string, isDryRun: boolean): Promise<SettingsResult> {
+    return this.#limited(() => this.#rollback(wanted, by, isDryRun));
+  }
+
+  /** Each request makes work for all members, which the API's time budget does not see. */
+  async #limited(request: () => Promise<SettingsResult>): Promise<SettingsResult> {
+    if (this.#requests >= requestsMax)
+      throw new RefusalError(
+        'busy',
+        `this node is checking ${requestsMax} other changes of the cluster settings`,
+      );
+    this.#requests += 1;
+    try {
+      return await request();
+    } finally {
+      this.#requests -= 1;
+    }
+  }
+
+  async #apply(text: string, by: string, isDryRun: boolean): Promise<SettingsResult> {
     const base = await this.#newest();
     try {
-      const { sections, ignoredKeys } = parseSettingsFile(text, this.#dependencies.running.current);
+      const { sections, ignoredKeys } = await offLoop(
+        'parseSettingsFile',
+        text,
+        this.#dependencies.running.current,
+      );
       const result = await this.#change(
         base,
         { ...settingsOf(base).sections, ...sections },
@@ -70,7 +99,7 @@ export class SettingsChanges implements SettingsPort {
     }
   }
 
-  async rollback(
+  async #rollback(
     wanted: number | undefined,
     by: string,
     isDryRun: boolean,
@@ -182,9 +211,9 @@ export class SettingsChanges implements SettingsPort {
   async #check(sections: Sections): Promise<Verdict> {
     const { running, check } = this.#dependencies;
     try {
-      const { config, warnings } = withSections(running.file, sections);
+      const { config, warnings } = await offLoop('withSections', running.file, sections);
       if (config.node.witness) return { errors: [], warnings: [], differences: [] };
-      const known = withSections(running.current, {}).warnings;
+      const known = await offLoop('warningsOf', running.current);
       const [before, after] = [sectionsOf(running.current), sectionsOf(config)];
       return {
         errors: [],

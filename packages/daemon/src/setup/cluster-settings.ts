@@ -2,8 +2,8 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fastFailover } from '@raftwall/keepalived';
 import type { DaemonConfig } from '../config/options.ts';
-import { overlaid } from '../config/settings.ts';
-import { withSettingsCopy } from '../config/settings-copy.ts';
+import { noSettings, overlaid } from '../config/settings.ts';
+import { readSettingsCopy } from '../config/settings-copy.ts';
 import { writtenConfig } from '../config/written-config.ts';
 
 /** One firewall in one traffic group. The priorities are those with passing checks, and are not capped at 254. */
@@ -72,7 +72,7 @@ export async function readSettings(config: DaemonConfig): Promise<ClusterSetting
   const sections = sharedSections(config);
   const stored = { sections, bands: [], isKeepalivedGenerated: false, ...found };
   if (!config.node.witness) return { ...stored, sections };
-  const { settings } = await withSettingsCopy({ config, warnings: [] });
+  const settings = await readSettingsCopy(config).catch(() => noSettings);
   return { ...stored, sections: overlaid(stored.sections, settings.sections) as SharedSections };
 }
 

@@ -1,6 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
+import { run } from '../../src/command.ts';
 import { Arrivals, plan, waitOwners } from '../../src/index.ts';
 import { sharedCluster } from '../support/with-cluster.ts';
 
@@ -80,6 +81,28 @@ step(
   },
 );
 
+step(
+  'on a terminal, a change that ends a protection needs an answer',
+  async ({ firewalls: [fw1] }) => {
+    const cli = join(import.meta.dirname, '../../../cli/bin/raftwall');
+    const file = join(fw1.directory, 'run/raftwall.yaml');
+    const typed = (words, input) =>
+      run(
+        'script',
+        ['-qec', `'${cli}' --socket ${fw1.raftwall.socket} config ${words}`, '/dev/null'],
+        { input },
+      ).catch((error) => `failed: ${error.stdout}`);
+    await send(fw1, 'sets: [{ ipset: banned }]');
+    for (const words of [`apply ${file}`, 'rollback 0'])
+      expect(await typed(words, 'n\n')).toMatch(
+        /^failed.*banned is no longer replicated.*not confirmed/s,
+      );
+    expect(await typed(`apply ${file}`, 'y\n')).toMatch(/Continue\?.*Revision 5 is committed/s);
+    for (const words of ['rollback', 'rollback 0 --yes'])
+      expect(await typed(words, '')).not.toMatch(/Continue|failed/);
+  },
+);
+
 step('steering begins and ends', async (cluster) => {
   const [fw1, fw2] = cluster.firewalls;
   await send(fw2, 'steering: { outside: eth0, inside: eth1 }');
@@ -100,8 +123,8 @@ step(
       'fw3 is unreachable and was not checked',
     );
     fw3.startRaftwall();
-    expect(await fw3.raftwall.waitReady(30)).toMatchObject({ settings: { revision: 7 } });
-    expect(await send(fw2, await fw3.raftwall.command(['config', 'history', '7']))).toContain(
+    expect(await fw3.raftwall.waitReady(30)).toMatchObject({ settings: { revision: 11 } });
+    expect(await send(fw2, await fw3.raftwall.command(['config', 'history', '11']))).toContain(
       'No change',
     );
     await statusOf(fw2).toMatchObject(isWell);
@@ -117,7 +140,7 @@ step(
   async ({ firewalls: [, fw2, fw3] }) => {
     await Promise.all([fw2.killDaemon(), fw3.killDaemon()]);
     fw2.startRaftwall();
-    await statusOf(fw2).toMatchObject({ quorum: false, sync: {}, settings: { revision: 7 } });
+    await statusOf(fw2).toMatchObject({ quorum: false, sync: {}, settings: { revision: 11 } });
     await expect(send(fw2, 'replication: {}')).rejects.toThrow(/without a quorum/);
   },
 );
