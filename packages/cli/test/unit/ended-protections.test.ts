@@ -13,7 +13,7 @@ it.each([
   ['sets', '[{ ipset: a }]', '[]', 'set a is no longer'],
   ['steering', '{ outside: eth0, inside: [a, b] }', '{ outside: eth0, inside: a }', 'ends on b'],
   ['cluster.virtualAddresses', '[10.0.0.1, 10.0.0.2]', '[10.0.0.1/24]', '10.0.0.2 is no longer'],
-  ['capture.filter', '{ protocols: all }', '{}', 'protocols may leave out'],
+  ['capture.filter', '{ protocols: all }', '{ protocols: tcp }', 'protocols may leave out'],
   ['capture.filter', '{}', '{ zones: 1 }', 'zones may leave out'],
   ['capture.filter', '{}', '{ ignoreEndpoints: 10.0.0.0/8 }', 'ignoreEndpoints may leave out'],
   ['replication', '{ default: sync }', '{}', 'weaker'],

@@ -4,8 +4,9 @@ import ipaddr from 'ipaddr.js';
 /** @returns Null unless `text` is an IP address without a zone. Octal, hex and short IPv4 forms are refused. */
 function parseIp(text: string): ipaddr.IPv4 | ipaddr.IPv6 | null {
   if (isIP(text) === 0 || text.includes('%')) return null;
+  if (!text.includes(':')) return new ipaddr.IPv4(text.split('.').map(Number));
   // Without the zero, ipaddr.js reads ::192.0.2.1 as ::ffff:192.0.2.1.
-  return ipaddr.parse(text.replace(/^::(?=\d+\.)/, '0::'));
+  return ipaddr.IPv6.parse(text.replace(/^::(?=\d+\.)/, '0::'));
 }
 
 /** @returns The one spelling that an address has (RFC 5952), or null when `text` is no plain IP address. */

@@ -30,7 +30,10 @@ export function createMemberPort(
   return net.createServer({ noDelay: true }, (socket) => {
     const host = plainHost(socket.remoteAddress);
     const queue = hasTls ? queueOf(host) : null;
-    const timer = setTimeout(() => socket.destroy(), connectTimeoutMs);
+    const timer = setTimeout(() => {
+      socket.destroy();
+      if (hasTls) raftServer.emit('tlsClientError', new Error('TLS handshake timeout'), socket);
+    }, connectTimeoutMs);
     const pass = (first: Buffer): void => {
       clearTimeout(timer);
       if (sideChannel && first.length === 1 && first[0] === sideChannel.marker) {

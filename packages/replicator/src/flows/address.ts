@@ -1,6 +1,5 @@
 import { isIP } from 'node:net';
 import { AddressFamily } from '@raftwall/netlink/constants';
-import ipaddr from 'ipaddr.js';
 import { AddressFormatError } from '../errors.ts';
 
 /** An address in network order: 16 bytes, of which IPv4 uses the first four. */
@@ -17,13 +16,26 @@ export interface Prefix extends Address {
 /** @throws {AddressFormatError} If `text` is no IPv4 or IPv6 address. */
 export function parseAddress(text: string): Address {
   const bare = text.split('%')[0] ?? '';
-  // isIP is strict: ipaddr.js alone would take octal, hex and short IPv4 forms.
   const version = isIP(bare);
   if (version === 0) throw new AddressFormatError(text);
   const bytes = new Uint8Array(16);
-  // Without the zero, ipaddr.js reads ::192.0.2.1 as ::ffff:192.0.2.1.
-  bytes.set(ipaddr.parse(bare.replace(/^::(?=\d+\.)/, '0::')).toByteArray());
+  const [head = [], tail = []] = bare.split('::').map(bytesOf);
+  bytes.set(head);
+  bytes.set(tail, 16 - tail.length);
   return { family: version === 4 ? AddressFamily.ipv4 : AddressFamily.ipv6, bytes };
+}
+
+/** Of a valid address, or of one side of its `::`. New settings bring thousands at once, and with ipaddr.js that stalls the event loop. */
+function bytesOf(text: string): number[] {
+  const bytes: number[] = [];
+  for (const group of text.split(':')) {
+    if (group.includes('.')) for (const part of group.split('.')) bytes.push(Number(part));
+    else if (group !== '') {
+      const word = Number.parseInt(group, 16);
+      bytes.push(word >> 8, word & 0xff);
+    }
+  }
+  return bytes;
 }
 
 /** Parses `ADDRESS/BITS`; a plain address is a prefix of all its bits. @throws {AddressFormatError} */
@@ -34,7 +46,7 @@ export function parsePrefix(text: string): Prefix {
   const bitsMax = address.family === AddressFamily.ipv4 ? 32 : 128;
   const bits = bitsText === undefined ? bitsMax : Number(bitsText);
   if (bits > bitsMax) throw new AddressFormatError(text);
-  return { ...address, bits };
+  return { family: address.family, bytes: address.bytes, bits };
 }
 
 /** Whether `bytes` (16, as in `Address`) lie in the prefix; the caller compares families. */
