@@ -15,6 +15,15 @@ const onAllCores = { maxWorkers: '100%' };
 /** Node.js loads built packages by itself, which is faster than through Vite. */
 const builtAsIs = { server: { deps: { external: [/\/packages\/[^/]+\/dist\//] } } };
 
+/** The files share their processes: to load and compile the code again for each takes up to half of the time. */
+const sharing = {
+  ...patient,
+  ...onAllCores,
+  ...builtAsIs,
+  isolate: false,
+  setupFiles: ['test/restore-globals.ts'],
+};
+
 /** Each file may use all cores. */
 const simulated = { fileParallelism: false, testTimeout: 900_000 };
 
@@ -25,6 +34,8 @@ const CORE = [
 ];
 /** Whole clusters in memory, without sockets or real timers. */
 const IN_MEMORY = ['packages/replicator/test/unit/**/*.test.ts'];
+/** These replace modules, which the next file in their process would get too. */
+const MOCKING = ['packages/daemon/test/unit/netlink-kernel.test.ts'];
 /** Several daemons start several times in these, or they send floods. */
 const SLOW_KERNEL = [
   'packages/{daemon,cli}/test/kernel/{backup,link-local,one-member,own-rules,pki,user-namespace}.test.ts',
@@ -95,32 +106,15 @@ export default defineConfig({
         test: {
           name: 'unit',
           include: ['packages/*/test/unit/**/*.test.ts', 'test/repository/**/*.test.ts'],
-          exclude: [...CORE, ...IN_MEMORY],
-          ...patient,
-          ...onAllCores,
-          ...builtAsIs,
+          exclude: [...CORE, ...IN_MEMORY, ...MOCKING],
+          ...sharing,
         },
       },
+      { test: { name: 'in-memory', include: IN_MEMORY, ...sharing } },
+      { test: { name: 'mocking', include: MOCKING, ...sharing, isolate: true } },
+      { test: { name: 'core', include: CORE, ...sharing } },
       {
-        test: {
-          name: 'in-memory',
-          include: IN_MEMORY,
-          // The files share their processes: to load and compile the code again for each takes half of the time.
-          isolate: false,
-          ...patient,
-          ...onAllCores,
-          ...builtAsIs,
-        },
-      },
-      { test: { name: 'core', include: CORE, ...patient, ...onAllCores } },
-      {
-        test: {
-          name: 'contract',
-          include: ['packages/*/test/contract/**/*.test.ts'],
-          ...patient,
-          ...onAllCores,
-          ...builtAsIs,
-        },
+        test: { name: 'contract', include: ['packages/*/test/contract/**/*.test.ts'], ...sharing },
       },
       {
         test: {
@@ -179,11 +173,12 @@ export default defineConfig({
       lab('verdict', ['verdict/**/*.test.ts']),
       lab('new-keepalived', ['platform/new-keepalived.test.ts']),
       lab('flowtable', ['platform/flowtable.test.ts']),
+      lab('interfaces', ['platform/interfaces.test.ts']),
       lab('walk', ['walk/**/*.test.ts']),
       {
         test: {
           name: 'package',
-          include: ['test/package/**/*.test.ts'],
+          include: ['test/package/**/*.test.ts', 'packages/*/test/package/**/*.test.ts'],
           pool: 'forks',
           fileParallelism: false,
           testTimeout: 120_000,

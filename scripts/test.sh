@@ -11,7 +11,7 @@ VITEST='node node_modules/vitest/vitest.mjs run'
 
 # Each line is a name and a command. Together they must take less than 20 minutes on 2 cores.
 GATE=(
-  "unit       $VITEST --project unit --project in-memory --project contract"
+  "unit       $VITEST --project unit --project in-memory --project mocking --project contract"
   "core       $VITEST --project core --coverage"
   "sim        $VITEST --project sim"
   "process    $VITEST --project process chaos-of-three partitions snapshots"
@@ -61,6 +61,7 @@ LONG=(
   "debian-daemon  scripts/platforms/debian-kernel.sh $VITEST --project kernel --project slow-kernel packages/daemon"
   "debian-sets    scripts/platforms/site-tools.sh scripts/platforms/debian-kernel.sh $VITEST --project shared sets"
   "flowtable      scripts/platforms/debian-kernel.sh $VITEST --project flowtable"
+  "interfaces     scripts/platforms/debian-kernel.sh $VITEST --project interfaces"
   "node-22        scripts/platforms/node.sh 22 $VITEST --project cluster test-case"
   "node-24        scripts/platforms/packaged-node.sh $VITEST --project cluster test-case"
 )

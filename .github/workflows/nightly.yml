@@ -54,6 +54,7 @@ jobs:
           - { part: debian-daemon, node: 20 }
           - { part: debian-sets, node: 20 }
           - { part: flowtable, node: 20 }
+          - { part: interfaces, node: 20 }
           - { part: node-22, node: 22 }
           - { part: node-24, node: 20 }
     container:

@@ -7,8 +7,8 @@ import { firstSyncSeed, lastTenth } from '../../src/testing/site-plan.ts';
 import { grownExemptions } from './exemption-shares.ts';
 import { search, seeds } from './search.ts';
 
-/** Fewer in the gate, which has twenty minutes. */
-const asyncSeeds = process.env['RAFTWALL_TEST_LONG'] ? seeds : 1_100;
+/** The number of seeds, and in how many of them each fault must occur. */
+const [asyncSeeds, occurrencesMin] = process.env['RAFTWALL_TEST_LONG'] ? [seeds, 20] : [230, 4];
 
 it(`no invariant breaks in ${asyncSeeds} seeds, which cover every fault`, {
   timeout: 1_500_000,
@@ -25,7 +25,7 @@ it(`no invariant breaks in ${asyncSeeds} seeds, which cover every fault`, {
       'returned: missed close',
     ],
   ];
-  expect(wanted.filter((name) => (tally.seedsWith[name] ?? 0) < 20)).toEqual([]);
+  expect(wanted.filter((name) => (tally.seedsWith[name] ?? 0) < occurrencesMin)).toEqual([]);
 });
 
 it(`with sync, no committed connection is lost in ${seeds / 10} seeds`, async () => {

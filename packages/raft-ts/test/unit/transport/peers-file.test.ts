@@ -40,7 +40,7 @@ describe('the file of known peers', () => {
     for (let bit = 0; bit < 8 * whole.length; bit++) {
       const damaged = Buffer.from(whole);
       damaged[bit >> 3]! ^= 1 << (bit & 7);
-      writeFileSync(file, damaged);
+      writeFileSync(file, damaged, { flag: 'r+' });
       const found = await readPeersFile(file).catch((error: unknown) => {
         expect(error).toBeInstanceOf(PeersFileError);
         expect((error as Error).message).toContain(file);
