@@ -57,6 +57,20 @@ it.each<[string, Settings]>([
   expect(await troublesOf({ ...healthy, ...wrong, ...effectOf(found[0]!.remedy) })).toEqual([]);
 });
 
+it.each([
+  ['no sync daemon', 'rr', { '/proc/net/udp': ' 1: 0100007F:0035 00000000:0000 07 ' }, 1],
+  ['a sync daemon', 'rr', { '/proc/net/udp': ' 1: 510000E0:2290 00000000:0000 07 ' }, 0],
+  ['a hash that picks up no connections', 'mh', {}, 1],
+  ['a hash that does', 'mh', { 'net.ipv4.vs.sloppy_tcp': '1' }, 0],
+])('IPVS with %s', async (_name, scheduler, more, count) => {
+  const files = Object.entries({
+    '/proc/net/ip_vs': `TCP  C0A80064:0050 ${scheduler} \n`,
+    ...more,
+  });
+  const settings = Object.fromEntries(files.map(([name, it]) => [name.replaceAll('/', '.'), it]));
+  expect(await troublesOf({ ...healthy, ...settings })).toHaveLength(count);
+});
+
 const strictConf = readFileSync(
   join(import.meta.dirname, '../../../../deploy/keepalived/strict.conf'),
   'utf8',

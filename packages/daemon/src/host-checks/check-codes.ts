@@ -37,6 +37,7 @@ export const checkCodes: Readonly<Record<string, Codes>> = {
   'kernel.event-buffer': 'kernel-sizing',
   'kernel.events': ['kernel-settings', 'kernel-events-off'],
   'kernel.forwarding': 'not-ready',
+  'kernel.ipvs': 'ipvs-not-synced',
   'kernel.room': ['kernel-sizing', 'kernel-nearly-full'],
   'kernel.tcp-be-liberal': 'kernel-settings',
   'kernel.tcp-loose': 'kernel-settings',

@@ -8,6 +8,7 @@ import { configWarning } from './config-checks.ts';
 import { conntrackdChecks } from './conntrackd-checks.ts';
 import type { Finding } from './finding.ts';
 import type { Host } from './host.ts';
+import { ipvsChecks } from './ipvs-checks.ts';
 import { keepalivedChecks } from './keepalived-checks.ts';
 import { keepalivedRealtimeChecks } from './keepalived-realtime-checks.ts';
 import { keepalivedUserChecks } from './keepalived-user-checks.ts';
@@ -67,6 +68,7 @@ export class ContinuousChecks {
     const own = status?.members.find(({ id }) => id === status.node)?.addresses;
     return [
       ...(await conntrackChecks(host, config)),
+      ...(await ipvsChecks(host)),
       ...grantedBufferCheck(config.node.id, config.kernel.eventBufferBytes, eventBufferBytes),
       ...(await this.#conntrackd.findings([config, sockets], () => conntrackdChecks(host, config))),
       ...(await this.#keepalived.findings([config, conf, arePrioritiesKnown], () =>

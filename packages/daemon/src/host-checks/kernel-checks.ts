@@ -3,6 +3,7 @@ import type { SurveyReport } from '@raftwall/admin-api/client';
 import type { DaemonConfig } from '../config/index.ts';
 import { error, type Finding, ok, orOk, warning } from './finding.ts';
 import { type Host, sysctl } from './host.ts';
+import { ipvsChecks } from './ipvs-checks.ts';
 
 const linuxMin = '5.14';
 /** Flows a bucket beyond which each lookup walks a long list. */
@@ -86,6 +87,7 @@ export async function kernelChecks(host: Host, config: DaemonConfig | null): Pro
     ...(await versionChecks(host)),
     ...(await conntrackChecks(host, config)),
     ...(await forwardingChecks(host, config)),
+    ...(await ipvsChecks(host)),
     await clockCheck(host),
   ];
 }

@@ -1,6 +1,7 @@
 import type { ChildProcess } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { slowdown } from '../../../daemon/test/support/slowdown.ts';
 import { type Cluster, firewallAddresses, type Namespace, waitFor } from '../../src/index.ts';
 import type { StatusView } from '../../src/raftwall-daemon.ts';
 
@@ -48,7 +49,7 @@ export class Machine {
 
   raftwall(...args: readonly string[]): Promise<string> {
     return this.namespace.exec('env', [...this.#variables, this.#cli, ...args], {
-      timeoutMs: 90_000,
+      timeoutMs: 90_000 * slowdown,
     });
   }
 

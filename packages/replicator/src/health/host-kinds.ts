@@ -53,6 +53,15 @@ export const hostKinds = {
     remedy: askDoctor,
     risksSessions: true,
   },
+  'ipvs-not-synced': {
+    severity: 'warning',
+    isShared: true,
+    title: 'IPVS connections are not synchronized',
+    cause:
+      'IPVS has its own connection table, which raftwall does not replicate. A failover loses the balanced connections.',
+    remedy: askDoctor,
+    risksSessions: true,
+  },
   'conntrackd-not-retired': {
     ...advice,
     title: 'conntrackd still runs after a migration',

@@ -1,0 +1,163 @@
+import { expect, it } from 'vitest';
+import { Arrivals, type Cluster, plan, Traffic, waitFor } from '../../src/index.ts';
+import { Machine } from '../setup/machine.ts';
+import { withMachines } from '../support/with-cluster.ts';
+
+// These need the modules of a distribution's kernel. They are sized for an emulated CPU: a pair, slow adverts, little traffic.
+
+const SESSIONS = 20;
+const CONF = 'etc/keepalived/keepalived.conf';
+const slowly = { timeout: 90_000, interval: 1_000 };
+
+const instance = (name, id, device, vip) => `vrrp_instance ${name} {
+  state BACKUP
+  interface ${device}
+  virtual_router_id ${id}
+  advert_int 1
+  virtual_ipaddress {
+    ${vip}/24
+  }
+}
+`;
+
+/** Only a SYN opens a connection, so a session goes on only if its entry was replicated. */
+const rules = (outside) => `flush ruleset
+table ip site {
+  chain forward { type filter hook forward priority filter; policy drop;
+    ct state established,related accept; ip saddr ${plan.hostA} tcp flags == syn accept; }
+  chain source { type nat hook postrouting priority srcnat;
+    oifname "${outside}" ct original ip daddr ${plan.hostB} snat to ${plan.virtualRight} random; }
+}`;
+
+/** Runs `init` and `join` on a pair that has its own keepalived.conf. */
+async function setUp(cluster: Cluster, inside, outside, more = '') {
+  const machines = [1, 2].map((index) => new Machine(cluster, index));
+  for (const machine of machines) {
+    await machine.namespace.exec('nft', [rules(outside)]);
+    machine.write(
+      CONF,
+      `global_defs {\n}\nvrrp_sync_group G1 {\n  group {\n    LAN\n    WAN\n  }\n}\n${instance('LAN', 1, inside, plan.virtualLeft)}${instance('WAN', 2, outside, plan.virtualRight)}${more}`,
+    );
+  }
+  const [first, second] = machines;
+  await first.raftwall('init', '--name', 'edge', ...first.own);
+  await second.raftwall('join', await first.token(), ...second.own);
+  return machines;
+}
+
+const healthOf = (machine) => expect.poll(async () => (await machine.status()).health, slowly);
+
+/** The verdict is green, and the sessions survive `disturb` and then the MASTER's power loss. */
+async function expectSurvival(
+  cluster: Cluster,
+  machine,
+  { host = plan.hostB, disturb = null } = {},
+) {
+  const hosts = { a: cluster.topology.hostA, b: cluster.topology.hostB };
+  await waitFor('a firewall has the VIPs', () => cluster.holder);
+  const traffic = await Traffic.open(hosts, { sessions: SESSIONS, intervalMs: 500, host });
+  const targets = [{ host, port: plan.arrivalsPort }];
+  const arrivals = await Arrivals.start(hosts, { targets, perSecond: 1 });
+  await disturb?.(cluster.holder);
+  await healthOf(machine).toMatchObject({ sessionsSafe: true });
+  const loser = cluster.holder;
+  const crashMs = Date.now();
+  await loser.powerLoss();
+  const goneMs = Date.now();
+  await cluster.waitTakeover(loser);
+  await traffic.mark();
+  expect(await traffic.settle()).toMatchObject({ survived: SESSIONS, faults: {}, silent: 0 });
+  // IPVS sends a connection after its third packet, in batches of up to 3 s.
+  const youngMs = host === plan.hostB ? 1_000 : 5_000;
+  const { dead } = await arrivals.settle();
+  expect(dead.filter(({ establishedAtMs: at }) => at < crashMs - youngMs || at > goneMs)).toEqual(
+    [],
+  );
+}
+
+const onPair = (name, scenario) =>
+  it(name, { timeout: 480_000 }, () => withMachines({ firewalls: 2 }, scenario));
+
+onPair('VLANs on a bond: sessions survive a lost port and a power loss', async (cluster) => {
+  const { topology, firewalls } = cluster;
+  const trunk = await topology.addWitness(9);
+  await trunk.ip(['link add trunk up type bridge forward_delay 0 mcast_snooping 0']);
+  const plug = ({ name }, port, device) =>
+    trunk.ip([`link add ${port} up master trunk type veth peer name ${device} netns ${name}`]);
+  const vlan = (parent, id, address) => [
+    `link add link ${parent} name ${parent}.${id} up type vlan id ${id}`,
+    `address add ${address}/24 dev ${parent}.${id}`,
+  ];
+  for (const [host, id, address, gateway] of [
+    [topology.hostA, 10, plan.hostA, plan.virtualLeft],
+    [topology.hostB, 20, plan.hostB, plan.virtualRight],
+  ]) {
+    await plug(host, `host${id}`, 'port');
+    await host.ip([
+      'link del eth0',
+      'link set port up',
+      ...vlan('port', id, address),
+      `route add default via ${gateway}`,
+    ]);
+  }
+  for (const firewall of firewalls) {
+    const { namespace, id, index } = firewall;
+    for (const port of ['pa', 'pb']) await plug(namespace, id + port, port);
+    await namespace.ip([
+      ...['address flush dev eth0', 'address flush dev eth1'],
+      'link add bond0 up type bond mode active-backup miimon 100',
+      ...['link set pa master bond0', 'link set pb master bond0'],
+      ...vlan('bond0', 10, `192.168.0.1${index}`),
+      ...vlan('bond0', 20, `192.168.1.1${index}`),
+    ]);
+    const powerLoss = firewall.powerLoss.bind(firewall);
+    firewall.powerLoss = () => trunk.ip([`link del ${id}pb`]).then(powerLoss);
+  }
+  const [first] = await setUp(cluster, 'bond0.10', 'bond0.20');
+  await expectSurvival(cluster, first, {
+    disturb: ({ id }) => trunk.ip([`link set ${id}pa down`]),
+  });
+});
+
+onPair('a VRF: sessions survive a power loss', async (cluster) => {
+  for (const { namespace } of cluster.firewalls) {
+    await namespace.ip([
+      'link add blue up type vrf table 10',
+      'link set eth0 master blue',
+      'link set eth1 master blue',
+    ]);
+  }
+  const [first] = await setUp(cluster, 'eth1', 'eth0');
+  await expectSurvival(cluster, first);
+});
+
+onPair('a director: status names IPVS, and with its remedy sessions survive', async (cluster) => {
+  const server = (port) =>
+    `virtual_server ${plan.virtualLeft} ${port} {\n  lb_algo rr\n  lb_kind NAT\n  protocol TCP\n  real_server ${plan.hostB} ${port} {\n  }\n}\n`;
+  for (const { namespace } of cluster.firewalls) {
+    await namespace.exec('modprobe', ['-a', 'ip_vs', 'ip_vs_rr']);
+    await namespace.sysctl({ 'net.ipv4.vs.conntrack': 1 });
+  }
+  const machines = await setUp(
+    cluster,
+    'eth1',
+    'eth0',
+    server(plan.echoPort) + server(plan.arrivalsPort),
+  );
+  await healthOf(machines[0]).toMatchObject({
+    sessionsSafe: false,
+    problems: expect.arrayContaining([expect.objectContaining({ code: 'ipvs-not-synced' })]),
+  });
+  for (const machine of machines) {
+    machine.write(CONF, machine.read(CONF).replace('global_defs {', '$&\n  lvs_sync_daemon eth2'));
+    await machine.systemctl('reload', 'keepalived');
+  }
+  await healthOf(machines[0]).toMatchObject({ sessionsSafe: true });
+  const disturb = ({ index }) => {
+    const table = () => machines[2 - index].namespace.exec('cat', ['/proc/net/ip_vs_conn']);
+    return expect
+      .poll(async () => (await table()).split('\n').length, slowly)
+      .toBeGreaterThan(SESSIONS + 2);
+  };
+  await expectSurvival(cluster, machines[0], { host: plan.virtualLeft, disturb });
+});
