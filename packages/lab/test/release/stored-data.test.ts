@@ -5,6 +5,7 @@ import { describe, expect, it } from 'vitest';
 import { type Cluster, waitFor } from '../../src/index.ts';
 import { withMachines } from '../support/with-cluster.ts';
 import { fixturesOf, releases } from './releases.ts';
+import { declareSets } from './stored/shared-state.ts';
 import { readStoredState, type StoredState, waitApplied } from './stored/stored-state.ts';
 
 // keepalived does not run: an active node would empty the table, because these kernels have never had its flows.
@@ -44,6 +45,7 @@ describe.each(checked)('data written by release $version', (release) => {
     withMachines({}, async (cluster) => {
       const path = join(fixturesOf(release), name);
       execFileSync('tar', ['-xzf', `${path}.tar.gz`, '-C', cluster.directory]);
+      for (const { namespace } of cluster.firewalls) await declareSets(namespace);
       await scenario(cluster, JSON.parse(readFileSync(`${path}.json`, 'utf8')));
     });
 
@@ -79,6 +81,7 @@ describe.each(checked)('data written by release $version', (release) => {
       const { flows, expectations, flowsMax, voters, activations, epochs } = expected;
       for (const state of await open(cluster)) {
         expect(state).toMatchObject({ flows, expectations, flowsMax, voters, activations });
+        expect(state.shared).toMatchObject(expected.shared ?? {});
         for (const [group, epoch] of Object.entries(epochs))
           expect(state.epochs[group]).toBe(epoch + 1);
       }

@@ -45,9 +45,11 @@ const LARGE = {
 };
 
 for (const [name, settings] of Object.entries(LARGE)) {
-  step(name, async (leader) => {
+  step(name, async (leader, cluster) => {
     expect(await send(leader, 'diff', settings)).toContain('Checked on fw1, fw2, fw3');
     expect(await send(leader, 'apply', settings)).toContain('in force on fw1, fw2, fw3');
+    await waitGreen(cluster);
+    await leader.raftwall.command(['config', 'rollback']);
   });
 }
 

@@ -1,3 +1,4 @@
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Cluster, CommandFailedError } from '../../../src/index.ts';
 import { SEEDED_SOURCE, seedCluster } from '../../support/flows.ts';
@@ -14,6 +15,7 @@ export async function outputNames(cluster: Cluster): Promise<string[]> {
   const standby = cluster.firewalls.find((firewall) => firewall !== active)!;
   const inCluster = (name: string) => join(cluster.directory, name);
   const ofActive = (name: string) => join(active.directory, 'run', name);
+  writeFileSync(inCluster('settings.yaml'), 'replication: { afterMs: 4000 }');
   const runs: [command: string, ...rest: string[]][] = [
     ['status'],
     ['version'],
@@ -32,6 +34,10 @@ export async function outputNames(cluster: Cluster): Promise<string[]> {
     ['flows limit', '5000'],
     ['flows mark', '7', '--src', SEEDED_SOURCE],
     ['flows delete', '--src', SEEDED_SOURCE],
+    ['config diff', inCluster('settings.yaml')],
+    ['config apply', inCluster('settings.yaml')],
+    ['config history'],
+    ['config rollback'],
     ['transfer', standby.id],
     ['failovers'],
     ['drain'],

@@ -20,6 +20,7 @@ import {
 } from '../../../src/index.ts';
 import { SEEDED_SOURCE } from '../../support/flows.ts';
 import { withCluster } from '../../support/with-cluster.ts';
+import { declareSets, makeSharedState } from './shared-state.ts';
 import { readStoredState, waitApplied } from './stored-state.ts';
 
 const DAY_SECONDS = 86_400;
@@ -74,15 +75,16 @@ export async function recordStoredData(tree: string, fixtures: string): Promise<
         // A member that got a snapshot at feature level 0 lacks the activations before it.
         if (at > 0 && isDeepStrictEqual(state, states[0])) continue;
         const file = at === 0 ? `${name}.json` : `${name}.${firewalls[at]!.id}.json`;
-        writeFileSync(join(fixtures, file), JSON.stringify(state).replaceAll('},{', '},\n{'));
+        writeFileSync(join(fixtures, file), JSON.stringify(state).replaceAll('},{"', '},\n{"'));
       }
     };
     await withCluster(
-      { capture, node: { raftLog }, checksLiveness: false },
+      { capture, node: { raftLog }, checksLiveness: false, tls: true, hasCaKey: true },
       scenario,
       async ({ firewalls }) => {
         for (const { raftwall, namespace } of firewalls) {
           raftwall.install(tree);
+          await declareSets(namespace);
           await namespace.exec('nft', ['-f', '-'], {
             input: rules.replaceAll(' nat {', ' sample_nat {'),
           });
@@ -96,6 +98,7 @@ export async function recordStoredData(tree: string, fixtures: string): Promise<
 async function makeHistory(cluster: Cluster): Promise<Firewall> {
   const first = await cluster.waitActive();
   const second = cluster.firewalls.find((firewall) => firewall !== first)!;
+  await makeSharedState(cluster);
   await changeMembers(cluster, 'add', 'fw9', '10.77.0.9:7650');
   await changeMembers(cluster, 'remove', 'fw9');
   await first.raftwall.command(['flows', 'limit', '123456']);
@@ -114,7 +117,7 @@ async function makeHistory(cluster: Cluster): Promise<Firewall> {
   await second.raftwall.command(['flows', 'mark', '77', '--proto', 'udp']);
   // Questions and answers, which are entries of feature level 2.
   await first.raftwall.command(['explain', '--proto', 'udp']);
-  await second.raftwall.command(['-R']);
+  for (const { raftwall } of cluster.firewalls) await raftwall.command(['-R']);
   await second.raftwall.command(['verify']);
   return second;
 }

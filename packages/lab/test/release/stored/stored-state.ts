@@ -10,6 +10,8 @@ export interface StoredState {
   readonly activations: object[];
   readonly flows: Record<string, unknown>[];
   readonly expectations: Record<string, unknown>[];
+  /** The state of feature level 3. */
+  readonly shared?: Record<string, unknown>;
 }
 
 /** Waits until every member has applied all committed entries, which a linearizable read does before it answers. */
@@ -48,6 +50,22 @@ export async function readStoredState(tree: string, dataDirectory: string): Prom
     activations: state.activations.decided,
     flows: sorted(flows),
     expectations: sorted([...state.expectations.values()].map(plain)),
+    ...(state.settings && { shared: sharedState(state) }),
+  };
+}
+
+function sharedState({ settings, tokens, sets, steering }) {
+  const elements = [...sets.sets].flatMap(([set, { rows }]) =>
+    [...rows].map(([key, { value, expiresMs }]) =>
+      JSON.stringify([set, key, value, `${expiresMs}`]),
+    ),
+  );
+  const { cookie, members, owners } = steering;
+  return {
+    settings,
+    tokens: tokens.all(),
+    elements: elements.sort(),
+    steering: { cookie, members, owners },
   };
 }
 
