@@ -34,8 +34,13 @@ const CORE = [
 ];
 /** Whole clusters in memory, without sockets or real timers. */
 const IN_MEMORY = ['packages/replicator/test/unit/**/*.test.ts'];
-/** These replace modules, which the next file in their process would get too. */
-const MOCKING = ['packages/daemon/test/unit/netlink-kernel.test.ts'];
+/** These replace modules or inspect their process, so each needs its own. */
+const ISOLATED = [
+  'packages/daemon/test/unit/netlink-kernel.test.ts',
+  'packages/flow-table/test/unit/flow-record.test.ts',
+  'packages/raft-ts/test/unit/storage/{storage-failure,synced-writes}.test.ts',
+  'packages/raft-ts/test/unit/transport/transport-{codec,decoders}.test.ts',
+];
 /** Several daemons start several times in these, or they send floods. */
 const SLOW_KERNEL = [
   'packages/{daemon,cli}/test/kernel/{backup,link-local,one-member,own-rules,pki,user-namespace}.test.ts',
@@ -106,12 +111,12 @@ export default defineConfig({
         test: {
           name: 'unit',
           include: ['packages/*/test/unit/**/*.test.ts', 'test/repository/**/*.test.ts'],
-          exclude: [...CORE, ...IN_MEMORY, ...MOCKING],
+          exclude: [...CORE, ...IN_MEMORY, ...ISOLATED],
           ...sharing,
         },
       },
       { test: { name: 'in-memory', include: IN_MEMORY, ...sharing } },
-      { test: { name: 'mocking', include: MOCKING, ...sharing, isolate: true } },
+      { test: { name: 'isolated', include: ISOLATED, ...sharing, isolate: true } },
       { test: { name: 'core', include: CORE, ...sharing } },
       {
         test: { name: 'contract', include: ['packages/*/test/contract/**/*.test.ts'], ...sharing },

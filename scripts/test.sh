@@ -11,7 +11,7 @@ VITEST='node node_modules/vitest/vitest.mjs run'
 
 # Each line is a name and a command. Together they must take less than 20 minutes on 2 cores.
 GATE=(
-  "unit       $VITEST --project unit --project in-memory --project mocking --project contract"
+  "unit       $VITEST --project unit --project in-memory --project isolated --project contract"
   "core       $VITEST --project core --coverage"
   "sim        $VITEST --project sim"
   "process    $VITEST --project process chaos-of-three partitions snapshots"
