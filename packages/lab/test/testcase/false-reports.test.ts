@@ -17,13 +17,13 @@ it('G7 in mode sync, two queries from one port are no unprotected flow', () => {
     const server = new LineProcess(topology.hostB, 'resolver', ['53']);
     const client = new LineProcess(topology.hostA, 'resolver', ['53', plan.hostB]);
     await server.line();
-    expect(await client.ask('500')).toBe(500);
+    expect(await client.ask('3000')).toBe(3000);
     for (const it of [client, server]) it.close();
     // A flow is counted a second after its event.
     await sleep(1_500);
     const { sync, health } = await clientOf(holder).status();
     expect(Object.entries(sync.unprotected).filter(([, flows]) => flows > 0)).toEqual([]);
-    expect(sync.protected).toBeGreaterThanOrEqual(500);
+    expect(sync.protected).toBeGreaterThanOrEqual(3000);
     expect(health.problems).toEqual([]);
   });
 });
