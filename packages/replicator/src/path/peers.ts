@@ -55,9 +55,9 @@ export class Peers {
     this.#send(from, this.#encode(MessageKind.answer, flags, id, body), 0);
   }
 
-  /** For how long the firewall has answered nothing. */
-  silenceMs(id: string): number {
-    return this.#context.nowMs - (this.#answeredAtMs.get(id) ?? Number.NEGATIVE_INFINITY);
+  /** When the firewall last answered a request. */
+  answeredAtMs(id: string): number {
+    return this.#answeredAtMs.get(id) ?? Number.NEGATIVE_INFINITY;
   }
 
   onAnswer(id: number, from: string, answer: PathMessage | null): void {

@@ -27,6 +27,8 @@ interface Waiting {
 
 /** Of the deadline. A standby that takes longer may be dead. */
 const patienceShare = 0.25;
+/** Without a quorum, a standby that has answered nothing for so long counts as gone, however long the deadline is. */
+const silenceMsMax = 500;
 const handshakeSeconds = 60;
 const zonesRemembered = 65_536;
 
@@ -106,10 +108,12 @@ export class SyncReplies {
     if (this.#waiting.size === 0) return;
     const { feed, ports } = this.#context;
     const nowMs = ports.clock.nowMs();
+    const goneAtMs = this.#standbyGoneAtMs();
+    if (goneAtMs > nowMs) this.#alarm.set(goneAtMs);
     const passing: Held[] = [];
     const urged = new Set<string>();
     for (const [held, waiting] of this.#waiting) {
-      const decision = this.#decide(waiting, nowMs, nowMs >= held.deadlineMs);
+      const decision = this.#decide(waiting, nowMs, goneAtMs, nowMs >= held.deadlineMs);
       if (decision === 'wait' && nowMs < waiting.patientUntilMs)
         this.#alarm.set(waiting.patientUntilMs);
       else if (decision === 'wait' || decision === 'commit') {
@@ -171,9 +175,18 @@ export class SyncReplies {
     });
   }
 
+  /** During an election the standbys still answer, if slowly. With a quorum, a commit can stand in for a silent one. */
+  #standbyGoneAtMs(): number {
+    const { settings, deadlineMs } = this.#context;
+    if (settings.hasQuorum) return Number.POSITIVE_INFINITY;
+    const answers = settings.standbys.map((id) => this.#peers.answeredAtMs(id));
+    return Math.min(...answers) + Math.min(deadlineMs, silenceMsMax);
+  }
+
   #decide(
     { record, takenBy, missedBy, patientUntilMs }: Waiting,
     nowMs: number,
+    goneAtMs: number,
     isLate: boolean,
   ): 'safe' | 'wait' | 'commit' | Reason {
     const { standbys, peers, hasQuorum } = this.#context.settings;
@@ -181,9 +194,7 @@ export class SyncReplies {
     if (standbys.length > 0 && standbys.every((id) => takenBy.includes(id))) return 'safe';
     const { mode, isMaster, forwards, active } = this.#context.role(record.group);
     const mayTake = (id: string): boolean => peers.includes(id) && !missedBy.includes(id);
-    const isSilent = (id: string): boolean => this.#peers.silenceMs(id) >= this.#context.deadlineMs;
-    // During an election the standbys still answer, if slowly.
-    const isOver = isLate || (!hasQuorum && nowMs >= patientUntilMs && standbys.some(isSilent));
+    const isOver = isLate || nowMs >= Math.max(patientUntilMs, goneAtMs);
     if (!isOver && standbys.length > 0 && standbys.every(mayTake)) return 'wait';
     if (!hasQuorum) return 'no-quorum';
     // A MASTER that is not active yet is about to be.

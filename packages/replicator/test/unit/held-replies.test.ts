@@ -62,6 +62,19 @@ describe('a held reply in mode sync', () => {
     expect(fw1.counters.syncProtected).toBe(1 + protectedFlows);
   });
 
+  it('without a quorum does not wait out a long deadline for a standby that has just died', async () => {
+    const replication = { ...sync.replication, syncDeadlineMs: 2_000 };
+    const { cluster, clock, fw1, fw3, stall } = await site({ replication });
+    stall();
+    fw1.kernel.holdReply(flowOf({ ...synAck, sport: 2 }));
+    await clock.advance(1);
+    cluster.elect('');
+    fw3.kernel.pause();
+    const id = fw1.kernel.holdReply(flowOf(synAck));
+    await clock.advance(501);
+    expect(fw1.kernel.released).toContain(id);
+  });
+
   it('is protected on a standby', async () => {
     const { cluster, clock, fw2 } = await site(sync);
     fw2.kernel.holdReply(flowOf(synAck));
