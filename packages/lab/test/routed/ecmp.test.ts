@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { type Firewall, type RoutedSite, routedPlan } from '../../src/index.ts';
+import { keepPacketOrder } from '../support/packet-order.ts';
 import {
   activeOf,
   admitNoNewFlows,
@@ -87,6 +88,7 @@ it.each([
       const flows = await expectAgreement(site, FLOWS);
       const hasNat = (flow: string) => routedPlan.nat.some((it) => flow.includes(`dst=${it} `));
       expect(flows.filter(hasNat)).toHaveLength(snat ? FLOWS : 0);
+      await keepPacketOrder(site.cluster.topology.hostB, 'eth1');
       await sessions.close();
       await expect
         .poll(() => Promise.all(all.map(closedCountOf)), { interval: 500, timeout: 8_000 })
