@@ -38,6 +38,10 @@ export class LocalAddresses {
       .map(({ address }) => address);
   }
 
+  interfaces(): ReadonlyMap<string, string> {
+    return new Map(this.#monitor.current().map((it) => [it.address, it.interfaceName]));
+  }
+
   /**
    * Those of a traffic group's virtual IPs whose presence shows that this node is MASTER, of any scope.
    * - A link-local one counts only on its own interface, or on keepalived's virtual MAC interface above it.

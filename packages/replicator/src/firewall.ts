@@ -6,6 +6,7 @@ import { serveExplain } from './checks/explain-answers.ts';
 import { HooksWatch } from './checks/hooks-watch.ts';
 import { FailoverHook } from './cluster/failover-hook.ts';
 import { OwnAddresses } from './cluster/own-addresses.ts';
+import { Predecessor } from './cluster/predecessor.ts';
 import { RouteAnnouncer } from './cluster/route-announcer.ts';
 import type { ReplicatorDependencies } from './dependencies.ts';
 import { CommandFormatError } from './errors.ts';
@@ -25,7 +26,7 @@ import { PathLink } from './path-link.ts';
 import { makeProofParts, type ProofParts } from './proof-parts.ts';
 import { decodePeerMessage, type PeerMessage, PeerMessageKind } from './relay/messages.ts';
 import { policyOf } from './role/modes/policies.ts';
-import { isCapturing } from './role/state.ts';
+import { activeOf, isCapturing } from './role/state.ts';
 import type { SteeringKernel } from './steering/port.ts';
 import { leaveSteering, Steering } from './steering/steering.ts';
 import { AsymmetryProbe } from './traffic/asymmetry-probe.ts';
@@ -61,6 +62,8 @@ export class Firewall {
   /** null without the section `failover`. */
   readonly hook: FailoverHook | null;
   readonly link: PathLink;
+  /** For each group. */
+  readonly #predecessors: readonly Predecessor[];
   #addresses: ReadonlySet<string>;
   #steering: Steering | null = null;
   #partialVips = '';
@@ -93,6 +96,7 @@ export class Firewall {
     this.options = options;
     this.context = context;
     this.groups = groups;
+    this.#predecessors = groups.map(() => new Predecessor());
     this.#steering = this.#makeSteering(shared.steeringKernel ?? null);
     const virtualAddresses = (): readonly string[] => this.options.domain.virtualAddresses;
     this.link = new PathLink(options, context, groups);
@@ -363,12 +367,16 @@ export class Firewall {
     const hasTakenOver = this.groups.map(
       ({ role }) => isCapturing(role) && role.sinceMs <= activeBeforeMs,
     );
-    const inputs = [own, ...hasTakenOver];
+    const others = state.members().filter(({ id }) => id !== this.options.node);
+    const predecessors = this.groups.map(({ name }, at) => {
+      const active = others.find(({ id }) => id === activeOf(state.group(name)));
+      return this.#predecessors[at]!.check(own, active, clock.nowMs());
+    });
+    const inputs = [own, ...hasTakenOver, ...predecessors];
     if (inputs.every((input, at) => input === this.#rolesMadeFrom[at])) return;
     this.#rolesMadeFrom = inputs;
-    const others = state.members().filter(({ id }) => id !== this.options.node);
     for (const [at, group] of this.groups.entries()) {
-      const roles = addressRoles(own, others, hasTakenOver[at]!);
+      const roles = addressRoles(own, others, hasTakenOver[at]!, predecessors[at]!);
       this.context.path.post({ kind: 'addresses', group: at, roles });
       group.setAddressRoles(roles);
     }

@@ -63,8 +63,7 @@ export function makeNodeParts(
   const questions = new Questions({ ...checks, node }, context);
   const rollCall = new RollCall({ ...self, answerMs: activity.rollCallMs }, context);
   const announcer: Announcer = new Announcer(self, context, () => ({
-    addresses: firewall?.ownAddresses.current.addresses ?? [],
-    floating: firewall?.ownAddresses.current.floating ?? [],
+    ...(firewall?.ownAddresses.current ?? { addresses: [], interfaces: [], floating: [] }),
     ready: firewall?.isReady ?? false,
     isInSync: firewall?.groups.every(({ isReady }) => isReady) ?? false,
   }));

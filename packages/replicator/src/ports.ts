@@ -343,6 +343,8 @@ export interface RouteSink {
 /** This node's own addresses (rule K1). */
 export interface AddressSource {
   current(): readonly string[];
+  /** The name of each address's interface. Without it, all count as on one interface. */
+  interfaces?(): ReadonlyMap<string, string>;
   onChange(listener: () => void): void;
 }
 

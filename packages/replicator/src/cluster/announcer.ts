@@ -46,6 +46,7 @@ export class Announcer {
       known.ready !== own.ready ||
       known.featureLevel !== ownFeatureLevel ||
       known.addresses.join() !== own.addresses.join() ||
+      known.interfaces.join() !== own.interfaces.join() ||
       known.floating.join() !== own.floating.join();
     if (isNew || this.#isAsked) tasks.run('member', () => this.#announce(own));
     else if (!known.level && own.isInSync) {
@@ -54,8 +55,8 @@ export class Announcer {
     }
   }
 
-  async #announce({ addresses, floating, ready }: Announcement): Promise<void> {
-    const fields = { ...this.#options, addresses, floating, ready, featureLevel: ownFeatureLevel };
+  async #announce({ isInSync: _, ...own }: Announcement): Promise<void> {
+    const fields = { ...this.#options, ...own, featureLevel: ownFeatureLevel };
     this.#isAsked = false;
     try {
       await this.#context.consensus.propose(encodeCommand({ kind: CommandKind.member, ...fields }));

@@ -34,11 +34,11 @@ export class OwnAddresses {
   constructor(options: OwnAddressesOptions, dependencies: OwnAddressesDependencies) {
     this.#options = options;
     this.#dependencies = dependencies;
-    this.#current = { addresses: this.#read(), floating: [] };
+    this.#current = { ...this.#read(), floating: [] };
     this.#presumedFixed = new Set(dependencies.isMastering() ? this.#current.addresses : []);
   }
 
-  /** Both lists are sorted. The object is replaced when one of them changes. */
+  /** The addresses are sorted. The object is replaced when anything in it changes. */
   get current(): Required<FirewallAddresses> {
     return this.#current;
   }
@@ -51,7 +51,7 @@ export class OwnAddresses {
   /** Call it when the addresses change, and regularly while `isSettling`. */
   check(): void {
     const { clock, isMastering } = this.#dependencies;
-    const addresses = this.#read();
+    const { addresses, interfaces } = this.#read();
     const [before, present] = [new Set(this.#current.addresses), new Set(addresses)];
     const added = addresses.filter((address) => !before.has(address));
     const since = this.#floatingSinceMs;
@@ -66,7 +66,7 @@ export class OwnAddresses {
       else if (!present.has(address) || nowMs - sinceMs >= fixedAfterMs) since.delete(address);
       else since.set(address, Math.min(sinceMs, nowMs));
     }
-    const next = { addresses, floating: [...since.keys()].sort() };
+    const next = { addresses, interfaces, floating: [...since.keys()].sort() };
     if (JSON.stringify(next) !== JSON.stringify(this.#current)) this.#current = next;
   }
 
@@ -80,9 +80,11 @@ export class OwnAddresses {
     return [...this.#presumedFixed].filter((address) => floating.has(address) || isNew(address));
   }
 
-  #read(): readonly string[] {
+  #read(): Omit<Required<FirewallAddresses>, 'floating'> {
     const virtual = new Set(this.#options.virtualAddresses());
     const all = new Set(this.#dependencies.addresses.current());
-    return [...all].filter((address) => !virtual.has(address)).sort();
+    const addresses = [...all].filter((address) => !virtual.has(address)).sort();
+    const names = this.#dependencies.addresses.interfaces?.();
+    return { addresses, interfaces: addresses.map((address) => names?.get(address) ?? '') };
   }
 }

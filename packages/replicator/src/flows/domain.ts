@@ -107,9 +107,10 @@ export class Domain {
     this.#local = new PrefixSet([...neverForwarded, ...virtualAddresses, ...local]);
     this.#collectNamed();
     const [known, was, is] = [new Set(before?.all), new Set(before?.exclusive), new Set(exclusive)];
+    const isNew = (address: string): boolean => !known.has(address) && all.includes(address);
     return {
       isWider: local.some((address) => was.has(address) && !is.has(address)),
-      isNarrower: exclusive.some((address) => known.has(address) && !was.has(address)),
+      isNarrower: exclusive.some((address) => !was.has(address) && !isNew(address)),
     };
   }
 

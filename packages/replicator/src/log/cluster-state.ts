@@ -47,6 +47,8 @@ export interface MemberState {
   readonly addresses: readonly string[];
   /** Those of `addresses` that it has had only as MASTER. */
   readonly floating: readonly string[];
+  /** The interface of each address; empty if a release before 0.4.0 announced or stored them. */
+  readonly interfaces: readonly string[];
   /** Empty for a witness, which has none (rule V10). */
   readonly kernelIncarnation: string;
   /** That kernel was level with the table at least once. */
@@ -234,6 +236,7 @@ export class ClusterState {
       id: command.node,
       addresses: command.addresses,
       floating: command.floating ?? [],
+      interfaces: command.interfaces ?? [],
       kernelIncarnation: command.kernelIncarnation,
       level: sameKernel && known.level,
       ready: command.ready,
@@ -312,6 +315,7 @@ export class ClusterState {
     const unknown = {
       addresses: [],
       floating: [],
+      interfaces: [],
       announcedIndex: 0,
       ready: false,
       featureLevel: 0,
@@ -360,6 +364,7 @@ export class ClusterState {
       m.ready,
       m.featureLevel,
       m.floating,
+      m.interfaces,
     ]);
     const tokens = this.tokens.all();
     const optional = [
@@ -436,8 +441,9 @@ export class ClusterState {
         ready = false,
         saidLevel = 0,
         floating = [],
+        interfaces = [],
       ] of members) {
-        const said = { addresses, floating, kernelIncarnation, announcedIndex, ready };
+        const said = { addresses, floating, interfaces, kernelIncarnation, announcedIndex, ready };
         state.#members.set(id, { id, ...said, level, featureLevel: saidLevel });
       }
     } catch (cause) {

@@ -68,6 +68,8 @@ export interface MemberCommand {
   readonly featureLevel: number;
   /** Those of `addresses` that it has had only as MASTER. */
   readonly floating?: readonly string[];
+  /** The interface of each address. */
+  readonly interfaces?: readonly string[];
 }
 
 /** The kernel of that incarnation is level with the table (rule K9). */
@@ -177,6 +179,7 @@ function fieldsOf(command: Command): readonly unknown[] {
         command.ready ? 1 : 0,
         command.featureLevel,
         command.floating ?? [],
+        command.interfaces ?? [],
       ];
     case CommandKind.level:
       return [command.node, command.kernelIncarnation];
@@ -281,6 +284,7 @@ function commandOf(kind: number, read: FieldReader): Command {
         ready: read.integer('ready', 0) === 1,
         featureLevel: read.integer('featureLevel', 0),
         floating: read.texts('floating', []),
+        interfaces: read.texts('interfaces', []),
       };
     case CommandKind.level:
       return { kind, node: read.text('node'), kernelIncarnation: read.text('kernelIncarnation') };

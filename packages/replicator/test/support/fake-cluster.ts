@@ -136,6 +136,7 @@ export class FakeNode implements Consensus {
   wallClockMs: (() => number) | undefined;
   kernelIncarnation = 'boot-1';
   addresses: string[] = [];
+  readonly interfaces = new Map<string, string>();
   /** What its machine says of itself; null: it cannot be read. */
   facts: Record<string, string> | null = {};
   /** What was logged as a warning, the message among its details. */
@@ -235,6 +236,7 @@ export class FakeNode implements Consensus {
       }),
       addresses: {
         current: () => this.addresses,
+        interfaces: () => this.interfaces,
         onChange: (listener) => void this.#addressListeners.push(listener),
       },
       clock,

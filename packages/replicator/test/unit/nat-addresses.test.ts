@@ -6,7 +6,10 @@ import { flowOf } from '../support/flows.ts';
 const NAT = '203.0.113.7';
 const nodesOf = ({ nodes }: FakeCluster) => nodes as [FakeNode, FakeNode, FakeNode];
 const counts = (cluster: FakeCluster) => cluster.nodes.map(({ kernel }) => kernel.count());
-const add = (node: FakeNode, address = NAT) => node.setAddresses([...node.addresses, address]);
+function add(node: FakeNode, address = NAT, name = 'wan') {
+  node.interfaces.set(address, name);
+  node.setAddresses([...node.addresses, address]);
+}
 const remove = (node: FakeNode) => node.setAddresses(node.addresses.filter((it) => it !== NAT));
 const snat = (sport = 1) => flowOf({ sport, natTo: NAT, protocol: 17, timeoutSeconds: 600 });
 
@@ -79,6 +82,21 @@ describe('K1 NAT addresses', () => {
     expect(counts(cluster)).toEqual([2, 1, 1]);
   });
 
+  it('K1: an address that the MASTER gave up long before a move may be a routed pool', async () => {
+    const cluster = await activeCluster();
+    const [fw1, fw2] = nodesOf(cluster);
+    add(fw1);
+    fw1.kernel.born(snat());
+    await cluster.clock.advance(500);
+    remove(fw1);
+    await cluster.clock.advance(5_000);
+    fw1.setVrrp('BACKUP');
+    fw2.setVrrp('MASTER');
+    add(fw2, '198.51.100.7');
+    await cluster.clock.advance(5_000);
+    expect(counts(cluster)).toEqual([1, 1, 1]);
+  });
+
   it('K1: an address that a firewall had as a standby stays its own', async () => {
     const cluster = await activeCluster();
     const [fw1, fw2] = nodesOf(cluster);
@@ -91,28 +109,61 @@ describe('K1 NAT addresses', () => {
     await cluster.clock.advance(30_000);
     expect(counts(cluster)).toEqual([0, 1, 0]);
   });
+});
 
-  it.each(['dies', 'steps back'])(
-    'K1: if the MASTER %s and the address does not move, the copies are deleted',
-    async (end) => {
+describe.each(['dies', 'steps back', 'releases it'])(
+  'K1 a leased NAT address whose MASTER %s',
+  (end) => {
+    async function afterTakeover(prepare: (node: FakeNode, at: number) => void = () => {}) {
       const cluster = await activeCluster();
       const [fw1, fw2, fw3] = nodesOf(cluster);
+      cluster.nodes.forEach(prepare);
+      await cluster.clock.advance(3_000);
       add(fw1);
       for (const flow of [snat(), flowOf({ sport: 2 })]) fw1.kernel.born(flow);
       await cluster.clock.advance(100);
       expect(counts(cluster)).toEqual([2, 2, 2]);
+      if (end === 'releases it') remove(fw1);
+      await cluster.clock.advance(100);
       if (end === 'dies') {
         fw1.kill();
         fw1.connected = false;
         cluster.elect('fw2');
       } else fw1.setVrrp('BACKUP');
       fw2.setVrrp('MASTER');
-      await cluster.clock.advance(5_000);
-      expect([fw2.kernel.count(), fw2.table.size]).toEqual([1, 1]);
-      expect([fw3.kernel.count(), fw3.table.size]).toEqual([1, 1]);
-    },
-  );
-});
+      const expectFlows = async (afterMs: number, flows: number) => {
+        await cluster.clock.advance(afterMs);
+        for (const { kernel, table } of [fw2, fw3])
+          expect([kernel.count(), table.size]).toEqual([flows, flows]);
+      };
+      return { fw2, expectFlows };
+    }
+
+    it('keeps its flows until it arrives, whatever else the next MASTER has or gains', async () => {
+      const { fw2, expectFlows } = await afterTakeover((node, at) => add(node, `10.9.0.${at + 1}`));
+      add(fw2, '2001:db8::7');
+      add(fw2, '169.254.3.4');
+      add(fw2, '198.51.100.7', 'wan2');
+      await expectFlows(120_000, 2);
+      add(fw2);
+      await expectFlows(15_000, 2);
+    });
+
+    it('loses its flows when the next MASTER gains another address there', async () => {
+      const { fw2, expectFlows } = await afterTakeover();
+      await expectFlows(12_000, 2);
+      add(fw2, '198.51.100.7');
+      await expectFlows(500, 1);
+    });
+
+    it('loses its flows if the standbys have leases of their own', async () => {
+      const { expectFlows } = await afterTakeover(
+        (node, at) => at > 0 && add(node, `198.51.100.${at}`),
+      );
+      await expectFlows(5_000, 1);
+    });
+  },
+);
 
 it('K1: ignoreEndpoints tests the client and the server, and no NAT address', () => {
   const options = {
