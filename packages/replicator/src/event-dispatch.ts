@@ -81,6 +81,7 @@ export class EventDispatch {
     const { groups, selectors, table, counters } = this.#dependencies;
     const group = groups[selectors.indexOfKey(table, expectation.master)];
     const kind = event === PathEvent.expected ? KernelEventKind.new : KernelEventKind.destroy;
+    group?.parts.expectations.noteEvent(expectation);
     if (group === undefined) counters.outsideGroups += 1;
     else group.parts.kernelEvents.handleExpectation(kind, expectation);
   }

@@ -73,6 +73,7 @@ export interface GroupParts {
   readonly kernelEvents: KernelEvents;
   readonly reconciler: Reconciler;
   readonly schedule: ReconcileSchedule;
+  readonly expectations: ExpectationComparison;
   readonly promotion: Promotion;
   readonly rescue: Rescue;
   readonly returnedVips: ReturnedVips;
@@ -160,7 +161,7 @@ export function makeGroupParts(
   });
   return {
     ...{ forwarders, ownerChanges, isForwarding, kernelEvents, carried, returnedVips },
-    ...{ domain, capture, room, applier, reconciler, schedule, promotion, rescue },
+    ...{ domain, capture, room, applier, reconciler, schedule, expectations, promotion, rescue },
     changes: new CommittedChanges(node, {
       ...shared,
       wasBackup: () => promotion.wasBackup,

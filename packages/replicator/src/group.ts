@@ -311,7 +311,8 @@ export class TrafficGroup {
 
   /** Resolves with whether everything that has happened in this kernel is committed, within about `timeoutMs`. */
   settle(timeoutMs: number = this.#options.activity.settleMs): Promise<boolean> {
-    return settle(this.parts.capture, this.#context, timeoutMs);
+    const { capture, expectations } = this.parts;
+    return settle(capture, this.#context, timeoutMs, () => expectations.poll.flush());
   }
 
   #beacon(): Beacon {

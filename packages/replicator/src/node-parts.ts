@@ -132,6 +132,7 @@ function makeVerification(
           const round = await parts.reconciler.run('verify', 'inspect');
           if (round?.found === undefined) return null;
           all.addAll(round.found);
+          await parts.expectations.inspect(all);
         }
         return all;
       },

@@ -7,6 +7,7 @@ import { kernelSideOf } from './admin/kernel-side.ts';
 import { CoverageBoard } from './checks/coverage-board.ts';
 import type { NodeDependencies } from './dependencies.ts';
 import { RefusalError } from './errors.ts';
+import { isPermanent } from './flows/expectation-difference.ts';
 import { GroupSelectors } from './flows/group-selectors.ts';
 import type { TrafficGroup } from './group.ts';
 import { takeoverTopic } from './log/activation-log.ts';
@@ -276,6 +277,7 @@ export class ClusterNode<Options extends NodeOptions, Dependencies extends NodeD
     this.flowFeed.noteChanged(slot, change);
     const group = this.parts.firewall?.groupOfRow(slot);
     group?.parts.changes.flowChanged(slot, change === 'replaced', source);
+    if (change !== 'updated') group?.parts.expectations.onFlowCreated(slot);
   }
 
   onFlowRemoved(flow: FlowFields): void {
@@ -286,7 +288,11 @@ export class ClusterNode<Options extends NodeOptions, Dependencies extends NodeD
 
   onExpectation(expectation: ExpectationFields, change: 'expected' | 'gone', source: string): void {
     const at = this.selectors.indexOfKey(this.dependencies.table, expectation.master);
-    this.groups[at]?.parts.changes.expectationChanged(expectation, change, source);
+    const parts = this.groups[at]?.parts;
+    if (change === 'expected') parts?.expectations.onLogged(expectation);
+    // On a steering owner this is the echo of its own event, and the next registration may be in the kernel by now.
+    else if (isPermanent(expectation) && parts?.ownerChanges.carries(expectation.master)) return;
+    parts?.changes.expectationChanged(expectation, change, source);
   }
 
   onApplied(index: number): void {

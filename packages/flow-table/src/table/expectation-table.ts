@@ -47,7 +47,7 @@ export class ExpectationTable {
     return siblings?.has(expectationKey(expectation)) ?? false;
   }
 
-  /** All of them; the table must not be changed meanwhile. */
+  /** All of them; the table must not be changed meanwhile. A change replaces a record, and never alters it. */
   *values(): IterableIterator<ExpectationRecord> {
     for (const siblings of this.#byMaster.values()) yield* siblings.values();
   }
@@ -93,9 +93,8 @@ export class ExpectationTable {
       this.#byMaster.set(master, siblings);
     }
     const key = expectationKey(fields);
-    const known = siblings.get(key);
-    if (known === undefined) this.#size += 1;
-    const expectation = (known ?? new ExpectationRecord()).copyFrom(fields);
+    if (!siblings.has(key)) this.#size += 1;
+    const expectation = new ExpectationRecord().copyFrom(fields);
     siblings.set(key, expectation);
     observer?.(expectation, 'expected');
   }

@@ -36,6 +36,28 @@ export function mediaOf(message: string): { readonly address: string; readonly p
 
 /** "It rings here", with the headers of the INVITE that it answers. */
 export function ringing(request: string): string {
-  const kept = request.split('\r\n').filter((line) => /^(Via|From|To|Call-ID|CSeq):/.test(line));
-  return ['SIP/2.0 180 Ringing', ...kept, 'Content-Length: 0', '', ''].join('\r\n');
+  return answer('180 Ringing', request, /^(Via|From|To|Call-ID|CSeq):/);
+}
+
+/** The registrar grants the contact and the time that a REGISTER asks for. */
+export function registered(request: string): string {
+  return answer('200 OK', request, /^(Via|From|To|Call-ID|CSeq|Contact|Expires):/);
+}
+
+/** A request without a body. `from` and `to` are each an address with a port. */
+export function request(method: string, from: string, to: string, sequence: number): string {
+  return message([
+    `${method} sip:${to} SIP/2.0`,
+    `Via: SIP/2.0/UDP ${from};branch=z9hG4bK${sequence}`,
+    ...['From: <sip:a@example.org>;tag=a1', 'To: <sip:a@example.org>', 'Call-ID: lab'],
+    ...[`CSeq: ${sequence} ${method}`, `Contact: <sip:a@${from}>`, 'Expires: 1800'],
+  ]);
+}
+
+function answer(status: string, request: string, kept: RegExp): string {
+  return message([`SIP/2.0 ${status}`, ...request.split('\r\n').filter((it) => kept.test(it))]);
+}
+
+function message(lines: readonly string[]): string {
+  return [...lines, 'Content-Length: 0', '', ''].join('\r\n');
 }

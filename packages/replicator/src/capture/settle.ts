@@ -13,9 +13,13 @@ export async function settle(
   capture: Settling,
   { kernel, clock }: { readonly kernel: Pick<NodeKernel, 'caughtUp'>; readonly clock: Clock },
   timeoutMs: number,
+  readSilentChanges: () => Promise<void>,
 ): Promise<boolean> {
   // The kernel's word may be lost with events when its buffer is full, or not be had at all: what is known here is settled then.
-  const caughtUp = kernel.caughtUp().catch(() => undefined);
+  const caughtUp = kernel
+    .caughtUp()
+    .then(readSilentChanges)
+    .catch(() => undefined);
   await Promise.race([caughtUp, pause(clock, timeoutMs)]);
   const sinceMs = clock.nowMs();
   const isSettled = (): boolean => {

@@ -1,7 +1,11 @@
-import { FlowAttribute } from '@raftwall/flow-table';
 import { KeyRanges } from '../flows/key-ranges.ts';
 import type { ComparedCommand, VerifiedCommand } from '../log/command.ts';
-import { type Difference, DifferenceKind, decodeDifferences } from '../resync/difference-list.ts';
+import {
+  type Difference,
+  DifferenceKind,
+  DifferingPart,
+  decodeDifferences,
+} from '../resync/difference-list.ts';
 import type { DifferenceView, VerifyNodeReport, VerifyReport } from '../views/admin-port.ts';
 import { viewFlow } from '../views/flow-view.ts';
 
@@ -75,7 +79,7 @@ function viewOf(
   { kind, attributes, flow }: Difference,
   active: string | null,
 ): DifferenceView {
-  const names = Object.entries(FlowAttribute).filter(([, bit]) => attributes & bit);
+  const names = Object.entries(DifferingPart).filter(([, bit]) => attributes & bit);
   return {
     place,
     kind: kindNames[kind],

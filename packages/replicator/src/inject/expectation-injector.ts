@@ -1,4 +1,5 @@
 import { type ExpectationFields, ExpectationRecord, expectationKey } from '@raftwall/flow-table';
+import { isInactive, isPermanent } from '../flows/expectation-difference.ts';
 import { countBy, type ReplicatorCounters } from '../metrics.ts';
 import type { InjectionMode } from '../ports.ts';
 import { Errno, type KernelBatch, type NodeKernel } from '../ports.ts';
@@ -50,7 +51,6 @@ export class ExpectationInjector {
     const key = expectationKey(expectation);
     const mode = this.#dependencies.mode();
     if ((mode !== 'standby' && mode !== 'addOnly') || this.#endedHere.has(key)) return;
-    this.#gone.delete(key);
     this.#made.set(key, new ExpectationRecord().copyFrom(expectation));
   }
 
@@ -87,37 +87,54 @@ export class ExpectationInjector {
     return changes;
   }
 
+  /** One that is in both lists is replaced. */
   async send({ made, gone }: ExpectationChanges): Promise<void> {
-    for (const page of pages(gone, this.#options.batchMessagesMax)) {
-      await this.#send(page, 1, (batch, it) => batch.unexpect(it));
+    const { mode } = this.#dependencies;
+    const { batchMessagesMax } = this.#options;
+    for (const page of pages(gone, batchMessagesMax)) {
+      if (mode() === 'standby') await this.#send(page, addDelete, Errno.enoent);
     }
-    // The kernel gives a new one the life of its policy; a second message says what is left of it.
-    for (const page of pages(made, this.#options.batchMessagesMax >>> 1)) {
-      await this.#send(page, 2, (batch, it) => {
-        batch.expect(it);
-        batch.limitExpectation(it);
-      });
+    for (const page of pages(made, Math.max(1, Math.floor(batchMessagesMax / 3)))) {
+      if (mode() === 'standby' || mode() === 'addOnly')
+        await this.#send(page, addExpectation, Errno.eexist);
     }
   }
 
   async #send(
     page: readonly ExpectationRecord[],
-    messagesEach: number,
-    add: (batch: KernelBatch, expectation: ExpectationRecord) => void,
+    add: typeof addExpectation,
+    harmlessErrno: number,
   ): Promise<void> {
-    const { kernel, counters, errnoName, mode } = this.#dependencies;
-    const batch = this.#batch;
-    if (mode() !== 'standby' && (mode() !== 'addOnly' || messagesEach === 1)) return;
-    batch.reset();
-    for (const expectation of page) add(batch, expectation);
-    const errnos = await kernel.request(batch);
-    for (let at = 0; at < errnos.length; at += messagesEach) {
-      const errno = errnos[at]!;
-      const isSettled = messagesEach === 1 ? errno === Errno.enoent : errno === Errno.eexist;
+    const { kernel, counters, errnoName } = this.#dependencies;
+    this.#batch.reset();
+    const positions = page.map((it) => add(this.#batch, it));
+    const errnos = await kernel.request(this.#batch);
+    for (const errno of positions.map((at) => errnos[at]!)) {
       if (errno === Errno.none) counters.expectationsInjected += 1;
-      else if (!isSettled) countBy(counters.expectationFailures, errnoName(errno));
+      else if (errno !== harmlessErrno) countBy(counters.expectationFailures, errnoName(errno));
     }
   }
+}
+
+/**
+ * Adds up to three messages. An inactive expectation leaves an existing one alone, because a packet may have activated that.
+ *
+ * @returns the position of the create
+ */
+export function addExpectation(batch: KernelBatch, expectation: ExpectationFields): number {
+  const isActive = !isInactive(expectation);
+  // The kernel may have its inactive form, and no request changes flags.
+  if (isActive && isPermanent(expectation)) batch.unexpect(expectation);
+  const position = batch.count;
+  batch.expect(expectation);
+  // A create gives it the whole timeout of its class.
+  if (isActive) batch.limitExpectation(expectation);
+  return position;
+}
+
+function addDelete(batch: KernelBatch, expectation: ExpectationFields): number {
+  batch.unexpect(expectation);
+  return batch.count - 1;
 }
 
 function* pages<T>(list: readonly T[], size: number): IterableIterator<readonly T[]> {

@@ -2,6 +2,7 @@ import {
   type ExpectationFields,
   ExpectationRecord,
   type FlowFields,
+  type FlowKeyFields,
   FlowRecord,
   OperationKind,
   OperationReader,
@@ -11,6 +12,7 @@ import type { Capture } from '../capture/capture.ts';
 import type { NodeContext } from '../dependencies.ts';
 import { sameReply } from '../flows/flow-place.ts';
 import { copyOfFlow } from '../flows/packed-flows.ts';
+import { addExpectation } from '../inject/expectation-injector.ts';
 import { Errno, KernelEventKind, type NodeKernel } from '../ports.ts';
 import { activeOf } from '../role/state.ts';
 import type { Steering } from '../steering/steering.ts';
@@ -54,17 +56,21 @@ export class OwnerChanges {
     return true;
   }
 
-  /** @returns whether this kernel decides about the expectation, because it carries the flow that has it */
-  reportExpectation(kind: number, expectation: ExpectationFields): boolean {
+  /** Whether steering sends the flow's packets through this kernel. */
+  carries(flow: FlowKeyFields): boolean {
     const { table } = this.#dependencies;
     const steering = this.#dependencies.steering();
     if (steering === null) return false;
-    const slot = table.find(expectation.master);
+    const slot = table.find(flow);
     // A flow without a row is too new to have come from another firewall.
-    if (slot >= 0) {
-      table.read(slot, this.#row);
-      if (steering.ownerOf(this.#row)?.owner !== this.#options.node) return false;
-    }
+    if (slot < 0) return true;
+    table.read(slot, this.#row);
+    return steering.ownerOf(this.#row)?.owner === this.#options.node;
+  }
+
+  /** @returns whether this kernel decides about the expectation, because it carries the flow that has it */
+  reportExpectation(kind: number, expectation: ExpectationFields): boolean {
+    if (!this.carries(expectation.master)) return false;
     if (kind === KernelEventKind.destroy) this.#next().unexpect(expectation);
     else this.#next().expect(expectation);
     return true;
@@ -75,14 +81,15 @@ export class OwnerChanges {
     const { kernel, capture } = this.#dependencies;
     if (!capture.running) return;
     const batch = kernel.newRequests();
-    const results: ((errno: number) => void)[] = [];
+    const results: ((errnos: Int32Array) => void)[] = [];
     const reader = new OperationReader(operations);
-    while (batch.count < operationsMax && reader.next()) {
+    while (results.length < operationsMax && reader.next()) {
       if (reader.kind === OperationKind.expect) {
         const it = new ExpectationRecord().copyFrom(reader.expectation);
-        batch.expect(it);
+        const at = addExpectation(batch, it);
         results.push(
-          (errno) => errno === Errno.none && capture.handleExpectation(KernelEventKind.new, it),
+          (errnos) =>
+            errnos[at] === Errno.none && capture.handleExpectation(KernelEventKind.new, it),
         );
       } else if (reader.kind === OperationKind.unexpect) {
         const it = new ExpectationRecord().copyFrom(reader.expectation);
@@ -95,7 +102,7 @@ export class OwnerChanges {
       }
     }
     const errnos = await kernel.request(batch);
-    for (const [at, onResult] of results.entries()) onResult(errnos[at]!);
+    for (const onResult of results) onResult(errnos);
     capture.flush();
   }
 

@@ -1,4 +1,5 @@
 import {
+  FlowAttribute,
   type FlowFields,
   FlowKeyProbe,
   FlowRecord,
@@ -15,13 +16,18 @@ export const DifferenceKind = { missing: 1, extra: 2, different: 3 } as const;
 
 export type DifferenceKind = (typeof DifferenceKind)[keyof typeof DifferenceKind];
 
+/** What may differ in a flow. Releases before 0.4.0 read only the lower 16 bits. */
+export const DifferingPart = { ...FlowAttribute, expectation: 1 << 16 } as const;
+
 /** One flow in which two sides differ. */
 export interface Difference {
   readonly kind: DifferenceKind;
-  /** `FlowAttribute` bits that differ; 0 unless `different`. */
+  /** `DifferingPart` bits that differ; 0 unless `different`. */
   readonly attributes: number;
   /** As the compared side has it; as the other has it if `missing`. */
   readonly flow: FlowRecord;
+  /** The key of the flow's expectation that differs. It is not encoded. */
+  readonly expectation?: string | undefined;
 }
 
 const packr = new Packr({ useRecords: false });
@@ -43,12 +49,16 @@ export class DifferenceList {
     return this.missing + this.extra + this.different;
   }
 
-  add(kind: DifferenceKind, flow: FlowFields, attributes = 0): void {
+  add(kind: DifferenceKind, flow: FlowFields, attributes = 0, expectation?: string): void {
     if (kind === DifferenceKind.missing) this.missing += 1;
     else if (kind === DifferenceKind.extra) this.extra += 1;
     else this.different += 1;
     if (this.named.length >= this.#namedMax) return;
-    this.named.push({ kind, attributes, flow: copyOf(flow) });
+    this.named.push({ kind, attributes, flow: copyOf(flow), expectation });
+  }
+
+  addExpectation(master: FlowFields, key: string): void {
+    this.add(DifferenceKind.different, master, DifferingPart.expectation, key);
   }
 
   addAll(other: DifferenceList): void {
@@ -66,9 +76,10 @@ export class DifferenceList {
       return lasting;
     }
     const probe = new FlowKeyProbe();
-    const names = new Set(earlier.named.map(({ flow }) => probe.set(flow).text()));
-    for (const { kind, flow, attributes } of this.named) {
-      if (names.has(probe.set(flow).text())) lasting.add(kind, flow, attributes);
+    const nameOf = (it: Difference): string => it.expectation ?? probe.set(it.flow).text();
+    const names = new Set(earlier.named.map(nameOf));
+    for (const it of this.named) {
+      if (names.has(nameOf(it))) lasting.add(it.kind, it.flow, it.attributes);
     }
     return lasting;
   }
@@ -93,7 +104,7 @@ export function decodeDifferences(bytes: Uint8Array): readonly Difference[] {
     const at = named.length;
     named.push({
       kind: kindOf(kinds[at]),
-      attributes: Number(attributes[at]) & 0xffff,
+      attributes: Number(attributes[at]) & 0x1ffff,
       flow: copyOf(reader.fields),
     });
   }

@@ -169,5 +169,6 @@ export class ReconcileSchedule {
 
   stop(): void {
     this.#stopped = true;
+    this.#dependencies.expectations.poll.stop();
   }
 }

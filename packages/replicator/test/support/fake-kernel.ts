@@ -287,6 +287,7 @@ export class FakeKernel implements Kernel {
     const isThere = this.expectations.has(key);
     if (verb !== 'expect') {
       if (verb === 'unexpect') this.expectations.delete(key);
+      else if (isThere) this.expectations.get(key)!.timeoutSeconds = expectation.timeoutSeconds;
       return isThere ? 0 : 2;
     }
     if (isThere) return 17;

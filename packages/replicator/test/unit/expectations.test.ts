@@ -1,4 +1,5 @@
 import { FlowAttribute } from '@raftwall/flow-table';
+import { ExpectationFlag } from '@raftwall/netlink/constants';
 import { describe, expect, it } from 'vitest';
 import { Admin } from '../../src/admin/admin.ts';
 import { ClusterState } from '../../src/log/cluster-state.ts';
@@ -17,6 +18,48 @@ async function withSession(): Promise<FakeCluster> {
   await cluster.clock.advance(100);
   return cluster;
 }
+
+describe('an expectation that changes without an event', () => {
+  const { permanent, inactive } = ExpectationFlag;
+  const activated = { flags: permanent, timeoutSeconds: 1_800 };
+  const entryIn = (cluster: FakeCluster, id: string) =>
+    [...cluster.node(id).kernel.expectations.values()][0]!;
+
+  async function withExpectation(flags: number, ageMs: number): Promise<FakeCluster> {
+    const cluster = await withSession();
+    cluster.node('fw1').kernel.expects(Object.assign(expected(5060), { flags }));
+    await cluster.clock.advance(ageMs);
+    return cluster;
+  }
+
+  it.each([1, 2_000])(
+    'is activated on the standbys when an answer comes after %i ms',
+    async (ms) => {
+      const cluster = await withExpectation(permanent | inactive, ms);
+      Object.assign(entryIn(cluster, 'fw1'), activated);
+      await cluster.clock.advance(50 + ms / 10);
+      expect(entryIn(cluster, 'fw2')).toMatchObject(activated);
+    },
+  );
+
+  it('is handed over when the VIPs move just after its activation', async () => {
+    const cluster = await withExpectation(permanent | inactive, 5_000);
+    Object.assign(entryIn(cluster, 'fw1'), activated);
+    cluster.node('fw1').setVrrp('BACKUP');
+    await cluster.clock.advance(10);
+    cluster.node('fw2').setVrrp('MASTER');
+    await cluster.clock.advance(1_000);
+    for (const id of ['fw1', 'fw2', 'fw3']) expect(entryIn(cluster, id).flags).toBe(permanent);
+  });
+
+  it('gets its new timeout on the standbys at the next resync', async () => {
+    const cluster = await withExpectation(0, 100);
+    entryIn(cluster, 'fw1').timeoutSeconds = 900;
+    await cluster.node('fw1').replicator.reconcileNow('test');
+    await cluster.clock.advance(100);
+    expect(entryIn(cluster, 'fw2').timeoutSeconds).toBe(900);
+  });
+});
 
 describe('expectations of helpers', () => {
   it('are made on every standby with what is left of their life, and taken back there when they have come', async () => {
@@ -38,6 +81,31 @@ describe('expectations of helpers', () => {
     expect(portsIn(cluster, 'fw3')).toEqual([5002]);
     // The active kernel is the truth: nothing is brought into it.
     expect(kernel.log).toEqual([]);
+  });
+
+  it('outlive the first reply of the flow that made them', async () => {
+    const cluster = await activeCluster();
+    const { kernel } = cluster.node('fw1');
+    const request = { protocol: 17, dport: 5060, helper: 'sip', status: Status.confirmed };
+    kernel.expects(expected(5001, flowOf(request)));
+    kernel.born(flowOf(request));
+    await cluster.clock.advance(300);
+    kernel.changed(flowOf({ ...request, status: Status.confirmed | Status.seenReply }));
+    await cluster.clock.advance(300);
+    expect(portsIn(cluster, 'fw2')).toEqual([5001]);
+  });
+
+  it('are not brought back by a dump that is older than their end', async () => {
+    const cluster = await withSession();
+    const { kernel, replicator } = cluster.node('fw1');
+    kernel.dumpExpectations = async (found) => {
+      found(expected(5001));
+      kernel.fulfilled(expected(5001));
+      await new Promise<void>((resolve) => cluster.clock.setTimer(50, resolve));
+    };
+    void replicator.reconcileNow('test');
+    await cluster.clock.advance(300);
+    expect(portsIn(cluster, 'fw2')).toEqual([]);
   });
 
   it('are listed with what they belong to', async () => {

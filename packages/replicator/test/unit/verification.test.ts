@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { Admin } from '../../src/admin/admin.ts';
 import { CommandKind } from '../../src/log/command.ts';
 import type { VerifyReport } from '../../src/views/admin-port.ts';
+import { expected, session } from '../support/expectations.ts';
 import { activeCluster, type FakeCluster } from '../support/fake-cluster.ts';
 import { flowOf } from '../support/flows.ts';
 import { settle } from '../support/manual-clock.ts';
@@ -42,6 +43,24 @@ function named(report: VerifyReport, id: string): string[] {
 }
 
 describe('verify', () => {
+  it.each([
+    { flags: 2 },
+    { maskL4: 1 },
+    { policy: 1 },
+    { natDirection: 1 },
+    { nextHelper: 'sip' },
+    { timeoutSeconds: 20 },
+  ])('names and repairs an expectation that differs by %o', async (change) => {
+    const cluster = await activeCluster();
+    cluster.node('fw1').kernel.born(session());
+    cluster.node('fw1').kernel.expects(expected(5001));
+    await cluster.clock.advance(100);
+    for (const it of cluster.node('fw2').kernel.expectations.values()) Object.assign(it, change);
+    const report = await verify(cluster, 'fw1');
+    expect(named(report, 'fw2')).toEqual(['kernel different 40000 expectation']);
+    expect((await verify(cluster, 'fw1', true)).equal).toBe(true);
+  });
+
   it('finds equal kernels and tables equal, whoever is asked', async () => {
     const cluster = await clusterWithFlows();
     for (const id of ['fw1', 'fw3']) {
