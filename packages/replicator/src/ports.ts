@@ -358,6 +358,8 @@ export interface HookCall {
 
 /** A program other than keepalived that moves the traffic. */
 export interface FailoverManager {
+  /** The longest time of a call. Absent or 0 if a call does nothing. */
+  readonly timeoutMs?: number;
   /** @throws {Error} If the operator's hook fails. */
   run(call: HookCall): Promise<void>;
 }

@@ -1,4 +1,6 @@
-import { readFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { HookRunner } from '../../src/hook-runner.ts';
 
@@ -32,4 +34,22 @@ it('kills a hook that hangs, with its children', async () => {
 it('does not report its arguments, which may be secrets', async () => {
   const hook = ['/bin/sh', '-c', 'echo "POST /?key=$0 failed" >&2; exit 1', 'hunter2hunter2'];
   await expect(run(hook)).rejects.toThrow('exited with 1: POST /?key=(hidden) failed');
+});
+
+it('waits for the children of a hook, kills those of one that fails, and leaves a service', async ({
+  onTestFinished,
+}) => {
+  const directory = mkdtempSync(join(tmpdir(), 'raftwall-hook-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const late = (name, code) => [
+    '/bin/sh',
+    '-c',
+    `(sleep 0.5; : >"$0") & exit ${code}`,
+    join(directory, name),
+  ];
+  await expect(run(late('failed', 1))).rejects.toThrow('exited with 1');
+  await run(late('service', 0), 300);
+  await run(late('awaited', 0), 2_000);
+  const written = ['failed', 'service', 'awaited'].filter((it) => existsSync(join(directory, it)));
+  expect(written).toEqual(['service', 'awaited']);
 });

@@ -32,6 +32,10 @@ export interface DepartureDependencies extends NodeContext {
 const pollMs = 20;
 /** Standbys announce within this time after a gap that they are ready again. */
 const announceMs = 2_000;
+/** systemd kills a daemon that needs 30 s to stop. */
+const exitWaitMsMax = 20_000;
+/** An older `take`, the successor's call that is under way, its `take`, and this node's `release`. */
+const hookCallsMax = 4;
 
 /** The order in which a node hands its traffic over, for a shutdown or a drain. */
 export class Departure {
@@ -52,7 +56,8 @@ export class Departure {
     if (consensus.isGuest) return this.#leaveWithoutStorage();
     await this.#until(() => !this.#isSuccessorComing, leaveMs);
     // The last firewall keeps the traffic, because only its kernel stays up to date.
-    if (this.#isRouted && this.#hasSuccessor()) await this.#withdraw('exit');
+    const handsOver = this.#isRouted && this.#hasSuccessor();
+    if (handsOver) await this.#withdraw('exit');
     await this.#moveLeaseFirst(await this.#prepareSuccessors());
     this.#dispatch('yield');
     // A node that is about to become active waits too: no other node knows its new flows.
@@ -62,7 +67,8 @@ export class Departure {
     this.#dispatch('resign');
     await this.#until(() => !groups.some(({ isActive }) => isActive), settleMs);
     await this.#handLeadershipOver();
-    if (this.#hasSuccessor()) await this.#awaitRelease();
+    // The others may not be ready for a moment after the activation.
+    if (handsOver || this.#hasSuccessor()) await this.#awaitRelease(exitWaitMsMax);
     await routes?.settle();
   }
 
@@ -101,7 +107,7 @@ export class Departure {
       throw new RefusalError('transfer-failed', message);
     }
     await this.#handLeadershipOver();
-    if (!(await this.#awaitRelease())) {
+    if (!(await this.#awaitRelease(Number.POSITIVE_INFINITY))) {
       this.undrain();
       throw new RefusalError(
         'transfer-failed',
@@ -132,10 +138,15 @@ export class Departure {
   }
 
   /** Until another failover manager has moved the traffic, this node forwards it as a standby. */
-  async #awaitRelease(): Promise<boolean> {
+  async #awaitRelease(waitMsMax: number): Promise<boolean> {
     const { hook, clock, hasUnreported } = this.#dependencies;
     if (hook === null) return true;
-    if (!(await this.#until(() => !hook.carries, this.#options.leaveMs))) return false;
+    const { leaveMs } = this.#options;
+    const endMs = clock.nowMs() + Math.min(waitMsMax, leaveMs + hookCallsMax * hook.timeoutMs);
+    for (let movedAtMs = clock.nowMs(); hook.carries; await pause(clock, pollMs)) {
+      if (hook.isMoving) movedAtMs = clock.nowMs();
+      if (clock.nowMs() >= Math.min(endMs, movedAtMs + leaveMs)) return false;
+    }
     await pause(clock, strayMs);
     await this.#until(() => !hasUnreported(), this.#options.settleMs);
     return true;
