@@ -260,16 +260,21 @@ export class Firewall {
     const { state } = context;
     const isSteady = ({ role, activity }: TrafficGroup): boolean =>
       role.name === (activity.mastering ? 'active' : 'standby');
+    // With `asymmetric`, only a flow outside all groups can fail.
+    const isHandled = options.replication?.asymmetric ?? false;
+    const hasGroup = (flow: FlowFields): boolean => this.groupOfFlow(flow) !== undefined;
     const asks = (): boolean =>
-      options.applier.writesKernel && !options.replication?.asymmetric && !this.#steering;
+      options.applier.writesKernel && (!isHandled || groups.length > 1) && !this.#steering;
     return new AsymmetryProbe(
       { node: options.node, asks },
       {
         ...context,
         isCandidate: (flow) => {
-          const domain = this.groupOfFlow(flow)?.domain;
-          return domain ? domain.contains(flow) && domain.isForwarded(flow) : false;
+          if (isHandled && asks() && hasGroup(flow)) return false;
+          const { domain } = this.groupOfFlow(flow) ?? groups[0]!;
+          return domain.reasonAgainst(flow) === null && domain.isForwarded(flow);
         },
+        hasGroup,
         epochs: () =>
           isAgreed(state, CommandKind.question) && groups.every(isSteady)
             ? groups.reduce((sum, { name }) => sum + state.group(name).epoch, 0)

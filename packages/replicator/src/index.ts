@@ -11,7 +11,7 @@ export type { GroupPorts, ReplicatorDependencies } from './dependencies.ts';
 export * from './errors.ts';
 export type { FilterOptions } from './flows/domain.ts';
 export { GroupSelectors } from './flows/group-selectors.ts';
-export { healthOf } from './health/assessment.ts';
+export { forwardingStandbys, healthOf } from './health/assessment.ts';
 export { type HealthCode, problem, problemKinds } from './health/problems.ts';
 export { plainText } from './health/report.ts';
 export { listText } from './health/summary.ts';

@@ -5,6 +5,7 @@ import { canonicalIp, type DaemonConfig } from '@raftwall/daemon/config';
 import { thisHost } from '@raftwall/daemon/host-checks';
 import { type FileRights, KeepalivedProcess, type PkiFiles } from '@raftwall/daemon/setup';
 import { CommandError } from '../errors.ts';
+import { type Route, readRoutes } from './routes.ts';
 
 /** The options of the setup commands that describe this machine. */
 export interface MachineOptions {
@@ -32,6 +33,7 @@ export interface Machine {
   /** Undefined if that is the user of this process. */
   readonly owner: FileRights['owner'];
   readonly addresses: readonly string[];
+  readonly routes: readonly Route[];
   readonly isKeepalivedRunning: boolean;
 }
 
@@ -58,6 +60,7 @@ export async function inspectMachine(options: MachineOptions): Promise<Machine> 
     conntrackdFile: fileOf('conntrackd'),
     ...(await daemonUser(root)),
     addresses: thisHost.addresses().flatMap((it) => canonicalIp(it) ?? []),
+    routes: await readRoutes(),
     isKeepalivedRunning: new KeepalivedProcess().isRunning() === true,
   };
 }

@@ -8,12 +8,12 @@ import {
 } from '@raftwall/daemon/keepalived-conf';
 import type { SharedSections } from '@raftwall/daemon/setup';
 import { importOf } from '../import/keepalived.ts';
-import { selectionsOf } from './group-selectors.ts';
+import { divisionOf } from './group-selectors.ts';
 import { hasVip, type Machine } from './machine.ts';
 
 /** What `init` takes from keepalived.conf. */
 export interface VrrpSettings {
-  readonly sections: Pick<SharedSections, 'cluster' | 'vrrp' | 'capture'>;
+  readonly sections: Pick<SharedSections, 'cluster' | 'vrrp' | 'capture' | 'replication'>;
   readonly notes: readonly string[];
 }
 
@@ -40,8 +40,10 @@ export function vrrpSettings(source: KeepalivedSource, machine: Machine): VrrpSe
   const { conf } = source;
   const { addressEntries, advertIntervalMs, destroyHoldMs, timing } = importOf(conf, '');
   const units = unitsOf(conf, machine);
-  const selections =
-    units.length > 1 ? selectionsOf(units, source, areTogether(units, machine)) : [];
+  const { selections, isAsymmetric } =
+    units.length > 1
+      ? divisionOf(units, source, machine.routes, areTogether(units, machine))
+      : { selections: [], isAsymmetric: false };
   const groups = selections.map(({ instances, select }, i) => {
     return { name: `group${i + 1}`, select, virtualAddresses: distinctVips(vipsOf(instances)) };
   });
@@ -51,9 +53,11 @@ export function vrrpSettings(source: KeepalivedSource, machine: Machine): VrrpSe
     cluster: { virtualAddresses: addressEntries, ...(timing ? { timing } : {}) },
     vrrp: { mode: 'follow', advertIntervalMs, ...(units.length > 1 ? { groups } : {}) },
     capture: destroyHoldMs ? { destroyHoldMs } : {},
+    ...(isAsymmetric && { replication: { asymmetric: true } }),
   };
   const notes = [
     ...(units.length > 1 ? [severalGroupsNote] : []),
+    ...(isAsymmetric ? [asymmetricNote] : []),
     ...(units.some(isBackup) ? [backupNote] : []),
     ...(machine.isKeepalivedRunning ? [] : [stoppedNote]),
   ];
@@ -62,6 +66,8 @@ export function vrrpSettings(source: KeepalivedSource, machine: Machine): VrrpSe
 
 const severalGroupsNote =
   'The VIPs can move separately, so vrrp.groups has several traffic groups. A flow is replicated only if the select of a group matches it. Check each select before other firewalls join.';
+const asymmetricNote =
+  'A connection between the networks of two groups can pass one firewall, and its replies another. So replication.asymmetric is set.';
 const backupNote =
   "This firewall is BACKUP. It does not get the MASTER's flows from raftwall until the MASTER has joined. Join the firewall that has the VIPs last.";
 const stoppedNote =

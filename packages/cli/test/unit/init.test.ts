@@ -165,6 +165,19 @@ ${instance(1, 'track_file {\n ready\n }\n track_script { check }')}`,
     ]);
   });
 
+  it('selects the own networks of groups that share one, and expects asymmetric paths', async () => {
+    const withWan = (n: number): string =>
+      instance(
+        n,
+        `priority 1${n}0\n\tvirtual_routes { 198.19.${n}.0/24 via 198.18.${n}.9 }`,
+      ).replace(/198\.18\.\d\.1\/24/, `$&\n198.18.9.${n}/24`);
+    const { vrrp, replication } = configIn(await converted({ [MAIN]: withWan(1) + withWan(2) }));
+    expect(vrrp?.groups.map(({ select }) => select?.prefixes)).toEqual(
+      [1, 2].map((n) => [`198.18.${n}.0/24`, `198.19.${n}.0/24`, `198.18.9.${n}/32`]),
+    );
+    expect(replication?.asymmetric).toBe(true);
+  });
+
   it('H5: keeps an instance with its own check apart, and gives the gateway all other flows', async () => {
     const proxy = instance(2, 'nopreempt\n\ttrack_script { runs }').replace('18.2.1', '18.1.80');
     const gateway = instance(0, 'nopreempt') + instance(1, 'nopreempt');

@@ -15,6 +15,7 @@ import type { FirewallSources } from './firewall-profile.ts';
 import { haveMutualViews } from './forwarded-views.ts';
 import { forwardingLack } from './forwarding.ts';
 import { ListingDifferences } from './listing-differences.ts';
+import { type Gateway, gatewaysOf } from './nat-clients.ts';
 import { natPortProblems } from './nat-ports.ts';
 import type { Intended } from './normalizer.ts';
 import { OwnProfile } from './own-profile.ts';
@@ -52,6 +53,7 @@ export class MemberComparison implements Comparison {
   readonly #own: OwnProfile;
   readonly #peers: PeerProfiles;
   readonly #listings: ListingDifferences;
+  readonly #pairListings: ListingDifferences;
   readonly #run = coalesced(() => this.#check());
   #status: NodeStatus | null = null;
   #announced: ReadonlyMap<string, string | undefined> = new Map();
@@ -74,6 +76,7 @@ export class MemberComparison implements Comparison {
     this.#own = new OwnProfile(host);
     this.#peers = new PeerProfiles(documents);
     this.#listings = new ListingDifferences((id, digest) => documents.fetch(id, digest));
+    this.#pairListings = new ListingDifferences((id, digest) => documents.fetch(id, digest));
   }
 
   get digest(): string | undefined {
@@ -100,6 +103,19 @@ export class MemberComparison implements Comparison {
   compareNow(): Promise<void> {
     this.#urgent.peers = true;
     return this.#run();
+  }
+
+  /** The differences between this firewall and one other. @returns null until the rules of both are known */
+  async differencesFrom(id: string): Promise<readonly Problem[] | null> {
+    const [status, peer] = [this.#status, this.#peers.known.get(id)];
+    if (status === null || !peer || peer.digest !== this.#announced.get(id)) return null;
+    const profiles: Profiles = new Map([
+      [id, peer.profile],
+      [status.node, this.#own.profile],
+    ]);
+    if ([...profiles.values()].some((it) => !it.tables && it.gaps.length + it.ignore.length === 0))
+      return null;
+    return await this.#differences(profiles, status, this.#pairListings);
   }
 
   async stop(): Promise<void> {
@@ -149,16 +165,13 @@ export class MemberComparison implements Comparison {
 
   async #compare(status: NodeStatus): Promise<void> {
     const { node, active } = status;
-    // With steering, one firewall assigns all NAT ports towards a host.
-    const routed =
-      status.routed && this.#dependencies.member.dependencies.state.steering.members.length === 0;
     const { profile, digest, clockMs } = this.#own;
     const { known, overdue } = this.#peers;
     const peers = [...known].filter(([id]) => this.#announced.get(id));
     const inputs = [
       digest,
       active,
-      routed,
+      JSON.stringify(this.#natGateways(status)),
       overdue,
       peers.map(([, it]) => it.atMs),
       known.size,
@@ -183,11 +196,7 @@ export class MemberComparison implements Comparison {
     )
       return;
     this.problems = [
-      ...vipProblems(profiles),
-      ...interfaceProblems(profiles),
-      ...valueProblems(profiles),
-      ...(await this.#listings.problems(profiles)),
-      ...(routed ? this.#natProblems(profiles) : []),
+      ...(await this.#differences(profiles, status, this.#listings)),
       ...clockProblems([
         { id: node, minMs: clockMs, maxMs: clockMs },
         ...peers.map(([, it]) => it.clock),
@@ -198,6 +207,27 @@ export class MemberComparison implements Comparison {
       ...overdue.map((id) => incomplete(id, `it does not send its settings to ${node}`)),
     ];
     this.#inputs = this.#listings.isComplete ? inputs : '';
+  }
+
+  async #differences(
+    profiles: Profiles,
+    status: NodeStatus,
+    listings: ListingDifferences,
+  ): Promise<Problem[]> {
+    return [
+      ...vipProblems(profiles),
+      ...interfaceProblems(profiles),
+      ...valueProblems(profiles),
+      ...(await listings.problems(profiles)),
+      ...this.#natProblems(profiles, status),
+    ];
+  }
+
+  /** Null if one firewall assigns all NAT ports towards a host, as with steering. */
+  #natGateways(status: NodeStatus): readonly Gateway[] | null {
+    const { member, config } = this.#dependencies;
+    const isSteered = member.dependencies.state.steering.members.length > 0;
+    return status.routed && !isSteered ? gatewaysOf(config(), status) : null;
   }
 
   /** A firewall that cannot forward stays not ready when the others fail, so their last profiles count. */
@@ -215,12 +245,15 @@ export class MemberComparison implements Comparison {
   }
 
   /** Each rule is compared with every other, so the result is kept until they change. */
-  #natProblems(profiles: Profiles): readonly Problem[] {
+  #natProblems(profiles: Profiles, status: NodeStatus): readonly Problem[] {
+    const gateways = this.#natGateways(status);
+    if (gateways === null) return [];
     const facts = [...profiles.keys()]
       .sort()
       .map((node) => ({ node, facts: profiles.get(node)!.nat }));
-    const inputs = JSON.stringify(facts);
-    if (inputs !== this.#nat.inputs) this.#nat = { inputs, problems: natPortProblems(facts) };
+    const inputs = JSON.stringify([facts, gateways]);
+    if (inputs !== this.#nat.inputs)
+      this.#nat = { inputs, problems: natPortProblems(facts, gateways) };
     return this.#nat.problems;
   }
 }

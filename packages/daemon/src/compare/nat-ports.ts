@@ -6,29 +6,35 @@ import {
   type SourceNatRule,
   sourceNatOf,
 } from '../setup/source-nat.ts';
+import { entrancesOf, type Gateway } from './nat-clients.ts';
 import type { Texts } from './profile.ts';
 import { PROBLEMS_MAX } from './value-differences.ts';
 
 interface Rule extends SourceNatRule {
   readonly node: string;
   readonly spans: readonly AddressSpan[] | null;
+  /** See `entrancesOf`. Null if its clients may reach any firewall. */
+  readonly entrances: readonly string[] | null;
 }
 
 /** Whether two firewalls can give out the same NAT address and port. Any ranges will do that do not overlap. */
 export function natPortProblems(
   nodes: readonly { readonly node: string; readonly facts: Texts }[],
+  gateways: readonly Gateway[] = [],
 ): Problem[] {
   const firewalls = nodes.map(({ node, facts }) => ({ node, nat: sourceNatOf(facts) }));
-  const rules = firewalls.flatMap(({ node, nat }) =>
-    (nat?.rules ?? []).map((rule): Rule => {
+  const rules = firewalls.flatMap(({ node, nat }) => {
+    const entrances = gateways.length > 0 ? entrancesOf(nat?.rules ?? [], gateways) : [];
+    return (nat?.rules ?? []).map((rule, at): Rule => {
       return {
         ...rule,
         node,
+        entrances: entrances[at] ?? null,
         text: plainText(rule.text),
         spans: rule.addresses?.map((it) => addressSpan(it)!) ?? null,
       };
-    }),
-  );
+    });
+  });
   const gaps = firewalls.flatMap(({ node, nat }) => {
     return !nat?.omitted
       ? []
@@ -83,7 +89,12 @@ function canClash(left: Rule, right: Rule): boolean {
   if (left.client !== null && left.client === right.client) return false;
   if (left.ports && right.ports && !intersect(left.ports, right.ports)) return false;
   const isShared = left.spans?.some((span) => hasPartOf(right, span)) ?? true;
-  return isShared && sharedProtocols(left, right).length > 0;
+  return isShared && sharedProtocols(left, right).length > 0 && actApart(left, right);
+}
+
+/** Whether the rules can act on two firewalls at the same time. */
+function actApart({ entrances: left }: Rule, { entrances: right }: Rule): boolean {
+  return left === null || right === null || left.some((a) => right.some((b) => a !== b));
 }
 
 function hasPartOf({ spans }: Rule, span: AddressSpan): boolean {

@@ -12,11 +12,13 @@ export function trafficReportOf(firewall: Firewall): TrafficReport {
   const steering = firewall.context.steering();
   const problems = steering
     ? steeringProblems(firewall.options.node, steering)
-    : asymmetric
-      ? []
-      : asymmetryProblems(firewall);
+    : asymmetryProblems(firewall);
   const { hook, options } = firewall;
   if (hook?.failure) problems.push(problem('failover-hook-failed', options.node, hook.failure));
+  if (hook?.isPending) {
+    const text = `${options.node} is the active node, but its hook has not finished moving the traffic.`;
+    problems.push(problem('failover-hook-pending', options.node, text));
+  }
   return {
     hasVips: hook?.hasVips ?? undefined,
     traffic: { forwards, packetsPerSecond, tcpFlows: forwards ? flows : 0 },
@@ -25,9 +27,19 @@ export function trafficReportOf(firewall: Firewall): TrafficReport {
   };
 }
 
-function asymmetryProblems({ options: { node }, asymmetry, groups, meter }: Firewall): Problem[] {
+function asymmetryProblems({
+  options: { node, replication },
+  asymmetry,
+  groups,
+  meter,
+}: Firewall): Problem[] {
   const { found } = asymmetry;
   const unset = 'but replication.asymmetric is not set';
+  if (found?.hasGroup === false) {
+    const text = `Requests pass ${found.requestsVia} and their replies reach ${node}, but no traffic group selects them. Example: ${found.example}.`;
+    return [problem('asymmetric-ungrouped', node, text)];
+  }
+  if (replication?.asymmetric) return [];
   if (found !== null) {
     const text = `Traffic is asymmetric: requests pass ${found.requestsVia} and their replies reach ${node}, ${unset}. Example: ${found.example}.`;
     return [problem('asymmetric-traffic', node, text)];

@@ -76,7 +76,7 @@ export function healthOf(status: NodeStatus, evidence: Evidence): Health {
   const problems = [...errors, ...found.filter(({ severity }) => severity !== 'error')];
   const forwarders = forwardingStandbys(status).filter((id) => !owners?.includes(id));
   const carriers = carriersOf(shown, forwarders, status);
-  const dropsReplies = errors.some(({ code }) => code === 'asymmetric-traffic');
+  const dropsReplies = errors.some(({ code }) => /^asymmetric-(traffic|ungrouped)$/.test(code));
   const risk = riskOf(groups, status, problems);
   return {
     severity: problems[0]?.severity ?? 'ok',

@@ -210,6 +210,16 @@ const failover = {
     blocksTakeover: true,
     risksSessions: true,
   },
+  'failover-hook-pending': {
+    severity: 'warning',
+    title: 'The failover hook is moving the traffic',
+    cause:
+      'The hook of the active node is running, or waits for an older call on another firewall. The traffic may still be on that firewall.',
+    remedy: 'Wait before you switch a firewall off. Each call ends within failover.timeoutMs.',
+    isShared: true,
+    isUnlogged: true,
+    risksSessions: true,
+  },
   'vips-misplaced': {
     severity: 'error',
     title: 'The VIPs are on no firewall, or on several',
@@ -319,6 +329,16 @@ const flows = {
     remedy: `${allowAsymmetry} Or route both directions through one firewall; this problem then ends after 5 minutes.`,
     isShared: true,
     alert: 'RaftwallAsymmetricTraffic',
+  },
+  'asymmetric-ungrouped': {
+    severity: 'error',
+    title: 'Traffic between two MASTERs is in no traffic group',
+    cause:
+      'Its two networks have their gateways on different firewalls, and no select in vrrp.groups has them. The second firewall lacks the flow and drops its replies, so new sessions do not open.',
+    remedy:
+      'In raftwall.yaml of every member, add each network to select.prefixes of the group with its gateway. On the firewalls, also set `replication.asymmetric: true`. Then run `systemctl stop raftwalld` on all members, and `systemctl start raftwalld` on all.',
+    isShared: true,
+    risksSessions: true,
   },
   'asymmetric-connections': {
     severity: 'warning',

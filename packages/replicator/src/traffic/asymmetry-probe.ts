@@ -21,6 +21,7 @@ export interface AsymmetryProbeOptions {
 export interface AsymmetryProbeDependencies extends NodeContext {
   readonly kernel: NodeKernel;
   readonly isCandidate: (flow: FlowFields) => boolean;
+  readonly hasGroup: (flow: FlowFields) => boolean;
   /** A number that changes at each failover. null while one is under way, or a member does not understand the messages. */
   readonly epochs: () => number | null;
   /** Whether it is a standby of any traffic group. */
@@ -36,6 +37,7 @@ export interface AsymmetryProbeDependencies extends NodeContext {
 export interface Asymmetry {
   readonly requestsVia: string;
   readonly example: string;
+  readonly hasGroup: boolean;
 }
 
 interface Watched extends Asymmetry {
@@ -55,7 +57,7 @@ const watchedMax = 256;
 const rememberedMs = 300_000;
 
 /**
- * Detects asymmetric paths where `replication.asymmetric` is not set. A kernel drops a reply to a flow that it lacks, and sends no event.
+ * Detects asymmetric paths where `replication.asymmetric` is not set, or no traffic group selects the flow. A kernel drops a reply to a flow that it lacks, and sends no event.
  * So a standby that receives packets for other hosts asks the other firewalls for some of their unreplied flows, and creates them in its
  * kernel. A reply to one of them then causes an event. The active node asks in return, since the requests may pass the standby.
  */
@@ -133,8 +135,7 @@ export class AsymmetryProbe {
     const [requestsVia, slot, row] = [activeOf(entry), table.findProbe(probe), new FlowRecord()];
     if (slot >= 0) table.read(slot, row);
     if (requestsVia === null || requestsVia === this.#options.node || isReplied(row)) return;
-    if (isCandidate(entry) && this.#isSettled())
-      this.#note({ requestsVia, example: flowText(entry) });
+    if (isCandidate(entry) && this.#isSettled()) this.#note(this.#describe(entry, requestsVia));
   }
 
   async onRequest({ node, id }: PeerMessage): Promise<void> {
@@ -161,7 +162,7 @@ export class AsymmetryProbe {
       lacked.delete(flow);
       // The rules have accepted a reply as a new flow.
       if (isReplied(entry) || !sameKey(entry, replyKeyOf(flow))) return;
-      this.#note({ requestsVia: node, example: flowText(flow) });
+      this.#note(this.#describe(flow, node));
     });
     if (!this.#isSettled()) return;
     await this.#watch(
@@ -178,7 +179,7 @@ export class AsymmetryProbe {
       const seconds = flow.protocol === Protocol.tcp ? watchSeconds.tcp : watchSeconds.others;
       const timeoutSeconds = Math.min(seconds, flow.timeoutSeconds);
       const [name, dueAtMs] = [this.#probe.set(flow).text(), clock.nowMs() + 1000 * timeoutSeconds];
-      this.#watched.set(name, { requestsVia, example: flowText(flow), dueAtMs, hasReply: false });
+      this.#watched.set(name, { ...this.#describe(flow, requestsVia), dueAtMs, hasReply: false });
       batch.create(flow, { timeoutSeconds, withStatus: true });
       return name;
     });
@@ -219,6 +220,10 @@ export class AsymmetryProbe {
     for (const member of state.members()) {
       if (member.id !== node && !isWitness(member)) consensus.sendDirect?.(member.id, request);
     }
+  }
+
+  #describe(flow: FlowFields, requestsVia: string): Asymmetry {
+    return { requestsVia, example: flowText(flow), hasGroup: this.#dependencies.hasGroup(flow) };
   }
 
   #note(found: Asymmetry): void {
