@@ -38,6 +38,7 @@ import { ContinuousChecks } from './host-checks/continuous-checks.ts';
 import { thisHost } from './host-checks/host.ts';
 import { readFirewallFacts, readWitnessFacts } from './host-facts.ts';
 import { HostHealth } from './host-health.ts';
+import { JoinGate } from './join-gate.ts';
 import type { Logger } from './logger.ts';
 import { NodeCertificates } from './node-certificates.ts';
 import {
@@ -104,6 +105,7 @@ class WiredNode implements RunningNode {
   readonly #logger: Logger;
   readonly #seams: Seams;
   readonly #drift: ConfigDrift | null;
+  readonly #joinGate: JoinGate;
   readonly #clock = new SystemClock();
   readonly #metrics = new NodeRegistry();
   readonly #failure = new Failure();
@@ -138,6 +140,7 @@ class WiredNode implements RunningNode {
       renew: async () => this.#renewal?.check(),
       endSeconds: this.#metrics.certificates.endSeconds,
     });
+    this.#joinGate = new JoinGate(config, file);
     this.#logger = logger;
     this.#seams = seams;
     this.#stops.push(async () => seams.close());
@@ -159,6 +162,7 @@ class WiredNode implements RunningNode {
     await this.#running.open();
     const storage = await this.#openStorage();
     const host = this.#host;
+    if (host !== null) await this.#joinGate.start(host.addresses.current());
     const member = host === null ? this.#makeWitness(storage) : this.#makeReplicator(storage, host);
     const checkpointer = this.#makeCheckpointer(storage, member);
     const stateMachine = new ReplicatedStateMachine(storage.applied, {
@@ -268,6 +272,7 @@ class WiredNode implements RunningNode {
       failoverManager: host.failoverManager,
       steeringKernel: host.steering,
       sharedStateLack: (isReady) => this.#shared?.lack(isReady) ?? null,
+      joinBar: () => this.#joinGate.reason,
       onSets: (...applied) => this.#shared?.sets.onApplied(...applied),
       addresses: host.addresses,
       portsOf: (group) => host.vrrp.portsOf(group),
@@ -436,7 +441,7 @@ class WiredNode implements RunningNode {
       revision: () => this.#running.settings.revision,
       documents,
       member,
-      host: this.#host,
+      host: this.#host && this.#joinGate.withVips(this.#host),
       config: () => this.#config,
     });
     this.#comparison = comparison;
@@ -454,13 +459,14 @@ class WiredNode implements RunningNode {
         ...(this.#refusedPeers?.problems ?? []),
       ],
     });
-    const watch = new HealthWatch({
+    const watch: HealthWatch = new HealthWatch({
       ...{ node: member, board: admin.board, logger: this.#logger },
       poll: () => {
         void this.#drift?.check(this.#config);
         host.poll();
         shared.poll();
         void findings.poll();
+        if (member.isCaughtUp && watch.status) void this.#joinGate.check(watch.status, comparison);
         this.#enrollment?.poll();
       },
       sendNote: () => tcp.sendNote(),

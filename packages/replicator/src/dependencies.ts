@@ -56,6 +56,8 @@ export interface ReplicatorDependencies extends NodeDependencies {
   readonly steeringKernel?: SteeringKernel | null;
   /** Why this firewall lacks settings or set elements. Once it is ready, only a lasting cause counts. */
   readonly sharedStateLack?: (isReady: boolean) => string | null;
+  /** Why a firewall that has joined must not take traffic yet; null if it may. */
+  readonly joinBar?: () => string | null;
   readonly portsOf: (group: string) => GroupPorts;
   readonly addresses: AddressSource;
   readonly errnoName: (errno: number) => string;

@@ -347,6 +347,7 @@ export class TrafficGroup {
       areHooksChecked: hooksWatch.isChecked,
       shortage: this.parts.room.shortage,
       sharedStateLack: this.#context.sharedStateLack?.(this.isReady) ?? null,
+      joinBar: this.#context.joinBar?.() ?? null,
     };
   }
 

@@ -3,7 +3,7 @@ import { rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { thisHost } from '@raftwall/daemon/host-checks';
-import { type ClusterSettings, stateNames } from '@raftwall/daemon/setup';
+import { type ClusterSettings, JOIN_CHECK_FAILED, stateNames } from '@raftwall/daemon/setup';
 import type { CommandContext } from '../context.ts';
 import { diagnose } from '../doctor/diagnosis.ts';
 import { findingsText } from '../doctor/findings-text.ts';
@@ -51,6 +51,8 @@ export interface Setup {
   readonly next: readonly string[];
 }
 
+const fixAndRepeat = 'Fix that, and run the same command again. It needs no new token.';
+
 /** Shows the plan, asks, carries it out completely or not at all, and runs `doctor`. */
 export async function carryOut(
   setup: Setup,
@@ -67,15 +69,19 @@ export async function carryOut(
   else if (asks) terminal.err(planText(setup, changes, services));
   if (asks) await confirm(terminal.err);
   const report = (line: string): void => terminal.err(`${line}\n`);
-  if (!isDryRun) {
-    await allOrNothing((undo, signal) =>
-      execute(setup, services, { ...setup, undo, signal, report }),
-    );
-  }
+  const failure = isDryRun
+    ? null
+    : await allOrNothing((undo, signal) =>
+        execute(setup, services, { ...setup, undo, signal, report }),
+      );
   const isStarted = !isDryRun && services !== null;
-  if (isStarted) report('The setup is complete. Running doctor');
+  if (isStarted && failure === null) {
+    report('The setup is complete. Running doctor');
+    await settle(plan.config);
+  }
   const findings = isStarted ? await examine(setup) : null;
-  const next = [...(services === null ? manualSteps(plan, machine) : []), ...setup.next];
+  const remaining = [...(services === null ? manualSteps(plan, machine) : []), ...setup.next];
+  const next = failure === null ? remaining : [fixAndRepeat];
   if (json) {
     const files = changes.map((it) => ({ path: it.path, backup: it.backup, diff: diffOf(it) }));
     const { cluster, node } = plan.config;
@@ -87,8 +93,12 @@ export async function carryOut(
   else {
     const steps = next.map((step, i) => `  ${i + 1}. ${step}\n`).join('');
     const checked = findings === null ? '' : `${findingsText(findings, terminal)}\n`;
-    await terminal.out(`${checked}Done.${steps === '' ? '' : ' Next:'}\n${steps}`);
+    const done = `Done.${steps === '' ? '' : ' Next:'}\n${steps}`;
+    await terminal.out(checked + (failure === null ? done : ''));
   }
+  if (failure === null) return;
+  const problem = `${plan.config.node.id} is a member, but ${JOIN_CHECK_FAILED}${failure}`;
+  throw new CommandError(problem, fixAndRepeat);
 }
 
 function planText(setup: Setup, changes: readonly FileChange[], services: Services | null): string {
@@ -119,12 +129,12 @@ export async function confirm(write: (text: string) => void): Promise<void> {
   throw new CommandError('not confirmed, so nothing was changed', 'Answer y, or add --yes.');
 }
 
-/** raftwall.yaml is written last: if it exists, so do all other files. */
+/** raftwall.yaml is written last: if it exists, so do all other files. @returns the failed check of a joining firewall */
 async function execute(
   setup: Setup,
   services: Services | null,
   execution: Execution,
-): Promise<void> {
+): Promise<string | null> {
   const { plan, machine, newNode } = setup;
   const { undo, signal, report } = execution;
   const writer = new FileWriter(undo);
@@ -144,15 +154,18 @@ async function execute(
     await writer.apply(plan.configChange);
   }
   signal.throwIfAborted();
-  if (services === null) return;
+  if (services === null) return null;
   if (plan.stopsConntrackd) await stopConntrackd(services, execution);
   await services.setEnabled('raftwalld', true, undo);
   if (!(await services.isActive('raftwalld'))) report('Starting raftwalld');
   await services.setActive('raftwalld', true, undo);
   // Once this node is a voter, the cluster may need it for the quorum that removes it.
   newNode?.issuer?.withdrawOn(undo);
-  await waitUntilReady(execution);
-  if (usesKeepalived(plan.config)) await activateKeepalived(services, execution);
+  const failure = await waitUntilReady(execution);
+  // A keepalived that runs must learn that this firewall is not ready. Otherwise it stays stopped.
+  const isDue = failure === null || machine.isKeepalivedRunning;
+  if (usesKeepalived(plan.config) && isDue) await activateKeepalived(services, execution);
+  return failure;
 }
 
 /** @throws {CommandError} If keepalived's own test has a complaint that it did not have before. */
@@ -184,6 +197,5 @@ function removeStateOn(undo: Undo, { machine, plan }: Setup): void {
 }
 
 async function examine({ plan, machine }: Setup): ReturnType<typeof diagnose> {
-  await settle(plan.config);
   return await diagnose(machine, { host: thisHost, clientFor: () => clientOf(plan.config) });
 }

@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { AdminClient, NodeTransport, UnreachableError } from '@raftwall/admin-api/client';
 import type { DaemonConfig } from '@raftwall/daemon/config';
+import { JOIN_CHECK_FAILED } from '@raftwall/daemon/setup';
 import { CommandError } from '../errors.ts';
 import type { Machine } from './machine.ts';
 import type { Plan } from './plan.ts';
@@ -11,6 +12,8 @@ const seeLog = 'See journalctl -u raftwalld.';
 const pollMs = 200;
 const answerTimeoutMs = 30_000;
 const readyTimeoutMs = 600_000;
+/** The members learn of a new one, or of changed rules, one after the other. They differ meanwhile. */
+const failingMsMax = 8_000;
 
 /** One run of a plan. */
 export interface Execution {
@@ -50,11 +53,14 @@ export async function stopConntrackd(services: Services, execution: Execution): 
   await services.setEnabled('conntrackd', false, undo);
 }
 
-/** Resolves when this node is a voter and ready. Until then keepalived has its old configuration, so the VIPs stay. */
-export async function waitUntilReady({ plan, signal, report }: Execution): Promise<void> {
+/**
+ * Resolves when this node is a voter and ready. Until then keepalived has its old configuration, so the VIPs stay.
+ * @returns null, or the error that keeps a joining firewall from becoming ready
+ */
+export async function waitUntilReady({ plan, signal, report }: Execution): Promise<string | null> {
   const client = clientOf(plan.config);
   const startMs = performance.now();
-  let [answeredMs, shownMs] = [startMs, startMs];
+  let [answeredMs, shownMs, passingMs] = [startMs, startMs, startMs];
   for (;;) {
     const status = await client.status().catch((error: unknown) => {
       const isStarting = performance.now() - answeredMs < answerTimeoutMs;
@@ -63,8 +69,11 @@ export async function waitUntilReady({ plan, signal, report }: Execution): Promi
     });
     if (status !== null) {
       const isVoter = status.members.some((it) => it.id === status.node && it.role !== 'learner');
-      if (isVoter && (status.witness ? status.quorum : status.ready)) return;
+      if (isVoter && (status.witness ? status.quorum : status.ready)) return null;
       answeredMs = performance.now();
+      const [, failure] = status.notReadyReason?.split(JOIN_CHECK_FAILED) ?? [];
+      if (failure === undefined) passingMs = answeredMs;
+      else if (answeredMs - passingMs > failingMsMax) return failure;
       const lost = status.members.find((it) => it.connectionError);
       const connection = lost && `${lost.id}: ${lost.connectionError}`;
       const reason = connection ?? status.notReadyReason ?? 'it is still a learner';

@@ -29,9 +29,9 @@ export class Undo {
  * Runs `work`, and undoes its steps if it fails or the process gets a signal.
  * @throws {CommandError} With the cause, and with what could not be undone.
  */
-export async function allOrNothing(
-  work: (undo: Undo, signal: AbortSignal) => Promise<void>,
-): Promise<void> {
+export async function allOrNothing<Result>(
+  work: (undo: Undo, signal: AbortSignal) => Promise<Result>,
+): Promise<Result> {
   const [undo, stop] = [new Undo(), new AbortController()];
   const onSignal = (): void => stop.abort();
   // The terminal may be gone, as after a broken ssh connection.
@@ -39,7 +39,7 @@ export async function allOrNothing(
   process.stderr.on('error', ignore);
   for (const signal of signals) process.on(signal, onSignal);
   try {
-    await work(undo, stop.signal);
+    return await work(undo, stop.signal);
   } catch (cause) {
     const message = stop.signal.aborted ? 'interrupted' : (cause as Error).message;
     const advice = cause instanceof CommandError ? `${cause.next}\n` : '';

@@ -1,6 +1,7 @@
 export const settingsCopyName = 'settings.json';
 export const setPositionsName = 'sets.json';
 export const drainMarkerName = 'drained';
+export const joinMarkerName = 'joining';
 
 /** What a daemon keeps in its data directory; what else is there, such as the track file, is none of ours. */
 export const stateNames: readonly string[] = [
@@ -11,6 +12,7 @@ export const stateNames: readonly string[] = [
   settingsCopyName,
   setPositionsName,
   drainMarkerName,
+  joinMarkerName,
 ];
 
 /** The node's copy of the token records, in its data directory. A restore keeps it, so that revoked tokens stay revoked. */

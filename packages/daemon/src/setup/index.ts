@@ -27,6 +27,7 @@ export {
   sharedSections,
 } from './cluster-settings.ts';
 export { ask, type Contact, type Offer, SetupRefusal } from './exchange.ts';
+export { JOIN_CHECK_FAILED } from './join-checks.ts';
 export { hashOf, idOf, parseJoinToken } from './join-token.ts';
 export { type FileRights, replaceFile } from './replace-file.ts';
 export * from './source-nat.ts';

@@ -85,7 +85,7 @@ function standbyRank(turn: Turn, offered: TrackValue): Rank {
 /** No standby has more flows, and this one can tie with the silent MASTER. */
 function isNext(turn: Turn): boolean {
   const { state, facts } = turn;
-  const isBarred = state.isDrained || facts.missingHooks !== null;
+  const isBarred = state.shunsTraffic || facts.missingHooks !== null;
   return state.wasComplete && !isBarred && !isIsolated(turn) && !outranksLastActive(turn);
 }
 
@@ -107,7 +107,7 @@ function isHandingOver(turn: Turn): boolean {
   // The value that it leaves behind was decided while it still captured.
   if (state.exit === 'resigned') return state.trackValue === 0 || hasNoRival(turn);
   const isPlanned =
-    state.exit !== 'none' || state.isDrained || !time.hasPassed(state.stepBackUntilMs);
+    state.exit !== 'none' || state.shunsTraffic || !time.hasPassed(state.stepBackUntilMs);
   const isWanted =
     state.failure === null
       ? isPlanned || facts.shortage !== null

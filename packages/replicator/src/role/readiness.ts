@@ -35,7 +35,7 @@ export function stepReadiness(turn: Turn, policy: ModePolicy, mayAdvance: boolea
   // A removed MASTER has to yield while the standbys are still ready.
   const isMember = facts.cluster.members.some(({ id }) => id === options.node);
   const isBarred =
-    !isMember || state.failure !== null || state.isDrained || state.table === 'replacing';
+    !isMember || state.failure !== null || state.shunsTraffic || state.table === 'replacing';
   const isWaiting = isBarred || isBehind(turn, policy) || gapOf(options, state, facts) !== null;
   if (isWaiting || isSpoiled(turn)) resetReadiness(turn);
   while (mayAdvance && !isWaiting) {
@@ -114,6 +114,7 @@ export function notReadyReason(
   if (readiness.name === 'ready') return null;
   if (state.failure !== null) return state.failure;
   if (state.isDrained) return 'drained by an operator; run `raftwall undrain` to end that';
+  if (facts.joinBar) return facts.joinBar;
   const obstacle = obstacleOf(options, state, facts) ?? gapOf(options, state, facts);
   if (obstacle !== null) return obstacle;
   if (readiness.name === 'catching-up') {

@@ -99,6 +99,8 @@ export interface RoleState {
   /** During a drain or an exit, capture goes on until another node is active. */
   keepsEpoch: boolean;
   isDrained: boolean;
+  /** It is drained, or its checks have not passed since it joined. */
+  shunsTraffic: boolean;
   /** Why this node can never be ready again. */
   failure: string | null;
   /** A planned transfer to another node, or to this one, is under way until then. */
@@ -171,6 +173,8 @@ export interface Facts {
   readonly shortage: string | null;
   /** Why it lacks the cluster settings or the elements of a set. That never moves the VIPs away. */
   readonly sharedStateLack?: string | null;
+  /** Why a firewall that has joined must not take traffic yet. */
+  readonly joinBar?: string | null;
 }
 
 export type Input =

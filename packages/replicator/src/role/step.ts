@@ -35,6 +35,7 @@ export const initialState: Readonly<RoleState> = {
   exit: 'none',
   keepsEpoch: false,
   isDrained: false,
+  shunsTraffic: false,
   failure: null,
   stepBackUntilMs: 0,
   targetUntilMs: 0,
@@ -74,6 +75,7 @@ export function step(
   const group = facts.log.group(options.group);
   const turn: Turn = { options, state, facts, group, time, effects: [] };
   takeInput(turn, policy, input);
+  state.shunsTraffic = state.isDrained || Boolean(facts.joinBar);
   if (state.role.name !== 'starting') {
     observeQuorum(turn);
     observeLeadership(turn);

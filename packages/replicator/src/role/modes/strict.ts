@@ -31,7 +31,7 @@ function trackValue({ state, facts, time }: Turn): TrackValue {
  */
 function isLastResort(turn: Turn): boolean {
   const { options, state, facts, time } = turn;
-  const isBarred = state.failure !== null || state.isDrained || facts.missingHooks !== null;
+  const isBarred = state.failure !== null || state.shunsTraffic || facts.missingHooks !== null;
   if (isBarred || !options.writesKernel) return false;
   if (epochOf(state.role) > 0) return true;
   if (!state.hasQuorum || !turn.group.released) return false;
