@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { AdminClient, NodeTransport } from '../../../admin-api/src/client/index.ts';
 import { Arrivals, type Cluster, plan, Traffic, waitFor } from '../../src/index.ts';
 import { Machine } from '../setup/machine.ts';
 import { withMachines } from '../support/with-cluster.ts';
@@ -7,6 +8,7 @@ import { withMachines } from '../support/with-cluster.ts';
 
 const SESSIONS = 20;
 const CONF = 'etc/keepalived/keepalived.conf';
+const [inside, outside] = ['bond0.10', 'bond0.20'];
 const slowly = { timeout: 90_000, interval: 1_000 };
 
 const instance = (name, id, device, vip) => `vrrp_instance ${name} {
@@ -21,7 +23,7 @@ const instance = (name, id, device, vip) => `vrrp_instance ${name} {
 `;
 
 /** Only a SYN opens a connection, so a session goes on only if its entry was replicated. */
-const rules = (outside) => `flush ruleset
+const RULES = `flush ruleset
 table ip site {
   chain forward { type filter hook forward priority filter; policy drop;
     ct state established,related accept; ip saddr ${plan.hostA} tcp flags == syn accept; }
@@ -30,10 +32,10 @@ table ip site {
 }`;
 
 /** Runs `init` and `join` on a pair that has its own keepalived.conf. */
-async function setUp(cluster: Cluster, inside, outside, more = '') {
+async function setUp(cluster: Cluster, more = '') {
   const machines = [1, 2].map((index) => new Machine(cluster, index));
   for (const machine of machines) {
-    await machine.namespace.exec('nft', [rules(outside)]);
+    await machine.namespace.exec('nft', [RULES]);
     machine.write(
       CONF,
       `global_defs {\n}\nvrrp_sync_group G1 {\n  group {\n    LAN\n    WAN\n  }\n}\n${instance('LAN', 1, inside, plan.virtualLeft)}${instance('WAN', 2, outside, plan.virtualRight)}${more}`,
@@ -45,7 +47,10 @@ async function setUp(cluster: Cluster, inside, outside, more = '') {
   return machines;
 }
 
-const healthOf = (machine) => expect.poll(async () => (await machine.status()).health, slowly);
+const clientOf = (machine) =>
+  new AdminClient(new NodeTransport({ socketPath: machine.path('run/raftwall/raftwall.sock') }));
+const healthOf = (machine) =>
+  expect.poll(async () => (await clientOf(machine).status()).health, slowly);
 
 /** The verdict is green, and the sessions survive `disturb` and then the MASTER's power loss. */
 async function expectSurvival(
@@ -59,7 +64,7 @@ async function expectSurvival(
   const targets = [{ host, port: plan.arrivalsPort }];
   const arrivals = await Arrivals.start(hosts, { targets, perSecond: 1 });
   await disturb?.(cluster.holder);
-  await healthOf(machine).toMatchObject({ sessionsSafe: true });
+  await healthOf(machine).toMatchObject({ sessionsSafe: true, problems: [] });
   const loser = cluster.holder;
   const crashMs = Date.now();
   await loser.powerLoss();
@@ -78,8 +83,8 @@ async function expectSurvival(
 const onPair = (name, scenario) =>
   it(name, { timeout: 480_000 }, () => withMachines({ firewalls: 2 }, scenario));
 
-onPair('VLANs on a bond: sessions survive a lost port and a power loss', async (cluster) => {
-  const { topology, firewalls } = cluster;
+/** Moves both networks to VLANs, and gives each firewall a bond of the ports `pa` and `pb`. @returns the switch */
+async function wireBonds({ topology, firewalls }: Cluster) {
   const trunk = await topology.addWitness(9);
   await trunk.ip(['link add trunk up type bridge forward_delay 0 mcast_snooping 0']);
   const plug = ({ name }, port, device) =>
@@ -111,39 +116,37 @@ onPair('VLANs on a bond: sessions survive a lost port and a power loss', async (
       ...vlan('bond0', 20, `192.168.1.1${index}`),
     ]);
     const powerLoss = firewall.powerLoss.bind(firewall);
-    firewall.powerLoss = () => trunk.ip([`link del ${id}pb`]).then(powerLoss);
+    firewall.powerLoss = () => trunk.ip([`link del ${id}pa`, `link del ${id}pb`]).then(powerLoss);
   }
-  const [first] = await setUp(cluster, 'bond0.10', 'bond0.20');
-  await expectSurvival(cluster, first, {
-    disturb: ({ id }) => trunk.ip([`link set ${id}pa down`]),
-  });
-});
+  return trunk;
+}
 
-onPair('a VRF: sessions survive a power loss', async (cluster) => {
-  for (const { namespace } of cluster.firewalls) {
-    await namespace.ip([
-      'link add blue up type vrf table 10',
-      'link set eth0 master blue',
-      'link set eth1 master blue',
-    ]);
-  }
-  const [first] = await setUp(cluster, 'eth1', 'eth0');
-  await expectSurvival(cluster, first);
-});
+onPair(
+  'VLANs on a bond, in a VRF: sessions survive a lost port and a power loss',
+  async (cluster) => {
+    const trunk = await wireBonds(cluster);
+    for (const { namespace } of cluster.firewalls) {
+      await namespace.ip([
+        'link add blue up type vrf table 10',
+        ...[inside, outside].map((it) => `link set ${it} master blue`),
+      ]);
+    }
+    const [first] = await setUp(cluster);
+    await expectSurvival(cluster, first, {
+      disturb: ({ id }) => trunk.ip([`link set ${id}pa down`]),
+    });
+  },
+);
 
-onPair('a director: status names IPVS, and with its remedy sessions survive', async (cluster) => {
+onPair('a director on such VLANs: status names IPVS, and its remedy works', async (cluster) => {
+  await wireBonds(cluster);
   const server = (port) =>
     `virtual_server ${plan.virtualLeft} ${port} {\n  lb_algo rr\n  lb_kind NAT\n  protocol TCP\n  real_server ${plan.hostB} ${port} {\n  }\n}\n`;
   for (const { namespace } of cluster.firewalls) {
     await namespace.exec('modprobe', ['-a', 'ip_vs', 'ip_vs_rr']);
     await namespace.sysctl({ 'net.ipv4.vs.conntrack': 1 });
   }
-  const machines = await setUp(
-    cluster,
-    'eth1',
-    'eth0',
-    server(plan.echoPort) + server(plan.arrivalsPort),
-  );
+  const machines = await setUp(cluster, server(plan.echoPort) + server(plan.arrivalsPort));
   await healthOf(machines[0]).toMatchObject({
     sessionsSafe: false,
     problems: expect.arrayContaining([expect.objectContaining({ code: 'ipvs-not-synced' })]),
@@ -152,7 +155,7 @@ onPair('a director: status names IPVS, and with its remedy sessions survive', as
     machine.write(CONF, machine.read(CONF).replace('global_defs {', '$&\n  lvs_sync_daemon eth2'));
     await machine.systemctl('reload', 'keepalived');
   }
-  await healthOf(machines[0]).toMatchObject({ sessionsSafe: true });
+  await healthOf(machines[0]).toMatchObject({ sessionsSafe: true, problems: [] });
   const disturb = ({ index }) => {
     const table = () => machines[2 - index].namespace.exec('cat', ['/proc/net/ip_vs_conn']);
     return expect
