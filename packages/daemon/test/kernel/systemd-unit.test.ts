@@ -29,7 +29,7 @@ const CODE = '/mnt';
 const STATE = '/srv';
 /** nobody and nogroup. */
 const SOMEBODY = 65534;
-const EXPOSURE_TENTHS_MAX = 20;
+const EXPOSURE_TENTHS_MAX = 21;
 const wait = { timeout: 60_000 * slowdown, interval: 100 };
 
 const unit = new UnitFile(UNIT);

@@ -1,5 +1,5 @@
 import { beforeAll, expect, it } from 'vitest';
-import { firewallAddresses, steeredInterfaces } from '../../src/index.ts';
+import { firewallAddresses, plan, steeredInterfaces } from '../../src/index.ts';
 import { addresses, serveOn, trafficOf } from '../support/many-hosts.ts';
 import { stepsOf } from './readme.ts';
 import { health, OWN_RULES, Site, sharedRoots, startTraffic } from './site.ts';
@@ -7,13 +7,14 @@ import { health, OWN_RULES, Site, sharedRoots, startTraffic } from './site.ts';
 const roots = sharedRoots();
 const [install, ...setup] = stepsOf('README.md');
 const APT = 'apt-get install -y --no-install-recommends';
+const HOOK_TOOLS = `${APT} iputils-arping iputils-ping ndisc6 curl iptables ipset`;
 const SETS = `${APT} ipset
   nft 'table inet portal { set paid { type ipv4_addr; }; }'
   ipset create banned hash:ip`;
 const isWell = { sessionsSafe: true, problems: [] };
 
 beforeAll(() => {
-  for (const line of [install.script, `${APT} ipset`]) roots().download(line);
+  for (const line of [install.script, HOOK_TOOLS, `${APT} arping`]) roots().download(line);
 }, 300_000);
 
 async function installed(count: number, more: string): Promise<Site> {
@@ -62,3 +63,47 @@ it("steering and sets work with the system's own nft, ipset and keepalived, thro
   expect(await client('connect', servers, 100, 60)).toBe(0);
   await traffic.expectNoneLost();
 }, 600_000);
+
+const TAKEOVER = [
+  `ip address replace ${plan.virtualLeft}/24 dev eth1`,
+  `ip route replace 192.0.2.0/24 via ${plan.hostB}`,
+  'ip neighbour flush dev eth1',
+  `arping -U -c 1 -I eth1 ${plan.virtualLeft}`,
+  `ping -c 1 ${plan.hostA}`,
+  'ping -c 1 ::1',
+  `ndisc6 -1 ${plan.hostA6} eth1`,
+  'nft add table inet mine',
+  'iptables-nft -A OUTPUT -p udp --dport 9 -j ACCEPT',
+  'ipset -exist create mine hash:ip',
+  'conntrack -L',
+  'tc qdisc replace dev eth1 root pfifo',
+  'curl --fail --unix-socket /run/raftwall/raftwall.sock http://localhost/healthz',
+  'flock /run/raftwall/hook.lock timeout 5 logger taken',
+];
+
+it("the usual steps of a takeover work in a hook, in the unit's sandbox", async () => {
+  const site = await installed(1, HOOK_TOOLS);
+  const machine = site.on('fw1');
+  await machine.run(`raftwall init --name edge --id fw1 --address 10.77.0.1
+    echo 'failover: { hook: [/bin/sh, /etc/raftwall/hook] }' >>/etc/raftwall/raftwall.yaml`);
+  const failuresOf = async (steps: readonly string[]): Promise<string> => {
+    const lines = steps.map((it) => `out=$(${it} 2>&1) || echo "${it}: $out"`);
+    return await machine.run(`cat >/etc/raftwall/hook <<'END'
+      cd /run/raftwall && exec >running
+      ${lines.join('\n')}
+      mv running failures\nEND
+      systemctl restart raftwalld
+      timeout 30 sh -c 'until cat /run/raftwall/failures; do sleep 0.2; done'`);
+  };
+  expect.soft(await failuresOf(TAKEOVER)).toBe('');
+
+  // Debian has a second program of this name.
+  await machine.run(`${APT} arping`);
+  expect.soft(await failuresOf([`arping -c 1 -i eth1 ${plan.hostA}`])).toBe('');
+
+  await machine.run(`mkdir -p /etc/systemd/system/raftwalld.service.d
+    printf '[Service]\\nReadWritePaths=/proc/sys/net\\n' >/etc/systemd/system/raftwalld.service.d/override.conf
+    systemctl daemon-reload`);
+  expect(await failuresOf(['sysctl -w net.ipv4.conf.eth1.proxy_arp=1'])).toBe('');
+  expect(await machine.run('sysctl -n net.ipv4.conf.eth1.proxy_arp')).toBe('1\n');
+});
