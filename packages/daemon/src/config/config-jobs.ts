@@ -5,7 +5,7 @@ import { parseSettingsFile } from './settings-file.ts';
 import { warningsOf } from './warnings.ts';
 
 /** The functions whose time grows with the size of a configuration. They take and return plain data. */
-export const configJobs = { parseConfig, parseSettingsFile, withSections, warningsOf } as const;
+const configJobs = { parseConfig, parseSettingsFile, withSections, warningsOf } as const;
 
 export type ConfigJobs = typeof configJobs;
 
