@@ -1,3 +1,4 @@
+import { availableParallelism } from 'node:os';
 import { defineConfig, type TestProjectConfiguration } from 'vitest/config';
 import { slowdown } from './packages/daemon/test/support/slowdown.ts';
 
@@ -18,7 +19,8 @@ const builtAsIs = { server: { deps: { external: [/\/packages\/[^/]+\/dist\//] } 
 /** The files share their processes: to load and compile the code again for each takes up to half of the time. */
 const sharing = {
   ...patient,
-  ...onAllCores,
+  // A third of their time is spent waiting for timers and disks.
+  maxWorkers: availableParallelism() + 1,
   ...builtAsIs,
   isolate: false,
   setupFiles: ['test/restore-globals.ts'],

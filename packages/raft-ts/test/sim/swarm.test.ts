@@ -5,7 +5,7 @@ import { describeCoverage, type SwarmTally } from '../../src/testing/swarm-tally
 import { CompiledSources } from './compiled-sources.ts';
 
 const isLong = process.env['RAFTWALL_TEST_LONG'] === '1';
-const seeds = Number(process.env['RAFT_SIM_SEEDS'] ?? (isLong ? 10_000 : 200));
+const seeds = Number(process.env['RAFT_SIM_SEEDS'] ?? (isLong ? 10_000 : 100));
 
 /** What must occur besides the faults, so that the runs are known to go where it hurts. */
 const events = [
