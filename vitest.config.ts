@@ -27,7 +27,7 @@ const sharing = {
 };
 
 /** Each file may use all cores. */
-const simulated = { fileParallelism: false, testTimeout: 900_000 };
+const simulated = { ...builtAsIs, fileParallelism: false, testTimeout: 900_000 };
 
 /** The tests that follow the Raft algorithm, and do not merely run through it. `core-alone` runs the built package. */
 const CORE = [

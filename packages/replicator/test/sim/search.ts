@@ -5,7 +5,7 @@ import { Swarm } from 'raft-ts/testing';
 import { afterAll, expect } from 'vitest';
 import { grownExemptions } from './exemption-shares.ts';
 
-export const seeds = process.env['RAFTWALL_TEST_LONG'] ? 30_000 : 500;
+export const seeds = process.env['RAFTWALL_TEST_LONG'] ? 30_000 : 800;
 
 // A run makes much short-lived garbage.
 setFlagsFromString('--max-semi-space-size=64');

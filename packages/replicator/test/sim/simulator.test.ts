@@ -8,7 +8,7 @@ import { grownExemptions } from './exemption-shares.ts';
 import { search, seeds } from './search.ts';
 
 /** The number of seeds, and in how many of them each fault must occur. */
-const [asyncSeeds, occurrencesMin] = process.env['RAFTWALL_TEST_LONG'] ? [seeds, 20] : [160, 3];
+const [asyncSeeds, occurrencesMin] = process.env['RAFTWALL_TEST_LONG'] ? [seeds, 20] : [230, 4];
 
 it(`no invariant breaks in ${asyncSeeds} seeds, which cover every fault`, {
   timeout: 1_500_000,
@@ -70,7 +70,7 @@ it('a seed replays with the same trace', async () => {
     await new Simulation(seed, (...line) => lines.push(line.join(' '))).run();
     return lines;
   };
-  for (let seed = 1; seed <= Math.min(10, seeds / 100); seed += 1) {
+  for (let seed = 1; seed <= 10; seed += 1) {
     const trace = await traceOf(seed);
     expect(trace.join('\n')).toMatch(/FAULT .* is over[\s\S]*has recovered/);
     expect(await traceOf(seed)).toEqual(trace);
