@@ -67,7 +67,7 @@ export class ListingDifferences {
           problem(
             code,
             null,
-            `${subject} differ${isLocal ? ', with no effect on a failover' : ''}. ${text}`,
+            `${subject} differ${isLocal ? ', with no effect on forwarded packets' : ''}. ${text}`,
           ),
         );
     }

@@ -39,6 +39,10 @@ const markUse = /(?<!\. )mark|mark set|queue/i;
 const listName = /(?<=@|--(?:match|add|del|map)-set |--name )[^\s,]+/g;
 const listUpdate = /\b(?:add|update|delete) @|-j SET |-m recent /;
 const headerUpdate = /(?:addr|port|protocol|nexthdr|,\d+) set |[SD]NPT|\bxt target/;
+const vrrpMatch =
+  /(?: -p|protocol|l4proto|nexthdr) .*\b(?:112|vrrp|ah)\b| (?:224\.0\.0\.18|ff02::12)\b/;
+/** It drops all packets from the address of a firewall. */
+const firewallBan = /^(?:-A INPUT -s|chain \S+ ip6? saddr) FIREWALL\S* (?:-j )?(?:drop|reject)/i;
 /** nft does not list the family or protocol that `reject with` and `snat ip` imply. */
 const conditionalAction = /^reject with (?!icmpx)|^\w+ ip6? /;
 
@@ -107,12 +111,19 @@ class Reduction {
         if (head !== null && (digest || !head.endsWith('policy accept;'))) keep(head);
       }
       for (const rule of digest === undefined ? rules : []) {
-        if (this.#fillsList(rule)) keep(rule.line);
+        if (this.#fillsList(rule) || this.#filtersAdverts(rule)) keep(rule.line);
         yield;
       }
     }
     for (const line of yield* this.#usedObjects()) keep(line);
     return { digest: yield* digestOfAll(texts), lines: this.#lines };
+  }
+
+  /** A firewall that misses VRRP adverts keeps or takes the VIPs beside the MASTER. */
+  #filtersAdverts(rule: Rule): boolean {
+    if (this.#isIdle(rule)) return false;
+    const namesVrrp = rule.matches.some(({ text }) => vrrpMatch.test(text));
+    return namesVrrp || firewallBan.test(bareLine(this.#context.normalize(rule.line) ?? ''));
   }
 
   /** A packet to the firewall itself can open the way for forwarded ones, as in port knocking. */

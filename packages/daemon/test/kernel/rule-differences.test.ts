@@ -44,7 +44,7 @@ async function problemsOf(...firewalls: readonly Firewall[]) {
   const documents = new Map<string, string>();
   const profileOf = async (firewall: Firewall, at: number, peers: readonly Links[]) => {
     const { ignore = [], withVips = [], isDirector = false } = firewall;
-    const normalizer = new Normalizer({ addresses: [], ignore });
+    const normalizer = new Normalizer({ addresses: ['192.0.2.11'], ignore });
     const tables = await inSlices(tablesOf(firewall, []));
     const networks = { eth0: '192.0.2.0/24', eth1: '10.1.0.0/16', ...firewall.networks };
     const own = await inSlices(
@@ -96,6 +96,10 @@ describe.each(tools)('%s', (tool) => {
     [ERROR, '-N a; -p tcp -g a; -j DROP', '-j DROP'],
     [ERROR, '-N LOGDROP; -A LOGDROP -j DROP; -j LOGDROP', ''],
     [ERROR, '-P FORWARD DROP', ''],
+    [ERROR, '-P INPUT DROP; -A INPUT -p 112 -j ACCEPT', '-P INPUT DROP'],
+    [ERROR, '-A OUTPUT -d 224.0.0.18 -j DROP', ''],
+    [ERROR, '-A INPUT -s 192.0.2.11 -j DROP', ''],
+    [ADVICE, '-A INPUT -s 192.0.2.11 -p tcp --dport 112 -j DROP; -A INPUT -p 112 -j LOG', ''],
     [ERROR, '-t raw -A PREROUTING -j NOTRACK', ''],
     [ERROR, '-m comment --comment "a -i gone -j LOG" -j DROP', ''],
     [ERROR, '-m limit --limit 1/s -j ACCEPT; -j DROP', '-m limit --limit 1/s -j ACCEPT'],
@@ -132,6 +136,9 @@ describe('nftables', () => {
     [ADVICE, forward('tcp dport 1 $'), 'counter log prefix "a" flags all drop comment "b"', 'drop'],
     [ADVICE, forward('iifname $ drop'), '{ eth0, gone }', 'eth0'],
     [ERROR, `$ ${forward('drop')}`, 'flags dormant;', ''],
+    [ERROR, chain('input', 'ip protocol 112 $'), 'drop', 'accept'],
+    [ERROR, chain('input', 'policy drop; meta l4proto { icmp, $ } accept'), '112', 'gre'],
+    [ERROR, chain('input', 'ip saddr $ drop'), '192.0.2.11', '192.0.2.99'],
     [ERROR, forward('policy $'), 'drop', 'accept'],
     [ERROR, `chain a { $; }; ${map}`, 'drop', 'accept'],
     [

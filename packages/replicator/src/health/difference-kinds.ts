@@ -13,11 +13,11 @@ export const differenceKinds = {
   },
   'local-difference': {
     severity: 'warning',
-    title: 'Rules or sets differ, with no effect on a failover',
+    title: 'Rules or sets differ, with no effect on forwarded packets',
     cause:
-      "The difference concerns only a firewall's own traffic, rules without effect, or an interface that one of the firewalls lacks.",
+      "The difference concerns only a firewall's own traffic, rules or an order without effect, or an interface that one of the firewalls lacks.",
     remedy:
-      'None is needed for forwarded sessions. If the interface appears at a failover, check that its rules appear with it.',
+      'None is needed for forwarded sessions, as long as VRRP is accepted. If the interface appears at a failover, check that its rules appear with it.',
     isAdvice: true,
   },
   'sets-differ': {
