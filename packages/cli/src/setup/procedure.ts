@@ -74,12 +74,13 @@ export async function carryOut(
     : await allOrNothing((undo, signal) =>
         execute(setup, services, { ...setup, undo, signal, report }),
       );
-  const isStarted = !isDryRun && services !== null;
-  if (isStarted && failure === null) {
+  // After a failed check, doctor would add its consequences, and advise starting keepalived.
+  const isComplete = !isDryRun && services !== null && failure === null;
+  if (isComplete) {
     report('The setup is complete. Running doctor');
     await settle(plan.config);
   }
-  const findings = isStarted ? await examine(setup) : null;
+  const findings = isComplete ? await examine(setup) : null;
   const remaining = [...(services === null ? manualSteps(plan, machine) : []), ...setup.next];
   const next = failure === null ? remaining : [fixAndRepeat];
   if (json) {

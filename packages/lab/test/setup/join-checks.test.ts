@@ -44,7 +44,9 @@ it('a replacement in a fast pair takes no traffic until it has all rules, also a
     await removeRule(fw3);
     const moves = vipChanges(cluster);
     const join = ['join', await fw2.token(), ...fw3.own];
-    await expect(fw3.raftwall(...join)).rejects.toThrow(
+    const failure = await fw3.raftwall(...join).catch((error) => error);
+    expect(failure.stdout).not.toContain('systemctl start keepalived');
+    expect(failure.message).toMatch(
       /fw3 is a member, but it takes no traffic.*NEW.*same command again/s,
     );
     expect(await fw3.isActive('keepalived')).toBe(false);
