@@ -11,7 +11,9 @@ interface Replication {
 /** By section. null is a section that is turned off. */
 const judges = {
   sets: (before: SetList | null, after: SetList | null): string[] =>
-    without(before, after).map((it) => `the set ${it.nft ?? it.ipset} is no longer replicated`),
+    without(before, after).map(
+      (it) => `the set ${it.nft ?? it.ipset} will no longer be replicated`,
+    ),
   steering: (before: Lists | null, after: Lists | null): string[] => {
     const ended = without(Object.values(before ?? {}).flat(), Object.values(after ?? {}).flat());
     return ended.length === 0 ? [] : [`steering ends on ${ended.join(', ')}`];
@@ -19,7 +21,7 @@ const judges = {
   'cluster.virtualAddresses': (before: string[] | null, after: string[] | null): string[] => {
     const bare = (vips: string[] | null): string[] =>
       (vips ?? []).map((it) => it.split(/[/ %]/)[0]!);
-    return without(bare(before), bare(after)).map((it) => `${it} is no longer a VIP`);
+    return without(bare(before), bare(after)).map((it) => `${it} will no longer be a VIP`);
   },
   'capture.filter': (before: Lists, after: Lists): string[] =>
     Object.entries(after)

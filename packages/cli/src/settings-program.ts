@@ -4,7 +4,7 @@ import type { ChangeOptions } from './commands/settings.ts';
 import { type Add, below, type Choose, lazy } from './setup-program.ts';
 
 const fromSettings = lazy(() => import('./commands/settings.ts'));
-const yesOption = ['--yes', 'do not ask before a protection ends'] as const;
+const yesOption = ['--yes', 'do not ask before a change that replicates or steers less'] as const;
 
 /** `config`, and below it the cluster settings. */
 export function addConfig(add: Add, choose: Choose): void {

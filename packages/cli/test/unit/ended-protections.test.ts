@@ -9,10 +9,10 @@ peers: { insecure: true }`);
 const [ssh, dns] = ['{ match: { ports: 22 }, mode: sync }', '{ match: { ports: 53 }, mode: none }'];
 
 it.each([
-  ['sets', '[{ ipset: a }, { nft: inet t s }]', '[{ ipset: a }]', 'set inet t s is no longer'],
-  ['sets', '[{ ipset: a }]', '[]', 'set a is no longer'],
+  ['sets', '[{ ipset: a }, { nft: inet t s }]', '[{ ipset: a }]', 'set inet t s will no longer'],
+  ['sets', '[{ ipset: a }]', '[]', 'set a will no longer'],
   ['steering', '{ outside: eth0, inside: [a, b] }', '{ outside: eth0, inside: a }', 'ends on b'],
-  ['cluster.virtualAddresses', '[10.0.0.1, 10.0.0.2]', '[10.0.0.1/24]', '10.0.0.2 is no longer'],
+  ['cluster.virtualAddresses', '[10.0.0.1, 10.0.0.2]', '[10.0.0.1/24]', '10.0.0.2 will no longer'],
   ['capture.filter', '{ protocols: all }', '{ protocols: tcp }', 'protocols may leave out'],
   ['capture.filter', '{}', '{ zones: 1 }', 'zones may leave out'],
   ['capture.filter', '{}', '{ ignoreEndpoints: 10.0.0.0/8 }', 'ignoreEndpoints may leave out'],

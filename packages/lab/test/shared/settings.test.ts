@@ -95,7 +95,7 @@ step(
     await send(fw1, 'sets: [{ ipset: banned }]');
     for (const words of [`apply ${file}`, 'rollback 0'])
       expect(await typed(words, 'n\n')).toMatch(
-        /^failed.*banned is no longer replicated.*not confirmed/s,
+        /^failed.*banned will no longer be replicated.*not confirmed/s,
       );
     expect(await typed(`apply ${file}`, 'y\n')).toMatch(/Continue\?.*Revision 5 is committed/s);
     for (const words of ['rollback', 'rollback 0 --yes'])
