@@ -97,7 +97,9 @@ async function expectReload(machine: Machine): Promise<void> {
 /** The unit's sandbox allows the comparison, and the journal has its line with the priority of an error. */
 async function expectDifference(machine: Machine): Promise<void> {
   const errors = () => machine.run('journalctl -u raftwalld -p err -o cat');
-  await machine.run("nft 'table inet extra { chain c { tcp dport 4711 drop; }; }'");
+  await machine.run(
+    "nft 'table inet extra { chain c { type filter hook forward priority 0; tcp dport 4711 drop; }; }'",
+  );
   await expect.poll(errors, { interval: 500 }).toContain('tcp dport 4711 drop');
   expect(await errors()).not.toContain('Configuration reloaded');
   await machine.run('nft delete table inet extra');
