@@ -25,12 +25,14 @@ it('K15 doctor: each of several sabotages is found by name', async () => {
     await fw3.namespace.sysctl({ 'net.netfilter.nf_conntrack_udp_timeout_stream': 77 });
     await fw2.namespace.exec('iptables', ['-A', 'FORWARD', '-p', 'udp', '-j', 'ACCEPT']);
     await fw3.namespace.exec('nft', [
-      'add table inet extra; add chain inet extra c; add rule inet extra c drop',
+      'add table inet extra; add chain inet extra c { type filter hook forward priority 9; }; add rule inet extra c drop',
     ]);
     const others = troubles(await diagnose(cluster, fw1));
     expect(others).toEqual([
       'members.ruleset: The rules of iptables filter differ. Only on fw2: `-A FORWARD -p udp -j ACCEPT`.',
-      'members.ruleset: The rules of nft inet extra differ. Only on fw3: `chain c: drop`.',
+      expect.stringMatching(
+        /^members.ruleset: The rules of nft inet extra differ. Only on fw3: .*chain c: drop/,
+      ),
       expect.stringMatching(
         /^members\.sysctl: net\.netfilter\.nf_conntrack_udp_timeout_stream: fw1, fw2 have \d+; fw3 has 77\.$/,
       ),
