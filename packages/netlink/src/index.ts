@@ -48,6 +48,7 @@ export { SetProbe } from './host/set-probe.ts';
 export { SignalLink } from './host/signal-link.ts';
 export { type ConntrackSetting, ConntrackSysctls } from './host/sysctl.ts';
 export { TrackingProbe } from './host/tracking-probe.ts';
+export { TrackingRules } from './host/tracking-rules.ts';
 export type { NetlinkCounter, NetlinkErrnoCounter, NetlinkMetrics } from './metrics.ts';
 export {
   type CommandBatchOptions,
@@ -72,6 +73,8 @@ export { Ipset } from './sets/ipset.ts';
 export * from './sets/kernel-set.ts';
 export { NftSet } from './sets/nft-set.ts';
 export { type NftEvent, NftSetEvents } from './sets/nft-set-events.ts';
+export type { ElementEvents } from './sets/nft-set-history.ts';
+export { SetKeys } from './sets/set-keys.ts';
 export { type DatagramSource, SingleDatagram } from './socket/datagram-source.ts';
 export { FileAccessCounter, type FileAccesses } from './socket/file-access.ts';
 export { FrameSocket } from './socket/frame-socket.ts';

@@ -1,6 +1,8 @@
 import { Ipset, type KernelSet, NftSet, type SetFacts } from '@raftwall/netlink';
 import type { SetFault } from './set-messages.ts';
 
+export const swapRisk = 'is so large that the kernel refuses `ipset swap` during a poll';
+
 /** @param name from `setName` */
 export function openSet(name: string): KernelSet {
   const [kind, family = '', table = '', set = ''] = name.split(' ');
@@ -19,9 +21,11 @@ export function checkSets(names: readonly string[]): readonly string[] {
   return names.flatMap((name) => {
     const set = openSet(name);
     try {
-      const fault = faultOf(set.describe());
+      const facts = set.describe();
+      const fault = faultOf(facts);
       if (fault?.code === 'set-unsupported') throw new Error(`sets: ${name} ${fault.text}`);
-      return fault ? `sets: ${name} ${fault.text}` : [];
+      if (fault) return `sets: ${name} ${fault.text}`;
+      return facts?.isLockedByDump ? `sets: ${name} ${swapRisk}. Have scripts repeat it` : [];
     } finally {
       set.close();
     }

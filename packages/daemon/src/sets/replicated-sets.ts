@@ -23,6 +23,7 @@ export interface ReplicatedSetsDependencies {
 const topic = 'sets-verify';
 const verifyMs = 10_000;
 const retryMs = 100;
+const sourcesFeatureLevel = 4;
 const restartMs = 5_000;
 /** After so many batches that the thread has not taken, it gets the whole table instead. */
 const backlogMax = 1_000;
@@ -151,6 +152,7 @@ export class ReplicatedSets {
     const thread = this.#thread ?? this.#startThread();
     const { member, log } = this.#dependencies;
     if (!member.isCaughtUp || !log.isAgreed) return;
+    if (member.dependencies.state.featureLevel >= sourcesFeatureLevel) thread.allowSources();
     const peers = member.parts.consensus
       .status()
       .members.flatMap(({ id, connected }) => (connected && id !== node ? id : []));

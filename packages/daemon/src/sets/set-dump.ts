@@ -29,8 +29,9 @@ export class SetDump {
     });
   }
 
-  get hasLosses(): boolean {
+  get hasOtherKeys(): boolean {
     const nowMs = performance.now();
+    if ([...this.#news.keys()].some((key) => !this.#merge.known.has(key))) return true;
     return [...this.#merge.known].some(
       ([key, it]) =>
         it.seenIn !== this.#stamp && !this.changed.has(key) && !mayHaveExpired(it, nowMs),
@@ -52,8 +53,8 @@ export class SetDump {
       if (!this.changed.has(key)) this.#merge.known.set(key, element);
   }
 
-  /** Deletes go first, because a new range may cover old ones. */
-  compare(): void {
+  /** Deletes go first, because a new range may cover old ones. @param source of the new elements */
+  compare(source: number): void {
     const [merge, nowMs] = [this.#merge, performance.now()];
     const absent: string[] = [];
     merge.known.forEach((known, key) => {
@@ -63,7 +64,7 @@ export class SetDump {
     });
     for (const key of this.#kernel.confirmAbsent(absent)) merge.lose(key, performance.now());
     for (const [key, element] of this.#news)
-      if (!this.changed.has(key)) merge.see(key, element, this.startMs);
+      if (!this.changed.has(key)) merge.see(key, element, this.startMs, source);
     this.costMs += performance.now() - nowMs;
   }
 }

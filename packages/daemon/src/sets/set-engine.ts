@@ -1,7 +1,13 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
 import { NftSetEvents } from '@raftwall/netlink';
-import { encodeRows, type SetBatch, type SetMerge, SetTable } from '@raftwall/replicator/sets';
+import {
+  encodeRows,
+  type SetBatch,
+  type SetMerge,
+  SetTable,
+  withoutSources,
+} from '@raftwall/replicator/sets';
 import type { FromSetThread, SetThreadOptions, ToSetThread } from './set-messages.ts';
 import { SetPositions } from './set-positions.ts';
 import { type SetContext, SetReplica } from './set-replica.ts';
@@ -31,6 +37,7 @@ export class SetEngine implements SetContext {
   #sendAtMs = 0;
   #saveAtMs = 0;
   #reported = '';
+  #hasSources = false;
   #isClosed = false;
   #nextStep: NodeJS.Immediate | undefined;
 
@@ -57,6 +64,7 @@ export class SetEngine implements SetContext {
 
   onMessage(message: Exclude<ToSetThread, { kind: 'stop' }>): void {
     if (message.kind === 'names') this.#watch(message.names);
+    else if (message.kind === 'sources') this.#hasSources = true;
     else if (message.kind === 'verify') void this.#verify(message.timeoutMs);
     else if (message.kind === 'clock') this.#rebase(this.table, this.index, message.offsetMs);
     else if (message.kind === 'table')
@@ -129,17 +137,21 @@ export class SetEngine implements SetContext {
     const waiting = this.#replicas.filter(({ maySend }) => maySend);
     const replica = waiting[this.#sequence % waiting.length];
     const rows = replica?.merge.take(batchElementsMax) ?? new Map();
+    const loadEnd = replica?.takeLoadEnd();
+    const bootIndex = this.#hasSources ? loadEnd : undefined;
     if (replica && rows.size === 0) this.#wake();
     const declared = this.#replicas.map(({ id }) => id);
     if (
       rows.size === 0 &&
+      bootIndex === undefined &&
       declared.join() === (this.table.writers.get(this.node)?.declared.join() ?? '')
     )
       return;
     const batch: SetBatch = {
       ...{ node: this.node, run: this.#run, sequence: ++this.#sequence, declared },
       ...{ atMs: Math.floor(performance.now() + this.offsetMs), wallMs: Date.now() },
-      ...{ set: replica?.id ?? '', rows: new Uint8Array(encodeRows(rows)) },
+      ...{ set: replica?.id ?? '', bootIndex },
+      rows: new Uint8Array(encodeRows(this.#hasSources ? rows : withoutSources(rows))),
     };
     this.#sent = { batch, merge: replica?.merge };
     this.#post({ kind: 'propose', batch });

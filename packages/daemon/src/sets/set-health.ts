@@ -1,5 +1,6 @@
 import { type Problem, problem } from '@raftwall/replicator';
 import { type SetTable, type StoredSet, setId } from '@raftwall/replicator/sets';
+import { swapRisk } from './kernel-sets.ts';
 import type { SetFault, SetReport } from './set-messages.ts';
 
 /** A reload may remove a set for a moment. */
@@ -37,11 +38,13 @@ export class SetHealth {
     });
     this.#sinceMs = new Map(faults.map(({ name, sinceMs }) => [name, sinceMs]));
     this.errors = new Map(faults.map(({ name, text }) => [name, text]));
-    this.problems = faults
-      .filter(({ isLasting }) => isLasting)
-      .map(({ code, name, text }) =>
+    const advice = reports
+      .filter(({ risksSwaps }) => risksSwaps)
+      .map(({ name }) => ({ name, code: 'set-swap-may-fail', text: swapRisk }) as const);
+    this.problems = [...faults.filter(({ isLasting }) => isLasting), ...advice].map(
+      ({ code, name, text }) =>
         problem(code, facts.node, `On ${facts.node}, the set ${name} ${text}.`),
-      );
+    );
     this.#lacks = faults
       .filter(
         ({ code, name }) =>

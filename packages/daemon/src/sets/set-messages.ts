@@ -18,6 +18,8 @@ export interface SetReport extends Omit<SetStatus, 'error'> {
   readonly fault: SetFault | null;
   /** It is being read for the first time, or many elements wait to be written. */
   readonly isLoading: boolean;
+  /** A script swaps this ipset, and a dump locks it. */
+  readonly risksSwaps?: boolean | undefined;
 }
 
 export type SetCounts = Omit<SetVerification, 'node' | 'error'>;
@@ -25,6 +27,8 @@ export type SetCounts = Omit<SetVerification, 'node' | 'error'>;
 export type ToSetThread =
   | { readonly kind: 'names'; readonly names: readonly string[] }
   | { readonly kind: 'clock'; readonly offsetMs: number }
+  /** All members can read the sources of rows. */
+  | { readonly kind: 'sources' }
   /** The node has caught up with the log. */
   | { readonly kind: 'table'; readonly table: PackedSets; readonly index: number }
   | {

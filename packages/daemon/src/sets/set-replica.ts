@@ -1,4 +1,5 @@
 import {
+  type ElementEvents,
   elementWritesMax,
   Ipset,
   type KernelSet,
@@ -7,8 +8,19 @@ import {
   NftSet,
   type SetFacts,
 } from '@raftwall/netlink';
-import { type Origin, SetMerge, type SetTable, setId, setLimits } from '@raftwall/replicator/sets';
+import {
+  followLoad,
+  foundOn,
+  type Origin,
+  SetMerge,
+  type SetTable,
+  Source,
+  setId,
+  setLimits,
+} from '@raftwall/replicator/sets';
+import { takeElements } from './element-events.ts';
 import { faultOf, openSet } from './kernel-sets.ts';
+import { LoadWatch, quiet } from './load-watch.ts';
 import { SetDump } from './set-dump.ts';
 import type { SetFault, SetReport } from './set-messages.ts';
 import type { SetPosition } from './set-positions.ts';
@@ -48,7 +60,12 @@ export class SetReplica {
   /** `watching`: the set is read, but not merged with the log yet. */
   #stage: 'unusable' | 'reading' | 'watching' | 'joined' = 'unusable';
   #type = '';
-  #hasJoined = false;
+  /** How the present set came to be; null before the first check. */
+  #load: LoadWatch | null = null;
+  /** The `bootIndex` to send after the rows of the load. */
+  #loadEnd: number | undefined;
+  #joinedAtMs = Number.NEGATIVE_INFINITY;
+  #swappedAtMs = Number.NEGATIVE_INFINITY;
   #dump: SetDump | null = null;
   #costsMs: readonly number[] = [];
   #describeAtMs = 0;
@@ -78,12 +95,14 @@ export class SetReplica {
   }
 
   get isBusy(): boolean {
+    if (this.facts?.isRefilling) return false;
     const isDue = this.#stage !== 'unusable' && this.#dumpAtMs === 0;
     return isDue || this.#dump !== null || (this.#stage === 'joined' && this.merge.dirty.size > 0);
   }
 
   get maySend(): boolean {
-    return this.#stage === 'joined' && this.merge.hasUnsent && !this.#isFlushHeld;
+    const hasUnsent = this.merge.hasUnsent || this.#loadEnd !== undefined;
+    return this.#stage === 'joined' && hasUnsent && !this.#isFlushHeld;
   }
 
   get report(): SetReport {
@@ -93,13 +112,20 @@ export class SetReplica {
       ...{ name: this.name, type: this.#type, elements: this.merge.known.size, fault },
       pollMs: this.facts?.needsPolling ? Math.round(this.#context.intervalOf(this)) : null,
       isLoading: fault === null && (this.#stage !== 'joined' || backlog > elementWritesMax),
+      risksSwaps: this.#swappedAtMs > 0 && this.facts?.isLockedByDump,
     };
   }
 
   /** Whether the kernel as of that time is in the log, and the log in the kernel. */
   isSettledSince(atMs: number): boolean {
     if (this.#stage !== 'joined') return this.#fault !== null;
-    return this.dumpedAtMs >= atMs && this.merge.isSettled;
+    return this.dumpedAtMs >= atMs && this.merge.isSettled && !this.maySend;
+  }
+
+  takeLoadEnd(): number | undefined {
+    const index = this.merge.hasUnsent ? undefined : this.#loadEnd;
+    if (index !== undefined) this.#loadEnd = undefined;
+    return index;
   }
 
   /** A dump counts the elements that the table has refused. */
@@ -144,8 +170,7 @@ export class SetReplica {
     const deletedAtMs = kernel instanceof Ipset && this.#context.ruleDeletedAtMs.get(kernel.index);
     if (deletedAtMs) this.#ruleDeletedAtMs = Math.max(this.#ruleDeletedAtMs, deletedAtMs);
     const isAffected = kernel instanceof NftSet && kernel.isAffectedBy(events);
-    const changes =
-      isAffected && events && this.#stage !== 'unusable' ? kernel.elementEvents(events) : [];
+    const announced = this.#takeEvents(isAffected && events ? kernel.elementEvents(events) : []);
     const isDumped = this.#dump !== null && this.#dump.state !== 'running';
     const hasWrites = this.#stage === 'joined' && this.merge.dirty.size > 0;
     const hasWaited = this.#isFlushHeld && performance.now() >= this.#emptiedAtMs + flushHoldMs;
@@ -155,72 +180,98 @@ export class SetReplica {
       isDumped ||
       hasWrites ||
       hasWaited ||
+      this.facts?.isRefilling ||
       performance.now() >= this.#describeAtMs
     ) {
-      if (this.#describe()) return;
+      if (this.#describe(announced) || this.facts?.isRefilling) return;
     }
-    const wasEmpty = this.merge.known.size === 0;
     if (isAffected && events === null) this.#dumpAtMs = 0;
-    if (this.#stage !== 'reading' || this.#dump?.isVoid === false) this.#takeEvents(changes);
     this.#advanceDump();
-    if (this.merge.known.size > 0) this.#emptiedAtMs = Number.NEGATIVE_INFINITY;
-    else if (!wasEmpty) this.#emptiedAtMs = performance.now();
     if (this.#stage === 'watching') this.#join();
     else if (this.#stage === 'joined') this.#write(hasWrites);
   }
 
-  /** @returns whether it is another set now */
-  #describe(): boolean {
+  /** @param announced the load that the events have just shown @returns whether it is another set now */
+  #describe(announced: LoadWatch | null): boolean {
     const [before, facts, nowMs] = [this.facts, this.#kernel.describe(), performance.now()];
     const isUsable = faultOf(facts) === null;
     const isSameType = facts?.type === before?.type;
-    const isSame =
-      isSameType &&
-      facts?.instance === before?.instance &&
-      isUsable === (this.#stage !== 'unusable');
+    const isSameSet = isSameType && facts?.instance === before?.instance;
+    const isSame = isSameSet && isUsable === (this.#stage !== 'unusable');
+    const keptRules = this.#ruleDeletedAtMs < Math.max(this.#joinedAtMs, nowMs - reloadMs);
     this.facts = facts;
     if (!isUsable) this.#trouble = null;
     if (facts?.needsPolling !== before?.needsPolling) this.#dumpAtMs = 0;
-    if (!isSame) {
-      const isSwapped =
-        isUsable && isSameType && facts!.mayBeSwapped && nowMs - this.#ruleDeletedAtMs > reloadMs;
-      if (this.#dump !== null) this.#dump.isVoid = true;
-      this.#dumpAtMs = 0;
-      if (!isSwapped || this.#stage === 'unusable')
-        this.#restart(isUsable ? 'reading' : 'unusable');
+    if (!isSame || facts?.isRefilling) this.#voidDump();
+    if (
+      !isSameSet &&
+      isUsable &&
+      isSameType &&
+      facts!.mayBeSwapped &&
+      keptRules &&
+      this.#stage !== 'unusable'
+    ) {
+      this.#swappedAtMs = nowMs;
+    } else if (!isSame) {
+      if (facts === null || this.#kernel instanceof Ipset) this.#onRemoved();
+      if (this.#load !== null && !isSameSet) this.#load = announced ?? new LoadWatch('watched');
+      this.#restart(isUsable ? 'reading' : 'unusable');
     }
+    this.#load ??= new LoadWatch('found');
     this.#describeAtMs = nowMs + describeMs;
     return !isSame;
   }
 
-  #restart(stage: 'reading' | 'unusable'): void {
+  #voidDump(): void {
+    if (this.#dump !== null) this.#dump.isVoid = true;
+    this.#dumpAtMs = 0;
+  }
+
+  #onRemoved(): void {
     if (this.#isFlushHeld) this.merge.cancelDeletes();
+  }
+
+  #onCreated(load: LoadWatch): void {
+    this.#load = load;
+    this.#voidDump();
+    if (this.#stage !== 'unusable') this.#restart('reading');
+  }
+
+  #restart(stage: 'reading' | 'unusable'): void {
     this.merge.leave();
     if (this.facts !== null && this.facts.type !== this.#type)
       [this.merge, this.#type] = [new SetMerge(), this.facts.type];
-    // `ipset restore` brings the old instance back, with elements of any age.
-    if (stage === 'reading' && this.#hasJoined && this.facts?.instance === this.position.instance)
-      this.position = { ...this.position, boot: '' };
     this.#writer = new SetWriter(this.#kernel, this.merge);
     this.#stage = stage;
   }
 
-  #takeEvents(changes: ReturnType<NftSet['elementEvents']>): void {
-    const [merge, nowMs] = [this.merge, performance.now()];
-    for (const { isAdded, isOwn, elements } of changes) {
-      for (const [key, element] of elements) {
-        this.#dump?.changed.add(key);
-        if (isOwn) merge.onEcho(key, isAdded ? element : null);
-        else if (isAdded) merge.see(key, element, nowMs);
-        else merge.lose(key, nowMs, element);
+  #noteSize(wasEmpty: boolean): void {
+    if (this.merge.known.size > 0) this.#emptiedAtMs = Number.NEGATIVE_INFINITY;
+    else if (!wasEmpty) this.#emptiedAtMs = performance.now();
+  }
+
+  /** @returns the last load among them */
+  #takeEvents(runs: readonly ElementEvents[]): LoadWatch | null {
+    const before = this.#load;
+    for (const [at, run] of runs.entries()) {
+      if (run.kind === 'removed') this.#onRemoved();
+      else if (run.kind !== 'elements')
+        this.#onCreated(LoadWatch.after(run, this.#context.table?.sets.get(this.id)));
+      else if (run.type === this.#type && this.#stage !== 'unusable' && run.unsupported === null) {
+        for (const key of run.elements.keys()) this.#dump?.changed.add(key);
+        takeElements(this.merge, this.#kernel, run, runs[at - 1]);
+        if (!run.isOwn) this.#noteSize(run.isAdded);
       }
     }
+    return this.#load === before ? null : this.#load;
   }
 
   #advanceDump(): void {
     const dump = this.#dump;
     if (dump === null) {
       if (this.#stage === 'unusable' || performance.now() < this.#dumpAtMs) return;
+      this.#dumpAtMs = performance.now();
+      if (this.#kernel.mayDump?.() === false) return;
       [this.#dump, this.#dumpAtMs] = [
         new SetDump(this.#kernel, this.merge),
         Number.POSITIVE_INFINITY,
@@ -246,15 +297,21 @@ export class SetReplica {
     }
     // An ipset that is restored from a file looks like the old one. Only the deletion of its rules shows the reload.
     const isReloaded = this.#ruleDeletedAtMs > this.dumpedAtMs;
-    if (isReloaded && this.#stage !== 'reading' && dump.hasLosses) {
-      this.#restart('reading');
-      this.dumpSoon();
+    if (isReloaded && this.#stage === 'joined' && dump.hasOtherKeys) {
+      this.#onRemoved();
+      this.#onCreated(new LoadWatch('suspected'));
       return null;
     }
     if (this.#stage === 'reading') {
       dump.load();
       this.#stage = 'watching';
-    } else dump.compare();
+    } else {
+      const wasEmpty = this.merge.known.size === 0;
+      // What looks like a swap may be a quick reload.
+      const isSwapped = this.#swappedAtMs > this.dumpedAtMs;
+      dump.compare(isSwapped ? foundOn(this.#context.node) : Source.runTime);
+      this.#noteSize(wasEmpty);
+    }
     const startMs = performance.now();
     const refused = this.merge.offerRefused(
       table?.hasCapacity(startMs + offsetMs) ?? false,
@@ -265,19 +322,39 @@ export class SetReplica {
   }
 
   #join(): void {
-    const { table, offsetMs, boot, node } = this.#context;
-    if (table?.typeOn(node, this.name) !== this.#type) return;
-    const { instance, index } = this.position;
-    const stored = table.sets.get(this.id)!;
-    const isSame = instance !== '' && instance === this.facts?.instance;
-    const kind: Origin['kind'] =
-      this.position.boot !== boot ? 'booted' : isSame ? 'same' : 'reloaded';
-    this.merge.offsetMs = offsetMs;
-    this.merge.join(stored, { kind, index }, performance.now(), (keys) =>
-      this.#kernel.confirmAbsent(keys),
-    );
-    this.#stage = 'joined';
-    this.#hasJoined = true;
+    const { table, offsetMs, node } = this.#context;
+    const [merge, kernel, nowMs] = [this.merge, this.#kernel, performance.now()];
+    const load = this.#load!.result(merge.known, kernel instanceof Ipset ? this.dumpedAtMs : nowMs);
+    if (load === null && this.#dump === null)
+      this.#dumpAtMs = Math.min(this.#dumpAtMs, this.dumpedAtMs + quiet.ms);
+    if (load === null || table?.typeOn(node, this.name) !== this.#type) return;
+    const origin = this.#origin;
+    merge.offsetMs = offsetMs;
+    merge.join(table.sets.get(this.id)!, origin, nowMs, (keys) => kernel.confirmAbsent(keys));
+    // A bitmap ipset does not show whether it is still the same. A node that restarts would take its copies for a load.
+    const mayBeSame =
+      origin.kind !== 'booted' &&
+      load.evidence === 'found' &&
+      this.position.instance === this.facts!.instance;
+    if (!mayBeSame) {
+      followLoad(merge, load, {
+        ...{ origin, nowMs, foundHere: foundOn(node) },
+        conflicting: (keys, others) => kernel.conflicting?.(keys, others) ?? [],
+      });
+      this.#loadEnd = origin.kind === 'booted' && origin.index > 0 ? this.#context.index : 0;
+    }
+    [this.#stage, this.#joinedAtMs] = ['joined', nowMs];
+    [this.#load, this.#emptiedAtMs] = [new LoadWatch('found'), Number.NEGATIVE_INFINITY];
+  }
+
+  get #origin(): Origin {
+    const { boot, instance, index } = this.position;
+    if (boot !== this.#context.boot && this.#joinedAtMs < 0) return { kind: 'booted', index };
+    if (this.#load!.evidence !== 'found') return { kind: 'reloaded', index: this.#context.index };
+    return {
+      kind: instance !== '' && instance === this.facts?.instance ? 'same' : 'reloaded',
+      index,
+    };
   }
 
   #write(hasWrites: boolean): void {

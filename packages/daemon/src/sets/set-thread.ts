@@ -23,6 +23,7 @@ export class SetThread {
   readonly #exited: Promise<unknown>;
   /** The log indexes that the thread has yet to report. */
   #unreported: number[] = [];
+  #hasSources = false;
   #onVerified: (counts: readonly SetCounts[]) => void = () => undefined;
   #verifying: Promise<readonly SetCounts[] | null> | null = null;
 
@@ -56,6 +57,11 @@ export class SetThread {
   post(message: ToSetThread): void {
     if ('index' in message) this.#unreported.push(message.index);
     this.#worker.postMessage(message);
+  }
+
+  allowSources(): void {
+    if (!this.#hasSources) this.post({ kind: 'sources' });
+    this.#hasSources = true;
   }
 
   /** @returns null if the thread does not answer */

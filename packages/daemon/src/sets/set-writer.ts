@@ -54,7 +54,13 @@ export class SetWriter {
         this.#failed.delete(key);
         this.#merge.wrote(
           key,
-          it && { value: it.value, expiresMs: it.expiresMs, timeoutMs: it.timeoutMs, errorMs },
+          it && {
+            value: it.value,
+            expiresMs: it.expiresMs,
+            timeoutMs: it.timeoutMs,
+            statements: it.statements,
+            errorMs,
+          },
         );
       }
     }

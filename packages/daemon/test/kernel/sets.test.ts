@@ -122,7 +122,7 @@ describe('replicated sets', { concurrent: slowdown === 1 }, () => {
     test.expect(await contents(a)).toEqual(['123', '4']);
   });
 
-  it('an ipset that is restored with its rules from an old file changes nothing', async (test) => {
+  it('an ipset that is restored with its rules from an old file keeps the elements that were added since', async (test) => {
     const rule = 'iptables -A FORWARD -m set --match-set s src';
     const { a, b, settle } = await setSite(test, both, `${CREATE}; ${rule}`);
     await change(a, 'add', 1, 2);
@@ -134,7 +134,7 @@ describe('replicated sets', { concurrent: slowdown === 1 }, () => {
       `iptables -F; until ipset destroy; do :; done; echo '${saved}' | ipset restore; ${rule}`,
     );
     await settle();
-    test.expect([await contents(a), await contents(b)].flat()).toEqual(Array(4).fill('23'));
+    test.expect([await contents(a), await contents(b)].flat()).toEqual(['23', '123', '23', '123']);
   });
 
   it('a delete and a swap count although rules are loaded again, or deleted for another ipset', async (test) => {

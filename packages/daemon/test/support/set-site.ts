@@ -42,6 +42,7 @@ class SetHost {
       );
       this.engine.onMessage({ kind: 'names', names: site.names });
     });
+    if (site.hasSources) this.engine.onMessage({ kind: 'sources' });
     this.engine.onMessage({ kind: 'clock', offsetMs: 1e12 });
     this.engine.onMessage({ kind: 'table', table: site.table.pack(), index: site.index });
   }
@@ -71,9 +72,9 @@ class SetHost {
 }
 
 /** Two firewalls with a log in memory. @param script creates the sets on each */
-export async function setSite({ onTestFinished }, names, script) {
+export async function setSite({ onTestFinished }, names, script, hasSources = true) {
   const site = {
-    ...{ names, table: new SetTable(), index: 0 },
+    ...{ names, hasSources, table: new SetTable(), index: 0 },
     commit(batch) {
       const applied = {
         kind: 'applied',

@@ -27,6 +27,9 @@ const ARPHRD_ETHER = 1;
 const IFLA_ADDRESS = 1;
 export const IFLA_IFNAME = 3;
 const IFLA_LINK = 5;
+const IFLA_MASTER = 10;
+const IFLA_LINKINFO = 18;
+const IFLA_INFO_SLAVE_KIND = 4;
 const IFLA_LINK_NETNSID = 37;
 const IFA_ADDRESS = 1;
 export const IFA_LOCAL = 2;
@@ -58,6 +61,10 @@ export type RouteMessage =
       readonly hasNeighbors: boolean;
       /** The interface that a macvlan or VLAN is on; 0 for none. */
       readonly parentIndex: number;
+      /** Its other end, or its parent, is in another network namespace. */
+      readonly crossesNamespaces?: true | undefined;
+      /** Only for a port of a bridge. */
+      readonly bridgeIndex?: number | undefined;
       /** null unless it is an Ethernet interface. */
       readonly mac: string | null;
     }
@@ -154,7 +161,19 @@ function decodeLink(
     hasNeighbors: (flags & (IFF_LOOPBACK | IFF_NOARP)) === 0,
     parentIndex:
       parent?.length === 4 ? view.getInt32(parent.byteOffset - view.byteOffset, true) : 0,
+    crossesNamespaces: !isParentHere || undefined,
+    bridgeIndex: bridgeOf(view, at + LINK_HEADER_BYTES, end),
   };
+}
+
+function bridgeOf(view: DataView, at: number, end: number): number | undefined {
+  const master = attribute(view, at, end, IFLA_MASTER);
+  const info = attribute(view, at, end, IFLA_LINKINFO);
+  if (master?.length !== 4 || info === null) return undefined;
+  const start = info.byteOffset - view.byteOffset;
+  const kind = attribute(view, start, start + info.length, IFLA_INFO_SLAVE_KIND);
+  const isPort = kind !== null && text(kind) === 'bridge';
+  return isPort ? view.getInt32(master.byteOffset - view.byteOffset, true) : undefined;
 }
 
 function decodeAddress(

@@ -1,5 +1,5 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { NFPROTO_BRIDGE, NFPROTO_INET, OWN_TABLE } from '../constants.ts';
+import { NFPROTO_BRIDGE, NFPROTO_INET, OWN_TABLE, STEERING_TABLE } from '../constants.ts';
 import { LegacyIptables, NAT_TARGETS } from './legacy-iptables.ts';
 import { attribute, attributes, NftablesReader, textAttribute } from './nftables-reader.ts';
 
@@ -50,7 +50,7 @@ export class TrackingRules {
     return (await this.#existInNftables()) || this.#legacy.uses(EXTENSIONS);
   }
 
-  /** Whether the table of `QueueRules` exists, which enables tracking too. @throws {NetlinkError} */
+  /** Whether a table of `QueueRules` or of steering exists. They enable tracking too. @throws {NetlinkError} */
   hasOwnTable(): boolean {
     return this.#readTables().hasOwn;
   }
@@ -107,5 +107,6 @@ export class TrackingRules {
 }
 
 function isOwn(family: number, tableOrRule: Buffer): boolean {
-  return family === NFPROTO_INET && textAttribute(tableOrRule, NFTA_TABLE) === OWN_TABLE;
+  const name = textAttribute(tableOrRule, NFTA_TABLE);
+  return name === STEERING_TABLE || (family === NFPROTO_INET && name === OWN_TABLE);
 }

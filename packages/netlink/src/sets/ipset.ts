@@ -1,3 +1,5 @@
+import { AF_INET, AF_INET6 } from '../constants.ts';
+import { LegacyIptables } from '../host/legacy-iptables.ts';
 import { attribute, textAttribute } from '../host/nftables-reader.ts';
 import type { MessageWriter } from '../socket/message-writer.ts';
 import { NLM_F_DUMP } from '../socket/netlink-protocol.ts';
@@ -11,7 +13,7 @@ import type {
 import { type Answer, forEachAttribute, rawAttribute, SetSocket, writeRaw } from './set-socket.ts';
 
 // linux/netfilter/ipset/ip_set.h.
-const Command = { list: 0x607, add: 0x609, delete: 0x60a } as const;
+const Command = { list: 0x607, add: 0x609, delete: 0x60a, nameByIndex: 0x60f } as const;
 const Top = {
   version: 1,
   name: 2,
@@ -30,6 +32,7 @@ const Header = {
   seed: 17,
   netmask: 20,
   count: 24,
+  references: 25,
 } as const;
 const Element = {
   address: 1,
@@ -44,6 +47,12 @@ const NETWORK_ORDER = 0x4000;
 /** The first that lists the index. */
 const VERSION = 7;
 const LIST_HEADER = 4;
+/** So many elements fit the first page of a dump, which the kernel writes under the lock that a swap needs too. */
+const onePage = { plain: 500, withComments: 100 } as const;
+/** The kernel's default limit. A new set takes the lowest free index. */
+const indexCount = 256;
+/** A script has finished when it has changed nothing for `quietMs`. */
+const deferral = { quietMs: 500, msMax: 10_000 } as const;
 const families: Readonly<Record<number, string>> = { 2: 'inet', 10: 'inet6' };
 
 /** An element's key is the attributes that the kernel lists for it, so every type works. */
@@ -55,6 +64,13 @@ export class Ipset implements KernelSet {
   readonly #socket = new SetSocket();
   #hasTimeouts = false;
   #count = 0;
+  /** Since the count was read. */
+  #ownDeletes = 0;
+  #refill: { readonly startMs: number; changedAtMs: number } | null = null;
+  #kind = '';
+  #isLockedByDump = false;
+  #spares = { text: '', changedAtMs: 0 };
+  #deferredAtMs: number | null = null;
 
   constructor(name: string) {
     this.#name = name;
@@ -63,13 +79,16 @@ export class Ipset implements KernelSet {
   describe(): SetFacts | null {
     const body = this.#list(LIST_HEADER)[0]?.body;
     if (body === undefined) return null;
-    const header = (type: number): Buffer | undefined => attribute(attribute(body, Top.data), type);
+    const header = (type: number): Buffer | undefined => headerOf(body, type);
     const flags = header(Header.flags)?.readUInt32BE() ?? 0;
     const kind = textAttribute(body, Top.type);
     const mask = header(Header.markMask) ?? header(Header.bitMask)?.subarray(4);
     this.#hasTimeouts = header(Header.timeout) !== undefined;
     this.index = attribute(body, Top.index)?.readUInt16BE() ?? -1;
-    this.#count = header(Header.count)?.readUInt32BE() ?? 0;
+    this.#followCount(header(Header.count)?.readUInt32BE() ?? 0);
+    this.#kind = kind;
+    this.#isLockedByDump =
+      this.#count > (flags & Option.comment ? onePage.withComments : onePage.plain);
     const words = [
       kind,
       families[attribute(body, Top.family)?.[0] ?? 0],
@@ -86,8 +105,23 @@ export class Ipset implements KernelSet {
       unsupported:
         kind === 'list:set' ? 'it is an ordered list of sets; replicate those instead' : evicts,
       needsPolling: true,
-      mayBeSwapped: this.#count > 0 && !this.#hasTimeouts,
+      // A set can be destroyed only after its rules. The events of iptables-nft show that, but legacy iptables has none.
+      mayBeSwapped: this.#count > 0 || (isReferenced(body) && !hasLegacyRules()),
+      isLockedByDump: this.#isLockedByDump,
+      isRefilling: this.#refill !== null,
     };
+  }
+
+  /** Before its swap, an updater fills a spare set: one of the same type that no rule uses. That takes longer than a dump. */
+  mayDump(): boolean {
+    if (!this.#isLockedByDump) return true;
+    const [text, nowMs] = [this.#describeSpares(), performance.now()];
+    if (text !== this.#spares.text) this.#spares = { text, changedAtMs: nowMs };
+    this.#deferredAtMs ??= nowMs;
+    if (text !== '' && nowMs < deferredUntil(this.#deferredAtMs, this.#spares.changedAtMs))
+      return false;
+    this.#deferredAtMs = null;
+    return true;
   }
 
   /** The kernel refuses `ipset swap` and `destroy` during a dump, so all pages are read before they are decoded. */
@@ -112,7 +146,12 @@ export class Ipset implements KernelSet {
   /** Without NLM_F_EXCL the commands work as with `-exist`. */
   write(writes: readonly ElementWrite[]): ReadonlyMap<string, number> {
     const nowMs = performance.now();
-    for (const [sequence, { key, element }] of writes.entries()) {
+    // A network with and without `nomatch` has two keys here, but is one element in the kernel. So the deletes go first.
+    const ordered = writes.toSorted(
+      (a, b) => Number(a.element !== null) - Number(b.element !== null),
+    );
+    for (const [sequence, { key, element }] of ordered.entries()) {
+      if (element === null) this.#ownDeletes += 1;
       this.#socket.add({ type: element ? Command.add : Command.delete, sequence }, (writer) => {
         this.#writeName(writer);
         const nest = writer.openNest(Top.data);
@@ -127,25 +166,69 @@ export class Ipset implements KernelSet {
         writer.closeNest(nest);
       });
     }
-    return new Map([...this.#socket.refusals()].map(([at, errno]) => [writes[at]!.key, errno]));
+    return new Map([...this.#socket.refusals()].map(([at, errno]) => [ordered[at]!.key, errno]));
   }
 
   close(): void {
     this.#socket.close();
   }
 
-  #list(flags: number): Answer[] {
+  /** A set that has shrunk by more than single deletes and expiry explain may have been flushed. */
+  #followCount(count: number): void {
+    const nowMs = performance.now();
+    const share = this.#hasTimeouts ? 0.5 : 0.95;
+    if (count < share * (this.#count - this.#ownDeletes))
+      this.#refill ??= { startMs: nowMs, changedAtMs: nowMs };
+    if (this.#refill && count > this.#count) this.#refill.changedAtMs = nowMs;
+    if (this.#refill && nowMs >= deferredUntil(this.#refill.startMs, this.#refill.changedAtMs))
+      this.#refill = null;
+    [this.#count, this.#ownDeletes] = [count, 0];
+  }
+
+  /** A list of all sets would lock each of them in turn, so they are read one by one. */
+  #describeSpares(): string {
+    for (let index = 0; index < indexCount; index += 1) {
+      this.#socket.add({ type: Command.nameByIndex }, (writer) => {
+        writer.attributeU8(Top.version, VERSION);
+        writer.attributeU16(Top.index | NETWORK_ORDER, index);
+      });
+    }
+    const names = this.#socket.allAnswers().map(({ body }) => textAttribute(body, Top.name));
+    return names
+      .flatMap((name) => (name === this.#name ? [] : this.#list(LIST_HEADER, name)))
+      .filter(({ body }) => textAttribute(body, Top.type) === this.#kind && !isReferenced(body))
+      .map(({ body }) => body.toString('latin1'))
+      .join();
+  }
+
+  #list(flags: number, name = this.#name): Answer[] {
     this.#socket.add({ type: Command.list, flags: NLM_F_DUMP }, (writer) => {
-      this.#writeName(writer);
+      this.#writeName(writer, name);
       writer.attributeU32(Top.flags | NETWORK_ORDER, flags);
     });
     return this.#socket.allAnswers();
   }
 
-  #writeName(writer: MessageWriter): void {
+  #writeName(writer: MessageWriter, name = this.#name): void {
     writer.attributeU8(Top.version, VERSION);
-    writer.attributeText(Top.name, this.#name);
+    writer.attributeText(Top.name, name);
   }
+}
+
+function deferredUntil(startMs: number, changedAtMs: number): number {
+  return Math.min(changedAtMs + deferral.quietMs, startMs + deferral.msMax);
+}
+
+function headerOf(body: Buffer, type: number): Buffer | undefined {
+  return attribute(attribute(body, Top.data), type);
+}
+
+function isReferenced(body: Buffer): boolean {
+  return Boolean(headerOf(body, Header.references)?.readUInt32BE());
+}
+
+function hasLegacyRules(): boolean {
+  return [AF_INET, AF_INET6].some((it) => new LegacyIptables(it, undefined).sizes() !== '');
 }
 
 function readElement(

@@ -6,6 +6,10 @@ export interface KernelElement {
   readonly timeoutMs: number;
   /** How far `expiresMs` may be off. */
   readonly errorMs: number;
+  /** Of nftables: one bit each for `counter` and `last`. undefined if that is not known. */
+  readonly statements?: number | undefined;
+  /** Those statements with this kernel's counts. */
+  readonly state?: string | undefined;
 }
 
 export interface SetFacts {
@@ -19,6 +23,10 @@ export interface SetFacts {
   readonly needsPolling: boolean;
   /** Whether a new instance may have come by `ipset swap`, with all its elements. */
   readonly mayBeSwapped: boolean;
+  /** Whether the kernel refuses `ipset swap` and `ipset destroy` during a dump. */
+  readonly isLockedByDump?: boolean;
+  /** A script seems to have flushed the ipset, and to be filling it. Its `ipset add` would fail on an element that is written meanwhile. */
+  readonly isRefilling?: boolean;
 }
 
 export interface ElementWrite {
@@ -45,5 +53,9 @@ export interface KernelSet {
   confirmAbsent(keys: readonly string[]): readonly string[];
   /** At most `elementWritesMax`. @returns the errno by key, for those that failed */
   write(writes: readonly ElementWrite[]): ReadonlyMap<string, number>;
+  /** Those of the keys whose ranges the kernel refuses beside the others. */
+  conflicting?(keys: readonly string[], others: readonly string[]): readonly string[];
+  /** false while a dump could make another program's command fail. */
+  mayDump?(): boolean;
   close(): void;
 }

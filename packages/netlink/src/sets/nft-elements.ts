@@ -1,7 +1,13 @@
 import { attribute } from '../host/nftables-reader.ts';
 import type { MessageWriter } from '../socket/message-writer.ts';
 import type { ElementWrite, KernelElement } from './kernel-set.ts';
-import { type NftLayout, statefulReason } from './nft-layout.ts';
+import {
+  expressionNames,
+  harmlessExpressions,
+  type NftLayout,
+  statefulReason,
+  statementsOf,
+} from './nft-layout.ts';
 import { type Answer, forEachAttribute, rawAttribute, writeRaw } from './set-socket.ts';
 
 // linux/netfilter/nf_tables.h.
@@ -30,7 +36,7 @@ export interface Listed {
 
 export function readElements(
   { body, fromMs, untilMs }: Answer,
-  { keyBytes, defaultTimeoutMs }: NftLayout,
+  { keyBytes, defaultTimeoutMs }: Pick<NftLayout, 'keyBytes' | 'defaultTimeoutMs'>,
 ): Listed[] {
   const bytes = attribute(body, ELEMENTS) ?? Buffer.alloc(0);
   const listed: Listed[] = [];
@@ -40,6 +46,8 @@ export function readElements(
       expiresMs: Number.POSITIVE_INFINITY,
       timeoutMs: defaultTimeoutMs,
       errorMs: untilMs - fromMs,
+      statements: 0,
+      state: '',
     };
     const it = { key: '', isEnd: false, element, unsupported: null as string | null };
     forEachAttribute(bytes, from, to, (type, start, end) => {
@@ -63,8 +71,12 @@ export function readElements(
           element.expiresMs = untilMs + bytes.readUIntBE(start + 2, 6);
           break;
         case Field.expression:
-        case Field.expressions:
-          it.unsupported = statefulReason(bytes.subarray(from, to), Field);
+        case Field.expressions: {
+          const names = expressionNames(bytes.subarray(from, to), Field);
+          it.unsupported = statefulReason(names);
+          element.statements = statementsOf(names);
+          element.state = rawAttribute(bytes, start, end);
+        }
       }
     });
     listed.push(it);
@@ -110,18 +122,39 @@ export function writeElement(
 
 function writeContent(
   writer: MessageWriter,
-  { defaultTimeoutMs }: NftLayout,
-  { value, expiresMs, timeoutMs }: NonNullable<ElementWrite['element']>,
+  { defaultTimeoutMs, ruleStatements }: NftLayout,
+  { value, expiresMs, timeoutMs, statements, state }: NonNullable<ElementWrite['element']>,
 ): void {
   const writeMs = (field: number, ms: number): void =>
     writer.attributeU64(field, Math.floor(ms / 2 ** 32), ms % 2 ** 32);
   writeRaw(writer, value);
+  if (state) writeRaw(writer, state);
+  else if (ruleStatements !== null) writeStatements(writer, statements ?? ruleStatements);
   if (Number.isFinite(expiresMs)) {
     // An expiration of less than one tick would mean the whole timeout.
     const leftMs = Math.max(20, Math.round(expiresMs - performance.now()));
     writeMs(Field.timeout, leftMs > timeoutMs + 100 ? leftMs : timeoutMs);
     if (leftMs < timeoutMs) writeMs(Field.expiration, leftMs);
   } else if (defaultTimeoutMs > 0) writeMs(Field.timeout, 0);
+}
+
+/** A rule counts only in an element that has had a counter from the start. */
+function writeStatements(writer: MessageWriter, statements: number): void {
+  const names = harmlessExpressions.filter((_, at) => statements & (1 << at));
+  // Linux 5.10 knows only the attribute for a single one.
+  const list = names.length > 1 ? writer.openNest(Field.expressions) : null;
+  for (const name of names) {
+    const item = writer.openNest(list === null ? Field.expression : 1);
+    writer.attributeText(1, name);
+    writer.closeNest(item);
+  }
+  if (list !== null) writer.closeNest(list);
+}
+
+/** What a map's element leads to, without its comment. Empty in a set. */
+export function dataOf({ value }: KernelElement): string {
+  const bytes = Buffer.from(value, 'latin1');
+  return (attribute(bytes, Field.data) ?? attribute(bytes, Field.object))?.toString('latin1') ?? '';
 }
 
 function writeKey(writer: MessageWriter, field: number, key: string): void {

@@ -29,8 +29,8 @@ const typeNames: Readonly<Record<number, string>> = {
   20: 'iface_index',
   41: 'ifname',
 };
-/** These decide nothing about a packet. */
-const harmlessExpressions = ['counter', 'last'];
+/** These decide nothing about a packet. Their positions are the bits of `statements`, which are stored. */
+export const harmlessExpressions: readonly string[] = ['counter', 'last'];
 
 /** What the elements of an nftables set look like. */
 export interface NftLayout {
@@ -38,7 +38,10 @@ export interface NftLayout {
   readonly keyBytes: number;
   /** A range is two elements in the kernel: its start, and the first key after it. */
   readonly hasPairs: boolean;
-
+  /** Only for concatenated ranges: the padded length of each field. */
+  readonly fieldBytes: readonly number[];
+  /** The statements that rules give to the elements which they add. null if the set itself gives them to all. */
+  readonly ruleStatements: number | null;
   readonly defaultTimeoutMs: number;
   readonly unsupported: string | null;
 }
@@ -53,22 +56,23 @@ export function layoutOf(set: Buffer, fillers: readonly Buffer[]): NftLayout {
     typeText(number(SetField.keyType), number(SetField.keyBytes)) + data,
     ...(['object', 'interval', 'timeout'] as const).filter((it) => flags & Flag[it]),
   ].join(', ');
-  const stateful = [
-    statefulReason(set, SetField),
-    ...fillers.map((it) => statefulReason(it, Dynset)),
-  ];
+  const ofSet = expressionNames(set, SetField);
+  const ofRules = fillers.flatMap((it) => expressionNames(it, Dynset));
   const reasons = [
     flags & Flag.constant ? 'it is constant' : null,
     type.includes('iface_index') ? 'interface indexes differ between firewalls; use ifname' : null,
-    ...stateful,
+    statefulReason([...ofSet, ...ofRules]),
   ];
   const hasRanges = (flags & Flag.interval) !== 0;
+  const fields = attribute(attribute(set, SetField.description), DESCRIPTION_FIELDS);
   return {
     type,
     keyBytes: number(SetField.keyBytes),
-    hasPairs:
-      hasRanges &&
-      attribute(attribute(set, SetField.description), DESCRIPTION_FIELDS) === undefined,
+    hasPairs: hasRanges && fields === undefined,
+    fieldBytes: [...attributes(hasRanges ? fields : undefined, 1)].map(
+      (it) => (attribute(it, 1)!.readUInt32BE() + 3) & ~3,
+    ),
+    ruleStatements: ofSet.length > 0 ? null : statementsOf(ofRules),
     defaultTimeoutMs: Number(attribute(set, SetField.timeout)?.readBigUInt64BE() ?? 0),
     unsupported: reasons.find((it) => it !== null) ?? null,
   };
@@ -81,17 +85,23 @@ export function fillersIn(rule: Buffer, set: string): Buffer[] {
     .filter((it) => textAttribute(it, Dynset.name) === set);
 }
 
-/** A copy without its `limit` would match the first packet, and the kernel does not list what is left of a limit. */
-export function statefulReason(
+export function expressionNames(
   owner: Buffer,
   fields: { readonly expression: number; readonly expressions: number },
-): string | null {
-  const name = [
+): string[] {
+  return [
     ...attributes(owner, fields.expression),
     ...attributes(attribute(owner, fields.expressions), 1),
-  ]
-    .map((it) => textAttribute(it, 1))
-    .find((it) => !harmlessExpressions.includes(it));
+  ].map((it) => textAttribute(it, 1));
+}
+
+export function statementsOf(names: readonly string[]): number {
+  return harmlessExpressions.reduce((bits, it, at) => bits | (Number(names.includes(it)) << at), 0);
+}
+
+/** A copy without its `limit` would match the first packet, and the kernel does not list what is left of a limit. */
+export function statefulReason(names: readonly string[]): string | null {
+  const name = names.find((it) => !harmlessExpressions.includes(it));
   return name === undefined
     ? null
     : `its elements have the state of a ${name === 'connlimit' ? 'ct count' : name}`;

@@ -1,6 +1,4 @@
-import { constants } from 'node:os';
 import { NFT_FAMILIES } from '../constants.ts';
-import { NetlinkError } from '../errors.ts';
 import { attribute } from '../host/nftables-reader.ts';
 import { Batch, Message } from '../queue/nft-transaction.ts';
 import type { MessageWriter } from '../socket/message-writer.ts';
@@ -18,22 +16,17 @@ import {
   type KernelSet,
   type SetFacts,
 } from './kernel-set.ts';
-import { byKey, type Listed, readElements, writeElement } from './nft-elements.ts';
+import { byKey, dataOf, type Listed, readElements, writeElement } from './nft-elements.ts';
 import { fillersIn, layoutOf, type NftLayout } from './nft-layout.ts';
+import { conflicting, dependsOnOrder } from './nft-ranges.ts';
 import type { NftEvent } from './nft-set-events.ts';
-import { SetSocket } from './set-socket.ts';
+import { type ElementEvents, NftSetHistory } from './nft-set-history.ts';
+import { writeElements } from './nft-writes.ts';
+import { type Answer, SetSocket } from './set-socket.ts';
 
-const { ENOENT, EEXIST, EBUSY, EAGAIN } = constants.errno;
 const TABLE_HANDLE = 4;
 const SET_HANDLE = 16;
-const attemptsMax = 6;
-
-/** Elements that one transaction has added or deleted. */
-export interface ElementEvents {
-  readonly isAdded: boolean;
-  readonly isOwn: boolean;
-  readonly elements: ReadonlyMap<string, KernelElement>;
-}
+const orderReason = 'two of its ranges cross, so the order of adding decides between their values';
 
 /** A named set or map of nftables. */
 export class NftSet implements KernelSet {
@@ -42,6 +35,7 @@ export class NftSet implements KernelSet {
   readonly #table: string;
   readonly #name: string;
   readonly #socket = new SetSocket();
+  readonly #history: NftSetHistory;
   #dumps = new SetSocket();
   #layout!: NftLayout;
   /** null after a change of the table's rules. */
@@ -53,11 +47,13 @@ export class NftSet implements KernelSet {
     this.#family = NFT_FAMILIES[family] ?? 0;
     this.#table = table;
     this.#name = name;
+    this.#history = new NftSetHistory(name, this.#socket.portId);
   }
 
   describe(): SetFacts | null {
     const [table] = this.#read(Message.getTable, [this.#table]);
     const [set] = this.#read(Message.getSet, [this.#table, this.#name]);
+    if (this.#history.layout === undefined) this.#history.layout = set ? layoutOf(set, []) : null;
     if (table === undefined || set === undefined) return null;
     this.#fillers ??= this.#read(Message.getRules, [this.#table], NLM_F_DUMP).flatMap((it) =>
       fillersIn(it, this.#name),
@@ -76,37 +72,33 @@ export class NftSet implements KernelSet {
 
   /** @param events null if some were lost @returns whether the set or its table may have changed */
   isAffectedBy(events: readonly NftEvent[] | null): boolean {
-    const own = events?.filter((it) => it.family === this.#family && it.table === this.#table);
+    const own = events && this.#ofTable(events);
+    if (own === null) this.#history.layout = undefined;
     if (own?.every(({ set }) => set !== null)) return own.some(({ set }) => set === this.#name);
     [this.#fillers, this.#unsupported] = [null, null];
     return true;
   }
 
   elementEvents(events: readonly NftEvent[]): ElementEvents[] {
-    const runs: { readonly first: NftEvent; readonly listed: Listed[] }[] = [];
-    for (const it of events) {
-      if (it.family !== this.#family || it.table !== this.#table || it.set !== this.#name) continue;
-      const first = runs.at(-1)?.first;
-      if (first?.transaction !== it.transaction || first.type !== it.type)
-        runs.push({ first: it, listed: [] });
-      runs.at(-1)!.listed.push(...readElements(it, this.#layout));
-    }
-    return runs.map(({ first, listed }) => ({
-      isAdded: first.type === Message.newElements,
-      isOwn: first.portId === this.#socket.portId,
-      elements: this.#byKey(listed),
-    }));
+    const runs = this.#history.read(this.#ofTable(events));
+    // The next dump shows whether the ranges still cross.
+    if (runs.length > 0 && this.#unsupported === orderReason) this.#unsupported = null;
+    for (const it of runs) this.#unsupported ??= it.unsupported;
+    return runs;
   }
 
   *dump(elementsMax: number, visit: ElementVisitor): Generator<void, boolean> {
     const layout = this.#layout;
     const halves: Listed[] = [];
+    const boxes = new Map<string, string>();
     let left = layout.hasPairs ? 2 * elementsMax : elementsMax;
     this.#add(this.#dumps, { message: Message.getElements, flags: NLM_F_DUMP });
     for (const page of this.#dumps.answers()) {
       for (const it of readElements(page, layout)) {
         this.#unsupported ??= it.unsupported;
         left -= 1;
+        const data = layout.fieldBytes.length > 0 && dataOf(it.element);
+        if (data) boxes.set(it.key, data);
         if (layout.hasPairs) halves.push(it);
         else visit(it.element, it.key);
       }
@@ -118,6 +110,7 @@ export class NftSet implements KernelSet {
       }
       yield;
     }
+    if (dependsOnOrder(boxes, layout)) this.#unsupported ??= orderReason;
     const ranges = byKey(halves, layout);
     this.#dropFalseRanges(ranges);
     ranges.forEach(visit);
@@ -132,7 +125,9 @@ export class NftSet implements KernelSet {
   /** A dump that has skipped an end shows a wider range. A look-up that finds nothing proves nothing: an expired neighbor can hide a range. */
   #dropFalseRanges(elements: Map<string, KernelElement>): void {
     const { keyBytes } = this.#layout;
-    const found = [...this.#lookUp([...elements.keys()])].filter((key) => key.length > keyBytes);
+    const found = [...this.#lookUp([...elements.keys()]).keys()].filter(
+      (key) => key.length > keyBytes,
+    );
     const byStart = new Map(found.map((key) => [key.slice(0, keyBytes), key]));
     for (const key of elements.keys()) {
       const real = byStart.get(key.slice(0, keyBytes));
@@ -140,8 +135,8 @@ export class NftSet implements KernelSet {
     }
   }
 
-  #lookUp(keys: readonly string[]): ReadonlySet<string> {
-    const found = new Set<string>();
+  #lookUp(keys: readonly string[]): ReadonlyMap<string, KernelElement> {
+    const found = new Map<string, KernelElement>();
     for (let at = 0; at < keys.length; at += elementWritesMax) {
       for (const key of keys.slice(at, at + elementWritesMax)) {
         // The kernel answers with the range that contains the key.
@@ -149,35 +144,25 @@ export class NftSet implements KernelSet {
           writeElement(writer, this.#layout, this.#probeOf(key), null),
         );
       }
-      const listed = this.#socket.allAnswers().flatMap((it) => readElements(it, this.#layout));
-      for (const key of byKey(listed, this.#layout).keys()) found.add(key);
+      for (const [key, it] of this.#byKey(this.#socket.allAnswers())) found.set(key, it);
     }
     return found;
   }
 
-  /**
-   * An element is replaced by a delete and an add, because before Linux 6.12 an add changes no timeout. One refused message aborts the
-   * transaction, which is then repeated without it.
-   */
   write(writes: readonly ElementWrite[]): ReadonlyMap<string, number> {
-    const failed = new Map<string, number>();
-    let left = writes;
-    for (let attempt = 0; attempt < attemptsMax && left.length > 0; attempt += 1) {
-      const refusals = this.#transact(left);
-      if (refusals.size === 0) return failed;
-      if (refusals.has(0)) throw new NetlinkError('change a set', refusals.get(0)!);
-      left = left.flatMap((it, at) => {
-        const [ofDelete, ofAdd] = [refusals.get(2 * at + 1), refusals.get(2 * at + 2)];
-        const errno = (ofDelete === ENOENT ? undefined : ofDelete) ?? ofAdd;
-        if (errno === undefined) return ofDelete ? { ...it, isPresent: false } : it;
-        if (!it.isPresent && (errno === EEXIST || errno === EBUSY))
-          return { ...it, isPresent: true };
-        failed.set(it.key, errno);
-        return [];
-      });
-    }
-    for (const { key } of left) failed.set(key, EAGAIN);
-    return failed;
+    return writeElements(writes, {
+      layout: this.#layout,
+      lookUp: (keys) => this.#lookUp(keys),
+      transact: (it) => this.#transact(it),
+      list: () => {
+        this.#add(this.#socket, { message: Message.getElements, flags: NLM_F_DUMP });
+        return this.#byKey(this.#socket.allAnswers());
+      },
+    });
+  }
+
+  conflicting(keys: readonly string[], others: readonly string[]): readonly string[] {
+    return conflicting(keys, others, this.#layout);
   }
 
   close(): void {
@@ -196,9 +181,15 @@ export class NftSet implements KernelSet {
     return key.slice(0, keyBytes) + next.toString('latin1');
   }
 
-  #byKey(listed: Listed[]): Map<string, KernelElement> {
-    this.#unsupported ??= listed.find((it) => it.unsupported !== null)?.unsupported ?? null;
-    return byKey(listed, this.#layout);
+  #byKey(answers: readonly Answer[]): Map<string, KernelElement> {
+    return byKey(
+      answers.flatMap((it) => readElements(it, this.#layout)),
+      this.#layout,
+    );
+  }
+
+  #ofTable(events: readonly NftEvent[]): NftEvent[] {
+    return events.filter((it) => it.family === this.#family && it.table === this.#table);
   }
 
   /** The deletes go first: a new range may cover old ones. */

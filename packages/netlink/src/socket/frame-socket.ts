@@ -8,7 +8,7 @@ const SOCK_CLOEXEC = 0o2000000;
 const MSG_DONTWAIT = 0x40;
 const SOCKADDR_LL_BYTES = 20;
 const HEADER_BYTES = 14;
-const FRAME_BYTES_MAX = 256;
+const FRAME_BYTES_MAX = 512;
 /** In one call, so that a flood cannot keep the thread busy. */
 const FRAMES_MAX = 1_000;
 

@@ -31,7 +31,16 @@ export const sharedStateKinds = {
     title: 'A set cannot be copied safely',
     cause:
       'A copy of its elements would match other packets than the original, so the set is left alone.',
-    remedy: 'Remove it from `sets`.',
+    remedy:
+      'Remove it from `sets`. If two ranges cross, you can instead split one on all firewalls.',
+  },
+  'set-swap-may-fail': {
+    severity: 'warning',
+    isAdvice: true,
+    title: 'A poll can make `ipset swap` fail',
+    cause:
+      'The kernel refuses a swap while any program lists a large ipset. raftwalld does not poll while a script fills the new set. A script that pauses before its swap, or runs for over 10 s, can still meet a poll.',
+    remedy: 'Have the script repeat a swap that fails.',
   },
   'set-incomplete': {
     ...risk,

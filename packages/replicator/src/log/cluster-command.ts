@@ -110,8 +110,9 @@ export function clusterFieldsOf(command: ClusterCommand): readonly unknown[] {
     case CommandKind.settings:
       return settingsFieldsOf(command.settings);
     case CommandKind.sets: {
-      const { node, run, sequence, atMs, wallMs, declared, set, rows } = command.batch;
-      return [node, run, sequence, atMs, wallMs, declared, set, rows];
+      const { node, run, sequence, atMs, wallMs, declared, set, rows, bootIndex } = command.batch;
+      const fields = [node, run, sequence, atMs, wallMs, declared, set, rows];
+      return bootIndex === undefined ? fields : [...fields, bootIndex];
     }
     case CommandKind.token: {
       const { type, name, version, details } = command.record;
@@ -192,6 +193,7 @@ function readSetBatch(read: FieldReader): SetBatch {
     declared: read.texts('declared'),
     set: read.text('set'),
     rows: read.bytes('rows'),
+    ...(read.hasMore && { bootIndex: read.integer('bootIndex') }),
   };
 }
 

@@ -1,4 +1,12 @@
-import { deleted, Operation, rowOf, type SetElement, type SetRow } from './set-row.ts';
+import {
+  combinedSource,
+  deleted,
+  Operation,
+  rowOf,
+  type SetElement,
+  type SetRow,
+  Source,
+} from './set-row.ts';
 import type { StoredSet } from './set-table.ts';
 
 /** An element as the kernel has it. Its expiry is by this machine's monotonic clock. */
@@ -72,18 +80,21 @@ export class SetMerge {
   }
 
   /** A dump or an event shows the element. */
-  see(key: string, reading: Reading, nowMs: number): void {
+  see(key: string, reading: Reading, nowMs: number, source: number = Source.runTime): void {
     const before = this.known.get(key);
     if (before !== undefined && isAlike(before, reading, before.errorMs + reading.errorMs)) return;
     this.known.set(key, reading);
     const isNew = before === undefined || (before.expiresMs < nowMs && !this.dirty.has(key));
-    if (isNew) this.#note(key, reading, Operation.add);
-    else this.#note(key, reading, isLonger(reading, before) ? Operation.extend : Operation.change);
+    if (isNew) this.note(key, reading, Operation.add, source);
+    else this.note(key, reading, isLonger(reading, before) ? Operation.extend : Operation.change);
   }
 
-  /** The event of an own write. It matters if that has overwritten a program's change, whose event came just before. */
+  /**
+   * The event of an own write. That may have overwritten a program's change, whose event came just before. Or the kernel has deleted another
+   * element than the intended one. Both are repaired, and neither goes to the log.
+   */
   onEcho(key: string, reading: Reading | null): void {
-    if (!this.isPending(key)) return;
+    if (!this.isPending(key) && !(reading === null && this.known.has(key))) return;
     this.wrote(key, reading);
     this.dirty.add(key);
   }
@@ -93,7 +104,7 @@ export class SetMerge {
     const before = this.known.get(key) ?? last;
     if (before === undefined) return;
     this.known.delete(key);
-    if (!mayHaveExpired(before, nowMs)) this.#note(key, deleted, Operation.delete);
+    if (!mayHaveExpired(before, nowMs)) this.note(key, deleted, Operation.delete);
     else if (this.#unsent.get(key)?.tag === Operation.add && !this.#stored?.rows.has(key))
       this.#unsent.delete(key);
   }
@@ -132,7 +143,7 @@ export class SetMerge {
       if (origin.kind === 'same' && tag <= origin.index && leftMs > 2_000) absent.push(key);
       if (leftMs > 0) this.dirty.add(key);
     }
-    for (const key of confirmAbsent(absent)) this.#note(key, deleted, Operation.delete);
+    for (const key of confirmAbsent(absent)) this.note(key, deleted, Operation.delete);
     for (const key of [...this.#unsent.keys(), ...this.#sent.keys()]) this.dirty.add(key);
   }
 
@@ -163,7 +174,7 @@ export class SetMerge {
         return;
       if (this.#stale.has(key) || mayHaveExpired(own, nowMs)) return;
       count += 1;
-      if (hasCapacity) this.#note(key, own, Operation.add);
+      if (hasCapacity) this.note(key, own, Operation.add);
     });
     this.#hasRefused = count > 0 || !this.isSettled;
     return count;
@@ -175,8 +186,8 @@ export class SetMerge {
     for (const [key, operation] of this.#unsent) {
       if (batch.size === countMax) break;
       this.#unsent.delete(key);
-      const row = this.#logged(key);
-      if (row !== undefined && isAlike(row, operation, 0)) continue;
+      const row = this.logged(key);
+      if (row !== undefined && isRedundant(operation, row)) continue;
       this.#sent.set(key, operation);
       batch.set(key, this.#shifted(operation, this.offsetMs));
     }
@@ -198,7 +209,7 @@ export class SetMerge {
   /** What the kernel needs for a key: an element, `deleted`, or nothing. It expires elements by itself. */
   wanted(key: string, nowMs: number): SetElement | undefined {
     const own = this.known.get(key);
-    const row = this.#pending(key) ?? this.#logged(key);
+    const row = this.newest(key);
     if (own === undefined) this.#stale.delete(key);
     if (row !== undefined && row.expiresMs > nowMs + toleranceMs)
       return own !== undefined && isAlike(own, row, own.errorMs) ? undefined : row;
@@ -228,15 +239,15 @@ export class SetMerge {
   }
 
   #joinOwn(key: string, own: Reading, { kind, index }: Origin, nowMs: number): void {
-    const row = this.#logged(key);
+    const row = this.logged(key);
     const hadRow = kind !== 'booted' && row !== undefined && row.tag <= index;
     if (row === undefined || row.expiresMs <= nowMs) {
       if (this.#isOutdated(own, row, { kind, index })) this.#discard(key);
-      else this.#note(key, own, Operation.add);
+      else this.note(key, own, Operation.add);
     } else if (isAlike(own, row, own.errorMs)) return;
-    else if (kind === 'same' && isLonger(own, row)) this.#note(key, own, Operation.extend);
+    else if (kind === 'same' && isLonger(own, row)) this.note(key, own, Operation.extend);
     else if (hadRow && (kind === 'same' || own.value !== row.value))
-      this.#note(key, own, Operation.change);
+      this.note(key, own, Operation.change);
     else this.dirty.add(key);
   }
 
@@ -252,27 +263,35 @@ export class SetMerge {
     this.dirty.add(key);
   }
 
-  /** An operation keeps the strength of the one that it replaces. */
-  #note(key: string, element: SetElement, operation: number): void {
+  /** Queues a local change. An operation keeps the strength of the one that it replaces, and the element keeps its source. */
+  note(key: string, element: SetElement, operation: number, from: number = Source.runTime): void {
+    const last =
+      this.#unsent.get(key) ?? (operation === Operation.add ? undefined : this.newest(key));
+    const source = combinedSource(last?.source, from);
     const before = this.#unsent.get(key)?.tag ?? operation;
     this.#unsent.delete(key);
     if (operation === Operation.add) this.#stale.delete(key);
     if (operation !== Operation.delete)
-      this.#unsent.set(key, rowOf(element, Math.min(before, operation)));
+      this.#unsent.set(key, rowOf(element, Math.min(before, operation), source));
     else if (
       before !== Operation.add ||
       this.#sent.has(key) ||
       this.#stored?.rows.has(key) !== false
     )
-      this.#unsent.set(key, rowOf(element, operation));
+      this.#unsent.set(key, rowOf(element, operation, source));
   }
 
   #pending(key: string): SetRow | undefined {
     return this.#unsent.get(key) ?? this.#sent.get(key);
   }
 
+  /** The local change that is on its way, or else the log's row. */
+  newest(key: string): SetRow | undefined {
+    return this.#pending(key) ?? this.logged(key);
+  }
+
   /** In local time. */
-  #logged(key: string): SetRow | undefined {
+  logged(key: string): SetRow | undefined {
     const row = this.#stored?.rows.get(key);
     return row && this.#shifted(row, -this.offsetMs);
   }
@@ -293,6 +312,11 @@ function isAlike(a: SetElement, b: SetElement, errorMs: number): boolean {
   return (
     a.expiresMs === b.expiresMs || Math.abs(a.expiresMs - b.expiresMs) <= errorMs + toleranceMs
   );
+}
+
+function isRedundant(operation: SetRow, row: SetRow): boolean {
+  if (operation.tag === Operation.declare || !isAlike(row, operation, 0)) return false;
+  return row.expiresMs === 0 || combinedSource(row.source, operation.source) === row.source;
 }
 
 function isLonger(a: SetElement, b: SetElement): boolean {

@@ -1,11 +1,13 @@
 import {
   bytesOf,
+  combinedSource,
   decodeRows,
   deleted,
   encodeRows,
   Operation,
   rowOf,
   type SetRow,
+  Source,
 } from './set-row.ts';
 
 /** Of all sets together. Deleted and expired elements count until their capacity is needed. */
@@ -27,13 +29,22 @@ export interface SetBatch {
   /** The id of the set that the rows belong to. */
   readonly set: string;
   readonly rows: Uint8Array;
+  /**
+   * Only in the batch that ends a load, and 0 for a reload. After a boot: the rows of that firewall's load all have a higher tag.
+   * A declared element is deleted when every firewall has booted without it, as it would be on a single firewall.
+   */
+  readonly bootIndex?: number | undefined;
 }
 
 export interface StoredSet {
   readonly rows: Map<string, SetRow>;
   /** The newest delete that is no longer remembered. */
   forgottenIndex: number;
+  /** By firewall: its `bootIndex`, if it has booted since the last reload. */
+  boots?: Boots | undefined;
 }
+
+type Boots = readonly (readonly [node: string, index: number])[];
 
 type Writer = Pick<SetBatch, 'run' | 'sequence' | 'declared'>;
 
@@ -41,7 +52,7 @@ type Writer = Pick<SetBatch, 'run' | 'sequence' | 'declared'>;
 export type PackedSets = readonly [
   times: readonly [atMs: number, wallMs: number, sweptAtMs: number],
   writers: readonly (readonly [string, Writer])[],
-  sets: readonly (readonly [id: string, forgottenIndex: number, rows: Uint8Array])[],
+  sets: readonly (readonly [id: string, forgottenIndex: number, rows: Uint8Array, boots?: Boots])[],
 ];
 
 /** Sets with one name and different types share no elements. The type of a set that was never seen is empty. */
@@ -67,11 +78,11 @@ export class SetTable {
   constructor([times, writers, sets]: PackedSets = [[0, 0, 0], [], []]) {
     [this.atMs, this.wallMs, this.#sweptAtMs] = times;
     for (const [node, writer] of writers) this.writers.set(node, writer);
-    for (const [id, forgottenIndex, bytes] of sets) {
+    for (const [id, forgottenIndex, bytes, boots] of sets) {
       const rows = decodeRows(bytes);
-      this.sets.set(id, { rows, forgottenIndex });
+      this.sets.set(id, { rows, forgottenIndex, boots });
       this.#rows += rows.size;
-      this.#bytes += bytes.length - 4;
+      for (const [key, row] of rows) this.#bytes += bytesOf(key, row);
     }
   }
 
@@ -79,7 +90,10 @@ export class SetTable {
     return [
       [this.atMs, this.wallMs, this.#sweptAtMs],
       [...this.writers],
-      [...this.sets].map(([id, it]) => [id, it.forgottenIndex, encodeRows(it.rows)]),
+      [...this.sets].map(([id, { forgottenIndex, rows, boots }]) => {
+        const fields = [id, forgottenIndex, encodeRows(rows)] as const;
+        return boots ? [...fields, boots] : fields;
+      }),
     ];
   }
 
@@ -113,7 +127,7 @@ export class SetTable {
     return known?.run === run && known.sequence >= sequence;
   }
 
-  /** @returns the keys in the batch, whether they have changed or not */
+  /** @returns the keys that may have changed */
   apply(batch: SetBatch, index: number, members: readonly string[]): Iterable<string> {
     if (this.hasApplied(batch)) return [];
     const { node, run, sequence, declared, atMs } = batch;
@@ -125,7 +139,22 @@ export class SetTable {
     if (atMs - this.#sweptAtMs >= sweepIntervalMs) this.#sweep(atMs);
     const set = this.sets.get(batch.set);
     if (set) for (const [key, operation] of operations) this.#change(set, key, operation, index);
-    return operations.keys();
+    if (set === undefined || batch.bootIndex === undefined) return operations.keys();
+    return [...operations.keys(), ...this.#endLoad(set, batch, index)];
+  }
+
+  /** @returns the keys that it has deleted */
+  #endLoad(set: StoredSet, { node, bootIndex, set: id }: SetBatch, index: number): string[] {
+    const boots = new Map(bootIndex ? [...(set.boots ?? []), [node, bootIndex]] : []);
+    const writers = [...this.writers].filter(([, it]) => it.declared.includes(id));
+    set.boots = writers.map(([it]) => [it, boots.get(it) ?? 0]);
+    const oldest = Math.min(bootIndex!, ...set.boots.map(([, it]) => it));
+    const keys: string[] = [];
+    set.rows.forEach(({ source, tag }, key) => {
+      if (source === Source.declared && tag <= oldest) keys.push(key);
+    });
+    for (const key of keys) this.#put(set, key, rowOf(deleted, index));
+    return keys;
   }
 
   get #usage(): number {
@@ -136,12 +165,16 @@ export class SetTable {
     const row = set.rows.get(key);
     const { tag } = operation;
     if (tag !== Operation.add && (row === undefined || row.expiresMs === 0)) return;
-    if (tag !== Operation.extend) {
-      const next = rowOf(tag === Operation.delete ? deleted : operation, index);
+    const hasExpired = tag === Operation.add && row !== undefined && row.expiresMs < this.atMs;
+    const source = combinedSource(hasExpired ? Source.runTime : row?.source, operation.source);
+    if (tag === Operation.declare) this.#put(set, key, rowOf(row!, index, source));
+    else if (tag !== Operation.extend) {
+      const next =
+        tag === Operation.delete ? rowOf(deleted, index) : rowOf(operation, index, source);
       const fits = row === undefined ? this.#usage < 1 : this.#bytes < setLimits.bytes;
       if (fits || bytesOf(key, next) <= bytesOf(key, row)) this.#put(set, key, next);
     } else if (operation.expiresMs > row!.expiresMs)
-      this.#put(set, key, rowOf({ ...operation, value: row!.value }, index));
+      this.#put(set, key, rowOf({ ...operation, value: row!.value }, index, source));
   }
 
   #put({ rows }: StoredSet, key: string, row: SetRow | undefined): void {

@@ -36,19 +36,19 @@ describe('feature levels', () => {
           Number(kind > CommandKind.prepared) +
           Number(kind > CommandKind.answer),
       );
-    expect(ownFeatureLevel).toBe(3);
+    expect(ownFeatureLevel).toBe(4);
   });
 
   it('the leader raises the level once, when every member has said that it knows it', async () => {
     const cluster = await clusterWithOlder();
-    expect(levelsOf(cluster)).toEqual([3, 3, 3]);
+    expect(levelsOf(cluster)).toEqual([4, 4, 4]);
     expect(newerKinds(cluster)).toEqual([CommandKind.feature]);
     cluster.elect('fw2');
     await cluster.clock.advance(10_000);
     expect(newerKinds(cluster)).toEqual([CommandKind.feature]);
     expect(kindsOf(cluster)).not.toContain(CommandKind.rollCall);
     const status = adminOf(cluster.node('fw3')).status();
-    expect(status.featureLevel).toBe(3);
+    expect(status.featureLevel).toBe(4);
     expect(status.members.map(({ featureLevel }) => featureLevel)).toEqual([3, 3, 3]);
   });
 

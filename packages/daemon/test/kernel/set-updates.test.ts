@@ -1,0 +1,205 @@
+import { decodeRows, encodeRows, withoutSources } from '@raftwall/replicator/sets';
+import { describe, it } from 'vitest';
+import { setSite } from '../support/set-site.ts';
+import { slowdown } from '../support/slowdown.ts';
+
+const NFT = ['nft inet t s'];
+const PLAIN = 'set s { type ipv4_addr;';
+const POLICY = 'map s { type ipv4_addr . inet_service : verdict; flags interval;';
+const load = (elements, head = PLAIN, more = '') =>
+  `nft 'flush ruleset; table inet t { ${head} ${elements ? `elements = { ${elements} };` : ''} }; ${more} }'`;
+const add = (elements) => `nft 'add element inet t s { ${elements} }'`;
+const hosts = (...numbers) => numbers.map((it) => `10.0.0.${it}`).join(', ');
+const listed = async (host) =>
+  (/elements = \{ ([^}]*) \}/.exec(await host.nft('list ruleset'))?.[1] ?? '')
+    .split(/,\s+/)
+    .sort()
+    .join(', ');
+
+async function siteWith(test, script, hasSources = true) {
+  const site = await setSite(test, NFT, script, hasSources);
+  const { a, b, settle } = site;
+  const expectBoth = async (elements) => {
+    await settle();
+    test.expect([await listed(a), await listed(b)]).toEqual([elements, elements]);
+    test.expect([a.reports[0].fault, b.reports[0].fault]).toEqual([null, null]);
+  };
+  return { ...site, expectBoth };
+}
+
+async function restart(host, script, boot = host.boot) {
+  await host.stop();
+  await host.sh(script);
+  host.boot = boot;
+  host.start();
+}
+
+describe('a load', { concurrent: slowdown === 1 }, () => {
+  it('replaces the last one, on whichever firewall, and elements of run time come back', async (test) => {
+    const { a, b, expectBoth } = await siteWith(test, load(hosts(1, 2)));
+    await a.sh(`${add(hosts(8))}; ${load(hosts(1, 3))}; ${add(hosts(9))}`);
+    await expectBoth(hosts(1, 3, 8, 9));
+    await b.sh(`nft delete element inet t s { 10.0.0.8 }; ${load(hosts(1, 2))}`);
+    await expectBoth(hosts(1, 2, 9));
+    await restart(b, load(hosts(2)));
+    await expectBoth(hosts(2, 9));
+    await a.sh(`nft flush set inet t s; ${load('')}`);
+    await expectBoth('');
+  });
+
+  it('at a boot deletes an element only when all firewalls have booted without it', async (test) => {
+    const { a, b, expectBoth } = await siteWith(test, load(hosts(1, 2)));
+    await a.sh(add(hosts(9)));
+    await expectBoth(hosts(1, 2, 9));
+    await restart(a, load(hosts(1)), 'second');
+    await expectBoth(hosts(1, 2, 9));
+    await restart(b, load(hosts(1)), 'second');
+    await expectBoth(hosts(1, 9));
+  });
+
+  it("keeps the elements that only another firewall had at the node's first start", async (test) => {
+    const { a, b, expectBoth } = await siteWith(test, '');
+    await restart(a, `${load(hosts(1))}; ${add(hosts(9))}`);
+    await restart(b, load(hosts(1)));
+    await expectBoth(hosts(1, 9));
+    await b.sh(load(hosts(2)));
+    await expectBoth(hosts(2, 9));
+  });
+
+  it('keeps the elements that release 0.3.0 has stored, until a load has declared them', async (test) => {
+    const { a, b, site, expectBoth } = await siteWith(test, load(hosts(1, 2)), false);
+    for (const [, , rows, ...more] of site.table.pack()[2])
+      test.expect([rows, more]).toEqual([encodeRows(withoutSources(decodeRows(rows))), []]);
+    site.hasSources = true;
+    for (const it of [a, b]) await restart(it, '');
+    await expectBoth(hosts(1, 2));
+    await a.sh(load(hosts(1)));
+    await expectBoth(hosts(1, 2));
+    await b.sh(load(hosts(3)));
+    await expectBoth(hosts(2, 3));
+  });
+
+  it('wins over the ranges that overlap it, and over those that nft has merged with the last', async (test) => {
+    const head = `${PLAIN} flags interval; auto-merge;`;
+    const { a, expectBoth } = await siteWith(test, load('10.0.0.0/25', head));
+    await a.sh(add('10.0.0.128/25, 10.2.0.1, 10.3.0.1'));
+    await expectBoth('10.0.0.0/24, 10.2.0.1, 10.3.0.1');
+    await a.sh(load('10.2.0.0/16', head));
+    await expectBoth('10.2.0.0/16, 10.3.0.1');
+  });
+});
+
+describe('a copy', { concurrent: slowdown === 1 }, () => {
+  it('of an exception inside a wider range keeps that range, and wins over it', async (test) => {
+    const [wide, narrow] = ['10.0.0.0/24 . 1-1023 : drop', '10.0.0.3 . 22 : accept'];
+    const { a, b, expectBoth } = await siteWith(test, load(wide, POLICY));
+    await a.nft(
+      `flush map inet t s; add element inet t s { ${narrow} }; add element inet t s { ${wide} }`,
+    );
+    await expectBoth(`${wide}, ${narrow}`);
+    await b.sh(load(wide, POLICY));
+    await expectBoth(`${wide}, ${narrow}`);
+    test.expect(await b.nft('get element inet t s { 10.0.0.3 . 22 }')).toContain('accept');
+    await Promise.all(
+      [a, b].map((it) => it.nft(`flush map inet t s; add element inet t s { ${wide} }`)),
+    );
+    await expectBoth(wide);
+  });
+
+  it('is not made of ranges whose order decides', async (test) => {
+    const { a, b, settle } = await siteWith(test, load('', POLICY));
+    const crossing = '10.0.0.0/24 . 22 : drop, 10.0.0.3 . 1-1023 : accept';
+    await a.sh(load(crossing, POLICY));
+    await settle();
+    test.expect([await listed(a), await listed(b)]).toEqual([crossing, '']);
+    test.expect(a.reports[0].fault.text).toContain('two of its ranges cross');
+  });
+
+  it.for([true, false])(
+    'counts, and a renewal keeps its count (sources: %s)',
+    async (hasSources, test) => {
+      const rule =
+        'chain c { type filter hook output priority 0; udp dport 9 update @s { ip daddr counter }; };';
+      const script = load('', `${PLAIN} flags dynamic; timeout 1h;`, rule);
+      const { a, b, settle } = await siteWith(test, script, hasSources);
+      for (const it of [a, b, a, b]) {
+        await it.sh("sleep 0.6; bash -c 'echo >/dev/udp/127.0.0.1/9'");
+        await settle();
+      }
+      for (const it of [a, b]) test.expect(await listed(it)).toContain('counter packets 2 ');
+    },
+  );
+});
+
+it('an updater that declares 5,000 networks three times leaves no delisted one', async (test) => {
+  const count = 5_000 / slowdown;
+  const update = (from) =>
+    `(echo 'table inet t; delete table inet t; table inet t { ${PLAIN} flags interval; elements = {'
+    seq ${from} ${from + count - 1} | awk '{ printf "10.%d.%d.0/25,\\n", $1 / 256, $1 % 256 }'; echo '}; }; }') | nft -f -`;
+  const { a, b, expectBoth } = await siteWith(test, update(1_500));
+  const last = await listed(a);
+  await a.sh(update(0));
+  await a.verify();
+  await b.sh([500, 1_000, 1_500].map(update).join('\n'));
+  await expectBoth(last);
+});
+
+describe('an ipset', () => {
+  const RULE = 'iptables -A FORWARD -m set --match-set s src';
+  const fill = (name, count, from = 1) =>
+    `seq ${from} ${from + count - 1} | awk '{ printf "add ${name} 10.0.%d.%d\\n", $1 / 256, $1 % 256 }' | ipset restore`;
+  const create = (name) => `ipset create ${name} hash:ip timeout 900`;
+  const update = (...list) =>
+    `${create('new')}; ${fill('new', ...list)}; ipset swap new s; ipset destroy new`;
+  const members = async (host) => ((await host.sh('ipset save s')).match(/10\.0\S+/g) ?? []).sort();
+
+  it('can be flushed and filled by the same script on both firewalls', async (test) => {
+    const script = `${create('s')}; ${fill('s', 40, 100)}; ${RULE}`;
+    const { a, b, settle } = await setSite(test, ['ipset s'], script);
+    await Promise.all([
+      b.sh('ipset flush s; for n in $(seq 30); do sleep 0.1; ipset add s 10.0.0.$n; done'),
+      a.sh(`ipset flush s; ${fill('s', 30)}`).then(() => a.verify()),
+    ]);
+    await settle();
+    for (const it of [a, b]) test.expect(await members(it)).toHaveLength(30);
+  });
+
+  it('with timeouts is replaced by a swap, also with an empty one', async (test) => {
+    const { a, b, settle } = await setSite(test, ['ipset s'], `${create('s')}; ${RULE}`);
+    for (const [script, left] of [
+      [fill('s', 1), ['10.0.0.1']],
+      [update(1, 2), ['10.0.0.2']],
+      [update(0), []],
+    ]) {
+      await a.sh(script);
+      await settle();
+      test.expect([await members(a), await members(b)]).toEqual([left, left]);
+    }
+  });
+
+  it.for([400, 8_000])(
+    'of %i elements can be swapped by an updater, however often the set is polled',
+    async (count, test) => {
+      const { a, b, settle } = await setSite(
+        test,
+        ['ipset s'],
+        `${create('s')}; ${fill('s', count)}; ${RULE}`,
+      );
+      const timer = setInterval(() => a.engine.onMessage({ kind: 'verify', timeoutMs: 0 }), 2);
+      await a
+        .sh(`for n in $(seq ${24 / slowdown}); do ${update(count, 9)}; done`)
+        .finally(() => clearInterval(timer));
+      await settle();
+      test.expect(await members(b)).toEqual(await members(a));
+      test
+        .expect([(await members(b)).length, a.reports[0].risksSwaps])
+        .toEqual([count, count > 500]);
+    },
+  );
+
+  it('that is large cannot be swapped while `ipset save` lists it, also without raftwall', async (test) => {
+    const { a } = await setSite(test, [], '');
+    await a.sh(`${create('s')}; ${create('new')}; ${fill('s', 20_000)}`);
+    await test.expect(a.sh('ipset save s | (read line; ipset swap new s)')).rejects.toThrow(/busy/);
+  });
+});

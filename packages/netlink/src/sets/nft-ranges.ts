@@ -1,0 +1,95 @@
+import type { NftLayout } from './nft-layout.ts';
+
+/** The first and the last value of each field of a concatenation. They are big-endian, so they compare as texts. */
+type Box = readonly (readonly [first: string, last: string])[];
+
+/** The catch-all element has no box. */
+function boxesOf(keys: Iterable<string>, { fieldBytes, keyBytes }: NftLayout): Map<string, Box> {
+  const boxes = new Map<string, Box>();
+  for (const key of keys) {
+    const lastKey = key.slice(-keyBytes);
+    let end = 0;
+    const box = fieldBytes.map((bytes) => {
+      end += bytes;
+      return [key.slice(end - bytes, end), lastKey.slice(end - bytes, end)] as const;
+    });
+    if (key !== '') boxes.set(key, box);
+  }
+  return boxes;
+}
+
+/** The kernel refuses a new element whose first or last key lies in an older one. Other overlaps are allowed, and the older element wins. */
+function blocks(older: Box, added: Box): boolean {
+  const has = (corner: 0 | 1): boolean =>
+    older.every(([first, last], at) => first <= added[at]![corner] && added[at]![corner] <= last);
+  return has(0) || has(1);
+}
+
+/** For concatenated ranges. @returns `added`, and those of `present` that block them, in an order in which the kernel takes them all */
+export function insertionOrder(
+  added: readonly string[],
+  present: Iterable<string>,
+  layout: NftLayout,
+): string[] {
+  const waiting = boxesOf([...added, ...present], layout);
+  const order: string[] = [];
+  const visit = (key: string): void => {
+    const box = waiting.get(key);
+    if (box === undefined) return;
+    waiting.delete(key);
+    waiting.forEach((other, otherKey) => {
+      if (blocks(other, box)) visit(otherKey);
+    });
+    order.push(key);
+  };
+  for (const key of added.toReversed()) visit(key);
+  return order.reverse();
+}
+
+/** Whether two concatenated ranges with different values overlap so that either could be the older one. */
+export function dependsOnOrder(values: ReadonlyMap<string, string>, layout: NftLayout): boolean {
+  const sorted = [...boxesOf([...values.keys()].sort(), layout)];
+  return sorted.some(([key, a], at) => {
+    for (let next = at + 1; next < sorted.length; next += 1) {
+      const [otherKey, b] = sorted[next]!;
+      if (b[0]![0] > a[0]![1]) break;
+      const meets = a.every(([first, last], it) => first <= b[it]![1] && b[it]![0] <= last);
+      if (meets && values.get(key) !== values.get(otherKey) && !blocks(a, b) && !blocks(b, a))
+        return true;
+    }
+    return false;
+  });
+}
+
+/** @param others elements that one set has had together @returns those of `keys` that no set can have beside them */
+export function conflicting(
+  keys: readonly string[],
+  others: readonly string[],
+  layout: NftLayout,
+): readonly string[] {
+  if (keys.length === 0 || others.length === 0) return [];
+  if (layout.hasPairs) return overlappingPairs(keys, others, layout);
+  if (layout.fieldBytes.length === 0) return [];
+  const boxes = [...boxesOf(others, layout).values()];
+  return [...boxesOf(keys, layout)].flatMap(([key, a]) =>
+    boxes.some((b) => blocks(a, b) && blocks(b, a)) ? key : [],
+  );
+}
+
+function overlappingPairs(
+  keys: readonly string[],
+  others: readonly string[],
+  { keyBytes }: NftLayout,
+): string[] {
+  const startOf = (key: string): string => key.slice(0, keyBytes);
+  const endOf = (key: string): string => key.slice(keyBytes) || '\uffff';
+  const sorted = others.filter(Boolean).sort();
+  let at = 0;
+  return keys
+    .filter(Boolean)
+    .sort()
+    .filter((key) => {
+      while (at < sorted.length && endOf(sorted[at]!) <= startOf(key)) at += 1;
+      return at < sorted.length && startOf(sorted[at]!) < endOf(key);
+    });
+}
