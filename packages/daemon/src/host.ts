@@ -54,12 +54,13 @@ export async function joinHost(
   const dataPath = await startDataPath(config, kernel, dependencies);
   const addresses = new LocalAddresses(onFailure);
   stops.push(() => addresses.stop());
-  const steered = { steering: await HostSteering.open(config, addresses.monitor, logger) };
+  const ruleset = new RulesetWatch();
+  stops.push(async () => ruleset.stop());
+  const { monitor } = addresses;
+  const steered = { steering: await HostSteering.open(config, { monitor, ruleset, logger }) };
   stops.push(async () => steered.steering?.stop());
   const vrrp = await joinVrrp(config, addresses, logger);
   stops.push(() => vrrp.stop());
-  const ruleset = new RulesetWatch();
-  stops.push(async () => ruleset.stop());
   const failoverManager = apply && config.failover ? new HookRunner(config.failover) : null;
   stops.push(async () => failoverManager?.stop());
   // The cluster settings may replace the steering, and the newest one has to be stopped.

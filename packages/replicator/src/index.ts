@@ -25,7 +25,7 @@ export { ClusterState } from './log/cluster-state.ts';
 export { RaftConsensus } from './log/raft-consensus.ts';
 export type { SettingsRevision } from './log/settings-history.ts';
 export { ReplicatedStateMachine } from './log/state-machine.ts';
-export { bucketCount } from './log/steering-map.ts';
+export { allBuckets, bucketCount } from './log/steering-map.ts';
 export { isTokenRecord, type TokenRecord, TokenTable, tokenRecordsMax } from './log/token-table.ts';
 export { ReplicatorCounters } from './metrics.ts';
 export * from './options.ts';

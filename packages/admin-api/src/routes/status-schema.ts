@@ -43,6 +43,16 @@ const VrrpSchema = Type.Object({
 const SteeringSchema = Type.Object({
   buckets: Type.Number(),
   revision: Type.Number({ description: 'Of the committed map.' }),
+  home: Type.Optional(
+    Type.Union([Type.String(), Type.Null()], {
+      description: 'The firewall that gets the traffic between inside hosts.',
+    }),
+  ),
+  tiedBuckets: Type.Optional(
+    Type.Number({
+      description: 'The buckets that the home firewall owns because of NAT or routing.',
+    }),
+  ),
   owners: Type.Array(
     Type.Object({
       id: Type.String(),

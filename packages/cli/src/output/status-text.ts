@@ -132,7 +132,9 @@ function steeringEntry({ steering }: NodeStatus): [string, string][] {
   if (!steering) return [];
   if (steering.owners.every(({ buckets }) => buckets === 0)) return [['steering', 'no owners yet']];
   const shares = steering.owners.map(({ id, share }) => `${id} ${Math.round(100 * share)} %`);
-  return [['steering', `${shares.join(', ')} of ${steering.buckets} buckets`]];
+  const home = steering.home ? `; home: ${steering.home}` : '';
+  const tied = steering.tiedBuckets ? `, with ${steering.tiedBuckets} tied` : '';
+  return [['steering', `${shares.join(', ')} of ${steering.buckets} buckets${home}${tied}`]];
 }
 
 function linksEntry({ members }: NodeStatus): [string, string][] {

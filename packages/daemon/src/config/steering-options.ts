@@ -20,11 +20,11 @@ const interfaceName: Reader<string> = {
 /** Keys of `steering`. */
 export const steeringFields = {
   outside: required(
-    'The interfaces to the hosts whose addresses NAT does not change, in the same order on all firewalls.',
+    'The interfaces towards the Internet or the upstream network, in the same order on all firewalls.',
     list(interfaceName, { min: 1, max: 8 }),
   ),
   inside: required(
-    'All other interfaces that forward, in the same order on all firewalls. The first carries the control frames.',
+    'All other interfaces that forward, in the same order on all firewalls. The first that works carries the control frames.',
     list(interfaceName, { min: 1, max: 32 }),
   ),
 };

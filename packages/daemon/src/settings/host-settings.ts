@@ -26,7 +26,7 @@ export class HostSettings {
     await this.#host.queueKeeper.check(config);
     const ruleInputs = (it: DaemonConfig): unknown => [sidesOf(it), it.cluster.virtualAddresses];
     if (!isDeepStrictEqual(ruleInputs(running), ruleInputs(config))) {
-      const steering = await HostSteering.open(config, this.#host.addresses.monitor, this.#logger);
+      const steering = await this.#openSteering(config);
       const error = await steering?.check().finally(() => steering.stop());
       if (error) throw new Error(`steering: ${error}`);
     }
@@ -46,12 +46,17 @@ export class HostSettings {
     await host.queueKeeper.removeUnused();
   }
 
+  #openSteering(config: DaemonConfig): Promise<HostSteering | null> {
+    const { addresses, ruleset } = this.#host;
+    return HostSteering.open(config, { monitor: addresses.monitor, ruleset, logger: this.#logger });
+  }
+
   async #steer(config: DaemonConfig): Promise<void> {
     const host = this.#host;
     const old = host.steering;
     if (old !== null) old.config = config;
     if (isDeepStrictEqual(old?.sides ?? null, sidesOf(config))) return;
-    host.steering = await HostSteering.open(config, host.addresses.monitor, this.#logger);
+    host.steering = await this.#openSteering(config);
     this.#replicator.parts.firewall!.setSteering(host.steering);
     await old?.stop();
     if (host.steering === null)

@@ -2,31 +2,31 @@ import { isIP } from 'node:net';
 import { type AddressMonitor, FrameSocket, RouteLookup } from '@raftwall/netlink';
 import {
   bucketOf,
+  type PathFindings,
   type SteeringKernel,
   type SteeringLink,
   type SteeringRules,
   steeringEtherType,
   uncomparedGateways,
 } from '@raftwall/replicator';
-import { isLinkLocal, overlap, parsePrefix } from '../config/ip.ts';
+import { ipText, isLinkLocal, overlap, parsePrefix } from '../config/ip.ts';
 import type { DaemonConfig } from '../config/options.ts';
 import type { SteeringOptions } from '../config/steering-options.ts';
 import { messageOf } from '../failure-text.ts';
-import type { Logger } from '../logger.ts';
 import { runTool } from '../tool-output.ts';
-import { readGateways } from './gateways.ts';
+import type { PlaceOf } from './expected-ties.ts';
+import { PathWatch, type SteeringHost } from './path-watch.ts';
+import { gatewaysOf, readRoutes, withInsideNetworks } from './routes.ts';
 import { RuleKeeper, tryRules } from './rule-keeper.ts';
 import type { RulesetInputs } from './ruleset.ts';
 
-interface Link extends SteeringLink {
-  readonly index: number;
-}
+type Link = SteeringLink & RulesetInputs['links'][number];
 
 const loopback = { index: 1, mac: '00:00:00:00:00:00' };
 const vrrpMacPrefix = '00:00:5e:00:0';
 const routesAgeMs = 500;
 const rulesRemedy =
-  'Check the version of nft, and the kernel modules nft_fwd_netdev, nft_fib_netdev, nft_hash, nft_dup_ipv4 and nft_dup_ipv6';
+  'Check the version of nft, and the kernel modules nft_fwd_netdev, nft_fib_netdev, nft_fib_ipv4, nft_fib_ipv6, nft_hash, nft_dup_ipv4 and nft_dup_ipv6';
 
 /** In shadow mode the node leaves the traffic alone. */
 export function sidesOf({ kernel, steering }: DaemonConfig): SteeringOptions | null {
@@ -37,38 +37,34 @@ export function sidesOf({ kernel, steering }: DaemonConfig): SteeringOptions | n
 export class HostSteering implements SteeringKernel {
   links: readonly Link[] = [];
   gateways = uncomparedGateways;
+  hasVips = false;
+  findings: PathFindings = { tieSeconds: [], unsteered: null };
   readonly bucketOf = bucketOf;
   config: DaemonConfig;
   readonly sides: SteeringOptions;
   readonly #monitor: AddressMonitor;
   readonly #rules: RuleKeeper;
+  readonly #paths: PathWatch;
   readonly #routes = new RouteLookup();
   /** By interface index. */
   readonly #sockets = new Map<number, FrameSocket>();
   #linkError: string | null = null;
-  #vips: readonly string[] = [];
+  #outsideVips: readonly string[] = [];
+  #insideNetworks: readonly string[] = [];
   #readAtMs = Number.NEGATIVE_INFINITY;
 
-  constructor(
-    config: DaemonConfig,
-    options: SteeringOptions,
-    monitor: AddressMonitor,
-    logger: Logger,
-  ) {
+  constructor(config: DaemonConfig, options: SteeringOptions, host: SteeringHost) {
     this.config = config;
     this.sides = options;
-    this.#monitor = monitor;
-    this.#rules = new RuleKeeper(logger);
+    this.#monitor = host.monitor;
+    this.#rules = new RuleKeeper(host.logger);
+    this.#paths = new PathWatch(options, host, (it) => this.#placeOf(it));
   }
 
   /** @returns null without steering @throws {Error} If it can never work here. */
-  static async open(
-    config: DaemonConfig,
-    monitor: AddressMonitor,
-    logger: Logger,
-  ): Promise<HostSteering | null> {
+  static async open(config: DaemonConfig, host: SteeringHost): Promise<HostSteering | null> {
     const sides = sidesOf(config);
-    const steering = sides && new HostSteering(config, sides, monitor, logger);
+    const steering = sides && new HostSteering(config, sides, host);
     try {
       if (steering) await steering.#start();
       return steering;
@@ -97,23 +93,32 @@ export class HostSteering implements SteeringKernel {
         `${messageOf(error)}. raftwalld needs CAP_NET_RAW and the address family AF_PACKET`,
       );
     }
+    this.poll();
+    await this.#paths.refresh();
   }
 
   async stop(): Promise<void> {
-    await this.#rules.close();
+    await Promise.all([this.#rules.close(), this.#paths.close()]);
     for (const socket of [this.#routes, ...this.#sockets.values()]) socket.close();
     this.#sockets.clear();
   }
 
-  poll(): void {
+  poll(isHome = true): void {
     try {
       this.links = this.#names.map((name) => this.#find(name));
-      this.#open(this.links);
+      for (const side of [this.sides.inside, this.sides.outside]) {
+        if (this.links.every((it) => it.isMissing || !side.includes(it.name)))
+          throw new Error(`there is no interface ${side[0]}`);
+      }
+      this.#open(this.links.filter((it) => !it.isMissing));
+      const vips = this.config.cluster.virtualAddresses;
+      this.hasVips = this.#monitor.current().some((it) => vips.includes(it.address));
+      this.findings = this.#paths.poll(isHome);
       this.#linkError = null;
       if (performance.now() - this.#readAtMs < routesAgeMs) return;
       this.#readAtMs = performance.now();
-      this.#vips = this.#outsideVips();
-      if (!this.config.routing?.routers.length) this.gateways = readGateways(this.sides);
+      this.#outsideVips = this.#findOutsideVips();
+      this.#readRoutes();
     } catch (error) {
       [this.links, this.#linkError] = [[], messageOf(error)];
     }
@@ -140,10 +145,21 @@ export class HostSteering implements SteeringKernel {
   async check(): Promise<string | null> {
     this.poll();
     if (this.#linkError !== null) return this.#linkError;
+    const missing = this.links.find((it) => it.isMissing);
+    if (missing) return `there is no interface ${missing.name}`;
     const peers = [{ slot: 1, macs: this.links.map(({ mac }) => mac) }];
     const rules = { cookie: '1'.repeat(16), boot: 1, layout: 1, peers, sharedAddresses: [] };
-    const error = await tryRules(this.#inputsOf(rules));
+    const error = await tryRules(this.#inputsOf({ ...rules, hasHome: true }));
     return error && `the rules do not load: ${error}. ${rulesRemedy}`;
+  }
+
+  #readRoutes(): void {
+    const comparesGateways = !this.config.routing?.routers.length;
+    const hasVeth = this.links.some((it) => it.isInside && it.isVeth);
+    const tables = comparesGateways || hasVeth ? readRoutes() : [];
+    if (comparesGateways) this.gateways = gatewaysOf(tables, this.sides);
+    if (hasVeth)
+      this.#insideNetworks = withInsideNetworks(this.#insideNetworks, tables, this.sides);
   }
 
   #inputsOf(rules: SteeringRules): RulesetInputs {
@@ -151,15 +167,26 @@ export class HostSteering implements SteeringKernel {
       ...rules,
       peers: rules.peers.filter(({ macs }) => macs.length === this.links.length),
       sharedAddresses: rules.sharedAddresses.filter((it) => isIP(it) !== 0),
-      links: this.links.map(({ name, index, mac }) => ({ name, index, mac })),
+      links: this.links.map(({ hasCarrier, ...rest }) => rest),
+      insideNetworks: this.#insideNetworks,
       insideCount: this.sides.inside.length,
-      vips: this.#vips,
+      vips: this.config.cluster.virtualAddresses.filter((it) => !isLinkLocal(it)),
+      outsideVips: this.#outsideVips,
+      trackedFamilies: this.#paths.trackedFamilies,
     };
   }
 
   linkTo(address: Uint8Array): number {
     const index = this.#routes.interfaceTo(address);
-    return this.links.findIndex((it) => it.index === index);
+    return this.links.findIndex((it) => it.index === index && !it.isMissing);
+  }
+
+  #placeOf(address: Uint8Array): ReturnType<PlaceOf> {
+    if (this.config.cluster.virtualAddresses.includes(ipText(address))) return 'home';
+    const index = this.#routes.interfaceTo(address);
+    if (index === loopback.index) return 'own';
+    const isOutside = index === 0 || this.links.some((it) => it.index === index && !it.isInside);
+    return isOutside ? 'outside' : 'home';
   }
 
   get #names(): readonly string[] {
@@ -167,10 +194,23 @@ export class HostSteering implements SteeringKernel {
   }
 
   #find(name: string): Link {
-    const link = this.#monitor.links().find((it) => it.name === name);
+    const all = this.#monitor.links();
+    const link = all.find((it) => it.name === name);
     const error = this.#unsupported(name);
-    if (error !== null || !link?.mac) throw new Error(error ?? `there is no interface ${name}`);
-    return { name, index: link.index, mac: link.mac, hasCarrier: link.up };
+    if (error !== null) throw new Error(error);
+    const index = link?.index ?? 0;
+    const ports = all.filter((it) => it.bridgeIndex === index);
+    // Only the bridge knows to which of its VLANs an untagged frame belongs. And nft cannot quote every name.
+    const usesPorts =
+      all.every((it) => it.parentIndex !== index) &&
+      ports.every((it) => /^[\w.+-]+$/.test(it.name));
+    return {
+      ...{ name, index, mac: link?.mac ?? loopback.mac, hasCarrier: link?.up ?? false },
+      isVeth: [link, ...ports].some((it) => it?.crossesNamespaces),
+      isMissing: link === undefined,
+      isInside: this.sides.inside.includes(name),
+      ports: usesPorts ? ports.map(({ name, index }) => ({ name, index })) : [],
+    };
   }
 
   #unsupported(name: string): string | null {
@@ -197,7 +237,7 @@ export class HostSteering implements SteeringKernel {
   }
 
   /** A VIP in an inside subnet is the hosts' gateway, and no NAT address. */
-  #outsideVips(): readonly string[] {
+  #findOutsideVips(): readonly string[] {
     const vips = this.config.cluster.virtualAddresses;
     const subnets = this.#monitor
       .current()

@@ -8,17 +8,27 @@ import {
   type SteeringRules,
   steeringEtherType,
 } from '@raftwall/replicator';
+import { block, type Chain, forAny, type IpFamily, ofFamily } from './nft-text.ts';
+import { routedBeside, watchChains, watchSets, type Zones } from './watch-rules.ts';
 
 export interface RulesetInputs extends SteeringRules {
   /** The inside interfaces first. Each peer has a MAC address for each. */
   readonly links: readonly {
     readonly name: string;
+    /** 0 while it is missing. */
     readonly index: number;
     readonly mac: string;
+    readonly isVeth: boolean;
+    /** Of a bridge. The rules are on these, because br_netfilter reassembles packets and does NAT before the bridge's own hook. */
+    readonly ports: readonly { readonly name: string; readonly index: number }[];
   }[];
   readonly insideCount: number;
-  /** The VIPs that may be NAT addresses. */
+  /** Only if an inside link is a veth: at least the networks that are routed to inside interfaces. */
+  readonly insideNetworks: readonly string[];
   readonly vips: readonly string[];
+  /** Those in no inside subnet. */
+  readonly outsideVips: readonly string[];
+  readonly trackedFamilies: readonly IpFamily[];
 }
 
 export interface Ruleset {
@@ -29,13 +39,6 @@ export interface Ruleset {
   script(owners: readonly number[]): string;
   /** For `nft --check`. Its tables are dormant, because the kernel drops all queued packets when it removes a hook. */
   trialScript(owners: readonly number[]): string;
-}
-
-interface Chain {
-  readonly family?: 'ip' | 'ip6';
-  readonly name: string;
-  readonly hook?: string;
-  readonly rules: readonly string[];
 }
 
 /** Before the operator's ingress chains and flowtables, so that only the owner's see a packet. */
@@ -50,9 +53,11 @@ const families = [
 
 /** The nftables rules that send a packet to the owner of its bucket (ADR 21). */
 export function rulesetOf(inputs: RulesetInputs): Ruleset {
+  const watched = inputs.hasHome ? inputs.trackedFamilies : [];
   const chains = [
     ...controlChains(inputs),
-    ...inputs.links.flatMap((_, link) => linkChains(inputs, link)),
+    ...inputs.links.flatMap(({ index }, link) => (index === 0 ? [] : linkChains(inputs, link))),
+    ...watched.flatMap((it) => watchChains(it, zonesOf(inputs))),
     ...returnChains(inputs),
   ];
   // `fwd` keeps an interface's index, so an interface that was created again needs new rules.
@@ -72,9 +77,10 @@ export function rulesetOf(inputs: RulesetInputs): Ruleset {
   };
   const script = (owners: readonly number[], flags: readonly string[]): string => {
     const sets = inputs.peers.map(({ slot }) => bucketSet(slot, owners));
-    return (
-      tableText('netdev', [...flags, ...sets]) + tableText('ip', flags) + tableText('ip6', flags)
+    const ipTables = families.map(({ name }) =>
+      tableText(name, [...flags, ...(watched.includes(name) ? watchSets(name) : [])]),
     );
+    return tableText('netdev', [...flags, ...sets]) + ipTables.join('');
   };
   return {
     stamp: Buffer.from(stamp),
@@ -114,27 +120,27 @@ function controlChains({ cookie, peers }: RulesetInputs): Chain[] {
 }
 
 function linkChains(inputs: RulesetInputs, link: number): Chain[] {
-  const { links, peers, boot, layout } = inputs;
-  const { name, mac } = links[link]!;
+  const { links, peers, boot, layout, hasHome } = inputs;
+  const { name, mac, ports } = links[link]!;
   // Only the Ethernet addresses change, so the owner sees the packet's own TTL.
   const sendTo = (to: string): string =>
     `ether daddr set ${to} ether saddr set ${mac} fwd to "${name}"`;
-  const steerBy = (key: string, test = ''): string[] =>
+  const steerBy = (key: string, test = '', modulus = bucketCount): string[] =>
     peers.map(
       ({ slot, macs }) =>
-        `${test} jhash ${key} mod ${bucketCount} seed ${bucketSeed} @buckets_${slot} ${sendTo(macs[link]!)}`,
+        `${test} jhash ${key} mod ${modulus} seed ${bucketSeed} @buckets_${slot} ${sendTo(macs[link]!)}`,
     );
   const answer = `${field('kind')} set ${FrameKind.answer} ${field('boot')} set ${boot} ${field('layout')} set ${layout}`;
   const isInside = link < inputs.insideCount;
-  const bySource = `goto by_source_${link}`;
-  const shared = isInside ? [] : [...inputs.sharedAddresses, ...inputs.vips];
-  const inner = links.slice(0, link).map((it) => `"${it.name}"`);
+  const inward = `inward_${link}`;
+  const natAddresses =
+    isInside && !hasHome ? [] : [...inputs.sharedAddresses, ...vipsOn(inputs, link)];
   const rules = [
-    'meta pkttype != host accept',
+    ports.length > 0 ? `ether daddr != ${mac} accept` : 'meta pkttype != host accept',
     // Unlike `meta protocol`, this leaves tagged frames to the VLAN's own interface.
     `ether type != { ip, ip6, ${steeringEtherType} } accept`,
     `${isFrame('probe')} ${answer} ${sendTo('ether saddr')}`,
-    ...(link === 0 ? [`${isFrame('assignment')} goto assign`] : []),
+    ...(isInside ? [`${isFrame('assignment')} goto assign`] : []),
     `meta protocol ${steeringEtherType} accept`,
     // A packet is steered once, so firewalls that disagree cannot loop it.
     ...forAny(
@@ -144,43 +150,87 @@ function linkChains(inputs: RulesetInputs, link: number): Chain[] {
     'ip6 daddr fe80::/10 accept',
     'icmpv6 type 133-137 accept',
     ...families.flatMap((it) =>
-      forAny(ofFamily(shared, it.name), (set) => `${it.name} daddr ${set} ${bySource}`),
+      forAny(ofFamily(natAddresses, it.name), (set) => `${it.name} daddr ${set} goto ${inward}`),
     ),
     'fib daddr type { local, broadcast, anycast, multicast } accept',
     ...(isInside
       ? [
-          // Of two inside interfaces, the later one counts as the outside.
-          ...forAny(inner, (set) => `fib daddr oifname ${set} ${bySource}`),
+          ...inwardTests(inputs, link).map((test) => `${test} goto ${inward}`),
           ...families.flatMap((it) => steerBy(`${it.name} daddr`)),
         ]
-      : [bySource]),
+      : [`goto ${inward}`]),
   ];
-  const sourceRules = families.flatMap((it) => [
+  // nft cannot look a constant up in a set. Any hash modulo 1 is the home bucket.
+  const toHome = steerBy('meta length', '', 1);
+  const bySource = families.flatMap((it) => [
     ...steerBy(it.quotedDestination, it.isError),
     `${it.isError} accept`,
     ...steerBy(`${it.name} saddr`),
   ]);
+  const entry = `from_link_${link}`;
   return [
-    ...(link === 0 ? [] : [{ name: `by_source_${link}`, rules: sourceRules }]),
-    { name: `from_link_${link}`, hook: ingress(name), rules },
+    { name: inward, rules: isInside && hasHome ? toHome : bySource },
+    { name: entry, rules, ...(ports.length === 0 && { hook: ingress(name) }) },
+    ...ports.map((it, at) => ({
+      name: `${entry}_${at}`,
+      hook: ingress(it.name),
+      rules: [`goto ${entry}`],
+    })),
+  ];
+}
+
+/** Each matches packets of an inside link whose destination is no outside host. */
+function inwardTests(inputs: RulesetInputs, link: number): readonly string[] {
+  const { links, hasHome, insideNetworks } = inputs;
+  const { name, ports, isVeth } = links[link]!;
+  // In release 0.3.0, the later of two inside interfaces counts as the outside.
+  if (!hasHome) return forAny(namesOf(links.slice(0, link)), (set) => `fib daddr oifname ${set}`);
+  const { outside } = zonesOf(inputs);
+  if (!isVeth) return [routedBeside(outside)];
+  // A packet from a veth still has its sender's socket. Newer kernels may then skip the lookup, and name the input interface.
+  const hooked = (ports.length > 0 ? ports : [{ name }]).map((it) => `"${it.name}"`);
+  return [
+    routedBeside([...outside, ...hooked]),
+    ...families.flatMap(({ name: family }) =>
+      forAny(
+        ofFamily(insideNetworks, family),
+        (set) => `${family} daddr ${set} ${routedBeside(outside)}`,
+      ),
+    ),
   ];
 }
 
 /** Only the owner's conntrack can tell whether a packet to a VIP has NAT. If not, it goes back to the MASTER, on the same interface. */
-function returnChains({ links, insideCount, vips }: RulesetInputs): Chain[] {
+function returnChains(inputs: RulesetInputs): Chain[] {
   return families.flatMap(({ name: family }) => {
-    const rules = links
-      .slice(insideCount)
-      .flatMap(({ name }) =>
-        forAny(
-          ofFamily(vips, family),
-          (set) =>
-            `iifname "${name}" meta pkttype host ${family} daddr ${set} fib daddr type != local dup to ${family} daddr device "${name}" drop`,
-        ),
-      );
+    const rules = inputs.links.flatMap(({ name, index }, link) =>
+      forAny(
+        index === 0 ? [] : ofFamily(vipsOn(inputs, link), family),
+        (set) =>
+          `iifname "${name}" meta pkttype host ${family} daddr ${set} fib daddr type != local dup to ${family} daddr device "${name}" drop`,
+      ),
+    );
     const hook = `prerouting priority ${returnPriority}`;
     return rules.length === 0 ? [] : { family, name: 'to_master', hook, rules };
   });
+}
+
+/** The VIPs that may be NAT addresses for the packets of a link. */
+function vipsOn(inputs: RulesetInputs, link: number): readonly string[] {
+  if (link >= inputs.insideCount) return inputs.outsideVips;
+  return inputs.hasHome ? inputs.vips : [];
+}
+
+function zonesOf({ links, insideCount, sharedAddresses, vips }: RulesetInputs): Zones {
+  return {
+    inside: namesOf(links.slice(0, insideCount)),
+    outside: namesOf(links.slice(insideCount)),
+    natAddresses: [...sharedAddresses, ...vips],
+  };
+}
+
+function namesOf(links: RulesetInputs['links']): readonly string[] {
+  return links.flatMap(({ name, index }) => (index === 0 ? [] : `"${name}"`));
 }
 
 function ingress(device: string): string {
@@ -195,17 +245,4 @@ function isFrame(kind: keyof typeof FrameKind): string {
 function field(name: keyof typeof frameFields): string {
   const [offset, length] = frameFields[name];
   return `@nh,${8 * offset},${8 * length}`;
-}
-
-function ofFamily(addresses: readonly string[], family: 'ip' | 'ip6'): readonly string[] {
-  return addresses.filter((it) => it.includes(':') === (family === 'ip6'));
-}
-
-/** nft has no empty anonymous set. */
-function forAny(values: readonly (string | number)[], line: (set: string) => string): string[] {
-  return values.length === 0 ? [] : [line(`{ ${[...new Set(values)].join(', ')} }`)];
-}
-
-function block(head: string, lines: readonly string[]): string {
-  return `${head} {\n${lines.join('\n')}\n}`;
 }

@@ -4,16 +4,19 @@ import { bucketCount } from '../log/steering-map.ts';
 import { countOf } from '../steering/buckets.ts';
 import { lostRounds } from '../steering/paths.ts';
 import type { Steering } from '../steering/steering.ts';
+import { homeBucket } from '../steering/ties.ts';
 import type { Problem } from '../views/health.ts';
 import type { SteeringStatus } from '../views/status.ts';
 
 /** A firewall that has just started needs this long to load its rules. */
 const reportedRounds = 4 * lostRounds;
 
-export function steeringStatusOf({ map, owners }: Steering): SteeringStatus {
+export function steeringStatusOf({ map, owners, tiedBuckets }: Steering): SteeringStatus {
   return {
     buckets: bucketCount,
     revision: map.revision,
+    home: map.members.find(({ slot }) => slot === owners[homeBucket])?.id ?? null,
+    tiedBuckets,
     owners: map.members
       .map(({ id, slot }) => {
         const buckets = countOf(owners, slot);
@@ -25,7 +28,7 @@ export function steeringStatusOf({ map, owners }: Steering): SteeringStatus {
 
 /** A member that is not connected has another problem. */
 export function steeringProblems(node: string, steering: Steering): Problem[] {
-  const { kernel, map, paths, connected, fault, owners } = steering;
+  const { kernel, map, paths, connected, fault, owners, unusedLinks } = steering;
   if (kernel.error !== null)
     return [problem('steering-failed', node, `${node} cannot steer: ${kernel.error}.`)];
   const peers = paths.peers.filter(({ member }) => connected.includes(member.id));
@@ -36,7 +39,7 @@ export function steeringProblems(node: string, steering: Steering): Problem[] {
   }
   const problems = kernel.links.flatMap(({ name }, link) => {
     const lost = peers.filter(({ missed }) => missed[link]! >= reportedRounds);
-    if (lost.length === 0) return [];
+    if (lost.length === 0 || unusedLinks.includes(link)) return [];
     const hint =
       lost.some(({ answer }) => answer === null) || owners.length === 0
         ? ' They may share no segment.'
@@ -53,5 +56,16 @@ export function steeringProblems(node: string, steering: Steering): Problem[] {
   } else if (problems.length === 0 && owners.length === 0) {
     problems.push(problem('steering-incomplete', node, `${node} has not begun to steer.`));
   }
-  return problems;
+  return [...problems, ...interfaceProblems(node, steering)];
+}
+
+function interfaceProblems(node: string, { kernel, unusedLinks }: Steering): Problem[] {
+  const problems = kernel.links
+    .filter((it, link) => it.isMissing && unusedLinks.includes(link))
+    .map(({ name }) =>
+      problem('steering-interface-missing', node, `${node} has no interface ${name}.`),
+    );
+  const place = kernel.findings?.unsteered;
+  const text = `${node} receives one direction of connections ${place}. The other direction passes another firewall.`;
+  return place ? [...problems, problem('steering-bypassed', node, text)] : problems;
 }

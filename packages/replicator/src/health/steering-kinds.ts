@@ -21,6 +21,22 @@ export const steeringKinds = {
     remedy:
       'Check the links, and list the interfaces in the same order on all firewalls. Allow the EtherType 0x88b5 between them. Without a shared segment, replace steering by `replication.asymmetric: true`.',
   },
+  'steering-bypassed': {
+    ...shared,
+    risksSessions: true,
+    title: 'Some traffic is not steered',
+    cause:
+      "Packets are steered only on the listed interfaces, and not if they are for one firewall's own address. The replies to these connections reach a firewall that lacks their flow.",
+    remedy:
+      'Add the interface to steering.inside or steering.outside. If it is a tunnel or a container bridge, masquerade its traffic. Make a NAT address a VIP, or add it to lo on all firewalls. The problem ends a minute after the last such packet.',
+  },
+  'steering-interface-missing': {
+    ...shared,
+    severity: 'warning',
+    title: 'No firewall has an interface that steering lists',
+    cause: 'It was deleted, or its name is wrong. Steering goes on with the other interfaces.',
+    remedy: 'Create the interface, or remove it from the section steering.',
+  },
   'steering-no-share': {
     ...shared,
     severity: 'warning',

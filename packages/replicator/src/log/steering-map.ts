@@ -3,6 +3,7 @@ import type { FieldReader } from './field-reader.ts';
 
 /** It divides evenly among up to six firewalls. */
 export const bucketCount = 120;
+export const allBuckets: readonly number[] = Array.from({ length: bucketCount }, (_, at) => at);
 /** The slot of no firewall. */
 export const noOwner = 0xff;
 

@@ -46,7 +46,7 @@ export function withShare(
   if (countOf(owners, slot) >= 0.75 * share) return owners;
   while (countOf(result, slot) < share) {
     const largest = givers.reduce((a, b) => (countOf(result, b) > countOf(result, a) ? b : a));
-    result[result.indexOf(largest)] = slot;
+    result[result.lastIndexOf(largest)] = slot;
   }
   return result;
 }

@@ -5,6 +5,7 @@ import {
   type SteeringMember,
 } from '../log/steering-map.ts';
 import { successorOf, withShare } from './buckets.ts';
+import { homeBucket } from './ties.ts';
 
 /** How well a firewall can carry buckets. The numbers are in frames. */
 export const Standing = {
@@ -26,6 +27,7 @@ export interface Candidate {
   readonly standing: number;
   /** It is eligible, and ready right now. */
   readonly isReady: boolean;
+  readonly hasVips: boolean;
 }
 
 /** One node's knowledge of the firewalls. */
@@ -70,11 +72,16 @@ export function wantedOwners(owners: readonly number[], view: View): readonly nu
   if (failed.length > 0) return isDisputed && !owners.includes(self.slot) ? owners : effective;
   if (!self.isReady || !view.isReachable) return owners;
   // Only a ready firewall is known to have shared its flows.
-  return withShare(
-    owners,
-    self.slot,
-    ready.filter((slot) => owners.includes(slot)),
-  );
+  const givers = ready.filter((slot) => owners.includes(slot));
+  return withHomeAtVips(withShare(owners, self.slot, givers), view);
+}
+
+/** Packets from inside to a VIP go to the home firewall, so the MASTER trades one of its buckets for the home bucket. */
+function withHomeAtVips(owners: readonly number[], { self, peers }: View): readonly number[] {
+  const home = peers.find(({ slot }) => slot === owners[homeBucket]);
+  const own = owners.indexOf(self.slot);
+  if (!self.hasVips || own < 0 || !home?.isReady || home.hasVips) return owners;
+  return owners.with(own, home.slot).with(homeBucket, self.slot);
 }
 
 /** A firewall that has booted or has other interfaces loses its buckets. */

@@ -17,6 +17,8 @@ export interface Peer {
   /** null while its daemon is silent. */
   hello: Hello | null;
   helloAge: number;
+  /** As of its last hello. */
+  downLinks: readonly number[];
 }
 
 /** Probes the other firewalls' kernels on the way that steered packets take. */
@@ -34,7 +36,15 @@ export class Paths {
       const known = this.peers.find((it) => it.member.since === member.since);
       if (known?.missed.length === links.length) return Object.assign(known, { member });
       const missed = links.map(() => 0);
-      return { member, missed, stableRounds: 0, answer: null, hello: null, helloAge: 0 };
+      return {
+        member,
+        missed,
+        stableRounds: 0,
+        answer: null,
+        hello: null,
+        helloAge: 0,
+        downLinks: [],
+      };
     });
   }
 
@@ -54,18 +64,28 @@ export class Paths {
     }
     for (const peer of this.peers) {
       if (peer.helloAge >= lostRounds) peer.hello = null;
-      peer.stableRounds = peer.missed.some(isLost) ? 0 : peer.stableRounds + 1;
+      const hasLost = peer.missed.some((it, link) => isLost(it) && !this.#isDownWith(peer, link));
+      peer.stableRounds = hasLost ? 0 : peer.stableRounds + 1;
     }
   }
 
   /** The links that have failed at this end: they have no carrier, or reach none of at least two firewalls that run. */
   brokenLinks(isConnected: (id: string) => boolean): readonly number[] {
-    const running = this.peers.filter(
-      (it) => !it.missed.every(isLost) || isConnected(it.member.id),
-    );
-    const isSilent = (link: number): boolean =>
-      running.length >= 2 && running.every(({ missed }) => isLost(missed[link]!));
+    const running = this.#running(isConnected);
+    const isSilent = (link: number): boolean => {
+      const linked = running.filter(({ downLinks }) => !downLinks.includes(link));
+      return linked.length >= 2 && linked.every(({ missed }) => isLost(missed[link]!));
+    };
     return this.#kernel.links.flatMap((it, link) => (!it.hasCarrier || isSilent(link) ? link : []));
+  }
+
+  /** The links that are down on all firewalls. No firewall is worse than another for them. */
+  unusedLinks(isConnected: (id: string) => boolean): readonly number[] {
+    const running = this.#running(isConnected);
+    const others = running.length > 0 ? running : this.peers;
+    return this.#kernel.links.flatMap((it, link) =>
+      !it.hasCarrier && others.every((peer) => this.#isDownWith(peer, link)) ? link : [],
+    );
   }
 
   /** The firewalls that answer on all other links. */
@@ -76,12 +96,33 @@ export class Paths {
     });
   }
 
+  /** The first inside link on which the peer answers. The cookie never passes an outside link. */
+  controlLink({ missed }: Peer): number {
+    const link = missed.findIndex((it, link) => it < 2 && this.#carriesControl(link));
+    return Math.max(0, link);
+  }
+
+  #carriesControl(link: number): boolean {
+    return link === 0 || this.#kernel.links[link]!.isInside === true;
+  }
+
+  #isDownWith(peer: Peer, link: number): boolean {
+    return !this.#kernel.links[link]!.hasCarrier && peer.downLinks.includes(link);
+  }
+
+  #running(isConnected: (id: string) => boolean): readonly Peer[] {
+    return this.peers.filter((it) => !it.missed.every(isLost) || isConnected(it.member.id));
+  }
+
   #onFrame(link: number, mac: string, frame: Buffer, cookie: string): void {
     const peer = this.peers.find(({ member }) => member.macs[link] === mac);
     if (peer === undefined) return;
-    const [answer, hello] = [readAnswer(frame), link === 0 ? readHello(frame, cookie) : null];
+    const [answer, hello] = [
+      readAnswer(frame),
+      this.#carriesControl(link) ? readHello(frame, cookie) : null,
+    ];
     if (answer !== null) [peer.answer, peer.missed[link]] = [answer, 0];
-    if (hello !== null) [peer.hello, peer.helloAge] = [hello, 0];
+    if (hello !== null) [peer.hello, peer.helloAge, peer.downLinks] = [hello, 0, hello.downLinks];
   }
 }
 

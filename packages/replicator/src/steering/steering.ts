@@ -20,6 +20,7 @@ import {
 } from './owners.ts';
 import { isLost, lostRounds, Paths, type Peer, probeMs } from './paths.ts';
 import { type SteeringKernel, type SteeringRules, uncomparedGateways } from './port.ts';
+import { homeBucket, Ties } from './ties.ts';
 
 interface LogAccess {
   readonly state: ClusterState;
@@ -44,6 +45,7 @@ const catchUpMs = 3_000;
 const stableRoundsMin = 10;
 /** After so many rounds without a hello, another node sets a kernel's owners. */
 const silentRounds = 3;
+const homeFeatureLevel = 4;
 
 /** Keeps the kernels' steering rules in line with the committed map, and the map in line with the firewalls that forward (ADR 21). */
 export class Steering {
@@ -55,12 +57,15 @@ export class Steering {
   fault: string | null = null;
   /** The other firewalls that are connected as members. */
   connected: readonly string[] = [];
+  /** The links that are down on all firewalls. */
+  unusedLinks: readonly number[] = [];
   /** A drain can be taken back, an exit cannot. */
   #leavesFor: 'drain' | 'exit' | null = null;
   readonly #id: string;
   readonly #boot: number;
   readonly #dependencies: SteeringDependencies;
   readonly #alarm: Alarm;
+  readonly #ties = new Ties();
   readonly #assignments: Assignments;
   readonly #remoteAssignments = new WeakMap<Peer, Assignments>();
   #flows: number = Standing.empty;
@@ -91,6 +96,10 @@ export class Steering {
     return this.owners.includes(this.#member?.slot ?? -1);
   }
 
+  get tiedBuckets(): number {
+    return this.#ties.count(this.#dependencies.clock.nowMs());
+  }
+
   start(): void {
     this.#startedAtMs = this.#dependencies.clock.nowMs();
     this.#round();
@@ -117,7 +126,10 @@ export class Steering {
 
   /** It works before this node steers, by the log's owners. */
   isOwnedElsewhere(flow: FlowFields): boolean {
-    const found = this.ownerOf(flow, this.owners.length > 0 ? this.owners : this.map.owners);
+    const nowMs = this.#dependencies.clock.nowMs();
+    const owners =
+      this.owners.length > 0 ? this.owners : this.#ties.applyTo(this.map.owners, nowMs);
+    const found = this.ownerOf(flow, owners);
     return found !== null && found.owner !== this.#id;
   }
 
@@ -130,9 +142,15 @@ export class Steering {
     const client = flow.originalSource.subarray(0, length);
     const server = flow.replySource.subarray(0, length);
     const [from, to] = [this.kernel.linkTo(client), this.kernel.linkTo(server)];
-    const bucket = this.kernel.bucketOf(from > to ? client : server);
+    if (Math.min(from, to) < 0 || (from === to && !this.#hasHome)) return null;
+    const staysInside = this.#hasHome && this.kernel.links[Math.max(from, to)]?.isInside;
+    const bucket = staysInside ? homeBucket : this.kernel.bucketOf(from > to ? client : server);
     const owner = this.map.members.find(({ slot }) => slot === owners[bucket])?.id;
-    return from === to || Math.min(from, to) < 0 || owner === undefined ? null : { bucket, owner };
+    return owner === undefined ? null : { bucket, owner };
+  }
+
+  get #hasHome(): boolean {
+    return this.#dependencies.state.featureLevel >= homeFeatureLevel;
   }
 
   get #member(): SteeringMember | undefined {
@@ -150,9 +168,11 @@ export class Steering {
     if (nowMs - this.#probedAtMs > (silentRounds - 1) * probeMs) this.#assignments.reset();
     this.#probedAtMs = nowMs;
     this.#alarm.set(this.#probedAtMs + probeMs);
-    this.kernel.poll();
+    this.kernel.poll(this.owners.length === 0 || this.owners[homeBucket] === this.#member?.slot);
     this.paths.follow(this.map.members.filter(({ id }) => id !== this.#id));
     this.paths.probe(this.map.cookie);
+    if (this.#hasHome) this.#ties.extend(this.kernel.findings?.tieSeconds ?? [], nowMs);
+    for (const { hello } of this.paths.peers) this.#ties.extend(hello?.tieSeconds ?? [], nowMs);
     this.#steer();
   }
 
@@ -162,7 +182,11 @@ export class Steering {
     if (kernel.links.length === 0) return;
     if (!isCaughtUp() && clock.nowMs() - this.#startedAtMs < catchUpMs) return;
     paths.follow(map.members.filter(({ id }) => id !== this.#id));
-    const own = { id: this.#id, boot: this.#boot, macs: kernel.links.map(({ mac }) => mac) };
+    // Another MAC address would cost this firewall its buckets.
+    const macs = kernel.links.map(
+      (it, link) => (it.isMissing && this.#member?.macs[link]) || it.mac,
+    );
+    const own = { id: this.#id, boot: this.#boot, macs };
     const listed = withMember(
       withoutMembers(map, (id) => state.member(id) === undefined),
       own,
@@ -172,10 +196,10 @@ export class Steering {
     const committed = this.#newestOwners();
     // Until an owner has answered or is lost, the kernel's owners are better than a guess.
     const isUnknown = ({ answer, missed, member }: Peer): boolean =>
-      answer === null && !missed.some(isLost) && committed.includes(member.slot);
+      answer === null && !missed.every(isLost) && committed.includes(member.slot);
     if (member === undefined || this.#rounds <= lostRounds || paths.peers.some(isUnknown)) return;
     const view = this.#view(member, committed);
-    this.owners = effectiveOwners(committed, view);
+    this.owners = this.#ties.applyTo(effectiveOwners(committed, view), clock.nowMs());
     const hasRules = kernel.ensure(this.#rules(), this.owners);
     if (hasRules) this.#assignments.update(map.cookie, this.owners, clock.nowMs());
     else this.#assignments.reset();
@@ -197,7 +221,9 @@ export class Steering {
     this.connected = others.map(({ id }) => id).filter((id) => !isWitness(state.member(id)));
     if (isReady()) this.#flows = Standing.eligible;
     else if (others.length === 0) this.#flows = Math.min(this.#flows, Standing.spare);
-    const broken = this.paths.brokenLinks((id) => this.connected.includes(id));
+    const isConnected = (id: string): boolean => this.connected.includes(id);
+    const broken = this.paths.brokenLinks(isConnected);
+    this.unusedLinks = this.paths.unusedLinks(isConnected);
     const answering = this.paths.answering(broken);
     this.fault = this.#findFault(broken, answering);
     const isLeaving = this.#leavesFor !== null;
@@ -206,20 +232,32 @@ export class Steering {
       { id, slot, boot }: SteeringMember,
       booted: number,
       stated: number,
+      hasVips = false,
     ): Candidate => {
       const isOwner = stated === Standing.empty && booted === boot && owners.includes(slot);
       const isInSync = id === this.#id ? isReady() : state.member(id)?.ready === true;
       return {
         slot,
+        hasVips: hasVips && this.#hasHome,
         standing: isOwner ? Standing.owner : stated,
         isReady: stated === Standing.eligible && isInSync,
       };
     };
     return {
       isLeaving,
-      self: candidate(member, this.#boot, this.fault === null ? standing : Standing.faulty),
+      self: candidate(
+        member,
+        this.#boot,
+        this.fault === null ? standing : Standing.faulty,
+        this.kernel.hasVips,
+      ),
       peers: answering.map((it) =>
-        candidate(it.member, it.answer!.boot, it.hello?.standing ?? Standing.empty),
+        candidate(
+          it.member,
+          it.answer!.boot,
+          it.hello?.standing ?? Standing.empty,
+          it.hello?.hasVips,
+        ),
       ),
       isReachable: answering.every(
         (it) => it.stableRounds >= stableRoundsMin && it.answer!.layout >= member.since,
@@ -232,7 +270,8 @@ export class Steering {
 
   #findFault(broken: readonly number[], peers: readonly Peer[]): string | null {
     const { links, gateways, error } = this.kernel;
-    const link = links[broken[0] ?? -1];
+    const link = links[broken.find((it) => !this.unusedLinks.includes(it)) ?? -1];
+    if (link?.isMissing) return `there is no interface ${link.name}`;
     if (link)
       return `${link.name} ${link.hasCarrier ? 'reaches no other firewall' : 'has no carrier'}`;
     const better = peers.find(({ hello }) => {
@@ -254,6 +293,7 @@ export class Steering {
       .sort();
     return {
       cookie,
+      hasHome: this.#hasHome,
       boot: this.#boot,
       layout: Math.max(...members.map(({ since }) => since)),
       peers: this.paths.peers.map(({ member: { slot, macs } }) => ({ slot, macs })),
@@ -268,6 +308,9 @@ export class Steering {
       ...map,
       standing: self.standing,
       gateways: kernel.gateways,
+      hasVips: kernel.hasVips ?? false,
+      downLinks: kernel.links.flatMap((it, link) => (it.hasCarrier ? [] : link)),
+      tieSeconds: this.#ties.secondsLeft(this.#dependencies.clock.nowMs()),
     });
     const isBetter = ({ hello, helloAge, member }: Peer): boolean =>
       hello !== null &&
@@ -275,7 +318,10 @@ export class Steering {
       (hello.standing - self.standing || self.slot - member.slot) > 0;
     const isBest = self.standing !== Standing.faulty && !paths.peers.some(isBetter);
     for (const peer of paths.peers) {
-      const send = (frame: Buffer): void => kernel.send(0, peer.member.macs[0]!, frame);
+      const send = (frame: Buffer): void => {
+        const link = this.#hasHome ? paths.controlLink(peer) : 0;
+        kernel.send(link, peer.member.macs[link] ?? peer.member.macs[0]!, frame);
+      };
       send(hello);
       if (
         isBest &&

@@ -200,6 +200,9 @@ export interface SteeringStatus {
   readonly buckets: number;
   /** Of the committed map. */
   readonly revision: number;
+  /** The firewall that gets the traffic between inside hosts, and the tied buckets. */
+  readonly home?: string | null;
+  readonly tiedBuckets?: number;
   /** All firewalls that steer. `share` is from 0 to 1. */
   readonly owners: readonly {
     readonly id: string;

@@ -5,6 +5,7 @@ import { noOwner, noSteering } from '../../src/log/steering-map.ts';
 import { countOf } from '../../src/steering/buckets.ts';
 import { helloFrame, readAnswer, readHello } from '../../src/steering/frames.ts';
 import { effectiveOwners, Standing, wantedOwners, withMember } from '../../src/steering/owners.ts';
+import { Ties } from '../../src/steering/ties.ts';
 
 const { eligible, owner, spare, empty, faulty } = Standing;
 const cookie = '0123456789abcdef';
@@ -106,12 +107,43 @@ it('the map passes the log and a checkpoint, and the first proposal of a revisio
 });
 
 it('a hello that is cut short or has another cookie is ignored', () => {
-  const hello = { standing: spare, gateways: 5, revision: 9, owners: four };
+  const hello = {
+    standing: spare,
+    gateways: 5,
+    revision: 9,
+    owners: four,
+    hasVips: true,
+    downLinks: [1, 39],
+    tieSeconds: four.map((it) => 1_000 * it),
+  };
   const frame = helloFrame(cookie, hello);
   expect([readHello(frame, cookie), readHello(frame, '0'.repeat(16))]).toEqual([hello, null]);
-  for (const length of frame.keys()) {
+  const ofOlderRelease = frame.subarray(0, 138);
+  expect(readHello(ofOlderRelease, cookie)).toMatchObject({ owners: four, downLinks: [] });
+  for (const length of ofOlderRelease.keys()) {
     expect(
       readHello(frame.subarray(0, length), cookie) ?? readAnswer(frame.subarray(0, length)),
     ).toBeNull();
   }
+});
+
+it('the MASTER trades a bucket for the home bucket, but not with a second MASTER', () => {
+  const view = viewOf(2, Array(4).fill(eligible));
+  view.self.hasVips = true;
+  const traded = wantedOwners(four, view);
+  expect([traded[0], shares(traded)]).toEqual([2, shares(four)]);
+  view.peers[0].hasVips = true;
+  expect(wantedOwners(four, view)).toBe(four);
+});
+
+it('a tie spreads, and expires although two nodes repeat it to each other', () => {
+  const [a, b] = [new Ties(), new Ties()];
+  a.extend([0, 0, 30], 0);
+  const owners = [];
+  for (let nowMs = 0; nowMs < 32_000; nowMs += 100) {
+    b.extend(a.secondsLeft(nowMs), nowMs + 100);
+    a.extend(b.secondsLeft(nowMs), nowMs + 100);
+    owners.push(b.applyTo(four, nowMs)[2]);
+  }
+  expect([owners[0], owners[290], owners.at(-1)]).toEqual([four[0], four[0], four[2]]);
 });
