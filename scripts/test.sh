@@ -17,6 +17,7 @@ GATE=(
   "process    $VITEST --project process chaos-of-three partitions snapshots"
   "kernel     $VITEST --project kernel"
   "cluster    $VITEST --project cluster"
+  "parity     $VITEST --project parity"
   "release    $VITEST --project release public-names stored-data rolling-upgrade"
   "dashboard  $VITEST --project dashboard packages/dashboard"
 )
@@ -40,6 +41,7 @@ LONG=(
   "sites          $VITEST --project sites"
   "routed         scripts/platforms/routing-daemons.sh $VITEST --project routed"
   "steering       scripts/platforms/routing-daemons.sh scripts/platforms/real-clients.sh $VITEST --project steering"
+  "parity         $VITEST --project parity"
   "layouts        $VITEST --project layouts"
   "shared         scripts/platforms/site-tools.sh $VITEST --project shared"
   "front-ends     scripts/platforms/front-ends.sh scripts/platforms/debian-13.sh suricata $VITEST --project front-ends"

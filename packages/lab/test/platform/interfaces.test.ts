@@ -1,7 +1,8 @@
 import { expect, it } from 'vitest';
 import { AdminClient, NodeTransport } from '../../../admin-api/src/client/index.ts';
-import { Arrivals, type Cluster, plan, Traffic, waitFor } from '../../src/index.ts';
+import { Arrivals, type Cluster, plan, routeOver, Traffic, waitFor } from '../../src/index.ts';
 import { Machine } from '../setup/machine.ts';
+import { addresses, trafficOf } from '../support/many-hosts.ts';
 import { withMachines } from '../support/with-cluster.ts';
 
 // These need the modules of a distribution's kernel. They are sized for an emulated CPU: a pair, slow adverts, little traffic.
@@ -163,4 +164,62 @@ onPair('a director on such VLANs: status names IPVS, and its remedy works', asyn
       .toBeGreaterThan(SESSIONS + 2);
   };
   await expectSurvival(cluster, machines[0], { host: plan.virtualLeft, disturb });
+});
+
+it('steering on such VLANs: connections open, also to a public address from inside, and survive a lost port and a power loss', {
+  timeout: 480_000,
+}, () => {
+  const sections = { steering: { inside: [inside], outside: [outside] } };
+  return withMachines(
+    {
+      firewalls: 2,
+      timing: 'slow',
+      checksLiveness: false,
+      sections: { ...sections, vrrp: undefined },
+    },
+    async (cluster) => {
+      const {
+        firewalls,
+        topology: { hostA: a, hostB: b },
+      } = cluster;
+      const trunk = await wireBonds(cluster);
+      const servers = addresses('192.168.1.', 12);
+      const publics = addresses('203.0.113.', 4);
+      const rules = `${RULES.replace(`ct original ip daddr ${plan.hostB} snat to ${plan.virtualRight}`, `ip saddr ${plan.hostA} snat to 203.0.113.1`)}
+      table ip hairpin {
+        set public { type ipv4_addr; elements = { ${publics} }; }
+        chain before { type nat hook prerouting priority dstnat; ip daddr @public dnat to ${plan.hostA}; }
+        chain after { type nat hook postrouting priority srcnat; ct status dnat snat to 203.0.113.1; }
+      }`;
+      await b.ip(servers.map((it) => `address add ${it} dev lo`));
+      for (const it of firewalls) {
+        await it.namespace.exec('nft', [rules]);
+        it.startRaftwall();
+      }
+      const client = trafficOf(a);
+      await Promise.all([client('serve', []), trafficOf(b)('serve', [])]);
+      const shares = async () =>
+        (await Promise.all(cluster.powered.map((it) => it.raftwall.status()))).map(({ steering }) =>
+          Math.max(...steering.owners.map((it) => it.buckets)),
+        );
+      await expect.poll(shares, { ...slowly, timeout: 240_000 }).toEqual([60, 60]);
+      await routeOver(cluster, firewalls);
+      await expect.poll(() => client('connect', publics, 4, 8), slowly).toBe(0);
+      const targets = servers.map((host) => ({ host, port: plan.arrivalsPort }));
+      const arrivals = await Arrivals.start({ a, b }, { targets, perSecond: 2 });
+      await trunk.ip(['link set fw1pa down']);
+      expect(await client('connect', [...servers, ...publics], 4, 32)).toBe(0);
+      const crashMs = Date.now();
+      await firewalls[1].powerLoss();
+      const goneMs = Date.now();
+      await routeOver(cluster, cluster.powered);
+      await expect.poll(shares, slowly).toEqual([120]);
+      expect(await client('connect', [...servers, ...publics], 4, 16)).toBe(0);
+      const { dead, established } = await arrivals.settle();
+      expect(established).toBeGreaterThan(servers.length);
+      expect(dead.filter(({ establishedAtMs: at }) => at < crashMs - 1_000 || at > goneMs)).toEqual(
+        [],
+      );
+    },
+  );
 });
