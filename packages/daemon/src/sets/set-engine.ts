@@ -88,7 +88,7 @@ export class SetEngine implements SetContext {
 
   save(): Promise<void> {
     this.#saveAtMs = performance.now() + 1_000;
-    return this.#positions.save(this.#replicas.map(({ name, position }) => [name, position]));
+    return this.#positions.save(this.#replicas.map(({ name, origin }) => [name, origin.position]));
   }
 
   close(): void {

@@ -9,9 +9,7 @@ import {
   type SetFacts,
 } from '@raftwall/netlink';
 import {
-  followLoad,
   foundOn,
-  type Origin,
   SetMerge,
   type SetTable,
   Source,
@@ -23,6 +21,7 @@ import { faultOf, openSet } from './kernel-sets.ts';
 import { LoadWatch, quiet } from './load-watch.ts';
 import { SetDump } from './set-dump.ts';
 import type { SetFault, SetReport } from './set-messages.ts';
+import { SetOrigin } from './set-origin.ts';
 import type { SetPosition } from './set-positions.ts';
 import { SetWriter } from './set-writer.ts';
 
@@ -49,7 +48,7 @@ const reloadMs = 5_000;
 /** Keeps one set of this kernel and the log in sync. */
 export class SetReplica {
   readonly name: string;
-  position: SetPosition;
+  readonly origin: SetOrigin;
   merge = new SetMerge();
   facts: SetFacts | null = null;
   /** When the last complete dump began. */
@@ -60,11 +59,6 @@ export class SetReplica {
   /** `watching`: the set is read, but not merged with the log yet. */
   #stage: 'unusable' | 'reading' | 'watching' | 'joined' = 'unusable';
   #type = '';
-  /** How the present set came to be; null before the first check. */
-  #load: LoadWatch | null = null;
-  /** The `bootIndex` to send after the rows of the load. */
-  #loadEnd: number | undefined;
-  #joinedAtMs = Number.NEGATIVE_INFINITY;
   #swappedAtMs = Number.NEGATIVE_INFINITY;
   #dump: SetDump | null = null;
   #costsMs: readonly number[] = [];
@@ -77,9 +71,9 @@ export class SetReplica {
 
   constructor(name: string, position: SetPosition | undefined, context: SetContext) {
     this.name = name;
-    this.position = position ?? { boot: '', instance: '', index: 0 };
     this.#context = context;
     this.#kernel = openSet(name);
+    this.origin = new SetOrigin(context.node, this.#kernel, position);
     this.#writer = new SetWriter(this.#kernel, this.merge);
   }
 
@@ -101,7 +95,7 @@ export class SetReplica {
   }
 
   get maySend(): boolean {
-    const hasUnsent = this.merge.hasUnsent || this.#loadEnd !== undefined;
+    const hasUnsent = this.merge.hasUnsent || this.origin.loadEnd !== undefined;
     return this.#stage === 'joined' && hasUnsent && !this.#isFlushHeld;
   }
 
@@ -123,8 +117,8 @@ export class SetReplica {
   }
 
   takeLoadEnd(): number | undefined {
-    const index = this.merge.hasUnsent ? undefined : this.#loadEnd;
-    if (index !== undefined) this.#loadEnd = undefined;
+    const index = this.merge.hasUnsent ? undefined : this.origin.loadEnd;
+    if (index !== undefined) this.origin.loadEnd = undefined;
     return index;
   }
 
@@ -198,7 +192,7 @@ export class SetReplica {
     const isSameType = facts?.type === before?.type;
     const isSameSet = isSameType && facts?.instance === before?.instance;
     const isSame = isSameSet && isUsable === (this.#stage !== 'unusable');
-    const keptRules = this.#ruleDeletedAtMs < Math.max(this.#joinedAtMs, nowMs - reloadMs);
+    const keptRules = this.#ruleDeletedAtMs < Math.max(this.origin.joinedAtMs, nowMs - reloadMs);
     this.facts = facts;
     if (!isUsable) this.#trouble = null;
     if (facts?.needsPolling !== before?.needsPolling) this.#dumpAtMs = 0;
@@ -214,10 +208,11 @@ export class SetReplica {
       this.#swappedAtMs = nowMs;
     } else if (!isSame) {
       if (facts === null || this.#kernel instanceof Ipset) this.#onRemoved();
-      if (this.#load !== null && !isSameSet) this.#load = announced ?? new LoadWatch('watched');
+      if (this.origin.load !== null && !isSameSet)
+        this.origin.load = announced ?? new LoadWatch('watched');
       this.#restart(isUsable ? 'reading' : 'unusable');
     }
-    this.#load ??= new LoadWatch('found');
+    this.origin.load ??= new LoadWatch('found');
     this.#describeAtMs = nowMs + describeMs;
     return !isSame;
   }
@@ -232,7 +227,7 @@ export class SetReplica {
   }
 
   #onCreated(load: LoadWatch): void {
-    this.#load = load;
+    this.origin.load = load;
     this.#voidDump();
     if (this.#stage !== 'unusable') this.#restart('reading');
   }
@@ -252,7 +247,7 @@ export class SetReplica {
 
   /** @returns the last load among them */
   #takeEvents(runs: readonly ElementEvents[]): LoadWatch | null {
-    const before = this.#load;
+    const before = this.origin.load;
     for (const [at, run] of runs.entries()) {
       if (run.kind === 'removed') this.#onRemoved();
       else if (run.kind !== 'elements')
@@ -263,7 +258,7 @@ export class SetReplica {
         if (!run.isOwn) this.#noteSize(run.isAdded);
       }
     }
-    return this.#load === before ? null : this.#load;
+    return this.origin.load === before ? null : this.origin.load;
   }
 
   #advanceDump(): void {
@@ -324,44 +319,26 @@ export class SetReplica {
   #join(): void {
     const { table, offsetMs, node } = this.#context;
     const [merge, kernel, nowMs] = [this.merge, this.#kernel, performance.now()];
-    const load = this.#load!.result(merge.known, kernel instanceof Ipset ? this.dumpedAtMs : nowMs);
+    const load = this.origin.load!.result(
+      merge.known,
+      kernel instanceof Ipset ? this.dumpedAtMs : nowMs,
+    );
     if (load === null && this.#dump === null)
       this.#dumpAtMs = Math.min(this.#dumpAtMs, this.dumpedAtMs + quiet.ms);
     if (load === null || table?.typeOn(node, this.name) !== this.#type) return;
-    const origin = this.#origin;
     merge.offsetMs = offsetMs;
-    merge.join(table.sets.get(this.id)!, origin, nowMs, (keys) => kernel.confirmAbsent(keys));
-    // A bitmap ipset does not show whether it is still the same. A node that restarts would take its copies for a load.
-    const mayBeSame =
-      origin.kind !== 'booted' &&
-      load.evidence === 'found' &&
-      this.position.instance === this.facts!.instance;
-    if (!mayBeSame) {
-      followLoad(merge, load, {
-        ...{ origin, nowMs, foundHere: foundOn(node) },
-        conflicting: (keys, others) => kernel.conflicting?.(keys, others) ?? [],
-      });
-      this.#loadEnd = origin.kind === 'booted' && origin.index > 0 ? this.#context.index : 0;
-    }
-    [this.#stage, this.#joinedAtMs] = ['joined', nowMs];
-    [this.#load, this.#emptiedAtMs] = [new LoadWatch('found'), Number.NEGATIVE_INFINITY];
+    this.origin.join(merge, table.sets.get(this.id)!, load, this.#position);
+    [this.#stage, this.#emptiedAtMs] = ['joined', Number.NEGATIVE_INFINITY];
   }
 
-  get #origin(): Origin {
-    const { boot, instance, index } = this.position;
-    if (boot !== this.#context.boot && this.#joinedAtMs < 0) return { kind: 'booted', index };
-    if (this.#load!.evidence !== 'found') return { kind: 'reloaded', index: this.#context.index };
-    return {
-      kind: instance !== '' && instance === this.facts?.instance ? 'same' : 'reloaded',
-      index,
-    };
+  get #position(): SetPosition {
+    const { boot, index } = this.#context;
+    return { boot, index, instance: this.facts!.instance };
   }
 
   #write(hasWrites: boolean): void {
-    const { boot, index } = this.#context;
     for (const key of hasWrites ? this.#writer.write() : []) this.#dump?.changed.add(key);
-    if (this.merge.dirty.size + this.#writer.failures === 0)
-      this.position = { boot, index, instance: this.facts!.instance };
+    if (this.merge.dirty.size + this.#writer.failures === 0) this.origin.position = this.#position;
     this.#writer.retry();
   }
 }

@@ -48,11 +48,15 @@ export function insertionOrder(
 
 /** Whether two concatenated ranges with different values overlap so that either could be the older one. */
 export function dependsOnOrder(values: ReadonlyMap<string, string>, layout: NftLayout): boolean {
-  const sorted = [...boxesOf([...values.keys()].sort(), layout)];
+  const sorted = [...boxesOf(values.keys(), layout)];
+  // The sweep goes along the field that sets the most ranges apart.
+  const counts = layout.fieldBytes.map((_, at) => new Set(sorted.map(([, it]) => it[at]![0])).size);
+  const axis = counts.indexOf(Math.max(...counts));
+  sorted.sort(([, a], [, b]) => (a[axis]![0] < b[axis]![0] ? -1 : 1));
   return sorted.some(([key, a], at) => {
     for (let next = at + 1; next < sorted.length; next += 1) {
       const [otherKey, b] = sorted[next]!;
-      if (b[0]![0] > a[0]![1]) break;
+      if (b[axis]![0] > a[axis]![1]) break;
       const meets = a.every(([first, last], it) => first <= b[it]![1] && b[it]![0] <= last);
       if (meets && values.get(key) !== values.get(otherKey) && !blocks(a, b) && !blocks(b, a))
         return true;
