@@ -33,6 +33,7 @@ jobs:
           - { part: sites, node: 20 }
           - { part: routed, node: 20 }
           - { part: steering, node: 20 }
+          - { part: parity, node: 20 }
           - { part: layouts, node: 20 }
           - { part: shared, node: 20 }
           - { part: front-ends, node: 20 }
