@@ -8,14 +8,7 @@ import {
   NftSet,
   type SetFacts,
 } from '@raftwall/netlink';
-import {
-  foundOn,
-  SetMerge,
-  type SetTable,
-  Source,
-  setId,
-  setLimits,
-} from '@raftwall/replicator/sets';
+import { SetMerge, type SetTable, Source, setId, setLimits } from '@raftwall/replicator/sets';
 import { takeElements } from './element-events.ts';
 import { faultOf, openSet } from './kernel-sets.ts';
 import { LoadWatch, quiet } from './load-watch.ts';
@@ -302,9 +295,8 @@ export class SetReplica {
       this.#stage = 'watching';
     } else {
       const wasEmpty = this.merge.known.size === 0;
-      // What looks like a swap may be a quick reload.
       const isSwapped = this.#swappedAtMs > this.dumpedAtMs;
-      dump.compare(isSwapped ? foundOn(this.#context.node) : Source.runTime);
+      dump.compare(isSwapped ? Source.swapped : Source.runTime);
       this.#noteSize(wasEmpty);
     }
     const startMs = performance.now();

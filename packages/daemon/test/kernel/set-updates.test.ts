@@ -41,6 +41,10 @@ describe('a load', { concurrent: slowdown === 1 }, () => {
     await expectBoth(hosts(1, 3, 8, 9));
     await b.sh(`nft delete element inet t s { 10.0.0.8 }; ${load(hosts(1, 2))}`);
     await expectBoth(hosts(1, 2, 9));
+    await a.nft('delete element inet t s { 10.0.0.1 }');
+    await expectBoth(hosts(2, 9));
+    await a.sh(add(hosts(1)));
+    await expectBoth(hosts(1, 2, 9));
     await restart(b, load(hosts(2)));
     await expectBoth(hosts(2, 9));
     await a.sh(`nft flush set inet t s; ${load('')}`);
@@ -162,6 +166,15 @@ describe('an ipset', () => {
     ]);
     await settle();
     for (const it of [a, b]) test.expect(await members(it)).toHaveLength(30);
+  });
+
+  it('is replaced by a swap while raftwalld is down', async (test) => {
+    const { a, b, settle } = await setSite(test, ['ipset s'], `${create('s')}; ${RULE}`);
+    await a.sh(update(1, 2));
+    await settle();
+    await restart(b, update(1, 3));
+    await settle();
+    test.expect([await members(a), await members(b)]).toEqual([['10.0.0.3'], ['10.0.0.3']]);
   });
 
   it('with timeouts is replaced by a swap, also with an empty one', async (test) => {

@@ -36,6 +36,7 @@ function deleteReplaced(merge: SetMerge, { keys }: SetLoad, context: LoadContext
   // Elements with timeouts, in a set that is loaded empty, are a portal's clients or the like.
   const isReplaced = ({ source, expiresMs }: SetRow): boolean =>
     source === Source.declared ||
+    (source === Source.swapped && keys.size > 0) ||
     (source === foundHere && (keys.size > 0 || !Number.isFinite(expiresMs)));
   const returning: string[] = [];
   for (const key of [...merge.dirty]) {

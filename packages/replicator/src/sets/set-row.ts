@@ -20,12 +20,15 @@ export interface SetRow extends SetElement {
   readonly source?: number;
 }
 
-/** The next load replaces the elements that the last one has declared. Those of release 0.3.0 count as added at run time. */
-export const Source = { runTime: 0, declared: 1 } as const;
+/**
+ * The next load replaces the elements that the last one has declared, and unless it is empty, those that an `ipset swap` has brought.
+ * The elements of release 0.3.0 count as added at run time.
+ */
+export const Source = { runTime: 0, declared: 1, swapped: 2 } as const;
 
 /** The source of an element that one firewall has had, perhaps from a load. Only a load on that firewall replaces it. */
 export function foundOn(node: string): number {
-  return 2 + createHash('sha256').update(node).digest().readUIntBE(0, 3);
+  return 3 + createHash('sha256').update(node).digest().readUIntBE(0, 3);
 }
 
 /** An element that two firewalls have had by themselves comes from their files. */

@@ -150,8 +150,10 @@ export class SetTable {
     set.boots = writers.map(([it]) => [it, boots.get(it) ?? 0]);
     const oldest = Math.min(bootIndex!, ...set.boots.map(([, it]) => it));
     const keys: string[] = [];
-    set.rows.forEach(({ source, tag }, key) => {
-      if (source === Source.declared && tag <= oldest) keys.push(key);
+    set.rows.forEach((row, key) => {
+      const { source, tag, expiresMs } = row;
+      if (source && expiresMs < this.atMs) set.rows.set(key, rowOf(row, tag));
+      else if (source === Source.declared && tag <= oldest) keys.push(key);
     });
     for (const key of keys) this.#put(set, key, rowOf(deleted, index));
     return keys;
@@ -165,12 +167,13 @@ export class SetTable {
     const row = set.rows.get(key);
     const { tag } = operation;
     if (tag !== Operation.add && (row === undefined || row.expiresMs === 0)) return;
-    const hasExpired = tag === Operation.add && row !== undefined && row.expiresMs < this.atMs;
-    const source = combinedSource(hasExpired ? Source.runTime : row?.source, operation.source);
+    // A declared element that is deleted and added again before the next load is still a declared one.
+    const isFresh =
+      tag === Operation.add && row?.source !== Source.declared && (row?.expiresMs ?? 0) < this.atMs;
+    const source = combinedSource(isFresh ? Source.runTime : row?.source, operation.source);
     if (tag === Operation.declare) this.#put(set, key, rowOf(row!, index, source));
     else if (tag !== Operation.extend) {
-      const next =
-        tag === Operation.delete ? rowOf(deleted, index) : rowOf(operation, index, source);
+      const next = rowOf(tag === Operation.delete ? deleted : operation, index, source);
       const fits = row === undefined ? this.#usage < 1 : this.#bytes < setLimits.bytes;
       if (fits || bytesOf(key, next) <= bytesOf(key, row)) this.#put(set, key, next);
     } else if (operation.expiresMs > row!.expiresMs)
