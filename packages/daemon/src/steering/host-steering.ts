@@ -51,6 +51,7 @@ export class HostSteering implements SteeringKernel {
   #linkError: string | null = null;
   #outsideVips: readonly string[] = [];
   #insideNetworks: readonly string[] = [];
+  #outside: { readonly of: string; readonly addresses: readonly string[] } | null = null;
   #readAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(config: DaemonConfig, options: SteeringOptions, host: SteeringHost) {
@@ -118,6 +119,7 @@ export class HostSteering implements SteeringKernel {
       if (performance.now() - this.#readAtMs < routesAgeMs) return;
       this.#readAtMs = performance.now();
       this.#outsideVips = this.#findOutsideVips();
+      this.#outside = null;
       this.#readRoutes();
     } catch (error) {
       [this.links, this.#linkError] = [[], messageOf(error)];
@@ -167,6 +169,7 @@ export class HostSteering implements SteeringKernel {
       ...rules,
       peers: rules.peers.filter(({ macs }) => macs.length === this.links.length),
       sharedAddresses: rules.sharedAddresses.filter((it) => isIP(it) !== 0),
+      ownAddresses: this.#outsideAddresses(rules.ownAddresses ?? []),
       links: this.links.map(({ hasCarrier, ...rest }) => rest),
       insideNetworks: this.#insideNetworks,
       insideCount: this.sides.inside.length,
@@ -238,13 +241,28 @@ export class HostSteering implements SteeringKernel {
 
   /** A VIP in an inside subnet is the hosts' gateway, and no NAT address. */
   #findOutsideVips(): readonly string[] {
+    const isInside = this.#isInSubnetOf(this.sides.inside);
+    return this.config.cluster.virtualAddresses.filter((it) => !isLinkLocal(it) && !isInside(it));
+  }
+
+  #outsideAddresses(all: readonly string[]): readonly string[] {
+    if (this.#outside?.of !== all.join()) {
+      const vips = this.config.cluster.virtualAddresses;
+      const plain = all.filter((it) => parsePrefix(it) && !isLinkLocal(it) && !vips.includes(it));
+      this.#outside = {
+        of: all.join(),
+        addresses: plain.filter(this.#isInSubnetOf(this.sides.outside)),
+      };
+    }
+    return this.#outside.addresses;
+  }
+
+  #isInSubnetOf(side: readonly string[]): (address: string) => boolean {
     const vips = this.config.cluster.virtualAddresses;
     const subnets = this.#monitor
       .current()
-      .filter((it) => this.sides.inside.includes(it.interfaceName) && !vips.includes(it.address))
+      .filter((it) => side.includes(it.interfaceName) && !vips.includes(it.address))
       .map((it) => parsePrefix(`${it.address}/${it.prefixLength}`)!);
-    return vips.filter(
-      (vip) => !isLinkLocal(vip) && !subnets.some((it) => overlap(it, parsePrefix(vip)!)),
-    );
+    return (address) => subnets.some((it) => overlap(it, parsePrefix(address)!));
   }
 }

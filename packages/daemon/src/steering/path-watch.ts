@@ -108,6 +108,8 @@ export class PathWatch {
   #readTies(family: Family): void {
     for (const address of this.#read(family, Finding.host, family.bytes))
       this.#tie([bucketOf(address)], `flows with ${ipText(address)}`);
+    for (const vip of this.#read(family, Finding.vip, family.bytes))
+      this.#tie(allBuckets, `output rules that drop untracked packets to ${ipText(vip)}`);
     for (const key of this.#read(family, Finding.path, 8))
       this.#tie(allBuckets, `flows from ${this.#nameAt(key, 0)} to ${this.#nameAt(key, 4)}`);
   }

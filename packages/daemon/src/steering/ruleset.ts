@@ -9,7 +9,7 @@ import {
   steeringEtherType,
 } from '@raftwall/replicator';
 import { block, type Chain, forAny, type IpFamily, ofFamily } from './nft-text.ts';
-import { routedBeside, watchChains, watchSets, type Zones } from './watch-rules.ts';
+import { returnCheck, routedBeside, watchChains, watchSets, type Zones } from './watch-rules.ts';
 
 export interface RulesetInputs extends SteeringRules {
   /** The inside interfaces first. Each peer has a MAC address for each. */
@@ -25,6 +25,8 @@ export interface RulesetInputs extends SteeringRules {
   readonly insideCount: number;
   /** Only if an inside link is a veth: at least the networks that are routed to inside interfaces. */
   readonly insideNetworks: readonly string[];
+  /** Only those on the outside segments. */
+  readonly ownAddresses: readonly string[];
   readonly vips: readonly string[];
   /** Those in no inside subnet. */
   readonly outsideVips: readonly string[];
@@ -58,7 +60,7 @@ export function rulesetOf(inputs: RulesetInputs): Ruleset {
     ...controlChains(inputs),
     ...inputs.links.flatMap(({ index }, link) => (index === 0 ? [] : linkChains(inputs, link))),
     ...watched.flatMap((it) => watchChains(it, zonesOf(inputs))),
-    ...returnChains(inputs),
+    ...returnChains(inputs, watched),
   ];
   // `fwd` keeps an interface's index, so an interface that was created again needs new rules.
   const stamp = createHash('sha256')
@@ -155,13 +157,16 @@ function linkChains(inputs: RulesetInputs, link: number): Chain[] {
     'fib daddr type { local, broadcast, anycast, multicast } accept',
     ...(isInside
       ? [
-          ...inwardTests(inputs, link).map((test) => `${test} goto ${inward}`),
+          ...[...inwardTests(inputs, link), ...isFirewall(inputs, 'daddr')].map(
+            (test) => `${test} goto ${inward}`,
+          ),
           ...families.flatMap((it) => steerBy(`${it.name} daddr`)),
         ]
       : [`goto ${inward}`]),
   ];
   // nft cannot look a constant up in a set. Any hash modulo 1 is the home bucket.
   const toHome = steerBy('meta length', '', 1);
+  const fromFirewalls = isFirewall(inputs, 'saddr').map((test) => `${test} goto home_${link}`);
   const bySource = families.flatMap((it) => [
     ...steerBy(it.quotedDestination, it.isError),
     `${it.isError} accept`,
@@ -169,7 +174,11 @@ function linkChains(inputs: RulesetInputs, link: number): Chain[] {
   ]);
   const entry = `from_link_${link}`;
   return [
-    { name: inward, rules: isInside && hasHome ? toHome : bySource },
+    { name: `home_${link}`, rules: toHome },
+    {
+      name: inward,
+      rules: isInside && hasHome ? [`goto home_${link}`] : [...fromFirewalls, ...bySource],
+    },
     { name: entry, rules, ...(ports.length === 0 && { hook: ingress(name) }) },
     ...ports.map((it, at) => ({
       name: `${entry}_${at}`,
@@ -177,6 +186,13 @@ function linkChains(inputs: RulesetInputs, link: number): Chain[] {
       rules: [`goto ${entry}`],
     })),
   ];
+}
+
+/** A firewall's own packets to a VIP reach the MASTER unsteered. So a firewall that is the outside host of a flow has the home bucket. */
+function isFirewall({ ownAddresses, hasHome }: RulesetInputs, key: 'saddr' | 'daddr'): string[] {
+  return families.flatMap(({ name }) =>
+    forAny(hasHome ? ofFamily(ownAddresses, name) : [], (set) => `${name} ${key} ${set}`),
+  );
 }
 
 /** Each matches packets of an inside link whose destination is no outside host. */
@@ -201,13 +217,13 @@ function inwardTests(inputs: RulesetInputs, link: number): readonly string[] {
 }
 
 /** Only the owner's conntrack can tell whether a packet to a VIP has NAT. If not, it goes back to the MASTER, on the same interface. */
-function returnChains(inputs: RulesetInputs): Chain[] {
+function returnChains(inputs: RulesetInputs, watched: readonly IpFamily[]): Chain[] {
   return families.flatMap(({ name: family }) => {
     const rules = inputs.links.flatMap(({ name, index }, link) =>
       forAny(
         index === 0 ? [] : ofFamily(vipsOn(inputs, link), family),
         (set) =>
-          `iifname "${name}" meta pkttype host ${family} daddr ${set} fib daddr type != local dup to ${family} daddr device "${name}" drop`,
+          `iifname "${name}" meta pkttype host ${family} daddr ${set} fib daddr type != local dup to ${family} daddr device "${name}" ${link >= inputs.insideCount && watched.includes(family) ? `goto ${returnCheck}` : 'drop'}`,
       ),
     );
     const hook = `prerouting priority ${returnPriority}`;

@@ -21,7 +21,12 @@ export const Finding = {
   request: 'unsteered_requests',
   /** The same of a reply that was not steered, and has no flow here. */
   reply: 'unsteered_replies',
+  /** A VIP to which the operator's output rules let no packet return. */
+  vip: 'return_blocked',
 } as const;
+
+/** The chain that drops a packet after its copy was sent to the MASTER. */
+export const returnCheck = 'watch_return';
 
 /** Matches a packet whose destination has a route, and not through one of these interfaces. */
 export function routedBeside(names: readonly string[]): string {
@@ -40,6 +45,8 @@ export function watchSets(family: IpFamily): string[] {
     set(Finding.path, 'iface_index . iface_index'),
     set(Finding.request, `iface_index . ${address}`),
     set(Finding.reply, `iface_index . ${address}`),
+    set(Finding.vip, address),
+    set('returned', address),
     set('inner', address, 65_535),
     set('own', address, 4_096),
   ];
@@ -57,12 +64,28 @@ export function watchChains(family: IpFamily, zones: Zones): Chain[] {
   const tieAll = `update @${Finding.path} { iif . oif }`;
   const noteRequest = `update @${Finding.request} { iif . ${beforeDnat} }`;
   const noteReply = `ct state invalid tcp flags & (syn | ack) == syn | ack update @${Finding.reply} { iif . ${destination} }`;
-  const chain = (name: string, hook: string, rules: readonly string[]): Chain => ({
+  const chain = (
+    name: string,
+    hook: string,
+    rules: readonly string[],
+    first: readonly string[] = [],
+  ): Chain => ({
     ...{ family, name, hook },
     // In a VRF, the later hooks do not show on which interface a packet came in.
-    rules: ['ct state established,related,untracked accept', 'meta iifkind "vrf" accept', ...rules],
+    rules: [
+      ...first,
+      'ct state established,related,untracked accept',
+      'meta iifkind "vrf" accept',
+      ...rules,
+    ],
   });
+  const noteReturn = forAny(
+    ofFamily(zones.natAddresses, family),
+    (set) => `ct state untracked ${destination} ${set} update @returned { ${destination} }`,
+  );
+  const noteBlocked = `${destination} != @returned update @${Finding.vip} { ${destination} }`;
   return [
+    { family, name: returnCheck, rules: [noteBlocked, 'drop'] },
     chain('watch_arrival', 'prerouting priority -190', [
       `iifname ${inside} ${routedBeside(zones.outside)} update @inner { ${destination} }`,
       `${isNoNatAddress(destination)} fib daddr type local update @own { ${destination} } ${noteReply}`,
@@ -75,21 +98,26 @@ export function watchChains(family: IpFamily, zones: Zones): Chain[] {
       `oifname ${outside} ${destination} @inner ${tie(destination)}`,
       `oifname != ${outside} ${destination} != @inner ${tie(destination)}`,
     ]),
-    chain('watch_nat', 'postrouting priority 500', [
-      'iif 0 accept',
-      'ct state invalid accept',
-      `iifname ${inside} oifname ${outside} ct status & dnat == 0 accept`,
-      // After masquerade to this firewall's own address, the reply comes here by itself.
-      `${isNoNatAddress(source)} fib saddr type local accept`,
-      `${beforeDnat} @own oifname != ${listed} accept`,
-      `${beforeDnat} @own ${noteRequest} ${tieAll} accept`,
-      `iifname != ${listed} oifname ${listed} ${noteRequest} oifname ${outside} ${tieAll}`,
-      `iifname ${outside} oifname != ${listed} ${tieAll}`,
-      `iifname ${outside} ct status snat ${tieAll} accept`,
-      `iifname ${outside} oifname ${outside} ${tie(client)}`,
-      `iifname ${listed} oifname ${outside} ${tie(destination)}`,
-      `iifname ${inside} ct status dnat ${beforeDnat} != @inner ${tie(beforeDnat)}`,
-      `oifname ${inside} ct status snat ${tie(source)}`,
-    ]),
+    chain(
+      'watch_nat',
+      'postrouting priority 500',
+      [
+        'iif 0 accept',
+        'ct state invalid accept',
+        `iifname ${inside} oifname ${outside} ct status & dnat == 0 accept`,
+        // After masquerade to this firewall's own address, the reply comes here by itself.
+        `${isNoNatAddress(source)} fib saddr type local accept`,
+        `${beforeDnat} @own oifname != ${listed} accept`,
+        `${beforeDnat} @own ${noteRequest} ${tieAll} accept`,
+        `iifname != ${listed} oifname ${listed} ${noteRequest} oifname ${outside} ${tieAll}`,
+        `iifname ${outside} oifname != ${listed} ${tieAll}`,
+        `iifname ${outside} ct status snat ${tieAll} accept`,
+        `iifname ${outside} oifname ${outside} ${tie(client)}`,
+        `iifname ${listed} oifname ${outside} ${tie(destination)}`,
+        `iifname ${inside} ct status dnat ${beforeDnat} != @inner ${tie(beforeDnat)}`,
+        `oifname ${inside} ct status snat ${tie(source)}`,
+      ],
+      noteReturn,
+    ),
   ];
 }

@@ -24,6 +24,7 @@ it.each([
     })),
     hasHome,
     insideNetworks: ['10.0.0.0/24', '10.0.0.0/8', '172.16.0.0/12', '::/0'],
+    ownAddresses: ['192.0.2.9'],
     trackedFamilies: ['ip', 'ip6'],
     outsideVips: ['192.0.2.2'],
     peers: slots.map((slot) => ({ slot, macs: names.map((_, link) => macOf(slot, link)) })),

@@ -1,14 +1,16 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
-import { buildOlderTree, hasCommit, waitOwners } from '../../src/index.ts';
+import { buildOlderTree, hasCommit, plan, waitOwners } from '../../src/index.ts';
 import { addressIn, addZones, zones } from '../parity/zones.ts';
 import { releases } from '../release/releases.ts';
+import { addresses, serveOn, trafficOf } from '../support/many-hosts.ts';
 import { withMachines } from '../support/with-cluster.ts';
 
 const extra = [
   '-A FORWARD -m state --state NEW,ESTABLISHED -j ACCEPT',
-  '-t nat -A PREROUTING -d 192.168.1.12 -j DNAT --to 10.101.1.1',
+  '-t nat -A PREROUTING -i eth0 -d 192.168.1.12 -j DNAT --to 10.101.1.1',
 ];
 const probesOf = (from, to, length = 60) =>
   Array.from({ length }, (_, at) => {
@@ -104,4 +106,23 @@ it('connections between inside networks open at each step of an upgrade from 0.3
     }
   };
   await withZones(['eth1', 'dmz0'], scenario, installOlder);
+});
+
+it("a standby's outside addresses answer through NAT, and the VIP despite stateful output rules", () => {
+  const own = addresses('192.168.1.', 12);
+  const scenario = async ({ firewalls, holder, topology }, hosts) => {
+    expect(await trafficOf(topology.hostA)('connect', own, 100, own.length)).toBe(0);
+    await trafficOf(holder.namespace)('serve', []);
+    const probes = inbound.map((it) => ({ ...it, to: plan.virtualRight }));
+    expect(unanswered(await hosts.open(probes))).toBe(0);
+    await sleep(500);
+    expect((await holder.raftwall.status()).steering.tiedBuckets).toBe(0);
+    const rule = '-A OUTPUT -o eth0 -m state ! --state NEW,ESTABLISHED,RELATED -j DROP';
+    for (const it of firewalls) await it.namespace.exec('iptables', rule.split(' '));
+    await expect.poll(() => hosts.open(probes).then(unanswered), { timeout: 10_000 }).toBe(0);
+    expect(unanswered(await hosts.resume())).toBe(0);
+  };
+  return withZones(['eth1', 'dmz0'], scenario, ({ firewalls }) =>
+    serveOn(firewalls[1].namespace, own),
+  );
 });

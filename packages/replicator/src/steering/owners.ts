@@ -109,9 +109,13 @@ export function withoutMembers(map: SteeringMap, isGone: (id: string) => boolean
 }
 
 /** If only some firewalls steered, they would split flows whose paths are symmetric. */
-function firstOwners({ self, connected }: View, ready: readonly number[]): readonly number[] {
+function firstOwners(
+  { self, peers, connected }: View,
+  ready: readonly number[],
+): readonly number[] {
   if (!self.isReady || !connected.every((slot) => ready.includes(slot))) return [];
-  const slots = [self.slot, ...ready].sort((a, b) => a - b);
+  const masters = slotsOf([self, ...peers], (it) => it.isReady && it.hasVips);
+  const slots = [...new Set([...masters, ...[self.slot, ...ready].sort((a, b) => a - b)])];
   return Array.from({ length: bucketCount }, (_, bucket) => slots[bucket % slots.length]!);
 }
 

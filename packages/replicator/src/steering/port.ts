@@ -27,6 +27,8 @@ export interface SteeringRules {
   readonly peers: readonly Pick<SteeringMember, 'slot' | 'macs'>[];
   /** The addresses that several firewalls have, such as a NAT address on their loopback interfaces. */
   readonly sharedAddresses: readonly string[];
+  /** Those that only one firewall has. */
+  readonly ownAddresses?: readonly string[];
   /** Whether all firewalls know the home bucket. Until then, the rules hash as those of release 0.3.0 do. */
   readonly hasHome?: boolean;
 }

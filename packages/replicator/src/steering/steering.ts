@@ -297,6 +297,9 @@ export class Steering {
       boot: this.#boot,
       layout: Math.max(...members.map(({ since }) => since)),
       peers: this.paths.peers.map(({ member: { slot, macs } }) => ({ slot, macs })),
+      ownAddresses: addresses.filter(
+        (it, at) => it !== addresses[at - 1] && it !== addresses[at + 1],
+      ),
       sharedAddresses: [...new Set(addresses.filter((it, at) => it === addresses[at - 1]))],
     };
   }
