@@ -2,7 +2,7 @@ import { closeSync, existsSync, openSync, readSync } from 'node:fs';
 import { overlap, parsePrefix, parsePrefixes } from '../config/ip.ts';
 import type { SteeringOptions } from '../config/steering-options.ts';
 
-export interface Route {
+interface Route {
   readonly name: string;
   readonly hasGateway: boolean;
   readonly prefix: string;
