@@ -34,13 +34,16 @@ it('with fast adverts, one standby takes the VIPs without a leader, and a failba
     expect(await arrivals.settle()).toMatchObject({ dead: [], neverOpened: 0 });
   }));
 
-it('a MASTER that is removed gives the VIPs up, although it has the higher priority', () =>
-  withCluster({ fastFailover: true, firewalls: 2 }, async (cluster) => {
-    const [fw1, fw2] = cluster.firewalls;
-    const sessions = await Sessions.open(cluster);
-    await fw1.raftwall.command(['members', 'remove', 'fw1']);
-    await sleep(8_000);
-    expect([fw1, fw2].map((it) => it.holdsVirtualAddress)).toEqual([false, true]);
-    await sessions.mark();
-    await sessions.expectAllSurvive([]);
-  }));
+it.each(['fw1', 'fw2'])(
+  'a MASTER that is removed on %s gives the VIPs up, although it has the higher priority',
+  (asked) =>
+    withCluster({ fastFailover: true, firewalls: 2 }, async (cluster) => {
+      const [fw1, fw2] = cluster.firewalls;
+      const sessions = await Sessions.open(cluster);
+      await cluster.firewall(asked).raftwall.command(['members', 'remove', 'fw1']);
+      await sleep(8_000);
+      expect([fw1, fw2].map((it) => it.holdsVirtualAddress)).toEqual([false, true]);
+      await sessions.mark();
+      await sessions.expectAllSurvive([]);
+    }),
+);

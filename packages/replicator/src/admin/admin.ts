@@ -31,6 +31,7 @@ import { FlowListing } from './flow-listing.ts';
 import { MemberChanges } from './member-changes.ts';
 import { Owners } from './owners.ts';
 import { requireQuorum, throughLog } from './quorum.ts';
+import { RemovalDrain } from './removal-drain.ts';
 import { type HealthSources, StatusBoard } from './status-board.ts';
 import { Switchover, type SwitchoverOptions } from './switchover.ts';
 
@@ -57,6 +58,7 @@ export class Admin implements AdminPort {
   readonly #drill: Drill;
   readonly #sources: AdminSources | undefined;
   readonly #explainer: Explainer;
+  readonly #removalDrain: RemovalDrain;
   readonly #memberChanges: MemberChanges;
 
   constructor(
@@ -73,6 +75,7 @@ export class Admin implements AdminPort {
     this.#sources = sources;
     this.#listing = new FlowListing(node, nextTurn);
     this.#switchover = new Switchover(options, node);
+    this.#removalDrain = new RemovalDrain(node);
     this.#memberChanges = new MemberChanges(options, node);
     this.#drill = new Drill(
       {
@@ -222,9 +225,16 @@ export class Admin implements AdminPort {
       const message = `${change.id} runs, and has removed this node. This node must join again: run \`raftwall reset\``;
       throw new RefusalError('member-change-failed', message);
     }
-    await this.#memberChanges.run(change, (id) =>
-      throughLog(this.#switchover.relieve(id, this.status())),
-    );
+    let isDrained = false;
+    try {
+      await this.#memberChanges.run(change, async (id) => {
+        isDrained = await throughLog(this.#removalDrain.begin(id, this.status()));
+        await throughLog(this.#switchover.relieve(id, this.status()));
+      });
+    } catch (error) {
+      if (isDrained) await this.#removalDrain.undo(change.id);
+      throw error;
+    }
   }
 
   onEvent(listener: (event: NodeEvent) => void): () => void {
