@@ -174,6 +174,7 @@ export default defineConfig({
       lab('routed', ['routed/**/*.test.ts']),
       lab('steering', ['steering/**/*.test.ts']),
       lab('parity', ['parity/**/*.test.ts']),
+      lab('restore', ['restore/**/*.test.ts']),
       lab('layouts', ['layouts/**/*.test.ts']),
       lab('shared', ['shared/**/*.test.ts']),
       lab('front-ends', ['front-ends/**/*.test.ts']),

@@ -42,6 +42,7 @@ LONG=(
   "routed         scripts/platforms/routing-daemons.sh $VITEST --project routed"
   "steering       scripts/platforms/routing-daemons.sh scripts/platforms/real-clients.sh $VITEST --project steering"
   "parity         $VITEST --project parity"
+  "restore        scripts/platforms/routing-daemons.sh $VITEST --project restore"
   "layouts        $VITEST --project layouts"
   "shared         scripts/platforms/site-tools.sh $VITEST --project shared"
   "front-ends     scripts/platforms/front-ends.sh scripts/platforms/debian-13.sh suricata $VITEST --project front-ends"

@@ -34,6 +34,7 @@ jobs:
           - { part: routed, node: 20 }
           - { part: steering, node: 20 }
           - { part: parity, node: 20 }
+          - { part: restore, node: 20 }
           - { part: layouts, node: 20 }
           - { part: shared, node: 20 }
           - { part: front-ends, node: 20 }

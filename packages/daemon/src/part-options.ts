@@ -158,6 +158,7 @@ export function replicatorOptions(
     kernelIncarnation,
     vrrpMode: vrrp?.mode ?? null,
     ...liveOptions(config),
+    restoreWithinSeconds: config.kernel.restoreWithinSeconds,
     applier: {
       ...applierDefaults,
       writesKernel: config.kernel.apply,

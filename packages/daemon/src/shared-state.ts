@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
 import { kernelIncarnation } from '@raftwall/netlink';
 import {
   type AdminPort,
@@ -29,6 +30,9 @@ export interface SharedStateDependencies {
   readonly documents: PeerDocuments;
   readonly logger: Logger;
 }
+
+/** A firewall that forwards without its flows and sets is better than one that does not. */
+const restoreMsMax = 20_000;
 
 /** What the log holds for this machine beside the flows: the cluster settings and the sets. */
 export class SharedState {
@@ -86,6 +90,25 @@ export class SharedState {
       log: this.#log,
       history: () => member.dependencies.state.settings,
     });
+  }
+
+  /** systemd starts keepalived and the routing daemons when the node is up. After a boot, the kernel needs its flows and sets before that. */
+  async awaitRestore(): Promise<void> {
+    const { member, running, logger } = this.#dependencies;
+    const restore = member.parts.firewall?.restore;
+    if (!restore?.status) return;
+    const endMs = performance.now() + restoreMsMax;
+    // The power may have failed before the copy of the settings was written.
+    if (running.settings.revision < (this.#newest?.revision ?? 0))
+      await running.follow(this.#newest);
+    while (restore.status.outcome === 'running' || this.sets.isRestoring) {
+      if (performance.now() >= endMs)
+        return logger.warn(
+          `The restore takes more than ${restoreMsMax / 1_000} s, and goes on while the firewall forwards`,
+        );
+      void this.sets.poll();
+      await delay(20);
+    }
   }
 
   /** Old revisions in a replayed log are skipped. */

@@ -9,6 +9,7 @@ import {
   ClusterState,
   type FlowProbe,
   HealthWatch,
+  type LocalDisk,
   type Outcome,
   PeerDocuments,
   RaftConsensus,
@@ -39,6 +40,7 @@ import { thisHost } from './host-checks/host.ts';
 import { readFirewallFacts, readWitnessFacts } from './host-facts.ts';
 import { HostHealth } from './host-health.ts';
 import { JoinGate } from './join-gate.ts';
+import { openLocalDisk } from './local-disk.ts';
 import type { Logger } from './logger.ts';
 import { NodeCertificates } from './node-certificates.ts';
 import {
@@ -163,7 +165,16 @@ class WiredNode implements RunningNode {
     const storage = await this.#openStorage();
     const host = this.#host;
     if (host !== null) await this.#joinGate.start(host.addresses.current());
-    const member = host === null ? this.#makeWitness(storage) : this.#makeReplicator(storage, host);
+    const log = new SegmentLogStore(segmentLogOptions(this.#config), {
+      fileSystem: this.#seams.fileSystem,
+      metrics: this.#metrics.log,
+    });
+    const disk: LocalDisk = await openLocalDisk(this.#config.node.dataDir, {
+      log,
+      applied: () => ({ index: stateMachine.appliedIndex, term: stateMachine.appliedTerm }),
+    });
+    const member =
+      host === null ? this.#makeWitness(storage) : this.#makeReplicator(storage, host, disk);
     const checkpointer = this.#makeCheckpointer(storage, member);
     const stateMachine = new ReplicatedStateMachine(storage.applied, {
       ...storage,
@@ -173,7 +184,7 @@ class WiredNode implements RunningNode {
     });
     await this.#startRenewal();
     await discardDamagedPeers(transportOptions(this.#config), this.#logger);
-    const { raft, snapshots, tcp } = await this.#joinCluster(stateMachine, member);
+    const { raft, snapshots, tcp } = await this.#joinCluster(stateMachine, member, log, disk);
     // The snapshot keeps the members in case the checkpoint is lost too. `snapshotFailed` logs a failure.
     if (snapshots.wasDiscarded) raft.snapshot().catch(() => undefined);
     const clusterId = this.#config.cluster.name;
@@ -197,6 +208,7 @@ class WiredNode implements RunningNode {
       compact: (index) => raft.compact(index),
     });
     this.#stops.push(() => checkpointer.stop());
+    await shared.awaitRestore();
     await this.#serve(member, tcp, documents);
     this.#stops.push(async () => this.#certificates.stop());
     await this.#certificates.start();
@@ -258,7 +270,7 @@ class WiredNode implements RunningNode {
     });
   }
 
-  #makeReplicator(storage: Storage, host: Host): Replicator {
+  #makeReplicator(storage: Storage, host: Host, disk: LocalDisk): Replicator {
     const options = replicatorOptions(
       this.#config,
       host.kernel.timeouts(),
@@ -266,6 +278,7 @@ class WiredNode implements RunningNode {
       VERSION,
     );
     const replicator: Replicator = new Replicator(options, storage.applied.index, {
+      disk,
       kernel: host.kernel,
       dataPath: host.dataPath,
       routeSink: host.routeSink,
@@ -331,13 +344,11 @@ class WiredNode implements RunningNode {
   async #joinCluster(
     stateMachine: ReplicatedStateMachine,
     member: Member,
+    store: SegmentLogStore,
+    { stamp }: LocalDisk,
   ): Promise<{ raft: RaftNode<Outcome>; snapshots: RepairingSnapshotStore; tcp: TcpTransport }> {
     const { fileSystem } = this.#seams;
     const metrics = this.#metrics;
-    const store = new SegmentLogStore(segmentLogOptions(this.#config), {
-      fileSystem,
-      metrics: metrics.log,
-    });
     const { tls } = this.#config.peers;
     if (tls !== null) {
       await this.#certificates.add('the members', [tls.ca, tls.cert, tls.key], async () => {
@@ -377,7 +388,10 @@ class WiredNode implements RunningNode {
       isDispensable: () => stateMachine.appliedIndex >= store.firstIndex - 1,
     });
     const parts = { store, snapshots, transport, stateMachine, metrics: metrics.raft };
-    const raft = await RaftNode.open<Outcome>(raftOptions(this.#config), parts);
+    const raft = await RaftNode.open<Outcome>(raftOptions(this.#config), {
+      ...parts,
+      committed: stamp?.applied ?? null,
+    });
     this.#stops.push(() => raft.close());
     const onStopped = (error: Error): void => {
       member.fail(`this member has stopped: ${error.message}`);

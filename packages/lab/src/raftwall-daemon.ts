@@ -95,6 +95,7 @@ export interface StatusView {
     readonly protected: number;
     readonly unprotected: Readonly<Record<string, number>>;
   } | null;
+  readonly restore?: { readonly outcome: string; readonly description: string } | null;
   readonly routing?: { readonly announces: string; readonly missingRouters: string[] } | null;
   readonly steering?: { readonly owners: readonly { id: string; buckets: number }[] } | null;
   /** Absent in versions before there were levels. */

@@ -15,6 +15,7 @@ import type {
   ReplyQueue,
   RouteSink,
 } from './ports.ts';
+import type { LocalDisk } from './restore/stamp.ts';
 import type { SetBatch } from './sets/set-table.ts';
 import type { SteeringKernel } from './steering/port.ts';
 import type { Tasks } from './tasks.ts';
@@ -58,6 +59,8 @@ export interface ReplicatorDependencies extends NodeDependencies {
   readonly sharedStateLack?: (isReady: boolean) => string | null;
   /** Why a firewall that has joined must not take traffic yet; null if it may. */
   readonly joinBar?: () => string | null;
+  /** Without it, no flows are restored after a boot. */
+  readonly disk?: LocalDisk;
   readonly portsOf: (group: string) => GroupPorts;
   readonly addresses: AddressSource;
   readonly errnoName: (errno: number) => string;

@@ -25,6 +25,7 @@ import { isPathMessage } from './path/peer-message.ts';
 import { PathLink } from './path-link.ts';
 import { makeProofParts, type ProofParts } from './proof-parts.ts';
 import { decodePeerMessage, type PeerMessage, PeerMessageKind } from './relay/messages.ts';
+import { Restore } from './restore/restore.ts';
 import { policyOf } from './role/modes/policies.ts';
 import { activeOf, isCapturing } from './role/state.ts';
 import type { SteeringKernel } from './steering/port.ts';
@@ -45,6 +46,7 @@ type OwnParts =
   | 'rules'
   | 'sync'
   | 'steering'
+  | 'restorePhase'
   | 'isMasterBeside';
 
 /** The part of a node that a witness lacks: the kernel, its addresses, and the traffic groups. */
@@ -62,6 +64,8 @@ export class Firewall {
   /** null without the section `failover`. */
   readonly hook: FailoverHook | null;
   readonly link: PathLink;
+  /** null without a disk. */
+  readonly restore: Restore | null;
   /** For each group. */
   readonly #predecessors: readonly Predecessor[];
   #addresses: ReadonlySet<string>;
@@ -87,6 +91,7 @@ export class Firewall {
       sync: new UnprotectedFlows(shared),
       rounds: new Turns(),
       steering: () => this.#steering,
+      restorePhase: () => this.restore?.phase ?? 'none',
       ...{ path, kernel, publish: () => this.link.publish(), needsLog: () => this.link.needsLog },
       hasUnreported: () => this.link.hasUnreported,
       hooksWatch: new HooksWatch(options.hooks, { ...shared, kernel }),
@@ -100,6 +105,7 @@ export class Firewall {
     this.#steering = this.#makeSteering(shared.steeringKernel ?? null);
     const virtualAddresses = (): readonly string[] => this.options.domain.virtualAddresses;
     this.link = new PathLink(options, context, groups);
+    this.restore = shared.disk ? new Restore(options, context, shared.disk, groups) : null;
     this.#addresses = new Set(shared.addresses.current());
     const isMastering = (): boolean => groups.some(({ activity }) => activity.mastering);
     const { movesVips } = policyOf(options.vrrpMode);
@@ -143,6 +149,7 @@ export class Firewall {
     addresses.onChange(() => this.#onAddresses());
     const { groups, asymmetry } = this;
     await this.link.start(new EventDispatch({ ...this.context, ...this.proof, groups, asymmetry }));
+    this.restore?.start();
     for (const group of this.groups) group.start();
     this.#steering?.start();
     consensus.onDirect?.((message) => this.#onDirect(message));
@@ -162,6 +169,7 @@ export class Firewall {
     for (const group of this.groups) group.dispatch({ kind: 'poll' });
     this.link.publish();
     this.context.hooksWatch.check();
+    this.restore?.check();
     this.meter.check();
     this.asymmetry.check();
     this.routes?.check();
@@ -330,6 +338,11 @@ export class Firewall {
     if (message.kind === PeerMessageKind.beacon) group?.beacons.receive(message);
     else if (message.kind === PeerMessageKind.ownerChanges)
       group?.parts.ownerChanges.onMessage(message).catch(onError);
+    else if (
+      message.kind === PeerMessageKind.kernelQuery ||
+      message.kind === PeerMessageKind.kernelAnswer
+    )
+      this.restore?.poll.onMessage(message);
     else if (message.kind === PeerMessageKind.proofAnswer) this.proof.prover.onAnswer(message);
     else if (message.kind === PeerMessageKind.proofRequest)
       this.proof.answers.onRequest(message).catch(onError);

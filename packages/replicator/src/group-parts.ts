@@ -33,7 +33,7 @@ import { ReconcileSchedule } from './resync/reconcile-schedule.ts';
 import { Reconciler } from './resync/reconciler.ts';
 import { Rescue } from './resync/rescue.ts';
 import { ReturnedVips } from './resync/returned-vips.ts';
-import { activeOf, type Input } from './role/state.ts';
+import { activeOf, type Input, type RestorePhase } from './role/state.ts';
 import type { Steering } from './steering/steering.ts';
 import { CarriedFlows } from './traffic/carried-flows.ts';
 import type { Turns } from './turns.ts';
@@ -49,6 +49,7 @@ export interface FirewallContext extends NodeContext, Omit<ReplicatorDependencie
   readonly hasUnreported: () => boolean;
   readonly selectors: GroupSelectors;
   readonly steering: () => Steering | null;
+  readonly restorePhase: () => RestorePhase;
   /** Resyncs run one at a time, because they mark the same rows. */
   readonly rounds: Turns;
   readonly questions: Questions;

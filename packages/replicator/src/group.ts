@@ -347,6 +347,7 @@ export class TrafficGroup {
       areHooksChecked: hooksWatch.isChecked,
       shortage: this.parts.room.shortage,
       sharedStateLack: this.#context.sharedStateLack?.(this.isReady) ?? null,
+      restore: this.#context.restorePhase(),
       joinBar: this.#context.joinBar?.() ?? null,
     };
   }
@@ -429,7 +430,7 @@ export class TrafficGroup {
 
   async #promote(epoch: number): Promise<void> {
     try {
-      await this.parts.promotion.run();
+      await this.parts.promotion.run(this.#state.table === 'confirmed');
     } catch (error) {
       this.#context.logger.error({ err: error }, 'Could not become active; trying again');
       throw error;

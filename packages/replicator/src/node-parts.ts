@@ -66,6 +66,7 @@ export function makeNodeParts(
     ...(firewall?.ownAddresses.current ?? { addresses: [], interfaces: [], floating: [] }),
     ready: firewall?.isReady ?? false,
     isInSync: firewall?.groups.every(({ isReady }) => isReady) ?? false,
+    isRestored: firewall?.restore?.status?.outcome === 'restored',
   }));
   const shared = { ...context, selectors, questions, rollCall, announcer };
   const firewall = setup && new Firewall(setup.options, { ...setup.dependencies, ...shared });

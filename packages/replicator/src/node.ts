@@ -109,8 +109,9 @@ export class ClusterNode<Options extends NodeOptions, Dependencies extends NodeD
   }
 
   /** Hands traffic and leadership over before the daemon exits. */
-  leave(): Promise<void> {
-    return this.parts.departure.leave();
+  async leave(): Promise<void> {
+    await this.parts.departure.leave();
+    await this.parts.firewall?.restore?.stamps.flush();
   }
 
   /** Hands traffic and leadership over for maintenance. */
@@ -236,6 +237,7 @@ export class ClusterNode<Options extends NodeOptions, Dependencies extends NodeD
 
   onSets(batch: SetBatch, index: number, members: readonly string[]): void {
     this.dependencies.onSets?.(batch, index, members);
+    if (this.#isRunning) this.parts.firewall?.restore?.stamps.hurry(index);
   }
 
   onDigest(command: Log.DigestCommand, index: number): void {

@@ -342,6 +342,8 @@ export interface ReplicatorOptions extends NodeOptions {
   readonly capture: CaptureOptions;
   /** `replicationDefaults` when absent. The mode `sync` needs a `replyQueue`. */
   readonly replication?: ReplicationOptions;
+  /** `restoreWithinSecondsDefault` when absent, and 0 for never. A restore needs a `disk`. */
+  readonly restoreWithinSeconds?: number;
   readonly applier: ApplierOptions;
   readonly room: RoomOptions;
   readonly hooks: HooksOptions;

@@ -42,7 +42,7 @@ const FailoverSchema = schemaOf<Failover>()(
       cause: Type.Unsafe<Failover['cause']>(
         Type.String({
           description:
-            'first-start, transfer, drain, node-lost, keepalived-stopped, vrrp-fault, not-ready, split-brain, vrrp-priority, leader-change or unknown.',
+            'first-start, reboot, transfer, drain, node-lost, keepalived-stopped, vrrp-fault, not-ready, split-brain, vrrp-priority, leader-change or unknown.',
         }),
       ),
       description: Type.String({ description: 'The cause as a sentence.' }),

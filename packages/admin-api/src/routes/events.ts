@@ -16,6 +16,7 @@ const KINDS: readonly NodeEvent['kind'][] = [
   'ready',
   'reconcile',
   'snapshot',
+  'restore',
   'storage',
   'problem',
 ];

@@ -40,6 +40,27 @@ const VrrpSchema = Type.Object({
   priority: Type.Optional(VrrpPrioritySchema),
 });
 
+const RestoreSchema = Type.Object(
+  {
+    outcome: Type.Union([
+      Type.Literal('running'),
+      Type.Literal('restored'),
+      Type.Literal('not-needed'),
+      Type.Literal('off'),
+      Type.Literal('too-old'),
+      Type.Literal('clock'),
+      Type.Literal('no-record'),
+      Type.Literal('failed'),
+    ]),
+    flows: Type.Number(),
+    outageSeconds: Type.Union([Type.Number(), Type.Null()], {
+      description: 'Since this node was last in sync.',
+    }),
+    description: Type.String(),
+  },
+  { description: 'Whether this firewall wrote its stored flows to the kernel when it booted.' },
+);
+
 const SteeringSchema = Type.Object({
   buckets: Type.Number(),
   revision: Type.Number({ description: 'Of the committed map.' }),
@@ -367,6 +388,7 @@ export const StatusSchema = schemaOf<NodeStatus>()(
       sync: Type.Optional(Type.Union([SyncSchema, Type.Null()])),
       routing: Type.Optional(Type.Union([RoutingSchema, Type.Null()])),
       steering: Type.Optional(Type.Union([SteeringSchema, Type.Null()])),
+      restore: Type.Optional(Type.Union([RestoreSchema, Type.Null()])),
       settings: Type.Optional(
         Type.Object({
           revision: Type.Number({ description: 'Of the cluster settings that this node runs.' }),

@@ -7,6 +7,7 @@ import { idle } from './idle.ts';
 import { large } from './large.ts';
 import { pause } from './pause.ts';
 import { rate } from './rate.ts';
+import { restore } from './restore.ts';
 import { routed } from './routed.ts';
 import { sets } from './sets.ts';
 import { steering } from './steering.ts';
@@ -31,6 +32,7 @@ export const benchmarks: readonly Benchmark[] = [
   ...mainBenchmarks,
   takeover,
   pause,
+  restore,
   steering,
   routed,
   sets,

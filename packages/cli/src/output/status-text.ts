@@ -100,6 +100,7 @@ function kernelSide(status: NodeStatus, paint: Paint): [string, string][] {
     ['index', indexText(status)],
     ['capture', captureText(status)],
     ...syncEntry(status, paint),
+    ...restoreEntry(status),
     ['kernel', kernelText(status)],
   ];
 }
@@ -122,6 +123,10 @@ function sharedEntries({ settings, sets = [] }: NodeStatus, paint: Paint): [stri
       ];
     }),
   ];
+}
+
+function restoreEntry({ restore }: NodeStatus): [string, string][] {
+  return restore ? [['last boot', restore.description]] : [];
 }
 
 function routingEntry({ routing }: NodeStatus): [string, string][] {

@@ -10,6 +10,8 @@ export interface KernelOptions {
   readonly eventBufferBytes: number;
   /** Whether TCP flows are left to the kernel's window check (`strict`) or excused from it. */
   readonly tcpWindowTracking: 'liberal' | 'strict';
+  /** The longest outage of all firewalls after which flows are restored from disk. */
+  readonly restoreWithinSeconds: number;
 }
 
 /** Keys of `kernel`. */
@@ -32,5 +34,10 @@ export const kernelFields = {
     "TCP window checking: `liberal` sets nf_conntrack_tcp_be_liberal, `strict` leaves the kernel's check on.",
     oneOf(['liberal', 'strict']),
     'liberal',
+  ),
+  restoreWithinSeconds: defaulted(
+    'The longest outage of all firewalls after which a booting firewall restores the flows from its disk. 0 turns that off.',
+    integer(0, 2_592_000, 'seconds'),
+    900,
   ),
 };

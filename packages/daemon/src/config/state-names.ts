@@ -1,5 +1,6 @@
 export const settingsCopyName = 'settings.json';
 export const setPositionsName = 'sets.json';
+export const stampName = 'last-sync';
 export const drainMarkerName = 'drained';
 export const joinMarkerName = 'joining';
 
@@ -11,6 +12,7 @@ export const stateNames: readonly string[] = [
   'peers.json',
   settingsCopyName,
   setPositionsName,
+  stampName,
   drainMarkerName,
   joinMarkerName,
 ];

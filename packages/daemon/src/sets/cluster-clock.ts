@@ -5,6 +5,16 @@ const intervalMs = 10_000;
 /** A correction makes the node check the expiry of every element. */
 const stepMsMin = 150;
 
+interface BatchTimes {
+  readonly atMs: number;
+  readonly wallMs: number;
+}
+
+/** The cluster's clock minus `performance.now()`, as far as this machine alone can tell. */
+export function offsetByWallClock(last: BatchTimes): number {
+  return last.atMs + Math.max(0, Date.now() - last.wallMs) - performance.now();
+}
+
 /**
  * The time by which elements expire. It runs with the monotonic clocks, so wall clocks may differ and jump. Each node follows the one that
  * is furthest ahead. Only if no member has kept it running does the wall clock show how long they were down.
@@ -25,10 +35,7 @@ export class ClusterClock {
   }
 
   /** @param last the times of the newest batch in the log @returns whether the clock has changed */
-  async synchronize(
-    peers: readonly string[],
-    last: { readonly atMs: number; readonly wallMs: number },
-  ): Promise<boolean> {
+  async synchronize(peers: readonly string[], last: BatchTimes): Promise<boolean> {
     const isBehind = last.atMs > (this.nowMs ?? 0) + stepMsMin;
     if (performance.now() < this.#dueMs && !isBehind) return false;
     const answers = await Promise.all(
@@ -39,8 +46,10 @@ export class ClusterClock {
     );
     const offsets = [this.offsetMs, ...answers].filter((it): it is number => Number.isFinite(it));
     if (offsets.length === 0 && answers.includes(null)) return false;
-    const downMs = offsets.length === 0 ? Math.max(0, Date.now() - last.wallMs) : 0;
-    const offsetMs = Math.max(...offsets, last.atMs + downMs - performance.now());
+    const offsetMs =
+      offsets.length === 0
+        ? offsetByWallClock(last)
+        : Math.max(...offsets, last.atMs - performance.now());
     // Members that start together have each taken their own wall clock.
     this.#dueMs = offsets.length === 0 ? 0 : performance.now() + intervalMs;
     if (this.offsetMs !== null && offsetMs - this.offsetMs < stepMsMin) return false;

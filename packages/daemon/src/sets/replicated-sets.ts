@@ -9,7 +9,7 @@ import type {
 } from '@raftwall/replicator';
 import type { SetBatch, SetTable } from '@raftwall/replicator/sets';
 import { coalesced } from '../pacing.ts';
-import { ClusterClock } from './cluster-clock.ts';
+import { ClusterClock, offsetByWallClock } from './cluster-clock.ts';
 import { SetHealth } from './set-health.ts';
 import type { SetReport, SetThreadOptions } from './set-messages.ts';
 import { SetThread } from './set-thread.ts';
@@ -25,6 +25,8 @@ const verifyMs = 10_000;
 const retryMs = 100;
 const sourcesFeatureLevel = 4;
 const restartMs = 5_000;
+/** A node that has no quorum by then fills the sets from its own disk. */
+const quorumWaitMs = 1_000;
 /** After so many batches that the thread has not taken, it gets the whole table instead. */
 const backlogMax = 1_000;
 
@@ -40,6 +42,9 @@ export class ReplicatedSets {
   #thread: SetThread | null = null;
   /** The table of which the thread has a copy. A snapshot replaces the node's. */
   #shared: SetTable | null = null;
+  /** The thread got its copy before the node had caught up. */
+  #isStored = false;
+  readonly #startedAtMs = performance.now();
   #restartAtMs = 0;
   #isStopped = false;
 
@@ -57,6 +62,14 @@ export class ReplicatedSets {
       pollMs,
       error: this.health.errors.get(name) ?? null,
     }));
+  }
+
+  /** Whether the log has elements for a set of this kernel that are not written yet. */
+  get isRestoring(): boolean {
+    return this.#reports.some(({ name, type, isLoading, hasBacklog }) => {
+      const stored = this.#table.typeOn(this.#options.node, name);
+      return (isLoading || hasBacklog) && stored !== '' && (type === '' || type === stored);
+    });
   }
 
   watch(names: readonly string[]): void {
@@ -81,7 +94,7 @@ export class ReplicatedSets {
   lack(isReady: boolean): string | null {
     if (this.names.length === 0) return null;
     if (isReady) return this.health.lack(true);
-    const isBehind = this.#shared !== this.#table || (this.#thread?.backlog ?? 0) > 2;
+    const isBehind = this.#lacksTable || (this.#thread?.backlog ?? 0) > 2;
     const loading = this.#reports.find(
       ({ isLoading, fault }) => isLoading || (isBehind && fault === null),
     );
@@ -112,6 +125,10 @@ export class ReplicatedSets {
 
   get #table(): SetTable {
     return this.#dependencies.member.dependencies.state.sets;
+  }
+
+  get #lacksTable(): boolean {
+    return this.#shared !== this.#table || this.#isStored;
   }
 
   get #reports(): readonly SetReport[] {
@@ -151,19 +168,39 @@ export class ReplicatedSets {
     if (!isNeeded || this.#isStopped) return;
     const thread = this.#thread ?? this.#startThread();
     const { member, log } = this.#dependencies;
-    if (!member.isCaughtUp || !log.isAgreed) return;
+    if (!log.isAgreed) return;
+    this.#shareStored(thread);
+    if (!member.isCaughtUp) return;
     if (member.dependencies.state.featureLevel >= sourcesFeatureLevel) thread.allowSources();
     const peers = member.parts.consensus
       .status()
       .members.flatMap(({ id, connected }) => (connected && id !== node ? id : []));
     const isChanged = await this.#clock.synchronize(peers, this.#table);
     const { offsetMs } = this.#clock;
-    const lacksTable = this.#shared !== this.#table && thread.backlog === 0 && member.isCaughtUp;
+    const lacksTable = this.#lacksTable && thread.backlog === 0 && member.isCaughtUp;
     if (offsetMs === null || !(isChanged || lacksTable)) return;
     thread.post({ kind: 'clock', offsetMs });
     if (!lacksTable) return;
-    this.#shared = this.#table;
+    [this.#shared, this.#isStored] = [this.#table, false];
     thread.post({ kind: 'table', table: this.#table.pack(), index: member.appliedIndex });
+  }
+
+  /** The other members follow the clock that is furthest ahead, so this wall clock, which may be wrong, sets only the thread's. */
+  #shareStored(thread: SetThread): void {
+    const { member } = this.#dependencies;
+    const hasWaited = performance.now() - this.#startedAtMs >= quorumWaitMs;
+    if (this.#shared !== null || !hasWaited || member.parts.consensus.status().quorum) return;
+    [this.#shared, this.#isStored] = [this.#table, true];
+    thread.post({
+      kind: 'clock',
+      offsetMs: this.#clock.offsetMs ?? offsetByWallClock(this.#table),
+    });
+    thread.post({
+      kind: 'table',
+      table: this.#table.pack(),
+      index: member.appliedIndex,
+      isStored: true,
+    });
   }
 
   #startThread(): SetThread {

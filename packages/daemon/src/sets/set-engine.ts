@@ -38,6 +38,7 @@ export class SetEngine implements SetContext {
   #saveAtMs = 0;
   #reported = '';
   #hasSources = false;
+  #isStored = false;
   #isClosed = false;
   #nextStep: NodeJS.Immediate | undefined;
 
@@ -67,9 +68,10 @@ export class SetEngine implements SetContext {
     else if (message.kind === 'sources') this.#hasSources = true;
     else if (message.kind === 'verify') void this.#verify(message.timeoutMs);
     else if (message.kind === 'clock') this.#rebase(this.table, this.index, message.offsetMs);
-    else if (message.kind === 'table')
+    else if (message.kind === 'table') {
+      this.#isStored = message.isStored === true;
       this.#rebase(new SetTable(message.table), message.index, this.offsetMs);
-    else {
+    } else {
       const merge = this.#replicas.find(({ id }) => id === message.batch.set)?.merge;
       for (const key of this.table!.apply(message.batch, message.index, message.members))
         merge?.onLogged(key);
@@ -133,7 +135,13 @@ export class SetEngine implements SetContext {
   }
 
   #send(): void {
-    if (this.table === null || this.#sent !== null || performance.now() < this.#sendAtMs) return;
+    if (
+      this.table === null ||
+      this.#isStored ||
+      this.#sent !== null ||
+      performance.now() < this.#sendAtMs
+    )
+      return;
     const waiting = this.#replicas.filter(({ maySend }) => maySend);
     const replica = waiting[this.#sequence % waiting.length];
     const rows = replica?.merge.take(batchElementsMax) ?? new Map();

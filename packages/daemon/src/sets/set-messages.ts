@@ -18,6 +18,8 @@ export interface SetReport extends Omit<SetStatus, 'error'> {
   readonly fault: SetFault | null;
   /** It is being read for the first time, or many elements wait to be written. */
   readonly isLoading: boolean;
+  /** Elements wait to be written. */
+  readonly hasBacklog?: boolean;
   /** A script swaps this ipset, and a dump locks it. */
   readonly risksSwaps?: boolean | undefined;
 }
@@ -29,8 +31,13 @@ export type ToSetThread =
   | { readonly kind: 'clock'; readonly offsetMs: number }
   /** All members can read the sources of rows. */
   | { readonly kind: 'sources' }
-  /** The node has caught up with the log. */
-  | { readonly kind: 'table'; readonly table: PackedSets; readonly index: number }
+  /** Unless the node has caught up with the log, the table and the clock are only its own, and local changes wait. */
+  | {
+      readonly kind: 'table';
+      readonly table: PackedSets;
+      readonly index: number;
+      readonly isStored?: boolean;
+    }
   | {
       readonly kind: 'applied';
       readonly batch: SetBatch;

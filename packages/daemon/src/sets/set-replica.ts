@@ -22,7 +22,7 @@ import { SetWriter } from './set-writer.ts';
 export interface SetContext {
   readonly node: string;
   readonly boot: string;
-  /** null until the node has caught up. */
+  /** null until the node has caught up, or has given up waiting for a quorum. */
   readonly table: SetTable | null;
   readonly index: number;
   readonly offsetMs: number;
@@ -99,6 +99,7 @@ export class SetReplica {
       ...{ name: this.name, type: this.#type, elements: this.merge.known.size, fault },
       pollMs: this.facts?.needsPolling ? Math.round(this.#context.intervalOf(this)) : null,
       isLoading: fault === null && (this.#stage !== 'joined' || backlog > elementWritesMax),
+      hasBacklog: backlog > 0,
       risksSwaps: this.#swappedAtMs > 0 && this.facts?.isLockedByDump,
     };
   }

@@ -7,6 +7,8 @@ import { Timeline } from '../timeline.ts';
 import type { StreamReport } from '../traffic/numbered-stream.ts';
 import type { TrafficReport } from '../traffic/protocol.ts';
 import { Traffic } from '../traffic/traffic.ts';
+import { waitFor } from '../wait.ts';
+import { ignoreSetgroups } from './fixed-groups.ts';
 
 const SESSIONS = 200;
 export const FIREWALLS = 3;
@@ -40,6 +42,9 @@ export async function powerOn(firewall: Firewall): Promise<void> {
   timeline.note(`${firewall.id} has power again and boots with an empty kernel`);
   await firewall.powerOn();
   firewall.startRaftwall();
+  // As under systemd, keepalived starts when raftwalld is up.
+  const { restore } = await waitFor(`${firewall.id} is up`, () => firewall.raftwall.status());
+  if (restore?.outcome === 'restored') timeline.note(`${firewall.id}: ${restore.description}`);
   firewall.startKeepalived();
 }
 
@@ -73,15 +78,13 @@ export async function onCluster(
   isFast = false,
 ): Promise<boolean> {
   timeline.restart();
-  // keepalived runs no script where it cannot set the script's groups.
-  const checksLiveness = !hasOneUser();
   const cluster = await Cluster.create({
     firewalls: FIREWALLS,
     replication,
     timeline,
-    checksLiveness,
+    checksLiveness: !hasOneUser() || ignoreSetgroups(),
     // A user namespace cannot give keepalived real-time priority.
-    fastFailover: isFast && checksLiveness,
+    fastFailover: isFast && !hasOneUser(),
   });
   const onInterrupt = (): void => cluster.remove();
   process.once('exit', onInterrupt);

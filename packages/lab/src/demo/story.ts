@@ -26,6 +26,15 @@ async function crash(cluster: Cluster, load: Load, settleMs: number): Promise<bo
   return countSurvivors(cluster, load, settleMs);
 }
 
+/** @returns whether every session went on */
+async function blackOut(cluster: Cluster, load: Load): Promise<boolean> {
+  const last = cluster.powered;
+  await Promise.all(last.map((firewall) => powerOff(firewall, load)));
+  timeline.note('NO FIREWALL HAS POWER: the flows are only on the disks', 'fault');
+  await Promise.all(last.map(powerOn));
+  return countSurvivors(cluster, load, HOPE_MS * 3);
+}
+
 async function tellFlows(cluster: Cluster): Promise<void> {
   const counts = await Promise.all(
     cluster.powered.map(async (firewall) => `${firewall.id} ${await firewall.kernelFlowCount()}`),
@@ -57,9 +66,10 @@ async function withRaftwall(cluster: Cluster): Promise<boolean> {
     await tellFlows(cluster);
     const survivedSecond = await crash(cluster, load, HOPE_MS * 2);
     await tellFlows(cluster);
+    const survivedLast = await blackOut(cluster, load);
     load.ssh.close();
     await load.traffic.close();
-    return survivedFirst && survivedSecond;
+    return survivedFirst && survivedSecond && survivedLast;
   } finally {
     await observer.stop();
   }
@@ -73,7 +83,7 @@ export async function tellStory(): Promise<number> {
   const survived = await onCluster(true, withRaftwall, true);
   timeline.heading('Result');
   const verdict = survived
-    ? 'The MASTER lost power twice. Every session went on.'
+    ? 'The MASTER lost power twice, and then all firewalls did. Every session went on.'
     : 'Sessions were lost: see above.';
   process.stdout.write(`${verdict}\n`);
   if (luck)

@@ -62,6 +62,15 @@ export class Site {
     await machine.ended();
   }
 
+  /** systemd stops every service first. */
+  async shutDown(name: string): Promise<void> {
+    await this.on(name).run(
+      'systemd-run --quiet --on-active=100ms --timer-property=AccuracySec=1ms systemctl poweroff',
+    );
+    await this.on(name).ended();
+    await this.powerOff(name);
+  }
+
   /** Types a step. The word TOKEN stands for the last token that was created. @returns the output of each machine */
   async take({ where, script }: Step): Promise<string[]> {
     const machines = where === 'every' ? [...this.machines.values()] : [this.on(where)];

@@ -3,7 +3,7 @@ import type { RaftCore } from '../core/raft.ts';
 import type { ReadyAppend, SoftState } from '../core/ready.ts';
 import type { CoreDependencies, CoreOptions, CoreRestored } from '../core/state.ts';
 import type { TraceSink } from '../core/trace.ts';
-import type { ClusterConfig, Entry, Index, NodeId, SnapshotMeta } from '../core/types.ts';
+import type { ClusterConfig, Entry, Index, LogId, NodeId, SnapshotMeta } from '../core/types.ts';
 import {
   AssertionFailedError,
   ClosedError,
@@ -45,6 +45,11 @@ export interface RaftNodeDependencies<R> {
   readonly stateMachine: StateMachine<R>;
   /** Where snapshots are kept; without it, or without `snapshot` and `restore` of the state machine, there are none. */
   readonly snapshots?: SnapshotStore | null;
+  /**
+   * An entry that an earlier run has applied. `open` applies the log up to it without waiting for a leader. It is ignored unless the log
+   * has that very entry.
+   */
+  readonly committed?: LogId | null;
   /** `SystemClock` when absent. */
   readonly clock?: Clock;
   /** Uniform in [0, 1); `Math.random` when absent. */

@@ -1,9 +1,13 @@
 import { initialConfig, newestConfig } from '../core/config.ts';
 import type { CoreRestored } from '../core/state.ts';
-import type { SnapshotMeta } from '../core/types.ts';
+import { EntryType, type LogId, type SnapshotMeta } from '../core/types.ts';
 import { AppliedBeyondLogError, BootstrapMismatchError, StateBehindLogError } from '../errors.ts';
 import type { ResolvedOptions } from '../options.ts';
-import type { BootstrapMembers, LogStore, RestoredState, StateMachine } from '../ports.ts';
+import type { BootstrapMembers, Clock, LogStore, RestoredState, StateMachine } from '../ports.ts';
+import { SystemClock } from './system-clock.ts';
+
+/** Timers run between two slices of a replay. */
+const replaySliceBytes = 256 * 1024;
 
 /** What a member found when it started. */
 export interface Found<R> {
@@ -85,4 +89,25 @@ export function toCoreRestored<R>(options: ResolvedOptions, found: Found<R>): Co
   const isConfigApplied = appliedConfig !== null;
   const state = { appliedIndex, config, isConfigApplied, snapshot };
   return { hardState, compacted, lastIndex, tornLog, ...state };
+}
+
+/** Applies the stored log up to an entry that is known to be committed. The core then starts as it does from a newer checkpoint. */
+export async function replayCommitted(
+  { index, term }: LogId,
+  parts: {
+    readonly store: LogStore;
+    readonly stateMachine: StateMachine<unknown>;
+    readonly clock?: Clock;
+  },
+  { compacted }: RestoredState,
+): Promise<void> {
+  const { store, stateMachine, clock = new SystemClock() } = parts;
+  if (stateMachine.appliedIndex < compacted.index || store.term(index) !== term) return;
+  for (let next = stateMachine.appliedIndex + 1; next <= index; ) {
+    const entries = store.entries(next, index + 1, replaySliceBytes);
+    const wanted = entries.filter(({ type }) => type !== EntryType.noop);
+    if (wanted.length > 0) stateMachine.apply(wanted);
+    next += entries.length;
+    if (next <= index) await new Promise<void>((resolve) => clock.setTimer(0, resolve));
+  }
 }

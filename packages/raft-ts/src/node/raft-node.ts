@@ -8,7 +8,7 @@ import type { RestoredState } from '../ports.ts';
 import { type CreateCore, Driver, type RaftNodeDependencies } from './driver.ts';
 import { Emitter } from './emitter.ts';
 import type { Position } from './guest.ts';
-import { settleBootstrap } from './opening.ts';
+import { replayCommitted, settleBootstrap } from './opening.ts';
 import type { Applied } from './proposal-table.ts';
 import type { RaftEvents } from './raft-events.ts';
 import type { ReadPolicy } from './requests.ts';
@@ -40,6 +40,8 @@ export class RaftNode<R> extends Emitter<RaftEvents> {
     const found = await store.open();
     const snapshot = (await snapshots?.open()) ?? null;
     const restored = await settleBootstrap(resolved, { store, stateMachine, snapshot }, found);
+    if (dependencies.committed)
+      await replayCommitted(dependencies.committed, dependencies, restored);
     const node = new RaftNode(resolved, dependencies, restored);
     try {
       await node.start();

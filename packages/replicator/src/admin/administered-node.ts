@@ -40,6 +40,7 @@ export interface KernelSide
     | 'sync'
     | 'routing'
     | 'steering'
+    | 'restore'
     | 'kernel'
   > {
   /** Its part in each traffic group, by name; none on a witness. */

@@ -39,6 +39,7 @@ export function kernelSideOf(
     sync: syncStatus(parts.firewall),
     routing: parts.firewall?.context.routeSink?.status ?? null,
     steering: steering && steeringStatusOf(steering),
+    restore: parts.firewall?.restore?.status ?? null,
     kernel: kernelStatus(parts),
     locals: new Map(groups.map(({ name, local }) => [name, local])),
     packets: parts.firewall && trafficReportOf(parts.firewall),

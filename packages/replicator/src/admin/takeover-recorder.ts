@@ -1,5 +1,5 @@
 import type { Promotion } from '../cluster/promotion-times.ts';
-import { descriptions, failoversOf } from '../health/failover-history.ts';
+import { describe, takeoversOf } from '../health/failover-history.ts';
 import { encodeTakeover, takeoverTopic } from '../log/activation-log.ts';
 import { giveAnswer } from '../log/answer.ts';
 import { CommandKind } from '../log/command.ts';
@@ -25,6 +25,8 @@ export class TakeoverRecorder {
   #waiting: readonly Promotion[] = [];
   /** Group names. A daemon that starts as MASTER has not taken over, even if its checkpoint names another node. */
   readonly #wasBackup = new Set<string>();
+  /** By group: the first epoch that this run of the daemon has seen with an active node. */
+  readonly #firstEpochs = new Map<string, number>();
 
   constructor(node: AdministeredNode, board: StatusBoard) {
     this.#node = node;
@@ -33,6 +35,12 @@ export class TakeoverRecorder {
 
   check(status: NodeStatus): void {
     const ended = this.#node.parts.promotionTimes.takeEnded();
+    const ready = status.groups.filter(({ local, active }) => local?.ready && active !== null);
+    for (const { group, epoch } of [
+      ...ended,
+      ...ready.map((it) => ({ group: it.name, epoch: it.epoch })),
+    ])
+      if (!this.#firstEpochs.has(group)) this.#firstEpochs.set(group, epoch);
     this.#waiting = [...this.#waiting, ...ended].filter((it) => !this.#record(it, status));
     for (const { name, local } of status.groups) {
       if (local?.vrrp?.state !== 'MASTER') this.#wasBackup.add(name);
@@ -44,8 +52,9 @@ export class TakeoverRecorder {
   #noteUnlogged(group: string, status: NodeStatus): void {
     const { dependencies, parts } = this.#node;
     const { node: from, epoch: before } = dependencies.state.group(group);
-    if (!from || from === status.node) return;
     const promotion = parts.promotionTimes.promotionOf(group, before + 1);
+    const reboot = this.#rebootText(promotion, status);
+    if (!from || (from === status.node && reboot === undefined)) return;
     const { epoch, masterAtMs, unlogged } = promotion;
     const sinceMs = dependencies.clock.nowMs() - masterAtMs;
     if (unlogged !== null || sinceMs < reportMs) return;
@@ -55,7 +64,7 @@ export class TakeoverRecorder {
       ...{ index: 0, group, epoch, from, to: status.node, cause },
       atMs: Math.round(Date.now() - sinceMs),
       durationMs: null,
-      description: descriptions[cause](from),
+      description: describe(cause, from, reboot),
     });
   }
 
@@ -64,10 +73,12 @@ export class TakeoverRecorder {
     const { dependencies, parts } = this.#node;
     const { state, clock, counters } = dependencies;
     const { group, epoch, masterAtMs, activeAtMs } = promotion;
-    const failover = failoversOf(state.activations.decided).find(
+    const failover = takeoversOf(state.activations.decided).find(
       (it) => it.group === group && it.epoch === epoch,
     );
-    if (failover === undefined) return true;
+    const detail = this.#rebootText(promotion, status);
+    if (failover === undefined || (failover.from === failover.to && detail === undefined))
+      return true;
     // A new cluster agrees on its feature level at about the time of its first activation.
     if (!isAgreed(state, CommandKind.question)) return clock.nowMs() - activeAtMs >= verdictMs;
     const cause = this.#causeOf(failover, promotion, status);
@@ -77,6 +88,7 @@ export class TakeoverRecorder {
       atMs: Math.round(Date.now() - (clock.nowMs() - masterAtMs)),
       durationMs: Math.round(activeAtMs - masterAtMs),
       cause,
+      detail,
     });
     const notice = {
       kind: CommandKind.question,
@@ -91,12 +103,19 @@ export class TakeoverRecorder {
     return true;
   }
 
+  /** What became of the stored flows, if this is the first takeover after a reboot of all firewalls. */
+  #rebootText({ group, epoch }: Promotion, { restore }: NodeStatus): string | undefined {
+    const isFirst = (this.#firstEpochs.get(group) ?? epoch) === epoch;
+    return isFirst && restore?.outcome !== 'not-needed' ? restore?.description : undefined;
+  }
+
   #causeOf(
     { from, group }: Pick<Failover, 'from' | 'group'>,
     promotion: Promotion,
     status: NodeStatus,
   ): FailoverCause | null {
     if (from === null) return promotion.epoch === 1 ? 'first-start' : 'unknown';
+    if (this.#rebootText(promotion, status) !== undefined) return 'reboot';
     if (promotion.unlogged?.from === from) return promotion.unlogged.cause;
     if (promotion.plan !== null) return promotion.plan;
     const member = status.members.find(({ id }) => id === from);

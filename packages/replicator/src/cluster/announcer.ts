@@ -13,6 +13,8 @@ export interface Announcement extends Required<FirewallAddresses> {
   readonly ready: boolean;
   /** Its kernel has all flows of the table. */
   readonly isInSync: boolean;
+  /** Its kernel has got the stored flows after a boot. */
+  readonly isRestored?: boolean;
 }
 
 /** Commits what the other members must know of this node, whenever the log has something else. */
@@ -48,14 +50,17 @@ export class Announcer {
       known.addresses.join() !== own.addresses.join() ||
       known.interfaces.join() !== own.interfaces.join() ||
       known.floating.join() !== own.floating.join();
-    if (isNew || this.#isAsked) tasks.run('member', () => this.#announce(own));
-    else if (!known.level && own.isInSync) {
+    const isSettled = !isNew && !this.#isAsked;
+    if (!isSettled) tasks.run('member', () => this.#announce(own));
+    // Another node's activation may follow the announcement at once, and would empty the table. So a restored node sends both together.
+    const hasFlows = own.isRestored || (own.isInSync && isSettled);
+    if (hasFlows && !state.isLevel(node, kernelIncarnation)) {
       const command = encodeCommand({ kind: CommandKind.level, node, kernelIncarnation });
       tasks.run('level', () => consensus.propose(command));
     }
   }
 
-  async #announce({ isInSync: _, ...own }: Announcement): Promise<void> {
+  async #announce(own: Announcement): Promise<void> {
     const fields = { ...this.#options, ...own, featureLevel: ownFeatureLevel };
     this.#isAsked = false;
     try {

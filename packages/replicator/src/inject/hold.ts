@@ -39,6 +39,8 @@ export type HoldOptions = Pick<
  * node becomes the one that sees them.
  */
 export class Hold {
+  /** Set while stored flows are restored. No active node would report their expiry, so they get no extended timeout. */
+  outageSeconds: number | null = null;
   readonly #options: HoldOptions;
   readonly #mayHaveOpened: (flow: FlowFields) => boolean;
   #timeouts: FlowTimeouts;
@@ -60,8 +62,15 @@ export class Hold {
 
   /** Timeout with which a standby injects the flow: the protocol's own for ESTABLISHED TCP, else longer than it has left. */
   timeoutSeconds(flow: FlowFields): number {
-    if (isEstablishedTcp(flow)) return this.#timeouts.tcpEstablishedSeconds;
+    if (isEstablishedTcp(flow))
+      return Math.max(1, this.#timeouts.tcpEstablishedSeconds - (this.outageSeconds ?? 0));
+    if (this.outageSeconds !== null) return Math.max(1, flow.timeoutSeconds);
     return leftSeconds(flow) + this.#lengthOf(flow);
+  }
+
+  /** What a stored flow had left. Packets renew an established connection without an entry in the log. */
+  storedSeconds(row: FlowFields): number {
+    return isEstablishedTcp(row) ? this.#timeouts.tcpEstablishedSeconds : this.ownSeconds(row);
   }
 
   /** At least three of the protocol's own timeouts, so that a timeout that a packet has set never looks like a hold. */

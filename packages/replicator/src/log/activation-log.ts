@@ -10,21 +10,29 @@ export interface Takeover {
   readonly atMs: number;
   readonly durationMs: number;
   readonly cause: string;
+  /** Sentences that follow the cause's own. */
+  readonly detail?: string | undefined;
 }
 
-type TakeoverRow = readonly [from: string, atMs: number, durationMs: number, cause: string];
+type TakeoverRow = readonly [
+  from: string,
+  atMs: number,
+  durationMs: number,
+  cause: string,
+  detail?: string,
+];
 
 /** The body of the notice. @param index of the activation */
 export function encodeTakeover(index: number, takeover: Takeover): Uint8Array {
   return Buffer.from(JSON.stringify([index, ...rowOf(takeover)]));
 }
 
-function rowOf({ from, atMs, durationMs, cause }: Takeover): TakeoverRow {
-  return [from, atMs, durationMs, cause];
+function rowOf({ from, atMs, durationMs, cause, detail }: Takeover): TakeoverRow {
+  return detail ? [from, atMs, durationMs, cause, detail] : [from, atMs, durationMs, cause];
 }
 
-function takeoverOf([from, atMs, durationMs, cause]: TakeoverRow): Takeover {
-  return { from, atMs, durationMs, cause };
+function takeoverOf([from, atMs, durationMs, cause, detail]: TakeoverRow): Takeover {
+  return { from, atMs, durationMs, cause, ...(detail && { detail }) };
 }
 
 /** An activation and how the log decided it. */
@@ -59,12 +67,12 @@ export class ActivationLog {
   /** Applies a notice. One that is malformed, or for an activation that is no longer kept, changes nothing. */
   noteTakeover(body: Uint8Array): void {
     const fields =
-      /^\[(\d{1,15}),"([\w.-]{0,63})",(\d{1,15}),(\d{1,15}),"([a-z-]{1,32})"[,\]]/.exec(
+      /^\[(\d{1,15}),"([\w.-]{0,63})",(\d{1,15}),(\d{1,15}),"([a-z-]{1,32})"(?:,"([A-Z\d][\w .,:-]{1,200})")?[,\]]/.exec(
         Buffer.from(body).toString(),
       );
     if (fields === null) return;
-    const [, index, from = '', atMs, durationMs, cause = ''] = fields;
-    const takeover = takeoverOf([from, Number(atMs), Number(durationMs), cause]);
+    const [, index, from = '', atMs, durationMs, cause = '', detail = ''] = fields;
+    const takeover = takeoverOf([from, Number(atMs), Number(durationMs), cause, detail]);
     this.#decided = this.#decided.map((it) =>
       it.index === Number(index) ? { ...it, takeover } : it,
     );

@@ -17,6 +17,8 @@ export const PeerMessageKind = {
   proofRequest: 12,
   proofAnswer: 13,
   ownerChanges: 14,
+  kernelQuery: 15,
+  kernelAnswer: 16,
   documentRequest: 20,
   document: 21,
 } as const;

@@ -43,6 +43,8 @@ export class Promotion {
   #losses = 0;
   /** This process has carried the traffic, and no flags were forgotten since. */
   #hasCarried = false;
+  /** The kernel has got all stored flows that had not expired. */
+  #isRestored = false;
   /** The node has been without the VIPs since its last promotion or the start. The kernel destroys masqueraded flows with them. */
   wasBackup = false;
   /** The group before this node's newest own activation. */
@@ -85,6 +87,7 @@ export class Promotion {
     this.#losses += 1;
     this.#compared = false;
     this.#hasCarried = false;
+    this.#isRestored = false;
     this.#before = null;
   }
 
@@ -96,13 +99,19 @@ export class Promotion {
     this.#before = before;
   }
 
-  async run(): Promise<void> {
+  noteRestored(): void {
+    this.#isRestored = true;
+  }
+
+  /** @param isConfirmed whether a node has been active since this one started */
+  async run(isConfirmed = true): Promise<void> {
+    this.#isRestored &&= !isConfirmed;
     const { applier } = this.#dependencies;
     const { isBehind } = applier;
     // A dump can take seconds, in which new flows would take the NAT ports of those that went with the VIPs.
     if (!this.#compared) await this.#visitRows((slot) => this.#restoreCutShort(slot));
     await this.#compare();
-    const continued = this.#continuesOwnEpoch();
+    const continued = this.#isRestored || this.#continuesOwnEpoch();
     await this.#prepareAll(continued);
     for (let left = retriesMax; left > 0; left -= 1) await applier.drained();
     if (isBehind && !continued) await this.#prepareExpectations();
@@ -164,6 +173,8 @@ export class Promotion {
     // This kernel was the truth and lived on: what it lacks has ended while nobody looked. A process that has looked all the while
     // knows what it never had, as for want of room.
     if (!continued) applier.enqueue(slot);
+    else if (this.#isRestored && !isThere)
+      table.setLocalFlags(slot, flags | SlotFlag.seenInKernel | SlotFlag.destroyedHere);
     else if (!this.#hasCarried) table.setLocalFlags(slot, flags | SlotFlag.seenInKernel);
   }
 

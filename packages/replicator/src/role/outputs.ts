@@ -68,7 +68,7 @@ function injectionOf({ options, state, facts }: Turn): InjectionMode {
   if (state.table === 'replacing') return 'blocked';
   // From the first sign of MASTER on, packets may use this kernel's entries.
   if (facts.vrrp.mastering) return 'addOnly';
-  if (role.name === 'syncing') return 'blocked';
+  if (role.name === 'syncing') return facts.restore === 'writing' ? 'addOnly' : 'blocked';
   return role.name === 'standby' ? 'standby' : 'addOnly';
 }
 

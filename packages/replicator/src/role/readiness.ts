@@ -132,6 +132,7 @@ function obstacleOf(options: RoleOptions, state: Readonly<RoleState>, facts: Fac
   if (!options.writesKernel) {
     return 'kernel.apply is false: this node watches and does not write its kernel';
   }
+  if (facts.restore === 'writing') return 'the stored flows are being restored';
   const active = otherActiveOf(options, facts);
   // Such a kernel may have other entries in the way of the active node's.
   if (state.injection === 'addOnly' && active !== null) {

@@ -141,6 +141,13 @@ export interface RoleState {
   isEligible: boolean;
 }
 
+/**
+ * The restore of the stored flows after a boot.
+ * - `pending`: the kernel is yet to get them, or may have some that the log has ended. It must not become authoritative or follow the table.
+ * - `writing`: the same, while flows are being written.
+ */
+export type RestorePhase = 'none' | 'pending' | 'writing';
+
 /** The committed state, read only. */
 export type LogView = Pick<ClusterState, 'group' | 'groups' | 'member' | 'members' | 'isLevel'>;
 
@@ -175,6 +182,7 @@ export interface Facts {
   readonly sharedStateLack?: string | null;
   /** Why a firewall that has joined must not take traffic yet. */
   readonly joinBar?: string | null;
+  readonly restore: RestorePhase;
 }
 
 export type Input =

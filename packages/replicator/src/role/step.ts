@@ -129,8 +129,8 @@ function nextRole(turn: Turn): Role | null {
   }
 }
 
-function passive({ state }: Turn): Role {
-  return { name: state.table === 'confirmed' ? 'standby' : 'syncing' };
+function passive({ state, facts }: Turn): Role {
+  return { name: state.table === 'confirmed' && facts.restore === 'none' ? 'standby' : 'syncing' };
 }
 
 function deposed(turn: Turn): Role {
@@ -305,10 +305,10 @@ function requestWork({ options, state, facts, group, effects }: Turn): void {
   else if (role.name === 'demoting' && !role.isSettled) {
     effects.push({ kind: 'settle', epoch: role.epoch });
   } else if (role.name !== 'claiming' && state.injection === 'addOnly') {
-    if (state.table === 'confirmed') effects.push({ kind: 'fill' });
+    if (state.table === 'confirmed' && facts.restore === 'none') effects.push({ kind: 'fill' });
   }
   if (!state.hasQuorum) return;
-  if (role.name === 'claiming') {
+  if (role.name === 'claiming' && facts.restore === 'none') {
     effects.push({ kind: 'claim', attempt: role.attempt, expectedEpoch: role.expectedEpoch });
   }
   if (readiness.name === 'asking') {

@@ -69,6 +69,8 @@ export class Steering {
   readonly #assignments: Assignments;
   readonly #remoteAssignments = new WeakMap<Peer, Assignments>();
   #flows: number = Standing.empty;
+  /** After a boot of all firewalls, this one has forwarded alone. The others lack its new flows until they are ready. */
+  #wasAlone = false;
   /** Since startup or the last stall. */
   #rounds = 0;
   #probedAtMs = 0;
@@ -227,7 +229,6 @@ export class Steering {
     const answering = this.paths.answering(broken);
     this.fault = this.#findFault(broken, answering);
     const isLeaving = this.#leavesFor !== null;
-    const standing = Math.min(this.#flows, isLeaving ? Standing.spare : Standing.eligible);
     const candidate = (
       { id, slot, boot }: SteeringMember,
       booted: number,
@@ -243,6 +244,18 @@ export class Steering {
         isReady: stated === Standing.eligible && isInSync,
       };
     };
+    const peers = answering.map((it) =>
+      candidate(
+        it.member,
+        it.answer!.boot,
+        it.hello?.standing ?? Standing.empty,
+        it.hello?.hasVips,
+      ),
+    );
+    const areEmpty = peers.every((it) => it.standing <= Standing.empty);
+    this.#wasAlone = this.fault === null && (peers.length === 0 || (this.#wasAlone && areEmpty));
+    const flows = Math.max(this.#flows, this.#wasAlone ? Standing.owner : Standing.empty);
+    const standing = Math.min(flows, isLeaving ? Standing.spare : Standing.eligible);
     return {
       isLeaving,
       self: candidate(
@@ -251,14 +264,7 @@ export class Steering {
         this.fault === null ? standing : Standing.faulty,
         this.kernel.hasVips,
       ),
-      peers: answering.map((it) =>
-        candidate(
-          it.member,
-          it.answer!.boot,
-          it.hello?.standing ?? Standing.empty,
-          it.hello?.hasVips,
-        ),
-      ),
+      peers,
       isReachable: answering.every(
         (it) => it.stableRounds >= stableRoundsMin && it.answer!.layout >= member.since,
       ),

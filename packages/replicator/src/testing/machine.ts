@@ -37,6 +37,7 @@ export class Machine implements Host {
   keepalived: SimProcess | null = null;
   /** Added to each fdatasync. */
   diskStallMs = 0;
+  clockJumpMs = 0;
   readonly deadLinks = new Set<string>();
 
   constructor(id: string, joins: boolean, site: Surroundings) {
@@ -64,7 +65,7 @@ export class Machine implements Host {
       this.daemon?.process.setTimer(this.diskStallMs + this.world.random.between(0.2, 4), commit);
     };
     const [log, snapshots] = [new MemoryLogStore(delay), new MemorySnapshotStore(delay)];
-    return { joins, log, snapshots, checkpoint: null };
+    return { joins, log, snapshots, stamp: null, checkpoint: null };
   }
 
   /** Does nothing if it runs. */
@@ -115,6 +116,20 @@ export class Machine implements Host {
     this.hasPower = true;
     this.startDaemon();
     this.startKeepalived();
+  }
+
+  get isRestoring(): boolean {
+    const { daemon } = this;
+    return (
+      !daemon?.consensus || daemon.member.parts.firewall?.restore?.status?.outcome === 'running'
+    );
+  }
+
+  /** As under systemd, keepalived and the routing daemon start when raftwalld is up. */
+  async bootInOrder(): Promise<void> {
+    this.startDaemon();
+    await this.world.until(() => !this.isRestoring, 20_000);
+    this.boot();
   }
 
   #makeInstance(segment: VrrpSegment, group: number): VrrpInstance {

@@ -5,7 +5,7 @@ import { expiredEntry, unrecovered } from './recovery.ts';
 import { RoutedInvariants } from './routed-invariants.ts';
 import type { SimulationReport } from './simulation.ts';
 import { Site } from './site.ts';
-import { drawLongFaultMs, drawRoutedPlan } from './site-plan.ts';
+import { drawLongFaultMs, drawRoutedPlan, restoredAfterMs } from './site-plan.ts';
 import { steeringFaults, unsteered, watchOutages } from './steering-invariants.ts';
 import { type Trace, Violation, World } from './world.ts';
 
@@ -68,8 +68,8 @@ export class RoutedSimulation {
       clients.openOne();
       await world.sleep(random.between(0, 60));
     }
-    const running = this.#inflict();
-    if (random.chance(plan.routes?.isSteered ? 0.6 : 0.25)) {
+    const running = plan.hasBlackout ? this.#blackOut() : this.#inflict();
+    if (!plan.hasBlackout && random.chance(plan.routes?.isSteered ? 0.6 : 0.25)) {
       coverage.add('overlapping faults');
       await world.sleep(random.between(0, 3_000));
       await this.#inflict();
@@ -77,6 +77,22 @@ export class RoutedSimulation {
     await running;
     clients.isBusy = false;
     await this.#recover();
+  }
+
+  async #blackOut(): Promise<void> {
+    const { world, machines, firewalls } = this.#site;
+    const { random } = world;
+    const { open } = this.#invariants.clients;
+    world.coverage.add('blackout');
+    for (const it of open.keys())
+      if (!it.endpoint.isTcp || world.nowMs - it.openedAtMs < restoredAfterMs) open.delete(it);
+    this.#invariants.onFault(firewalls);
+    for (const machine of machines) machine.losePower();
+    await world.sleep(random.between(500, 10_000));
+    for (const machine of random.shuffle([...machines])) {
+      void machine.bootInOrder();
+      await world.sleep(random.between(0, random.pick([100, 5_000])));
+    }
   }
 
   async #inflict(): Promise<void> {

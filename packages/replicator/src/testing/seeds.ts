@@ -1,12 +1,14 @@
 import { randomInt } from 'node:crypto';
+import { BlackoutSimulation } from './blackout-simulation.ts';
 import { RoutedSimulation } from './routed-simulation.ts';
 import { Simulation } from './simulation.ts';
-import { type SiteKind, seedsPerKind, siteKindOf, siteKinds } from './site-plan.ts';
+import { hasBlackout, type SiteKind, seedsPerKind, siteKindOf, siteKinds } from './site-plan.ts';
 import type { Trace } from './world.ts';
 
 export function simulationOf(seed: number, trace: Trace | null = null): Pick<Simulation, 'run'> {
   const isRouted = ['routed', 'hasty'].includes(siteKindOf(seed));
-  return isRouted ? new RoutedSimulation(seed, trace) : new Simulation(seed, trace);
+  if (isRouted) return new RoutedSimulation(seed, trace);
+  return hasBlackout(seed) ? new BlackoutSimulation(seed, trace) : new Simulation(seed, trace);
 }
 
 /** The first of `count` seeds of this kind, at random. */

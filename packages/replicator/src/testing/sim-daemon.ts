@@ -9,9 +9,11 @@ import { ReplicatedStateMachine } from '../log/state-machine.ts';
 import { ReplicatorCounters } from '../metrics.ts';
 import type { Activity, Consensus, Logger, Outcome, VrrpState } from '../ports.ts';
 import { Replicator, Witness } from '../replicator.ts';
+import type { LocalDisk } from '../restore/stamp.ts';
+import { pause } from '../until.ts';
 import type { VrrpInstance } from './keepalived-model.ts';
 import { SimArrivalQueue } from './sim-arrival-queue.ts';
-import type { Host } from './sim-host.ts';
+import type { Host, StoredRows } from './sim-host.ts';
 import { SimKernel } from './sim-kernel.ts';
 import { SimProcess } from './sim-process.ts';
 import { SimReplyQueue } from './sim-reply-queue.ts';
@@ -46,6 +48,7 @@ export class SimDaemon {
   readonly #host: Host;
   readonly #logger: Logger;
   readonly #checkpointer: Checkpointer;
+  #machine: ReplicatedStateMachine | null = null;
   #onAddresses: () => void = () => {};
   readonly #followers: { onVip(isAdded: boolean): void; onState(): void }[] = [];
 
@@ -66,7 +69,9 @@ export class SimDaemon {
     });
     this.table = new FlowTable({}, { nowMs: () => clock.nowMs() });
     const saved = disk.checkpoint;
-    if (saved !== null) this.table.apply(saved.flows);
+    const indexes = [...(saved?.indexes ?? [])];
+    if (saved !== null)
+      this.table.apply(saved.flows, (slot) => this.table.setLocalIndex(slot, indexes.shift()!));
     this.state = saved === null ? new ClusterState() : ClusterState.decode(saved.meta);
     this.member = this.#makeMember(saved?.index ?? 0);
     this.member.events.onEvent(({ kind, message, details }) => {
@@ -82,7 +87,7 @@ export class SimDaemon {
     this.#checkpointer = new Checkpointer(options, saved?.index ?? 0, {
       store: {
         write: async (position) => {
-          disk.checkpoint = { ...position, flows: this.#pack() };
+          disk.checkpoint = { ...position, ...this.#pack() };
         },
         restart: async () => {
           disk.checkpoint = null;
@@ -104,8 +109,10 @@ export class SimDaemon {
       counters: member.dependencies.counters,
       listener: member,
     });
+    this.#machine = machine;
     const raft = await RaftNode.open<Outcome>(raftOptionsOf(plan, this.#host.id, disk.joins), {
       store: disk.log,
+      committed: disk.stamp?.applied ?? null,
       snapshots: disk.snapshots,
       transport: this.#transport(),
       stateMachine: this.#observed(machine),
@@ -184,6 +191,7 @@ export class SimDaemon {
     return new Replicator(options, appliedIndex, {
       ...common,
       kernel: this.kernel,
+      disk: this.#localDisk(pathPorts.wallClockMs),
       steeringKernel: host.plan.routes?.isSteered ? host.steering.open() : null,
       dataPath: simThread(pathPorts, host.world.random),
       portsOf: (group) => ports[options.groups.findIndex(({ name }) => name === group)]!,
@@ -196,6 +204,20 @@ export class SimDaemon {
       errnoName: String,
       programOf: () => null,
     });
+  }
+
+  /** A write is lost if the process ends before its sync. */
+  #localDisk(wallClockMs: () => number): LocalDisk {
+    const [host, { disk }] = [this.#host, this.#host];
+    return {
+      ...{ stamp: disk.stamp, log: disk.log, isClockReliable: true },
+      wallMs: () => wallClockMs() + host.clockJumpMs,
+      applied: () => ({ index: this.#machine!.appliedIndex, term: this.#machine!.appliedTerm }),
+      write: async (stamp) => {
+        await pause(this.process, host.diskStallMs + 4);
+        disk.stamp = stamp;
+      },
+    };
   }
 
   /** As `LeaderActivity` and `PrivateReadiness` do. */
@@ -313,13 +335,15 @@ export class SimDaemon {
     };
   }
 
-  #pack(): Uint8Array {
+  #pack(): StoredRows {
+    const indexes: number[] = [];
     const [writer, flow] = [new OperationWriter(), new FlowRecord()];
     this.table.forEachPage(0, Number.MAX_SAFE_INTEGER, (slot) => {
       this.table.read(slot, flow);
       writer.create(flow);
+      indexes.push(this.table.localIndex(slot));
     });
-    return writer.finish();
+    return { flows: writer.finish(), indexes };
   }
 
   #onStorageFailure(error: Error): void {

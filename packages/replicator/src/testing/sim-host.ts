@@ -2,11 +2,18 @@ import type { CheckpointPosition, FlowFields } from '@raftwall/flow-table';
 import type { Entry as LogEntry } from 'raft-ts';
 import type { MemoryLogStore, MemorySnapshotStore, SimNetwork } from 'raft-ts/testing';
 import type { Consensus, Outcome } from '../ports.ts';
+import type { Stamp } from '../restore/stamp.ts';
 import type { ConntrackModel, Entry } from './conntrack-model.ts';
 import type { VrrpInstance } from './keepalived-model.ts';
 import type { SimSteering } from './sim-steering.ts';
 import type { SitePlan } from './site-plan.ts';
 import type { World } from './world.ts';
+
+/** The rows as creates, and the `localIndex` of each. */
+export interface StoredRows {
+  readonly flows: Uint8Array;
+  readonly indexes: readonly number[];
+}
 
 /** A data directory. */
 export interface Disk {
@@ -14,7 +21,8 @@ export interface Disk {
   readonly joins: boolean;
   readonly log: MemoryLogStore;
   readonly snapshots: MemorySnapshotStore;
-  checkpoint: (CheckpointPosition & { readonly flows: Uint8Array }) | null;
+  stamp: Stamp | null;
+  checkpoint: (CheckpointPosition & StoredRows) | null;
 }
 
 /** Checks what the daemons do. */
@@ -39,6 +47,9 @@ export interface Host {
   readonly isWitness: boolean;
   readonly steering: SimSteering;
   readonly boots: number;
+  readonly diskStallMs: number;
+  /** Added to the wall clock by which an outage is measured. */
+  readonly clockJumpMs: number;
   readonly world: World;
   readonly plan: SitePlan;
   readonly network: SimNetwork;

@@ -50,6 +50,7 @@ export interface SitePlan {
   /** A UDP flow gets another NAT port on a VIP's owner that lacks it. */
   readonly hasRandomNat?: boolean;
   readonly hasLongFaults?: boolean;
+  readonly hasBlackout?: boolean;
   /** Routers send the packets to any firewall. */
   readonly routes?: {
     readonly isAsymmetric: boolean;
@@ -96,13 +97,21 @@ export function hasLongFaults(seed: number): boolean {
   return Math.floor(((seed - 1) % seedsPerKind) / 100_000) === 6;
 }
 
+/** In the sixth tenth of each kind, all machines lose power. */
+export function hasBlackout(seed: number): boolean {
+  return Math.floor(((seed - 1) % seedsPerKind) / 100_000) === 5;
+}
+
+/** A TCP connection of this age survives that. */
+export const restoredAfterMs = 2_000;
+
 export function drawLongFaultMs(random: Random): number {
   return random.between(11_000, random.chance(0.8) ? 30_000 : 80_000);
 }
 
 export function drawRoutedPlan(random: Random, seed: number): SitePlan {
   const isHasty = siteKindOf(seed) === 'hasty';
-  const isSteered = isInLastTenth(seed);
+  const isSteered = isInLastTenth(seed) || (hasBlackout(seed) && seed % 2 === 0);
   const isAsymmetric = random.chance(0.5) && !isSteered;
   const hasPortRanges = random.chance(0.8) || isHasty || isSteered;
   const routes = { isAsymmetric, hasPortRanges, isHasty, isSteered };
@@ -113,6 +122,7 @@ export function drawRoutedPlan(random: Random, seed: number): SitePlan {
     groups: 1,
     masquerades: false,
     routes,
+    hasBlackout: hasBlackout(seed),
     hasLongFaults: hasLongFaults(seed),
   };
 }

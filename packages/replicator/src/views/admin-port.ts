@@ -282,6 +282,7 @@ export interface NodeEvent {
     | 'ready'
     | 'reconcile'
     | 'snapshot'
+    | 'restore'
     | 'storage'
     | 'problem';
   readonly message: string;

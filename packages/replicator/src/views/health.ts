@@ -48,6 +48,7 @@ export interface Proof extends ProofResult {
 /** Why the active node changed. */
 export type FailoverCause =
   | 'first-start'
+  | 'reboot'
   | 'transfer'
   | 'drain'
   | 'node-lost'

@@ -50,6 +50,8 @@ export interface NodeStatus {
   readonly steering?: SteeringStatus | null;
   /** The revision of the cluster settings that this node runs, and the sections that come from it and not from the file. */
   readonly settings?: { readonly revision: number; readonly sections: readonly string[] };
+  /** null if the daemon has started beside a kernel that had been in sync. */
+  readonly restore?: RestoreStatus | null;
   readonly sets?: readonly SetStatus[];
   readonly groups: readonly GroupStatus[];
   readonly members: readonly MemberStatus[];
@@ -218,4 +220,21 @@ export interface SetStatus {
   /** The time between two polls; null if events show all changes. */
   readonly pollMs: number | null;
   readonly error: string | null;
+}
+
+/** Whether this firewall wrote its stored flows to the kernel when it booted. */
+export interface RestoreStatus {
+  readonly outcome:
+    | 'running'
+    | 'restored'
+    | 'not-needed'
+    | 'off'
+    | 'too-old'
+    | 'clock'
+    | 'no-record'
+    | 'failed';
+  readonly flows: number;
+  /** Since the node was last in sync; null where that did not matter or is not known. */
+  readonly outageSeconds: number | null;
+  readonly description: string;
 }

@@ -57,6 +57,21 @@ it.each([
   expect(wanted.filter((name) => !seedsWith[name])).toEqual([]);
 });
 
+it('connections survive a power loss of all machines, and nothing stale returns', async () => {
+  const { seedsWith } = await search(500_001, seeds / 20);
+  const sizes = ['1 members', '2 members', '3 members'];
+  const wanted = [
+    ...sizes,
+    'open and ended connections',
+    'stale disk',
+    'clock behind',
+    'long outage',
+  ];
+  expect(wanted.filter((name) => !seedsWith[name])).toEqual([]);
+  const routed = await search(2_500_001, seeds / 100);
+  expect(routed.seedsWith['blackout']).toBe(routed.seeds);
+});
+
 it('an exemption whose share has grown is named', () => {
   const seedsWith = { 'lost: new': 110, 'moved: two faults': 20 };
   expect(grownExemptions(1, { seeds: 2_000, seedsWith })).toEqual([

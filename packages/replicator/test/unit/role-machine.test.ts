@@ -59,7 +59,7 @@ function* walk(seeds: number) {
       const facts: Facts = {
         ...{ nowMs, log, quorumAgeMs: 0, appliedIndex: 1, kernelIndex: 1 },
         replayedUntil: state.role.name === 'starting' ? Number.POSITIVE_INFINITY : 10,
-        ...{ isTableEmpty: false, missingHooks: null, shortage: null },
+        ...{ restore: 'none', isTableEmpty: false, missingHooks: null, shortage: null },
         vrrp: { state: isMaster ? 'MASTER' : 'BACKUP', mastering: isMaster, advertIntervalMs: 300 },
         peers: new Map(),
         cluster: {
@@ -108,7 +108,15 @@ describe('the role state machine', () => {
   it('does not become ready by an index from before another node activated', () => {
     const log = new ClusterState();
     const facts = {
-      ...{ nowMs: 0, log, appliedIndex: 0, kernelIndex: 0, peers: new Map(), isTableEmpty: true },
+      ...{
+        nowMs: 0,
+        log,
+        appliedIndex: 0,
+        kernelIndex: 0,
+        peers: new Map(),
+        isTableEmpty: true,
+        restore: 'none',
+      },
       ...{ missingHooks: null, shortage: null, vrrp: { state: 'BACKUP', advertIntervalMs: 300 } },
       cluster: { role: 'follower', commitIndex: 2, quorum: true, members: [{ id: 'fw1' }] },
     };

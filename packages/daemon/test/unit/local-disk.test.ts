@@ -1,0 +1,41 @@
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, it, onTestFinished } from 'vitest';
+import { openLocalDisk } from '../../src/local-disk.ts';
+import { hasClockRun } from '../../src/wall-clock.ts';
+
+it('the stamp outlasts a restart, and a damaged one counts as missing until the next write', async () => {
+  const directory = mkdtempSync(join(tmpdir(), 'raftwall-stamp-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const [file, open] = [join(directory, 'last-sync'), () => openLocalDisk(directory, {})];
+  const stamp = { applied: { index: 7, term: 2 }, synced: null };
+  expect((await open()).stamp).toBeNull();
+  await (await open()).write(stamp);
+  const good = readFileSync(file, 'utf8');
+  for (const damaged of ['', good.slice(0, 80), good.replace('7', '8'), '\0'.repeat(4_096)]) {
+    writeFileSync(file, damaged);
+    expect((await open()).stamp).toBeNull();
+    await (await open()).write(stamp);
+    expect((await open()).stamp).toEqual(stamp);
+  }
+});
+
+const nowMs = Date.UTC(2026, 5);
+it.each([
+  ['a hardware clock', { since_epoch: nowMs / 1_000 }, true],
+  ['a hardware clock in local time', { since_epoch: nowMs / 1_000 - 8 * 3_600 }, true],
+  ['an empty battery', { since_epoch: Date.UTC(2000, 0) / 1_000 }, false],
+  ['no hardware clock', {}, false],
+  ['no hardware clock, but NTP', { ntp: 'yes\n' }, true],
+  ['a virtual machine', { available_clocksource: 'tsc kvm-clock' }, true],
+  ['a boot before the last sync', { since_epoch: nowMs / 1_000, uptime: '300.5 7' }, false],
+  ['a container whose host has kept running', { boot_id: 'a-a\n', uptime: '300.5 7' }, true],
+])('whether the clock shows an outage of a minute, with %s', async (_, given, expected) => {
+  const facts = { boot_id: 'b-b\n', uptime: '20.5 7', ntp: 'no\n', ...given };
+  const host = {
+    read: async (path) => facts[path.split('/').at(-1)]?.toString() ?? null,
+    output: async () => facts.ntp,
+  };
+  expect(await hasClockRun({ wallMs: nowMs - 60_000, kernel: 'aa01' }, host, nowMs)).toBe(expected);
+});
