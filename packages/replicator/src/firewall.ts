@@ -88,7 +88,7 @@ export class Firewall {
         this.groups.some((it) => it.name !== name && it.activity.mastering),
       ...shared,
       rules: new ReplicationRules(replication),
-      sync: new UnprotectedFlows(shared),
+      sync: new UnprotectedFlows({ ...shared, kernel }),
       rounds: new Turns(),
       steering: () => this.#steering,
       restorePhase: () => this.restore?.phase ?? 'none',

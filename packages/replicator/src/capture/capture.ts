@@ -250,7 +250,7 @@ export class Capture {
     else if (this.isDue(flow)) {
       // Without a gap, a flow that is not ASSURED is one whose reply is about to be held.
       const replied = this.#dependencies.hasGap() ? seenReply : assured;
-      if (flow.status & replied) this.#syncOf(flow)?.onReplied(flow);
+      if (flow.status & replied) this.#syncOf(flow)?.onDumped(flow);
       this.#create(probe, flow);
     }
   }

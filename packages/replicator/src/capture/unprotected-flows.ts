@@ -1,11 +1,14 @@
 import { type FlowFields, FlowKeyProbe } from '@raftwall/flow-table';
 import { Protocol } from '@raftwall/netlink/constants';
 import { KeyMemory } from '../flows/key-memory.ts';
+import { copyOfFlow } from '../flows/packed-flows.ts';
 import type { ReplicatorCounters, UnprotectedReason } from '../metrics.ts';
-import type { Clock, Logger } from '../ports.ts';
+import type { Clock, Logger, NodeKernel } from '../ports.ts';
+import { readEvents } from '../until.ts';
 import { ExpectedReplies } from './expected-replies.ts';
 
 export interface UnprotectedFlowsDependencies {
+  readonly kernel: Pick<NodeKernel, 'caughtUp'>;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly counters: ReplicatorCounters;
@@ -15,6 +18,8 @@ const Note = { counted: 1, new: 2 } as const;
 const flowsRemembered = 1 << 17;
 /** The events and the resync of the flows from before a change of the rules come within this time. */
 const changeMs = 3_000;
+/** More flows of one dump are counted at once. */
+const dumpedMax = 4_096;
 const logIntervalMs = 60_000;
 
 const causes: Readonly<Record<UnprotectedReason, string>> = {
@@ -31,6 +36,7 @@ const causes: Readonly<Record<UnprotectedReason, string>> = {
 export class UnprotectedFlows {
   readonly #dependencies: UnprotectedFlowsDependencies;
   readonly #expected: ExpectedReplies;
+  readonly #dumped = new Map<string, FlowFields>();
   #notes: KeyMemory | null = null;
   #countsFromMs = Number.NEGATIVE_INFINITY;
   readonly #probe = new FlowKeyProbe();
@@ -60,7 +66,25 @@ export class UnprotectedFlows {
     else this.#expected.add(this.#probe.set(flow).text(), flow);
   }
 
+  /** A dump shows a replied flow that the table lacks. The data thread may have held its reply, and has yet to pass that on. */
+  onDumped(flow: FlowFields): void {
+    if (this.#dumped.size === 0) queueMicrotask(() => void this.#judgeDumped());
+    if (this.#dumped.size < dumpedMax)
+      this.#dumped.set(this.#probe.set(flow).text(), copyOfFlow(flow));
+    else this.onReplied(flow);
+  }
+
+  async #judgeDumped(): Promise<void> {
+    const { kernel, clock } = this.#dependencies;
+    while (this.#dumped.size > 0) {
+      const waiting = [...this.#dumped];
+      await readEvents(kernel, clock);
+      for (const [name, flow] of waiting) if (this.#dumped.delete(name)) this.onReplied(flow);
+    }
+  }
+
   onHeld(flow: FlowFields): void {
+    if (this.#dumped.size > 0) this.#dumped.delete(this.#probe.set(flow).text());
     if (!this.#expected.isEmpty) this.#expected.onHeld(this.#probe.set(flow).text());
   }
 

@@ -182,6 +182,15 @@ describe('sync', () => {
     expect([fw1.counters.syncProtected, counted(fw1)]).toEqual([1, []]);
   });
 
+  it('a held flow is not counted when a dump overtakes its events', async () => {
+    const { clock, fw1 } = await site(sync);
+    fw1.kernel.born(flowOf(syn));
+    fw1.kernel.holdReply(flowOf(synAck));
+    fw1.replicator.first.parts.capture.report(flowOf(), false);
+    await clock.advance(1_000);
+    expect([fw1.counters.syncProtected, counted(fw1)]).toEqual([1, []]);
+  });
+
   it('a flow in a zone is found', async () => {
     const { clock, fw1, fw2 } = await site(sync);
     const inZone = (spec: FlowSpec) => Object.assign(flowOf(spec), { zone: 5 });
