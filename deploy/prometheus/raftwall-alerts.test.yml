@@ -617,3 +617,18 @@ tests:
       - { series: 'raftwall_ready{instance="fw1"}', values: "1x40" }
     alert_rule_test:
       - { eval_time: 10m, alertname: RaftwallProblem, exp_alerts: [] }
+  - name: A trial raises no alert about readiness
+    interval: 30s
+    input_series:
+      - { series: 'raftwall_trial{instance="fw1"}', values: "1x40" }
+      - { series: 'raftwall_witness{instance="fw1"}', values: "0x40" }
+      - { series: 'raftwall_ready{instance="fw1"}', values: "0x40" }
+      - { series: 'raftwall_active{instance="fw1",group="default"}', values: "1x40" }
+      - { series: 'raftwall_coverage_ratio{instance="fw1"}', values: "0x40" }
+      - { series: 'raftwall_applied_index{instance="fw1"}', values: "20000x40" }
+      - { series: 'raftwall_kernel_index{instance="fw1"}', values: "0x40" }
+    alert_rule_test:
+      - { eval_time: 19m, alertname: RaftwallNotReady, exp_alerts: [] }
+      - { eval_time: 19m, alertname: RaftwallNoStandby, exp_alerts: [] }
+      - { eval_time: 19m, alertname: RaftwallCoverageLow, exp_alerts: [] }
+      - { eval_time: 19m, alertname: RaftwallKernelLag, exp_alerts: [] }

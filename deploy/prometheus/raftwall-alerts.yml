@@ -27,7 +27,7 @@ groups:
           description: "Flows are not being replicated, so a failover now would lose the new ones."
           runbook: docs/operations/runbook.md#raftwallnoactivenode
       - alert: RaftwallNoStandby
-        expr: sum(raftwall_ready) - max(sum by (group) (raftwall_active)) < 1
+        expr: sum(raftwall_ready) - max(sum by (group) (raftwall_active)) < 1 unless on () min(raftwall_trial + raftwall_witness) == 1
         for: 60s
         labels: { severity: critical }
         annotations:
@@ -35,7 +35,7 @@ groups:
           description: "Only the active node is ready. If it fails, established connections break."
           runbook: docs/operations/runbook.md#raftwallnostandby
       - alert: RaftwallCoverageLow
-        expr: max(raftwall_coverage_ratio) < 0.99
+        expr: max(raftwall_coverage_ratio) < 0.99 unless on () min(raftwall_trial + raftwall_witness) == 1
         for: 5m
         labels: { severity: warning }
         annotations:
@@ -59,7 +59,7 @@ groups:
           description: "New sessions on such paths do not open. `raftwall status` names an example."
           runbook: docs/operations/runbook.md#raftwallasymmetrictraffic
       - alert: RaftwallNotReady
-        expr: raftwall_ready == 0 and raftwall_witness == 0
+        expr: raftwall_ready == 0 and raftwall_witness == 0 unless on () min(raftwall_trial + raftwall_witness) == 1
         for: 2m
         labels: { severity: warning }
         annotations:
@@ -154,7 +154,7 @@ groups:
           runbook: docs/operations/runbook.md#raftwalltablesdiffer
       - alert: RaftwallKernelLag
         # A witness has no kernel.
-        expr: raftwall_applied_index - raftwall_kernel_index > 10000 and raftwall_witness == 0
+        expr: raftwall_applied_index - raftwall_kernel_index > 10000 and raftwall_witness == 0 unless raftwall_trial == 1
         for: 10s
         labels: { severity: warning }
         annotations:

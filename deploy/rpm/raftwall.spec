@@ -50,7 +50,6 @@ fi
 systemd-tmpfiles --create raftwall.conf
 # These fail in a container, where the host owns the kernel settings.
 modprobe -q nf_conntrack_netlink 2>/dev/null || :
-/usr/lib/systemd/systemd-sysctl 60-raftwall.conf 2>/dev/null || :
 
 %preun
 if [ "$1" = 0 ] && [ -d /run/systemd/system ]; then

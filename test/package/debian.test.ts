@@ -36,13 +36,17 @@ beforeAll(() => {
 
 afterAll(() => rmSync(directory, { recursive: true }));
 
-/** The same package with a higher version. */
-function newer(): string {
-  const unpacked = join(directory, 'newer');
+/** The same package with a higher version. @param conffile one that it has too, as earlier releases did */
+function newer(revision: number, conffile?: string): string {
+  const unpacked = join(directory, `newer-${revision}`);
   run('dpkg-deb', '--raw-extract', deb, unpacked);
   const control = join(unpacked, 'DEBIAN/control');
   const text = readFileSync(control, 'utf8');
-  writeFileSync(control, text.replace(/^Version: (.*)-1$/m, 'Version: $1-2'));
+  writeFileSync(control, text.replace(/^Version: (.*)-1$/m, `Version: $1-${revision}`));
+  if (conffile) {
+    run('install', '-D', '-m644', '/dev/null', join(unpacked, conffile));
+    writeFileSync(join(unpacked, 'DEBIAN/conffiles'), `${conffile}\n`);
+  }
   const file = join(directory, 'newer.deb');
   run('dpkg-deb', '--root-owner-group', '-Znone', '--build', unpacked, file);
   return file;
@@ -227,15 +231,16 @@ peers: { insecure: true }
     return asked.status === 0 && (JSON.parse(asked.stdout) as { ready: boolean }).ready;
   }
 
-  it('an upgrade keeps configuration, changed conffiles, log and table', () => {
+  it('an upgrade keeps configuration, the sysctls of an earlier release, log and table', () => {
+    install(newer(2, '/etc/sysctl.d/60-raftwall.conf'));
     const sysctls = join(root.path, 'etc/sysctl.d/60-raftwall.conf');
     writeFileSync(sysctls, '# mine\n');
     const before = readFileSync(join(root.path, CONFIG), 'utf8');
     const vote = statSync(join(root.path, 'var/lib/raftwall/log/vote')).ino;
-    install(newer());
+    install(newer(3));
     const state = root.run('dpkg', '--status', 'raftwall');
     expect(state).toMatch(/^Status: install ok installed$/m);
-    expect(state).toMatch(/^Version: .*-2$/m);
+    expect(state).toMatch(/^Version: .*-3$/m);
     expect(readFileSync(join(root.path, CONFIG), 'utf8')).toBe(before);
     expect(readFileSync(sysctls, 'utf8')).toBe('# mine\n');
     expect(statSync(join(root.path, 'var/lib/raftwall/log/vote')).ino).toBe(vote);

@@ -52,9 +52,23 @@ export interface ChartSample {
   readonly kernelIndex: number;
 }
 
+/** What raftwalld costs on one firewall, over the last `seconds`. */
+export interface TrialMember {
+  readonly id: string;
+  readonly seconds: number;
+  /** Of one core. */
+  readonly cpuShare: number;
+  readonly memoryBytes: number;
+  readonly diskBytes: number;
+  readonly writtenBytesPerSecond: number;
+  /** The VRRP priorities that it has chosen, for `trial accept` on the next firewall. */
+  readonly priorities: string;
+}
+
 /** Without one of these, its routes refuse or are empty. */
 export interface ClusterPorts {
   readonly settings?: SettingsPort | undefined;
   readonly bugReport?: (() => Promise<readonly MemberReport[]>) | undefined;
+  readonly trial?: (() => Promise<readonly TrialMember[]>) | undefined;
   readonly charts?: { samples(): readonly ChartSample[] } | undefined;
 }

@@ -44,6 +44,11 @@ const GAUGES: readonly NodeGauge[] = [
     read: (it) => Number(it.witness),
   },
   {
+    name: 'raftwall_trial',
+    help: '1 if this node is in a trial, and is not meant to be ready',
+    read: (it) => Number(it.trial === true),
+  },
+  {
     name: 'raftwall_quorum',
     help: '1 if this node is in contact with a quorum',
     read: (it) => Number(it.quorum),

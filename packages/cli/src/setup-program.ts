@@ -1,8 +1,9 @@
 import type { Command } from 'commander';
 import type { LeaveOptions } from './commands/leave.ts';
-import type { CommonOptions, InitOptions, NodeOptions } from './commands/setup.ts';
+import type { InitOptions, NodeOptions } from './commands/setup.ts';
 import type { Run } from './context.ts';
 import { addGlobalOptions } from './global-options.ts';
+import type { CommonOptions } from './setup/procedure.ts';
 
 export type Add = (synopsis: string, description: string) => Command;
 export type Choose = (run: Run, command: Command) => void;
@@ -40,7 +41,8 @@ export function addSetup(add: Add, choose: Choose): void {
     .option(
       '--fast-failover',
       'with --vip: send VRRP adverts every 20 ms, for a failover within 100 ms',
-    );
+    )
+    .option('--trial', 'only watch, beside conntrackd: write no flow, rule or keepalived line');
   withNodeOptions(init).action((options: InitOptions, command: Command) =>
     choose(
       fromSetup((it) => it.init(options)),
@@ -79,6 +81,37 @@ export function addSetup(add: Add, choose: Choose): void {
     ),
   );
   addLeave(add, choose);
+  addTrial(add, choose);
+}
+
+function addTrial(add: Add, choose: Choose): void {
+  const trial = add('trial', 'judge, accept or abort a trial beside conntrackd');
+  const run =
+    (load: () => Promise<(options: CommonOptions) => Run>) =>
+    (options: CommonOptions, command: Command): void =>
+      choose(
+        lazy(load)((make) => make(options)),
+        command,
+      );
+  below(
+    trial,
+    'report',
+    'show which sessions would survive, what differs, the cost, and what going live changes',
+  )
+    .option('--keepalived <file>', 'the file to read (default: /etc/keepalived/keepalived.conf)')
+    .option(...keepalivedIdOption)
+    .option('--root <directory>', 'as given to init or join')
+    .action(run(async () => (await import('./trial/report.ts')).report));
+  withCommonOptions(
+    below(trial, 'accept', 'go live on this firewall; run it on the BACKUP first'),
+  ).action(run(async () => (await import('./trial/accept.ts')).accept));
+  withCommonOptions(
+    below(
+      trial,
+      'abort',
+      'go back to conntrackd on this machine; after accept, run it on the MASTER first',
+    ),
+  ).action(run(async () => (await import('./trial/abort.ts')).abort));
 }
 
 function addLeave(add: Add, choose: Choose): void {

@@ -44,8 +44,9 @@ export class JoinGate {
 
   /** Call it before the log is opened. A firewall that has VIPs at its first start keeps its traffic. */
   async start(addresses: readonly string[]): Promise<void> {
-    const { node, cluster } = this.#config;
-    const isNew = node.join && !existsSync(join(node.dataDir, 'log'));
+    const { node, cluster, kernel } = this.#config;
+    // A firewall in a trial already has its place in VRRP, and `trial report` shows the differences.
+    const isNew = node.join && kernel.apply && !existsSync(join(node.dataDir, 'log'));
     const carries = cluster.virtualAddresses.some((it) => addresses.includes(it));
     if (isNew && !carries)
       await replaceFile(this.#marker, 'This firewall takes no traffic until its checks pass.\n');

@@ -11,6 +11,8 @@ export interface KeepalivedHealthOptions {
   readonly fifo: string;
   /** The mode ranks the firewalls by weights, and not by FAULT. */
   readonly usesWeights: boolean;
+  /** keepalived is not meant to know of this node. */
+  readonly isTrial?: boolean;
 }
 
 export interface KeepalivedHealthDependencies {
@@ -27,7 +29,7 @@ export interface KeepalivedHealthDependencies {
 
 /** Checks that keepalived runs, and that it is connected to this node in both directions. */
 export function keepalivedProblems(
-  { node, fifo: fifoPath, usesWeights }: KeepalivedHealthOptions,
+  { node, fifo: fifoPath, usesWeights, isTrial }: KeepalivedHealthOptions,
   { process, watch, fifo, groups }: KeepalivedHealthDependencies,
 ): Problem[] {
   const unwritable = groups.flatMap(({ writeError }) => {
@@ -44,6 +46,7 @@ export function keepalivedProblems(
       ...unwritable,
     ];
   }
+  if (isTrial) return unwritable;
   const untracked = groups.flatMap(({ trackFile, effects }) => {
     const reason = disuseOf(trackFile, process.configWithout(trackFile), effects);
     return reason === null ? [] : problem('track-file-unused', node, `On ${node}, ${reason}.`);

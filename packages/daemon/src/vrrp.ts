@@ -115,7 +115,8 @@ export async function joinVrrp(
       watch.poll();
       for (const group of groups.values()) group.poll();
       const usesWeights = policyOf(vrrp.mode).electsWithoutQuorum;
-      return keepalivedProblems({ node: config.node.id, fifo: vrrp.fifo, usesWeights }, checked);
+      const options = { node: config.node.id, fifo: vrrp.fifo, usesWeights };
+      return keepalivedProblems({ ...options, isTrial: !config.kernel.apply }, checked);
     },
     conf: () => watch.conf,
     stop: async () => {

@@ -63,6 +63,7 @@ import { RunningConfig } from './settings/running-config.ts';
 import { SETUP_PROTOCOL } from './setup/exchange.ts';
 import { SharedState } from './shared-state.ts';
 import { discardDamagedPeers, RepairingSnapshotStore } from './storage-repair.ts';
+import { Trial } from './trial.ts';
 import { UdpProbe, udpProbeDefaults } from './udp-probe.ts';
 import { VERSION } from './version.ts';
 
@@ -125,6 +126,7 @@ class WiredNode implements RunningNode {
 
   /** null until the API is served. */
   #admin: Admin | null = null;
+  #trial: Trial | null = null;
   #healthWatch: HealthWatch | null = null;
   #refusedPeers: RefusedPeers | null = null;
   /** Both are null without the CA's key. */
@@ -481,6 +483,7 @@ class WiredNode implements RunningNode {
         shared.poll();
         void findings.poll();
         if (member.isCaughtUp && watch.status) void this.#joinGate.check(watch.status, comparison);
+        if (watch.status) this.#trial?.poll(watch.status);
         this.#enrollment?.poll();
       },
       sendNote: () => tcp.sendNote(),
@@ -515,6 +518,10 @@ class WiredNode implements RunningNode {
       settings: () => settings.history(),
       rules: () => this.#host?.ruleset.texts ?? null,
     });
+    // As from a service manager: one way to leave.
+    const shutDown = (): void => void process.kill(process.pid, 'SIGTERM');
+    const trial = new Trial({ documents, config: () => this.#config, shutDown });
+    this.#trial = trial;
     const api: AdminApi = new AdminApi(adminApiOptions(this.#config, dashboardFiles), {
       node,
       share,
@@ -524,8 +531,8 @@ class WiredNode implements RunningNode {
       ...{ registry, settings, charts },
       bugReport: () => bugReport.collect(),
       logger: this.#logger,
-      // As from a service manager: one way to leave.
-      shutDown: () => process.kill(process.pid, 'SIGTERM'),
+      trial: () => trial.collect(node.status()),
+      shutDown,
     });
     this.#api = api;
     await api.start();

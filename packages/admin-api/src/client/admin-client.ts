@@ -17,7 +17,13 @@ import type {
   SurveyReport,
   VerifyReport,
 } from '@raftwall/replicator';
-import type { ChartSample, MemberReport, SettingsResult, SettingsView } from '../cluster-ports.ts';
+import type {
+  ChartSample,
+  MemberReport,
+  SettingsResult,
+  SettingsView,
+  TrialMember,
+} from '../cluster-ports.ts';
 import type {
   ApiToken,
   ApiTokenDelivery,
@@ -330,6 +336,10 @@ export class AdminClient {
     return (await this.#array(
       soon('/v1/bugreport', AbortSignal.timeout(SILENCE_MS_MAX)),
     )) as MemberReport[];
+  }
+
+  async trial(): Promise<readonly TrialMember[]> {
+    return (await this.#array(soon('/v1/trial'))) as TrialMember[];
   }
 
   /** The last ten minutes, oldest first. */

@@ -24,7 +24,13 @@ export type {
   TupleView,
   VerifyReport,
 } from '@raftwall/replicator';
-export type { ChartSample, MemberReport, SettingsResult, SettingsView } from '../cluster-ports.ts';
+export type {
+  ChartSample,
+  MemberReport,
+  SettingsResult,
+  SettingsView,
+  TrialMember,
+} from '../cluster-ports.ts';
 export type { ProblemCode } from '../problem.ts';
 export type { ApiToken, ApiTokenDelivery, ApiTokenView, JoinTokenView } from '../token-port.ts';
 export {

@@ -18,8 +18,18 @@ const SampleSchema = Type.Object({
   kernelIndex: Type.Number(),
 });
 
-/** `GET /v1/bugreport` and `GET /v1/charts`. */
-export function addReportRoutes(app: App, { bugReport, charts }: RouteContext): void {
+const TrialSchema = Type.Object({
+  id: Type.String(),
+  seconds: Type.Number({ description: 'The time over which the rates were measured.' }),
+  cpuShare: Type.Number({ description: 'Of one core.' }),
+  memoryBytes: Type.Number(),
+  diskBytes: Type.Number(),
+  writtenBytesPerSecond: Type.Number(),
+  priorities: Type.String({ description: 'For `raftwall trial accept`. The format is private.' }),
+});
+
+/** `GET /v1/bugreport`, `GET /v1/trial` and `GET /v1/charts`. */
+export function addReportRoutes(app: App, { bugReport, trial, charts }: RouteContext): void {
   app.get(
     '/v1/bugreport',
     {
@@ -30,6 +40,16 @@ export function addReportRoutes(app: App, { bugReport, charts }: RouteContext): 
       },
     },
     async (_request, reply) => reply.send((await bugReport?.()) ?? []),
+  );
+  app.get(
+    '/v1/trial',
+    {
+      schema: {
+        summary: 'The CPU, memory and disk that raftwalld uses on each firewall that answers',
+        response: { 200: Type.Array(TrialSchema) },
+      },
+    },
+    async (_request, reply) => reply.send((await trial?.()) ?? []),
   );
   app.get(
     '/v1/charts',

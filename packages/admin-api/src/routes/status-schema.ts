@@ -196,6 +196,9 @@ export const MemberSchema = schemaOf<MemberStatus>()(
         description: 'Its kernel is ready for the VIPs; false while it is unreachable.',
       }),
       witness: Type.Boolean({ description: 'It votes, and carries no traffic.' }),
+      trial: Type.Optional(
+        Type.Boolean({ description: 'It is reachable and in a trial: `kernel.apply` is false.' }),
+      ),
       addresses: Type.Optional(
         Type.Array(Type.String(), {
           description: 'Of its interfaces, without the configured virtual IPs.',
@@ -388,6 +391,9 @@ export const StatusSchema = schemaOf<NodeStatus>()(
       sync: Type.Optional(Type.Union([SyncSchema, Type.Null()])),
       routing: Type.Optional(Type.Union([RoutingSchema, Type.Null()])),
       steering: Type.Optional(Type.Union([SteeringSchema, Type.Null()])),
+      trial: Type.Optional(
+        Type.Boolean({ description: 'This node is in a trial: `kernel.apply` is false.' }),
+      ),
       restore: Type.Optional(Type.Union([RestoreSchema, Type.Null()])),
       settings: Type.Optional(
         Type.Object({

@@ -33,6 +33,7 @@ const GOOD: Readonly<
   'post /v1/config/diff': { payload: { text: 'sets: []' } },
   'post /v1/config/rollback': { payload: { revision: 0 } },
   'get /v1/bugreport': {},
+  'get /v1/trial': {},
   'get /v1/charts': {},
   'get /v1/events/recent': { query: '?kinds=leader,role' },
   'get /v1/flows': { query: '?proto=tcp&limit=5' },

@@ -1,30 +1,22 @@
 import { existsSync } from 'node:fs';
 import { type AdminClient, type NodeStatus, UnreachableError } from '@raftwall/admin-api/client';
 import type { DaemonConfig } from '@raftwall/daemon/config';
-import { KeepalivedConfError, readKeepalivedSource } from '@raftwall/daemon/keepalived-conf';
 import { STEERING_TABLE } from '@raftwall/netlink/constants';
 import type { Run } from '../context.ts';
 import { CommandError } from '../errors.ts';
 import { EXIT } from '../exit-codes.ts';
-import { jsonText } from '../output/table.ts';
-import { diffOf, type FileChange, FileWriter, keepalivedChanges } from '../setup/file-changes.ts';
-import { withoutRaftwall } from '../setup/keepalived-removal.ts';
-import { hasVip, inspectMachine, type Machine } from '../setup/machine.ts';
-import { confirm } from '../setup/procedure.ts';
+import { moveAside } from '../setup/data-directory.ts';
+import type { FileChange } from '../setup/file-changes.ts';
+import { removalChanges } from '../setup/keepalived-removal.ts';
+import { hasVip, inspectMachine, type Machine, readConfig } from '../setup/machine.ts';
+import type { CommonOptions } from '../setup/procedure.ts';
 import { Services } from '../setup/services.ts';
 import { clientOf, usesKeepalived } from '../setup/startup.ts';
+import { editStep, runSteps, type Step, serviceStep } from '../setup/steps.ts';
 import { allOrNothing } from '../setup/undo.ts';
-import { moveAside } from './reset.ts';
-import { type CommonOptions, readConfig } from './setup.ts';
 
 export interface LeaveOptions extends CommonOptions {
   readonly keepVrrp?: boolean;
-}
-
-interface Step {
-  readonly text: string;
-  /** null if it is left to the operator. */
-  readonly run: (() => Promise<unknown>) | null;
 }
 
 interface Departure {
@@ -37,7 +29,7 @@ interface Departure {
 
 /** `leave`: takes this machine out of its cluster. After a failure it can be run again. */
 export function leave(options: LeaveOptions): Run {
-  return async ({ terminal, json }) => {
+  return async (context) => {
     const machine = await inspectMachine(options);
     if (!existsSync(machine.configFile))
       throw new CommandError(
@@ -48,44 +40,15 @@ export function leave(options: LeaveOptions): Run {
     const client = clientOf(config);
     const status = await statusOf(client, config, machine);
     const services = options.start ? await Services.find(machine.root) : null;
-    const changes = changesOf(config, machine);
+    const changes = removalChanges(config, machine);
     const keepsVrrp = options.keepVrrp === true || (status !== null && !hasOtherFirewalls(status));
     const steps = [
       ...clusterSteps(client, config, status),
       ...machineSteps({ config, machine, services, changes, keepsVrrp }),
     ];
-    const [own, left] = [
-      steps.filter(({ run }) => run !== null),
-      steps.filter(({ run }) => run === null),
-    ];
-    const plan = `${changes.map(diffOf).join('')}Steps:\n${listText(own)}`;
-    if (!json) await terminal.out(plan);
-    if (!options.dryRun) await carryOut(own, options.yes ? null : json ? plan : '', terminal.err);
-    const outcome = options.dryRun
-      ? 'Dry run: nothing was changed.\n'
-      : `Done.${left.length > 0 ? ' Next:' : ''}\n${listText(left)}`;
-    const files = changes.map((it) => ({ path: it.path, backup: it.backup, diff: diffOf(it) }));
-    await terminal.out(
-      json
-        ? jsonText({
-            dryRun: options.dryRun === true,
-            files,
-            steps: own.map(({ text }) => text),
-            next: left.map(({ text }) => text),
-          })
-        : outcome,
-    );
+    await runSteps(steps, changes, options, context);
     return EXIT.done;
   };
-}
-
-async function carryOut(
-  steps: readonly Step[],
-  question: string | null,
-  write: (text: string) => void,
-): Promise<void> {
-  if (question !== null) await confirm((text) => write(question + text));
-  for (const { run } of steps) await run!();
 }
 
 /** @returns null if raftwalld does not run */
@@ -108,27 +71,6 @@ async function statusOf(
 
 function hasOtherFirewalls({ members, node }: NodeStatus): boolean {
   return members.some(({ id, witness }) => id !== node && !witness);
-}
-
-function changesOf(
-  config: DaemonConfig,
-  { keepalivedFile, keepalivedId }: Machine,
-): readonly FileChange[] {
-  if (!usesKeepalived(config)) return [];
-  try {
-    return keepalivedChanges(
-      withoutRaftwall(readKeepalivedSource(keepalivedFile, keepalivedId), config.vrrp!),
-      keepalivedFile,
-      'with-raftwall',
-    );
-  } catch (cause) {
-    if (!(cause instanceof KeepalivedConfError)) throw cause;
-    throw new CommandError(
-      cause.message,
-      "Nothing was changed. Check --keepalived, or remove raftwall's lines by hand.",
-      { cause },
-    );
-  }
 }
 
 function clusterSteps(
@@ -163,21 +105,10 @@ function clusterSteps(
 
 /** keepalived must not read the track file any more when raftwalld stops. */
 function machineSteps({ config, machine, services, changes, keepsVrrp }: Departure): Step[] {
-  const service = (text: string, unit: string, ...commands: readonly string[]): Step => ({
-    text,
-    run:
-      services &&
-      (async () => {
-        for (const it of commands) await services.run(it, unit);
-      }),
-  });
-  const edit = (): Promise<void> =>
-    allOrNothing(async (undo) => {
-      for (const it of changes) await new FileWriter(undo).apply(it);
-    });
   const vrrp = keepsVrrp
-    ? service('Reload keepalived', 'keepalived', 'try-reload-or-restart')
-    : service(
+    ? serviceStep(services, 'Reload keepalived', 'keepalived', 'try-reload-or-restart')
+    : serviceStep(
+        services,
         'Stop and disable keepalived, because it could take the VIPs without the sessions (--keep-vrrp keeps it)',
         'keepalived',
         'stop',
@@ -191,16 +122,9 @@ function machineSteps({ config, machine, services, changes, keepsVrrp }: Departu
     )
     .join('; ');
   return [
-    ...(changes.length > 0
-      ? [
-          {
-            text: `Edit keepalived's files; backups: ${changes.map(({ backup }) => backup).join(', ')}`,
-            run: edit,
-          },
-        ]
-      : []),
+    ...editStep(changes),
     ...(usesKeepalived(config) ? [vrrp] : []),
-    service('Stop and disable raftwalld', 'raftwalld', 'stop', 'disable'),
+    serviceStep(services, 'Stop and disable raftwalld', 'raftwalld', 'stop', 'disable'),
     services
       ? {
           text: moved,
@@ -214,8 +138,4 @@ function machineSteps({ config, machine, services, changes, keepsVrrp }: Departu
       ? [{ text: `When no router sends traffic here any more: nft '${steering}'`, run: null }]
       : []),
   ];
-}
-
-function listText(steps: readonly Step[]): string {
-  return steps.map(({ text }, at) => `  ${at + 1}. ${text}\n`).join('');
 }

@@ -1,20 +1,14 @@
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
-import { mkdtemp, rename, rmdir } from 'node:fs/promises';
 import { connect } from 'node:net';
-import { basename, join } from 'node:path';
 import { type DaemonConfig, readConfigFile } from '@raftwall/daemon/config';
-import { settingsFile, stateNames } from '@raftwall/daemon/setup';
+import { settingsFile } from '@raftwall/daemon/setup';
 import type { Run } from '../context.ts';
 import { CommandError, UsageError } from '../errors.ts';
 import { EXIT } from '../exit-codes.ts';
 import { jsonText } from '../output/table.ts';
-import { allOrNothing, type Undo } from '../setup/undo.ts';
-
-interface Move {
-  readonly from: string;
-  readonly to: string;
-}
+import { type Move, moveAside } from '../setup/data-directory.ts';
+import { allOrNothing } from '../setup/undo.ts';
 
 /**
  * `reset`: moves the replicated data of a stopped node aside, so that it can be added again.
@@ -66,26 +60,6 @@ async function requireStopped({ api }: DaemonConfig): Promise<void> {
   }
   const next = 'Nothing was changed. Run `systemctl stop raftwalld` first.';
   throw new CommandError(`raftwalld is running: it listens on ${api.socket}`, next);
-}
-
-/** The configuration moves first: after a crash in between, raftwalld must not start as a new cluster. */
-export async function moveAside(
-  dataDir: string,
-  configFile: string | null,
-  undo: Undo,
-): Promise<Move[]> {
-  const directory = await mkdtemp(join(dataDir, 'before-reset-'));
-  undo.add(`remove ${directory}`, () => rmdir(directory));
-  const suffix = basename(directory);
-  const moves = [
-    ...(configFile === null ? [] : [{ from: configFile, to: `${configFile}.${suffix}` }]),
-    ...stateNames.map((name) => ({ from: join(dataDir, name), to: join(directory, name) })),
-  ].filter(({ from }) => existsSync(from));
-  for (const { from, to } of moves) {
-    await rename(from, to);
-    undo.add(`move ${to} to ${from}`, () => rename(to, from));
-  }
-  return moves;
 }
 
 function removalStep({ node }: DaemonConfig): string {

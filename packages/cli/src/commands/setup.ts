@@ -1,13 +1,8 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { canonicalIp, type DaemonConfig, isWildcard } from '@raftwall/daemon/config';
 import {
-  canonicalIp,
-  type DaemonConfig,
-  isWildcard,
-  readConfigFile,
-  withSettingsCopy,
-} from '@raftwall/daemon/config';
-import {
+  abortMarkerName,
   type ClusterSettings,
   certificatesIn,
   type Endpoint,
@@ -24,10 +19,16 @@ import { EXIT } from '../exit-codes.ts';
 import type { OwnSettings } from '../setup/config-text.ts';
 import { conntrackdPorts, conntrackdSections } from '../setup/conntrackd.ts';
 import { Issuer } from '../setup/issuer.ts';
-import { asMember, inspectMachine, type Machine, type MachineOptions } from '../setup/machine.ts';
+import {
+  asMember,
+  inspectMachine,
+  type Machine,
+  readConfig,
+  requireRoot,
+} from '../setup/machine.ts';
 import { FAST_BAND, USUAL_BAND } from '../setup/placement.ts';
 import { explained, planFirewall, planNode, readKeepalived } from '../setup/plan.ts';
-import { carryOut, type ProcedureOptions, type Setup } from '../setup/procedure.ts';
+import { type CommonOptions, carryOut, type Setup } from '../setup/procedure.ts';
 import { placeAgain } from '../setup/realignment.ts';
 import { Services } from '../setup/services.ts';
 import { spareLinkNotes } from '../setup/spare-link.ts';
@@ -35,8 +36,6 @@ import { clientOf } from '../setup/startup.ts';
 import { planUpdate } from '../setup/update-plan.ts';
 import { type VrrpSettings, vipsOf, vrrpSettings } from '../setup/vrrp-settings.ts';
 import { conversionOf } from './import.ts';
-
-export type CommonOptions = MachineOptions & ProcedureOptions;
 
 export interface NodeOptions extends CommonOptions {
   readonly id: string;
@@ -50,6 +49,7 @@ export interface InitOptions extends NodeOptions {
   readonly name: string;
   readonly vip?: readonly string[];
   readonly fastFailover?: boolean;
+  readonly trial?: boolean;
 }
 
 const [memberPort, apiPort] = [7650, 7680];
@@ -57,6 +57,8 @@ const addOthers =
   'For each other firewall: run `raftwall token create` here, and `raftwall join` there.';
 const fastByHand =
   'Nothing was changed. To speed up an existing keepalived.conf, see operations/fast-failover.md.';
+const inTrial = 'It is in a trial. To go live, run `raftwall trial accept`.';
+const readReport = 'Let the trial run under your usual traffic. Then run `raftwall trial report`.';
 const retireOthers =
   'When a second firewall has joined, run `raftwall retire-conntrackd` on the first one.';
 
@@ -69,6 +71,13 @@ export function init(options: InitOptions): Run {
     if (present !== null) throw otherNode(present, machine);
     const addresses = await addressNotes(options, machine);
     const vrrp = vrrpOf(options, machine);
+    if (options.trial && (vrrp.isGenerated || vrrp.sections.vrrp === undefined)) {
+      const next = 'Name it with --keepalived. On new firewalls, leave out --trial.';
+      throw new CommandError(
+        `a trial watches the VIPs of keepalived, but ${machine.keepalivedFile} is missing or has none`,
+        next,
+      );
+    }
     const isImported =
       options.conntrackd !== undefined ||
       (await conntrackdSections(machine.conntrackdFile)).includes('Sync');
@@ -80,7 +89,7 @@ export function init(options: InitOptions): Run {
       ...vrrp.sections,
       cluster: { name: options.name, ...vrrp.sections.cluster },
       capture: { ...imported.capture, ...vrrp.sections.capture },
-      kernel: imported.kernel,
+      kernel: { ...imported.kernel, ...(options.trial && { apply: false }) },
     };
     const settings = {
       sections,
@@ -99,7 +108,7 @@ export function init(options: InitOptions): Run {
       ...checks,
       ...spareLinkNotes(plan.config),
     ];
-    const next = [addOthers, ...(isImported ? [retireOthers] : [])];
+    const next = [addOthers, ...(options.trial ? [readReport] : isImported ? [retireOthers] : [])];
     return { plan: { ...plan, notes }, machine, newNode: { settings, issuer: null }, next };
   });
 }
@@ -133,6 +142,7 @@ export function joinCluster(token: string, options: NodeOptions): Run {
       ...(voters.length === 1
         ? ['A pair is complete. You can add more firewalls, or a witness with `join --witness`.']
         : []),
+      ...(plan.config.kernel.apply ? [] : [readReport]),
     ];
     return { plan: { ...plan, notes }, machine, newNode: { settings, issuer }, next };
   });
@@ -175,12 +185,7 @@ export function updateKeepalived(options: CommonOptions): Run {
 
 function run(options: CommonOptions, prepare: (machine: Machine) => Promise<Setup>): Run {
   return async (context) => {
-    if (options.root === undefined && !options.dryRun && process.getuid?.() !== 0) {
-      throw new CommandError(
-        'this command changes files in /etc',
-        'Run it as root, or use --root.',
-      );
-    }
+    requireRoot(options);
     await carryOut(await prepare(await inspectMachine(options)), options, context);
     return EXIT.done;
   };
@@ -225,10 +230,10 @@ function missingVip(given: readonly string[], present: readonly string[]): strin
 /** Where this command does not stop conntrackd, raftwalld has to keep it from doing harm. */
 async function portsToBlock(
   { start, witness }: NodeOptions,
-  { conntrackdPorts: known = [] }: ClusterSettings,
+  { conntrackdPorts: known = [], sections }: ClusterSettings,
   machine: Machine,
 ): Promise<readonly number[]> {
-  if (witness) return [];
+  if (witness || sections.kernel?.['apply'] === false) return [];
   const own = await conntrackdPorts(machine.conntrackdFile);
   const isStopped = own.length > 0 && start && (await Services.find(machine.root)) !== null;
   return isStopped ? [] : [...new Set([...own, ...known])];
@@ -288,6 +293,11 @@ async function presentConfig(machine: Machine, own: OwnSettings): Promise<Daemon
     if (state === undefined) return null;
     throw new CommandError(`${state} has data of an earlier node`, startOver(machine));
   }
+  if (existsSync(join(machine.dataDir, abortMarkerName)))
+    throw new CommandError(
+      'this machine still has the files of an aborted trial',
+      'Run raftwall trial abort again, which moves them aside.',
+    );
   const { config } = await readConfig(machine);
   const { id, listen, witness } = config.node;
   const isSame = id === own.id && listen.text === own.address && witness === own.isWitness;
@@ -298,7 +308,7 @@ async function presentConfig(machine: Machine, own: OwnSettings): Promise<Daemon
 /** @throws {CommandError} If the options ask for something that the first run did not set up. */
 async function repeated(
   config: DaemonConfig,
-  { vip = [], backupAddress = [], api, keepalived, fastFailover }: Omit<InitOptions, 'name'>,
+  { vip = [], backupAddress = [], api, keepalived, fastFailover, trial }: Omit<InitOptions, 'name'>,
   machine: Machine,
 ): Promise<Setup> {
   const exists = `${machine.configFile} exists`;
@@ -314,6 +324,11 @@ async function repeated(
     const next = 'Nothing was changed. Set api.listen in that file, and restart raftwalld.';
     throw new CommandError(`${exists}, and has another api.listen than ${api}`, next);
   }
+  if (trial && config.kernel.apply)
+    throw new CommandError(
+      `${exists}, and this firewall is live`,
+      'To go back to conntrackd, run raftwall trial abort.',
+    );
   if (fastFailover && !config.vrrp?.fastFailover)
     throw new CommandError(`${exists}, and lacks vrrp.fastFailover`, fastByHand);
   const backups = cluster.members.find(({ id }) => id === node.id)?.backupAddresses ?? [];
@@ -329,18 +344,17 @@ async function repeated(
   const plan = await planFirewall(config, { bands, place: placeAgain }, machine, node.join);
   const note = `This machine is already set up as ${node.id} of the cluster ${cluster.name}.`;
   const removed = `If the member was removed, it does not join again with these files. ${startOver(machine)}`;
-  const notes = [note, ...(node.join ? [removed] : []), ...plan.notes];
+  const status = await clientOf(config)
+    .status()
+    .catch(() => null);
+  const isMember = status?.quorum && status.members.some(({ id }) => id === node.id);
+  const notes = [
+    note,
+    ...(node.join && !isMember ? [removed] : []),
+    ...(config.kernel.apply ? [] : [inTrial]),
+    ...plan.notes,
+  ];
   return { plan: { ...plan, notes }, machine, newNode: null, next: [] };
-}
-
-export function readConfig({ configFile }: Machine): ReturnType<typeof readConfigFile> {
-  return readConfigFile(configFile)
-    .then(withSettingsCopy)
-    .catch((cause: Error) => {
-      throw new CommandError(`${configFile}: ${cause.message}`, 'Fix the file, or move it away.', {
-        cause,
-      });
-    });
 }
 
 function otherNode({ node, cluster }: DaemonConfig, machine: Machine): CommandError {

@@ -139,6 +139,8 @@ async function vrrpChecks(
   if (config.vrrp === null) return { findings: [], conf: null };
   try {
     const conf = readKeepalivedConf(keepalivedFile, keepalivedId);
+    // A trial leaves keepalived.conf without raftwall's lines.
+    if (!config.kernel.apply) return { findings: [], conf };
     const findings = [
       ...keepalivedChecks(conf, config, siteOf(status, conf).arePrioritiesKnown),
       ...(await keepalivedRealtimeChecks(conf, host)),

@@ -20,11 +20,22 @@ export async function conntrackdSections(file: string): Promise<readonly string[
 
 /** The ports of its sync links. */
 export async function conntrackdPorts(file: string): Promise<readonly number[]> {
-  const inside = (list: readonly Statement[], keyword: RegExp): readonly Statement[] =>
-    list.filter((it) => keyword.test(it.keyword)).flatMap(({ body }) => body ?? []);
   const settings = inside(inside(await read(file), /^Sync$/), /^(Multicast|UDP|TCP)$/);
   const ports = settings.filter(({ keyword }) => /^(Port|Group)$/.test(keyword));
   return ports.map(({ words }) => Number(words[0])).filter((it) => it >= 1 && it <= 65_535);
+}
+
+/** Whether a BACKUP keeps the MASTER's flows out of its kernel until a failover. */
+export async function hasExternalCache(file: string): Promise<boolean> {
+  const mode = inside(inside(await read(file), /^Sync$/), /^Mode$/);
+  return !mode.some(
+    ({ keyword, words }) =>
+      keyword === 'DisableExternalCache' && /^(on|yes)$/i.test(words[0] ?? ''),
+  );
+}
+
+function inside(list: readonly Statement[], keyword: RegExp): readonly Statement[] {
+  return list.filter((it) => keyword.test(it.keyword)).flatMap(({ body }) => body ?? []);
 }
 
 async function read(file: string): Promise<readonly Statement[]> {

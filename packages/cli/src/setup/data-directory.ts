@@ -1,5 +1,6 @@
 import { existsSync, readFileSync, statSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { mkdtemp, rename, rmdir } from 'node:fs/promises';
+import { basename, dirname, join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { DaemonConfig } from '@raftwall/daemon/config';
 import {
@@ -9,11 +10,13 @@ import {
   issueNode,
   newKey,
   settingsFile,
+  stateNames,
   tokenRecordsName,
 } from '@raftwall/daemon/setup';
 import type { FileWriter } from './file-changes.ts';
 import { hasVip, type Machine, vrrpPath } from './machine.ts';
 import type { Plan } from './plan.ts';
+import type { Undo } from './undo.ts';
 import { distinctVips } from './vrrp-settings.ts';
 
 /** What a joining node receives from the cluster. */
@@ -63,4 +66,29 @@ export async function storeBands(writer: FileWriter, { config, bands }: Plan): P
   const { uid, gid } = statSync(file);
   const text = `${JSON.stringify({ ...stored, bands })}\n`;
   await writer.write(file, text, { mode: 0o600, owner: { uid, gid } });
+}
+
+export interface Move {
+  readonly from: string;
+  readonly to: string;
+}
+
+/** The configuration moves first: after a crash in between, raftwalld must not start as a new cluster. */
+export async function moveAside(
+  dataDir: string,
+  configFile: string | null,
+  undo: Undo,
+): Promise<Move[]> {
+  const directory = await mkdtemp(join(dataDir, 'before-reset-'));
+  undo.add(`remove ${directory}`, () => rmdir(directory));
+  const suffix = basename(directory);
+  const moves = [
+    ...(configFile === null ? [] : [{ from: configFile, to: `${configFile}.${suffix}` }]),
+    ...stateNames.map((name) => ({ from: join(dataDir, name), to: join(directory, name) })),
+  ].filter(({ from }) => existsSync(from));
+  for (const { from, to } of moves) {
+    await rename(from, to);
+    undo.add(`move ${to} to ${from}`, () => rename(to, from));
+  }
+  return moves;
 }

@@ -48,13 +48,13 @@ export function backupOf(path: string, mainFile: string, suffix = 'before-raftwa
   return join(dirname(mainFile), `${dot}${basename(path)}.${suffix}`);
 }
 
-/** A unified diff, without secrets and without control characters for the terminal. Only keepalived's files exist before. */
-export function diffOf({ path, before, after }: FileChange): string {
+/** A unified diff, without secrets and without control characters for the terminal. Only keepalived's files have secrets, and backups. */
+export function diffOf({ path, before, after, backup }: FileChange): string {
   const texts = [before?.toString() ?? '', after.toString()] as const;
   const old = before === null ? '/dev/null' : path;
   const patch = structuredPatch(old, path, ...texts, undefined, undefined, { context: 3 });
   const [oldLines, newLines] = [shownLines(texts[0]), shownLines(texts[1])];
-  for (const hunk of before === null ? [] : patch.hunks) {
+  for (const hunk of backup === null ? [] : patch.hunks) {
     let [oldAt, newAt] = [hunk.oldStart - 1, hunk.newStart - 1];
     hunk.lines = hunk.lines.map((line) => {
       if (line[0] === '\\') return line;

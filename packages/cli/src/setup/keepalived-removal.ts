@@ -1,16 +1,20 @@
 import { existsSync, readFileSync, realpathSync } from 'node:fs';
-import type { VrrpOptions } from '@raftwall/daemon/config';
+import type { DaemonConfig, VrrpOptions } from '@raftwall/daemon/config';
 import {
   all,
   descendants,
+  KeepalivedConfError,
   type KeepalivedSource,
   readKeepalivedSource,
   type Statement,
   scriptsReading,
 } from '@raftwall/daemon/keepalived-conf';
-import { backupOf } from './file-changes.ts';
+import { CommandError } from '../errors.ts';
+import { backupOf, type FileChange, keepalivedChanges } from './file-changes.ts';
 import { addedHeading } from './keepalived-edits.ts';
+import type { Machine } from './machine.ts';
 import { disabledMark, SourceEditor } from './source-editor.ts';
+import { usesKeepalived } from './startup.ts';
 
 /** The statements that the setup adds or changes, by their block. */
 const editedKeywords: Readonly<Record<string, readonly string[]>> = {
@@ -23,21 +27,54 @@ const editedKeywords: Readonly<Record<string, readonly string[]>> = {
   vrrp_instance: ['priority', 'state', 'notify_priority_changes'],
 };
 
+/** The files that the setup has changed, by path: before it, and as it wrote them. */
+export interface SetupEdits {
+  readonly before: ReadonlyMap<string, Buffer>;
+  readonly after: ReadonlyMap<string, Buffer>;
+}
+
+/** @throws {CommandError} If keepalived's files cannot be edited. */
+export function removalChanges(
+  config: DaemonConfig,
+  { keepalivedFile, keepalivedId }: Machine,
+  edits: SetupEdits | null = null,
+): readonly FileChange[] {
+  if (!usesKeepalived(config)) return [];
+  try {
+    return keepalivedChanges(
+      withoutRaftwall(readKeepalivedSource(keepalivedFile, keepalivedId), config.vrrp!, edits),
+      keepalivedFile,
+      'with-raftwall',
+    );
+  } catch (cause) {
+    if (!(cause instanceof KeepalivedConfError)) throw cause;
+    throw new CommandError(
+      cause.message,
+      "Nothing was changed. Check --keepalived, or remove raftwall's lines by hand.",
+      { cause },
+    );
+  }
+}
+
 /**
- * Undoes the edits of the setup, and keeps the operator's later ones. The old values come from the first backups.
+ * Undoes the edits of the setup, and keeps the operator's later ones. The old values come from `edits`, or else from the first backups.
  * @returns the new content of each changed file
  * @throws {KeepalivedConfError}
  */
 export function withoutRaftwall(
   source: KeepalivedSource,
   vrrp: VrrpOptions,
+  edits: SetupEdits | null = null,
 ): ReadonlyMap<string, Buffer> {
+  const topOf = (contents: SetupEdits['before']): readonly Statement[] =>
+    readKeepalivedSource(source.file, source.configId, contents).top;
   const editor = new SourceEditor(source.top);
   const removed = new Set(ownStatements(source, vrrp));
-  const before = removed.size > 0 ? originalOf(source) : null;
+  const before = removed.size === 0 ? null : edits ? topOf(edits.before) : originalOf(source);
+  const written = edits && topOf(edits.after);
   if (before !== null)
     for (const head of source.top)
-      for (const it of restore(head, before, editor, vrrp)) removed.add(it);
+      for (const it of restore(head, before, written, editor, vrrp)) removed.add(it);
   const isGone = (it: Statement): boolean =>
     removed.has(it) || (it.body.length > 0 && it.body.every(isGone));
   const remove = (statements: readonly Statement[]): void => {
@@ -58,7 +95,8 @@ export function withoutRaftwall(
           .toString('latin1')
           .replace(heading, '')
           .replaceAll(disabledMark, '');
-        const content = Buffer.from(text, 'latin1');
+        const isUntouched = edits?.after.get(path)?.equals(present);
+        const content = isUntouched ? edits!.before.get(path)! : Buffer.from(text, 'latin1');
         return content.equals(present) ? [] : [[path, content] as const];
       }),
   );
@@ -100,11 +138,14 @@ function originalOf({ file, files, configId }: KeepalivedSource): readonly State
 function restore(
   head: Statement,
   before: readonly Statement[],
+  written: readonly Statement[] | null,
   editor: SourceEditor,
   { groups }: VrrpOptions,
 ): Statement[] {
   const { keyword, words, body } = head;
-  const old = all(before, keyword).filter((it) => it.words[0] === words[0]);
+  const blocksIn = (top: readonly Statement[]): Statement[] =>
+    all(top, keyword).filter((it) => it.words[0] === words[0]);
+  const old = blocksIn(before);
   if (old.length === 0 && keyword !== 'global_defs') {
     const isOurs =
       keyword === 'vrrp_sync_group' && groups.some(({ instance }) => instance.name === words[0]);
@@ -124,6 +165,20 @@ function restore(
       ).at(-1),
     ];
     if (now === undefined || now.words.join() === was?.words.join()) return [];
+    const ours =
+      written === null
+        ? now
+        : all(
+            blocksIn(written).flatMap((it) => it.body),
+            name,
+          ).at(-1);
+    if (now.words.join() !== ours?.words.join()) {
+      // The operator has edited it since. A priority was on raftwall's scale, so it keeps its distance from that.
+      const moved = Number(was?.words[0] ?? 100) + Number(now.words[0]) - Number(ours?.words[0]);
+      if (name === 'priority' && Number.isInteger(moved))
+        editor.replace(now, `priority ${Math.max(1, Math.min(254, moved))}`);
+      return [];
+    }
     if (was === undefined || keyword === 'global_defs') return now;
     editor.replace(now, [name, ...was.words].join(' '));
     return [];

@@ -106,8 +106,8 @@ export async function planFirewall(
   machine: Machine,
   retiresConntrackd: boolean,
 ): Promise<Plan> {
-  const isFirewall = !config.node.witness;
-  const sections = isFirewall ? await conntrackdSections(machine.conntrackdFile) : [];
+  const isLive = !config.node.witness && config.kernel.apply;
+  const sections = isLive ? await conntrackdSections(machine.conntrackdFile) : [];
   const stopsConntrackd = retiresConntrackd && sections.includes('Sync');
   const notes = stopsConntrackd && sections.includes('Helper') ? [helperNote] : [];
   let bands = tuning?.bands ?? [];
@@ -120,7 +120,7 @@ export async function planFirewall(
     stopsConntrackd,
     notes,
   };
-  const source = isFirewall && config.vrrp ? readKeepalived(machine, config.node.id) : null;
+  const source = isLive && config.vrrp ? readKeepalived(machine, config.node.id) : null;
   if (source === null) return plan;
   requireReadable(source, machine);
   const editor = new SourceEditor(source.top);

@@ -12,7 +12,7 @@ import { jsonText } from '../output/table.ts';
 import { storeBands, writeDataDirectory } from './data-directory.ts';
 import { diffOf, type FileChange, FileWriter } from './file-changes.ts';
 import type { Issuer } from './issuer.ts';
-import type { Machine } from './machine.ts';
+import type { Machine, MachineOptions } from './machine.ts';
 import type { Plan } from './plan.ts';
 import { applyGrant, grantText } from './read-access.ts';
 import { Services } from './services.ts';
@@ -20,11 +20,11 @@ import {
   activateKeepalived,
   clientOf,
   type Execution,
+  editsKeepalived,
   keepalivedErrors,
   manualSteps,
   settle,
   stopConntrackd,
-  usesKeepalived,
   waitUntilReady,
 } from './startup.ts';
 import { allOrNothing, type Undo } from './undo.ts';
@@ -36,6 +36,8 @@ export interface ProcedureOptions {
   /** False with `--no-start`. */
   readonly start: boolean;
 }
+
+export type CommonOptions = MachineOptions & ProcedureOptions;
 
 /** A plan with what it takes to carry it out. */
 export interface Setup {
@@ -49,6 +51,10 @@ export interface Setup {
   } | null;
   /** For the operator, after everything else. */
   readonly next: readonly string[];
+  /** In place of the steps of `init` and `join`. */
+  readonly execute?: (services: Services | null, execution: Execution) => Promise<null>;
+  /** Another firewall has yet to take the same step. Until then `doctor` would only report that. */
+  readonly isPartial?: boolean;
 }
 
 const fixAndRepeat = 'Fix that, and run the same command again. It needs no new token.';
@@ -72,10 +78,10 @@ export async function carryOut(
   const failure = isDryRun
     ? null
     : await allOrNothing((undo, signal) =>
-        execute(setup, services, { ...setup, undo, signal, report }),
+        (setup.execute ?? execute.bind(null, setup))(services, { ...setup, undo, signal, report }),
       );
   // After a failed check, doctor would add its consequences, and advise starting keepalived.
-  const isComplete = !isDryRun && services !== null && failure === null;
+  const isComplete = !isDryRun && services !== null && failure === null && !setup.isPartial;
   if (isComplete) {
     report('The setup is complete. Running doctor');
     await settle(plan.config);
@@ -106,8 +112,8 @@ function planText(setup: Setup, changes: readonly FileChange[], services: Servic
   const { plan, machine, newNode } = setup;
   const actions = [
     ...(plan.stopsConntrackd ? ['stop conntrackd'] : []),
-    'start raftwalld',
-    ...(usesKeepalived(plan.config) ? ['reload or start keepalived'] : []),
+    plan.configChange?.before ? 'restart raftwalld' : 'start raftwalld',
+    ...(editsKeepalived(plan.config) ? ['reload or start keepalived'] : []),
   ];
   const lines = [
     ...changes.map(diffOf),
@@ -165,12 +171,15 @@ async function execute(
   const failure = await waitUntilReady(execution);
   // A keepalived that runs must learn that this firewall is not ready. Otherwise it stays stopped.
   const isDue = failure === null || machine.isKeepalivedRunning;
-  if (usesKeepalived(plan.config) && isDue) await activateKeepalived(services, execution);
+  if (editsKeepalived(plan.config) && isDue) await activateKeepalived(services, execution);
   return failure;
 }
 
 /** @throws {CommandError} If keepalived's own test has a complaint that it did not have before. */
-async function editKeepalived(writer: FileWriter, { plan, machine }: Setup): Promise<void> {
+export async function editKeepalived(
+  writer: FileWriter,
+  { plan, machine }: Pick<Setup, 'plan' | 'machine'>,
+): Promise<void> {
   const isTested = plan.keepalivedChanges.some(({ before }) => before !== null);
   const known = isTested ? await keepalivedErrors(machine) : [];
   for (const change of plan.keepalivedChanges) await writer.apply(change);

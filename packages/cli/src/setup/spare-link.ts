@@ -23,6 +23,6 @@ export function spareLinkNotes(
   });
   if (offers.length === 0) return [];
   return [
-    `Replication stops if the member link fails. To use the inside network as a spare, add ${offers.slice(0, offersMax).join(' or ')}.`,
+    `Replication stops if the member link fails. To use a network that you trust as a spare, add ${offers.slice(0, offersMax).join(' or ')}.`,
   ];
 }

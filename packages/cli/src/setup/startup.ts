@@ -32,6 +32,11 @@ export function usesKeepalived({ vrrp, node }: DaemonConfig): boolean {
   return vrrp !== null && !node.witness;
 }
 
+/** A trial only follows the VIPs. */
+export function editsKeepalived(config: DaemonConfig): boolean {
+  return usesKeepalived(config) && config.kernel.apply;
+}
+
 /** keepalived's own errors about its files, line by line. */
 export async function keepalivedErrors({
   keepalivedFile,
@@ -69,7 +74,8 @@ export async function waitUntilReady({ plan, signal, report }: Execution): Promi
     });
     if (status !== null) {
       const isVoter = status.members.some((it) => it.id === status.node && it.role !== 'learner');
-      if (isVoter && (status.witness ? status.quorum : status.ready)) return null;
+      if (isVoter && (status.witness || !plan.config.kernel.apply ? status.quorum : status.ready))
+        return null;
       answeredMs = performance.now();
       const [, failure] = status.notReadyReason?.split(JOIN_CHECK_FAILED) ?? [];
       if (failure === undefined) passingMs = answeredMs;
@@ -89,7 +95,11 @@ export async function waitUntilReady({ plan, signal, report }: Execution): Promi
 }
 
 /** A reload keeps the VRRP state, and a restart would not. This is the last step, so nothing after it can need an undo. */
-export async function activateKeepalived(services: Services, execution: Execution): Promise<void> {
+export async function activateKeepalived(
+  services: Services,
+  execution: Execution,
+  isStale = execution.plan.keepalivedChanges.length > 0,
+): Promise<void> {
   const { plan, undo, signal, report } = execution;
   const isActive = await services.isActive('keepalived');
   if (!isActive && execution.machine.isKeepalivedRunning) {
@@ -100,7 +110,7 @@ export async function activateKeepalived(services: Services, execution: Executio
   if (!isActive) {
     report('Starting keepalived');
     await services.setActive('keepalived', true, undo);
-  } else if (plan.keepalivedChanges.length > 0 || (await isReloadDue(plan.config))) {
+  } else if (isStale || (await isReloadDue(plan.config))) {
     report('Reloading keepalived');
     await services.run('reload', 'keepalived');
   }
@@ -143,8 +153,10 @@ export function manualSteps(
       : []),
     ...(configChange === null
       ? []
-      : [`Start the daemon: raftwalld --config ${machine.configFile}`]),
-    ...(usesKeepalived(config) ? [`Wait until it is ready: ${wait}`, reload] : []),
+      : [
+          `${configChange.before ? 'Restart' : 'Start'} the daemon: raftwalld --config ${machine.configFile}`,
+        ]),
+    ...(editsKeepalived(config) ? [`Wait until it is ready: ${wait}`, reload] : []),
     `Check the result: raftwall doctor --config ${machine.configFile} --keepalived ${machine.keepalivedFile}`,
   ];
 }

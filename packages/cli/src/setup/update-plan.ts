@@ -20,6 +20,11 @@ export async function planUpdate(
   reloads: boolean,
 ): Promise<{ readonly plan: Plan; readonly next: readonly string[] }> {
   const { id } = config.node;
+  if (!config.kernel.apply)
+    throw new CommandError(
+      `${id} is in a trial, which leaves keepalived alone`,
+      'To go live, run raftwall trial accept.',
+    );
   if (!usesKeepalived(config)) {
     const next = 'Run this command on firewalls whose raftwall.yaml has the section vrrp.';
     throw new CommandError(`${id} does not use keepalived`, next);

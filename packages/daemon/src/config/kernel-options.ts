@@ -17,7 +17,7 @@ export interface KernelOptions {
 /** Keys of `kernel`. */
 export const kernelFields = {
   apply: defaulted(
-    'Write replicated flows into this kernel. `false` is shadow mode: the node captures and verifies, but writes no entry and is never ready.',
+    'Write replicated flows into this kernel. `false` is a trial: the node captures and verifies, but writes no entry and is never ready.',
     flag,
     true,
   ),

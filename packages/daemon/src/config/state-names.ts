@@ -2,6 +2,7 @@ export const settingsCopyName = 'settings.json';
 export const setPositionsName = 'sets.json';
 export const stampName = 'last-sync';
 export const drainMarkerName = 'drained';
+export const abortMarkerName = 'trial-aborted';
 export const joinMarkerName = 'joining';
 
 /** What a daemon keeps in its data directory; what else is there, such as the track file, is none of ours. */
@@ -15,6 +16,7 @@ export const stateNames: readonly string[] = [
   stampName,
   drainMarkerName,
   joinMarkerName,
+  abortMarkerName,
 ];
 
 /** The node's copy of the token records, in its data directory. A restore keeps it, so that revoked tokens stay revoked. */

@@ -80,7 +80,7 @@ function filterWarnings(config: DaemonConfig): string[] {
 function shadowWarnings({ kernel, node }: DaemonConfig): string[] {
   if (kernel.apply || node.witness) return [];
   return [
-    'kernel.apply is false: this node writes nothing into its kernel and is never ready to take over; set it to true to leave shadow mode',
+    'kernel.apply is false: this node writes nothing into its kernel and is never ready to take over; `raftwall trial accept` ends the trial',
   ];
 }
 

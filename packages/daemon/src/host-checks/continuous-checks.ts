@@ -72,7 +72,9 @@ export class ContinuousChecks {
       ...grantedBufferCheck(config.node.id, config.kernel.eventBufferBytes, eventBufferBytes),
       ...(await this.#conntrackd.findings([config, sockets], () => conntrackdChecks(host, config))),
       ...(await this.#keepalived.findings([config, conf, arePrioritiesKnown], () =>
-        conf === null ? [] : keepalivedChecks(conf, config, arePrioritiesKnown),
+        conf === null || !config.kernel.apply
+          ? []
+          : keepalivedChecks(conf, config, arePrioritiesKnown),
       )),
       ...(await this.#accessChecks(config, conf)),
       ...(await this.#rules.findings([config, rules, `${own} ${elsewhere}`], () => {
@@ -100,10 +102,10 @@ export class ContinuousChecks {
 
   /** These run programs. Writes change the times of the FIFO and the track files, so those are no input. */
   async #accessChecks(
-    { vrrp }: DaemonConfig,
+    { vrrp, kernel }: DaemonConfig,
     conf: KeepalivedConf | null,
   ): Promise<readonly Finding[]> {
-    if (vrrp === null || conf === null) return [];
+    if (vrrp === null || conf === null || !kernel.apply) return [];
     const files = [vrrp.fifo, ...vrrp.groups.map(({ trackFile }) => trackFile)];
     const paths = new Set([vrrp.fifo, ...files.map((file) => dirname(file)), '/etc/passwd']);
     return await this.#access.findings([vrrp, conf, [...paths].map(accessOf).join()], async () => [

@@ -54,7 +54,7 @@ const sysctlChecks: Readonly<Record<string, SysctlCheck>> = {
         remedy: 'set the sysctl to 0, or kernel.tcpWindowTracking to liberal',
       });
     }
-    if (value === 1 || isStrict) {
+    if (value === 1 || isStrict || config?.kernel.apply === false) {
       return ok('kernel.tcp-be-liberal', `nf_conntrack_tcp_be_liberal is ${value}`);
     }
     return warning('kernel.tcp-be-liberal', {

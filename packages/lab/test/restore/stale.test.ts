@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
@@ -107,7 +107,12 @@ it.each(['last-sync', 'table', 'log'])(
       const [fw1] = cluster.firewalls;
       await cutPower(cluster);
       const path = join(fw1.dataDirectory, name);
-      const files = name === 'last-sync' ? [path] : readdirSync(path).map((it) => join(path, it));
+      const files =
+        name === 'last-sync'
+          ? [path]
+          : readdirSync(path, { recursive: true })
+              .map((it) => join(path, it))
+              .filter((it) => statSync(it).isFile());
       for (const file of files)
         writeFileSync(
           file,

@@ -41,6 +41,7 @@ export interface KernelSide
     | 'routing'
     | 'steering'
     | 'restore'
+    | 'trial'
     | 'kernel'
   > {
   /** Its part in each traffic group, by name; none on a witness. */

@@ -31,6 +31,7 @@ export function kernelSideOf(
   const reason = unready === undefined ? null : whyNot(unready, groups.length);
   return {
     witness,
+    ...(parts.firewall?.options.applier.writesKernel === false && { trial: true }),
     kernelIndex: witness ? 0 : Math.min(...groups.map(({ local }) => local.kernelIndex)),
     ready: !witness && unready === undefined,
     notReadyReason: witness ? (failure ?? witnessReason) : reason,

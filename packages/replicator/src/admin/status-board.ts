@@ -204,6 +204,7 @@ export class StatusBoard {
       ),
       ...(packets && { traffic: packets.traffic, asymmetric: packets.asymmetric }),
       hasVips: packets?.hasVips,
+      trial: side.trial,
       problems,
     };
   }
@@ -276,6 +277,7 @@ export class StatusBoard {
       lastContactMs: isSelf ? 0 : (contact?.silentMs ?? null),
       connectionError: connection?.error ?? null,
       traffic: report?.traffic ?? null,
+      ...(report?.trial && { trial: true }),
       ...(links.length > 0 && { links }),
     } as const;
     return { member: status, connection };

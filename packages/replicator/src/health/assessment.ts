@@ -6,6 +6,7 @@ import { priorityProblems } from './priority-problems.ts';
 import { kindOf, problem } from './problems.ts';
 import type { Report } from './report.ts';
 import { type GroupTraffic, listText, riskOf, summaryOf } from './summary.ts';
+import { trialSummary, withoutTrialProblems } from './trial.ts';
 
 /** What the status itself does not show. */
 export interface Evidence {
@@ -72,8 +73,9 @@ export function healthOf(status: NodeStatus, evidence: Evidence): Health {
     ...priorityProblems(status),
     ...capacityProblems(status),
   ];
-  const errors = found.filter(({ severity }) => severity === 'error');
-  const problems = [...errors, ...found.filter(({ severity }) => severity !== 'error')];
+  const relevant = withoutTrialProblems(found, status);
+  const errors = relevant.filter(({ severity }) => severity === 'error');
+  const problems = [...errors, ...relevant.filter(({ severity }) => severity !== 'error')];
   const forwarders = forwardingStandbys(status).filter((id) => !owners?.includes(id));
   const carriers = carriersOf(shown, forwarders, status);
   const dropsReplies = errors.some(({ code }) => /^asymmetric-(traffic|ungrouped)$/.test(code));
@@ -81,7 +83,8 @@ export function healthOf(status: NodeStatus, evidence: Evidence): Health {
   return {
     severity: problems[0]?.severity ?? 'ok',
     summary: [
-      summaryOf(shown, status, risk, forwarders.length > 0 ? carriers : []),
+      trialSummary(status, carriers) ??
+        summaryOf(shown, status, risk, forwarders.length > 0 ? carriers : []),
       ...(dropsReplies ? ['New sessions fail on asymmetric paths.'] : []),
     ].join(' '),
     sessionsSafe: risk === null,

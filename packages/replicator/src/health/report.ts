@@ -25,6 +25,7 @@ export interface Report {
   readonly asymmetric?: boolean;
   /** Only where another failover manager moves them. */
   readonly hasVips?: boolean | undefined;
+  readonly trial?: boolean | undefined;
   /** Those that only this node can detect. */
   readonly problems: readonly Problem[];
 }
@@ -88,6 +89,7 @@ export function decodeReport(
       traffic,
       asymmetric,
       hasVips,
+      trial,
     } = JSON.parse(Buffer.from(bytes).toString());
     if (!Number.isSafeInteger(index)) return null;
     const states = Object.entries(vrrp).filter(([, state]) => vrrpStates.includes(state));
@@ -103,6 +105,7 @@ export function decodeReport(
       ...(modes ? { lossyModes: lossyModes.filter((it) => modes.includes(it)) } : {}),
       ...(traffic ? { traffic: trafficOf(traffic), asymmetric: asymmetric === true } : {}),
       ...(typeof hasVips === 'boolean' ? { hasVips } : {}),
+      ...(trial === true ? { trial } : {}),
       problems: (problems as [HealthCode, string][])
         .filter(([code]) => kindOf(code)?.isShared)
         .map(([code, message]) => problem(code, member, plainText(message))),

@@ -123,6 +123,10 @@ export class Applier {
     });
   }
 
+  get writesKernel(): boolean {
+    return this.#options.writesKernel;
+  }
+
   get mode(): InjectionMode {
     return this.#mode;
   }

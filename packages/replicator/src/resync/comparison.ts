@@ -157,7 +157,7 @@ export class Comparison {
     this.#plan.observer?.onEnd();
     if (this.#plan.truth !== 'kernel') return this.#cleanKernel();
     this.deleted += await proposeGone(this.#gone, dependencies);
-    this.deleted += await deleteStranded(this.#stranded, dependencies);
+    if (applier.writesKernel) this.deleted += await deleteStranded(this.#stranded, dependencies);
   }
 
   /**

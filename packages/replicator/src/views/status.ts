@@ -30,6 +30,8 @@ export interface NodeStatus {
   readonly epoch: number;
   /** Votes and keeps the log, and has nothing to do with a kernel (rule V10). */
   readonly witness: boolean;
+  /** Present and true if `kernel.apply` is false. */
+  readonly trial?: boolean;
   /** May take over every traffic group. */
   readonly ready: boolean;
   /** One sentence that says what is missing; null when ready. */
@@ -133,6 +135,8 @@ export interface MemberStatus {
   /** Its kernel is ready for the VIPs. false while it is unreachable. */
   readonly ready: boolean;
   readonly witness: boolean;
+  /** Present and true if it is reachable, and its `kernel.apply` is false. */
+  readonly trial?: boolean;
   /** The addresses of its interfaces, without those of `cluster.virtualAddresses`. */
   readonly addresses?: readonly string[];
   /** What it said that it understands in the log (ADR 5). */

@@ -1,0 +1,66 @@
+import { existsSync, readFileSync, realpathSync, statSync } from 'node:fs';
+import type { MemberStatus, NodeStatus } from '@raftwall/admin-api/client';
+import type { DaemonConfig } from '@raftwall/daemon/config';
+import { parseDocument } from 'yaml';
+import { CommandError } from '../errors.ts';
+import type { FileChange } from '../setup/file-changes.ts';
+import {
+  asMember,
+  inspectMachine,
+  type Machine,
+  type MachineOptions,
+  readConfig,
+} from '../setup/machine.ts';
+
+export interface Member {
+  readonly config: DaemonConfig;
+  readonly machine: Machine;
+}
+
+/** @throws {CommandError} If this machine has not been set up. */
+export async function inspectMember(options: MachineOptions): Promise<Member> {
+  const machine = await inspectMachine(options);
+  if (!existsSync(machine.configFile)) {
+    throw new CommandError(
+      `${machine.configFile} does not exist or cannot be read, so there is no trial here`,
+      'Run the command as root, or start a trial with raftwall init --trial.',
+    );
+  }
+  const { config } = await readConfig(machine);
+  return { config, machine: await asMember(machine, config) };
+}
+
+export function otherFirewalls({ members, node }: NodeStatus): readonly MemberStatus[] {
+  return members.filter(({ id, witness }) => id !== node && !witness);
+}
+
+export function isMaster({ vrrp = {} }: MemberStatus): boolean {
+  return Object.values(vrrp).includes('MASTER');
+}
+
+export function idsText(members: readonly MemberStatus[]): string {
+  return members.map(({ id }) => id).join(', ');
+}
+
+/** Sets `kernel.apply`, and keeps the operator's comments. @returns null if the file has that value */
+export function applyChange(
+  { config, machine }: Member,
+  apply: boolean,
+  blockedPorts: readonly number[] = [],
+): FileChange | null {
+  if (config.kernel.apply === apply) return null;
+  const path = realpathSync(machine.configFile);
+  const [before, { mode, uid, gid }] = [readFileSync(path), statSync(path)];
+  const document = parseDocument(before.toString());
+  if (!document.get('kernel')) document.delete('kernel');
+  document.setIn(['kernel', 'apply'], apply);
+  if (blockedPorts.length > 0) document.setIn(['node', 'blockConntrackdPorts'], blockedPorts);
+  const after = Buffer.from(document.toString({ lineWidth: 0 }));
+  return {
+    path,
+    before,
+    after,
+    backup: null,
+    rights: { mode: mode & 0o7777, owner: { uid, gid } },
+  };
+}

@@ -1,0 +1,111 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { expect, it } from 'vitest';
+import { configuration } from '../../src/conntrackd.ts';
+import { Arrivals, plan, Traffic } from '../../src/index.ts';
+import { keepalivedOfPair } from '../setup/conntrackd-pair.ts';
+import { stepsOf } from './readme.ts';
+import { health, OWN_RULES, Site, sharedRoots } from './site.ts';
+
+const roots = sharedRoots();
+const SCRIPT = '/etc/conntrackd/primary-backup.sh';
+const KEEPALIVED = '/etc/keepalived/keepalived.conf';
+const SYSCTLS = `sysctl -a 2>/dev/null | grep -E '^net.(netfilter|ipv4.conf.all)' | grep -vE '_(count|events) '`;
+const stateOf = (it) =>
+  it.run(`nft -s list ruleset; ${SYSCTLS}; stat -c '%a %G' ${KEEPALIVED}; cat ${KEEPALIVED}`);
+
+/** Debian's conntrackd with its cache and its notify script, and the package of raftwall beside it. */
+async function conntrackdPair() {
+  const [install] = stepsOf('README.md');
+  roots().download(`${install.script.trim()} conntrackd`);
+  const site = await Site.create(roots(), 2);
+  for (const [at, machine] of [site.on('fw1'), site.on('fw2')].entries()) {
+    await machine.run('apt-get install -y conntrackd procps && systemctl stop conntrackd');
+    const before = await machine.run(SYSCTLS);
+    await machine.run(`${install.script}\nsystemctl restart systemd-sysctl`);
+    expect(await machine.run(SYSCTLS)).toBe(before);
+    const conntrackd = configuration('/var/lock', at + 1, 2 - at, true).replace(
+      'General {',
+      '$& Systemd on',
+    );
+    writeFileSync(
+      join(machine.root, 'etc/conntrackd/conntrackd.conf'),
+      conntrackd.replace('conntrackd.lock', 'conntrack.lock'),
+    );
+    writeFileSync(
+      join(machine.root, KEEPALIVED),
+      keepalivedOfPair(SCRIPT, `state BACKUP\n    priority ${at === 0 ? 150 : 100}`),
+      { mode: 0o600 },
+    );
+    await machine.run(`${OWN_RULES}
+      install /usr/share/doc/conntrackd/examples/sync/primary-backup.sh ${SCRIPT}
+      systemctl start conntrackd keepalived`);
+  }
+  await expect.poll(() => site.on('fw1').run('ip address')).toContain(plan.virtualLeft);
+  return site;
+}
+
+it('trial, accept, a crash, abort and another crash lose no session, and leave the firewalls as they were', async () => {
+  const site = await conntrackdPair();
+  const [fw1, fw2] = [() => site.on('fw1'), () => site.on('fw2')];
+  const states = () => Promise.all([fw1(), fw2()].map(stateOf));
+  const originals = await states();
+  const hosts = { a: site.topology.hostA, b: site.topology.hostB };
+  const loads = [await Traffic.open(hosts, { sessions: 40 })];
+  const survivors = async (it, ms = 30_000) => (await it.mark().then(() => it.settle(ms))).survived;
+  const expectAlive = async () => {
+    for (const it of loads) expect(await survivors(it)).toBe(it.sessions);
+    loads.push(await Traffic.open(hosts, { sessions: 10, echoPort: 7_100 + loads.length }));
+  };
+  const arrivals = await Arrivals.start(hosts, { perSecond: 2 });
+
+  await fw1().run('raftwall init --trial --name edge --id fw1 --address 10.77.0.1');
+  await site.take({ where: 'fw1', script: 'raftwall token create' });
+  await site.take({ where: 'fw2', script: 'raftwall join TOKEN --id fw2 --address 10.77.0.2' });
+  for (const it of [fw1(), fw2()])
+    await health(it).toMatchObject({ problems: [], summary: expect.stringContaining('trial') });
+  expect(await states()).toEqual(originals);
+  expect(await fw2().namespace.exec('conntrack', ['-L', '-s', plan.hostA])).toBe('');
+  await expectAlive();
+  expect((await arrivals.settle()).dead).toEqual([]);
+
+  for (const it of [fw1(), fw2()])
+    await it.run(
+      'nft insert rule ip testcase_nat postrouting oifname eth0 tcp dport 7099 masquerade',
+    );
+  await fw1().run('nft add rule ip testcase_filter forward udp dport 4711 accept');
+  const masqueraded = await Traffic.open(hosts, { sessions: 20, echoPort: 7_099 });
+  const text = await fw2().run('raftwall trial report');
+  console.log(text);
+  expect(text).toMatch(/masquerade.*udp dport 4711.*MiB.*keepalived.conf/is);
+  expect(text.split('\n').length).toBeLessThanOrEqual(25);
+  const { share } = JSON.parse(await fw1().run('raftwall trial report --json'));
+
+  await expect(fw1().run('raftwall trial accept')).rejects.toThrow(/on fw2 first/);
+  for (const it of [fw2(), fw1()]) await it.run('raftwall trial accept');
+  expect(await fw2().run(SYSCTLS)).toContain('tcp_be_liberal = 1');
+  expect(await site.activeHolder()).toBe('fw1');
+  await loads[0].visit(5);
+  await site.powerOff('fw1');
+  await expectAlive();
+  expect(Math.abs((50 + (await survivors(masqueraded, 3_000))) / 70 - share)).toBeLessThan(0.05);
+  await masqueraded.close();
+
+  await fw2().run('systemctl reload nftables');
+  await site.powerOn('fw1');
+  await health(fw1()).toMatchObject({ problems: [], sessionsSafe: true, carriers: ['fw1'] });
+  await expect(fw2().run('raftwall trial abort')).rejects.toThrow(/on fw1 first/);
+  for (const it of [fw1(), fw2()]) {
+    await it.run('raftwall trial abort');
+    await expectAlive();
+  }
+  const services = (it) =>
+    it.run('for it in active enabled; do systemctl is-$it raftwalld conntrackd; done | xargs');
+  for (const it of [fw1(), fw2()])
+    await expect.poll(() => services(it)).toBe('inactive active disabled enabled\n');
+  expect(await states()).toEqual(originals);
+  await sleep(1_000);
+  await site.powerOff('fw1');
+  await expectAlive();
+}, 600_000);
