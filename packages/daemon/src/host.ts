@@ -42,7 +42,7 @@ export async function joinHost(
   dependencies: HostDependencies,
 ): Promise<Host> {
   const { logger, onFailure, stops } = dependencies;
-  // In shadow mode the node leaves the traffic alone.
+  // In a trial the node leaves the traffic alone.
   const { apply } = config.kernel;
   const routeSink = apply && config.routing ? new AddressSignals(config.routing, logger) : null;
   stops.push(async () => routeSink?.stop());

@@ -28,7 +28,7 @@ const routesAgeMs = 500;
 const rulesRemedy =
   'Check the version of nft, and the kernel modules nft_fwd_netdev, nft_fib_netdev, nft_fib_ipv4, nft_fib_ipv6, nft_hash, nft_dup_ipv4 and nft_dup_ipv6';
 
-/** In shadow mode the node leaves the traffic alone. */
+/** In a trial the node leaves the traffic alone. */
 export function sidesOf({ kernel, steering }: DaemonConfig): SteeringOptions | null {
   return kernel.apply ? (steering ?? null) : null;
 }

@@ -6,7 +6,7 @@ import { type Clock, type KernelBatch, type NodeKernel, syntheticDestination } f
 export interface SyntheticEntryDependencies {
   readonly kernel: NodeKernel;
   readonly clock: Clock;
-  /** false in shadow mode, and in a full kernel, which would evict a real entry for it. */
+  /** false in a trial, and in a full kernel, which would evict a real entry for it. */
   readonly mayWrite: () => boolean;
 }
 

@@ -89,7 +89,7 @@ function isNext(turn: Turn): boolean {
   return state.wasComplete && !isBarred && !isIsolated(turn) && !outranksLastActive(turn);
 }
 
-/** A newer MASTER has the traffic, its rules are gone, or an operator has removed it. In shadow mode, conntrackd has the flows. */
+/** A newer MASTER has the traffic, its rules are gone, or an operator has removed it. In a trial, conntrackd has the flows. */
 function cannotCarry(turn: Turn): boolean {
   const { options, state, facts, time } = turn;
   const isDeposed =

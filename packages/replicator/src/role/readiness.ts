@@ -130,7 +130,7 @@ export function notReadyReason(
 
 function obstacleOf(options: RoleOptions, state: Readonly<RoleState>, facts: Facts): string | null {
   if (!options.writesKernel) {
-    return 'it is in a trial (kernel.apply is false), and does not write its kernel';
+    return 'kernel.apply is false: this node is in a trial, and does not write its kernel';
   }
   if (facts.restore === 'writing') return 'the stored flows are being restored';
   const active = otherActiveOf(options, facts);
