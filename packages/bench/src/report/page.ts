@@ -17,7 +17,7 @@ export type Results = Readonly<Record<string, Result>>;
 const introduction = `# Performance
 
 [packages/bench](../../packages/bench/README.md) generates this page from [results.json](results.json), which has every run.
-[Faults](../operations/faults.md) has the effect of each fault on sessions.
+[Faults](faults.md) has the effect of each fault on sessions.
 
 - raftwall runs on three firewalls, with TLS, the priorities of its systemd unit, and the mode \`async\` unless a row names \`sync\`.
 - conntrackd runs FT-FW on two, unencrypted, with real-time priority and enlarged buffers. The column "conntrackd" has

@@ -2,6 +2,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { Benchmark } from '../benchmark.ts';
+import { withHeadlines } from './headline.ts';
 import { pageOf, type Results } from './page.ts';
 
 export const benchmarksDirectory: string = fileURLToPath(
@@ -12,7 +13,7 @@ export function readResults(directory: string = benchmarksDirectory): Results {
   return JSON.parse(readFileSync(join(directory, 'results.json'), 'utf8')) as Results;
 }
 
-/** Replaces the results of the measured benchmarks, keeps the others, and writes the page again. */
+/** Replaces the results of the measured benchmarks, keeps the others, and writes the page and the README's figures again. */
 export function recordResults(
   benchmarks: readonly Benchmark[],
   measured: Results,
@@ -20,7 +21,10 @@ export function recordResults(
 ): void {
   const text = JSON.stringify({ ...readResults(directory), ...measured }, rounded, 1);
   writeFileSync(join(directory, 'results.json'), `${text}\n`);
-  writeFileSync(join(directory, 'README.md'), pageOf(benchmarks, readResults(directory)));
+  const results = readResults(directory);
+  writeFileSync(join(directory, 'README.md'), pageOf(benchmarks, results));
+  const readme = join(directory, '../../README.md');
+  writeFileSync(readme, withHeadlines(readFileSync(readme, 'utf8'), benchmarks, results));
 }
 
 function rounded(_key: string, value: unknown): unknown {

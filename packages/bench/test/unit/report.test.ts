@@ -1,10 +1,11 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import type { Row } from '../../src/benchmark.ts';
 import { benchmarks } from '../../src/benchmarks/all.ts';
 import { cpu } from '../../src/benchmarks/cpu.ts';
+import { withHeadlines } from '../../src/report/headline.ts';
 import { commitOf } from '../../src/report/machine.ts';
 import { pageOf, tableOf } from '../../src/report/page.ts';
 import { benchmarksDirectory, readResults, recordResults } from '../../src/report/results.ts';
@@ -13,6 +14,16 @@ import { someMachine } from '../support/some-machine.ts';
 function lineOf(row: Partial<Row>, ours: number[], theirs: number[]): string {
   const samples = { raftwall: ours.map((x) => ({ x })), conntrackd: theirs.map((x) => ({ x })) };
   return tableOf({ ...cpu, rows: [{ key: 'x', title: 'x', ...row }] }, samples).split('\n')[2]!;
+}
+
+function someCheckout(): { directory: string; readme: string } {
+  const root = mkdtempSync(join(tmpdir(), 'raftwall-bench-'));
+  onTestFinished(() => rmSync(root, { recursive: true }));
+  const [directory, readme] = [join(root, 'docs/benchmarks'), join(root, 'README.md')];
+  mkdirSync(directory, { recursive: true });
+  writeFileSync(join(directory, 'results.json'), '{}');
+  writeFileSync(readme, 'before\n<!-- figures -->\nstale\n<!-- /figures -->\nafter\n');
+  return { directory, readme };
 }
 
 describe('a row', () => {
@@ -47,8 +58,7 @@ describe('the performance page', () => {
   });
 
   it("keeps the other benchmarks' results", () => {
-    const directory = mkdtempSync(join(tmpdir(), 'raftwall-bench-'));
-    onTestFinished(() => rmSync(directory, { recursive: true }));
+    const { directory } = someCheckout();
     const old = { machine: someMachine, runs: 5, samples: {} };
     writeFileSync(join(directory, 'results.json'), JSON.stringify({ cpu: old, disk: old }));
     recordResults(benchmarks, { cpu: { ...old, runs: 3 } }, directory);
@@ -58,5 +68,29 @@ describe('the performance page', () => {
 
   it('has no commit outside a repository', () => {
     expect(commitOf('/')).toBeNull();
+  });
+});
+
+describe("the README's figures", () => {
+  it('are up to date: npm run bench -w bench -- page', () => {
+    const readme = readFileSync(join(benchmarksDirectory, '../../README.md'), 'utf8');
+    expect(readme).toBe(withHeadlines(readme, benchmarks, readResults()));
+    expect(readme).not.toContain(') | not measured');
+  });
+
+  it('follow a recorded run, and the other text stays', () => {
+    const { directory, readme } = someCheckout();
+    const samples = {
+      raftwall: [{ lost: 9 }, { lost: 1 }, { lost: 4 }],
+      conntrackd: [{ lost: 0 }],
+    };
+    recordResults(benchmarks, { burst: { machine: someMachine, runs: 3, samples } }, directory);
+    const text = readFileSync(readme, 'utf8');
+    expect(text).toMatch(/^before\n.*burst\) \| 4 \| 0 \|.*\nafter\n$/s);
+    expect(text).not.toContain('stale');
+  });
+
+  it('need their markers', () => {
+    expect(() => withHeadlines('# raftwall', benchmarks, {})).toThrow('<!-- figures -->');
   });
 });
