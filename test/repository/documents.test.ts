@@ -140,6 +140,19 @@ describe('documents', () => {
     expect(faults.filter((fault) => fault !== null)).toEqual([]);
   });
 
+  it('pages that messages, alerts, man pages and examples name exist, with their headings', () => {
+    const pattern = '((operations|reference)/[a-z-]+|migration-[a-z-]+)\\.md(#[a-z0-9-]+)?';
+    const sources = ['packages/*/src/*', 'deploy', 'docs/man', ':!*.md'];
+    const links = execFileSync('git', ['grep', '-hoE', pattern, '--', ...sources], {
+      cwd: ROOT,
+      encoding: 'utf8',
+    })
+      .trim()
+      .split('\n');
+    expect(links.length).toBeGreaterThan(50);
+    expect(links.flatMap((link) => faultOf('docs/README.md', link) ?? [])).toEqual([]);
+  });
+
   it('the packaged manual has its index, and its links stay inside it', ({ onTestFinished }) => {
     const directory = mkdtempSync(join(tmpdir(), 'raftwall-manual-'));
     onTestFinished(() => rmSync(directory, { recursive: true }));

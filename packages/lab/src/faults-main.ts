@@ -9,9 +9,9 @@ import { faultsReport, trafficSummary } from './matrix/report.ts';
 import { cellName, ResultFile } from './matrix/result-file.ts';
 import type { VrrpMode } from './raftwall-daemon.ts';
 
-/** `npm run faults`: measures the faults, and writes docs/operations/faults.md. */
-const DOCUMENT = fileURLToPath(new URL('../../../docs/operations/faults.md', import.meta.url));
-const RESULTS = fileURLToPath(new URL('../../../docs/operations/faults.json', import.meta.url));
+/** `npm run faults`: measures the faults, and writes docs/benchmarks/faults.md. */
+const DOCUMENT = fileURLToPath(new URL('../../../docs/benchmarks/faults.md', import.meta.url));
+const RESULTS = fileURLToPath(new URL('../../../docs/benchmarks/faults.json', import.meta.url));
 const MODES: readonly VrrpMode[] = ['follow', 'lead', 'strict'];
 /** One for each way in which the modes and roles differ. */
 const MAIN_FAULTS: readonly string[] = [
@@ -25,7 +25,7 @@ const MAIN_FAULTS: readonly string[] = [
 const USAGE = `npm run faults -- [--fault NAME]... [--mode follow|lead|strict]... [--role active|standby]... [--all] [--continue]
 By default each fault is measured in the mode follow, and the main ones also on a standby and in the other modes.
 --all and --fault measure every mode and role.
---continue goes on with a run that was ended: it passes over what is in docs/operations/faults.json.
+--continue goes on with a run that was ended: it passes over what is in docs/benchmarks/faults.json.
 Faults: ${faults.map(({ name }) => name).join(', ')}
 `;
 

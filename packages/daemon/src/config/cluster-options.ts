@@ -64,7 +64,7 @@ const memberFields = {
     endpoint(7650),
   ),
   backupAddresses: defaulted(
-    'Its addresses on [spare links](../operations/member-links.md), in the order of preference. A reload applies them, and each member sends its own to the others.',
+    'Its addresses on [spare links](../operations/members.md#spare-links), in the order of preference. A reload applies them, and each member sends its own to the others.',
     list(endpoint(7650), { min: 0, max: 3 }),
     [],
   ),

@@ -23,7 +23,7 @@ export const configFields = {
     mapping(vrrpFields),
   ),
   routing: optional(
-    'BIRD or FRR; with this section raftwalld signals its state to a [routing daemon](../operations/routing-daemons.md).',
+    'BIRD or FRR; with this section raftwalld signals its state to a [routing daemon](../operations/routed-clusters.md#routing-daemons).',
     mapping(routingFields),
   ),
   failover: optional(
@@ -31,7 +31,7 @@ export const configFields = {
     mapping(failoverFields),
   ),
   steering: optional(
-    'Active-active; with this section the firewalls [steer](../operations/steering.md) both directions of a flow to one of them.',
+    'Active-active; with this section the firewalls [steer](../operations/routed-clusters.md#steering) both directions of a flow to one of them.',
     mapping(steeringFields),
   ),
   capture: defaulted('Which flows are replicated, and when.', mapping(captureFields), {}),
@@ -40,10 +40,13 @@ export const configFields = {
     mapping(replicationFields),
     {},
   ),
-  sets: optional('The [sets](../operations/sets.md) whose elements are replicated.', setList),
+  sets: optional(
+    'The [sets](../operations/settings.md#replicate-sets) whose elements are replicated.',
+    setList,
+  ),
   kernel: defaulted("This node's kernel.", mapping(kernelFields), {}),
   comparison: defaulted(
-    'The [comparison of the firewalls](../operations/differences.md).',
+    'The [comparison of the firewalls](../operations/status.md#differences).',
     mapping(comparisonFields),
     {},
   ),

@@ -2,7 +2,7 @@ import { KeepalivedConfError, type Place } from './remarks.ts';
 
 const MiB = 1024 * 1024;
 
-/** Totals for a keepalived.conf with all that it includes; docs/operations/keepalived.md lists them. */
+/** Totals for a keepalived.conf with all that it includes; docs/internals/keepalived.md lists them. */
 const limits = {
   bytes: [MiB, 'more than 1 MiB of configuration files'],
   files: [1_000, 'more than 1,000 included files and patterns'],

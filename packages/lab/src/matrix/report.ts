@@ -39,7 +39,7 @@ By default, only the main faults are measured on a standby and in \`lead\` and \
 | conntrackd | the control's results, in the table of \`follow\` |
 
 A restart recovers from a full disk, a failed sync and a killed process. A wiped or corrupt disk needs an operator to
-[replace the member](members.md#replace-a-firewall).
+[replace the member](../operations/members.md#replace-a-firewall).
 `;
 
 const ELSEWHERE = `

@@ -45,7 +45,7 @@ it.each<VrrpMode>(['follow', 'lead', 'strict'])(
       expect(there?.interruptionMs).toBeLessThanOrEqual(there!.firstPacketMs!);
       expect(await cluster.waitActive()).toBe(before);
       await sessions.mark();
-      // Both firewalls have given the addresses away while they ran; what such a one calls INVALID is told in docs/operations/faults.md.
+      // Both firewalls have given the addresses away while they ran; what such a one calls INVALID is told in docs/benchmarks/faults.md.
       await sessions.expectAllSurvive([]);
       await sessions.close();
     });

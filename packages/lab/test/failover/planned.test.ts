@@ -33,7 +33,7 @@ const GAP_MS_MAX = 900;
 const BEST_GAP_MS_MAX = 100;
 const TRIES = 10;
 
-/** Moves everything to `target`. @returns the longest gap of a session, in ms; docs/operations/sizing.md has the figures of an idle machine */
+/** Moves everything to `target`. @returns the longest gap of a session, in ms; docs/internals/leaving.md has the figures of an idle machine */
 async function transfer(cluster: Cluster, sessions: Sessions, target: Firewall): Promise<number> {
   const holder = await cluster.waitActive();
   await sessions.mark();

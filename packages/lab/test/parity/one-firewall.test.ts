@@ -8,7 +8,7 @@ import { drawPath, special } from './drawn-paths.ts';
 import { contentsOf, drawSet } from './drawn-sets.ts';
 import { addZones, vipOf, zones } from './zones.ts';
 
-// A plain firewall and a cluster get the same rules, commands and traffic. These are the intended differences, as in sets.md and steering.md:
+// A plain firewall and a cluster get the same rules, commands and traffic. These are the intended differences, as in settings.md and routed-clusters.md:
 // 1. A change of a set takes a moment to reach the other firewalls.
 // 2. After a reload, the elements that were added at run time come back.
 // 3. Each firewall's counters count its own packets.
