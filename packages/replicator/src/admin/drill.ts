@@ -71,7 +71,7 @@ export class Drill {
     this.#isRunning = true;
     try {
       const address = group.virtualAddresses[0] ?? null;
-      const there = await this.#move(name, address, target);
+      const there = await this.#move(name, address, node, target);
       const stays = { group: name, virtualAddress: address, moves: [there] };
       if (!request.returns) return { ...stays, returned: false, remark: remarkOn(there) };
       return await this.#return(stays, node);
@@ -86,8 +86,9 @@ export class Drill {
   ): Promise<DrillReport> {
     const { group, virtualAddress: address, moves } = stays;
     try {
-      const back = await this.#whenReady(() => this.#move(group, address, node));
-      return { ...stays, moves: [...moves, back], returned: true, remark: remarkOn(moves[0]!) };
+      const back = await this.#whenReady(() => this.#move(group, address, moves[0]!.to, node));
+      const remark = [remarkOn(moves[0]!), untimedRemark(back)].filter(Boolean).join('; ') || null;
+      return { ...stays, moves: [...moves, back], returned: true, remark };
     } catch (error) {
       if (!(error instanceof RefusalError)) throw error;
       return { ...stays, returned: false, remark: `${group} was not moved back: ${error.message}` };
@@ -106,18 +107,18 @@ export class Drill {
     }
   }
 
-  async #move(group: string, address: string | null, to: string): Promise<DrillMove> {
+  async #move(group: string, address: string | null, from: string, to: string): Promise<DrillMove> {
     const { clock, probe, transfer } = this.#dependencies;
     const watch = new MoveWatch(to === this.#options.node);
     const stop =
       address === null
         ? null
         : probe.start(address, (isOwn) => watch.onAnswer(clock.nowMs(), isOwn));
-    const from = this.#groupStatus(group)?.active ?? '';
     let looking = { look: (): void => undefined, stop: (): void => undefined };
     try {
       await this.#until(() => stop === null || watch.isAnswered, firstAnswerMs);
-      watch.begin(clock.nowMs());
+      // A firewall with a higher priority takes the VIPs back without being asked. Such a move has no start.
+      if (!watch.isHeard && !this.#hasMoved(group, to)) watch.begin(clock.nowMs());
       looking = this.#look(group, to, watch);
       await transfer(to, group);
       await this.#until(() => stop === null || watch.isHeard, lastPacketMs);
@@ -143,6 +144,14 @@ export class Drill {
     };
     again();
     return { look, stop: () => cancel() };
+  }
+
+  #hasMoved(group: string, to: string): boolean {
+    const status = this.#groupStatus(group);
+    return (
+      status?.active === to ||
+      (to === this.#options.node && status?.local?.vrrp?.state === 'MASTER')
+    );
   }
 
   #groupStatus(name: string): GroupStatus | undefined {
@@ -184,6 +193,11 @@ export function unknownGroup(name: string, groups: readonly { readonly name: str
 function remarkOn({ firstPacketMs }: DrillMove): string | null {
   if (firstPacketMs !== null) return null;
   return 'no probe packet was answered; the rules must reject UDP to the VIP, not drop it';
+}
+
+function untimedRemark({ to, takeoverMs }: DrillMove): string | null {
+  if (takeoverMs !== null) return null;
+  return `${to} took the traffic back by itself, so that move was not timed; VRRP does so for a firewall with a higher priority`;
 }
 
 /** When what happened in one move; by the clock, and told as times since it was asked for. */

@@ -101,6 +101,29 @@ describe('a failover drill', () => {
     expect(probe.stopped).toBe(3);
   });
 
+  it.each([true, false])(
+    'does not time a return by preemption (probes answered: %s)',
+    async (answers) => {
+      const { report } = await drilled({}, (cluster, probe) => {
+        const preempt = (): void => {
+          if (probe.stopped === 0) return void cluster.clock.setTimer(stepMs, preempt);
+          probe.answers = answers;
+          cluster.node('fw2').setVrrp('BACKUP');
+          cluster.node('fw1').setVrrp('MASTER');
+        };
+        preempt();
+      });
+      expect(report).toMatchObject({
+        returned: true,
+        remark: expect.stringContaining('fw1 took the traffic back by itself'),
+        moves: [
+          { from: 'fw1', to: 'fw2' },
+          { from: 'fw2', to: 'fw1', takeoverMs: null, firstPacketMs: null },
+        ],
+      });
+    },
+  );
+
   it('stays where it went if that is wanted, and goes to whom it is told', async () => {
     const { cluster, report } = await drilled({ target: 'fw3', returns: false });
     expect(report).toMatchObject({ returned: false, moves: [{ from: 'fw1', to: 'fw3' }] });
