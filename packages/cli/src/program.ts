@@ -21,6 +21,7 @@ import type { Run } from './context.ts';
 import { UsageError } from './errors.ts';
 import { FLOW_FILTERS, type FlowFilterOptions, onlyFilters } from './flow-filters.ts';
 import { addGlobalOptions } from './global-options.ts';
+import { groupedHelp } from './help-groups.ts';
 import { addConfig } from './settings-program.ts';
 import { addSetup, keepalivedIdOption, lazy } from './setup-program.ts';
 import { VERSION } from './version.ts';
@@ -110,7 +111,8 @@ export function createProgram(choose: Choose): Command {
   add('version', 'print the versions of raftwall and of the running daemon').action(
     (_options, command: Command) => choose(version, command),
   );
-  return program;
+  // Last, so that the commands do not inherit it.
+  return program.configureHelp(groupedHelp);
 }
 
 /** What moves the traffic on purpose. */

@@ -1,0 +1,10 @@
+import { expect, it } from 'vitest';
+import { createProgram } from '../../src/program.ts';
+
+it('the help lists every command under its task, and the set-up first', () => {
+  const program = createProgram(() => undefined);
+  if (!program.commands.some((it) => it.name() === 'trial')) program.command('trial');
+  const groups = program.helpInformation().split('\n\n').slice(3);
+  expect(groups[0]).toMatch(/^Set up:\n {2}init .*\n {2}trial\b/s);
+  expect(groups.at(-1)?.match(/^(?: {2})?\w+/gm)).toEqual(['Other', '  version', '  help']);
+});
