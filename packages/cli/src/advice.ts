@@ -5,6 +5,9 @@ import {
   UnreachableError,
 } from '@raftwall/admin-api/client';
 import { CommandError, UsageError } from './errors.ts';
+import { SOCKET_DEFAULT } from './socket-path.ts';
+
+export const SET_UP = 'Run raftwall init on the first firewall, and raftwall join on the others.';
 
 const SEE_LOG = 'See the log of the daemon (journalctl -u raftwalld).';
 const OTHER_VERSION =
@@ -32,7 +35,7 @@ export const ADVICE: Readonly<Record<ProblemCode, string>> = {
   'invalid-settings': 'Nothing was changed. raftwall config prints the running settings.',
   'rate-limited': 'Wait a second and try again.',
   'internal-error': SEE_LOG,
-  unsupported: 'Use another node, or upgrade this one.',
+  unsupported: 'See the role and the version of each member with raftwall members.',
   busy: 'Wait for the running requests to finish, and try again.',
 };
 
@@ -56,10 +59,26 @@ function ofUnreachable({ target, cause }: UnreachableError): string {
   }
   const { code } = (cause ?? {}) as NodeJS.ErrnoException;
   if (code === 'EACCES') return 'Use sudo, or connect with --url and --token-file.';
+  // `init --root` puts the socket and the configuration below one directory.
+  const configFile = target.replace(SOCKET_DEFAULT, '/etc/raftwall/raftwall.yaml');
+  if (code === 'ENOENT' && target.endsWith(SOCKET_DEFAULT) && isNotSetUp(configFile))
+    return `This machine is not set up: ${configFile} does not exist. ${SET_UP}`;
   if (code === 'ENOENT' || code === 'ECONNREFUSED') {
     return 'Start the service (systemctl start raftwalld) or give its socket with --socket.';
   }
   return 'Check systemctl status raftwalld. raftwall status on another firewall shows the cluster.';
+}
+
+/** False also where this user may not read the directory. */
+export function isNotSetUp(configFile: string): boolean {
+  try {
+    return (
+      process.getBuiltinModule('node:fs').statSync(configFile, { throwIfNoEntry: false }) ===
+      undefined
+    );
+  } catch {
+    return false;
+  }
 }
 
 function ofProblem(problem: string): string {

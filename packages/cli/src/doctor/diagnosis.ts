@@ -30,12 +30,14 @@ import {
   selinuxChecks,
   siteOf,
   warning,
+  withOneIpvsFinding,
 } from '@raftwall/daemon/host-checks';
 import {
   type KeepalivedConf,
   KeepalivedConfError,
   readKeepalivedConf,
 } from '@raftwall/daemon/keepalived-conf';
+import { isNotSetUp, SET_UP } from '../advice.ts';
 import { coverageChecks } from './coverage-checks.ts';
 import { healthChecks } from './health-checks.ts';
 import { surveyChecks } from './member-checks.ts';
@@ -65,11 +67,15 @@ export async function diagnose(
   const config = loaded?.config ?? null;
   const isWitness = config?.node.witness === true;
   const daemon = await daemonChecks(clientFor(config));
+  const isNew = config === null && daemon.status === null && isNotSetUp(options.configFile);
   const local = [
-    ...findings,
+    ...(isNew ? [notSetUp(options.configFile)] : findings),
     ...(config === null ? [] : await certificateChecks(host, config)),
-    ...(isWitness ? [] : await machineChecks(options, host, config, daemon.status)),
+    ...(isWitness
+      ? []
+      : withOneIpvsFinding(await machineChecks(options, host, config, daemon.status))),
   ].map(withCode);
+  if (isNew) return local;
   const own = daemon.status?.health?.problems.filter(({ member }) => member === config?.node.id);
   // The daemon makes the same checks. Its report is kept if it is worse than the local finding.
   const isRepeated = ({ check, code, severity, found }: Finding): boolean =>
@@ -77,6 +83,14 @@ export async function diagnose(
     own?.some(({ message }) => message === found) === true &&
     local.some((it) => it.code === code && (it.severity === 'error' || severity !== 'error'));
   return [...local, ...daemon.findings.filter((it) => !isRepeated(it)).map(withCode)];
+}
+
+function notSetUp(file: string): Finding {
+  return error('config.file', {
+    found: `${file} does not exist, and raftwalld does not answer`,
+    meaning: 'this machine is not set up, unless the file is elsewhere (--config)',
+    remedy: SET_UP,
+  });
 }
 
 function withCode(finding: Finding): Finding {

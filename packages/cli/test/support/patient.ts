@@ -54,6 +54,7 @@ export interface Patient {
   readonly config?: (text: string) => string | null;
   readonly keepalived?: (text: string) => string | null;
   readonly sysctls?: Readonly<Record<string, number | string | null>>;
+  readonly files?: Readonly<Record<string, string>>;
   readonly nft?: string | null;
   readonly iptables?: string | null;
   readonly tools?: Readonly<Record<string, string>>;
@@ -93,6 +94,7 @@ function hostOf(patient: Patient): Host {
     '/config': config(goodConfig.replace('MODE', mode)),
     '/a': certificate,
     '/b': certificate,
+    ...patient.files,
     ...Object.fromEntries(
       Object.entries(sysctls).map(([name, value]) => [
         `/proc/sys/${name.replaceAll('.', '/')}`,

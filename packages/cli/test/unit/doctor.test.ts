@@ -627,6 +627,22 @@ describe('doctor', () => {
     expect(onWitness.filter(({ check }) => /^(kernel|ruleset|keepalived)/.test(check))).toEqual([]);
   });
 
+  it('names init and join on a machine that is not set up', async () => {
+    const findings = await examine({
+      config: () => null,
+      status: new UnreachableError('/s', null),
+    });
+    expect(findings.filter(({ severity }) => severity === 'error')).toMatchObject([
+      { remedy: expect.stringMatching(/raftwall init.*raftwall join/) },
+    ]);
+  });
+
+  it('reports IPVS without its sync daemon once', async () => {
+    const files = { '/proc/net/ip_vs': 'TCP  C0A80164:0050 rr \n' };
+    const conf = keepalived(/$/, 'virtual_server 192.168.1.100 80 {\n}\n');
+    expect(await troubles({ ...conf, files })).toEqual(['warning kernel.ipvs']);
+  });
+
   it('goes on without a daemon: files, rules and kernel are looked at all the same', async () => {
     const found = await troubles({
       status: new UnreachableError('/s', null),

@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { createServer, type Server } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -136,6 +136,19 @@ describe('what cannot be done', () => {
     const pki = join(directory, 'pki');
     expect(await raftwall('pki', 'create', pki, 'edge')).toMatchObject({ code: 0 });
     await expectAdvice(1, 'ca.pem exists', 'Move it away', ['pki', 'create', pki, 'edge']);
+  });
+
+  it('a machine that is not set up', async () => {
+    const argv = ['--socket', join(directory, 'run/raftwall/raftwall.sock'), 'status'];
+    await expectAdvice(3, 'is not set up', 'raftwall init', argv);
+    await mkdir(join(directory, 'etc/raftwall'), { recursive: true });
+    await writeFile(join(directory, 'etc/raftwall/raftwall.yaml'), '');
+    await expectAdvice(3, 'cannot be reached', 'systemctl start', argv);
+  });
+
+  it('a request that older members do not support, without blaming this one', async () => {
+    problem = 'unsupported';
+    expect((await raftwall('config', 'rollback')).err).toContain('the version of each member');
   });
 
   it('a daemon that is not there', async () => {

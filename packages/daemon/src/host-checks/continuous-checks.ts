@@ -8,7 +8,7 @@ import { configWarning } from './config-checks.ts';
 import { conntrackdChecks } from './conntrackd-checks.ts';
 import type { Finding } from './finding.ts';
 import type { Host } from './host.ts';
-import { ipvsChecks } from './ipvs-checks.ts';
+import { ipvsChecks, withOneIpvsFinding } from './ipvs-checks.ts';
 import { keepalivedChecks } from './keepalived-checks.ts';
 import { keepalivedRealtimeChecks } from './keepalived-realtime-checks.ts';
 import { keepalivedUserChecks } from './keepalived-user-checks.ts';
@@ -66,7 +66,7 @@ export class ContinuousChecks {
       .sort()
       .join();
     const own = status?.members.find(({ id }) => id === status.node)?.addresses;
-    return [
+    return withOneIpvsFinding([
       ...(await conntrackChecks(host, config)),
       ...(await ipvsChecks(host)),
       ...grantedBufferCheck(config.node.id, config.kernel.eventBufferBytes, eventBufferBytes),
@@ -81,7 +81,7 @@ export class ContinuousChecks {
       })),
       ...(await this.#queueChecks(config, rules, sockets)),
       ...warnings,
-    ];
+    ]);
   }
 
   /** A program that reads a queue has a netfilter socket, so `sockets` shows its restart. */

@@ -5,6 +5,7 @@ export { configWarning } from './config-checks.ts';
 export { conntrackdChecks } from './conntrackd-checks.ts';
 export { error, type Finding, ok, orOk, type Severity, warning } from './finding.ts';
 export { type Host, thisHost } from './host.ts';
+export { withOneIpvsFinding } from './ipvs-checks.ts';
 export { keepalivedChecks } from './keepalived-checks.ts';
 export { keepalivedRealtimeChecks } from './keepalived-realtime-checks.ts';
 export { keepalivedUserChecks } from './keepalived-user-checks.ts';

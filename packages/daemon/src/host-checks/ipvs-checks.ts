@@ -27,3 +27,9 @@ export async function ipvsChecks(host: Host): Promise<Finding[]> {
     }),
   ];
 }
+
+/** keepalived.conf gives only a hint. It counts while the kernel has no virtual server to check. */
+export function withOneIpvsFinding(findings: readonly Finding[]): readonly Finding[] {
+  const isChecked = findings.some((it) => it.check === check);
+  return isChecked ? findings.filter((it) => it.check !== 'keepalived.ipvs') : findings;
+}

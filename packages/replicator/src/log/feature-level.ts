@@ -45,7 +45,12 @@ export async function requireAgreed(
   if (isAgreed(state, kind)) return;
   const level = featureLevelOf(kind);
   const older = members.filter((id) => (state.member(id)?.featureLevel ?? 0) < level);
-  const who = older.length === 0 ? 'they are about to agree' : `${older.join(', ')} did not say so`;
-  const needs = `needs all members at feature level ${level}`;
-  throw new RefusalError('unsupported', `${what} ${needs}: ${who}; upgrade, then ask again`);
+  const next =
+    older.length === 0
+      ? 'they are about to agree, so try again'
+      : `upgrade or start raftwalld on ${older.join(', ')}`;
+  throw new RefusalError(
+    'unsupported',
+    `${what} needs a release that supports it on all members: ${next}`,
+  );
 }

@@ -57,7 +57,7 @@ describe('feature levels', () => {
     cluster.learners.set('fw9', 3);
     const survey = expect(adminOf(cluster.node('fw2')).survey()).rejects.toMatchObject({
       code: 'unsupported',
-      message: expect.stringContaining('fw3, fw9 did not say so'),
+      message: expect.stringContaining('upgrade or start raftwalld on fw3, fw9'),
     });
     await cluster.clock.advance(5_000);
     await survey;
