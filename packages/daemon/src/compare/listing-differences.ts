@@ -62,12 +62,14 @@ export class ListingDifferences {
       const subject = `The ${part === 'tables' ? 'rules' : 'elements'} of ${name}`;
       const text =
         found?.text ?? `The lines of ${left.name} and of ${right.name} have not arrived yet.`;
+      const empty = [left, right].find(({ digest }) => code === 'rules-differ' && digest === '');
+      const remark = empty ? ` The table is empty on ${empty.name}.` : '';
       if (!isFull(code))
         problems.push(
           problem(
             code,
             null,
-            `${subject} differ${isLocal ? ', with no effect on forwarded packets' : ''}. ${text}`,
+            `${subject} differ${isLocal ? ', with no effect on forwarded packets' : ''}. ${text}${remark}`,
           ),
         );
     }

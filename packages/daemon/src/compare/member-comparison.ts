@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import {
   type Comparison,
   type NodeStatus,
@@ -72,6 +73,7 @@ export class MemberComparison implements Comparison {
   constructor(dependencies: MemberComparisonDependencies) {
     const { documents, host } = dependencies;
     documents.serve((name) => this.#own.document(name));
+    host?.ruleset.onChange(() => void this.#run());
     this.#dependencies = dependencies;
     this.#own = new OwnProfile(host);
     this.#peers = new PeerProfiles(documents);
@@ -193,8 +195,13 @@ export class MemberComparison implements Comparison {
     if (
       this.#unsettledSinceMs !== null &&
       performance.now() - this.#unsettledSinceMs < (isChanging ? changingMs : settlingMs)
-    )
+    ) {
+      // Only a new difference has to wait.
+      if (haveEqualRules(profiles))
+        this.problems = this.problems.filter(({ code }) => code !== 'rules-differ');
+      this.#inputs = '';
       return;
+    }
     this.problems = [
       ...(await this.#differences(profiles, status, this.#listings)),
       ...clockProblems([
@@ -256,6 +263,12 @@ export class MemberComparison implements Comparison {
       this.#nat = { inputs, problems: natPortProblems(facts, gateways) };
     return this.#nat.problems;
   }
+}
+
+function haveEqualRules(profiles: Profiles): boolean {
+  const [first, ...others] = [...profiles.values()].map(({ tables }) => tables).filter(Boolean);
+  const isComplete = [...profiles.values()].every(({ gaps }) => gaps.length === 0);
+  return isComplete && others.length > 0 && others.every((it) => isDeepStrictEqual(it, first));
 }
 
 function incomplete(member: string, reason: string): Problem {

@@ -47,6 +47,7 @@ export function steeringProblems(node: string, steering: Steering): Problem[] {
     const text = `${node} cannot reach ${listText(lost.map(({ member }) => member.id))} on ${name}.${hint}`;
     return problem('steering-path-down', node, text);
   });
+  if (steering.isStarting) return [...problems, ...interfaceProblems(node, steering)];
   if (problems.length === 0 && fault !== null)
     problems.push(problem('steering-no-share', node, `${node} gives up its buckets: ${fault}.`));
   const missing = connected.filter((id) => map.members.every((it) => it.id !== id));

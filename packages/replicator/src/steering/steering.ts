@@ -45,6 +45,8 @@ const catchUpMs = 3_000;
 const stableRoundsMin = 10;
 /** After so many rounds without a hello, another node sets a kernel's owners. */
 const silentRounds = 3;
+/** Firewalls that get the section together have loaded their rules, probed each other and shared the buckets by then. */
+const startMs = 4_000;
 const homeFeatureLevel = 4;
 
 /** Keeps the kernels' steering rules in line with the committed map, and the map in line with the firewalls that forward (ADR 21). */
@@ -96,6 +98,10 @@ export class Steering {
 
   get isOwner(): boolean {
     return this.owners.includes(this.#member?.slot ?? -1);
+  }
+
+  get isStarting(): boolean {
+    return this.#dependencies.clock.nowMs() - this.#startedAtMs < startMs;
   }
 
   get tiedBuckets(): number {

@@ -1,11 +1,14 @@
 import { expect, it } from 'vitest';
+import { steeringProblems } from '../../src/admin/steering-report.ts';
 import { ClusterState } from '../../src/log/cluster-state.ts';
 import { CommandKind, decodeCommand, encodeCommand } from '../../src/log/command.ts';
 import { noOwner, noSteering } from '../../src/log/steering-map.ts';
 import { countOf } from '../../src/steering/buckets.ts';
 import { helloFrame, readAnswer, readHello } from '../../src/steering/frames.ts';
 import { effectiveOwners, Standing, wantedOwners, withMember } from '../../src/steering/owners.ts';
+import { Steering } from '../../src/steering/steering.ts';
 import { Ties } from '../../src/steering/ties.ts';
+import { ManualClock } from '../support/manual-clock.ts';
 
 const { eligible, owner, spare, empty, faulty } = Standing;
 const cookie = '0123456789abcdef';
@@ -146,4 +149,22 @@ it('a tie spreads, and expires although two nodes repeat it to each other', () =
     owners.push(b.applyTo(four, nowMs)[2]);
   }
   expect([owners[0], owners[290], owners.at(-1)]).toEqual([four[0], four[0], four[2]]);
+});
+
+it('the first steps of steering are a problem only if they last, and an error is one at once', async () => {
+  const [clock, kernel] = [new ManualClock(), { links: [], error: null, poll: () => undefined }];
+  const steering = new Steering(
+    { node: 'fw1', kernelIncarnation: 'a' },
+    { kernel, clock, state: new ClusterState() },
+  );
+  const codes = () => steeringProblems('fw1', steering).map(({ code }) => code);
+  steering.start();
+  Object.assign(steering, { connected: ['fw2'], fault: 'eth0 reaches no other firewall' });
+  await clock.advance(2_000);
+  expect(codes()).toEqual([]);
+  kernel.error = 'nft is missing';
+  expect(codes()).toEqual(['steering-failed']);
+  kernel.error = null;
+  await clock.advance(2_000);
+  expect(codes()).toEqual(['steering-no-share', 'steering-incomplete']);
 });
