@@ -49,6 +49,8 @@ export interface QueueKeeperDependencies {
 
 /** Keeps the rules that fill the NFQUEUE: it renews their lease, and installs them again when they are gone. */
 export class QueueKeeper {
+  /** How often the rules were installed again. */
+  repairs = 0;
   readonly #dependencies: QueueKeeperDependencies;
   readonly #holdsArrivals: boolean;
   /** null while no packets are held. */
@@ -158,11 +160,12 @@ export class QueueKeeper {
       cause = error.message;
       return false;
     });
-    if (isActing)
+    if (isActing) {
+      this.repairs += 1;
       this.#dependencies.logger.info(
         'The rules that hold packets were missing or changed, and are installed again.',
       );
-    else this.#rulesError = cause;
+    } else this.#rulesError = cause;
     return isActing;
   }
 }

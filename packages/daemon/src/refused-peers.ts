@@ -5,27 +5,33 @@ import type { PeerRefusedError } from 'raft-ts';
 /** A refused node tries again every second. */
 const reportMs = 5_000;
 const strangersMax = 3;
+/** A member that leaves is removed first, and its daemon is stopped within this time. */
+const leavingMs = 60_000;
 
 export interface RefusedPeersDependencies {
-  readonly isMember: (id: string) => boolean;
+  readonly members: () => readonly { readonly id: string; readonly connected: boolean }[];
   readonly logger: ApiLogger;
 }
 
 /** Reports the failed handshakes of nodes that are not members. The health check reports those of members. */
 export class RefusedPeers {
   readonly #node: string;
-  readonly #isMember: (id: string) => boolean;
+  readonly #members: RefusedPeersDependencies['members'];
+  /** When each was last seen as a member, if it was connected then. */
+  readonly #connectedAtMs = new Map<string, number>();
   readonly #log: LimitedLog;
   /** The newest last. */
   #strangers: readonly { readonly id: string; readonly host: string; readonly atMs: number }[] = [];
 
-  constructor({ node }: { readonly node: string }, { isMember, logger }: RefusedPeersDependencies) {
+  constructor({ node }: { readonly node: string }, { members, logger }: RefusedPeersDependencies) {
     this.#node = node;
-    this.#isMember = isMember;
+    this.#members = members;
     this.#log = new LimitedLog('failed handshakes on the member port', logger);
   }
 
-  get problems(): readonly Problem[] {
+  /** Call it at every health check, so that it sees the members leave. */
+  check(): readonly Problem[] {
+    this.#followMembers();
     const names = this.#strangers
       .filter(({ id, atMs }) => performance.now() - atMs < reportMs && !this.#isMember(id))
       .map(({ id, host }) => `${id.slice(0, 63).replace(/[^\w.-]/g, '?')} at ${host}`);
@@ -36,7 +42,7 @@ export class RefusedPeers {
 
   onRefused({ peer, reason, message }: PeerRefusedError): void {
     if (peer !== null && this.#isMember(peer)) return;
-    if (reason === 'not-member' && !this.#knowsMembers) return;
+    if (reason === 'not-member' && !this.#isStranger(peer ?? '')) return;
     const detail = peer === null ? message.replace(/^[^:]*: /, '') : message;
     this.#log.write(
       'warn',
@@ -47,13 +53,27 @@ export class RefusedPeers {
   }
 
   onStrangerRefused(id: string, host: string): void {
-    if (!this.#knowsMembers) return;
+    if (!this.#isStranger(id)) return;
     const others = this.#strangers.filter((it) => it.id !== id);
     this.#strangers = [...others, { id, host, atMs: performance.now() }].slice(-strangersMax);
   }
 
   /** A joining node refuses some members until it has caught up. */
-  get #knowsMembers(): boolean {
-    return this.#isMember(this.#node);
+  #isStranger(id: string): boolean {
+    return this.#isMember(this.#node) && !this.#connectedAtMs.has(id);
+  }
+
+  #isMember(id: string): boolean {
+    return this.#members().some((it) => it.id === id);
+  }
+
+  #followMembers(): void {
+    const nowMs = performance.now();
+    for (const { id, connected } of this.#members()) {
+      if (connected) this.#connectedAtMs.set(id, nowMs);
+      else this.#connectedAtMs.delete(id);
+    }
+    for (const [id, atMs] of this.#connectedAtMs)
+      if (nowMs - atMs > leavingMs) this.#connectedAtMs.delete(id);
   }
 }

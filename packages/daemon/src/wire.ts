@@ -332,11 +332,9 @@ class WiredNode implements RunningNode {
   }
 
   #watchRefusals({ parts }: Member): RefusedPeers {
-    const isMember = (peer: string): boolean =>
-      parts.consensus.status().members.some(({ id }) => id === peer);
     this.#refusedPeers = new RefusedPeers(
       { node: this.#config.node.id },
-      { isMember, logger: this.#logger },
+      { members: () => parts.consensus.status().members, logger: this.#logger },
     );
     return this.#refusedPeers;
   }
@@ -467,10 +465,11 @@ class WiredNode implements RunningNode {
       keepDrained: (isDrained) => keepDrained(this.#config, isDrained),
       contactOf: (peer) => tcp.contactOf(peer),
       linksOf: (peer) => tcp.linksOf(peer),
+      ruleRepairs: () => this.#host?.queueKeeper.repairs ?? 0,
       problems: () => [
         ...findings.addTo(host.problems),
         ...shared.problems,
-        ...(this.#refusedPeers?.problems ?? []),
+        ...(this.#refusedPeers?.check() ?? []),
       ],
     });
     const watch: HealthWatch = new HealthWatch({

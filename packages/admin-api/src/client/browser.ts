@@ -3,3 +3,4 @@ export { AdminClient } from './admin-client.ts';
 export { BadAnswerError, RefusedError, UnreachableError } from './errors.ts';
 export { FetchTransport } from './fetch-transport.ts';
 export { groupedAdvice } from './grouped-advice.ts';
+export { groupedProblems } from './grouped-problems.ts';

@@ -38,5 +38,6 @@ export {
 export { BadAnswerError, RefusedError, UnreachableError } from './errors.ts';
 export { FetchTransport } from './fetch-transport.ts';
 export { groupedAdvice } from './grouped-advice.ts';
+export { groupedProblems } from './grouped-problems.ts';
 export { type ClientTarget, NodeTransport } from './node-transport.ts';
 export type { Transport } from './transport.ts';

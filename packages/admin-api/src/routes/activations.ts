@@ -37,7 +37,7 @@ const FailoverSchema = schemaOf<Failover>()(
       }),
       durationMs: Type.Union([Type.Number(), Type.Null()], {
         description:
-          'From then until it was active with all flows. The time that VRRP took to detect a failure is not included.',
+          'From then until it was active with all flows. The time that VRRP took to detect a failure is not included. null for a takeover without a quorum.',
       }),
       cause: Type.Unsafe<Failover['cause']>(
         Type.String({

@@ -323,6 +323,12 @@ const HealthProblemSchema = Type.Object({
   message: Type.String(),
   cause: Type.String(),
   remedy: Type.String(),
+  consequenceOf: Type.Optional(
+    Type.Number({
+      description:
+        'The position in `health.problems`, from 0, of the problem that explains this one.',
+    }),
+  ),
 });
 
 const HealthSchema = Type.Object(

@@ -1,4 +1,4 @@
-import type { FlowEvent, NodeStatus } from '@raftwall/admin-api/client';
+import { type FlowEvent, groupedProblems, type NodeStatus } from '@raftwall/admin-api/client';
 import type { CommandContext, Run } from '../context.ts';
 import { UsageError } from '../errors.ts';
 import { EXIT } from '../exit-codes.ts';
@@ -65,7 +65,10 @@ async function printUntilStopped<T>(
 function summary(status: NodeStatus): string {
   const { health } = status;
   if (health) {
-    const problems = health.problems.map((it) => `${it.severity}: ${it.message} [${it.code}]`);
+    const problems = groupedProblems(health).flatMap((it) => [
+      `${it.severity}: ${it.message} [${it.code}]`,
+      ...it.consequences.map(({ message, code }) => `  effect: ${message} [${code}]`),
+    ]);
     return [health.summary, ...problems].join('\n');
   }
   const readiness = status.ready ? 'ready' : `not ready (${status.notReadyReason ?? '?'})`;

@@ -1,5 +1,5 @@
 import type { MemberStatus, NodeStatus } from '@raftwall/admin-api/client';
-import { groupedAdvice } from '@raftwall/admin-api/client';
+import { groupedAdvice, groupedProblems } from '@raftwall/admin-api/client';
 import { type Style, styled, type Terminal } from '../terminal.ts';
 import { coverageText } from './coverage-text.ts';
 import { pairs, table } from './table.ts';
@@ -41,11 +41,16 @@ export function statusText(
 /** A daemon of release 0.1.0 reports no health. */
 function healthText({ health }: NodeStatus, paint: Paint, isBrief: boolean): string {
   if (health === undefined) return '';
-  const problems = health.problems.map(({ code, severity, message, cause, remedy }) =>
-    [
-      `${paint(styles[severity], severity.padEnd(7))}  ${message} ${paint('dim', `[${code}]`)}\n`,
-      ...(isBrief ? [] : [`         cause:  ${cause}\n`, `         remedy: ${remedy}\n`]),
-    ].join(''),
+  const problems = groupedProblems(health).map(
+    ({ code, severity, message, cause, remedy, consequences }) =>
+      [
+        `${paint(styles[severity], severity.padEnd(7))}  ${message} ${paint('dim', `[${code}]`)}\n`,
+        ...(isBrief ? [] : [`         cause:  ${cause}\n`, `         remedy: ${remedy}\n`]),
+        ...consequences.flatMap((it) => [
+          `         effect: ${paint(styles[it.severity], it.message)} ${paint('dim', `[${it.code}]`)}\n`,
+          ...(isBrief ? [] : [`                 ${it.remedy}\n`]),
+        ]),
+      ].join(''),
   );
   for (const { code, message } of isBrief ? [] : groupedAdvice(health)) {
     problems.push(`${paint('dim', `advice   ${message} [${code}]`)}\n`);

@@ -95,3 +95,22 @@ it('the live view wraps the summary on a narrow terminal', () => {
   expect(summary.filter(({ length }) => length > 40)).toEqual([]);
   expect(summary.map((it) => it.trim()).join(' ')).toBe(view.status.health?.summary);
 });
+
+it.each([false, true])(
+  'the dead member of a pair is one problem, with its effect below it (brief: %s)',
+  (isBrief) => {
+    const members = sampleStatus()
+      .members.slice(0, 2)
+      .map((it) => ({ ...it, reachable: it.id === 'fw1' }));
+    const text = statusText(
+      sampleStatus({ members, quorum: false }),
+      { isInteractive: false },
+      isBrief,
+    );
+    expect(text.match(/^(error|warning| +effect:) .*/gm)).toEqual([
+      'error    fw2 is unreachable. [member-unreachable]',
+      expect.stringMatching(/^ +effect: No quorum.*\[no-quorum\]$/),
+    ]);
+    expect(text.includes('members remove fw2 --force')).toBe(!isBrief);
+  },
+);

@@ -12,20 +12,18 @@ export interface Fact {
 
 /** What the node knows, in the order of its weight. */
 export function factsOf(status: NodeStatus): Fact[] {
+  const carrier = loneCarrierOf(status);
   return [
-    activeFact(status),
+    carrier === null
+      ? activeFact(status)
+      : { name: 'Active', value: carrier, note: 'carries the traffic', tone: 'active' },
     {
       name: 'Leader',
       value: status.leader ?? 'none',
       note: `term ${countText(status.term)}${status.quorum ? '' : ', no quorum'}`,
-      tone: status.leader === null || !status.quorum ? 'bad' : 'plain',
+      tone: (status.leader !== null && status.quorum) || carrier !== null ? 'plain' : 'bad',
     },
-    {
-      name: 'This node',
-      value: status.witness || status.ready ? status.role : 'not ready',
-      note: readinessText(status),
-      tone: status.witness || status.ready ? 'good' : 'warning',
-    },
+    nodeFact(status, carrier),
     ...vrrpFact(status),
     {
       name: 'Flows',
@@ -47,6 +45,18 @@ export function factsOf(status: NodeStatus): Fact[] {
       tone: 'plain',
     },
   ];
+}
+
+/** The one MASTER while there is no quorum, as after a pair's failover. The verdict names the problem, so the tiles do not repeat it. */
+function loneCarrierOf({ quorum, health }: NodeStatus): string | null {
+  return !quorum && health?.carriers.length === 1 ? health.carriers[0]! : null;
+}
+
+function nodeFact(status: NodeStatus, carrier: string | null): Fact {
+  const [name, note] = ['This node', readinessText(status)];
+  if (carrier === status.node) return { name, value: 'forwarding', note, tone: 'plain' };
+  if (status.witness || status.ready) return { name, value: status.role, note, tone: 'good' };
+  return { name, value: 'not ready', note, tone: 'warning' };
 }
 
 /** Without a quorum, or with the active node unreachable, the log's last word may be out of date. */

@@ -14,6 +14,7 @@ import { Scrape } from './metrics-text.ts';
 import { type FeedListener, type Link, NodeFeed } from './node-feed.ts';
 import { GAP_MS, type Look, SampleWindow, sampleOf } from './samples.ts';
 import { Shortcuts } from './shortcuts.ts';
+import { stateNotes } from './state-notes.ts';
 import { Theme } from './theme.ts';
 import { TimedTransport } from './timed-transport.ts';
 import { Timeline } from './timeline.ts';
@@ -33,6 +34,7 @@ class Page implements FeedListener {
   readonly #traffic = new Place(byId('traffic', HTMLElement), trafficTable);
   readonly #groups = new Place(byId('groups', HTMLElement), groupTable);
   readonly #kernel = new Place(byId('kernel', HTMLElement), noteList);
+  readonly #state = new Place(byId('state', HTMLElement), noteList);
   readonly #link = byId('link', HTMLElement);
   readonly #charts = new Charts(byId('charts', HTMLElement));
   readonly #samples = new SampleWindow(SAMPLES);
@@ -72,6 +74,7 @@ class Page implements FeedListener {
     this.#members.show(status);
     this.#traffic.show(status);
     this.#groups.show(status);
+    this.#state.show(stateNotes(status));
     this.#kernel.show(kernelNotes(status));
   }
 
@@ -129,19 +132,30 @@ const LINK_BADGES = {
 function verdictText({ tone, headline, reasons }: Verdict): HTMLElement[] {
   const text = element('p', {}, sign(tone), element('strong', {}, headline));
   if (reasons.length === 0) return [text];
-  return [text, element('ul', {}, ...reasons.map(reasonItem))];
+  return [text, element('ul', {}, ...reasons.flatMap(reasonItems))];
 }
 
-function reasonItem({ text, code, tone = 'bad', advice = '' }: Reason, at: number): HTMLElement {
+function reasonItems(reason: Reason, at: number): HTMLElement[] {
+  const effects = (reason.consequences ?? []).map((it) => reasonItem(it, 'effect'));
+  const item = reasonItem(reason, at === 0 ? 'first' : 'later');
+  if (effects.length === 0) return [item];
+  return [item, element('li', { class: 'effects' }, element('ul', {}, ...effects))];
+}
+
+function reasonItem(
+  { text, code, tone = 'bad', advice = '' }: Reason,
+  place: 'first' | 'later' | 'effect',
+): HTMLElement {
   if (code === undefined) return element('li', {}, text);
   const message = element('span', { class: 'message' }, text);
   const isAdvice = tone === 'plain';
-  const severity = badge(tone, isAdvice ? 'advice' : tone === 'bad' ? 'error' : 'warning');
+  const level = isAdvice ? 'advice' : tone === 'bad' ? 'error' : 'warning';
+  const severity = place === 'effect' ? badge('plain', 'effect') : badge(tone, level);
   const words = advice.split('`').map((it, i) => (i % 2 === 0 ? it : element('code', {}, it)));
   // Only the worst problem is open, so that the members stay in view on a phone.
   const details = element(
     'details',
-    at === 0 && !isAdvice ? { open: '' } : {},
+    place === 'first' && !isAdvice ? { open: '' } : {},
     element('summary', {}, severity, ' ', message),
     element('small', {}, ...words, ` [${code}]`),
   );

@@ -1,4 +1,9 @@
-import { groupedAdvice, type NodeStatus } from '@raftwall/admin-api/client';
+import {
+  groupedAdvice,
+  groupedProblems,
+  type HealthProblem,
+  type NodeStatus,
+} from '@raftwall/admin-api/client';
 
 /** The top of the page. */
 export interface Verdict {
@@ -14,6 +19,7 @@ export interface Reason {
   readonly code?: string;
   readonly tone?: Verdict['tone'] | 'plain';
   readonly advice?: string;
+  readonly consequences?: readonly Reason[];
 }
 
 const TONES = { ok: 'good', warning: 'warning', error: 'bad' } as const;
@@ -27,16 +33,19 @@ export function verdictOf({ health }: NodeStatus): Verdict {
       reasons: [],
     };
   }
-  const reasons = health.problems.map(({ code, severity, message, cause, remedy }) => {
-    return { text: message, code, tone: TONES[severity], advice: `${cause} ${remedy}` };
-  });
-  const advice = groupedAdvice(health).map(({ code, message, cause, remedy }): Reason => {
-    return { text: message, code, tone: 'plain', advice: `${cause} ${remedy}` };
-  });
+  const reasons = groupedProblems(health).map((it) => ({
+    ...reasonOf(it),
+    consequences: it.consequences.map(reasonOf),
+  }));
+  const advice = groupedAdvice(health).map((it): Reason => ({ ...reasonOf(it), tone: 'plain' }));
   const isUnproven = health.severity === 'ok' && health.sessionsSafe === false;
   return {
     tone: isUnproven ? 'warning' : TONES[health.severity],
     headline: health.summary,
     reasons: [...reasons, ...advice],
   };
+}
+
+function reasonOf({ code, severity, message, cause, remedy }: HealthProblem): Reason {
+  return { text: message, code, tone: TONES[severity], advice: `${cause} ${remedy}` };
 }

@@ -8,6 +8,7 @@ import {
 import { factsOf } from '../../src/page/facts.ts';
 import { kernelNotes } from '../../src/page/kernel-facts.ts';
 import { memberState, trafficOf } from '../../src/page/member-state.ts';
+import { stateNotes } from '../../src/page/state-notes.ts';
 import { verdictOf } from '../../src/page/verdict.ts';
 
 /** The sample with three members that are all well, but for the changes by their names. */
@@ -35,8 +36,8 @@ it('the verdict is the health that the node reports', () => {
           text: 'fw3 is unreachable.',
           tone: 'bad',
           advice: expect.stringContaining('systemctl'),
+          consequences: [{ code: 'no-standby' }],
         },
-        { code: 'no-standby' },
         { code: 'member-not-ready' },
       ],
     },
@@ -114,4 +115,45 @@ it('shows the share of flows that would survive, and the largest class that woul
       },
     ],
   });
+});
+
+it("after a pair's failover, the survivor is shown with the traffic, below one problem", () => {
+  const { members } = statusWith({
+    fw1: { reachable: false },
+    fw2: { vrrp: { default: 'MASTER' } },
+  });
+  const status = sampleStatus({
+    members: members.slice(0, 2),
+    node: 'fw2',
+    quorum: false,
+    leader: null,
+    ready: false,
+  });
+  expect(factsOf(status)[0]).toMatchObject({ name: 'Active', value: 'fw2' });
+  expect(factsOf(status).filter(({ tone }) => tone === 'bad' || tone === 'warning')).toEqual([]);
+  expect(verdictOf(status).reasons).toMatchObject([
+    { code: 'member-unreachable', consequences: [{ code: 'no-quorum' }] },
+    { code: 'two-voters', tone: 'plain' },
+  ]);
+});
+
+it('shows the settings revision, the last boot, the sets and the spare links', () => {
+  const links = [
+    { address: 'a:1', state: 'down' },
+    { address: 'b:1', state: 'in-use' },
+  ] as const;
+  const status = statusWith(
+    { fw2: { links } },
+    {
+      settings: { revision: 3, sections: ['sets'] },
+      restore: { outcome: 'restored', flows: 9, outageSeconds: 5, description: 'Restored.' },
+      sets: [{ name: 'ipset banned', elements: 1200, pollMs: null, error: null }],
+    },
+  );
+  expect(stateNotes(status).map(({ name, text }) => `${name}: ${text}`)).toEqual([
+    'Settings: revision 3: sets',
+    'Last boot: Restored.',
+    'Set ipset banned: 1,200 elements',
+    'Links to fw2: a:1 down, b:1 in use',
+  ]);
 });

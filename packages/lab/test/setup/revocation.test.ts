@@ -146,6 +146,7 @@ it('A4 wrong join tokens do not fill the log', () => {
 it('A3 a member that was removed while it was down is refused and reported, and can join again', async () => {
   const earlier = tokenOf(3);
   await kill(3);
+  await expect.poll(() => problemsOf(1)).toContain('fw3 is unreachable');
   await expect
     .poll(async () => on(await settled(), 'members', 'remove', 'fw3').status, wait)
     .toBe(0);

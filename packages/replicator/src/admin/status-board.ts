@@ -6,7 +6,7 @@ import { HarmWatch } from '../health/harm-watch.ts';
 import { linkProblems } from '../health/link-problems.ts';
 import { MasterOrder } from '../health/master-order.ts';
 import { problem } from '../health/problems.ts';
-import { ProofBoard } from '../health/proof-board.ts';
+import { firstProofMs, ProofBoard } from '../health/proof-board.ts';
 import {
   decodeReport,
   encodeReport,
@@ -39,6 +39,8 @@ export interface HealthSources {
   sharedState?(): Pick<NodeStatus, 'settings' | 'sets'>;
   contactOf(member: string): PeerContact | null;
   linksOf?(member: string): readonly LinkStatus[];
+  /** How often the rules that hold packets were installed again, as after a reload of the ruleset. */
+  ruleRepairs?(): number;
   /** Those of this machine: keepalived, files and rules. */
   problems(): readonly Problem[];
 }
@@ -48,6 +50,7 @@ const noSources: HealthSources = { contactOf: () => null, problems: () => [] };
 interface Received {
   readonly report: Report;
   readonly lag: number;
+  readonly atMs: number;
 }
 
 /** Builds the status from the node's parts and the reports of the other members. */
@@ -64,11 +67,13 @@ export class StatusBoard {
   #own: Report | null = null;
   readonly #harm = new HarmWatch();
   readonly #masters = new MasterOrder();
+  readonly #startedAtMs: number;
 
   constructor(mode: VrrpMode | null, node: AdministeredNode, sources: HealthSources = noSources) {
     this.#mode = mode;
     this.#node = node;
     this.#sources = sources;
+    this.#startedAtMs = node.dependencies.clock.nowMs();
   }
 
   /** Whether that member has gone on without this one, by a forced removal or a recovery. */
@@ -83,6 +88,12 @@ export class StatusBoard {
       : (this.#received.get(member)?.report ?? null);
   }
 
+  /** Of another member's report; null if there is none. */
+  reportAgeMs(member: string): number | null {
+    const received = this.#received.get(member);
+    return received ? this.#node.dependencies.clock.nowMs() - received.atMs : null;
+  }
+
   /** This node's report, for the transport. */
   note(): Uint8Array | undefined {
     const { kernelIndex, parts } = this.#node;
@@ -95,9 +106,11 @@ export class StatusBoard {
     const decoded = decodeReport(member, note);
     if (decoded === null) return;
     const { commitIndex } = this.#node.parts.consensus.status();
-    this.#proofs.note(member, decoded.proofs, this.#node.dependencies.clock.nowMs());
+    const atMs = this.#node.dependencies.clock.nowMs();
+    this.#proofs.note(member, decoded.proofs, atMs);
     this.#received.set(member, {
       report: decoded.report,
+      atMs,
       lag: behindOf(decoded.index, commitIndex),
     });
   }
@@ -131,6 +144,7 @@ export class StatusBoard {
           nowMs,
         ),
         nowMs,
+        (id) => this.reportOf(id)?.isStarting === true,
       ),
       verifying: parts.verification.progress,
       ...this.#sources.sharedState?.(),
@@ -175,6 +189,7 @@ export class StatusBoard {
     const { node, replication, version } = this.#node.options;
     const states = [...locals].flatMap(([name, { vrrp }]) => (vrrp ? { name, ...vrrp } : []));
     const { counters, clock } = this.#node.dependencies;
+    this.#harm.observeRepairs(this.#sources.ruleRepairs?.() ?? 0, clock.nowMs());
     const harm = this.#harm.problems(node, counters, clock.nowMs());
     const problems = [...this.#sources.problems(), ...harm];
     problems.push(...(packets?.problems ?? []), ...routingProblems(node, routing));
@@ -195,6 +210,7 @@ export class StatusBoard {
     return {
       version,
       profile: this.#sources.comparison?.digest,
+      ...(clock.nowMs() - this.#startedAtMs < firstProofMs && { isStarting: true }),
       notReadyReason,
       vrrp: Object.fromEntries(states.map(({ name, state }) => [name, state])),
       fenced: states.filter(({ splitVip }) => splitVip).map(({ name }) => name),

@@ -15,6 +15,10 @@ import type { StatusBoard } from './status-board.ts';
 const reportMs = 1_000;
 /** By then a connection to a firewall without power has timed out. */
 const verdictMs = 3_500;
+/** The last messages of a firewall without power have been read by then. */
+const inFlightMs = 500;
+/** An election takes less. */
+const outageMsMin = 2_000;
 const retryForMs = 30_000;
 
 /** Commits the time, cause and duration of each takeover by this node, so that every member has them in its history. */
@@ -27,6 +31,9 @@ export class TakeoverRecorder {
   readonly #wasBackup = new Set<string>();
   /** By group: the first epoch that this run of the daemon has seen with an active node. */
   readonly #firstEpochs = new Map<string, number>();
+  /** The node forwarded long before it could become active, so the time until then is no duration of the takeover. */
+  readonly #withoutQuorum = new WeakSet<Promotion>();
+  #lackedQuorumAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(node: AdministeredNode, board: StatusBoard) {
     this.#node = node;
@@ -35,6 +42,9 @@ export class TakeoverRecorder {
 
   check(status: NodeStatus): void {
     const ended = this.#node.parts.promotionTimes.takeEnded();
+    for (const it of ended)
+      if (this.#lackedQuorumAtMs - it.masterAtMs >= outageMsMin) this.#withoutQuorum.add(it);
+    if (!status.quorum) this.#lackedQuorumAtMs = this.#node.dependencies.clock.nowMs();
     const ready = status.groups.filter(({ local, active }) => local?.ready && active !== null);
     for (const { group, epoch } of [
       ...ended,
@@ -83,12 +93,15 @@ export class TakeoverRecorder {
     if (!isAgreed(state, CommandKind.question)) return clock.nowMs() - activeAtMs >= verdictMs;
     const cause = this.#causeOf(failover, promotion, status);
     if (cause === null) return false;
+    const tookMs = Math.max(1, Math.round(activeAtMs - masterAtMs));
+    const hasWaited = this.#withoutQuorum.has(promotion);
+    const wait = `Replication waited ${Math.round(tookMs / 1000)} s for a quorum.`;
     const body = encodeTakeover(failover.index, {
       from: failover.from ?? '',
       atMs: Math.round(Date.now() - (clock.nowMs() - masterAtMs)),
-      durationMs: Math.round(activeAtMs - masterAtMs),
+      durationMs: hasWaited ? 0 : tookMs,
       cause,
-      detail,
+      detail: detail ?? (hasWaited ? wait : undefined),
     });
     const notice = {
       kind: CommandKind.question,
@@ -121,7 +134,9 @@ export class TakeoverRecorder {
     const member = status.members.find(({ id }) => id === from);
     if (!member?.reachable) return 'node-lost';
     const sinceMs = this.#node.dependencies.clock.nowMs() - promotion.activeAtMs;
-    const hasAnswered = sinceMs >= reportMs && (member.lastContactMs ?? 0) < sinceMs;
+    // The last report of a dead MASTER still has it as MASTER, so only a later one counts.
+    const ageMs = Math.max(member.lastContactMs ?? 0, this.#board.reportAgeMs(from) ?? 0);
+    const hasAnswered = sinceMs >= reportMs && sinceMs - ageMs >= inFlightMs;
     if (!hasAnswered) return sinceMs < verdictMs ? null : 'node-lost';
     if (status.vrrp === null) return 'leader-change';
     const report = this.#board.reportOf(from);

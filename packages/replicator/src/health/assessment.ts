@@ -1,6 +1,7 @@
 import { policyOf } from '../role/modes/policies.ts';
 import type { Health, Problem } from '../views/health.ts';
 import type { GroupStatus, MemberStatus, NodeStatus } from '../views/status.ts';
+import { withConsequences } from './consequences.ts';
 import { loneMemberTexts, pairAdvice } from './pair.ts';
 import { priorityProblems } from './priority-problems.ts';
 import { kindOf, problem } from './problems.ts';
@@ -87,7 +88,7 @@ export function healthOf(status: NodeStatus, evidence: Evidence): Health {
     sessionsSafe: risk === null,
     carriers,
     standbys: [...new Set(shown.flatMap(({ standbys }) => standbys))],
-    problems,
+    problems: withConsequences(problems, status),
     ...(advice.length > 0 && { advice }),
   };
 }
@@ -211,7 +212,7 @@ function readinessProblems(status: NodeStatus, { reports }: Evidence): Problem[]
   const text = (id: string, reason: string | null | undefined): string => {
     // The reason names only the symptom of a link that drops large packets.
     const failure = members.find((it) => it.id === id)?.proof?.failure;
-    const cause = failure?.includes('MTU') ? ` Also, ${failure}.` : '';
+    const cause = reason && failure?.includes('MTU') ? ` Also, ${failure}.` : '';
     return `${id} is not ready${reason ? `: ${reason}` : ''}.${cause}`;
   };
   const others = members.filter((it) => it.id !== node && it.reachable && !it.ready && !it.witness);

@@ -1,19 +1,30 @@
 import type { ProblemKind } from './problem-kind.ts';
-
-const accept = 'If the difference is intended, list it in comparison.ignore.';
+import { flushedRules, unready } from './shared-causes.ts';
+import { accept } from './shared-remedies.ts';
 
 /** Every member finds these itself, by comparing all members. Their codes end in `-differ` where a move of the traffic should name them. */
 export const differenceKinds = {
   'rules-differ': {
     severity: 'error',
     title: 'The firewalls have different rules',
+    isSelfExplanatory: true,
     cause: 'After a failover other rules apply, so flows may be dropped or get another NAT.',
     remedy: `Load the same rules on all firewalls. ${accept}`,
     risksSessions: true,
+    follows: [
+      flushedRules,
+      {
+        codes: unready,
+        scope: 'named-member',
+        when: /^The rules of [^.]*\bnat differ/,
+        reporting: /no NAT chain/,
+      },
+    ],
   },
   'local-difference': {
     severity: 'warning',
     title: 'Rules or sets differ, with no effect on forwarded packets',
+    isSelfExplanatory: true,
     cause:
       "The difference concerns only a firewall's own traffic, rules or an order without effect, or an interface that one of the firewalls lacks.",
     remedy:
@@ -23,6 +34,7 @@ export const differenceKinds = {
   'sets-differ': {
     severity: 'error',
     title: 'A set has different elements on the firewalls',
+    isSelfExplanatory: true,
     cause:
       'Rules depend on the set, and its elements are not replicated. After a failover these rules match other packets.',
     remedy: `Add the set to \`sets\` with \`raftwall config apply\`, or fill it on all firewalls. ${accept}`,
@@ -53,6 +65,7 @@ export const differenceKinds = {
   'settings-differ': {
     severity: 'error',
     title: 'A shared setting differs between the members',
+    isSelfExplanatory: true,
     cause: 'The members treat the same flows differently, so a failover may lose some.',
     remedy:
       'Set the same value on all members, and restart raftwalld on one at a time. For a cluster setting, `raftwall config apply` does that without a restart.',
@@ -61,9 +74,14 @@ export const differenceKinds = {
   'sysctls-differ': {
     severity: 'warning',
     title: 'A sysctl differs between the firewalls',
+    isSelfExplanatory: true,
     cause: 'After a failover, flows get other timeouts or checks, or are not forwarded.',
     remedy: `Set the same value on all firewalls, also in /etc/sysctl.d. ${accept}`,
     risksSessions: true,
+    follows: [
+      { codes: ['kernel-events-off'], scope: 'any', when: /nf_conntrack_events/ },
+      { codes: unready, scope: 'named-member', when: /forward/, reporting: /does not forward/ },
+    ],
   },
   'tunings-differ': {
     severity: 'warning',
@@ -87,6 +105,7 @@ export const differenceKinds = {
     remedy:
       'Install the tool that the message names, or check the member link. To accept the gap, list the message in comparison.ignore.',
     risksSessions: true,
+    follows: [{ codes: ['connection'], scope: 'same-member', when: /does not send/ }],
   },
   'clock-offset': {
     severity: 'warning',
@@ -98,6 +117,7 @@ export const differenceKinds = {
   'nat-ports-overlap': {
     severity: 'error',
     title: 'Two firewalls can give out the same NAT port',
+    isSelfExplanatory: true,
     cause:
       'Several firewalls forward, so two flows can get the same address and port. One of them is then deleted.',
     remedy:
@@ -106,6 +126,7 @@ export const differenceKinds = {
   'nat-ports-uncertain': {
     severity: 'warning',
     title: 'NAT ports may overlap',
+    isSelfExplanatory: true,
     cause:
       'Several firewalls forward. Their rules could not be compared, or overlap only for ping, masquerading or mapped addresses.',
     remedy:

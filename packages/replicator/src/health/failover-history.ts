@@ -32,7 +32,8 @@ export function takeoversOf(decided: readonly DecidedActivation[]): Failover[] {
     if (refusedReason !== null) return [];
     const from = actives.get(group) ?? (takeover?.from || null);
     actives.set(group, to);
-    const { atMs = null, durationMs = null, cause: recorded = '' } = takeover ?? {};
+    const { atMs = null, cause: recorded = '' } = takeover ?? {};
+    const durationMs = takeover?.durationMs || null;
     // A newer release may have recorded a cause that this one lacks.
     const cause = Object.hasOwn(descriptions, recorded) ? (recorded as FailoverCause) : 'unknown';
     const description = describe(cause, from, takeover?.detail);

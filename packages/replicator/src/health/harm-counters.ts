@@ -10,6 +10,8 @@ export interface Harm {
   readonly minutes?: number;
   /** A few are expected at a failover, an election or a restart. */
   readonly isUsualAtChange?: true;
+  /** A few with this label are expected when the ruleset is reloaded. */
+  readonly reloadLabel?: string;
   readonly harmlessLabels?: readonly string[];
 }
 
@@ -24,6 +26,7 @@ export const harmCounters: Readonly<Record<keyof ReplicatorCounters, Harm | Heal
     code: 'sync-unprotected',
     text: 'forwarded unprotected flows in mode sync',
     minutes: 5,
+    reloadLabel: 'not-held',
   },
   overruns: { code: 'events-lost', text: 'had an overrun of its event buffer' },
   lookupsDropped: { code: 'queue-overflow', text: 'dropped look-ups of flows' },

@@ -7,6 +7,7 @@ export const harmKinds = {
   'events-lost': {
     ...counted,
     title: 'Conntrack events were lost',
+    isSelfExplanatory: true,
     cause:
       'Flows changed faster than raftwalld could read their events. They are replicated late, by a resync.',
     remedy: 'Check the CPU load. Raise kernel.eventBufferBytes, or narrow capture.filter.',
@@ -14,6 +15,7 @@ export const harmKinds = {
   'queue-overflow': {
     ...counted,
     title: 'A queue of raftwalld overflowed',
+    isSelfExplanatory: true,
     cause:
       'Flows changed faster than they could be committed or written to the kernel. They are replicated late, by a resync.',
     remedy:
@@ -31,6 +33,7 @@ export const harmKinds = {
   'flows-incomplete': {
     ...counted,
     title: 'Flows were replicated only in part',
+    isSelfExplanatory: true,
     cause:
       'The kernel refused a helper, labels or an expectation, or a flow lacks its TCP sequence adjustment. Such flows and their related connections can fail after a failover.',
     remedy:
@@ -39,6 +42,7 @@ export const harmKinds = {
   'kernel-data-unexpected': {
     ...counted,
     title: 'The kernel returned unexpected data',
+    isSelfExplanatory: true,
     cause:
       'A netlink message could not be parsed, or the kernel differed from the table after a resync. This may be a bug in raftwall.',
     remedy: 'Save the output of `raftwall verify` and `uname -r` for a bug report.',
@@ -55,5 +59,6 @@ export const harmKinds = {
     title: 'Two firewalls created conflicting flows',
     cause: 'They gave out the same NAT port, or different NAT for one flow. One flow was refused.',
     remedy: 'Give each firewall its own NAT addresses or ports. `raftwall doctor` shows overlaps.',
+    follows: [{ codes: ['nat-ports-overlap'], scope: 'any' }],
   },
 } as const satisfies Record<string, ProblemKind>;

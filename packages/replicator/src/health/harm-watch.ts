@@ -6,8 +6,13 @@ import { problem } from './problems.ts';
 
 /** A rise this close to a change of the cluster belongs to it. It may come first, because a dead member is detected late. */
 const changeMs = 4_000;
+/** Rules that a reload has flushed are installed again within this time. */
+const repairMs = 1_000;
+/** A reload may flush several times. Flushes that go on for longer, without such a pause, explain nothing. */
+const reloadMsMax = 10_000;
 
 interface Series {
+  readonly isUsualAtReload: boolean;
   count: number;
   /** The rises that a change may still explain: one for each second, oldest first. */
   recentMs: number[];
@@ -24,6 +29,16 @@ export class HarmWatch {
   );
   #cluster = '';
   #changedAtMs = Number.NEGATIVE_INFINITY;
+  #repairs = { count: 0, firstMs: 0, lastMs: Number.NEGATIVE_INFINITY };
+  #reloadedAtMs = Number.NEGATIVE_INFINITY;
+
+  /** Detects reloads of the ruleset. @param count how often the rules that hold packets were installed again */
+  observeRepairs(count: number, nowMs: number): void {
+    if (count === this.#repairs.count) return;
+    const firstMs = nowMs - this.#repairs.lastMs > reloadMsMax ? nowMs : this.#repairs.firstMs;
+    this.#repairs = { count, firstMs, lastMs: nowMs };
+    if (nowMs - firstMs <= reloadMsMax) this.#reloadedAtMs = nowMs;
+  }
 
   /** Detects failovers, elections and restarts. */
   observe({ term, quorum, groups, members }: NodeStatus, nowMs: number): void {
@@ -42,6 +57,7 @@ export class HarmWatch {
       const labels = counts.flatMap(([label, count]) => {
         if (count === 0 || harmlessLabels?.includes(label)) return [];
         const series = byLabel.get(label) ?? {
+          isUsualAtReload: label === harm.reloadLabel,
           count: 0,
           recentMs: [],
           certainMs: Number.NEGATIVE_INFINITY,
@@ -60,11 +76,12 @@ export class HarmWatch {
     const isNoted = series.recentMs.some((atMs) => nowMs - atMs < 1_000);
     if (count > series.count && !isNoted) series.recentMs.push(nowMs);
     series.count = count;
-    const unexplained = series.recentMs.filter(
-      (atMs) => !isUsualAtChange || Math.abs(atMs - this.#changedAtMs) > changeMs,
-    );
+    const unexplained = series.recentMs
+      .filter((atMs) => !isUsualAtChange || Math.abs(atMs - this.#changedAtMs) > changeMs)
+      .filter((atMs) => !series.isUsualAtReload || Math.abs(atMs - this.#reloadedAtMs) > changeMs);
     series.certainMs = unexplained.findLast((atMs) => nowMs - atMs > changeMs) ?? series.certainMs;
     series.recentMs = unexplained.filter((atMs) => atMs > series.certainMs);
-    return series.recentMs.at(-1) ?? series.certainMs;
+    const waitMs = series.isUsualAtReload ? repairMs : 0;
+    return series.recentMs.findLast((atMs) => nowMs - atMs >= waitMs) ?? series.certainMs;
   }
 }

@@ -1,14 +1,15 @@
 import type { ProblemKind } from './problem-kind.ts';
+import { askDoctor } from './shared-remedies.ts';
 
 const advice = { severity: 'warning', isShared: true, isAdvice: true } as const;
 const error = { severity: 'error', isShared: true } as const;
-const askDoctor = '`raftwall doctor` on that firewall prints the change to make.';
 
 /** The findings of the checks of one machine, and the other findings of `doctor`. */
 export const hostKinds = {
   'kernel-events-off': {
     ...error,
     title: 'Conntrack events are turned off',
+    isSelfExplanatory: true,
     cause: 'New flows on that firewall emit no events, so only a resync replicates them.',
     remedy:
       'Run `sysctl -w net.netfilter.nf_conntrack_events=1` there, and put it into /etc/sysctl.d.',
@@ -42,6 +43,7 @@ export const hostKinds = {
   'keepalived-misconfigured': {
     ...error,
     title: 'keepalived.conf has an error, or does not fit raftwall.yaml',
+    isSelfExplanatory: true,
     cause:
       'An instance, a sync group, a user, nopreempt or advert_int is wrong. The VIPs may not follow the readiness of the firewalls.',
     remedy: askDoctor,
@@ -49,6 +51,7 @@ export const hostKinds = {
   'conntrackd-running': {
     ...error,
     title: 'conntrackd replicates flows too',
+    isSelfExplanatory: true,
     cause: "conntrackd and raftwalld write each other's flows back, which breaks sessions.",
     remedy: askDoctor,
     risksSessions: true,
@@ -57,6 +60,7 @@ export const hostKinds = {
     severity: 'warning',
     isShared: true,
     title: 'IPVS connections are not synchronized',
+    isSelfExplanatory: true,
     cause:
       'IPVS has its own connection table, which raftwall does not replicate. A failover loses the balanced connections.',
     remedy: askDoctor,
@@ -77,12 +81,14 @@ export const hostKinds = {
   'kernel-sizing': {
     ...advice,
     title: 'A kernel table or buffer is small',
+    isSelfExplanatory: true,
     cause: 'nf_conntrack_max, nf_conntrack_buckets or the event buffer may not suffice under load.',
     remedy: askDoctor,
   },
   'keepalived-settings': {
     ...advice,
     title: 'A setting in keepalived.conf can disturb a failover',
+    isSelfExplanatory: true,
     cause:
       'Timers, priorities, preemption, the initial state, sync groups or users differ from the recommended ones.',
     remedy: askDoctor,
@@ -90,6 +96,7 @@ export const hostKinds = {
   'vip-not-moved': {
     ...advice,
     title: 'keepalived does not move a listed VIP',
+    isSelfExplanatory: true,
     cause: 'The address is in cluster.virtualAddresses, but not in keepalived.conf.',
     remedy: 'Add it to keepalived.conf. If all firewalls have it, remove it from the list.',
   },
@@ -103,6 +110,7 @@ export const hostKinds = {
   'state-not-replicated': {
     ...advice,
     title: 'The firewall keeps state that a failover loses',
+    isSelfExplanatory: true,
     cause:
       'Flowtables, timeout policies, local proxies, counters, quotas, address lists, security marks, PPTP and IPVS have state that is not replicated.',
     remedy: askDoctor,
@@ -117,12 +125,14 @@ export const hostKinds = {
   'config-warning': {
     ...advice,
     title: 'raftwall.yaml has a risky setting',
+    isSelfExplanatory: true,
     cause: 'The setting is valid, but weakens replication or security.',
     remedy: '`raftwalld --check` on that member explains it.',
   },
   'config-invalid': {
     severity: 'error',
     title: 'A configuration file is unreadable or invalid',
+    isSelfExplanatory: true,
     cause:
       'raftwall.yaml or keepalived.conf is missing, has errors, or is not readable for this user.',
     remedy: 'Fix the error in the message. Give other paths with --config and --keepalived.',

@@ -1,12 +1,40 @@
 import type { ProblemSeverity } from '../views/health.ts';
 
+/** Which member must have the cause. `consequences.ts` defines each. */
+export type CauseScope =
+  | 'any'
+  | 'same-member'
+  | 'named-member'
+  | 'other-firewall'
+  | 'every-firewall'
+  | 'lost-majority'
+  | 'isolated-node'
+  | 'same-link';
+
+/** Problems that explain another one while both are present. */
+export interface Cause {
+  /** `connection` stands for every kind with `isConnection`, and `blocker` for those with `blocksTakeover`. */
+  readonly codes: readonly string[];
+  readonly scope: CauseScope;
+  /** For a consequence with several reasons: its message must match. Members of all releases report the reason only there. */
+  readonly when?: RegExp;
+  /** The same for the message of the cause. */
+  readonly reporting?: RegExp;
+}
+
 /** One kind of problem. Everything that shows a problem takes its words from here. */
 export interface ProblemKind {
   /** `error`: sessions fail, a failover now could lose some, or a member is lost. `warning`: the cluster works, but needs attention. */
   readonly severity: ProblemSeverity;
   readonly title: string;
+  /** The title repeats the code or the cause, so the troubleshooting page leaves it out. */
+  readonly isSelfExplanatory?: true;
   readonly cause: string;
   readonly remedy: string;
+  /** By the reasons that the message lists in parentheses. `remedy` has them all. */
+  readonly remedies?: Readonly<Record<string, string>>;
+  /** It is shown as a consequence of the first of these that is present. */
+  readonly follows?: readonly Cause[];
   /** Only the node itself can detect it, so it reports it to the other members. */
   readonly isShared?: true;
   /** A node with this problem cannot take the traffic. */

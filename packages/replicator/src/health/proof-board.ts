@@ -4,6 +4,8 @@ import type { MemberStatus } from '../views/status.ts';
 
 /** A proof is made every two seconds. */
 const freshMs = 5_000;
+/** By then a daemon that has started has been checked, and the result has been reported. */
+export const firstProofMs = 4_000;
 const none: ProofResult = { ageMs: null, delayMs: null, failure: null };
 
 interface Reported {
@@ -23,14 +25,20 @@ export class ProofBoard {
     this.#reported.set(prover, { atMs, results: new Map(Object.entries(results)) });
   }
 
-  withProofs(members: readonly MemberStatus[], nowMs: number): MemberStatus[] {
+  withProofs(
+    members: readonly MemberStatus[],
+    nowMs: number,
+    isStarting: (member: string) => boolean = () => false,
+  ): MemberStatus[] {
     for (const id of this.#reported.keys()) {
       if (!members.some((it) => it.id === id && it.reachable)) this.#reported.delete(id);
     }
     const before = this.#pendingSinceMs;
     this.#pendingSinceMs = new Map();
     return members.map((member) => {
-      const proof = this.#proofOf(member, members, nowMs);
+      const found = this.#proofOf(member, members, nowMs);
+      const isOutdated = found?.state === 'failed' && isStarting(member.id);
+      const proof: Proof | null = isOutdated ? { ...none, state: 'pending' } : found;
       if (proof?.state !== 'pending') return { ...member, proof };
       const sinceMs = before.get(member.id) ?? nowMs;
       this.#pendingSinceMs.set(member.id, sinceMs);

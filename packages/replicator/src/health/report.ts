@@ -11,6 +11,8 @@ export interface Report {
   readonly version?: string;
   /** The digest of the rules and settings that members compare. Release 0.2.0 lacks it. */
   readonly profile?: string | undefined;
+  /** Its daemon has just started, so a failed proof may be from before. */
+  readonly isStarting?: boolean;
   readonly notReadyReason: string | null;
   /** By traffic group. */
   readonly vrrp: Readonly<Record<string, VrrpStatus['state']>>;
@@ -77,6 +79,7 @@ export function decodeReport(
     const {
       version,
       profile,
+      isStarting,
       notReadyReason,
       vrrp,
       fenced,
@@ -94,6 +97,7 @@ export function decodeReport(
     const report = {
       ...(typeof version === 'string' ? { version: plainText(version) } : {}),
       ...(typeof profile === 'string' ? { profile: plainText(profile) } : {}),
+      ...(isStarting === true ? { isStarting } : {}),
       notReadyReason: notReadyReason === null ? null : plainText(notReadyReason),
       vrrp: Object.fromEntries(
         states.map(([group, it]) => [plainText(group), it]),

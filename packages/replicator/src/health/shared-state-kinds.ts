@@ -1,4 +1,5 @@
 import type { ProblemKind } from './problem-kind.ts';
+import { flushedRules } from './shared-causes.ts';
 
 const risk = { severity: 'error', isShared: true, risksSessions: true } as const;
 
@@ -14,14 +15,17 @@ export const sharedStateKinds = {
   'set-missing': {
     ...risk,
     title: 'A replicated set does not exist',
+    isSelfExplanatory: true,
     cause:
       'raftwall copies elements, but it creates neither sets nor rules. A standby is not ready while it lacks a set that has elements.',
     remedy:
       'Create the set on this firewall, or correct its name in `sets`. For fail2ban, set actionstart_on_demand=false.',
+    follows: [{ ...flushedRules, when: /the set nft / }],
   },
   'set-type-differs': {
     ...risk,
     title: 'A replicated set has different types',
+    isSelfExplanatory: true,
     cause:
       'Only firewalls with the same type share elements. A standby is not ready while it cannot take those of the active node.',
     remedy: 'Declare the set with the same type and flags on all firewalls.',
@@ -29,6 +33,7 @@ export const sharedStateKinds = {
   'set-unsupported': {
     ...risk,
     title: 'A set cannot be copied safely',
+    isSelfExplanatory: true,
     cause:
       'A copy of its elements would match other packets than the original, so the set is left alone.',
     remedy:
@@ -38,6 +43,7 @@ export const sharedStateKinds = {
     severity: 'warning',
     isAdvice: true,
     title: 'A poll can make `ipset swap` fail',
+    isSelfExplanatory: true,
     cause:
       'The kernel refuses a swap while any program lists a large ipset. raftwalld does not poll while a script fills the new set. A script that pauses before its swap, or runs for over 10 s, can still meet a poll.',
     remedy: 'Have the script repeat a swap that fails.',
@@ -45,6 +51,7 @@ export const sharedStateKinds = {
   'set-incomplete': {
     ...risk,
     title: 'Elements of a set are not replicated',
+    isSelfExplanatory: true,
     cause:
       'The set is full on this firewall, two ranges overlap, its type or flags were changed, the limit of elements is reached, or a member runs a release before 0.3.0.',
     remedy:

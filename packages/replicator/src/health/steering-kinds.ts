@@ -1,4 +1,5 @@
 import type { ProblemKind } from './problem-kind.ts';
+import { failedDisk, flushedRules } from './shared-causes.ts';
 
 const shared = { severity: 'error', isShared: true } as const;
 
@@ -7,6 +8,7 @@ export const steeringKinds = {
     ...shared,
     risksSessions: true,
     title: 'A firewall cannot steer',
+    isSelfExplanatory: true,
     cause:
       'An interface of the section steering cannot be used, or the rules cannot be loaded. New connections fail if one of their directions reaches this firewall.',
     remedy:
@@ -16,15 +18,21 @@ export const steeringKinds = {
     ...shared,
     risksSessions: true,
     title: 'A steering path does not work',
+    isSelfExplanatory: true,
     cause:
       'Ethernet frames do not pass between two firewalls on that interface. A link is down, a switch isolates its ports, or the firewalls share no segment.',
     remedy:
       'Check the links, and list the interfaces in the same order on all firewalls. Allow the EtherType 0x88b5 between them. Without a shared segment, replace steering by `replication.asymmetric: true`.',
+    follows: [
+      { codes: ['steering-failed'], scope: 'named-member' },
+      { codes: ['steering-path-down'], scope: 'same-link' },
+    ],
   },
   'steering-bypassed': {
     ...shared,
     risksSessions: true,
     title: 'Some traffic is not steered',
+    isSelfExplanatory: true,
     cause:
       "Packets are steered only on the listed interfaces, and not if they are for one firewall's own address. The replies to these connections reach a firewall that lacks their flow.",
     remedy:
@@ -45,13 +53,20 @@ export const steeringKinds = {
       'It lacks a link, a route or a setting that it needs to forward. The other firewalls carry its share.',
     remedy:
       'Check its links and its routing daemon. If its routes differ on purpose, set routing.routers.',
+    follows: [
+      { codes: ['router-unreachable'], scope: 'same-member', when: /route/ },
+      { ...failedDisk, when: /storage/ },
+      { ...flushedRules, when: /tracks no/ },
+    ],
   },
   'steering-incomplete': {
     ...shared,
     title: 'Not all firewalls steer',
+    isSelfExplanatory: true,
     cause:
       'Steering begins when every reachable firewall has the section and is ready, and all members run release 0.3.0 or later. Until then, new connections fail on asymmetric paths.',
     remedy:
       'Apply the section steering with `raftwall config apply`. Or add it to the file and run `systemctl restart raftwalld` on every firewall, one at a time.',
+    follows: [{ codes: ['steering-failed'], scope: 'named-member' }],
   },
 } as const satisfies Record<string, ProblemKind>;

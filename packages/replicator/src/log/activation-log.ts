@@ -8,6 +8,7 @@ export interface Takeover {
   /** Empty for the first active node. */
   readonly from: string;
   readonly atMs: number;
+  /** 0 if it could not be measured. */
   readonly durationMs: number;
   readonly cause: string;
   /** Sentences that follow the cause's own. */

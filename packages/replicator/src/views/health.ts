@@ -10,6 +10,8 @@ export interface Problem {
   readonly message: string;
   readonly cause: string;
   readonly remedy: string;
+  /** The position in `Health.problems` of the problem that explains this one. That one is no consequence itself. */
+  readonly consequenceOf?: number;
 }
 
 /** The state of the cluster, as far as one node can know it. */
@@ -71,7 +73,7 @@ export interface Failover {
   readonly to: string;
   /** When `to` became MASTER, by its wall clock. null if it was not recorded, as with members of release 0.1.0. */
   readonly atMs: number | null;
-  /** From then until `to` was active with all flows in its kernel. */
+  /** From then until `to` was active with all flows in its kernel. null also for a takeover without a quorum. */
   readonly durationMs: number | null;
   readonly cause: FailoverCause;
   /** The cause as a sentence. */

@@ -144,5 +144,25 @@ it('G8 a failover without a quorum is listed at once, and keeps its cause when t
   fw1.node.setVrrp('BACKUP');
   cluster.elect('fw2');
   await clock.advance(6_000);
-  for (const { admin } of [fw1, fw2]) expect(admin.failovers().slice(1)).toMatchObject([move]);
+  const description = 'fw1 became unreachable. Replication waited 5 s for a quorum.';
+  for (const { admin } of [fw1, fw2])
+    expect(admin.failovers().slice(1)).toMatchObject([{ ...move, durationMs: null, description }]);
 });
+
+it.each([
+  ['node-lost', 100],
+  ['split-brain', 3_000],
+])(
+  'the cause is %s if the reports of the former MASTER end %i ms after the takeover',
+  async (cause, ms) => {
+    const { clock, fw1, fw2 } = await watchedCluster();
+    const last = fw1.admin.board.note()!;
+    fw1.admin.board.note = () => last;
+    fw1.node.setVrrp('BACKUP');
+    fw2.node.setVrrp('MASTER');
+    await clock.advance(ms);
+    fw1.admin.board.note = () => undefined;
+    await clock.advance(5_000);
+    expect(fw2.admin.failovers().at(-1)).toMatchObject({ to: 'fw2', cause });
+  },
+);

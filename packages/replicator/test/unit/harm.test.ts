@@ -61,3 +61,30 @@ it('advice does not crowd harm out of a report', () => {
   );
   expect(decodeReport('fw2', bytes)?.report.problems).toContainEqual(harm);
 });
+
+it.each([
+  ['one reload', 'not-held', 1, true, false],
+  ['flushes that go on', 'not-held', 30, true, true],
+  ['no reload', 'not-held', 1, false, true],
+  ['one reload', 'deadline', 1, true, true],
+])(
+  'flows that are unprotected at %s, for the reason %s',
+  (_, reason, seconds, isRepaired, isReported) => {
+    const [watch, counters] = [new HarmWatch(), new ReplicatorCounters()];
+    const seen = [];
+    for (let second = 0; second < 40; second += 1) {
+      if (second < seconds) counters.syncUnprotected[reason] += 1;
+      seen.push(...watch.problems('fw1', counters, 1_000 * second));
+      if (second < seconds && isRepaired) watch.observeRepairs(second + 1, 1_000 * second + 500);
+    }
+    expect(seen.length > 0).toBe(isReported);
+  },
+);
+
+it('every member gives the remedy for the reason why flows were unprotected', async () => {
+  const { clock, fw1, fw3 } = await calmCluster();
+  fw1.node.counters.syncUnprotected['not-held'] += 1;
+  await clock.advance(2_000);
+  for (const { health } of [fw1, fw3])
+    expect(health.problems[0].remedy).toMatch(/^For not-held, [^.]+\.$/);
+});

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { ProofBoard } from '../../src/health/proof-board.ts';
 import { KernelEventKind } from '../../src/ports.ts';
 import { flowOf } from '../support/flows.ts';
-import { watchedCluster } from '../support/watched-cluster.ts';
+import { WatchedNode, watchedCluster } from '../support/watched-cluster.ts';
 
 const nat = (sport: number, spec = {}) => flowOf({ sport, natTo: '192.168.1.100', ...spec });
 const proofOf = (node, id: string) => node.admin.status().members.find((it) => it.id === id).proof;
@@ -135,6 +135,17 @@ describe('the proof', () => {
     expect(proofOf(fw1, 'fw2').state).toBe('fresh');
     expect(proofOf(fw1, 'fw2').delayMs).toBeGreaterThanOrEqual(300);
     expect(proofOf(fw1, 'fw3').delayMs).toBeLessThan(100);
+  });
+
+  it('does not blame the MTU for the checks that a restarted daemon has missed', async () => {
+    const { clock, fw1, fw2, fw3 } = await clusterWith(0);
+    fw2.watch.stop();
+    dropLarge(fw2);
+    await clock.advance(4_000);
+    new WatchedNode(fw2.node, 'follow', () => [fw1, fw3]);
+    expect(fw1.health).toMatchObject({ problems: [], sessionsSafe: false });
+    await clock.advance(5_000);
+    expect(fw1.health.problems[0].message).toContain('MTU');
   });
 
   it('follows a failover without an alarm', async () => {

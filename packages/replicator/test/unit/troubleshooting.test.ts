@@ -19,3 +19,18 @@ it('each problem has exactly one alert', () => {
   const leftOut = /raftwall_problem\{code!~"([^"]+)"/.exec(rules)?.[1]?.split('|');
   expect(leftOut?.sort()).toEqual(own.map(([code]) => code).sort());
 });
+
+it('the page has every code, cause and sentence of a remedy', () => {
+  const page = troubleshootingPage().toLowerCase();
+  const texts = Object.entries(problemKinds).flatMap(([code, { cause, remedy }]) => [
+    `### ${code}\n`,
+    cause,
+    ...remedy.split(/\. | (?=run `)/),
+  ]);
+  expect(texts.filter((it) => !page.includes(it.toLowerCase()))).toEqual([]);
+});
+
+it('no-standby and two-voters agree on when a pair needs a witness', () => {
+  const [rule] = problemKinds['two-voters'].remedy.split('. ');
+  expect(problemKinds['no-standby'].remedy).toContain(rule);
+});

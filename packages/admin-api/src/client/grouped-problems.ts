@@ -1,0 +1,12 @@
+import type { Health, Problem } from '@raftwall/replicator';
+
+/** Each independent problem with its consequences. A group with an error comes first. */
+export function groupedProblems({
+  problems,
+}: Health): (Problem & { readonly consequences: readonly Problem[] })[] {
+  const roots = new Set(problems.map(({ consequenceOf }, at) => consequenceOf ?? at));
+  return Array.from(roots, (at) => ({
+    ...problems[at]!,
+    consequences: problems.filter(({ consequenceOf }) => consequenceOf === at),
+  }));
+}

@@ -1,0 +1,85 @@
+import type { Problem } from '../views/health.ts';
+import type { NodeStatus } from '../views/status.ts';
+import type { Cause, CauseScope } from './problem-kind.ts';
+import { kindOf } from './problems.ts';
+
+type Cluster = Pick<NodeStatus, 'node' | 'members'>;
+/** Picks the cause of `effect` among the problems that have a fitting code and message. */
+type Picker = (
+  causes: readonly Problem[],
+  effect: Problem,
+  cluster: Cluster,
+) => Problem | undefined;
+
+const pickers: Readonly<Record<CauseScope, Picker>> = {
+  any: ([first]) => first,
+  'same-member': (causes, { member }) => causes.find((it) => it.member === member),
+  'named-member': (causes, effect) => causes.find(({ member }) => names(effect, member)),
+  'other-firewall': (causes, effect, { members }) =>
+    causes.find(
+      ({ member }) =>
+        members.some((it) => it.id === member && !it.witness) && !names(effect, member),
+    ),
+  'every-firewall': (causes, _, { members }) =>
+    members.every(({ id, witness }) => witness || causes.some((it) => it.member === id))
+      ? causes[0]
+      : undefined,
+  'lost-majority': (causes, _, cluster) => {
+    const voters = cluster.members.filter(({ role }) => role !== 'learner');
+    const lost = causes.filter(({ member }) => voters.some(({ id }) => id === member));
+    return 2 * lost.length >= voters.length && !isIsolated(cluster) ? lost[0] : undefined;
+  },
+  'isolated-node': ([first], _, cluster) => (isIsolated(cluster) ? first : undefined),
+  // Both ends report a dead link. It is one member's if all reports involve that member, once for each direction and peer.
+  'same-link': (causes) =>
+    causes.find(({ member: end }) => {
+      const own = causes.filter(({ member }) => member === end);
+      const others = causes.filter(({ member }) => member !== end);
+      const isMirrored = (it: Problem): boolean =>
+        names(it, end) &&
+        own.filter((mine) => names(mine, it.member)).length === 1 &&
+        others.every((other) => other === it || !names(other, it.member));
+      return own.length <= others.length && others.every(isMirrored);
+    }),
+};
+
+/** Sets `consequenceOf` by the registry's `follows`. Every problem keeps its place. It is a pure function. */
+export function withConsequences(problems: readonly Problem[], cluster: Cluster): Problem[] {
+  const causes = new Map<Problem, Problem>();
+  const rootOf = (it: Problem): Problem => (causes.has(it) ? rootOf(causes.get(it)!) : it);
+  for (const effect of problems) {
+    const cause = (kindOf(effect.code)?.follows ?? [])
+      .filter(({ when }) => when?.test(effect.message) ?? true)
+      .map((rule) =>
+        pickers[rule.scope](
+          problems.filter((it) => fits(it, rule)),
+          effect,
+          cluster,
+        ),
+      )
+      .find((it) => it !== undefined && rootOf(it) !== effect);
+    if (cause) causes.set(effect, cause);
+  }
+  return problems.map((it) =>
+    causes.has(it) ? { ...it, consequenceOf: problems.indexOf(rootOf(it)) } : it,
+  );
+}
+
+function fits({ code, message }: Problem, { codes, reporting }: Cause): boolean {
+  const kind = kindOf(code);
+  const family = kind?.isConnection ? 'connection' : kind?.blocksTakeover ? 'blocker' : code;
+  return (codes.includes(code) || codes.includes(family)) && (reporting?.test(message) ?? true);
+}
+
+function names({ message }: Problem, member: string | null): boolean {
+  return message.split(/[^\w.-]+/).some((word) => word.replace(/\.$/, '') === member);
+}
+
+/** No packet comes from any of several members, as when this node's own link is cut. */
+function isIsolated({ node, members }: Cluster): boolean {
+  const others = members.filter(({ id }) => id !== node);
+  const silence = /no answer|timed out|no route|network unreachable/;
+  return (
+    others.length > 1 && others.every(({ connectionError }) => silence.test(connectionError ?? ''))
+  );
+}

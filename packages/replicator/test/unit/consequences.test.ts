@@ -1,0 +1,101 @@
+import { expect, it } from 'vitest';
+import { withConsequences } from '../../src/health/consequences.ts';
+import { linkProblems } from '../../src/health/link-problems.ts';
+import { kindOf, problem, problemKinds } from '../../src/health/problems.ts';
+import { flowOf } from '../support/flows.ts';
+import { watchedCluster } from '../support/watched-cluster.ts';
+
+const tops = (problems) =>
+  problems
+    .filter((it) => it.consequenceOf === undefined)
+    .map(({ code, member }) => `${code} ${member}`);
+const clusterOf = (connectionError = null) => ({
+  node: 'fw1',
+  members: ['fw1', 'fw2', 'fw3'].map((id) => ({ id, role: 'follower', connectionError })),
+});
+const stopKeepalived = (it) =>
+  it.problems.push(problem('keepalived-stopped', it.node.id, 'stopped'));
+const cut = ({ node }) => Object.assign(node, { connected: false });
+const drain = ({ admin }) => void admin.drain();
+
+it('the registry names only causes that exist', () => {
+  const codes = Object.values(problemKinds).flatMap(({ follows = [] }) =>
+    follows.flatMap((it) => it.codes),
+  );
+  expect(new Set(codes.filter((it) => !kindOf(it)))).toEqual(new Set(['connection', 'blocker']));
+});
+
+it.each([
+  ['is dead', [cut], ['member-unreachable fw2']],
+  ['has no keepalived', [stopKeepalived], ['keepalived-stopped fw2']],
+  ['is drained', [drain], ['member-not-ready fw2']],
+  [
+    'is drained and has no keepalived',
+    [drain, stopKeepalived],
+    ['keepalived-stopped fw2', 'member-not-ready fw2'],
+  ],
+])('each cause is one problem when the only standby %s', async (_, faults, expected) => {
+  const { clock, fw1, fw2 } = await watchedCluster('follow', ['fw3']);
+  for (const fault of faults) fault(fw2);
+  await clock.advance(3_000);
+  expect(fw1.codes).toContain('no-standby');
+  expect(tops(fw1.health.problems)).toEqual(expected);
+});
+
+it('flushed rules explain the differences of that firewall, and no others', async () => {
+  const { clock, fw1, fw2 } = await watchedCluster();
+  const none = { tracks: false, translates: false };
+  fw2.node.kernel.hooked = { ipv4: none, ipv6: none };
+  fw1.node.kernel.born(flowOf({ sport: 1 }));
+  await clock.advance(3_000);
+  const differences = ['fw2', 'fw2', 'fw22'].map((id) =>
+    problem('rules-differ', null, `Only on fw1: a. The table is empty on ${id}.`),
+  );
+  const all = withConsequences([...fw1.health.problems, ...differences], clusterOf());
+  expect(all.map((it) => it.consequenceOf)).toEqual([undefined, 0, 0, undefined]);
+});
+
+it('a failed disk explains the track file, but not a wrong permission', () => {
+  const failed = problem('not-ready', 'fw1', 'fw1 is not ready: this member has stopped: EROFS.');
+  const count = (code) =>
+    tops(
+      withConsequences(
+        [failed, problem('track-file-unwritable', 'fw1', `(${code}).`)],
+        clusterOf(),
+      ),
+    ).length;
+  expect(['EROFS', 'EACCES'].map(count)).toEqual([1, 2]);
+});
+
+it.each([
+  ['this node is cut off', ['fw2', 'fw3'], 'no answer', ['no-quorum null']],
+  [
+    'two daemons are stopped',
+    ['fw2', 'fw3'],
+    'connection refused',
+    ['member-unreachable fw2', 'member-unreachable fw3'],
+  ],
+  ['a majority is left', ['fw2'], null, ['no-quorum null', 'member-unreachable fw2']],
+])('the cause of a lost quorum when %s', (_, lost, error, expected) => {
+  const all = [
+    problem('no-quorum', null, ''),
+    ...lost.map((id) => problem('member-unreachable', id, '')),
+  ];
+  expect(tops(withConsequences(all, clusterOf(error)))).toEqual(expected);
+});
+
+it("one member's dead link is one problem, although every member reports it", () => {
+  const links = [
+    { address: 'a:1', state: 'down' },
+    { address: 'b:1', state: 'in-use' },
+  ];
+  const topsOf = (...pairs) =>
+    tops(
+      withConsequences(
+        pairs.flatMap(([from, to]) => linkProblems(`fw${from}`, `fw${to}`, links)),
+        clusterOf(),
+      ),
+    );
+  expect(topsOf('13', '23', '31', '32')).toEqual(['member-link-down fw3']);
+  expect(topsOf('12', '23')).toHaveLength(2);
+});
