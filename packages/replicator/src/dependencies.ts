@@ -10,12 +10,12 @@ import type {
   FailoverManager,
   HostFacts,
   Kernel,
+  LocalDisk,
   Logger,
   ReadinessSink,
   ReplyQueue,
   RouteSink,
 } from './ports.ts';
-import type { LocalDisk } from './restore/stamp.ts';
 import type { SetBatch } from './sets/set-table.ts';
 import type { SteeringKernel } from './steering/port.ts';
 import type { Tasks } from './tasks.ts';

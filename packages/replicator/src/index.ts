@@ -31,7 +31,6 @@ export { ReplicatorCounters } from './metrics.ts';
 export * from './options.ts';
 export * from './ports.ts';
 export { Replicator, Witness, type WitnessOptions } from './replicator.ts';
-export type { LocalDisk, Stamp } from './restore/stamp.ts';
 export { heirs } from './role/heirs.ts';
 export { policyOf } from './role/modes/policies.ts';
 export { TrackAge } from './role/rank.ts';

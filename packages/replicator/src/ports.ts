@@ -1,4 +1,5 @@
 import type { ExpectationFields, FlowFields, FlowKeyFields } from '@raftwall/flow-table';
+import type { LogId, LogReader } from 'raft-ts';
 
 /** What happened to a flow in the kernel. */
 export const KernelEventKind = { new: 1, update: 2, destroy: 3 } as const;
@@ -386,4 +387,36 @@ export interface Logger {
   info(details: object, message: string): void;
   warn(details: object, message: string): void;
   error(details: object, message: string): void;
+}
+
+/** What a firewall has to know of its own disk when it starts without a quorum. Raft stores neither the commit index nor a time. */
+export interface Stamp {
+  readonly applied: LogId;
+  /** When the table last had all flows of the cluster, and under which kernel. null if it never had. */
+  readonly synced: { readonly wallMs: number; readonly kernel: string } | null;
+  /** The last restore, and the kernel that it has filled. */
+  readonly restored?: RestoreRecord & { readonly kernel: string };
+}
+
+export interface RestoreRecord {
+  /** The log index of the stored table. */
+  readonly index: number;
+  /** Rows that the kernel has taken, and rows that had closed or expired. */
+  readonly written: number;
+  readonly ended: number;
+  readonly outageSeconds: number;
+}
+
+/** A firewall's own disk and wall clock. */
+export interface LocalDisk {
+  /** As the previous run has left it; null if it is missing or damaged. */
+  readonly stamp: Stamp | null;
+  readonly log: LogReader;
+  /** false if the wall clock may have stood still or gone back since `stamp.synced`. */
+  readonly isClockReliable: boolean;
+  wallMs(): number;
+  /** The last entry that the state machine has applied. */
+  applied(): LogId;
+  /** Resolves when the stamp is durable. */
+  write(stamp: Stamp): Promise<void>;
 }

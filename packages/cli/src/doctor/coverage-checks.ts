@@ -11,7 +11,9 @@ const errors: ReadonlySet<Coverage['classes'][number]['reason']> = new Set([
 ]);
 
 /** The forwarded flows of the active kernels that would not survive a failover. */
-export function coverageChecks({ coverage, active, health }: NodeStatus): Finding[] {
+export function coverageChecks({ coverage, active, health, trial }: NodeStatus): Finding[] {
+  // The MASTER may be the firewall that has yet to join. If it is not, the daemon reports a problem.
+  if (trial && active === null) return [];
   if (!coverage) {
     const trouble = {
       found: active === null ? 'no node is active' : `${active} has not reported its coverage`,

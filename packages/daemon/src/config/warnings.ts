@@ -77,8 +77,9 @@ function filterWarnings(config: DaemonConfig): string[] {
   });
 }
 
-function shadowWarnings({ kernel, node }: DaemonConfig): string[] {
-  if (kernel.apply || node.witness) return [];
+function shadowWarnings({ kernel, node, peers }: DaemonConfig): string[] {
+  // In a file from `init --trial` or `join`, it is no mistake.
+  if (kernel.apply || node.witness || peers.tls?.caKey) return [];
   return [
     'kernel.apply is false: this node writes nothing into its kernel and is never ready to take over; `raftwall trial accept` ends the trial',
   ];

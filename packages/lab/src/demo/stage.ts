@@ -8,7 +8,6 @@ import type { StreamReport } from '../traffic/numbered-stream.ts';
 import type { TrafficReport } from '../traffic/protocol.ts';
 import { Traffic } from '../traffic/traffic.ts';
 import { waitFor } from '../wait.ts';
-import { ignoreSetgroups } from './fixed-groups.ts';
 
 const SESSIONS = 200;
 export const FIREWALLS = 3;
@@ -82,7 +81,6 @@ export async function onCluster(
     firewalls: FIREWALLS,
     replication,
     timeline,
-    checksLiveness: !hasOneUser() || ignoreSetgroups(),
     // A user namespace cannot give keepalived real-time priority.
     fastFailover: isFast && !hasOneUser(),
   });

@@ -4,6 +4,19 @@ import { plan, Traffic } from '../../src/index.ts';
 import { stepsOf } from './readme.ts';
 import { health, OWN_RULES, Site, sharedRoots } from './site.ts';
 
+/** The lab configures the links itself. ifupdown takes them down at this point of a shutdown, before nftables.service flushes the rules. */
+const NETWORKING = `cat >/etc/systemd/system/links.service <<END
+[Unit]
+After=nftables.service
+Before=raftwalld.service keepalived.service
+[Service]
+RemainAfterExit=yes
+ExecStop=ip link set eth0 down
+ExecStop=ip link set eth1 down
+[Install]
+WantedBy=multi-user.target
+END
+systemctl enable --now links`;
 const roots = sharedRoots();
 
 it('sessions survive clean reboots of both firewalls, with SNAT and with masquerade to a VIP', async () => {
@@ -16,7 +29,7 @@ it('sessions survive clean reboots of both firewalls, with SNAT and with masquer
   await b.ip([`address add ${server}/24 dev eth0`]);
   const nat = `s/snat to \\S*/ip daddr ${plan.hostB} & fully-random; ip daddr ${server} masquerade fully-random/`;
   const rules = OWN_RULES.replace('\n', `\nsed -i '${nat}' /etc/nftables.conf\n`);
-  await site.take({ where: 'every', script: `${install.script}\n${rules}` });
+  await site.take({ where: 'every', script: `${install.script}\n${rules}\n${NETWORKING}` });
   for (const { where, script } of steps.slice(0, 2))
     await site.take({ where, script: script.replace('--vip', `--vip ${vip}/24%eth0 --vip`) });
   await health(site.on('fw1')).toMatchObject({ sessionsSafe: true });
@@ -36,7 +49,8 @@ it('sessions survive clean reboots of both firewalls, with SNAT and with masquer
     await health(site.on('fw1')).toMatchObject({ severity: 'ok', sessionsSafe: true });
     for (const it of loads) {
       await it.mark();
-      expect(await it.settle(60_000)).toMatchObject({ survived: 25, faults: {} });
+      const { survived, faults } = await it.settle(60_000);
+      expect([survived, faults], it === loads[0] ? 'SNAT' : 'masquerade').toEqual([25, {}]);
       expect(await it.probe()).toMatchObject({ established: 20, dead: 0 });
     }
   }

@@ -17,9 +17,15 @@ export function withoutTrialProblems(
 ): readonly Problem[] {
   const [trial, live] = sidesOf(status);
   if (trial.length === 0 || live.length > 0) return problems;
-  return problems.filter(
-    ({ code }) => !['no-standby', 'not-ready', 'member-not-ready'].includes(code),
-  );
+  // The MASTER may be the firewall that has yet to join.
+  const isAlone = status.members.every(({ id, witness }) => witness || id === status.node);
+  const expected = [
+    'no-standby',
+    'not-ready',
+    'member-not-ready',
+    ...(isAlone ? ['no-active-node'] : []),
+  ];
+  return problems.filter(({ code }) => !expected.includes(code));
 }
 
 /** Replaces the summary, whose "would not survive" is false while conntrackd protects the sessions. null outside a trial. */

@@ -1,5 +1,5 @@
+import type { LocalDisk, RestoreRecord } from '../ports.ts';
 import type { RestoreStatus } from '../views/status.ts';
-import type { LocalDisk, RestoreRecord } from './stamp.ts';
 
 /** The longest outage of all firewalls after which flows are restored. TCP gives up at about that time. */
 export const restoreWithinSecondsDefault = 900;

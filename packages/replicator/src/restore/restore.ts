@@ -1,6 +1,7 @@
 import type { TrafficGroup } from '../group.ts';
 import type { FirewallContext } from '../group-parts.ts';
 import type { ReplicatorOptions } from '../options.ts';
+import type { LocalDisk } from '../ports.ts';
 import { policyOf } from '../role/modes/policies.ts';
 import type { RestorePhase } from '../role/state.ts';
 import { pause } from '../until.ts';
@@ -14,7 +15,7 @@ import {
   restoreWithinSecondsDefault,
 } from './outage.ts';
 import { RestoredRows } from './restored-rows.ts';
-import { type LocalDisk, StampKeeper } from './stamp.ts';
+import { StampKeeper } from './stamp.ts';
 import { storedEnds } from './stored-ends.ts';
 
 /** A running firewall has connected and answered by then. */
@@ -150,10 +151,13 @@ export class Restore {
         // A kernel has been running after all. The table is then current, and a resync or a promotion writes all of it.
         if (this.#isConfirmed || this.poll.holder !== undefined) return;
         if (this.#refusal === null) await rows.writeNewer(outageSecondsOf(this.#disk));
-        for (const { parts } of this.#groups) parts.promotion.noteRestored();
+        for (const { parts } of this.#groups)
+          parts.promotion.noteRestored(this.#context.appliedIndex());
       },
     );
     await this.#until(() => this.#isVouched);
+    this.#enter('written');
+    await this.#until(() => this.#groups.every(({ state }) => state.table === 'confirmed'));
   }
 
   /** An activation empties the table unless the log knows a kernel that has its flows. */

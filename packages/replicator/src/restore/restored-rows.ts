@@ -14,10 +14,9 @@ import { copyOfFlow } from '../flows/packed-flows.ts';
 import { checksWindows } from '../flows/tcp-tracking.ts';
 import type { Applier } from '../inject/applier.ts';
 import { isEstablishedTcp } from '../inject/hold.ts';
-import type { NodeKernel } from '../ports.ts';
+import type { NodeKernel, RestoreRecord } from '../ports.ts';
 import { FlowKeyList } from '../resync/flow-key-list.ts';
 import { TimeSlice } from '../resync/time-slice.ts';
-import type { RestoreRecord } from './stamp.ts';
 
 export interface RestoredRowsDependencies extends NodeContext {
   readonly kernel: NodeKernel;

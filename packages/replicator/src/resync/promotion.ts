@@ -43,8 +43,8 @@ export class Promotion {
   #losses = 0;
   /** This process has carried the traffic, and no flags were forgotten since. */
   #hasCarried = false;
-  /** The kernel has got all stored flows that had not expired. */
-  #isRestored = false;
+  /** A restore has given the kernel all rows up to this log index that had not expired. -1 without one. */
+  #restoredIndex = -1;
   /** The node has been without the VIPs since its last promotion or the start. The kernel destroys masqueraded flows with them. */
   wasBackup = false;
   /** The group before this node's newest own activation. */
@@ -87,7 +87,7 @@ export class Promotion {
     this.#losses += 1;
     this.#compared = false;
     this.#hasCarried = false;
-    this.#isRestored = false;
+    this.#restoredIndex = -1;
     this.#before = null;
   }
 
@@ -99,28 +99,29 @@ export class Promotion {
     this.#before = before;
   }
 
-  noteRestored(): void {
-    this.#isRestored = true;
+  noteRestored(index: number): void {
+    this.#restoredIndex = index;
   }
 
-  /** @param isConfirmed whether a node has been active since this one started */
+  /** @param isConfirmed whether an active node has confirmed the table since this one started */
   async run(isConfirmed = true): Promise<void> {
-    this.#isRestored &&= !isConfirmed;
+    if (isConfirmed) this.#restoredIndex = -1;
     const { applier } = this.#dependencies;
     const { isBehind } = applier;
     // A dump can take seconds, in which new flows would take the NAT ports of those that went with the VIPs.
     if (!this.#compared) await this.#visitRows((slot) => this.#restoreCutShort(slot));
     await this.#compare();
-    const continued = this.#isRestored || this.#continuesOwnEpoch();
+    const continued = this.#continuesOwnEpoch();
     await this.#prepareAll(continued);
     for (let left = retriesMax; left > 0; left -= 1) await applier.drained();
-    if (isBehind && !continued) await this.#prepareExpectations();
+    if (isBehind && !continued && this.#restoredIndex < 0) await this.#prepareExpectations();
     this.#hasCarried = true;
     this.wasBackup = false;
   }
 
   /** Brings into the kernel what it lacks, without a promotion. */
   async fill(): Promise<void> {
+    this.#restoredIndex = -1;
     await this.#compare();
     await this.#prepareAll(false);
     await this.#prepareExpectations();
@@ -170,11 +171,13 @@ export class Promotion {
     const isThere = (flags & SlotFlag.inKernel) !== 0;
     // Most rows of a standby, and whose they are takes longer to say.
     if ((isThere && !continued) || !this.#isOwn(slot)) return;
+    if (!isThere && table.localIndex(slot) <= this.#restoredIndex) {
+      table.setLocalFlags(slot, flags | SlotFlag.seenInKernel | SlotFlag.destroyedHere);
+      return;
+    }
     // This kernel was the truth and lived on: what it lacks has ended while nobody looked. A process that has looked all the while
     // knows what it never had, as for want of room.
     if (!continued) applier.enqueue(slot);
-    else if (this.#isRestored && !isThere)
-      table.setLocalFlags(slot, flags | SlotFlag.seenInKernel | SlotFlag.destroyedHere);
     else if (!this.#hasCarried) table.setLocalFlags(slot, flags | SlotFlag.seenInKernel);
   }
 

@@ -145,8 +145,13 @@ export interface RoleState {
  * The restore of the stored flows after a boot.
  * - `pending`: the kernel is yet to get them, or may have some that the log has ended. It must not become authoritative or follow the table.
  * - `writing`: the same, while flows are being written.
+ * - `written`: the kernel is right. The table still has the flows that expired in the outage, until an active node has finished its first resync.
  */
-export type RestorePhase = 'none' | 'pending' | 'writing';
+export type RestorePhase = 'none' | 'pending' | 'writing' | 'written';
+
+export function isRestoring({ restore }: Facts): boolean {
+  return restore === 'pending' || restore === 'writing';
+}
 
 /** The committed state, read only. */
 export type LogView = Pick<ClusterState, 'group' | 'groups' | 'member' | 'members' | 'isLevel'>;

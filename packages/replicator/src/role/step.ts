@@ -13,6 +13,7 @@ import {
   type Facts,
   type Input,
   isCapturing,
+  isRestoring,
   type Role,
   type RoleOptions,
   type RoleState,
@@ -130,7 +131,7 @@ function nextRole(turn: Turn): Role | null {
 }
 
 function passive({ state, facts }: Turn): Role {
-  return { name: state.table === 'confirmed' && facts.restore === 'none' ? 'standby' : 'syncing' };
+  return { name: state.table === 'confirmed' && !isRestoring(facts) ? 'standby' : 'syncing' };
 }
 
 function deposed(turn: Turn): Role {
@@ -172,8 +173,8 @@ function takeInput(turn: Turn, policy: ModePolicy, input: Input): void {
       takeActivation(turn, input.before);
       break;
     case 'written':
-      confirmTable(turn, input.index);
       noteActiveReport(turn, input);
+      confirmTable(turn, input.index);
       break;
     case 'restoring':
       state.table = 'replacing';
@@ -221,6 +222,7 @@ const plainInputs = {
 
 /** Another node has written since this one started, so it runs, and its kernel has the table's flows. */
 function confirmTable({ options, state, facts, group }: Turn, index: number): void {
+  if (facts.restore !== 'none' && state.complete.index !== index) return;
   if (group.node !== options.node && index > facts.replayedUntil) state.table = 'confirmed';
 }
 
@@ -305,10 +307,10 @@ function requestWork({ options, state, facts, group, effects }: Turn): void {
   else if (role.name === 'demoting' && !role.isSettled) {
     effects.push({ kind: 'settle', epoch: role.epoch });
   } else if (role.name !== 'claiming' && state.injection === 'addOnly') {
-    if (state.table === 'confirmed' && facts.restore === 'none') effects.push({ kind: 'fill' });
+    if (state.table === 'confirmed' && !isRestoring(facts)) effects.push({ kind: 'fill' });
   }
   if (!state.hasQuorum) return;
-  if (role.name === 'claiming' && facts.restore === 'none') {
+  if (role.name === 'claiming' && !isRestoring(facts)) {
     effects.push({ kind: 'claim', attempt: role.attempt, expectedEpoch: role.expectedEpoch });
   }
   if (readiness.name === 'asking') {

@@ -30,6 +30,7 @@ export class BlackoutSimulation implements Observer {
   /** A firewall that has lost power before the others. */
   #stale: Machine | undefined;
   #cutAtMs = Number.POSITIVE_INFINITY;
+  #outageMs = 0;
   #isRefused = false;
 
   constructor(seed: number, trace: Trace | null = null) {
@@ -52,6 +53,8 @@ export class BlackoutSimulation implements Observer {
     world.trace?.(host.id, `raftwalld creates #${flow.mark}`);
     if (world.nowMs < this.#cutAtMs || connection.openedAtMs > this.#cutAtMs) return;
     if (this.#isRefused) world.fail(`stale: ${host.id} restores ${connection} by a wrong clock`);
+    if (this.#hasExpired(connection) && host.instances[connection.endpoint.group]!.hasVip)
+      world.fail(`stale: ${host.id} has the VIP, and creates ${connection}, which has expired`);
     if (!this.#site.machine(host.id).isRestoring) return;
     if (!this.#stored.get(host)!.has(connection.id) && this.#ended.includes(connection))
       world.fail(`stale: ${host.id} restores ${connection}, whose end it has stored`);
@@ -106,7 +109,9 @@ export class BlackoutSimulation implements Observer {
     for (const { id, conntrack } of firewalls) {
       const isOpen = (it: Connection): boolean =>
         [...conntrack.entries].some(({ flow }) => flow.mark === it.id && isOpenTcp(flow));
-      const returned = this.#ended.find(isOpen);
+      const returned =
+        this.#ended.find(isOpen) ??
+        clients.all.find((it) => this.#hasExpired(it) && it.entryIn(conntrack));
       if (returned) world.fail(`stale: ${returned} is open again on ${id}`);
     }
   }
@@ -137,7 +142,16 @@ export class BlackoutSimulation implements Observer {
       coverage.add(jumpMs < 0 ? 'clock behind' : 'long outage');
     }
     if (this.#old.length > 0 && this.#ended.length > 0) coverage.add('open and ended connections');
-    await world.sleep(random.between(500, 30_000));
+    this.#outageMs = random.between(500, 30_000);
+    await world.sleep(this.#outageMs);
+  }
+
+  #hasExpired({ endpoint, openedAtMs }: Connection): boolean {
+    return (
+      !endpoint.isTcp &&
+      openedAtMs < this.#cutAtMs &&
+      this.#outageMs > 1_000 * simTimeouts.udpStreamSeconds
+    );
   }
 
   #cut(machine: Machine): void {

@@ -1,8 +1,7 @@
 import type { CheckpointPosition, FlowFields } from '@raftwall/flow-table';
 import type { Entry as LogEntry } from 'raft-ts';
 import type { MemoryLogStore, MemorySnapshotStore, SimNetwork } from 'raft-ts/testing';
-import type { Consensus, Outcome } from '../ports.ts';
-import type { Stamp } from '../restore/stamp.ts';
+import type { Consensus, Outcome, Stamp } from '../ports.ts';
 import type { ConntrackModel, Entry } from './conntrack-model.ts';
 import type { VrrpInstance } from './keepalived-model.ts';
 import type { SimSteering } from './sim-steering.ts';
