@@ -9,4 +9,4 @@ if ! problem=$("${enter[@]}" true 2>&1); then
 EOF
   exit 1
 fi
-exec "${enter[@]}" "$@"
+exec "${enter[@]}" perl "$(dirname "$0")/ignore-setgroups.pl" "$@"
