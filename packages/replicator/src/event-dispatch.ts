@@ -12,7 +12,7 @@ import {
 } from './path/channel.ts';
 import { RecordReader } from './path/record-list.ts';
 import { KernelEventKind } from './ports.ts';
-import type { ProofParts } from './proof-parts.ts';
+import type { ProofParts } from './proof/parts.ts';
 import type { AsymmetryProbe } from './traffic/asymmetry-probe.ts';
 
 export interface EventDispatchDependencies extends ProofParts {

@@ -23,16 +23,17 @@ import type { PathChannel } from './path/channel.ts';
 import { localChannel, PathClient } from './path/path-client.ts';
 import { isPathMessage } from './path/peer-message.ts';
 import { PathLink } from './path-link.ts';
-import { makeProofParts, type ProofParts } from './proof-parts.ts';
+import type { ProofParts } from './proof/parts.ts';
+import { makeProofParts } from './proof-parts.ts';
 import { decodePeerMessage, type PeerMessage, PeerMessageKind } from './relay/messages.ts';
 import { Restore } from './restore/restore.ts';
 import { policyOf } from './role/modes/policies.ts';
 import { activeOf, isCapturing } from './role/state.ts';
 import type { SteeringKernel } from './steering/port.ts';
 import { leaveSteering, Steering } from './steering/steering.ts';
+import { Turns } from './tasks.ts';
 import { AsymmetryProbe } from './traffic/asymmetry-probe.ts';
 import { PacketMeter } from './traffic/packet-meter.ts';
-import { Turns } from './turns.ts';
 
 type OwnParts =
   | 'rounds'

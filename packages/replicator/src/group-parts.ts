@@ -6,7 +6,7 @@ import type { CensusDependencies } from './checks/census.ts';
 import type { HooksWatch } from './checks/hooks-watch.ts';
 import type { Announcer } from './cluster/announcer.ts';
 import type { RollCall } from './cluster/roll-call.ts';
-import type { NodeContext, ReplicatorDependencies } from './dependencies.ts';
+import type { ReplicatorDependencies } from './dependencies.ts';
 import { Domain } from './flows/domain.ts';
 import type { GroupSelectors } from './flows/group-selectors.ts';
 import type { ReplicationRules } from './flows/replication-rules.ts';
@@ -16,6 +16,7 @@ import { Room } from './inject/room.ts';
 import { CommandKind, encodeCommand, encodeDeflated } from './log/command.ts';
 import { isAgreed } from './log/feature-level.ts';
 import type { Questions } from './log/questions.ts';
+import type { NodeContext } from './node-context.ts';
 import type { ReplicatorOptions } from './options.ts';
 import type { PathClient } from './path/path-client.ts';
 import type { NodeKernel } from './ports.ts';
@@ -35,8 +36,8 @@ import { Rescue } from './resync/rescue.ts';
 import { ReturnedVips } from './resync/returned-vips.ts';
 import { activeOf, type Input, type RestorePhase } from './role/state.ts';
 import type { Steering } from './steering/steering.ts';
+import type { Turns } from './tasks.ts';
 import { CarriedFlows } from './traffic/carried-flows.ts';
-import type { Turns } from './turns.ts';
 
 /** What the traffic groups of a firewall share. */
 export interface FirewallContext extends NodeContext, Omit<ReplicatorDependencies, 'kernel'> {

@@ -39,6 +39,7 @@ export { FrameKind, frameFields, steeringEtherType } from './steering/frames.ts'
 export * from './steering/port.ts';
 export type * from './views/admin-port.ts';
 export type * from './views/coverage.ts';
+export type { NodeEvent } from './views/event-log.ts';
 export { compileQuery, viewFlow } from './views/flow-view.ts';
 export type * from './views/health.ts';
 export {

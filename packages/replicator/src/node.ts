@@ -5,7 +5,6 @@ import { FlowFeed } from './admin/flow-feed.ts';
 import { FlowOrders } from './admin/flow-orders.ts';
 import { kernelSideOf } from './admin/kernel-side.ts';
 import { CoverageBoard } from './checks/coverage-board.ts';
-import type { NodeDependencies } from './dependencies.ts';
 import { RefusalError } from './errors.ts';
 import { isPermanent } from './flows/expectation-difference.ts';
 import { GroupSelectors } from './flows/group-selectors.ts';
@@ -16,12 +15,12 @@ import type * as Log from './log/command.ts';
 import { CaptureState } from './log/command.ts';
 import { LateConsensus } from './log/late-consensus.ts';
 import type { AppliedListener } from './log/state-machine.ts';
+import type { NodeDependencies } from './node-context.ts';
 import { type FirewallSetup, makeNodeParts, type NodeParts } from './node-parts.ts';
 import { type NodeOptions, readinessDefaults, type VrrpMode } from './options.ts';
 import type { Consensus, Outcome } from './ports.ts';
 import type { SetBatch } from './sets/set-table.ts';
-import { Alarm, Tasks } from './tasks.ts';
-import { pause } from './until.ts';
+import { Alarm, pause, Tasks } from './tasks.ts';
 import { EventLog } from './views/event-log.ts';
 
 /** A promotion takes less, unless there is no quorum. */

@@ -2,16 +2,10 @@ import type { FlowFields } from '@raftwall/flow-table';
 import type { TrafficGroup } from './group.ts';
 import type { FirewallContext } from './group-parts.ts';
 import type { ReplicatorOptions } from './options.ts';
+import type { ProofParts } from './proof/parts.ts';
 import { ProofAnswers } from './proof/proof-answers.ts';
 import { Prover } from './proof/prover.ts';
 import { SyntheticEntry } from './proof/synthetic-entry.ts';
-
-/** A firewall's parts that measure replication from kernel to kernel. They change no flow and no role. */
-export interface ProofParts {
-  readonly synthetic: SyntheticEntry;
-  readonly prover: Prover;
-  readonly answers: ProofAnswers;
-}
 
 export function makeProofParts(
   { node, applier }: ReplicatorOptions,

@@ -4,7 +4,7 @@ import { failoversOf } from '../health/failover-history.ts';
 import { CommandKind } from '../log/command.ts';
 import { proposeRequest } from '../log/propose-request.ts';
 import type { Backup, BackupInfo, MemberChange } from '../ports.ts';
-import { pause } from '../until.ts';
+import { pause } from '../tasks.ts';
 import type {
   ActivationView,
   AdminPort,
@@ -15,12 +15,12 @@ import type {
   FlowPage,
   FlowQuery,
   FlowView,
-  NodeEvent,
   SetVerification,
   SurveyReport,
   VerifyReport,
 } from '../views/admin-port.ts';
 import type { Explanation } from '../views/coverage.ts';
+import type { NodeEvent } from '../views/event-log.ts';
 import { viewExpectation } from '../views/expectation-view.ts';
 import type { Failover } from '../views/health.ts';
 import type { NodeStatus } from '../views/status.ts';

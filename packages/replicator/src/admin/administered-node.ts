@@ -10,7 +10,7 @@ import type { Questions } from '../log/questions.ts';
 import type { ReplicatorCounters } from '../metrics.ts';
 import type { VrrpMode } from '../options.ts';
 import type { Consensus } from '../ports.ts';
-import type { ProofParts } from '../proof-parts.ts';
+import type { ProofParts } from '../proof/parts.ts';
 import type { Steering } from '../steering/steering.ts';
 import type { EventLog } from '../views/event-log.ts';
 import type { Problem } from '../views/health.ts';

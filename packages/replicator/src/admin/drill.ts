@@ -1,6 +1,6 @@
 import { RefusalError } from '../errors.ts';
 import type { Clock } from '../ports.ts';
-import { pause, until } from '../until.ts';
+import { pause, until } from '../tasks.ts';
 import type { DrillMove, DrillReport, DrillRequest } from '../views/admin-port.ts';
 import type { GroupStatus, NodeStatus } from '../views/status.ts';
 

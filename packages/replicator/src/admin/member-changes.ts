@@ -7,7 +7,7 @@ import { CommandKind } from '../log/command.ts';
 import { isAgreed } from '../log/feature-level.ts';
 import type { MemberChange } from '../ports.ts';
 import { policyOf } from '../role/modes/policies.ts';
-import { pause, until } from '../until.ts';
+import { pause, until } from '../tasks.ts';
 import type { AdministeredNode } from './administered-node.ts';
 import { addressProblem, isSameEndpoint } from './member-address.ts';
 import { requireQuorum } from './quorum.ts';

@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { CommandFormatError } from '../errors.ts';
 import type { Clock, Consensus } from '../ports.ts';
 import { decodePeerMessage, encodePeerMessage, PeerMessageKind } from '../relay/messages.ts';
-import { until } from '../until.ts';
+import { until } from '../tasks.ts';
 
 export interface PeerDocumentsDependencies {
   readonly consensus: Pick<Consensus, 'sendDirect' | 'onDirect'>;

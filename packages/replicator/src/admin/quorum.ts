@@ -1,7 +1,7 @@
 import { RaftError } from 'raft-ts';
 import { RefusalError } from '../errors.ts';
 import { electionMs } from '../log/propose-request.ts';
-import { until } from '../until.ts';
+import { until } from '../tasks.ts';
 import type { AdministeredNode } from './administered-node.ts';
 
 /**

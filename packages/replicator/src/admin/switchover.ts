@@ -5,7 +5,7 @@ import { CommandKind } from '../log/command.ts';
 import { proposeRequest } from '../log/propose-request.ts';
 import type { VrrpMode } from '../options.ts';
 import { policyOf } from '../role/modes/policies.ts';
-import { pause, until } from '../until.ts';
+import { pause, until } from '../tasks.ts';
 import type { NodeStatus } from '../views/status.ts';
 import type { AdministeredNode } from './administered-node.ts';
 import { unknownGroup } from './drill.ts';

@@ -1,6 +1,6 @@
-import type { NodeContext } from '../dependencies.ts';
 import { CaptureState, CommandKind, encodeCommand } from '../log/command.ts';
 import { countBy } from '../metrics.ts';
+import type { NodeContext } from '../node-context.ts';
 import type { ActivityOptions } from '../options.ts';
 import { Alarm } from '../tasks.ts';
 

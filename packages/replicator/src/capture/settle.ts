@@ -1,5 +1,5 @@
 import type { Clock, NodeKernel } from '../ports.ts';
-import { pause, until } from '../until.ts';
+import { pause, until } from '../tasks.ts';
 
 /** What is settled; a `Capture`. */
 export interface Settling {

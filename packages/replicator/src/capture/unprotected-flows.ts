@@ -4,7 +4,7 @@ import { KeyMemory } from '../flows/key-memory.ts';
 import { copyOfFlow } from '../flows/packed-flows.ts';
 import type { ReplicatorCounters, UnprotectedReason } from '../metrics.ts';
 import type { Clock, Logger, NodeKernel } from '../ports.ts';
-import { readEvents } from '../until.ts';
+import { readEvents } from '../tasks.ts';
 import { ExpectedReplies } from './expected-replies.ts';
 
 export interface UnprotectedFlowsDependencies {

@@ -1,5 +1,5 @@
-import type { NodeContext } from '../dependencies.ts';
 import { CommandKind, type DigestCommand, encodeCommand } from '../log/command.ts';
+import type { NodeContext } from '../node-context.ts';
 
 export interface DigestWatchOptions {
   readonly node: string;

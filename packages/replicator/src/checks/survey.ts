@@ -6,7 +6,7 @@ import { LateAnswer, type LateAnswerDependencies } from '../log/late-answer.ts';
 import { proposeRequest } from '../log/propose-request.ts';
 import { countBy, type ReplicatorCounters } from '../metrics.ts';
 import type { Clock, Consensus, HostFacts } from '../ports.ts';
-import { until } from '../until.ts';
+import { until } from '../tasks.ts';
 import type { SurveyNodeReport, SurveyReport } from '../views/admin-port.ts';
 import { isAnswerAwaited } from './awaited-members.ts';
 

@@ -1,5 +1,5 @@
-import type { NodeContext } from '../dependencies.ts';
 import { isWitness } from '../log/cluster-state.ts';
+import type { NodeContext } from '../node-context.ts';
 import type { VrrpPriority } from '../ports.ts';
 import { encodePeerMessage, type PeerMessage, PeerMessageKind } from '../relay/messages.ts';
 import { beaconMs } from '../role/contact.ts';

@@ -1,5 +1,5 @@
-import type { NodeContext } from '../dependencies.ts';
 import { CommandKind, encodeCommand } from '../log/command.ts';
+import type { NodeContext } from '../node-context.ts';
 import type { ModePolicy } from '../role/modes/policy.ts';
 import {
   initialPlacement,

@@ -1,14 +1,14 @@
-import type { NodeContext } from '../dependencies.ts';
 import { giveAnswer } from '../log/answer.ts';
 import { CommandKind, type PrepareCommand, type PreparedCommand } from '../log/command.ts';
 import { isAgreed } from '../log/feature-level.ts';
 import { proposeRequest } from '../log/propose-request.ts';
 import { countBy } from '../metrics.ts';
+import type { NodeContext } from '../node-context.ts';
 import type { ActivityOptions } from '../options.ts';
 import type { Activity } from '../ports.ts';
 import { hasStaleRival, noticedMs } from '../role/contact.ts';
 import { activeOf, type Input, type RoleState } from '../role/state.ts';
-import { until } from '../until.ts';
+import { until } from '../tasks.ts';
 import type { Beacons } from './beacons.ts';
 
 export interface PreparationOptions extends Pick<ActivityOptions, 'prepareMs'> {

@@ -1,7 +1,7 @@
 import type { ClusterState } from '../log/cluster-state.ts';
 import { CommandKind, encodeCommand } from '../log/command.ts';
 import type { Clock, Consensus } from '../ports.ts';
-import { until } from '../until.ts';
+import { until } from '../tasks.ts';
 
 export interface RollCallOptions {
   readonly node: string;

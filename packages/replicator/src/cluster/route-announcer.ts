@@ -1,5 +1,5 @@
 import type { Clock, NodeKernel, RouteSignals, RouteSink } from '../ports.ts';
-import { pause, readEvents, until } from '../until.ts';
+import { pause, readEvents, until } from '../tasks.ts';
 
 export interface RouteAnnouncerOptions {
   /** Whether VRRP decides which node is active. */

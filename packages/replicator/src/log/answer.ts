@@ -1,6 +1,6 @@
 import { countBy, type ReplicatorCounters } from '../metrics.ts';
 import type { Clock, Consensus } from '../ports.ts';
-import { pause } from '../until.ts';
+import { pause } from '../tasks.ts';
 import { type Command, encodeCommand } from './command.ts';
 
 export interface AnswerDependencies {

@@ -1,6 +1,6 @@
 import { RefusalError } from '../errors.ts';
 import type { Clock } from '../ports.ts';
-import { until } from '../until.ts';
+import { until } from '../tasks.ts';
 import type { ClusterState } from './cluster-state.ts';
 import { CommandKind } from './command-kind.ts';
 

@@ -1,6 +1,6 @@
 import { NotLeaderError, ProposalDroppedError } from 'raft-ts';
 import type { Clock, Consensus, Outcome } from '../ports.ts';
-import { pause } from '../until.ts';
+import { pause } from '../tasks.ts';
 import { type Command, encodeCommand } from './command.ts';
 
 /** An election or a transfer of leadership takes less. */

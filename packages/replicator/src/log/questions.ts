@@ -1,5 +1,5 @@
 import { countBy } from '../metrics.ts';
-import { until } from '../until.ts';
+import { until } from '../tasks.ts';
 import { type AnswerDependencies, giveAnswer } from './answer.ts';
 import { type AnswerCommand, CommandKind, type QuestionCommand } from './command.ts';
 import { LateAnswer, type LateAnswerDependencies } from './late-answer.ts';

@@ -7,7 +7,7 @@ import { checksWindows, isClosedTcp, markReset } from '../flows/tcp-tracking.ts'
 import { isInjectable, refusedAttributes } from '../inject/refused-attributes.ts';
 import { capacityOf } from '../inject/room.ts';
 import { Errno, type KernelBatch, KernelEventKind } from '../ports.ts';
-import { readEvents } from '../until.ts';
+import { readEvents } from '../tasks.ts';
 import { PathEvent, Verb } from './channel.ts';
 import type { PathContext } from './context.ts';
 import { isUnseenSuccessor, mayBeSuccessor, standingOf } from './found-entries.ts';

@@ -7,8 +7,7 @@ import {
 } from '@raftwall/flow-table';
 import { TcpState } from '@raftwall/netlink/constants';
 import { type KernelEventCursor, KernelEventKind, type LookupBy } from '../ports.ts';
-import { Alarm } from '../tasks.ts';
-import { readEvents } from '../until.ts';
+import { Alarm, readEvents } from '../tasks.ts';
 import { Arrivals } from './arrivals.ts';
 import { PathEvent } from './channel.ts';
 import { Commits } from './commits.ts';

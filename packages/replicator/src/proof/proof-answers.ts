@@ -1,10 +1,10 @@
 import { type FlowFields, FlowRecord } from '@raftwall/flow-table';
 import { ConntrackStatus } from '@raftwall/netlink/constants';
-import type { NodeContext } from '../dependencies.ts';
 import { markOf, sameKey, sameReply } from '../flows/flow-place.ts';
 import { copyOfFlow, unpackFlows } from '../flows/packed-flows.ts';
 import { isStray } from '../flows/stray-entry.ts';
 import { isClosedTcp } from '../flows/tcp-tracking.ts';
+import type { NodeContext } from '../node-context.ts';
 import type { NodeKernel } from '../ports.ts';
 import { type PeerMessage, PeerMessageKind } from '../relay/messages.ts';
 import { encodeProofMessage, StandbyState } from './proof-messages.ts';

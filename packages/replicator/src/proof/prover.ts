@@ -1,6 +1,6 @@
 import type { FlowFields } from '@raftwall/flow-table';
-import type { NodeContext } from '../dependencies.ts';
 import { isWitness } from '../log/cluster-state.ts';
+import type { NodeContext } from '../node-context.ts';
 import type { PeerMessage } from '../relay/messages.ts';
 import type { ProofResult } from '../views/health.ts';
 import { FlowSample, type FlowSampleDependencies } from './flow-sample.ts';

@@ -1,8 +1,8 @@
 import type { FlowRecord } from '@raftwall/flow-table';
-import type { NodeContext } from '../dependencies.ts';
 import { packFlows } from '../flows/packed-flows.ts';
+import type { NodeContext } from '../node-context.ts';
 import { type PeerMessage, PeerMessageKind } from '../relay/messages.ts';
-import { pause } from '../until.ts';
+import { pause } from '../tasks.ts';
 import { flowText } from '../views/flow-view.ts';
 import type { ProofResult } from '../views/health.ts';
 import type { FlowSample } from './flow-sample.ts';

@@ -1,7 +1,6 @@
 import type { FlowFields } from '@raftwall/flow-table';
 import { Protocol, TcpState } from '@raftwall/netlink/constants';
 import type { Admission } from '../capture/admission.ts';
-import type { NodeContext } from '../dependencies.ts';
 import type { Domain } from '../flows/domain.ts';
 import { sameReply } from '../flows/flow-place.ts';
 import { isClosingTcp, stageOf } from '../flows/flow-progress.ts';
@@ -17,10 +16,11 @@ import {
 } from '../flows/tcp-tracking.ts';
 import type { Applier } from '../inject/applier.ts';
 import { graceSeconds } from '../inject/hold.ts';
+import type { NodeContext } from '../node-context.ts';
 import { Shared } from '../path/channel.ts';
 import type { PathClient } from '../path/path-client.ts';
 import type { NodeKernel } from '../ports.ts';
-import type { Steering } from '../steering/steering.ts';
+import type { FlowOwners } from './flow-owners.ts';
 
 export interface ForwardedFlowsDependencies extends Pick<NodeContext, 'table'> {
   readonly kernel: NodeKernel;
@@ -30,7 +30,7 @@ export interface ForwardedFlowsDependencies extends Pick<NodeContext, 'table'> {
   readonly isForwarding: () => boolean;
   readonly isReady: () => boolean;
   readonly path: PathClient;
-  readonly steering: () => Steering | null;
+  readonly steering: () => FlowOwners | null;
 }
 
 /** An established connection with less left is about to expire: it is idle, and the kernel has seen only a part of it. */

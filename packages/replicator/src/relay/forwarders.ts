@@ -1,8 +1,8 @@
-import type { NodeContext } from '../dependencies.ts';
 import { packFlows } from '../flows/packed-flows.ts';
 import { CommandKind } from '../log/command.ts';
 import { isAgreed } from '../log/feature-level.ts';
 import { countBy } from '../metrics.ts';
+import type { NodeContext } from '../node-context.ts';
 import { Verdict } from '../path/peer-message.ts';
 import { quietMsMax } from './forwarding.ts';
 import { encodePeerMessage, type PeerMessage, PeerMessageKind } from './messages.ts';

@@ -6,12 +6,12 @@ import {
   OperationWriter,
 } from '@raftwall/flow-table';
 import { ConntrackStatus, TcpState } from '@raftwall/netlink/constants';
-import type { NodeContext } from '../dependencies.ts';
 import { afterReply } from '../flows/first-reply.ts';
 import { sameKey, sameReply } from '../flows/flow-place.ts';
 import { isClosingTcp, stageOf } from '../flows/flow-progress.ts';
 import { copyOfFlow, packFlows, unpackFlows } from '../flows/packed-flows.ts';
 import type { BatchCommand } from '../log/command.ts';
+import type { NodeContext } from '../node-context.ts';
 import type { PathClient } from '../path/path-client.ts';
 import {
   decodePathMessage,

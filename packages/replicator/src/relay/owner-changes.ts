@@ -9,13 +9,13 @@ import {
   OperationWriter,
 } from '@raftwall/flow-table';
 import type { Capture } from '../capture/capture.ts';
-import type { NodeContext } from '../dependencies.ts';
 import { sameReply } from '../flows/flow-place.ts';
 import { copyOfFlow } from '../flows/packed-flows.ts';
 import { addExpectation } from '../inject/expectation-injector.ts';
+import type { NodeContext } from '../node-context.ts';
 import { Errno, KernelEventKind, type NodeKernel } from '../ports.ts';
 import { activeOf } from '../role/state.ts';
-import type { Steering } from '../steering/steering.ts';
+import type { FlowOwners } from './flow-owners.ts';
 import { encodePeerMessage, type PeerMessage, PeerMessageKind } from './messages.ts';
 
 export interface OwnerChangesOptions {
@@ -27,7 +27,7 @@ export interface OwnerChangesOptions {
 export interface OwnerChangesDependencies extends NodeContext {
   readonly kernel: NodeKernel;
   readonly capture: Capture;
-  readonly steering: () => Steering | null;
+  readonly steering: () => FlowOwners | null;
 }
 
 const operationsMax = 80;

@@ -1,10 +1,10 @@
 import type { FlowFields } from '@raftwall/flow-table';
 import { ConntrackStatus, Protocol } from '@raftwall/netlink/constants';
 import type { Capture } from '../capture/capture.ts';
-import type { NodeContext } from '../dependencies.ts';
 import { SlotFlag } from '../flows/local-flag.ts';
 import { hasUnacknowledgedData, isOpenTcp } from '../flows/tcp-tracking.ts';
 import type { Applier } from '../inject/applier.ts';
+import type { NodeContext } from '../node-context.ts';
 import { expiringSeconds } from './forwarded-flows.ts';
 import type { Forwarders } from './forwarders.ts';
 

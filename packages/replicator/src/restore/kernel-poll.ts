@@ -1,5 +1,5 @@
-import type { NodeContext } from '../dependencies.ts';
 import { isWitness } from '../log/cluster-state.ts';
+import type { NodeContext } from '../node-context.ts';
 import { encodePeerMessage, type PeerMessage, PeerMessageKind } from '../relay/messages.ts';
 
 /** An answer counts for this long. A firewall that has lost its power since has no flows. */

@@ -4,7 +4,7 @@ import type { ReplicatorOptions } from '../options.ts';
 import type { LocalDisk } from '../ports.ts';
 import { policyOf } from '../role/modes/policies.ts';
 import type { RestorePhase } from '../role/state.ts';
-import { pause } from '../until.ts';
+import { pause } from '../tasks.ts';
 import type { RestoreStatus } from '../views/status.ts';
 import { KernelPoll } from './kernel-poll.ts';
 import {

@@ -6,7 +6,6 @@ import {
   OperationWriter,
 } from '@raftwall/flow-table';
 import { TcpState } from '@raftwall/netlink/constants';
-import type { NodeContext } from '../dependencies.ts';
 import { sameKey, sameReply } from '../flows/flow-place.ts';
 import { isClosingTcp, stageOf } from '../flows/flow-progress.ts';
 import { SlotFlag } from '../flows/local-flag.ts';
@@ -14,6 +13,7 @@ import { copyOfFlow } from '../flows/packed-flows.ts';
 import { checksWindows } from '../flows/tcp-tracking.ts';
 import type { Applier } from '../inject/applier.ts';
 import { isEstablishedTcp } from '../inject/hold.ts';
+import type { NodeContext } from '../node-context.ts';
 import type { NodeKernel, RestoreRecord } from '../ports.ts';
 import { FlowKeyList } from '../resync/flow-key-list.ts';
 import { TimeSlice } from '../resync/time-slice.ts';

@@ -7,7 +7,6 @@ import {
   FlowRecord,
 } from '@raftwall/flow-table';
 import type { Capture } from '../capture/capture.ts';
-import type { NodeDependencies } from '../dependencies.ts';
 import {
   type ExpectationDifference,
   expectationDifference,
@@ -16,6 +15,7 @@ import {
 } from '../flows/expectation-difference.ts';
 import type { GroupSelectors } from '../flows/group-selectors.ts';
 import type { Applier } from '../inject/applier.ts';
+import type { NodeDependencies } from '../node-context.ts';
 import { KernelEventKind, type NodeKernel } from '../ports.ts';
 import type { OwnerChanges } from '../relay/owner-changes.ts';
 import type { DifferenceList } from './difference-list.ts';

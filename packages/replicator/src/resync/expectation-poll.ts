@@ -1,4 +1,4 @@
-import type { NodeContext } from '../dependencies.ts';
+import type { NodeContext } from '../node-context.ts';
 import { Alarm } from '../tasks.ts';
 
 const pauseMsMin = 20;

@@ -1,6 +1,6 @@
-import type { NodeContext } from '../dependencies.ts';
 import type { Applier } from '../inject/applier.ts';
 import type { Room } from '../inject/room.ts';
+import type { NodeContext } from '../node-context.ts';
 import type { ReconcilerOptions } from '../options.ts';
 import type { ExpectationComparison } from './expectation-comparison.ts';
 import type { Promotion } from './promotion.ts';

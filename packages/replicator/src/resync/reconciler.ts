@@ -9,7 +9,7 @@ import type { PathClient } from '../path/path-client.ts';
 import type { Clock, Logger, NodeKernel } from '../ports.ts';
 import type { ForwardedFlows } from '../relay/forwarded-flows.ts';
 import type { UnseenPackets } from '../relay/unseen-packets.ts';
-import type { Turns } from '../turns.ts';
+import type { Turns } from '../tasks.ts';
 import { type ComparedTable, Comparison, type DumpObserver } from './comparison.ts';
 import { DeadlineMemory } from './deadline-memory.ts';
 import { DifferenceList } from './difference-list.ts';

@@ -1,6 +1,5 @@
 import { type FlowFields, FlowKeyProbe, FlowRecord } from '@raftwall/flow-table';
 import type { Capture } from '../capture/capture.ts';
-import type { NodeContext } from '../dependencies.ts';
 import type { Domain } from '../flows/domain.ts';
 import { KeyMemory } from '../flows/key-memory.ts';
 import { copyOfFlow, packFlows, unpackFlows } from '../flows/packed-flows.ts';
@@ -9,9 +8,10 @@ import type { Applier } from '../inject/applier.ts';
 import { CommandKind } from '../log/command.ts';
 import { isAgreed } from '../log/feature-level.ts';
 import type { Questions } from '../log/questions.ts';
+import type { NodeContext } from '../node-context.ts';
 import type { PathClient } from '../path/path-client.ts';
 import type { NodeKernel } from '../ports.ts';
-import { until } from '../until.ts';
+import { until } from '../tasks.ts';
 import type { DumpObserver } from './comparison.ts';
 import { FlowKeyList } from './flow-key-list.ts';
 

@@ -9,7 +9,7 @@ import { ReplicatedStateMachine } from '../log/state-machine.ts';
 import { ReplicatorCounters } from '../metrics.ts';
 import type { Activity, Consensus, LocalDisk, Logger, Outcome, VrrpState } from '../ports.ts';
 import { Replicator, Witness } from '../replicator.ts';
-import { pause } from '../until.ts';
+import { pause } from '../tasks.ts';
 import type { VrrpInstance } from './keepalived-model.ts';
 import { SimArrivalQueue } from './sim-arrival-queue.ts';
 import type { Host, StoredRows } from './sim-host.ts';

@@ -13,7 +13,7 @@ import type {
   PageReader,
 } from '../ports.ts';
 import { Errno } from '../ports.ts';
-import { pause } from '../until.ts';
+import { pause } from '../tasks.ts';
 import {
   type ConntrackModel,
   type Entry,

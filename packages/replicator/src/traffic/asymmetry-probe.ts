@@ -1,12 +1,12 @@
 import { type FlowFields, FlowKeyProbe, FlowRecord } from '@raftwall/flow-table';
 import { ConntrackStatus, Protocol } from '@raftwall/netlink/constants';
-import type { NodeContext } from '../dependencies.ts';
 import { natStatus, replyKeyOf, sameKey } from '../flows/flow-place.ts';
 import { KeyMemory } from '../flows/key-memory.ts';
 import { packFlows, unpackFlows } from '../flows/packed-flows.ts';
 import { isClosedTcp, isOpenTcp, isReplied } from '../flows/tcp-tracking.ts';
 import { isInjectable } from '../inject/refused-attributes.ts';
 import { isWitness } from '../log/cluster-state.ts';
+import type { NodeContext } from '../node-context.ts';
 import { Errno, KernelEventKind, type NodeKernel } from '../ports.ts';
 import { encodePeerMessage, type PeerMessage, PeerMessageKind } from '../relay/messages.ts';
 import { flowText } from '../views/flow-view.ts';

@@ -1,10 +1,10 @@
 import { FlowAttribute, type FlowFields, FlowKeyProbe } from '@raftwall/flow-table';
 import { ConntrackStatus, ConntrackTcpFlag, Protocol } from '@raftwall/netlink/constants';
-import type { NodeContext } from '../dependencies.ts';
 import { KeyMemory } from '../flows/key-memory.ts';
 import { isOffloaded } from '../flows/offload.ts';
 import { isHalfOpenTcp, isOpenTcp } from '../flows/tcp-tracking.ts';
 import type { Hold } from '../inject/hold.ts';
+import type { NodeContext } from '../node-context.ts';
 import { KernelEventKind } from '../ports.ts';
 import type { DumpObserver } from '../resync/comparison.ts';
 import { flowText } from '../views/flow-view.ts';

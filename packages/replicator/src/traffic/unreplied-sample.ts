@@ -4,7 +4,7 @@ import { sameKey } from '../flows/flow-place.ts';
 import { copyOfFlow } from '../flows/packed-flows.ts';
 import { isReplied } from '../flows/tcp-tracking.ts';
 import type { Clock, NodeKernel } from '../ports.ts';
-import { pause } from '../until.ts';
+import { pause } from '../tasks.ts';
 
 export interface UnrepliedSampleDependencies {
   readonly kernel: NodeKernel;

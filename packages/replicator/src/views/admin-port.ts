@@ -1,6 +1,7 @@
 import type { FlowView, TupleView } from '../flows/flow-views.ts';
 import type { Backup, BackupInfo, MemberChange } from '../ports.ts';
 import type { Coverage, Explanation } from './coverage.ts';
+import type { NodeEvent } from './event-log.ts';
 import type { Failover } from './health.ts';
 import type { MemberTraffic, NodeStatus } from './status.ts';
 
@@ -269,22 +270,3 @@ export type FlowEvent =
       /** How many changes were left out; null: not known, since a snapshot has replaced the table. */
       readonly missed: number | null;
     };
-
-/** A line of the event stream (`GET /v1/events`). Times are wall-clock milliseconds, for people only. */
-export interface NodeEvent {
-  readonly atMs: number;
-  readonly kind:
-    | 'role'
-    | 'leader'
-    | 'members'
-    | 'activation'
-    | 'vrrp'
-    | 'ready'
-    | 'reconcile'
-    | 'snapshot'
-    | 'restore'
-    | 'storage'
-    | 'problem';
-  readonly message: string;
-  readonly details: Readonly<Record<string, string | number | boolean | null>>;
-}

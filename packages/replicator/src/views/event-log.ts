@@ -1,4 +1,21 @@
-import type { NodeEvent } from './admin-port.ts';
+/** A line of the event stream (`GET /v1/events`). Times are wall-clock milliseconds, for people only. */
+export interface NodeEvent {
+  readonly atMs: number;
+  readonly kind:
+    | 'role'
+    | 'leader'
+    | 'members'
+    | 'activation'
+    | 'vrrp'
+    | 'ready'
+    | 'reconcile'
+    | 'snapshot'
+    | 'restore'
+    | 'storage'
+    | 'problem';
+  readonly message: string;
+  readonly details: Readonly<Record<string, string | number | boolean | null>>;
+}
 
 const eventsKept = 500;
 

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { Admin } from '../../src/admin/admin.ts';
 import { CommandKind } from '../../src/log/command.ts';
 import { KernelEventKind } from '../../src/ports.ts';
-import { pause } from '../../src/until.ts';
+import { pause } from '../../src/tasks.ts';
 import { activeCluster, type FakeCluster, type FakeNode } from '../support/fake-cluster.ts';
 import { flowOf } from '../support/flows.ts';
 import { files } from '../support/modes.ts';
