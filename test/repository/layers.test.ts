@@ -39,7 +39,7 @@ const touches: readonly (readonly [specifier: string, place: string])[] = [
   ['level', 'packages/flow-table/src/checkpoint'],
   ['fastify', 'packages/admin-api/src/'],
   ['prom-client', 'packages/admin-api/src/'],
-  ['pino', 'packages/daemon/src/logger.ts'],
+  ['pino', 'packages/daemon/src/runtime/logger.ts'],
   ['uplot', 'packages/dashboard/src/page/charts.ts'],
   ['yaml', 'packages/'],
 ];
@@ -126,6 +126,14 @@ describe('circles', () => {
     expect(circular(localImports, unitOf)).toEqual([]);
   });
 
+  it('the folders inside a layer of the replicator do so too', () => {
+    const inside = localImports.filter(([from]) =>
+      /replicator\/src\/(table|cluster|operator)\//.test(from),
+    );
+    expect(inside).not.toEqual([]);
+    expect(circular(inside, dirname)).toEqual([]);
+  });
+
   it('a circle of folders is found, also if its files form none', () => {
     const imports: readonly Import[] = [
       ['packages/p/src/a/one.ts', 'packages/p/src/b/one.ts'],
@@ -145,10 +153,8 @@ describe('layers', () => {
 
   it('one file of the replicator writes flows to the kernel', () => {
     const writers = files.filter(
-      ({ package: name, path, text }) =>
-        name === '@raftwall/replicator' &&
-        !path.includes('/testing/') &&
-        /\.(execute|newBatch)\(/.test(text),
+      ({ package: name, text }) =>
+        name === '@raftwall/replicator' && /\.(execute|newBatch)\(/.test(text),
     );
     expect(writers.map(({ path }) => path)).toEqual([
       'packages/replicator/src/path/kernel-writer.ts',

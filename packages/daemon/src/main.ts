@@ -9,17 +9,17 @@ import { listenWarnings } from './config/listen-address.ts';
 import { checkNamedFiles } from './config/named-files.ts';
 import type { DaemonConfig } from './config/options.ts';
 import { withSettingsCopy } from './config/settings-copy.ts';
-import { repairCredentials } from './enrollment/credentials.ts';
-import { EXIT, type ExitCode } from './exit-codes.ts';
-import { isJournal, printProblem } from './journal.ts';
-import { keepalivedFile } from './keepalived-file.ts';
-import { deviceInterfaces, fifoUser } from './keepalived-host.ts';
-import { createLogger, type Logger } from './logger.ts';
 import type { OfflineCommand } from './offline/command.ts';
-import { takeProcessName } from './process-name.ts';
+import { repairCredentials } from './pki/credentials.ts';
 import { createDaemonProgram } from './program.ts';
 import { run, type StartNode } from './run.ts';
-import { SystemdNotifier, sendDatagram } from './systemd-notify.ts';
+import { EXIT, type ExitCode } from './runtime/exit-codes.ts';
+import { isJournal, printProblem } from './runtime/journal.ts';
+import { createLogger, type Logger } from './runtime/logger.ts';
+import { takeProcessName } from './runtime/process-name.ts';
+import { SystemdNotifier, sendDatagram } from './runtime/systemd-notify.ts';
+import { keepalivedFile } from './vrrp/keepalived-file.ts';
+import { deviceInterfaces, fifoUser } from './vrrp/keepalived-host.ts';
 
 interface Arguments {
   readonly config: string;

@@ -34,7 +34,7 @@ import { parsePrefix } from './config/ip.ts';
 import type { DaemonConfig } from './config/options.ts';
 import { ADVERT_INTERVAL_MS_DEFAULT, type GroupSelector } from './config/vrrp-options.ts';
 import type { NetlinkKernelOptions } from './data-thread/kernel-options.ts';
-import type { KernelTimeouts } from './kernel-timeouts.ts';
+import type { KernelTimeouts } from './kernel/kernel-timeouts.ts';
 
 /** A flow in mode `async` is lost with the firewall for as long as its event waits. */
 const promptPace = { paceMsMax: 1, paceMsBusy: 3 };

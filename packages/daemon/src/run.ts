@@ -1,10 +1,10 @@
 import type { LoadedConfig } from './config/config-file.ts';
 import type { DaemonConfig } from './config/options.ts';
-import { EXIT, type ExitCode, exitCodeOf } from './exit-codes.ts';
-import { operatorText } from './failure-text.ts';
-import type { Logger } from './logger.ts';
-import { Reloader } from './reloader.ts';
-import type { SystemdNotifier } from './systemd-notify.ts';
+import { EXIT, type ExitCode, exitCodeOf } from './runtime/exit-codes.ts';
+import { operatorText } from './runtime/failure-text.ts';
+import type { Logger } from './runtime/logger.ts';
+import type { SystemdNotifier } from './runtime/systemd-notify.ts';
+import { Reloader } from './settings/reloader.ts';
 
 /** A node that runs. */
 export interface RunningNode {

@@ -20,29 +20,24 @@ import {
   Witness,
 } from '@raftwall/replicator';
 import { RaftNode, SegmentLogStore, SystemClock, TcpTransport } from 'raft-ts';
-import { BugReport } from './bug-report.ts';
-import { openCheckpoint } from './checkpoint-opening.ts';
+import { BugReport } from './checks/bug-report.ts';
+import { ConfigDrift } from './checks/config-drift.ts';
+import { FindingWatch } from './checks/finding-watch.ts';
+import { readFirewallFacts, readWitnessFacts } from './checks/host-facts.ts';
+import { HostHealth } from './checks/host-health.ts';
+import { JoinGate } from './checks/join-gate.ts';
+import { RefusedPeers } from './checks/refused-peers.ts';
+import { Trial } from './checks/trial.ts';
+import { UdpProbe, udpProbeDefaults } from './checks/udp-probe.ts';
 import { MemberComparison } from './compare/member-comparison.ts';
 import { zoneOfPeer } from './config/listen-address.ts';
 import { checkOwner, readTokensText } from './config/named-files.ts';
 import type { DaemonConfig } from './config/options.ts';
 import { writtenConfig } from './config/written-config.ts';
-import { ConfigDrift } from './config-drift.ts';
-import { isKeptDrained, keepDrained } from './drain-marker.ts';
-import { ownAddresses, pkiOptions } from './enrollment/credentials.ts';
-import { Enrollment } from './enrollment/enrollment.ts';
-import { Renewal } from './enrollment/renewal.ts';
-import { Failure } from './failure.ts';
-import { FindingWatch } from './finding-watch.ts';
-import { type Host, joinHost } from './host.ts';
+import { type Host, joinHost } from './host/host.ts';
 import { ContinuousChecks } from './host-checks/continuous-checks.ts';
 import { thisHost } from './host-checks/host.ts';
-import { readFirewallFacts, readWitnessFacts } from './host-facts.ts';
-import { HostHealth } from './host-health.ts';
-import { JoinGate } from './join-gate.ts';
-import { openLocalDisk } from './local-disk.ts';
-import type { Logger } from './logger.ts';
-import { NodeCertificates } from './node-certificates.ts';
+import { programOf } from './kernel/port-owner.ts';
 import {
   adminApiOptions,
   adminOptions,
@@ -55,16 +50,21 @@ import {
   transportOptions,
   witnessOptions,
 } from './part-options.ts';
-import { programOf } from './port-owner.ts';
-import { RefusedPeers } from './refused-peers.ts';
+import { ownAddresses, pkiOptions } from './pki/credentials.ts';
+import { Enrollment } from './pki/enrollment.ts';
+import { NodeCertificates } from './pki/node-certificates.ts';
+import { Renewal } from './pki/renewal.ts';
 import type { RunningNode } from './run.ts';
+import { Failure } from './runtime/failure.ts';
+import type { Logger } from './runtime/logger.ts';
 import { openSeams, type Seams } from './seams.ts';
 import { RunningConfig } from './settings/running-config.ts';
+import { SharedState } from './settings/shared-state.ts';
 import { SETUP_PROTOCOL } from './setup/exchange.ts';
-import { SharedState } from './shared-state.ts';
-import { discardDamagedPeers, RepairingSnapshotStore } from './storage-repair.ts';
-import { Trial } from './trial.ts';
-import { UdpProbe, udpProbeDefaults } from './udp-probe.ts';
+import { openCheckpoint } from './storage/checkpoint-opening.ts';
+import { isKeptDrained, keepDrained } from './storage/drain-marker.ts';
+import { openLocalDisk } from './storage/local-disk.ts';
+import { discardDamagedPeers, RepairingSnapshotStore } from './storage/storage-repair.ts';
 import { VERSION } from './version.ts';
 
 /** The packets of member connections have at most 1,280 bytes, so they pass a switch or tunnel whose MTU is below that of the interfaces. */

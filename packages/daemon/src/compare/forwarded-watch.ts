@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { inSlices, PollPace } from '../pacing.ts';
+import { inSlices, PollPace } from '../runtime/pacing.ts';
 import { readNetworks } from './absent-interfaces.ts';
 import { forwardedOf, neededViews, type OwnForwarded, type Rules } from './forwarded-views.ts';
 import type { Links, Texts } from './profile.ts';

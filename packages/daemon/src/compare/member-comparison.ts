@@ -10,8 +10,8 @@ import {
 } from '@raftwall/replicator';
 import type { DaemonConfig } from '../config/options.ts';
 import { setName } from '../config/set-options.ts';
-import { messageOf } from '../failure-text.ts';
-import { coalesced, inSlices } from '../pacing.ts';
+import { messageOf } from '../runtime/failure-text.ts';
+import { coalesced, inSlices } from '../runtime/pacing.ts';
 import type { FirewallSources } from './firewall-profile.ts';
 import { haveMutualViews } from './forwarded-views.ts';
 import { forwardingLack } from './forwarding.ts';

@@ -1,4 +1,4 @@
-import { sourceNatPorts } from '../ruleset-digest.ts';
+import { sourceNatPorts } from '../rules/ruleset-digest.ts';
 
 /** The intended differences. All members derive the same ones. */
 export interface Intended {

@@ -1,6 +1,6 @@
 import { NftablesChanges, SetProbe } from '@raftwall/netlink';
-import { inSlices, ListingBudget, PollPace } from '../pacing.ts';
-import { toolOutput } from '../tool-output.ts';
+import { inSlices, ListingBudget, PollPace } from '../runtime/pacing.ts';
+import { toolOutput } from '../runtime/tool-output.ts';
 import { type Listing, listingOf } from './listing.ts';
 import type { Normalizer } from './normalizer.ts';
 import { elementsOf, type UsedSet } from './set-lines.ts';

@@ -1,6 +1,6 @@
 import { parentPort, workerData } from 'node:worker_threads';
 import type { ArrivalQueue, Clock, ReplyQueue } from '@raftwall/replicator';
-import { nameThread } from '../process-name.ts';
+import { nameThread } from '../runtime/process-name.ts';
 import { Inbox } from './inbox.ts';
 import { PeerLinks } from './peer-links.ts';
 import { ThreadKernel } from './thread-kernel.ts';

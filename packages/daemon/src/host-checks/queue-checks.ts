@@ -1,9 +1,9 @@
 import { Normalizer } from '../compare/normalizer.ts';
-import { inSlices } from '../pacing.ts';
 import { actionWords } from '../rules/rule.ts';
 import { tablesOf } from '../rules/rule-lines.ts';
 import { ruleTableOf } from '../rules/rule-table.ts';
-import type { RulesetTexts } from '../ruleset-digest.ts';
+import type { RulesetTexts } from '../rules/ruleset-digest.ts';
+import { inSlices } from '../runtime/pacing.ts';
 import { type Finding, ok, warning } from './finding.ts';
 import type { Host } from './host.ts';
 import { suricataInstances } from './suricata.ts';

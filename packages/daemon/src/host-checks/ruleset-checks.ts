@@ -1,5 +1,5 @@
 import { OWN_TABLES } from '@raftwall/netlink/constants';
-import type { RulesetTexts } from '../ruleset-digest.ts';
+import type { RulesetTexts } from '../rules/ruleset-digest.ts';
 import { error, type Finding, ok, orOk, warning } from './finding.ts';
 import type { Host } from './host.ts';
 import { type NatContext, natChecks } from './nat-checks.ts';

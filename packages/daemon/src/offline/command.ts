@@ -1,6 +1,6 @@
 import type { DaemonConfig } from '../config/options.ts';
 import { stateNames } from '../config/state-names.ts';
-import { EXIT, type ExitCode, exitCodeOf } from '../exit-codes.ts';
+import { EXIT, type ExitCode, exitCodeOf } from '../runtime/exit-codes.ts';
 import { OfflineError } from './errors.ts';
 import { giveToOwner } from './ownership.ts';
 import { recover } from './recover.ts';

@@ -1,5 +1,5 @@
 import { OWN_TABLES } from '@raftwall/netlink/constants';
-import type { RulesetTexts } from '../ruleset-digest.ts';
+import type { RulesetTexts } from './ruleset-digest.ts';
 
 /** The lines of each table, by names such as `nft inet filter` and `iptables nat`. */
 export type Tables = ReadonlyMap<string, readonly string[]>;

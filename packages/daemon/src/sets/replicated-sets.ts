@@ -8,7 +8,7 @@ import type {
   Witness,
 } from '@raftwall/replicator';
 import type { SetBatch, SetTable } from '@raftwall/replicator/sets';
-import { coalesced } from '../pacing.ts';
+import { coalesced } from '../runtime/pacing.ts';
 import { ClusterClock, offsetByWallClock } from './cluster-clock.ts';
 import { SetHealth } from './set-health.ts';
 import type { SetReport, SetThreadOptions } from './set-messages.ts';

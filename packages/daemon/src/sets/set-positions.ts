@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { rename, writeFile } from 'node:fs/promises';
-import { coalesced } from '../pacing.ts';
+import { coalesced } from '../runtime/pacing.ts';
 
 /** This set, in this boot of the kernel, had all changes up to this log index. */
 export interface SetPosition {

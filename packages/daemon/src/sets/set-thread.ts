@@ -1,8 +1,8 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { Worker } from 'node:worker_threads';
 import type { SetBatch } from '@raftwall/replicator/sets';
-import { messageOf } from '../failure-text.ts';
-import { withThreadName } from '../process-name.ts';
+import { messageOf } from '../runtime/failure-text.ts';
+import { withThreadName } from '../runtime/process-name.ts';
 import type {
   FromSetThread,
   SetCounts,

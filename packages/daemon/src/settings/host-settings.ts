@@ -3,11 +3,11 @@ import { deleteTable } from '@raftwall/netlink';
 import { STEERING_FAMILIES, STEERING_TABLE } from '@raftwall/netlink/constants';
 import type { Replicator } from '@raftwall/replicator';
 import type { DaemonConfig } from '../config/options.ts';
-import type { Host } from '../host.ts';
-import type { Logger } from '../logger.ts';
+import type { Host } from '../host/host.ts';
 import { kernelOptions, liveOptions } from '../part-options.ts';
+import type { Logger } from '../runtime/logger.ts';
 import { HostSteering, sidesOf } from '../steering/host-steering.ts';
-import { vipsOf } from '../vrrp.ts';
+import { vipsOf } from '../vrrp/vrrp.ts';
 
 /** Checks and applies the cluster settings on a running firewall, apart from the sets. */
 export class HostSettings {

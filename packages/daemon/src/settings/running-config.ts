@@ -5,8 +5,8 @@ import type { DaemonConfig } from '../config/options.ts';
 import { changedKeys } from '../config/reload-plan.ts';
 import { noSettings, type Sections, type Settings } from '../config/settings.ts';
 import { settingsCopyFile, withSettingsCopy } from '../config/settings-copy.ts';
-import { messageOf } from '../failure-text.ts';
-import type { Logger } from '../logger.ts';
+import { messageOf } from '../runtime/failure-text.ts';
+import type { Logger } from '../runtime/logger.ts';
 import { replaceFile } from '../setup/replace-file.ts';
 
 const retryMs = 5_000;

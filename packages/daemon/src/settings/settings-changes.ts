@@ -15,7 +15,7 @@ import { offLoop } from '../config/config-thread.ts';
 import { ConfigError } from '../config/fault.ts';
 import type { DaemonConfig } from '../config/options.ts';
 import { type Sections, sectionNames, sectionsOf } from '../config/settings.ts';
-import { messageOf } from '../failure-text.ts';
+import { messageOf } from '../runtime/failure-text.ts';
 import { type RunningConfig, settingsOf } from './running-config.ts';
 
 export interface SettingsChangesDependencies {

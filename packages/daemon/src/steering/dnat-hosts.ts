@@ -3,7 +3,7 @@ import { interfaceRange, interfacesOf, intersects } from '../rules/packet-ranges
 import { actionWords, type Match, type Rule } from '../rules/rule.ts';
 import { tablesOf } from '../rules/rule-lines.ts';
 import { type RuleTable, ruleTableOf } from '../rules/rule-table.ts';
-import type { RulesetTexts } from '../ruleset-digest.ts';
+import type { RulesetTexts } from '../rules/ruleset-digest.ts';
 
 /** A DNAT rule that packets from inside can reach. */
 export interface InsideDnat {

@@ -1,7 +1,7 @@
 import { allBuckets, bucketOf } from '@raftwall/replicator';
 import { networkOf, type Prefix } from '../config/ip.ts';
-import { inSlices } from '../pacing.ts';
-import type { RulesetTexts } from '../ruleset-digest.ts';
+import type { RulesetTexts } from '../rules/ruleset-digest.ts';
+import { inSlices } from '../runtime/pacing.ts';
 import { type InsideDnat, insideDnats } from './dnat-hosts.ts';
 
 /** `own`: an address of this firewall that is no VIP. `home`: any other that is not hashed. */

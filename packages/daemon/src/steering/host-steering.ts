@@ -12,8 +12,8 @@ import {
 import { ipText, isLinkLocal, overlap, parsePrefix } from '../config/ip.ts';
 import type { DaemonConfig } from '../config/options.ts';
 import type { SteeringOptions } from '../config/steering-options.ts';
-import { messageOf } from '../failure-text.ts';
-import { runTool } from '../tool-output.ts';
+import { messageOf } from '../runtime/failure-text.ts';
+import { runTool } from '../runtime/tool-output.ts';
 import type { PlaceOf } from './expected-ties.ts';
 import { PathWatch, type SteeringHost } from './path-watch.ts';
 import { gatewaysOf, readRoutes, withInsideNetworks } from './routes.ts';

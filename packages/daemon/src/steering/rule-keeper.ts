@@ -1,7 +1,7 @@
 import { TableCheck } from '@raftwall/netlink';
 import { STEERING_FAMILIES, STEERING_TABLE } from '@raftwall/netlink/constants';
-import type { Logger } from '../logger.ts';
-import { runTool } from '../tool-output.ts';
+import type { Logger } from '../runtime/logger.ts';
+import { runTool } from '../runtime/tool-output.ts';
 import { type Ruleset, type RulesetInputs, rulesetOf } from './ruleset.ts';
 
 const retryMs = 2_000;

@@ -2,7 +2,7 @@ import type { FlowFields } from '@raftwall/flow-table';
 import type { Kernel, KernelBatch, KernelHandlers, LookupBy } from '@raftwall/replicator';
 import type { EventFilter, NetlinkKernelOptions } from '../data-thread/kernel-options.ts';
 import { ThreadKernel } from '../data-thread/thread-kernel.ts';
-import { HostKernel, type HostKernelDependencies } from '../host-kernel.ts';
+import { HostKernel, type HostKernelDependencies } from '../kernel/host-kernel.ts';
 
 /** The whole `Kernel` port on one thread: a `HostKernel` with its `ThreadKernel`. */
 export class NetlinkKernel extends HostKernel implements Kernel {

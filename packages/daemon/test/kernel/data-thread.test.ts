@@ -8,7 +8,7 @@ import {
 } from '@raftwall/netlink';
 import { afterEach, beforeEach, expect, it, onTestFinished } from 'vitest';
 import { ThreadKernel } from '../../src/data-thread/thread-kernel.ts';
-import { HostKernel } from '../../src/host-kernel.ts';
+import { HostKernel } from '../../src/kernel/host-kernel.ts';
 import { kernelIn, startThread } from '../support/test-thread.ts';
 
 const name = `rwt${process.pid}`;

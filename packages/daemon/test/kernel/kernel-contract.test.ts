@@ -5,8 +5,11 @@ import { ConntrackStatus, ConntrackTcpFlag, Protocol, TcpState } from '@raftwall
 import { Random } from 'raft-ts/testing';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { TestRouter } from '../../../netlink/test/support/namespace.ts';
-import { isSuspectDestroy } from '../../../replicator/src/capture/held-destroys.ts';
+import { Connection } from '../../../replicator/sim/connection.ts';
+import { ConntrackModel } from '../../../replicator/sim/conntrack-model.ts';
+import { SimKernel } from '../../../replicator/sim/sim-kernel.ts';
 import { copyOfFlow } from '../../../replicator/src/flows/packed-flows.ts';
+import { isSuspectDestroy } from '../../../replicator/src/path/held-destroys.ts';
 import {
   type Clock,
   Errno,
@@ -15,9 +18,6 @@ import {
   KernelEventKind,
   type LookupBy,
 } from '../../../replicator/src/ports.ts';
-import { Connection } from '../../../replicator/src/testing/connection.ts';
-import { ConntrackModel } from '../../../replicator/src/testing/conntrack-model.ts';
-import { SimKernel } from '../../../replicator/src/testing/sim-kernel.ts';
 import type { InjectBatch } from '../../src/data-thread/inject-batch.ts';
 import { NetlinkKernel } from '../../src/testing/netlink-kernel.ts';
 

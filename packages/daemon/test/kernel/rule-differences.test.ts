@@ -6,9 +6,9 @@ import { ListingDifferences } from '../../src/compare/listing-differences.ts';
 import { Normalizer } from '../../src/compare/normalizer.ts';
 import { decodeProfile, emptyProfile, type Links } from '../../src/compare/profile.ts';
 import { usedSets } from '../../src/compare/set-lines.ts';
-import { inSlices } from '../../src/pacing.ts';
 import { tablesOf } from '../../src/rules/rule-lines.ts';
-import type { RulesetTexts } from '../../src/ruleset-digest.ts';
+import type { RulesetTexts } from '../../src/rules/ruleset-digest.ts';
+import { inSlices } from '../../src/runtime/pacing.ts';
 
 const [ADVICE, ERROR] = ['local-difference', 'rules-differ'];
 

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 
 const dist = new URL('../../dist/', import.meta.url);
 const program = `
-import { RulesetWatch } from '${dist}ruleset-watch.js';
+import { RulesetWatch } from '${dist}rules/ruleset-watch.js';
 import { FirewallProfile } from '${dist}compare/firewall-profile.js';
 import { Normalizer } from '${dist}compare/normalizer.js';
 const ruleset = new RulesetWatch();

@@ -12,7 +12,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { SystemClock, TcpTransport } from 'raft-ts';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { CertificateWatch, signatureOf } from '../../src/certificate-watch.ts';
+import { CertificateWatch, signatureOf } from '../../src/pki/certificate-watch.ts';
 
 vi.setConfig({ testTimeout: 60_000, hookTimeout: 60_000 });
 

@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { NodeRegistry } from '@raftwall/admin-api';
 import { FlowTable } from '@raftwall/flow-table';
 import { expect, it, onTestFinished } from 'vitest';
-import { type OpenedCheckpoint, openCheckpoint } from '../../src/checkpoint-opening.ts';
-import { exitCodeOf } from '../../src/exit-codes.ts';
-import { createLogger } from '../../src/logger.ts';
+import { exitCodeOf } from '../../src/runtime/exit-codes.ts';
+import { createLogger } from '../../src/runtime/logger.ts';
+import { type OpenedCheckpoint, openCheckpoint } from '../../src/storage/checkpoint-opening.ts';
 
 const parts = {
   logger: createLogger({ level: 'fatal', isTerminal: false }),

@@ -13,8 +13,8 @@ import {
 import { elementsOf, usedSets } from '../../src/compare/set-lines.ts';
 import { clockProblems, valueProblems } from '../../src/compare/value-differences.ts';
 import { interfaceProblems, vipInterfaces } from '../../src/compare/vip-interfaces.ts';
-import { inSlices } from '../../src/pacing.ts';
 import { tablesOf } from '../../src/rules/rule-lines.ts';
+import { inSlices } from '../../src/runtime/pacing.ts';
 
 function profiles(...all: readonly Partial<Profile>[]): Profiles {
   return new Map(all.map((it, at) => [`fw${at + 1}`, { ...emptyProfile, ...it }]));

@@ -1,7 +1,7 @@
 import { FlowAttribute, FlowRecord } from '@raftwall/flow-table';
 import type { KernelEntryCursor } from '@raftwall/replicator';
 import { afterEach, expect, it, vi } from 'vitest';
-import { DumpDelivery } from '../../src/dump-delivery.ts';
+import { DumpDelivery } from '../../src/kernel/dump-delivery.ts';
 
 const secondsLeft = 100;
 const pages = 20;

@@ -1,7 +1,7 @@
 import * as flowTable from '@raftwall/flow-table';
 import * as raft from 'raft-ts';
 import { expect, it } from 'vitest';
-import { exitCodeOf, STORAGE_ERRORS } from '../../src/exit-codes.ts';
+import { exitCodeOf, STORAGE_ERRORS } from '../../src/runtime/exit-codes.ts';
 
 class StorageCorruptionError extends Error {
   override readonly name = 'StorageCorruptionError';

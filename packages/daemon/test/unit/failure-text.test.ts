@@ -1,7 +1,7 @@
 import { CheckpointOpenError } from '@raftwall/flow-table';
 import { SysctlError } from '@raftwall/netlink';
 import { expect, it } from 'vitest';
-import { operatorText } from '../../src/failure-text.ts';
+import { operatorText } from '../../src/runtime/failure-text.ts';
 
 const errorOf = (message: string, fields: object): Error =>
   Object.assign(new Error(message), fields);

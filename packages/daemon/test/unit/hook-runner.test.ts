@@ -2,7 +2,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { HookRunner } from '../../src/hook-runner.ts';
+import { HookRunner } from '../../src/host/hook-runner.ts';
 
 const run = (hook, timeoutMs = 10_000) =>
   new HookRunner({ hook, timeoutMs }).run({ action: 'take', node: 'fw1', active: 'fw1', epoch: 7 });

@@ -1,8 +1,8 @@
 import type { NetworkInterfaceInfo } from 'node:os';
 import { expect, it } from 'vitest';
-import { type Placement, placeAddresses } from '../../src/address-placement.ts';
 import { parseConfig } from '../../src/config/config-file.ts';
-import { keepalivedFile } from '../../src/keepalived-file.ts';
+import { type Placement, placeAddresses } from '../../src/vrrp/address-placement.ts';
+import { keepalivedFile } from '../../src/vrrp/keepalived-file.ts';
 
 const info = (address: string, length: number): NetworkInterfaceInfo =>
   ({ address, internal: false, cidr: `${address}/${length}` }) as NetworkInterfaceInfo;

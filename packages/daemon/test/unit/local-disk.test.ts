@@ -2,8 +2,8 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { openLocalDisk } from '../../src/local-disk.ts';
-import { hasClockRun } from '../../src/wall-clock.ts';
+import { openLocalDisk } from '../../src/storage/local-disk.ts';
+import { hasClockRun } from '../../src/storage/wall-clock.ts';
 
 it('the stamp outlasts a restart, and a damaged one counts as missing until the next write', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'raftwall-stamp-'));

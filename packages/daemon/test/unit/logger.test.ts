@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { TrackFileError } from '@raftwall/keepalived';
 import { expect, it } from 'vitest';
-import { createLogger } from '../../src/logger.ts';
+import { createLogger } from '../../src/runtime/logger.ts';
 
 function lineOf(err: unknown): {
   level: number;

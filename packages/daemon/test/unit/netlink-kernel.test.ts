@@ -43,7 +43,7 @@ vi.mock('@raftwall/netlink', async (original) => {
     },
   };
 });
-vi.mock('../../src/hook-probes.ts', () => ({ HookProbes: class {} }));
+vi.mock('../../src/kernel/hook-probes.ts', () => ({ HookProbes: class {} }));
 
 const warn = vi.fn();
 

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { parseConfig } from '../../src/config/config-file.ts';
 import type { DaemonConfig } from '../../src/config/options.ts';
 import { planReload } from '../../src/config/reload-plan.ts';
-import { Reloader } from '../../src/reloader.ts';
+import { Reloader } from '../../src/settings/reloader.ts';
 
 const BASE = `cluster: { name: c, members: [{ id: a, address: "10.0.0.1:7650" }] }
 node: { id: a }

@@ -4,7 +4,7 @@ import { appendFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { Renewal } from '../../src/enrollment/renewal.ts';
+import { Renewal } from '../../src/pki/renewal.ts';
 import { DAY_MS, issueCa, issueNode, newKey } from '../../src/setup/certificates.ts';
 
 async function node() {

@@ -3,8 +3,8 @@ import { stringify } from 'yaml';
 import { parseConfig } from '../../src/config/index.ts';
 import { EXAMPLE_CONFIG } from '../../src/config/reference.ts';
 import { writtenConfig } from '../../src/config/written-config.ts';
+import { queueSelectors } from '../../src/host/queue-selectors.ts';
 import { replicationOptions } from '../../src/part-options.ts';
-import { queueSelectors } from '../../src/queue-selectors.ts';
 
 const configOf = (section: string) =>
   parseConfig(`${EXAMPLE_CONFIG}replication: ${section}`, 'raftwall.yaml').config;

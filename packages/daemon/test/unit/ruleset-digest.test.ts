@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { rulesetDigests } from '../../src/ruleset-digest.ts';
+import { rulesetDigests } from '../../src/rules/ruleset-digest.ts';
 
 const none = { nft: '', saved: {} };
 const inTable = (body: string): string => `table inet filter {\n${body}}\n`;

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import type { RulesetTexts } from '../../src/ruleset-digest.ts';
+import type { RulesetTexts } from '../../src/rules/ruleset-digest.ts';
+import { sourceNatFacts } from '../../src/rules/source-nat-facts.ts';
 import { sourceNatOf } from '../../src/setup/source-nat.ts';
-import { sourceNatFacts } from '../../src/source-nat-facts.ts';
 
 const interfaces = {
   lo: [{ address: '127.0.0.1' }, { address: '203.0.113.7' }],

@@ -2,7 +2,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { SystemdNotifier, sendDatagram } from '../../src/systemd-notify.ts';
+import { SystemdNotifier, sendDatagram } from '../../src/runtime/systemd-notify.ts';
 import { NotifySocket } from '../support/notify-socket.ts';
 
 function recorder() {

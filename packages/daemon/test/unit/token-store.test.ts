@@ -2,9 +2,9 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeEach, expect, it, vi } from 'vitest';
-import { type JoinFacts, joinProblem } from '../../src/enrollment/join-validity.ts';
-import { detailsOf, type JoinDetails } from '../../src/enrollment/token-details.ts';
-import { TokenStore } from '../../src/enrollment/token-store.ts';
+import { type JoinFacts, joinProblem } from '../../src/pki/join-validity.ts';
+import { detailsOf, type JoinDetails } from '../../src/pki/token-details.ts';
+import { TokenStore } from '../../src/pki/token-store.ts';
 import { DAY_MS } from '../../src/setup/certificates.ts';
 
 const facts: JoinFacts = { nowMs: Date.now(), caPin: 'pin', adminIds: ['ops'], issuerJoinedAt: 7 };

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { runTool } from '../../src/tool-output.ts';
+import { runTool } from '../../src/runtime/tool-output.ts';
 
 it.each([1, 20_000])('a program reads %i lines unchanged, from a pipe or a file', async (count) => {
   const input = 'a "$HOME" `b` \\\nEND\n'.repeat(count);

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { TrackFile } from '@raftwall/keepalived';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { TrackFileReadiness } from '../../src/track-file-readiness.ts';
+import { TrackFileReadiness } from '../../src/vrrp/track-file-readiness.ts';
 
 const times = { signOfLifeMs: 500, deadlineMs: 15_000 };
 const old = new Date('2020-01-01');

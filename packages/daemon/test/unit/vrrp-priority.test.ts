@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { PriorityMeter } from '../../src/vrrp-priority.ts';
+import { PriorityMeter } from '../../src/vrrp/vrrp-priority.ts';
 
 function meterOf(changes = {}) {
   const rule = {

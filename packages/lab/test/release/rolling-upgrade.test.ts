@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { VERSION } from '../../../daemon/src/version.ts';
 import { ownFeatureLevel } from '../../../replicator/src/log/feature-level.ts';
-import type { NodeStatus } from '../../../replicator/src/views/status.ts';
+import type { NodeStatus } from '../../../replicator/src/operator/views/status.ts';
 import {
   buildOlderTree,
   type Cluster,

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { matrixFaults, otherFaults } from '../../../replicator/src/testing/faults.ts';
+import { matrixFaults, otherFaults } from '../../../replicator/sim/faults.ts';
 import { faults } from '../../src/faults/catalogue.ts';
 
 it('the cluster simulator has every fault of the matrix', () => {

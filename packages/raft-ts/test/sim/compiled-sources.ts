@@ -1,6 +1,6 @@
 import { cp, mkdtemp, readdir, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import ts from 'typescript';
 
@@ -9,7 +9,7 @@ const modules = join(import.meta.dirname, '..', '..', '..', '..', 'node_modules'
 
 /** One change of the sources: `from` must stand exactly once in `file`. */
 export interface Patch {
-  /** Below `src`. */
+  /** Below the sources' directory. */
   readonly file: string;
   readonly from: string;
   readonly to: string;
@@ -43,19 +43,20 @@ export class CompiledSources {
     this.#directory = directory;
   }
 
-  /** @param source the `src` directory of a package */
-  static async make(source = raftSource): Promise<CompiledSources> {
+  /** @param folders what is compiled of `source` */
+  static async make(source = raftSource, folders = ['.']): Promise<CompiledSources> {
     const directory = await mkdtemp(join(tmpdir(), 'raft-ts-sources-'));
     const compiled = new CompiledSources(source, directory);
-    await cp(source, directory, { recursive: true });
+    const options = { recursive: true, filter: (path: string) => basename(path) !== 'dist' };
+    for (const it of folders) await cp(join(source, it), join(directory, it), options);
+    const names = await readdir(directory, { recursive: true });
     await writeFile(join(directory, 'package.json'), '{ "type": "module" }\n');
     await symlink(modules, join(directory, 'node_modules'));
-    const names = await readdir(source, { recursive: true });
     for (const name of names.filter((file) => file.endsWith('.ts'))) await compiled.#compile(name);
     return compiled;
   }
 
-  /** A compiled file below `src`, named as its source. */
+  /** A compiled file, named as its source. */
   url(name: string): URL {
     return pathToFileURL(join(this.#directory, name.replace(/\.ts$/, '.js')));
   }

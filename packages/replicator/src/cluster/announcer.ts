@@ -1,7 +1,7 @@
 import type { FirewallAddresses } from '../flows/address-roles.ts';
 import { CommandKind, encodeCommand } from '../log/command.ts';
 import { ownFeatureLevel } from '../log/feature-level.ts';
-import type { NodeContext } from '../node-context.ts';
+import type { NodeContext } from '../log/node-context.ts';
 
 export interface AnnouncerOptions {
   readonly node: string;

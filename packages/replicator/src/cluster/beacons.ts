@@ -1,9 +1,9 @@
 import { isWitness } from '../log/cluster-state.ts';
-import type { NodeContext } from '../node-context.ts';
+import type { NodeContext } from '../log/node-context.ts';
 import type { VrrpPriority } from '../ports.ts';
-import { encodePeerMessage, type PeerMessage, PeerMessageKind } from '../relay/messages.ts';
 import { beaconMs } from '../role/contact.ts';
 import type { Peer } from '../role/state.ts';
+import { encodePeerMessage, type PeerMessage, PeerMessageKind } from '../table/relay/messages.ts';
 import { Alarm } from '../tasks.ts';
 
 export interface BeaconsOptions {

@@ -1,15 +1,15 @@
 import { RefusalError } from '../errors.ts';
-import type { NodeContext } from '../node-context.ts';
+import type { NodeContext } from '../log/node-context.ts';
 import type { ActivityOptions } from '../options.ts';
-import { strayMs } from '../relay/forwarding.ts';
 import { heirs } from '../role/heirs.ts';
 import type { ModePolicy } from '../role/modes/policy.ts';
-import { probeMs } from '../steering/paths.ts';
-import type { Steering } from '../steering/steering.ts';
+import { strayMs } from '../table/relay/forwarding.ts';
 import { pause, until } from '../tasks.ts';
 import type { FailoverHook } from './failover-hook.ts';
 import type { MovingGroup, Preparation } from './preparation.ts';
 import type { RouteAnnouncer } from './route-announcer.ts';
+import { probeMs } from './steering/paths.ts';
+import type { Steering } from './steering/steering.ts';
 
 export interface DepartureOptions extends ActivityOptions {
   readonly node: string;

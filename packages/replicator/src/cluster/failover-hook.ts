@@ -1,8 +1,8 @@
 import { isWitness } from '../log/cluster-state.ts';
 import { CommandKind } from '../log/command.ts';
 import { isAgreed } from '../log/feature-level.ts';
+import type { NodeContext } from '../log/node-context.ts';
 import type { Questions } from '../log/questions.ts';
-import type { NodeContext } from '../node-context.ts';
 import type { AddressSource, FailoverManager, HookCall } from '../ports.ts';
 import { activeOf } from '../role/state.ts';
 import { HookPeers, type TakeState } from './hook-peers.ts';

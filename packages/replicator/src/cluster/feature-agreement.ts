@@ -1,6 +1,6 @@
 import { CommandKind, encodeCommand } from '../log/command.ts';
 import { ownFeatureLevel } from '../log/feature-level.ts';
-import type { NodeContext } from '../node-context.ts';
+import type { NodeContext } from '../log/node-context.ts';
 import type { ConsensusStatus } from '../ports.ts';
 
 /** What members say at their start has come through by then. */

@@ -1,6 +1,6 @@
 import { CommandKind, encodeCommand, type ProgressCommand } from '../log/command.ts';
 import { isAgreed } from '../log/feature-level.ts';
-import type { NodeContext } from '../node-context.ts';
+import type { NodeContext } from '../log/node-context.ts';
 import type { ConsensusStatus } from '../ports.ts';
 
 /** How much of the log a member has. */

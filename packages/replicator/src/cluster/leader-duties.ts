@@ -1,5 +1,5 @@
 import { CommandKind, encodeCommand } from '../log/command.ts';
-import type { NodeContext } from '../node-context.ts';
+import type { NodeContext } from '../log/node-context.ts';
 import type { ModePolicy } from '../role/modes/policy.ts';
 import {
   initialPlacement,

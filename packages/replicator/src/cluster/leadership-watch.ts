@@ -1,7 +1,7 @@
 import type { ClusterState } from '../log/cluster-state.ts';
+import type { EventLog } from '../log/event-log.ts';
 import type { ConsensusStatus, Logger } from '../ports.ts';
 import { activeOf } from '../role/state.ts';
-import type { EventLog } from '../views/event-log.ts';
 
 export interface LeadershipWatchDependencies {
   readonly events: EventLog;

@@ -1,9 +1,9 @@
 import { giveAnswer } from '../log/answer.ts';
 import { CommandKind, type PrepareCommand, type PreparedCommand } from '../log/command.ts';
 import { isAgreed } from '../log/feature-level.ts';
+import type { NodeContext } from '../log/node-context.ts';
 import { proposeRequest } from '../log/propose-request.ts';
 import { countBy } from '../metrics.ts';
-import type { NodeContext } from '../node-context.ts';
 import type { ActivityOptions } from '../options.ts';
 import type { Activity } from '../ports.ts';
 import { hasStaleRival, noticedMs } from '../role/contact.ts';

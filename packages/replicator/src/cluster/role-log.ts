@@ -1,4 +1,4 @@
-import type { NodeContext } from '../node-context.ts';
+import type { NodeContext } from '../log/node-context.ts';
 import { roleTexts } from '../role/role-texts.ts';
 import type { Role, RoleOptions } from '../role/state.ts';
 

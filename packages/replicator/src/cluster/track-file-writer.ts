@@ -1,5 +1,5 @@
+import type { NodeContext } from '../log/node-context.ts';
 import { countBy } from '../metrics.ts';
-import type { NodeContext } from '../node-context.ts';
 import type { ReadinessSink, TrackValue } from '../ports.ts';
 
 /** Keeps a track file at the wanted value and age. A write that fails is repeated at each renewal; the sink reports the problem. */

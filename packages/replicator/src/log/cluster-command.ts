@@ -1,6 +1,6 @@
-import type { SetBatch } from '../sets/set-table.ts';
 import { CommandKind } from './command-kind.ts';
 import type { FieldReader } from './field-reader.ts';
+import type { SetBatch } from './sets/set-table.ts';
 import {
   readSettingsRevision,
   type SettingsRevision,

@@ -3,7 +3,6 @@ import { Packr, Unpackr } from 'msgpackr';
 import { type ClusterConfig, decodeConfig, encodeConfig } from 'raft-ts';
 import { ClusterStateFormatError } from '../errors.ts';
 import type { Outcome, RefusedReason } from '../ports.ts';
-import { SetTable } from '../sets/set-table.ts';
 import { ActivationLog } from './activation-log.ts';
 import type {
   ActivateCommand,
@@ -16,6 +15,7 @@ import type {
   ReleaseCommand,
 } from './command.ts';
 import { FieldReader } from './field-reader.ts';
+import { SetTable } from './sets/set-table.ts';
 import { type SettingsRevision, settingsRevisionsKept } from './settings-history.ts';
 import { noSteering, readSteeringMap, type SteeringMap, steeringFieldsOf } from './steering-map.ts';
 import { type TokenRecord, TokenTable } from './token-table.ts';

@@ -25,7 +25,6 @@ import {
 import { CommandFormatError, EntryUnreadableError } from '../errors.ts';
 import { countBy, type ReplicatorCounters } from '../metrics.ts';
 import type { Outcome } from '../ports.ts';
-import type { SetBatch } from '../sets/set-table.ts';
 import { accepted, ClusterState, type GroupState, refused } from './cluster-state.ts';
 import {
   type ActivateCommand,
@@ -47,6 +46,7 @@ import {
   type SurveyedCommand,
   type VerificationCommand,
 } from './command.ts';
+import type { SetBatch } from './sets/set-table.ts';
 
 /** Told of what the log decides, in log order, on every member. */
 export interface AppliedListener {

@@ -10,7 +10,6 @@ import { replyKeyOf, sameKey } from '../flows/flow-place.ts';
 import { isClosingTcp } from '../flows/flow-progress.ts';
 import { copyOfFlow } from '../flows/packed-flows.ts';
 import { isClosedTcp, isOpenTcp, isReplied } from '../flows/tcp-tracking.ts';
-import { isInjectable } from '../inject/refused-attributes.ts';
 import type { ArrivalQueue, ReplyQueue } from '../ports.ts';
 import { PathEvent, Verb, withheld } from './channel.ts';
 import type { PathContext } from './context.ts';
@@ -19,6 +18,7 @@ import { MessageFlag, MessageKind, recordsMax, Verdict } from './peer-message.ts
 import type { Peers } from './peers.ts';
 import { establish } from './plan.ts';
 import { RecordReader, RecordWriter } from './record-list.ts';
+import { isInjectable } from './refused-attributes.ts';
 
 /** An entry that a firewall has under a held packet's tuple. */
 interface Sighting {

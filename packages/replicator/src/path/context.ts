@@ -1,15 +1,15 @@
 import type { FlowFields } from '@raftwall/flow-table';
-import { Admission } from '../capture/admission.ts';
 import { Domain } from '../flows/domain.ts';
 import { sameReply } from '../flows/flow-place.ts';
 import { GroupSelectors } from '../flows/group-selectors.ts';
 import { ReplicationRules } from '../flows/replication-rules.ts';
-import { Hold } from '../inject/hold.ts';
 import { type ReplicatorOptions, replicationDefaults } from '../options.ts';
 import type { ArrivalQueue, Clock, Kernel, ReplyQueue } from '../ports.ts';
+import { Admission } from './admission.ts';
 import { type FromPath, type GroupSettings, PathEvent, type PathSettings } from './channel.ts';
 import { ClashedTuples } from './clashed-tuples.ts';
 import { GenerationClock } from './generation-clock.ts';
+import { Hold } from './hold.ts';
 import { supersedes } from './merge.ts';
 import { NewEntries } from './new-entries.ts';
 import { NodeFeed } from './node-feed.ts';

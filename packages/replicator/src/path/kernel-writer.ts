@@ -4,8 +4,6 @@ import { markOf, nameByReply, sameKey } from '../flows/flow-place.ts';
 import { stageOf } from '../flows/flow-progress.ts';
 import { copyOfFlow } from '../flows/packed-flows.ts';
 import { checksWindows, isClosedTcp, markReset } from '../flows/tcp-tracking.ts';
-import { isInjectable, refusedAttributes } from '../inject/refused-attributes.ts';
-import { capacityOf } from '../inject/room.ts';
 import { Errno, type KernelBatch, KernelEventKind } from '../ports.ts';
 import { readEvents } from '../tasks.ts';
 import { PathEvent, Verb } from './channel.ts';
@@ -17,6 +15,8 @@ import { recordsMax, Verdict } from './peer-message.ts';
 import type { Pending } from './pending-records.ts';
 import { establish, type Found, learn, plan } from './plan.ts';
 import { RecordReader } from './record-list.ts';
+import { isInjectable, refusedAttributes } from './refused-attributes.ts';
+import { capacityOf } from './room.ts';
 import { finish, timeoutOf } from './written-records.ts';
 
 /** A record on its way into the kernel. */

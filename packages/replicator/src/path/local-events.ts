@@ -1,6 +1,5 @@
 import { FlowAttribute, type FlowFields, FlowKeyProbe, FlowRecord } from '@raftwall/flow-table';
 import { ConntrackStatus, Protocol, TcpState } from '@raftwall/netlink/constants';
-import { isSuspectDestroy } from '../capture/held-destroys.ts';
 import { sameKey, sameReply } from '../flows/flow-place.ts';
 import { isClosingTcp } from '../flows/flow-progress.ts';
 import { mergeFlow, promptAttributes, specialAttributes } from '../flows/merge-flow.ts';
@@ -8,6 +7,7 @@ import { isClosedTcp, isHalfOpenTcp, isOpenTcp, isReplied } from '../flows/tcp-t
 import { KernelEventKind } from '../ports.ts';
 import { PathEvent, withheld } from './channel.ts';
 import type { PathContext } from './context.ts';
+import { isSuspectDestroy } from './held-destroys.ts';
 import type { LateEvents } from './late-events.ts';
 import { isRevised, phaseOf } from './merge.ts';
 import { Note } from './new-entries.ts';

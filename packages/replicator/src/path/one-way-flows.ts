@@ -1,8 +1,8 @@
 import { type FlowFields, FlowKeyProbe, FlowRecord } from '@raftwall/flow-table';
-import { handshakeProtocols } from '../capture/admission.ts';
 import { natStatus, sameKey } from '../flows/flow-place.ts';
 import { KeyQueue } from '../flows/key-queue.ts';
 import { isReplied } from '../flows/tcp-tracking.ts';
+import { handshakeProtocols } from './admission.ts';
 import type { PathContext } from './context.ts';
 import type { LocalEvents } from './local-events.ts';
 

@@ -1,7 +1,6 @@
 import { type FlowFields, FlowKeyProbe } from '@raftwall/flow-table';
 import { Protocol } from '@raftwall/netlink/constants';
 import { isClosingTcp } from '../flows/flow-progress.ts';
-import { isInjectable } from '../inject/refused-attributes.ts';
 import type { Commits } from './commits.ts';
 import type { PathContext } from './context.ts';
 import { olderRecordGeneration } from './older-records.ts';
@@ -9,6 +8,7 @@ import { MessageFlag, type PathMessage, recordsMax, Verdict } from './peer-messa
 import type { Peers } from './peers.ts';
 import type { Pending } from './pending-records.ts';
 import { RecordReader } from './record-list.ts';
+import { isInjectable } from './refused-attributes.ts';
 
 /** The firewall that saw the packets repeats a record first. */
 const repeatMs = 500;

@@ -1,11 +1,11 @@
-import { exemptions } from '../../src/testing/exemptions.ts';
+import { exemptions } from '../../sim/exemptions.ts';
 import {
   hasLongFaults,
   isInLastTenth,
   isMixed,
   isReusing,
   siteKindOf,
-} from '../../src/testing/site-plan.ts';
+} from '../../sim/site-plan.ts';
 
 /** By kind of site: the percentage of seeds that use each exemption. Lower a figure when a change allows it. */
 const percents = {

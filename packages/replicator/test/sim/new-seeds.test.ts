@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { drawSeed } from '../../src/testing/seeds.ts';
-import { siteKindOf, siteKinds } from '../../src/testing/site-plan.ts';
+import { drawSeed } from '../../sim/seeds.ts';
+import { siteKindOf, siteKinds } from '../../sim/site-plan.ts';
 import { search } from './search.ts';
 
 const isLong = Boolean(process.env['RAFTWALL_TEST_LONG']);

@@ -7,7 +7,7 @@ import { removedGuards } from './removed-guards.ts';
 
 let sources: CompiledSources;
 beforeAll(async () => {
-  sources = await CompiledSources.make(join(import.meta.dirname, '../../src'));
+  sources = await CompiledSources.make(join(import.meta.dirname, '../..'), ['src', 'sim']);
 }, 120_000);
 afterAll(() => sources.remove());
 
@@ -20,7 +20,7 @@ it.each(removedGuards)(
       minutes: null,
       workers: availableParallelism(),
     };
-    const worker = sources.url('testing/sim-worker.ts');
+    const worker = sources.url('sim/sim-worker.ts');
     const { failures } = await sources.withPatches(patches, () =>
       new Swarm(options, { worker }).run(),
     );

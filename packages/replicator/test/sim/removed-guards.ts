@@ -1,5 +1,5 @@
 import type { Patch } from '../../../raft-ts/test/sim/compiled-sources.ts';
-import { firstHastySeed, firstRoutedSeed, firstSyncSeed } from '../../src/testing/site-plan.ts';
+import { firstHastySeed, firstRoutedSeed, firstSyncSeed } from '../../sim/site-plan.ts';
 
 export interface RemovedGuard {
   readonly guard: string;
@@ -9,7 +9,7 @@ export interface RemovedGuard {
   readonly firstSeed?: number;
 }
 
-const patch = (file: string, from: string, to = ''): Patch => ({ file, from, to });
+const patch = (file: string, from: string, to = ''): Patch => ({ file: `src/${file}`, from, to });
 
 export const removedGuards: readonly RemovedGuard[] = [
   {
@@ -43,7 +43,7 @@ export const removedGuards: readonly RemovedGuard[] = [
     guard: 'a promotion injects what the kernel lacks',
     patches: [
       patch('group.ts', 'await this.parts.promotion.run();', 'await null;'),
-      patch('resync/comparison.ts', '(flags & SlotFlag.seenInKernel) === 0 &&', 'false &&'),
+      patch('table/resync/comparison.ts', '(flags & SlotFlag.seenInKernel) === 0 &&', 'false &&'),
     ],
     found: /survival/,
     firstSeed: firstSyncSeed,
@@ -52,7 +52,7 @@ export const removedGuards: readonly RemovedGuard[] = [
     guard: 'a promotion does not restore what has ended in this kernel',
     patches: [
       patch(
-        'resync/promotion.ts',
+        'table/resync/promotion.ts',
         'const continued = this.#continuesOwnEpoch();',
         'const continued = false;',
       ),
@@ -61,13 +61,15 @@ export const removedGuards: readonly RemovedGuard[] = [
   },
   {
     guard: 'flows that the kernel destroys with an address have not ended',
-    patches: [patch('capture/destroys.ts', 'if (isSuspectDestroy(flow, portId))', 'if (false)')],
+    patches: [
+      patch('table/capture/destroys.ts', 'if (isSuspectDestroy(flow, portId))', 'if (false)'),
+    ],
     found: /survival|forwarding/,
   },
   {
     guard: 'a former MASTER hands over the flows that only it has',
     patches: [
-      patch('resync/rescue.ts', 'if (!this.#wasMaster) return null;', 'return null;'),
+      patch('table/resync/rescue.ts', 'if (!this.#wasMaster) return null;', 'return null;'),
       patch('path/reports.ts', 'repeatsMax = 4_000', 'repeatsMax = 0'),
     ],
     found: /survival|the table lacks/,
@@ -85,7 +87,7 @@ export const removedGuards: readonly RemovedGuard[] = [
   },
   {
     guard: 'a batch that was dropped is sent again',
-    patches: [patch('capture/outbox.ts', "batch.state = 'again';")],
+    patches: [patch('table/capture/outbox.ts', "batch.state = 'again';")],
     found: /recovery|readiness|survival/,
   },
   {
@@ -165,11 +167,11 @@ export const removedGuards: readonly RemovedGuard[] = [
     guard: 'a resync that a snapshot interrupts proves nothing',
     patches: [
       patch(
-        'inject/applier.ts',
+        'table/inject/applier.ts',
         'const changes = this.#modeChanges;',
         'const changes = this.#mode;',
       ),
-      patch('inject/applier.ts', 'changes === this.#modeChanges', 'changes === this.#mode'),
+      patch('table/inject/applier.ts', 'changes === this.#modeChanges', 'changes === this.#mode'),
     ],
     found: /readiness/,
   },
@@ -237,7 +239,7 @@ export const removedGuards: readonly RemovedGuard[] = [
   },
   {
     guard: 'a successor keeps the connections that it has in SYN_RECV',
-    patches: [patch('inject/hold.ts', 'isHalfOpenTcp(flow) && this.#mayHaveOpened(flow)', 'false')],
+    patches: [patch('path/hold.ts', 'isHalfOpenTcp(flow) && this.#mayHaveOpened(flow)', 'false')],
     found: /survival/,
     firstSeed: firstSyncSeed,
   },

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { firstHastySeed, firstRoutedSeed, lastTenth } from '../../src/testing/site-plan.ts';
+import { firstHastySeed, firstRoutedSeed, lastTenth } from '../../sim/site-plan.ts';
 import { search, seeds } from './search.ts';
 
 it(`with packets on any firewall, no invariant breaks in ${seeds / 10} seeds`, async () => {

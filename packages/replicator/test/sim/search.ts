@@ -13,7 +13,7 @@ const idle: Worker[] = [];
 afterAll(() => Promise.all(idle.map((it) => it.terminate())));
 
 export async function search(firstSeed: number, count: number) {
-  const worker = new URL('../../dist/testing/sim-worker.js', import.meta.url);
+  const worker = new URL('../../sim/dist/sim/sim-worker.js', import.meta.url);
   const options = { firstSeed, seeds: count, minutes: null, workers: availableParallelism() };
   const tally = await new Swarm(options, { worker, idle }).run();
   expect(tally.failures, 'npm run simulate:cluster -- --seed N replays a seed').toEqual([]);

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import { matrixFaults, otherFaults } from '../../src/testing/faults.ts';
-import { operations } from '../../src/testing/operations.ts';
-import { rankFaults } from '../../src/testing/rank-faults.ts';
-import { Simulation } from '../../src/testing/simulation.ts';
-import { firstSyncSeed, lastTenth } from '../../src/testing/site-plan.ts';
+import { matrixFaults, otherFaults } from '../../sim/faults.ts';
+import { operations } from '../../sim/operations.ts';
+import { rankFaults } from '../../sim/rank-faults.ts';
+import { Simulation } from '../../sim/simulation.ts';
+import { firstSyncSeed, lastTenth } from '../../sim/site-plan.ts';
 import { grownExemptions } from './exemption-shares.ts';
 import { search, seeds } from './search.ts';
 

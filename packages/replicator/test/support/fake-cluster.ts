@@ -12,6 +12,7 @@ import { ClusterState } from '../../src/log/cluster-state.ts';
 import { type Command, CommandKind, decodeCommand, encodeCommand } from '../../src/log/command.ts';
 import { ReplicatedStateMachine } from '../../src/log/state-machine.ts';
 import { ReplicatorCounters } from '../../src/metrics.ts';
+import { Replicator, Witness } from '../../src/node/replicator.ts';
 import {
   activityDefaults,
   applierDefaults,
@@ -34,8 +35,7 @@ import type {
   RouteSink,
   VrrpState,
 } from '../../src/ports.ts';
-import { decodePeerMessage, PeerMessageKind } from '../../src/relay/messages.ts';
-import { Replicator, Witness } from '../../src/replicator.ts';
+import { decodePeerMessage, PeerMessageKind } from '../../src/table/relay/messages.ts';
 import { FakeArrivals } from './fake-arrivals.ts';
 import { FakeKernel } from './fake-kernel.ts';
 import { ManualClock, settle } from './manual-clock.ts';

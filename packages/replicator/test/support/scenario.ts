@@ -1,9 +1,9 @@
+import { Connection } from '../../sim/connection.ts';
+import { Invariants } from '../../sim/invariants.ts';
+import { drain, transfer, undrain } from '../../sim/operations.ts';
+import { Site } from '../../sim/site.ts';
+import { World } from '../../sim/world.ts';
 import type { VrrpMode } from '../../src/options.ts';
-import { Connection } from '../../src/testing/connection.ts';
-import { Invariants } from '../../src/testing/invariants.ts';
-import { drain, transfer, undrain } from '../../src/testing/operations.ts';
-import { Site } from '../../src/testing/site.ts';
-import { World } from '../../src/testing/world.ts';
 
 /** Time that passes after each command. */
 const afterMs = 8_000;

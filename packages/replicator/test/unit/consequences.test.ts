@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { withConsequences } from '../../src/health/consequences.ts';
-import { linkProblems } from '../../src/health/link-problems.ts';
-import { kindOf, problem, problemKinds } from '../../src/health/problems.ts';
+import { withConsequences } from '../../src/operator/health/consequences.ts';
+import { linkProblems } from '../../src/operator/health/link-problems.ts';
+import { kindOf, problem, problemKinds } from '../../src/operator/health/problems.ts';
 import { flowOf } from '../support/flows.ts';
 import { watchedCluster } from '../support/watched-cluster.ts';
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { Admin } from '../../src/admin/admin.ts';
-import type { FlowQuery } from '../../src/views/admin-port.ts';
+import { Admin } from '../../src/operator/admin/admin.ts';
+import type { FlowQuery } from '../../src/operator/views/admin-port.ts';
 import { activeCluster, FakeCluster, type FakeNode } from '../support/fake-cluster.ts';
 import { flowOf, Status } from '../support/flows.ts';
 

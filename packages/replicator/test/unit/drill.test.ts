@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { Admin } from '../../src/admin/admin.ts';
-import type { FlowProbe } from '../../src/admin/drill.ts';
 import { CommandKind } from '../../src/log/command.ts';
-import type { DrillReport, DrillRequest } from '../../src/views/admin-port.ts';
+import { Admin } from '../../src/operator/admin/admin.ts';
+import type { FlowProbe } from '../../src/operator/admin/drill.ts';
+import type { DrillReport, DrillRequest } from '../../src/operator/views/admin-port.ts';
 import { activeCluster, FakeCluster } from '../support/fake-cluster.ts';
 import { settle } from '../support/manual-clock.ts';
 

@@ -1,8 +1,8 @@
 import { FlowAttribute } from '@raftwall/flow-table';
 import { ExpectationFlag } from '@raftwall/netlink/constants';
 import { describe, expect, it } from 'vitest';
-import { Admin } from '../../src/admin/admin.ts';
 import { ClusterState } from '../../src/log/cluster-state.ts';
+import { Admin } from '../../src/operator/admin/admin.ts';
 import { captureDefaults } from '../../src/options.ts';
 import { expected, session } from '../support/expectations.ts';
 import { activeCluster, FakeCluster } from '../support/fake-cluster.ts';

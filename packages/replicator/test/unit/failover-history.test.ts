@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { failoversOf } from '../../src/health/failover-history.ts';
-import { problem } from '../../src/health/problems.ts';
 import { ClusterState } from '../../src/log/cluster-state.ts';
 import { CommandKind } from '../../src/log/command.ts';
+import { failoversOf } from '../../src/operator/health/failover-history.ts';
+import { problem } from '../../src/operator/health/problems.ts';
 import { FakeCluster } from '../support/fake-cluster.ts';
 import { WatchedNode, watchedCluster } from '../support/watched-cluster.ts';
 

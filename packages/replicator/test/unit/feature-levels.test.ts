@@ -2,11 +2,11 @@ import { OperationWriter } from '@raftwall/flow-table';
 import { Packr, Unpackr } from 'msgpackr';
 import { type ClusterConfig, initialConfig } from 'raft-ts';
 import { describe, expect, it } from 'vitest';
-import { Admin } from '../../src/admin/admin.ts';
-import { TokenLog } from '../../src/admin/token-log.ts';
 import { ClusterState } from '../../src/log/cluster-state.ts';
 import { CommandKind, decodeCommand, encodeCommand } from '../../src/log/command.ts';
 import { featureLevelOf, ownFeatureLevel } from '../../src/log/feature-level.ts';
+import { Admin } from '../../src/operator/admin/admin.ts';
+import { TokenLog } from '../../src/operator/admin/token-log.ts';
 import { FakeCluster, type FakeNode } from '../support/fake-cluster.ts';
 import { flowOf } from '../support/flows.ts';
 

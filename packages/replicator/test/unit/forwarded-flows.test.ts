@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { Hold } from '../../src/inject/hold.ts';
 import { applierDefaults } from '../../src/options.ts';
-import { ForwardedFlows } from '../../src/relay/forwarded-flows.ts';
+import { Hold } from '../../src/path/hold.ts';
+import { ForwardedFlows } from '../../src/table/relay/forwarded-flows.ts';
 import { flowOf } from '../support/flows.ts';
 
 const TIME_WAIT = 7;

@@ -1,7 +1,7 @@
 import { FlowAttribute, type FlowRecord } from '@raftwall/flow-table';
 import { describe, expect, it } from 'vitest';
-import { Hold } from '../../src/inject/hold.ts';
 import { applierDefaults } from '../../src/options.ts';
+import { Hold } from '../../src/path/hold.ts';
 import { established, flowOf } from '../support/flows.ts';
 
 const hold = new Hold(applierDefaults);

@@ -1,7 +1,7 @@
 import { ConfigChangeInProgressError, LearnerNotLevelError } from 'raft-ts';
 import { describe, expect, it, vi } from 'vitest';
-import { Admin, type AdminOptions } from '../../src/admin/admin.ts';
 import { CommandKind } from '../../src/log/command.ts';
+import { Admin, type AdminOptions } from '../../src/operator/admin/admin.ts';
 import { activeCluster, FakeCluster, type FakeNode } from '../support/fake-cluster.ts';
 
 const transferTimeoutMs = 5_000;

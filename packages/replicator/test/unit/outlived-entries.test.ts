@@ -1,6 +1,6 @@
 import { ConntrackTcpFlag } from '@raftwall/netlink/constants';
 import { describe, expect, it } from 'vitest';
-import { OutlivedEntries } from '../../src/inject/outlived-entries.ts';
+import { OutlivedEntries } from '../../src/table/inject/outlived-entries.ts';
 import { site } from '../support/copying-site.ts';
 import { flowOf, Status } from '../support/flows.ts';
 

@@ -7,7 +7,7 @@ import {
   SetMerge,
   SetTable,
   setLimits,
-} from '../../src/sets/index.ts';
+} from '../../src/log/sets/index.ts';
 
 const set = 'ipset s\nhash:ip';
 const element = { value: '', expiresMs: Number.POSITIVE_INFINITY, timeoutMs: 0, errorMs: 0 };

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { Admin } from '../../src/admin/admin.ts';
 import { CommandKind, decodeCommand, encodeCommand } from '../../src/log/command.ts';
-import type { SurveyReport } from '../../src/views/admin-port.ts';
+import { Admin } from '../../src/operator/admin/admin.ts';
+import type { SurveyReport } from '../../src/operator/views/admin-port.ts';
 import { activeCluster, FakeCluster, type FakeNode } from '../support/fake-cluster.ts';
 import { settle } from '../support/manual-clock.ts';
 

@@ -1,0 +1,103 @@
+import { networkInterfaces, release, totalmem, uptime } from 'node:os';
+import { type MemberReport, withoutSecrets } from '@raftwall/admin-api';
+import { KeepalivedProcess } from '@raftwall/keepalived';
+import { OWN_TABLES } from '@raftwall/netlink/constants';
+import type { Admin, PeerDocuments } from '@raftwall/replicator';
+import type { DaemonConfig } from '../config/options.ts';
+import { writtenConfig } from '../config/written-config.ts';
+import { readKeepalivedSource, redactedText } from '../keepalived-conf/index.ts';
+import type { RulesetTexts } from '../rules/ruleset-digest.ts';
+import { messageOf } from '../runtime/failure-text.ts';
+import { recentLog } from '../runtime/logger.ts';
+
+export interface BugReportDependencies {
+  readonly node: Admin;
+  readonly documents: PeerDocuments;
+  readonly config: () => DaemonConfig;
+  readonly metrics: () => Promise<string>;
+  readonly settings: () => unknown;
+  readonly rules: () => RulesetTexts | null;
+}
+
+const prefix = 'bugreport ';
+const fileBytesMax = 1024 * 1024;
+const answerMs = 3_000;
+
+/** Collects files from all members over the member links, which needs no quorum. */
+export class BugReport {
+  readonly #dependencies: BugReportDependencies;
+  readonly #files: ReadonlyMap<string, () => unknown>;
+
+  constructor(dependencies: BugReportDependencies) {
+    const { node, documents, config, metrics, settings, rules } = dependencies;
+    this.#dependencies = dependencies;
+    this.#files = new Map<string, () => unknown>([
+      ['status.json', () => node.status()],
+      ['config.json', () => withoutSecrets(writtenConfig(config()))],
+      ['settings-history.json', settings],
+      ['events.json', () => node.recentEvents()],
+      ['failovers.json', () => node.failovers()],
+      ['host.json', hostFacts],
+      ['metrics.txt', metrics],
+      ['log.jsonl', recentLog],
+      ['ruleset.txt', () => rulesText(rules())],
+      ['keepalived.conf', keepalivedText],
+    ]);
+    documents.serve((name) =>
+      name.startsWith(prefix) ? this.#read(name.slice(prefix.length)) : undefined,
+    );
+  }
+
+  collect(): Promise<readonly MemberReport[]> {
+    const { node, documents } = this.#dependencies;
+    const status = node.status();
+    return Promise.all(
+      [...new Set([status.node, ...status.members.map(({ id }) => id)])].map(async (id) => {
+        const files: Record<string, string> = {};
+        for (const name of this.#files.keys()) {
+          const text = await documents.fetch(id, prefix + name, answerMs);
+          if (text === null)
+            return { id, files, error: 'it is unreachable, or runs a release before 0.3.0' };
+          files[name] = text;
+        }
+        return { id, files, error: null };
+      }),
+    );
+  }
+
+  async #read(name: string): Promise<string> {
+    try {
+      const content = (await this.#files.get(name)?.()) ?? '';
+      const bytes = Buffer.from(
+        typeof content === 'string' ? content : JSON.stringify(content, null, 2),
+      );
+      return `${bytes.toString('utf8', 0, fileBytesMax)}\n${bytes.length > fileBytesMax ? '(cut off)\n' : ''}`;
+    } catch (error) {
+      return `Could not be read: ${messageOf(error)}\n`;
+    }
+  }
+}
+
+function hostFacts(): object {
+  return {
+    time: new Date(),
+    kernel: release(),
+    node: process.version,
+    uptimeSeconds: uptime(),
+    memoryBytes: totalmem(),
+    interfaces: networkInterfaces(),
+  };
+}
+
+/** The steering rules have the cookie that protects their frames. */
+function rulesText(rules: RulesetTexts | null): string {
+  const own = new RegExp(`^table \\w+ (?:${OWN_TABLES.join('|')}) \\{.*?^\\}\\n`, 'gms');
+  return [rules?.nft.replace(own, ''), ...Object.values(rules?.saved ?? {})].join('\n');
+}
+
+function keepalivedText(): string {
+  const keepalived = new KeepalivedProcess();
+  if (!keepalived.isRunning() || keepalived.configFile === null)
+    return '# No running keepalived was found.';
+  return redactedText(readKeepalivedSource(keepalived.configFile, keepalived.configId).top);
+}

@@ -1,0 +1,86 @@
+import { type HealthCode, type Problem, problem, problemKinds } from '@raftwall/replicator';
+import { codeOf } from '../host-checks/check-codes.ts';
+import type { CheckInputs, ContinuousChecks } from '../host-checks/continuous-checks.ts';
+import type { Finding } from '../host-checks/finding.ts';
+import type { Logger } from '../runtime/logger.ts';
+
+export interface FindingWatchDependencies {
+  readonly checks: Pick<ContinuousChecks, 'run'>;
+  readonly inputs: () => CheckInputs;
+  readonly logger: Pick<Logger, 'info' | 'warn'>;
+}
+
+/** With the second that the log waits, a changed sysctl is reported within 5 seconds. */
+const intervalMs = 2_900;
+/** `doctor` lists all. */
+const findingsPerCodeMax = 4;
+const foundLengthMax = 240;
+
+/** Repeats the checks of this machine, and turns their findings into problems and advice. */
+export class FindingWatch {
+  readonly #dependencies: FindingWatchDependencies;
+  #problems: readonly Problem[] = [];
+  #checked: CheckInputs | null = null;
+  #dueMs = 0;
+  #isChecking = false;
+  #hasFailed = false;
+
+  constructor(dependencies: FindingWatchDependencies) {
+    this.#dependencies = dependencies;
+  }
+
+  /** @param known Problems that were detected in another way. Their codes are not added again. */
+  addTo(known: readonly Problem[]): Problem[] {
+    return [
+      ...known,
+      ...this.#problems.filter(({ code }) => !known.some((it) => it.code === code)),
+    ];
+  }
+
+  /** Never rejects. */
+  async poll(nowMs: number = performance.now()): Promise<void> {
+    const { checks, logger } = this.#dependencies;
+    const inputs = this.#dependencies.inputs();
+    const isSame = (['config', 'conf', 'rules'] as const).every(
+      (it) => inputs[it] === this.#checked?.[it],
+    );
+    if (this.#isChecking || (isSame && nowMs < this.#dueMs)) return;
+    this.#isChecking = true;
+    this.#checked = inputs;
+    this.#dueMs = nowMs + intervalMs;
+    try {
+      const problems = problemsOf(inputs.config.node.id, await checks.run(inputs));
+      this.#logNewAdvice(problems);
+      this.#problems = problems;
+      this.#hasFailed = false;
+    } catch (err) {
+      if (!this.#hasFailed) logger.warn({ err }, 'Could not check the settings of this machine');
+      this.#hasFailed = true;
+    }
+    this.#isChecking = false;
+  }
+
+  /** The warnings about the configuration are logged when it is loaded. */
+  #logNewAdvice(problems: readonly Problem[]): void {
+    for (const { code, message, cause, remedy } of problems) {
+      if (!problemKinds[code as HealthCode].isAdvice || code === 'config-warning') continue;
+      if (this.#problems.some((it) => it.message === message)) continue;
+      this.#dependencies.logger.info({ advice: code, cause, remedy }, message);
+    }
+  }
+}
+
+function problemsOf(node: string, findings: readonly Finding[]): Problem[] {
+  const problems: Problem[] = [];
+  for (const finding of findings) {
+    const code = codeOf(finding) as HealthCode | undefined;
+    if (code === undefined || !problemKinds[code].isShared) continue;
+    if (problems.filter((it) => it.code === code).length >= findingsPerCodeMax) continue;
+    const found = finding.found.slice(0, foundLengthMax).replace(/\p{Cc}+/gu, ' ');
+    // Advice names no node, so that equal advice of several members can be shown once.
+    problems.push(
+      problem(code, node, problemKinds[code].isAdvice ? found : `On ${node}, ${found}.`),
+    );
+  }
+  return problems;
+}

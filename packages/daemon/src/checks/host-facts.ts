@@ -1,0 +1,83 @@
+import { networkInterfaces } from 'node:os';
+import type { HostFacts } from '@raftwall/replicator';
+import { loadedHelpers } from '../compare/helper-modules.ts';
+import { SysctlReader } from '../compare/sysctl-reader.ts';
+import type { DaemonConfig } from '../config/options.ts';
+import type { Host } from '../host/host.ts';
+import { replicationOptions } from '../part-options.ts';
+import { rulesetDigests } from '../rules/ruleset-digest.ts';
+import { sourceNatFacts } from '../rules/source-nat-facts.ts';
+
+type Facts = Readonly<Record<string, string>>;
+
+/**
+ * How this firewall is set up, as far as all members should be alike (rule K15). It needs no more than CAP_NET_ADMIN; what cannot be
+ * read is left out, and the others have it.
+ *
+ * @param addresses This node's fixed addresses. Rules that name one of them count as equal to rules that name another member's.
+ */
+export async function readFirewallFacts(
+  config: DaemonConfig,
+  addresses: readonly string[],
+  { thread, ruleset }: Host,
+): Promise<HostFacts> {
+  const virtual = new Set(config.cluster.virtualAddresses);
+  const own = addresses.filter((address) => !virtual.has(address));
+  const texts = await ruleset.withElements();
+  return {
+    wallClockMs: Date.now(),
+    facts: {
+      ...configFacts(config),
+      ...readSysctls(),
+      helpers: loadedHelpers(),
+      ...rulesetDigests(texts, own),
+      ...sourceNatFacts(texts, networkInterfaces()),
+      'eventBuffer configuredBytes': String(config.kernel.eventBufferBytes),
+      'eventBuffer grantedBytes': String(thread.eventBufferBytes),
+    },
+  };
+}
+
+/** A witness has no kernel to speak of (rule V10). */
+export async function readWitnessFacts({ cluster }: DaemonConfig): Promise<HostFacts> {
+  const facts = asFacts({ 'cluster.timing': cluster.timing.name });
+  return { wallClockMs: Date.now(), facts };
+}
+
+/** What every member has to have equal in its configuration. */
+function configFacts(config: DaemonConfig): Facts {
+  const { cluster, capture, kernel, vrrp } = config;
+  const { filter } = capture;
+  return asFacts({
+    'cluster.timing': cluster.timing.name,
+    // In their order: keepalived's router ids count up with it.
+    'cluster.virtualAddresses': cluster.virtualAddresses,
+    'capture.admit': capture.admit,
+    'capture.foreignDeletes': capture.foreignDeletes,
+    'capture.destroyHoldMs': capture.destroyHoldMs,
+    ...Object.fromEntries(
+      Object.entries(filter).map(([name, values]) => [`capture.filter.${name}`, values]),
+    ),
+    replication: replicationOptions(config),
+    'kernel.apply': kernel.apply,
+    'kernel.maxEntries': kernel.maxEntries,
+    'kernel.tcpWindowTracking': kernel.tcpWindowTracking,
+    'vrrp.mode': vrrp?.mode ?? null,
+    'vrrp.groups': vrrp?.groups.map(({ name, select }) => ({ name, select })) ?? null,
+  });
+}
+
+function asFacts(values: Readonly<Record<string, unknown>>): Facts {
+  return Object.fromEntries(
+    Object.entries(values).map(([key, value]) => [`config ${key}`, JSON.stringify(value)]),
+  );
+}
+
+function readSysctls(): Facts {
+  const reader = new SysctlReader();
+  try {
+    return Object.fromEntries(reader.read(true));
+  } finally {
+    reader.close();
+  }
+}

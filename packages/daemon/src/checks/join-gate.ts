@@ -1,0 +1,118 @@
+import { existsSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
+import type { NodeStatus, Problem } from '@raftwall/replicator';
+import type { MemberComparison } from '../compare/member-comparison.ts';
+import type { DaemonConfig } from '../config/options.ts';
+import { joinMarkerName } from '../config/state-names.ts';
+import type { Host } from '../host/host.ts';
+import {
+  KeepalivedConfError,
+  priorityRuleOf,
+  readKeepalivedSource,
+} from '../keepalived-conf/index.ts';
+import type { VirtualAddress } from '../keepalived-conf/values.ts';
+import { messageOf } from '../runtime/failure-text.ts';
+import { JOIN_CHECK_FAILED } from '../setup/join-checks.ts';
+import { replaceFile } from '../setup/replace-file.ts';
+
+type Comparison = Pick<MemberComparison, 'refresh' | 'differencesFrom'>;
+
+const unchecked = 'it has joined, and has not been compared with another firewall yet';
+/** The errors of this machine that count. Those of keepalived do not, because it is started or reloaded when the node is ready. */
+const ownErrors = ['kernel-events-off', 'settings-not-applied', 'sync-rules-missing'];
+/** These offer nothing to compare. */
+const olderRelease = /^0\.[12]\./;
+
+/** Keeps a firewall that has joined from becoming ready until its checks have passed once. A file carries that over a restart. */
+export class JoinGate {
+  /** Why the firewall must not take traffic; null if it may. */
+  reason: string | null = null;
+  /** The list is replaced only when it changes. */
+  #vips: readonly VirtualAddress[] | null = null;
+  readonly #config: DaemonConfig;
+  readonly #marker: string;
+  readonly #keepalivedFile: string | undefined;
+  #isChecking = false;
+
+  constructor(config: DaemonConfig, configFile: string | undefined) {
+    this.#config = config;
+    this.#marker = join(config.node.dataDir, joinMarkerName);
+    this.#keepalivedFile = configFile && join(dirname(configFile), '../keepalived/keepalived.conf');
+  }
+
+  /** Call it before the log is opened. A firewall that has VIPs at its first start keeps its traffic. */
+  async start(addresses: readonly string[]): Promise<void> {
+    const { node, cluster, kernel } = this.#config;
+    // A firewall in a trial already has its place in VRRP, and `trial report` shows the differences.
+    const isNew = node.join && kernel.apply && !existsSync(join(node.dataDir, 'log'));
+    const carries = cluster.virtualAddresses.some((it) => addresses.includes(it));
+    if (isNew && !carries)
+      await replaceFile(this.#marker, 'This firewall takes no traffic until its checks pass.\n');
+    if (existsSync(this.#marker)) this.reason = unchecked;
+  }
+
+  /** The host with the VIPs of keepalived.conf, so that they are compared before keepalived runs. */
+  withVips(host: Host): Host {
+    return { ...host, vrrp: { ...host.vrrp, vips: () => host.vrrp.vips() ?? this.#vips } };
+  }
+
+  /** Never rejects. @param status Of a node that has caught up with the log. */
+  async check(status: NodeStatus, comparison: Comparison): Promise<void> {
+    if (this.reason === null || this.#isChecking || !status.quorum) return;
+    this.#isChecking = true;
+    try {
+      const vips = this.#readVips();
+      if (!isDeepStrictEqual(vips, this.#vips)) this.#vips = vips;
+      // Rules and sets are read in the background, so a pass has to be confirmed.
+      const reason =
+        (await reasonOf(status, comparison)) ??
+        (await comparison.refresh().then(() => reasonOf(status, comparison)));
+      if (reason === null) await rm(this.#marker, { force: true });
+      this.reason = reason;
+    } catch (error) {
+      this.reason = JOIN_CHECK_FAILED + messageOf(error);
+    }
+    this.#isChecking = false;
+  }
+
+  /** Null unless it is certain that keepalived will read the file in this way. */
+  #readVips(): readonly VirtualAddress[] | null {
+    const [file, group] = [this.#keepalivedFile, this.#config.vrrp?.groups[0]];
+    if (!file || !group || !existsSync(file)) return null;
+    try {
+      const { conf, conditionalIds } = readKeepalivedSource(file, undefined);
+      if (conditionalIds.length > 0 || priorityRuleOf(conf, group.trackFile) === null) return null;
+      return conf.instances.flatMap(({ addresses }) => addresses);
+    } catch (error) {
+      if (error instanceof KeepalivedConfError) return null;
+      throw error;
+    }
+  }
+}
+
+async function reasonOf(status: NodeStatus, comparison: Comparison): Promise<string | null> {
+  const differences = await differencesOf(status, comparison);
+  if (differences === null) return unchecked;
+  const own = (status.health?.problems ?? []).filter(
+    ({ member, code }) => member === status.node && ownErrors.includes(code),
+  );
+  const error = [...differences, ...own].find(({ severity }) => severity === 'error');
+  return error ? JOIN_CHECK_FAILED + error.message.replace(/\.$/, '') : null;
+}
+
+/** The active node is the model, so a standby that differs blocks no join. @returns null if there is no result yet */
+async function differencesOf(
+  { node, members, groups }: NodeStatus,
+  comparison: Comparison,
+): Promise<readonly Problem[] | null> {
+  if (!members.some(({ id }) => id === node)) return null;
+  const others = members.filter(({ id, witness }) => id !== node && !witness);
+  if (others.length === 0) return [];
+  const reachable = others.filter((it) => it.reachable);
+  const active = reachable.find(({ id }) => groups.some((it) => it.active === id));
+  const model = active ?? reachable.find(({ ready }) => ready) ?? reachable[0];
+  if (model === undefined) return null;
+  return olderRelease.test(model.version ?? '') ? [] : await comparison.differencesFrom(model.id);
+}

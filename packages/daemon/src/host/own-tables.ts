@@ -1,0 +1,26 @@
+import { deleteTable } from '@raftwall/netlink';
+import {
+  CONNTRACKD_TABLE,
+  NFPROTO_INET,
+  OWN_TABLE,
+  STEERING_FAMILIES,
+  STEERING_TABLE,
+} from '@raftwall/netlink/constants';
+import { messageOf } from '../runtime/failure-text.ts';
+import type { Logger } from '../runtime/logger.ts';
+
+/** Removes the nftables tables of an earlier run. A crash or a saved ruleset leaves them. Steering goes on through a restart. */
+export async function removeStaleTables(logger: Logger, steers: boolean): Promise<void> {
+  const tables = [
+    ...[OWN_TABLE, CONNTRACKD_TABLE].map((name) => ({ name, family: NFPROTO_INET })),
+    ...(steers ? [] : STEERING_FAMILIES).map((family) => ({ name: STEERING_TABLE, family })),
+  ];
+  for (const { name, family } of tables) {
+    const table = `the nftables table ${name} of an earlier run`;
+    try {
+      if (await deleteTable(name, family)) logger.info(`Removed ${table}.`);
+    } catch (error) {
+      logger.warn(`Could not check for ${table}: ${messageOf(error)}`);
+    }
+  }
+}

@@ -1,0 +1,84 @@
+import { type TokenRecord, TokenTable } from '@raftwall/replicator';
+import { readTextFile } from '../config/text-file.ts';
+import { messageOf } from '../runtime/failure-text.ts';
+import { replaceFile } from '../setup/replace-file.ts';
+import { oneAtATime } from './one-at-a-time.ts';
+import { type ApiDetails, isUsable, type JoinDetails } from './token-details.ts';
+
+const fileBytesMax = 8 << 20;
+
+export interface TokenStoreDependencies {
+  /** The records have changed. It must not reject. */
+  readonly onChange: () => Promise<void>;
+  readonly warn: (message: string) => void;
+}
+
+/** This node's token records, in a file: those of the log, and those that are not committed yet. */
+export class TokenStore {
+  readonly #file: string;
+  readonly #dependencies: TokenStoreDependencies;
+  readonly #table = new TokenTable();
+  readonly #inTurn = oneAtATime();
+  #savedRevision = 0;
+
+  constructor({ file }: { readonly file: string }, dependencies: TokenStoreDependencies) {
+    this.#file = file;
+    this.#dependencies = dependencies;
+  }
+
+  get records(): Pick<TokenTable, 'revision' | 'all' | 'get'> {
+    return this.#table;
+  }
+
+  async load(): Promise<void> {
+    try {
+      const records: unknown = JSON.parse(await readTextFile(this.#file, fileBytesMax));
+      if (!Array.isArray(records)) throw new Error('it is not a list');
+      for (const record of records) if (isUsable(record)) this.#table.merge(record);
+      if (!records.every(isUsable)) throw new Error('a record is damaged');
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code === 'ENOENT') return;
+      this.#dependencies.warn(
+        `Could not read ${this.#file}: ${messageOf(error)}. It is rebuilt from the log.`,
+      );
+    }
+  }
+
+  /**
+   * Stores a record that is newer than all known ones. The clock only orders it against those that this node has missed.
+   * @param details Null revokes the token.
+   */
+  async put(
+    type: TokenRecord['type'],
+    name: string,
+    details: ApiDetails | JoinDetails | null,
+  ): Promise<TokenRecord> {
+    const version = Math.max(Date.now(), ...this.#table.all().map((it) => it.version + 1));
+    const record = {
+      type,
+      name,
+      version,
+      details: details === null ? '' : JSON.stringify(details),
+    };
+    if (!isUsable(record)) throw new RangeError(`the record of the token ${name} is not valid`);
+    await this.merge([record]);
+    return record;
+  }
+
+  /** @throws {Error} If the file cannot be written. The records are in effect all the same. */
+  merge(records: readonly TokenRecord[]): Promise<void> {
+    const table = this.#table;
+    for (const record of records) if (table.lacks(record) && isUsable(record)) table.merge(record);
+    return this.#inTurn(async () => {
+      const { revision } = table;
+      if (revision === this.#savedRevision) return;
+      const text = `${JSON.stringify(table.all())}\n`;
+      try {
+        await replaceFile(this.#file, text);
+      } finally {
+        await this.#dependencies.onChange();
+      }
+      this.#savedRevision = revision;
+    });
+  }
+}

@@ -1,0 +1,140 @@
+import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
+import { kernelIncarnation } from '@raftwall/netlink';
+import {
+  type AdminPort,
+  type NodeStatus,
+  type PeerDocuments,
+  type Problem,
+  problem,
+  Replicator,
+  type SettingsRevision,
+  SharedLog,
+  type Witness,
+} from '@raftwall/replicator';
+import type { DaemonConfig } from '../config/options.ts';
+import { setName } from '../config/set-options.ts';
+import { setPositionsName } from '../config/state-names.ts';
+import type { Host } from '../host/host.ts';
+import type { Logger } from '../runtime/logger.ts';
+import { checkSets } from '../sets/kernel-sets.ts';
+import { ReplicatedSets } from '../sets/replicated-sets.ts';
+import { HostSettings } from './host-settings.ts';
+import type { RunningConfig } from './running-config.ts';
+import { SettingsChanges } from './settings-changes.ts';
+
+export interface SharedStateDependencies {
+  readonly member: Replicator | Witness;
+  readonly host: Host | null;
+  readonly running: RunningConfig;
+  readonly documents: PeerDocuments;
+  readonly logger: Logger;
+}
+
+/** A firewall that forwards without its flows and sets is better than one that does not. */
+const restoreMsMax = 20_000;
+
+/** What the log holds for this machine beside the flows: the cluster settings and the sets. */
+export class SharedState {
+  readonly sets: ReplicatedSets;
+  readonly #dependencies: SharedStateDependencies;
+  readonly #log: SharedLog;
+  readonly #host: HostSettings | null;
+
+  constructor(dependencies: SharedStateDependencies) {
+    const { member, host, running, documents, logger } = dependencies;
+    const { id, dataDir } = running.current.node;
+    this.#dependencies = dependencies;
+    this.#log = new SharedLog(member);
+    this.#host =
+      host && member instanceof Replicator ? new HostSettings(host, member, logger) : null;
+    this.sets = new ReplicatedSets(
+      {
+        node: id,
+        kernelIncarnation: host ? kernelIncarnation() : '',
+        positionsFile: join(dataDir, setPositionsName),
+      },
+      { member, documents, log: this.#log },
+    );
+    this.sets.watch(setsOf(running.current));
+  }
+
+  get status(): Pick<NodeStatus, 'settings' | 'sets'> {
+    const { revision, sections } = this.#dependencies.running.settings;
+    return {
+      settings: { revision, sections: Object.keys(sections) },
+      sets: this.sets.status,
+    };
+  }
+
+  get problems(): readonly Problem[] {
+    const { error, current } = this.#dependencies.running;
+    const text = `${current.node.id} cannot apply revision ${this.#newest?.revision ?? 0} of the cluster settings: ${error}`;
+    return [
+      ...(error === null ? [] : [problem('settings-not-applied', current.node.id, text)]),
+      ...this.sets.health.problems,
+    ];
+  }
+
+  /** From now on this node checks settings for the others too. */
+  serveChanges(node: AdminPort): SettingsChanges {
+    const { running, member } = this.#dependencies;
+    const check = async (config: DaemonConfig): Promise<readonly string[]> => [
+      ...((await this.#host?.check(running.current, config)) ?? []),
+      ...checkSets(setsOf(config).filter((it) => !this.sets.names.includes(it))),
+    ];
+    return new SettingsChanges({
+      node,
+      running,
+      check,
+      log: this.#log,
+      history: () => member.dependencies.state.settings,
+    });
+  }
+
+  /** systemd starts keepalived and the routing daemons when the node is up. After a boot, the kernel needs its flows and sets before that. */
+  async awaitRestore(): Promise<void> {
+    const { member, running, logger } = this.#dependencies;
+    const restore = member.parts.firewall?.restore;
+    if (!restore?.status) return;
+    const endMs = performance.now() + restoreMsMax;
+    // The power may have failed before the copy of the settings was written.
+    if (running.settings.revision < (this.#newest?.revision ?? 0))
+      await running.follow(this.#newest);
+    while (restore.status.outcome === 'running' || this.sets.isRestoring) {
+      if (performance.now() >= endMs)
+        return logger.warn(
+          `The restore takes more than ${restoreMsMax / 1_000} s, and goes on while the firewall forwards`,
+        );
+      void this.sets.poll();
+      await delay(20);
+    }
+  }
+
+  /** Old revisions in a replayed log are skipped. */
+  poll(): void {
+    const { running, member } = this.#dependencies;
+    if (member.isCaughtUp) void running.follow(this.#newest);
+    void this.sets.poll();
+  }
+
+  async apply(config: DaemonConfig): Promise<void> {
+    await this.#host?.apply(config);
+    this.sets.watch(setsOf(config));
+  }
+
+  /** A firewall that cannot apply the settings is still better than none. */
+  lack(isReady: boolean): string | null {
+    const { settings, error } = this.#dependencies.running;
+    const isDue = !isReady && error === null && settings.revision < (this.#newest?.revision ?? 0);
+    return isDue ? 'the cluster settings are being applied' : this.sets.lack(isReady);
+  }
+
+  get #newest(): SettingsRevision | undefined {
+    return this.#dependencies.member.dependencies.state.settings.at(-1);
+  }
+}
+
+function setsOf({ sets, node, kernel }: DaemonConfig): readonly string[] {
+  return node.witness || !kernel.apply ? [] : (sets ?? []).map(setName);
+}

@@ -1,0 +1,92 @@
+import type { KeepalivedProcess, VrrpFifo } from '@raftwall/keepalived';
+import { type Problem, problem } from '@raftwall/replicator';
+import type { PriorityRule } from '../keepalived-conf/index.ts';
+import type { KeepalivedEffects } from './keepalived-effects.ts';
+import type { KeepalivedWatch } from './keepalived-watch.ts';
+
+type Effects = Pick<KeepalivedEffects, 'ignoresFile' | 'idleScript'>;
+
+export interface KeepalivedHealthOptions {
+  readonly node: string;
+  readonly fifo: string;
+  /** The mode ranks the firewalls by weights, and not by FAULT. */
+  readonly usesWeights: boolean;
+  /** keepalived is not meant to know of this node. */
+  readonly isTrial?: boolean;
+}
+
+export interface KeepalivedHealthDependencies {
+  readonly process: Pick<KeepalivedProcess, 'isHung' | 'configWithout'>;
+  readonly watch: Pick<KeepalivedWatch, 'isRunning' | 'error' | 'ruleOf'>;
+  readonly fifo: Pick<VrrpFifo, 'hasWriter'>;
+  readonly groups: readonly {
+    readonly trackFile: string;
+    readonly effects: Effects;
+    /** Why the last write of the track file failed. */
+    readonly writeError: () => Error | null;
+  }[];
+}
+
+/** Checks that keepalived runs, and that it is connected to this node in both directions. */
+export function keepalivedProblems(
+  { node, fifo: fifoPath, usesWeights, isTrial }: KeepalivedHealthOptions,
+  { process, watch, fifo, groups }: KeepalivedHealthDependencies,
+): Problem[] {
+  const unwritable = groups.flatMap(({ writeError }) => {
+    const error = writeError();
+    if (error === null) return [];
+    const { code = 'error' } = (error.cause ?? {}) as NodeJS.ErrnoException;
+    return problem('track-file-unwritable', node, `On ${node}, ${error.message} (${code}).`);
+  });
+  const { isRunning } = watch;
+  if (isRunning === null) return unwritable;
+  if (!isRunning) {
+    return [
+      problem('keepalived-stopped', node, `keepalived is not running on ${node}.`),
+      ...unwritable,
+    ];
+  }
+  if (isTrial) return unwritable;
+  const untracked = groups.flatMap(({ trackFile, effects }) => {
+    const reason = disuseOf(trackFile, process.configWithout(trackFile), effects);
+    return reason === null ? [] : problem('track-file-unused', node, `On ${node}, ${reason}.`);
+  });
+  const silent = fifo.hasWriter()
+    ? []
+    : [problem('fifo-unused', node, `keepalived on ${node} has not opened the FIFO ${fifoPath}.`)];
+  const hung = process.isHung()
+    ? [
+        problem(
+          'keepalived-hung',
+          node,
+          `keepalived hangs on ${node}: it does not read VRRP adverts.`,
+        ),
+      ]
+    : [];
+  const defect =
+    watch.error ?? groups.map((it) => defectOf(watch.ruleOf(it.trackFile))).find(Boolean);
+  const outdated =
+    usesWeights && defect ? [problem('keepalived-outdated', node, `On ${node}, ${defect}.`)] : [];
+  return [...hung, ...untracked, ...silent, ...outdated, ...unwritable];
+}
+
+/** @param lackingFile keepalived.conf, if it lacks the track file. */
+function disuseOf(trackFile: string, lackingFile: string | null, effects: Effects): string | null {
+  if (lackingFile !== null) return `${lackingFile} does not track ${trackFile}`;
+  if (effects.ignoresFile) return `the running keepalived does not read ${trackFile}`;
+  if (effects.idleScript === null) return null;
+  return `keepalived does not run the script ${effects.idleScript}, so it would not detect a dead raftwalld`;
+}
+
+function defectOf(rule: PriorityRule | null): string | null {
+  if (rule === null) return null;
+  const { fileWeight, scriptWeight, hasWeightedChecks, notifiesPriority } = rule;
+  if (fileWeight <= 0) return 'the track file does not raise the VRRP priority';
+  if (scriptWeight === null)
+    return 'keepalived.conf has no script that checks the age of the track file';
+  if (scriptWeight !== fileWeight) {
+    return `the track file has the weight ${fileWeight}, but its script has ${scriptWeight}`;
+  }
+  if (!hasWeightedChecks || notifiesPriority) return null;
+  return 'keepalived.conf lacks vrrp_notify_priority_changes, so a failed check may not move the VIPs while no standby is ready';
+}

@@ -1,0 +1,105 @@
+import { statSync } from 'node:fs';
+import { isDeepStrictEqual } from 'node:util';
+import type { KeepalivedProcess } from '@raftwall/keepalived';
+import {
+  descendants,
+  type KeepalivedConf,
+  KeepalivedConfError,
+  livenessScriptOf,
+  type PriorityRule,
+  priorityRuleOf,
+  readKeepalivedSource,
+  type VrrpScript,
+} from '../keepalived-conf/index.ts';
+import type { VirtualAddress } from '../keepalived-conf/values.ts';
+
+/** Finds a new file that an `include` pattern matches, and a directory that has become readable. */
+const rereadMs = 10_000;
+
+/** The running keepalived and its configuration, as of the last poll. */
+export class KeepalivedWatch {
+  /** null if the kernel does not show it. */
+  isRunning: boolean | null = null;
+  /** Why its configuration cannot be read. */
+  error: string | null = null;
+  /** Of all instances, as last read. The list is replaced only when it changes. */
+  vips: readonly VirtualAddress[] | null = null;
+  readonly #trackFiles: readonly string[];
+  readonly #process: Pick<KeepalivedProcess, 'isRunning' | 'configFile' | 'configId'>;
+  #rules = new Map<string, PriorityRule | null>();
+  #scripts = new Map<string, VrrpScript | undefined>();
+  #conf: KeepalivedConf | null = null;
+  #includes: readonly string[] = [];
+  #signature = '';
+  #readAtMs = 0;
+
+  constructor(
+    trackFiles: readonly string[],
+    process: Pick<KeepalivedProcess, 'isRunning' | 'configFile' | 'configId'>,
+  ) {
+    this.#trackFiles = trackFiles;
+    this.#process = process;
+  }
+
+  /** The same object until its content changes; null if keepalived is not running, or if it cannot be read. */
+  get conf(): KeepalivedConf | null {
+    return this.isRunning && this.#rules.size > 0 ? this.#conf : null;
+  }
+
+  /** @returns null if that is not known, or if keepalived does not use the file */
+  ruleOf(trackFile: string): PriorityRule | null {
+    return this.#rules.get(trackFile) ?? null;
+  }
+
+  /** The liveness script, as last read. It is the same object until the configuration changes. */
+  scriptOf(trackFile: string): VrrpScript | undefined {
+    return this.#scripts.get(trackFile);
+  }
+
+  /** Whether an old track file costs one weight. With another script it could put the only MASTER into FAULT. */
+  mayAge(trackFile: string): boolean {
+    const rule = this.ruleOf(trackFile);
+    if (rule === null) return this.isRunning === false;
+    return rule.fileWeight > 0 && rule.scriptWeight === rule.fileWeight;
+  }
+
+  poll(nowMs: number = performance.now()): void {
+    this.isRunning = this.#process.isRunning();
+    if (!this.isRunning) return;
+    const { configFile, configId } = this.#process;
+    const files = configFile === null ? [] : [configFile, ...this.#includes];
+    const signature = [configId, ...files.map(signatureOf)].join();
+    if (signature === this.#signature && nowMs - this.#readAtMs < rereadMs) return;
+    this.#signature = signature;
+    this.#readAtMs = nowMs;
+    this.#rules.clear();
+    this.error = null;
+    if (configFile !== null) this.#read(configFile, configId);
+  }
+
+  #read(file: string, configId: string | undefined): void {
+    try {
+      const { conf, top } = readKeepalivedSource(file, configId);
+      if (!isDeepStrictEqual(conf, this.#conf)) {
+        this.#conf = conf;
+        this.#scripts = new Map(this.#trackFiles.map((it) => [it, livenessScriptOf(conf, it)]));
+      }
+      const vips = conf.instances.flatMap(({ addresses }) => addresses);
+      if (JSON.stringify(vips) !== JSON.stringify(this.vips)) this.vips = vips;
+      this.#includes = [...new Set(descendants(top).map((it) => it.file))];
+      this.#rules = new Map(this.#trackFiles.map((it) => [it, priorityRuleOf(conf, it)]));
+    } catch (error) {
+      if (!(error instanceof KeepalivedConfError)) throw error;
+      this.error = error.message;
+    }
+  }
+}
+
+function signatureOf(file: string): string {
+  try {
+    const { ino, ctimeMs, size } = statSync(file);
+    return `${file} ${ino} ${ctimeMs} ${size}`;
+  } catch {
+    return file;
+  }
+}

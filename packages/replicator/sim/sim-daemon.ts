@@ -1,0 +1,368 @@
+import { FlowRecord, FlowTable, OperationWriter } from '@raftwall/flow-table';
+import { RaftNode, type StateMachine, type Transport } from 'raft-ts';
+import { Checkpointer } from '../src/log/checkpointer.ts';
+import { ClusterState } from '../src/log/cluster-state.ts';
+import { RaftConsensus } from '../src/log/raft-consensus.ts';
+import { ReplicatedStateMachine } from '../src/log/state-machine.ts';
+import { ReplicatorCounters } from '../src/metrics.ts';
+import type { GroupPorts } from '../src/node/dependencies.ts';
+import { Replicator, Witness } from '../src/node/replicator.ts';
+import { Admin } from '../src/operator/admin/admin.ts';
+import type { Activity, Consensus, LocalDisk, Logger, Outcome, VrrpState } from '../src/ports.ts';
+import { pause } from '../src/tasks.ts';
+import type { VrrpInstance } from './keepalived-model.ts';
+import { SimArrivalQueue } from './sim-arrival-queue.ts';
+import type { Host, StoredRows } from './sim-host.ts';
+import { SimKernel } from './sim-kernel.ts';
+import { SimProcess } from './sim-process.ts';
+import { SimReplyQueue } from './sim-reply-queue.ts';
+import { simThread } from './sim-thread.ts';
+import { numberOf, raftOptionsOf, replicatorOptionsOf } from './site-plan.ts';
+
+/** Between the wall clocks of two neighbours. */
+const clockSkewMs = 100;
+
+/** The follower trusts the VIPs over the FIFO after so long. */
+const settleMs = 500;
+const lostLineChance = 0.05;
+
+/** One run of raftwalld: the real Raft node and the real replicator, wired as the daemon wires them. */
+export class SimDaemon {
+  readonly process: SimProcess;
+  readonly kernel: SimKernel;
+  readonly table: FlowTable;
+  readonly state: ClusterState;
+  readonly member: Replicator | Witness;
+  readonly admin: Admin;
+  /** null until it has started. */
+  consensus: Consensus | null = null;
+  /** The groups in which it has been ready. */
+  readonly readyIn = new Set<unknown>();
+  isExiting = false;
+  /** In any group, as its routing daemon is told. */
+  isReady = false;
+  /** The log as the activity follows it. */
+  #followed: Consensus | null = null;
+  #onLeadership: () => void = () => {};
+  readonly #host: Host;
+  readonly #logger: Logger;
+  readonly #checkpointer: Checkpointer;
+  #machine: ReplicatedStateMachine | null = null;
+  #onAddresses: () => void = () => {};
+  readonly #followers: { onVip(isAdded: boolean): void; onState(): void }[] = [];
+
+  constructor(host: Host) {
+    const { world, plan, disk, conntrack, observer } = host;
+    const { clock, random } = world;
+    this.#host = host;
+    this.process = new SimProcess(clock);
+    this.#logger = loggerOf(host);
+    this.kernel = new SimKernel({
+      conntrack,
+      clock: this.process,
+      random,
+      eventStallMs: host.plan.eventStallMs,
+      dumpMs: () => plan.dumpMs * random.between(0.5, 1),
+      onCreated: (flow) => observer.onCreated(host, flow),
+      onDeleted: (entry) => observer.onDeleted(host, entry),
+    });
+    this.table = new FlowTable({}, { nowMs: () => clock.nowMs() });
+    const saved = disk.checkpoint;
+    const indexes = [...(saved?.indexes ?? [])];
+    if (saved !== null)
+      this.table.apply(saved.flows, (slot) => this.table.setLocalIndex(slot, indexes.shift()!));
+    this.state = saved === null ? new ClusterState() : ClusterState.decode(saved.meta);
+    this.member = this.#makeMember(saved?.index ?? 0);
+    this.member.events.onEvent(({ kind, message, details }) => {
+      if (kind === 'ready') this.isReady = message === 'ready';
+      if (message === 'ready') this.readyIn.add(details['group']);
+      const group = this.member.groups.find(({ name }) => name === details['group']);
+      // A standby that is cut off lacks the newest NAT ports, like one that has just booted.
+      if (message === 'not ready' && group?.state.contact.isLost && !group.activity.mastering)
+        this.readyIn.delete(group.name);
+    });
+    this.admin = new Admin({ vrrpMode: plan.mode, transferTimeoutMs: 10_000 }, this.member);
+    const options = { lookIntervalMs: 1_000, logBytesMax: 1 << 20, intervalMsMax: 3_000 };
+    this.#checkpointer = new Checkpointer(options, saved?.index ?? 0, {
+      store: {
+        write: async (position) => {
+          disk.checkpoint = { ...position, ...this.#pack() };
+        },
+        restart: async () => {
+          disk.checkpoint = null;
+        },
+      },
+      clock: this.process,
+      logger: this.#logger,
+      onFailure: (error) => this.#onStorageFailure(error),
+    });
+  }
+
+  async start(): Promise<void> {
+    const { world, plan, disk, observer } = this.#host;
+    const { member, state, table } = this;
+    const machine = new ReplicatedStateMachine(disk.checkpoint ?? { index: 0, term: 0 }, {
+      state,
+      table,
+      checkpoint: this.#checkpointer,
+      counters: member.dependencies.counters,
+      listener: member,
+    });
+    this.#machine = machine;
+    const raft = await RaftNode.open<Outcome>(raftOptionsOf(plan, this.#host.id, disk.joins), {
+      store: disk.log,
+      committed: disk.stamp?.applied ?? null,
+      snapshots: disk.snapshots,
+      transport: this.#transport(),
+      stateMachine: this.#observed(machine),
+      clock: this.process,
+      random: () => world.random.next(),
+    });
+    raft.on('applied', (index) => member.onApplied(index));
+    member.onApplied(raft.status().appliedIndex);
+    raft.on('storageFailed', (error) => this.#onStorageFailure(error));
+    raft.on('failed', (error) => world.fail(error));
+    const consensus = new RaftConsensus(raft, { clusterId: 'sim', snapshots: disk.snapshots });
+    observer.onStart(this.#host, consensus);
+    this.#followed = consensus;
+    consensus.onChange(() => this.#onLeadership());
+    await member.start(consensus);
+    this.consensus = consensus;
+    this.#checkpointer.start({
+      position: () => machine.position(),
+      appliedBytes: () => machine.appliedBytes,
+      compact: (index) => raft.compact(index),
+    });
+  }
+
+  /** SIGTERM. */
+  async terminate(): Promise<void> {
+    if (this.isExiting) return;
+    this.isExiting = true;
+    this.isReady = false;
+    await this.member.leave();
+    await this.#checkpointer.stop();
+    this.member.stop();
+    for (const instance of this.#host.instances) resetUnlessMaster(instance);
+    this.#host.killDaemon();
+  }
+
+  /** keepalived has added or removed the VIP of a group. */
+  onVip(group: number): void {
+    const { hasVip } = this.#host.instances[group]!;
+    this.process.setTimer(this.#host.world.random.between(0, 2), () => {
+      this.#followers[group]?.onVip(hasVip);
+      this.#onAddresses();
+    });
+  }
+
+  /** keepalived has written a line into the FIFO. */
+  onState(group: number): void {
+    const { world, plan } = this.#host;
+    if (plan.hasSlowFifo && world.random.chance(lostLineChance)) return;
+    const delayMs = plan.hasSlowFifo ? world.random.between(2, 80) : 2;
+    this.process.setTimer(delayMs, () => this.#followers[group]?.onState());
+  }
+
+  #makeMember(appliedIndex: number): Replicator | Witness {
+    const host = this.#host;
+    const options = replicatorOptionsOf(host.plan, host.id, `boot ${host.boots}`);
+    const common = {
+      clock: this.process,
+      logger: this.#logger,
+      counters: new ReplicatorCounters(),
+      state: this.state,
+      table: this.table,
+      hostFacts: async () => ({ wallClockMs: 0, facts: {} }),
+    };
+    if (host.isWitness) return new Witness(options, appliedIndex, common);
+    const ports = host.instances.map((instance) => this.#portsOf(instance));
+    if (host.plan.mode === null) ports.push(this.#leaderPorts());
+    const pathPorts = {
+      clock: this.process,
+      wallClockMs: () => Date.UTC(2026, 0) + host.world.nowMs + numberOf(host.id) * clockSkewMs,
+      sendToPeer: (to: string, bytes: Uint8Array) =>
+        this.#followed?.sendDirect?.(to, bytes) ?? false,
+      kernel: this.kernel,
+      replyQueue: host.plan.isSync ? new SimReplyQueue(host, this.process) : null,
+      arrivalQueue: host.plan.routes?.isAsymmetric ? new SimArrivalQueue(host, this.process) : null,
+    };
+    return new Replicator(options, appliedIndex, {
+      ...common,
+      kernel: this.kernel,
+      disk: this.#localDisk(pathPorts.wallClockMs),
+      steeringKernel: host.plan.routes?.isSteered ? host.steering.open() : null,
+      dataPath: simThread(pathPorts, host.world.random),
+      portsOf: (group) => ports[options.groups.findIndex(({ name }) => name === group)]!,
+      addresses: {
+        current: () => host.addresses(),
+        onChange: (listener) => {
+          this.#onAddresses = listener;
+        },
+      },
+      errnoName: String,
+      programOf: () => null,
+    });
+  }
+
+  /** A write is lost if the process ends before its sync. */
+  #localDisk(wallClockMs: () => number): LocalDisk {
+    const [host, { disk }] = [this.#host, this.#host];
+    return {
+      ...{ stamp: disk.stamp, log: disk.log, isClockReliable: true },
+      wallMs: () => wallClockMs() + host.clockJumpMs,
+      applied: () => ({ index: this.#machine!.appliedIndex, term: this.#machine!.appliedTerm }),
+      write: async (stamp) => {
+        await pause(this.process, host.diskStallMs + 4);
+        disk.stamp = stamp;
+      },
+    };
+  }
+
+  /** As `LeaderActivity` and `PrivateReadiness` do. */
+  #leaderPorts(): GroupPorts {
+    const isLeader = (): boolean => this.#followed?.status().role === 'leader';
+    const activity: Activity = {
+      get state() {
+        return isLeader() ? 'MASTER' : 'BACKUP';
+      },
+      get mastering() {
+        return isLeader();
+      },
+      onChange: (listener) => {
+        this.#onLeadership = listener;
+      },
+    };
+    return { activity, readinessSink: { value: 0, set: () => {}, renew: () => {} } };
+  }
+
+  /** As `VrrpFollower` and `TrackFileReadiness` do. */
+  #portsOf(instance: VrrpInstance): GroupPorts {
+    const listeners: (() => void)[] = [];
+    const activity = {
+      state: (instance.hasVip ? 'MASTER' : 'BACKUP') as VrrpState,
+      mastering: instance.hasVip,
+      advertIntervalMs: instance.options.advertMs,
+      get priority() {
+        return instance.readyPriority;
+      },
+      onChange: (listener: () => void) => void listeners.push(listener),
+    } satisfies Activity;
+    const update = (state: VrrpState, hasVip = instance.hasVip): void => {
+      const mastering = hasVip || state === 'MASTER';
+      if (state === activity.state && mastering === activity.mastering) return;
+      Object.assign(activity, { state, mastering });
+      for (const listener of listeners) listener();
+    };
+    const byVip = (otherwise: VrrpState): VrrpState => (instance.hasVip ? 'MASTER' : otherwise);
+    const onState = (): void =>
+      update(byVip(instance.state === 'MASTER' ? 'BACKUP' : instance.state));
+    const onVip = (isAdded: boolean): void => {
+      // The kernel reports an address also if it is gone again by now.
+      if (isAdded) update(activity.state, true);
+      update(activity.state);
+      this.process.setTimer(settleMs, onState);
+    };
+    this.#followers.push({ onVip, onState });
+    resetUnlessMaster(instance);
+    const readinessSink = {
+      set: (value: 0 | 1 | 2): void => {
+        if (!this.process.isAlive) return;
+        this.#host.world.trace?.(instance.options.name, `track file is ${value}`);
+        instance.setTrackValue(value);
+      },
+      renew: (ageMs = 0): void => {
+        const renewedAtMs = this.process.nowMs() - ageMs;
+        if (ageMs > 0 && renewedAtMs < instance.renewedAtMs)
+          this.#host.world.trace?.(instance.options.name, 'track file is old');
+        instance.renewedAtMs = renewedAtMs;
+      },
+      get value() {
+        return instance.trackValue;
+      },
+    };
+    return { activity, readinessSink };
+  }
+
+  #transport(): Transport {
+    const { process } = this;
+    const transport = this.#host.network.transport(this.#host.id, '');
+    return {
+      ...transport,
+      start: (receive, onSnapshot) =>
+        transport.start(
+          (message) => process.deliver(() => receive(message)),
+          (message, answer) => process.deliver(() => onSnapshot!(message, answer)),
+        ),
+      takesDirect: (peer) => transport.isReachable(peer),
+      send: (message) => {
+        // Heartbeats take the spare link too.
+        const isLost =
+          this.#host.deadLinks.has(message.to) && !message.kind.startsWith('heartbeat');
+        if (process.isAlive && !isLost) transport.send(message);
+      },
+    };
+  }
+
+  #observed(machine: ReplicatedStateMachine): StateMachine<Outcome> {
+    const { world, observer } = this.#host;
+    const host = this.#host;
+    return {
+      get appliedIndex() {
+        return machine.appliedIndex;
+      },
+      get appliedConfig() {
+        return machine.appliedConfig;
+      },
+      apply: (entries) => {
+        const outcomes = machine.apply(entries);
+        observer.onApplied(host, entries, outcomes);
+        return outcomes;
+      },
+      async *snapshot() {
+        const read = async (): Promise<Uint8Array[]> => {
+          const pieces: Uint8Array[] = [];
+          for await (const piece of machine.snapshot()) pieces.push(piece.slice());
+          return pieces;
+        };
+        yield* await world.inRealTime(read());
+      },
+      restore: (meta, content) => {
+        world.coverage.add('snapshot installed');
+        return world.inRealTime(machine.restore(meta, content));
+      },
+    };
+  }
+
+  #pack(): StoredRows {
+    const indexes: number[] = [];
+    const [writer, flow] = [new OperationWriter(), new FlowRecord()];
+    this.table.forEachPage(0, Number.MAX_SAFE_INTEGER, (slot) => {
+      this.table.read(slot, flow);
+      writer.create(flow);
+      indexes.push(this.table.localIndex(slot));
+    });
+    return { flows: writer.finish(), indexes };
+  }
+
+  #onStorageFailure(error: Error): void {
+    this.member.fail(`this member has stopped: ${error.message}`);
+    void this.terminate();
+  }
+}
+
+/** At the daemon's start and exit. */
+function resetUnlessMaster(instance: VrrpInstance): void {
+  if (instance.hasVip && !instance.options.isGated) return;
+  instance.setTrackValue(0);
+  if (!instance.options.isGated) instance.renewedAtMs = Number.NEGATIVE_INFINITY;
+}
+
+function loggerOf({ world, id }: Host): Logger {
+  const log = (details: object, message: string): void => {
+    const plain = (_: string, value: unknown): unknown =>
+      value instanceof Error ? value.message : value;
+    world.trace?.(id, `log: ${message} ${JSON.stringify(details, plain)}`);
+  };
+  return { info: log, warn: log, error: log };
+}

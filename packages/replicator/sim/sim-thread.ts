@@ -1,0 +1,30 @@
+import type { Random } from 'raft-ts/testing';
+import type { FromPath, PathChannel } from '../src/path/channel.ts';
+import { DataPath, type PathPorts } from '../src/path/data-path.ts';
+
+const delayMsMax = 0.5;
+/** Either thread is sometimes busy for longer. */
+const stallChance = 0.01;
+export const stallMsMax = 20;
+
+/** A data path as raftwalld runs it: its messages to and from the node take time, and keep their order. */
+export function simThread(ports: Omit<PathPorts, 'post'>, random: Random): PathChannel {
+  const pipe = <Message>(deliver: (message: Message) => void) => {
+    const queue: Message[] = [];
+    return (message: Message): void => {
+      if (queue.push(message) > 1) return;
+      const msMax = random.chance(stallChance) ? stallMsMax : delayMsMax;
+      ports.clock.setTimer(random.between(0, msMax), () => {
+        for (const it of queue.splice(0)) deliver(it);
+      });
+    };
+  };
+  let listener = (_: FromPath): void => {};
+  const path = new DataPath({ ...ports, post: pipe((message) => listener(message)) });
+  return {
+    post: pipe((message) => path.onMessage(message)),
+    listen: (it) => {
+      listener = it;
+    },
+  };
+}

@@ -1,0 +1,257 @@
+import { Protocol } from '@raftwall/netlink/constants';
+import { type RaftNodeOptions, timingProfiles } from 'raft-ts';
+import type { Random } from 'raft-ts/testing';
+import {
+  activityDefaults,
+  applierDefaults,
+  captureDefaults,
+  checksDefaults,
+  hooksDefaults,
+  type ReplicatorOptions,
+  readinessDefaults,
+  reconcilerDefaults,
+  replicationDefaults,
+  roomDefaults,
+  type VrrpMode,
+} from '../src/options.ts';
+import { lossyRules } from './lossy-modes.ts';
+import { simTimeouts } from './sim-kernel.ts';
+
+/** How a simulated site is set up. */
+export interface SitePlan {
+  /** null: there is no VRRP, and the leader is the active node. */
+  readonly mode: VrrpMode | null;
+  readonly firewalls: number;
+  readonly hasWitness: boolean;
+  readonly groups: number;
+  /** By firewall: its VRRP priority, if that is not 100. */
+  readonly priorities: Readonly<Record<string, number>>;
+  /** The kernel destroys its own NAT entries when their VIP is removed. */
+  readonly masquerades: boolean;
+  /** keepalived's notifications arrive late, and some are lost. */
+  readonly hasSlowFifo: boolean;
+  /** The longest time that a dump of a kernel takes. */
+  readonly dumpMs: number;
+  /** With few, a member that was away needs a snapshot. */
+  readonly trailingEntries: number;
+  /** Every flow's mode is `sync`, and not `async`. */
+  readonly isSync?: boolean;
+  /** The thread that reads the events sometimes waits so long for a CPU. */
+  readonly eventStallMs?: number;
+  /** `vrrp.fastFailover`. */
+  readonly isFast?: boolean;
+  readonly hasSpareLinks?: boolean;
+  /** Clients of the VIPs open five times as many connections, and reuse most tuples, often within milliseconds or with another NAT port. */
+  readonly reusesTuples?: boolean;
+  /** They also reuse UDP tuples, before or after the entry has expired. */
+  readonly reusesUdp?: boolean;
+  /** Rules give some clients the modes `none` and `delayed`. */
+  readonly hasLossyModes?: boolean;
+  /** A UDP flow gets another NAT port on a VIP's owner that lacks it. */
+  readonly hasRandomNat?: boolean;
+  readonly hasLongFaults?: boolean;
+  readonly hasBlackout?: boolean;
+  /** Routers send the packets to any firewall. */
+  readonly routes?: {
+    readonly isAsymmetric: boolean;
+    readonly hasPortRanges: boolean;
+    /** Clients close at once and reuse their ports within milliseconds. */
+    readonly isHasty: boolean;
+    /** The firewalls steer both directions to the owner. */
+    readonly isSteered?: boolean;
+  };
+}
+
+/** Each million of seeds has the next kind of site. Hasty sites are routed too. */
+export const siteKinds = ['async', 'sync', 'routed', 'hasty'] as const;
+export type SiteKind = (typeof siteKinds)[number];
+export const seedsPerKind = 1_000_000;
+export const firstSyncSeed = 1_000_001;
+export const firstRoutedSeed = 2_000_001;
+export const firstHastySeed = 3_000_001;
+
+/** In the last tenth of each million of routed or hasty seeds, the firewalls steer. The other kinds have spare links there, and pairs or fast adverts. */
+export const lastTenth = 900_000;
+
+export function siteKindOf(seed: number): SiteKind {
+  return siteKinds[Math.floor((seed - 1) / seedsPerKind) % siteKinds.length]!;
+}
+
+export function isInLastTenth(seed: number): boolean {
+  return (seed - 1) % seedsPerKind >= lastTenth;
+}
+
+/** In the second half of the last three tenths of the kinds with VIPs. */
+export function isReusing(seed: number): boolean {
+  const at = (seed - 1) % seedsPerKind;
+  return ['async', 'sync'].includes(siteKindOf(seed)) && at >= 700_000 && at % 100_000 >= 50_000;
+}
+
+/** The first of those three parts also reuses UDP tuples, and half of its sites have lossy modes. */
+export function isMixed(seed: number): boolean {
+  return isReusing(seed) && (seed - 1) % seedsPerKind < 800_000;
+}
+
+/** In the seventh tenth of each kind, faults outlast the UDP timeouts and the age limits of pending records. */
+export function hasLongFaults(seed: number): boolean {
+  return Math.floor(((seed - 1) % seedsPerKind) / 100_000) === 6;
+}
+
+/** In the sixth tenth of each kind, all machines lose power. */
+export function hasBlackout(seed: number): boolean {
+  return Math.floor(((seed - 1) % seedsPerKind) / 100_000) === 5;
+}
+
+/** A TCP connection of this age survives that. */
+export const restoredAfterMs = 2_000;
+
+export function drawLongFaultMs(random: Random): number {
+  return random.between(11_000, random.chance(0.8) ? 30_000 : 80_000);
+}
+
+export function drawRoutedPlan(random: Random, seed: number): SitePlan {
+  const isHasty = siteKindOf(seed) === 'hasty';
+  const isSteered = isInLastTenth(seed) || (hasBlackout(seed) && seed % 2 === 0);
+  const isAsymmetric = random.chance(0.5) && !isSteered;
+  const hasPortRanges = random.chance(0.8) || isHasty || isSteered;
+  const routes = { isAsymmetric, hasPortRanges, isHasty, isSteered };
+  const mode = random.pick([null, null, 'follow'] as const);
+  return {
+    ...drawSite(random),
+    mode,
+    groups: 1,
+    masquerades: false,
+    routes,
+    hasBlackout: hasBlackout(seed),
+    hasLongFaults: hasLongFaults(seed),
+  };
+}
+
+/** In half of the sites, the priorities differ by up to just under one weight. */
+export function drawPlan(random: Random, seed: number): SitePlan {
+  const plan = {
+    ...drawSite(random),
+    reusesTuples: isReusing(seed),
+    hasLongFaults: hasLongFaults(seed),
+  };
+  if (isMixed(seed) || plan.hasLongFaults) Object.assign(plan, { hasRandomNat: seed % 2 === 0 });
+  if (isMixed(seed)) Object.assign(plan, { reusesUdp: true, hasLossyModes: random.chance(0.5) });
+  if (isInLastTenth(seed)) {
+    const pair = { firewalls: 2, hasWitness: false };
+    const fast = { isFast: true, priorities: { fw1: 130, fw2: 102, fw3: 74, fw4: 116, fw5: 88 } };
+    return {
+      ...plan,
+      mode: 'follow',
+      hasSpareLinks: true,
+      ...random.pick([pair, fast, { ...pair, ...fast }]),
+    };
+  }
+
+  if (random.chance(0.5)) return plan;
+  const priorities = foundersOf(plan).map((id) => [id, random.integer(100, 119)]);
+  return { ...plan, priorities: Object.fromEntries(priorities) };
+}
+
+function drawSite(random: Random): SitePlan {
+  const [firewalls, hasWitness] = random.pick<readonly [number, boolean]>([
+    ...Array.from({ length: 6 }, () => [3, false] as const),
+    ...Array.from({ length: 3 }, () => [2, true] as const),
+    [4, true],
+  ]);
+  return {
+    mode: random.pick(['follow', 'follow', 'lead', 'strict'] as const),
+    firewalls,
+    hasWitness,
+    groups: random.chance(0.25) ? 2 : 1,
+    priorities: random.chance(0.4) ? { [`fw${random.integer(1, firewalls)}`]: 101 } : {},
+    masquerades: random.chance(0.2),
+    hasSlowFifo: random.chance(0.75),
+    dumpMs: random.pick([3, 3, 30, 300, 1_500]),
+    eventStallMs: random.pick([0, 40]),
+    trailingEntries: random.pick([4, 4_096]),
+  };
+}
+
+/** The first members. */
+export function foundersOf({ firewalls, hasWitness }: SitePlan): readonly string[] {
+  const ids = Array.from({ length: firewalls }, (_, at) => `fw${at + 1}`);
+  return hasWitness ? [...ids, 'w9'] : ids;
+}
+
+export function numberOf(id: string): number {
+  return Number(id.at(-1));
+}
+
+export function addressOf(id: string): string {
+  return `10.77.0.${numberOf(id)}`;
+}
+
+/** A group's VIP, which is also its SNAT address. */
+export function vipOf(group: number): string {
+  return `192.168.1.${100 + group}`;
+}
+
+export function groupNameOf(group: number): string {
+  return ['blue', 'green'][group]!;
+}
+
+/** As the daemon's defaults. */
+export function raftOptionsOf(plan: SitePlan, id: string, joins: boolean): RaftNodeOptions {
+  const founders = foundersOf(plan).filter((founder) => !joins || founder !== id);
+  return {
+    id,
+    members: Object.fromEntries(founders.map((founder) => [founder, `${addressOf(founder)}:7650`])),
+    timing: timingProfiles.default,
+    proposalTimeoutMs: 1_500,
+    readTimeoutMs: 1_500,
+    compactionTrailingEntries: plan.trailingEntries,
+    leaseDriftMax: plan.mode === 'strict' ? 0.1 : null,
+  };
+}
+
+/** As the daemon's defaults. */
+export function replicatorOptionsOf(
+  plan: SitePlan,
+  node: string,
+  kernelIncarnation: string,
+): ReplicatorOptions {
+  const vips = Array.from({ length: plan.groups }, (_, group) => vipOf(group));
+  return {
+    cluster: 'sim',
+    node,
+    version: '0.0.0',
+    groups: vips.map((vip, group) => ({
+      name: groupNameOf(group),
+      select: { zones: [], prefixes: [vip] },
+      virtualAddresses: [vip],
+    })),
+    kernelIncarnation,
+    vrrpMode: plan.mode,
+    domain: {
+      protocols: [Protocol.tcp, Protocol.udp],
+      ignorePrefixes: [],
+      onlyPrefixes: [],
+      zones: [],
+      virtualAddresses: vips,
+      peerAddresses: [],
+    },
+    capture: captureDefaults,
+    replication: {
+      ...replicationDefaults,
+      default: plan.isSync ? 'sync' : 'async',
+      rules: plan.hasLossyModes ? lossyRules : [],
+      asymmetric: plan.routes?.isAsymmetric ?? false,
+    },
+    applier: { ...applierDefaults, ...simTimeouts, batchMessagesMax: 8, batchesInFlightMax: 2 },
+    room: roomDefaults,
+    hooks: hooksDefaults,
+    reconciler: {
+      ...reconcilerDefaults,
+      activeIntervalMs: (1000 * simTimeouts.udpStreamSeconds) / 3,
+      deadlinesRemembered: 64,
+    },
+    checks: checksDefaults,
+    activity: activityDefaults,
+    readiness: readinessDefaults,
+  };
+}

@@ -1,0 +1,403 @@
+import { isDeepStrictEqual } from 'node:util';
+import { FlowCodecError, type FlowFields } from '@raftwall/flow-table';
+import { FailoverHook } from '../cluster/failover-hook.ts';
+import { OwnAddresses } from '../cluster/own-addresses.ts';
+import { Predecessor } from '../cluster/predecessor.ts';
+import { RouteAnnouncer } from '../cluster/route-announcer.ts';
+import type { SteeringKernel } from '../cluster/steering/port.ts';
+import { leaveSteering, Steering } from '../cluster/steering/steering.ts';
+import { CommandFormatError } from '../errors.ts';
+import { addressRoles } from '../flows/address-roles.ts';
+import { ReplicationRules } from '../flows/replication-rules.ts';
+import { type Command, CommandKind, decodeCommand } from '../log/command.ts';
+import { isAgreed } from '../log/feature-level.ts';
+import { countBy } from '../metrics.ts';
+import { serveExplain } from '../operator/checks/explain-answers.ts';
+import { HooksWatch } from '../operator/checks/hooks-watch.ts';
+import type { ProofParts } from '../operator/proof/parts.ts';
+import { AsymmetryProbe } from '../operator/traffic/asymmetry-probe.ts';
+import { PacketMeter } from '../operator/traffic/packet-meter.ts';
+import { type ReplicatorOptions, replicationDefaults } from '../options.ts';
+import type { PathChannel } from '../path/channel.ts';
+import { localChannel, PathClient } from '../path/path-client.ts';
+import { isPathMessage } from '../path/peer-message.ts';
+import { policyOf } from '../role/modes/policies.ts';
+import { activeOf, isCapturing } from '../role/state.ts';
+import { ForeignDeletes } from '../table/capture/foreign-deletes.ts';
+import { UnprotectedFlows } from '../table/capture/unprotected-flows.ts';
+import { decodePeerMessage, type PeerMessage, PeerMessageKind } from '../table/relay/messages.ts';
+import { Turns } from '../tasks.ts';
+import type { ReplicatorDependencies } from './dependencies.ts';
+import { EventDispatch } from './event-dispatch.ts';
+import { TrafficGroup } from './group.ts';
+import type { FirewallContext } from './group-parts.ts';
+import { PathLink } from './path-link.ts';
+import { makeProofParts } from './proof-parts.ts';
+import { Restore } from './restore/restore.ts';
+
+type OwnParts =
+  | 'rounds'
+  | 'kernel'
+  | 'path'
+  | 'publish'
+  | 'needsLog'
+  | 'hasUnreported'
+  | 'hooksWatch'
+  | 'foreignDeletes'
+  | 'rules'
+  | 'sync'
+  | 'steering'
+  | 'restorePhase'
+  | 'isMasterBeside';
+
+/** The part of a node that a witness lacks: the kernel, its addresses, and the traffic groups. */
+export class Firewall {
+  options: ReplicatorOptions;
+  readonly context: FirewallContext;
+  /** In the order of the configuration. */
+  readonly groups: readonly TrafficGroup[];
+  readonly ownAddresses: OwnAddresses;
+  readonly meter: PacketMeter;
+  readonly asymmetry: AsymmetryProbe;
+  readonly proof: ProofParts;
+  /** null without a routing daemon. */
+  readonly routes: RouteAnnouncer | null;
+  /** null without the section `failover`. */
+  readonly hook: FailoverHook | null;
+  readonly link: PathLink;
+  /** null without a disk. */
+  readonly restore: Restore | null;
+  /** For each group. */
+  readonly #predecessors: readonly Predecessor[];
+  #addresses: ReadonlySet<string>;
+  #steering: Steering | null = null;
+  #partialVips = '';
+  /** What the address roles were last made from, apart from the other members' announcements. */
+  #rolesMadeFrom: readonly unknown[] = [];
+
+  constructor(
+    options: ReplicatorOptions,
+    shared: Omit<FirewallContext, OwnParts> &
+      ReplicatorDependencies & { readonly dataPath?: PathChannel },
+  ) {
+    const { replication = replicationDefaults } = options;
+    const groupOf = (flow: FlowFields): TrafficGroup | undefined => this.groupOfFlow(flow);
+    const path = new PathClient(shared.dataPath ?? localChannel(shared));
+    const kernel = path.kernelOver(shared.kernel);
+    const context: FirewallContext = {
+      isMasterBeside: (name: string): boolean =>
+        this.groups.some((it) => it.name !== name && it.activity.mastering),
+      ...shared,
+      rules: new ReplicationRules(replication),
+      sync: new UnprotectedFlows({ ...shared, kernel }),
+      rounds: new Turns(),
+      steering: () => this.#steering,
+      restorePhase: () => this.restore?.phase ?? 'none',
+      ...{ path, kernel, publish: () => this.link.publish(), needsLog: () => this.link.needsLog },
+      hasUnreported: () => this.link.hasUnreported,
+      hooksWatch: new HooksWatch(options.hooks, { ...shared, kernel }),
+      foreignDeletes: new ForeignDeletes(shared),
+    };
+    const groups = options.groups.map((group) => new TrafficGroup(group, options, context));
+    this.options = options;
+    this.context = context;
+    this.groups = groups;
+    this.#predecessors = groups.map(() => new Predecessor());
+    this.#steering = this.#makeSteering(shared.steeringKernel ?? null);
+    const virtualAddresses = (): readonly string[] => this.options.domain.virtualAddresses;
+    this.link = new PathLink(options, context, groups);
+    this.restore = shared.disk ? new Restore(options, context, shared.disk, groups) : null;
+    this.#addresses = new Set(shared.addresses.current());
+    const isMastering = (): boolean => groups.some(({ activity }) => activity.mastering);
+    const { movesVips } = policyOf(options.vrrpMode);
+    const manager = shared.failoverManager;
+    this.hook = manager
+      ? new FailoverHook(options.node, {
+          ...context,
+          manager,
+          group: groups[0]!,
+          virtualAddresses,
+        })
+      : null;
+    const hasVips = (): boolean => this.hook?.hasVips ?? (movesVips && isMastering());
+    this.meter = new PacketMeter({ ...context, hasVips });
+    this.asymmetry = this.#makeAsymmetryProbe();
+    this.proof = makeProofParts(options, context, groups, () => this.meter.forwards);
+    this.ownAddresses = new OwnAddresses(
+      { node: options.node, virtualAddresses },
+      { ...shared, isMastering },
+    );
+    this.routes = this.#makeRoutes();
+    const active = (): TrafficGroup[] => groups.filter(({ role }) => isCapturing(role));
+    serveExplain({
+      ...context,
+      activeGroups: () => active().map(({ parts }) => parts.census),
+      seenIn: (entry) => groupOf(entry)?.parts.carried.seenIn(entry) ?? 0,
+    });
+  }
+
+  /** It could take over every group that has an active node, or that it is in sync with. */
+  get isReady(): boolean {
+    const isUnserved = ({ name, applier }: TrafficGroup): boolean =>
+      applier.mode === 'blocked' && this.context.state.group(name).released;
+    const { groups } = this;
+    return groups.some((it) => it.isReady) && groups.every((it) => it.isReady || isUnserved(it));
+  }
+
+  async start(): Promise<void> {
+    const { addresses, consensus } = this.context;
+    this.#onAddresses();
+    addresses.onChange(() => this.#onAddresses());
+    const { groups, asymmetry } = this;
+    await this.link.start(new EventDispatch({ ...this.context, ...this.proof, groups, asymmetry }));
+    this.restore?.start();
+    for (const group of this.groups) group.start();
+    this.#steering?.start();
+    consensus.onDirect?.((message) => this.#onDirect(message));
+  }
+
+  stop(): void {
+    this.link.stop();
+    this.#steering?.stop();
+    this.context.sync.stop();
+    this.proof.prover.stop();
+    for (const group of this.groups) group.stop();
+    this.context.foreignDeletes.stop();
+  }
+
+  check(): void {
+    this.#checkAddresses();
+    for (const group of this.groups) group.dispatch({ kind: 'poll' });
+    this.link.publish();
+    this.context.hooksWatch.check();
+    this.restore?.check();
+    this.meter.check();
+    this.asymmetry.check();
+    this.routes?.check();
+    this.hook?.check();
+    if (this.#steering === null) leaveSteering(this.options.node, this.context);
+    this.proof.answers.check();
+    this.proof.prover.check();
+  }
+
+  /** Takes the filter, the replication rules and the VIPs of these options. */
+  reconfigure(options: ReplicatorOptions): void {
+    const { path, rules, sync, wake } = this.context;
+    const differs = (key: keyof ReplicatorOptions): boolean =>
+      !isDeepStrictEqual(this.options[key], options[key]);
+    const isWider =
+      differs('domain') || differs('capture') || (differs('replication') && rules.skipsFlows);
+    if (isWider || differs('replication')) sync.onRulesChanged();
+    this.options = options;
+    rules.replace(options.replication ?? replicationDefaults);
+    path.post({ kind: 'options', options });
+    for (const group of this.groups) group.reconfigure(options, isWider);
+    this.ownAddresses.check();
+    wake();
+  }
+
+  /** Steers on other interfaces from now on, or not at all. The kernel keeps its rules meanwhile, as in a restart. */
+  setSteering(kernel: SteeringKernel | null): void {
+    this.#steering?.stop();
+    this.#steering = this.#makeSteering(kernel);
+    if (this.groups.some(({ state }) => state.isDrained)) this.#steering?.withdraw('drain');
+    this.#steering?.start();
+    this.context.wake();
+  }
+
+  /** The members or their addresses may have changed. */
+  onMembers(): void {
+    this.#rolesMadeFrom = [];
+    this.#checkAddresses();
+  }
+
+  /** @param partialVips The VIPs that only some firewalls have in keepalived.conf. */
+  onComparison(forwardingLack: string | null, partialVips: readonly string[]): void {
+    this.context.hooksWatch.forwardingLack = forwardingLack;
+    this.context.wake();
+    if (partialVips.join() === this.#partialVips) return;
+    this.#partialVips = partialVips.join();
+    for (const { domain, isActive, parts } of this.groups) {
+      domain.setPartialVips(partialVips);
+      // A resync counts the coverage again.
+      if (isActive) parts.schedule.request('addresses');
+    }
+  }
+
+  /** A row is about to leave the table. */
+  onFlowRemoved(flow: FlowFields): void {
+    const group = this.groupOfFlow(flow);
+    group?.parts.rescue.onFlowRemoved(flow);
+    group?.applier.removed(flow);
+  }
+
+  groupOfRow(slot: number): TrafficGroup | undefined {
+    return this.groups[this.context.selectors.indexOfRow(this.context.table, slot)];
+  }
+
+  groupOfFlow(flow: FlowFields): TrafficGroup | undefined {
+    return this.groups[this.context.selectors.indexOf(flow)];
+  }
+
+  #makeSteering(kernel: SteeringKernel | null): Steering | null {
+    const { context } = this;
+    return (
+      kernel &&
+      new Steering(this.options, {
+        ...context,
+        kernel,
+        isReady: () => this.isReady,
+        isCaughtUp: () => context.appliedIndex() >= context.replayedUntil(),
+        fault: (wasReady) => this.#forwardingFault(wasReady),
+      })
+    );
+  }
+
+  /** A node that starts is barred until it has checked its kernel, which is no fault. */
+  #forwardingFault(wasReady: boolean): string | null {
+    const { routeSink, consensus } = this.context;
+    const [router] = routeSink?.status.missingRouters ?? [];
+    if (router !== undefined) return `it has no route to the router ${router}`;
+    if (consensus.isGuest) return 'its storage has failed';
+    if (!wasReady) return null;
+    const barred = this.groups.find((it) => it.isBarred && !it.state.isDrained);
+    return barred?.notReadyReason ?? this.context.sharedStateLack?.(true) ?? null;
+  }
+
+  #makeAsymmetryProbe(): AsymmetryProbe {
+    const { context, groups, options } = this;
+    const { state } = context;
+    const isSteady = ({ role, activity }: TrafficGroup): boolean =>
+      role.name === (activity.mastering ? 'active' : 'standby');
+    // With `asymmetric`, only a flow outside all groups can fail.
+    const isHandled = options.replication?.asymmetric ?? false;
+    const hasGroup = (flow: FlowFields): boolean => this.groupOfFlow(flow) !== undefined;
+    const asks = (): boolean =>
+      options.applier.writesKernel && (!isHandled || groups.length > 1) && !this.#steering;
+    return new AsymmetryProbe(
+      { node: options.node, asks },
+      {
+        ...context,
+        isCandidate: (flow) => {
+          if (isHandled && asks() && hasGroup(flow)) return false;
+          const { domain } = this.groupOfFlow(flow) ?? groups[0]!;
+          return domain.reasonAgainst(flow) === null && domain.isForwarded(flow);
+        },
+        hasGroup,
+        epochs: () =>
+          isAgreed(state, CommandKind.question) && groups.every(isSteady)
+            ? groups.reduce((sum, { name }) => sum + state.group(name).epoch, 0)
+            : null,
+        activeOf: (flow) => this.groupOfFlow(flow)?.pathSettings.active ?? null,
+        isStandby: () => groups.some(({ role }) => role.name === 'standby'),
+        forwards: () => this.meter.forwards,
+        capacity: () => groups[0]!.parts.room.capacity,
+      },
+    );
+  }
+
+  #makeRoutes(): RouteAnnouncer | null {
+    const { options, context, groups } = this;
+    const { routeSink } = context;
+    if (!routeSink) return null;
+    const facts = () => ({
+      isReady: this.isReady,
+      isBarred: groups.some(({ isBarred }) => isBarred),
+      mayRelay: isAgreed(context.state, CommandKind.question),
+      isMaster: groups[0]!.activity.mastering,
+    });
+
+    return new RouteAnnouncer(
+      { ...options.activity, movesVips: policyOf(options.vrrpMode).movesVips },
+      { ...context, routeSink, facts },
+    );
+  }
+
+  #onDirect(bytes: Uint8Array): void {
+    try {
+      const message = decodePeerMessage(bytes);
+      if (isPathMessage(bytes))
+        this.context.path.post({ kind: 'peer', bytes: new Uint8Array(bytes) });
+      else if (message === null) this.#onEarlyCopies(decodeCommand(bytes));
+      else this.#onPeerMessage(message);
+    } catch (error) {
+      // A newer release may send what this one cannot read. The log brings the flows anyway.
+      if (!(error instanceof CommandFormatError || error instanceof FlowCodecError)) throw error;
+      this.context.counters.earlyCopiesSkipped += 1;
+    }
+  }
+
+  #onEarlyCopies(command: Command): void {
+    if (command.kind === CommandKind.batch) this.link.older.onEarlyCopies(command);
+  }
+
+  #onPeerMessage(message: PeerMessage): void {
+    const group = this.groups.find(({ name }) => name === message.group);
+    // A packet that waits for it passes at its deadline, and a sample is requested again.
+    const onError = (): void => countBy(this.context.counters.retries, 'query');
+    if (message.kind === PeerMessageKind.report) group?.parts.forwarders.onReport(message);
+    if (message.kind === PeerMessageKind.beacon) group?.beacons.receive(message);
+    else if (message.kind === PeerMessageKind.ownerChanges)
+      group?.parts.ownerChanges.onMessage(message).catch(onError);
+    else if (
+      message.kind === PeerMessageKind.kernelQuery ||
+      message.kind === PeerMessageKind.kernelAnswer
+    )
+      this.restore?.poll.onMessage(message);
+    else if (message.kind === PeerMessageKind.proofAnswer) this.proof.prover.onAnswer(message);
+    else if (message.kind === PeerMessageKind.proofRequest)
+      this.proof.answers.onRequest(message).catch(onError);
+    else if (message.kind === PeerMessageKind.sampleRequest)
+      this.asymmetry.onRequest(message).catch(onError);
+    else if (message.kind === PeerMessageKind.sample)
+      this.asymmetry.onSample(message).catch(onError);
+    else if (this.link.older.includes(message.node))
+      this.link.older.onMessage(message).catch(onError);
+  }
+
+  #onAddresses(): void {
+    const { addresses, kernel, wake } = this.context;
+    const before = this.#addresses;
+    this.#addresses = new Set(addresses.current());
+    const lost = [...before].filter((address) => !this.#addresses.has(address));
+    // The traffic may move. Its last events must be in the log before the next activation.
+    if (lost.length > 0) kernel.hurry();
+    // The kernel destroys masqueraded flows with their address. An address of no group concerns all groups.
+    const isVip = (address: string): boolean =>
+      this.groups.some(({ virtualAddresses }) => virtualAddresses.has(address));
+    const added = [...this.#addresses].filter((address) => !before.has(address));
+    for (const group of this.groups) {
+      const { virtualAddresses, parts } = group;
+      if (lost.some((it) => virtualAddresses.has(it))) parts.returnedVips.onLost();
+      if (added.some((it) => virtualAddresses.has(it))) group.onVipAdded();
+      if (lost.some((it) => virtualAddresses.has(it) || !isVip(it))) parts.capture.onAddressLost();
+    }
+    this.ownAddresses.check();
+    this.#checkAddresses();
+    wake();
+  }
+
+  #checkAddresses(): void {
+    const { clock, state } = this.context;
+    if (this.ownAddresses.isSettling) this.ownAddresses.check();
+    const own = this.ownAddresses.current;
+    // By then keepalived has added every VIP.
+    const activeBeforeMs = clock.nowMs() - this.options.activity.handoverMs;
+    const hasTakenOver = this.groups.map(
+      ({ role }) => isCapturing(role) && role.sinceMs <= activeBeforeMs,
+    );
+    const others = state.members().filter(({ id }) => id !== this.options.node);
+    const predecessors = this.groups.map(({ name }, at) => {
+      const active = others.find(({ id }) => id === activeOf(state.group(name)));
+      return this.#predecessors[at]!.check(own, active, clock.nowMs());
+    });
+    const inputs = [own, ...hasTakenOver, ...predecessors];
+    if (inputs.every((input, at) => input === this.#rolesMadeFrom[at])) return;
+    this.#rolesMadeFrom = inputs;
+    for (const [at, group] of this.groups.entries()) {
+      const roles = addressRoles(own, others, hasTakenOver[at]!, predecessors[at]!);
+      this.context.path.post({ kind: 'addresses', group: at, roles });
+      group.setAddressRoles(roles);
+    }
+  }
+}

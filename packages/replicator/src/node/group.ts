@@ -1,0 +1,479 @@
+import { type Beacon, Beacons } from '../cluster/beacons.ts';
+import { RoleLog } from '../cluster/role-log.ts';
+import { TrackFileWriter } from '../cluster/track-file-writer.ts';
+import type { AddressRoles } from '../flows/address-roles.ts';
+import type { Domain } from '../flows/domain.ts';
+import type { GroupState } from '../log/cluster-state.ts';
+import { CaptureState, CommandKind, encodeCommand } from '../log/command.ts';
+import { Census } from '../operator/checks/census.ts';
+import { lossyModesOf } from '../operator/health/report.ts';
+import type { GroupOptions, ReplicatorOptions } from '../options.ts';
+import type { GroupSettings } from '../path/channel.ts';
+import type { Activity, ReadinessSink } from '../ports.ts';
+import { policyOf } from '../role/modes/policies.ts';
+import type { ModePolicy } from '../role/modes/policy.ts';
+import { mayClean } from '../role/outputs.ts';
+import { notReadyReason } from '../role/readiness.ts';
+import {
+  type Effect,
+  epochOf,
+  type Facts,
+  type Input,
+  isCapturing,
+  type Role,
+  type RoleOptions,
+  type RoleState,
+} from '../role/state.ts';
+import { initialState, step } from '../role/step.ts';
+import { Heartbeat } from '../table/capture/heartbeat.ts';
+import { settle } from '../table/capture/settle.ts';
+import type { Applier } from '../table/inject/applier.ts';
+import { excuseWindows } from '../table/inject/window-excuses.ts';
+import { Forwarding } from '../table/relay/forwarding.ts';
+import type { DumpObserver } from '../table/resync/comparison.ts';
+import type { Truth } from '../table/resync/entry-check.ts';
+import { Alarm, Tasks } from '../tasks.ts';
+import { type FirewallContext, type GroupParts, makeGroupParts } from './group-parts.ts';
+
+/** A disk that hangs stops the track file's renewal too. The standbys have to step back before keepalived notices that. */
+const stuckMs = 2_000;
+
+type EffectHandlers = {
+  readonly [Kind in Effect['kind']]: (effect: Effect & { kind: Kind }) => void;
+};
+
+/** One node's part in one traffic group: it feeds the role state machine, and runs its effects on the data path. */
+export class TrafficGroup {
+  readonly name: string;
+  virtualAddresses: ReadonlySet<string>;
+  readonly activity: Activity;
+  readonly readinessSink: ReadinessSink;
+  readonly parts: GroupParts;
+  readonly domain: Domain;
+  readonly applier: Applier;
+  readonly beacons: Beacons;
+  readonly #options: ReplicatorOptions;
+  #roleOptions: RoleOptions;
+  readonly #policy: ModePolicy;
+  readonly #context: FirewallContext;
+  readonly #heartbeat: Heartbeat;
+  readonly #forwarding: Forwarding;
+  readonly #trackFile: TrackFileWriter;
+  readonly #log: RoleLog;
+  readonly #tasks: Tasks;
+  readonly #alarm: Alarm;
+  readonly #effects: EffectHandlers;
+  /** The first is being handled. An effect may cause another input, which waits for the effects after it. */
+  readonly #inputs: Input[] = [];
+  #state = initialState;
+  #publishedActive: string | null = null;
+  /** The newest `FlowCounts` of this epoch as JSON. */
+  #coverage = '';
+  /** Changes that were captured until then may be outdated by events that were lost. */
+  #outdatedUntilMs = Number.NEGATIVE_INFINITY;
+
+  constructor(group: GroupOptions, options: ReplicatorOptions, context: FirewallContext) {
+    const { name } = group;
+    const { clock, counters } = context;
+    const ports = context.portsOf(name);
+    const poll = (): void => this.dispatch({ kind: 'poll' });
+    this.name = name;
+    this.virtualAddresses = new Set(group.virtualAddresses);
+    this.activity = ports.activity;
+    this.readinessSink = ports.readinessSink;
+    this.#options = options;
+    const { writesKernel } = options.applier;
+    const isAsymmetric = options.replication?.asymmetric ?? false;
+    const isLossless = lossyModesOf(options.replication).length === 0;
+    this.#roleOptions = {
+      ...options,
+      group: name,
+      writesKernel,
+      isLossless,
+      isAsymmetric,
+      runId: context.newId(),
+    };
+    this.#policy = policyOf(options.vrrpMode);
+    this.#context = context;
+    this.#trackFile = new TrackFileWriter(ports.readinessSink, context);
+    this.#log = new RoleLog(this.#roleOptions, context, () => this.notReadyReason);
+    this.#tasks = new Tasks(options.activity.retryMs, { clock, counters, poll });
+    this.#alarm = new Alarm(clock, poll);
+    this.#forwarding = new Forwarding(
+      {
+        isAsymmetric,
+        isSteered: () => context.steering() !== null,
+        movesVips: this.#policy.movesVips,
+      },
+      {
+        ...context,
+        ...ports,
+        carriesOtherGroup: () => context.isMasterBeside(name),
+        isShared: () => this.parts.forwarders.isShared,
+      },
+    );
+    this.parts = makeGroupParts(name, options, context, {
+      forwarding: this.#forwarding,
+      isBackup: () => this.#isBackup,
+      dispatch: (input) => this.dispatch(input),
+      mayClean: () => mayClean(this.#state, clock.nowMs(), options.reconciler.cleanAfterBackupMs),
+      hasGap: () => this.gap !== 0,
+      isReady: () => this.isReady,
+      observeDump: (truth) => this.#observeDump(truth),
+    });
+    this.domain = this.parts.domain;
+    this.applier = this.parts.applier;
+    this.#effects = this.#makeEffects();
+    this.beacons = new Beacons({ node: options.node, group: name }, context, () => this.#beacon());
+    const heartbeat = { ...options.activity, node: options.node, group: name };
+    this.#heartbeat = new Heartbeat(heartbeat, context, () => ({
+      epoch: isCapturing(this.role) ? this.role.epoch : 0,
+      hasGap: this.gap !== 0 || (this.#state.isCutOff && !context.consensus.isGuest),
+      oldestUncommittedMs: this.parts.capture.oldestUncommittedMs,
+      coverage: this.#coverage,
+    }));
+  }
+
+  get state(): Readonly<RoleState> {
+    return this.#state;
+  }
+
+  get role(): Role {
+    return this.#state.role;
+  }
+
+  /** Whether this node owns the group's epoch. */
+  get isActive(): boolean {
+    return epochOf(this.role) > 0;
+  }
+
+  /** The number of the open capture gap, or 0. */
+  get gap(): number {
+    return isCapturing(this.role) ? this.role.gap : 0;
+  }
+
+  get #isBackup(): boolean {
+    return (
+      (this.role.name === 'standby' || this.role.name === 'syncing') && !this.activity.mastering
+    );
+  }
+
+  get #activeNode(): string | null {
+    const { node, released, promoted } = this.#context.state.group(this.name);
+    return promoted && !released ? node : null;
+  }
+
+  get pathSettings(): GroupSettings {
+    const { epoch } = this.#context.state.group(this.name);
+    const { capture, isForwarding } = this.parts;
+    return {
+      mode: this.applier.mode,
+      epoch: epochOf(this.role) || epoch,
+      active: this.#activeNode,
+      isMaster: this.activity.mastering,
+      forwards: isForwarding(),
+      isTableFull: capture.isFull,
+    };
+  }
+
+  get isReady(): boolean {
+    return this.#state.readiness.name === 'ready';
+  }
+
+  /** It is not ready for a reason that a quorum would not remove. */
+  get isBarred(): boolean {
+    if (this.#state.isDrained) return true;
+    const { missingHooks, shortage } = this.#facts();
+    const obstacle = missingHooks ?? shortage;
+    return obstacle !== null && obstacle === this.notReadyReason;
+  }
+
+  get notReadyReason(): string | null {
+    return notReadyReason(this.#roleOptions, this.#state, this.#facts());
+  }
+
+  /** Call it when kernel events arrive. From then on the node may become active. */
+  start(): void {
+    const { events } = this.#context;
+    const noteVips = (): void => {
+      this.#forwarding.check();
+      if (this.activity.mastering) this.parts.rescue.onMaster();
+      else if (this.#policy.movesVips) this.parts.promotion.onBackup();
+    };
+    this.activity.onChange(() => {
+      const { state } = this.activity;
+      events.add('vrrp', `The VRRP state is ${state}`, { state, group: this.name });
+      noteVips();
+      this.dispatch({ kind: 'poll' });
+      this.#context.wake();
+    });
+    noteVips();
+    this.#log.awaitReadiness();
+    this.dispatch({ kind: 'start', trackValue: this.readinessSink.value });
+  }
+
+  stop(): void {
+    this.dispatch({ kind: 'stop' });
+    const { schedule, applier } = this.parts;
+    applier.deferred.stop();
+    for (const part of [schedule, this.beacons, this.#heartbeat, this.#tasks, this.#alarm])
+      part.stop();
+  }
+
+  /** @param isWider flows may be replicated now that were not */
+  reconfigure({ groups, domain, capture, replication }: ReplicatorOptions, isWider: boolean): void {
+    this.virtualAddresses = new Set(
+      groups.find(({ name }) => name === this.name)?.virtualAddresses,
+    );
+    this.#roleOptions = {
+      ...this.#roleOptions,
+      isLossless: lossyModesOf(replication).length === 0,
+    };
+    this.domain.reconfigure(domain);
+    this.parts.capture.admission.setFilter(capture);
+    if (!isWider) return;
+    this.dispatch({ kind: 'events-lost' });
+    this.parts.schedule.request('filter');
+  }
+
+  fail(reason: string): void {
+    this.dispatch({ kind: 'fail', reason });
+    this.#heartbeat.hurry();
+  }
+
+  /** Twice a second. */
+  tick(): void {
+    this.#trackFile.renew();
+    this.#forwarding.check();
+    if (this.parts.isForwarding()) this.parts.forwarders.announce();
+    this.#log.check();
+  }
+
+  dispatch(input: Input): void {
+    const inputs = this.#inputs;
+    if (inputs.push(input) > 1) return;
+    try {
+      for (const next of inputs) this.#step(next);
+    } finally {
+      inputs.length = 0;
+    }
+  }
+
+  /** The log has accepted an activation. */
+  onActivation(node: string, index: number, before: GroupState): void {
+    if (node === this.#options.node) this.parts.promotion.noteActivation(before);
+    this.dispatch({ kind: 'activation', index, before });
+  }
+
+  /** The log has decided a batch. */
+  onBatch(node: string, epoch: number, isAccepted: boolean, index: number): void {
+    if (node === this.#options.node && epoch === epochOf(this.role)) {
+      this.parts.capture.acknowledge(this.#context.state.group(this.name).nextSequence);
+    }
+    if (!isAccepted) return;
+    this.dispatch({ kind: 'written', index, capture: CaptureState.unknown, asOfIndex: 0 });
+  }
+
+  /** A member may have started, and waits for a heartbeat. */
+  onMembers(index: number): void {
+    this.#heartbeat.hurry(index);
+  }
+
+  /** Resolves when the old table is no longer needed. */
+  onRestoring(): Promise<void> {
+    this.dispatch({ kind: 'restoring' });
+    this.applier.reset();
+    return this.parts.promotion.forgetTable();
+  }
+
+  onOverrun(): void {
+    // Entries that a standby's kernel has lost without an event must not count as closed at a promotion.
+    if (this.applier.mode === 'standby') this.parts.promotion.forget();
+    this.dispatch({ kind: 'events-lost' });
+    this.parts.schedule.request('overrun');
+  }
+
+  /** A VIP may leave and return before VRRP reports either. Only a promotion restores the masqueraded flows that went with it. */
+  onVipAdded(): void {
+    this.parts.returnedVips.onAdded();
+    if (this.role.name !== 'active' || !this.parts.capture.hasLostAddress) return;
+    this.parts.promotion.onBackup();
+    this.dispatch({ kind: 'sequence-lost' });
+  }
+
+  /** The active node resyncs when it has missed flows with NAT to an address of its own, or has copies of flows that are stranded now. */
+  setAddressRoles(roles: AddressRoles): void {
+    const { isWider, isNarrower } = this.domain.setAddressRoles(roles);
+    if (!isCapturing(this.role)) return;
+    if (isWider) this.dispatch({ kind: 'events-lost' });
+    if (isWider || isNarrower) this.parts.schedule.request('addresses');
+  }
+
+  /** Resolves with whether everything that has happened in this kernel is committed, within about `timeoutMs`. */
+  settle(timeoutMs: number = this.#options.activity.settleMs): Promise<boolean> {
+    const { capture, expectations } = this.parts;
+    return settle(capture, this.#context, timeoutMs, () => expectations.poll.flush());
+  }
+
+  #beacon(): Beacon {
+    const { mastering: isMaster, priority = null } = this.activity;
+    const isStuck = this.parts.capture.oldestUncommittedMs >= stuckMs;
+    return {
+      isMaster,
+      priority,
+      isEligible: this.#state.trackValue > 0,
+      replicates: this.isActive && this.#state.hasQuorum && !isStuck,
+    };
+  }
+
+  #facts(): Facts {
+    const { clock, consensus, state, table, hooksWatch, routeSink } = this.#context;
+    const { mastering, advertIntervalMs = null, priority = null } = this.activity;
+    return {
+      nowMs: clock.nowMs(),
+      vrrp: { state: this.activity.state, mastering, advertIntervalMs, priority },
+      peers: this.beacons.peers,
+      needsActiveNode:
+        Boolean(routeSink ?? this.#context.steering()) || this.#forwarding.isOnAsymmetricPath,
+      isGuest: consensus.isGuest,
+      cluster: consensus.status(),
+      quorumAgeMs: consensus.quorumAgeMs(),
+      log: state,
+      appliedIndex: this.#context.appliedIndex(),
+      kernelIndex: this.applier.kernelIndex,
+      replayedUntil: this.#context.replayedUntil(),
+      isTableEmpty: table.size === 0,
+      missingHooks: hooksWatch.lack,
+      areHooksChecked: hooksWatch.isChecked,
+      shortage: this.parts.room.shortage,
+      sharedStateLack: this.#context.sharedStateLack?.(this.isReady) ?? null,
+      restore: this.#context.restorePhase(),
+      joinBar: this.#context.joinBar?.() ?? null,
+    };
+  }
+
+  #step(input: Input): void {
+    const next = step(this.#roleOptions, this.#policy, this.#state, input, this.#facts());
+    const { name } = next.state.role;
+    if (input.kind === 'events-lost') this.#outdatedUntilMs = this.#context.clock.nowMs();
+    this.#state = next.state;
+    for (const effect of next.effects) {
+      (this.#effects[effect.kind] as (effect: Effect) => void)(effect);
+    }
+    if (name === 'starting' || name === 'stopped') return;
+    this.#alarm.set(next.wakeAtMs);
+    if (isCapturing(this.role)) this.#heartbeat.check();
+    if (input.kind === 'activation' || this.#publishedActive !== this.#activeNode)
+      this.#context.publish();
+    this.#publishedActive = this.#activeNode;
+    this.parts.rescue.check();
+    this.parts.schedule.check(this.activity.state === 'MASTER');
+  }
+
+  #makeEffects(): EffectHandlers {
+    const { applier, capture, changes, schedule } = this.parts;
+    const { table, clock, announcer, wake } = this.#context;
+    const tasks = this.#tasks;
+    return {
+      role: ({ from, to }) => {
+        this.#log.onRole(from, to);
+        this.dispatch({ kind: 'poll' });
+        wake();
+      },
+      ready: ({ isReady }) => {
+        this.#log.onReady(isReady);
+        wake();
+      },
+      inject: ({ mode }) => {
+        applier.setMode(mode);
+        this.#context.publish();
+      },
+      track: ({ value, ageMs }) => {
+        this.#trackFile.set(value, ageMs);
+        if (this.#policy.electsWithoutQuorum) this.beacons.send();
+        wake();
+      },
+      'lease-expired': () => this.#log.onLeaseExpired(),
+      'start-capture': ({ epoch }) => {
+        this.#coverage = '';
+        capture.start(this.name, epoch);
+      },
+      'stop-capture': ({ flushes }) => {
+        if (flushes) capture.flushAll();
+        capture.stop();
+      },
+      resync: ({ reason }) => schedule.request(reason),
+      'quorum-regained': () => schedule.requestSoon('quorum regained'),
+      'set-liberal': () => void excuseWindows(table, applier, clock),
+      heartbeat: () => this.#heartbeat.send(),
+      'ask-heartbeat': () => announcer.repeat(),
+      fill: () => changes.catchUp(),
+      claim: (it) => tasks.run('activate', () => this.#claim(it), it.attempt),
+      promote: ({ epoch }) => tasks.run('promote', () => this.#promote(epoch), epoch),
+      settle: ({ epoch }) => tasks.run('settle', () => this.#demote(epoch), epoch),
+      release: ({ epoch }) => tasks.run('release', () => this.#release(epoch), epoch),
+      'ask-commit-index': ({ request }) =>
+        tasks.run('readIndex', () => this.#ask(request), request),
+    };
+  }
+
+  async #claim({ attempt, expectedEpoch }: Extract<Effect, { kind: 'claim' }>): Promise<void> {
+    const { consensus, rollCall } = this.#context;
+    const { node, kernelIncarnation } = this.#options;
+    const rollCallIndex = await rollCall.run();
+    if (this.role.name !== 'claiming' || this.role.attempt !== attempt) return;
+    const fields = { group: this.name, node, attempt, expectedEpoch, kernelIncarnation };
+    const command = encodeCommand({ kind: CommandKind.activate, ...fields, rollCallIndex });
+    const outcome = await consensus.propose(command);
+    if (outcome.kind === 'refused') this.dispatch({ kind: 'refused', attempt });
+  }
+
+  async #promote(epoch: number): Promise<void> {
+    try {
+      await this.parts.promotion.run(this.#state.table === 'confirmed');
+    } catch (error) {
+      this.#context.logger.error({ err: error }, 'Could not become active; trying again');
+      throw error;
+    }
+    this.dispatch({ kind: 'promoted', epoch });
+  }
+
+  async #demote(epoch: number): Promise<void> {
+    await this.settle();
+    this.dispatch({ kind: 'settled', epoch });
+  }
+
+  async #release(epoch: number): Promise<void> {
+    const fields = { group: this.name, node: this.#options.node, epoch, reason: 'left' } as const;
+    this.parts.capture.flushAll();
+    await this.#context.consensus.propose(encodeCommand({ kind: CommandKind.release, ...fields }));
+  }
+
+  async #ask(request: number): Promise<void> {
+    const index = await this.#context.consensus.readIndex();
+    this.dispatch({ kind: 'commit-index', request, index });
+  }
+
+  /**
+   * Each dump gives new counts for the heartbeat. One that reports to the log also closes the gap under which it began, unless an outdated
+   * change is still on its way: that would overwrite a row after it was compared.
+   */
+  #observeDump(truth: Truth): DumpObserver {
+    const { clock } = this.#context;
+    const census = new Census(this.parts.census);
+    const isCurrent = this.parts.capture.isCommittedUntil(this.#outdatedUntilMs);
+    const gap = truth === 'kernel' && isCurrent ? this.gap : 0;
+    const closeGap = async (): Promise<void> => {
+      while (this.gap === gap) if (await this.settle()) this.dispatch({ kind: 'resynced', gap });
+    };
+    return {
+      onEntry: (entry, isInTable) => census.count(entry, isInTable),
+      onEnd: () => {
+        this.#coverage = JSON.stringify(census.counts());
+        this.#heartbeat.send();
+        if (truth === 'kernel') this.#outdatedUntilMs = clock.nowMs();
+        if (gap !== 0) void closeGap();
+      },
+    };
+  }
+}

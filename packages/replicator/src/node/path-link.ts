@@ -1,0 +1,131 @@
+import { isWitness } from '../log/cluster-state.ts';
+import type { BatchCommand } from '../log/command.ts';
+import type { ReplicatorOptions } from '../options.ts';
+import type { PathSettings } from '../path/channel.ts';
+import type { PathNews } from '../path/path-client.ts';
+import { OlderMembers } from '../table/relay/older-members.ts';
+import type { EventDispatch } from './event-dispatch.ts';
+import type { TrafficGroup } from './group.ts';
+import type { FirewallContext } from './group-parts.ts';
+
+/** Keeps a firewall's data path informed of the cluster, and carries its messages where it has no link of its own. */
+export class PathLink {
+  readonly older: OlderMembers;
+  /** Whether packets have changed a flow here that another node has yet to commit. */
+  hasUnreported = false;
+  /** Whether a ready standby that is connected gets new flows from the log alone. */
+  needsLog = true;
+  readonly #options: ReplicatorOptions;
+  readonly #context: FirewallContext;
+  readonly #groups: readonly TrafficGroup[];
+  /** The members that were sent the last message for them. */
+  readonly #reached = new Set<string>();
+  #published = '';
+  #index = 0;
+  #isRunning = false;
+
+  constructor(
+    options: ReplicatorOptions,
+    context: FirewallContext,
+    groups: readonly TrafficGroup[],
+  ) {
+    this.#options = options;
+    this.#context = context;
+    this.#groups = groups;
+    this.older = new OlderMembers(options.node, {
+      ...context,
+      groupOf: (flow) => groups[context.selectors.indexOf(flow)]?.name,
+      lastPending: (group) => {
+        const capture = groups.find(({ name }) => name === group)?.parts.capture;
+        return capture?.running ? capture.lastPending : null;
+      },
+    });
+  }
+
+  async start(events: EventDispatch): Promise<void> {
+    const { path, appliedIndex } = this.#context;
+    this.#isRunning = true;
+    await path.start(this.#options, appliedIndex(), (news) => this.#onNews(news, events));
+  }
+
+  stop(): void {
+    this.#isRunning = false;
+    this.#context.path.post({ kind: 'stop' });
+  }
+
+  /** Call it before the batch's rows are written to the kernel. */
+  onBatch({ operations, generations }: BatchCommand, index: number): void {
+    this.#index = index;
+    // They are views on the log's buffer, all of which a thread would get.
+    const copies = {
+      operations: new Uint8Array(operations),
+      generations: generations && new Uint8Array(generations),
+    };
+    this.#context.path.post({ kind: 'commit', index, ...copies });
+  }
+
+  onApplied(index: number): void {
+    if (index !== this.#index) this.#context.path.post({ kind: 'commit', index });
+  }
+
+  /** Sends the settings if they have changed. */
+  publish(): void {
+    if (!this.#isRunning) return;
+    const settings = this.#settings();
+    const text = JSON.stringify(settings);
+    if (text === this.#published) return;
+    this.#published = text;
+    this.needsLog = settings.needsLog;
+    this.#context.path.post({ kind: 'settings', settings });
+  }
+
+  #settings(): PathSettings {
+    const { state, consensus } = this.#context;
+    const { node } = this.#options;
+    const { members, quorum } = consensus.status();
+    const firewalls = state.members().filter((it) => !isWitness(it));
+    const others = firewalls.filter(({ id }) => id !== node);
+    const connected = others.filter(
+      ({ id }) => consensus.isGuest || members.some((it) => it.id === id && it.connected),
+    );
+    return {
+      number: firewalls.filter(({ id }) => id < node).length,
+      firewalls: firewalls.length,
+      isSteered: this.#context.steering() !== null && !this.#options.replication?.asymmetric,
+      peers: connected.map(({ id }) => id),
+      standbys: others.filter(({ ready }) => ready).map(({ id }) => id),
+      hasQuorum: quorum,
+      isInSync: this.#groups.every(({ isReady }) => isReady),
+      needsLog: connected.some(({ id, ready }) => ready && !this.#reached.has(id)),
+      timeouts: this.#groups[0]!.applier.hold.timeouts,
+      groups: this.#groups.map((group) => group.pathSettings),
+    };
+  }
+
+  #onNews(news: PathNews, events: EventDispatch): void {
+    if (!this.#isRunning) return;
+    if (news.kind === 'events') {
+      this.hasUnreported = news.hasUnreported;
+      events.onEvents(news);
+    } else if (news.kind === 'overrun') events.onOverrun(news.times);
+    else if (news.kind === 'linked') this.#noteReached(news.to, true);
+    else this.#send(news.to, news.bytes, news.id);
+  }
+
+  #send(to: string, bytes: Uint8Array, id: number): void {
+    const { consensus, path } = this.#context;
+    const isOlder = this.older.includes(to);
+    const isSent = isOlder
+      ? this.older.send(to, bytes)
+      : (consensus.sendDirect?.(to, bytes) ?? false);
+    if (!isSent && id !== 0) path.post({ kind: 'undelivered', to, id });
+    this.#noteReached(to, isSent && !isOlder);
+  }
+
+  #noteReached(id: string, isReached: boolean): void {
+    if (this.#reached.has(id) === isReached) return;
+    if (isReached) this.#reached.add(id);
+    else this.#reached.delete(id);
+    this.publish();
+  }
+}

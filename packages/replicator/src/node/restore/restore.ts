@@ -1,0 +1,232 @@
+import type { RestoreStatus } from '../../operator/views/status.ts';
+import type { ReplicatorOptions } from '../../options.ts';
+import type { LocalDisk } from '../../ports.ts';
+import { policyOf } from '../../role/modes/policies.ts';
+import type { RestorePhase } from '../../role/state.ts';
+import { pause } from '../../tasks.ts';
+import type { TrafficGroup } from '../group.ts';
+import type { FirewallContext } from '../group-parts.ts';
+import { KernelPoll } from './kernel-poll.ts';
+import {
+  notRestored,
+  outageSecondsOf,
+  refusalOf,
+  restored,
+  restoreWithinSecondsDefault,
+} from './outage.ts';
+import { RestoredRows } from './restored-rows.ts';
+import { StampKeeper } from './stamp.ts';
+import { storedEnds } from './stored-ends.ts';
+
+/** A running firewall has connected and answered by then. */
+const answerMs = 1_000;
+const pollMs = 50;
+const triesMax = 5;
+
+/** Writes the stored flows to the kernel after a boot, if no running kernel has them (ADR 12). */
+export class Restore {
+  readonly stamps: StampKeeper;
+  readonly poll: KernelPoll;
+  phase: RestorePhase = 'none';
+  /** null if this run of the daemon does not follow a boot. */
+  status: RestoreStatus | null = null;
+  readonly #options: ReplicatorOptions;
+  readonly #context: FirewallContext;
+  readonly #disk: LocalDisk;
+  readonly #groups: readonly TrafficGroup[];
+  #onCheck: (() => void) | null = null;
+
+  constructor(
+    options: ReplicatorOptions,
+    context: FirewallContext,
+    disk: LocalDisk,
+    groups: readonly TrafficGroup[],
+  ) {
+    this.#options = options;
+    this.#context = context;
+    this.#disk = disk;
+    this.#groups = groups;
+    const isInSync = (): boolean => this.#isInSync;
+    this.stamps = new StampKeeper(options.kernelIncarnation, { ...context, disk, isInSync });
+    this.poll = new KernelPoll(options.node, context, () => this.stamps.hasFlows);
+  }
+
+  /** Call it before the traffic groups start, so that none claims its epoch first. */
+  start(): void {
+    const isResumed = this.#disk.stamp?.restored?.kernel === this.#options.kernelIncarnation;
+    if (!this.#followsBoot) return;
+    this.phase = 'pending';
+    this.status = {
+      ...notRestored('running', ''),
+      description: 'The stored flows are being restored.',
+    };
+    void (isResumed ? this.#resume() : this.#run())
+      .catch((err) => {
+        this.#context.logger.error({ err }, 'The restore has failed');
+        if (this.status?.outcome !== 'restored')
+          this.#report(notRestored('failed', 'an error occurred, which the log names'));
+      })
+      .then(() => this.#enter('none'));
+  }
+
+  /** Call it twice a second, and when the log or the members have changed. */
+  check(): void {
+    this.stamps.check();
+    this.#onCheck?.();
+  }
+
+  /** The running kernel has never been in sync, and an earlier one has. */
+  get #followsBoot(): boolean {
+    const { node, kernelIncarnation, applier } = this.#options;
+    const { stamp } = this.#disk;
+    const lastKernel = stamp?.synced?.kernel ?? this.#context.state.member(node)?.kernelIncarnation;
+    return applier.writesKernel && lastKernel !== undefined && lastKernel !== kernelIncarnation;
+  }
+
+  get #refusal(): RestoreStatus | null {
+    return refusalOf(this.#disk, this.#options.restoreWithinSeconds ?? restoreWithinSecondsDefault);
+  }
+
+  get #isCaughtUp(): boolean {
+    return this.#context.appliedIndex() >= this.#context.replayedUntil() && !this.#isReplacing;
+  }
+
+  get #isReplacing(): boolean {
+    return this.#groups.some(({ state }) => state.table === 'replacing');
+  }
+
+  /** An active node, this one or another, has written to the log since the boot. */
+  get #isConfirmed(): boolean {
+    return this.#groups.some(({ state, isActive }) => state.table === 'confirmed' || isActive);
+  }
+
+  /** The table has the flows of the firewall that forwards. A drained node counts too. */
+  get #isInSync(): boolean {
+    const isCurrent = ({ role, gap, state }: TrafficGroup): boolean =>
+      state.hasQuorum &&
+      (role.name === 'active'
+        ? gap === 0
+        : role.name === 'standby' && !state.activeHasGap && !state.contact.isLost);
+    return this.#options.applier.writesKernel && this.#groups.some(isCurrent);
+  }
+
+  async #run(): Promise<void> {
+    const { table, appliedIndex } = this.#context;
+    if (!(await this.#isNeeded())) return;
+    const rows = this.#makeRows(appliedIndex());
+    await this.#write(
+      () => !this.#isReplacing,
+      () => rows.writeStored(storedEnds(this.#disk.log, appliedIndex(), table)),
+    );
+    const { index, written, ended, outageSeconds } = rows;
+    await this.stamps.noteRestored({ index, written, ended, outageSeconds });
+    this.#report(restored(rows));
+    await this.#finish(rows);
+  }
+
+  /** The daemon has restarted after the restore. Flows may have closed or been deleted since, so nothing is written twice. */
+  async #resume(): Promise<void> {
+    const record = this.#disk.stamp!.restored!;
+    const rows = this.#makeRows(record.index);
+    rows.assumeWritten();
+    this.status = restored(record);
+    await this.#finish(rows);
+  }
+
+  #makeRows(index: number): RestoredRows {
+    const appliers = this.#groups.map(({ applier }) => applier);
+    return new RestoredRows(index, outageSecondsOf(this.#disk), {
+      ...this.#context,
+      appliers,
+      applierOf: (flow) => appliers[this.#context.selectors.indexOf(flow)],
+    });
+  }
+
+  /** With a quorum, the log corrects what this disk had. */
+  async #finish(rows: RestoredRows): Promise<void> {
+    await this.#write(
+      () => this.#isCaughtUp,
+      async () => {
+        await rows.deleteOutdated();
+        // A kernel has been running after all. The table is then current, and a resync or a promotion writes all of it.
+        if (this.#isConfirmed || this.poll.holder !== undefined) return;
+        if (this.#refusal === null) await rows.writeNewer(outageSecondsOf(this.#disk));
+        for (const { parts } of this.#groups)
+          parts.promotion.noteRestored(this.#context.appliedIndex());
+      },
+    );
+    await this.#until(() => this.#isVouched);
+    this.#enter('written');
+    await this.#until(() => this.#groups.every(({ state }) => state.table === 'confirmed'));
+  }
+
+  /** An activation empties the table unless the log knows a kernel that has its flows. */
+  get #isVouched(): boolean {
+    const { node, kernelIncarnation } = this.#options;
+    return this.#isConfirmed || this.#context.state.isLevel(node, kernelIncarnation);
+  }
+
+  /** A firewall that has the flows may still fail before this one has got them, so it is watched until then. */
+  async #isNeeded(): Promise<boolean> {
+    const { clock } = this.#context;
+    const { vrrpMode } = this.#options;
+    const hasVips = (): boolean =>
+      policyOf(vrrpMode).movesVips && this.#groups.some(({ activity }) => activity.mastering);
+    const isServed = (): boolean => this.#isConfirmed || this.poll.holder !== undefined;
+    const endMs = clock.nowMs() + answerMs;
+    // The groups start after this.
+    await pause(clock, 0);
+    while (!isServed() && !this.poll.isAnswered && !hasVips() && clock.nowMs() < endMs) {
+      this.poll.ask();
+      await pause(clock, pollMs);
+    }
+    if (isServed()) {
+      this.#report(
+        notRestored('not-needed', `${this.poll.holder ?? 'a running firewall'} had them`),
+      );
+      this.#enter('none');
+      await this.#until(() => this.#isConfirmed || this.poll.holder === undefined);
+      if (this.#isConfirmed) return false;
+    }
+    const refused = this.#refusal;
+    if (refused !== null) this.#report(refused);
+    return refused === null;
+  }
+
+  /** Repeats the work if a snapshot or a failed send has interrupted it. */
+  async #write(mayBegin: () => boolean, work: () => Promise<void>): Promise<void> {
+    for (let [tries, isDone] = [0, false]; !isDone; tries += 1) {
+      if (tries === triesMax)
+        throw new Error('the writes to the kernel were interrupted each time');
+      await this.#until(mayBegin);
+      this.#enter('writing');
+      const watches = this.#groups.map(({ applier }) => applier.watchMode());
+      await work();
+      isDone = watches.every((isSameMode) => isSameMode());
+      this.#enter('pending');
+    }
+  }
+
+  async #until(isSo: () => boolean): Promise<void> {
+    while (!isSo()) {
+      this.poll.ask();
+      await new Promise<void>((resolve) => {
+        this.#onCheck = resolve;
+      });
+    }
+  }
+
+  #enter(phase: RestorePhase): void {
+    this.phase = phase;
+    for (const group of this.#groups) group.dispatch({ kind: 'poll' });
+  }
+
+  #report(status: RestoreStatus): void {
+    const { logger, events, wake } = this.#context;
+    const { description, ...details } = status;
+    this.status = status;
+    logger.info(details, description);
+    events.add('restore', description, details);
+    wake();
+  }
+}

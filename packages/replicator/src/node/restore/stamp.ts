@@ -1,0 +1,84 @@
+import type { Clock, LocalDisk, Logger, RestoreRecord, Stamp } from '../../ports.ts';
+
+export interface StampKeeperDependencies {
+  readonly disk: LocalDisk;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly isInSync: () => boolean;
+}
+
+/** The least time between two writes. Flows that are newer than the stamp are restored only with a quorum. */
+const pauseMs = { urgent: 0, applied: 900, idle: 5_000 } as const;
+
+/** Keeps the stamp on disk up to date. */
+export class StampKeeper {
+  readonly #kernel: string;
+  readonly #dependencies: StampKeeperDependencies;
+  #stamp: Stamp;
+  #written: Stamp;
+  #writtenAtMs = Number.NEGATIVE_INFINITY;
+  #urgentIndex = 0;
+  #writing: Promise<void> | null = null;
+  #hasFailed = false;
+
+  constructor(kernel: string, dependencies: StampKeeperDependencies) {
+    this.#kernel = kernel;
+    this.#dependencies = dependencies;
+    this.#stamp = dependencies.disk.stamp ?? {
+      applied: { index: 0, term: 0 },
+      synced: null,
+    };
+    this.#written = this.#stamp;
+  }
+
+  /** Whether the running kernel has been in sync, under this daemon or an earlier one. */
+  get hasFlows(): boolean {
+    return this.#stamp.synced?.kernel === this.#kernel;
+  }
+
+  noteRestored(record: RestoreRecord): Promise<void> {
+    this.#stamp = { ...this.#stamp, restored: { ...record, kernel: this.#kernel } };
+    return this.flush();
+  }
+
+  /** The entry at this index must not wait for the next regular write: it may be a ban. */
+  hurry(index: number): void {
+    this.#urgentIndex = index;
+    // The entry is still being applied.
+    queueMicrotask(() => this.check());
+  }
+
+  check(): void {
+    this.#update();
+    if (this.#writing !== null || this.#stamp === this.#written) return;
+    const { index } = this.#written.applied;
+    const hasApplied = this.#stamp.applied.index > index;
+    const change = hasApplied ? (this.#urgentIndex > index ? 'urgent' : 'applied') : 'idle';
+    if (this.#dependencies.clock.nowMs() - this.#writtenAtMs >= pauseMs[change])
+      void this.flush().then(() => this.check());
+  }
+
+  /** Never rejects: an old stamp only makes the next restore smaller. */
+  async flush(): Promise<void> {
+    while (this.#writing !== null) await this.#writing;
+    this.#update();
+    if (this.#stamp === this.#written) return;
+    const { disk, clock, logger } = this.#dependencies;
+    [this.#written, this.#writtenAtMs] = [this.#stamp, clock.nowMs()];
+    this.#writing = disk.write(this.#stamp).catch((err) => {
+      if (!this.#hasFailed) logger.error({ err }, 'Could not record the time of the last sync');
+      this.#hasFailed = true;
+    });
+    await this.#writing;
+    this.#writing = null;
+  }
+
+  #update(): void {
+    const { disk, isInSync } = this.#dependencies;
+    const applied = disk.applied();
+    // After a damaged checkpoint the table is behind the stamp. A lower index would make that table look complete.
+    if (applied.index > this.#stamp.applied.index) this.#stamp = { ...this.#stamp, applied };
+    if (isInSync())
+      this.#stamp = { ...this.#stamp, synced: { wallMs: disk.wallMs(), kernel: this.#kernel } };
+  }
+}

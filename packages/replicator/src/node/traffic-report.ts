@@ -1,0 +1,51 @@
+import type { TrafficReport } from '../operator/admin/administered-node.ts';
+import { steeringProblems } from '../operator/admin/steering-report.ts';
+import { problem } from '../operator/health/problems.ts';
+import type { Problem } from '../operator/views/health.ts';
+import type { Firewall } from './firewall.ts';
+
+/** What a firewall reports of the packets that pass it. */
+export function trafficReportOf(firewall: Firewall): TrafficReport {
+  const { forwards, packetsPerSecond } = firewall.meter;
+  const flows = firewall.groups.reduce((sum, { parts }) => sum + parts.carried.tcpFlows, 0);
+  const asymmetric = firewall.options.replication?.asymmetric ?? false;
+  const steering = firewall.context.steering();
+  const problems = steering
+    ? steeringProblems(firewall.options.node, steering)
+    : asymmetryProblems(firewall);
+  const { hook, options } = firewall;
+  if (hook?.failure) problems.push(problem('failover-hook-failed', options.node, hook.failure));
+  if (hook?.isPending) {
+    const text = `${options.node} is the active node, but its hook has not finished moving the traffic.`;
+    problems.push(problem('failover-hook-pending', options.node, text));
+  }
+  return {
+    hasVips: hook?.hasVips ?? undefined,
+    traffic: { forwards, packetsPerSecond, tcpFlows: forwards ? flows : 0 },
+    asymmetric,
+    problems,
+  };
+}
+
+function asymmetryProblems({
+  options: { node, replication },
+  asymmetry,
+  groups,
+  meter,
+}: Firewall): Problem[] {
+  const { found } = asymmetry;
+  const unset = 'but replication.asymmetric is not set';
+  if (found?.hasGroup === false) {
+    const text = `Requests pass ${found.requestsVia} and their replies reach ${node}, but no traffic group selects them. Example: ${found.example}.`;
+    return [problem('asymmetric-ungrouped', node, text)];
+  }
+  if (replication?.asymmetric) return [];
+  if (found !== null) {
+    const text = `Traffic is asymmetric: requests pass ${found.requestsVia} and their replies reach ${node}, ${unset}. Example: ${found.example}.`;
+    return [problem('asymmetric-traffic', node, text)];
+  }
+  const [oneWay] = groups.flatMap(({ parts }) => parts.carried.oneWay ?? []);
+  if (oneWay === undefined || !meter.forwards) return [];
+  const text = `${node} forwards only the ${oneWay.isReply ? 'reply' : 'original'} direction of established connections, ${unset}. Example: ${oneWay.example}.`;
+  return [problem('asymmetric-connections', node, text)];
+}

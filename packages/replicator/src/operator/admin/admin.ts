@@ -1,0 +1,278 @@
+import { RefusalError } from '../../errors.ts';
+import { CommandKind } from '../../log/command.ts';
+import type { NodeEvent } from '../../log/event-log.ts';
+import { proposeRequest } from '../../log/propose-request.ts';
+import type { Backup, BackupInfo, MemberChange } from '../../ports.ts';
+import { pause } from '../../tasks.ts';
+import { quorumText } from '../health/assessment.ts';
+import { failoversOf } from '../health/failover-history.ts';
+import type {
+  ActivationView,
+  AdminPort,
+  DrillReport,
+  DrillRequest,
+  ExpectationView,
+  FlowEvent,
+  FlowPage,
+  FlowQuery,
+  FlowView,
+  SetVerification,
+  SurveyReport,
+  VerifyReport,
+} from '../views/admin-port.ts';
+import type { Explanation } from '../views/coverage.ts';
+import { viewExpectation } from '../views/expectation-view.ts';
+import type { Failover } from '../views/health.ts';
+import type { NodeStatus } from '../views/status.ts';
+import type { AdministeredNode } from './administered-node.ts';
+import { Drill, type FlowProbe, noProbe } from './drill.ts';
+import { Explainer } from './explainer.ts';
+import { FlowListing } from './flow-listing.ts';
+import { MemberChanges } from './member-changes.ts';
+import { Owners } from './owners.ts';
+import { requireQuorum, throughLog } from './quorum.ts';
+import { RemovalDrain } from './removal-drain.ts';
+import { type HealthSources, StatusBoard } from './status-board.ts';
+import { Switchover, type SwitchoverOptions } from './switchover.ts';
+
+export type AdminOptions = SwitchoverOptions;
+
+interface AdminSources extends HealthSources {
+  /** Stores whether the node is to start drained. */
+  keepDrained?(isDrained: boolean): Promise<void>;
+  verifySets?(members: readonly string[]): Promise<readonly SetVerification[]>;
+}
+
+/** Between two questions for what is committed. */
+const readRetryMs = 50;
+/** By then each member has reported the flows that it counted for a verification. */
+const reportMs = 600;
+
+/** What people may ask of a running node and have it do. */
+export class Admin implements AdminPort {
+  readonly board: StatusBoard;
+  readonly #options: AdminOptions;
+  readonly #node: AdministeredNode;
+  readonly #listing: FlowListing;
+  readonly #switchover: Switchover;
+  readonly #drill: Drill;
+  readonly #sources: AdminSources | undefined;
+  readonly #explainer: Explainer;
+  readonly #removalDrain: RemovalDrain;
+  readonly #memberChanges: MemberChanges;
+
+  constructor(
+    options: AdminOptions,
+    node: AdministeredNode,
+    probe: FlowProbe = noProbe,
+    nextTurn?: () => Promise<void>,
+    sources?: AdminSources,
+  ) {
+    this.board = new StatusBoard(options.vrrpMode, node, sources);
+    this.#options = options;
+    this.#node = node;
+    this.#explainer = new Explainer(node, () => this.status());
+    this.#sources = sources;
+    this.#listing = new FlowListing(node, nextTurn);
+    this.#switchover = new Switchover(options, node);
+    this.#removalDrain = new RemovalDrain(node);
+    this.#memberChanges = new MemberChanges(options, node);
+    this.#drill = new Drill(
+      {
+        node: node.options.node,
+        get groups() {
+          return node.options.groups;
+        },
+      },
+      {
+        clock: node.dependencies.clock,
+        probe,
+        status: () => this.status(),
+        // It measures the move, so that it waits itself for a target that is not ready.
+        requireLasting: (target, group) =>
+          this.#switchover.requireLasting(target, group, this.status()),
+        transfer: (target, group) => throughLog(this.#switchover.run(target, group, 0)),
+      },
+    );
+  }
+
+  status(): NodeStatus {
+    return this.board.status();
+  }
+
+  flows(query: FlowQuery, pageSize: number): AsyncIterable<readonly FlowView[]> {
+    return this.#listing.pages(query, pageSize);
+  }
+
+  flowPage(query: FlowQuery, from: number, limit: number, signal?: AbortSignal): Promise<FlowPage> {
+    return this.#listing.page(query, from, limit, signal);
+  }
+
+  deleteFlows(query: FlowQuery): Promise<number> {
+    return this.#listing.forEach(query, (flows) => this.#node.deleteFlows(flows));
+  }
+
+  markFlows(query: FlowQuery, mark: number): Promise<number> {
+    return this.#listing.forEach(query, (flows) => this.#node.markFlows(flows, mark));
+  }
+
+  async limitFlows(flowsMax: number): Promise<void> {
+    await this.#requireQuorum();
+    const log = { ...this.#node.dependencies, ...this.#node.parts };
+    await proposeRequest({ kind: CommandKind.limit, flowsMax }, log).catch((cause: Error) => {
+      const message = `it is not known whether the limit was set (${cause.message}); check raftwall status`;
+      throw new RefusalError('no-quorum', message);
+    });
+  }
+
+  async barrier(): Promise<void> {
+    const { clock } = this.#node.dependencies;
+    const deadlineMs = clock.nowMs() + this.#options.transferTimeoutMs;
+    const index = await this.#readIndex(deadlineMs);
+    const behind = unknowable('the table has not caught up');
+    while (this.#node.appliedIndex < index) {
+      if (clock.nowMs() > deadlineMs) throw new RefusalError('no-quorum', behind);
+      await pause(clock, 1);
+    }
+  }
+
+  expectations(): readonly ExpectationView[] {
+    const { expectations } = this.#node.dependencies.state;
+    const owners = new Owners(this.#node);
+    return [...expectations.values()].map((it) => viewExpectation(it, owners.ofKey(it.master)));
+  }
+
+  activations(): readonly ActivationView[] {
+    const { decided } = this.#node.dependencies.state.activations;
+    return decided.map(({ index, group, node, epoch, refusedReason }) => {
+      return { index, group, node, epoch, accepted: refusedReason === null, refusedReason };
+    });
+  }
+
+  failovers(): readonly Failover[] {
+    const { dependencies, parts } = this.#node;
+    return [
+      ...failoversOf(dependencies.state.activations.decided),
+      ...parts.promotionTimes.unlogged,
+    ];
+  }
+
+  async transfer(target: string, group: string | null = null): Promise<void> {
+    const { transferTimeoutMs } = this.#options;
+    this.#switchover.requireLasting(target, group, this.status());
+    await throughLog(this.#switchover.run(target, group, transferTimeoutMs));
+  }
+
+  drill(request: DrillRequest): Promise<DrillReport> {
+    return this.#drill.run(request);
+  }
+
+  async drain(isPersistent = false): Promise<void> {
+    await this.#node.drain();
+    if (isPersistent) await this.#sources?.keepDrained?.(true);
+  }
+
+  async undrain(): Promise<void> {
+    await this.#sources?.keepDrained?.(false);
+    this.#node.undrain();
+  }
+
+  async takeSnapshot(): Promise<BackupInfo> {
+    return await this.#node.parts.consensus.takeSnapshot().catch((cause) => {
+      throw new RefusalError('not-ready', `could not take a snapshot: ${(cause as Error).message}`);
+    });
+  }
+
+  openBackup(): Backup | null {
+    return this.#node.parts.consensus.openBackup();
+  }
+
+  async verify(repair: boolean): Promise<VerifyReport> {
+    await this.#requireQuorum();
+    const report = await throughLog(this.#node.parts.verification.run(repair));
+    if (this.status().routed) await pause(this.#node.dependencies.clock, reportMs);
+    const { members, coverage = null, routed } = this.status();
+    const nodes = report.nodes.map((it) => {
+      const { connectionError, traffic = null } = members.find(({ id }) => id === it.node) ?? {};
+      const known = routed ? { ...it, traffic } : it;
+      return it.answered || !connectionError ? known : { ...known, connectionError };
+    });
+    const answered = nodes.flatMap((it) => (it.answered ? it.node : []));
+    const sets = (await this.#sources?.verifySets?.(answered)) ?? [];
+    const equal =
+      report.equal &&
+      sets.every((it) => it.error === null && it.missing + it.extra + it.different === 0);
+    return { ...report, equal, nodes, coverage, ...(sets.length > 0 && { sets }) };
+  }
+
+  explain(query: FlowQuery): Promise<Explanation> {
+    return throughLog(this.#explainer.run(query));
+  }
+
+  async survey(): Promise<SurveyReport> {
+    await this.#requireQuorum();
+    const report = await throughLog(this.#node.parts.survey.run());
+    await this.#sources?.comparison?.compareNow();
+    return report;
+  }
+
+  reconcile(reason: string): Promise<void> {
+    return this.#node.reconcileNow(reason);
+  }
+
+  async changeMembers(change: MemberChange): Promise<void> {
+    if (change.kind === 'remove' && change.force && this.board.isRemovedBy(change.id)) {
+      const message = `${change.id} runs, and has removed this node. This node must join again: run \`raftwall reset\``;
+      throw new RefusalError('member-change-failed', message);
+    }
+    let isDrained = false;
+    try {
+      await this.#memberChanges.run(change, async (id) => {
+        isDrained = await throughLog(this.#removalDrain.begin(id, this.status()));
+        await throughLog(this.#switchover.relieve(id, this.status()));
+      });
+    } catch (error) {
+      if (isDrained) await this.#removalDrain.undo(change.id);
+      throw error;
+    }
+  }
+
+  onEvent(listener: (event: NodeEvent) => void): () => void {
+    return this.#node.events.onEvent(listener);
+  }
+
+  watchFlows(query: FlowQuery, listener: (events: readonly FlowEvent[]) => void): () => void {
+    return this.#node.flowFeed.watch(query, listener);
+  }
+
+  recentEvents(): readonly NodeEvent[] {
+    return this.#node.events.recent();
+  }
+
+  /** That a leader is gone shows only after a while: what it did not answer, the next one is asked. */
+  async #readIndex(deadlineMs: number): Promise<number> {
+    const { clock } = this.#node.dependencies;
+    const alone = unknowable('this node has no quorum');
+    for (;;) {
+      await requireQuorum(this.#node, alone);
+      try {
+        return await this.#node.parts.consensus.readIndex();
+      } catch (cause) {
+        const refusal = unknowable((cause as Error).message);
+        if (clock.nowMs() > deadlineMs) throw new RefusalError('no-quorum', refusal);
+      }
+      await pause(clock, readRetryMs);
+    }
+  }
+
+  /** The refusal names the members that are missing. */
+  async #requireQuorum(): Promise<void> {
+    await requireQuorum(this.#node, '').catch(() => {
+      throw new RefusalError('no-quorum', quorumText(this.status().members));
+    });
+  }
+}
+
+function unknowable(cause: string): string {
+  return `cannot confirm that the data is current (${cause}); local reads still work`;
+}

@@ -1,0 +1,88 @@
+import type { FlowFields } from '@raftwall/flow-table';
+import type { JoinProgress } from '../../cluster/join-progress.ts';
+import type { Preparation } from '../../cluster/preparation.ts';
+import type { Steering } from '../../cluster/steering/steering.ts';
+import type { EventLog } from '../../log/event-log.ts';
+import type { Questions } from '../../log/questions.ts';
+import type { ReplicatorCounters } from '../../metrics.ts';
+import type { VrrpMode } from '../../options.ts';
+import type { Consensus } from '../../ports.ts';
+import type { CoverageBoard } from '../checks/coverage-board.ts';
+import type { DigestWatch } from '../checks/digest-watch.ts';
+import type { Survey } from '../checks/survey.ts';
+import type { Verification } from '../checks/verification.ts';
+import type { ProofParts } from '../proof/parts.ts';
+import type { Problem } from '../views/health.ts';
+import type { LocalGroupStatus, MemberTraffic, NodeStatus } from '../views/status.ts';
+import type { FlowFeed } from './flow-feed.ts';
+import type { PromotionTimes } from './promotion-times.ts';
+import type { TableNode } from './table-node.ts';
+
+/** What a firewall knows of the packets that pass it. */
+export interface TrafficReport {
+  readonly hasVips?: boolean | undefined;
+  readonly traffic: MemberTraffic;
+  /** Whether `replication.asymmetric` is set. */
+  readonly asymmetric: boolean;
+  readonly problems: readonly Problem[];
+}
+
+/** What of a node's status depends on whether it carries traffic at all. */
+export interface KernelSide
+  extends Pick<
+    NodeStatus,
+    | 'witness'
+    | 'kernelIndex'
+    | 'ready'
+    | 'notReadyReason'
+    | 'vrrp'
+    | 'capture'
+    | 'sync'
+    | 'routing'
+    | 'steering'
+    | 'restore'
+    | 'trial'
+    | 'kernel'
+  > {
+  /** Its part in each traffic group, by name; none on a witness. */
+  readonly locals: ReadonlyMap<string, LocalGroupStatus>;
+  /** null on a witness. */
+  readonly packets: TrafficReport | null;
+}
+
+/** A member that people may ask and command: a firewall, or a witness. */
+export interface AdministeredNode extends TableNode {
+  readonly events: EventLog;
+  readonly flowFeed: FlowFeed;
+  readonly coverage: CoverageBoard;
+  readonly dependencies: TableNode['dependencies'] & { readonly counters: ReplicatorCounters };
+  readonly appliedIndex: number;
+  /** Up to which the kernel has the log in every traffic group; on a witness, the table. */
+  readonly kernelIndex: number;
+  /** It is drained, its storage has failed, or its kernel cannot take the flows: a quorum would not make it ready. */
+  readonly isBarred: boolean;
+  readonly parts: {
+    readonly consensus: Consensus;
+    readonly firewall?: {
+      readonly proof: ProofParts;
+      readonly context?: { readonly steering: () => Steering | null };
+    } | null;
+    readonly verification: Verification;
+    readonly survey: Survey;
+    readonly questions: Questions;
+    readonly preparation: Preparation;
+    readonly digestWatch: DigestWatch;
+    readonly joinProgress: JoinProgress;
+    readonly promotionTimes: PromotionTimes;
+  };
+  /** @param mode VRRP's, null without VRRP. */
+  kernelSide(mode: VrrpMode | null): KernelSide;
+  /** Ends flows of the table, at most some hundred; resolves with how many this kernel had. Rejects with a `RefusalError`. */
+  deleteFlows(flows: readonly FlowFields[]): Promise<number>;
+  /** Sets the mark of flows of the table, which it writes into the cells; else as `deleteFlows`. */
+  markFlows(flows: readonly FlowFields[], mark: number): Promise<number>;
+  reconcileNow(reason: string): Promise<void>;
+  /** Carries nothing any more until `undrain`; resolves when another node does. Rejects with a `RefusalError`. */
+  drain(): Promise<void>;
+  undrain(): void;
+}

@@ -1,0 +1,166 @@
+import { pack, unpack } from 'msgpackr';
+import { RefusalError } from '../../errors.ts';
+import { packFlows, unpackFlows } from '../../flows/packed-flows.ts';
+import { isWitness } from '../../log/cluster-state.ts';
+import { CommandKind } from '../../log/command.ts';
+import { requireAgreed } from '../../log/feature-level.ts';
+import { Turns } from '../../tasks.ts';
+import { standbysOf } from '../checks/coverage-board.ts';
+import { ExplainTopic, type Matches } from '../checks/explain-answers.ts';
+import { differenceKinds } from '../health/difference-kinds.ts';
+import { kindOf } from '../health/problems.ts';
+import { Seen } from '../traffic/carried-flows.ts';
+import type { FlowQuery, FlowView } from '../views/admin-port.ts';
+import type { Explanation, FlowExplanation, FlowPath } from '../views/coverage.ts';
+import { compileQuery, viewFlow } from '../views/flow-view.ts';
+import type { Problem } from '../views/health.ts';
+import { adviceOn, type LossReason } from '../views/reasons.ts';
+import type { NodeStatus } from '../views/status.ts';
+import type { AdministeredNode } from './administered-node.ts';
+import { requireQuorum } from './quorum.ts';
+
+/** How many flows one request explains. */
+export const explainLimits = { default: 20, max: 250 } as const;
+
+/** Each request costs a dump of the active kernel, so they run one at a time. */
+const requestsMax = 4;
+
+/** Asks the active nodes for the flows that match, and then all firewalls whether they have them. */
+export class Explainer {
+  readonly #node: AdministeredNode;
+  readonly #status: () => NodeStatus;
+  readonly #turns = new Turns();
+  #requests = 0;
+
+  constructor(node: AdministeredNode, status: () => NodeStatus) {
+    this.#status = status;
+    this.#node = node;
+  }
+
+  /** @throws {RefusalError | AddressFormatError} */
+  async run(query: FlowQuery): Promise<Explanation> {
+    // Reports a malformed address here, and not on the active node.
+    compileQuery(query);
+    if (this.#requests >= requestsMax) {
+      throw new RefusalError(
+        'busy',
+        `${requestsMax} explain requests are waiting; try again later`,
+      );
+    }
+    const limit = Math.min(query.limit ?? explainLimits.default, explainLimits.max);
+    this.#requests += 1;
+    return await this.#turns
+      .take(() => this.#explain({ ...query, limit }))
+      .finally(() => {
+        this.#requests -= 1;
+      });
+  }
+
+  async #explain(query: FlowQuery & { readonly limit: number }): Promise<Explanation> {
+    const { consensus, questions } = this.#node.parts;
+    const { state } = this.#node.dependencies;
+    await requireQuorum(this.#node, 'explain needs a quorum');
+    const { members } = consensus.status();
+    await requireAgreed(
+      this.#node.dependencies,
+      CommandKind.question,
+      'explain',
+      members.map(({ id }) => id),
+    );
+    const matches = await this.#match(query);
+    const listed = matches
+      .flatMap(({ active, flows, reasons }) =>
+        unpackFlows(flows).map((flow, at) => ({ active, flow, reason: reasons[at] ?? null })),
+      )
+      .slice(0, query.limit);
+    const firewalls = members.filter(({ id }) => !isWitness(state.member(id)));
+    const asked = firewalls.filter(({ reachable }) => reachable).map(({ id }) => id);
+    const has = await questions.ask(
+      asked,
+      ExplainTopic.has,
+      packFlows(listed.map((it) => it.flow)),
+    );
+    const status = consensus.status();
+    const { routed: isRouted, health } = this.#status();
+    const difference = health?.problems.find(concernsEveryFlow);
+    const flows = listed.map(({ active, flow, reason }, at) => {
+      const holders = asked.filter((id) => has.get(id)?.[at]);
+      const seenBy = (id: string): number => has.get(id)![at]! >> 1;
+      const standbys = standbysOf(active, status, state);
+      const it = explained(
+        viewFlow(flow, active),
+        holders,
+        reason ?? shortfall(standbys, holders),
+        difference,
+      );
+      const steered = this.#node.parts.firewall?.context?.steering()?.ownerOf(flow);
+      return isRouted ? { ...it, ...steered, path: pathOf(holders, seenBy) } : it;
+    });
+    return {
+      matched: matches.reduce((sum, { count }) => sum + count, 0),
+      flows,
+      unanswered: firewalls.map(({ id }) => id).filter((id) => !has.has(id)),
+    };
+  }
+
+  async #match(query: FlowQuery): Promise<readonly (Matches & { readonly active: string })[]> {
+    const groups = this.#node.dependencies.state.groups();
+    const actives = new Set(groups.flatMap(({ node, released }) => (released ? [] : (node ?? []))));
+    if (actives.size === 0) {
+      throw new RefusalError('not-active', 'no node is active, so no flow is being replicated');
+    }
+    const answers = await this.#node.parts.questions.ask(
+      [...actives],
+      ExplainTopic.match,
+      pack(query),
+    );
+    return [...actives].map((active) => {
+      const answer = answers.get(active);
+      if (answer !== undefined) return { ...(unpack(answer) as Matches), active };
+      throw new RefusalError('not-ready', `the active node ${active} did not answer in time`);
+    });
+  }
+}
+
+/** A kernel remembers the packets of an earlier path too. These count only for a direction without recent ones. */
+function pathOf(holders: readonly string[], seenBy: (id: string) => number): FlowPath {
+  const either = holders.filter((id) => seenBy(id) & Seen.either);
+  const via = (direction: number): readonly string[] => {
+    const ever = holders.filter((id) => seenBy(id) & direction);
+    const recent = ever.filter((id) => seenBy(id) & Seen.recently);
+    return recent.length + either.length > 0 ? recent : ever;
+  };
+  return { original: via(Seen.original), reply: via(Seen.reply), either };
+}
+
+/** It is not known which flows a rule or setting affects. Those of a VIP have their own reason. */
+function concernsEveryFlow({ code }: Problem): boolean {
+  if (code === 'foreign-queue') return true;
+  return code in differenceKinds && code !== 'vips-differ' && kindOf(code)?.risksSessions === true;
+}
+
+function shortfall(standbys: readonly string[], holders: readonly string[]): LossReason | null {
+  if (standbys.length === 0) return 'no-standby';
+  return standbys.every((id) => holders.includes(id)) ? null : 'not-on-standby';
+}
+
+function explained(
+  flow: FlowView,
+  members: readonly string[],
+  reason: LossReason | null,
+  difference: Problem | undefined,
+): FlowExplanation {
+  if (reason === null && difference !== undefined) {
+    const cause = `${adviceOn('firewalls-differ', flow).cause} ${difference.message}`;
+    return {
+      flow,
+      survives: false,
+      members,
+      reason: 'firewalls-differ',
+      cause,
+      remedy: difference.remedy,
+    };
+  }
+  const advice = reason === null ? { cause: null, remedy: null } : adviceOn(reason, flow);
+  return { flow, survives: reason === null, members, reason, ...advice };
+}

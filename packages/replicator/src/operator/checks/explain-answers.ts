@@ -1,0 +1,75 @@
+import type { FlowFields, FlowRecord } from '@raftwall/flow-table';
+import { pack, unpack } from 'msgpackr';
+import { sameReply } from '../../flows/flow-place.ts';
+import { copyOfFlow, packFlows, unpackFlows } from '../../flows/packed-flows.ts';
+import type { Questions } from '../../log/questions.ts';
+import type { NodeKernel } from '../../ports.ts';
+import type { FlowQuery } from '../views/admin-port.ts';
+import { compileQuery } from '../views/flow-view.ts';
+import type { LossReason } from '../views/reasons.ts';
+import { type CensusDependencies, uncoveredReason } from './census.ts';
+
+/** `match` asks an active node for the flows of its kernel that a query selects. `has` asks any firewall which of some flows it has: a byte for each, with bit 0 and above it the bits of `Seen`. */
+export const ExplainTopic = { match: 'match', has: 'has' } as const;
+
+/** The body of an answer to `match`. */
+export interface Matches {
+  /** How many flows match, listed or not. */
+  readonly count: number;
+  /** From `packFlows`. */
+  readonly flows: Uint8Array;
+  /** For each listed flow: why it is not replicated, or null. */
+  readonly reasons: readonly (LossReason | null)[];
+}
+
+export interface ExplainAnswersDependencies {
+  readonly kernel: NodeKernel;
+  readonly table: { find(flow: FlowFields): number };
+  readonly questions: Questions;
+  /** Of the groups in which this node is active. */
+  readonly activeGroups: () => readonly CensusDependencies[];
+  readonly seenIn: (entry: FlowFields) => number;
+}
+
+/** Makes a firewall answer the questions of `Explainer`. */
+export function serveExplain(dependencies: ExplainAnswersDependencies): void {
+  const { questions, kernel, seenIn } = dependencies;
+  questions.serveRead(ExplainTopic.match, async (body) =>
+    pack(await match(unpack(body), dependencies)),
+  );
+  questions.serveRead(ExplainTopic.has, async (body) => {
+    const flows = unpackFlows(body);
+    const has = new Uint8Array(flows.length);
+    await kernel.lookup(flows, 'original', (position, entry) => {
+      if (sameReply(flows[position]!, entry)) has[position] = 1 | (seenIn(entry) << 1);
+    });
+    return has;
+  });
+}
+
+/** The order is: forwarded flows that are not replicated, replicated ones, unreplied ones, the firewall's own flows. */
+async function match(
+  query: FlowQuery & { readonly limit: number },
+  { kernel, table, activeGroups }: ExplainAnswersDependencies,
+): Promise<Matches> {
+  const isSelected = compileQuery(query);
+  const groups = activeGroups();
+  const ranks: { flow: FlowRecord; reason: LossReason | null }[][] = [[], [], [], []];
+  let count = 0;
+  const take = (entry: FlowFields): void => {
+    const group = groups.find(({ groupOf }) => groupOf(entry) !== 'other');
+    if (group === undefined) return;
+    count += 1;
+    const isInTable = group.domain.contains(entry) && table.find(entry) >= 0;
+    const reason = uncoveredReason(entry, isInTable, group);
+    const forwardedRank = reason === 'unreplied' ? 2 : Number(reason === null);
+    const rank = ranks[group.domain.isForwarded(entry) ? forwardedRank : 3]!;
+    if (rank.length < query.limit) rank.push({ flow: copyOfFlow(entry), reason });
+  };
+  await kernel.dump((page) => {
+    while (page.next()) if (isSelected(page.entry)) take(page.entry);
+  });
+  const listed = ranks.flat().slice(0, query.limit);
+  const flows = packFlows(listed.map(({ flow }) => flow));
+  return { count, flows, reasons: listed.map(({ reason }) => reason) };
+}

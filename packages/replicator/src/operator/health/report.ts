@@ -1,0 +1,162 @@
+import { noteBytesMax } from 'raft-ts';
+import type { ReplicationOptions } from '../../options.ts';
+import type { VrrpPriority } from '../../ports.ts';
+import type { Problem, ProofResult } from '../views/health.ts';
+import type { MemberTraffic, VrrpStatus } from '../views/status.ts';
+import { type HealthCode, kindOf, problem } from './problems.ts';
+
+/** What a node reports of itself to each member that is connected to it. It bypasses the log, so it needs no quorum. */
+export interface Report {
+  /** Release 0.2.0 lacks it. */
+  readonly version?: string;
+  /** The digest of the rules and settings that members compare. Release 0.2.0 lacks it. */
+  readonly profile?: string | undefined;
+  /** Its daemon has just started, so a failed proof may be from before. */
+  readonly isStarting?: boolean;
+  readonly notReadyReason: string | null;
+  /** By traffic group. */
+  readonly vrrp: Readonly<Record<string, VrrpStatus['state']>>;
+  /** By traffic group, where it is known. */
+  readonly priorities?: Readonly<Record<string, VrrpPriority>>;
+  /** The groups of which it is MASTER while another node is active. */
+  readonly fenced: readonly string[];
+  /** The replication modes in its configuration that leave flows out. */
+  readonly lossyModes?: readonly LossyMode[];
+  /** A witness reports neither its traffic nor whether `replication.asymmetric` is set. */
+  readonly traffic?: MemberTraffic;
+  readonly asymmetric?: boolean;
+  /** Only where another failover manager moves them. */
+  readonly hasVips?: boolean | undefined;
+  readonly trial?: boolean | undefined;
+  /** Those that only this node can detect. */
+  readonly problems: readonly Problem[];
+}
+
+const lossyModes = ['none', 'delayed'] as const;
+export type LossyMode = (typeof lossyModes)[number];
+
+export function lossyModesOf(replication: ReplicationOptions | undefined): LossyMode[] {
+  const modes = [replication?.default, ...(replication?.rules ?? []).map(({ mode }) => mode)];
+  return lossyModes.filter((it) => modes.includes(it));
+}
+
+const textLengthMax = 300;
+const vrrpStates: readonly unknown[] = ['MASTER', 'BACKUP', 'FAULT', 'STOP', 'UNKNOWN'];
+
+/** Text from another machine, cut short and without control characters, because it is printed on terminals. */
+export function plainText(text: string): string {
+  return text
+    .slice(0, textLengthMax)
+    .replace(/\p{Cc}+/gu, ' ')
+    .trim();
+}
+
+/** By standby. They are read when a report is sent, because they have ages. */
+type Proofs = Readonly<Record<string, ProofResult>>;
+
+function rankOf({ code, severity }: Problem): number {
+  const kind = kindOf(code);
+  if (kind?.isAdvice) return 2;
+  return severity === 'error' || kind?.risksSessions ? 0 : 1;
+}
+
+/** The least severe problems are left out until it fits. @param index up to which its kernel has the log */
+export function encodeReport(report: Report, index: number, proofs: Proofs = {}): Uint8Array {
+  const problems = report.problems
+    .toSorted((a, b) => rankOf(a) - rankOf(b))
+    .map(({ code, message }) => [code, plainText(message)]);
+  for (; ; problems.pop()) {
+    const bytes = Buffer.from(JSON.stringify({ ...report, problems, index, proofs }));
+    if (bytes.length <= noteBytesMax || problems.length === 0) return bytes;
+  }
+}
+
+/** Null if the bytes are no report. Fields and codes of a newer release are skipped. */
+export function decodeReport(
+  member: string,
+  bytes: Uint8Array,
+): { readonly report: Report; readonly index: number; readonly proofs: Proofs } | null {
+  try {
+    const {
+      version,
+      profile,
+      isStarting,
+      notReadyReason,
+      vrrp,
+      fenced,
+      priorities,
+      problems,
+      index,
+      proofs = {},
+      lossyModes: modes,
+      traffic,
+      asymmetric,
+      hasVips,
+      trial,
+    } = JSON.parse(Buffer.from(bytes).toString());
+    if (!Number.isSafeInteger(index)) return null;
+    const states = Object.entries(vrrp).filter(([, state]) => vrrpStates.includes(state));
+    const report = {
+      ...(typeof version === 'string' ? { version: plainText(version) } : {}),
+      ...(typeof profile === 'string' ? { profile: plainText(profile) } : {}),
+      ...(isStarting === true ? { isStarting } : {}),
+      notReadyReason: notReadyReason === null ? null : plainText(notReadyReason),
+      vrrp: Object.fromEntries(
+        states.map(([group, it]) => [plainText(group), it]),
+      ) as Report['vrrp'],
+      fenced: (fenced as string[]).map(plainText),
+      ...(priorities ? { priorities: prioritiesOf(priorities) } : {}),
+      ...(modes ? { lossyModes: lossyModes.filter((it) => modes.includes(it)) } : {}),
+      ...(traffic ? { traffic: trafficOf(traffic), asymmetric: asymmetric === true } : {}),
+      ...(typeof hasVips === 'boolean' ? { hasVips } : {}),
+      ...(trial === true ? { trial } : {}),
+      problems: (problems as [HealthCode, string][])
+        .filter(([code]) => kindOf(code)?.isShared)
+        .map(([code, message]) => problem(code, member, plainText(message))),
+    };
+    return { report, index, proofs: proofsOf(proofs) };
+  } catch {
+    return null;
+  }
+}
+
+/** The version of a reachable member. The first two releases do not send it: 0.2.0 has a report without it, and 0.1.0 has no report. */
+export function versionOf(report: Report | null, featureLevel: number | undefined): string | null {
+  if (report !== null) return report.version ?? '0.2.0';
+  return featureLevel === 1 ? '0.1.0' : null;
+}
+
+function trafficOf({ forwards, packetsPerSecond, tcpFlows }: MemberTraffic): MemberTraffic {
+  return {
+    forwards: forwards === true,
+    packetsPerSecond: count(packetsPerSecond),
+    tcpFlows: count(tcpFlows),
+  };
+}
+
+function prioritiesOf(all: Record<string, VrrpPriority>): Record<string, VrrpPriority> {
+  return Object.fromEntries(
+    Object.entries(all).map(([group, { ready, current, weight }]) => [
+      plainText(group),
+      { ready: count(ready), current: count(current), weight: count(weight) },
+    ]),
+  );
+}
+
+function proofsOf(all: Proofs): Proofs {
+  const time = (ms: number | null): number | null => (Number.isFinite(ms) ? ms : null);
+  return Object.fromEntries(
+    Object.entries(all).map(([standby, { ageMs, delayMs, failure }]) => [
+      standby,
+      {
+        ageMs: time(ageMs),
+        delayMs: time(delayMs),
+        failure: failure === null ? null : plainText(failure),
+      },
+    ]),
+  );
+}
+
+function count(value: number): number {
+  return Number.isSafeInteger(value) ? value : 0;
+}

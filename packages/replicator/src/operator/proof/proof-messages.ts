@@ -1,0 +1,23 @@
+import { encodePeerMessage, type PeerMessage } from '../../table/relay/messages.ts';
+
+/** The first byte of an answer. A byte for each flow of the request follows: 1 if the kernel has it. */
+export const StandbyState = {
+  ok: 0,
+  refusing: 1,
+  noEvents: 2,
+  deleted: 3,
+  behind: 4,
+  changed: 5,
+} as const;
+
+/** Members of this feature level answer. */
+export const proofFeatureLevel = 3;
+
+/** More than two full TCP segments, so that a link that drops large packets cannot pass. */
+const padding = new Uint8Array(3_072);
+
+export function encodeProofMessage(
+  message: Pick<PeerMessage, 'kind' | 'node' | 'id' | 'operations' | 'sequence'>,
+): Uint8Array {
+  return encodePeerMessage(message, padding);
+}

@@ -1,0 +1,116 @@
+import type { FlowRecord } from '@raftwall/flow-table';
+import { packFlows } from '../../flows/packed-flows.ts';
+import type { NodeContext } from '../../log/node-context.ts';
+import { type PeerMessage, PeerMessageKind } from '../../table/relay/messages.ts';
+import { pause } from '../../tasks.ts';
+import { flowText } from '../views/flow-view.ts';
+import type { ProofResult } from '../views/health.ts';
+import type { FlowSample } from './flow-sample.ts';
+import { encodeProofMessage, StandbyState } from './proof-messages.ts';
+
+export interface StandbyProofDependencies extends NodeContext {
+  readonly sample: FlowSample;
+}
+
+/** One check of all standbys. */
+export interface Round {
+  readonly startMs: number;
+  /** As this kernel has them. */
+  readonly flows: readonly FlowRecord[];
+  /** A standby's kernel must have the log up to here. */
+  readonly index: number;
+}
+
+/** A flow that takes longer counts as missing. */
+export const proofDeadlineMs = 1_000;
+const missingMax = 8;
+const pauseMsMax = 100;
+
+const stateTexts: Readonly<Record<number, string>> = {
+  [StandbyState.refusing]: 'its kernel refuses new entries',
+  [StandbyState.noEvents]: 'its conntrack events are lost or late',
+  [StandbyState.deleted]: 'another program deletes its conntrack entries',
+  [StandbyState.changed]: 'another program has changed its conntrack entries',
+  [StandbyState.behind]: 'its kernel is seconds behind the log',
+};
+
+/** Checks the kernel of one other firewall, and keeps the result. */
+export class StandbyProof {
+  /** They stay in the sample, so that a partial loss does not pass by chance. */
+  missing: readonly FlowRecord[] = [];
+  readonly #node: string;
+  readonly #standby: string;
+  readonly #dependencies: StandbyProofDependencies;
+  #passed: { readonly atMs: number; readonly delayMs: number } | null = null;
+  #failure: string | null = null;
+  #awaited: { readonly id: string; readonly take: (answer: Uint8Array) => void } | null = null;
+
+  constructor(node: string, standby: string, dependencies: StandbyProofDependencies) {
+    this.#node = node;
+    this.#standby = standby;
+    this.#dependencies = dependencies;
+  }
+
+  get result(): ProofResult {
+    const passed = this.#passed;
+    const ageMs = passed && Math.round(this.#dependencies.clock.nowMs() - passed.atMs);
+    return { ageMs, delayMs: passed?.delayMs ?? null, failure: this.#failure };
+  }
+
+  async run(round: Round): Promise<void> {
+    const { clock } = this.#dependencies;
+    this.#failure = await this.#check(round);
+    const delayMs = Math.round(10 * (clock.nowMs() - round.startMs)) / 10;
+    if (this.#failure === null) this.#passed = { atMs: round.startMs, delayMs };
+  }
+
+  onAnswer({ id, operations }: PeerMessage): void {
+    if (this.#awaited?.id === id) this.#awaited.take(operations);
+  }
+
+  /** The newest flows are still under way, and others close meanwhile, so both kernels are read again until they agree. */
+  async #check({ startMs, flows, index }: Round): Promise<string | null> {
+    const { clock, sample } = this.#dependencies;
+    const endMs = startMs + proofDeadlineMs;
+    let failure = `it did not answer a full-size message from ${this.#node} within a second (check the MTU of the member link)`;
+    let left = flows;
+    for (let pauseMs = 2; ; pauseMs = Math.min(2 * pauseMs, pauseMsMax)) {
+      const answer = await this.#ask(left, index, endMs);
+      if (answer === null) return failure;
+      const state = answer[0]!;
+      if (state !== StandbyState.ok) return stateTexts[state] ?? 'it reports an error';
+      left = left.filter((_, at) => answer[1 + at] !== 1);
+      this.missing = left.slice(0, missingMax);
+      if (left.length === 0) return null;
+      failure = `${left.length} of ${flows.length} sampled flows of ${this.#node} are missing or differ in its kernel, such as ${flowText(left[0]!)}`;
+      if (clock.nowMs() + pauseMs >= endMs) return failure;
+      await pause(clock, pauseMs);
+      left = await sample.read(left);
+    }
+  }
+
+  #ask(flows: readonly FlowRecord[], sequence: number, endMs: number): Promise<Uint8Array | null> {
+    const { clock, consensus, newId } = this.#dependencies;
+    const request = { kind: PeerMessageKind.proofRequest, node: this.#node, id: newId(), sequence };
+    const bytes = encodeProofMessage({ ...request, operations: packFlows(flows) });
+    return new Promise((resolve) => {
+      let cancel: (() => void) | undefined;
+      // A connection with a backlog takes no message.
+      const send = (): void => {
+        const leftMs = Math.ceil(endMs - clock.nowMs());
+        if (leftMs <= 0) resolve(null);
+        else
+          cancel = clock.setTimer(
+            consensus.sendDirect?.(this.#standby, bytes) ? leftMs : pauseMsMax,
+            send,
+          );
+      };
+      const take = (answer: Uint8Array): void => {
+        cancel?.();
+        resolve(answer);
+      };
+      this.#awaited = { id: request.id, take };
+      send();
+    });
+  }
+}

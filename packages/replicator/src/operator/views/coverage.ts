@@ -1,0 +1,59 @@
+import type { FlowView } from '../../flows/flow-views.ts';
+import type { Advice, LossReason, UnreplicatedReason } from './reasons.ts';
+
+/** Flows of one protocol that are not replicated for one reason. */
+export interface FlowClass {
+  readonly reason: UnreplicatedReason;
+  readonly flows: number;
+  readonly example: FlowView;
+}
+
+/** How many of the forwarded flows would survive a failover now. The counts are from the active nodes' last resyncs. */
+export interface Coverage {
+  /** From 0 to 1. It is 0 while no standby is ready, and else 1 if no flow is forwarded. */
+  readonly share: number;
+  /** Open flows that pass through an active node, without those that have had no reply and are not replicated. */
+  readonly forwarded: number;
+  readonly replicated: number;
+  /** Whether every active node has a standby that is reachable and ready. */
+  readonly hasStandby: boolean;
+  /** The other forwarded flows, by reason. */
+  readonly unreplicated: Readonly<Record<UnreplicatedReason, number>>;
+  /** The largest classes of them. */
+  readonly classes: readonly (FlowClass & Advice)[];
+}
+
+/** The firewalls that a flow's packets pass, as far as their kernels show it. */
+export interface FlowPath {
+  readonly original: readonly string[];
+  readonly reply: readonly string[];
+  /** Those of which the direction is not known. */
+  readonly either: readonly string[];
+}
+
+/** Whether one connection would survive a failover now. */
+export interface FlowExplanation {
+  /** As the active node's kernel has it. */
+  readonly flow: FlowView;
+  /** It is replicated, and in the kernel of every standby that could take over. */
+  readonly survives: boolean;
+  /** The members whose kernels have it. */
+  readonly members: readonly string[];
+  /** Only in a routed cluster. */
+  readonly path?: FlowPath;
+  /** The next two only for a steered flow. */
+  readonly owner?: string;
+  readonly bucket?: number;
+  /** The next three are null if it survives. */
+  readonly reason: LossReason | null;
+  readonly cause: string | null;
+  readonly remedy: string | null;
+}
+
+export interface Explanation {
+  /** How many flows in the active nodes' kernels match, listed or not. */
+  readonly matched: number;
+  readonly flows: readonly FlowExplanation[];
+  /** Firewalls that are unreachable or did not answer in time. */
+  readonly unanswered: readonly string[];
+}

@@ -1,0 +1,112 @@
+import { type FlowFields, FlowKeyProbe } from '@raftwall/flow-table';
+import { SlotFlag } from '../../flows/local-flag.ts';
+import type { CaptureOptions } from '../../options.ts';
+import { HeldDestroys, isSuspectDestroy } from '../../path/held-destroys.ts';
+import type { Clock } from '../../ports.ts';
+import type { CapturedTable, CaptureWindow } from './capture-window.ts';
+import type { ForeignDeletes } from './foreign-deletes.ts';
+
+export interface DestroysDependencies {
+  readonly clock: Clock;
+  readonly table: CapturedTable & {
+    localFlags(slot: number): number;
+    setLocalFlags(slot: number, flags: number): void;
+  };
+  readonly window: CaptureWindow;
+  readonly foreignDeletes: ForeignDeletes;
+  /** Brings a flow of the table back into this kernel. */
+  readonly restore: (slot: number) => void;
+  /** The kernel may have lost a flow with an address, and there is no row yet to note that on. */
+  readonly onUnnotedLoss: () => void;
+}
+
+/** Times `destroyHoldMs`, which is at least three VRRP adverts. If a lost address moves the traffic at all, it has by then. */
+const stayedHolds = 10;
+
+/** Decides what the DESTROY of a replicated flow means: a delete in the log, a deferred delete, or a flow to restore. */
+export class Destroys {
+  readonly #options: CaptureOptions;
+  readonly #dependencies: DestroysDependencies;
+  readonly #held: HeldDestroys;
+  readonly #probe = new FlowKeyProbe();
+  #suspendedUntilMs = Number.NEGATIVE_INFINITY;
+
+  constructor(options: CaptureOptions, dependencies: DestroysDependencies) {
+    this.#options = options;
+    this.#dependencies = dependencies;
+    this.#held = new HeldDestroys(
+      { holdMs: options.destroyHoldMs, flowsMax: options.heldDestroysMax },
+      { clock: dependencies.clock, release: (flow) => this.#onReleased(flow) },
+    );
+  }
+
+  get areSuspended(): boolean {
+    return this.#dependencies.clock.nowMs() < this.#suspendedUntilMs;
+  }
+
+  /** An address was lost. The kernel destroys masqueraded flows with it, and they may go on through another firewall. */
+  suspend(): void {
+    const stayedMs = stayedHolds * this.#options.destroyHoldMs;
+    this.#suspendedUntilMs = this.#dependencies.clock.nowMs() + stayedMs;
+    this.#held.drop();
+  }
+
+  clear(): void {
+    this.#suspendedUntilMs = Number.NEGATIVE_INFINITY;
+    this.#held.drop();
+  }
+
+  /** @param portId of the program that has deleted the flow; 0 for the kernel */
+  handle(probe: FlowKeyProbe, flow: FlowFields, portId: number): void {
+    if (portId !== 0 && this.#isRestored(probe, portId)) return;
+    if (isSuspectDestroy(flow, portId)) this.#defer(probe, flow);
+    else this.end(probe, flow);
+  }
+
+  /** The tuple has a new flow, so a deferred delete of the old one is due. */
+  onReuse(probe: FlowKeyProbe): void {
+    if (this.#held.size > 0) this.#held.settle(probe.text());
+  }
+
+  end(probe: FlowKeyProbe, flow: FlowFields): void {
+    const { window } = this.#dependencies;
+    // The epoch may end before the delete is committed.
+    this.#mark(probe, SlotFlag.destroyedHere);
+    window.end(probe, flow);
+  }
+
+  /** Until it is clear that no address has gone with the flow. */
+  #defer(probe: FlowKeyProbe, flow: FlowFields): void {
+    const { window, onUnnotedLoss } = this.#dependencies;
+    // A pending operation may replace the row, and its flags with it.
+    if (!this.#mark(probe, SlotFlag.cutShort) || window.pendingKind(probe) >= 0) onUnnotedLoss();
+    if (!this.areSuspended) this.#held.hold(probe.text(), flow);
+  }
+
+  /** An operator's delete is replicated, unless the configuration says otherwise. */
+  #isRestored(probe: FlowKeyProbe, portId: number): boolean {
+    const { table, window, foreignDeletes, restore } = this.#dependencies;
+    const slot = table.findProbe(probe);
+    const isWanted = this.#options.foreignDeletes === 'restore';
+    const isRestored = isWanted && slot >= 0 && window.pendingKind(probe) < 0;
+    foreignDeletes.note(portId, isRestored ? 'restored' : 'replicated');
+    if (isRestored) restore(slot);
+    return isRestored;
+  }
+
+  #onReleased(flow: FlowFields): void {
+    const { window } = this.#dependencies;
+    const probe = this.#probe.set(flow);
+    if (!window.isKnown(probe)) return;
+    this.end(probe, flow);
+    window.flush();
+  }
+
+  /** @returns whether the flow has a row */
+  #mark(probe: FlowKeyProbe, flag: number): boolean {
+    const { table } = this.#dependencies;
+    const slot = table.findProbe(probe);
+    if (slot >= 0) table.setLocalFlags(slot, table.localFlags(slot) | flag);
+    return slot >= 0;
+  }
+}

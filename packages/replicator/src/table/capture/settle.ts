@@ -1,0 +1,31 @@
+import type { Clock, NodeKernel } from '../../ports.ts';
+import { pause, until } from '../../tasks.ts';
+
+/** What is settled; a `Capture`. */
+export interface Settling {
+  readonly oldestUncommittedMs: number;
+  /** Sends what it has gathered. */
+  flushAll(): void;
+}
+
+/** Resolves with whether everything that happened in this kernel before the call is in the log, within about `timeoutMs`. */
+export async function settle(
+  capture: Settling,
+  { kernel, clock }: { readonly kernel: Pick<NodeKernel, 'caughtUp'>; readonly clock: Clock },
+  timeoutMs: number,
+  readSilentChanges: () => Promise<void>,
+): Promise<boolean> {
+  // The kernel's word may be lost with events when its buffer is full, or not be had at all: what is known here is settled then.
+  const caughtUp = kernel
+    .caughtUp()
+    .then(readSilentChanges)
+    .catch(() => undefined);
+  await Promise.race([caughtUp, pause(clock, timeoutMs)]);
+  const sinceMs = clock.nowMs();
+  const isSettled = (): boolean => {
+    // Again and again: a batch that a disk holds up is not to hold up the next one, behind which another node may activate.
+    capture.flushAll();
+    return capture.oldestUncommittedMs < clock.nowMs() - sinceMs;
+  };
+  return until(clock, isSettled, { timeoutMs, lookMs: 5 });
+}

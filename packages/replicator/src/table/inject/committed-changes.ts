@@ -1,0 +1,118 @@
+import { type ExpectationFields, FlowRecord, type FlowTable } from '@raftwall/flow-table';
+import { SlotFlag } from '../../flows/local-flag.ts';
+import { isRenewedElsewhere } from '../../path/hold.ts';
+import type { Logger } from '../../ports.ts';
+import type { Applier } from './applier.ts';
+
+export interface CommittedChangesDependencies {
+  readonly table: Pick<FlowTable, 'localFlags' | 'setLocalFlags' | 'read'>;
+  readonly applier: Applier;
+  readonly logger: Logger;
+  readonly appliedIndex: () => number;
+  /** Entries up to this index were committed before this node started. */
+  readonly replayedUntil: () => number;
+  /** Whether the VIPs have left since this node was last active. The kernel destroys masqueraded flows with them. */
+  readonly wasBackup: () => boolean;
+  /** Brings into the kernel what it lacks of the table. */
+  readonly fill: () => Promise<void>;
+}
+
+/** What the log decides of a group's flows: brought into this kernel, or noted as come from it, by what the kernel is now. */
+export class CommittedChanges {
+  readonly #node: string;
+  readonly #dependencies: CommittedChangesDependencies;
+  readonly #row = new FlowRecord();
+  #isFilling = false;
+
+  constructor(node: string, dependencies: CommittedChangesDependencies) {
+    this.#node = node;
+    this.#dependencies = dependencies;
+  }
+
+  flowTouched(slot: number): void {
+    // A standby's hold outlasts what the flow has left; only a comparison renews it (rule K14).
+    const { mode } = this.#dependencies.applier;
+    if (mode === 'active') this.#markOwn(slot, false);
+    else if (mode === 'addOnly') this.flowChanged(slot, false, '');
+    else this.#revive(slot);
+  }
+
+  /** @param source the node whose kernel reported it */
+  flowChanged(slot: number, replaced: boolean, source: string): void {
+    const { applier } = this.#dependencies;
+    if (applier.mode === 'active' || (this.#isOwn(source) && !this.#isHistory)) {
+      this.#markOwn(slot, replaced);
+      return;
+    }
+    if (replaced) applier.replaced(slot);
+    else this.#revive(slot);
+    if (!this.#isHistory) applier.enqueue(slot);
+  }
+
+  expectationChanged(
+    expectation: ExpectationFields,
+    change: 'expected' | 'gone',
+    source: string,
+  ): void {
+    if (this.#isOwn(source) || this.#isHistory) return;
+    this.#dependencies.applier.expectationChanged(expectation, change);
+  }
+
+  /**
+   * Brings in what a kernel lacks that carries traffic without being the truth (rule K10). Not to be called while a promotion is
+   * due, which brings in all that it should, nor before a living active node was heard: what no kernel has is not to return (rule K9).
+   */
+  catchUp(): void {
+    const { applier } = this.#dependencies;
+    const isDue = applier.mode === 'addOnly' && applier.isBehind && !this.#isHistory;
+    if (isDue && !this.#isFilling) void this.#fill();
+  }
+
+  async #fill(): Promise<void> {
+    const { applier, fill, logger } = this.#dependencies;
+    const isSameMode = applier.watchMode();
+    this.#isFilling = true;
+    try {
+      await fill();
+      if (isSameMode()) applier.confirmLevel();
+    } catch (error) {
+      logger.warn({ err: error }, 'this kernel lacks flows; it is tried again');
+    } finally {
+      this.#isFilling = false;
+    }
+  }
+
+  /** Rule K8: what this kernel reported is not brought into it; if it is gone again, it has ended. */
+  #isOwn(source: string): boolean {
+    const { applier, wasBackup } = this.#dependencies;
+    return source === this.#node && applier.mode === 'addOnly' && !wasBackup();
+  }
+
+  /** Rule K8: a kernel that is only added to would keep every flow that has ended since. */
+  get #isHistory(): boolean {
+    const { applier, appliedIndex, replayedUntil } = this.#dependencies;
+    return applier.mode === 'addOnly' && appliedIndex() < replayedUntil();
+  }
+
+  /** The flow may have expired here only because its packets pass another firewall. */
+  #revive(slot: number): void {
+    const { table } = this.#dependencies;
+    const flags = table.localFlags(slot);
+    if ((flags & SlotFlag.destroyedHere) === 0) return;
+    table.read(slot, this.#row);
+    if (!isRenewedElsewhere(this.#row)) return;
+    table.setLocalFlags(slot, flags & ~(SlotFlag.destroyedHere | SlotFlag.inKernel));
+  }
+
+  #markOwn(slot: number, replaced: boolean): void {
+    const { table } = this.#dependencies;
+    const own = SlotFlag.inKernel | SlotFlag.seenInKernel;
+    const flags = table.localFlags(slot);
+    const isBornHere = replaced || (flags & SlotFlag.inKernel) === 0;
+    const ended =
+      SlotFlag.destroyedHere |
+      (isBornHere ? SlotFlag.windowsExcused : 0) |
+      (replaced ? SlotFlag.cutShort : 0);
+    table.setLocalFlags(slot, (flags | own) & ~ended);
+  }
+}

@@ -1,0 +1,68 @@
+import { FlowKeyProbe } from '@raftwall/flow-table';
+import { SlotFlag } from '../../flows/local-flag.ts';
+import type { Clock } from '../../ports.ts';
+import { Alarm } from '../../tasks.ts';
+import type { InjectedTable } from './injector.ts';
+
+export interface DeferredRowsDependencies {
+  readonly table: InjectedTable;
+  readonly clock: Clock;
+  readonly enqueue: (slot: number) => void;
+  /** `index` may have moved. */
+  readonly onChecked: () => void;
+}
+
+const retryMs = 200;
+/** By then the active node has decided a conflict, and an unanswered handshake no longer keeps its NAT port. */
+const triesMax = 8;
+const rowsMax = 4_096;
+
+/** A standby's rows that an entry or a pending record keeps out of the kernel. They are written again, and beyond the limits left to a resync. */
+export class DeferredRows {
+  /** The kernel is in sync up to this log index at most. */
+  index = Number.POSITIVE_INFINITY;
+  readonly #dependencies: DeferredRowsDependencies;
+  readonly #rows = new Map<string, { key: FlowKeyProbe; index: number; tries: number }>();
+  readonly #alarm: Alarm;
+
+  constructor(dependencies: DeferredRowsDependencies) {
+    this.#dependencies = dependencies;
+    this.#alarm = new Alarm(dependencies.clock, () => this.#retry());
+  }
+
+  add(slot: number): void {
+    const { table, clock } = this.#dependencies;
+    table.setLocalFlags(slot, table.localFlags(slot) & ~SlotFlag.inKernel);
+    if (this.#rows.size >= rowsMax) return;
+    const [key, index] = [table.readProbe(slot, new FlowKeyProbe()), table.localIndex(slot) - 1];
+    if (this.#rows.has(key.text())) return;
+    this.#rows.set(key.text(), { key, index, tries: 0 });
+    this.index = Math.min(this.index, index);
+    this.#alarm.set(clock.nowMs() + retryMs);
+  }
+
+  clear(): void {
+    this.#rows.clear();
+    this.index = Number.POSITIVE_INFINITY;
+  }
+
+  stop(): void {
+    this.#alarm.stop();
+  }
+
+  #retry(): void {
+    const { table, clock, enqueue, onChecked } = this.#dependencies;
+    this.index = Number.POSITIVE_INFINITY;
+    for (const [name, row] of this.#rows) {
+      const slot = table.findProbe(row.key);
+      if (slot < 0 || table.localFlags(slot) & SlotFlag.inKernel || ++row.tries > triesMax)
+        this.#rows.delete(name);
+      else {
+        this.index = Math.min(this.index, row.index);
+        this.#alarm.set(clock.nowMs() + retryMs);
+        enqueue(slot);
+      }
+    }
+    onChecked();
+  }
+}

@@ -1,0 +1,54 @@
+import { packFlows } from '../../flows/packed-flows.ts';
+import { CommandKind } from '../../log/command.ts';
+import { isAgreed } from '../../log/feature-level.ts';
+import type { NodeContext } from '../../log/node-context.ts';
+import { countBy } from '../../metrics.ts';
+import { Verdict } from '../../path/peer-message.ts';
+import { quietMsMax } from './forwarding.ts';
+import { encodePeerMessage, type PeerMessage, PeerMessageKind } from './messages.ts';
+
+const intervalMs = 2_000;
+
+/** Lets the active node of a group know which standbys forward its flows. They send reports without flows, which release 0.2.0 reads too. */
+export class Forwarders {
+  readonly members = new Set<string>();
+  readonly #self: { readonly group: string; readonly node: string };
+  readonly #context: NodeContext;
+  #sentAtMs = Number.NEGATIVE_INFINITY;
+  #receivedAtMs = Number.NEGATIVE_INFINITY;
+
+  constructor(self: { readonly group: string; readonly node: string }, context: NodeContext) {
+    this.#self = self;
+    this.#context = context;
+  }
+
+  /** Whether other firewalls forward flows of this group too. */
+  get isShared(): boolean {
+    return this.#context.clock.nowMs() - this.#receivedAtMs < quietMsMax;
+  }
+
+  /** This standby forwards. @param verdict by which one of its flows has just lost a conflict, for the active node to count */
+  announce(verdict = 0): void {
+    const { state, consensus, clock, newId } = this.#context;
+    const { node, epoch } = state.group(this.#self.group);
+    if (verdict === 0 && clock.nowMs() - this.#sentAtMs < intervalMs) return;
+    if (node === null || node === this.#self.node || !isAgreed(state, CommandKind.question)) return;
+    this.#sentAtMs = clock.nowMs();
+    const report = {
+      ...this.#self,
+      kind: PeerMessageKind.report,
+      id: newId(),
+      epoch,
+      sequence: verdict,
+    };
+    consensus.sendDirect?.(node, encodePeerMessage({ ...report, operations: packFlows([]) }));
+  }
+
+  onReport({ node, sequence: verdict }: PeerMessage): void {
+    const { clock, counters } = this.#context;
+    this.#receivedAtMs = clock.nowMs();
+    this.members.add(node);
+    if (verdict > 0)
+      countBy(counters.relayConflicts, verdict === Verdict.replyInUse ? 'reply' : 'original');
+  }
+}

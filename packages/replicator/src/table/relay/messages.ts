@@ -1,0 +1,80 @@
+import { Packr, Unpackr } from 'msgpackr';
+import { CommandFormatError } from '../../errors.ts';
+import { FieldReader } from '../../log/field-reader.ts';
+
+/** The numbers are part of the protocol between members. */
+export const PeerMessageKind = {
+  report: 1,
+  receipt: 2,
+  query: 3,
+  answer: 4,
+  sampleRequest: 5,
+  sample: 6,
+  claim: 7,
+  refusal: 8,
+  restart: 9,
+  beacon: 10,
+  proofRequest: 12,
+  proofAnswer: 13,
+  ownerChanges: 14,
+  kernelQuery: 15,
+  kernelAnswer: 16,
+  documentRequest: 20,
+  document: 21,
+} as const;
+
+/** A message from one firewall to another, beside the log. It may be lost. */
+export interface PeerMessage {
+  readonly kind: number;
+  readonly node: string;
+  /** A receipt has the id of its report, and an answer that of its question. */
+  readonly id: string;
+  /** Of a report or a receipt. */
+  readonly group: string;
+  readonly epoch: number;
+  /** Of a receipt: the batch that has the report's last change. Of a restart, a proof and their answers: a log index. */
+  readonly sequence: number;
+  /** Packed flow operations, or the fields of a beacon. */
+  readonly operations: Uint8Array;
+  /** Of an answer: its sender's kernel has every flow of the table that still lives. */
+  readonly isInSync: boolean;
+}
+
+/** An early copy is a command, whose first byte is that of a msgpack array. */
+const firstByte = 1;
+const packr = new Packr({ useRecords: false });
+const unpackr = new Unpackr({ useRecords: false, copyBuffers: true });
+
+export function encodePeerMessage(
+  message: Pick<PeerMessage, 'kind' | 'node' | 'id' | 'operations'> & Partial<PeerMessage>,
+  padding?: Uint8Array,
+): Uint8Array {
+  const { kind, node, id, group = '', epoch = 0, sequence = 0, operations } = message;
+  const fields = [kind, node, id, group, epoch, sequence, operations, message.isInSync ? 1 : 0];
+  if (padding) fields.push(padding);
+  return Buffer.concat([Uint8Array.of(firstByte), packr.pack([firstByte, ...fields])]);
+}
+
+/** @returns null if the bytes are another kind of direct message. @throws {CommandFormatError} */
+export function decodePeerMessage(bytes: Uint8Array): PeerMessage | null {
+  if (bytes[0] !== firstByte) return null;
+  const read = new FieldReader(unpack(bytes.subarray(1)));
+  return {
+    kind: read.integer('kind'),
+    node: read.text('node'),
+    id: read.text('id'),
+    group: read.text('group'),
+    epoch: read.integer('epoch'),
+    sequence: read.integer('sequence'),
+    operations: read.bytes('operations'),
+    isInSync: read.integer('isInSync', 1) === 1,
+  };
+}
+
+function unpack(bytes: Uint8Array): readonly unknown[] {
+  try {
+    return [...unpackr.unpack(bytes)];
+  } catch (cause) {
+    throw new CommandFormatError(String(cause));
+  }
+}

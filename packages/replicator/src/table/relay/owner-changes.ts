@@ -1,0 +1,142 @@
+import {
+  type ExpectationFields,
+  ExpectationRecord,
+  type FlowFields,
+  type FlowKeyFields,
+  FlowRecord,
+  OperationKind,
+  OperationReader,
+  OperationWriter,
+} from '@raftwall/flow-table';
+import { sameReply } from '../../flows/flow-place.ts';
+import { copyOfFlow } from '../../flows/packed-flows.ts';
+import type { NodeContext } from '../../log/node-context.ts';
+import { Errno, KernelEventKind, type NodeKernel } from '../../ports.ts';
+import { activeOf } from '../../role/state.ts';
+import type { Capture } from '../capture/capture.ts';
+import { addExpectation } from '../inject/expectation-injector.ts';
+import type { FlowOwners } from './flow-owners.ts';
+import { encodePeerMessage, type PeerMessage, PeerMessageKind } from './messages.ts';
+
+export interface OwnerChangesOptions {
+  readonly group: string;
+  readonly node: string;
+  readonly replicatesDeletes: boolean;
+}
+
+export interface OwnerChangesDependencies extends NodeContext {
+  readonly kernel: NodeKernel;
+  readonly capture: Capture;
+  readonly steering: () => FlowOwners | null;
+}
+
+const operationsMax = 80;
+
+/**
+ * Brings a steering owner's expectations, and the deletes of its operator, to the active node. That makes them in its own kernel and logs them.
+ * If a message is lost, the owner's next resync reports the expectation again, or restores the flow.
+ */
+export class OwnerChanges {
+  readonly #options: OwnerChangesOptions;
+  readonly #dependencies: OwnerChangesDependencies;
+  readonly #writer = new OperationWriter();
+  readonly #row = new FlowRecord();
+
+  constructor(options: OwnerChangesOptions, dependencies: OwnerChangesDependencies) {
+    this.#options = options;
+    this.#dependencies = dependencies;
+  }
+
+  /** Another program has deleted a flow here. @returns whether that ends it on all firewalls */
+  reportDelete(entry: FlowFields): boolean {
+    const isReported = this.#options.replicatesDeletes && this.#dependencies.steering()?.isOwner;
+    if (!isReported || this.#active === null) return false;
+    // Whole, so that the active node can tell it from the tuple's next flow.
+    this.#next().create(entry);
+    return true;
+  }
+
+  /** Whether steering sends the flow's packets through this kernel. */
+  carries(flow: FlowKeyFields): boolean {
+    const { table } = this.#dependencies;
+    const steering = this.#dependencies.steering();
+    if (steering === null) return false;
+    const slot = table.find(flow);
+    // A flow without a row is too new to have come from another firewall.
+    if (slot < 0) return true;
+    table.read(slot, this.#row);
+    return steering.ownerOf(this.#row)?.owner === this.#options.node;
+  }
+
+  /** @returns whether this kernel decides about the expectation, because it carries the flow that has it */
+  reportExpectation(kind: number, expectation: ExpectationFields): boolean {
+    if (!this.carries(expectation.master)) return false;
+    if (kind === KernelEventKind.destroy) this.#next().unexpect(expectation);
+    else this.#next().expect(expectation);
+    return true;
+  }
+
+  /** On the active node. @throws {FlowCodecError} */
+  async onMessage({ operations }: PeerMessage): Promise<void> {
+    const { kernel, capture } = this.#dependencies;
+    if (!capture.running) return;
+    const batch = kernel.newRequests();
+    const results: ((errnos: Int32Array) => void)[] = [];
+    const reader = new OperationReader(operations);
+    while (results.length < operationsMax && reader.next()) {
+      if (reader.kind === OperationKind.expect) {
+        const it = new ExpectationRecord().copyFrom(reader.expectation);
+        const at = addExpectation(batch, it);
+        results.push(
+          (errnos) =>
+            errnos[at] === Errno.none && capture.handleExpectation(KernelEventKind.new, it),
+        );
+      } else if (reader.kind === OperationKind.unexpect) {
+        const it = new ExpectationRecord().copyFrom(reader.expectation);
+        batch.unexpect(it);
+        results.push(() => capture.handleExpectation(KernelEventKind.destroy, it));
+      } else if (this.#isLogged(reader.fields)) {
+        const flow = copyOfFlow(reader.fields);
+        batch.delete(flow);
+        results.push(() => capture.deleted(flow));
+      }
+    }
+    const errnos = await kernel.request(batch);
+    for (const onResult of results) onResult(errnos);
+    capture.flush();
+  }
+
+  get #active(): string | null {
+    const active = activeOf(this.#dependencies.state.group(this.#options.group));
+    return active === this.#options.node ? null : active;
+  }
+
+  #isLogged(flow: FlowFields): boolean {
+    const { table } = this.#dependencies;
+    const slot = table.find(flow);
+    if (slot >= 0) table.read(slot, this.#row);
+    return slot >= 0 && sameReply(this.#row, flow);
+  }
+
+  #next(): OperationWriter {
+    if (this.#writer.count >= operationsMax) this.#send();
+    if (this.#writer.count === 0) queueMicrotask(() => this.#send());
+    return this.#writer;
+  }
+
+  #send(): void {
+    const active = this.#active;
+    if (active !== null && this.#writer.count > 0) {
+      const message = {
+        kind: PeerMessageKind.ownerChanges,
+        id: '',
+        operations: this.#writer.finish(),
+      };
+      this.#dependencies.consensus.sendDirect?.(
+        active,
+        encodePeerMessage({ ...this.#options, ...message }),
+      );
+    }
+    this.#writer.reset();
+  }
+}

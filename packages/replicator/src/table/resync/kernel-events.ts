@@ -1,0 +1,191 @@
+import type { ExpectationFields, FlowFields } from '@raftwall/flow-table';
+import { type FlowKeyProbe, FlowRecord } from '@raftwall/flow-table';
+import { ConntrackStatus } from '@raftwall/netlink/constants';
+import type { Domain } from '../../flows/domain.ts';
+import { replyProbeOf, sameReply } from '../../flows/flow-place.ts';
+import { SlotFlag } from '../../flows/local-flag.ts';
+import { isClosedTcp } from '../../flows/tcp-tracking.ts';
+import { PathEvent, withheld } from '../../path/channel.ts';
+import { isSuspectDestroy } from '../../path/held-destroys.ts';
+import { isRenewedElsewhere } from '../../path/hold.ts';
+import { KernelEventKind } from '../../ports.ts';
+import type { Capture } from '../capture/capture.ts';
+import type { ForeignDeletes } from '../capture/foreign-deletes.ts';
+import type { UnprotectedFlows } from '../capture/unprotected-flows.ts';
+import type { Applier } from '../inject/applier.ts';
+import type { Forwarders } from '../relay/forwarders.ts';
+import type { OwnerChanges } from '../relay/owner-changes.ts';
+import type { Reconciler } from './reconciler.ts';
+import type { ReturnedVips } from './returned-vips.ts';
+
+/** Rows by key, and the local flags beside each row. */
+interface ObservedTable {
+  find(flow: FlowFields): number;
+  findOpposite(key: FlowKeyProbe): number;
+  read(slot: number, into: FlowFields): void;
+  localFlags(slot: number): number;
+  setLocalFlags(slot: number, flags: number): void;
+}
+
+export interface KernelEventsDependencies {
+  readonly table: ObservedTable;
+  readonly capture: Capture;
+  readonly reconciler: Reconciler;
+  readonly applier: Applier;
+  readonly domain: Domain;
+  readonly foreignDeletes: ForeignDeletes;
+  readonly forwarders: Forwarders;
+  readonly ownerChanges: OwnerChanges;
+  readonly returnedVips: ReturnedVips;
+  readonly sync: UnprotectedFlows;
+  /** A packet has passed this kernel, which is not the active node's. */
+  readonly notePacket: () => void;
+  readonly isForwarding: () => boolean;
+  readonly hasGap: () => boolean;
+}
+
+/**
+ * Of two first packets of one flow, worked on at once and translated otherwise, the second has an
+ * entry of its own for a second, of the same tuple. The flow is the other one.
+ */
+const { natClash } = ConntrackStatus;
+
+/** What a kernel destroys it had. */
+const ended = SlotFlag.destroyedHere | SlotFlag.seenInKernel;
+
+/** What this kernel reports of a group's flows: to capture while this node is active, else only for the repair of this kernel. */
+export class KernelEvents {
+  readonly #dependencies: KernelEventsDependencies;
+  readonly #row = new FlowRecord();
+
+  constructor(dependencies: KernelEventsDependencies) {
+    this.#dependencies = dependencies;
+  }
+
+  /** @param generation the value of the `PathEvent` */
+  handle(kind: number, entry: FlowFields, portId: number, generation: number): void {
+    if (entry.status & natClash) return;
+    const { applier, capture, reconciler, domain, notePacket } = this.#dependencies;
+    reconciler.noteEvent(entry);
+    if (kind === KernelEventKind.destroy && this.#isRestored(entry, portId)) return;
+    // A handshake can reuse an entry without a NEW.
+    if ((kind === KernelEventKind.new || generation !== 0) && applier.truth === null)
+      applier.outlived.noteNew(entry);
+    if (generation > 0 && kind === KernelEventKind.update) capture.noteUnheld(entry);
+    if (capture.running) {
+      if (generation > 0) capture.open(entry, generation);
+      else if (generation !== withheld) capture.handle(kind, entry, portId);
+    } else if (kind === KernelEventKind.destroy) this.#onDestroyHere(entry, portId, generation);
+    else if (portId === 0 && domain.contains(entry)) notePacket();
+  }
+
+  #isRestored(entry: FlowFields, portId: number): boolean {
+    const { table, applier, returnedVips } = this.#dependencies;
+    const livesOn =
+      returnedVips.hasDestroyed(entry, portId) || this.#hasExpiredEarly(entry, portId);
+    const slot = livesOn ? table.find(entry) : -1;
+    if (slot < 0) return false;
+    // A change of the mode empties the applier's queue. With these flags, a promotion or a resync restores the flow.
+    table.setLocalFlags(
+      slot,
+      (table.localFlags(slot) | SlotFlag.cutShort) & ~SlotFlag.seenInKernel,
+    );
+    applier.restore(slot);
+    return true;
+  }
+
+  /** Until its first resync, a MASTER's timeouts lack the packets that have passed other firewalls. */
+  #hasExpiredEarly(entry: FlowFields, portId: number): boolean {
+    const { table, applier, hasGap } = this.#dependencies;
+    if (applier.mode !== 'addOnly' && !hasGap()) return false;
+    const slot = portId !== 0 || isSuspectDestroy(entry, portId) ? -1 : table.find(entry);
+    if (slot >= 0) table.read(slot, this.#row);
+    return slot >= 0 && isRenewedElsewhere(this.#row);
+  }
+
+  /** An event of the data path itself. */
+  handleRecord(kind: number, flow: FlowFields, value: number): void {
+    const { applier, capture, reconciler, sync } = this.#dependencies;
+    reconciler.noteEvent(flow);
+    if (kind === PathEvent.held) sync.onHeld(flow);
+    else if (kind === PathEvent.found && value > 0) capture.noteUnheld(flow);
+    if (!capture.running) {
+      if (kind === PathEvent.held) applier.outlived.noteNew(flow);
+      else if (kind === PathEvent.displaced) this.#onDisplaced(flow);
+      else if (kind === PathEvent.outlived && value > 0) applier.outlived.addConnection(flow);
+      else if (kind === PathEvent.outlived) applier.outlived.addRow(flow, true);
+      else if (kind === PathEvent.dropped) this.#onDropped(flow, value);
+    } else if (kind === PathEvent.displaced) capture.deleted(flow);
+    else if (kind > PathEvent.written) return;
+    else if (value > 0) capture.open(flow, value);
+    else capture.adopt(flow);
+  }
+
+  /** The entry may have kept the tuple's next connection from the kernel. A running resync now skips that row. */
+  #onDisplaced(entry: FlowFields): void {
+    const { table, applier } = this.#dependencies;
+    const slot = table.find(entry);
+    if (slot < 0) return;
+    this.#noteMissing(slot);
+    table.read(slot, this.#row);
+    if (!sameReply(this.#row, entry)) applier.enqueue(slot);
+  }
+
+  /** The rows that have the flow's tuples were kept from the kernel. */
+  #onDropped(flow: FlowFields, verdict: number): void {
+    const { table, applier, forwarders } = this.#dependencies;
+    // This kernel has seen it close.
+    if (applier.mode !== 'standby' && isClosedTcp(flow)) return;
+    if (verdict !== 0) {
+      applier.deleteKernelEntry(flow);
+      if (verdict > 0) forwarders.announce(verdict);
+    }
+    for (const slot of [table.find(flow), table.findOpposite(replyProbeOf(flow))]) {
+      this.#noteMissing(slot);
+      if (slot >= 0) applier.enqueue(slot);
+    }
+  }
+
+  #noteMissing(slot: number): void {
+    const { table } = this.#dependencies;
+    if (slot >= 0) table.setLocalFlags(slot, table.localFlags(slot) & ~SlotFlag.inKernel);
+  }
+
+  /** What helpers expect, between the events of the batch that is being handled. */
+  handleExpectation(kind: number, expectation: ExpectationFields): void {
+    const { capture, applier, ownerChanges } = this.#dependencies;
+    if (capture.running) capture.handleExpectation(kind, expectation);
+    else if (applier.mode === 'standby') ownerChanges.reportExpectation(kind, expectation);
+    else if (kind === KernelEventKind.destroy) applier.expectations.noteEnded(expectation);
+  }
+
+  /**
+   * A flow left this kernel while another node's, or nobody's, is the truth. Once this node may be carrying traffic that is
+   * the flow's end (rule K8), unless it may have gone with an address (rule K6); before, it is a hold that ran out or somebody's delete,
+   * and the kernel follows the table.
+   */
+  #onDestroyHere(entry: FlowFields, portId: number, value: number): void {
+    const { table, applier, foreignDeletes, ownerChanges } = this.#dependencies;
+    const slot = table.find(entry);
+    if (slot < 0) return;
+    const isEnd = applier.mode === 'addOnly' && value !== withheld;
+    let flags = table.localFlags(slot);
+    if (isEnd && isSuspectDestroy(entry, portId)) flags |= SlotFlag.cutShort;
+    else if (isEnd && this.#isOfRow(entry, slot)) flags |= ended;
+    table.setLocalFlags(slot, flags & ~SlotFlag.inKernel);
+    const isReplicated = isEnd || (portId !== 0 && ownerChanges.reportDelete(entry));
+    if (portId !== 0) foreignDeletes.note(portId, isReplicated ? 'replicated' : 'restored');
+    // A SYN has ended it, or its own time.
+    const isOver = portId === 0 && isClosedTcp(entry) && this.#dependencies.isForwarding();
+    if (!isReplicated && !isOver) applier.enqueue(slot);
+  }
+
+  /** A MASTER keeps the entry of a tuple's earlier connection until the row of the next one has replaced it. */
+  #isOfRow(entry: FlowFields, slot: number): boolean {
+    const { table } = this.#dependencies;
+    const flags = table.localFlags(slot);
+    if (flags & SlotFlag.inKernel) return true;
+    table.read(slot, this.#row);
+    return (flags & (SlotFlag.queued | SlotFlag.sent)) === 0 && sameReply(this.#row, entry);
+  }
+}

@@ -1,0 +1,211 @@
+import { FlowRecord, type FlowTable } from '@raftwall/flow-table';
+import type { GroupSelectors } from '../../flows/group-selectors.ts';
+import { SlotFlag } from '../../flows/local-flag.ts';
+import { isClosedTcp } from '../../flows/tcp-tracking.ts';
+import type { ClusterState, GroupState } from '../../log/cluster-state.ts';
+import type { Clock } from '../../ports.ts';
+import type { Applier } from '../inject/applier.ts';
+import { FlowKeyList } from './flow-key-list.ts';
+import type { Reconciler } from './reconciler.ts';
+import { TimeSlice } from './time-slice.ts';
+
+export interface PromotionOptions {
+  readonly group: string;
+  readonly node: string;
+  readonly kernelIncarnation: string;
+}
+
+export interface PromotionDependencies {
+  readonly table: FlowTable;
+  readonly state: Pick<ClusterState, 'expectations'>;
+  readonly applier: Applier;
+  readonly selectors: GroupSelectors;
+  readonly reconciler: Reconciler;
+  readonly clock: Clock;
+}
+
+const pageRows = 5_000;
+/** Of one turn of the loop: heartbeats and timers wait meanwhile. */
+const sliceMs = 5;
+/** A refused create is sent again in the next pass: after a collision, and without each attribute that the kernel refuses. */
+const retriesMax = 4;
+const closedMax = 65_536;
+
+/** Rule K8: everything up to the own activation is brought into the kernel before the kernel is the truth. */
+export class Promotion {
+  readonly #self: PromotionOptions;
+  readonly #dependencies: PromotionDependencies;
+  readonly #flow = new FlowRecord();
+  /** Connections that were closed when a snapshot replaced the table. Their entries look like those of the tuples' next connections. */
+  #closed = new FlowKeyList(closedMax);
+  /** The kernel was compared with the table since the start: `inKernel` flags can be believed. */
+  #compared = false;
+  #losses = 0;
+  /** This process has carried the traffic, and no flags were forgotten since. */
+  #hasCarried = false;
+  /** A restore has given the kernel all rows up to this log index that had not expired. -1 without one. */
+  #restoredIndex = -1;
+  /** The node has been without the VIPs since its last promotion or the start. The kernel destroys masqueraded flows with them. */
+  wasBackup = false;
+  /** The group before this node's newest own activation. */
+  #before: GroupState | null = null;
+
+  constructor(self: PromotionOptions, dependencies: PromotionDependencies) {
+    this.#self = self;
+    this.#dependencies = dependencies;
+  }
+
+  /** How often what was known of this kernel was forgotten. */
+  get losses(): number {
+    return this.#losses;
+  }
+
+  /** @param losses When the comparison was asked for: it may have read the kernel before the last one. */
+  noteCompared(losses: number): void {
+    if (losses !== this.#losses) return;
+    this.#compared = true;
+    if (this.#closed.count > 0) this.#closed = new FlowKeyList(closedMax);
+  }
+
+  /** A snapshot is about to replace the table. The log has deleted the rows that it lacks, so they have to leave the kernel too. */
+  async forgetTable(): Promise<void> {
+    const { table, applier, clock } = this.#dependencies;
+    const slice = new TimeSlice(sliceMs, clock);
+    this.forget();
+    for (let cursor = 0; cursor >= 0; ) {
+      cursor = table.forEachPage(cursor, pageRows, (slot) => {
+        table.read(slot, this.#flow);
+        applier.removed(this.#flow);
+        if (isClosedTcp(this.#flow)) this.#closed.add(this.#flow);
+      });
+      if (slice.isOver) await slice.next();
+    }
+  }
+
+  /** The flags no longer show what the kernel has. */
+  forget(): void {
+    this.#losses += 1;
+    this.#compared = false;
+    this.#hasCarried = false;
+    this.#restoredIndex = -1;
+    this.#before = null;
+  }
+
+  onBackup(): void {
+    this.wasBackup = true;
+  }
+
+  noteActivation(before: GroupState): void {
+    this.#before = before;
+  }
+
+  noteRestored(index: number): void {
+    this.#restoredIndex = index;
+  }
+
+  /** @param isConfirmed whether an active node has confirmed the table since this one started */
+  async run(isConfirmed = true): Promise<void> {
+    if (isConfirmed) this.#restoredIndex = -1;
+    const { applier } = this.#dependencies;
+    const { isBehind } = applier;
+    // A dump can take seconds, in which new flows would take the NAT ports of those that went with the VIPs.
+    if (!this.#compared) await this.#visitRows((slot) => this.#restoreCutShort(slot));
+    await this.#compare();
+    const continued = this.#continuesOwnEpoch();
+    await this.#prepareAll(continued);
+    for (let left = retriesMax; left > 0; left -= 1) await applier.drained();
+    if (isBehind && !continued && this.#restoredIndex < 0) await this.#prepareExpectations();
+    this.#hasCarried = true;
+    this.wasBackup = false;
+  }
+
+  /** Brings into the kernel what it lacks, without a promotion. */
+  async fill(): Promise<void> {
+    this.#restoredIndex = -1;
+    await this.#compare();
+    await this.#prepareAll(false);
+    await this.#prepareExpectations();
+  }
+
+  async #compare(): Promise<void> {
+    if (this.#compared) return;
+    await this.#dependencies.reconciler.run('promotion', 'inspect');
+    this.#compared = true;
+    const { table } = this.#dependencies;
+    while (this.#closed.count > 0) {
+      this.#closed.takeInto(this.#flow);
+      const slot = table.find(this.#flow);
+      // Its create then collides with the closed entry, and replaces it.
+      if (slot >= 0) table.setLocalFlags(slot, table.localFlags(slot) & ~SlotFlag.inKernel);
+    }
+  }
+
+  #prepareAll(continued: boolean): Promise<void> {
+    return this.#visitRows((slot) => this.#prepare(slot, continued));
+  }
+
+  async #visitRows(visit: (slot: number) => void): Promise<void> {
+    const { table, applier, clock } = this.#dependencies;
+    const slice = new TimeSlice(sliceMs, clock);
+    for (let cursor = 0; cursor >= 0; ) {
+      cursor = table.forEachPage(cursor, pageRows, visit);
+      await applier.drained();
+      if (slice.isOver) await slice.next();
+    }
+  }
+
+  /** Behind the flows that expect (rule K11). What the kernel has already it refuses. */
+  async #prepareExpectations(): Promise<void> {
+    const { state, table, applier } = this.#dependencies;
+    for (const expectation of state.expectations.values()) {
+      const master = table.find(expectation.master);
+      if (master >= 0 && this.#isOwn(master)) applier.expectationChanged(expectation, 'expected');
+    }
+    await applier.drained();
+  }
+
+  #prepare(slot: number, continued: boolean): void {
+    const { table, applier } = this.#dependencies;
+    if (this.#restoreCutShort(slot)) return;
+    const flags = table.localFlags(slot);
+    const isThere = (flags & SlotFlag.inKernel) !== 0;
+    // Most rows of a standby, and whose they are takes longer to say.
+    if ((isThere && !continued) || !this.#isOwn(slot)) return;
+    if (!isThere && table.localIndex(slot) <= this.#restoredIndex) {
+      table.setLocalFlags(slot, flags | SlotFlag.seenInKernel | SlotFlag.destroyedHere);
+      return;
+    }
+    // This kernel was the truth and lived on: what it lacks has ended while nobody looked. A process that has looked all the while
+    // knows what it never had, as for want of room.
+    if (!continued) applier.enqueue(slot);
+    else if (!this.#hasCarried) table.setLocalFlags(slot, flags | SlotFlag.seenInKernel);
+  }
+
+  /** @returns whether the kernel has destroyed the flow with an address; it is then queued */
+  #restoreCutShort(slot: number): boolean {
+    const { table, applier } = this.#dependencies;
+    const flags = table.localFlags(slot);
+    if ((flags & SlotFlag.cutShort) === 0 || !this.#isOwn(slot)) return false;
+    table.setLocalFlags(slot, flags & ~(SlotFlag.cutShort | SlotFlag.inKernel));
+    applier.enqueue(slot);
+    return true;
+  }
+
+  #isOwn(slot: number): boolean {
+    const { table, selectors } = this.#dependencies;
+    if (selectors.isWhole) return true;
+    table.read(slot, this.#flow);
+    return selectors.isIn(this.#self.group, this.#flow);
+  }
+
+  /** Whether the flows that this kernel lacks have closed: it was authoritative last, and has lost none unnoticed. */
+  #continuesOwnEpoch(): boolean {
+    const before = this.#before;
+    return (
+      (this.#hasCarried || !this.wasBackup) &&
+      before?.promoted === true &&
+      before.node === this.#self.node &&
+      before.kernelIncarnation === this.#self.kernelIncarnation
+    );
+  }
+}
