@@ -1,0 +1,69 @@
+import { errnoName, kernelIncarnation } from '@raftwall/netlink';
+import { type LocalDisk, Replicator, ReplicatorCounters, Witness } from '@raftwall/replicator';
+import { readFirewallFacts, readWitnessFacts } from '../checks/host-facts.ts';
+import type { MemberComparison } from '../compare/member-comparison.ts';
+import type { Host } from '../host/host.ts';
+import { programOf } from '../kernel/port-owner.ts';
+import { replicatorOptions, witnessOptions } from '../part-options.ts';
+import type { SharedState } from '../settings/shared-state.ts';
+import { VERSION } from '../version.ts';
+import type { Storage } from './storage.ts';
+import type { Wiring } from './wiring.ts';
+
+/** Parts that are built from the member, and so are null at first. */
+interface LaterParts {
+  readonly shared: () => SharedState | null;
+  readonly comparison: () => MemberComparison | null;
+}
+
+export function makeWitness(wiring: Wiring, storage: Storage): Witness {
+  return new Witness(witnessOptions(wiring.config(), VERSION), storage.applied.index, {
+    ...storage,
+    clock: wiring.clock,
+    logger: wiring.logger,
+    counters: new ReplicatorCounters(),
+    hostFacts: () => readWitnessFacts(wiring.config()),
+  });
+}
+
+export function makeReplicator(
+  wiring: Wiring,
+  storage: Storage,
+  host: Host,
+  disk: LocalDisk,
+  later: LaterParts,
+): Replicator {
+  const options = replicatorOptions(
+    wiring.config(),
+    host.kernel.timeouts(),
+    kernelIncarnation(),
+    VERSION,
+  );
+  const replicator: Replicator = new Replicator(options, storage.applied.index, {
+    disk,
+    kernel: host.kernel,
+    dataPath: host.dataPath,
+    routeSink: host.routeSink,
+    failoverManager: host.failoverManager,
+    steeringKernel: host.steering,
+    sharedStateLack: (isReady) => later.shared()?.lack(isReady) ?? null,
+    joinBar: () => wiring.joinGate.reason,
+    onSets: (...applied) => later.shared()?.sets.onApplied(...applied),
+    addresses: host.addresses,
+    portsOf: (group) => host.vrrp.portsOf(group),
+    clock: wiring.clock,
+    logger: wiring.logger,
+    counters: new ReplicatorCounters(),
+    errnoName,
+    programOf,
+    hostFacts: async () => {
+      const facts = readFirewallFacts(wiring.config(), replicator.fixedAddresses, host);
+      return (await Promise.all([facts, later.comparison()?.refresh()]))[0];
+    },
+    state: storage.state,
+    table: storage.table,
+  });
+  host.kernel.onMalformed = () => void replicator.dependencies.counters.malformedMessages++;
+
+  return replicator;
+}

@@ -1,0 +1,199 @@
+import { AdminApi, ChartHistory, LoopShare } from '@raftwall/admin-api';
+import { dashboardFiles } from '@raftwall/dashboard';
+import {
+  Admin,
+  type FlowProbe,
+  HealthWatch,
+  type PeerDocuments,
+  TokenLog,
+} from '@raftwall/replicator';
+import type { TcpTransport } from 'raft-ts';
+import { BugReport } from '../checks/bug-report.ts';
+import type { ConfigDrift } from '../checks/config-drift.ts';
+import { FindingWatch } from '../checks/finding-watch.ts';
+import { HostHealth } from '../checks/host-health.ts';
+import { RefusedPeers } from '../checks/refused-peers.ts';
+import { Trial } from '../checks/trial.ts';
+import { UdpProbe, udpProbeDefaults } from '../checks/udp-probe.ts';
+import { MemberComparison } from '../compare/member-comparison.ts';
+import { readTokensText } from '../config/named-files.ts';
+import { writtenConfig } from '../config/written-config.ts';
+import type { Host } from '../host/host.ts';
+import { ContinuousChecks } from '../host-checks/continuous-checks.ts';
+import { thisHost } from '../host-checks/host.ts';
+import { adminApiOptions, adminOptions } from '../part-options.ts';
+import { pkiOptions } from '../pki/credentials.ts';
+import { Enrollment } from '../pki/enrollment.ts';
+import type { RunningConfig } from '../settings/running-config.ts';
+import type { SharedState } from '../settings/shared-state.ts';
+import { keepDrained } from '../storage/drain-marker.ts';
+import type { Member, Wiring } from './wiring.ts';
+
+interface ClusterParts {
+  readonly tcp: TcpTransport;
+  readonly documents: PeerDocuments;
+  readonly shared: SharedState;
+  readonly running: RunningConfig;
+}
+
+/** What serves the operator: the health checks, the API and enrollment. The parts are null until `serve` has built them. */
+export class OperatorParts {
+  readonly refusedPeers: RefusedPeers;
+  admin: Admin | null = null;
+  api: AdminApi | null = null;
+  comparison: MemberComparison | null = null;
+  healthWatch: HealthWatch | null = null;
+  /** It stays null without the CA's key. */
+  enrollment: Enrollment | null = null;
+  readonly #wiring: Wiring;
+  readonly #member: Member;
+  readonly #host: Host | null;
+  readonly #drift: ConfigDrift | null;
+  #trial: Trial | null = null;
+
+  constructor(wiring: Wiring, member: Member, host: Host | null, drift: ConfigDrift | null) {
+    this.#wiring = wiring;
+    this.#member = member;
+    this.#host = host;
+    this.#drift = drift;
+    this.refusedPeers = new RefusedPeers(
+      { node: wiring.config().node.id },
+      { members: () => member.parts.consensus.status().members, logger: wiring.logger },
+    );
+  }
+
+  async serve(cluster: ClusterParts): Promise<void> {
+    const { certificates, config, logger, metrics, stops } = this.#wiring;
+    const { documents, shared } = cluster;
+    const member = this.#member;
+    const share = new LoopShare();
+    const node = this.#makeAdmin(cluster, share);
+    const settings = shared.serveChanges(node);
+    const { counters, table } = member.dependencies;
+    metrics.observe({ node, counters, tableUsage: () => table.usage() });
+    const { tls } = config().api;
+    if (tls !== null) {
+      const files = [tls.cert, tls.key, ...(tls.ca === null ? [] : [tls.ca])];
+      await certificates.add('the API', files, () => api.reloadTls());
+    }
+    this.enrollment = await this.#openEnrollment(node, member);
+    const { registry } = metrics;
+    const charts = new ChartHistory(registry, () => this.healthWatch?.status ?? null);
+    stops.push(async () => charts.stop());
+    const bugReport = new BugReport({
+      node,
+      documents,
+      config,
+      metrics: () => registry.metrics(),
+      settings: () => settings.history(),
+      rules: () => this.#host?.ruleset.texts ?? null,
+    });
+    // As from a service manager: one way to leave.
+    const shutDown = (): void => void process.kill(process.pid, 'SIGTERM');
+    const trial = new Trial({ documents, config, shutDown });
+    this.#trial = trial;
+    const api: AdminApi = new AdminApi(adminApiOptions(config(), dashboardFiles), {
+      node,
+      share,
+      readText: (file) => this.enrollment?.readApiTokens(file) ?? readTokensText(file),
+      tokens: this.enrollment ?? undefined,
+      config: () => writtenConfig(config()),
+      ...{ registry, settings, charts },
+      bugReport: () => bugReport.collect(),
+      logger,
+      trial: () => trial.collect(node.status()),
+      shutDown,
+    });
+    this.api = api;
+    await api.start();
+    stops.push(() => api.stop());
+  }
+
+  #watchFindings(): FindingWatch {
+    const { config, logger } = this.#wiring;
+    return new FindingWatch({
+      checks: new ContinuousChecks(thisHost),
+      logger,
+      inputs: () => ({
+        config: config(),
+        status: this.healthWatch?.status ?? null,
+        conf: this.#host?.vrrp.conf() ?? null,
+        rules: this.#host?.ruleset.texts ?? null,
+        eventBufferBytes: this.#host?.thread.eventBufferBytes ?? 0,
+      }),
+    });
+  }
+
+  #makeAdmin({ tcp, documents, shared, running }: ClusterParts, share: LoopShare): Admin {
+    const { certificates, config, joinGate, logger, stops } = this.#wiring;
+    const [{ node }, member] = [config(), this.#member];
+    const probe: FlowProbe = {
+      start: (...request) =>
+        new UdpProbe({ ...udpProbeDefaults, ...config().cluster }).start(...request),
+    };
+    const findings = this.#watchFindings();
+    const host = new HostHealth(
+      { node: node.id },
+      {
+        keepalivedProblems: () => this.#host?.vrrp.problems() ?? [],
+        syncRulesError: () => this.#host?.queueKeeper.rulesError ?? null,
+        certificates: () => certificates.files,
+        configDrift: () => this.#drift?.text ?? null,
+      },
+    );
+    const comparison = new MemberComparison({
+      revision: () => running.settings.revision,
+      documents,
+      member,
+      host: this.#host && joinGate.withVips(this.#host),
+      config,
+    });
+    this.comparison = comparison;
+    stops.push(() => comparison.stop());
+    const admin = new Admin(adminOptions(config()), member, probe, () => share.turn('scans'), {
+      comparison,
+      sharedState: () => shared.status,
+      verifySets: (members) => shared.sets.verify(members),
+      keepDrained: (isDrained) => keepDrained(config(), isDrained),
+      contactOf: (peer) => tcp.contactOf(peer),
+      linksOf: (peer) => tcp.linksOf(peer),
+      ruleRepairs: () => this.#host?.queueKeeper.repairs ?? 0,
+      problems: () => [
+        ...findings.addTo(host.problems),
+        ...shared.problems,
+        ...this.refusedPeers.check(),
+      ],
+    });
+    const watch: HealthWatch = new HealthWatch({
+      ...{ node: member, board: admin.board, logger },
+      poll: () => {
+        void this.#drift?.check(config());
+        host.poll();
+        shared.poll();
+        void findings.poll();
+        if (member.isCaughtUp && watch.status) void joinGate.check(watch.status, comparison);
+        if (watch.status) this.#trial?.poll(watch.status);
+        this.enrollment?.poll();
+      },
+      sendNote: () => tcp.sendNote(),
+    });
+    this.admin = admin;
+    this.healthWatch = watch;
+    stops.push(async () => watch.stop());
+    watch.start();
+    return admin;
+  }
+
+  async #openEnrollment(node: Admin, member: Member): Promise<Enrollment | null> {
+    const { config, logger } = this.#wiring;
+    const files = pkiOptions(config())?.files;
+    if (files === undefined) return null;
+    const enrollment = new Enrollment({
+      ...{ node, files, tokenLog: new TokenLog(member), logger },
+      config,
+      setApiTokens: (tokens) => this.api?.setTokens(tokens),
+    });
+    await enrollment.open();
+    return enrollment;
+  }
+}
