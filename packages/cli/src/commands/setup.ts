@@ -7,6 +7,7 @@ import {
   certificatesIn,
   type Endpoint,
   endpointOf,
+  memberStateNames,
   parseEndpoint,
   pinOf,
   readSettings,
@@ -289,7 +290,7 @@ async function addressNotes(
 /** @returns Null on a machine that was never set up. @throws {CommandError} If it is another node, or has data of one. */
 async function presentConfig(machine: Machine, own: OwnSettings): Promise<DaemonConfig | null> {
   if (!existsSync(machine.configFile)) {
-    const state = stateNames.map((name) => join(machine.dataDir, name)).find(existsSync);
+    const state = memberStateNames.map((name) => join(machine.dataDir, name)).find(existsSync);
     if (state === undefined) return null;
     throw new CommandError(`${state} has data of an earlier node`, startOver(machine));
   }

@@ -19,5 +19,8 @@ export const stateNames: readonly string[] = [
   abortMarkerName,
 ];
 
+/** A data directory that has none of these counts as empty. The stamp only describes the log, and scripts for earlier releases leave it behind. */
+export const memberStateNames: readonly string[] = stateNames.filter((name) => name !== stampName);
+
 /** The node's copy of the token records, in its data directory. A restore keeps it, so that revoked tokens stay revoked. */
 export const tokenRecordsName = 'tokens.json';

@@ -1,4 +1,4 @@
-import { readdir } from 'node:fs/promises';
+import { readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import {
   FileSnapshotStore,
@@ -8,7 +8,7 @@ import {
   unpackArchive,
 } from 'raft-ts';
 import type { DaemonConfig } from '../config/options.ts';
-import { stateNames } from '../config/state-names.ts';
+import { memberStateNames, stampName } from '../config/state-names.ts';
 import { segmentLogOptions, snapshotOptions } from '../part-options.ts';
 import { OfflineError } from './errors.ts';
 import { allVoters, onlyThis } from './voters.ts';
@@ -41,6 +41,8 @@ export async function restore(
   const { clusterId, directory } = segmentLogOptions(config);
   const members = alone ? onlyThis(config) : allVoters(config);
   await assertEmpty(config.node.dataDir);
+  // The backup is older than the last sync, so a boot must not take its flows for recent ones.
+  await rm(join(config.node.dataDir, stampName), { force: true });
   const snapshot = await place(config, file);
   const snapshots = new FileSnapshotStore(snapshotOptions(config));
   const recovery = await recoverCluster({ directory, clusterId, members }, { snapshots });
@@ -50,7 +52,7 @@ export async function restore(
 async function assertEmpty(dataDir: string): Promise<void> {
   const names = await readdir(dataDir).catch(() => []);
   const state = names
-    .filter((name) => stateNames.includes(name))
+    .filter((name) => memberStateNames.includes(name))
     .map((name) => join(dataDir, name));
   if (state.length === 0) return;
   throw new OfflineError(

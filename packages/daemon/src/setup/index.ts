@@ -8,7 +8,12 @@ export {
 export { certificatesIn } from '../config/certificate-terms.ts';
 export { overlap } from '../config/ip.ts';
 export { type Endpoint, endpointOf, parseEndpoint } from '../config/net-fields.ts';
-export { abortMarkerName, stateNames, tokenRecordsName } from '../config/state-names.ts';
+export {
+  abortMarkerName,
+  memberStateNames,
+  stateNames,
+  tokenRecordsName,
+} from '../config/state-names.ts';
 export {
   certifiedAddresses,
   issueCa,
