@@ -4,8 +4,7 @@ import { TrackFileWriter } from '../cluster/track-file-writer.ts';
 import type { AddressRoles } from '../flows/address-roles.ts';
 import type { Domain } from '../flows/domain.ts';
 import type { GroupState } from '../log/cluster-state.ts';
-import { CaptureState, CommandKind, encodeCommand } from '../log/command.ts';
-import { Census } from '../operator/checks/census.ts';
+import { CaptureState } from '../log/command.ts';
 import { lossyModesOf } from '../operator/health/report.ts';
 import type { GroupOptions, ReplicatorOptions } from '../options.ts';
 import type { GroupSettings } from '../path/channel.ts';
@@ -30,10 +29,10 @@ import { settle } from '../table/capture/settle.ts';
 import type { Applier } from '../table/inject/applier.ts';
 import { excuseWindows } from '../table/inject/window-excuses.ts';
 import { Forwarding } from '../table/relay/forwarding.ts';
-import type { DumpObserver } from '../table/resync/comparison.ts';
-import type { Truth } from '../table/resync/entry-check.ts';
 import { Alarm, Tasks } from '../tasks.ts';
+import { ActiveDumps } from './active-dumps.ts';
 import { type FirewallContext, type GroupParts, makeGroupParts } from './group-parts.ts';
+import { RoleRequests } from './role-requests.ts';
 
 /** A disk that hangs stops the track file's renewal too. The standbys have to step back before keepalived notices that. */
 const stuckMs = 2_000;
@@ -57,6 +56,7 @@ export class TrafficGroup {
   readonly #policy: ModePolicy;
   readonly #context: FirewallContext;
   readonly #heartbeat: Heartbeat;
+  readonly #dumps: ActiveDumps;
   readonly #forwarding: Forwarding;
   readonly #trackFile: TrackFileWriter;
   readonly #log: RoleLog;
@@ -67,10 +67,6 @@ export class TrafficGroup {
   readonly #inputs: Input[] = [];
   #state = initialState;
   #publishedActive: string | null = null;
-  /** The newest `FlowCounts` of this epoch as JSON. */
-  #coverage = '';
-  /** Changes that were captured until then may be outdated by events that were lost. */
-  #outdatedUntilMs = Number.NEGATIVE_INFINITY;
 
   constructor(group: GroupOptions, options: ReplicatorOptions, context: FirewallContext) {
     const { name } = group;
@@ -99,6 +95,7 @@ export class TrafficGroup {
     this.#log = new RoleLog(this.#roleOptions, context, () => this.notReadyReason);
     this.#tasks = new Tasks(options.activity.retryMs, { clock, counters, poll });
     this.#alarm = new Alarm(clock, poll);
+    this.#dumps = new ActiveDumps(this, clock, () => this.#heartbeat.send());
     this.#forwarding = new Forwarding(
       {
         isAsymmetric,
@@ -119,7 +116,7 @@ export class TrafficGroup {
       mayClean: () => mayClean(this.#state, clock.nowMs(), options.reconciler.cleanAfterBackupMs),
       hasGap: () => this.gap !== 0,
       isReady: () => this.isReady,
-      observeDump: (truth) => this.#observeDump(truth),
+      observeDump: (truth) => this.#dumps.observe(truth),
     });
     this.domain = this.parts.domain;
     this.applier = this.parts.applier;
@@ -130,7 +127,7 @@ export class TrafficGroup {
       epoch: isCapturing(this.role) ? this.role.epoch : 0,
       hasGap: this.gap !== 0 || (this.#state.isCutOff && !context.consensus.isGuest),
       oldestUncommittedMs: this.parts.capture.oldestUncommittedMs,
-      coverage: this.#coverage,
+      coverage: this.#dumps.coverage,
     }));
   }
 
@@ -355,7 +352,7 @@ export class TrafficGroup {
   #step(input: Input): void {
     const next = step(this.#roleOptions, this.#policy, this.#state, input, this.#facts());
     const { name } = next.state.role;
-    if (input.kind === 'events-lost') this.#outdatedUntilMs = this.#context.clock.nowMs();
+    if (input.kind === 'events-lost') this.#dumps.outdate();
     this.#state = next.state;
     for (const effect of next.effects) {
       (this.#effects[effect.kind] as (effect: Effect) => void)(effect);
@@ -374,6 +371,7 @@ export class TrafficGroup {
     const { applier, capture, changes, schedule } = this.parts;
     const { table, clock, announcer, wake } = this.#context;
     const tasks = this.#tasks;
+    const requests = new RoleRequests(this, this.#options, this.#context);
     return {
       role: ({ from, to }) => {
         this.#log.onRole(from, to);
@@ -395,7 +393,7 @@ export class TrafficGroup {
       },
       'lease-expired': () => this.#log.onLeaseExpired(),
       'start-capture': ({ epoch }) => {
-        this.#coverage = '';
+        this.#dumps.coverage = '';
         capture.start(this.name, epoch);
       },
       'stop-capture': ({ flushes }) => {
@@ -408,72 +406,12 @@ export class TrafficGroup {
       heartbeat: () => this.#heartbeat.send(),
       'ask-heartbeat': () => announcer.repeat(),
       fill: () => changes.catchUp(),
-      claim: (it) => tasks.run('activate', () => this.#claim(it), it.attempt),
-      promote: ({ epoch }) => tasks.run('promote', () => this.#promote(epoch), epoch),
-      settle: ({ epoch }) => tasks.run('settle', () => this.#demote(epoch), epoch),
-      release: ({ epoch }) => tasks.run('release', () => this.#release(epoch), epoch),
+      claim: (it) => tasks.run('activate', () => requests.claim(it), it.attempt),
+      promote: ({ epoch }) => tasks.run('promote', () => requests.promote(epoch), epoch),
+      settle: ({ epoch }) => tasks.run('settle', () => requests.demote(epoch), epoch),
+      release: ({ epoch }) => tasks.run('release', () => requests.release(epoch), epoch),
       'ask-commit-index': ({ request }) =>
-        tasks.run('readIndex', () => this.#ask(request), request),
-    };
-  }
-
-  async #claim({ attempt, expectedEpoch }: Extract<Effect, { kind: 'claim' }>): Promise<void> {
-    const { consensus, rollCall } = this.#context;
-    const { node, kernelIncarnation } = this.#options;
-    const rollCallIndex = await rollCall.run();
-    if (this.role.name !== 'claiming' || this.role.attempt !== attempt) return;
-    const fields = { group: this.name, node, attempt, expectedEpoch, kernelIncarnation };
-    const command = encodeCommand({ kind: CommandKind.activate, ...fields, rollCallIndex });
-    const outcome = await consensus.propose(command);
-    if (outcome.kind === 'refused') this.dispatch({ kind: 'refused', attempt });
-  }
-
-  async #promote(epoch: number): Promise<void> {
-    try {
-      await this.parts.promotion.run(this.#state.table === 'confirmed');
-    } catch (error) {
-      this.#context.logger.error({ err: error }, 'Could not become active; trying again');
-      throw error;
-    }
-    this.dispatch({ kind: 'promoted', epoch });
-  }
-
-  async #demote(epoch: number): Promise<void> {
-    await this.settle();
-    this.dispatch({ kind: 'settled', epoch });
-  }
-
-  async #release(epoch: number): Promise<void> {
-    const fields = { group: this.name, node: this.#options.node, epoch, reason: 'left' } as const;
-    this.parts.capture.flushAll();
-    await this.#context.consensus.propose(encodeCommand({ kind: CommandKind.release, ...fields }));
-  }
-
-  async #ask(request: number): Promise<void> {
-    const index = await this.#context.consensus.readIndex();
-    this.dispatch({ kind: 'commit-index', request, index });
-  }
-
-  /**
-   * Each dump gives new counts for the heartbeat. One that reports to the log also closes the gap under which it began, unless an outdated
-   * change is still on its way: that would overwrite a row after it was compared.
-   */
-  #observeDump(truth: Truth): DumpObserver {
-    const { clock } = this.#context;
-    const census = new Census(this.parts.census);
-    const isCurrent = this.parts.capture.isCommittedUntil(this.#outdatedUntilMs);
-    const gap = truth === 'kernel' && isCurrent ? this.gap : 0;
-    const closeGap = async (): Promise<void> => {
-      while (this.gap === gap) if (await this.settle()) this.dispatch({ kind: 'resynced', gap });
-    };
-    return {
-      onEntry: (entry, isInTable) => census.count(entry, isInTable),
-      onEnd: () => {
-        this.#coverage = JSON.stringify(census.counts());
-        this.#heartbeat.send();
-        if (truth === 'kernel') this.#outdatedUntilMs = clock.nowMs();
-        if (gap !== 0) void closeGap();
-      },
+        tasks.run('readIndex', () => requests.askCommitIndex(request), request),
     };
   }
 }

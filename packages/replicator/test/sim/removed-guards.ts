@@ -42,7 +42,7 @@ export const removedGuards: readonly RemovedGuard[] = [
   {
     guard: 'a promotion injects what the kernel lacks',
     patches: [
-      patch('group.ts', 'await this.parts.promotion.run();', 'await null;'),
+      patch('node/role-requests.ts', 'await this.#group.parts.promotion.run(', 'await ('),
       patch('table/resync/comparison.ts', '(flags & SlotFlag.seenInKernel) === 0 &&', 'false &&'),
     ],
     found: /survival/,
