@@ -1,7 +1,7 @@
 import { Census } from '../operator/checks/census.ts';
 import type { Clock } from '../ports.ts';
 import type { Input } from '../role/state.ts';
-import type { DumpObserver } from '../table/resync/comparison.ts';
+import type { DumpObserver } from '../table/resync/comparison-scope.ts';
 import type { Truth } from '../table/resync/entry-check.ts';
 import type { GroupParts } from './group-parts.ts';
 

@@ -27,7 +27,7 @@ import { Forwarders } from '../table/relay/forwarders.ts';
 import type { Forwarding } from '../table/relay/forwarding.ts';
 import { OwnerChanges } from '../table/relay/owner-changes.ts';
 import { UnseenPackets } from '../table/relay/unseen-packets.ts';
-import type { DumpObserver } from '../table/resync/comparison.ts';
+import type { DumpObserver } from '../table/resync/comparison-scope.ts';
 import type { Truth } from '../table/resync/entry-check.ts';
 import { ExpectationComparison } from '../table/resync/expectation-comparison.ts';
 import { KernelEvents } from '../table/resync/kernel-events.ts';

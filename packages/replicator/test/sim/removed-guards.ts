@@ -43,7 +43,7 @@ export const removedGuards: readonly RemovedGuard[] = [
     guard: 'a promotion injects what the kernel lacks',
     patches: [
       patch('node/role-requests.ts', 'await this.#group.parts.promotion.run(', 'await ('),
-      patch('table/resync/comparison.ts', '(flags & SlotFlag.seenInKernel) === 0 &&', 'false &&'),
+      patch('table/resync/table-walk.ts', '(flags & SlotFlag.seenInKernel) === 0 &&', 'false &&'),
     ],
     found: /survival/,
     firstSeed: firstSyncSeed,

@@ -12,7 +12,7 @@ import type { NodeKernel } from '../../ports.ts';
 import { until } from '../../tasks.ts';
 import type { Capture } from '../capture/capture.ts';
 import type { Applier } from '../inject/applier.ts';
-import type { DumpObserver } from './comparison.ts';
+import type { DumpObserver } from './comparison-scope.ts';
 import { FlowKeyList } from './flow-key-list.ts';
 
 export interface RescueOptions {
