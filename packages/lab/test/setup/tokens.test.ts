@@ -33,10 +33,15 @@ it('a token works once, and any voter admits a member without taking the leaders
   );
   expect(existsSync(path(2))).toBe(false);
   expect(joinAs(2, token).status).toBe(0);
-  await start(2);
-  expect(JSON.parse(joinAs(2, token, '--json').stdout)).toMatchObject({
+  const joinAgain = () => JSON.parse(joinAs(2, token, '--json').stdout);
+  expect(joinAgain()).toMatchObject({
     changed: false,
     notes: expect.arrayContaining([expect.stringMatching(/If the member was removed/)]),
+  });
+  await start(2);
+  expect(joinAgain()).toMatchObject({
+    changed: false,
+    notes: ['This machine is already set up as fw2 of the cluster edge.'],
   });
   expect(joinAs(3, token).stderr).toMatch(/The token was already used by fw2/);
 
