@@ -55,6 +55,8 @@ export class KernelWriter {
   /** By hash: the keys whose entries are being read or changed, and those of them that have had an event since. */
   readonly #watched = new Set<number>();
   readonly #raced = new Map<number, FlowRecord>();
+  /** While a batch of records is in flight: the hashes of the entries that the kernel has destroyed. */
+  #destroyed: Set<number> | null = null;
   #capacity = 0;
   #countedAtMs = Number.NEGATIVE_INFINITY;
 
@@ -66,8 +68,9 @@ export class KernelWriter {
   }
 
   onEvent({ hash }: FlowKeyProbe, kind: number, entry: FlowFields): void {
-    if (this.#watched.size === 0 || kind === KernelEventKind.destroy) return;
-    if (this.#watched.has(hash)) this.#raced.set(hash, copyOfFlow(entry));
+    if (kind === KernelEventKind.destroy) this.#destroyed?.add(hash);
+    else if (this.#watched.size > 0 && this.#watched.has(hash))
+      this.#raced.set(hash, copyOfFlow(entry));
   }
 
   /** Writes the records that wait. */
@@ -80,6 +83,7 @@ export class KernelWriter {
       try {
         await this.#settle(await this.#try(page.map(writeOf), false));
       } catch {
+        this.#begin();
         feed.counts.failedSends += 1;
         for (const record of page) if (record.entry === 'present') record.entry = 'missing';
       }
@@ -165,11 +169,21 @@ export class KernelWriter {
       write.position = this.#batch.count > count ? this.#batch.count - 1 : -1;
     }
     if (this.#raced.size > 0) this.#raced.clear();
+    const destroyed = new Set<number>();
+    this.#destroyed = destroyed;
     const errnos = await this.#execute();
     const left: Write[] = [];
     for (const write of writes) {
       const errno = write.position < 0 ? Errno.none : errnos[write.position]!;
-      if (write.verdict === null || this.#dropsAttribute(write, errno) || surprises.has(errno))
+      // A DESTROY that is read before the create's result finds a record without an entry, and so changes nothing.
+      const { entry, phase, hash } = write.record;
+      const mayBeGone = entry === 'missing' && phase <= TcpState.established && destroyed.has(hash);
+      if (
+        write.verdict === null ||
+        this.#dropsAttribute(write, errno) ||
+        surprises.has(errno) ||
+        mayBeGone
+      )
         left.push(write);
       else
         finish(
@@ -372,6 +386,7 @@ export class KernelWriter {
 
   #begin(): void {
     this.#batch.reset();
+    this.#destroyed = null;
     if (this.#watched.size > 0) this.#watched.clear();
     if (this.#raced.size > 0) this.#raced.clear();
   }

@@ -67,6 +67,21 @@ describe('a new flow', () => {
     expect(fw2.kernel.has(flowOf())).toBe(true);
   });
 
+  it('returns if its copy is flushed before the result of the write is read', async () => {
+    const { clock, fw1, fw2 } = await site();
+    const execute = fw2.kernel.execute.bind(fw2.kernel);
+    fw2.kernel.execute = async (batch) => {
+      fw2.kernel.execute = execute;
+      const errnos = await execute(batch);
+      fw2.kernel.deletedBy(4_711, flowOf());
+      await new Promise<void>((resolve) => clock.setTimer(1, resolve));
+      return errnos;
+    };
+    fw1.kernel.born(flowOf());
+    await clock.advance(200);
+    expect(fw2.kernel.log).toEqual(['create 40000', 'create 40000']);
+  });
+
   it('is created by its commit if the copy has gone', async () => {
     const { clock, fw1, fw2 } = await site();
     fw1.kernel.born(flowOf());
