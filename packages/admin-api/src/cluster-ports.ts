@@ -61,6 +61,8 @@ export interface TrialMember {
   readonly memoryBytes: number;
   readonly diskBytes: number;
   readonly writtenBytesPerSecond: number;
+  /** It had a trial, or has a conntrackd.conf. */
+  readonly canAbort: boolean;
   /** The VRRP priorities that it has chosen, for `trial accept` on the next firewall. */
   readonly priorities: string;
 }

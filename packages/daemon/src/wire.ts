@@ -67,6 +67,7 @@ class WiredNode implements RunningNode {
     const basics = { clock: new SystemClock(), logger, config: () => this.#config };
     this.#wiring = {
       ...basics,
+      configFile: file,
       seams,
       metrics,
       certificates: new NodeCertificates({

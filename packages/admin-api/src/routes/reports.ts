@@ -25,6 +25,7 @@ const TrialSchema = Type.Object({
   memoryBytes: Type.Number(),
   diskBytes: Type.Number(),
   writtenBytesPerSecond: Type.Number(),
+  canAbort: Type.Boolean({ description: 'It had a trial, or has a conntrackd.conf.' }),
   priorities: Type.String({ description: 'For `raftwall trial accept`. The format is private.' }),
 });
 

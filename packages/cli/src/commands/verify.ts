@@ -12,6 +12,11 @@ export function verify(repair: boolean): Run {
     const { client, terminal, json } = context;
     const report = await client.verify({ repair }).finally(showProgress(context));
     await terminal.out(json ? jsonText(report) : verifyText(report));
+    const status = report.equal || json ? null : await client.status().catch(() => null);
+    if (status?.members.some(({ trial }) => trial))
+      terminal.err(
+        'A firewall in a trial writes no flows, so its kernel may lack them. See `raftwall trial report`.\n',
+      );
     return report.equal ? EXIT.done : EXIT.refused;
   };
 }

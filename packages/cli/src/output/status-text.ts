@@ -74,8 +74,8 @@ function proofEntries({ members }: NodeStatus, paint: Paint): [string, string][]
   });
 }
 
-function coverageEntry({ coverage, health }: NodeStatus, paint: Paint): [string, string][] {
-  if (!coverage) return [];
+function coverageEntry({ coverage, health, trial }: NodeStatus, paint: Paint): [string, string][] {
+  if (!coverage || trial) return [];
   const isSafe = health?.sessionsSafe !== false;
   const hint = coverage.classes.length === 0 ? '' : '; `raftwall doctor` names the others';
   return [
@@ -223,7 +223,7 @@ export function membersText(members: readonly MemberStatus[], hasQuorum = true):
 }
 
 function stateCells(
-  { role, state, witness, ready, vrrp = {}, lag, behind }: MemberStatus,
+  { role, state, witness, ready, vrrp = {}, lag, behind, trial }: MemberStatus,
   hasQuorum: boolean,
 ): string[] {
   const active = state === undefined ? '-' : state === 'active' ? 'yes' : 'no';
@@ -231,9 +231,9 @@ function stateCells(
   return [
     role,
     hasQuorum || witness ? active : 'unknown',
-    witness ? 'witness' : ready ? 'yes' : 'no',
+    witness ? 'witness' : trial ? 'trial' : ready ? 'yes' : 'no',
     states.map(([group, it]) => (states.length > 1 ? `${group}:${it}` : it)).join(',') || '-',
-    String(lag ?? behind ?? '-'),
+    trial ? '-' : String(lag ?? behind ?? '-'),
   ];
 }
 

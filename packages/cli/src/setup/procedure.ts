@@ -9,6 +9,7 @@ import { diagnose } from '../doctor/diagnosis.ts';
 import { findingsText } from '../doctor/findings-text.ts';
 import { CommandError } from '../errors.ts';
 import { jsonText } from '../output/table.ts';
+import { stopConntrackd } from './conntrackd-service.ts';
 import { storeBands, writeDataDirectory } from './data-directory.ts';
 import { diffOf, type FileChange, FileWriter } from './file-changes.ts';
 import type { Issuer } from './issuer.ts';
@@ -24,7 +25,6 @@ import {
   keepalivedErrors,
   manualSteps,
   settle,
-  stopConntrackd,
   waitUntilReady,
 } from './startup.ts';
 import { allOrNothing, type Undo } from './undo.ts';

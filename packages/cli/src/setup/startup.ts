@@ -47,17 +47,6 @@ export async function keepalivedErrors({
   return (await failureOf('keepalived', args))?.split('\n') ?? [];
 }
 
-/** It would send the flows that raftwalld writes into this kernel back to the MASTER. */
-export async function stopConntrackd(services: Services, execution: Execution): Promise<void> {
-  const { machine, undo, report } = execution;
-  if (await services.isActive('conntrackd')) {
-    report('Stopping conntrackd');
-    undo.add('conntrackd -n', () => failureOf('conntrackd', ['-C', machine.conntrackdFile, '-n']));
-    await services.setActive('conntrackd', false, undo);
-  }
-  await services.setEnabled('conntrackd', false, undo);
-}
-
 /**
  * Resolves when this node is a voter and ready. Until then keepalived has its old configuration, so the VIPs stay.
  * @returns null, or the error that keeps a joining firewall from becoming ready

@@ -217,7 +217,7 @@ export class UnitEdits {
     if (priority !== instance.priority) this.#editor.set(head, `priority ${priority}`);
     if (ready !== before) {
       this.notes.push(
-        `While this firewall is ready, ${instance.name} advertises the priority ${ready} instead of ${before}. If a firewall that has not joined has a priority in that range, their order changes until it joins.`,
+        `While this firewall is ready, ${instance.name} advertises the priority ${ready} instead of ${before}. If a firewall that is not live yet has a priority in that range, their order changes until it is.`,
       );
     } else if (priority !== instance.priority) {
       this.notes.push(

@@ -1,12 +1,13 @@
 import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { type NodeStatus, UnreachableError } from '@raftwall/admin-api/client';
+import { type MemberStatus, type NodeStatus, UnreachableError } from '@raftwall/admin-api/client';
 import { abortMarkerName, replaceFile } from '@raftwall/daemon/setup';
 import type { Run } from '../context.ts';
 import { CommandError } from '../errors.ts';
 import { EXIT } from '../exit-codes.ts';
 import { conntrackdSections } from '../setup/conntrackd.ts';
+import { startConntrackd } from '../setup/conntrackd-service.ts';
 import { moveAside } from '../setup/data-directory.ts';
 import type { FileChange } from '../setup/file-changes.ts';
 import { removalChanges } from '../setup/keepalived-removal.ts';
@@ -16,7 +17,6 @@ import { Services } from '../setup/services.ts';
 import { clientOf } from '../setup/startup.ts';
 import { editStep, runSteps, type Step, serviceStep } from '../setup/steps.ts';
 import { allOrNothing } from '../setup/undo.ts';
-import { startConntrackd } from './conntrackd-start.ts';
 import {
   applyChange,
   idsText,
@@ -73,8 +73,8 @@ async function planAbort(member: Member, options: CommonOptions): Promise<Abort>
   const isLive = config.kernel.apply && !config.node.witness;
   if (isLive && originals === null && !hasConntrackd)
     throw new CommandError(
-      `this firewall had no trial, and ${machine.conntrackdFile} replicates nothing`,
-      'Name the file with --conntrackd, or remove raftwall with raftwall leave.',
+      `this firewall had no trial, and ${machine.conntrackdFile} is missing or has no Sync section`,
+      'Install and configure conntrackd, name its file with --conntrackd, or remove raftwall with raftwall leave.',
     );
   const carries = hasVip(machine, config.cluster.virtualAddresses);
   const live = (status ? otherFirewalls(status) : []).filter(
@@ -86,6 +86,7 @@ async function planAbort(member: Member, options: CommonOptions): Promise<Abort>
       `conntrackd does not run on ${idsText(first)} yet, so nothing would protect the sessions`,
       `Run raftwall trial abort on ${idsText(first)} first.`,
     );
+  if (carries && isLive && live.length > 0) await requireWayBack(member, live);
   const wasLive = isLive || originals !== null;
   return {
     ...{ ...member, status, originals, wasLive, hasConntrackd },
@@ -93,6 +94,19 @@ async function planAbort(member: Member, options: CommonOptions): Promise<Abort>
     changes: wasLive ? removalChanges(config, machine, originals && editsOf(originals)) : [],
     dependents: carries ? idsText(live) : '',
   };
+}
+
+/** A firewall that has joined a live cluster, as a replacement does, may never have had conntrackd. */
+async function requireWayBack({ config }: Member, live: readonly MemberStatus[]): Promise<void> {
+  const facts = await clientOf(config).trial();
+  const stuck = idsText(
+    live.filter(({ id }) => facts.find((it) => it.id === id)?.canAbort === false),
+  );
+  if (stuck === '') return;
+  throw new CommandError(
+    `${stuck} cannot go back to conntrackd: /etc/conntrackd/conntrackd.conf is missing there`,
+    'Nothing was changed. Install and configure conntrackd there, and leave it stopped.',
+  );
 }
 
 /**
@@ -124,7 +138,7 @@ function stepsOf(plan: Abort): readonly Step[] {
     ...(others.length > 0
       ? [
           {
-            text: `Run \`raftwall trial abort\` on ${idsText(others)}${dependents === '' ? ', unless that is done' : ' now'}.`,
+            text: `Run \`raftwall trial abort\` on ${idsText(others)}${dependents === '' ? ', unless that is done' : ' now. To move the files here aside, repeat it here afterwards'}.`,
             run: null,
           },
         ]

@@ -1,4 +1,4 @@
-import { existsSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { NodeStatus } from '@raftwall/admin-api/client';
 import { abortMarkerName } from '@raftwall/daemon/setup';
@@ -6,6 +6,7 @@ import type { Run } from '../context.ts';
 import { CommandError } from '../errors.ts';
 import { EXIT } from '../exit-codes.ts';
 import { conntrackdPorts } from '../setup/conntrackd.ts';
+import { stopConntrackd } from '../setup/conntrackd-service.ts';
 import { storeBands } from '../setup/data-directory.ts';
 import { FileWriter } from '../setup/file-changes.ts';
 import { hasVip, requireRoot } from '../setup/machine.ts';
@@ -16,7 +17,6 @@ import {
   activateKeepalived,
   clientOf,
   type Execution,
-  stopConntrackd,
   usesKeepalived,
   waitUntilReady,
 } from '../setup/startup.ts';
@@ -41,11 +41,6 @@ export function accept(options: CommonOptions): Run {
       throw new CommandError(
         'a witness has nothing to accept',
         'Run the command on the firewalls.',
-      );
-    if (existsSync(join(config.node.dataDir, abortMarkerName)))
-      throw new CommandError(
-        'the trial was aborted on this firewall',
-        'Abort it on all firewalls, and start a new one.',
       );
     const client = clientOf(config);
     const status = await client.status();
@@ -136,7 +131,10 @@ async function goLive(
   if (services !== null && isWatching)
     undo.add('systemctl restart raftwalld', () => services.run('restart', 'raftwalld'));
   if (plan.configChange !== null) await writer.apply(plan.configChange);
+  // This may take back an abort that the other firewalls have not followed.
+  await rm(join(plan.config.node.dataDir, abortMarkerName), { force: true });
   if (services === null) return null;
+  await services.setEnabled('raftwalld', true, undo);
   if (isWatching) {
     report('Restarting raftwalld');
     await services.run('restart', 'raftwalld');

@@ -1,6 +1,7 @@
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { chmod, chown, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { originalsName } from '@raftwall/daemon/setup';
 import { CommandError } from '../errors.ts';
 import type { FileWriter } from '../setup/file-changes.ts';
 import type { SetupEdits } from '../setup/keepalived-removal.ts';
@@ -28,7 +29,7 @@ const beLiberalFile = '/proc/sys/net/netfilter/nf_conntrack_tcp_be_liberal';
 
 /** Not in the data directory: raftwalld's user could change it there, and root writes its content into keepalived.conf. */
 export function originalsFile({ configFile }: Machine): string {
-  return join(dirname(configFile), 'before-accept.json');
+  return join(dirname(configFile), originalsName);
 }
 
 export function readBeLiberal(): string {

@@ -1,15 +1,16 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { readdir, stat } from 'node:fs/promises';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import type { TrialMember } from '@raftwall/admin-api';
 import type { NodeStatus, PeerDocuments } from '@raftwall/replicator';
 import type { DaemonConfig } from '../config/options.ts';
-import { abortMarkerName } from '../config/state-names.ts';
+import { abortMarkerName, originalsName } from '../config/state-names.ts';
 import { readSettings } from '../setup/cluster-settings.ts';
 
 export interface TrialDependencies {
   readonly documents: PeerDocuments;
   readonly config: () => DaemonConfig;
+  readonly configFile: string | undefined;
   readonly shutDown: () => void;
 }
 
@@ -68,9 +69,22 @@ export class Trial {
       memoryBytes: process.memoryUsage.rss(),
       diskBytes: await sizeOf(config.node.dataDir),
       writtenBytesPerSecond: (now.writtenBytes - from.writtenBytes) / seconds,
+      canAbort: await canAbort(this.#dependencies.configFile),
       priorities: JSON.stringify((await readSettings(config)).bands),
     };
   }
+}
+
+/** The paths are relative, because `init --root` moves them all. A file that this user cannot see may exist. */
+async function canAbort(configFile: string | undefined): Promise<boolean> {
+  if (configFile === undefined) return true;
+  const found = [originalsName, '../conntrackd/conntrackd.conf'].map((name) =>
+    stat(join(dirname(configFile), name)).then(
+      () => true,
+      ({ code }) => code !== 'ENOENT',
+    ),
+  );
+  return (await Promise.all(found)).includes(true);
 }
 
 function readUsage(): Usage {

@@ -24,3 +24,6 @@ export const memberStateNames: readonly string[] = stateNames.filter((name) => n
 
 /** The node's copy of the token records, in its data directory. A restore keeps it, so that revoked tokens stay revoked. */
 export const tokenRecordsName = 'tokens.json';
+
+/** What `trial accept` has changed. It lies beside the configuration file. */
+export const originalsName = 'before-accept.json';

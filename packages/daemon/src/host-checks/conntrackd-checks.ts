@@ -36,13 +36,21 @@ export async function conntrackdChecks(
 /** By pid: whether that is certain. Only root can be sure to read conntrackd.conf. */
 async function replicatingPids(host: Host): Promise<ReadonlyMap<number, boolean>> {
   const pids = new Map<number, boolean>();
-  for (const line of await host.processes('conntrackd')) {
-    // The wrapper starts raftwalld under this name. conntrackd has no long options.
-    if (line.includes(' --config ')) continue;
-    const text = await host.read(/ -C +(\S+)/.exec(line)?.[1] ?? fileDefault);
+  for (const { pid, file } of await conntrackdProcesses(host)) {
+    const text = await host.read(file);
     if (text === null || /\bSync\s*\{/i.test(text.replace(/#.*/g, ''))) {
-      pids.set(Number.parseInt(line, 10), text !== null || host.isRoot);
+      pids.set(pid, text !== null || host.isRoot);
     }
   }
   return pids;
+}
+
+/** Those of this network namespace, each with its configuration file. */
+export async function conntrackdProcesses(host: Host): Promise<{ pid: number; file: string }[]> {
+  // The wrapper starts raftwalld under this name. conntrackd has no long options.
+  const lines = (await host.processes('conntrackd')).filter((it) => !it.includes(' --config '));
+  return lines.map((it) => ({
+    pid: Number.parseInt(it, 10),
+    file: / -C +(\S+)/.exec(it)?.[1] ?? fileDefault,
+  }));
 }

@@ -2,7 +2,7 @@
 export { certificateChecks } from './certificate-checks.ts';
 export { checkCodes, codeOf } from './check-codes.ts';
 export { configWarning } from './config-checks.ts';
-export { conntrackdChecks } from './conntrackd-checks.ts';
+export { conntrackdChecks, conntrackdProcesses } from './conntrackd-checks.ts';
 export { error, type Finding, ok, orOk, type Severity, warning } from './finding.ts';
 export { type Host, thisHost } from './host.ts';
 export { withOneIpvsFinding } from './ipvs-checks.ts';

@@ -11,6 +11,7 @@ export { type Endpoint, endpointOf, parseEndpoint } from '../config/net-fields.t
 export {
   abortMarkerName,
   memberStateNames,
+  originalsName,
   stateNames,
   tokenRecordsName,
 } from '../config/state-names.ts';

@@ -90,7 +90,7 @@ export class OperatorParts {
     });
     // As from a service manager: one way to leave.
     const shutDown = (): void => void process.kill(process.pid, 'SIGTERM');
-    const trial = new Trial({ documents, config, shutDown });
+    const trial = new Trial({ documents, config, configFile: this.#wiring.configFile, shutDown });
     this.#trial = trial;
     const api: AdminApi = new AdminApi(adminApiOptions(config(), dashboardFiles), {
       node,

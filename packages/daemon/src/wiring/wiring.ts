@@ -11,6 +11,7 @@ import type { Seams } from '../seams.ts';
 export interface Wiring {
   /** The configuration in force, which a reload or the cluster's settings change. */
   readonly config: () => DaemonConfig;
+  readonly configFile: string | undefined;
   readonly logger: Logger;
   readonly seams: Seams;
   readonly clock: SystemClock;

@@ -92,6 +92,7 @@ describe('a valid configuration', () => {
       apply: true,
       maxEntries: 1_000_000,
       eventBufferBytes: 67_108_864,
+      restoreWithinSeconds: 900,
       tcpWindowTracking: 'liberal',
     });
     expect(warnings).toEqual([expect.stringContaining('peers.insecure')]);
@@ -172,6 +173,7 @@ peers: { insecure: true }
         apply: true,
         maxEntries: null,
         eventBufferBytes: 67_108_864,
+        restoreWithinSeconds: 900,
         tcpWindowTracking: 'liberal',
       },
       comparison: { ignore: [] },

@@ -56,7 +56,7 @@ function nodeFact(status: NodeStatus, carrier: string | null): Fact {
   const [name, note] = ['This node', readinessText(status)];
   if (carrier === status.node) return { name, value: 'forwarding', note, tone: 'plain' };
   if (status.witness || status.ready) return { name, value: status.role, note, tone: 'good' };
-  return { name, value: 'not ready', note, tone: 'warning' };
+  return { name, value: status.trial ? 'trial' : 'not ready', note, tone: 'warning' };
 }
 
 /** Without a quorum, or with the active node unreachable, the log's last word may be out of date. */
@@ -81,8 +81,8 @@ function kernelText({ kernel: { entriesInKernel, entriesMax } }: NodeStatus): st
   return `kernel ${compactText(entriesInKernel)}${room}`;
 }
 
-function coverageFact({ coverage, health }: NodeStatus): Fact[] {
-  if (!coverage) return [];
+function coverageFact({ coverage, health, trial }: NodeStatus): Fact[] {
+  if (!coverage || trial) return [];
   const { share, forwarded, hasStandby } = coverage;
   if (hasStandby && health?.sessionsSafe === false) {
     return [{ name: 'Would survive', value: '?', note: 'not proven', tone: 'warning' }];

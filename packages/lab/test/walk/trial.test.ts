@@ -66,6 +66,9 @@ it('trial, accept, a crash, abort and another crash lose no session, and leave t
   for (const it of [fw1(), fw2()])
     await health(it).toMatchObject({ problems: [], summary: expect.stringContaining('trial') });
   expect(await states()).toEqual(originals);
+  expect(await fw1().run('raftwall status')).not.toMatch(/failed|0 %/);
+  await expect(fw1().run('raftwall drill')).rejects.toThrow(/trial accept/);
+  await expect(fw1().run('raftwall verify')).rejects.toThrow(/trial report/);
   expect(await fw2().namespace.exec('conntrack', ['-L', '-s', plan.hostA])).toBe('');
   await expectAlive();
   expect((await arrivals.settle()).dead).toEqual([]);
@@ -83,7 +86,13 @@ it('trial, accept, a crash, abort and another crash lose no session, and leave t
   const { share } = JSON.parse(await fw1().run('raftwall trial report --json'));
 
   await expect(fw1().run('raftwall trial accept')).rejects.toThrow(/on fw2 first/);
-  for (const it of [fw2(), fw1()]) await it.run('raftwall trial accept');
+  await fw2().run(`systemctl stop conntrackd; systemd-run -p RemainAfterExit=yes ${SCRIPT} backup`);
+  const conntrackds = (it) => it.run('pgrep -cx conntrackd || true');
+  await expect.poll(() => conntrackds(fw2())).toBe('1\n');
+  for (const it of [fw2(), fw1()]) {
+    await it.run('raftwall trial accept');
+    expect(await conntrackds(it)).toBe('0\n');
+  }
   expect(await fw2().run(SYSCTLS)).toContain('tcp_be_liberal = 1');
   expect(await site.activeHolder()).toBe('fw1');
   await loads[0].visit(5);
@@ -96,6 +105,18 @@ it('trial, accept, a crash, abort and another crash lose no session, and leave t
   await site.powerOn('fw1');
   await health(fw1()).toMatchObject({ problems: [], sessionsSafe: true, carriers: ['fw1'] });
   await expect(fw2().run('raftwall trial abort')).rejects.toThrow(/on fw1 first/);
+  await fw2().run('mv /etc/conntrackd /etc/raftwall/before-accept.json /root');
+  await expect(fw1().run('raftwall trial abort')).rejects.toThrow(/fw2 cannot go back/);
+  await fw2().run('mv /root/conntrackd /etc; mv /root/before-accept.json /etc/raftwall');
+  await fw1().run('raftwall trial abort');
+  await health(fw2()).toMatchObject({
+    problems: [
+      { remedy: expect.stringMatching(/accept. on fw1.*abort. on fw2/) },
+      { consequenceOf: 0 },
+    ],
+  });
+  await fw1().run('raftwall trial accept && systemctl is-enabled raftwalld');
+  await health(fw1()).toMatchObject({ problems: [], sessionsSafe: true, carriers: ['fw1'] });
   for (const it of [fw1(), fw2()]) {
     await it.run('raftwall trial abort');
     await expectAlive();

@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { healthOf } from '../../src/operator/health/assessment.ts';
 import { withConsequences } from '../../src/operator/health/consequences.ts';
 import { linkProblems } from '../../src/operator/health/link-problems.ts';
 import { kindOf, problem, problemKinds } from '../../src/operator/health/problems.ts';
@@ -98,4 +99,14 @@ it("one member's dead link is one problem, although every member reports it", ()
     );
   expect(topsOf('13', '23', '31', '32')).toEqual(['member-link-down fw3']);
   expect(topsOf('12', '23')).toHaveLength(2);
+});
+
+it('an election in a pair whose members answer does not suggest a removal', async () => {
+  const status = (await watchedCluster()).fw1.admin.status();
+  const remedyIf = (reachable) => {
+    const members = [status.members[0], { ...status.members[1], reachable }];
+    const evidence = { reports: new Map(), connections: [] };
+    return healthOf({ ...status, members, quorum: false }, evidence).problems[0].remedy;
+  };
+  expect([false, true].map((it) => remedyIf(it).includes('fw2 --force'))).toEqual([true, false]);
 });

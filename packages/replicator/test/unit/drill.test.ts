@@ -190,7 +190,7 @@ describe('a failover drill', () => {
     const other = new Admin(options, cluster.node('fw2').replicator);
     await expect(other.drill(request)).rejects.toMatchObject({
       code: 'not-active',
-      message: 'fw2 does not carry default; run the drill on fw1',
+      message: 'fw2 does not carry the traffic; run the drill on fw1',
     });
     await cluster.clock.advance(1_000);
     const admin = new Admin(options, cluster.node('fw1').replicator);

@@ -163,7 +163,7 @@ describe('the sources', () => {
 
   it('assign the role in one file, and set the injection mode in one', () => {
     expect(having(/\.role = /)).toEqual(['role/step.ts']);
-    expect(having(/\.setMode\(/)).toEqual(['group.ts']);
+    expect(having(/\.setMode\(/)).toEqual(['node/group.ts']);
   });
 
   it('name a VRRP mode only in its type', () => {

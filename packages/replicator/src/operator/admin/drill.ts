@@ -163,6 +163,11 @@ export class Drill {
     const { node } = this.#options;
     const found = members.find(({ id, ready, reachable }) => id !== node && ready && reachable);
     if (found !== undefined) return found.id;
+    if (members.some(({ trial }) => trial))
+      throw new RefusalError(
+        'unsupported',
+        'raftwall moves no traffic in a trial; run the drill after `raftwall trial accept`',
+      );
     throw new RefusalError('not-ready', 'no other reachable member is ready to take over');
   }
 
@@ -171,7 +176,10 @@ export class Drill {
     const active = this.#groupStatus(group)?.active ?? null;
     if (active !== node) {
       const whom = active === null ? 'no node is active' : `run the drill on ${active}`;
-      throw new RefusalError('not-active', `${node} does not carry ${group}; ${whom}`);
+      throw new RefusalError(
+        'not-active',
+        `${node} does not carry ${this.#options.groups.length > 1 ? group : 'the traffic'}; ${whom}`,
+      );
     }
     if (target === node) throw new RefusalError('transfer-failed', `${node} is already active`);
   }

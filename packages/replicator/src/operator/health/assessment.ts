@@ -30,6 +30,10 @@ export function isSilent({ lastContactMs }: MemberStatus): boolean {
   return (lastContactMs ?? 0) >= silentMsMax;
 }
 
+function isLost(member: MemberStatus): boolean {
+  return !member.reachable || Boolean(member.connectionError) || isSilent(member);
+}
+
 /** Derives the health from a node's status. It is a pure function. */
 export function healthOf(status: NodeStatus, evidence: Evidence): Health {
   const reported = [...evidence.reports.values()].flatMap(({ problems }) => problems);
@@ -59,7 +63,7 @@ export function healthOf(status: NodeStatus, evidence: Evidence): Health {
       : [
           {
             ...problem('no-quorum', null, quorumText(status.members)),
-            ...loneMemberTexts(status, evidence.connections),
+            ...(status.members.some(isLost) && loneMemberTexts(status, evidence.connections)),
           },
         ]),
     ...evidence.connections,
@@ -138,7 +142,7 @@ function carriersOf(
 /** `No quorum: 1 of 3 voters reachable. fw2: connection refused. fw3: no answer.` */
 export function quorumText(members: readonly MemberStatus[]): string {
   const voters = members.filter(({ role }) => role !== 'learner');
-  const lost = voters.filter((it) => !it.reachable || it.connectionError || isSilent(it));
+  const lost = voters.filter(isLost);
   const reached = voters.length - lost.length;
   const count = `${reached} of ${voters.length} voters`;
   return [

@@ -48,7 +48,7 @@ export class ProofBoard {
   }
 
   #proofOf(member: MemberStatus, members: readonly MemberStatus[], nowMs: number): Proof | null {
-    if (member.witness || !member.reachable) return null;
+    if (member.witness || member.trial || !member.reachable) return null;
     const others = members.filter(({ id }) => id !== member.id);
     const actives = others.filter(({ state }) => state === 'active');
     const older = [member, ...actives].find((it) => it.featureLevel < proofFeatureLevel);

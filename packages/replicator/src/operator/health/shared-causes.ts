@@ -12,6 +12,7 @@ export const flushedRules: Cause = {
 export const readinessCauses: readonly Cause[] = [
   { codes: ['set-missing', 'set-type-differs'], scope: 'same-member', when: /: the set / },
   { codes: ['kernel-nearly-full'], scope: 'same-member', when: /no room for all flows/ },
+  { codes: ['settings-differ'], scope: 'any', when: /kernel\.apply/, reporting: /^kernel\.apply/ },
   { codes: ['split-brain'], scope: 'any', when: /split brain/ },
   {
     codes: ['no-active-node'],

@@ -16,7 +16,8 @@ export function withoutTrialProblems(
   status: NodeStatus,
 ): readonly Problem[] {
   const [trial, live] = sidesOf(status);
-  if (trial.length === 0 || live.length > 0) return problems;
+  if (trial.length === 0) return problems;
+  if (live.length > 0) return halfwayProblems(problems, listText(trial), listText(live));
   // The MASTER may be the firewall that has yet to join.
   const isAlone = status.members.every(({ id, witness }) => witness || id === status.node);
   const expected = [
@@ -26,6 +27,17 @@ export function withoutTrialProblems(
     ...(isAlone ? ['no-active-node'] : []),
   ];
   return problems.filter(({ code }) => !expected.includes(code));
+}
+
+/** Between the commands on two firewalls, the usual remedies would have the operator edit what the next command sets. */
+function halfwayProblems(problems: readonly Problem[], trial: string, live: string): Problem[] {
+  const texts = {
+    cause: `Only some firewalls are live. If the VIPs move to ${trial}, sessions are lost.`,
+    remedy: `To go live, run \`raftwall trial accept\` on ${trial}. To go back, run \`raftwall trial abort\` on ${live}.`,
+  };
+  return problems
+    .filter(({ code, message }) => code !== 'sysctls-differ' || !message.includes('tcp_be_liberal'))
+    .map((it) => (it.message.includes('kernel.apply') ? { ...it, ...texts } : it));
 }
 
 /** Replaces the summary, whose "would not survive" is false while conntrackd protects the sessions. null outside a trial. */
