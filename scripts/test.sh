@@ -27,7 +27,7 @@ LONG=(
   "sim            $VITEST --project sim --project broken-rules packages/raft-ts"
   "histories      $VITEST --project sim replicator/test/sim/simulator"
   "routed-sim     $VITEST --project sim --project broken-rules sim/routed removed-guards"
-  "new-seeds      $VITEST --project sim new-seeds"
+  "new-seeds      $VITEST --project new-seeds"
   "process        $VITEST --project process"
   "kernel         $VITEST --project kernel --project slow-kernel"
   "mutation       $VITEST --project guards --project mutants"

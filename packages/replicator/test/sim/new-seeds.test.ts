@@ -3,8 +3,6 @@ import { drawSeed } from '../../sim/seeds.ts';
 import { siteKindOf, siteKinds } from '../../sim/site-plan.ts';
 import { search } from './search.ts';
 
-const isLong = Boolean(process.env['RAFTWALL_TEST_LONG']);
-
 const seeds = Number(process.env['RAFTWALL_NEW_SEEDS'] ?? 12_000) / siteKinds.length;
 
 it.each(siteKinds)(
@@ -13,8 +11,6 @@ it.each(siteKinds)(
   async (kind) => {
     const first = drawSeed(kind, seeds);
     expect([first, first + seeds - 1].map(siteKindOf)).toEqual([kind, kind]);
-    // The gate must not depend on chance.
-    if (!isLong) return;
     console.log(`${kind}: --seed ${first} --seeds ${seeds}`);
     const { seedsWith } = await search(first, seeds);
     expect(seedsWith['overlapping faults']).toBeGreaterThan(0);
