@@ -1,7 +1,7 @@
 import { existsSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import type { MemberStatus, NodeStatus } from '@raftwall/admin-api/client';
-import type { DaemonConfig } from '@raftwall/daemon/config';
-import { parseDocument } from 'yaml';
+import { type DaemonConfig, decodeText, withPlainSpaces } from '@raftwall/daemon/config';
+import { isMap, parseDocument } from 'yaml';
 import { CommandError } from '../errors.ts';
 import type { FileChange } from '../setup/file-changes.ts';
 import {
@@ -51,10 +51,12 @@ export function applyChange(
   if (config.kernel.apply === apply) return null;
   const path = realpathSync(machine.configFile);
   const [before, { mode, uid, gid }] = [readFileSync(path), statSync(path)];
-  const document = parseDocument(before.toString());
-  if (!document.get('kernel')) document.delete('kernel');
-  document.setIn(['kernel', 'apply'], apply);
-  if (blockedPorts.length > 0) document.setIn(['node', 'blockConntrackdPorts'], blockedPorts);
+  // With this schema every value stays as it is spelled: the id 01 is not 1.
+  const document = parseDocument(withPlainSpaces(decodeText(before)), { schema: 'failsafe' });
+  if (!isMap(document.get('kernel'))) document.delete('kernel');
+  document.setIn(['kernel', 'apply'], String(apply));
+  if (blockedPorts.length > 0)
+    document.setIn(['node', 'blockConntrackdPorts'], blockedPorts.map(String));
   const after = Buffer.from(document.toString({ lineWidth: 0 }));
   return {
     path,

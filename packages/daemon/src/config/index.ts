@@ -17,6 +17,7 @@ export {
 export * from './options.ts';
 export { configReference } from './reference.ts';
 export { withSettingsCopy } from './settings-copy.ts';
-export { readTextFile } from './text-file.ts';
+export { decodeText, readTextFile } from './text-file.ts';
 export { ADVERT_INTERVAL_MS_DEFAULT } from './vrrp-options.ts';
 export { ignoringPrefix, timingMisfit } from './warnings.ts';
+export { withPlainSpaces } from './yaml-document.ts';

@@ -14,6 +14,11 @@ export async function readTextFile(file: string | 0, bytesMax: number): Promise<
   if (bytes.length > bytesMax) {
     throw new RangeError(`${file || 'the input'} is larger than the limit of ${bytesMax} bytes`);
   }
+  return decodeText(bytes);
+}
+
+/** The text that `readTextFile` gives for these bytes. */
+export function decodeText(bytes: Uint8Array): string {
   return new TextDecoder(encodingOf(bytes)).decode(bytes).replace(/\r\n?/g, '\n');
 }
 

@@ -30,13 +30,15 @@ export interface YamlDocument {
 
 /** @throws {ConfigError} If the text is not YAML, or exceeds a limit. */
 export function readYaml(written: string): YamlDocument {
-  // Text that is copied from a web page has no-break spaces in its indentation and after its keys.
-  const text = written.replace(/^[ \u00a0-]*(\w+:\u00a0+)?/gm, (it) =>
-    it.replaceAll('\u00a0', ' '),
-  );
+  const text = withPlainSpaces(written);
   checkDepth(text);
   const reader = new YamlReader(text);
   return { value: reader.read(), locate: (path) => reader.locate(path) };
+}
+
+/** Text that is copied from a web page has no-break spaces in its indentation and after its keys. */
+export function withPlainSpaces(text: string): string {
+  return text.replace(/^[ \u00a0-]*(\w+:\u00a0+)?/gm, (it) => it.replaceAll('\u00a0', ' '));
 }
 
 /**
