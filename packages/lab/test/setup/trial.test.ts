@@ -1,5 +1,6 @@
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import { Arrivals, waitFor } from '../../src/index.ts';
 import { withMachines } from '../support/with-cluster.ts';
@@ -31,10 +32,9 @@ async function interruptAccept(machine, signal) {
   });
   child.kill(signal);
   await once(child, 'exit');
-  await waitFor(
-    'raftwalld has restarted',
-    async () => (await machine.status()).trial === (signal === 'SIGINT' || undefined) || null,
-  );
+  // A killed command may have begun a restart, which goes on without it.
+  if (signal === 'SIGKILL') await sleep(2_000);
+  await waitFor('raftwalld answers', () => machine.status());
 }
 
 it('an interrupted accept is undone or finished, no VIP moves, and an abort keeps later edits', () =>
@@ -53,7 +53,9 @@ it('an interrupted accept is undone or finished, no VIP moves, and an abort keep
     );
     await interruptAccept(backup, 'SIGINT');
     expect([backup.read(KEEPALIVED), await services(backup)]).toEqual([originals[1], [true, true]]);
-    await expect.poll(() => backup.status()).toMatchObject({ health: { problems: [] } });
+    await expect
+      .poll(() => backup.status())
+      .toMatchObject({ trial: true, health: { problems: [] } });
     await interruptAccept(backup, 'SIGKILL');
     await trial(backup, 'accept');
     await expectUndisturbed(pair);

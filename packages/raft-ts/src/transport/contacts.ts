@@ -20,6 +20,8 @@ export interface PeerContact {
   readonly inboundHost: string | null;
   /** This member has been connected to the peer for a while, but the peer has no connection to this member. */
   readonly isOutboundOnly: boolean;
+  /** The peer has connected since `failure`, as after its restart. The next attempt may succeed. */
+  readonly hasReturned?: boolean;
 }
 
 /** Longest note. It fits the frame limit of the handshake, because it may arrive before the dialling end has raised that. */
@@ -27,6 +29,7 @@ export const noteBytesMax = 4000;
 
 interface Dialled {
   failure: ConnectionFailure | null;
+  failedAtMs?: number;
   connectedAtMs: number | null;
   answeredAtMs: number | null;
 }
@@ -56,7 +59,12 @@ export class Contacts {
     const wasSilent =
       connectedAtMs !== null && performance.now() - answeredAtMs! > this.#idleTimeoutMs / 2;
     const reason = wasSilent && failure.reason === 'closed' ? 'silent' : failure.reason;
-    this.#peers.set(peer, { failure: { ...failure, reason }, connectedAtMs: null, answeredAtMs });
+    this.#peers.set(peer, {
+      failure: { ...failure, reason },
+      failedAtMs: performance.now(),
+      connectedAtMs: null,
+      answeredAtMs,
+    });
   }
 
   keepOnly(isPeer: (peer: NodeId) => boolean): void {
@@ -66,10 +74,13 @@ export class Contacts {
   /** @param inbound The peer's connection to this member, if there is one. */
   of(
     peer: NodeId,
-    inbound: { readonly remoteHost: string; readonly isLively: boolean } | undefined,
+    inbound:
+      | { readonly remoteHost: string; readonly isLively: boolean; readonly acceptedAtMs: number }
+      | undefined,
   ): PeerContact {
     const {
       failure = null,
+      failedAtMs = Number.POSITIVE_INFINITY,
       connectedAtMs = null,
       answeredAtMs = null,
     } = this.#peers.get(peer) ?? {};
@@ -83,6 +94,7 @@ export class Contacts {
       silentMs,
       inboundHost: inbound?.isLively ? inbound.remoteHost.replace(/^::ffff:(?=\d+\.)/, '') : null,
       isOutboundOnly: inbound === undefined && isSettled && silentMs! < settledMs,
+      hasReturned: inbound !== undefined && inbound.acceptedAtMs > failedAtMs,
     };
   }
 }

@@ -40,6 +40,7 @@ type Stage = 'waiting' | 'judging' | 'asking' | 'ready' | 'refused';
 
 /** A connection that a peer dialled: it says hello, and from then on only it sends messages, or a snapshot. */
 export class Inbound {
+  readonly acceptedAtMs: number = performance.now();
   readonly #context: TransportContext;
   readonly #events: InboundEvents;
   readonly #socket: Socket;

@@ -17,6 +17,7 @@ export class RoleLog {
   }
 
   awaitReadiness(): void {
+    if (!this.#options.writesKernel) return;
     this.#overdueAtMs = this.#context.clock.nowMs() + this.#options.readiness.deadlineMs;
   }
 

@@ -389,3 +389,11 @@ it('a member that was removed by force cannot remove its partner in turn', async
   );
   expect(fw1.node.memberChanges).toEqual([]);
 });
+
+it('the member port of a node that has just restarted is not called blocked', () => {
+  const failure = { reason: 'network', code: 'ECONNREFUSED', message: '' };
+  const peer = { id: 'fw2', address: '10.77.0.2:7650', reachable: false };
+  const codeOf = (hasReturned) =>
+    connectionProblem(peer, { failure, inboundHost: '10.77.0.2', hasReturned }).problem.code;
+  expect([false, true].map(codeOf)).toEqual(['member-one-way', 'member-unreachable']);
+});

@@ -58,6 +58,7 @@ describe('K10 a node that does not write its kernel (kernel.apply: false)', () =
     expect(groupOf(cluster, 'fw2').isReady).toBe(false);
     expect(groupOf(cluster, 'fw2').notReadyReason).toMatch(/^kernel\.apply is false/);
     expect(fw2!.trackFile).toBe(0);
+    expect(JSON.stringify(fw2!.warnings)).not.toContain('still not ready');
     expect(groupOf(cluster, 'fw3').isReady).toBe(true);
   });
 

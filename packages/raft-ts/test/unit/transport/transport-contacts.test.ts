@@ -87,3 +87,12 @@ it.each([
   now.mockRestore();
   expect(contacts.of('b', undefined).failure?.reason).toBe(reason);
 });
+
+it('a peer that has connected since the last failure has returned', () => {
+  const contacts = new Contacts(1_000);
+  const beforeMs = performance.now();
+  contacts.onFailure('b', { reason: 'network', code: 'ECONNREFUSED', message: '' });
+  const hasReturned = (acceptedAtMs) =>
+    contacts.of('b', { remoteHost: '127.0.0.1', isLively: true, acceptedAtMs }).hasReturned;
+  expect([beforeMs, performance.now() + 1].map(hasReturned)).toEqual([false, true]);
+});

@@ -50,7 +50,11 @@ export function connectionProblem(
   }
   const error = networkError(failure);
   // A node that has just started connects to this one before it is dialled again.
-  const isBlocked = failure !== null && failure.reason !== 'closed' && inboundHost !== null;
+  const isBlocked =
+    failure !== null &&
+    failure.reason !== 'closed' &&
+    inboundHost !== null &&
+    !contact?.hasReturned;
   if (!isBlocked) {
     const lost = problem('member-unreachable', id, `${id} is unreachable at ${address}: ${error}.`);
     return { error, problem: { ...lost, cause: likelyCause(failure) ?? lost.cause } };
