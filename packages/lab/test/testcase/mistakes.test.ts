@@ -178,6 +178,10 @@ async function withKeepalivedConf(
 test('a healthy cluster: every node gives the same answer, and logs how it came up', async (cluster) => {
   await untilHealthy(cluster);
   for (const firewall of cluster.firewalls) {
+    // A first proof that is still pending is no problem.
+    await expect
+      .poll(() => clientOf(firewall).status(), { timeout: 5_000 })
+      .toMatchObject({ health: { sessionsSafe: true } });
     const { text } = await raftwall(firewall, 'status');
     expect(text.split('\n')[0]).toBe(
       'fw1 carries the traffic. fw2 and fw3 can take over. Sessions would survive a failure now.',
