@@ -110,3 +110,19 @@ it('an election in a pair whose members answer does not suggest a removal', asyn
   };
   expect([false, true].map((it) => remedyIf(it).includes('fw2 --force'))).toEqual([true, false]);
 });
+
+it('a split brain goes on while one of its MASTERs is replaced, and ends soon after the last', async () => {
+  const { clock, fw1, fw2, fw3 } = await watchedCluster();
+  fw3.node.setVrrp('MASTER');
+  await clock.advance(2_000);
+  fw1.node.setVrrp('BACKUP');
+  fw2.node.setVrrp('MASTER');
+  for (let ms = 0; ms < 2_000; ms += 20) {
+    expect(fw1.codes).toContain('split-brain');
+    expect(fw1.health.sessionsSafe).toBe(false);
+    await clock.advance(20);
+  }
+  fw3.node.setVrrp('BACKUP');
+  await clock.advance(1_500);
+  expect(fw1.codes).not.toContain('split-brain');
+});

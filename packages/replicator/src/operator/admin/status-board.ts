@@ -18,7 +18,8 @@ import {
   type Report,
   versionOf,
 } from '../health/report.ts';
-import type { Problem } from '../views/health.ts';
+import { SplitBrainMemory } from '../health/split-brain-memory.ts';
+import type { Health, Problem } from '../views/health.ts';
 import type { GroupStatus, MemberStatus, NodeStatus } from '../views/status.ts';
 import type { AdministeredNode, KernelSide } from './administered-node.ts';
 
@@ -67,6 +68,7 @@ export class StatusBoard {
   #own: Report | null = null;
   readonly #harm = new HarmWatch();
   readonly #masters = new MasterOrder();
+  readonly #splits = new SplitBrainMemory();
   readonly #startedAtMs: number;
 
   constructor(mode: VrrpMode | null, node: AdministeredNode, sources: HealthSources = noSources) {
@@ -166,12 +168,12 @@ export class StatusBoard {
         return report === null ? [] : [[id, report] as const];
       }),
     );
-    const health = healthOf(status, {
-      reports,
-      connections,
-      lasting: this.#lasting,
-      differences: this.#sources.comparison?.problems,
-    });
+    const differences = this.#sources.comparison?.problems;
+    const healthWith = (lasting: readonly Problem[]): Health =>
+      healthOf(status, { reports, connections, lasting, differences });
+    const seen = healthWith(this.#lasting);
+    const splits = this.#splits.missingIn(seen.problems, this.#node.dependencies.clock.nowMs());
+    const health = splits.length === 0 ? seen : healthWith([...splits, ...this.#lasting]);
     const lacksStandby = coverage && health.problems.some(({ code }) => code === 'no-standby');
     const waitsForQuorum = !quorum && !ready && !witness && !this.#node.isBarred;
     return {

@@ -15,7 +15,7 @@ export interface Evidence {
   readonly reports: ReadonlyMap<string, Report>;
   /** One for each member with a `connectionError`. */
   readonly connections: readonly Problem[];
-  /** From the last reports of unreachable members. */
+  /** Earlier problems that still count, such as those of unreachable members. */
   readonly lasting?: readonly Problem[];
   /** From the comparison of the members. */
   readonly differences?: readonly Problem[] | undefined;

@@ -184,6 +184,7 @@ const failover = {
       'VRRP advertisements are blocked between the firewalls. Only the flows of the active node are replicated.',
     remedy:
       'Accept IP protocol 112 on the VRRP interfaces, and check that the switches pass multicast to 224.0.0.18 and ff02::12.',
+    risksSessions: true,
     alert: 'RaftwallSplitVip',
     follows: [{ codes: ['keepalived-hung'], scope: 'named-member' }],
   },
