@@ -2,7 +2,7 @@ import { appendFileSync, copyFileSync, readFileSync, writeFileSync } from 'node:
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { AdminClient, NodeTransport } from '@raftwall/admin-api/client';
-import { afterAll, expect, it } from 'vitest';
+import { afterAll, expect, it, vi } from 'vitest';
 import { launchBrowser, WatchedPage } from '../../../dashboard/test/support/watched-page.ts';
 import { ClusterAuthority } from '../../src/cluster-authority.ts';
 import { dropPackets } from '../../src/faults/dropped-packets.ts';
@@ -123,9 +123,11 @@ async function expectNamed(
   const line = new RegExp(`${names.source}.*\\[${code}\\]$`, 'm');
   const status = await raftwall(observer, 'status');
   expect(status.text).toMatch(line);
-  await expect
-    .poll(() => page.locator('#verdict strong').textContent(), { timeout: WITHIN_MS })
-    .toBe((await clientOf(observer).status()).health!.summary);
+  // The summary may still change, so each try reads both.
+  await vi.waitFor(async () => {
+    const { health } = await clientOf(observer).status();
+    expect(await page.locator('#verdict strong').textContent()).toBe(health!.summary);
+  }, WITHIN_MS);
   const diagnosis = await doctor(observer);
   expect(diagnosis.text).toMatch(line);
   if (lines()[0]!['levelName'] === 'error') expect(diagnosis.exitCode).toBe(1);
