@@ -27,7 +27,7 @@ import { TimeSlice } from './time-slice.ts';
 const { seenReply } = ConntrackStatus;
 
 /**
- * One walk through a dump of the kernel and then through the table, which mends the side that is not the truth. Rule K9: a
+ * One walk through a dump of the kernel and then through the table, which repairs the side that is not authoritative. Rule K9: a
  * dump is a hint; whatever changed since it began is left to the events and operations that changed it.
  */
 export class Comparison {
@@ -118,7 +118,7 @@ export class Comparison {
 
   /**
    * Whether the kernel has, by digest, what the table has: keys, translations, marks, zones and masters (rule T6). null while
-   * that says nothing: something was found or has changed meanwhile, or this kernel is the truth.
+   * the digests prove nothing: a difference was found, a flow has changed meanwhile, or this kernel is authoritative.
    */
   get isIdentical(): boolean | null {
     if (!this.#isDigestTelling) return null;
@@ -134,7 +134,7 @@ export class Comparison {
     return this.#isDigestWhole && truth !== 'kernel' && isQuiet && isClean;
   }
 
-  /** Whether the next round has something to mend already. One that cannot go on does not say so again and again. */
+  /** Whether repairs are left for the next resync. A full list counts only if this one has deleted something, or resyncs would never pause. */
   get isUnfinished(): boolean {
     const wasCut = this.#extras.wasCut || this.#walk.gone.wasCut;
     return this.#walk.missedOnce > 0 || (wasCut && this.deleted > 0);
