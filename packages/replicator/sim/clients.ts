@@ -3,7 +3,7 @@ import type { ConntrackModel } from './conntrack-model.ts';
 import { waitMsOf } from './lossy-modes.ts';
 import type { Machine } from './machine.ts';
 import { simTimeouts } from './sim-kernel.ts';
-import { groupNameOf, type SitePlan } from './site-plan.ts';
+import type { SitePlan } from './site-plan.ts';
 import type { World } from './world.ts';
 
 export interface ClientsDependencies {
@@ -37,10 +37,6 @@ export class Clients {
   readonly all: Connection[] = [];
   /** The firewall that forwarded each open connection last. */
   readonly forwarders = new Map<Connection, Machine>();
-  /** Opened through a firewall whose daemon had not yet been ready for their group since its start. */
-  readonly openedEarly = new Set<Connection>();
-  /** Opened through a firewall whose daemon was frozen. */
-  readonly openedFrozen = new Set<Connection>();
   /** The daemon that ran on the firewall through which each connection opened. */
   readonly openers = new Map<Connection, Machine['daemon']>();
   /** The reply tuples that floods have taken. */
@@ -132,10 +128,8 @@ export class Clients {
   }
 
   #noteOpener(connection: Connection, machine: Machine): void {
-    const { endpoint } = connection;
     this.openers.set(connection, machine.daemon);
-    if (machine.daemon?.process.isRunning === false) this.openedFrozen.add(connection);
-    if (!machine.daemon?.readyIn.has(groupNameOf(endpoint.group))) this.openedEarly.add(connection);
+    connection.origin = machine.conntrack;
   }
 
   /** First packets that get no reply. */

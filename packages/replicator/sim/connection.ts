@@ -37,6 +37,8 @@ export class Connection {
   openedAtMs: number;
   /** The server knows the connection by this tuple. */
   replyKey = '';
+  /** The kernel that its first packet passed. */
+  origin: ConntrackModel | null = null;
   #natPort = 0;
   readonly #flow = new FlowRecord();
 

@@ -1,15 +1,16 @@
-/** The cases in which a broken invariant does not fail a run. Each is a limit of raftwall, so runs count them. */
+/** What happens outside the promise (`promise.ts`). It does not fail a run, but is counted against a budget. */
 export const exemptions = {
-  'lost: new': 'It opened just before a fault, or on a firewall that could not hand it over.',
   'lost: mode': 'Its replication mode is `none`, or `delayed` and it was too young.',
-  'lost: table emptied': 'Two faults left no reachable node whose kernel had it.',
-  'lost: masquerade': 'The kernel deleted it with the VIP, and no daemon could restore it.',
-  'lost: NAT port': 'A firewall that lacked it gave its NAT port to another connection.',
-  'lost: generation':
-    'It reused a tuple during a fault, and no daemon held its reply, or its own exited before the commit.',
-  'lost: keepalive': 'Its last UDP keepalive may have been lost with a firewall.',
+  'lost: masquerade': 'It was new, and the kernel deleted it with the VIP.',
+  'lost: keepalive': 'Its last UDP keepalive passed a firewall that could not report it.',
+  'lost: no port ranges': 'Two firewalls that share their NAT ports gave out the same one.',
+  'lost: kernel gone': 'It was new, and its firewall lost power.',
+  'lost: timed out': 'It was new, and expired before its firewall could report it.',
+  'lost: reused tuple': 'It reused a tuple during a fault.',
+  'lost: NAT port': 'It opened during a fault, with a NAT port that another flow had.',
+  'lost: two faults': 'Two faults overlapped.',
   'delayed: fault': 'A packet was dropped or misdelivered during a fault in a routed site.',
-  'moved: two faults': "The MASTER's daemon had exited, or had yet to raise its rank.",
+  'moved: two faults': 'Two faults overlapped, and the MASTER could not defend its rank.',
   'moved: split brain': 'The older MASTER was fenced. It hands its flows over afterwards.',
   'moved: both lack flows':
     'Two faults caused a split brain, and the target has the flows of the other MASTER.',

@@ -58,7 +58,6 @@ export class Invariants implements Observer {
   onStart(host: Host, consensus: Consensus): void {
     const { world } = host;
     this.#kernels.set(host.id, host.conntrack);
-    if (!this.isSingleFault) this.survival.onStartAfterFaults(host);
     /** By group: when the node first asked for the commit index since it was last ready. */
     const askedAtMs = host.instances.map(() => Number.POSITIVE_INFINITY);
     const [readIndex, propose] = [consensus.readIndex, consensus.propose];
@@ -91,8 +90,6 @@ export class Invariants implements Observer {
       if (first === undefined) {
         this.#outcomes.set(index, outcome);
         if (type === EntryType.normal) this.#onCommitted(decodeCommand(data), outcome, index);
-        const isEmpty = this.#site.machine(host.id).daemon!.table.size === 0;
-        if (isEmpty && !this.isSingleFault) this.survival.onEmptied();
       } else if (first !== outcome) {
         host.world.fail(`one writer: ${host.id} decides entry ${index} differently`);
       }
@@ -106,7 +103,10 @@ export class Invariants implements Observer {
     const connection = clients.all[flow.mark - 1];
     if (connection?.replyKey !== replyKey || clients.forwarders.get(connection) !== host) return;
     if (!host.instances[connection.endpoint.group]!.hasVip) return;
-    world.fail(`forwarding: ${host.id} deletes ${connection}, which it forwards`);
+    world.violate(
+      `forwarding: ${host.id} deletes ${connection}, which it forwards`,
+      this.survival.exemptionsOf(connection),
+    );
   }
 
   onCreated(host: Host, flow: FlowFields): void {
@@ -131,7 +131,7 @@ export class Invariants implements Observer {
     const connection = clients.all[flow.mark - 1]!;
     if (this.#rows.get(originalKey) === connection.id) {
       world.coverage.add('reply held until the commit');
-      this.survival.protectCommitted(connection);
+      this.survival.protectHeld(connection);
       return;
     }
     const daemon = this.#site.machine(host.id).daemon!;
@@ -152,10 +152,7 @@ export class Invariants implements Observer {
       heldMs < replicationDefaults.syncDeadlineMs
     ) {
       world.coverage.add('reply held for the kernels');
-      this.survival.protectCopied(
-        connection,
-        this.#site.firewalls.filter(hasIt).map(({ conntrack }) => conntrack),
-      );
+      this.survival.protectHeld(connection);
       return;
     }
     world.coverage.add('reply released unprotected');
@@ -174,11 +171,11 @@ export class Invariants implements Observer {
   }
 
   onPowerLoss(): void {
-    this.survival.protect(true);
+    this.survival.protect();
   }
 
   onVip(host: Host, group: number): void {
-    this.survival.onVip(host, group);
+    this.survival.onVip(group);
     if (host.instances[group]!.hasVip) {
       this.#vipMoves.onVip(this.#site.machine(host.id), group, this.isSingleFault);
       return;
@@ -223,7 +220,6 @@ export class Invariants implements Observer {
       const { group, node, expectedEpoch } = command;
       this.#writers.set(`${group} ${expectedEpoch + 1}`, node);
       this.#noReturn.onActivation(group, node);
-      this.survival.onActivation(group, node);
     }
     if (command.kind === CommandKind.batch && outcome.kind === 'accepted') {
       const successor = this.#writers.get(`${command.group} ${command.epoch + 1}`);

@@ -21,6 +21,8 @@ export interface ClientsObserver {
 
 const openMax = 10;
 const portsPerFirewall = 1_000;
+/** A route signal expires unless the daemon renews it. */
+const signalMs = 3_000;
 const moveChance = 0.05;
 const keepaliveMs = 600 * simTimeouts.udpStreamSeconds;
 const directions = ['original', 'reply'] as const;
@@ -124,7 +126,9 @@ export class RoutedClients {
     const powered = this.#site.firewalls.filter(
       (it) => it.hasPower && forwards(it) && it.conntrack.hasRuleset,
     );
-    const ready = powered.filter(({ daemon }) => daemon?.isReady);
+    const ready = powered.filter(
+      ({ daemon }) => daemon?.isReady && daemon.process.frozenMs < signalMs,
+    );
     return ready.length > 0 ? ready : powered;
   }
 
@@ -170,7 +174,8 @@ export class RoutedClients {
     return packets.every((packet, at) => {
       const direction = directions[at % 2]!;
       const hasPassed = connection.send(path[direction].conntrack, direction, packet);
-      if (!hasPassed) this.#observer.onDropped(connection, path[direction]);
+      if (hasPassed) connection.usedAtMs = this.#site.world.nowMs;
+      else this.#observer.onDropped(connection, path[direction]);
       return hasPassed;
     });
   }

@@ -30,10 +30,9 @@ const shortSeconds = 5;
 
 /** A connection whose packets pass firewalls one by one, each where the routers send it. */
 export class RoutedConnection extends Connection {
-  /** The kernel that its first packet passed, and the entry that it made there. */
-  origin: ConntrackModel | null = null;
   keepaliveAtMs = 0;
-  wasHeld = false;
+  /** When a packet of it last passed. */
+  usedAtMs = 0;
   /** Its own id, and those of a hasty client's other connections with both of its tuples. A kernel cannot tell them apart. */
   readonly marks = new Set<number>([this.id]);
   #first: Entry | null = null;
@@ -54,8 +53,7 @@ export class RoutedConnection extends Connection {
   reply(conntrack: ConntrackModel, onDone: (hasPassed: boolean, takenFor?: number) => void): void {
     const pass = (): void =>
       onDone(this.send(conntrack, 'reply', 'syn-ack'), conntrack.find(this.replyKey)?.flow.mark);
-    this.wasHeld = conntrack.holdArrival(replyKeyOf(this.#first!.flow), pass);
-    if (!this.wasHeld) pass();
+    if (!conntrack.holdArrival(replyKeyOf(this.#first!.flow), pass)) pass();
   }
 
   /** The handshake has failed. The next SYN would end a closed entry. */

@@ -36,8 +36,6 @@ export class SimDaemon {
   readonly admin: Admin;
   /** null until it has started. */
   consensus: Consensus | null = null;
-  /** The groups in which it has been ready. */
-  readonly readyIn = new Set<unknown>();
   isExiting = false;
   /** In any group, as its routing daemon is told. */
   isReady = false;
@@ -73,13 +71,8 @@ export class SimDaemon {
       this.table.apply(saved.flows, (slot) => this.table.setLocalIndex(slot, indexes.shift()!));
     this.state = saved === null ? new ClusterState() : ClusterState.decode(saved.meta);
     this.member = this.#makeMember(saved?.index ?? 0);
-    this.member.events.onEvent(({ kind, message, details }) => {
+    this.member.events.onEvent(({ kind, message }) => {
       if (kind === 'ready') this.isReady = message === 'ready';
-      if (message === 'ready') this.readyIn.add(details['group']);
-      const group = this.member.groups.find(({ name }) => name === details['group']);
-      // A standby that is cut off lacks the newest NAT ports, like one that has just booted.
-      if (message === 'not ready' && group?.state.contact.isLost && !group.activity.mastering)
-        this.readyIn.delete(group.name);
     });
     this.admin = new Admin({ vrrpMode: plan.mode, transferTimeoutMs: 10_000 }, this.member);
     const options = { lookIntervalMs: 1_000, logBytesMax: 1 << 20, intervalMsMax: 3_000 };

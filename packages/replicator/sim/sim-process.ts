@@ -6,6 +6,7 @@ export class SimProcess implements Clock {
   /** null while it runs. */
   #postponed: (() => void)[] | null = null;
   #isAlive = true;
+  #frozenAtMs = 0;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -17,6 +18,11 @@ export class SimProcess implements Clock {
 
   get isRunning(): boolean {
     return this.#isAlive && this.#postponed === null;
+  }
+
+  /** For how long it has been frozen. */
+  get frozenMs(): number {
+    return this.#postponed === null ? 0 : this.nowMs() - this.#frozenAtMs;
   }
 
   nowMs(): number {
@@ -52,7 +58,7 @@ export class SimProcess implements Clock {
   }
 
   freeze(): void {
-    if (this.#isAlive) this.#postponed ??= [];
+    if (this.isRunning) [this.#postponed, this.#frozenAtMs] = [[], this.nowMs()];
   }
 
   thaw(): void {

@@ -103,11 +103,8 @@ export class Simulation {
     this.#invariants.isSingleFault &&= isSingle;
     await this.#openAtLastMoment();
     this.#invariants.survival.protect();
+    this.#invariants.survival.faults = isSingle ? 1 : 2;
     if (isPair) coverage.add('overlapping faults');
-    const runs = this.#site
-      .owners(0)
-      .concat(this.#site.owners(1))
-      .map((it) => [it, it.daemon] as const);
     const running = this.#inflict(first);
     if (isPair) {
       await this.#world.sleep(random.between(0, 3_000));
@@ -115,9 +112,6 @@ export class Simulation {
       await this.#inflict(second);
     }
     await running;
-    if (isSingle && runs.every(([machine, daemon]) => machine.daemon === daemon)) {
-      this.#invariants.survival.protectNew();
-    }
   }
 
   async #inflict(name: string): Promise<void> {

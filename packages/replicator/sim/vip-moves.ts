@@ -39,6 +39,7 @@ export class VipMoves {
       const unless = {
         ...this.#exemptions(master, group, isSingleFault),
         'moved: both lack flows': !isSingleFault && this.#hasOthers(target, master, connection),
+        ...(world.coverage.has('overlapping faults') && { 'moved: two faults': true }),
         'moved: masquerade': hasFlapped || this.#restores(target, entry),
       };
       const text = `rank: ${target.id} takes the VIP from ${master.id} without ${connection}`;

@@ -1,0 +1,42 @@
+import type { Exemptions } from './exemptions.ts';
+
+/** What had happened to a connection that is lost. Nothing here depends on how raftwall works. */
+export interface Loss {
+  /** The faults that have begun since the cluster was last healthy. */
+  readonly faults: number;
+  /** It was established and replicated before the first of them. */
+  readonly wasReplicated: boolean;
+  /** An earlier connection had its original tuple. */
+  readonly hasReusedTuple: boolean;
+  /** Another client's flow has had its NAT port. */
+  readonly hasSharedPort: boolean;
+  /** The firewall through which it opened has lost power. */
+  readonly isKernelGone: boolean;
+  /** It is UDP, and no packet of it has passed for its whole timeout. */
+  readonly hasTimedOut: boolean;
+  /** The documented limits that apply to it. */
+  readonly limits: Pick<
+    Exemptions,
+    'lost: mode' | 'lost: masquerade' | 'lost: keepalive' | 'lost: no port ranges'
+  >;
+}
+
+/**
+ * The promise of docs/operations/what-survives.md. A loss fails the run unless it is outside the promise in one of these ways.
+ *
+ * 1. Under a single fault, a connection survives if it was replicated before.
+ * 2. Without a fault, every connection survives.
+ * 3. One that opens during a single fault survives, unless its tuple or NAT port was in use, or its entry is gone before a daemon reports it.
+ * 4. After any faults, tables and kernels converge. `recovery.ts` checks that.
+ */
+export function outsidePromise(loss: Loss): Exemptions {
+  const isNew = loss.faults > 0 && !loss.wasReplicated;
+  return {
+    ...loss.limits,
+    'lost: kernel gone': isNew && loss.isKernelGone,
+    'lost: timed out': isNew && loss.hasTimedOut,
+    'lost: reused tuple': isNew && loss.hasReusedTuple,
+    'lost: NAT port': isNew && loss.hasSharedPort,
+    'lost: two faults': loss.faults > 1,
+  };
+}
