@@ -103,7 +103,7 @@ export class Simulation {
     this.#invariants.isSingleFault &&= isSingle;
     await this.#openAtLastMoment();
     this.#invariants.survival.protect();
-    this.#invariants.survival.faults = isSingle ? 1 : 2;
+    this.#invariants.survival.faults = isSingle && first !== 'lost-quorum' ? 1 : 2;
     if (isPair) coverage.add('overlapping faults');
     const running = this.#inflict(first);
     if (isPair) {

@@ -113,11 +113,16 @@ export type KernelTable = Omit<
 /** @param isAhead whether the entry is of an open flow whose commit is still to come */
 export type OnFound = (position: number, entry: FlowFields, isAhead: boolean) => void;
 
-/** The kernel as the parts of a node see it. They cannot write it: the data path decides about their requests. */
-export interface NodeKernel extends KernelTable, Pick<Kernel, 'hurry' | 'caughtUp'> {
+/** The kernel as the parts of a node see it. They cannot write it: the data path's planner chooses every command. */
+export interface KernelView extends KernelTable, Pick<Kernel, 'hurry' | 'caughtUp'> {
   lookup(flows: readonly FlowFields[], by: LookupBy, found: OnFound): Promise<void>;
+  /** Brings up to 250 flows before the planner. @returns a verdict or a negative errno for each */
+  order(reason: number, flows: readonly FlowFields[]): Promise<Int32Array>;
+}
+
+/** @deprecated Nothing takes or returns it. */
+export interface NodeKernel extends Omit<KernelView, 'order'> {
   newRequests(): KernelBatch;
-  /** As `Kernel.execute`. A request succeeds without effect if the entry is ahead of the log. */
   request(requests: KernelBatch): Promise<Int32Array>;
 }
 
@@ -172,11 +177,10 @@ export interface KernelHooks {
  */
 export type InjectionMode = 'blocked' | 'standby' | 'addOnly' | 'active';
 
-/** errno values that decide what the applier does next. */
+/** errno values that decide what the writer does next. */
 export const Errno = {
   none: 0,
   enoent: 2,
-  /** Not from the kernel: the entry may be newer than its row, so the request is left to the next resync. */
   eagain: 11,
   ebusy: 16,
   eexist: 17,

@@ -20,13 +20,15 @@ export const SlotWord = {
   localFlags: 7,
   /** The owner's number, low and high word. */
   localIndex: 8,
+  /** Low and high word. */
+  generation: 10,
   /** Cell of the rare attributes + 1, or 0. */
-  extras: 10,
+  extras: 12,
   /** Hash of the reply tuple, then of the key, under the index's seed; the latter and the key are a stored `FlowKeyProbe`. */
-  replyHash: 11,
-  hash: 12,
+  replyHash: 13,
+  hash: 14,
   /** Packed key: family, protocol and zone (zero in a free slot), source, destination, L4. The reply tuple is behind it. */
-  key: 13,
+  key: 15,
 } as const;
 
 /** Words of a slot, by family: two tuples of three words, or of nine. */

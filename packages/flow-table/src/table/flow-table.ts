@@ -158,6 +158,11 @@ export class FlowTable {
     return this.#keys.find(this.#key.read(viewOf(buffer), offset));
   }
 
+  /** Another flow that has this one's reply tuple, or -1. */
+  findRival(slot: number): number {
+    return this.#replies.findRival(slot);
+  }
+
   /** A flow that runs the other way: its reply tuple is this key. -1 if there is none. */
   findOpposite(key: FlowKeyProbe): number {
     return this.#replies.find(key);
@@ -243,6 +248,15 @@ export class FlowTable {
 
   setLocalIndex(slot: number, index: number): void {
     writePair(this.#arena.words(slot), this.#at(slot, SlotWord.localIndex), index);
+  }
+
+  /** Names the connection among those that have had the flow's key, 0 to 2^53 - 1. As `localFlags`, it is in memory only. */
+  generation(slot: number): number {
+    return readPair(this.#arena.words(slot), this.#at(slot, SlotWord.generation));
+  }
+
+  setGeneration(slot: number, generation: number): void {
+    writePair(this.#arena.words(slot), this.#at(slot, SlotWord.generation), generation);
   }
 
   /**

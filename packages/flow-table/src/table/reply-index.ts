@@ -21,6 +21,8 @@ export class ReplyIndex {
   readonly #index: SlotIndex;
   /** The reply tuple that is looked up or hashed, after its header word. */
   readonly #probe: FlowKeyProbe;
+  /** The slot that the running search passes over. */
+  #skipped = -1;
 
   constructor(arena: SlotArena, extras: SlotArena, slotsExpected: number, hash?: WordHash) {
     this.#arena = arena;
@@ -31,7 +33,7 @@ export class ReplyIndex {
       slotsExpected,
       hashWord: SlotWord.replyHash,
       matches: (slot, { words: wanted }) => {
-        if (this.#header(slot) !== wanted[0]) return false;
+        if (slot === this.#skipped || this.#header(slot) !== wanted[0]) return false;
         const words = arena.words(slot);
         return sameWords(words, replyAt(words, arena.base(slot)), wanted, 1, tupleWords(wanted[0]));
       },
@@ -57,6 +59,16 @@ export class ReplyIndex {
       words[0] = replyHeader(words[0]!, fields.zoneDirection, fields.replyZone);
     }
     return this.#index.find(this.#probe.seal());
+  }
+
+  /** The slot of another flow with this one's reply tuple, or -1. */
+  findRival(slot: number): number {
+    if (!this.covers(slot)) return -1;
+    this.#hash(slot);
+    this.#skipped = slot;
+    const rival = this.#index.find(this.#probe);
+    this.#skipped = -1;
+    return rival;
   }
 
   /** Whether the flow has a reply tuple, and so belongs in the index. */

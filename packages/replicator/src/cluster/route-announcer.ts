@@ -1,4 +1,4 @@
-import type { Clock, NodeKernel, RouteSignals, RouteSink } from '../ports.ts';
+import type { Clock, KernelView, RouteSignals, RouteSink } from '../ports.ts';
 import { pause, readEvents, until } from '../tasks.ts';
 
 export interface RouteAnnouncerOptions {
@@ -22,7 +22,7 @@ interface RouteFacts {
 export interface RouteAnnouncerDependencies {
   readonly routeSink: RouteSink;
   readonly clock: Clock;
-  readonly kernel: Pick<NodeKernel, 'caughtUp'>;
+  readonly kernel: Pick<KernelView, 'caughtUp'>;
   readonly facts: () => RouteFacts;
   /** Whether a standby's kernel has changes that the log lacks. */
   readonly hasUnreported: () => boolean;

@@ -1,6 +1,6 @@
 import { FlowAttribute, type FlowFields, type SequenceAdjust } from '@raftwall/flow-table';
 import { ConntrackStatus, Protocol } from '@raftwall/netlink/constants';
-import { markOf } from './flow-place.ts';
+import { markOf, sameReply } from './flow-place.ts';
 import { isOffloaded } from './offload.ts';
 
 /** What a kernel says of a flow's traffic. */
@@ -56,6 +56,15 @@ export function flowDifference(
   if (both & rare) set |= rareDifference(both, row, entry);
   if (truth === 'kernel') set |= entry.attributes & ~row.attributes & learnt;
   return set;
+}
+
+/** The same, or only `FlowAttribute.reply` if the entry has other NAT. */
+export function entryDifference(
+  truth: 'kernel' | 'table' | 'none',
+  row: FlowFields,
+  entry: FlowFields,
+): number {
+  return sameReply(row, entry) ? flowDifference(truth, row, entry) : FlowAttribute.reply;
 }
 
 function rareDifference(both: number, row: FlowFields, entry: FlowFields): number {

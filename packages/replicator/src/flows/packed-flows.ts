@@ -1,4 +1,5 @@
 import {
+  FlowAttribute,
   type FlowFields,
   FlowRecord,
   OperationReader,
@@ -28,4 +29,12 @@ export function unpackFlows(bytes: Uint8Array): FlowRecord[] {
     flows.push(copyOfFlow(reader.fields));
   }
   return flows;
+}
+
+/** A copy of the flow that has so much time left. */
+export function withTimeout(flow: FlowFields, timeoutSeconds: number): FlowRecord {
+  return Object.assign(copyOfFlow(flow), {
+    timeoutSeconds,
+    attributes: flow.attributes | FlowAttribute.timeout,
+  });
 }

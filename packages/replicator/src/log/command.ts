@@ -31,6 +31,8 @@ export interface BatchCommand {
   readonly operations: Uint8Array;
   /** One little-endian double for each create. Releases before 0.3.0 neither write nor read it. */
   readonly generations?: Uint8Array;
+  /** Those of its deletes that a program has made, as operations. It needs `generations`. Releases before 0.4.0 neither write nor read it. */
+  readonly revoked?: Uint8Array;
 }
 
 /** A node that VRRP made MASTER asks to become the active node: compare-and-set on the epoch (rules A3, A4). */
@@ -159,6 +161,7 @@ function fieldsOf(command: Command): readonly unknown[] {
         command.sequence,
         command.operations,
         ...(command.generations ? [command.generations] : []),
+        ...(command.revoked ? [command.revoked] : []),
       ];
     case CommandKind.activate:
       return [
@@ -332,5 +335,6 @@ function batchOf(read: FieldReader): BatchCommand {
     sequence: read.integer('sequence'),
     operations: read.bytes('operations'),
     ...(read.hasMore ? { generations: read.bytes('generations') } : {}),
+    ...(read.hasMore ? { revoked: read.bytes('revoked') } : {}),
   };
 }

@@ -25,6 +25,7 @@ import {
 import { CommandFormatError, EntryUnreadableError } from '../errors.ts';
 import { countBy, type ReplicatorCounters } from '../metrics.ts';
 import type { Outcome } from '../ports.ts';
+import { BatchNotes } from './batch-notes.ts';
 import { accepted, ClusterState, type GroupState, refused } from './cluster-state.ts';
 import {
   type ActivateCommand,
@@ -75,8 +76,8 @@ export interface AppliedListener {
   ): void;
   /** Only the remaining time of a row has changed. */
   onFlowTouched(slot: number): void;
-  /** A row is about to leave the table. */
-  onFlowRemoved(flow: FlowFields): void;
+  /** A row is about to leave the table. @param isRevoked whether a program has deleted the flow */
+  onFlowRemoved(flow: FlowFields, isRevoked?: boolean): void;
   /** An expectation came into the state or left it, by a batch of that node. */
   onExpectation(expectation: ExpectationFields, change: 'expected' | 'gone', source: string): void;
   /** Everything up to `index` is applied. */
@@ -108,14 +109,15 @@ const emptyPageRows = 10_000;
 export class ReplicatedStateMachine implements StateMachine<Outcome> {
   readonly #dependencies: StateMachineDependencies;
   readonly #flow = new FlowRecord();
-  /** No kernel can change an entry's NAT. The active node has missed the start of the tuple's next connection. */
   readonly #observer: FlowObserver = (slot, change, hasOtherReply) =>
-    this.#onFlow(slot, hasOtherReply ? 'replaced' : change);
+    this.#onFlow(slot, change, hasOtherReply ?? false);
   #appliedIndex: number;
   #appliedTerm: number;
   #appliedBytes = 0;
   #index = 0;
   #source = '';
+  /** Of the last batch. */
+  #notes: BatchNotes | null = null;
   /** When the entry that is being applied was begun, by the table's clock. */
   #begunMs = 0;
 
@@ -301,15 +303,17 @@ export class ReplicatedStateMachine implements StateMachine<Outcome> {
     const { state, listener, counters } = this.#dependencies;
     this.#source = command.node;
     let outcome = state.admitBatch(command);
-    if (outcome.kind === 'accepted') outcome = this.#applyOperations(command.operations);
+    if (outcome.kind === 'accepted') outcome = this.#applyOperations(command);
     else if (outcome.kind === 'refused') countBy(counters.operationsRefused, outcome.reason);
     listener.onBatch(command, outcome, index);
     return outcome;
   }
 
-  #applyOperations(operations: Uint8Array): Outcome {
+  #applyOperations(command: BatchCommand): Outcome {
+    const { operations } = command;
     const { table, counters } = this.#dependencies;
     try {
+      this.#notes = new BatchNotes(command, table);
       const counts = table.apply(operations, this.#observer);
       counters.operationsApplied.create += counts.created + counts.replaced;
       counters.operationsApplied.update += counts.updated;
@@ -364,11 +368,11 @@ export class ReplicatedStateMachine implements StateMachine<Outcome> {
     }
   }
 
-  #onFlow(slot: number, change: FlowChange): void {
+  #onFlow(slot: number, change: FlowChange, hasOtherReply: boolean): void {
     const { table, listener } = this.#dependencies;
     if (change === 'deleted') {
       table.read(slot, this.#flow, this.#begunMs);
-      listener.onFlowRemoved(this.#flow);
+      listener.onFlowRemoved(this.#flow, this.#notes?.revoked.delete(slot));
       return;
     }
     // A standby does not inject a touch, so its resync must not take the row for newer than the dump.
@@ -377,6 +381,9 @@ export class ReplicatedStateMachine implements StateMachine<Outcome> {
       return;
     }
     table.setLocalIndex(slot, this.#index);
-    listener.onFlowChanged(slot, change, this.#source);
+    if (change !== 'updated') table.setGeneration(slot, this.#notes!.nextGeneration());
+    // No kernel can change an entry's NAT. The active node has missed the start of the tuple's next connection.
+    else if (hasOtherReply) table.setGeneration(slot, 0);
+    listener.onFlowChanged(slot, hasOtherReply ? 'replaced' : change, this.#source);
   }
 }

@@ -1,8 +1,7 @@
 import { Census } from '../operator/checks/census.ts';
 import type { Clock } from '../ports.ts';
 import type { Input } from '../role/state.ts';
-import type { DumpObserver } from '../table/resync/comparison-scope.ts';
-import type { Truth } from '../table/resync/entry-check.ts';
+import type { DumpObserver, Truth } from '../table/resync/scan.ts';
 import type { GroupParts } from './group-parts.ts';
 
 interface Group {

@@ -224,13 +224,6 @@ export class Firewall {
     }
   }
 
-  /** A row is about to leave the table. */
-  onFlowRemoved(flow: FlowFields): void {
-    const group = this.groupOfFlow(flow);
-    group?.parts.rescue.onFlowRemoved(flow);
-    group?.applier.removed(flow);
-  }
-
   groupOfRow(slot: number): TrafficGroup | undefined {
     return this.groups[this.context.selectors.indexOfRow(this.context.table, slot)];
   }

@@ -1,28 +1,8 @@
 import { FlowAttribute, type FlowFields } from '@raftwall/flow-table';
 import { RefusalError } from '../errors.ts';
-import { Errno, type KernelBatch } from '../ports.ts';
-import type { Capture } from '../table/capture/capture.ts';
+import { Verdict } from '../path/peer-message.ts';
+import { Reason } from '../path/plan-facts.ts';
 import type { Firewall } from './firewall.ts';
-
-/** What is to be done to each flow. */
-interface Order {
-  write(batch: KernelBatch, flow: FlowFields): void;
-  /** Hears of it when the kernel has done it, or lacks the flow. */
-  tell(capture: Capture, flow: FlowFields, errno: number): void;
-}
-
-const deletion: Order = {
-  write: (batch, flow) => batch.delete(flow),
-  // One that the kernel lacks has ended too.
-  tell: (capture, flow) => capture.deleted(flow),
-};
-
-const marking: Order = {
-  write: (batch, flow) => batch.mark(flow),
-  tell: (capture, flow, errno) => {
-    if (errno === Errno.none) capture.changed(flow);
-  },
-};
 
 /**
  * What a person wants to become of flows (rule K16). Only where the kernel is the truth: it is done in this kernel, and goes from
@@ -44,7 +24,7 @@ export class FlowOrders {
    * @throws {RefusalError} `not-active` if this node is active in no group.
    */
   delete(flows: readonly FlowFields[]): Promise<number> {
-    return this.#carryOut(flows, deletion);
+    return this.#carryOut(flows, Reason.delete);
   }
 
   /** Sets the mark that each of the flows carries, and nothing else; else as `delete`. */
@@ -53,10 +33,10 @@ export class FlowOrders {
       flow.mark = mark;
       flow.attributes = FlowAttribute.mark;
     }
-    return this.#carryOut(flows, marking);
+    return this.#carryOut(flows, Reason.mark);
   }
 
-  async #carryOut(flows: readonly FlowFields[], order: Order): Promise<number> {
+  async #carryOut(flows: readonly FlowFields[], reason: number): Promise<number> {
     if (this.#firewall === null) {
       const message = 'a witness carries no flows; they are changed on the active node';
       throw new RefusalError('not-active', message);
@@ -68,19 +48,14 @@ export class FlowOrders {
     }
     const own = flows.filter((flow) => groups.some(({ domain }) => domain.contains(flow)));
     if (own.length === 0) return 0;
-    const batch = kernel.newRequests();
-    for (const flow of own) order.write(batch, flow);
-    const errnos = Int32Array.from(await kernel.request(batch));
-    let done = 0;
-    for (const [position, flow] of own.entries()) {
-      const errno = errnos[position] ?? Errno.none;
-      if (errno === Errno.none) done += 1;
-      // Any other refusal leaves the flow as it was.
-      if (errno !== Errno.none && errno !== Errno.enoent) continue;
-      const group = groups.find(({ domain }) => domain.contains(flow));
-      if (group !== undefined) order.tell(group.parts.capture, flow, errno);
+    const verdicts = await kernel.order(reason, own);
+    for (const [at, flow] of own.entries()) {
+      const capture = groups.find(({ domain }) => domain.contains(flow))?.parts.capture;
+      // One that the kernel lacks has ended too.
+      if (reason === Reason.delete && verdicts[at]! >= 0) capture?.deleted(flow);
+      else if (verdicts[at] === Verdict.taken) capture?.changed(flow);
     }
     for (const { parts } of groups) parts.capture.flush();
-    return done;
+    return verdicts.filter((it) => it === Verdict.taken).length;
   }
 }

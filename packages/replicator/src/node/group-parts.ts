@@ -15,33 +15,31 @@ import { CarriedFlows } from '../operator/traffic/carried-flows.ts';
 import type { ReplicatorOptions } from '../options.ts';
 import type { PathClient } from '../path/path-client.ts';
 import { Room } from '../path/room.ts';
-import type { NodeKernel } from '../ports.ts';
+import type { KernelView } from '../ports.ts';
 import { activeOf, type Input, type RestorePhase } from '../role/state.ts';
 import { Capture } from '../table/capture/capture.ts';
 import type { ForeignDeletes } from '../table/capture/foreign-deletes.ts';
 import type { UnprotectedFlows } from '../table/capture/unprotected-flows.ts';
 import { Applier } from '../table/inject/applier.ts';
 import { CommittedChanges } from '../table/inject/committed-changes.ts';
-import { ForwardedFlows } from '../table/relay/forwarded-flows.ts';
+import { serveAdoption } from '../table/relay/adoption.ts';
 import { Forwarders } from '../table/relay/forwarders.ts';
 import type { Forwarding } from '../table/relay/forwarding.ts';
 import { OwnerChanges } from '../table/relay/owner-changes.ts';
 import { UnseenPackets } from '../table/relay/unseen-packets.ts';
-import type { DumpObserver } from '../table/resync/comparison-scope.ts';
-import type { Truth } from '../table/resync/entry-check.ts';
 import { ExpectationComparison } from '../table/resync/expectation-comparison.ts';
 import { KernelEvents } from '../table/resync/kernel-events.ts';
 import { Promotion } from '../table/resync/promotion.ts';
 import { ReconcileSchedule } from '../table/resync/reconcile-schedule.ts';
 import { Reconciler } from '../table/resync/reconciler.ts';
-import { Rescue } from '../table/resync/rescue.ts';
 import { ReturnedVips } from '../table/resync/returned-vips.ts';
+import type { DumpObserver, Truth } from '../table/resync/scan.ts';
 import type { Turns } from '../tasks.ts';
 import type { ReplicatorDependencies } from './dependencies.ts';
 
 /** What the traffic groups of a firewall share. */
 export interface FirewallContext extends NodeContext, Omit<ReplicatorDependencies, 'kernel'> {
-  readonly kernel: NodeKernel;
+  readonly kernel: KernelView;
   readonly path: PathClient;
   /** Sends the data path its settings, if they have changed. */
   readonly publish: () => void;
@@ -77,7 +75,6 @@ export interface GroupParts {
   readonly schedule: ReconcileSchedule;
   readonly expectations: ExpectationComparison;
   readonly promotion: Promotion;
-  readonly rescue: Rescue;
   readonly returnedVips: ReturnedVips;
   readonly forwarders: Forwarders;
   readonly ownerChanges: OwnerChanges;
@@ -107,47 +104,36 @@ export function makeGroupParts(
   role: RolePort,
 ): GroupParts {
   const { node } = options;
-  const { hasGap, isReady, forwarding } = role;
-  const mayClean = (): boolean => role.mayClean() && !rescue.isPending;
+  const { hasGap, isReady, forwarding, mayClean } = role;
   const { writesKernel } = options.applier;
   const mayRelay = (): boolean => writesKernel && isAgreed(context.state, CommandKind.question);
   const isRelaying = (): boolean => role.isBackup() && mayRelay();
   const isForwarding = (): boolean => isRelaying() && forwarding.isOn;
   const poll = (): void => role.dispatch({ kind: 'poll' });
   const domain = new Domain(options.domain, (flow) => context.selectors.isIn(group, flow));
-  const room = new Room(options.room, context);
+  const room = new Room(options.room, context.kernel);
   const applier: Applier = new Applier(options.applier, {
     ...context,
-    ...{ room, domain, isForwarding, onProgress: poll },
+    ...{ room, domain, onProgress: poll },
     mayHaveOpened: (flow) => capture.admission.isSync(flow),
-    onAhead: (entry) => isForwarding() && context.path.share(entry),
-    inspect: (slot, row, entry) => isForwarding() && forwarded.inspect(slot, row, entry),
-    sparesEntry: (row) => forwarded.sparesEntry(row),
-    isComparing: () => reconciler.isComparing,
     onRepairNeeded: (reason) => schedule.request(reason),
   });
   const capture: Capture = makeCapture(options, context, { domain, applier }, role, () =>
     promotion.forget(),
   );
-  const { admission } = capture;
   const injecting = { ...context, domain, room, applier, isForwarding };
   const self = { group, node };
-  const forwarded: ForwardedFlows = new ForwardedFlows({ ...injecting, admission, isReady });
   const forwarders = new Forwarders(self, context);
   const replicatesDeletes = options.capture.foreignDeletes !== 'restore';
   const ownerChanges = new OwnerChanges({ ...self, replicatesDeletes }, { ...context, capture });
-  const shared = { ...injecting, ownerChanges, group, capture, forwarded, forwarders, mayClean };
-  const flowsMax = options.reconciler.deletesMax;
-  const rescue: Rescue = new Rescue({ ...self, flowsMax, writesKernel }, shared);
+  const shared = { ...injecting, ownerChanges, group, capture, forwarders, mayClean, isReady };
+  serveAdoption(group, writesKernel, shared);
   const carried = makeCarried(options, { ...injecting, capture });
   const reconciler: Reconciler = new Reconciler(options.reconciler, {
     ...shared,
     unseen: new UnseenPackets(shared),
     isShared: () => (capture.running ? forwarders.isShared : isForwarding()),
-    observe: (truth) => {
-      if (truth === 'table') return carried.observe(rescue.observer());
-      return carried.observe(capture.running ? role.observeDump(truth) : null);
-    },
+    observe: (truth) => carried.observe(capture.running ? role.observeDump(truth) : null),
   });
   const promotion: Promotion = new Promotion({ ...options, group }, { ...shared, reconciler });
   const expectations = new ExpectationComparison(shared);
@@ -163,7 +149,7 @@ export function makeGroupParts(
   });
   return {
     ...{ forwarders, ownerChanges, isForwarding, kernelEvents, carried, returnedVips },
-    ...{ domain, capture, room, applier, reconciler, schedule, expectations, promotion, rescue },
+    ...{ domain, capture, room, applier, reconciler, schedule, expectations, promotion },
     changes: new CommittedChanges(node, {
       ...shared,
       wasBackup: () => promotion.wasBackup,

@@ -27,7 +27,6 @@ import { initialState, step } from '../role/step.ts';
 import { Heartbeat } from '../table/capture/heartbeat.ts';
 import { settle } from '../table/capture/settle.ts';
 import type { Applier } from '../table/inject/applier.ts';
-import { excuseWindows } from '../table/inject/window-excuses.ts';
 import { Forwarding } from '../table/relay/forwarding.ts';
 import { Alarm, Tasks } from '../tasks.ts';
 import { ActiveDumps } from './active-dumps.ts';
@@ -118,6 +117,7 @@ export class TrafficGroup {
       isReady: () => this.isReady,
       observeDump: (truth) => this.#dumps.observe(truth),
     });
+    this.parts.reconciler.wasMaster = context.state.group(name).node === options.node;
     this.domain = this.parts.domain;
     this.applier = this.parts.applier;
     this.#effects = this.#makeEffects();
@@ -162,13 +162,15 @@ export class TrafficGroup {
 
   get pathSettings(): GroupSettings {
     const { epoch } = this.#context.state.group(this.name);
-    const { capture, isForwarding } = this.parts;
+    const { capture, isForwarding, reconciler } = this.parts;
     return {
       mode: this.applier.mode,
       epoch: epochOf(this.role) || epoch,
       active: this.#activeNode,
       isMaster: this.activity.mastering,
       forwards: isForwarding(),
+      wasMaster: reconciler.wasMaster,
+      resyncedLosses: reconciler.resyncedLosses,
       isTableFull: capture.isFull,
     };
   }
@@ -194,7 +196,7 @@ export class TrafficGroup {
     const { events } = this.#context;
     const noteVips = (): void => {
       this.#forwarding.check();
-      if (this.activity.mastering) this.parts.rescue.onMaster();
+      if (this.activity.mastering) this.parts.reconciler.wasMaster = true;
       else if (this.#policy.movesVips) this.parts.promotion.onBackup();
     };
     this.activity.onChange(() => {
@@ -212,7 +214,7 @@ export class TrafficGroup {
   stop(): void {
     this.dispatch({ kind: 'stop' });
     const { schedule, applier } = this.parts;
-    applier.deferred.stop();
+    applier.retries.stop();
     for (const part of [schedule, this.beacons, this.#heartbeat, this.#tasks, this.#alarm])
       part.stop();
   }
@@ -258,7 +260,10 @@ export class TrafficGroup {
 
   /** The log has accepted an activation. */
   onActivation(node: string, index: number, before: GroupState): void {
-    if (node === this.#options.node) this.parts.promotion.noteActivation(before);
+    if (node === this.#options.node) {
+      this.parts.promotion.noteActivation(before);
+      this.parts.reconciler.wasMaster = true;
+    }
     this.dispatch({ kind: 'activation', index, before });
   }
 
@@ -280,10 +285,11 @@ export class TrafficGroup {
   onRestoring(): Promise<void> {
     this.dispatch({ kind: 'restoring' });
     this.applier.reset();
-    return this.parts.promotion.forgetTable();
+    return this.parts.promotion.forgetTable((row) => this.parts.changes.flowRemoved(row));
   }
 
   onOverrun(): void {
+    this.parts.reconciler.losses += 1;
     // Entries that a standby's kernel has lost without an event must not count as closed at a promotion.
     if (this.applier.mode === 'standby') this.parts.promotion.forget();
     this.dispatch({ kind: 'events-lost' });
@@ -363,13 +369,12 @@ export class TrafficGroup {
     if (input.kind === 'activation' || this.#publishedActive !== this.#activeNode)
       this.#context.publish();
     this.#publishedActive = this.#activeNode;
-    this.parts.rescue.check();
     this.parts.schedule.check(this.activity.state === 'MASTER');
   }
 
   #makeEffects(): EffectHandlers {
     const { applier, capture, changes, schedule } = this.parts;
-    const { table, clock, announcer, wake } = this.#context;
+    const { announcer, wake } = this.#context;
     const tasks = this.#tasks;
     const requests = new RoleRequests(this, this.#options, this.#context);
     return {
@@ -402,7 +407,7 @@ export class TrafficGroup {
       },
       resync: ({ reason }) => schedule.request(reason),
       'quorum-regained': () => schedule.requestSoon('quorum regained'),
-      'set-liberal': () => void excuseWindows(table, applier, clock),
+      'set-liberal': () => void this.parts.promotion.onDemoted(),
       heartbeat: () => this.#heartbeat.send(),
       'ask-heartbeat': () => announcer.repeat(),
       fill: () => changes.catchUp(),

@@ -281,10 +281,10 @@ export class ClusterNode<Options extends NodeOptions, Dependencies extends NodeD
     if (change !== 'updated') group?.parts.expectations.onFlowCreated(slot);
   }
 
-  onFlowRemoved(flow: FlowFields): void {
+  onFlowRemoved(flow: FlowFields, isRevoked = false): void {
     this.flowFeed.noteRemoved(flow);
     this.parts.verification.noteRemoved(flow);
-    this.parts.firewall?.onFlowRemoved(flow);
+    this.parts.firewall?.groupOfFlow(flow)?.parts.changes.flowRemoved(flow, isRevoked);
   }
 
   onExpectation(expectation: ExpectationFields, change: 'expected' | 'gone', source: string): void {

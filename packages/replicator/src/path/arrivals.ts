@@ -8,15 +8,16 @@ import { ConntrackStatus, Protocol } from '@raftwall/netlink/constants';
 import { afterReply, isBegunHere, reopened } from '../flows/first-reply.ts';
 import { replyKeyOf, sameKey } from '../flows/flow-place.ts';
 import { isClosingTcp } from '../flows/flow-progress.ts';
-import { copyOfFlow } from '../flows/packed-flows.ts';
+import { copyOfFlow, withTimeout } from '../flows/packed-flows.ts';
 import { isClosedTcp, isOpenTcp, isReplied } from '../flows/tcp-tracking.ts';
 import type { ArrivalQueue, ReplyQueue } from '../ports.ts';
-import { PathEvent, Verb, withheld } from './channel.ts';
+import { PathEvent, withheld } from './channel.ts';
 import type { PathContext } from './context.ts';
 import { type Held, PacketGate } from './packet-gate.ts';
 import { MessageFlag, MessageKind, recordsMax, Verdict } from './peer-message.ts';
 import type { Peers } from './peers.ts';
-import { establish } from './plan.ts';
+import { Reason } from './plan-facts.ts';
+import { establish } from './plan-record.ts';
 import { RecordReader, RecordWriter } from './record-list.ts';
 import { isInjectable } from './refused-attributes.ts';
 
@@ -232,7 +233,7 @@ export class Arrivals {
   /** Fills a gap in this kernel. The log brings the flow if it lasts. */
   #copy(gate: PacketGate, copies: readonly Choice[], seconds: number): void {
     if (copies.length === 0) return;
-    for (const { flow } of copies) this.#writer.add(flow, Verb.create, seconds);
+    for (const { flow } of copies) this.#writer.add(withTimeout(flow, seconds), Reason.copy);
     const release = (): void => gate.release(copies.map(({ held }) => held));
     this.#write(this.#writer.take()).then(release, release);
   }

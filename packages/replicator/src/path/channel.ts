@@ -16,6 +16,10 @@ export interface GroupSettings {
   readonly isMaster: boolean;
   /** Whether packets pass this standby. */
   readonly forwards: boolean;
+  /** It has been MASTER since its last resync as a standby, so it may have flows that the log never had. */
+  readonly wasMaster: boolean;
+  /** How many losses of events a resync has made up for. */
+  readonly resyncedLosses: number;
   readonly isTableFull: boolean;
 }
 
@@ -39,27 +43,15 @@ export interface PathSettings {
   readonly groups: readonly GroupSettings[];
 }
 
-/** The tag of a record in a `write`. */
-export const Verb = {
-  create: 1,
-  update: 2,
-  updateWithoutStatus: 3,
-  delete: 4,
-  touch: 5,
-  excuse: 6,
-  mark: 7,
-  expect: 8,
-  limitExpectation: 9,
-  unexpect: 10,
-} as const;
-
-/** The tag of a record in a `share`. A `successor` of a closing row and a `rival` of an open one get new generations. */
-export const Shared = { same: 0, successor: 1, rival: 2 } as const;
+/** A record's tag in a `write` is its `Reason`, plus this times its `RowNote` bits. Its value is the generation. */
+export const noteFactor = 16;
 
 /** These are answered by a `done` with their id. */
 export type PathRequest =
   | { readonly kind: 'start'; readonly options: ReplicatorOptions; readonly index: number }
-  | { readonly kind: 'write'; readonly records: Uint8Array }
+  | { readonly kind: 'write'; readonly records: Uint8Array; readonly outageSeconds: number | null }
+  /** Expectations, with the tag `PathEvent.expected` or `unexpected`. */
+  | { readonly kind: 'expect'; readonly records: Uint8Array }
   | { readonly kind: 'lookup'; readonly by: LookupBy; readonly records: Uint8Array }
   /** The keys of flows in mode `delayed` that are due. */
   | { readonly kind: 'open'; readonly records: Uint8Array }
@@ -77,10 +69,8 @@ export type ToPath =
   | (PathRequest & { readonly id: number })
   | Commit
   | { readonly kind: 'watch'; readonly isOn: boolean }
-  /** Flows that a former MASTER hands to this active node. */
+  /** Flows that a former MASTER with release 0.2.0 or 0.3.0 hands to this active node. */
   | { readonly kind: 'adopt'; readonly operations: Uint8Array }
-  /** Entries for the log. */
-  | { readonly kind: 'share'; readonly records: Uint8Array }
   | { readonly kind: 'restored'; readonly index: number }
   | { readonly kind: 'settings'; readonly settings: PathSettings }
   | { readonly kind: 'addresses'; readonly group: number; readonly roles: AddressRoles }
@@ -112,8 +102,6 @@ export const PathEvent = {
   ahead: 9,
   /** The value is a position in `releaseReasons`. */
   unprotected: 10,
-  /** This MASTER keeps the entry of a connection that is over. The value is 0 if a snapshot leaves that open. */
-  outlived: 11,
   expected: 12,
   unexpected: 13,
 } as const;
@@ -134,6 +122,13 @@ export class PathCounts {
   asymmetricFetched = 0;
   asymmetricLate = 0;
   syncProtected = 0;
+  kernelCreates = 0;
+  kernelUpdates = 0;
+  kernelDeletes = 0;
+  rearmed = 0;
+  windowsExcused = 0;
+  /** A name for each. */
+  attributesRefused: string[] = [];
   /** Of `relayConflicts` and `kernelFailures`. */
   clashes = 0;
   failedSends = 0;
@@ -149,7 +144,7 @@ export interface PathEvents {
   readonly hasUnreported: boolean;
 }
 
-/** Errnos for a `write`. For a `lookup`, entries with their positions as tags, and the value 1 if they are ahead of the log. */
+/** For each flow of a `write`, a `Verdict` or a negative errno. Errnos for an `expect`. For a `lookup`, entries with their positions as tags, and the value 1 if they are ahead of the log. */
 export type PathResult = Int32Array | Uint8Array | null;
 
 export type FromPath =

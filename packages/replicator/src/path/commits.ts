@@ -56,22 +56,6 @@ export class Commits {
     );
   }
 
-  /** Whether this firewall is known to have opened the log's last connection with this key. */
-  isOwn(flow: FlowFields): boolean {
-    const key = this.#key.set(flow);
-    return (
-      this.hasPassed(key, 0) &&
-      this.#context.generations.isOwn(this.#buckets[bucketOf(key) + created]!)
-    );
-  }
-
-  /** Whether the log's last connection with this key began after the entry's last packet. */
-  isOutlived(entry: FlowFields): boolean {
-    const { generations, hold } = this.#context;
-    const idleMs = hold.idleMs(entry);
-    return idleMs > 0 && this.hasPassed(this.#key.set(entry), generations.next(0, idleMs));
-  }
-
   /** The node starts, or has got a snapshot. The active node decides about the connections that may be nowhere else. A resync finds the rest. */
   restart(index: number): void {
     const { records } = this.#context;
@@ -81,12 +65,7 @@ export class Commits {
       const isOwn =
         record.source === 'claim' || (record.isLocal && record.verdict !== Verdict.taken);
       if (isOpen && isOwn && !record.isLogged) record.reportedIn = record.dueMs = 0;
-      else {
-        // If the others had the flow and the table lacks it, it is over.
-        if (record.isLogged || record.verdict === Verdict.taken)
-          this.#context.noteOutlived(record, false);
-        records.remove(record);
-      }
+      else records.remove(record);
     });
   }
 
@@ -135,12 +114,7 @@ export class Commits {
       (record.entry === 'present' || record.entry === 'partial');
     if (isUsed && record.phase === TcpState.none && !this.#context.isActive(record.group))
       record.reportedIn = record.dueMs = 0;
-    else this.#forget(record);
-  }
-
-  #forget(record: Pending): void {
-    this.#context.noteOutlived(record, true);
-    this.#context.records.remove(record);
+    else this.#context.records.remove(record);
   }
 
   /** @param generation 0 if a resync has found the flow */
@@ -161,7 +135,6 @@ export class Commits {
       known.isLogged ||
       (generation > known.generation && !isStray(flow, records.read(known)))
     ) {
-      if (generation > known.generation) this.#context.noteReplaced(known, flow);
       records.remove(known);
     } else if (generation === 0 && known.phase > TcpState.established && !isClosingTcp(flow)) {
       if (!sameReply(records.read(known), flow)) records.remove(known);
@@ -189,7 +162,7 @@ export class Commits {
     known.loggedPhase = Math.max(known.loggedPhase, phaseOf(flow));
     this.#checkCovered(known, flow);
     if (mode !== 'active') {
-      // The active node has seen this record's revision, so its own is newer.
+      // A commit has another mark than the record. If the active node had the record by then, the commit's mark is the later one.
       const isNewer = known.loggedRevision === known.revision || known.reportedIn === epoch;
       const merged = records.merge(known, {
         flow,

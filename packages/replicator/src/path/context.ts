@@ -1,19 +1,18 @@
 import type { FlowFields } from '@raftwall/flow-table';
 import { Domain } from '../flows/domain.ts';
-import { sameReply } from '../flows/flow-place.ts';
 import { GroupSelectors } from '../flows/group-selectors.ts';
 import { ReplicationRules } from '../flows/replication-rules.ts';
 import { type ReplicatorOptions, replicationDefaults } from '../options.ts';
 import type { ArrivalQueue, Clock, Kernel, ReplyQueue } from '../ports.ts';
 import { Admission } from './admission.ts';
-import { type FromPath, type GroupSettings, PathEvent, type PathSettings } from './channel.ts';
+import type { FromPath, GroupSettings, PathSettings } from './channel.ts';
 import { ClashedTuples } from './clashed-tuples.ts';
 import { GenerationClock } from './generation-clock.ts';
 import { Hold } from './hold.ts';
-import { supersedes } from './merge.ts';
 import { NewEntries } from './new-entries.ts';
 import { NodeFeed } from './node-feed.ts';
-import { type Pending, PendingRecords } from './pending-records.ts';
+import { PendingRecords } from './pending-records.ts';
+import type { Role } from './plan-facts.ts';
 
 export interface PathPorts {
   readonly kernel: Pick<
@@ -31,14 +30,17 @@ export interface PathPorts {
 }
 
 const idle: GroupSettings = {
-  ...{ mode: 'blocked', epoch: 0, active: null },
+  ...{ mode: 'blocked', epoch: 0, active: null, wasMaster: false, resyncedLosses: 0 },
   ...{ isMaster: false, forwards: false, isTableFull: false },
 };
 
 /** The state that the parts of the data path share. */
 export class PathContext {
   readonly options: ReplicatorOptions;
-  readonly ports: PathPorts;
+  /** Without the means to write, which only `FlowBatch` has. */
+  readonly ports: Omit<PathPorts, 'kernel'> & {
+    readonly kernel: Omit<PathPorts['kernel'], 'newBatch' | 'execute'>;
+  };
   readonly domains: readonly Domain[];
   readonly admission: Admission;
   readonly hold: Hold;
@@ -51,11 +53,11 @@ export class PathContext {
   settings: PathSettings;
   /** The last log entry that the pending records reflect. */
   index = 0;
-  /** `lost`: the kernel has dropped events, or the daemon was down. `resyncing`: a dump has begun since. */
-  events: 'complete' | 'losing' | 'lost' | 'resyncing' = 'lost';
+  /** The event socket overruns. */
+  isLosingEvents = false;
   /** Read once for each batch of work. */
   nowMs: number;
-  readonly #selectors: GroupSelectors;
+  readonly selectors: GroupSelectors;
 
   constructor(options: ReplicatorOptions, ports: PathPorts) {
     const { replication = replicationDefaults, groups } = options;
@@ -63,13 +65,12 @@ export class PathContext {
     this.ports = ports;
     this.domains = groups.map(() => new Domain(options.domain));
     this.admission = new Admission(options.capture, new ReplicationRules(replication));
-    // The end of an uncommitted handshake may be lost with the firewall that saw it.
-    this.hold = new Hold(options.applier, () => true);
+    this.hold = new Hold(options.applier, (flow) => this.admission.isSync(flow));
     this.generations = new GenerationClock(ports.clock, ports.wallClockMs?.());
     this.feed = new NodeFeed(ports, ports.sendToPeer !== undefined);
     this.deadlineMs = replication.syncDeadlineMs;
     this.nowMs = ports.clock.nowMs();
-    this.#selectors = new GroupSelectors(groups);
+    this.selectors = new GroupSelectors(groups);
     this.settings = {
       ...{
         number: 0,
@@ -94,7 +95,7 @@ export class PathContext {
 
   /** The position of the flow's traffic group; -1 if the flow is not replicated. */
   groupOf(flow: FlowFields): number {
-    const group = this.#selectors.indexOf(flow);
+    const group = this.selectors.indexOf(flow);
     return group >= 0 && this.domains[group]!.reasonAgainst(flow) === null ? group : -1;
   }
 
@@ -102,28 +103,22 @@ export class PathContext {
     return this.settings.groups[group] ?? idle;
   }
 
-  /** A bare key may show no group. It is from one that follows the log, so it gets the role that needs the most care. */
-  roleOf(flow: FlowFields): GroupSettings {
-    if (flow.attributes === 0 && !this.#selectors.isWhole)
-      return this.settings.groups.find(({ forwards }) => forwards) ?? idle;
-    return this.role(this.#selectors.indexOf(flow));
-  }
-
-  /** A MASTER keeps the entry of a connection that is over, until a committed flow needs one of its tuples. */
-  noteOutlived(record: Pending, isSure: boolean): void {
-    if (
-      record.entry === 'present' &&
-      this.role(record.group).isMaster &&
-      !this.isActive(record.group)
-    )
-      this.feed.add(PathEvent.outlived, this.records.read(record), Number(isSure));
-  }
-
-  /** The tuple has a later generation. With the same NAT, that may be the same connection. */
-  noteReplaced(record: Pending, next: FlowFields): void {
-    if (!this.role(record.group).isMaster) return;
-    const flow = this.records.read(record);
-    if (!sameReply(flow, next) && supersedes(next, flow)) this.noteOutlived(record, true);
+  /** For each group, what the planner has to know of this firewall now. */
+  planRoles(): readonly Role[] {
+    const { hold, settings, generations, feed, admission } = this;
+    const loss = this.isLosingEvents ? 'losing' : 'lost';
+    return settings.groups.map(({ mode, epoch, forwards, wasMaster, resyncedLosses }) => ({
+      mode,
+      epoch,
+      forwards,
+      wasMaster,
+      hold,
+      isSteered: settings.isSteered,
+      uptimeMs: generations.uptimeMs,
+      events: resyncedLosses === feed.losses && !this.isLosingEvents ? 'complete' : loss,
+      isReplicated: (flow) => this.groupOf(flow) >= 0,
+      isAdmitted: (flow) => admission.isAdmitted(flow),
+    }));
   }
 
   isActive(group: number): boolean {

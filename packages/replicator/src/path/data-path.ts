@@ -1,16 +1,15 @@
-import type { FlowFields } from '@raftwall/flow-table';
 import { TcpState } from '@raftwall/netlink/constants';
-import { copyOfFlow, unpackFlows } from '../flows/packed-flows.ts';
+import { unpackFlows } from '../flows/packed-flows.ts';
 import {
   PathEvent,
   type PathRequest,
   type PathResult,
   type PathSettings,
-  Shared,
   type ToPath,
 } from './channel.ts';
 import { PathContext, type PathPorts } from './context.ts';
-import { flowsOf, RecordReader } from './record-list.ts';
+import { FlowBatch } from './flow-batch.ts';
+import { flowsOf } from './record-list.ts';
 import { Rounds } from './rounds.ts';
 
 export type { FromPath, PathChannel } from './channel.ts';
@@ -38,7 +37,10 @@ export class DataPath {
   /** The first message must be `start`. */
   onMessage(message: ToPath): void {
     if (message.kind === 'start')
-      this.#rounds = new Rounds(new PathContext(message.options, this.#ports));
+      this.#rounds = new Rounds(
+        new PathContext(message.options, this.#ports),
+        new FlowBatch(this.#ports.kernel),
+      );
     const rounds = this.#rounds!;
     const { domains, feed } = rounds.context;
     switch (message.kind) {
@@ -47,9 +49,6 @@ export class DataPath {
         break;
       case 'restored':
         rounds.add(() => rounds.commits.restart(message.index));
-        break;
-      case 'share':
-        rounds.add(() => share(rounds, message.records));
         break;
       case 'watch':
         rounds.add(() => watch(rounds.context, message.isOn));
@@ -95,7 +94,8 @@ export class DataPath {
 }
 
 async function serve(rounds: Rounds, request: PathRequest): Promise<PathResult> {
-  if (request.kind === 'write') return await rounds.write(request.records);
+  if (request.kind === 'write') return await rounds.write(request.records, request.outageSeconds);
+  if (request.kind === 'expect') return await rounds.expect(request.records);
   if (request.kind === 'lookup') return await rounds.lookUp(request.records, request.by);
   if (request.kind === 'open') await rounds.local.openDelayed(flowsOf(request.records));
   if (request.kind === 'start') {
@@ -105,22 +105,8 @@ async function serve(rounds: Rounds, request: PathRequest): Promise<PathResult> 
   return null;
 }
 
-async function share({ local, commits }: Rounds, records: Uint8Array): Promise<void> {
-  const [successors, isRivalElsewhere]: [FlowFields[], boolean[]] = [[], []];
-  for (const reader = new RecordReader().reset(records); reader.next(); ) {
-    if (reader.tag === Shared.same) local.share(reader.flow);
-    else {
-      successors.push(copyOfFlow(reader.flow));
-      isRivalElsewhere.push(reader.tag === Shared.rival && !commits.isOwn(reader.flow));
-    }
-  }
-  if (successors.length > 0) await local.shareSuccessors(successors, isRivalElsewhere);
-}
-
 function watch(context: PathContext, isOn: boolean): void {
   const { records, feed } = context;
-  if (context.events === (isOn ? 'lost' : 'resyncing'))
-    context.events = isOn ? 'resyncing' : 'complete';
   feed.isWatched = isOn;
   if (!isOn) return;
   records.forEach((record) => {

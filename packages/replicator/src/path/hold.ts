@@ -4,6 +4,7 @@ import { sameReply } from '../flows/flow-place.ts';
 import { isOffloaded } from '../flows/offload.ts';
 import { isStray } from '../flows/stray-entry.ts';
 import {
+  checksWindows,
   hasTrackedPackets,
   hasUnacknowledgedData,
   isClosedTcp,
@@ -20,7 +21,9 @@ const { assured, fixedTimeout } = ConntrackStatus;
 const quietSecondsMax = 10_800;
 
 /** Less than this may come from rounding. */
-const movedSecondsMin = 2;
+export const movedSecondsMin = 2;
+/** An established connection with less left is about to expire: it is idle, and the kernel has seen only a part of it. */
+export const expiringSeconds = 150;
 
 /** Apart from established TCP, which has no hold. */
 const shortLived: ReadonlySet<number> = new Set([Protocol.tcp, Protocol.icmp, Protocol.icmpv6]);
@@ -93,11 +96,12 @@ export class Hold {
    */
   isWorn(row: FlowFields, entry: FlowFields): boolean {
     // The end of the handshake may have been committed after the VIP came.
-    if (isHalfOpenTcp(entry)) return isEstablishedTcp(row) || this.#mayBeEstablished(row);
+    if (isHalfOpenTcp(entry)) return isEstablishedTcp(row) || this.mayBeEstablished(row);
     if (!isTimed(entry) || this.isFixed(entry)) return false;
     if (!isEstablishedTcp(row) || !isEstablishedTcp(entry))
       return isRenewedElsewhere(row, entry.timeoutSeconds);
-    if (hasUnacknowledgedData(entry)) return false;
+    // In a copy, the acknowledgement has passed another firewall.
+    if (hasUnacknowledgedData(entry)) return !checksWindows(entry);
     const whole = this.#timeouts.tcpEstablishedSeconds - movedSecondsMin;
     return entry.timeoutSeconds < Math.min(whole, quietSecondsMax);
   }
@@ -106,7 +110,7 @@ export class Hold {
    * A flow in mode `sync` is committed in SYN_RECV, an early copy is made in it, and the client's ACK may have been lost with the firewall that saw it. The next packet
    * completes the handshake here. Until then the entry is not ASSURED, so a full kernel evicts it.
    */
-  #mayBeEstablished(flow: FlowFields): boolean {
+  mayBeEstablished(flow: FlowFields): boolean {
     return isHalfOpenTcp(flow) && this.#mayHaveOpened(flow);
   }
 
@@ -116,10 +120,10 @@ export class Hold {
   }
 
   /** Timeout of a flow on the node that sees its packets: what it has left, with some grace unless it is closing. */
-  rearmedSeconds(flow: FlowFields): number {
+  rearmedSeconds(flow: FlowFields, mayBeEstablished = this.mayBeEstablished(flow)): number {
     const { tcpEstablishedSeconds, udpStreamSeconds } = this.#timeouts;
     if (isEstablishedTcp(flow)) return tcpEstablishedSeconds;
-    if (this.#mayBeEstablished(flow)) return Math.min(tcpEstablishedSeconds, quietSecondsMax);
+    if (mayBeEstablished) return Math.min(tcpEstablishedSeconds, quietSecondsMax);
     if (flow.protocol !== Protocol.tcp && !isTimed(flow)) return udpStreamSeconds;
     // What is left is as of the last dump of the former active node: packets may have come since, and renewed it.
     if (flow.protocol === Protocol.udp && flow.status & assured)
@@ -164,6 +168,11 @@ export class Hold {
     return isKnown ? 1_000 * Math.max(0, whole - entry.timeoutSeconds - Number(!roundsUp)) : 0;
   }
 
+  /** A packet replaces a standby's extended timeout by the protocol's own. */
+  isRenewed(entry: FlowFields): boolean {
+    return !isClosedTcp(entry) && entry.timeoutSeconds > 0 && !this.isExtended(entry);
+  }
+
   /** Whether the entry shows no packets. */
   isUnused(entry: FlowFields): boolean {
     if (isOffloaded(entry)) return false;
@@ -203,7 +212,7 @@ export function isEstablishedTcp(flow: FlowFields): boolean {
 }
 
 /** Whether it is known how long the flow has left: of one that went into a flowtable, a row still has what it had before. */
-function isTimed(flow: FlowFields): boolean {
+export function isTimed(flow: FlowFields): boolean {
   return (flow.attributes & FlowAttribute.timeout) !== 0 && !isOffloaded(flow);
 }
 

@@ -11,8 +11,9 @@ import { isSuspectDestroy } from './held-destroys.ts';
 import type { LateEvents } from './late-events.ts';
 import { isRevised, phaseOf } from './merge.ts';
 import { Note } from './new-entries.ts';
+import { repeatMs } from './peer-message.ts';
 import type { Pending } from './pending-records.ts';
-import { type Reports, repeatMs } from './reports.ts';
+import type { Reports } from './reports.ts';
 
 /** No open flow of another firewall is written with so short a timeout. */
 const freshMs = 500;
@@ -94,30 +95,6 @@ export class LocalEvents {
       this.#publish(this.#add(entry, group, 0, 0), true);
   }
 
-  /**
-   * A dump has found these connections under the rows of others. They are looked up, because its timeouts are too old to date them.
-   *
-   * @param isRivalElsewhere whether the row is open, and may be of another firewall
-   */
-  async shareSuccessors(
-    flows: readonly FlowFields[],
-    isRivalElsewhere: readonly boolean[],
-  ): Promise<void> {
-    const context = this.#context;
-    const { records, generations, hold } = context;
-    const onFound = (at: number, entry: FlowFields): void => {
-      const group = context.groupOf(entry);
-      const isSame = sameKey(entry, flows[at]!) && sameReply(entry, flows[at]!);
-      if (group < 0 || !isSame || !isOpenTcp(entry) || records.find(this.#key.set(entry))) return;
-      // It is from before a restart, and the traffic has left since.
-      const roundsUp =
-        isRivalElsewhere[at] &&
-        (context.events === 'complete' || hold.idleMs(entry, true) > generations.uptimeMs);
-      this.open(entry, group, PathEvent.found, hold.idleMs(entry, roundsUp));
-    };
-    await this.#tryLookUp(flows, onFound);
-  }
-
   /** A helper that makes an expectation may shift its flow's sequence numbers without an event. On the active node, capture reads them. */
   async readOffsets(master: FlowFields): Promise<void> {
     const context = this.#context;
@@ -169,7 +146,7 @@ export class LocalEvents {
     };
     feed.counts.lookups += flows.length;
     await ports.kernel.lookup(flows, 'original', onFound).catch(() => {
-      feed.post({ kind: 'overrun', times: 0 });
+      feed.noteLoss(0);
     });
     for (const record of partial.filter(isWaiting)) this.#onGone(record);
     feed.expedite();

@@ -20,7 +20,7 @@ export type Merged = 'older' | 'rival' | 'unchanged' | 'advanced' | 'replaced';
 
 const { reply, status, timeout, tcp } = FlowAttribute;
 const revised = ~(reply | status | timeout | tcp);
-const trafficStatus = ConntrackStatus.seenReply | ConntrackStatus.assured;
+export const trafficStatus = ConntrackStatus.seenReply | ConntrackStatus.assured;
 
 /** Adds `incoming` to `known`. Apart from rivals, neither order nor repetition changes the result. */
 export function merge(known: Version & { flow: FlowRecord }, incoming: Version): Merged {

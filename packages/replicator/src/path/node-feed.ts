@@ -22,6 +22,8 @@ export class NodeFeed {
   /** Whether a dump is being compared with the table. */
   isWatched = false;
   hasUnreported = false;
+  /** How often events were lost. The start counts, and the node counts alike. */
+  losses = 1;
   /** Nothing is gathered until then. */
   promptUntilMs = Number.NEGATIVE_INFINITY;
   readonly #ports: FeedPorts;
@@ -69,6 +71,11 @@ export class NodeFeed {
     else this.#alarm.set(dueMs);
   }
 
+  noteLoss(times: number): void {
+    this.losses += 1;
+    this.post({ kind: 'overrun', times });
+  }
+
   post(message: FromPath): void {
     if (this.#records.count > 0) this.flush();
     this.#ports.post(message);
@@ -84,9 +91,9 @@ export class NodeFeed {
 
   flush(): void {
     if (this.#hasLost || (this.#gathers && this.#unread >= unreadMax)) {
-      if (!this.#hasLost) this.#ports.post({ kind: 'overrun', times: 1 });
-      this.#hasLost = true;
       this.#records.reset();
+      if (!this.#hasLost) this.noteLoss(1);
+      this.#hasLost = true;
       return;
     }
     this.#unread += 1;

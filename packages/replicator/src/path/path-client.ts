@@ -1,22 +1,13 @@
 import type { ExpectationFields, FlowFields } from '@raftwall/flow-table';
 import type { ReplicatorOptions } from '../options.ts';
-import type {
-  InjectOptions,
-  KernelBatch,
-  KernelTable,
-  LookupBy,
-  NodeKernel,
-  OnFound,
-} from '../ports.ts';
+import type { KernelTable, KernelView, LookupBy, OnFound } from '../ports.ts';
 import {
   eventsPerReceipt,
   type FromPath,
   type PathChannel,
   type PathRequest,
   type PathResult,
-  Shared,
   type ToPath,
-  Verb,
 } from './channel.ts';
 import type { PathPorts } from './context.ts';
 import { DataPath } from './data-path.ts';
@@ -44,7 +35,6 @@ export class PathClient {
   readonly #channel: PathChannel;
   readonly #waiting = new Map<number, (result: PathResult | Error) => void>();
   readonly #keys = new RecordWriter();
-  readonly #shared = new RecordWriter();
   readonly #reader = new RecordReader();
   /** Those from before the start; null after it. */
   #early: ToPath[] | null = [];
@@ -74,16 +64,23 @@ export class PathClient {
   }
 
   post(message: ToPath): void {
-    if (this.#early === null) {
-      this.#sendShared();
-      this.#channel.post(message);
-    } else if (message.kind !== 'commit' && message.kind !== 'restored') this.#early.push(message);
+    if (this.#early === null) this.#channel.post(message);
+    else if (message.kind !== 'commit' && message.kind !== 'restored') this.#early.push(message);
   }
 
-  /** Has the active node log an entry of this kernel. */
-  share(entry: FlowFields, tag: number = Shared.same): void {
-    if (this.#shared.count === 0) queueMicrotask(() => this.#sendShared());
-    this.#shared.add(entry, tag);
+  /** Has the planner decide about a page of flows, and empties it. @returns a `Verdict` or a negative errno for each */
+  write(page: RecordWriter, outageSeconds: number | null = null): Promise<Int32Array> {
+    return this.#request({
+      kind: 'write',
+      records: page.take(),
+      outageSeconds,
+    }) as Promise<Int32Array>;
+  }
+
+  /** @param event `PathEvent.expected` or `unexpected`. @returns their errnos */
+  expect(event: number, expectations: readonly ExpectationFields[]): Promise<Int32Array> {
+    for (const it of expectations) this.#keys.addExpectation(it, event);
+    return this.#request({ kind: 'expect', records: this.#keys.take() }) as Promise<Int32Array>;
   }
 
   /** Resolves when capture has the events of those flows that are still open. */
@@ -98,15 +95,14 @@ export class PathClient {
   }
 
   /** The kernel as the node's parts use it: the table is read directly, and all else goes through the data path. */
-  kernelOver(table: KernelTable): NodeKernel {
+  kernelOver(table: KernelTable): KernelView {
     return {
       hurry: () => this.post({ kind: 'hurry' }),
       caughtUp: async () => void (await this.#request({ kind: 'catch-up' })),
       lookup: (flows, by, found) => this.#lookUp(flows, by, found),
-      newRequests: () => new Requests(),
-      request: async (requests) => {
-        const records = (requests as Requests).records.pack();
-        return (await this.#request({ kind: 'write', records })) as Int32Array;
+      order: (reason, flows) => {
+        for (const flow of flows) this.#keys.add(flow, reason);
+        return this.write(this.#keys);
       },
       dump: (onPage) => table.dump(onPage),
       dumpExpectations: (found) => table.dumpExpectations(found),
@@ -130,10 +126,6 @@ export class PathClient {
     }
   }
 
-  #sendShared(): void {
-    if (this.#shared.count > 0) this.post({ kind: 'share', records: this.#shared.take() });
-  }
-
   #request(request: PathRequest, read?: (result: PathResult) => void): Promise<PathResult> {
     const id = ++this.#lastId;
     return new Promise((resolve, reject) => {
@@ -145,53 +137,5 @@ export class PathClient {
       });
       this.post({ ...request, id });
     });
-  }
-}
-
-class Requests implements KernelBatch {
-  readonly records = new RecordWriter();
-
-  get count(): number {
-    return this.records.count;
-  }
-
-  reset(): void {
-    this.records.reset();
-  }
-
-  create(flow: FlowFields, { timeoutSeconds }: InjectOptions): void {
-    this.records.add(flow, Verb.create, timeoutSeconds);
-  }
-
-  update(flow: FlowFields, { timeoutSeconds, withStatus }: InjectOptions): void {
-    this.records.add(flow, withStatus ? Verb.update : Verb.updateWithoutStatus, timeoutSeconds);
-  }
-
-  touch(flow: FlowFields, timeoutSeconds: number): void {
-    this.records.add(flow, Verb.touch, timeoutSeconds);
-  }
-
-  excuseWindows(flow: FlowFields): void {
-    this.records.add(flow, Verb.excuse);
-  }
-
-  mark(flow: FlowFields): void {
-    this.records.add(flow, Verb.mark);
-  }
-
-  delete(flow: FlowFields): void {
-    this.records.add(flow, Verb.delete);
-  }
-
-  expect(expectation: ExpectationFields): void {
-    this.records.addExpectation(expectation, Verb.expect);
-  }
-
-  limitExpectation(expectation: ExpectationFields): void {
-    this.records.addExpectation(expectation, Verb.limitExpectation);
-  }
-
-  unexpect(expectation: ExpectationFields): void {
-    this.records.addExpectation(expectation, Verb.unexpect);
   }
 }

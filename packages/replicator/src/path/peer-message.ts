@@ -34,10 +34,15 @@ export const Verdict = {
   /** An open flow has its original tuple, or its reply tuple. */
   originalInUse: 4,
   replyInUse: 5,
+  /** Only for rows, and never sent: the kernel has no capacity, or the row lacks its sequence offsets. */
+  full: 6,
+  incomplete: 7,
 } as const;
 
 /** A record takes up to three messages of one kernel batch. */
 export const recordsMax = 80;
+/** Until the active node has a record. */
+export const repeatMs = 100;
 
 export interface Header {
   readonly kind: number;

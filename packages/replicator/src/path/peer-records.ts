@@ -13,7 +13,7 @@ import { isInjectable } from './refused-attributes.ts';
 /** The firewall that saw the packets repeats a record first. */
 const repeatMs = 500;
 
-/** A record that the writer decides, or a `Verdict`. */
+/** A `Verdict` if the record needs no write. Otherwise the record, which has its verdict after the write. */
 type Outcome = Pending | number;
 
 /** Merges the other firewalls' records into the pending ones. */
@@ -112,7 +112,6 @@ export class PeerRecords {
       merged === 'rival' && isFromActive && !known!.isLocal && generation > known!.generation;
     if (merged === 'rival' && !wins)
       return isClosingTcp(flow) ? Verdict.obsolete : Verdict.originalInUse;
-    if (merged === 'replaced' && known !== undefined) context.noteReplaced(known, flow);
     const record = merged === 'replaced' || wins ? records.add(this.#key, group, version) : known!;
     if (record.entry === 'deleted') return Verdict.obsolete;
     // The sender of a covered record waits for an operation in the log.

@@ -1,14 +1,9 @@
 import { FlowAttribute } from '@raftwall/flow-table';
 import { ConntrackStatus } from '@raftwall/netlink/constants';
-import { SlotFlag } from '../flows/local-flag.ts';
 import { Errno } from '../ports.ts';
 
-/** Attributes without which a flow is still worth having, and the flag that says that this kernel refused them. */
-const optional = [
-  { name: 'master', attribute: FlowAttribute.master, flag: SlotFlag.masterRefused },
-  { name: 'helper', attribute: FlowAttribute.helper, flag: SlotFlag.helperRefused },
-  { name: 'labels', attribute: FlowAttribute.labels, flag: SlotFlag.labelsRefused },
-] as const;
+/** A flow is still worth having without these. */
+const optional = ['master', 'helper', 'labels'] as const;
 
 /** What the kernel means by an errno (ctnetlink_create_conntrack): no such master, no such helper, no room for labels. */
 const culprits: ReadonlyMap<number, number> = new Map([
@@ -33,23 +28,9 @@ export function refusedAttributes(errno: number, sent: number): number {
   return suspected & sent;
 }
 
-/** The same as local flags of the row, so that no later message carries them either. */
-export function refusedFlags(attributes: number): number {
-  let flags = 0;
-  for (const it of optional) if (attributes & it.attribute) flags |= it.flag;
-  return flags;
-}
-
-/** Attributes that this kernel refused before. */
-export function attributesRefused(flags: number): number {
-  let attributes = 0;
-  for (const it of optional) if (flags & it.flag) attributes |= it.attribute;
-  return attributes;
-}
-
 /** Names of attributes, for counters. */
 export function namesOfRefused(attributes: number): readonly string[] {
-  return optional.filter((it) => attributes & it.attribute).map((it) => it.name);
+  return optional.filter((it) => attributes & FlowAttribute[it]);
 }
 
 const sequenceAdjusted = ConntrackStatus.sequenceAdjust;

@@ -1,11 +1,10 @@
 import { TcpState } from '@raftwall/netlink/constants';
 import { PathEvent } from './channel.ts';
 import type { PathContext } from './context.ts';
-import { recordsMax, Verdict } from './peer-message.ts';
+import { recordsMax, repeatMs, Verdict } from './peer-message.ts';
 import type { Peers } from './peers.ts';
 import { type Pending, pendingMax } from './pending-records.ts';
 
-export const repeatMs = 100;
 /** Records in each `repeatMs`, so that a backlog does not overrun the active node. */
 const repeatsMax = 4_000;
 /** The tuple may have a new connection by then, which a late close would end. */

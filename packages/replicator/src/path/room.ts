@@ -1,10 +1,5 @@
-import type { FlowFields } from '@raftwall/flow-table';
-import { ConntrackStatus } from '@raftwall/netlink/constants';
-import type { ReplicatorCounters } from '../metrics.ts';
 import type { RoomOptions } from '../options.ts';
-import type { NodeKernel } from '../ports.ts';
-
-const { assured } = ConntrackStatus;
+import type { KernelView } from '../ports.ts';
 
 /**
  * Rule K15: a kernel that is nearly full gets no more flows, since each create over its limit evicts another one. A node
@@ -12,24 +7,13 @@ const { assured } = ConntrackStatus;
  */
 export class Room {
   readonly #options: RoomOptions;
-  readonly #kernel: NodeKernel;
-  readonly #counters: ReplicatorCounters;
-  /** Both are known, as of the present batch. */
-  #isMeasured = false;
-  #entries = 0;
-  /** Places taken by creates that the kernel has not answered: its count may lack them. */
-  #unanswered = 0;
-  #entriesMax = Number.POSITIVE_INFINITY;
+  readonly #kernel: Counted;
   #isShort = false;
   #refusedInRound = false;
 
-  constructor(
-    options: RoomOptions,
-    dependencies: { readonly kernel: NodeKernel; readonly counters: ReplicatorCounters },
-  ) {
+  constructor(options: RoomOptions, kernel: Counted) {
     this.#options = options;
-    this.#kernel = dependencies.kernel;
-    this.#counters = dependencies.counters;
+    this.#kernel = kernel;
   }
 
   /** The effective limit; infinite if there is none. */
@@ -38,40 +22,14 @@ export class Room {
   }
 
   get capacity(): number {
-    return capacityOf(this.#options, this.#kernel);
+    return Math.max(
+      0,
+      Math.floor(this.entriesMax * this.#options.createShare) - this.#kernel.count(),
+    );
   }
 
-  /** A batch begins: its first create looks how full the kernel is. */
-  beginBatch(): void {
-    this.#isMeasured = false;
-  }
-
-  /** Takes the place of one flow; false if there is none. */
-  take(flow: FlowFields): boolean {
-    if (!this.#isMeasured) this.#measure();
-    const { createShare, assuredShare } = this.#options;
-    const share = flow.status & assured ? assuredShare : createShare;
-    if (this.#entries < Math.floor(this.#entriesMax * share)) {
-      this.#entries += 1;
-      this.#unanswered += 1;
-      return true;
-    }
-    this.#counters.noRoom += 1;
-    this.#isShort = true;
-    this.#refusedInRound = true;
-    return false;
-  }
-
-  /** The kernel has answered so many of the creates for which places were taken. */
-  noteAnswered(creates: number): void {
-    this.#unanswered -= creates;
-  }
-
-  /** Two files of /proc, which cost as much as a few flows. */
-  #measure(): void {
-    this.#isMeasured = true;
-    this.#entries = this.#kernel.count() + this.#unanswered;
-    this.#entriesMax = this.entriesMax;
+  noteRefused(): void {
+    this.#isShort = this.#refusedInRound = true;
   }
 
   /** A comparison of kernel and table begins: what it finds missing is created if there is room. */
@@ -102,13 +60,8 @@ export class Room {
   }
 }
 
-type Counted = Pick<NodeKernel, 'count' | 'countMax'>;
+type Counted = Pick<KernelView, 'count' | 'countMax'>;
 
-/** How many more flows may be created now. */
-export function capacityOf(options: RoomOptions, kernel: Counted): number {
-  return Math.max(0, Math.floor(limitOf(options, kernel) * options.createShare) - kernel.count());
-}
-
-function limitOf({ entriesMax }: RoomOptions, kernel: Counted): number {
+export function limitOf({ entriesMax }: RoomOptions, kernel: Counted): number {
   return Math.min(kernel.countMax() || Number.POSITIVE_INFINITY, entriesMax ?? Infinity);
 }

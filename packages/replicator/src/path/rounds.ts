@@ -12,15 +12,16 @@ import { Arrivals } from './arrivals.ts';
 import { PathEvent } from './channel.ts';
 import { Commits } from './commits.ts';
 import type { PathContext } from './context.ts';
+import type { FlowBatch } from './flow-batch.ts';
 import { KernelWriter } from './kernel-writer.ts';
 import { LateEvents } from './late-events.ts';
 import { LocalEvents } from './local-events.ts';
 import { OneWayFlows } from './one-way-flows.ts';
-import { decodePathMessage, MessageKind, type PathMessage } from './peer-message.ts';
+import { decodePathMessage, MessageKind, type PathMessage, repeatMs } from './peer-message.ts';
 import { PeerRecords } from './peer-records.ts';
 import { Peers } from './peers.ts';
 import { flowsOf, RecordWriter } from './record-list.ts';
-import { Reports, repeatMs } from './reports.ts';
+import { Reports } from './reports.ts';
 import { SyncReplies } from './sync-replies.ts';
 
 type Task = () => Promise<void> | void;
@@ -39,6 +40,7 @@ export class Rounds {
   readonly peers: Peers;
   readonly commits: Commits;
   readonly local: LocalEvents;
+  readonly #batch: FlowBatch;
   readonly #reports: Reports;
   readonly #late: LateEvents;
   readonly #writer: KernelWriter;
@@ -55,9 +57,10 @@ export class Rounds {
   #isRunning = false;
   #isStopped = false;
 
-  constructor(context: PathContext) {
+  constructor(context: PathContext, batch: FlowBatch) {
     const { replyQueue, clock } = context.ports;
     this.context = context;
+    this.#batch = batch;
     this.peers = new Peers(context, (bytes) => this.onPeerMessage(bytes));
     this.commits = new Commits(context);
     this.#reports = new Reports(context, this.peers);
@@ -68,7 +71,7 @@ export class Rounds {
       this.#oneWay.onNew(key, entry);
       if (context.admission.rules.hasSync) this.#sync?.onNew(entry);
     });
-    this.#writer = new KernelWriter(context, (entry, group) => this.local.open(entry, group));
+    this.#writer = new KernelWriter(context, batch, this.local);
     this.peerRecords = new PeerRecords(context, this.commits, this.peers);
     this.#oneWay = new OneWayFlows(context, this.local);
     this.#sync = replyQueue ? new SyncReplies(context, replyQueue, this.local, this.peers) : null;
@@ -153,10 +156,20 @@ export class Rounds {
   }
 
   /** For a task. */
-  async write(commands: Uint8Array): Promise<Int32Array> {
+  async write(rows: Uint8Array, outageSeconds: number | null = null): Promise<Int32Array> {
     if (this.context.records.unwritten.size > 0) await this.#writer.writeRecords();
     this.peerRecords.answer();
-    return await this.#writer.writeRows(commands);
+    this.context.hold.outageSeconds = outageSeconds;
+    return await this.#writer.writeRows(rows).finally(() => {
+      this.context.hold.outageSeconds = null;
+      this.context.feed.flush();
+    });
+  }
+
+  /** For a task. The flow that has the expectation may still be an unwritten record. */
+  async expect(expectations: Uint8Array): Promise<Int32Array> {
+    await this.#writer.writeRecords();
+    return await this.#batch.writeExpectations(expectations);
   }
 
   /** For a task. @returns the entries, tagged with their positions. The value is 1 if an open one is ahead of the log. */
@@ -165,7 +178,7 @@ export class Rounds {
     by: LookupBy,
     isWanted?: (entry: FlowFields) => boolean,
   ): Promise<Uint8Array> {
-    const { ports, records, feed } = this.context;
+    const { ports, records } = this.context;
     const flows = flowsOf(keys);
     if (records.unwritten.size > 0) await this.#writer.writeRecords();
     this.#found.reset();
@@ -173,9 +186,6 @@ export class Rounds {
       const record = records.find(this.#key.set(entry));
       const isAhead =
         record?.entry === 'present' && !record.isCovered && record.phase < TcpState.lastAck;
-      const isMaster = this.context.roleOf(entry).mode === 'addOnly';
-      if (isMaster && record === undefined && this.commits.isOutlived(entry))
-        feed.add(PathEvent.outlived, entry, 1);
       if (isWanted?.(entry) ?? true) this.#found.add(entry, position, Number(isAhead));
     });
     return this.#found.take();
@@ -217,11 +227,11 @@ export class Rounds {
     this.add(() => this.local.readOffsets(master));
   }
 
-  /** The kernel may have lost any entry, so the rows' writes must not be overruled. */
+  /** The kernel may have lost any entry, so no record may keep its row from the kernel. */
   onOverrun(times: number): void {
     const { records, feed } = this.context;
-    feed.post({ kind: 'overrun', times });
-    this.context.events = times > 0 ? 'losing' : 'lost';
+    feed.noteLoss(times);
+    this.context.isLosingEvents = times > 0;
     if (times > 0) return;
     this.add(() =>
       records.forEach((record) => {

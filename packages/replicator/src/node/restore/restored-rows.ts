@@ -13,13 +13,14 @@ import { copyOfFlow } from '../../flows/packed-flows.ts';
 import { checksWindows } from '../../flows/tcp-tracking.ts';
 import type { NodeContext } from '../../log/node-context.ts';
 import { isEstablishedTcp } from '../../path/hold.ts';
-import type { NodeKernel, RestoreRecord } from '../../ports.ts';
+import { Reason } from '../../path/plan-facts.ts';
+import type { KernelView, RestoreRecord } from '../../ports.ts';
 import type { Applier } from '../../table/inject/applier.ts';
 import { FlowKeyList } from '../../table/resync/flow-key-list.ts';
 import { TimeSlice } from '../../table/resync/time-slice.ts';
 
 export interface RestoredRowsDependencies extends NodeContext {
-  readonly kernel: NodeKernel;
+  readonly kernel: KernelView;
   readonly appliers: readonly Applier[];
   readonly applierOf: (flow: FlowFields) => Applier | undefined;
 }
@@ -27,8 +28,6 @@ export interface RestoredRowsDependencies extends NodeContext {
 const pageRows = 2_000;
 const lookupFlows = 250;
 const sliceMs = 5;
-/** A refused create is sent again in the next pass: after a collision, and without each attribute that the kernel refuses. */
-const retriesMax = 4;
 
 /** Queues the stored rows for the appliers, with the outage taken off their timeouts, and takes back those that the log turns out to have ended. */
 export class RestoredRows implements RestoreRecord {
@@ -113,7 +112,6 @@ export class RestoredRows implements RestoreRecord {
           if (this.#slice.isOver) await this.#slice.next();
         }
       }
-      for (let left = retriesMax; left > 0; left -= 1) await this.#drained();
     } finally {
       for (const { hold } of appliers) hold.outageSeconds = null;
       this.written += counters.kernelCreates - createsBefore;
@@ -157,18 +155,20 @@ export class RestoredRows implements RestoreRecord {
 
   async #followLog(keys: readonly FlowRecord[]): Promise<void> {
     const { kernel, table } = this.#dependencies;
-    const [requests, row] = [kernel.newRequests(), this.#row];
+    const row = this.#row;
+    const [ended, marked]: [FlowFields[], FlowFields[]] = [[], []];
     await kernel.lookup(keys, 'original', (at, entry, isAhead) => {
       // Packets may have opened the tuple's next connection here. Only such an entry checks its TCP windows.
       if (isAhead || !sameKey(entry, keys[at]!) || checksWindows(entry) || !this.#mayWrite) return;
       const slot = table.find(entry);
       if (slot >= 0) table.read(slot, row);
       if (slot < 0 || !sameReply(row, entry) || (isClosingTcp(row) && !isClosingTcp(entry))) {
-        requests.delete(entry);
+        ended.push(copyOfFlow(entry));
         if (slot >= 0) table.setLocalFlags(slot, 0);
-      } else if (row.attributes & FlowAttribute.mark && row.mark !== entry.mark) requests.mark(row);
+      } else if (row.attributes & FlowAttribute.mark && row.mark !== entry.mark)
+        marked.push(copyOfFlow(row));
     });
-    if (requests.count > 0) await kernel.request(requests);
+    await Promise.all([kernel.order(Reason.delete, ended), kernel.order(Reason.mark, marked)]);
   }
 
   async #drained(): Promise<void> {

@@ -3,7 +3,7 @@ import { pack, unpack } from 'msgpackr';
 import { sameReply } from '../../flows/flow-place.ts';
 import { copyOfFlow, packFlows, unpackFlows } from '../../flows/packed-flows.ts';
 import type { Questions } from '../../log/questions.ts';
-import type { NodeKernel } from '../../ports.ts';
+import type { KernelView } from '../../ports.ts';
 import type { FlowQuery } from '../views/admin-port.ts';
 import { compileQuery } from '../views/flow-view.ts';
 import type { LossReason } from '../views/reasons.ts';
@@ -23,7 +23,7 @@ export interface Matches {
 }
 
 export interface ExplainAnswersDependencies {
-  readonly kernel: NodeKernel;
+  readonly kernel: KernelView;
   readonly table: { find(flow: FlowFields): number };
   readonly questions: Questions;
   /** Of the groups in which this node is active. */

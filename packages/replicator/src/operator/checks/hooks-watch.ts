@@ -2,7 +2,7 @@ import { type FlowFields, FlowRecord } from '@raftwall/flow-table';
 import { AddressFamily, ConntrackStatus } from '@raftwall/netlink/constants';
 import { countBy, type ReplicatorCounters } from '../../metrics.ts';
 import type { HooksOptions } from '../../options.ts';
-import type { Clock, KernelHooks, Logger, NodeKernel } from '../../ports.ts';
+import type { Clock, KernelHooks, KernelView, Logger } from '../../ports.ts';
 
 /** What the watch reads of the replicated table. */
 interface WatchedTable {
@@ -12,7 +12,7 @@ interface WatchedTable {
 }
 
 export interface HooksWatchDependencies {
-  readonly kernel: NodeKernel;
+  readonly kernel: KernelView;
   readonly table: WatchedTable;
   readonly clock: Clock;
   readonly logger: Logger;

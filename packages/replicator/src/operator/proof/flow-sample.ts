@@ -3,10 +3,10 @@ import { ConntrackStatus, Protocol } from '@raftwall/netlink/constants';
 import { sameKey } from '../../flows/flow-place.ts';
 import { copyOfFlow } from '../../flows/packed-flows.ts';
 import { isEstablishedTcp } from '../../path/hold.ts';
-import type { NodeKernel } from '../../ports.ts';
+import type { KernelView } from '../../ports.ts';
 
 export interface FlowSampleDependencies {
-  readonly kernel: NodeKernel;
+  readonly kernel: KernelView;
   readonly table: FlowTable;
   /** Whether the other firewalls should have this entry of this kernel by now. */
   readonly isReplicated: (entry: FlowFields) => boolean;

@@ -5,13 +5,13 @@ import { copyOfFlow, unpackFlows } from '../../flows/packed-flows.ts';
 import { isStray } from '../../flows/stray-entry.ts';
 import { isClosedTcp } from '../../flows/tcp-tracking.ts';
 import type { NodeContext } from '../../log/node-context.ts';
-import type { NodeKernel } from '../../ports.ts';
+import type { KernelView } from '../../ports.ts';
 import { type PeerMessage, PeerMessageKind } from '../../table/relay/messages.ts';
 import { encodeProofMessage, StandbyState } from './proof-messages.ts';
 import type { SyntheticEntry } from './synthetic-entry.ts';
 
 export interface ProofAnswersDependencies extends NodeContext {
-  readonly kernel: NodeKernel;
+  readonly kernel: KernelView;
   readonly synthetic: SyntheticEntry;
   readonly kernelIndex: () => number;
 }

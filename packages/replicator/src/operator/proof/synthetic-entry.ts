@@ -1,15 +1,12 @@
 import { FlowAttribute, type FlowFields, FlowRecord } from '@raftwall/flow-table';
 import { AF_INET, ConntrackStatus, Protocol } from '@raftwall/netlink/constants';
 import { ipv4Word } from '../../flows/ipv4-set.ts';
-import {
-  type Clock,
-  type KernelBatch,
-  type NodeKernel,
-  syntheticDestination,
-} from '../../ports.ts';
+import { Verdict } from '../../path/peer-message.ts';
+import { Reason } from '../../path/plan-facts.ts';
+import { type Clock, type KernelView, syntheticDestination } from '../../ports.ts';
 
 export interface SyntheticEntryDependencies {
-  readonly kernel: NodeKernel;
+  readonly kernel: KernelView;
   readonly clock: Clock;
   /** false in a trial, and in a full kernel, which would evict a real entry for it. */
   readonly mayWrite: () => boolean;
@@ -25,7 +22,6 @@ const eventMsMax = 1_000;
 export class SyntheticEntry {
   readonly #dependencies: SyntheticEntryDependencies;
   readonly #flow = new FlowRecord();
-  #batch: KernelBatch | null = null;
   #writing: Promise<boolean> | null = null;
   /** Since when the event of the newest entry has been outstanding. */
   #awaitedSinceMs: number | null = null;
@@ -40,7 +36,8 @@ export class SyntheticEntry {
     flow.replySource.set(syntheticDestination);
     flow.replyDestination.set(source);
     flow.status = ConntrackStatus.confirmed;
-    flow.attributes = FlowAttribute.reply | FlowAttribute.status;
+    flow.timeoutSeconds = 5;
+    flow.attributes = FlowAttribute.reply | FlowAttribute.status | FlowAttribute.timeout;
   }
 
   get areEventsLate(): boolean {
@@ -74,12 +71,11 @@ export class SyntheticEntry {
     // Each has another source port, so that a backlog of events does not count.
     flow.replyL4 = (flow.replyL4 % 0xffff) + 1;
     flow.originalL4 = (flow.replyL4 << 16) >>> 0;
-    this.#batch ??= kernel.newRequests();
-    this.#batch.reset();
-    this.#batch.create(flow, { timeoutSeconds: 5, withStatus: true });
-    this.#batch.delete(flow);
     this.#awaitedSinceMs ??= clock.nowMs();
-    const [created, deleted] = await kernel.request(this.#batch);
-    return created === 0 && deleted === 0;
+    const results = await Promise.all([
+      kernel.order(Reason.copy, [flow]),
+      kernel.order(Reason.delete, [flow]),
+    ]);
+    return results.every(([verdict]) => verdict === Verdict.taken);
   }
 }

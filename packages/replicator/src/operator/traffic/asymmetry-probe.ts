@@ -2,12 +2,14 @@ import { type FlowFields, FlowKeyProbe, FlowRecord } from '@raftwall/flow-table'
 import { ConntrackStatus, Protocol } from '@raftwall/netlink/constants';
 import { natStatus, replyKeyOf, sameKey } from '../../flows/flow-place.ts';
 import { KeyMemory } from '../../flows/key-memory.ts';
-import { packFlows, unpackFlows } from '../../flows/packed-flows.ts';
+import { packFlows, unpackFlows, withTimeout } from '../../flows/packed-flows.ts';
 import { isClosedTcp, isOpenTcp, isReplied } from '../../flows/tcp-tracking.ts';
 import { isWitness } from '../../log/cluster-state.ts';
 import type { NodeContext } from '../../log/node-context.ts';
+import { Verdict } from '../../path/peer-message.ts';
+import { Reason } from '../../path/plan-facts.ts';
 import { isInjectable } from '../../path/refused-attributes.ts';
-import { Errno, KernelEventKind, type NodeKernel } from '../../ports.ts';
+import { KernelEventKind, type KernelView } from '../../ports.ts';
 import {
   encodePeerMessage,
   type PeerMessage,
@@ -23,7 +25,7 @@ export interface AsymmetryProbeOptions {
 }
 
 export interface AsymmetryProbeDependencies extends NodeContext {
-  readonly kernel: NodeKernel;
+  readonly kernel: KernelView;
   readonly isCandidate: (flow: FlowFields) => boolean;
   readonly hasGroup: (flow: FlowFields) => boolean;
   /** A number that changes at each failover. null while one is under way, or a member does not understand the messages. */
@@ -178,18 +180,18 @@ export class AsymmetryProbe {
   async #watch(flows: readonly FlowRecord[], requestsVia: string): Promise<void> {
     const { kernel, clock, capacity } = this.#dependencies;
     if (flows.length === 0 || flows.length > capacity() || this.#watched.size >= watchedMax) return;
-    const batch = kernel.newRequests();
+    const copies: FlowRecord[] = [];
     const names = flows.map((flow) => {
       const seconds = flow.protocol === Protocol.tcp ? watchSeconds.tcp : watchSeconds.others;
       const timeoutSeconds = Math.min(seconds, flow.timeoutSeconds);
       const [name, dueAtMs] = [this.#probe.set(flow).text(), clock.nowMs() + 1000 * timeoutSeconds];
       this.#watched.set(name, { ...this.#describe(flow, requestsVia), dueAtMs, hasReply: false });
-      batch.create(flow, { timeoutSeconds, withStatus: true });
+      copies.push(withTimeout(flow, timeoutSeconds));
       return name;
     });
-    const errnos = await kernel.request(batch);
+    const verdicts = await kernel.order(Reason.copy, copies);
     for (const [at, name] of names.entries()) {
-      if (errnos[at] !== Errno.none) this.#watched.delete(name);
+      if (verdicts[at] !== Verdict.taken) this.#watched.delete(name);
     }
   }
 

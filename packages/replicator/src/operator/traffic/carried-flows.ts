@@ -6,7 +6,7 @@ import { isHalfOpenTcp, isOpenTcp } from '../../flows/tcp-tracking.ts';
 import type { NodeContext } from '../../log/node-context.ts';
 import type { Hold } from '../../path/hold.ts';
 import { KernelEventKind } from '../../ports.ts';
-import type { DumpObserver } from '../../table/resync/comparison-scope.ts';
+import type { DumpObserver } from '../../table/resync/scan.ts';
 import { flowText } from '../views/flow-view.ts';
 import { recentSeconds } from './packet-meter.ts';
 

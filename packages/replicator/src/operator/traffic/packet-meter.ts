@@ -1,8 +1,8 @@
-import type { Clock, NodeKernel } from '../../ports.ts';
+import type { Clock, KernelView } from '../../ports.ts';
 import { strayMs } from '../../table/relay/forwarding.ts';
 
 export interface PacketMeterDependencies {
-  readonly kernel: NodeKernel;
+  readonly kernel: KernelView;
   readonly clock: Clock;
   /** Whether this firewall has VIPs, whose traffic leaves with them. */
   readonly hasVips: () => boolean;

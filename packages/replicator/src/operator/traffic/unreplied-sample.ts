@@ -3,11 +3,11 @@ import { Protocol } from '@raftwall/netlink/constants';
 import { sameKey } from '../../flows/flow-place.ts';
 import { copyOfFlow } from '../../flows/packed-flows.ts';
 import { isReplied } from '../../flows/tcp-tracking.ts';
-import type { Clock, NodeKernel } from '../../ports.ts';
+import type { Clock, KernelView } from '../../ports.ts';
 import { pause } from '../../tasks.ts';
 
 export interface UnrepliedSampleDependencies {
-  readonly kernel: NodeKernel;
+  readonly kernel: KernelView;
   readonly clock: Clock;
   /** Whether the flow passes this firewall and the replication filter. */
   readonly isCandidate: (flow: FlowFields) => boolean;

@@ -2,6 +2,7 @@ import {
   type FlowFields,
   type FlowKeyFields,
   FlowKeyProbe,
+  type FlowTable,
   OperationWriter,
 } from '@raftwall/flow-table';
 import type { ReplicatorCounters } from '../../metrics.ts';
@@ -10,13 +11,6 @@ import { Alarm } from '../../tasks.ts';
 import { ExpectationCapture } from './expectation-capture.ts';
 import { Outbox, type OutboxDependencies } from './outbox.ts';
 import { PendingFlows, PendingKind } from './pending-flows.ts';
-
-/** What the window asks of the replicated table. */
-export interface CapturedTable {
-  readonly size: number;
-  /** Slot of the flow with that packed key, or -1. */
-  findProbe(key: FlowKeyProbe): number;
-}
 
 export type CaptureWindowOptions = Pick<
   CaptureOptions,
@@ -32,7 +26,7 @@ export type CaptureWindowOptions = Pick<
 export interface CaptureWindowDependencies
   extends Pick<OutboxDependencies, 'consensus' | 'clock' | 'encode'> {
   readonly needsLog: () => boolean;
-  readonly table: CapturedTable;
+  readonly table: FlowTable;
   readonly counters: ReplicatorCounters;
   /** The epoch is not this node's any more, or too much is uncommitted. */
   readonly onLostSequence: () => void;
@@ -51,6 +45,7 @@ export class CaptureWindow {
   readonly #options: CaptureWindowOptions;
   readonly #dependencies: CaptureWindowDependencies;
   readonly #writer = new OperationWriter({ byteLengthMax: 32 * 1024 * 1024 });
+  readonly #revoked = new OperationWriter();
   readonly #masterProbe = new FlowKeyProbe();
   #flows = new PendingFlows();
   #sinceMs = 0;
@@ -120,6 +115,7 @@ export class CaptureWindow {
     this.#outbox?.close();
     this.#outbox = null;
     this.#flows.clear();
+    this.#revoked.reset();
     this.expectations.clear();
     this.#wakeRoomWaiters();
   }
@@ -159,7 +155,9 @@ export class CaptureWindow {
     this.#flows.merge(cell, probe, flow);
   }
 
-  end(probe: FlowKeyProbe, flow: FlowFields): void {
+  /** @param isRevoked whether a program has deleted it. Then packets through another firewall must not bring it back. */
+  end(probe: FlowKeyProbe, flow: FlowFields, isRevoked = false): void {
+    if (isRevoked && this.#isKnownOutside(probe)) this.#revoked.delete(flow);
     const cell = this.#flows.find(probe);
     if (cell >= 0 && this.#flows.endAnnounced(cell)) return;
     const isUnknown = this.#kindHere(probe) === PendingKind.create && !this.#isKnownOutside(probe);
@@ -269,7 +267,13 @@ export class CaptureWindow {
     counters.batchesProposed += 1;
     this.#flows = outbox.takeSpare();
     this.#flows.takeCells(flows);
-    outbox.add({ operations: this.#writer.finish(), generations }, flows, this.#sinceMs);
+    const revoked = this.#revoked.count > 0 && { revoked: this.#revoked.finish() };
+    this.#revoked.reset();
+    outbox.add(
+      { operations: this.#writer.finish(), generations, ...revoked },
+      flows,
+      this.#sinceMs,
+    );
   }
 
   #wakeRoomWaiters(): void {

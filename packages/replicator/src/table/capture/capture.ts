@@ -15,7 +15,7 @@ import type { BatchCommand } from '../../log/command.ts';
 import type { ReplicatorCounters } from '../../metrics.ts';
 import type { CaptureOptions } from '../../options.ts';
 import { Admission } from '../../path/admission.ts';
-import { type Consensus, KernelEventKind, type Logger, type NodeKernel } from '../../ports.ts';
+import { type Consensus, KernelEventKind, type KernelView, type Logger } from '../../ports.ts';
 import { CaptureWindow } from './capture-window.ts';
 import { DelayedFlows } from './delayed-flows.ts';
 import { Destroys, type DestroysDependencies } from './destroys.ts';
@@ -29,7 +29,7 @@ export interface CaptureDependencies extends Omit<DestroysDependencies, 'window'
   readonly sync: UnprotectedFlows;
   /** Whether the kernel may have flows that capture has missed. */
   readonly hasGap: () => boolean;
-  readonly kernel: NodeKernel;
+  readonly kernel: KernelView;
   readonly path: { openDelayed(keys: readonly FlowFields[]): Promise<unknown> };
   readonly consensus: Consensus;
   readonly encode: (batch: BatchCommand) => Uint8Array;
@@ -287,7 +287,7 @@ export class Capture {
     if (!this.running) return;
     const probe = this.#probe.set(flow);
     this.#lookups.forget(probe);
-    if (this.#window.isKnown(probe)) this.#destroys.end(probe, flow);
+    if (this.#window.isKnown(probe)) this.#destroys.end(probe, flow, true);
   }
 
   /** A flow that this node itself has changed in the kernel, in the attributes that it carries; call `flush` behind the last. */

@@ -1,17 +1,14 @@
-import { type FlowFields, FlowKeyProbe } from '@raftwall/flow-table';
+import { type FlowFields, FlowKeyProbe, type FlowTable } from '@raftwall/flow-table';
 import { SlotFlag } from '../../flows/local-flag.ts';
 import type { CaptureOptions } from '../../options.ts';
 import { HeldDestroys, isSuspectDestroy } from '../../path/held-destroys.ts';
 import type { Clock } from '../../ports.ts';
-import type { CapturedTable, CaptureWindow } from './capture-window.ts';
+import type { CaptureWindow } from './capture-window.ts';
 import type { ForeignDeletes } from './foreign-deletes.ts';
 
 export interface DestroysDependencies {
   readonly clock: Clock;
-  readonly table: CapturedTable & {
-    localFlags(slot: number): number;
-    setLocalFlags(slot: number, flags: number): void;
-  };
+  readonly table: FlowTable;
   readonly window: CaptureWindow;
   readonly foreignDeletes: ForeignDeletes;
   /** Brings a flow of the table back into this kernel. */
@@ -60,7 +57,7 @@ export class Destroys {
   handle(probe: FlowKeyProbe, flow: FlowFields, portId: number): void {
     if (portId !== 0 && this.#isRestored(probe, portId)) return;
     if (isSuspectDestroy(flow, portId)) this.#defer(probe, flow);
-    else this.end(probe, flow);
+    else this.end(probe, flow, portId !== 0);
   }
 
   /** The tuple has a new flow, so a deferred delete of the old one is due. */
@@ -68,11 +65,11 @@ export class Destroys {
     if (this.#held.size > 0) this.#held.settle(probe.text());
   }
 
-  end(probe: FlowKeyProbe, flow: FlowFields): void {
+  end(probe: FlowKeyProbe, flow: FlowFields, isRevoked = false): void {
     const { window } = this.#dependencies;
     // The epoch may end before the delete is committed.
     this.#mark(probe, SlotFlag.destroyedHere);
-    window.end(probe, flow);
+    window.end(probe, flow, isRevoked);
   }
 
   /** Until it is clear that no address has gone with the flow. */

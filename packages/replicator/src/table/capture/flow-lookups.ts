@@ -1,9 +1,9 @@
 import { type FlowFields, type FlowKeyProbe, FlowRecord } from '@raftwall/flow-table';
 import type { ReplicatorCounters } from '../../metrics.ts';
-import type { Clock, NodeKernel } from '../../ports.ts';
+import type { Clock, KernelView } from '../../ports.ts';
 
 export interface FlowLookupsDependencies {
-  readonly kernel: NodeKernel;
+  readonly kernel: KernelView;
   readonly clock: Clock;
   readonly counters: ReplicatorCounters;
   /** The kernel has the flow, and nothing was said of its end since it was asked for. */

@@ -86,7 +86,7 @@ export class Outbox {
 
   /** Numbers the operations, proposes them in their turn and keeps `flows` until they are applied. */
   add(
-    content: Pick<BatchCommand, 'operations' | 'generations'>,
+    content: Pick<BatchCommand, 'operations' | 'generations' | 'revoked'>,
     flows: PendingFlows,
     madeAtMs: number,
   ): void {

@@ -1,4 +1,4 @@
-import type { Clock, NodeKernel } from '../../ports.ts';
+import type { Clock, KernelView } from '../../ports.ts';
 import { pause, until } from '../../tasks.ts';
 
 /** What is settled; a `Capture`. */
@@ -11,7 +11,7 @@ export interface Settling {
 /** Resolves with whether everything that happened in this kernel before the call is in the log, within about `timeoutMs`. */
 export async function settle(
   capture: Settling,
-  { kernel, clock }: { readonly kernel: Pick<NodeKernel, 'caughtUp'>; readonly clock: Clock },
+  { kernel, clock }: { readonly kernel: Pick<KernelView, 'caughtUp'>; readonly clock: Clock },
   timeoutMs: number,
   readSilentChanges: () => Promise<void>,
 ): Promise<boolean> {

@@ -3,12 +3,12 @@ import { Protocol } from '@raftwall/netlink/constants';
 import { KeyMemory } from '../../flows/key-memory.ts';
 import { copyOfFlow } from '../../flows/packed-flows.ts';
 import type { ReplicatorCounters, UnprotectedReason } from '../../metrics.ts';
-import type { Clock, Logger, NodeKernel } from '../../ports.ts';
+import type { Clock, KernelView, Logger } from '../../ports.ts';
 import { readEvents } from '../../tasks.ts';
 import { ExpectedReplies } from './expected-replies.ts';
 
 export interface UnprotectedFlowsDependencies {
-  readonly kernel: Pick<NodeKernel, 'caughtUp'>;
+  readonly kernel: Pick<KernelView, 'caughtUp'>;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly counters: ReplicatorCounters;

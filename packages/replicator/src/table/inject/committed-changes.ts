@@ -1,11 +1,21 @@
-import { type ExpectationFields, FlowRecord, type FlowTable } from '@raftwall/flow-table';
-import { SlotFlag } from '../../flows/local-flag.ts';
+import {
+  type ExpectationFields,
+  type FlowFields,
+  FlowRecord,
+  type FlowTable,
+} from '@raftwall/flow-table';
+import type { Domain } from '../../flows/domain.ts';
+import { changeFlags, SlotFlag } from '../../flows/local-flag.ts';
+import { isClosedTcp, isOpenTcp } from '../../flows/tcp-tracking.ts';
 import { isRenewedElsewhere } from '../../path/hold.ts';
+import { Reason } from '../../path/plan-facts.ts';
 import type { Logger } from '../../ports.ts';
 import type { Applier } from './applier.ts';
 
 export interface CommittedChangesDependencies {
-  readonly table: Pick<FlowTable, 'localFlags' | 'setLocalFlags' | 'read'>;
+  readonly table: FlowTable;
+  readonly domain: Domain;
+  readonly isReady: () => boolean;
   readonly applier: Applier;
   readonly logger: Logger;
   readonly appliedIndex: () => number;
@@ -16,6 +26,9 @@ export interface CommittedChangesDependencies {
   /** Brings into the kernel what it lacks of the table. */
   readonly fill: () => Promise<void>;
 }
+
+/** A row has the timeout of the active node's last dump. The pause between two dumps is at most 20 s. */
+const expiredSecondsMax = 22;
 
 /** What the log decides of a group's flows: brought into this kernel, or noted as come from it, by what the kernel is now. */
 export class CommittedChanges {
@@ -44,9 +57,20 @@ export class CommittedChanges {
       this.#markOwn(slot, replaced);
       return;
     }
-    if (replaced) applier.replaced(slot);
+    if (replaced) this.#dependencies.table.setLocalFlags(slot, 0);
     else this.#revive(slot);
     if (!this.#isHistory) applier.enqueue(slot);
+  }
+
+  /** A row is about to leave the table. An entry outside the replication filter stays in this kernel. */
+  flowRemoved(row: FlowFields, isRevoked = false): void {
+    const { applier, domain, isReady } = this.#dependencies;
+    if (applier.mode === 'active' || !(domain.contains(row) || domain.isStranded(row))) return;
+    // A row's timeout counts from when it is applied, so it shows nothing on a node that is catching up.
+    const hasTimeLeft = row.timeoutSeconds > expiredSecondsMax && isReady();
+    const cause =
+      isOpenTcp(row) || isClosedTcp(row) || hasTimeLeft ? Reason.closed : Reason.expired;
+    applier.end(row, isRevoked ? Reason.revoked : cause);
   }
 
   expectationChanged(
@@ -105,14 +129,7 @@ export class CommittedChanges {
   }
 
   #markOwn(slot: number, replaced: boolean): void {
-    const { table } = this.#dependencies;
-    const own = SlotFlag.inKernel | SlotFlag.seenInKernel;
-    const flags = table.localFlags(slot);
-    const isBornHere = replaced || (flags & SlotFlag.inKernel) === 0;
-    const ended =
-      SlotFlag.destroyedHere |
-      (isBornHere ? SlotFlag.windowsExcused : 0) |
-      (replaced ? SlotFlag.cutShort : 0);
-    table.setLocalFlags(slot, (flags | own) & ~ended);
+    const ended = SlotFlag.destroyedHere | (replaced ? SlotFlag.cutShort : 0);
+    changeFlags(this.#dependencies.table, slot, SlotFlag.inKernel | SlotFlag.seenInKernel, ended);
   }
 }

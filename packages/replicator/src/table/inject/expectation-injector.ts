@@ -1,11 +1,12 @@
 import { type ExpectationFields, ExpectationRecord, expectationKey } from '@raftwall/flow-table';
-import { isInactive, isPermanent } from '../../flows/expectation-difference.ts';
 import { countBy, type ReplicatorCounters } from '../../metrics.ts';
+import { PathEvent } from '../../path/channel.ts';
+import type { PathClient } from '../../path/path-client.ts';
 import type { InjectionMode } from '../../ports.ts';
-import { Errno, type KernelBatch, type NodeKernel } from '../../ports.ts';
+import { Errno } from '../../ports.ts';
 
 export interface ExpectationInjectorDependencies {
-  readonly kernel: NodeKernel;
+  readonly path: PathClient;
   readonly counters: ReplicatorCounters;
   readonly errnoName: (errno: number) => string;
   readonly mode: () => InjectionMode;
@@ -16,8 +17,8 @@ const endedHereMax = 10_000;
 
 /** What one pass brings into the kernel. */
 export interface ExpectationChanges {
-  readonly made: readonly ExpectationRecord[];
-  readonly gone: readonly ExpectationRecord[];
+  readonly made: ExpectationRecord[];
+  readonly gone: ExpectationRecord[];
 }
 
 /**
@@ -27,7 +28,6 @@ export interface ExpectationChanges {
 export class ExpectationInjector {
   readonly #options: { readonly batchMessagesMax: number };
   readonly #dependencies: ExpectationInjectorDependencies;
-  readonly #batch: KernelBatch;
   readonly #made = new Map<string, ExpectationRecord>();
   readonly #gone = new Map<string, ExpectationRecord>();
   /** Used up here while this node may have been carrying traffic: they are not made again (rule K8). */
@@ -39,7 +39,6 @@ export class ExpectationInjector {
   ) {
     this.#options = options;
     this.#dependencies = dependencies;
-    this.#batch = dependencies.kernel.newRequests();
   }
 
   /** Expectations that wait for the kernel. */
@@ -90,53 +89,19 @@ export class ExpectationInjector {
   /** One that is in both lists is replaced. */
   async send({ made, gone }: ExpectationChanges): Promise<void> {
     const { mode } = this.#dependencies;
-    const { batchMessagesMax } = this.#options;
-    for (const page of pages(gone, batchMessagesMax)) {
-      if (mode() === 'standby') await this.#send(page, addDelete, Errno.enoent);
-    }
-    for (const page of pages(made, Math.max(1, Math.floor(batchMessagesMax / 3)))) {
-      if (mode() === 'standby' || mode() === 'addOnly')
-        await this.#send(page, addExpectation, Errno.eexist);
-    }
+    // Each takes up to three messages.
+    const size = Math.max(1, Math.floor(this.#options.batchMessagesMax / 3));
+    while (gone.length > 0 && mode() === 'standby')
+      await this.#send(PathEvent.unexpected, gone.splice(0, size), Errno.enoent);
+    while (made.length > 0 && (mode() === 'standby' || mode() === 'addOnly'))
+      await this.#send(PathEvent.expected, made.splice(0, size), Errno.eexist);
   }
 
-  async #send(
-    page: readonly ExpectationRecord[],
-    add: typeof addExpectation,
-    harmlessErrno: number,
-  ): Promise<void> {
-    const { kernel, counters, errnoName } = this.#dependencies;
-    this.#batch.reset();
-    const positions = page.map((it) => add(this.#batch, it));
-    const errnos = await kernel.request(this.#batch);
-    for (const errno of positions.map((at) => errnos[at]!)) {
+  async #send(event: number, page: ExpectationRecord[], harmlessErrno: number): Promise<void> {
+    const { path, counters, errnoName } = this.#dependencies;
+    for (const errno of await path.expect(event, page)) {
       if (errno === Errno.none) counters.expectationsInjected += 1;
       else if (errno !== harmlessErrno) countBy(counters.expectationFailures, errnoName(errno));
     }
   }
-}
-
-/**
- * Adds up to three messages. An inactive expectation leaves an existing one alone, because a packet may have activated that.
- *
- * @returns the position of the create
- */
-export function addExpectation(batch: KernelBatch, expectation: ExpectationFields): number {
-  const isActive = !isInactive(expectation);
-  // The kernel may have its inactive form, and no request changes flags.
-  if (isActive && isPermanent(expectation)) batch.unexpect(expectation);
-  const position = batch.count;
-  batch.expect(expectation);
-  // A create gives it the whole timeout of its class.
-  if (isActive) batch.limitExpectation(expectation);
-  return position;
-}
-
-function addDelete(batch: KernelBatch, expectation: ExpectationFields): number {
-  batch.unexpect(expectation);
-  return batch.count - 1;
-}
-
-function* pages<T>(list: readonly T[], size: number): IterableIterator<readonly T[]> {
-  for (let at = 0; at < list.length; at += size) yield list.slice(at, at + size);
 }

@@ -1,4 +1,4 @@
-import type { Activity, Clock, NodeKernel } from '../../ports.ts';
+import type { Activity, Clock, KernelView } from '../../ports.ts';
 
 export interface ForwardingOptions {
   readonly isAsymmetric: boolean;
@@ -8,7 +8,7 @@ export interface ForwardingOptions {
 }
 
 export interface ForwardingDependencies {
-  readonly kernel: NodeKernel;
+  readonly kernel: KernelView;
   readonly clock: Clock;
   readonly activity: Activity;
   /** Whether this node is MASTER of another group, whose packets the kernel counts too. */

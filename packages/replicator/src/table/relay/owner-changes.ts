@@ -11,10 +11,12 @@ import {
 import { sameReply } from '../../flows/flow-place.ts';
 import { copyOfFlow } from '../../flows/packed-flows.ts';
 import type { NodeContext } from '../../log/node-context.ts';
-import { Errno, KernelEventKind, type NodeKernel } from '../../ports.ts';
+import { PathEvent } from '../../path/channel.ts';
+import type { PathClient } from '../../path/path-client.ts';
+import { Reason } from '../../path/plan-facts.ts';
+import { Errno, KernelEventKind, type KernelView } from '../../ports.ts';
 import { activeOf } from '../../role/state.ts';
 import type { Capture } from '../capture/capture.ts';
-import { addExpectation } from '../inject/expectation-injector.ts';
 import type { FlowOwners } from './flow-owners.ts';
 import { encodePeerMessage, type PeerMessage, PeerMessageKind } from './messages.ts';
 
@@ -25,7 +27,8 @@ export interface OwnerChangesOptions {
 }
 
 export interface OwnerChangesDependencies extends NodeContext {
-  readonly kernel: NodeKernel;
+  readonly kernel: KernelView;
+  readonly path: PathClient;
   readonly capture: Capture;
   readonly steering: () => FlowOwners | null;
 }
@@ -78,31 +81,27 @@ export class OwnerChanges {
 
   /** On the active node. @throws {FlowCodecError} */
   async onMessage({ operations }: PeerMessage): Promise<void> {
-    const { kernel, capture } = this.#dependencies;
+    const { kernel, path, capture } = this.#dependencies;
     if (!capture.running) return;
-    const batch = kernel.newRequests();
-    const results: ((errnos: Int32Array) => void)[] = [];
+    const [deleted, writes]: [FlowFields[], Promise<void>[]] = [[], []];
+    const expect = async (isMade: boolean, it: ExpectationFields): Promise<void> => {
+      const [errno] = await path.expect(isMade ? PathEvent.expected : PathEvent.unexpected, [it]);
+      if (!isMade) capture.handleExpectation(KernelEventKind.destroy, it);
+      else if (errno === Errno.none) capture.handleExpectation(KernelEventKind.new, it);
+    };
     const reader = new OperationReader(operations);
-    while (results.length < operationsMax && reader.next()) {
-      if (reader.kind === OperationKind.expect) {
-        const it = new ExpectationRecord().copyFrom(reader.expectation);
-        const at = addExpectation(batch, it);
-        results.push(
-          (errnos) =>
-            errnos[at] === Errno.none && capture.handleExpectation(KernelEventKind.new, it),
+    while (deleted.length + writes.length < operationsMax && reader.next()) {
+      if (reader.kind >= OperationKind.expect)
+        writes.push(
+          expect(
+            reader.kind === OperationKind.expect,
+            new ExpectationRecord().copyFrom(reader.expectation),
+          ),
         );
-      } else if (reader.kind === OperationKind.unexpect) {
-        const it = new ExpectationRecord().copyFrom(reader.expectation);
-        batch.unexpect(it);
-        results.push(() => capture.handleExpectation(KernelEventKind.destroy, it));
-      } else if (this.#isLogged(reader.fields)) {
-        const flow = copyOfFlow(reader.fields);
-        batch.delete(flow);
-        results.push(() => capture.deleted(flow));
-      }
+      else if (this.#isLogged(reader.fields)) deleted.push(copyOfFlow(reader.fields));
     }
-    const errnos = await kernel.request(batch);
-    for (const onResult of results) onResult(errnos);
+    await Promise.all([...writes, kernel.order(Reason.delete, deleted)]);
+    for (const flow of deleted) capture.deleted(flow);
     capture.flush();
   }
 

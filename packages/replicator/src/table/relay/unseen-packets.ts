@@ -1,11 +1,11 @@
 import type { FlowFields } from '@raftwall/flow-table';
 import { ConntrackStatus, Protocol } from '@raftwall/netlink/constants';
-import { SlotFlag } from '../../flows/local-flag.ts';
+import { changeFlags, SlotFlag } from '../../flows/local-flag.ts';
 import { hasUnacknowledgedData, isOpenTcp } from '../../flows/tcp-tracking.ts';
 import type { NodeContext } from '../../log/node-context.ts';
+import { expiringSeconds, graceSeconds, isTimed, movedSecondsMin } from '../../path/hold.ts';
 import type { Capture } from '../capture/capture.ts';
 import type { Applier } from '../inject/applier.ts';
-import { expiringSeconds } from './forwarded-flows.ts';
 import type { Forwarders } from './forwarders.ts';
 
 export interface UnseenPacketsDependencies extends Pick<NodeContext, 'table' | 'consensus'> {
@@ -16,6 +16,8 @@ export interface UnseenPacketsDependencies extends Pick<NodeContext, 'table' | '
 
 /** Between an entry and its row, which are renewed one after the other. */
 const driftSecondsMax = 30;
+/** The next dump comes within this time. */
+const dumpSecondsMax = 25;
 
 /** Renews the active node's entries that would expire only because their packets pass other firewalls (ADR 16). */
 export class UnseenPackets {
@@ -41,9 +43,14 @@ export class UnseenPackets {
     if (isOpenTcp(entry)) {
       if (!this.#isCutShort(slot, row, entry, seconds)) return;
       table.setLocalFlags(slot, table.localFlags(slot) | SlotFlag.keptIdle);
-      applier.excuseWindows(entry);
-    } else if (!this.#mayHaveMissedPacket(entry) || entry.timeoutSeconds >= seconds) return;
-    applier.rearm(entry);
+      applier.note('movedAway', slot);
+    } else if (entry.protocol !== Protocol.udp || !(entry.status & ConntrackStatus.assured)) return;
+    // A standby reports a stream's packets with its next resync, so the last ones are lost with it.
+    else if (!this.#hasLostReporter || entry.timeoutSeconds >= seconds) {
+      this.#awaitReport(slot, row, entry);
+      return;
+    }
+    applier.note('movedHere', slot);
     entry.timeoutSeconds = seconds;
     capture.touch(entry);
   }
@@ -62,9 +69,22 @@ export class UnseenPackets {
     return hasUnacknowledgedData(entry) || (!isUnused && wholeSeconds > 2 * expiringSeconds);
   }
 
-  /** A standby reports a stream's packets with its next resync, so the last ones are lost with it. */
-  #mayHaveMissedPacket({ protocol, status }: FlowFields): boolean {
-    const isStream = protocol === Protocol.udp && (status & ConntrackStatus.assured) !== 0;
-    return this.#hasLostReporter && isStream;
+  /**
+   * A stream's packet may pass a standby just before it expires here. Its NAT port must stay taken until that standby's next resync. So it
+   * gets a grace, once after each packet.
+   */
+  #awaitReport(slot: number, row: FlowFields, entry: FlowFields): void {
+    const { table, capture, applier } = this.#dependencies;
+    if (Math.abs(row.timeoutSeconds - entry.timeoutSeconds) > 2 * movedSecondsMin)
+      changeFlags(table, slot, 0, SlotFlag.keptIdle);
+    const isDue =
+      entry.status & ConntrackStatus.sourceNat &&
+      isTimed(entry) &&
+      entry.timeoutSeconds < dumpSecondsMax;
+    if (!isDue || table.localFlags(slot) & SlotFlag.keptIdle) return;
+    changeFlags(table, slot, SlotFlag.keptIdle);
+    applier.note('expiring', slot);
+    entry.timeoutSeconds += graceSeconds;
+    capture.touch(entry);
   }
 }

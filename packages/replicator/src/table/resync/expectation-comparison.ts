@@ -14,7 +14,7 @@ import {
 } from '../../flows/expectation-difference.ts';
 import type { GroupSelectors } from '../../flows/group-selectors.ts';
 import type { NodeDependencies } from '../../log/node-context.ts';
-import { KernelEventKind, type NodeKernel } from '../../ports.ts';
+import { KernelEventKind, type KernelView } from '../../ports.ts';
 import type { Capture } from '../capture/capture.ts';
 import type { Applier } from '../inject/applier.ts';
 import type { OwnerChanges } from '../relay/owner-changes.ts';
@@ -24,7 +24,7 @@ import { ExpectationPoll } from './expectation-poll.ts';
 export interface ExpectationComparisonDependencies
   extends Pick<NodeDependencies, 'state' | 'table' | 'clock' | 'logger'> {
   readonly group: string;
-  readonly kernel: NodeKernel;
+  readonly kernel: KernelView;
   readonly selectors: GroupSelectors;
   readonly capture: Capture;
   readonly applier: Applier;

@@ -1,9 +1,4 @@
-import {
-  type FlowFields,
-  FlowKeyProbe,
-  type FlowRecord,
-  PROBE_WORDS_MAX,
-} from '@raftwall/flow-table';
+import { type FlowFields, FlowKeyProbe, FlowRecord, PROBE_WORDS_MAX } from '@raftwall/flow-table';
 import { KeyQueue } from '../../flows/key-queue.ts';
 
 /** Flows that a round has found, by key, up to a number: the next round finds the others. */
@@ -30,7 +25,16 @@ export class FlowKeyList {
     return isIn;
   }
 
-  /** Takes the oldest one out, of which only the key is known; the list must not be empty. */
+  /** Takes the oldest out, as many as fit one send. Only their keys are set. */
+  takePage(): FlowRecord[] {
+    return Array.from({ length: Math.min(250, this.count) }, () => {
+      const flow = new FlowRecord();
+      this.takeInto(flow);
+      return flow;
+    });
+  }
+
+  /** Takes the oldest one out; the list must not be empty. */
   takeInto(flow: FlowRecord): void {
     this.#queue.shift(this.#probe);
     this.#probe.unpack(flow);

@@ -1,13 +1,14 @@
 import type { ExpectationFields, FlowFields } from '@raftwall/flow-table';
-import { type FlowKeyProbe, FlowRecord } from '@raftwall/flow-table';
+import { FlowRecord, type FlowTable } from '@raftwall/flow-table';
 import { ConntrackStatus } from '@raftwall/netlink/constants';
 import type { Domain } from '../../flows/domain.ts';
 import { replyProbeOf, sameReply } from '../../flows/flow-place.ts';
-import { SlotFlag } from '../../flows/local-flag.ts';
+import { changeFlags, SlotFlag } from '../../flows/local-flag.ts';
 import { isClosedTcp } from '../../flows/tcp-tracking.ts';
 import { PathEvent, withheld } from '../../path/channel.ts';
 import { isSuspectDestroy } from '../../path/held-destroys.ts';
 import { isRenewedElsewhere } from '../../path/hold.ts';
+import { Reason } from '../../path/plan-facts.ts';
 import { KernelEventKind } from '../../ports.ts';
 import type { Capture } from '../capture/capture.ts';
 import type { ForeignDeletes } from '../capture/foreign-deletes.ts';
@@ -18,17 +19,8 @@ import type { OwnerChanges } from '../relay/owner-changes.ts';
 import type { Reconciler } from './reconciler.ts';
 import type { ReturnedVips } from './returned-vips.ts';
 
-/** Rows by key, and the local flags beside each row. */
-interface ObservedTable {
-  find(flow: FlowFields): number;
-  findOpposite(key: FlowKeyProbe): number;
-  read(slot: number, into: FlowFields): void;
-  localFlags(slot: number): number;
-  setLocalFlags(slot: number, flags: number): void;
-}
-
 export interface KernelEventsDependencies {
-  readonly table: ObservedTable;
+  readonly table: FlowTable;
   readonly capture: Capture;
   readonly reconciler: Reconciler;
   readonly applier: Applier;
@@ -65,12 +57,9 @@ export class KernelEvents {
   /** @param generation the value of the `PathEvent` */
   handle(kind: number, entry: FlowFields, portId: number, generation: number): void {
     if (entry.status & natClash) return;
-    const { applier, capture, reconciler, domain, notePacket } = this.#dependencies;
+    const { capture, reconciler, domain, notePacket } = this.#dependencies;
     reconciler.noteEvent(entry);
     if (kind === KernelEventKind.destroy && this.#isRestored(entry, portId)) return;
-    // A handshake can reuse an entry without a NEW.
-    if ((kind === KernelEventKind.new || generation !== 0) && applier.truth === null)
-      applier.outlived.noteNew(entry);
     if (generation > 0 && kind === KernelEventKind.update) capture.noteUnheld(entry);
     if (capture.running) {
       if (generation > 0) capture.open(entry, generation);
@@ -86,10 +75,7 @@ export class KernelEvents {
     const slot = livesOn ? table.find(entry) : -1;
     if (slot < 0) return false;
     // A change of the mode empties the applier's queue. With these flags, a promotion or a resync restores the flow.
-    table.setLocalFlags(
-      slot,
-      (table.localFlags(slot) | SlotFlag.cutShort) & ~SlotFlag.seenInKernel,
-    );
+    changeFlags(table, slot, SlotFlag.cutShort, SlotFlag.seenInKernel);
     applier.restore(slot);
     return true;
   }
@@ -105,15 +91,12 @@ export class KernelEvents {
 
   /** An event of the data path itself. */
   handleRecord(kind: number, flow: FlowFields, value: number): void {
-    const { applier, capture, reconciler, sync } = this.#dependencies;
+    const { capture, reconciler, sync } = this.#dependencies;
     reconciler.noteEvent(flow);
     if (kind === PathEvent.held) sync.onHeld(flow);
     else if (kind === PathEvent.found && value > 0) capture.noteUnheld(flow);
     if (!capture.running) {
-      if (kind === PathEvent.held) applier.outlived.noteNew(flow);
-      else if (kind === PathEvent.displaced) this.#onDisplaced(flow);
-      else if (kind === PathEvent.outlived && value > 0) applier.outlived.addConnection(flow);
-      else if (kind === PathEvent.outlived) applier.outlived.addRow(flow, true);
+      if (kind === PathEvent.displaced) this.#onDisplaced(flow);
       else if (kind === PathEvent.dropped) this.#onDropped(flow, value);
     } else if (kind === PathEvent.displaced) capture.deleted(flow);
     else if (kind > PathEvent.written) return;
@@ -137,7 +120,7 @@ export class KernelEvents {
     // This kernel has seen it close.
     if (applier.mode !== 'standby' && isClosedTcp(flow)) return;
     if (verdict !== 0) {
-      applier.deleteKernelEntry(flow);
+      if (applier.mode === 'standby') applier.end(flow, Reason.revoked);
       if (verdict > 0) forwarders.announce(verdict);
     }
     for (const slot of [table.find(flow), table.findOpposite(replyProbeOf(flow))]) {
@@ -186,6 +169,6 @@ export class KernelEvents {
     const flags = table.localFlags(slot);
     if (flags & SlotFlag.inKernel) return true;
     table.read(slot, this.#row);
-    return (flags & (SlotFlag.queued | SlotFlag.sent)) === 0 && sameReply(this.#row, entry);
+    return (flags & SlotFlag.queued) === 0 && sameReply(this.#row, entry);
   }
 }

@@ -1,11 +1,10 @@
-import { FlowRecord, type FlowTable } from '@raftwall/flow-table';
+import { type FlowFields, FlowRecord, type FlowTable } from '@raftwall/flow-table';
+import { Protocol } from '@raftwall/netlink/constants';
 import type { GroupSelectors } from '../../flows/group-selectors.ts';
 import { SlotFlag } from '../../flows/local-flag.ts';
-import { isClosedTcp } from '../../flows/tcp-tracking.ts';
 import type { ClusterState, GroupState } from '../../log/cluster-state.ts';
 import type { Clock } from '../../ports.ts';
 import type { Applier } from '../inject/applier.ts';
-import { FlowKeyList } from './flow-key-list.ts';
 import type { Reconciler } from './reconciler.ts';
 import { TimeSlice } from './time-slice.ts';
 
@@ -24,20 +23,14 @@ export interface PromotionDependencies {
   readonly clock: Clock;
 }
 
-const pageRows = 5_000;
 /** Of one turn of the loop: heartbeats and timers wait meanwhile. */
 const sliceMs = 5;
-/** A refused create is sent again in the next pass: after a collision, and without each attribute that the kernel refuses. */
-const retriesMax = 4;
-const closedMax = 65_536;
 
 /** Rule K8: everything up to the own activation is brought into the kernel before the kernel is the truth. */
 export class Promotion {
   readonly #self: PromotionOptions;
   readonly #dependencies: PromotionDependencies;
   readonly #flow = new FlowRecord();
-  /** Connections that were closed when a snapshot replaced the table. Their entries look like those of the tuples' next connections. */
-  #closed = new FlowKeyList(closedMax);
   /** The kernel was compared with the table since the start: `inKernel` flags can be believed. */
   #compared = false;
   #losses = 0;
@@ -62,24 +55,27 @@ export class Promotion {
 
   /** @param losses When the comparison was asked for: it may have read the kernel before the last one. */
   noteCompared(losses: number): void {
-    if (losses !== this.#losses) return;
-    this.#compared = true;
-    if (this.#closed.count > 0) this.#closed = new FlowKeyList(closedMax);
+    if (losses === this.#losses) this.#compared = true;
   }
 
   /** A snapshot is about to replace the table. The log has deleted the rows that it lacks, so they have to leave the kernel too. */
-  async forgetTable(): Promise<void> {
-    const { table, applier, clock } = this.#dependencies;
-    const slice = new TimeSlice(sliceMs, clock);
+  forgetTable(onRemoved: (row: FlowFields) => void): Promise<void> {
     this.forget();
-    for (let cursor = 0; cursor >= 0; ) {
-      cursor = table.forEachPage(cursor, pageRows, (slot) => {
-        table.read(slot, this.#flow);
-        applier.removed(this.#flow);
-        if (isClosedTcp(this.#flow)) this.#closed.add(this.#flow);
-      });
-      if (slice.isOver) await slice.next();
-    }
+    return this.#visitRows((slot) => {
+      this.#dependencies.table.read(slot, this.#flow);
+      onRemoved(this.#flow);
+    });
+  }
+
+  /** The traffic has left. This kernel's TCP windows go stale, and it would take the packets for INVALID when they return. */
+  onDemoted(): Promise<void> {
+    const { table, applier } = this.#dependencies;
+    return this.#visitRows((slot) => {
+      table.readKey(slot, this.#flow);
+      const isTracked =
+        this.#flow.protocol === Protocol.tcp && table.localFlags(slot) & SlotFlag.inKernel;
+      if (isTracked && applier.mode !== 'active') applier.note('movedAway', slot);
+    });
   }
 
   /** The flags no longer show what the kernel has. */
@@ -112,8 +108,8 @@ export class Promotion {
     if (!this.#compared) await this.#visitRows((slot) => this.#restoreCutShort(slot));
     await this.#compare();
     const continued = this.#continuesOwnEpoch();
-    await this.#prepareAll(continued);
-    for (let left = retriesMax; left > 0; left -= 1) await applier.drained();
+    await this.#visitRows((slot) => this.#prepare(slot, continued));
+    await applier.drained();
     if (isBehind && !continued && this.#restoredIndex < 0) await this.#prepareExpectations();
     this.#hasCarried = true;
     this.wasBackup = false;
@@ -123,7 +119,7 @@ export class Promotion {
   async fill(): Promise<void> {
     this.#restoredIndex = -1;
     await this.#compare();
-    await this.#prepareAll(false);
+    await this.#visitRows((slot) => this.#prepare(slot, false));
     await this.#prepareExpectations();
   }
 
@@ -131,27 +127,11 @@ export class Promotion {
     if (this.#compared) return;
     await this.#dependencies.reconciler.run('promotion', 'inspect');
     this.#compared = true;
-    const { table } = this.#dependencies;
-    while (this.#closed.count > 0) {
-      this.#closed.takeInto(this.#flow);
-      const slot = table.find(this.#flow);
-      // Its create then collides with the closed entry, and replaces it.
-      if (slot >= 0) table.setLocalFlags(slot, table.localFlags(slot) & ~SlotFlag.inKernel);
-    }
   }
 
-  #prepareAll(continued: boolean): Promise<void> {
-    return this.#visitRows((slot) => this.#prepare(slot, continued));
-  }
-
-  async #visitRows(visit: (slot: number) => void): Promise<void> {
-    const { table, applier, clock } = this.#dependencies;
-    const slice = new TimeSlice(sliceMs, clock);
-    for (let cursor = 0; cursor >= 0; ) {
-      cursor = table.forEachPage(cursor, pageRows, visit);
-      await applier.drained();
-      if (slice.isOver) await slice.next();
-    }
+  #visitRows(visit: (slot: number) => void): Promise<void> {
+    const { table, clock } = this.#dependencies;
+    return new TimeSlice(sliceMs, clock).walk(table, visit);
   }
 
   /** Behind the flows that expect (rule K11). What the kernel has already it refuses. */

@@ -95,6 +95,7 @@ export class ReconcileSchedule {
     }
     this.#lastMs = clock.nowMs();
     room.endRound();
+    reconciler.confirm(result);
     if (result.truth === 'table' && result.isValid()) applier.confirmLevel();
     if (reason !== background) this.#announce(result);
     onRound();

@@ -1,21 +1,19 @@
 import { type FlowFields, FlowKeyProbe } from '@raftwall/flow-table';
-import type { Domain } from '../../flows/domain.ts';
 import { KeyMemory } from '../../flows/key-memory.ts';
 import type { ReplicatorCounters } from '../../metrics.ts';
 import type { ReconcilerOptions } from '../../options.ts';
 import type { PathClient } from '../../path/path-client.ts';
-import type { Clock, Logger, NodeKernel } from '../../ports.ts';
+import type { Role } from '../../path/plan-facts.ts';
+import type { Logger } from '../../ports.ts';
 import type { Turns } from '../../tasks.ts';
-import type { Capture } from '../capture/capture.ts';
-import type { Applier } from '../inject/applier.ts';
-import type { ForwardedFlows } from '../relay/forwarded-flows.ts';
-import type { UnseenPackets } from '../relay/unseen-packets.ts';
-import { Comparison } from './comparison.ts';
-import type { ComparedTable, DumpObserver } from './comparison-scope.ts';
+import { ActiveScan, type ActiveScanDependencies, type Holds } from './active-scan.ts';
 import { DeadlineMemory } from './deadline-memory.ts';
-import { DifferenceList } from './difference-list.ts';
-import type { Holds, Truth } from './entry-check.ts';
+import type { DifferenceList } from './difference-list.ts';
+import { Inspection } from './inspection.ts';
 import { resyncText } from './resync-text.ts';
+import type { DumpObserver, Scan, Truth } from './scan.ts';
+import { StandbyScan } from './standby-scan.ts';
+import { TimeSlice } from './time-slice.ts';
 
 export interface ReconcileResult {
   readonly reason: string;
@@ -46,13 +44,9 @@ export interface ReconcileProgress {
   readonly rowsExpected: number;
 }
 
-export interface ReconcilerDependencies {
-  readonly kernel: NodeKernel;
-  readonly table: ComparedTable;
-  readonly domain: Domain;
-  readonly capture: Capture;
-  readonly applier: Applier;
-  readonly clock: Clock;
+type Shared = 'kernel' | 'table' | 'domain' | 'capture' | 'applier' | 'clock' | 'room' | 'unseen';
+
+export interface ReconcilerDependencies extends Pick<ActiveScanDependencies, Shared> {
   readonly logger: Logger;
   readonly counters: ReplicatorCounters;
   readonly appliedIndex: () => number;
@@ -63,8 +57,8 @@ export interface ReconcilerDependencies {
   /** Whether what the table lacks may leave this kernel (rule K10). */
   readonly mayClean: () => boolean;
   readonly path: PathClient;
-  readonly forwarded: ForwardedFlows;
-  readonly unseen: UnseenPackets;
+  /** Sends the data path its settings. */
+  readonly publish: () => void;
   /** Whether this standby forwards, or standbys do beside this active node. */
   readonly isShared: () => boolean;
   /** Called when a round begins. */
@@ -79,12 +73,15 @@ export type Purpose = 'repair' | 'inspect' | 'endHolds';
 
 /** Flows that may change while a round runs before it is called off: the next one is due soon. */
 const touchedMax = 1_000_000;
-/** Differences that a round which inspects remembers by name. */
-const foundMax = 4_000;
 const countPollMs = 700;
 
 /** Compares kernel and table, one round after the other. */
 export class Reconciler {
+  /** How often events were lost. The start counts. */
+  losses = 1;
+  /** As in `GroupSettings`. Until a resync has ended, the kernel may have flows that nothing else knows. */
+  resyncedLosses = 0;
+  wasMaster = false;
   readonly #options: ReconcilerOptions;
   readonly #dependencies: ReconcilerDependencies;
   readonly #probe = new FlowKeyProbe();
@@ -92,13 +89,14 @@ export class Reconciler {
   readonly #touched = new KeyMemory(touchedMax);
   /** Rounds that wait for the one that runs, at most one of each purpose. */
   readonly #waiting = new Map<Purpose, Promise<ReconcileResult | null>>();
-  #running: { readonly reason: string; readonly comparison: Comparison } | null = null;
+  #running: { readonly reason: string; readonly scan: Scan } | null = null;
   #entriesExpected = 0;
   /** Those that no round has ended. */
   #holds: Holds = 'all';
   /** `Applier.enqueued` at the start of the last round. */
   #enqueued = 0;
   #last: ReconcileResult | null = null;
+  #scannedLosses = 0;
   #hasEvents = false;
   /** The kernel's count at the start of the last resync, if that found only established TCP connections. */
   #restingCount: number | null = null;
@@ -112,11 +110,6 @@ export class Reconciler {
 
   get running(): boolean {
     return this.#running !== null;
-  }
-
-  /** A flow that is written to the kernel now may be missing in the dump of the running round. */
-  get isComparing(): boolean {
-    return this.#running?.comparison.hasDumpBegun ?? false;
   }
 
   get last(): ReconcileResult | null {
@@ -136,12 +129,11 @@ export class Reconciler {
 
   get progress(): ReconcileProgress | null {
     if (this.#running === null) return null;
-    const { reason, comparison } = this.#running;
+    const { reason, scan } = this.#running;
     return {
       reason,
-      entries: comparison.entries,
+      ...scan.progress,
       entriesExpected: this.#entriesExpected,
-      rows: comparison.rows,
       rowsExpected: this.#dependencies.table.size,
     };
   }
@@ -170,65 +162,86 @@ export class Reconciler {
     return round;
   }
 
+  /** The repairs of a resync are done, so the flows that only this kernel had are on their way to the log. */
+  confirm(result: ReconcileResult): void {
+    const { truth, isValid } = result;
+    const { applier, publish } = this.#dependencies;
+    if (!isValid() || result !== this.#last || (truth === 'table' && applier.ends.hasLeftovers))
+      return;
+    this.resyncedLosses = this.#scannedLosses;
+    if (truth === 'table') this.wasMaster = false;
+    publish();
+  }
+
   async #round(reason: string, truth: Truth, purpose: Purpose): Promise<ReconcileResult> {
-    const { clock, kernel, applier, path } = this.#dependencies;
-    const startMs = clock.nowMs();
+    const { clock, kernel, applier, path, observe, publish } = this.#dependencies;
+    const [startMs, losses] = [clock.nowMs(), this.losses];
     applier.hold.follow(kernel.timeouts());
     if (truth === 'table' || applier.enqueued !== this.#enqueued) this.#holds = 'all';
     this.#enqueued = applier.enqueued;
-    const found = purpose === 'inspect' ? new DifferenceList(foundMax) : null;
     const isSameMode = applier.watchMode();
     const isOver = (): boolean => this.#touched.isFull || (truth !== 'none' && !isSameMode());
-    const comparison = this.#compare(truth, this.#holdsToEnd(truth, purpose), found, isOver);
+    const [scan, observer] = [this.#makeScan(truth, purpose, isOver), observe(truth)];
     let isComplete = false;
     this.#entriesExpected = kernel.count();
-    this.#running = { reason, comparison };
+    this.#running = { reason, scan };
     if (truth !== 'none') [this.#hasEvents, this.#restingCount] = [false, null];
     try {
+      publish();
       if (applier.mode !== 'active') path.watch(true);
-      await comparison.run();
+      // A row that is being written would look like a difference.
+      await applier.drained();
+      if (truth === 'table') Object.assign(applier.ends, { deletedExtras: 0, hasLeftovers: false });
+      await scan.run(observer);
       isComplete = !isOver();
       if (truth === 'kernel' && isComplete) {
         this.#holds = this.#holds === 'all' ? 'rest' : 'none';
-        if (!comparison.hasTimedFlows) this.#restingCount = this.#entriesExpected;
+        if (!scan.hasTimedFlows) this.#restingCount = this.#entriesExpected;
       }
-      if (this.#dependencies.selectors.isWhole) this.#noteDigest(comparison.isIdentical);
+      if (this.#dependencies.selectors.isWhole && isComplete) this.#noteDigest(scan.isIdentical);
     } finally {
       this.#running = null;
       this.#touched.clear();
       path.watch(false);
     }
-    const { created, updated, deleted, isUnfinished, isUnclean } = comparison;
+    const { counts, isUnfinished, isUnclean } = scan;
     const durationMs = clock.nowMs() - startMs;
-    const counts = { created, updated, deleted };
     const isValid = (): boolean => isComplete && isSameMode();
     const result = { reason, truth, ...counts, isUnfinished, isUnclean, durationMs, isValid };
-    if (truth !== 'none') this.#note(result);
-    return found === null ? result : { ...result, found };
+    if (scan instanceof Inspection) return { ...result, found: scan.found };
+    this.#note(result);
+    this.#scannedLosses = losses;
+    return result;
   }
 
-  #holdsToEnd(truth: Truth, purpose: Purpose): Holds {
-    if (purpose === 'endHolds') return 'all';
-    return truth === 'kernel' ? this.#holds : 'none';
-  }
-
-  #compare(
-    truth: Truth,
-    holds: Holds,
-    found: DifferenceList | null,
-    isOver: () => boolean,
-  ): Comparison {
-    const startIndex = this.#dependencies.appliedIndex();
-    const observer = this.#dependencies.observe(truth);
-    const isShared = this.#dependencies.isShared();
-    if (isShared && truth === 'kernel') this.#dependencies.unseen.beginDump();
-    const plan = { truth, holds, isShared, startIndex, found, observer };
-    return new Comparison(plan, this.#options, {
+  #makeScan(truth: Truth, purpose: Purpose, isOver: () => boolean): Scan {
+    const { clock, applier, capture } = this.#dependencies;
+    const { sliceMs, deletesMax } = this.#options;
+    const [slice, isShared] = [new TimeSlice(sliceMs, clock), this.#dependencies.isShared()];
+    const shared = {
       ...this.#dependencies,
       touched: this.#touched,
-      deadlines: this.#deadlines,
+      slice,
       isOver,
-    });
+      isShared,
+      deletesMax,
+    };
+    if (truth === 'none') return new Inspection({ ...shared, endsHolds: purpose === 'endHolds' });
+    if (truth === 'kernel')
+      return new ActiveScan({ ...shared, deadlines: this.#deadlines, holds: this.#holds });
+    const role: Role = {
+      mode: 'standby',
+      epoch: 0,
+      forwards: isShared,
+      wasMaster: this.wasMaster,
+      hold: applier.hold,
+      isSteered: false,
+      uptimeMs: 0,
+      events: this.losses === this.resyncedLosses ? 'complete' : 'lost',
+      isReplicated: () => true,
+      isAdmitted: (flow) => capture.admission.isAdmitted(flow),
+    };
+    return new StandbyScan({ ...shared, role });
   }
 
   /** A difference that the comparison of flow by flow has not found. */

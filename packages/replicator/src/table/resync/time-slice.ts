@@ -1,4 +1,7 @@
+import type { FlowTable } from '@raftwall/flow-table';
 import type { Clock } from '../../ports.ts';
+
+const pageRows = 1_000;
 
 /** What a long piece of work may take of one turn of the loop: others are served between two slices. */
 export class TimeSlice {
@@ -15,6 +18,19 @@ export class TimeSlice {
   /** It is used up: `next` is due. Looks at the clock. */
   get isOver(): boolean {
     return this.#clock.nowMs() - this.#startMs >= this.#lengthMs;
+  }
+
+  /** Visits every row. `afterPage` may make it wait. */
+  async walk(
+    table: FlowTable,
+    visit: (slot: number) => void,
+    afterPage?: () => void | Promise<void>,
+  ): Promise<void> {
+    for (let cursor = 0; cursor >= 0; ) {
+      cursor = table.forEachPage(cursor, pageRows, visit);
+      await afterPage?.();
+      if (this.isOver) await this.next();
+    }
   }
 
   /** Begins anew in the next turn of the loop. */

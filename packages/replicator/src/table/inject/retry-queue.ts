@@ -1,11 +1,10 @@
-import { FlowKeyProbe } from '@raftwall/flow-table';
+import { FlowKeyProbe, type FlowTable } from '@raftwall/flow-table';
 import { SlotFlag } from '../../flows/local-flag.ts';
 import type { Clock } from '../../ports.ts';
 import { Alarm } from '../../tasks.ts';
-import type { InjectedTable } from './injector.ts';
 
-export interface DeferredRowsDependencies {
-  readonly table: InjectedTable;
+export interface RetryQueueDependencies {
+  readonly table: FlowTable;
   readonly clock: Clock;
   readonly enqueue: (slot: number) => void;
   /** `index` may have moved. */
@@ -17,22 +16,21 @@ const retryMs = 200;
 const triesMax = 8;
 const rowsMax = 4_096;
 
-/** A standby's rows that an entry or a pending record keeps out of the kernel. They are written again, and beyond the limits left to a resync. */
-export class DeferredRows {
+/** The rows that an entry or a pending record keeps out of the kernel. They are written again, and beyond the limits left to a resync. */
+export class RetryQueue {
   /** The kernel is in sync up to this log index at most. */
   index = Number.POSITIVE_INFINITY;
-  readonly #dependencies: DeferredRowsDependencies;
+  readonly #dependencies: RetryQueueDependencies;
   readonly #rows = new Map<string, { key: FlowKeyProbe; index: number; tries: number }>();
   readonly #alarm: Alarm;
 
-  constructor(dependencies: DeferredRowsDependencies) {
+  constructor(dependencies: RetryQueueDependencies) {
     this.#dependencies = dependencies;
     this.#alarm = new Alarm(dependencies.clock, () => this.#retry());
   }
 
   add(slot: number): void {
     const { table, clock } = this.#dependencies;
-    table.setLocalFlags(slot, table.localFlags(slot) & ~SlotFlag.inKernel);
     if (this.#rows.size >= rowsMax) return;
     const [key, index] = [table.readProbe(slot, new FlowKeyProbe()), table.localIndex(slot) - 1];
     if (this.#rows.has(key.text())) return;

@@ -1,0 +1,58 @@
+import type { FlowFields } from '@raftwall/flow-table';
+import { sameReply } from '../flows/flow-place.ts';
+import { stageOf } from '../flows/flow-progress.ts';
+import {
+  checksWindows,
+  hasTrackedPackets,
+  isHalfOpenTcp,
+  isOpenTcp,
+} from '../flows/tcp-tracking.ts';
+import { Verdict } from './peer-message.ts';
+import {
+  type Decision,
+  type Found,
+  lookUp,
+  Reason,
+  type Role,
+  refuse,
+  report,
+  take,
+  type Wanted,
+} from './plan-facts.ts';
+import { isUnseenConnection } from './plan-row.ts';
+
+const stays = refuse(Verdict.obsolete);
+const goes = take('delete');
+
+/** The table has no row for the flow. Its entry is reported if it lives on here, and is otherwise deleted. */
+export function planEnd(wanted: Wanted, found: Found | null, role: Role): Decision {
+  const { reason, record } = wanted;
+  // A commit removes the record of its own connection. So a record or a handshake is of the tuple's next one.
+  if (role.mode !== 'standby' || wanted.isRecent || (record && record.entry !== 'missing'))
+    return stays;
+  // A packet that only renews a timeout causes no event, so complete events prove nothing about an expiry.
+  const mayBeUsed = (role.forwards || role.wasMaster) && reason !== Reason.closed;
+  if (reason === Reason.revoked || record || !(mayBeUsed || role.events !== 'complete'))
+    return goes;
+  if (found === null) return lookUp;
+  const entry = found.same;
+  if (entry === null) return stays;
+  if (!role.isReplicated(entry)) return sameReply(entry, wanted.flow) ? goes : stays;
+  if (!role.isAdmitted(entry)) return role.forwards ? stays : goes;
+  // It may be the copy that a held reply has made. The end of the handshake causes an event.
+  if (reason === Reason.expired && isHalfOpenTcp(entry) && role.hold.isRenewed(entry)) return stays;
+  // The log's next delete may be of this very connection. If it is not, a resync reports the entry.
+  if (reason !== Reason.extra && isUnseenConnection(wanted.flow, entry, role))
+    return refuse(Verdict.later);
+  return livesOn(wanted, entry, role) ? { ...report, verdict: Verdict.obsolete } : goes;
+}
+
+function livesOn({ reason, flow }: Wanted, entry: FlowFields, role: Role): boolean {
+  const { hold } = role;
+  if (reason === Reason.extra)
+    return isOpenTcp(entry)
+      ? checksWindows(entry) || hasTrackedPackets(entry)
+      : hold.isRenewed(entry);
+  if (reason === Reason.closed || stageOf(entry) < stageOf(flow)) return false;
+  return hold.isRenewed(entry) || hold.outlastsHold(entry);
+}

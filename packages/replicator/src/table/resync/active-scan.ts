@@ -1,0 +1,147 @@
+import { FlowAttribute, type FlowFields, type FlowRecord } from '@raftwall/flow-table';
+import { entryDifference } from '../../flows/flow-difference.ts';
+import { sameKey } from '../../flows/flow-place.ts';
+import { changeFlags, SlotFlag } from '../../flows/local-flag.ts';
+import { handshakeProtocols } from '../../path/admission.ts';
+import { isEstablishedTcp, isTimed } from '../../path/hold.ts';
+import { Reason } from '../../path/plan-facts.ts';
+import type { Room } from '../../path/room.ts';
+import type { Clock } from '../../ports.ts';
+import type { UnseenPackets } from '../relay/unseen-packets.ts';
+import type { DeadlineMemory } from './deadline-memory.ts';
+import { FlowKeyList } from './flow-key-list.ts';
+import { type DumpObserver, Scan, type ScanDependencies } from './scan.ts';
+
+/**
+ * The extended timeouts that are still to be reset in a former standby's kernel: `all`, or the `rest` after a complete resync, since a flow
+ * may have begun to close while its timeout was set.
+ */
+export type Holds = 'all' | 'rest' | 'none';
+
+export interface ActiveScanDependencies extends ScanDependencies {
+  readonly clock: Clock;
+  readonly room: Room;
+  readonly unseen: UnseenPackets;
+  readonly deadlines: DeadlineMemory;
+  readonly holds: Holds;
+  readonly deletesMax: number;
+}
+
+/** The active node's resync. Its kernel is authoritative, so the differences go to the log. */
+export class ActiveScan extends Scan<ActiveScanDependencies> {
+  /** The rows that the kernel has lost, and those with NAT to an address that did not move here. */
+  readonly #gone = new FlowKeyList(this.dependencies.deletesMax);
+  readonly #stranded = new FlowKeyList(this.dependencies.deletesMax);
+
+  override async run(observer: DumpObserver | null): Promise<void> {
+    const { kernel, capture, applier, unseen, isShared, isOver } = this.dependencies;
+    this.digest = null;
+    if (isShared) unseen.beginDump();
+    await super.run(observer);
+    while (this.#gone.count > 0 && !isOver()) await this.#reportGone(this.#gone.takePage());
+    // Their next packets create new entries, with a NAT address that works here.
+    while (this.#stranded.count > 0 && applier.writesKernel && !isOver()) {
+      const flows = this.#stranded.takePage();
+      await kernel.order(Reason.delete, flows);
+      for (const flow of flows) capture.deleted(flow);
+      this.counts.deleted += flows.length;
+      await this.afterPage();
+    }
+    this.isUnfinished ||= this.#gone.wasCut && this.counts.deleted > 0;
+  }
+
+  protected onPair(slot: number, entry: FlowFields, isOutdated: boolean): void {
+    const { capture, applier, unseen, holds, isShared } = this.dependencies;
+    const [{ hold }, { row }] = [applier, this];
+    const isWorn = holds === 'all' && hold.isWorn(row, entry);
+    if (isWorn && isOutdated && isEstablishedTcp(entry)) applier.note('movedHere', slot);
+    if (isOutdated) return;
+    const isHeld = holds !== 'none' && hold.isHeld(row, entry);
+    if (isHeld || isWorn) {
+      applier.note('movedHere', slot);
+      // An extended timeout shows nothing about the flow's packets, so it must not reach the log.
+      entry.timeoutSeconds = isHeld ? hold.ownSeconds(row) : hold.rearmedSeconds(row);
+    } else if (isShared) unseen.inspect(slot, row, entry);
+    const attributes = entryDifference('kernel', row, entry);
+    if (attributes !== 0) {
+      this.counts.updated += 1;
+      capture.report(entry, attributes !== FlowAttribute.reply);
+    } else if (hold.hasMoved(row, entry)) capture.touch(entry);
+  }
+
+  protected onExtra(entry: FlowFields, isOutdated: boolean): boolean {
+    const { capture } = this.dependencies;
+    if (isOutdated || !this.#isAdmitted(entry) || !capture.isDue(entry)) return false;
+    this.counts.created += 1;
+    capture.report(entry, false);
+    return false;
+  }
+
+  /** A flow has ended only if it was here, and was missed twice or seen to be destroyed. Or its own time has run out. */
+  protected onMissing(slot: number, hasEvent: boolean): void {
+    const { table, applier, room } = this.dependencies;
+    const flags = table.localFlags(slot);
+    if (hasEvent) return;
+    // Packets renew an established connection without the log. So it may live, and only lack its place here.
+    const mayLive = (): boolean =>
+      !this.#isOverdue || (room.shortage !== null && isEstablishedTcp(this.row));
+    if (!(flags & SlotFlag.seenInKernel) && mayLive()) applier.restore(slot);
+    else if (flags & (SlotFlag.missedOnce | SlotFlag.destroyedHere)) this.#gone.add(this.row);
+    else {
+      changeFlags(table, slot, SlotFlag.missedOnce);
+      this.isUnfinished = true;
+    }
+  }
+
+  /**
+   * No event will delete this row. If the filter excludes it, that is meant. But an address may be a VIP that not every member knows as such
+   * yet. Then the flow lives on here, and its row goes with it.
+   */
+  protected override onOutsider(): void {
+    const { domain, capture } = this.dependencies;
+    const exclusion = domain.exclusion(this.row);
+    if (exclusion === 'filter') {
+      capture.reportGone(this.row);
+      this.counts.deleted += 1;
+    } else if (domain.isStranded(this.row)) this.#stranded.add(this.row);
+    else if (exclusion === 'address' && this.#isOverdue) this.#gone.add(this.row);
+  }
+
+  protected override afterPage(): void | Promise<void> {
+    const { capture } = this.dependencies;
+    capture.flush();
+    if (!capture.hasRoom) return capture.roomForMore();
+  }
+
+  get #isOverdue(): boolean {
+    return isTimed(this.row) && this.row.timeoutSeconds === 0;
+  }
+
+  /** A flow that nobody answers is admitted too, if a later packet has moved its deadline since an earlier dump. */
+  #isAdmitted(entry: FlowFields): boolean {
+    const { deadlines, clock } = this.dependencies;
+    const { admission } = this.dependencies.capture;
+    if (admission.isAdmitted(entry)) return true;
+    if (!admission.admitsUnreplied || !admission.passes(entry)) return false;
+    if (handshakeProtocols.has(entry.protocol)) return false;
+    return deadlines.hasMoved(this.key, clock.nowMs(), entry.timeoutSeconds);
+  }
+
+  /** A dump may skip entries, so each is looked up first. */
+  async #reportGone(flows: readonly FlowRecord[]): Promise<void> {
+    const { kernel, capture, touched, slice, isOver } = this.dependencies;
+    const gone = new Set(flows);
+    await kernel.lookup(
+      flows,
+      'original',
+      (at, entry) => sameKey(entry, flows[at]!) && gone.delete(flows[at]!),
+    );
+    for (const flow of gone) {
+      if (isOver() || touched.has(this.key.set(flow))) continue;
+      this.counts.deleted += 1;
+      capture.reportGone(flow);
+    }
+    await this.afterPage();
+    if (slice.isOver) await slice.next();
+  }
+}

@@ -1,0 +1,66 @@
+import type { FlowFields } from '@raftwall/flow-table';
+import { Protocol, TcpState } from '@raftwall/netlink/constants';
+import { entryDifference } from '../../flows/flow-difference.ts';
+import { sameReply } from '../../flows/flow-place.ts';
+import { stageOf } from '../../flows/flow-progress.ts';
+import { changeFlags, SlotFlag } from '../../flows/local-flag.ts';
+import { isStray } from '../../flows/stray-entry.ts';
+import { checksWindows, isClosedTcp, isReplied } from '../../flows/tcp-tracking.ts';
+import { DifferenceKind, DifferenceList } from './difference-list.ts';
+import { Scan, type ScanDependencies } from './scan.ts';
+
+/** Differences that are remembered by name. */
+const foundMax = 4_000;
+
+/**
+ * A scan that repairs neither side. It lists the differences for `verify`, and notes the rows that the kernel lacks for a promotion.
+ * `endsHolds` is for a MASTER that cannot become active: its entries need their real timeouts all the same.
+ */
+export class Inspection extends Scan<ScanDependencies & { readonly endsHolds: boolean }> {
+  readonly found = new DifferenceList(foundMax);
+
+  protected onPair(slot: number, entry: FlowFields, isOutdated: boolean): void {
+    const { table, applier, endsHolds } = this.dependencies;
+    const [{ hold }, { row }] = [applier, this];
+    // A stray entry's own event must not hide it. But a recent SYN may begin the tuple's next connection.
+    const isOther = isOutdated
+      ? isStray(entry, row) && stageOf(entry) !== TcpState.synSent
+      : hold.isEarlierUse(entry, row) || !sameReply(entry, row);
+    if (isOther) changeFlags(table, slot, 0, SlotFlag.inKernel);
+    // In a split brain, some of the packets pass the other MASTER.
+    if (endsHolds && checksWindows(entry)) applier.note('movedAway', slot);
+    if (isOutdated) return;
+    if (endsHolds && (hold.isHeld(row, entry) || hold.isWorn(row, entry)))
+      applier.note('movedHere', slot);
+    const attributes = entryDifference('none', row, entry);
+    if (attributes === 0) return;
+    this.digest = null;
+    this.counts.updated += 1;
+    this.found.add(DifferenceKind.different, entry, attributes);
+  }
+
+  protected onExtra(entry: FlowFields, isOutdated: boolean): boolean {
+    const { capture } = this.dependencies;
+    if (isOutdated || !isReplied(entry) || this.#hasEnded(entry)) return false;
+    this.digest = null;
+    this.counts.deleted += 1;
+    if (capture.admission.isAdmitted(entry) && capture.isDue(entry))
+      this.found.add(DifferenceKind.extra, entry);
+    return false;
+  }
+
+  protected onMissing(slot: number, hasEvent: boolean): void {
+    const { table, applier } = this.dependencies;
+    // On a MASTER the event may be of a stray entry. If it is not, the promotion's create only fails.
+    const mayBeStray = applier.mode === 'addOnly' && this.row.protocol !== Protocol.tcp;
+    if ((hasEvent && !mayBeStray) || this.#hasEnded(this.row)) return;
+    this.counts.created += 1;
+    this.found.add(DifferenceKind.missing, this.row);
+    changeFlags(table, slot, 0, SlotFlag.inKernel);
+  }
+
+  /** Each kernel that forwards a closed connection's packets expires it at its own time, which is no difference. */
+  #hasEnded(flow: FlowFields): boolean {
+    return this.dependencies.isShared && isClosedTcp(flow);
+  }
+}

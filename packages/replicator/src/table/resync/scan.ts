@@ -1,0 +1,167 @@
+import {
+  FlowAttribute,
+  FlowDigest,
+  type FlowFields,
+  FlowKeyProbe,
+  FlowRecord,
+  type FlowTable,
+} from '@raftwall/flow-table';
+import type { Domain } from '../../flows/domain.ts';
+import type { KeyMemory } from '../../flows/key-memory.ts';
+import { changeFlags, SlotFlag } from '../../flows/local-flag.ts';
+import { isEstablishedTcp } from '../../path/hold.ts';
+import type { KernelEntryCursor, KernelView } from '../../ports.ts';
+import type { Capture } from '../capture/capture.ts';
+import type { Applier } from '../inject/applier.ts';
+import type { TimeSlice } from './time-slice.ts';
+
+/** The authoritative side: the active node's `kernel`, a standby's `table`, or `none` if differences are only noted. */
+export type Truth = 'kernel' | 'table' | 'none';
+
+/** Sees every entry of a scan's dump. */
+export interface DumpObserver {
+  /** @param isInTable Whether the flow is of the scan's group, passes the filter, and has a row. */
+  onEntry(entry: FlowFields, isInTable: boolean): void;
+  /** Called only if the scan has seen the whole kernel. */
+  onEnd(): void;
+}
+
+export interface ScanDependencies {
+  readonly kernel: KernelView;
+  readonly table: FlowTable;
+  readonly domain: Domain;
+  readonly capture: Capture;
+  readonly applier: Applier;
+  readonly appliedIndex: () => number;
+  /** The flows that have had an event since the scan began. */
+  readonly touched: KeyMemory;
+  readonly slice: TimeSlice;
+  /** Whether the role has changed, or too many flows have. The scan then proves nothing. */
+  readonly isOver: () => boolean;
+  /** Packets pass both this kernel and another. */
+  readonly isShared: boolean;
+}
+
+const { dumped, inKernel, seenInKernel, missedOnce, destroyedHere, queued } = SlotFlag;
+
+/**
+ * One walk through a dump of the kernel, and then through the table. A subclass decides what each finding means. A dump takes time, so it is
+ * *outdated* for a flow that has had a commit or an event meanwhile.
+ */
+export abstract class Scan<Dependencies extends ScanDependencies = ScanDependencies> {
+  /** The flows that the side to be repaired lacked, had otherwise, and had too many. */
+  readonly counts = { created: 0, updated: 0, deleted: 0 };
+  readonly progress = { entries: 0, rows: 0 };
+  /** The dump has shown a flow whose timeout packets renew without an event. */
+  hasTimedFlows = false;
+  /** The next scan has something to repair already; entries without a row wait for the time when they may go. */
+  isUnfinished = false;
+  isUnclean = false;
+  protected readonly dependencies: Dependencies;
+  protected readonly row = new FlowRecord();
+  protected readonly key = new FlowKeyProbe();
+  /** Of the entries that have a row. null once a difference is known, which saves hashing the rest. */
+  protected digest: FlowDigest | null = new FlowDigest();
+  readonly #startIndex: number;
+
+  constructor(dependencies: Dependencies) {
+    this.dependencies = dependencies;
+    this.#startIndex = dependencies.appliedIndex();
+  }
+
+  /** Whether the digests of kernel and table are equal; null if that proves nothing. */
+  get isIdentical(): boolean | null {
+    this.#checkDigest();
+    return (
+      this.digest &&
+      this.digest.summary().identities === this.dependencies.table.digest().identities
+    );
+  }
+
+  async run(observer: DumpObserver | null): Promise<void> {
+    const { kernel, table, slice, isOver } = this.dependencies;
+    let isDumpWhole = false;
+    try {
+      await kernel.dump((page) => (isOver() ? undefined : this.#onPage(page, observer)));
+      await this.afterDump();
+      isDumpWhole = true;
+    } finally {
+      // Half a dump leaves flags too.
+      await slice.walk(
+        table,
+        (slot) => this.#onRow(slot, isDumpWhole),
+        () => this.afterPage(),
+      );
+    }
+    if (!isOver()) observer?.onEnd();
+  }
+
+  /** An entry and its row, which is in `row`. */
+  protected abstract onPair(slot: number, entry: FlowFields, isOutdated: boolean): void;
+  /** An entry without a row. @returns whether the table is about to have it */
+  protected abstract onExtra(entry: FlowFields, isOutdated: boolean): boolean;
+  /** A row without an entry, unless it has changed meanwhile. */
+  protected abstract onMissing(slot: number, hasEvent: boolean): void;
+  /** A row that the replication filter no longer takes, or of another group. */
+  protected onOutsider(): void {}
+  protected afterPage(): void | Promise<void> {}
+  protected afterDump(): void | Promise<void> {}
+
+  #checkDigest(): void {
+    const { touched, appliedIndex } = this.dependencies;
+    if (!touched.isEmpty || appliedIndex() !== this.#startIndex) this.digest = null;
+  }
+
+  #onPage(page: KernelEntryCursor, observer: DumpObserver | null): void | Promise<void> {
+    const { table, domain } = this.dependencies;
+    const nowMs = table.nowMs();
+    this.#checkDigest();
+    while (page.next()) {
+      this.progress.entries += 1;
+      const isInTable = domain.contains(page.entry) && this.#onEntry(page.entry, nowMs);
+      observer?.onEntry(page.entry, isInTable);
+    }
+    return this.afterPage();
+  }
+
+  #onEntry(entry: FlowFields, nowMs: number): boolean {
+    const { table, touched } = this.dependencies;
+    const slot = table.findProbe(this.key.set(entry));
+    const hasEvent = !touched.isEmpty && touched.has(this.key);
+    this.hasTimedFlows ||= slot < 0 || !isEstablishedTcp(entry);
+    if (slot < 0) return this.onExtra(entry, hasEvent);
+    const isRowNewer = this.#isRowNewer(slot);
+    table.read(slot, this.row, nowMs);
+    // A related flow that has outlived its master is created without it.
+    if (isRowNewer || this.row.attributes & ~entry.attributes & FlowAttribute.master)
+      this.digest = null;
+    this.digest?.add(entry);
+    // Beside a newer row, the entry may be of the tuple's earlier connection.
+    changeFlags(
+      table,
+      slot,
+      isRowNewer ? dumped : dumped | inKernel | seenInKernel,
+      missedOnce | destroyedHere,
+    );
+    this.onPair(slot, entry, hasEvent || isRowNewer);
+    return true;
+  }
+
+  #onRow(slot: number, isDumpWhole: boolean): void {
+    const { table, domain, touched, isOver } = this.dependencies;
+    this.progress.rows += 1;
+    if (table.localFlags(slot) & dumped) changeFlags(table, slot, 0, dumped);
+    else if (isDumpWhole && !isOver()) {
+      this.digest = null;
+      table.read(slot, this.row);
+      if (!domain.contains(this.row)) this.onOutsider();
+      else if (!this.#isRowNewer(slot))
+        this.onMissing(slot, !touched.isEmpty && touched.has(table.readProbe(slot, this.key)));
+    }
+  }
+
+  #isRowNewer(slot: number): boolean {
+    const { table } = this.dependencies;
+    return table.localIndex(slot) > this.#startIndex || (table.localFlags(slot) & queued) !== 0;
+  }
+}
