@@ -18,6 +18,8 @@ export const SlotFlag = {
   missedOnce: 1 << 6,
   /** This active node has extended the idle flow's timeout, and has seen no packet of it since. */
   keptIdle: 1 << 7,
+  /** Packets have made the entry here, so it checks TCP windows. */
+  checksWindows: 1 << 8,
 } as const;
 
 export function changeFlags(table: FlowTable, slot: number, set: number, clear = 0): void {

@@ -97,7 +97,7 @@ export class KernelWriter {
         left = again;
       }
       for (const write of left) {
-        write.verdict = Verdict.later;
+        if (write.verdict >= 0) write.verdict = Verdict.later;
         this.#finish(write, this.#context.planRoles());
       }
     } finally {
@@ -181,7 +181,9 @@ export class KernelWriter {
     const isCreate = write.command!.action === 'create';
     if (write.reason === Reason.pending && !this.#context.isActive(write.group)) return false;
     const refused =
-      isCreate || errno !== Errno.enoent ? refusedAttributes(errno, write.flow.attributes) : 0;
+      isCreate || write.same || errno !== Errno.enoent
+        ? refusedAttributes(errno, write.flow.attributes)
+        : 0;
     if (isCreate) this.#context.feed.counts.attributesRefused.push(...namesOfRefused(refused));
     write.refused |= refused;
     return refused !== 0;

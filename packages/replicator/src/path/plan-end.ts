@@ -32,7 +32,7 @@ export function planEnd(wanted: Wanted, found: Found | null, role: Role): Decisi
     return stays;
   // A packet that only renews a timeout causes no event, so complete events prove nothing about an expiry.
   const mayBeUsed = (role.forwards || role.wasMaster) && reason !== Reason.closed;
-  if (reason === Reason.revoked || record || !(mayBeUsed || role.events !== 'complete'))
+  if (reason === Reason.revoked || record?.isCovered || !(mayBeUsed || role.events !== 'complete'))
     return goes;
   if (found === null) return lookUp;
   const entry = found.same;
@@ -42,7 +42,7 @@ export function planEnd(wanted: Wanted, found: Found | null, role: Role): Decisi
   // It may be the copy that a held reply has made. The end of the handshake causes an event.
   if (reason === Reason.expired && isHalfOpenTcp(entry) && role.hold.isRenewed(entry)) return stays;
   // The log's next delete may be of this very connection. If it is not, a resync reports the entry.
-  if (reason !== Reason.extra && isUnseenConnection(wanted.flow, entry, role))
+  if (reason !== Reason.extra && isUnseenConnection(wanted, entry, role))
     return refuse(Verdict.later);
   return livesOn(wanted, entry, role) ? { ...report, verdict: Verdict.obsolete } : goes;
 }

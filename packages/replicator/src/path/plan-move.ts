@@ -1,3 +1,4 @@
+import { Protocol } from '@raftwall/netlink/constants';
 import { sameReply } from '../flows/flow-place.ts';
 import { isClosingTcp } from '../flows/flow-progress.ts';
 import { checksWindows, hasUnacknowledgedData } from '../flows/tcp-tracking.ts';
@@ -22,6 +23,7 @@ export function planMove(
   role: Role,
 ): Decision {
   const { hold, mode } = role;
+  if (reason === Reason.movedAway && flow.protocol !== Protocol.tcp) return nothing;
   // After lost events, only its window check shows that an entry is of the tuple's next connection. So that has to stay.
   if (reason === Reason.movedAway && (role.events === 'complete' || !role.forwards)) return liberal;
   if (found === null) return lookUp;

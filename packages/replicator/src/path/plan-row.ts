@@ -90,9 +90,13 @@ function isContested(row: Wanted, { mode, epoch }: Role): boolean {
  * Whether packets have opened another connection under the row's key while events were lost. Copies are liberal, so an entry that checks
  * windows is this kernel's own. But a former MASTER's may be the row's connection, which has gone on elsewhere.
  */
-export function isUnseenConnection(row: FlowFields, entry: FlowFields, role: Role): boolean {
-  if (role.events === 'complete' || !isOpenTcp(entry) || !checksWindows(entry)) return false;
-  return role.forwards || !role.wasMaster || !sameReply(row, entry);
+export function isUnseenConnection(row: Wanted, entry: FlowFields, role: Role): boolean {
+  // The record of an open connection is of this entry, which the active node has refused.
+  if (row.record && row.record.phase <= TcpState.established) return false;
+  // A rule may have switched a flow's events off. Only a dump finds it then.
+  const isKnown = role.events === 'complete' && !(role.forwards && row.reason === Reason.dumped);
+  if (isKnown || !isOpenTcp(entry) || !checksWindows(entry)) return false;
+  return role.forwards || !role.wasMaster || !sameReply(row.flow, entry);
 }
 
 /** @returns null if the entry with the row's key yields to it */
@@ -102,7 +106,7 @@ function keepSameKey(row: Wanted, entry: FlowFields, role: Role): Decision | nul
   const hasSameNat = sameReply(flow, entry);
   if (mode === 'active') return hasSameNat ? nothing : refuse(Verdict.originalInUse);
   if (isClosingTcp(flow) && forwards && isNextHandshake(entry)) return nothing;
-  if ((!hasSameNat || isClosingTcp(flow)) && !row.record && isUnseenConnection(flow, entry, role))
+  if ((!hasSameNat || isClosingTcp(flow)) && isUnseenConnection(row, entry, role))
     return keepIfLater(row, entry, role);
   if (mode === 'addOnly') {
     if (hold.isEarlierUse(entry, flow)) return null;
@@ -156,12 +160,11 @@ function masterKeeps(
   { hold, events }: Role,
 ): boolean {
   if (isClosedTcp(row.flow) || (isReplied(entry) && !isReplied(row.flow))) return true;
-  if (isClosedTcp(entry) || (hold.isUnused(entry) && !checksWindows(entry))) return false;
+  if (isClosedTcp(entry)) return false;
+  if (row.notes & RowNote.olderRival) return true;
+  if ((hold.isUnused(entry) || isOpenTcp(entry)) && !checksWindows(entry)) return false;
   if (known.isNew) return known.isRecent || isReplied(entry);
-  return (
-    (row.notes & RowNote.olderRival) !== 0 ||
-    (events !== 'complete' && hold.idleMs(entry) <= row.ageMs)
-  );
+  return events !== 'complete' && hold.idleMs(entry) <= row.ageMs;
 }
 
 /** Packets pass this standby, and most cause no event. @returns null if the entry of the row's connection shows none that the log needs */

@@ -116,7 +116,9 @@ export class Reports {
     const limitMs = isOver ? closeAgeMsMax : ageMsMax;
     // This kernel may be the only one that has the flow. Or the former active node's create may still be committed.
     const waits = !isOver || (record.isProposed && !record.isLogged);
-    const isStalled = !settings.hasQuorum || this.#context.role(record.group).active === null;
+    const { mode, active } = this.#context.role(record.group);
+    const isStalled =
+      !settings.hasQuorum || (mode !== 'active' && !settings.peers.includes(active ?? ''));
     if (waits && isStalled) record.changedAtMs = Math.max(record.changedAtMs, nowMs - limitMs / 2);
     return nowMs - record.changedAtMs > limitMs;
   }

@@ -2,7 +2,6 @@ import { describe, expect, it } from 'vitest';
 import { CommandKind } from '../../src/log/command.ts';
 import { Admin } from '../../src/operator/admin/admin.ts';
 import { KernelEventKind } from '../../src/ports.ts';
-import { pause } from '../../src/tasks.ts';
 import { activeCluster, type FakeCluster, type FakeNode } from '../support/fake-cluster.ts';
 import { flowOf } from '../support/flows.ts';
 import { files } from '../support/modes.ts';
@@ -220,6 +219,7 @@ describe('V1 ready means complete', () => {
 describe('K18 a deposed node hands over the flows that only it has', () => {
   it('K18: when it is back in contact, without those that ended or that the active node has', async () => {
     const cluster = await activeCluster();
+    cluster.takesDirect = true;
     const [fw1, fw2] = nodesOf(cluster);
     const ended = flowOf({ sport: 1 });
     fw1.kernel.born(ended);
@@ -246,6 +246,7 @@ describe('K18 a deposed node hands over the flows that only it has', () => {
 
   it('K18: a node that had the VIPs for a moment, although keepalived never reported MASTER', async () => {
     const cluster = await activeCluster();
+    cluster.takesDirect = true;
     const fw2 = cluster.node('fw2');
     fw2.setMastering(true);
     fw2.kernel.born(flowOf());
@@ -257,6 +258,7 @@ describe('K18 a deposed node hands over the flows that only it has', () => {
 
   it('K18: also a flow that has an event during the resync, and no pending record', async () => {
     const cluster = await activeCluster();
+    cluster.takesDirect = true;
     const fw2 = cluster.node('fw2');
     fw2.setMastering(true);
     fw2.kernel.unobserved(flowOf());
@@ -267,25 +269,26 @@ describe('K18 a deposed node hands over the flows that only it has', () => {
     expect(counts(cluster)).toEqual([1, 1, 1]);
   });
 
-  it('K18: it keeps trying while its messages do not reach the leader', async () => {
+  it('K18: it keeps trying while its messages do not reach the active node', async () => {
     const cluster = await activeCluster();
+    cluster.takesDirect = true;
     const [fw1, fw2] = nodesOf(cluster);
-    const { readIndex } = fw1;
-    fw1.readIndex = () => Promise.reject(new Error('no answer'));
+    cluster.takesDirect = false;
     fw1.kernel.unobserved(flowOf());
     fw1.setVrrp('BACKUP');
     fw2.setVrrp('MASTER');
     await cluster.clock.advance(20_000);
-    fw1.readIndex = readIndex;
+    cluster.takesDirect = true;
     await cluster.clock.advance(60_000);
     expect(counts(cluster)).toEqual([1, 1, 1]);
   });
 
   it('K18: no resync deletes the flows that still wait for their turn', async () => {
     const cluster = await activeCluster();
+    cluster.takesDirect = true;
     const [fw1, fw2] = nodesOf(cluster);
-    const readIndex = fw1.readIndex.bind(fw1);
-    fw1.readIndex = () => pause(cluster.clock, 2_000).then(readIndex);
+    cluster.takesDirect = false;
+    cluster.clock.setTimer(35_000, () => Object.assign(cluster, { takesDirect: true }));
     for (let sport = 1; sport <= 3_000; sport += 1) fw1.kernel.unobserved(flowOf({ sport }));
     fw1.setVrrp('BACKUP');
     fw2.setVrrp('MASTER');
@@ -295,6 +298,7 @@ describe('K18 a deposed node hands over the flows that only it has', () => {
 
   it('K18: a standby that was never MASTER hands over nothing', async () => {
     const cluster = await activeCluster();
+    cluster.takesDirect = true;
     cluster.node('fw2').kernel.unobserved(flowOf());
     await cluster.clock.advance(60_000);
     expect(counts(cluster)).toEqual([0, 0, 0]);

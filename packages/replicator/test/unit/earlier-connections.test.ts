@@ -185,7 +185,9 @@ describe("a MASTER keeps a tuple's newest connection, which the log lacks,", () 
     await clock.advance(3_000);
     fw2.connected = false;
     fw2.setVrrp('MASTER');
+    fw2.kernel.overrun();
     fw2.kernel.unobserved(tracked(use(5_001)));
+    fw2.kernel.overrun(0);
     fw1.setVrrp('BACKUP');
     await clock.advance(1_000);
     await Promise.all([fw2.restoreFrom(fw1), clock.advance(3_000)]);

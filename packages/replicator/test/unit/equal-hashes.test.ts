@@ -38,6 +38,7 @@ it('a former MASTER hands a flow over although the log has deleted another one w
   const [own, ended] = collidingPorts().map((it) => flowOf(it));
   const cluster = await activeCluster();
   const [fw1, fw2] = cluster.nodes;
+  cluster.takesDirect = true;
   fw1.kernel.born(ended);
   await cluster.clock.advance(200);
   fw2.setMastering(true);

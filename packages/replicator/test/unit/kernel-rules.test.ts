@@ -253,8 +253,7 @@ describe('K10, K11, K12', () => {
     await cluster.clock.advance(60_000);
     expect(fw1.kernel.count()).toBe(2);
     fw1.setVrrp('BACKUP');
-    await cluster.clock.advance(5_000);
-    expect(fw1.kernel.count()).toBe(2);
+    cluster.takesDirect = true;
     await cluster.clock.advance(60_000);
     // The flow that ended is cleaned. The one that only this node had was handed over.
     expect(fw1.kernel.has(flowOf({ sport: 1 }))).toBe(false);

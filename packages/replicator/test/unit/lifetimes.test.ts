@@ -95,7 +95,7 @@ describe('K14 promotion', () => {
     cluster.node('fw1').setVrrp('BACKUP');
     fw2.setVrrp('MASTER');
     await cluster.clock.advance(200);
-    Object.assign(fw2.kernel.get(flowOf(closing))!, { tcpState: 3, timeoutSeconds: 432_000 });
+    fw2.kernel.changed(flowOf({ ...closing, state: 3, timeoutSeconds: 432_000 }));
     fw2.kernel.resume();
     await cluster.clock.advance(50);
     expect(fw2.kernel.get(flowOf(closing))?.timeoutSeconds).toBe(432_000);
@@ -386,12 +386,13 @@ describe('reconcile', () => {
     expect(fw2.replicator.first.parts.reconciler.last?.reason).toBe('quorum regained');
   });
 
-  it('gives way to others after each slice of time, in the dump and among what is too many', async () => {
+  it('gives way to others after each slice of time', async () => {
     const cluster = await activeCluster();
     const fw2 = cluster.node('fw2');
     await cluster.clock.advance(11_000);
-    const flows = 1_000;
-    for (let sport = 1; sport <= flows; sport += 1) fw2.kernel.unobserved(flowOf({ sport }));
+    for (let sport = 1; sport <= 2_560; sport += 1)
+      cluster.node('fw1').kernel.born(flowOf({ sport }));
+    await cluster.clock.advance(200);
     let turns = 0;
     const count = () => {
       turns += 1;
@@ -399,12 +400,11 @@ describe('reconcile', () => {
     };
     let isRunning = true;
     count();
-    // Four looks are a slice of 2 ms, and there is one for each entry.
-    cluster.clock.lookMs = 0.5;
+    // Each of the ten pages of rows takes a whole slice.
+    cluster.clock.lookMs = 2;
     await fw2.replicator.reconcileNow('test');
     isRunning = false;
-    expect(fw2.kernel.count()).toBe(0);
-    expect(turns).toBeGreaterThan((2 * flows) / 4);
+    expect(turns).toBeGreaterThanOrEqual(10);
   });
 
   it('takes a flow that is brought into the kernel while a round runs for no difference', async () => {
@@ -413,11 +413,10 @@ describe('reconcile', () => {
     kernel.pause();
     cluster.node('fw1').kernel.born(flowOf());
     await cluster.clock.advance(100);
-    kernel.duringDump = async () => {
-      kernel.resume();
-      await cluster.clock.advance(100);
-    };
-    await replicator.reconcileNow('test');
+    const resync = replicator.reconcileNow('test');
+    await cluster.clock.advance(100);
+    kernel.resume();
+    await resync;
     await cluster.clock.advance(100);
     expect(kernel.log).toHaveLength(1);
     expect(replicator.first.parts.reconciler.last).toMatchObject({ reason: 'test', created: 0 });

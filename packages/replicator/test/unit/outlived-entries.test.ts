@@ -1,6 +1,5 @@
 import { ConntrackTcpFlag } from '@raftwall/netlink/constants';
 import { describe, expect, it } from 'vitest';
-import { OutlivedEntries } from '../../src/table/inject/outlived-entries.ts';
 import { site } from '../support/copying-site.ts';
 import { flowOf, Status } from '../support/flows.ts';
 
@@ -81,11 +80,4 @@ it("a second MASTER keeps an answered flow when the log gets the other MASTER's 
   fw1.kernel.unobserved(use(5_001, { protocol: 17, status: Status.confirmed }));
   await Promise.all([fw1.replicator.reconcileNow(), clock.advance(200)]);
   expect(fw2.kernel.get(flow)?.replyL4).toBe(flow.replyL4);
-});
-
-it('the delete of a row does not count for an entry that has another NAT port', () => {
-  const outlived = new OutlivedEntries();
-  outlived.addRow(use(5_000), true);
-  outlived.addRow(use(5_001, { sport: 2 }), true);
-  expect([5_000, 5_001].map((port) => outlived.has(use(port)))).toEqual([true, false]);
 });

@@ -47,8 +47,8 @@ describe('K12 EEXIST has two causes', () => {
     fw1.kernel.born(flowOf({ natTo: '192.168.1.100', natPort: 2222 }));
     await cluster.clock.advance(100);
     const verbs = fw2.kernel.log.map((line) => line.split(' ')[0]);
-    expect(verbs).toEqual(['create', 'delete', 'create']);
-    expect(fw2.counters.kernelFailures).toEqual({ 'errno 1': 1, EEXIST: 1 });
+    expect(verbs).toEqual(['create', ...Array(4).fill(['delete', 'create']).flat()]);
+    expect(fw2.counters.kernelFailures).toEqual({ 'errno 17': 1 });
   });
 
   it('K12 EEXIST has two causes: what had run out of time is gone when it is looked for', async () => {
@@ -97,7 +97,7 @@ describe('K13 one bad attribute loses no flow', () => {
       expect(fw2.kernel.get(flow)?.mark).toBe(7);
       expect(fw2.counters.attributesRefused).toEqual({ [name]: 1 });
       expect(fw2.counters.kernelFailures).toEqual({});
-      // The table keeps what this kernel does not want, and later messages do not offer it again.
+      // The table keeps what this kernel does not want, and a later change still arrives.
       const changed = flowOf({ mark: 8 });
       fw1.replicator.first.parts.capture.handle(KernelEventKind.update, changed);
       fw1.replicator.first.parts.capture.flush();

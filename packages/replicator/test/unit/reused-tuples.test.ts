@@ -122,7 +122,7 @@ describe('an open connection is not ended', () => {
     const { clock, fw2, earlier, catchUp } = await masterThatLags();
     // The create waits for this command.
     fw2.kernel.pause();
-    fw2.replicator.first.applier.excuseWindows(earlier);
+    fw2.replicator.first.applier.note('movedAway', fw2.table.find(earlier));
     catchUp();
     await clock.advance(1);
     fw2.kernel.died(earlier);
@@ -133,7 +133,7 @@ describe('an open connection is not ended', () => {
 
   it("by a command for the earlier one's entry on that MASTER", async () => {
     const { clock, fw2, earlier, catchUp } = await masterThatLags();
-    fw2.replicator.first.applier.excuseWindows(earlier);
+    fw2.replicator.first.applier.note('movedAway', fw2.table.find(earlier));
     catchUp();
     await clock.advance(200);
     expect(fw2.kernel.get(flowOf())?.tcpState).toBe(ESTABLISHED);
@@ -239,7 +239,7 @@ describe("the row of a tuple's earlier connection", () => {
     await clock.advance(200);
     fw2.kernel.unobserved(use(5_001));
     // As a resync does whose dump has the earlier connection.
-    fw2.replicator.first.parts.applier.excuseWindows(use(5_000));
+    fw2.replicator.first.parts.applier.note('movedAway', fw2.table.find(use(5_000)));
     await clock.advance(500);
     fw2.kernel.overrun(0);
     await clock.advance(2_000);
@@ -278,11 +278,12 @@ it("a handshake that reuses the entry of a deleted row is a MASTER's new flow", 
   fw2.setMastering(true);
   fw1.kernel.died(use(5_000, { state: TIME_WAIT }));
   await clock.advance(500);
-  const { outlived } = fw2.replicator.first.applier;
-  expect(outlived.has(use(5_000))).toBe(true);
   fw2.kernel.changed(use(5_000, { state: SYN_RECV }));
+  fw2.kernel.changed(use(5_000));
   await clock.advance(1);
-  expect(outlived.has(use(5_000))).toBe(false);
+  fw2.setMastering(false);
+  await clock.advance(3_000);
+  for (const { kernel } of [fw1, fw2]) expect(kernel.get(flowOf())?.tcpState).toBe(ESTABLISHED);
 });
 
 it('a reused tuple counts as established if a firewall cannot be asked', async () => {

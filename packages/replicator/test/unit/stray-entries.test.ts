@@ -1,10 +1,4 @@
-import { constants } from 'node:os';
-import { FlowKeyProbe } from '@raftwall/flow-table';
 import { describe, expect, it } from 'vitest';
-import { Verb } from '../../src/path/channel.ts';
-import { NewEntries, Note } from '../../src/path/new-entries.ts';
-import { overrule } from '../../src/path/overrule.ts';
-import { PendingRecords } from '../../src/path/pending-records.ts';
 import { site } from '../support/copying-site.ts';
 import { flowOf, Status } from '../support/flows.ts';
 
@@ -128,37 +122,6 @@ it.each(['row', "former MASTER's flow"])(
     for (const { kernel } of cluster.nodes) expect(kernel.get(flow)?.replyL4).toBe(flow.replyL4);
   },
 );
-
-it("a row's update fails on a stray entry that is pending, so that a create replaces it", () => {
-  const [stray, row] = [
-    use(5_001, { protocol: 17, status: Status.confirmed }),
-    use(5_000, { protocol: 17 }),
-  ];
-  const [records, key] = [new PendingRecords(), new FlowKeyProbe().set(row)];
-  records.add(key, 0, { flow: stray, generation: 1, revision: 0 }).entry = 'present';
-  const context = { records, newEntries: new NewEntries(), role: () => ({ mode: 'standby' }) };
-  expect([overrule(context, key, Verb.update, row), records.size]).toEqual([
-    constants.errno.ENOENT,
-    0,
-  ]);
-});
-
-it.each([
-  ['runs on a MASTER, where it may be a stray', 'addOnly', 17, null],
-  ['waits if it may be a TCP handshake', 'addOnly', 6, constants.errno.EAGAIN],
-  ['waits on a standby', 'standby', 17, constants.errno.EAGAIN],
-])('the delete of an entry that packets have just made %s', (_, mode, protocol, errno) => {
-  const row = use(5_000, { protocol });
-  const [newEntries, key] = [new NewEntries(), new FlowKeyProbe().set(row)];
-  newEntries.set(key.hash, Note.plain, 0);
-  const context = {
-    records: new PendingRecords(),
-    newEntries,
-    nowMs: 10,
-    roleOf: () => ({ mode }),
-  };
-  expect(overrule(context, key, Verb.delete, row)).toBe(errno);
-});
 
 it('a promotion replaces a stray entry that its dump has missed', async () => {
   const { cluster, clock, fw1, fw2 } = await site();

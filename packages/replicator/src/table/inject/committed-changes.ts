@@ -129,7 +129,14 @@ export class CommittedChanges {
   }
 
   #markOwn(slot: number, replaced: boolean): void {
-    const ended = SlotFlag.destroyedHere | (replaced ? SlotFlag.cutShort : 0);
-    changeFlags(this.#dependencies.table, slot, SlotFlag.inKernel | SlotFlag.seenInKernel, ended);
+    const { table } = this.#dependencies;
+    const { inKernel, seenInKernel, checksWindows, destroyedHere, cutShort } = SlotFlag;
+    const own = replaced || !(table.localFlags(slot) & inKernel) ? checksWindows : 0;
+    changeFlags(
+      table,
+      slot,
+      inKernel | seenInKernel | own,
+      destroyedHere | (replaced ? cutShort : 0),
+    );
   }
 }

@@ -9,7 +9,7 @@ import { Verdict } from '../../path/peer-message.ts';
 import { Reason, RowNote } from '../../path/plan-facts.ts';
 import { RecordReader, RecordWriter } from '../../path/record-list.ts';
 import type { Room } from '../../path/room.ts';
-import type { InjectionMode } from '../../ports.ts';
+import { Errno, type InjectionMode } from '../../ports.ts';
 import type { FlowOwners } from '../relay/flow-owners.ts';
 import type { RetryQueue } from './retry-queue.ts';
 
@@ -102,7 +102,7 @@ export class RowQueue extends KeyQueue {
     if (verdict === Verdict.taken)
       changeFlags(table, slot, inKernel | seenInKernel, destroyedHere | cutShort);
     else changeFlags(table, slot, 0, inKernel);
-    if (verdict === Verdict.later) retries.add(slot);
+    if (verdict === Verdict.later || verdict === -Errno.eexist) retries.add(slot);
     // The active node's kernel has given the NAT port to another flow of the table. The next resync deletes this row.
     else if (verdict === Verdict.replyInUse && mode() === 'active' && table.findRival(slot) >= 0)
       changeFlags(table, slot, seenInKernel | destroyedHere);

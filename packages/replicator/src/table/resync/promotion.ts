@@ -1,7 +1,6 @@
 import { type FlowFields, FlowRecord, type FlowTable } from '@raftwall/flow-table';
-import { Protocol } from '@raftwall/netlink/constants';
 import type { GroupSelectors } from '../../flows/group-selectors.ts';
-import { SlotFlag } from '../../flows/local-flag.ts';
+import { changeFlags, SlotFlag } from '../../flows/local-flag.ts';
 import type { ClusterState, GroupState } from '../../log/cluster-state.ts';
 import type { Clock } from '../../ports.ts';
 import type { Applier } from '../inject/applier.ts';
@@ -71,10 +70,14 @@ export class Promotion {
   onDemoted(): Promise<void> {
     const { table, applier } = this.#dependencies;
     return this.#visitRows((slot) => {
-      table.readKey(slot, this.#flow);
-      const isTracked =
-        this.#flow.protocol === Protocol.tcp && table.localFlags(slot) & SlotFlag.inKernel;
-      if (isTracked && applier.mode !== 'active') applier.note('movedAway', slot);
+      if (
+        !(table.localFlags(slot) & SlotFlag.checksWindows) ||
+        applier.mode === 'active' ||
+        !this.#isOwn(slot)
+      )
+        return;
+      changeFlags(table, slot, 0, SlotFlag.checksWindows);
+      applier.note('movedAway', slot);
     });
   }
 

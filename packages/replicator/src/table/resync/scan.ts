@@ -9,6 +9,7 @@ import {
 import type { Domain } from '../../flows/domain.ts';
 import type { KeyMemory } from '../../flows/key-memory.ts';
 import { changeFlags, SlotFlag } from '../../flows/local-flag.ts';
+import { checksWindows } from '../../flows/tcp-tracking.ts';
 import { isEstablishedTcp } from '../../path/hold.ts';
 import type { KernelEntryCursor, KernelView } from '../../ports.ts';
 import type { Capture } from '../capture/capture.ts';
@@ -137,12 +138,9 @@ export abstract class Scan<Dependencies extends ScanDependencies = ScanDependenc
       this.digest = null;
     this.digest?.add(entry);
     // Beside a newer row, the entry may be of the tuple's earlier connection.
-    changeFlags(
-      table,
-      slot,
-      isRowNewer ? dumped : dumped | inKernel | seenInKernel,
-      missedOnce | destroyedHere,
-    );
+    const found = isRowNewer ? 0 : inKernel | seenInKernel;
+    const windows = checksWindows(entry) ? SlotFlag.checksWindows : 0;
+    changeFlags(table, slot, dumped | found | windows, missedOnce | destroyedHere);
     this.onPair(slot, entry, hasEvent || isRowNewer);
     return true;
   }

@@ -1,7 +1,7 @@
 import type { FlowTable } from '@raftwall/flow-table';
 import type { Clock } from '../../ports.ts';
 
-const pageRows = 1_000;
+const pageRows = 256;
 
 /** What a long piece of work may take of one turn of the loop: others are served between two slices. */
 export class TimeSlice {
