@@ -47,7 +47,7 @@ export class EventDispatch {
       else if (kind === PathEvent.unprotected) sync.count(flow, releaseReasons[value]!);
       else groups[selectors.indexOf(flow)]?.parts.kernelEvents.handleRecord(kind, flow, value);
     }
-    if (isUrgent) for (const { parts } of groups) parts.capture.hurry();
+    if (isUrgent) for (const { parts } of groups) parts.capture.window.hurry();
     if (this.#isFlushDue || reader.count === 0) return;
     this.#isFlushDue = true;
     queueMicrotask(this.#flush);

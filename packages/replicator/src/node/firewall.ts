@@ -162,7 +162,6 @@ export class Firewall {
     this.context.sync.stop();
     this.proof.prover.stop();
     for (const group of this.groups) group.stop();
-    this.context.foreignDeletes.stop();
   }
 
   check(): void {

@@ -5,7 +5,7 @@ import type { Steering } from '../cluster/steering/steering.ts';
 import { Domain } from '../flows/domain.ts';
 import type { GroupSelectors } from '../flows/group-selectors.ts';
 import type { ReplicationRules } from '../flows/replication-rules.ts';
-import { CommandKind, encodeCommand, encodeDeflated } from '../log/command.ts';
+import { CommandKind } from '../log/command.ts';
 import { isAgreed } from '../log/feature-level.ts';
 import type { NodeContext } from '../log/node-context.ts';
 import type { Questions } from '../log/questions.ts';
@@ -13,11 +13,12 @@ import type { CensusDependencies } from '../operator/checks/census.ts';
 import type { HooksWatch } from '../operator/checks/hooks-watch.ts';
 import { CarriedFlows } from '../operator/traffic/carried-flows.ts';
 import type { ReplicatorOptions } from '../options.ts';
+import { Admission } from '../path/admission.ts';
 import type { PathClient } from '../path/path-client.ts';
 import { Room } from '../path/room.ts';
 import type { KernelView } from '../ports.ts';
 import { activeOf, type Input, type RestorePhase } from '../role/state.ts';
-import { Capture } from '../table/capture/capture.ts';
+import { Capture, type CaptureParts } from '../table/capture/capture.ts';
 import type { ForeignDeletes } from '../table/capture/foreign-deletes.ts';
 import type { UnprotectedFlows } from '../table/capture/unprotected-flows.ts';
 import { Applier } from '../table/inject/applier.ts';
@@ -26,7 +27,6 @@ import { serveAdoption } from '../table/relay/adoption.ts';
 import { Forwarders } from '../table/relay/forwarders.ts';
 import type { Forwarding } from '../table/relay/forwarding.ts';
 import { OwnerChanges } from '../table/relay/owner-changes.ts';
-import { UnseenPackets } from '../table/relay/unseen-packets.ts';
 import { ExpectationComparison } from '../table/resync/expectation-comparison.ts';
 import { KernelEvents } from '../table/resync/kernel-events.ts';
 import { Promotion } from '../table/resync/promotion.ts';
@@ -64,11 +64,7 @@ export interface FirewallContext extends NodeContext, Omit<ReplicatorDependencie
 }
 
 /** The data path of one traffic group. */
-export interface GroupParts {
-  readonly domain: Domain;
-  readonly capture: Capture;
-  readonly room: Room;
-  readonly applier: Applier;
+export interface GroupParts extends CaptureParts {
   readonly changes: CommittedChanges;
   readonly kernelEvents: KernelEvents;
   readonly reconciler: Reconciler;
@@ -78,8 +74,6 @@ export interface GroupParts {
   readonly returnedVips: ReturnedVips;
   readonly forwarders: Forwarders;
   readonly ownerChanges: OwnerChanges;
-  /** Whether packets pass this standby. */
-  readonly isForwarding: () => boolean;
   readonly census: CensusDependencies;
   readonly carried: CarriedFlows;
 }
@@ -100,99 +94,64 @@ export interface RolePort {
 export function makeGroupParts(
   group: string,
   options: ReplicatorOptions,
-  context: FirewallContext,
+  firewall: FirewallContext,
   role: RolePort,
 ): GroupParts {
-  const { node } = options;
-  const { hasGap, isReady, forwarding, mayClean } = role;
-  const { writesKernel } = options.applier;
-  const mayRelay = (): boolean => writesKernel && isAgreed(context.state, CommandKind.question);
-  const isRelaying = (): boolean => role.isBackup() && mayRelay();
-  const isForwarding = (): boolean => isRelaying() && forwarding.isOn;
-  const poll = (): void => role.dispatch({ kind: 'poll' });
-  const domain = new Domain(options.domain, (flow) => context.selectors.isIn(group, flow));
-  const room = new Room(options.room, context.kernel);
-  const applier: Applier = new Applier(options.applier, {
-    ...context,
-    ...{ room, domain, onProgress: poll },
-    mayHaveOpened: (flow) => capture.admission.isSync(flow),
-    onRepairNeeded: (reason) => schedule.request(reason),
-  });
-  const capture: Capture = makeCapture(options, context, { domain, applier }, role, () =>
-    promotion.forget(),
-  );
-  const injecting = { ...context, domain, room, applier, isForwarding };
-  const self = { group, node };
-  const forwarders = new Forwarders(self, context);
-  const replicatesDeletes = options.capture.foreignDeletes !== 'restore';
-  const ownerChanges = new OwnerChanges({ ...self, replicatesDeletes }, { ...context, capture });
-  const shared = { ...injecting, ownerChanges, group, capture, forwarders, mayClean, isReady };
-  serveAdoption(group, writesKernel, shared);
-  const carried = makeCarried(options, { ...injecting, capture });
-  const reconciler: Reconciler = new Reconciler(options.reconciler, {
-    ...shared,
-    unseen: new UnseenPackets(shared),
-    isShared: () => (capture.running ? forwarders.isShared : isForwarding()),
-    observe: (truth) => carried.observe(capture.running ? role.observeDump(truth) : null),
-  });
-  const promotion: Promotion = new Promotion({ ...options, group }, { ...shared, reconciler });
-  const expectations = new ExpectationComparison(shared);
-  const schedule: ReconcileSchedule = new ReconcileSchedule(options.reconciler, {
-    ...shared,
-    ...{ reconciler, promotion, expectations, hasGap, onRound: poll },
-  });
-  const returnedVips = new ReturnedVips(context.clock);
-  const kernelEvents: KernelEvents = new KernelEvents({
-    ...shared,
-    ...{ reconciler, returnedVips, hasGap },
-    notePacket: () => isRelaying() && forwarding.notePacket() && context.publish(),
-  });
-  return {
-    ...{ forwarders, ownerChanges, isForwarding, kernelEvents, carried, returnedVips },
-    ...{ domain, capture, room, applier, reconciler, schedule, expectations, promotion },
-    changes: new CommittedChanges(node, {
-      ...shared,
-      wasBackup: () => promotion.wasBackup,
-      fill: () => promotion.fill(),
-    }),
-    census: { node, capture, domain, groupOf: (flow) => groupOf(flow, group, options, context) },
+  const { node, replication } = options;
+  const { forwarding } = role;
+  const isRelaying = (): boolean =>
+    role.isBackup() &&
+    options.applier.writesKernel &&
+    isAgreed(firewall.state, CommandKind.question);
+  const context = {
+    ...firewall,
+    ...role,
+    options,
+    group,
+    domain: new Domain(options.domain, (flow) => firewall.selectors.isIn(group, flow)),
+    admission: new Admission(options.capture, firewall.rules),
+    room: new Room(options.room, firewall.kernel),
+    isForwarding: (): boolean => isRelaying() && forwarding.isOn,
+    notePacket: () => isRelaying() && forwarding.notePacket() && firewall.publish(),
+    requestResync: (reason: string): void => schedule.request(reason),
+    onUnnotedLoss: (): void => promotion.forget(),
   };
-}
-
-function makeCarried(
-  { replication }: ReplicatorOptions,
-  parts: FirewallContext &
-    Pick<GroupParts, 'domain' | 'applier' | 'capture'> & { readonly isForwarding: () => boolean },
-): CarriedFlows {
-  return new CarriedFlows(replication?.asymmetric ?? false, {
-    ...parts,
-    hold: parts.applier.hold,
-    isActive: () => parts.capture.running,
+  const applier = new Applier(context);
+  const capture = new Capture({ ...context, applier });
+  const both = { ...context, applier, capture, forwarders: new Forwarders(context) };
+  const carried = new CarriedFlows(replication?.asymmetric ?? false, {
+    ...both,
+    hold: applier.hold,
+    isActive: () => capture.running,
   });
-}
-
-function makeCapture(
-  options: ReplicatorOptions,
-  context: FirewallContext,
-  { domain, applier }: Pick<GroupParts, 'domain' | 'applier'>,
-  { dispatch, hasGap }: RolePort,
-  onUnnotedLoss: () => void,
-): Capture {
-  return new Capture(
-    { ...options.capture, node: options.node, retryMs: options.activity.retryMs },
-    {
-      ...context,
-      ...{ domain, hasGap, onUnnotedLoss },
-      encode: (batch) =>
-        isAgreed(context.state, CommandKind.deflated)
-          ? encodeDeflated(batch)
-          : encodeCommand(batch),
-      restore: (slot) => applier.restore(slot),
-      flowsMax: () => context.state.flowsMax,
-      onLostSequence: () => dispatch({ kind: 'sequence-lost' }),
-      onLostEvents: () => dispatch({ kind: 'events-lost' }),
+  const parts = {
+    ...both,
+    ownerChanges: new OwnerChanges(both),
+    returnedVips: new ReturnedVips(firewall.clock),
+    reconciler: new Reconciler({
+      ...both,
+      observe: (truth) => carried.observe(capture.running ? role.observeDump(truth) : null),
+    }),
+  };
+  const promotion = new Promotion(parts);
+  const expectations = new ExpectationComparison(parts);
+  const schedule = new ReconcileSchedule({ ...parts, promotion, expectations });
+  serveAdoption(firewall.questions, parts);
+  return {
+    ...parts,
+    promotion,
+    expectations,
+    schedule,
+    carried,
+    kernelEvents: new KernelEvents(parts),
+    changes: new CommittedChanges({ ...parts, wasBackup: () => promotion.wasBackup }),
+    census: {
+      node,
+      capture,
+      domain: context.domain,
+      groupOf: (flow) => groupOf(flow, group, options, firewall),
     },
-  );
+  };
 }
 
 /** Flows of no group belong to the first group that is active on this node, so that each is counted once. */

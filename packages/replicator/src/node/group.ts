@@ -122,8 +122,7 @@ export class TrafficGroup {
     this.applier = this.parts.applier;
     this.#effects = this.#makeEffects();
     this.beacons = new Beacons({ node: options.node, group: name }, context, () => this.#beacon());
-    const heartbeat = { ...options.activity, node: options.node, group: name };
-    this.#heartbeat = new Heartbeat(heartbeat, context, () => ({
+    this.#heartbeat = new Heartbeat(this.parts, () => ({
       epoch: isCapturing(this.role) ? this.role.epoch : 0,
       hasGap: this.gap !== 0 || (this.#state.isCutOff && !context.consensus.isGuest),
       oldestUncommittedMs: this.parts.capture.oldestUncommittedMs,
@@ -197,7 +196,7 @@ export class TrafficGroup {
     const noteVips = (): void => {
       this.#forwarding.check();
       if (this.activity.mastering) this.parts.reconciler.wasMaster = true;
-      else if (this.#policy.movesVips) this.parts.promotion.onBackup();
+      else if (this.#policy.movesVips) this.parts.promotion.wasBackup = true;
     };
     this.activity.onChange(() => {
       const { state } = this.activity;
@@ -213,8 +212,7 @@ export class TrafficGroup {
 
   stop(): void {
     this.dispatch({ kind: 'stop' });
-    const { schedule, applier } = this.parts;
-    applier.retries.stop();
+    const { schedule } = this.parts;
     for (const part of [schedule, this.beacons, this.#heartbeat, this.#tasks, this.#alarm])
       part.stop();
   }
@@ -261,7 +259,7 @@ export class TrafficGroup {
   /** The log has accepted an activation. */
   onActivation(node: string, index: number, before: GroupState): void {
     if (node === this.#options.node) {
-      this.parts.promotion.noteActivation(before);
+      this.parts.promotion.before = before;
       this.parts.reconciler.wasMaster = true;
     }
     this.dispatch({ kind: 'activation', index, before });
@@ -270,7 +268,7 @@ export class TrafficGroup {
   /** The log has decided a batch. */
   onBatch(node: string, epoch: number, isAccepted: boolean, index: number): void {
     if (node === this.#options.node && epoch === epochOf(this.role)) {
-      this.parts.capture.acknowledge(this.#context.state.group(this.name).nextSequence);
+      this.parts.capture.window.acknowledge(this.#context.state.group(this.name).nextSequence);
     }
     if (!isAccepted) return;
     this.dispatch({ kind: 'written', index, capture: CaptureState.unknown, asOfIndex: 0 });
@@ -299,8 +297,8 @@ export class TrafficGroup {
   /** A VIP may leave and return before VRRP reports either. Only a promotion restores the masqueraded flows that went with it. */
   onVipAdded(): void {
     this.parts.returnedVips.onAdded();
-    if (this.role.name !== 'active' || !this.parts.capture.hasLostAddress) return;
-    this.parts.promotion.onBackup();
+    if (this.role.name !== 'active' || !this.parts.capture.destroys.areSuspended) return;
+    this.parts.promotion.wasBackup = true;
     this.dispatch({ kind: 'sequence-lost' });
   }
 
@@ -314,8 +312,7 @@ export class TrafficGroup {
 
   /** Resolves with whether everything that has happened in this kernel is committed, within about `timeoutMs`. */
   settle(timeoutMs: number = this.#options.activity.settleMs): Promise<boolean> {
-    const { capture, expectations } = this.parts;
-    return settle(capture, this.#context, timeoutMs, () => expectations.poll.flush());
+    return settle(this.parts, timeoutMs, () => this.parts.expectations.poll.flush());
   }
 
   #beacon(): Beacon {
@@ -373,7 +370,7 @@ export class TrafficGroup {
   }
 
   #makeEffects(): EffectHandlers {
-    const { applier, capture, changes, schedule } = this.parts;
+    const { applier, capture, promotion, schedule } = this.parts;
     const { announcer, wake } = this.#context;
     const tasks = this.#tasks;
     const requests = new RoleRequests(this, this.#options, this.#context);
@@ -399,7 +396,7 @@ export class TrafficGroup {
       'lease-expired': () => this.#log.onLeaseExpired(),
       'start-capture': ({ epoch }) => {
         this.#dumps.coverage = '';
-        capture.start(this.name, epoch);
+        capture.start(epoch);
       },
       'stop-capture': ({ flushes }) => {
         if (flushes) capture.flushAll();
@@ -407,10 +404,10 @@ export class TrafficGroup {
       },
       resync: ({ reason }) => schedule.request(reason),
       'quorum-regained': () => schedule.requestSoon('quorum regained'),
-      'set-liberal': () => void this.parts.promotion.onDemoted(),
+      'set-liberal': () => void promotion.onDemoted(),
       heartbeat: () => this.#heartbeat.send(),
       'ask-heartbeat': () => announcer.repeat(),
-      fill: () => changes.catchUp(),
+      fill: () => void promotion.fill(),
       claim: (it) => tasks.run('activate', () => requests.claim(it), it.attempt),
       promote: ({ epoch }) => tasks.run('promote', () => requests.promote(epoch), epoch),
       settle: ({ epoch }) => tasks.run('settle', () => requests.demote(epoch), epoch),

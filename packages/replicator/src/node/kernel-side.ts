@@ -79,8 +79,8 @@ function localStatus(group: TrafficGroup, mode: VrrpStatus['mode'] | null): Loca
             ...(priority && { priority }),
           },
     capture: {
-      lastProposed: capture.lastProposed,
-      lastApplied: capture.lastApplied,
+      lastProposed: capture.window.lastProposed,
+      lastApplied: capture.window.lastApplied,
       oldestUncommittedMs: Math.round(capture.oldestUncommittedMs),
     },
   };

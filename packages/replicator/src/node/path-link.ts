@@ -37,7 +37,7 @@ export class PathLink {
       groupOf: (flow) => groups[context.selectors.indexOf(flow)]?.name,
       lastPending: (group) => {
         const capture = groups.find(({ name }) => name === group)?.parts.capture;
-        return capture?.running ? capture.lastPending : null;
+        return capture?.running ? capture.window.lastPending : null;
       },
     });
   }

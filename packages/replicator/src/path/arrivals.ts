@@ -84,8 +84,7 @@ export class Arrivals {
     gate.listen(
       () => Math.max(this.#context.deadlineMs, handshakeMs),
       (added) => {
-        const hasClashed = ({ name }: Held): boolean =>
-          this.#context.clashed.has(name, ports.clock.nowMs());
+        const hasClashed = ({ name }: Held): boolean => this.#context.clashed.has(name);
         gate.drop(added.filter(hasClashed));
         // A UDP packet may begin a flow.
         gate.limit(
@@ -239,11 +238,11 @@ export class Arrivals {
   }
 
   #block(gate: PacketGate, held: Held): void {
-    const { feed, clashed, nowMs } = this.#context;
+    const { feed, clashed } = this.#context;
     if (!held.isDecided) feed.counts.clashes += 1;
     feed.expedite();
     gate.drop([held]);
-    clashed.add(held.name, nowMs);
+    clashed.add(held.name, null);
   }
 }
 

@@ -6,13 +6,13 @@ import { type ReplicatorOptions, replicationDefaults } from '../options.ts';
 import type { ArrivalQueue, Clock, Kernel, ReplyQueue } from '../ports.ts';
 import { Admission } from './admission.ts';
 import type { FromPath, GroupSettings, PathSettings } from './channel.ts';
-import { ClashedTuples } from './clashed-tuples.ts';
 import { GenerationClock } from './generation-clock.ts';
 import { Hold } from './hold.ts';
 import { NewEntries } from './new-entries.ts';
 import { NodeFeed } from './node-feed.ts';
 import { PendingRecords } from './pending-records.ts';
 import type { Role } from './plan-facts.ts';
+import { WaitingList } from './waiting-list.ts';
 
 export interface PathPorts {
   readonly kernel: Pick<
@@ -28,6 +28,8 @@ export interface PathPorts {
   readonly sendToPeer?: (to: string, bytes: Uint8Array) => boolean;
   readonly post: (message: FromPath) => void;
 }
+
+const clashedMs = 5_000;
 
 const idle: GroupSettings = {
   ...{ mode: 'blocked', epoch: 0, active: null, wasMaster: false, resyncedLosses: 0 },
@@ -48,7 +50,8 @@ export class PathContext {
   readonly feed: NodeFeed;
   readonly records = new PendingRecords();
   readonly newEntries = new NewEntries();
-  readonly clashed = new ClashedTuples();
+  /** The reply tuples that two flows have just had. The server may still answer both, so their packets are dropped. */
+  readonly clashed: WaitingList<null>;
   deadlineMs: number;
   settings: PathSettings;
   /** The last log entry that the pending records reflect. */
@@ -68,6 +71,7 @@ export class PathContext {
     this.hold = new Hold(options.applier, (flow) => this.admission.isSync(flow));
     this.generations = new GenerationClock(ports.clock, ports.wallClockMs?.());
     this.feed = new NodeFeed(ports, ports.sendToPeer !== undefined);
+    this.clashed = new WaitingList(clashedMs, 4_096, ports.clock);
     this.deadlineMs = replication.syncDeadlineMs;
     this.nowMs = ports.clock.nowMs();
     this.selectors = new GroupSelectors(groups);

@@ -1,6 +1,7 @@
 import { FlowAttribute, type FlowFields } from '@raftwall/flow-table';
 import { ConntrackStatus, Protocol, TcpState, tcpClosingStates } from '@raftwall/netlink/constants';
 import { sameReply } from '../flows/flow-place.ts';
+import { isClosingTcp } from '../flows/flow-progress.ts';
 import { isOffloaded } from '../flows/offload.ts';
 import { isStray } from '../flows/stray-entry.ts';
 import {
@@ -192,6 +193,12 @@ export class Hold {
     const moved = Math.abs(entry.timeoutSeconds - leftSeconds(row));
     return moved >= movedSecondsMin && 4 * moved > Math.max(entry.timeoutSeconds, leftSeconds(row));
   }
+}
+
+/** When an address goes, the kernel destroys its masqueraded flows, with time left and long before VRRP reports it. This may be such a DESTROY. */
+export function isSuspectDestroy(flow: FlowFields, portId: number): boolean {
+  // No flow ends by itself in a flowtable.
+  return portId === 0 && (leftSeconds(flow) > 0 || isOffloaded(flow)) && !isClosingTcp(flow);
 }
 
 /** Whether the row outlasts this kernel's entry. In a protocol without a close, only packets through another firewall explain that. */

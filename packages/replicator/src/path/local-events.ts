@@ -7,7 +7,7 @@ import { isClosedTcp, isHalfOpenTcp, isOpenTcp, isReplied } from '../flows/tcp-t
 import { KernelEventKind } from '../ports.ts';
 import { PathEvent, withheld } from './channel.ts';
 import type { PathContext } from './context.ts';
-import { isSuspectDestroy } from './held-destroys.ts';
+import { isSuspectDestroy } from './hold.ts';
 import type { LateEvents } from './late-events.ts';
 import { isRevised, phaseOf } from './merge.ts';
 import { Note } from './new-entries.ts';

@@ -20,7 +20,7 @@ export function finishRecord(context: PathContext, write: Write, role: Role): vo
   if (record.isRemoved || record.entry === 'deleted') return;
   // The reply to the deleted flow may take another path than the claimed one.
   if (verdict === Verdict.clashed)
-    context.clashed.add(replyProbeOf(records.read(record)).text(), context.nowMs);
+    context.clashed.add(replyProbeOf(records.read(record)).text(), null);
   const { mode, epoch } = role;
   if (verdict !== Verdict.taken && verdict !== Verdict.clashed) {
     // A close stays, to keep the connection's late commits from the tuple's next handshake.

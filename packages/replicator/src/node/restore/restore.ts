@@ -152,7 +152,7 @@ export class Restore {
         if (this.#isConfirmed || this.poll.holder !== undefined) return;
         if (this.#refusal === null) await rows.writeNewer(outageSecondsOf(this.#disk));
         for (const { parts } of this.#groups)
-          parts.promotion.noteRestored(this.#context.appliedIndex());
+          parts.promotion.restoredIndex = this.#context.appliedIndex();
       },
     );
     await this.#until(() => this.#isVouched);

@@ -1,36 +1,10 @@
-import {
-  type FlowFields,
-  type FlowKeyFields,
-  FlowKeyProbe,
-  type FlowTable,
-  OperationWriter,
-} from '@raftwall/flow-table';
-import type { ReplicatorCounters } from '../../metrics.ts';
+import { type FlowFields, FlowKeyProbe, OperationWriter } from '@raftwall/flow-table';
 import { type CaptureOptions, copiedWindowMs } from '../../options.ts';
 import { Alarm } from '../../tasks.ts';
+import type { TableContext } from '../context.ts';
 import { ExpectationCapture } from './expectation-capture.ts';
-import { Outbox, type OutboxDependencies } from './outbox.ts';
+import { Outbox } from './outbox.ts';
 import { PendingFlows, PendingKind } from './pending-flows.ts';
-
-export type CaptureWindowOptions = Pick<
-  CaptureOptions,
-  | 'windowOperationsMax'
-  | 'windowMsMin'
-  | 'windowMsMax'
-  | 'copiedWindowMs'
-  | 'batchesInFlightMax'
-  | 'pendingFlowsMax'
-  | 'expectationsMax'
-> & { readonly node: string; readonly retryMs: number };
-
-export interface CaptureWindowDependencies
-  extends Pick<OutboxDependencies, 'consensus' | 'clock' | 'encode'> {
-  readonly needsLog: () => boolean;
-  readonly table: FlowTable;
-  readonly counters: ReplicatorCounters;
-  /** The epoch is not this node's any more, or too much is uncommitted. */
-  readonly onLostSequence: () => void;
-}
 
 /** A further batch would only wait for the disk, so its operations are gathered meanwhile. */
 const urgentBatchesMax = 2;
@@ -42,11 +16,10 @@ const urgentBatchesMax = 2;
 export class CaptureWindow {
   /** What helpers expect; written behind the flows of the window. */
   readonly expectations: ExpectationCapture;
-  readonly #options: CaptureWindowOptions;
-  readonly #dependencies: CaptureWindowDependencies;
+  readonly #options: CaptureOptions;
+  readonly #context: TableContext;
   readonly #writer = new OperationWriter({ byteLengthMax: 32 * 1024 * 1024 });
   readonly #revoked = new OperationWriter();
-  readonly #masterProbe = new FlowKeyProbe();
   #flows = new PendingFlows();
   #sinceMs = 0;
   #proposedAtMs = Number.NEGATIVE_INFINITY;
@@ -58,14 +31,13 @@ export class CaptureWindow {
   #roomWaiters: (() => void)[] = [];
   readonly #alarm: Alarm;
 
-  constructor(options: CaptureWindowOptions, dependencies: CaptureWindowDependencies) {
-    this.#options = options;
-    this.#dependencies = dependencies;
-    this.#alarm = new Alarm(dependencies.clock, () => this.flush());
-    this.expectations = new ExpectationCapture(options, {
-      counters: dependencies.counters,
-      isKnown: (master) => this.#isMasterKnown(master),
-    });
+  constructor(context: TableContext) {
+    this.#options = context.options.capture;
+    this.#context = context;
+    this.#alarm = new Alarm(context.clock, () => this.flush());
+    // While a batch is written, the probe of the event that fills it is still in use.
+    const probe = new FlowKeyProbe();
+    this.expectations = new ExpectationCapture(context, (it) => this.isKnown(probe.set(it)));
   }
 
   get isOpen(): boolean {
@@ -86,7 +58,7 @@ export class CaptureWindow {
 
   get oldestUncommittedMs(): number {
     const sinceMs = this.#outbox?.oldestMadeAtMs ?? (this.#flows.live > 0 ? this.#sinceMs : null);
-    return sinceMs === null ? 0 : this.#dependencies.clock.nowMs() - sinceMs;
+    return sinceMs === null ? 0 : this.#context.clock.nowMs() - sinceMs;
   }
 
   /** Flows with operations that are not applied. */
@@ -95,19 +67,9 @@ export class CaptureWindow {
   }
 
   /** Begins the sequence of an epoch that this node holds (rule A2). */
-  open(group: string, epoch: number): void {
+  open(epoch: number): void {
     this.close();
-    this.#outbox = new Outbox(
-      { ...this.#options, group, epoch },
-      {
-        ...this.#dependencies,
-        onProgress: () => {
-          this.flush();
-          this.#wakeRoomWaiters();
-        },
-        onStale: () => this.#loseSequence(),
-      },
-    );
+    this.#outbox = new Outbox(this.#context, epoch, this);
   }
 
   /** Forgets everything that is not applied. */
@@ -117,7 +79,20 @@ export class CaptureWindow {
     this.#flows.clear();
     this.#revoked.reset();
     this.expectations.clear();
-    this.#wakeRoomWaiters();
+    this.onProgress();
+  }
+
+  onProgress(): void {
+    this.flush();
+    for (const wake of this.#roomWaiters.splice(0)) wake();
+  }
+
+  /** The epoch is no longer this node's, or too much is uncommitted. The role then activates again. */
+  loseSequence(): void {
+    if (this.#outbox === null) return;
+    this.close();
+    this.#context.counters.captureRestarts += 1;
+    this.#context.dispatch({ kind: 'sequence-lost' });
   }
 
   /** Own batches before `nextSequence` are applied. */
@@ -167,14 +142,13 @@ export class CaptureWindow {
 
   /** The flow's values are these and nothing of what was pending before. */
   put(probe: FlowKeyProbe, kind: number, flow: FlowFields, generation = 0): void {
-    if (this.#isEmpty) this.#sinceMs = this.#dependencies.clock.nowMs();
+    if (this.#isEmpty) this.#sinceMs = this.#context.clock.nowMs();
     this.#flows.put(probe, kind, flow, generation);
     const outbox = this.#outbox;
     if (outbox === null) return;
     // A batch is applied in one go, so it must not hold anybody's loop for long.
     if (this.#flows.live >= this.#options.windowOperationsMax) this.#propose(outbox);
-    if (outbox.pendingFlows + this.#flows.size > this.#options.pendingFlowsMax)
-      this.#loseSequence();
+    if (outbox.pendingFlows + this.#flows.size > this.#options.pendingFlowsMax) this.loseSequence();
   }
 
   /** Proposes the window if it is due. */
@@ -189,7 +163,7 @@ export class CaptureWindow {
     if (outbox.length >= this.#options.batchesInFlightMax) return;
     const dueMs = this.#dueMs(outbox);
     const isUrgent = this.#isUrgent && outbox.length < urgentBatchesMax;
-    if (isUrgent || dueMs <= this.#dependencies.clock.nowMs()) this.#propose(outbox);
+    if (isUrgent || dueMs <= this.#context.clock.nowMs()) this.#propose(outbox);
     else this.#alarm.set(dueMs);
   }
 
@@ -229,11 +203,6 @@ export class CaptureWindow {
     return this.#flows.live === 0 && this.expectations.ready === 0;
   }
 
-  /** While a batch is written, the probe of the event that fills it is still in use. */
-  #isMasterKnown(master: FlowKeyFields): boolean {
-    return this.isKnown(this.#masterProbe.set(master));
-  }
-
   #kindHere(probe: FlowKeyProbe): number {
     const cell = this.#flows.find(probe);
     return cell < 0 ? PendingKind.cancelled : this.#flows.kind(cell);
@@ -242,13 +211,13 @@ export class CaptureWindow {
   #isKnownOutside(probe: FlowKeyProbe): boolean {
     const kind = this.#outbox?.lastKind(probe) ?? -1;
     if (kind >= 0) return kind !== PendingKind.delete;
-    return this.#dependencies.table.findProbe(probe) >= 0;
+    return this.#context.table.findProbe(probe) >= 0;
   }
 
   /** The first change after a silence is due at once. */
   #dueMs(outbox: Outbox): number {
     const { windowMsMin, windowMsMax } = this.#options;
-    if (!this.#dependencies.needsLog() && !this.#isPrompt && this.expectations.ready === 0) {
+    if (!this.#context.needsLog() && !this.#isPrompt && this.expectations.ready === 0) {
       return this.#proposedAtMs + (this.#options.copiedWindowMs ?? copiedWindowMs);
     }
     return outbox.length === 0 ? this.#proposedAtMs + windowMsMin : this.#sinceMs + windowMsMax;
@@ -256,7 +225,7 @@ export class CaptureWindow {
 
   #propose(outbox: Outbox): void {
     const flows = this.#flows;
-    const { counters, clock } = this.#dependencies;
+    const { counters, clock } = this.#context;
     this.#proposedAtMs = clock.nowMs();
     this.#isUrgent = false;
     this.#isPrompt = false;
@@ -274,17 +243,5 @@ export class CaptureWindow {
       flows,
       this.#sinceMs,
     );
-  }
-
-  #wakeRoomWaiters(): void {
-    const waiters = this.#roomWaiters;
-    this.#roomWaiters = [];
-    for (const wake of waiters) wake();
-  }
-
-  #loseSequence(): void {
-    if (this.#outbox === null) return;
-    this.#dependencies.counters.captureRestarts += 1;
-    this.#dependencies.onLostSequence();
   }
 }

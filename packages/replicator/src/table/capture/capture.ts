@@ -7,152 +7,82 @@ import {
   FlowRecord,
 } from '@raftwall/flow-table';
 import { ConntrackStatus, Protocol } from '@raftwall/netlink/constants';
-import type { Domain } from '../../flows/domain.ts';
 import { promptAttributes } from '../../flows/merge-flow.ts';
-import type { ReplicationRules } from '../../flows/replication-rules.ts';
 import { isClosedTcp } from '../../flows/tcp-tracking.ts';
-import type { BatchCommand } from '../../log/command.ts';
-import type { ReplicatorCounters } from '../../metrics.ts';
-import type { CaptureOptions } from '../../options.ts';
-import { Admission } from '../../path/admission.ts';
-import { type Consensus, KernelEventKind, type KernelView, type Logger } from '../../ports.ts';
+import type { Admission } from '../../path/admission.ts';
+import { KernelEventKind } from '../../ports.ts';
 import { CaptureWindow } from './capture-window.ts';
 import { DelayedFlows } from './delayed-flows.ts';
-import { Destroys, type DestroysDependencies } from './destroys.ts';
+import { Destroys, type DestroysContext } from './destroys.ts';
 import { FlowLookups } from './flow-lookups.ts';
 import { PendingKind } from './pending-flows.ts';
-import { TableLimit } from './table-limit.ts';
 import type { UnprotectedFlows } from './unprotected-flows.ts';
 
-export interface CaptureDependencies extends Omit<DestroysDependencies, 'window'> {
-  readonly rules: ReplicationRules;
-  readonly sync: UnprotectedFlows;
-  /** Whether the kernel may have flows that capture has missed. */
-  readonly hasGap: () => boolean;
-  readonly kernel: KernelView;
-  readonly path: { openDelayed(keys: readonly FlowFields[]): Promise<unknown> };
-  readonly consensus: Consensus;
-  readonly encode: (batch: BatchCommand) => Uint8Array;
-  /** Whether a standby gets new flows from the log alone. */
-  readonly needsLog: () => boolean;
-  readonly logger: Logger;
-  readonly domain: Domain;
-  readonly counters: ReplicatorCounters;
-  /** How many flows the table may hold (rule T3). */
-  readonly flowsMax: () => number;
-  /** The epoch is not this node's any more, or too much is uncommitted: capture must start anew (rule A2). */
-  readonly onLostSequence: () => void;
-  /** A flow could not be looked up, and only a resync finds it. */
-  readonly onLostEvents: () => void;
-}
+type CaptureContext = Omit<DestroysContext, 'window'> & { readonly sync: UnprotectedFlows };
+
+/** The context of the parts that use both directions: into the kernel, and into the log. */
+export type CaptureParts = CaptureContext & { readonly capture: Capture };
 
 const { seenReply, assured, dying } = ConntrackStatus;
+const warnIntervalMs = 60_000;
 const sequenceAdjust = FlowAttribute.sequenceAdjustOriginal | FlowAttribute.sequenceAdjustReply;
 
 /** Kernel events to flow operations, on the active node only. */
 export class Capture {
   readonly admission: Admission;
-  readonly #dependencies: CaptureDependencies;
-  readonly #window: CaptureWindow;
+  readonly #context: CaptureContext;
+  readonly window: CaptureWindow;
   readonly #lookups: FlowLookups;
   readonly #delayed: DelayedFlows;
-  readonly #destroys: Destroys;
-  readonly #limit: TableLimit;
+  readonly destroys: Destroys;
+  #warnedAtMs = Number.NEGATIVE_INFINITY;
   readonly #probe = new FlowKeyProbe();
 
-  constructor(
-    options: CaptureOptions & { readonly node: string; readonly retryMs: number },
-    dependencies: CaptureDependencies,
-  ) {
-    const { clock } = dependencies;
-    this.admission = new Admission(options, dependencies.rules);
-    this.#dependencies = dependencies;
-    this.#window = new CaptureWindow(options, {
-      ...dependencies,
-      onLostSequence: () => {
-        this.stop();
-        dependencies.onLostSequence();
-      },
-    });
-    this.#limit = new TableLimit(dependencies);
-    this.#lookups = new FlowLookups(
-      { flowsMax: options.lookupsMax },
-      {
-        ...dependencies,
-        onFound: (entry) => this.#onLookedUp(entry),
-        onDone: () => this.flushEvents(),
-      },
-    );
-    this.#delayed = new DelayedFlows({
-      clock,
-      hasCapacity: () => this.hasRoom,
-      onDue: (keys) => dependencies.path.openDelayed(keys).catch(dependencies.onLostEvents),
-    });
-    this.#destroys = new Destroys(options, {
-      ...dependencies,
-      window: this.#window,
-    });
+  constructor(context: CaptureContext) {
+    this.#context = context;
+    this.admission = context.admission;
+    this.window = new CaptureWindow(context);
+    this.#lookups = new FlowLookups(context);
+    this.#delayed = new DelayedFlows(context, this.window);
+    this.destroys = new Destroys({ ...context, window: this.window });
   }
 
   get running(): boolean {
-    return this.#window.isOpen;
-  }
-
-  get lastProposed(): number {
-    return this.#window.lastProposed;
-  }
-
-  /** The batch that has, or will have, the newest change. */
-  get lastPending(): number {
-    return this.#window.lastPending;
-  }
-
-  get lastApplied(): number {
-    return this.#window.lastApplied;
+    return this.window.isOpen;
   }
 
   /** For how long something is known to have happened that is not in the log; 0: everything is. */
   get oldestUncommittedMs(): number {
-    const { oldestUncommittedMs } = this.#window;
+    const { oldestUncommittedMs } = this.window;
     return Math.max(oldestUncommittedMs, this.#lookups.oldestMs, this.#delayed.overdueMs);
   }
 
   /** Whether every change that was captured until then is applied. */
   isCommittedUntil(atMs: number): boolean {
-    const { uncommitted, oldestUncommittedMs } = this.#window;
-    return uncommitted === 0 || this.#dependencies.clock.nowMs() - oldestUncommittedMs > atMs;
+    const { uncommitted, oldestUncommittedMs } = this.window;
+    return uncommitted === 0 || this.#context.clock.nowMs() - oldestUncommittedMs > atMs;
   }
 
   /** Begins the sequence of an epoch that this node holds (rule A2). */
-  start(group: string, epoch: number): void {
+  start(epoch: number): void {
     this.stop();
     this.#delayed.forgetNotes();
-    this.#window.open(group, epoch);
+    this.window.open(epoch);
   }
 
   /** Proposes all that is pending at once; what the node proposes after this comes behind it in the log. */
   flushAll(): void {
     this.#delayed.expedite();
-    if (this.running) this.#lookups.run();
-    this.#window.flushAll();
+    this.flushEvents();
+    this.window.flushAll();
   }
 
   /** Forgets everything that is not applied: the next epoch's reconcile finds it again. */
   stop(): void {
-    this.#window.close();
-    this.#lookups.clear();
+    this.window.close();
+    this.#lookups.forget();
     this.#delayed.expedite();
-    this.#destroys.clear();
-  }
-
-  /** Own batches before `nextSequence` are applied. */
-  acknowledge(nextSequence: number): void {
-    this.#window.acknowledge(nextSequence);
-  }
-
-  /** Whether an address has left recently, and no activation has followed. */
-  get hasLostAddress(): boolean {
-    return this.#destroys.areSuspended;
+    this.destroys.clear();
   }
 
   /**
@@ -161,7 +91,7 @@ export class Capture {
    */
   onAddressLost(): void {
     if (!this.running) return;
-    this.#destroys.suspend();
+    this.destroys.suspend();
     // The next node may be about to activate.
     this.flush();
   }
@@ -169,8 +99,8 @@ export class Capture {
   /** One kernel event, caused by the program with this port id or by packets (0). Call `flushEvents` after the last of a batch. */
   handle(kind: number, flow: FlowFields, portId = 0): void {
     const probe = this.#probe.set(flow);
-    if (!this.#dependencies.domain.contains(flow)) {
-      this.#dependencies.counters.outsideDomain += 1;
+    if (!this.#context.domain.contains(flow)) {
+      this.#context.counters.outsideDomain += 1;
     } else if (kind === KernelEventKind.destroy) {
       this.#onDestroy(probe, flow, portId);
     } else if (kind === KernelEventKind.new) {
@@ -188,25 +118,25 @@ export class Capture {
   /** A whole flow that the data path has given a generation. */
   open(flow: FlowFields, generation: number): void {
     const probe = this.#probe.set(flow);
-    this.#destroys.onReuse(probe);
+    this.destroys.onReuse(probe);
     this.#lookups.forget(probe);
     // Without a delete: the row may be of this very connection, whose entries packets are using.
-    if (this.#window.isKnown(probe)) this.#window.create(probe, flow, generation);
+    if (this.window.isKnown(probe)) this.window.create(probe, flow, generation);
     else this.#create(probe, flow, generation);
   }
 
   /** Another firewall's change, which this kernel has taken. */
   adopt(flow: FlowFields): void {
     const probe = this.#probe.set(flow);
-    this.#destroys.onReuse(probe);
-    if (this.#window.isKnown(probe)) this.#merge(probe, flow);
+    this.destroys.onReuse(probe);
+    if (this.window.isKnown(probe)) this.#merge(probe, flow);
     else this.#lookups.add(probe, flow);
   }
 
   /** A helper expects something on this node, or does so no more. Call `flushEvents` as after events. */
   handleExpectation(kind: number, expectation: ExpectationFields): void {
     if (!this.running) return;
-    const { expectations } = this.#window;
+    const { expectations } = this.window;
     if (kind === KernelEventKind.destroy) expectations.gone(expectation);
     else {
       expectations.made(expectation);
@@ -216,40 +146,31 @@ export class Capture {
 
   /** The received batch is handled: propose if the window is due. */
   flushEvents(): void {
-    if (this.running) this.#lookups.run();
-    this.#window.flush();
+    if (this.running) void this.#lookups.run(this.#onLookedUp, () => this.flushEvents());
+    this.window.flush();
   }
 
   /** Proposes soon what a resync or an operator has changed. */
   flush(): void {
-    this.#window.expedite();
+    this.window.expedite();
     this.flushEvents();
   }
 
-  /** Whether a dump may report more flows without the window growing beyond what is good for it. */
-  get hasRoom(): boolean {
-    return this.#window.hasRoom;
-  }
-
-  /** Whether the table has reached its limit (rule T3). */
+  /** The table's limit is kept before anything is proposed. A resync finds the flows that were left out, when there is capacity again. */
   get isFull(): boolean {
-    return this.#limit.isFull(this.#window.uncommitted);
-  }
-
-  /** Resolves when there is room. */
-  roomForMore(): Promise<void> {
-    return this.#window.roomForMore();
+    const { table, state } = this.#context;
+    return table.size + this.window.uncommitted >= state.flowsMax;
   }
 
   /** A flow that a dump shows and the table has otherwise (`known`) or lacks; `whole` entries carry every attribute. */
   report(flow: FlowFields, known: boolean): void {
     if (!this.running) return;
     const probe = this.#probe.set(flow);
-    if (this.#window.pendingKind(probe) >= 0) return;
-    if (known) this.#window.put(probe, PendingKind.update, flow);
+    if (this.window.pendingKind(probe) >= 0) return;
+    if (known) this.window.put(probe, PendingKind.update, flow);
     else if (this.isDue(flow)) {
       // Without a gap, a flow that is not ASSURED is one whose reply is about to be held.
-      const replied = this.#dependencies.hasGap() ? seenReply : assured;
+      const replied = this.#context.hasGap() ? seenReply : assured;
       if (flow.status & replied) this.#syncOf(flow)?.onDumped(flow);
       this.#create(probe, flow);
     }
@@ -261,25 +182,20 @@ export class Capture {
     return !isClosedTcp(flow) && !this.#delayed.isWaiting(this.#probe.set(flow));
   }
 
-  hurry(): void {
-    this.#window.hurry();
-  }
-
   /** A flow whose life a dump shows to have moved: refreshes emit no event. */
   touch(flow: FlowFields): void {
     if (!this.running) return;
     const probe = this.#probe.set(flow);
-    if (this.#window.pendingKind(probe) >= 0) return;
-    this.#window.put(probe, PendingKind.touch, flow);
-    this.#dependencies.counters.touches += 1;
+    if (this.window.pendingKind(probe) >= 0) return;
+    this.window.put(probe, PendingKind.touch, flow);
+    this.#context.counters.touches += 1;
   }
 
   /** A flow whose row shall go: surely gone from the kernel (rule K9), or out of the domain (rule K1). */
   reportGone(flow: FlowFields): void {
     const probe = this.#probe.set(flow);
-    if (!this.running || this.#destroys.areSuspended || this.#window.pendingKind(probe) >= 0)
-      return;
-    this.#window.put(probe, PendingKind.delete, flow);
+    if (!this.running || this.destroys.areSuspended || this.window.pendingKind(probe) >= 0) return;
+    this.window.put(probe, PendingKind.delete, flow);
   }
 
   /** A flow that this node itself has deleted in the kernel; call `flush` behind the last. */
@@ -287,34 +203,34 @@ export class Capture {
     if (!this.running) return;
     const probe = this.#probe.set(flow);
     this.#lookups.forget(probe);
-    if (this.#window.isKnown(probe)) this.#destroys.end(probe, flow, true);
+    if (this.window.isKnown(probe)) this.destroys.end(probe, flow, true);
   }
 
   /** A flow that this node itself has changed in the kernel, in the attributes that it carries; call `flush` behind the last. */
   changed(flow: FlowFields): void {
     if (!this.running) return;
     const probe = this.#probe.set(flow);
-    if (this.#window.isKnown(probe)) this.#window.merge(probe, flow);
+    if (this.window.isKnown(probe)) this.window.merge(probe, flow);
   }
 
   /** A tuple that begins again is another flow, and nothing of the old one is kept. */
   #onNew(probe: FlowKeyProbe, flow: FlowFields): void {
-    this.#destroys.onReuse(probe);
+    this.destroys.onReuse(probe);
     this.#syncOf(flow)?.onNew(flow);
-    if (this.#window.isKnown(probe)) {
-      this.#window.end(probe, flow);
+    if (this.window.isKnown(probe)) {
+      this.window.end(probe, flow);
       // A dump may have logged this very flow.
       if (flow.protocol !== Protocol.tcp) this.#lookups.add(probe, flow);
     }
     if (this.#isAdmitted(probe, flow) && !this.#isDeferred(probe, flow)) this.#create(probe, flow);
-    else this.#dependencies.counters.notAdmitted += 1;
+    else this.#context.counters.notAdmitted += 1;
   }
 
   #onUpdate(probe: FlowKeyProbe, flow: FlowFields): void {
-    if (this.#window.isKnown(probe)) this.#merge(probe, flow);
+    if (this.window.isKnown(probe)) this.#merge(probe, flow);
     else if (!this.#isAdmitted(probe, flow) || this.#isDeferred(probe, flow)) {
-      this.#dependencies.counters.notAdmitted += 1;
-    } else if (this.isFull) this.#limit.refuse();
+      this.#context.counters.notAdmitted += 1;
+    } else if (this.isFull) this.#refuse();
     else {
       this.noteUnheld(flow);
       this.#lookups.add(probe, flow);
@@ -322,8 +238,8 @@ export class Capture {
   }
 
   #merge(probe: FlowKeyProbe, flow: FlowFields): void {
-    if (flow.attributes & promptAttributes) this.#window.expedite();
-    this.#window.merge(probe, flow);
+    if (flow.attributes & promptAttributes) this.window.expedite();
+    this.window.merge(probe, flow);
   }
 
   #isDeferred(probe: FlowKeyProbe, flow: FlowFields): boolean {
@@ -332,7 +248,7 @@ export class Capture {
   }
 
   #syncOf(flow: FlowFields): UnprotectedFlows | null {
-    const { sync, domain } = this.#dependencies;
+    const { sync, domain } = this.#context;
     return this.admission.isSync(flow) && domain.isForwarded(flow) ? sync : null;
   }
 
@@ -342,7 +258,7 @@ export class Capture {
    */
   #isAdmitted(probe: FlowKeyProbe, flow: FlowFields): boolean {
     if (this.admission.isAdmitted(flow)) return true;
-    const { expectations } = this.#window;
+    const { expectations } = this.window;
     if (expectations.waiting === 0 || !expectations.isAwaited(probe.text())) return false;
     return this.admission.passes(flow);
   }
@@ -350,7 +266,7 @@ export class Capture {
   #onDestroy(probe: FlowKeyProbe, flow: FlowFields, portId: number): void {
     this.#lookups.forget(probe);
     this.#delayed.close(probe);
-    if (this.#window.isKnown(probe)) this.#destroys.handle(probe, flow, portId);
+    if (this.window.isKnown(probe)) this.destroys.handle(probe, flow, portId);
     // It may be the late DESTROY of an earlier flow. A delayed flow is looked up when it is due.
     else if (
       this.admission.rules.of(flow).mode !== 'delayed' &&
@@ -361,21 +277,32 @@ export class Capture {
   }
 
   #create(probe: FlowKeyProbe, flow: FlowFields, generation = 0): void {
-    if (this.isFull) this.#limit.refuse();
-    else this.#window.create(probe, flow, generation);
+    if (this.isFull) this.#refuse();
+    else this.window.create(probe, flow, generation);
     // No other firewall has a flow without a generation.
-    if (generation === 0) this.#window.expedite();
+    if (generation === 0) this.window.expedite();
   }
 
-  #onLookedUp(entry: FlowFields): void {
+  #refuse(): void {
+    const { counters, clock, logger, state } = this.#context;
+    counters.tableFull += 1;
+    if (clock.nowMs() - this.#warnedAtMs < warnIntervalMs) return;
+    this.#warnedAtMs = clock.nowMs();
+    logger.warn(
+      { flowsMax: state.flowsMax, leftOut: counters.tableFull },
+      'the flow table is full: further flows are not replicated until others end',
+    );
+  }
+
+  readonly #onLookedUp = (entry: FlowFields): void => {
     // The kernel says DESTROY a moment before it takes the entry out.
     if (entry.status & dying) return;
     const probe = this.#probe.set(entry);
-    if (this.#window.isKnown(probe)) this.#learn(probe, entry);
-    else if (this.#isAdmitted(probe, entry) && this.#dependencies.domain.contains(entry)) {
+    if (this.window.isKnown(probe)) this.#learn(probe, entry);
+    else if (this.#isAdmitted(probe, entry) && this.#context.domain.contains(entry)) {
       this.#create(probe, entry);
     }
-  }
+  };
 
   /**
    * A helper that expects something may have rewritten its packet: the kernel announces no shift of sequence numbers. A flow

@@ -2,16 +2,9 @@ import { type FlowFields, FlowKeyProbe, FlowRecord } from '@raftwall/flow-table'
 import { KeyMemory } from '../../flows/key-memory.ts';
 import { KeyQueue } from '../../flows/key-queue.ts';
 import { isClosedTcp } from '../../flows/tcp-tracking.ts';
-import type { Clock } from '../../ports.ts';
 import { Alarm } from '../../tasks.ts';
-
-export interface DelayedFlowsDependencies {
-  readonly clock: Clock;
-  /** Whether `onDue` may be called now. */
-  readonly hasCapacity: () => boolean;
-  /** Their delay is over, and they may still be open. Only the key fields are set. It must not reject. */
-  readonly onDue: (keys: readonly FlowFields[]) => Promise<unknown>;
-}
+import type { TableContext } from '../context.ts';
+import type { CaptureWindow } from './capture-window.ts';
 
 /** The flows of one delay, oldest first. */
 interface Line {
@@ -31,25 +24,27 @@ const pageFlows = 500;
 
 /** Flows in mode `delayed` that are too young to be replicated. One that closes in time costs no look-up and no log entry. */
 export class DelayedFlows {
-  readonly #dependencies: DelayedFlowsDependencies;
+  readonly #context: TableContext;
+  readonly #window: CaptureWindow;
   readonly #lines = new Map<number, Line>();
   /** A forgotten note costs a look-up. */
   readonly #notes = new KeyMemory(flowsRemembered);
   readonly #probe = new FlowKeyProbe();
   readonly #alarm: Alarm;
-  /** When the page that `onDue` works on was due; infinite without one. */
+  /** When the page that the data path works on was due; infinite without one. */
   #releasedDueMs = Number.POSITIVE_INFINITY;
 
-  constructor(dependencies: DelayedFlowsDependencies) {
-    this.#dependencies = dependencies;
-    this.#alarm = new Alarm(dependencies.clock, () => void this.#releaseDue());
+  constructor(context: TableContext, window: CaptureWindow) {
+    this.#window = window;
+    this.#context = context;
+    this.#alarm = new Alarm(context.clock, () => void this.#releaseDue());
   }
 
   /** For how long a flow has been due and has had to wait; 0 if none has. */
   get overdueMs(): number {
     return Math.max(
       0,
-      this.#dependencies.clock.nowMs() - Math.min(this.#releasedDueMs, this.#nextDueMs),
+      this.#context.clock.nowMs() - Math.min(this.#releasedDueMs, this.#nextDueMs),
     );
   }
 
@@ -73,7 +68,7 @@ export class DelayedFlows {
 
   /** Ends every delay: another node is about to take over. */
   expedite(): void {
-    const nowMs = this.#dependencies.clock.nowMs();
+    const nowMs = this.#context.clock.nowMs();
     for (const { runs } of this.#lines.values()) {
       for (const run of runs) run.dueMs = Math.min(run.dueMs, nowMs);
     }
@@ -96,7 +91,7 @@ export class DelayedFlows {
     this.#lines.set(afterMs, line);
     if (!line.keys.push(probe)) return false;
     this.#notes.remember(probe, Note.waiting);
-    const earliestMs = this.#dependencies.clock.nowMs() + afterMs;
+    const earliestMs = this.#context.clock.nowMs() + afterMs;
     const last = line.runs.at(-1);
     if (last !== undefined && last.dueMs >= earliestMs) last.count += 1;
     else line.runs.push({ dueMs: earliestMs + tolerance * afterMs, count: 1 });
@@ -105,14 +100,14 @@ export class DelayedFlows {
   }
 
   async #releaseDue(): Promise<void> {
-    const { clock, hasCapacity, onDue } = this.#dependencies;
+    const { clock, path, dispatch } = this.#context;
     if (Number.isFinite(this.#releasedDueMs)) return;
-    while (this.#nextDueMs <= clock.nowMs() && hasCapacity()) {
+    while (this.#nextDueMs <= clock.nowMs() && this.#window.hasRoom) {
       const page: FlowRecord[] = [];
       this.#releasedDueMs = this.#nextDueMs;
       for (const line of this.#lines.values()) this.#take(line, clock.nowMs(), page);
       if (page.length === 0) break;
-      await onDue(page);
+      await path.openDelayed(page).catch(() => dispatch({ kind: 'events-lost' }));
     }
     this.#releasedDueMs = Number.POSITIVE_INFINITY;
     this.#alarm.set(Math.max(this.#nextDueMs, clock.nowMs() + 1));

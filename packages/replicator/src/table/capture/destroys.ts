@@ -1,18 +1,17 @@
-import { type FlowFields, FlowKeyProbe, type FlowTable } from '@raftwall/flow-table';
+import { type FlowFields, FlowKeyProbe } from '@raftwall/flow-table';
 import { SlotFlag } from '../../flows/local-flag.ts';
-import type { CaptureOptions } from '../../options.ts';
-import { HeldDestroys, isSuspectDestroy } from '../../path/held-destroys.ts';
-import type { Clock } from '../../ports.ts';
+import { copyOfFlow } from '../../flows/packed-flows.ts';
+import { isSuspectDestroy } from '../../path/hold.ts';
+import { WaitingList } from '../../path/waiting-list.ts';
+import type { TableContext } from '../context.ts';
+import type { Applier } from '../inject/applier.ts';
 import type { CaptureWindow } from './capture-window.ts';
 import type { ForeignDeletes } from './foreign-deletes.ts';
 
-export interface DestroysDependencies {
-  readonly clock: Clock;
-  readonly table: FlowTable;
+export interface DestroysContext extends TableContext {
+  readonly applier: Applier;
   readonly window: CaptureWindow;
   readonly foreignDeletes: ForeignDeletes;
-  /** Brings a flow of the table back into this kernel. */
-  readonly restore: (slot: number) => void;
   /** The kernel may have lost a flow with an address, and there is no row yet to note that on. */
   readonly onUnnotedLoss: () => void;
 }
@@ -22,35 +21,33 @@ const stayedHolds = 10;
 
 /** Decides what the DESTROY of a replicated flow means: a delete in the log, a deferred delete, or a flow to restore. */
 export class Destroys {
-  readonly #options: CaptureOptions;
-  readonly #dependencies: DestroysDependencies;
-  readonly #held: HeldDestroys;
+  readonly #context: DestroysContext;
+  readonly #held: WaitingList<FlowFields>;
   readonly #probe = new FlowKeyProbe();
   #suspendedUntilMs = Number.NEGATIVE_INFINITY;
 
-  constructor(options: CaptureOptions, dependencies: DestroysDependencies) {
-    this.#options = options;
-    this.#dependencies = dependencies;
-    this.#held = new HeldDestroys(
-      { holdMs: options.destroyHoldMs, flowsMax: options.heldDestroysMax },
-      { clock: dependencies.clock, release: (flow) => this.#onReleased(flow) },
+  constructor(context: DestroysContext) {
+    this.#context = context;
+    const { destroyHoldMs, heldDestroysMax } = context.options.capture;
+    this.#held = new WaitingList(destroyHoldMs, heldDestroysMax, context.clock, (flow) =>
+      this.#onReleased(flow),
     );
   }
 
   get areSuspended(): boolean {
-    return this.#dependencies.clock.nowMs() < this.#suspendedUntilMs;
+    return this.#context.clock.nowMs() < this.#suspendedUntilMs;
   }
 
   /** An address was lost. The kernel destroys masqueraded flows with it, and they may go on through another firewall. */
   suspend(): void {
-    const stayedMs = stayedHolds * this.#options.destroyHoldMs;
-    this.#suspendedUntilMs = this.#dependencies.clock.nowMs() + stayedMs;
-    this.#held.drop();
+    const stayedMs = stayedHolds * this.#context.options.capture.destroyHoldMs;
+    this.#suspendedUntilMs = this.#context.clock.nowMs() + stayedMs;
+    this.#held.clear();
   }
 
   clear(): void {
     this.#suspendedUntilMs = Number.NEGATIVE_INFINITY;
-    this.#held.drop();
+    this.#held.clear();
   }
 
   /** @param portId of the program that has deleted the flow; 0 for the kernel */
@@ -62,11 +59,11 @@ export class Destroys {
 
   /** The tuple has a new flow, so a deferred delete of the old one is due. */
   onReuse(probe: FlowKeyProbe): void {
-    if (this.#held.size > 0) this.#held.settle(probe.text());
+    if (this.#held.size > 0) this.#held.release(probe.text());
   }
 
   end(probe: FlowKeyProbe, flow: FlowFields, isRevoked = false): void {
-    const { window } = this.#dependencies;
+    const { window } = this.#context;
     // The epoch may end before the delete is committed.
     this.#mark(probe, SlotFlag.destroyedHere);
     window.end(probe, flow, isRevoked);
@@ -74,25 +71,25 @@ export class Destroys {
 
   /** Until it is clear that no address has gone with the flow. */
   #defer(probe: FlowKeyProbe, flow: FlowFields): void {
-    const { window, onUnnotedLoss } = this.#dependencies;
+    const { window, onUnnotedLoss } = this.#context;
     // A pending operation may replace the row, and its flags with it.
     if (!this.#mark(probe, SlotFlag.cutShort) || window.pendingKind(probe) >= 0) onUnnotedLoss();
-    if (!this.areSuspended) this.#held.hold(probe.text(), flow);
+    if (!this.areSuspended) this.#held.add(probe.text(), copyOfFlow(flow));
   }
 
   /** An operator's delete is replicated, unless the configuration says otherwise. */
   #isRestored(probe: FlowKeyProbe, portId: number): boolean {
-    const { table, window, foreignDeletes, restore } = this.#dependencies;
+    const { table, window, foreignDeletes, applier } = this.#context;
     const slot = table.findProbe(probe);
-    const isWanted = this.#options.foreignDeletes === 'restore';
+    const isWanted = this.#context.options.capture.foreignDeletes === 'restore';
     const isRestored = isWanted && slot >= 0 && window.pendingKind(probe) < 0;
     foreignDeletes.note(portId, isRestored ? 'restored' : 'replicated');
-    if (isRestored) restore(slot);
+    if (isRestored) applier.restore(slot);
     return isRestored;
   }
 
   #onReleased(flow: FlowFields): void {
-    const { window } = this.#dependencies;
+    const { window } = this.#context;
     const probe = this.#probe.set(flow);
     if (!window.isKnown(probe)) return;
     this.end(probe, flow);
@@ -101,7 +98,7 @@ export class Destroys {
 
   /** @returns whether the flow has a row */
   #mark(probe: FlowKeyProbe, flag: number): boolean {
-    const { table } = this.#dependencies;
+    const { table } = this.#context;
     const slot = table.findProbe(probe);
     if (slot >= 0) table.setLocalFlags(slot, table.localFlags(slot) | flag);
     return slot >= 0;

@@ -1,95 +1,49 @@
-import { type FlowFields, type FlowKeyProbe, FlowRecord } from '@raftwall/flow-table';
-import type { ReplicatorCounters } from '../../metrics.ts';
-import type { Clock, KernelView } from '../../ports.ts';
+import type { FlowFields, FlowKeyProbe } from '@raftwall/flow-table';
+import { copyOfFlow } from '../../flows/packed-flows.ts';
+import type { TableContext } from '../context.ts';
 
-export interface FlowLookupsDependencies {
-  readonly kernel: KernelView;
-  readonly clock: Clock;
-  readonly counters: ReplicatorCounters;
-  /** The kernel has the flow, and nothing was said of its end since it was asked for. */
-  readonly onFound: (entry: FlowFields) => void;
-  /** A batch of look-ups is done: more may be asked for. */
-  readonly onDone: () => void;
-  /** A look-up was dropped or has failed. */
-  readonly onLostEvents: () => void;
-}
-
-/** Flows that are read from the kernel in batches, because their events do not say enough (rules K3, K4). */
+/** Flows whose events lack something that the log needs. They are looked up in batches, and a resync finds those beyond the limit. */
 export class FlowLookups {
-  readonly #flowsMax: number;
-  readonly #dependencies: FlowLookupsDependencies;
-  #waiting = new Map<string, FlowRecord>();
-  #running = false;
-  #hasDropped = false;
-  /** None that wait have waited for longer. */
-  #sinceMs = 0;
+  readonly #context: TableContext;
+  /** Oldest first. */
+  readonly #waiting = new Map<string, { readonly flow: FlowFields; readonly sinceMs: number }>();
+  #isRunning = false;
 
-  /** @param options `flowsMax`: flows that may wait; reconcile finds the others. */
-  constructor(options: { readonly flowsMax: number }, dependencies: FlowLookupsDependencies) {
-    this.#flowsMax = options.flowsMax;
-    this.#dependencies = dependencies;
+  constructor(context: TableContext) {
+    this.#context = context;
   }
 
-  /** For how long flows wait that were not looked up yet; 0: there are none. */
+  /** For how long the oldest has waited; 0 without one. */
   get oldestMs(): number {
-    return this.#waiting.size === 0 ? 0 : this.#dependencies.clock.nowMs() - this.#sinceMs;
+    const [oldest] = this.#waiting.values();
+    return oldest ? this.#context.clock.nowMs() - oldest.sinceMs : 0;
   }
 
-  add(probe: FlowKeyProbe, flow: FlowFields): void {
-    if (this.#waiting.size >= this.#flowsMax) {
-      this.#dependencies.counters.lookupsDropped += 1;
-      this.#hasDropped = true;
-      return;
-    }
-    if (this.#waiting.size === 0) this.#sinceMs = this.#dependencies.clock.nowMs();
-    const record = new FlowRecord();
-    record.copyFrom(flow);
-    this.#waiting.set(probe.text(), record);
+  add(key: FlowKeyProbe, flow: FlowFields): void {
+    const { options, counters, clock } = this.#context;
+    if (this.#waiting.size >= options.capture.lookupsMax) counters.lookupsDropped += 1;
+    else this.#waiting.set(key.text(), { flow: copyOfFlow(flow), sinceMs: clock.nowMs() });
   }
 
-  /** The flow has ended: what the look-up that is under way finds is older. */
-  forget(probe: FlowKeyProbe): void {
-    if (this.#waiting.size > 0) this.#waiting.delete(probe.text());
+  /** An event has overtaken the flow's look-up. Without a key, all are forgotten. */
+  forget(key?: FlowKeyProbe): void {
+    if (key === undefined) this.#waiting.clear();
+    else if (this.#waiting.size > 0) this.#waiting.delete(key.text());
   }
 
-  /** Forgets everything, look-ups under way too. */
-  clear(): void {
-    this.#waiting = new Map();
-  }
-
-  /** Asks the kernel for what waits. */
-  run(): void {
-    if (this.#hasDropped) {
-      this.#hasDropped = false;
-      this.#dependencies.onLostEvents();
-    }
-    if (this.#running || this.#waiting.size === 0) return;
-    this.#running = true;
-    const { kernel, clock, counters, onFound } = this.#dependencies;
-    const askedAtMs = clock.nowMs();
-    const all = this.#waiting;
-    const asked = [...all];
+  async run(onFound: (entry: FlowFields) => void, onDone: () => void): Promise<void> {
+    const { kernel, options, counters, dispatch } = this.#context;
+    const onLost = (): void => dispatch({ kind: 'events-lost' });
+    if (this.#waiting.size >= options.capture.lookupsMax) onLost();
+    if (this.#isRunning || this.#waiting.size === 0) return;
+    const asked = [...this.#waiting];
+    const flows = asked.map(([, { flow }]) => flow);
+    const isCurrent = (at: number): boolean => this.#waiting.get(asked[at]![0]) === asked[at]![1];
+    this.#isRunning = true;
     counters.lookups += asked.length;
-    const flows = asked.map(([, flow]) => flow);
-    void kernel
-      .lookup(flows, 'original', (position, entry) => {
-        const [key, flow] = asked[position]!;
-        // A DESTROY that came meanwhile has taken the flow out; a later life of the tuple asks for itself.
-        if (this.#waiting === all && all.get(key) === flow) onFound(entry);
-      })
-      .catch(this.#dependencies.onLostEvents)
-      .then(() => this.#onAnswered(all, asked, askedAtMs));
-  }
-
-  #onAnswered(
-    all: Map<string, FlowRecord>,
-    asked: readonly (readonly [string, FlowRecord])[],
-    askedAtMs: number,
-  ): void {
-    this.#running = false;
-    // What is left came behind the question.
-    if (this.#waiting === all) this.#sinceMs = askedAtMs;
-    for (const [key, flow] of asked) if (all.get(key) === flow) all.delete(key);
-    this.#dependencies.onDone();
+    await kernel.lookup(flows, 'original', (at, it) => isCurrent(at) && onFound(it)).catch(onLost);
+    for (const [at, [name]] of asked.entries()) if (isCurrent(at)) this.#waiting.delete(name);
+    this.#isRunning = false;
+    onDone();
   }
 }

@@ -1,60 +1,33 @@
-import { countBy, type ReplicatorCounters } from '../../metrics.ts';
-import type { Clock, Logger } from '../../ports.ts';
+import type { NodeDependencies } from '../../log/node-context.ts';
+import { countBy } from '../../metrics.ts';
 
-/** What became of a flow that another program deleted. */
-export type ForeignDeleteOutcome = 'replicated' | 'restored';
-
-export interface ForeignDeletesDependencies {
-  readonly clock: Clock;
-  readonly logger: Logger;
-  readonly counters: ReplicatorCounters;
-  /** Name of the program behind a netlink port id, if it still lives. */
-  readonly programOf: (portId: number) => string | null;
-}
-
-interface Culprit {
-  readonly program: string | null;
-  readonly outcome: ForeignDeleteOutcome;
-  flows: number;
-}
+/** `programOf` names the program that has a netlink port id, if it still runs. */
+type Context = NodeDependencies & { readonly programOf: (portId: number) => string | null };
 
 const reportAfterMs = 1_000;
-/** Programs told apart in one report. */
-const culpritsMax = 64;
+const programsMax = 64;
 
-/** Rule K16: says who deleted flows by hand, once for many: a flush arrives as one DESTROY a flow. */
+/** Logs which program has deleted flows. A flush arrives as one DESTROY for each flow, so it logs once a second. */
 export class ForeignDeletes {
-  readonly #dependencies: ForeignDeletesDependencies;
-  readonly #culprits = new Map<number, Culprit>();
-  #cancelTimer: (() => void) | null = null;
+  readonly #context: Context;
+  readonly #programs = new Map<number, { portId: number; program: string; flows: number }>();
 
-  constructor(dependencies: ForeignDeletesDependencies) {
-    this.#dependencies = dependencies;
+  constructor(context: Context) {
+    this.#context = context;
   }
 
-  note(portId: number, outcome: ForeignDeleteOutcome): void {
-    const { counters, clock, programOf } = this.#dependencies;
+  note(portId: number, outcome: 'replicated' | 'restored'): void {
+    const { counters, clock, logger, programOf } = this.#context;
     countBy(counters.foreignDeletes, outcome);
-    const known = this.#culprits.get(portId);
+    const known = this.#programs.get(portId);
     if (known !== undefined) known.flows += 1;
-    else if (this.#culprits.size < culpritsMax) {
-      this.#culprits.set(portId, { program: programOf(portId), outcome, flows: 1 });
-    }
-    this.#cancelTimer ??= clock.setTimer(reportAfterMs, () => this.#report());
-  }
-
-  stop(): void {
-    this.#cancelTimer?.();
-    this.#cancelTimer = null;
-  }
-
-  #report(): void {
-    this.#cancelTimer = null;
-    for (const [portId, { program, outcome, flows }] of this.#culprits) {
-      const details = { portId, program: program ?? 'unknown, it has ended', flows };
-      const what = outcome === 'restored' ? 'they are restored' : 'their end is replicated';
-      this.#dependencies.logger.warn(details, `another program deleted flows, ${what}`);
-    }
-    this.#culprits.clear();
+    if (known !== undefined || this.#programs.size >= programsMax) return;
+    const details = { portId, program: programOf(portId) ?? 'unknown, it has ended', flows: 1 };
+    const what = outcome === 'restored' ? 'they are restored' : 'their end is replicated';
+    this.#programs.set(portId, details);
+    clock.setTimer(reportAfterMs, () => {
+      this.#programs.delete(portId);
+      logger.warn(details, `another program deleted flows, ${what}`);
+    });
   }
 }

@@ -1,14 +1,7 @@
 import { CaptureState, CommandKind, encodeCommand } from '../../log/command.ts';
-import type { NodeContext } from '../../log/node-context.ts';
 import { countBy } from '../../metrics.ts';
-import type { ActivityOptions } from '../../options.ts';
 import { Alarm } from '../../tasks.ts';
-
-export interface HeartbeatOptions
-  extends Pick<ActivityOptions, 'aliveIntervalMs' | 'holderLostMs'> {
-  readonly node: string;
-  readonly group: string;
-}
+import type { TableContext } from '../context.ts';
 
 const retryMs = 100;
 
@@ -30,8 +23,7 @@ interface Moment {
 
 /** The active node's entry in the log that shows that it runs, and whether the log has the flows of its kernel. */
 export class Heartbeat {
-  readonly #options: HeartbeatOptions;
-  readonly #context: NodeContext;
+  readonly #context: TableContext;
   readonly #source: () => HeartbeatSource;
   readonly #alarm: Alarm;
   /** When the next one is due. */
@@ -42,8 +34,7 @@ export class Heartbeat {
   #askedIndex = 0;
   #proposing = 0;
 
-  constructor(options: HeartbeatOptions, context: NodeContext, source: () => HeartbeatSource) {
-    this.#options = options;
+  constructor(context: TableContext, source: () => HeartbeatSource) {
     this.#context = context;
     this.#source = source;
     this.#alarm = new Alarm(context.clock, () => this.check());
@@ -75,7 +66,7 @@ export class Heartbeat {
 
   /** Proposes one at once, if this node is active. */
   send(): void {
-    const { consensus, counters, clock } = this.#context;
+    const { consensus, counters, clock, group, options } = this.#context;
     const source = this.#source();
     const { epoch, coverage } = source;
     if (epoch === 0) return;
@@ -86,7 +77,7 @@ export class Heartbeat {
       this.#dueAtMs = clock.nowMs() + this.#intervalMs;
       this.#asOf = null;
     }
-    const { group, node } = this.#options;
+    const { node } = options;
     const report = { capture, coverage, asOfIndex: asOf.index };
     const command = encodeCommand({ kind: CommandKind.alive, group, epoch, node, ...report });
     this.#proposing += 1;
@@ -121,7 +112,7 @@ export class Heartbeat {
 
   /** A node whose storage has failed answers no Raft message. Only its heartbeats keep the leader from releasing its epoch. */
   get #intervalMs(): number {
-    const { aliveIntervalMs, holderLostMs } = this.#options;
+    const { aliveIntervalMs, holderLostMs } = this.#context.options.activity;
     return this.#context.consensus.isGuest ? holderLostMs / 3 : aliveIntervalMs;
   }
 }

@@ -1,9 +1,15 @@
 import type { FlowKeyProbe } from '@raftwall/flow-table';
 import { refused } from '../../log/cluster-state.ts';
 import type { BatchCommand } from '../../log/command.ts';
-import { CommandKind } from '../../log/command.ts';
-import type { Clock, Consensus, Outcome } from '../../ports.ts';
+import { CommandKind, encodeCommand, encodeDeflated } from '../../log/command.ts';
+import { isAgreed } from '../../log/feature-level.ts';
+import type { Outcome } from '../../ports.ts';
+import { pause } from '../../tasks.ts';
+import type { TableContext } from '../context.ts';
 import { PendingFlows, PendingKind } from './pending-flows.ts';
+
+/** Is told when a batch is applied, and when the epoch is over. */
+type Owner = Record<'onProgress' | 'loseSequence', () => void>;
 
 interface OutboxBatch {
   readonly sequence: number;
@@ -15,68 +21,33 @@ interface OutboxBatch {
   state: 'queued' | 'sent' | 'again';
 }
 
-export interface OutboxDependencies {
-  readonly consensus: Consensus;
-  readonly clock: Clock;
-  readonly encode: (batch: BatchCommand) => Uint8Array;
-  /** A batch was applied, or the source may send more. */
-  readonly onProgress: () => void;
-  /** The epoch is over: nothing of this outbox will be taken any more. */
-  readonly onStale: () => void;
-}
-
 /**
  * The batches of one epoch that were proposed and are not applied yet, in order (rule A1). Each is kept until this node
  * applies it: what a leader change dropped, and what came too early after a gap, is sent again from the gap.
  */
 export class Outbox {
-  readonly #writer: { readonly group: string; readonly epoch: number; readonly node: string };
-  readonly #retryMs: number;
-  readonly #batchesInFlightMax: number;
-  readonly #dependencies: OutboxDependencies;
+  lastProposed = 0;
+  lastApplied = 0;
+  /** The flows of the batches that are not applied. */
+  pendingFlows = 0;
+  readonly #context: TableContext;
+  readonly #epoch: number;
+  readonly #owner: Owner;
   #batches: OutboxBatch[] = [];
-  #spare: PendingFlows[] = [];
-  #lastSequence = 0;
-  #lastApplied = 0;
-  #pendingFlows = 0;
+  readonly #spare: PendingFlows[] = [];
   #closed = false;
   #isSubmitting = false;
   #cancelRetry: (() => void) | null = null;
 
-  constructor(
-    options: {
-      readonly group: string;
-      readonly epoch: number;
-      readonly node: string;
-      readonly retryMs: number;
-      /** Batches on their way at a time; the others wait in order. */
-      readonly batchesInFlightMax: number;
-    },
-    dependencies: OutboxDependencies,
-  ) {
-    const { group, epoch, node } = options;
-    this.#writer = { group, epoch, node };
-    this.#batchesInFlightMax = options.batchesInFlightMax;
-    this.#retryMs = options.retryMs;
-    this.#dependencies = dependencies;
+  constructor(context: TableContext, epoch: number, owner: Owner) {
+    this.#context = context;
+    this.#epoch = epoch;
+    this.#owner = owner;
   }
 
   /** Batches that are not applied, sent or not. */
   get length(): number {
     return this.#batches.length;
-  }
-
-  /** Flows named by batches that are not applied. */
-  get pendingFlows(): number {
-    return this.#pendingFlows;
-  }
-
-  get lastProposed(): number {
-    return this.#lastSequence;
-  }
-
-  get lastApplied(): number {
-    return this.#lastApplied;
   }
 
   /** When the oldest batch that is not applied was made, or null. */
@@ -90,15 +61,13 @@ export class Outbox {
     flows: PendingFlows,
     madeAtMs: number,
   ): void {
-    this.#lastSequence += 1;
-    this.#pendingFlows += flows.live;
-    const command = this.#dependencies.encode({
-      kind: CommandKind.batch,
-      ...this.#writer,
-      sequence: this.#lastSequence,
-      ...content,
-    });
-    this.#batches.push({ sequence: this.#lastSequence, command, flows, madeAtMs, state: 'queued' });
+    const { state, group, options } = this.#context;
+    const writer = { group, epoch: this.#epoch, node: options.node };
+    const sequence = ++this.lastProposed;
+    const encode = isAgreed(state, CommandKind.deflated) ? encodeDeflated : encodeCommand;
+    const command = encode({ kind: CommandKind.batch, ...writer, sequence, ...content });
+    this.pendingFlows += flows.live;
+    this.#batches.push({ sequence, command, flows, madeAtMs, state: 'queued' });
     this.#sendQueued();
   }
 
@@ -122,13 +91,13 @@ export class Outbox {
     const before = this.#batches.length;
     while (this.#batches.length > 0 && this.#batches[0]!.sequence < nextSequence) {
       const { flows } = this.#batches.shift()!;
-      this.#pendingFlows -= flows.live;
+      this.pendingFlows -= flows.live;
       flows.clear();
       if (this.#spare.length < 8) this.#spare.push(flows);
     }
-    this.#lastApplied = nextSequence - 1;
+    this.lastApplied = nextSequence - 1;
     this.#sendQueued();
-    if (this.#batches.length < before) this.#dependencies.onProgress();
+    if (this.#batches.length < before) this.#owner.onProgress();
   }
 
   /** Sends what waits for its turn: nothing will follow it. */
@@ -141,30 +110,28 @@ export class Outbox {
   close(): void {
     this.#closed = true;
     this.#batches = [];
-    this.#pendingFlows = 0;
-    this.#spare = [];
     this.#cancelRetry?.();
   }
 
   #sendQueued(): void {
-    for (const batch of this.#batches.slice(0, this.#batchesInFlightMax)) {
+    for (const batch of this.#batches.slice(0, this.#context.options.capture.batchesInFlightMax)) {
       if (batch.state === 'queued') this.#send(batch);
     }
   }
 
   #send(batch: OutboxBatch): void {
-    if (this.#dependencies.consensus.isGuest) {
+    if (this.#context.consensus.isGuest) {
       void this.#submitInTurn();
       return;
     }
     // Without a leader it would only be rejected again.
-    if (batch.state === 'again' && this.#dependencies.consensus.status().leader === null) {
+    if (batch.state === 'again' && this.#context.consensus.status().leader === null) {
       this.#resendLater();
       return;
     }
     batch.state = 'sent';
     // A rejected proposal may or may not be in the log; apply tells a duplicate from a new one (rule A1).
-    void this.#dependencies.consensus
+    void this.#context.consensus
       .propose(batch.command)
       .catch(() => refused('gap'))
       .then((outcome) => this.#onOutcome(batch, outcome));
@@ -173,10 +140,10 @@ export class Outbox {
   #onOutcome(batch: OutboxBatch, outcome: Outcome): void {
     if (this.#closed || outcome.kind === 'accepted') return;
     // A duplicate of what this life has not seen applied: somebody else has used the sequence (rule A2).
-    const isForeign = outcome.kind === 'duplicate' && batch.sequence > this.#lastApplied;
+    const isForeign = outcome.kind === 'duplicate' && batch.sequence > this.lastApplied;
     if (outcome.kind === 'duplicate' && !isForeign) return;
     if (isForeign || (outcome.kind === 'refused' && outcome.reason !== 'gap')) {
-      this.#dependencies.onStale();
+      this.#owner.loseSequence();
       return;
     }
     batch.state = 'again';
@@ -184,7 +151,9 @@ export class Outbox {
   }
 
   #resendLater(): void {
-    this.#cancelRetry ??= this.#dependencies.clock.setTimer(this.#retryMs, () => this.#resend());
+    this.#cancelRetry ??= this.#context.clock.setTimer(this.#context.options.activity.retryMs, () =>
+      this.#resend(),
+    );
   }
 
   /**
@@ -194,7 +163,7 @@ export class Outbox {
   async #submitInTurn(): Promise<void> {
     if (this.#isSubmitting) return;
     this.#isSubmitting = true;
-    const { consensus, clock } = this.#dependencies;
+    const { consensus, clock } = this.#context;
     for (let batch = this.#batches[0]; batch !== undefined; batch = this.#batches[0]) {
       const { sequence, command } = batch;
       const hasArrived = await consensus.submit(command).then(
@@ -203,7 +172,7 @@ export class Outbox {
       );
       if (this.#closed) return;
       if (hasArrived) this.acknowledge(sequence + 1);
-      else await new Promise<void>((resolve) => clock.setTimer(this.#retryMs, resolve));
+      else await pause(clock, this.#context.options.activity.retryMs);
     }
     this.#isSubmitting = false;
   }

@@ -1,17 +1,9 @@
-import type { Clock, KernelView } from '../../ports.ts';
 import { pause, until } from '../../tasks.ts';
-
-/** What is settled; a `Capture`. */
-export interface Settling {
-  readonly oldestUncommittedMs: number;
-  /** Sends what it has gathered. */
-  flushAll(): void;
-}
+import type { CaptureParts } from './capture.ts';
 
 /** Resolves with whether everything that happened in this kernel before the call is in the log, within about `timeoutMs`. */
 export async function settle(
-  capture: Settling,
-  { kernel, clock }: { readonly kernel: Pick<KernelView, 'caughtUp'>; readonly clock: Clock },
+  { capture, kernel, clock }: CaptureParts,
   timeoutMs: number,
   readSilentChanges: () => Promise<void>,
 ): Promise<boolean> {

@@ -6,26 +6,14 @@ import {
 } from '@raftwall/flow-table';
 import { changeFlags, SlotFlag } from '../../flows/local-flag.ts';
 import { countBy } from '../../metrics.ts';
-import type { ApplierOptions } from '../../options.ts';
 import { Hold } from '../../path/hold.ts';
-import type { PathClient } from '../../path/path-client.ts';
 import { Reason } from '../../path/plan-facts.ts';
 import type { RecordWriter } from '../../path/record-list.ts';
-import type { Clock, InjectionMode } from '../../ports.ts';
+import type { InjectionMode } from '../../ports.ts';
+import type { TableContext } from '../context.ts';
 import { ExpectationInjector } from './expectation-injector.ts';
 import { RetryQueue } from './retry-queue.ts';
-import { EndQueue, type QueueDependencies, RowQueue } from './row-queues.ts';
-
-export interface ApplierDependencies extends Omit<QueueDependencies, 'retries' | 'mode' | 'write'> {
-  readonly path: PathClient;
-  readonly clock: Clock;
-  /** Whether the client may take a half-open connection for established. */
-  readonly mayHaveOpened: (flow: FlowFields) => boolean;
-  /** The queue ran empty, or the kernel's index moved. */
-  readonly onProgress: () => void;
-  /** Something could not be queued or done, so a resync is needed. */
-  readonly onRepairNeeded: (reason: string) => void;
-}
+import { EndQueue, RowQueue } from './row-queues.ts';
 
 /** Why a row that has not changed needs the planner. */
 type Finding = 'dumped' | 'movedHere' | 'expiring' | 'movedAway';
@@ -34,15 +22,15 @@ type Finding = 'dumped' | 'movedHere' | 'expiring' | 'movedAway';
 export class Applier {
   readonly hold: Hold;
   readonly expectations: ExpectationInjector;
-  readonly retries: RetryQueue;
+  readonly writesKernel: boolean;
   /** They wait until this node is a standby. Otherwise their entries would return to the log at its next promotion. */
   readonly ends: EndQueue;
   /** Counts the rows that were queued while this kernel was not authoritative. They get extended timeouts. */
   enqueued = 0;
   /** This kernel may lack rows that nobody has queued. So an empty queue does not show that it is in sync. */
   isBehind = false;
-  readonly #options: ApplierOptions;
-  readonly #dependencies: ApplierDependencies;
+  readonly #context: TableContext;
+  readonly #retries: RetryQueue;
   readonly #rows: Record<Finding | 'changed' | 'related', RowQueue>;
   readonly #probe = new FlowKeyProbe();
   #mode: InjectionMode = 'blocked';
@@ -52,22 +40,18 @@ export class Applier {
   #appliedIndex = 0;
   #kernelIndex = 0;
 
-  constructor(options: ApplierOptions, dependencies: ApplierDependencies) {
+  constructor(context: TableContext) {
     const mode = (): InjectionMode => this.#mode;
     const write = (page: RecordWriter): Promise<Int32Array> =>
-      dependencies.path.write(page, this.hold.outageSeconds);
-    this.#options = options;
-    this.#dependencies = dependencies;
-    this.hold = new Hold(options, dependencies.mayHaveOpened);
-    this.expectations = new ExpectationInjector(options, { ...dependencies, mode });
-    this.retries = new RetryQueue({
-      ...dependencies,
-      enqueue: (slot) => this.enqueue(slot),
-      onChecked: () => this.#checkIdle(),
-    });
-    const shared = { ...dependencies, mode, write, retries: this.retries };
-    const queue = (reason: number): RowQueue => new RowQueue(reason, options, shared);
-    this.ends = new EndQueue(options, shared);
+      context.path.write(page, this.hold.outageSeconds);
+    this.#context = context;
+    this.writesKernel = context.options.applier.writesKernel;
+    this.hold = new Hold(context.options.applier, (flow) => context.admission.isSync(flow));
+    this.#retries = new RetryQueue(context, this.enqueue.bind(this), () => this.#checkIdle());
+    const shared = { ...context, mode, write, retries: this.#retries };
+    const queue = (reason: number): RowQueue => new RowQueue(shared, reason);
+    this.expectations = new ExpectationInjector(shared);
+    this.ends = new EndQueue(shared);
     // In the order in which they are sent. Stale windows drop packets, and the kernel refuses a related flow before its master.
     this.#rows = {
       movedAway: queue(Reason.movedAway),
@@ -77,10 +61,6 @@ export class Applier {
       movedHere: queue(Reason.movedHere),
       expiring: queue(Reason.expiring),
     };
-  }
-
-  get writesKernel(): boolean {
-    return this.#options.writesKernel;
   }
 
   get mode(): InjectionMode {
@@ -118,7 +98,7 @@ export class Applier {
     this.#mode = mode;
     this.#modeChanges += 1;
     this.expectations.clear();
-    this.retries.clear();
+    this.#retries.clear();
     if (mode === 'active') this.ends.drop();
     if (mode === 'standby' || mode === 'addOnly') this.#run();
     else this.#dropRows();
@@ -150,12 +130,12 @@ export class Applier {
 
   /** The kernel has lost a flow that is not over. Unlike `enqueue`, this also works on the active node. */
   restore(slot: number): void {
-    changeFlags(this.#dependencies.table, slot, 0, SlotFlag.inKernel | SlotFlag.destroyedHere);
+    changeFlags(this.#context.table, slot, 0, SlotFlag.inKernel | SlotFlag.destroyedHere);
     if (this.#mode !== 'blocked') this.#enqueue(slot);
   }
 
   note(finding: Finding, slot: number): void {
-    if (finding !== 'movedAway' || this.#options.excusesWindows)
+    if (finding !== 'movedAway' || this.#context.options.applier.excusesWindows)
       this.#push(this.#rows[finding], slot);
   }
 
@@ -180,7 +160,7 @@ export class Applier {
   }
 
   #enqueue(slot: number): void {
-    const { table } = this.#dependencies;
+    const { table } = this.#context;
     if (table.localFlags(slot) & SlotFlag.queued) return;
     const queue =
       table.attributes(slot) & FlowAttribute.master ? this.#rows.related : this.#rows.changed;
@@ -190,15 +170,15 @@ export class Applier {
   #push(queue: RowQueue, slot: number): boolean {
     return (
       this.writesKernel &&
-      this.#onPushed(queue.push(this.#dependencies.table.readProbe(slot, this.#probe)))
+      this.#onPushed(queue.push(this.#context.table.readProbe(slot, this.#probe)))
     );
   }
 
   #onPushed(isQueued: boolean): boolean {
     if (isQueued) this.#run();
     else {
-      this.#dependencies.counters.applierDropped += 1;
-      this.#dependencies.onRepairNeeded('applier queue full');
+      this.#context.counters.applierDropped += 1;
+      this.#context.requestResync('applier queue full');
     }
     return isQueued;
   }
@@ -208,13 +188,14 @@ export class Applier {
   }
 
   #checkIdle(): void {
-    if (!this.#isRunning && this.#reach(this.#appliedIndex)) this.#dependencies.onProgress();
+    if (!this.#isRunning && this.#reach(this.#appliedIndex))
+      this.#context.dispatch({ kind: 'poll' });
   }
 
   /** The changes up to this index are written. @returns whether the kernel's index has moved */
   #reach(index: number): boolean {
-    const reached = Math.min(index, this.retries.index);
-    const isBlocked = this.#mode === 'blocked' && this.#dependencies.table.size > 0;
+    const reached = Math.min(index, this.#retries.index);
+    const isBlocked = this.#mode === 'blocked' && this.#context.table.size > 0;
     if (this.isBehind || isBlocked || reached <= this.#kernelIndex) return false;
     this.#kernelIndex = reached;
     return true;
@@ -229,7 +210,7 @@ export class Applier {
         const waiters = this.#waiters.splice(0);
         await this.#runPass().catch((error) => this.#onSendFailed(error));
         for (const resolve of waiters) resolve();
-        this.#dependencies.onProgress();
+        this.#context.dispatch({ kind: 'poll' });
       }
       this.#isRunning = false;
       this.#checkIdle();
@@ -250,7 +231,7 @@ export class Applier {
 
   /** Fills a page while the kernel works on those before. */
   async #send(queue: RowQueue | EndQueue, count: number): Promise<void> {
-    const { batchMessagesMax, batchesInFlightMax } = this.#options;
+    const { batchMessagesMax, batchesInFlightMax } = this.#context.options.applier;
     let left = count;
     const sendPages = async (): Promise<void> => {
       while (left > 0) {
@@ -266,7 +247,7 @@ export class Applier {
     this.isBehind = true;
     this.#modeChanges += 1;
     this.#dropRows();
-    countBy(this.#dependencies.counters.kernelFailures, 'send');
-    this.#dependencies.onRepairNeeded(`sending to the kernel failed: ${String(error)}`);
+    countBy(this.#context.counters.kernelFailures, 'send');
+    this.#context.requestResync(`sending to the kernel failed: ${String(error)}`);
   }
 }

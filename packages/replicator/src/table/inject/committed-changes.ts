@@ -1,50 +1,29 @@
-import {
-  type ExpectationFields,
-  type FlowFields,
-  FlowRecord,
-  type FlowTable,
-} from '@raftwall/flow-table';
-import type { Domain } from '../../flows/domain.ts';
+import { type ExpectationFields, type FlowFields, FlowRecord } from '@raftwall/flow-table';
 import { changeFlags, SlotFlag } from '../../flows/local-flag.ts';
 import { isClosedTcp, isOpenTcp } from '../../flows/tcp-tracking.ts';
 import { isRenewedElsewhere } from '../../path/hold.ts';
 import { Reason } from '../../path/plan-facts.ts';
-import type { Logger } from '../../ports.ts';
+import type { TableContext } from '../context.ts';
 import type { Applier } from './applier.ts';
 
-export interface CommittedChangesDependencies {
-  readonly table: FlowTable;
-  readonly domain: Domain;
-  readonly isReady: () => boolean;
-  readonly applier: Applier;
-  readonly logger: Logger;
-  readonly appliedIndex: () => number;
-  /** Entries up to this index were committed before this node started. */
-  readonly replayedUntil: () => number;
-  /** Whether the VIPs have left since this node was last active. The kernel destroys masqueraded flows with them. */
-  readonly wasBackup: () => boolean;
-  /** Brings into the kernel what it lacks of the table. */
-  readonly fill: () => Promise<void>;
-}
+/** `wasBackup`: the VIPs have left since this node was last active, and its masqueraded flows with them. */
+type Context = TableContext & { readonly applier: Applier; readonly wasBackup: () => boolean };
 
 /** A row has the timeout of the active node's last dump. The pause between two dumps is at most 20 s. */
 const expiredSecondsMax = 22;
 
 /** What the log decides of a group's flows: brought into this kernel, or noted as come from it, by what the kernel is now. */
 export class CommittedChanges {
-  readonly #node: string;
-  readonly #dependencies: CommittedChangesDependencies;
+  readonly #context: Context;
   readonly #row = new FlowRecord();
-  #isFilling = false;
 
-  constructor(node: string, dependencies: CommittedChangesDependencies) {
-    this.#node = node;
-    this.#dependencies = dependencies;
+  constructor(context: Context) {
+    this.#context = context;
   }
 
   flowTouched(slot: number): void {
     // A standby's hold outlasts what the flow has left; only a comparison renews it (rule K14).
-    const { mode } = this.#dependencies.applier;
+    const { mode } = this.#context.applier;
     if (mode === 'active') this.#markOwn(slot, false);
     else if (mode === 'addOnly') this.flowChanged(slot, false, '');
     else this.#revive(slot);
@@ -52,19 +31,19 @@ export class CommittedChanges {
 
   /** @param source the node whose kernel reported it */
   flowChanged(slot: number, replaced: boolean, source: string): void {
-    const { applier } = this.#dependencies;
+    const { applier } = this.#context;
     if (applier.mode === 'active' || (this.#isOwn(source) && !this.#isHistory)) {
       this.#markOwn(slot, replaced);
       return;
     }
-    if (replaced) this.#dependencies.table.setLocalFlags(slot, 0);
+    if (replaced) this.#context.table.setLocalFlags(slot, 0);
     else this.#revive(slot);
     if (!this.#isHistory) applier.enqueue(slot);
   }
 
   /** A row is about to leave the table. An entry outside the replication filter stays in this kernel. */
   flowRemoved(row: FlowFields, isRevoked = false): void {
-    const { applier, domain, isReady } = this.#dependencies;
+    const { applier, domain, isReady } = this.#context;
     if (applier.mode === 'active' || !(domain.contains(row) || domain.isStranded(row))) return;
     // A row's timeout counts from when it is applied, so it shows nothing on a node that is catching up.
     const hasTimeLeft = row.timeoutSeconds > expiredSecondsMax && isReady();
@@ -79,48 +58,24 @@ export class CommittedChanges {
     source: string,
   ): void {
     if (this.#isOwn(source) || this.#isHistory) return;
-    this.#dependencies.applier.expectationChanged(expectation, change);
-  }
-
-  /**
-   * Brings in what a kernel lacks that carries traffic without being the truth (rule K10). Not to be called while a promotion is
-   * due, which brings in all that it should, nor before a living active node was heard: what no kernel has is not to return (rule K9).
-   */
-  catchUp(): void {
-    const { applier } = this.#dependencies;
-    const isDue = applier.mode === 'addOnly' && applier.isBehind && !this.#isHistory;
-    if (isDue && !this.#isFilling) void this.#fill();
-  }
-
-  async #fill(): Promise<void> {
-    const { applier, fill, logger } = this.#dependencies;
-    const isSameMode = applier.watchMode();
-    this.#isFilling = true;
-    try {
-      await fill();
-      if (isSameMode()) applier.confirmLevel();
-    } catch (error) {
-      logger.warn({ err: error }, 'this kernel lacks flows; it is tried again');
-    } finally {
-      this.#isFilling = false;
-    }
+    this.#context.applier.expectationChanged(expectation, change);
   }
 
   /** Rule K8: what this kernel reported is not brought into it; if it is gone again, it has ended. */
   #isOwn(source: string): boolean {
-    const { applier, wasBackup } = this.#dependencies;
-    return source === this.#node && applier.mode === 'addOnly' && !wasBackup();
+    const { applier, options, wasBackup } = this.#context;
+    return source === options.node && applier.mode === 'addOnly' && !wasBackup();
   }
 
   /** Rule K8: a kernel that is only added to would keep every flow that has ended since. */
   get #isHistory(): boolean {
-    const { applier, appliedIndex, replayedUntil } = this.#dependencies;
+    const { applier, appliedIndex, replayedUntil } = this.#context;
     return applier.mode === 'addOnly' && appliedIndex() < replayedUntil();
   }
 
   /** The flow may have expired here only because its packets pass another firewall. */
   #revive(slot: number): void {
-    const { table } = this.#dependencies;
+    const { table } = this.#context;
     const flags = table.localFlags(slot);
     if ((flags & SlotFlag.destroyedHere) === 0) return;
     table.read(slot, this.#row);
@@ -129,7 +84,7 @@ export class CommittedChanges {
   }
 
   #markOwn(slot: number, replaced: boolean): void {
-    const { table } = this.#dependencies;
+    const { table } = this.#context;
     const { inKernel, seenInKernel, checksWindows, destroyedHere, cutShort } = SlotFlag;
     const own = replaced || !(table.localFlags(slot) & inKernel) ? checksWindows : 0;
     changeFlags(

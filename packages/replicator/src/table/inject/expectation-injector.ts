@@ -1,16 +1,8 @@
 import { type ExpectationFields, ExpectationRecord, expectationKey } from '@raftwall/flow-table';
-import { countBy, type ReplicatorCounters } from '../../metrics.ts';
+import { countBy } from '../../metrics.ts';
 import { PathEvent } from '../../path/channel.ts';
-import type { PathClient } from '../../path/path-client.ts';
-import type { InjectionMode } from '../../ports.ts';
 import { Errno } from '../../ports.ts';
-
-export interface ExpectationInjectorDependencies {
-  readonly path: PathClient;
-  readonly counters: ReplicatorCounters;
-  readonly errnoName: (errno: number) => string;
-  readonly mode: () => InjectionMode;
-}
+import type { InjectContext } from './row-queues.ts';
 
 /** Without a quorum nothing says for days that they are gone everywhere: of more, the oldest are forgotten. */
 const endedHereMax = 10_000;
@@ -26,19 +18,14 @@ export interface ExpectationChanges {
  * One that the kernel does not take is left to the next comparison.
  */
 export class ExpectationInjector {
-  readonly #options: { readonly batchMessagesMax: number };
-  readonly #dependencies: ExpectationInjectorDependencies;
+  readonly #context: InjectContext;
   readonly #made = new Map<string, ExpectationRecord>();
   readonly #gone = new Map<string, ExpectationRecord>();
   /** Used up here while this node may have been carrying traffic: they are not made again (rule K8). */
   readonly #endedHere = new Set<string>();
 
-  constructor(
-    options: { readonly batchMessagesMax: number },
-    dependencies: ExpectationInjectorDependencies,
-  ) {
-    this.#options = options;
-    this.#dependencies = dependencies;
+  constructor(context: InjectContext) {
+    this.#context = context;
   }
 
   /** Expectations that wait for the kernel. */
@@ -48,7 +35,7 @@ export class ExpectationInjector {
 
   made(expectation: ExpectationFields): void {
     const key = expectationKey(expectation);
-    const mode = this.#dependencies.mode();
+    const mode = this.#context.mode();
     if ((mode !== 'standby' && mode !== 'addOnly') || this.#endedHere.has(key)) return;
     this.#made.set(key, new ExpectationRecord().copyFrom(expectation));
   }
@@ -57,13 +44,13 @@ export class ExpectationInjector {
     const key = expectationKey(expectation);
     this.#made.delete(key);
     this.#endedHere.delete(key);
-    if (this.#dependencies.mode() !== 'standby') return;
+    if (this.#context.mode() !== 'standby') return;
     this.#gone.set(key, new ExpectationRecord().copyFrom(expectation));
   }
 
   /** This kernel had it and has it no more. */
   noteEnded(expectation: ExpectationFields): void {
-    if (this.#dependencies.mode() !== 'addOnly') return;
+    if (this.#context.mode() !== 'addOnly') return;
     if (this.#endedHere.size >= endedHereMax) {
       const [oldest] = this.#endedHere;
       this.#endedHere.delete(oldest!);
@@ -88,9 +75,9 @@ export class ExpectationInjector {
 
   /** One that is in both lists is replaced. */
   async send({ made, gone }: ExpectationChanges): Promise<void> {
-    const { mode } = this.#dependencies;
+    const { mode } = this.#context;
     // Each takes up to three messages.
-    const size = Math.max(1, Math.floor(this.#options.batchMessagesMax / 3));
+    const size = Math.max(1, Math.floor(this.#context.options.applier.batchMessagesMax / 3));
     while (gone.length > 0 && mode() === 'standby')
       await this.#send(PathEvent.unexpected, gone.splice(0, size), Errno.enoent);
     while (made.length > 0 && (mode() === 'standby' || mode() === 'addOnly'))
@@ -98,7 +85,7 @@ export class ExpectationInjector {
   }
 
   async #send(event: number, page: ExpectationRecord[], harmlessErrno: number): Promise<void> {
-    const { path, counters, errnoName } = this.#dependencies;
+    const { path, counters, errnoName } = this.#context;
     for (const errno of await path.expect(event, page)) {
       if (errno === Errno.none) counters.expectationsInjected += 1;
       else if (errno !== harmlessErrno) countBy(counters.expectationFailures, errnoName(errno));

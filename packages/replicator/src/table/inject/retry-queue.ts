@@ -1,15 +1,7 @@
-import { FlowKeyProbe, type FlowTable } from '@raftwall/flow-table';
+import { FlowKeyProbe } from '@raftwall/flow-table';
 import { SlotFlag } from '../../flows/local-flag.ts';
-import type { Clock } from '../../ports.ts';
 import { Alarm } from '../../tasks.ts';
-
-export interface RetryQueueDependencies {
-  readonly table: FlowTable;
-  readonly clock: Clock;
-  readonly enqueue: (slot: number) => void;
-  /** `index` may have moved. */
-  readonly onChecked: () => void;
-}
+import type { TableContext } from '../context.ts';
 
 const retryMs = 200;
 /** By then the active node has decided a conflict, and an unanswered handshake no longer keeps its NAT port. */
@@ -20,17 +12,21 @@ const rowsMax = 4_096;
 export class RetryQueue {
   /** The kernel is in sync up to this log index at most. */
   index = Number.POSITIVE_INFINITY;
-  readonly #dependencies: RetryQueueDependencies;
+  readonly #context: TableContext;
   readonly #rows = new Map<string, { key: FlowKeyProbe; index: number; tries: number }>();
   readonly #alarm: Alarm;
 
-  constructor(dependencies: RetryQueueDependencies) {
-    this.#dependencies = dependencies;
-    this.#alarm = new Alarm(dependencies.clock, () => this.#retry());
+  /** @param onChecked `index` may have moved */
+  constructor(context: TableContext, enqueue: (slot: number) => void, onChecked: () => void) {
+    this.#context = context;
+    this.#alarm = new Alarm(context.clock, () => {
+      this.#retry(enqueue);
+      onChecked();
+    });
   }
 
   add(slot: number): void {
-    const { table, clock } = this.#dependencies;
+    const { table, clock } = this.#context;
     if (this.#rows.size >= rowsMax) return;
     const [key, index] = [table.readProbe(slot, new FlowKeyProbe()), table.localIndex(slot) - 1];
     if (this.#rows.has(key.text())) return;
@@ -44,12 +40,8 @@ export class RetryQueue {
     this.index = Number.POSITIVE_INFINITY;
   }
 
-  stop(): void {
-    this.#alarm.stop();
-  }
-
-  #retry(): void {
-    const { table, clock, enqueue, onChecked } = this.#dependencies;
+  #retry(enqueue: (slot: number) => void): void {
+    const { table, clock } = this.#context;
     this.index = Number.POSITIVE_INFINITY;
     for (const [name, row] of this.#rows) {
       const slot = table.findProbe(row.key);
@@ -61,6 +53,5 @@ export class RetryQueue {
         enqueue(slot);
       }
     }
-    onChecked();
   }
 }

@@ -1,26 +1,16 @@
-import { type FlowFields, FlowKeyProbe, FlowRecord, type FlowTable } from '@raftwall/flow-table';
-import type { Domain } from '../../flows/domain.ts';
+import { type FlowFields, FlowKeyProbe, FlowRecord } from '@raftwall/flow-table';
 import { KeyQueue } from '../../flows/key-queue.ts';
 import { changeFlags, SlotFlag } from '../../flows/local-flag.ts';
-import { countBy, type ReplicatorCounters } from '../../metrics.ts';
-import type { ApplierOptions } from '../../options.ts';
+import { countBy } from '../../metrics.ts';
 import { noteFactor } from '../../path/channel.ts';
 import { Verdict } from '../../path/peer-message.ts';
 import { Reason, RowNote } from '../../path/plan-facts.ts';
 import { RecordReader, RecordWriter } from '../../path/record-list.ts';
-import type { Room } from '../../path/room.ts';
 import { Errno, type InjectionMode } from '../../ports.ts';
-import type { FlowOwners } from '../relay/flow-owners.ts';
+import type { TableContext } from '../context.ts';
 import type { RetryQueue } from './retry-queue.ts';
 
-export interface QueueDependencies {
-  readonly table: FlowTable;
-  readonly domain: Domain;
-  readonly room: Room;
-  readonly counters: ReplicatorCounters;
-  readonly errnoName: (errno: number) => string;
-  readonly steering: () => FlowOwners | null;
-  readonly appliedIndex: () => number;
+export interface InjectContext extends TableContext {
   readonly retries: RetryQueue;
   readonly mode: () => InjectionMode;
   /** Takes the page to the planner, and empties it at once. */
@@ -38,12 +28,12 @@ const [page, reader, key, row] = [
 /** The keys of the rows that wait for the planner for one reason. A row is read in its turn, so one that changed ten times is sent once. */
 export class RowQueue extends KeyQueue {
   readonly #reason: number;
-  readonly #dependencies: QueueDependencies;
+  readonly #context: InjectContext;
 
-  constructor(reason: number, options: ApplierOptions, dependencies: QueueDependencies) {
-    super(options.queueBytesMax);
+  constructor(context: InjectContext, reason: number) {
+    super(context.options.applier.queueBytesMax);
     this.#reason = reason;
-    this.#dependencies = dependencies;
+    this.#context = context;
   }
 
   drop(): void {
@@ -51,7 +41,7 @@ export class RowQueue extends KeyQueue {
   }
 
   async sendPage(rows: number): Promise<void> {
-    const { table, domain, appliedIndex, mode, write } = this.#dependencies;
+    const { table, domain, appliedIndex, mode, write } = this.#context;
     const [sent, index, nowMs] = [new KeyQueue(Infinity), appliedIndex(), table.nowMs()];
     for (let left = Math.min(rows, this.count); left > 0; left -= 1) {
       const slot = this.#next();
@@ -70,7 +60,7 @@ export class RowQueue extends KeyQueue {
     for (const verdict of await write(page)) {
       sent.shift(key);
       const slot = table.findProbe(key);
-      countRefusal(verdict, this.#dependencies);
+      countRefusal(verdict, this.#context);
       // A row that has changed meanwhile may be of the tuple's next connection. It is queued again.
       if (this.#reason <= Reason.dumped && slot >= 0 && table.localIndex(slot) <= index)
         this.#onVerdict(slot, verdict);
@@ -79,7 +69,7 @@ export class RowQueue extends KeyQueue {
 
   /** @returns the slot of the next key, or -1 if its row has gone */
   #next(): number {
-    const { table } = this.#dependencies;
+    const { table } = this.#context;
     this.shift(key);
     const slot = table.findProbe(key);
     if (slot >= 0 && this.#reason === Reason.changed) changeFlags(table, slot, 0, queued);
@@ -87,7 +77,7 @@ export class RowQueue extends KeyQueue {
   }
 
   #notesOf(slot: number): number {
-    const { table, steering } = this.#dependencies;
+    const { table, steering } = this.#context;
     const owner = steering()?.isOwnedElsewhere(row) ? RowNote.ownedElsewhere : 0;
     const rival = table.findRival(slot);
     if (rival < 0) return owner;
@@ -98,7 +88,7 @@ export class RowQueue extends KeyQueue {
   }
 
   #onVerdict(slot: number, verdict: number): void {
-    const { table, retries, mode } = this.#dependencies;
+    const { table, retries, mode } = this.#context;
     if (verdict === Verdict.taken)
       changeFlags(table, slot, inKernel | seenInKernel, destroyedHere | cutShort);
     else changeFlags(table, slot, 0, inKernel);
@@ -115,23 +105,21 @@ export class EndQueue {
   /** How many entries were deleted for a resync, and whether one was left to the next. A resync resets both. */
   deletedExtras = 0;
   hasLeftovers = false;
-  readonly #options: ApplierOptions;
-  readonly #dependencies: QueueDependencies;
+  readonly #context: InjectContext;
   readonly #last = new RecordWriter();
   #pages: Uint8Array[] = [];
   #bytes = 0;
 
-  constructor(options: ApplierOptions, dependencies: QueueDependencies) {
-    this.#options = options;
-    this.#dependencies = dependencies;
+  constructor(context: InjectContext) {
+    this.#context = context;
   }
 
   /** @returns false if the queue is full */
   push(flow: FlowFields, reason: number): boolean {
-    if (this.#bytes >= this.#options.queueBytesMax) return false;
+    if (this.#bytes >= this.#context.options.applier.queueBytesMax) return false;
     this.#last.add(flow, reason);
     this.count += 1;
-    if (this.#last.count >= this.#options.batchMessagesMax) this.#endPage();
+    if (this.#last.count >= this.#context.options.applier.batchMessagesMax) this.#endPage();
     return true;
   }
 
@@ -141,7 +129,7 @@ export class EndQueue {
   }
 
   async sendPage(): Promise<void> {
-    if (this.#dependencies.mode() !== 'standby') return;
+    if (this.#context.mode() !== 'standby') return;
     if (this.#pages.length === 0) this.#endPage();
     const [bytes, reasons]: [Uint8Array, number[]] = [this.#pages.shift()!, []];
     this.#bytes -= bytes.length;
@@ -151,8 +139,8 @@ export class EndQueue {
       reasons.push(reader.tag);
     }
     if (reasons.length === 0) return;
-    for (const [at, verdict] of (await this.#dependencies.write(page)).entries()) {
-      countRefusal(verdict, this.#dependencies);
+    for (const [at, verdict] of (await this.#context.write(page)).entries()) {
+      countRefusal(verdict, this.#context);
       this.hasLeftovers ||= verdict === Verdict.later;
       if (verdict === Verdict.taken && reasons[at] === Reason.extra) this.deletedExtras += 1;
     }
@@ -160,7 +148,7 @@ export class EndQueue {
 
   /** Whether the entry with this tuple may belong to a newer row by now. The kernel finds an entry by the tuples of both directions. */
   #isOvertaken(flow: FlowFields): boolean {
-    const { table } = this.#dependencies;
+    const { table } = this.#context;
     const [slot, opposite] = [table.findProbe(key.set(flow)), table.findOpposite(key)];
     if (slot >= 0 && (table.localFlags(slot) & (queued | inKernel)) !== queued) return true;
     return opposite >= 0 && (table.localFlags(opposite) & inKernel) !== 0;
@@ -172,7 +160,7 @@ export class EndQueue {
   }
 }
 
-function countRefusal(verdict: number, { counters, room, errnoName }: QueueDependencies): void {
+function countRefusal(verdict: number, { counters, room, errnoName }: InjectContext): void {
   if (verdict === Verdict.full) {
     counters.noRoom += 1;
     room.noteRefused();

@@ -1,9 +1,9 @@
 import { packFlows } from '../../flows/packed-flows.ts';
 import { CommandKind } from '../../log/command.ts';
 import { isAgreed } from '../../log/feature-level.ts';
-import type { NodeContext } from '../../log/node-context.ts';
 import { countBy } from '../../metrics.ts';
 import { Verdict } from '../../path/peer-message.ts';
+import type { TableContext } from '../context.ts';
 import { quietMsMax } from './forwarding.ts';
 import { encodePeerMessage, type PeerMessage, PeerMessageKind } from './messages.ts';
 
@@ -12,13 +12,11 @@ const intervalMs = 2_000;
 /** Lets the active node of a group know which standbys forward its flows. They send reports without flows, which release 0.2.0 reads too. */
 export class Forwarders {
   readonly members = new Set<string>();
-  readonly #self: { readonly group: string; readonly node: string };
-  readonly #context: NodeContext;
+  readonly #context: TableContext;
   #sentAtMs = Number.NEGATIVE_INFINITY;
   #receivedAtMs = Number.NEGATIVE_INFINITY;
 
-  constructor(self: { readonly group: string; readonly node: string }, context: NodeContext) {
-    this.#self = self;
+  constructor(context: TableContext) {
     this.#context = context;
   }
 
@@ -29,13 +27,14 @@ export class Forwarders {
 
   /** This standby forwards. @param verdict by which one of its flows has just lost a conflict, for the active node to count */
   announce(verdict = 0): void {
-    const { state, consensus, clock, newId } = this.#context;
-    const { node, epoch } = state.group(this.#self.group);
+    const { state, consensus, clock, newId, group, options } = this.#context;
+    const { node, epoch } = state.group(group);
     if (verdict === 0 && clock.nowMs() - this.#sentAtMs < intervalMs) return;
-    if (node === null || node === this.#self.node || !isAgreed(state, CommandKind.question)) return;
+    if (node === null || node === options.node || !isAgreed(state, CommandKind.question)) return;
     this.#sentAtMs = clock.nowMs();
     const report = {
-      ...this.#self,
+      group,
+      node: options.node,
       kind: PeerMessageKind.report,
       id: newId(),
       epoch,

@@ -10,28 +10,12 @@ import {
 } from '@raftwall/flow-table';
 import { sameReply } from '../../flows/flow-place.ts';
 import { copyOfFlow } from '../../flows/packed-flows.ts';
-import type { NodeContext } from '../../log/node-context.ts';
 import { PathEvent } from '../../path/channel.ts';
-import type { PathClient } from '../../path/path-client.ts';
 import { Reason } from '../../path/plan-facts.ts';
-import { Errno, KernelEventKind, type KernelView } from '../../ports.ts';
+import { Errno, KernelEventKind } from '../../ports.ts';
 import { activeOf } from '../../role/state.ts';
-import type { Capture } from '../capture/capture.ts';
-import type { FlowOwners } from './flow-owners.ts';
+import type { CaptureParts } from '../capture/capture.ts';
 import { encodePeerMessage, type PeerMessage, PeerMessageKind } from './messages.ts';
-
-export interface OwnerChangesOptions {
-  readonly group: string;
-  readonly node: string;
-  readonly replicatesDeletes: boolean;
-}
-
-export interface OwnerChangesDependencies extends NodeContext {
-  readonly kernel: KernelView;
-  readonly path: PathClient;
-  readonly capture: Capture;
-  readonly steering: () => FlowOwners | null;
-}
 
 const operationsMax = 80;
 
@@ -40,19 +24,19 @@ const operationsMax = 80;
  * If a message is lost, the owner's next resync reports the expectation again, or restores the flow.
  */
 export class OwnerChanges {
-  readonly #options: OwnerChangesOptions;
-  readonly #dependencies: OwnerChangesDependencies;
+  readonly #context: CaptureParts;
   readonly #writer = new OperationWriter();
   readonly #row = new FlowRecord();
 
-  constructor(options: OwnerChangesOptions, dependencies: OwnerChangesDependencies) {
-    this.#options = options;
-    this.#dependencies = dependencies;
+  constructor(context: CaptureParts) {
+    this.#context = context;
   }
 
   /** Another program has deleted a flow here. @returns whether that ends it on all firewalls */
   reportDelete(entry: FlowFields): boolean {
-    const isReported = this.#options.replicatesDeletes && this.#dependencies.steering()?.isOwner;
+    const isReported =
+      this.#context.options.capture.foreignDeletes !== 'restore' &&
+      this.#context.steering()?.isOwner;
     if (!isReported || this.#active === null) return false;
     // Whole, so that the active node can tell it from the tuple's next flow.
     this.#next().create(entry);
@@ -61,14 +45,14 @@ export class OwnerChanges {
 
   /** Whether steering sends the flow's packets through this kernel. */
   carries(flow: FlowKeyFields): boolean {
-    const { table } = this.#dependencies;
-    const steering = this.#dependencies.steering();
+    const { table } = this.#context;
+    const steering = this.#context.steering();
     if (steering === null) return false;
     const slot = table.find(flow);
     // A flow without a row is too new to have come from another firewall.
     if (slot < 0) return true;
     table.read(slot, this.#row);
-    return steering.ownerOf(this.#row)?.owner === this.#options.node;
+    return steering.ownerOf(this.#row)?.owner === this.#context.options.node;
   }
 
   /** @returns whether this kernel decides about the expectation, because it carries the flow that has it */
@@ -81,7 +65,7 @@ export class OwnerChanges {
 
   /** On the active node. @throws {FlowCodecError} */
   async onMessage({ operations }: PeerMessage): Promise<void> {
-    const { kernel, path, capture } = this.#dependencies;
+    const { kernel, path, capture } = this.#context;
     if (!capture.running) return;
     const [deleted, writes]: [FlowFields[], Promise<void>[]] = [[], []];
     const expect = async (isMade: boolean, it: ExpectationFields): Promise<void> => {
@@ -106,12 +90,12 @@ export class OwnerChanges {
   }
 
   get #active(): string | null {
-    const active = activeOf(this.#dependencies.state.group(this.#options.group));
-    return active === this.#options.node ? null : active;
+    const active = activeOf(this.#context.state.group(this.#context.group));
+    return active === this.#context.options.node ? null : active;
   }
 
   #isLogged(flow: FlowFields): boolean {
-    const { table } = this.#dependencies;
+    const { table } = this.#context;
     const slot = table.find(flow);
     if (slot >= 0) table.read(slot, this.#row);
     return slot >= 0 && sameReply(this.#row, flow);
@@ -124,18 +108,13 @@ export class OwnerChanges {
   }
 
   #send(): void {
-    const active = this.#active;
-    if (active !== null && this.#writer.count > 0) {
-      const message = {
-        kind: PeerMessageKind.ownerChanges,
-        id: '',
-        operations: this.#writer.finish(),
-      };
-      this.#dependencies.consensus.sendDirect?.(
-        active,
-        encodePeerMessage({ ...this.#options, ...message }),
+    const { consensus, group, options } = this.#context;
+    const header = { kind: PeerMessageKind.ownerChanges, id: '', group, node: options.node };
+    if (this.#active !== null && this.#writer.count > 0)
+      consensus.sendDirect?.(
+        this.#active,
+        encodePeerMessage({ ...header, operations: this.#writer.finish() }),
       );
-    }
     this.#writer.reset();
   }
 }

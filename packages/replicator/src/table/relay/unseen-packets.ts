@@ -2,17 +2,9 @@ import type { FlowFields } from '@raftwall/flow-table';
 import { ConntrackStatus, Protocol } from '@raftwall/netlink/constants';
 import { changeFlags, SlotFlag } from '../../flows/local-flag.ts';
 import { hasUnacknowledgedData, isOpenTcp } from '../../flows/tcp-tracking.ts';
-import type { NodeContext } from '../../log/node-context.ts';
 import { expiringSeconds, graceSeconds, isTimed, movedSecondsMin } from '../../path/hold.ts';
-import type { Capture } from '../capture/capture.ts';
-import type { Applier } from '../inject/applier.ts';
+import type { CaptureParts } from '../capture/capture.ts';
 import type { Forwarders } from './forwarders.ts';
-
-export interface UnseenPacketsDependencies extends Pick<NodeContext, 'table' | 'consensus'> {
-  readonly capture: Capture;
-  readonly applier: Applier;
-  readonly forwarders: Forwarders;
-}
 
 /** Between an entry and its row, which are renewed one after the other. */
 const driftSecondsMax = 30;
@@ -21,24 +13,21 @@ const dumpSecondsMax = 25;
 
 /** Renews the active node's entries that would expire only because their packets pass other firewalls (ADR 16). */
 export class UnseenPackets {
-  readonly #dependencies: UnseenPacketsDependencies;
-  #hasLostReporter = false;
+  readonly #context: CaptureParts;
+  readonly #hasLostReporter: boolean;
 
-  constructor(dependencies: UnseenPacketsDependencies) {
-    this.#dependencies = dependencies;
-  }
-
-  beginDump(): void {
-    const { consensus, forwarders } = this.#dependencies;
-    const reachable = consensus.status().members.filter((it) => it.reachable);
-    const lost = [...forwarders.members].filter((id) => !reachable.some((it) => it.id === id));
-    for (const id of lost) forwarders.members.delete(id);
+  /** One for each dump. */
+  constructor(context: CaptureParts, { members }: Forwarders) {
+    const reachable = context.consensus.status().members.filter((it) => it.reachable);
+    const lost = [...members].filter((id) => !reachable.some((it) => it.id === id));
+    for (const id of lost) members.delete(id);
+    this.#context = context;
     this.#hasLostReporter = lost.length > 0;
   }
 
   /** A dump shows an entry that has a row. Sets `entry`'s timeout if it renews it. */
   inspect(slot: number, row: FlowFields, entry: FlowFields): void {
-    const { table, capture, applier } = this.#dependencies;
+    const { table, capture, applier } = this.#context;
     const seconds = applier.hold.rearmedSeconds(row);
     if (isOpenTcp(entry)) {
       if (!this.#isCutShort(slot, row, entry, seconds)) return;
@@ -60,7 +49,7 @@ export class UnseenPackets {
    * packet has changed its timeout since it was last renewed.
    */
   #isCutShort(slot: number, row: FlowFields, entry: FlowFields, wholeSeconds: number): boolean {
-    const { table } = this.#dependencies;
+    const { table } = this.#context;
     if (Math.abs(row.timeoutSeconds - entry.timeoutSeconds) > driftSecondsMax) {
       table.setLocalFlags(slot, table.localFlags(slot) & ~SlotFlag.keptIdle);
     }
@@ -74,7 +63,7 @@ export class UnseenPackets {
    * gets a grace, once after each packet.
    */
   #awaitReport(slot: number, row: FlowFields, entry: FlowFields): void {
-    const { table, capture, applier } = this.#dependencies;
+    const { table, capture, applier } = this.#context;
     if (Math.abs(row.timeoutSeconds - entry.timeoutSeconds) > 2 * movedSecondsMin)
       changeFlags(table, slot, 0, SlotFlag.keptIdle);
     const isDue =

@@ -5,12 +5,10 @@ import { changeFlags, SlotFlag } from '../../flows/local-flag.ts';
 import { handshakeProtocols } from '../../path/admission.ts';
 import { isEstablishedTcp, isTimed } from '../../path/hold.ts';
 import { Reason } from '../../path/plan-facts.ts';
-import type { Room } from '../../path/room.ts';
-import type { Clock } from '../../ports.ts';
 import type { UnseenPackets } from '../relay/unseen-packets.ts';
 import type { DeadlineMemory } from './deadline-memory.ts';
 import { FlowKeyList } from './flow-key-list.ts';
-import { type DumpObserver, Scan, type ScanDependencies } from './scan.ts';
+import { type DumpObserver, Scan, type ScanContext } from './scan.ts';
 
 /**
  * The extended timeouts that are still to be reset in a former standby's kernel: `all`, or the `rest` after a complete resync, since a flow
@@ -18,25 +16,22 @@ import { type DumpObserver, Scan, type ScanDependencies } from './scan.ts';
  */
 export type Holds = 'all' | 'rest' | 'none';
 
-export interface ActiveScanDependencies extends ScanDependencies {
-  readonly clock: Clock;
-  readonly room: Room;
-  readonly unseen: UnseenPackets;
+interface ActiveScanContext extends ScanContext {
+  /** null unless standbys forward too. */
+  readonly unseen: UnseenPackets | null;
   readonly deadlines: DeadlineMemory;
   readonly holds: Holds;
-  readonly deletesMax: number;
 }
 
 /** The active node's resync. Its kernel is authoritative, so the differences go to the log. */
-export class ActiveScan extends Scan<ActiveScanDependencies> {
+export class ActiveScan extends Scan<ActiveScanContext> {
   /** The rows that the kernel has lost, and those with NAT to an address that did not move here. */
-  readonly #gone = new FlowKeyList(this.dependencies.deletesMax);
-  readonly #stranded = new FlowKeyList(this.dependencies.deletesMax);
+  readonly #gone = new FlowKeyList(this.context.options.reconciler.deletesMax);
+  readonly #stranded = new FlowKeyList(this.context.options.reconciler.deletesMax);
 
   override async run(observer: DumpObserver | null): Promise<void> {
-    const { kernel, capture, applier, unseen, isShared, isOver } = this.dependencies;
+    const { kernel, capture, applier, isOver } = this.context;
     this.digest = null;
-    if (isShared) unseen.beginDump();
     await super.run(observer);
     while (this.#gone.count > 0 && !isOver()) await this.#reportGone(this.#gone.takePage());
     // Their next packets create new entries, with a NAT address that works here.
@@ -51,7 +46,7 @@ export class ActiveScan extends Scan<ActiveScanDependencies> {
   }
 
   protected onPair(slot: number, entry: FlowFields, isOutdated: boolean): void {
-    const { capture, applier, unseen, holds, isShared } = this.dependencies;
+    const { capture, applier, unseen, holds } = this.context;
     const [{ hold }, { row }] = [applier, this];
     const isWorn = holds === 'all' && hold.isWorn(row, entry);
     if (isWorn && isOutdated && isEstablishedTcp(entry)) applier.note('movedHere', slot);
@@ -61,7 +56,7 @@ export class ActiveScan extends Scan<ActiveScanDependencies> {
       applier.note('movedHere', slot);
       // An extended timeout shows nothing about the flow's packets, so it must not reach the log.
       entry.timeoutSeconds = isHeld ? hold.ownSeconds(row) : hold.rearmedSeconds(row);
-    } else if (isShared) unseen.inspect(slot, row, entry);
+    } else unseen?.inspect(slot, row, entry);
     const attributes = entryDifference('kernel', row, entry);
     if (attributes !== 0) {
       this.counts.updated += 1;
@@ -70,7 +65,7 @@ export class ActiveScan extends Scan<ActiveScanDependencies> {
   }
 
   protected onExtra(entry: FlowFields, isOutdated: boolean): boolean {
-    const { capture } = this.dependencies;
+    const { capture } = this.context;
     if (isOutdated || !this.#isAdmitted(entry) || !capture.isDue(entry)) return false;
     this.counts.created += 1;
     capture.report(entry, false);
@@ -79,7 +74,7 @@ export class ActiveScan extends Scan<ActiveScanDependencies> {
 
   /** A flow has ended only if it was here, and was missed twice or seen to be destroyed. Or its own time has run out. */
   protected onMissing(slot: number, hasEvent: boolean): void {
-    const { table, applier, room } = this.dependencies;
+    const { table, applier, room } = this.context;
     const flags = table.localFlags(slot);
     if (hasEvent) return;
     // Packets renew an established connection without the log. So it may live, and only lack its place here.
@@ -98,7 +93,7 @@ export class ActiveScan extends Scan<ActiveScanDependencies> {
    * yet. Then the flow lives on here, and its row goes with it.
    */
   protected override onOutsider(): void {
-    const { domain, capture } = this.dependencies;
+    const { domain, capture } = this.context;
     const exclusion = domain.exclusion(this.row);
     if (exclusion === 'filter') {
       capture.reportGone(this.row);
@@ -108,9 +103,9 @@ export class ActiveScan extends Scan<ActiveScanDependencies> {
   }
 
   protected override afterPage(): void | Promise<void> {
-    const { capture } = this.dependencies;
+    const { capture } = this.context;
     capture.flush();
-    if (!capture.hasRoom) return capture.roomForMore();
+    if (!capture.window.hasRoom) return capture.window.roomForMore();
   }
 
   get #isOverdue(): boolean {
@@ -119,8 +114,7 @@ export class ActiveScan extends Scan<ActiveScanDependencies> {
 
   /** A flow that nobody answers is admitted too, if a later packet has moved its deadline since an earlier dump. */
   #isAdmitted(entry: FlowFields): boolean {
-    const { deadlines, clock } = this.dependencies;
-    const { admission } = this.dependencies.capture;
+    const { deadlines, clock, admission } = this.context;
     if (admission.isAdmitted(entry)) return true;
     if (!admission.admitsUnreplied || !admission.passes(entry)) return false;
     if (handshakeProtocols.has(entry.protocol)) return false;
@@ -129,7 +123,7 @@ export class ActiveScan extends Scan<ActiveScanDependencies> {
 
   /** A dump may skip entries, so each is looked up first. */
   async #reportGone(flows: readonly FlowRecord[]): Promise<void> {
-    const { kernel, capture, touched, slice, isOver } = this.dependencies;
+    const { kernel, capture, touched, slice, isOver } = this.context;
     const gone = new Set(flows);
     await kernel.lookup(
       flows,

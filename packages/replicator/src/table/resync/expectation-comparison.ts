@@ -12,26 +12,13 @@ import {
   isInactive,
   mayHaveExpired,
 } from '../../flows/expectation-difference.ts';
-import type { GroupSelectors } from '../../flows/group-selectors.ts';
-import type { NodeDependencies } from '../../log/node-context.ts';
-import { KernelEventKind, type KernelView } from '../../ports.ts';
-import type { Capture } from '../capture/capture.ts';
-import type { Applier } from '../inject/applier.ts';
+import { KernelEventKind } from '../../ports.ts';
+import type { CaptureParts } from '../capture/capture.ts';
 import type { OwnerChanges } from '../relay/owner-changes.ts';
 import type { DifferenceList } from './difference-list.ts';
 import { ExpectationPoll } from './expectation-poll.ts';
 
-export interface ExpectationComparisonDependencies
-  extends Pick<NodeDependencies, 'state' | 'table' | 'clock' | 'logger'> {
-  readonly group: string;
-  readonly kernel: KernelView;
-  readonly selectors: GroupSelectors;
-  readonly capture: Capture;
-  readonly applier: Applier;
-  readonly ownerChanges: OwnerChanges;
-  /** Whether what the table lacks may leave this kernel (rule K10). */
-  readonly mayClean: () => boolean;
-}
+type Context = CaptureParts & { readonly ownerChanges: OwnerChanges };
 
 /** Events that are remembered for one dump. The next comparison corrects what the others have outdated. */
 const touchedMax = 65_536;
@@ -49,27 +36,27 @@ interface Finding {
  */
 export class ExpectationComparison {
   readonly poll: ExpectationPoll;
-  readonly #dependencies: ExpectationComparisonDependencies;
+  readonly #context: Context;
   readonly #flow = new FlowRecord();
   /** When each row's timeout began to run. For a row of a checkpoint, that is its first comparison. */
   readonly #loggedAtMs = new WeakMap<ExpectationFields, number>();
   /** For each running dump, the keys that have had an event. */
   readonly #dumps = new Set<Set<string>>();
 
-  constructor(dependencies: ExpectationComparisonDependencies) {
-    this.#dependencies = dependencies;
-    this.poll = new ExpectationPoll(dependencies, () => this.#reportUnlogged());
+  constructor(context: Context) {
+    this.#context = context;
+    this.poll = new ExpectationPoll(context, () => this.#reportUnlogged());
   }
 
   /** @param row the table's own record */
   onLogged(row: ExpectationFields): void {
-    this.#loggedAtMs.set(row, this.#dependencies.clock.nowMs());
+    this.#loggedAtMs.set(row, this.#context.clock.nowMs());
     if (this.#isAwaited(row)) this.poll.request();
   }
 
   /** A flow's create clears its expectations in the table. It comes at the first reply, so the request may have made some. */
   onFlowCreated(slot: number): void {
-    const { table } = this.#dependencies;
+    const { table } = this.#context;
     if ((table.attributes(slot) & FlowAttribute.helper) === 0) return;
     table.readKey(slot, this.#flow);
     if (this.#carries(this.#flow)) this.poll.request();
@@ -82,7 +69,7 @@ export class ExpectationComparison {
 
   /** @param truth of the round that this comparison belongs to; nothing is repaired if it has changed meanwhile. */
   async run(truth: 'kernel' | 'table'): Promise<void> {
-    const { applier, capture } = this.#dependencies;
+    const { applier, capture } = this.#context;
     const findings = await this.#compare();
     if (applier.truth !== truth) return;
     for (const finding of findings) {
@@ -95,7 +82,7 @@ export class ExpectationComparison {
 
   /** Adds each expectation that differs to the list, as a difference of its master. */
   async inspect(list: DifferenceList): Promise<void> {
-    const { truth } = this.#dependencies.applier;
+    const { truth } = this.#context.applier;
     if (truth === null) return;
     for (const { difference, row } of await this.#compare()) {
       // Helpers change timeouts without an event, and the next resync reports that.
@@ -110,7 +97,7 @@ export class ExpectationComparison {
     const entries = new Map<string, ExpectationRecord>();
     const touched = new Set<string>();
     this.#dumps.add(touched);
-    await this.#dependencies.kernel
+    await this.#context.kernel
       .dumpExpectations((it) => {
         const key = expectationKey(it);
         if (isWanted(before.get(key))) entries.set(key, new ExpectationRecord().copyFrom(it));
@@ -130,7 +117,7 @@ export class ExpectationComparison {
   }
 
   async #reportUnlogged(): Promise<boolean> {
-    const { capture } = this.#dependencies;
+    const { capture } = this.#context;
     const findings = await this.#compare((row) => row === undefined || isInactive(row));
     for (const finding of findings) if (finding.difference !== 'missing') this.#report(finding);
     if (capture.running) capture.flush();
@@ -138,14 +125,14 @@ export class ExpectationComparison {
   }
 
   #report({ difference, entry }: Finding): void {
-    const { capture, ownerChanges } = this.#dependencies;
+    const { capture, ownerChanges } = this.#context;
     const kind = difference === 'missing' ? KernelEventKind.destroy : KernelEventKind.new;
     if (capture.running) capture.handleExpectation(kind, entry);
     else ownerChanges.reportExpectation(kind, entry);
   }
 
   #repairKernel({ difference, row, entry }: Finding): void {
-    const { applier, mayClean, ownerChanges } = this.#dependencies;
+    const { applier, mayClean, ownerChanges } = this.#context;
     const mayBeNewer = difference !== 'missing' && difference !== 'shorter';
     if (mayBeNewer && ownerChanges.reportExpectation(KernelEventKind.new, entry)) return;
     if (difference === 'different' || (difference === 'extra' && mayClean()))
@@ -155,7 +142,7 @@ export class ExpectationComparison {
   }
 
   get #hasAwaited(): boolean {
-    return [...this.#dependencies.state.expectations.values()].some((it) => this.#isAwaited(it));
+    return [...this.#context.state.expectations.values()].some((it) => this.#isAwaited(it));
   }
 
   /** Whether a packet through this kernel may activate the row's expectation. */
@@ -164,18 +151,18 @@ export class ExpectationComparison {
   }
 
   #carries(flow: FlowKeyFields): boolean {
-    const { capture, ownerChanges } = this.#dependencies;
+    const { capture, ownerChanges } = this.#context;
     return capture.running || ownerChanges.carries(flow);
   }
 
   #rows(): ReadonlyMap<string, ExpectationRecord> {
-    const { expectations } = this.#dependencies.state;
+    const { expectations } = this.#context.state;
     return new Map(Array.from(expectations.values(), (it) => [expectationKey(it), it]));
   }
 
   /** A copy with the time that remains now. */
   #aged(row: ExpectationRecord): ExpectationRecord {
-    const nowMs = this.#dependencies.clock.nowMs();
+    const nowMs = this.#context.clock.nowMs();
     if (!this.#loggedAtMs.has(row)) this.#loggedAtMs.set(row, nowMs);
     const ageSeconds = Math.floor((nowMs - this.#loggedAtMs.get(row)!) / 1_000);
     const timeoutSeconds = Math.max(0, row.timeoutSeconds - ageSeconds);
@@ -184,7 +171,7 @@ export class ExpectationComparison {
 
   /** The group of the flow that expects, which is then in `#flow`; null if the table lacks it. */
   #ownerOf(master: FlowKeyFields): 'own' | 'other' | null {
-    const { table, selectors, group } = this.#dependencies;
+    const { table, selectors, group } = this.#context;
     const slot = table.find(master);
     if (slot < 0) return null;
     table.read(slot, this.#flow);

@@ -7,7 +7,7 @@ import { changeFlags, SlotFlag } from '../../flows/local-flag.ts';
 import { isStray } from '../../flows/stray-entry.ts';
 import { checksWindows, isClosedTcp, isReplied } from '../../flows/tcp-tracking.ts';
 import { DifferenceKind, DifferenceList } from './difference-list.ts';
-import { Scan, type ScanDependencies } from './scan.ts';
+import { Scan, type ScanContext } from './scan.ts';
 
 /** Differences that are remembered by name. */
 const foundMax = 4_000;
@@ -16,11 +16,11 @@ const foundMax = 4_000;
  * A scan that repairs neither side. It lists the differences for `verify`, and notes the rows that the kernel lacks for a promotion.
  * `endsHolds` is for a MASTER that cannot become active: its entries need their real timeouts all the same.
  */
-export class Inspection extends Scan<ScanDependencies & { readonly endsHolds: boolean }> {
+export class Inspection extends Scan<ScanContext & { readonly endsHolds: boolean }> {
   readonly found = new DifferenceList(foundMax);
 
   protected onPair(slot: number, entry: FlowFields, isOutdated: boolean): void {
-    const { table, applier, endsHolds } = this.dependencies;
+    const { table, applier, endsHolds } = this.context;
     const [{ hold }, { row }] = [applier, this];
     // A stray entry's own event must not hide it. But a recent SYN may begin the tuple's next connection.
     const isOther = isOutdated
@@ -40,7 +40,7 @@ export class Inspection extends Scan<ScanDependencies & { readonly endsHolds: bo
   }
 
   protected onExtra(entry: FlowFields, isOutdated: boolean): boolean {
-    const { capture } = this.dependencies;
+    const { capture } = this.context;
     if (isOutdated || !isReplied(entry) || this.#hasEnded(entry)) return false;
     this.digest = null;
     this.counts.deleted += 1;
@@ -50,7 +50,7 @@ export class Inspection extends Scan<ScanDependencies & { readonly endsHolds: bo
   }
 
   protected onMissing(slot: number, hasEvent: boolean): void {
-    const { table, applier } = this.dependencies;
+    const { table, applier } = this.context;
     // On a MASTER the event may be of a stray entry. If it is not, the promotion's create only fails.
     const mayBeStray = applier.mode === 'addOnly' && this.row.protocol !== Protocol.tcp;
     if ((hasEvent && !mayBeStray) || this.#hasEnded(this.row)) return;
@@ -61,6 +61,6 @@ export class Inspection extends Scan<ScanDependencies & { readonly endsHolds: bo
 
   /** Each kernel that forwards a closed connection's packets expires it at its own time, which is no difference. */
   #hasEnded(flow: FlowFields): boolean {
-    return this.dependencies.isShared && isClosedTcp(flow);
+    return this.context.isShared && isClosedTcp(flow);
   }
 }

@@ -1,39 +1,26 @@
 import type { ExpectationFields, FlowFields } from '@raftwall/flow-table';
-import { FlowRecord, type FlowTable } from '@raftwall/flow-table';
+import { FlowRecord } from '@raftwall/flow-table';
 import { ConntrackStatus } from '@raftwall/netlink/constants';
-import type { Domain } from '../../flows/domain.ts';
 import { replyProbeOf, sameReply } from '../../flows/flow-place.ts';
 import { changeFlags, SlotFlag } from '../../flows/local-flag.ts';
 import { isClosedTcp } from '../../flows/tcp-tracking.ts';
 import { PathEvent, withheld } from '../../path/channel.ts';
-import { isSuspectDestroy } from '../../path/held-destroys.ts';
-import { isRenewedElsewhere } from '../../path/hold.ts';
+import { isRenewedElsewhere, isSuspectDestroy } from '../../path/hold.ts';
 import { Reason } from '../../path/plan-facts.ts';
 import { KernelEventKind } from '../../ports.ts';
-import type { Capture } from '../capture/capture.ts';
-import type { ForeignDeletes } from '../capture/foreign-deletes.ts';
-import type { UnprotectedFlows } from '../capture/unprotected-flows.ts';
-import type { Applier } from '../inject/applier.ts';
+import type { CaptureParts } from '../capture/capture.ts';
 import type { Forwarders } from '../relay/forwarders.ts';
 import type { OwnerChanges } from '../relay/owner-changes.ts';
 import type { Reconciler } from './reconciler.ts';
 import type { ReturnedVips } from './returned-vips.ts';
 
-export interface KernelEventsDependencies {
-  readonly table: FlowTable;
-  readonly capture: Capture;
+interface Context extends CaptureParts {
   readonly reconciler: Reconciler;
-  readonly applier: Applier;
-  readonly domain: Domain;
-  readonly foreignDeletes: ForeignDeletes;
   readonly forwarders: Forwarders;
   readonly ownerChanges: OwnerChanges;
   readonly returnedVips: ReturnedVips;
-  readonly sync: UnprotectedFlows;
   /** A packet has passed this kernel, which is not the active node's. */
   readonly notePacket: () => void;
-  readonly isForwarding: () => boolean;
-  readonly hasGap: () => boolean;
 }
 
 /**
@@ -47,17 +34,17 @@ const ended = SlotFlag.destroyedHere | SlotFlag.seenInKernel;
 
 /** What this kernel reports of a group's flows: to capture while this node is active, else only for the repair of this kernel. */
 export class KernelEvents {
-  readonly #dependencies: KernelEventsDependencies;
+  readonly #context: Context;
   readonly #row = new FlowRecord();
 
-  constructor(dependencies: KernelEventsDependencies) {
-    this.#dependencies = dependencies;
+  constructor(context: Context) {
+    this.#context = context;
   }
 
   /** @param generation the value of the `PathEvent` */
   handle(kind: number, entry: FlowFields, portId: number, generation: number): void {
     if (entry.status & natClash) return;
-    const { capture, reconciler, domain, notePacket } = this.#dependencies;
+    const { capture, reconciler, domain, notePacket } = this.#context;
     reconciler.noteEvent(entry);
     if (kind === KernelEventKind.destroy && this.#isRestored(entry, portId)) return;
     if (generation > 0 && kind === KernelEventKind.update) capture.noteUnheld(entry);
@@ -69,7 +56,7 @@ export class KernelEvents {
   }
 
   #isRestored(entry: FlowFields, portId: number): boolean {
-    const { table, applier, returnedVips } = this.#dependencies;
+    const { table, applier, returnedVips } = this.#context;
     const livesOn =
       returnedVips.hasDestroyed(entry, portId) || this.#hasExpiredEarly(entry, portId);
     const slot = livesOn ? table.find(entry) : -1;
@@ -82,7 +69,7 @@ export class KernelEvents {
 
   /** Until its first resync, a MASTER's timeouts lack the packets that have passed other firewalls. */
   #hasExpiredEarly(entry: FlowFields, portId: number): boolean {
-    const { table, applier, hasGap } = this.#dependencies;
+    const { table, applier, hasGap } = this.#context;
     if (applier.mode !== 'addOnly' && !hasGap()) return false;
     const slot = portId !== 0 || isSuspectDestroy(entry, portId) ? -1 : table.find(entry);
     if (slot >= 0) table.read(slot, this.#row);
@@ -91,7 +78,7 @@ export class KernelEvents {
 
   /** An event of the data path itself. */
   handleRecord(kind: number, flow: FlowFields, value: number): void {
-    const { capture, reconciler, sync } = this.#dependencies;
+    const { capture, reconciler, sync } = this.#context;
     reconciler.noteEvent(flow);
     if (kind === PathEvent.held) sync.onHeld(flow);
     else if (kind === PathEvent.found && value > 0) capture.noteUnheld(flow);
@@ -106,7 +93,7 @@ export class KernelEvents {
 
   /** The entry may have kept the tuple's next connection from the kernel. A running resync now skips that row. */
   #onDisplaced(entry: FlowFields): void {
-    const { table, applier } = this.#dependencies;
+    const { table, applier } = this.#context;
     const slot = table.find(entry);
     if (slot < 0) return;
     this.#noteMissing(slot);
@@ -116,7 +103,7 @@ export class KernelEvents {
 
   /** The rows that have the flow's tuples were kept from the kernel. */
   #onDropped(flow: FlowFields, verdict: number): void {
-    const { table, applier, forwarders } = this.#dependencies;
+    const { table, applier, forwarders } = this.#context;
     // This kernel has seen it close.
     if (applier.mode !== 'standby' && isClosedTcp(flow)) return;
     if (verdict !== 0) {
@@ -130,13 +117,13 @@ export class KernelEvents {
   }
 
   #noteMissing(slot: number): void {
-    const { table } = this.#dependencies;
+    const { table } = this.#context;
     if (slot >= 0) table.setLocalFlags(slot, table.localFlags(slot) & ~SlotFlag.inKernel);
   }
 
   /** What helpers expect, between the events of the batch that is being handled. */
   handleExpectation(kind: number, expectation: ExpectationFields): void {
-    const { capture, applier, ownerChanges } = this.#dependencies;
+    const { capture, applier, ownerChanges } = this.#context;
     if (capture.running) capture.handleExpectation(kind, expectation);
     else if (applier.mode === 'standby') ownerChanges.reportExpectation(kind, expectation);
     else if (kind === KernelEventKind.destroy) applier.expectations.noteEnded(expectation);
@@ -148,7 +135,7 @@ export class KernelEvents {
    * and the kernel follows the table.
    */
   #onDestroyHere(entry: FlowFields, portId: number, value: number): void {
-    const { table, applier, foreignDeletes, ownerChanges } = this.#dependencies;
+    const { table, applier, foreignDeletes, ownerChanges } = this.#context;
     const slot = table.find(entry);
     if (slot < 0) return;
     const isEnd = applier.mode === 'addOnly' && value !== withheld;
@@ -159,13 +146,13 @@ export class KernelEvents {
     const isReplicated = isEnd || (portId !== 0 && ownerChanges.reportDelete(entry));
     if (portId !== 0) foreignDeletes.note(portId, isReplicated ? 'replicated' : 'restored');
     // A SYN has ended it, or its own time.
-    const isOver = portId === 0 && isClosedTcp(entry) && this.#dependencies.isForwarding();
+    const isOver = portId === 0 && isClosedTcp(entry) && this.#context.isForwarding();
     if (!isReplicated && !isOver) applier.enqueue(slot);
   }
 
   /** A MASTER keeps the entry of a tuple's earlier connection until the row of the next one has replaced it. */
   #isOfRow(entry: FlowFields, slot: number): boolean {
-    const { table } = this.#dependencies;
+    const { table } = this.#context;
     const flags = table.localFlags(slot);
     if (flags & SlotFlag.inKernel) return true;
     table.read(slot, this.#row);

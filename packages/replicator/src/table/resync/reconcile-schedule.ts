@@ -1,28 +1,13 @@
-import type { NodeContext } from '../../log/node-context.ts';
-import type { ReconcilerOptions } from '../../options.ts';
-import type { Room } from '../../path/room.ts';
-import type { Applier } from '../inject/applier.ts';
+import type { CaptureParts } from '../capture/capture.ts';
 import type { ExpectationComparison } from './expectation-comparison.ts';
 import type { Promotion } from './promotion.ts';
 import type { ReconcileResult, Reconciler } from './reconciler.ts';
 import { resyncText } from './resync-text.ts';
 
-export interface ReconcileScheduleDependencies
-  extends Pick<NodeContext, 'clock' | 'logger' | 'events'> {
-  readonly group: string;
+interface Context extends CaptureParts {
   readonly reconciler: Reconciler;
   readonly expectations: ExpectationComparison;
-  readonly applier: Applier;
-  readonly room: Room;
   readonly promotion: Promotion;
-  /** Whether the active node's kernel may have flows that capture has missed. */
-  readonly hasGap: () => boolean;
-  /** Whether what the table lacks may leave this kernel (rule K10). */
-  readonly mayClean: () => boolean;
-  /** Whether packets renew this standby's timeouts. */
-  readonly isForwarding: () => boolean;
-  /** A round and its repairs are done. */
-  readonly onRound: () => void;
 }
 
 /** The rounds that come at a pace, every few seconds on the active node. */
@@ -41,8 +26,7 @@ const pauseMsMin = 50;
 
 /** When kernel and table are compared: at every event that may have parted them, and at a pace in the background. */
 export class ReconcileSchedule {
-  readonly #options: ReconcilerOptions;
-  readonly #dependencies: ReconcileScheduleDependencies;
+  readonly #context: Context;
   #lastMs = 0;
   /** Since when the node is MASTER and not active; null while it is not. Infinite once the extended timeouts are ended. */
   #forwardingSinceMs: number | null = null;
@@ -52,15 +36,14 @@ export class ReconcileSchedule {
   #repairing = 0;
   #stopped = false;
 
-  constructor(options: ReconcilerOptions, dependencies: ReconcileScheduleDependencies) {
-    this.#options = options;
-    this.#dependencies = dependencies;
+  constructor(context: Context) {
+    this.#context = context;
   }
 
   /** A round is due now; nobody waits for it. */
   request(reason: string): void {
     if (this.#stopped) return;
-    const { clock, logger } = this.#dependencies;
+    const { clock, logger } = this.#context;
     this.#lastMs = clock.nowMs();
     void this.run(reason).catch((error) => logger.error({ err: error, reason }, 'A resync failed'));
   }
@@ -76,8 +59,7 @@ export class ReconcileSchedule {
    * @returns false if nothing was compared, since neither kernel nor table is authoritative
    */
   async run(reason: string): Promise<boolean> {
-    const { reconciler, expectations, promotion, applier, room, clock, onRound } =
-      this.#dependencies;
+    const { reconciler, expectations, promotion, applier, room, clock, dispatch } = this.#context;
     this.#due = null;
     const { losses } = promotion;
     room.beginRound();
@@ -98,13 +80,13 @@ export class ReconcileSchedule {
     reconciler.confirm(result);
     if (result.truth === 'table' && result.isValid()) applier.confirmLevel();
     if (reason !== background) this.#announce(result);
-    onRound();
+    dispatch({ kind: 'poll' });
     return true;
   }
 
   /** Starts a round in the background if its time has come. */
   check(isMaster: boolean): void {
-    const { reconciler, room, clock, mayClean } = this.#dependencies;
+    const { reconciler, room, clock, mayClean } = this.#context;
     this.#endHolds(isMaster);
     if (reconciler.running) return;
     // Another round would find the same, and take the time of those repairs.
@@ -118,7 +100,7 @@ export class ReconcileSchedule {
   }
 
   #announce(result: ReconcileResult): void {
-    const { events, group } = this.#dependencies;
+    const { events, group } = this.#context;
     const { reason, created, updated, deleted } = result;
     const [message, durationMs] = [resyncText(result), Math.round(result.durationMs)];
     events.add('reconcile', message, { reason, created, updated, deleted, durationMs, group });
@@ -126,13 +108,17 @@ export class ReconcileSchedule {
 
   /** A kernel that sees the packets needs no extended timeouts, whichever node owns the epoch. */
   #endHolds(isMaster: boolean): void {
-    const { applier, clock, reconciler, logger } = this.#dependencies;
+    const { applier, clock, reconciler, logger } = this.#context;
     if (!isMaster || applier.mode !== 'addOnly') {
       this.#forwardingSinceMs = null;
       return;
     }
     this.#forwardingSinceMs ??= clock.nowMs();
-    if (clock.nowMs() - this.#forwardingSinceMs < this.#options.rearmAfterMasterMs) return;
+    if (
+      clock.nowMs() - this.#forwardingSinceMs <
+      this.#context.options.reconciler.rearmAfterMasterMs
+    )
+      return;
     this.#forwardingSinceMs = Number.POSITIVE_INFINITY;
     reconciler.run('master without an activation', 'endHolds').catch((error) => {
       logger.error({ err: error }, 'Could not reset the extended timeouts; trying again');
@@ -142,8 +128,8 @@ export class ReconcileSchedule {
 
   /** The active node has to see a timeout renewed before it runs out elsewhere. Without such flows it resyncs as rarely as a standby. */
   #isBackgroundDue(sinceMs: number): boolean {
-    const { intervalMs, activeIntervalMs, unfinishedIntervalMs } = this.#options;
-    const { applier, reconciler, hasGap, isForwarding } = this.#dependencies;
+    const { intervalMs, activeIntervalMs, unfinishedIntervalMs } = this.#context.options.reconciler;
+    const { applier, reconciler, hasGap, isForwarding } = this.#context;
     const { last } = reconciler;
     if (last?.isUnfinished || hasGap()) {
       return sinceMs >= Math.max(unfinishedIntervalMs, last?.durationMs ?? 0);
@@ -163,13 +149,13 @@ export class ReconcileSchedule {
 
   /** So many times as long as the round before that the rounds take little of the CPU, but no longer than in the background. */
   get #pauseMs(): number {
-    const { intervalMs, pausePerRound } = this.#options;
-    const { last } = this.#dependencies.reconciler;
+    const { intervalMs, pausePerRound } = this.#context.options.reconciler;
+    const { last } = this.#context.reconciler;
     return Math.min(intervalMs, Math.max(pauseMsMin, pausePerRound * (last?.durationMs ?? 0)));
   }
 
   stop(): void {
     this.#stopped = true;
-    this.#dependencies.expectations.poll.stop();
+    this.#context.expectations.poll.stop();
   }
 }

@@ -1,12 +1,11 @@
 import { type FlowFields, FlowKeyProbe } from '@raftwall/flow-table';
 import { KeyMemory } from '../../flows/key-memory.ts';
-import type { ReplicatorCounters } from '../../metrics.ts';
-import type { ReconcilerOptions } from '../../options.ts';
-import type { PathClient } from '../../path/path-client.ts';
 import type { Role } from '../../path/plan-facts.ts';
-import type { Logger } from '../../ports.ts';
 import type { Turns } from '../../tasks.ts';
-import { ActiveScan, type ActiveScanDependencies, type Holds } from './active-scan.ts';
+import type { CaptureParts } from '../capture/capture.ts';
+import type { Forwarders } from '../relay/forwarders.ts';
+import { UnseenPackets } from '../relay/unseen-packets.ts';
+import { ActiveScan, type Holds } from './active-scan.ts';
 import { DeadlineMemory } from './deadline-memory.ts';
 import type { DifferenceList } from './difference-list.ts';
 import { Inspection } from './inspection.ts';
@@ -44,24 +43,11 @@ export interface ReconcileProgress {
   readonly rowsExpected: number;
 }
 
-type Shared = 'kernel' | 'table' | 'domain' | 'capture' | 'applier' | 'clock' | 'room' | 'unseen';
-
-export interface ReconcilerDependencies extends Pick<ActiveScanDependencies, Shared> {
-  readonly logger: Logger;
-  readonly counters: ReplicatorCounters;
-  readonly appliedIndex: () => number;
-  /** Rounds of all traffic groups, of which one runs at a time: they mark the same rows. */
+interface Context extends CaptureParts {
+  /** The scans of all traffic groups run one at a time, because they mark the same rows. */
   readonly rounds: Turns;
-  /** With one group, the kernel's digest must be the table's. */
-  readonly selectors: { readonly isWhole: boolean };
-  /** Whether what the table lacks may leave this kernel (rule K10). */
-  readonly mayClean: () => boolean;
-  readonly path: PathClient;
-  /** Sends the data path its settings. */
-  readonly publish: () => void;
-  /** Whether this standby forwards, or standbys do beside this active node. */
-  readonly isShared: () => boolean;
-  /** Called when a round begins. */
+  readonly forwarders: Forwarders;
+  /** Called when a scan begins. */
   readonly observe: (truth: Truth) => DumpObserver | null;
 }
 
@@ -82,8 +68,7 @@ export class Reconciler {
   /** As in `GroupSettings`. Until a resync has ended, the kernel may have flows that nothing else knows. */
   resyncedLosses = 0;
   wasMaster = false;
-  readonly #options: ReconcilerOptions;
-  readonly #dependencies: ReconcilerDependencies;
+  readonly #context: Context;
   readonly #probe = new FlowKeyProbe();
   readonly #deadlines: DeadlineMemory;
   readonly #touched = new KeyMemory(touchedMax);
@@ -102,10 +87,9 @@ export class Reconciler {
   #restingCount: number | null = null;
   #countedAtMs = 0;
 
-  constructor(options: ReconcilerOptions, dependencies: ReconcilerDependencies) {
-    this.#options = options;
-    this.#dependencies = dependencies;
-    this.#deadlines = new DeadlineMemory(options.deadlinesRemembered);
+  constructor(context: Context) {
+    this.#context = context;
+    this.#deadlines = new DeadlineMemory(context.options.reconciler.deadlinesRemembered);
   }
 
   get running(): boolean {
@@ -119,7 +103,7 @@ export class Reconciler {
   /** Whether another resync of the active node would find nothing: no event came, and no timeout has to be watched. */
   get isAtRest(): boolean {
     if (this.#hasEvents || this.#restingCount === null) return false;
-    const { clock, kernel } = this.#dependencies;
+    const { clock, kernel } = this.#context;
     if (clock.nowMs() - this.#countedAtMs < countPollMs) return true;
     // Entries may have been told to emit no events.
     if (this.#restingCount !== kernel.count()) return false;
@@ -134,7 +118,7 @@ export class Reconciler {
       reason,
       ...scan.progress,
       entriesExpected: this.#entriesExpected,
-      rowsExpected: this.#dependencies.table.size,
+      rowsExpected: this.#context.table.size,
     };
   }
 
@@ -153,9 +137,9 @@ export class Reconciler {
   run(reason: string, purpose: Purpose): Promise<ReconcileResult | null> {
     const waiting = this.#waiting.get(purpose);
     if (waiting !== undefined) return waiting;
-    const round = this.#dependencies.rounds.take(async () => {
+    const round = this.#context.rounds.take(async () => {
       this.#waiting.delete(purpose);
-      const truth = purpose === 'repair' ? this.#dependencies.applier.truth : 'none';
+      const truth = purpose === 'repair' ? this.#context.applier.truth : 'none';
       return truth === null ? null : await this.#round(reason, truth, purpose);
     });
     this.#waiting.set(purpose, round);
@@ -165,7 +149,7 @@ export class Reconciler {
   /** The repairs of a resync are done, so the flows that only this kernel had are on their way to the log. */
   confirm(result: ReconcileResult): void {
     const { truth, isValid } = result;
-    const { applier, publish } = this.#dependencies;
+    const { applier, publish } = this.#context;
     if (!isValid() || result !== this.#last || (truth === 'table' && applier.ends.hasLeftovers))
       return;
     this.resyncedLosses = this.#scannedLosses;
@@ -174,7 +158,7 @@ export class Reconciler {
   }
 
   async #round(reason: string, truth: Truth, purpose: Purpose): Promise<ReconcileResult> {
-    const { clock, kernel, applier, path, observe, publish } = this.#dependencies;
+    const { clock, kernel, applier, path, observe, publish } = this.#context;
     const [startMs, losses] = [clock.nowMs(), this.losses];
     applier.hold.follow(kernel.timeouts());
     if (truth === 'table' || applier.enqueued !== this.#enqueued) this.#holds = 'all';
@@ -198,7 +182,7 @@ export class Reconciler {
         this.#holds = this.#holds === 'all' ? 'rest' : 'none';
         if (!scan.hasTimedFlows) this.#restingCount = this.#entriesExpected;
       }
-      if (this.#dependencies.selectors.isWhole && isComplete) this.#noteDigest(scan.isIdentical);
+      if (this.#context.selectors.isWhole && isComplete) this.#noteDigest(scan.isIdentical);
     } finally {
       this.#running = null;
       this.#touched.clear();
@@ -215,20 +199,15 @@ export class Reconciler {
   }
 
   #makeScan(truth: Truth, purpose: Purpose, isOver: () => boolean): Scan {
-    const { clock, applier, capture } = this.#dependencies;
-    const { sliceMs, deletesMax } = this.#options;
-    const [slice, isShared] = [new TimeSlice(sliceMs, clock), this.#dependencies.isShared()];
-    const shared = {
-      ...this.#dependencies,
-      touched: this.#touched,
-      slice,
-      isOver,
-      isShared,
-      deletesMax,
-    };
+    const { clock, applier, capture, forwarders, options, isForwarding } = this.#context;
+    const slice = new TimeSlice(options.reconciler.sliceMs, clock);
+    const isShared = capture.running ? forwarders.isShared : isForwarding();
+    const shared = { ...this.#context, touched: this.#touched, slice, isOver, isShared };
     if (truth === 'none') return new Inspection({ ...shared, endsHolds: purpose === 'endHolds' });
-    if (truth === 'kernel')
-      return new ActiveScan({ ...shared, deadlines: this.#deadlines, holds: this.#holds });
+    if (truth === 'kernel') {
+      const unseen = isShared ? new UnseenPackets(shared, forwarders) : null;
+      return new ActiveScan({ ...shared, unseen, deadlines: this.#deadlines, holds: this.#holds });
+    }
     const role: Role = {
       mode: 'standby',
       epoch: 0,
@@ -246,7 +225,7 @@ export class Reconciler {
 
   /** A difference that the comparison of flow by flow has not found. */
   #noteDigest(isIdentical: boolean | null): void {
-    const { counters, logger } = this.#dependencies;
+    const { counters, logger } = this.#context;
     if (isIdentical === null) return;
     counters.kernelDigestsCompared += 1;
     if (isIdentical) return;
@@ -255,12 +234,10 @@ export class Reconciler {
   }
 
   #note(result: ReconcileResult): void {
-    const { counters, logger } = this.#dependencies;
+    const { counters, logger } = this.#context;
     this.#last = result;
     counters.reconciles += 1;
-    counters.reconcileRepairs += result.created + result.updated + result.deleted;
     const { reason, created, updated, deleted } = result;
-    if (created + updated + deleted === 0) return;
     const details = {
       reason,
       created,
@@ -268,6 +245,7 @@ export class Reconciler {
       deleted,
       durationMs: Math.round(result.durationMs),
     };
-    logger.info(details, resyncText(result));
+    counters.reconcileRepairs += created + updated + deleted;
+    if (created + updated + deleted > 0) logger.info(details, resyncText(result));
   }
 }

@@ -1,6 +1,6 @@
 import type { FlowFields } from '@raftwall/flow-table';
 import { ConntrackStatus } from '@raftwall/netlink/constants';
-import { isSuspectDestroy } from '../../path/held-destroys.ts';
+import { isSuspectDestroy } from '../../path/hold.ts';
 import type { Clock } from '../../ports.ts';
 
 /** The kernel walks its whole table in a background job. */

@@ -4,16 +4,13 @@ import {
   type FlowFields,
   FlowKeyProbe,
   FlowRecord,
-  type FlowTable,
 } from '@raftwall/flow-table';
-import type { Domain } from '../../flows/domain.ts';
 import type { KeyMemory } from '../../flows/key-memory.ts';
 import { changeFlags, SlotFlag } from '../../flows/local-flag.ts';
 import { checksWindows } from '../../flows/tcp-tracking.ts';
 import { isEstablishedTcp } from '../../path/hold.ts';
-import type { KernelEntryCursor, KernelView } from '../../ports.ts';
-import type { Capture } from '../capture/capture.ts';
-import type { Applier } from '../inject/applier.ts';
+import type { KernelEntryCursor } from '../../ports.ts';
+import type { CaptureParts } from '../capture/capture.ts';
 import type { TimeSlice } from './time-slice.ts';
 
 /** The authoritative side: the active node's `kernel`, a standby's `table`, or `none` if differences are only noted. */
@@ -27,13 +24,7 @@ export interface DumpObserver {
   onEnd(): void;
 }
 
-export interface ScanDependencies {
-  readonly kernel: KernelView;
-  readonly table: FlowTable;
-  readonly domain: Domain;
-  readonly capture: Capture;
-  readonly applier: Applier;
-  readonly appliedIndex: () => number;
+export interface ScanContext extends CaptureParts {
   /** The flows that have had an event since the scan began. */
   readonly touched: KeyMemory;
   readonly slice: TimeSlice;
@@ -49,7 +40,7 @@ const { dumped, inKernel, seenInKernel, missedOnce, destroyedHere, queued } = Sl
  * One walk through a dump of the kernel, and then through the table. A subclass decides what each finding means. A dump takes time, so it is
  * *outdated* for a flow that has had a commit or an event meanwhile.
  */
-export abstract class Scan<Dependencies extends ScanDependencies = ScanDependencies> {
+export abstract class Scan<Context extends ScanContext = ScanContext> {
   /** The flows that the side to be repaired lacked, had otherwise, and had too many. */
   readonly counts = { created: 0, updated: 0, deleted: 0 };
   readonly progress = { entries: 0, rows: 0 };
@@ -58,29 +49,28 @@ export abstract class Scan<Dependencies extends ScanDependencies = ScanDependenc
   /** The next scan has something to repair already; entries without a row wait for the time when they may go. */
   isUnfinished = false;
   isUnclean = false;
-  protected readonly dependencies: Dependencies;
+  protected readonly context: Context;
   protected readonly row = new FlowRecord();
   protected readonly key = new FlowKeyProbe();
   /** Of the entries that have a row. null once a difference is known, which saves hashing the rest. */
   protected digest: FlowDigest | null = new FlowDigest();
   readonly #startIndex: number;
 
-  constructor(dependencies: Dependencies) {
-    this.dependencies = dependencies;
-    this.#startIndex = dependencies.appliedIndex();
+  constructor(context: Context) {
+    this.context = context;
+    this.#startIndex = context.appliedIndex();
   }
 
   /** Whether the digests of kernel and table are equal; null if that proves nothing. */
   get isIdentical(): boolean | null {
     this.#checkDigest();
     return (
-      this.digest &&
-      this.digest.summary().identities === this.dependencies.table.digest().identities
+      this.digest && this.digest.summary().identities === this.context.table.digest().identities
     );
   }
 
   async run(observer: DumpObserver | null): Promise<void> {
-    const { kernel, table, slice, isOver } = this.dependencies;
+    const { kernel, table, slice, isOver } = this.context;
     let isDumpWhole = false;
     try {
       await kernel.dump((page) => (isOver() ? undefined : this.#onPage(page, observer)));
@@ -109,12 +99,12 @@ export abstract class Scan<Dependencies extends ScanDependencies = ScanDependenc
   protected afterDump(): void | Promise<void> {}
 
   #checkDigest(): void {
-    const { touched, appliedIndex } = this.dependencies;
+    const { touched, appliedIndex } = this.context;
     if (!touched.isEmpty || appliedIndex() !== this.#startIndex) this.digest = null;
   }
 
   #onPage(page: KernelEntryCursor, observer: DumpObserver | null): void | Promise<void> {
-    const { table, domain } = this.dependencies;
+    const { table, domain } = this.context;
     const nowMs = table.nowMs();
     this.#checkDigest();
     while (page.next()) {
@@ -126,7 +116,7 @@ export abstract class Scan<Dependencies extends ScanDependencies = ScanDependenc
   }
 
   #onEntry(entry: FlowFields, nowMs: number): boolean {
-    const { table, touched } = this.dependencies;
+    const { table, touched } = this.context;
     const slot = table.findProbe(this.key.set(entry));
     const hasEvent = !touched.isEmpty && touched.has(this.key);
     this.hasTimedFlows ||= slot < 0 || !isEstablishedTcp(entry);
@@ -146,7 +136,7 @@ export abstract class Scan<Dependencies extends ScanDependencies = ScanDependenc
   }
 
   #onRow(slot: number, isDumpWhole: boolean): void {
-    const { table, domain, touched, isOver } = this.dependencies;
+    const { table, domain, touched, isOver } = this.context;
     this.progress.rows += 1;
     if (table.localFlags(slot) & dumped) changeFlags(table, slot, 0, dumped);
     else if (isDumpWhole && !isOver()) {
@@ -159,7 +149,7 @@ export abstract class Scan<Dependencies extends ScanDependencies = ScanDependenc
   }
 
   #isRowNewer(slot: number): boolean {
-    const { table } = this.dependencies;
+    const { table } = this.context;
     return table.localIndex(slot) > this.#startIndex || (table.localFlags(slot) & queued) !== 0;
   }
 }

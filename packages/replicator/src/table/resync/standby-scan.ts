@@ -4,22 +4,13 @@ import { changeFlags, SlotFlag } from '../../flows/local-flag.ts';
 import { isReplied } from '../../flows/tcp-tracking.ts';
 import { plan } from '../../path/plan.ts';
 import { type Decision, Reason, type Role } from '../../path/plan-facts.ts';
-import type { Logger } from '../../ports.ts';
-import { Scan, type ScanDependencies } from './scan.ts';
-
-export interface StandbyScanDependencies extends ScanDependencies {
-  readonly role: Role;
-  readonly logger: Logger;
-  readonly deletesMax: number;
-  /** Whether the traffic has surely left, so that entries without a row may go. */
-  readonly mayClean: () => boolean;
-}
+import { Scan, type ScanContext } from './scan.ts';
 
 /**
  * A standby's resync, which also hands over the flows that only it has. It only marks keys: if the planner would do something about a dumped
  * entry, the data path looks that entry up and plans again.
  */
-export class StandbyScan extends Scan<StandbyScanDependencies> {
+export class StandbyScan extends Scan<ScanContext & { readonly role: Role }> {
   /** The table shows no pending records, so this asks for too much rather than too little. */
   readonly #wanted = {
     reason: 0,
@@ -38,20 +29,21 @@ export class StandbyScan extends Scan<StandbyScanDependencies> {
     otherKey: this.#wanted,
     hasRaced: false,
   };
+  readonly #deletesMax = this.context.options.reconciler.deletesMax;
   #deletes = 0;
   #reports = 0;
 
   protected onPair(slot: number, entry: FlowFields, isOutdated: boolean): void {
     const { action, reports, setsLiberal } = this.#plan(Reason.dumped, this.row, entry);
-    if (action !== 'none' || reports) this.dependencies.applier.note('dumped', slot);
-    else if (setsLiberal) this.dependencies.applier.note('movedAway', slot);
+    if (action !== 'none' || reports) this.context.applier.note('dumped', slot);
+    else if (setsLiberal) this.context.applier.note('movedAway', slot);
     if (entryDifference('table', this.row, entry) === 0) return;
     this.digest = null;
     if (action !== 'none' && !isOutdated) this.counts.updated += 1;
   }
 
   protected onExtra(entry: FlowFields, isOutdated: boolean): boolean {
-    const { applier, mayClean, deletesMax } = this.dependencies;
+    const { applier, mayClean } = this.context;
     // An unreplied entry is left to expire.
     if (!isReplied(entry)) return isOutdated;
     const { action, reports } = this.#plan(Reason.extra, entry, entry);
@@ -61,33 +53,33 @@ export class StandbyScan extends Scan<StandbyScanDependencies> {
       applier.end(entry, Reason.extra);
     } else if (action === 'delete' && !isOutdated) {
       if (!mayClean()) this.isUnclean = true;
-      else if (++this.#deletes <= deletesMax) applier.end(entry, Reason.extra);
+      else if (++this.#deletes <= this.#deletesMax) applier.end(entry, Reason.extra);
     }
     return isOutdated;
   }
 
   protected override async afterDump(): Promise<void> {
-    const { applier, role, logger, deletesMax } = this.dependencies;
+    const { applier, role, logger } = this.context;
     if (this.#reports > 0 && role.wasMaster)
       logger.info({ flows: this.#reports }, 'handing over flows that only this node has');
     if (this.#reports + this.#deletes > 0) await applier.drained();
     this.counts.deleted = applier.ends.deletedExtras;
     // If none of them can be deleted, resyncs would never pause.
     this.isUnfinished =
-      applier.ends.hasLeftovers || (this.#deletes > deletesMax && this.counts.deleted > 0);
+      applier.ends.hasLeftovers || (this.#deletes > this.#deletesMax && this.counts.deleted > 0);
   }
 
   protected onMissing(slot: number, hasEvent: boolean): void {
     if (hasEvent) return;
     this.counts.created += 1;
-    changeFlags(this.dependencies.table, slot, 0, SlotFlag.inKernel | SlotFlag.destroyedHere);
-    this.dependencies.applier.enqueue(slot);
+    changeFlags(this.context.table, slot, 0, SlotFlag.inKernel | SlotFlag.destroyedHere);
+    this.context.applier.enqueue(slot);
   }
 
   #plan(reason: number, flow: FlowFields, entry: FlowFields): Decision {
     this.#wanted.reason = reason;
     this.#wanted.flow = flow;
     this.#found.same = entry;
-    return plan(this.#wanted, this.#found, this.dependencies.role);
+    return plan(this.#wanted, this.#found, this.context.role);
   }
 }
