@@ -1,9 +1,9 @@
-import { Packr, Unpackr } from 'msgpackr';
+import { Packr } from 'msgpackr';
 import { CommandFormatError } from '../errors.ts';
 import { type ClusterCommand, clusterCommandOf, clusterFieldsOf } from './cluster-command.ts';
 import { CommandKind } from './command-kind.ts';
 import { deflate, inflate } from './deflated-command.ts';
-import { FieldReader } from './field-reader.ts';
+import { FieldReader, unpackArray } from './field-reader.ts';
 import { type MoveCommand, moveCommandOf, moveFieldsOf } from './move-command.ts';
 import {
   type VerificationCommand,
@@ -137,7 +137,6 @@ export type Command =
 
 // Arrays in a fixed order, no record structures: bytes must be readable by every process and after every restart.
 const packr = new Packr({ useRecords: false });
-const unpackr = new Unpackr({ useRecords: false, copyBuffers: false });
 
 /** Bytes of a command: a msgpack array `[version, kind, ...fields]`. */
 export function encodeCommand(command: Command): Uint8Array {
@@ -243,17 +242,6 @@ function readerOf(data: Uint8Array): FieldReader {
     );
   }
   return new FieldReader(fields);
-}
-
-function unpackArray(data: Uint8Array): readonly unknown[] {
-  let value: unknown;
-  try {
-    value = unpackr.unpack(data);
-  } catch (cause) {
-    throw new CommandFormatError(cause instanceof Error ? cause.message : String(cause));
-  }
-  if (!Array.isArray(value)) throw new CommandFormatError('not an array');
-  return value;
 }
 
 function commandOf(kind: number, read: FieldReader): Command {

@@ -1,4 +1,19 @@
+import { Unpackr } from 'msgpackr';
 import { CommandFormatError } from '../errors.ts';
+
+const unpackr = new Unpackr({ useRecords: false, copyBuffers: false });
+
+/** The bytes among its items are views on `data`. @throws {CommandFormatError} */
+export function unpackArray(data: Uint8Array): readonly unknown[] {
+  let value: unknown;
+  try {
+    value = unpackr.unpack(data);
+  } catch (cause) {
+    throw new CommandFormatError(cause instanceof Error ? cause.message : String(cause));
+  }
+  if (!Array.isArray(value)) throw new CommandFormatError('not an array');
+  return value;
+}
 
 /** Reads the fields of a command one after the other and says which one is wrong. */
 export class FieldReader {

@@ -360,7 +360,7 @@ export class Firewall {
     const added = [...this.#addresses].filter((address) => !before.has(address));
     for (const group of this.groups) {
       const { virtualAddresses, parts } = group;
-      if (lost.some((it) => virtualAddresses.has(it))) parts.returnedVips.onLost();
+      if (lost.some((it) => virtualAddresses.has(it))) parts.capture.destroys.onVip(false);
       if (added.some((it) => virtualAddresses.has(it))) group.onVipAdded();
       if (lost.some((it) => virtualAddresses.has(it) || !isVip(it))) parts.capture.onAddressLost();
     }

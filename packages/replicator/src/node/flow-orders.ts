@@ -53,7 +53,7 @@ export class FlowOrders {
       const capture = groups.find(({ domain }) => domain.contains(flow))?.parts.capture;
       // One that the kernel lacks has ended too.
       if (reason === Reason.delete && verdicts[at]! >= 0) capture?.deleted(flow);
-      else if (verdicts[at] === Verdict.taken) capture?.changed(flow);
+      else if (verdicts[at] === Verdict.taken && capture?.running) capture.adopt(flow);
     }
     for (const { parts } of groups) parts.capture.flush();
     return verdicts.filter((it) => it === Verdict.taken).length;

@@ -23,7 +23,6 @@ import type { ForeignDeletes } from '../table/capture/foreign-deletes.ts';
 import type { UnprotectedFlows } from '../table/capture/unprotected-flows.ts';
 import { Applier } from '../table/inject/applier.ts';
 import { CommittedChanges } from '../table/inject/committed-changes.ts';
-import { serveAdoption } from '../table/relay/adoption.ts';
 import { Forwarders } from '../table/relay/forwarders.ts';
 import type { Forwarding } from '../table/relay/forwarding.ts';
 import { OwnerChanges } from '../table/relay/owner-changes.ts';
@@ -32,7 +31,6 @@ import { KernelEvents } from '../table/resync/kernel-events.ts';
 import { Promotion } from '../table/resync/promotion.ts';
 import { ReconcileSchedule } from '../table/resync/reconcile-schedule.ts';
 import { Reconciler } from '../table/resync/reconciler.ts';
-import { ReturnedVips } from '../table/resync/returned-vips.ts';
 import type { DumpObserver, Truth } from '../table/resync/scan.ts';
 import type { Turns } from '../tasks.ts';
 import type { ReplicatorDependencies } from './dependencies.ts';
@@ -71,7 +69,6 @@ export interface GroupParts extends CaptureParts {
   readonly schedule: ReconcileSchedule;
   readonly expectations: ExpectationComparison;
   readonly promotion: Promotion;
-  readonly returnedVips: ReturnedVips;
   readonly forwarders: Forwarders;
   readonly ownerChanges: OwnerChanges;
   readonly census: CensusDependencies;
@@ -124,19 +121,14 @@ export function makeGroupParts(
     hold: applier.hold,
     isActive: () => capture.running,
   });
-  const parts = {
-    ...both,
-    ownerChanges: new OwnerChanges(both),
-    returnedVips: new ReturnedVips(firewall.clock),
-    reconciler: new Reconciler({
-      ...both,
-      observe: (truth) => carried.observe(capture.running ? role.observeDump(truth) : null),
-    }),
-  };
+  const ownerChanges = new OwnerChanges(both);
+  const expectations = new ExpectationComparison({ ...both, ownerChanges });
+  const observe = (truth: Truth): DumpObserver | null =>
+    carried.observe(capture.running ? role.observeDump(truth) : null);
+  const reconciler = new Reconciler({ ...both, expectations, observe });
+  const parts = { ...both, ownerChanges, reconciler };
   const promotion = new Promotion(parts);
-  const expectations = new ExpectationComparison(parts);
-  const schedule = new ReconcileSchedule({ ...parts, promotion, expectations });
-  serveAdoption(firewall.questions, parts);
+  const schedule = new ReconcileSchedule(parts);
   return {
     ...parts,
     promotion,

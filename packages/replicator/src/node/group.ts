@@ -212,7 +212,8 @@ export class TrafficGroup {
 
   stop(): void {
     this.dispatch({ kind: 'stop' });
-    const { schedule } = this.parts;
+    const { schedule, expectations } = this.parts;
+    expectations.poll.stop();
     for (const part of [schedule, this.beacons, this.#heartbeat, this.#tasks, this.#alarm])
       part.stop();
   }
@@ -296,7 +297,7 @@ export class TrafficGroup {
 
   /** A VIP may leave and return before VRRP reports either. Only a promotion restores the masqueraded flows that went with it. */
   onVipAdded(): void {
-    this.parts.returnedVips.onAdded();
+    this.parts.capture.destroys.onVip(true);
     if (this.role.name !== 'active' || !this.parts.capture.destroys.areSuspended) return;
     this.parts.promotion.wasBackup = true;
     this.dispatch({ kind: 'sequence-lost' });

@@ -96,15 +96,15 @@ function kernelStatus({ firewall, digestWatch }: StatusParts): KernelStatus {
   const groups = firewall?.groups.map(({ parts }) => parts) ?? [];
   const { kernel, counters } = firewall?.context ?? {};
   const entriesMax = groups[0]?.room.entriesMax ?? Number.POSITIVE_INFINITY;
-  const { reconciler } = groups.find((it) => it.reconciler.running) ?? groups[0] ?? {};
+  const { reconciler } = groups.find((it) => it.reconciler.progress) ?? groups[0] ?? {};
   return {
     entriesInKernel: kernel?.count() ?? null,
     entriesMax: Number.isFinite(entriesMax) ? entriesMax : null,
     queued: groups.reduce((sum, { applier }) => sum + applier.queued, 0),
     failuresByErrno: counters?.kernelFailures ?? {},
     overruns: counters?.overruns ?? 0,
-    reconciling: reconciler?.running ?? false,
-    reconcileProgress: reconciler?.progress ?? null,
+    reconciling: Boolean(reconciler?.progress),
+    reconcileProgress: reconciler?.progress ? { ...reconciler.progress } : null,
     lastReconcile: reconciler?.last ?? null,
     tableDifference: digestWatch.difference,
   };

@@ -139,7 +139,7 @@ function makeVerification(
         return all;
       },
       repair: async () => {
-        for (const { parts } of groups) await parts.schedule.run('verify --repair');
+        for (const { parts } of groups) await parts.reconciler.run('verify --repair', 'repair');
       },
       tableRepair: {
         made: (flow) => captureOf(flow)?.report(flow, false),

@@ -154,7 +154,7 @@ export class ClusterNode<Options extends NodeOptions, Dependencies extends NodeD
     const { clock } = this.dependencies;
     const deadlineMs = clock.nowMs() + promotionMs;
     for (const { parts } of this.groups) {
-      while (!(await parts.schedule.run(reason)) && clock.nowMs() < deadlineMs) {
+      while (!(await parts.reconciler.run(reason, 'repair')) && clock.nowMs() < deadlineMs) {
         await pause(clock, this.options.activity.retryMs);
       }
     }

@@ -40,6 +40,8 @@ export class PathLink {
         return capture?.running ? capture.window.lastPending : null;
       },
     });
+    for (const { name } of groups)
+      context.questions.serve(`adopt ${name}`, (body) => this.older.adopt(name, body));
   }
 
   async start(events: EventDispatch): Promise<void> {

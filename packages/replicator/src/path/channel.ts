@@ -69,8 +69,6 @@ export type ToPath =
   | (PathRequest & { readonly id: number })
   | Commit
   | { readonly kind: 'watch'; readonly isOn: boolean }
-  /** Flows that a former MASTER with release 0.2.0 or 0.3.0 hands to this active node. */
-  | { readonly kind: 'adopt'; readonly operations: Uint8Array }
   | { readonly kind: 'restored'; readonly index: number }
   | { readonly kind: 'settings'; readonly settings: PathSettings }
   | { readonly kind: 'addresses'; readonly group: number; readonly roles: AddressRoles }

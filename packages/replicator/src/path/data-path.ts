@@ -1,5 +1,4 @@
 import { TcpState } from '@raftwall/netlink/constants';
-import { unpackFlows } from '../flows/packed-flows.ts';
 import {
   PathEvent,
   type PathRequest,
@@ -52,9 +51,6 @@ export class DataPath {
         break;
       case 'watch':
         rounds.add(() => watch(rounds.context, message.isOn));
-        break;
-      case 'adopt':
-        rounds.add(() => rounds.peerRecords.adopt(unpackFlows(message.operations)));
         break;
       case 'peer':
         rounds.onPeerMessage(message.bytes);

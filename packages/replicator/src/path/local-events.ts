@@ -7,8 +7,8 @@ import { isClosedTcp, isHalfOpenTcp, isOpenTcp, isReplied } from '../flows/tcp-t
 import { KernelEventKind } from '../ports.ts';
 import { PathEvent, withheld } from './channel.ts';
 import type { PathContext } from './context.ts';
+import type { FreezeWatch } from './freeze-watch.ts';
 import { isSuspectDestroy } from './hold.ts';
-import type { LateEvents } from './late-events.ts';
 import { isRevised, phaseOf } from './merge.ts';
 import { Note } from './new-entries.ts';
 import { repeatMs } from './peer-message.ts';
@@ -25,15 +25,15 @@ export type EventObserver = (key: FlowKeyProbe, kind: number, entry: FlowFields)
 export class LocalEvents {
   readonly #context: PathContext;
   readonly #reports: Reports;
-  readonly #late: LateEvents;
+  readonly #freeze: FreezeWatch;
   readonly #observe: EventObserver;
   readonly #key = new FlowKeyProbe();
   #partial: Pending[] = [];
 
-  constructor(context: PathContext, reports: Reports, late: LateEvents, observe: EventObserver) {
+  constructor(context: PathContext, reports: Reports, freeze: FreezeWatch, observe: EventObserver) {
     this.#context = context;
     this.#reports = reports;
-    this.#late = late;
+    this.#freeze = freeze;
     this.#observe = observe;
   }
 
@@ -138,11 +138,9 @@ export class LocalEvents {
       flow.copyFrom(entry);
       mergeFlow(flow, records.read(record));
       records.store(record, flow);
-      // Traffic leaves a frozen firewall, so within the same second another firewall's connection is the later one.
-      const found = this.#dated(record, this.#context.hold.idleMs(entry, true));
-      found.entry = 'present';
-      feed.add(PathEvent.found, flow, found.generation);
-      this.#publish(found, !isClosedTcp(flow));
+      record.entry = 'present';
+      feed.add(PathEvent.found, flow, record.generation);
+      this.#publish(record, !isClosedTcp(flow));
     };
     feed.counts.lookups += flows.length;
     await ports.kernel.lookup(flows, 'original', onFound).catch(() => {
@@ -177,8 +175,10 @@ export class LocalEvents {
     // The events of a connection that was picked up in the middle lack its state.
     const hasState = entry.protocol !== Protocol.tcp || entry.attributes & FlowAttribute.tcp;
     const isWhole = hasState && newEntries.get(hash) === Note.plain;
-    const record = this.#open(known, entry, group);
-    if (this.#late.onOpen(record, known, context.nowMs) || !isWhole) return this.#lookUp(record);
+    // Traffic leaves a frozen firewall, so another one may have the tuple's next connection by now. That must get the higher generation.
+    const ageMs = this.#freeze.eventAgeMs(context.nowMs);
+    const record = this.#open(known, entry, group, ageMs);
+    if (ageMs > 0 || !isWhole) return this.#lookUp(record);
     this.#publish(record, true);
     return record.generation;
   }
@@ -199,7 +199,7 @@ export class LocalEvents {
     // It has restarted an entry, so the other firewalls would take it for the earlier connection.
     if (isHalfOpenTcp(entry) && entry.status & ConntrackStatus.assured) return true;
     // Its delay may be over already.
-    return this.#late.isLate(this.#context.nowMs);
+    return this.#freeze.eventAgeMs(this.#context.nowMs) > 0;
   }
 
   #onUpdate(known: Pending | undefined, entry: FlowFields, group: number): number {
@@ -260,9 +260,8 @@ export class LocalEvents {
   #onGone(record: Pending): void {
     if (record.phase <= TcpState.established) this.#reports.drop(record);
     else {
-      const gone = this.#dated(record, 0);
-      gone.entry = 'deleted';
-      this.#publish(gone, false);
+      record.entry = 'deleted';
+      this.#publish(record, false);
     }
   }
 
@@ -275,18 +274,6 @@ export class LocalEvents {
     await ports.kernel.lookup(flows, 'original', onFound).catch(() => {
       feed.counts.failedSends += 1;
     });
-  }
-
-  /** @returns the record, or the one that replaces it if its connection may have ended long ago */
-  #dated(record: Pending, idleMs: number): Pending {
-    const ageMs = record.phase <= TcpState.established ? idleMs : Number.POSITIVE_INFINITY;
-    const generation = ageMs > 0 ? this.#late.generationOf(record, ageMs) : undefined;
-    if (generation === undefined) return record;
-    const flow = this.#context.records.read(record, new FlowRecord());
-    this.#key.set(flow);
-    const dated = this.#add(flow, record.group, generation, record.revision);
-    dated.openedIn = record.openedIn;
-    return dated;
   }
 
   #open(known: Pending | undefined, entry: FlowFields, group: number, ageMs = 0): Pending {

@@ -49,19 +49,6 @@ export class PeerRecords {
     if (message.id !== 0) this.#unanswered.push({ message, outcomes, groups });
   }
 
-  /** Flows that a former MASTER has found in its kernel. Their generations are lost, so a pending record is newer. */
-  adopt(flows: readonly FlowFields[]): void {
-    const { records, nowMs } = this.#context;
-    for (const flow of flows) {
-      const group = this.#context.groupOf(flow);
-      if (group < 0 || !isInjectable(flow) || records.find(this.#key.set(flow))) continue;
-      const record = records.add(this.#key, group, { flow, generation: 0, revision: 0 });
-      record.source = 'active';
-      record.noteChange(nowMs, repeatMs);
-      records.unwritten.add(record);
-    }
-  }
-
   /** Call it when the records are written. */
   answer(): void {
     if (this.#isUrged) this.#context.feed.urge();

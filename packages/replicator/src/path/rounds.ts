@@ -13,8 +13,8 @@ import { PathEvent } from './channel.ts';
 import { Commits } from './commits.ts';
 import type { PathContext } from './context.ts';
 import type { FlowBatch } from './flow-batch.ts';
+import { FreezeWatch } from './freeze-watch.ts';
 import { KernelWriter } from './kernel-writer.ts';
-import { LateEvents } from './late-events.ts';
 import { LocalEvents } from './local-events.ts';
 import { OneWayFlows } from './one-way-flows.ts';
 import { decodePathMessage, MessageKind, type PathMessage, repeatMs } from './peer-message.ts';
@@ -42,7 +42,7 @@ export class Rounds {
   readonly local: LocalEvents;
   readonly #batch: FlowBatch;
   readonly #reports: Reports;
-  readonly #late: LateEvents;
+  readonly #freeze: FreezeWatch;
   readonly #writer: KernelWriter;
   readonly peerRecords: PeerRecords;
   readonly #oneWay: OneWayFlows;
@@ -64,8 +64,8 @@ export class Rounds {
     this.peers = new Peers(context, (bytes) => this.onPeerMessage(bytes));
     this.commits = new Commits(context);
     this.#reports = new Reports(context, this.peers);
-    this.#late = new LateEvents(clock, context.generations, () => this.sweep());
-    this.local = new LocalEvents(context, this.#reports, this.#late, (key, kind, entry) => {
+    this.#freeze = new FreezeWatch(clock, () => this.sweep());
+    this.local = new LocalEvents(context, this.#reports, this.#freeze, (key, kind, entry) => {
       this.#writer.onEvent(key, kind, entry);
       if (kind !== KernelEventKind.new) return;
       this.#oneWay.onNew(key, entry);
@@ -105,15 +105,8 @@ export class Rounds {
 
   stop(): void {
     this.#isStopped = true;
-    for (const part of [
-      this.#alarm,
-      this.#sendAlarm,
-      this.#late,
-      this.#sync,
-      this.#arrivals,
-      this.context.feed,
-    ])
-      part?.stop();
+    for (const alarm of [this.#alarm, this.#sendAlarm, this.#freeze.alarm]) alarm.stop();
+    for (const part of [this.#sync, this.#arrivals, this.context.feed]) part?.stop();
   }
 
   /** The task runs after the events so far, and after earlier tasks. */
@@ -265,7 +258,7 @@ export class Rounds {
       await readEvents(ports.kernel, ports.clock);
       this.context.nowMs = ports.clock.nowMs();
       while (this.local.hasPartial) await this.local.complete();
-      this.#late.end();
+      this.#freeze.end();
       for (const task of tasks) {
         const work = this.#start(task);
         if (work !== undefined) await work;

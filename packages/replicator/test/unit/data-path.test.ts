@@ -3,8 +3,8 @@ import { packFlows } from '../../src/flows/packed-flows.ts';
 import { replicationDefaults } from '../../src/options.ts';
 import { eventsPerReceipt } from '../../src/path/channel.ts';
 import { DataPath } from '../../src/path/data-path.ts';
+import { FreezeWatch } from '../../src/path/freeze-watch.ts';
 import { GenerationClock } from '../../src/path/generation-clock.ts';
-import { LateEvents } from '../../src/path/late-events.ts';
 import { RecordReader, RecordWriter } from '../../src/path/record-list.ts';
 import { activeCluster } from '../support/fake-cluster.ts';
 import { FakeKernel } from '../support/fake-kernel.ts';
@@ -183,11 +183,11 @@ it('a node that has restarted, and has reached no member, gives out later genera
 it('a connection from a freeze is later than one that opened just before the freeze', async () => {
   const clock = new ManualClock();
   const generations = new GenerationClock(clock);
-  const late = new LateEvents(clock, generations, () => {});
+  const late = new FreezeWatch(clock, () => {});
   await clock.advance(400);
-  const [earlier, frozen] = [{ generation: generations.next() }, {}];
-  late.onOpen(earlier, undefined, clock.nowMs());
+  const earlier = generations.next(0, late.eventAgeMs(clock.nowMs()));
   clock.freeze(2_000);
-  late.onOpen(frozen, undefined, clock.nowMs());
-  expect(late.generationOf(frozen, 3_000)).toBeGreaterThan(earlier.generation);
+  const frozen = generations.next(0, late.eventAgeMs(clock.nowMs()));
+  expect(frozen).toBeGreaterThan(earlier);
+  expect(generations.ageMs(frozen)).toBeGreaterThan(1_990);
 });

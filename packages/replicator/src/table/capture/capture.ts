@@ -125,7 +125,7 @@ export class Capture {
     else this.#create(probe, flow, generation);
   }
 
-  /** Another firewall's change, which this kernel has taken. */
+  /** A change by another firewall or by an operator, which this kernel has taken. */
   adopt(flow: FlowFields): void {
     const probe = this.#probe.set(flow);
     this.destroys.onReuse(probe);
@@ -204,13 +204,6 @@ export class Capture {
     const probe = this.#probe.set(flow);
     this.#lookups.forget(probe);
     if (this.window.isKnown(probe)) this.destroys.end(probe, flow, true);
-  }
-
-  /** A flow that this node itself has changed in the kernel, in the attributes that it carries; call `flush` behind the last. */
-  changed(flow: FlowFields): void {
-    if (!this.running) return;
-    const probe = this.#probe.set(flow);
-    if (this.window.isKnown(probe)) this.window.merge(probe, flow);
   }
 
   /** A tuple that begins again is another flow, and nothing of the old one is kept. */

@@ -1,4 +1,5 @@
 import { type FlowFields, FlowKeyProbe } from '@raftwall/flow-table';
+import { ConntrackStatus } from '@raftwall/netlink/constants';
 import { SlotFlag } from '../../flows/local-flag.ts';
 import { copyOfFlow } from '../../flows/packed-flows.ts';
 import { isSuspectDestroy } from '../../path/hold.ts';
@@ -18,12 +19,16 @@ export interface DestroysContext extends TableContext {
 
 /** Times `destroyHoldMs`, which is at least three VRRP adverts. If a lost address moves the traffic at all, it has by then. */
 const stayedHolds = 10;
+/** The kernel walks its whole table in a background job. */
+const cleanUpMsMax = 10_000;
 
 /** Decides what the DESTROY of a replicated flow means: a delete in the log, a deferred delete, or a flow to restore. */
 export class Destroys {
   readonly #context: DestroysContext;
   readonly #held: WaitingList<FlowFields>;
   readonly #probe = new FlowKeyProbe();
+  #vipLostAtMs = Number.NEGATIVE_INFINITY;
+  #isVipBack = false;
   #suspendedUntilMs = Number.NEGATIVE_INFINITY;
 
   constructor(context: DestroysContext) {
@@ -43,6 +48,20 @@ export class Destroys {
     const stayedMs = stayedHolds * this.#context.options.capture.destroyHoldMs;
     this.#suspendedUntilMs = this.#context.clock.nowMs() + stayedMs;
     this.#held.clear();
+  }
+
+  onVip(isPresent: boolean): void {
+    this.#isVipBack = isPresent;
+    if (!isPresent) this.#vipLostAtMs = this.#context.clock.nowMs();
+  }
+
+  /** The kernel may still be destroying the masqueraded flows of a lost VIP when the VIP is back. Whether this DESTROY may be one of those. */
+  isOfReturnedVip(entry: FlowFields, portId: number): boolean {
+    if (!this.#isVipBack || (entry.status & ConntrackStatus.sourceNat) === 0) return false;
+    return (
+      isSuspectDestroy(entry, portId) &&
+      this.#context.clock.nowMs() < this.#vipLostAtMs + cleanUpMsMax
+    );
   }
 
   clear(): void {

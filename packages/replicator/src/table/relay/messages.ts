@@ -1,6 +1,5 @@
-import { Packr, Unpackr } from 'msgpackr';
-import { CommandFormatError } from '../../errors.ts';
-import { FieldReader } from '../../log/field-reader.ts';
+import { Packr } from 'msgpackr';
+import { FieldReader, unpackArray } from '../../log/field-reader.ts';
 
 /** The numbers are part of the protocol between members. */
 export const PeerMessageKind = {
@@ -43,7 +42,6 @@ export interface PeerMessage {
 /** An early copy is a command, whose first byte is that of a msgpack array. */
 const firstByte = 1;
 const packr = new Packr({ useRecords: false });
-const unpackr = new Unpackr({ useRecords: false, copyBuffers: true });
 
 export function encodePeerMessage(
   message: Pick<PeerMessage, 'kind' | 'node' | 'id' | 'operations'> & Partial<PeerMessage>,
@@ -58,7 +56,7 @@ export function encodePeerMessage(
 /** @returns null if the bytes are another kind of direct message. @throws {CommandFormatError} */
 export function decodePeerMessage(bytes: Uint8Array): PeerMessage | null {
   if (bytes[0] !== firstByte) return null;
-  const read = new FieldReader(unpack(bytes.subarray(1)));
+  const read = new FieldReader(unpackArray(Buffer.from(bytes.subarray(1))));
   return {
     kind: read.integer('kind'),
     node: read.text('node'),
@@ -69,12 +67,4 @@ export function decodePeerMessage(bytes: Uint8Array): PeerMessage | null {
     operations: read.bytes('operations'),
     isInSync: read.integer('isInSync', 1) === 1,
   };
-}
-
-function unpack(bytes: Uint8Array): readonly unknown[] {
-  try {
-    return [...unpackr.unpack(bytes)];
-  } catch (cause) {
-    throw new CommandFormatError(String(cause));
-  }
 }

@@ -148,6 +148,15 @@ export class OlderMembers {
     }
   }
 
+  /** A former MASTER with release 0.2.0 or 0.3.0 hands its flows over in a question. @returns one byte: 1 if this node is active */
+  async adopt(group: string, body: Uint8Array): Promise<Uint8Array> {
+    const { table, lastPending } = this.#dependencies;
+    if (lastPending(group) === null) return Uint8Array.of(0);
+    const flows = unpackFlows(body).filter((flow) => table.find(flow) < 0);
+    await this.#write(tagged(flows, 0), 0);
+    return Uint8Array.of(1);
+  }
+
   async #onReport({ node, id, group, epoch, operations }: PeerMessage): Promise<void> {
     const { state, consensus, lastPending } = this.#dependencies;
     if (lastPending(group) === null || epoch !== state.group(group).epoch) return;

@@ -2,12 +2,12 @@ import {
   FlowAttribute,
   type FlowFields,
   FlowKeyProbe,
-  FlowRecord,
-  OperationReader,
-  OperationWriter,
+  type FlowRecord,
 } from '@raftwall/flow-table';
-import { Packr, Unpackr } from 'msgpackr';
+import { Packr } from 'msgpackr';
 import { CommandFormatError } from '../../errors.ts';
+import { copyOfFlow, packFlows, unpackFlows } from '../../flows/packed-flows.ts';
+import { unpackArray } from '../../log/field-reader.ts';
 
 /**
  * How one side differs from the other: it lacks a flow, has one too many, or has it otherwise. The numbers are durable.
@@ -31,7 +31,6 @@ export interface Difference {
 }
 
 const packr = new Packr({ useRecords: false });
-const unpackr = new Unpackr({ useRecords: false });
 
 /** Differences of one side: all are counted, the first so many are named. */
 export class DifferenceList {
@@ -54,7 +53,7 @@ export class DifferenceList {
     else if (kind === DifferenceKind.extra) this.extra += 1;
     else this.different += 1;
     if (this.named.length >= this.#namedMax) return;
-    this.named.push({ kind, attributes, flow: copyOf(flow), expectation });
+    this.named.push({ kind, attributes, flow: copyOfFlow(flow), expectation });
   }
 
   addExpectation(master: FlowFields, key: string): void {
@@ -86,61 +85,21 @@ export class DifferenceList {
 
   /** The named ones, less than 256 bytes each, for `decodeDifferences`. */
   encode(): Uint8Array {
-    const writer = new OperationWriter();
-    for (const { flow } of this.named) writer.create(flow);
     const kinds = this.named.map(({ kind }) => kind);
     const attributes = this.named.map((it) => it.attributes);
-    return packr.pack([kinds, attributes, writer.finish()]);
+    return packr.pack([kinds, attributes, packFlows(this.named.map(({ flow }) => flow))]);
   }
 }
 
 /** @throws {CommandFormatError | FlowCodecError} If the bytes are no such list. */
 export function decodeDifferences(bytes: Uint8Array): readonly Difference[] {
   if (bytes.length === 0) return [];
-  const [kinds, attributes, blob] = fieldsOf(bytes);
-  const reader = new OperationReader(blob);
-  const named: Difference[] = [];
-  while (reader.next()) {
-    const at = named.length;
-    named.push({
-      kind: kindOf(kinds[at]),
-      attributes: Number(attributes[at]) & 0x1ffff,
-      flow: copyOf(reader.fields),
-    });
-  }
-  return named;
-}
-
-function fieldsOf(
-  bytes: Uint8Array,
-): readonly [readonly unknown[], readonly unknown[], Uint8Array] {
-  const value = unpacked(bytes);
-  if (Array.isArray(value)) {
-    const [kinds, attributes, blob] = value as unknown[];
-    if (Array.isArray(kinds) && Array.isArray(attributes) && blob instanceof Uint8Array) {
-      return [kinds, attributes, blob];
-    }
-  }
-  throw new CommandFormatError('not a list of differences');
-}
-
-function unpacked(bytes: Uint8Array): unknown {
-  try {
-    return unpackr.unpack(bytes);
-  } catch (cause) {
-    throw new CommandFormatError(`not a list of differences: ${String(cause)}`);
-  }
-}
-
-function kindOf(value: unknown): DifferenceKind {
-  const kind = Object.values(DifferenceKind).find((known) => known === value);
-  if (kind === undefined)
-    throw new CommandFormatError(`unknown difference of type ${typeof value}`);
-  return kind;
-}
-
-function copyOf(flow: FlowFields): FlowRecord {
-  const copy = new FlowRecord();
-  copy.copyFrom(flow);
-  return copy;
+  const [kinds, attributes, flows] = unpackArray(bytes);
+  if (!Array.isArray(kinds) || !Array.isArray(attributes) || !(flows instanceof Uint8Array))
+    throw new CommandFormatError('not a list of differences');
+  return unpackFlows(flows).map((flow, at) => {
+    const kind = Object.values(DifferenceKind).find((known) => known === kinds[at]);
+    if (kind === undefined) throw new CommandFormatError('unknown kind of difference');
+    return { kind, attributes: Number(attributes[at]) & 0x1ffff, flow };
+  });
 }

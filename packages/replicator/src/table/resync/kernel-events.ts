@@ -12,13 +12,11 @@ import type { CaptureParts } from '../capture/capture.ts';
 import type { Forwarders } from '../relay/forwarders.ts';
 import type { OwnerChanges } from '../relay/owner-changes.ts';
 import type { Reconciler } from './reconciler.ts';
-import type { ReturnedVips } from './returned-vips.ts';
 
 interface Context extends CaptureParts {
   readonly reconciler: Reconciler;
   readonly forwarders: Forwarders;
   readonly ownerChanges: OwnerChanges;
-  readonly returnedVips: ReturnedVips;
   /** A packet has passed this kernel, which is not the active node's. */
   readonly notePacket: () => void;
 }
@@ -56,9 +54,9 @@ export class KernelEvents {
   }
 
   #isRestored(entry: FlowFields, portId: number): boolean {
-    const { table, applier, returnedVips } = this.#context;
+    const { table, applier, capture } = this.#context;
     const livesOn =
-      returnedVips.hasDestroyed(entry, portId) || this.#hasExpiredEarly(entry, portId);
+      capture.destroys.isOfReturnedVip(entry, portId) || this.#hasExpiredEarly(entry, portId);
     const slot = livesOn ? table.find(entry) : -1;
     if (slot < 0) return false;
     // A change of the mode empties the applier's queue. With these flags, a promotion or a resync restores the flow.

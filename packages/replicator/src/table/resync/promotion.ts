@@ -14,11 +14,7 @@ const sliceMs = 5;
 export class Promotion {
   readonly #context: Context;
   readonly #flow = new FlowRecord();
-  /** The kernel was compared with the table since the start: `inKernel` flags can be believed. */
-  #compared = false;
   #isFilling = false;
-  /** How often the flags were forgotten. */
-  losses = 0;
   /** This process has carried the traffic, and no flags were forgotten since. */
   #hasCarried = false;
   /** A restore has given the kernel all rows up to this log index that had not expired. -1 without one. */
@@ -30,11 +26,6 @@ export class Promotion {
 
   constructor(context: Context) {
     this.#context = context;
-  }
-
-  /** @param losses When the comparison was asked for: it may have read the kernel before the last one. */
-  noteCompared(losses: number): void {
-    if (losses === this.losses) this.#compared = true;
   }
 
   /** A snapshot is about to replace the table. The log has deleted the rows that it lacks, so they have to leave the kernel too. */
@@ -63,8 +54,7 @@ export class Promotion {
 
   /** The flags no longer show what the kernel has. */
   forget(): void {
-    this.losses += 1;
-    this.#compared = false;
+    this.#context.reconciler.flags = 'stale';
     this.#hasCarried = false;
     this.restoredIndex = -1;
     this.before = null;
@@ -73,10 +63,11 @@ export class Promotion {
   /** @param isConfirmed whether an active node has confirmed the table since this one started */
   async run(isConfirmed = true): Promise<void> {
     if (isConfirmed) this.restoredIndex = -1;
-    const { applier } = this.#context;
+    const { applier, reconciler } = this.#context;
     const { isBehind } = applier;
     // A dump can take seconds, in which new flows would take the NAT ports of those that went with the VIPs.
-    if (!this.#compared) await this.#visitRows((slot) => this.#restoreCutShort(slot));
+    if (reconciler.flags !== 'current')
+      await this.#visitRows((slot) => this.#restoreCutShort(slot));
     await this.#compare();
     const continued = this.#continuesOwnEpoch();
     await this.#visitRows((slot) => this.#prepare(slot, continued));
@@ -109,9 +100,10 @@ export class Promotion {
   }
 
   async #compare(): Promise<void> {
-    if (this.#compared) return;
-    await this.#context.reconciler.run('promotion', 'inspect');
-    this.#compared = true;
+    const { reconciler } = this.#context;
+    if (reconciler.flags === 'current') return;
+    await reconciler.run('promotion', 'inspect');
+    reconciler.flags = 'current';
   }
 
   #visitRows(visit: (slot: number) => void): Promise<void> {

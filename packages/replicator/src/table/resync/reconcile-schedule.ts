@@ -1,17 +1,7 @@
 import type { CaptureParts } from '../capture/capture.ts';
-import type { ExpectationComparison } from './expectation-comparison.ts';
-import type { Promotion } from './promotion.ts';
-import type { ReconcileResult, Reconciler } from './reconciler.ts';
-import { resyncText } from './resync-text.ts';
+import type { Reconciler } from './reconciler.ts';
 
-interface Context extends CaptureParts {
-  readonly reconciler: Reconciler;
-  readonly expectations: ExpectationComparison;
-  readonly promotion: Promotion;
-}
-
-/** The rounds that come at a pace, every few seconds on the active node. */
-const background = 'background';
+type Context = CaptureParts & { readonly reconciler: Reconciler };
 
 /** The active node's interval is a third of the shortest timeout. */
 const activePausesMax = 2;
@@ -32,8 +22,6 @@ export class ReconcileSchedule {
   #forwardingSinceMs: number | null = null;
   /** The reason of a round that is due after the pause; null: none is. */
   #due: string | null = null;
-  /** Rounds that have compared the flows, and are at the expectations or wait for their repairs. */
-  #repairing = 0;
   #stopped = false;
 
   constructor(context: Context) {
@@ -43,9 +31,12 @@ export class ReconcileSchedule {
   /** A round is due now; nobody waits for it. */
   request(reason: string): void {
     if (this.#stopped) return;
-    const { clock, logger } = this.#context;
+    const { reconciler, clock, logger } = this.#context;
     this.#lastMs = clock.nowMs();
-    void this.run(reason).catch((error) => logger.error({ err: error, reason }, 'A resync failed'));
+    this.#due = null;
+    void reconciler
+      .run(reason, 'repair')
+      .catch((error) => logger.error({ err: error, reason }, 'A resync failed'));
   }
 
   /** A round is due after the usual pause. A node that keeps losing its quorum for lack of CPU must not spend more of it. */
@@ -53,72 +44,28 @@ export class ReconcileSchedule {
     this.#due = reason;
   }
 
-  /**
-   * Runs one resync, and resolves when its repairs are done.
-   *
-   * @returns false if nothing was compared, since neither kernel nor table is authoritative
-   */
-  async run(reason: string): Promise<boolean> {
-    const { reconciler, expectations, promotion, applier, room, clock, dispatch } = this.#context;
-    this.#due = null;
-    const { losses } = promotion;
-    room.beginRound();
-    const result = await reconciler.run(reason, 'repair');
-    if (result === null) return false;
-    this.#repairing += 1;
-    try {
-      // A flow that is created again has lost its expectations.
-      if (result.truth === 'table') await applier.drained();
-      if (result.truth !== 'none') await expectations.run(result.truth);
-      if (result.isValid()) promotion.noteCompared(losses);
-      await applier.drained();
-    } finally {
-      this.#repairing -= 1;
-    }
-    this.#lastMs = clock.nowMs();
-    room.endRound();
-    reconciler.confirm(result);
-    if (result.truth === 'table' && result.isValid()) applier.confirmLevel();
-    if (reason !== background) this.#announce(result);
-    dispatch({ kind: 'poll' });
-    return true;
-  }
-
   /** Starts a round in the background if its time has come. */
   check(isMaster: boolean): void {
     const { reconciler, room, clock, mayClean } = this.#context;
     this.#endHolds(isMaster);
-    if (reconciler.running) return;
-    // Another round would find the same, and take the time of those repairs.
-    if (this.#repairing > 0) return;
-    const sinceMs = clock.nowMs() - this.#lastMs;
-    if (this.#isBackgroundDue(sinceMs)) this.request(background);
+    if (reconciler.progress !== null) return;
+    const sinceMs = clock.nowMs() - Math.max(this.#lastMs, reconciler.endedAtMs);
+    if (this.#isBackgroundDue(sinceMs)) this.request('background');
     else if (this.#due !== null && sinceMs >= this.#pauseMs) this.request(this.#due);
     else if (sinceMs >= roomIntervalMs && room.hasRoomAgain) this.request('room');
     // Closed flows would return to the log if this node took over first.
     else if (reconciler.last?.isUnclean && mayClean()) this.request('cleaning');
   }
 
-  #announce(result: ReconcileResult): void {
-    const { events, group } = this.#context;
-    const { reason, created, updated, deleted } = result;
-    const [message, durationMs] = [resyncText(result), Math.round(result.durationMs)];
-    events.add('reconcile', message, { reason, created, updated, deleted, durationMs, group });
-  }
-
   /** A kernel that sees the packets needs no extended timeouts, whichever node owns the epoch. */
   #endHolds(isMaster: boolean): void {
-    const { applier, clock, reconciler, logger } = this.#context;
+    const { applier, clock, reconciler, logger, options } = this.#context;
     if (!isMaster || applier.mode !== 'addOnly') {
       this.#forwardingSinceMs = null;
       return;
     }
     this.#forwardingSinceMs ??= clock.nowMs();
-    if (
-      clock.nowMs() - this.#forwardingSinceMs <
-      this.#context.options.reconciler.rearmAfterMasterMs
-    )
-      return;
+    if (clock.nowMs() - this.#forwardingSinceMs < options.reconciler.rearmAfterMasterMs) return;
     this.#forwardingSinceMs = Number.POSITIVE_INFINITY;
     reconciler.run('master without an activation', 'endHolds').catch((error) => {
       logger.error({ err: error }, 'Could not reset the extended timeouts; trying again');
@@ -156,6 +103,5 @@ export class ReconcileSchedule {
 
   stop(): void {
     this.#stopped = true;
-    this.#context.expectations.poll.stop();
   }
 }

@@ -43,7 +43,7 @@ const { dumped, inKernel, seenInKernel, missedOnce, destroyedHere, queued } = Sl
 export abstract class Scan<Context extends ScanContext = ScanContext> {
   /** The flows that the side to be repaired lacked, had otherwise, and had too many. */
   readonly counts = { created: 0, updated: 0, deleted: 0 };
-  readonly progress = { entries: 0, rows: 0 };
+  readonly progress = { entries: 0, entriesExpected: 0, rows: 0, rowsExpected: 0 };
   /** The dump has shown a flow whose timeout packets renew without an event. */
   hasTimedFlows = false;
   /** The next scan has something to repair already; entries without a row wait for the time when they may go. */
@@ -58,15 +58,9 @@ export abstract class Scan<Context extends ScanContext = ScanContext> {
 
   constructor(context: Context) {
     this.context = context;
+    this.progress.entriesExpected = context.kernel.count();
+    this.progress.rowsExpected = context.table.size;
     this.#startIndex = context.appliedIndex();
-  }
-
-  /** Whether the digests of kernel and table are equal; null if that proves nothing. */
-  get isIdentical(): boolean | null {
-    this.#checkDigest();
-    return (
-      this.digest && this.digest.summary().identities === this.context.table.digest().identities
-    );
   }
 
   async run(observer: DumpObserver | null): Promise<void> {
@@ -84,7 +78,9 @@ export abstract class Scan<Context extends ScanContext = ScanContext> {
         () => this.afterPage(),
       );
     }
-    if (!isOver()) observer?.onEnd();
+    if (isOver()) return;
+    observer?.onEnd();
+    this.#compareDigests();
   }
 
   /** An entry and its row, which is in `row`. */
@@ -97,6 +93,17 @@ export abstract class Scan<Context extends ScanContext = ScanContext> {
   protected onOutsider(): void {}
   protected afterPage(): void | Promise<void> {}
   protected afterDump(): void | Promise<void> {}
+
+  /** They may show a difference that no single flow has shown. With several groups, the dump's lacks the other groups. */
+  #compareDigests(): void {
+    const { table, selectors, counters, logger } = this.context;
+    this.#checkDigest();
+    if (this.digest === null || !selectors.isWhole) return;
+    counters.kernelDigestsCompared += 1;
+    if (this.digest.summary().identities === table.digest().identities) return;
+    counters.kernelDigestsDifferent += 1;
+    logger.warn({}, 'The kernel and the table have different digests after a resync');
+  }
 
   #checkDigest(): void {
     const { touched, appliedIndex } = this.context;

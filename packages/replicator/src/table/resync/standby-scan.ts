@@ -4,7 +4,7 @@ import { changeFlags, SlotFlag } from '../../flows/local-flag.ts';
 import { isReplied } from '../../flows/tcp-tracking.ts';
 import { plan } from '../../path/plan.ts';
 import { type Decision, Reason, type Role } from '../../path/plan-facts.ts';
-import { Scan, type ScanContext } from './scan.ts';
+import { type DumpObserver, Scan, type ScanContext } from './scan.ts';
 
 /**
  * A standby's resync, which also hands over the flows that only it has. It only marks keys: if the planner would do something about a dumped
@@ -32,6 +32,11 @@ export class StandbyScan extends Scan<ScanContext & { readonly role: Role }> {
   readonly #deletesMax = this.context.options.reconciler.deletesMax;
   #deletes = 0;
   #reports = 0;
+
+  override run(observer: DumpObserver | null): Promise<void> {
+    Object.assign(this.context.applier.ends, { deletedExtras: 0, hasLeftovers: false });
+    return super.run(observer);
+  }
 
   protected onPair(slot: number, entry: FlowFields, isOutdated: boolean): void {
     const { action, reports, setsLiberal } = this.#plan(Reason.dumped, this.row, entry);
