@@ -60,6 +60,13 @@ export class ActivationLog {
     return this.#decided;
   }
 
+  /** Whether the node is the group's last active one, or the one before. A store that was wiped cannot rule that out. */
+  mayHaveCarried(group: string, node: string): boolean {
+    const accepted = this.#decided.filter((it) => it.group === group && it.refusedReason === null);
+    const last = accepted.at(-1)?.node ?? node;
+    return last === node || accepted.findLast((it) => it.node !== last)?.node === node;
+  }
+
   note(activation: DecidedActivation): void {
     this.#decided.push(activation);
     if (this.#decided.length > activationsKept) this.#decided.shift();

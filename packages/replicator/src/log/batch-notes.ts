@@ -1,5 +1,4 @@
 import { type FlowTable, OperationReader } from '@raftwall/flow-table';
-import type { BatchCommand } from './command.ts';
 
 /** What a batch has beside its operations. It changes no replicated state, so members that cannot read it have the same table. */
 export class BatchNotes {
@@ -8,17 +7,13 @@ export class BatchNotes {
   readonly #generations: DataView;
   #at = 0;
 
+  constructor({ buffer, byteOffset, length }: Uint8Array = new Uint8Array()) {
+    this.#generations = new DataView(buffer, byteOffset, length);
+  }
+
   /** Call it before the batch is applied. */
-  constructor(
-    { generations = new Uint8Array(), revoked }: Partial<BatchCommand>,
-    table: FlowTable,
-  ) {
-    this.#generations = new DataView(
-      generations.buffer,
-      generations.byteOffset,
-      generations.length,
-    );
-    for (const reader = revoked && new OperationReader(revoked); reader?.next(); )
+  findRevoked(deletes: Uint8Array, table: FlowTable): void {
+    for (const reader = new OperationReader(deletes); reader.next(); )
       this.revoked.add(table.find(reader.fields));
   }
 

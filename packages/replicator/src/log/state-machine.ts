@@ -313,7 +313,8 @@ export class ReplicatedStateMachine implements StateMachine<Outcome> {
     const { operations } = command;
     const { table, counters } = this.#dependencies;
     try {
-      this.#notes = new BatchNotes(command, table);
+      this.#notes = new BatchNotes(command.generations);
+      if (command.revoked) this.#notes.findRevoked(command.revoked, table);
       const counts = table.apply(operations, this.#observer);
       counters.operationsApplied.create += counts.created + counts.replaced;
       counters.operationsApplied.update += counts.updated;

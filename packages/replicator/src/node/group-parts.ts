@@ -16,7 +16,7 @@ import type { ReplicatorOptions } from '../options.ts';
 import { Admission } from '../path/admission.ts';
 import type { PathClient } from '../path/path-client.ts';
 import { Room } from '../path/room.ts';
-import type { KernelView } from '../ports.ts';
+import type { Activity, KernelView } from '../ports.ts';
 import { activeOf, type Input, type RestorePhase } from '../role/state.ts';
 import { Capture, type CaptureParts } from '../table/capture/capture.ts';
 import type { ForeignDeletes } from '../table/capture/foreign-deletes.ts';
@@ -24,7 +24,7 @@ import type { UnprotectedFlows } from '../table/capture/unprotected-flows.ts';
 import { Applier } from '../table/inject/applier.ts';
 import { CommittedChanges } from '../table/inject/committed-changes.ts';
 import { Forwarders } from '../table/relay/forwarders.ts';
-import type { Forwarding } from '../table/relay/forwarding.ts';
+import { Forwarding } from '../table/relay/forwarding.ts';
 import { OwnerChanges } from '../table/relay/owner-changes.ts';
 import { ExpectationComparison } from '../table/resync/expectation-comparison.ts';
 import { KernelEvents } from '../table/resync/kernel-events.ts';
@@ -69,6 +69,7 @@ export interface GroupParts extends CaptureParts {
   readonly schedule: ReconcileSchedule;
   readonly expectations: ExpectationComparison;
   readonly promotion: Promotion;
+  readonly forwarding: Forwarding;
   readonly forwarders: Forwarders;
   readonly ownerChanges: OwnerChanges;
   readonly census: CensusDependencies;
@@ -83,7 +84,7 @@ export interface RolePort {
   readonly isReady: () => boolean;
   /** Whether the node is neither MASTER nor active. */
   readonly isBackup: () => boolean;
-  readonly forwarding: Forwarding;
+  readonly activity: Activity;
   /** A dump of the active node's kernel begins. */
   readonly observeDump: (truth: Truth) => DumpObserver;
 }
@@ -95,7 +96,6 @@ export function makeGroupParts(
   role: RolePort,
 ): GroupParts {
   const { node, replication } = options;
-  const { forwarding } = role;
   const isRelaying = (): boolean =>
     role.isBackup() &&
     options.applier.writesKernel &&
@@ -116,6 +116,7 @@ export function makeGroupParts(
   const applier = new Applier(context);
   const capture = new Capture({ ...context, applier });
   const both = { ...context, applier, capture, forwarders: new Forwarders(context) };
+  const forwarding: Forwarding = new Forwarding(both);
   const carried = new CarriedFlows(replication?.asymmetric ?? false, {
     ...both,
     hold: applier.hold,
@@ -135,6 +136,7 @@ export function makeGroupParts(
     expectations,
     schedule,
     carried,
+    forwarding,
     kernelEvents: new KernelEvents(parts),
     changes: new CommittedChanges({ ...parts, wasBackup: () => promotion.wasBackup }),
     census: {

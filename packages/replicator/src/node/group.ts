@@ -27,7 +27,6 @@ import { initialState, step } from '../role/step.ts';
 import { Heartbeat } from '../table/capture/heartbeat.ts';
 import { settle } from '../table/capture/settle.ts';
 import type { Applier } from '../table/inject/applier.ts';
-import { Forwarding } from '../table/relay/forwarding.ts';
 import { Alarm, Tasks } from '../tasks.ts';
 import { ActiveDumps } from './active-dumps.ts';
 import { type FirewallContext, type GroupParts, makeGroupParts } from './group-parts.ts';
@@ -56,7 +55,6 @@ export class TrafficGroup {
   readonly #context: FirewallContext;
   readonly #heartbeat: Heartbeat;
   readonly #dumps: ActiveDumps;
-  readonly #forwarding: Forwarding;
   readonly #trackFile: TrackFileWriter;
   readonly #log: RoleLog;
   readonly #tasks: Tasks;
@@ -95,21 +93,8 @@ export class TrafficGroup {
     this.#tasks = new Tasks(options.activity.retryMs, { clock, counters, poll });
     this.#alarm = new Alarm(clock, poll);
     this.#dumps = new ActiveDumps(this, clock, () => this.#heartbeat.send());
-    this.#forwarding = new Forwarding(
-      {
-        isAsymmetric,
-        isSteered: () => context.steering() !== null,
-        movesVips: this.#policy.movesVips,
-      },
-      {
-        ...context,
-        ...ports,
-        carriesOtherGroup: () => context.isMasterBeside(name),
-        isShared: () => this.parts.forwarders.isShared,
-      },
-    );
     this.parts = makeGroupParts(name, options, context, {
-      forwarding: this.#forwarding,
+      activity: ports.activity,
       isBackup: () => this.#isBackup,
       dispatch: (input) => this.dispatch(input),
       mayClean: () => mayClean(this.#state, clock.nowMs(), options.reconciler.cleanAfterBackupMs),
@@ -117,7 +102,7 @@ export class TrafficGroup {
       isReady: () => this.isReady,
       observeDump: (truth) => this.#dumps.observe(truth),
     });
-    this.parts.reconciler.wasMaster = context.state.group(name).node === options.node;
+    this.parts.reconciler.wasMaster = context.state.activations.mayHaveCarried(name, options.node);
     this.domain = this.parts.domain;
     this.applier = this.parts.applier;
     this.#effects = this.#makeEffects();
@@ -194,7 +179,7 @@ export class TrafficGroup {
   start(): void {
     const { events } = this.#context;
     const noteVips = (): void => {
-      this.#forwarding.check();
+      this.parts.forwarding.check();
       if (this.activity.mastering) this.parts.reconciler.wasMaster = true;
       else if (this.#policy.movesVips) this.parts.promotion.wasBackup = true;
     };
@@ -242,7 +227,7 @@ export class TrafficGroup {
   /** Twice a second. */
   tick(): void {
     this.#trackFile.renew();
-    this.#forwarding.check();
+    this.parts.forwarding.check();
     if (this.parts.isForwarding()) this.parts.forwarders.announce();
     this.#log.check();
   }
@@ -269,7 +254,9 @@ export class TrafficGroup {
   /** The log has decided a batch. */
   onBatch(node: string, epoch: number, isAccepted: boolean, index: number): void {
     if (node === this.#options.node && epoch === epochOf(this.role)) {
-      this.parts.capture.window.acknowledge(this.#context.state.group(this.name).nextSequence);
+      this.parts.capture.window.outbox.acknowledge(
+        this.#context.state.group(this.name).nextSequence,
+      );
     }
     if (!isAccepted) return;
     this.dispatch({ kind: 'written', index, capture: CaptureState.unknown, asOfIndex: 0 });
@@ -335,7 +322,7 @@ export class TrafficGroup {
       vrrp: { state: this.activity.state, mastering, advertIntervalMs, priority },
       peers: this.beacons.peers,
       needsActiveNode:
-        Boolean(routeSink ?? this.#context.steering()) || this.#forwarding.isOnAsymmetricPath,
+        Boolean(routeSink ?? this.#context.steering()) || this.parts.forwarding.isOnAsymmetricPath,
       isGuest: consensus.isGuest,
       cluster: consensus.status(),
       quorumAgeMs: consensus.quorumAgeMs(),

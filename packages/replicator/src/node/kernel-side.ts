@@ -79,8 +79,8 @@ function localStatus(group: TrafficGroup, mode: VrrpStatus['mode'] | null): Loca
             ...(priority && { priority }),
           },
     capture: {
-      lastProposed: capture.window.lastProposed,
-      lastApplied: capture.window.lastApplied,
+      lastProposed: capture.window.outbox.lastProposed,
+      lastApplied: capture.window.outbox.lastApplied,
       oldestUncommittedMs: Math.round(capture.oldestUncommittedMs),
     },
   };

@@ -46,6 +46,8 @@ type Decide = (
   answers: number,
 ) => boolean;
 
+type WriteCopies = (copies: Uint8Array, done: () => void) => void;
+
 /** The packet that follows sets the protocol's own timeout. */
 const timeoutSeconds = 30;
 /** A SYN-ACK is dropped without its flow, and TCP takes a second to repeat it. */
@@ -58,17 +60,13 @@ const handshakeMs = 1_000;
 export class Arrivals {
   readonly #context: PathContext;
   readonly #peers: Peers;
-  readonly #write: (commands: Uint8Array) => Promise<unknown>;
+  readonly #write: WriteCopies;
   readonly #gates: PacketGate[] = [];
   readonly #writer = new RecordWriter();
   readonly #reader = new RecordReader();
   readonly #probe = new FlowKeyProbe();
 
-  constructor(
-    context: PathContext,
-    peers: Peers,
-    write: (commands: Uint8Array) => Promise<unknown>,
-  ) {
+  constructor(context: PathContext, peers: Peers, write: WriteCopies) {
     this.#context = context;
     this.#peers = peers;
     this.#write = write;
@@ -233,8 +231,7 @@ export class Arrivals {
   #copy(gate: PacketGate, copies: readonly Choice[], seconds: number): void {
     if (copies.length === 0) return;
     for (const { flow } of copies) this.#writer.add(withTimeout(flow, seconds), Reason.copy);
-    const release = (): void => gate.release(copies.map(({ held }) => held));
-    this.#write(this.#writer.take()).then(release, release);
+    this.#write(this.#writer.take(), () => gate.release(copies.map(({ held }) => held)));
   }
 
   #block(gate: PacketGate, held: Held): void {

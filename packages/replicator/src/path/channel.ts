@@ -46,9 +46,16 @@ export interface PathSettings {
 /** A record's tag in a `write` is its `Reason`, plus this times its `RowNote` bits. Its value is the generation. */
 export const noteFactor = 16;
 
+export interface Start {
+  readonly kind: 'start';
+  readonly options: ReplicatorOptions;
+  readonly settings: PathSettings;
+  readonly index: number;
+}
+
 /** These are answered by a `done` with their id. */
 export type PathRequest =
-  | { readonly kind: 'start'; readonly options: ReplicatorOptions; readonly index: number }
+  | Start
   | { readonly kind: 'write'; readonly records: Uint8Array; readonly outageSeconds: number | null }
   /** Expectations, with the tag `PathEvent.expected` or `unexpected`. */
   | { readonly kind: 'expect'; readonly records: Uint8Array }

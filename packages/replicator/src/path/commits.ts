@@ -9,6 +9,7 @@ import { sameReply } from '../flows/flow-place.ts';
 import { isClosingTcp } from '../flows/flow-progress.ts';
 import { isStray } from '../flows/stray-entry.ts';
 import { isOpenTcp, isReplied } from '../flows/tcp-tracking.ts';
+import { BatchNotes } from '../log/batch-notes.ts';
 import type { Commit } from './channel.ts';
 import type { PathContext } from './context.ts';
 import { hasStatusOf, isRevised, phaseOf } from './merge.ts';
@@ -73,22 +74,18 @@ export class Commits {
     const context = this.#context;
     context.index = index;
     if (operations === undefined) return;
-    const [keys, numbers] = [viewOf(operations), generations && viewOf(generations)];
-    let at = 0;
+    const keys = new DataView(operations.buffer, operations.byteOffset, operations.length);
+    const notes = new BatchNotes(generations);
     for (const reader = this.#reader.reset(operations); reader.next(); ) {
       const { kind } = reader;
       if (kind > OperationKind.delete || kind === OperationKind.touch) continue;
       const key = this.#key.read(keys, reader.keyOffset);
       const known = context.records.find(key);
-      let generation = 0;
+      let generation = kind === OperationKind.create ? notes.nextGeneration() : 0;
       this.#buckets[bucketOf(key) + changedAt] = index;
-      if (kind === OperationKind.create && numbers && at + 8 <= numbers.byteLength) {
-        generation = numbers.getFloat64(at, true);
-        at += 8;
-        if (generation > 0) this.#noteCreate(key, generation, reader.fields);
-      }
+      if (generation > 0) this.#noteCreate(key, generation, reader.fields);
       if (known === undefined) continue;
-      if (!numbers) generation = olderCommitGeneration(context, known, kind, reader.fields);
+      if (!generations) generation = olderCommitGeneration(context, known, kind, reader.fields);
       if (kind === OperationKind.create || generation > 0)
         this.#onCreate(known, reader.fields, generation);
       else if (!known.isLogged) continue;
@@ -185,8 +182,4 @@ export class Commits {
     const waits = mode !== 'active' || known.phase === TcpState.synReceived;
     if (known.isCovered) known.dueMs = nowMs + (waits ? lingerMs : 0);
   }
-}
-
-function viewOf({ buffer, byteOffset, length }: Uint8Array): DataView {
-  return new DataView(buffer, byteOffset, length);
 }

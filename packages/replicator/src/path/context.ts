@@ -1,11 +1,13 @@
 import type { FlowFields } from '@raftwall/flow-table';
+import { ConntrackStatus } from '@raftwall/netlink/constants';
 import { Domain } from '../flows/domain.ts';
+import { sameKey } from '../flows/flow-place.ts';
 import { GroupSelectors } from '../flows/group-selectors.ts';
 import { ReplicationRules } from '../flows/replication-rules.ts';
 import { type ReplicatorOptions, replicationDefaults } from '../options.ts';
 import type { ArrivalQueue, Clock, Kernel, ReplyQueue } from '../ports.ts';
 import { Admission } from './admission.ts';
-import type { FromPath, GroupSettings, PathSettings } from './channel.ts';
+import type { FromPath, GroupSettings, PathSettings, Start } from './channel.ts';
 import { GenerationClock } from './generation-clock.ts';
 import { Hold } from './hold.ts';
 import { NewEntries } from './new-entries.ts';
@@ -29,12 +31,9 @@ export interface PathPorts {
   readonly post: (message: FromPath) => void;
 }
 
-const clashedMs = 5_000;
+type OnEntry = (entry: FlowFields, group: number, position: number) => void;
 
-const idle: GroupSettings = {
-  ...{ mode: 'blocked', epoch: 0, active: null, wasMaster: false, resyncedLosses: 0 },
-  ...{ isMaster: false, forwards: false, isTableFull: false },
-};
+const clashedMs = 5_000;
 
 /** The state that the parts of the data path share. */
 export class PathContext {
@@ -62,7 +61,7 @@ export class PathContext {
   nowMs: number;
   readonly selectors: GroupSelectors;
 
-  constructor(options: ReplicatorOptions, ports: PathPorts) {
+  constructor({ options, settings }: Start, ports: PathPorts) {
     const { replication = replicationDefaults, groups } = options;
     this.options = options;
     this.ports = ports;
@@ -75,19 +74,8 @@ export class PathContext {
     this.deadlineMs = replication.syncDeadlineMs;
     this.nowMs = ports.clock.nowMs();
     this.selectors = new GroupSelectors(groups);
-    this.settings = {
-      ...{
-        number: 0,
-        firewalls: 1,
-        isSteered: false,
-        peers: [],
-        standbys: [],
-        hasQuorum: false,
-        isInSync: false,
-        needsLog: true,
-      },
-      ...{ timeouts: options.applier, groups: groups.map(() => idle) },
-    };
+    // The next settings show the peers as newly connected.
+    this.settings = { ...settings, peers: [] };
   }
 
   reconfigure({ domain, capture, replication = replicationDefaults }: ReplicatorOptions): void {
@@ -104,7 +92,15 @@ export class PathContext {
   }
 
   role(group: number): GroupSettings {
-    return this.settings.groups[group] ?? idle;
+    return this.settings.groups[group]!;
+  }
+
+  /** Finds the replicated flows that have these keys. The kernel sends DESTROY a moment before it removes an entry, so a dying one is gone. */
+  lookUp(keys: readonly FlowFields[], onFound: OnEntry): Promise<void> {
+    return this.ports.kernel.lookup(keys, 'original', (at, entry) => {
+      const group = entry.status & ConntrackStatus.dying ? -1 : this.groupOf(entry);
+      if (group >= 0 && sameKey(entry, keys[at]!)) onFound(entry, group, at);
+    });
   }
 
   /** For each group, what the planner has to know of this firewall now. */

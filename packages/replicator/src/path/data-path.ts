@@ -37,7 +37,7 @@ export class DataPath {
   onMessage(message: ToPath): void {
     if (message.kind === 'start')
       this.#rounds = new Rounds(
-        new PathContext(message.options, this.#ports),
+        new PathContext(message, this.#ports),
         new FlowBatch(this.#ports.kernel),
       );
     const rounds = this.#rounds!;

@@ -1,6 +1,6 @@
 import { FlowAttribute, type FlowFields, FlowKeyProbe, FlowRecord } from '@raftwall/flow-table';
 import { ConntrackStatus, Protocol, TcpState } from '@raftwall/netlink/constants';
-import { sameKey, sameReply } from '../flows/flow-place.ts';
+import { sameReply } from '../flows/flow-place.ts';
 import { isClosingTcp } from '../flows/flow-progress.ts';
 import { mergeFlow, promptAttributes, specialAttributes } from '../flows/merge-flow.ts';
 import { isClosedTcp, isHalfOpenTcp, isOpenTcp, isReplied } from '../flows/tcp-tracking.ts';
@@ -62,12 +62,8 @@ export class LocalEvents {
 
   /** A whole entry of a new connection that no event has shown. */
   open(entry: FlowFields, group: number, event: number = PathEvent.found, ageMs = 0): Pending {
-    const record = this.#open(
-      this.#context.records.find(this.#key.set(entry)),
-      entry,
-      group,
-      ageMs,
-    );
+    const known = this.#context.records.find(this.#key.set(entry));
+    const record = this.#open(known, entry, group, ageMs);
     this.#context.feed.add(event, entry, record.generation);
     this.#publish(record, true);
     return record;
@@ -77,10 +73,8 @@ export class LocalEvents {
   async openDelayed(keys: readonly FlowFields[]): Promise<void> {
     const context = this.#context;
     context.feed.counts.lookups += keys.length;
-    await context.ports.kernel.lookup(keys, 'original', (at, entry) => {
-      const group = context.groupOf(entry);
-      if (group < 0 || !sameKey(entry, keys[at]!) || !context.admission.isAdmitted(entry)) return;
-      if (isClosedTcp(entry) || entry.status & ConntrackStatus.dying) return;
+    await context.lookUp(keys, (entry, group) => {
+      if (!context.admission.isAdmitted(entry) || isClosedTcp(entry)) return;
       if (context.records.find(this.#key.set(entry))?.entry === 'present') return;
       // Capture counts the flows that a full table refuses.
       if (context.role(group).isTableFull) context.feed.add(PathEvent.found, entry);
@@ -96,44 +90,23 @@ export class LocalEvents {
   }
 
   /** A helper that makes an expectation may shift its flow's sequence numbers without an event. On the active node, capture reads them. */
-  async readOffsets(master: FlowFields): Promise<void> {
+  readOffsets(master: FlowFields): Promise<void> {
     const context = this.#context;
-    const onFound = (_: number, entry: FlowFields): void => {
-      const group = context.groupOf(entry);
-      if (!context.role(group).forwards || !isOpenTcp(entry) || !sameKey(entry, master)) return;
-      this.#onUpdate(context.records.find(this.#key.set(entry)), entry, group);
-    };
-    await this.#tryLookUp([master], onFound);
-  }
-
-  /** After lost events, a record may be of its tuple's earlier connection. A resync would take it for newer than the entry. */
-  async findSuccessors(): Promise<void> {
-    const context = this.#context;
-    const flows: FlowRecord[] = [];
-    context.records.forEach((it) => {
-      if (it.entry === 'present' && context.role(it.group).forwards)
-        flows.push(context.records.read(it, new FlowRecord()));
+    return context.lookUp([master], (entry, group) => {
+      if (context.role(group).forwards && isOpenTcp(entry))
+        this.#onUpdate(context.records.find(this.#key.set(entry)), entry, group);
     });
-    const onFound = (at: number, entry: FlowFields): void => {
-      const group = context.groupOf(entry);
-      const isNext = sameKey(entry, flows[at]!) && !sameReply(entry, flows[at]!);
-      if (isNext && !isClosingTcp(entry) && group >= 0 && this.#isDue(entry, group))
-        this.open(entry, group);
-    };
-    await this.#tryLookUp(flows, onFound);
   }
 
   /** Looks up the flows whose events lack attributes. */
   async complete(): Promise<void> {
-    const { records, feed, ports } = this.#context;
+    const { records, feed } = this.#context;
     const partial = this.#partial.splice(0, 1_000).filter((it) => !it.isRemoved);
     const flows = partial.map((it) => records.read(it, new FlowRecord()));
     const isWaiting = (it: Pending): boolean => !it.isRemoved && it.entry === 'partial';
-    const onFound = (position: number, entry: FlowFields): void => {
+    const onFound = (entry: FlowFields, _: number, position: number): void => {
       const [record, flow] = [partial[position]!, flows[position]!];
-      // The kernel sends DESTROY a moment before it removes the entry.
-      if (!isWaiting(record) || entry.status & ConntrackStatus.dying) return;
-      if (!sameKey(entry, flow) || !sameReply(entry, flow)) return;
+      if (!isWaiting(record) || !sameReply(entry, flow)) return;
       // The entry's state may be of events that are still unread.
       flow.copyFrom(entry);
       mergeFlow(flow, records.read(record));
@@ -143,9 +116,7 @@ export class LocalEvents {
       this.#publish(record, !isClosedTcp(flow));
     };
     feed.counts.lookups += flows.length;
-    await ports.kernel.lookup(flows, 'original', onFound).catch(() => {
-      feed.noteLoss(0);
-    });
+    await this.#context.lookUp(flows, onFound).catch(() => feed.noteLoss(0));
     for (const record of partial.filter(isWaiting)) this.#onGone(record);
     feed.expedite();
   }
@@ -263,17 +234,6 @@ export class LocalEvents {
       record.entry = 'deleted';
       this.#publish(record, false);
     }
-  }
-
-  /** After a failure the next resync finds them. */
-  async #tryLookUp(
-    flows: readonly FlowFields[],
-    onFound: (at: number, entry: FlowFields) => void,
-  ): Promise<void> {
-    const { ports, feed } = this.#context;
-    await ports.kernel.lookup(flows, 'original', onFound).catch(() => {
-      feed.counts.failedSends += 1;
-    });
   }
 
   #open(known: Pending | undefined, entry: FlowFields, group: number, ageMs = 0): Pending {

@@ -1,5 +1,5 @@
 import { type FlowFields, FlowKeyProbe, FlowRecord } from '@raftwall/flow-table';
-import { natStatus, sameKey } from '../flows/flow-place.ts';
+import { natStatus } from '../flows/flow-place.ts';
 import { KeyQueue } from '../flows/key-queue.ts';
 import { isReplied } from '../flows/tcp-tracking.ts';
 import { handshakeProtocols } from './admission.ts';
@@ -76,10 +76,8 @@ export class OneWayFlows {
       firstSeconds.push(timeoutsSeconds[at]!);
     }
     const left = cohortOf(sinceMs);
-    await context.ports.kernel.lookup(flows, 'original', (at, entry) => {
-      const group = context.groupOf(entry);
-      if (group < 0 || isReplied(entry) || !sameKey(entry, flows[at]!) || !admission.passes(entry))
-        return;
+    await context.lookUp(flows, (entry, group, at) => {
+      if (isReplied(entry) || !admission.passes(entry)) return;
       const movedSeconds = entry.timeoutSeconds + (nowMs - sinceMs) / 1000 - firstSeconds[at]!;
       if (movedSeconds >= movedSecondsMin) this.#local.open(entry, group);
       else if (left.keys.push(this.#key.set(entry))) left.timeoutsSeconds.push(firstSeconds[at]!);

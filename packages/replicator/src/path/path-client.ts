@@ -1,5 +1,4 @@
 import type { ExpectationFields, FlowFields } from '@raftwall/flow-table';
-import type { ReplicatorOptions } from '../options.ts';
 import type { KernelTable, KernelView, LookupBy, OnFound } from '../ports.ts';
 import {
   eventsPerReceipt,
@@ -7,6 +6,7 @@ import {
   type PathChannel,
   type PathRequest,
   type PathResult,
+  type Start,
   type ToPath,
 } from './channel.ts';
 import type { PathPorts } from './context.ts';
@@ -45,11 +45,7 @@ export class PathClient {
     this.#channel = channel;
   }
 
-  async start(
-    options: ReplicatorOptions,
-    index: number,
-    onNews: (news: PathNews) => void,
-  ): Promise<void> {
+  async start(start: Start, onNews: (news: PathNews) => void): Promise<void> {
     const early = this.#early ?? [];
     this.#early = null;
     this.#channel.listen((message) => {
@@ -58,7 +54,7 @@ export class PathClient {
       if (message.kind === 'events' && ++this.#events % eventsPerReceipt === 0)
         this.post({ kind: 'receipt' });
     });
-    const started = this.#request({ kind: 'start', options, index });
+    const started = this.#request(start);
     for (const message of early) this.post(message);
     await started;
   }

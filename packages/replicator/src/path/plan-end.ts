@@ -7,20 +7,13 @@ import {
   isHalfOpenTcp,
   isOpenTcp,
 } from '../flows/tcp-tracking.ts';
+import { type Decision, lookUp, refuse, report, take } from './decision.ts';
 import { Verdict } from './peer-message.ts';
-import {
-  type Decision,
-  type Found,
-  lookUp,
-  Reason,
-  type Role,
-  refuse,
-  report,
-  take,
-  type Wanted,
-} from './plan-facts.ts';
+import { type Found, Reason, type Role, type Wanted } from './plan-facts.ts';
 import { isUnseenConnection } from './plan-row.ts';
 
+/** Linux hosts give a connection up after about this time without an answer. */
+const absentMsMax = 900_000;
 const stays = refuse(Verdict.obsolete);
 const goes = take('delete');
 
@@ -49,6 +42,8 @@ export function planEnd(wanted: Wanted, found: Found | null, role: Role): Decisi
 
 function livesOn({ reason, flow }: Wanted, entry: FlowFields, role: Role): boolean {
   const { hold } = role;
+  // A member that returns after a long time has entries of connections that have closed elsewhere.
+  if (!role.forwards && hold.idleMs(entry) > role.uptimeMs + absentMsMax) return false;
   if (reason === Reason.extra)
     return isOpenTcp(entry)
       ? checksWindows(entry) || hasTrackedPackets(entry)

@@ -1,7 +1,6 @@
 import type { FlowFields } from '@raftwall/flow-table';
 import type { GroupSettings } from './channel.ts';
 import type { Hold } from './hold.ts';
-import { Verdict } from './peer-message.ts';
 import type { Pending } from './pending-records.ts';
 
 /** Why a flow is brought before the planner. Each names a situation, and none a command. */
@@ -73,24 +72,3 @@ export interface Role extends Pick<GroupSettings, 'mode' | 'epoch' | 'forwards' 
   isReplicated(flow: FlowFields): boolean;
   isAdmitted(flow: FlowFields): boolean;
 }
-
-export interface Decision {
-  /** `create` first deletes the entries that were found. `renew` sets only the timeout. */
-  readonly action: 'none' | 'look-up' | 'create' | 'update' | 'renew' | 'mark' | 'delete';
-  /** The `Verdict`, if the kernel takes the action. */
-  readonly verdict: number;
-  readonly seconds: number;
-  readonly setsLiberal?: boolean;
-  /** The entry is news for the log: about the `same` connection, or about the tuple's `next` one, which had its last packet `seconds` ago. */
-  readonly reports?: 'same' | 'next';
-}
-
-export const refuse = (verdict: number): Decision => ({ action: 'none', verdict, seconds: 0 });
-
-export function take(action: Decision['action'], seconds = 0): Decision {
-  return { action, verdict: Verdict.taken, seconds };
-}
-
-export const nothing = take('none');
-export const lookUp = take('look-up');
-export const report: Decision = { ...nothing, reports: 'same' };

@@ -2,17 +2,9 @@ import { Protocol } from '@raftwall/netlink/constants';
 import { sameReply } from '../flows/flow-place.ts';
 import { isClosingTcp } from '../flows/flow-progress.ts';
 import { checksWindows, hasUnacknowledgedData } from '../flows/tcp-tracking.ts';
+import { type Decision, lookUp, nothing, take } from './decision.ts';
 import { graceSeconds, isEstablishedTcp } from './hold.ts';
-import {
-  type Decision,
-  type Found,
-  lookUp,
-  nothing,
-  Reason,
-  type Role,
-  take,
-  type Wanted,
-} from './plan-facts.ts';
+import { type Found, Reason, type Role, type Wanted } from './plan-facts.ts';
 
 const liberal: Decision = { ...nothing, setsLiberal: true };
 

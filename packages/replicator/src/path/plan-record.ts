@@ -10,21 +10,12 @@ import {
   isOpenTcp,
   isReplied,
 } from '../flows/tcp-tracking.ts';
+import { type Decision, lookUp, nothing, refuse, take } from './decision.ts';
 import { graceSeconds } from './hold.ts';
 import { covers, phaseOf, supersedes } from './merge.ts';
 import { repeatMs, Verdict } from './peer-message.ts';
 import type { Pending } from './pending-records.ts';
-import {
-  type Decision,
-  type Found,
-  type Known,
-  lookUp,
-  nothing,
-  type Role,
-  refuse,
-  take,
-  type Wanted,
-} from './plan-facts.ts';
+import type { Found, Known, Role, Wanted } from './plan-facts.ts';
 import { isInjectable } from './refused-attributes.ts';
 
 /** The kernel should have a pending record. It is not committed, so an entry yields to it only if that is sure to be over. */
@@ -33,7 +24,7 @@ export function planRecord(wanted: Wanted, found: Found | null, role: Role): Dec
   if (found === null) return planExpected(wanted, role);
   const { same, other } = found;
   if (same !== null && mayBeNext(wanted, same, role)) return refuse(Verdict.later);
-  if (same !== null && isLaterRun(wanted, same, role))
+  if (same !== null && wasReplaced(wanted, same, role))
     return { ...refuse(Verdict.obsolete), reports: 'next' };
   if (same !== null && isClosingTcp(flow) && isNextHandshake(same)) return refuse(Verdict.obsolete);
   if (same !== null && sameReply(same, flow)) return planSame(wanted, same, found.hasRaced, role);
@@ -86,11 +77,13 @@ function mayBeNext({ record, isNew, isRecent }: Wanted, entry: FlowFields, role:
   return isUnknown && !isClosingTcp(entry);
 }
 
-/** This firewall opened the record's connection before its daemon started. If packets have made an entry with other NAT, that came later. */
-function isLaterRun(wanted: Wanted, entry: FlowFields, { uptimeMs }: Role): boolean {
-  const { record, flow } = wanted;
-  if (record!.isLogged || record!.entry !== 'missing' || sameReply(flow, entry)) return false;
-  return wanted.isOwn && wanted.ageMs > uptimeMs && isOpenTcp(entry) && checksWindows(entry);
+/** Whether packets have replaced the record's entry by one with other NAT: while events were lost, or before this daemon started. */
+function wasReplaced(wanted: Wanted, entry: FlowFields, role: Role): boolean {
+  const [flow, record] = [wanted.flow, wanted.record!];
+  if (sameReply(flow, entry) || isClosingTcp(entry) || !role.isAdmitted(entry)) return false;
+  if (record.entry === 'present') return role.events !== 'complete';
+  const isOfEarlierRun = !record.isLogged && wanted.isOwn && wanted.ageMs > role.uptimeMs;
+  return isOfEarlierRun && isOpenTcp(entry) && checksWindows(entry);
 }
 
 /** Another flow's entry has the record's NAT port. */

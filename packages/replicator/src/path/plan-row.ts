@@ -12,22 +12,10 @@ import {
   isOpenTcp,
   isReplied,
 } from '../flows/tcp-tracking.ts';
+import { type Decision, lookUp, nothing, refuse, report, take } from './decision.ts';
 import { expiringSeconds, graceSeconds, movedSecondsMin } from './hold.ts';
 import { Verdict } from './peer-message.ts';
-import {
-  type Decision,
-  type Found,
-  type Known,
-  lookUp,
-  nothing,
-  Reason,
-  type Role,
-  RowNote,
-  refuse,
-  report,
-  take,
-  type Wanted,
-} from './plan-facts.ts';
+import { type Found, type Known, Reason, type Role, RowNote, type Wanted } from './plan-facts.ts';
 import { isNextHandshake } from './plan-record.ts';
 import { isInjectable } from './refused-attributes.ts';
 

@@ -1,15 +1,8 @@
 import assert from 'node:assert/strict';
+import { type Decision, refuse, take } from './decision.ts';
 import { Verdict } from './peer-message.ts';
 import { planEnd } from './plan-end.ts';
-import {
-  type Decision,
-  type Found,
-  Reason,
-  type Role,
-  refuse,
-  take,
-  type Wanted,
-} from './plan-facts.ts';
+import { type Found, Reason, type Role, type Wanted } from './plan-facts.ts';
 import { planMove } from './plan-move.ts';
 import { planRecord } from './plan-record.ts';
 import { planRow } from './plan-row.ts';

@@ -75,7 +75,9 @@ export class Rounds {
     this.peerRecords = new PeerRecords(context, this.commits, this.peers);
     this.#oneWay = new OneWayFlows(context, this.local);
     this.#sync = replyQueue ? new SyncReplies(context, replyQueue, this.local, this.peers) : null;
-    this.#arrivals = new Arrivals(context, this.peers, (it) => this.ask(() => this.write(it)));
+    this.#arrivals = new Arrivals(context, this.peers, (copies, done) =>
+      this.add(() => this.write(copies).then(done, done)),
+    );
     this.#alarm = new Alarm(clock, () => this.sweep());
     this.#sendAlarm = new Alarm(clock, () => {
       context.nowMs = clock.nowMs();
@@ -113,11 +115,6 @@ export class Rounds {
   add(task: Task): void {
     this.#tasks.push(task);
     this.#wake();
-  }
-
-  /** The same for a task with a result. */
-  ask<Result>(task: () => Promise<Result>): Promise<Result> {
-    return new Promise((resolve, reject) => this.add(() => task().then(resolve, reject)));
   }
 
   sweep(): void {
@@ -209,15 +206,11 @@ export class Rounds {
     const { feed, settings } = this.context;
     const isGone = kind === KernelEventKind.destroy;
     feed.addExpectation(isGone ? PathEvent.unexpected : PathEvent.expected, expectation);
-    if (
-      isGone ||
-      this.#tasks.length >= tasksMax ||
-      !settings.groups.some(({ forwards }) => forwards)
-    )
-      return;
+    const forwards = settings.groups.some((it) => it.forwards);
+    if (isGone || !forwards || this.#tasks.length >= tasksMax) return;
     const master = new FlowRecord();
     master.copyKeyFrom(expectation.master);
-    this.add(() => this.local.readOffsets(master));
+    this.add(() => this.local.readOffsets(master).catch(() => undefined));
   }
 
   /** The kernel may have lost any entry, so no record may keep its row from the kernel. */
@@ -231,10 +224,13 @@ export class Rounds {
         // The node may have missed the record.
         if (this.context.isActive(record.group)) record.openedIn = record.reportedIn = 0;
         if (record.isCovered || record.phase > TcpState.established) records.remove(record);
-        else if (record.entry === 'present' && !record.isLocal) records.unwritten.add(record);
+        else if (
+          record.entry === 'present' &&
+          (!record.isLocal || this.context.role(record.group).forwards)
+        )
+          records.unwritten.add(record);
       }),
     );
-    this.add(() => this.local.findSuccessors());
   }
 
   get #hasWork(): boolean {

@@ -14,7 +14,7 @@ it('the first batch leaves at once, the next one a while behind it with what cam
   kernel.born(flowOf({ sport: 1 }));
   await cluster.clock.advance(0);
   expect(counters.batchesProposed).toBe(before + 1);
-  expect(capture.lastApplied).toBe(capture.lastProposed);
+  expect(capture.window.outbox.lastApplied).toBe(capture.window.outbox.lastProposed);
   for (let sport = 2; sport <= windowMsMin; sport += 1) {
     kernel.born(flowOf({ sport }));
     await cluster.clock.advance(1);

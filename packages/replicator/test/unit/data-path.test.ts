@@ -42,7 +42,13 @@ async function pair(mode = 'async') {
       timeouts: options.applier,
       groups,
     };
-    path.onMessage({ kind: 'start', id: 1, options: { ...options, node, replication }, index: 0 });
+    path.onMessage({
+      kind: 'start',
+      id: 1,
+      options: { ...options, node, replication },
+      settings,
+      index: 0,
+    });
     path.onMessage({ kind: 'settings', settings });
     return { kernel, path, posted, sent, settings };
   });

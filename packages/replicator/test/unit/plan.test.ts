@@ -1,53 +1,258 @@
+import { readFileSync } from 'node:fs';
+import { ConntrackTcpFlag } from '@raftwall/netlink/constants';
 import { describe, expect, it } from 'vitest';
+import { isReplied } from '../../src/flows/tcp-tracking.ts';
+import { applierDefaults } from '../../src/options.ts';
+import { Hold } from '../../src/path/hold.ts';
 import { Verdict } from '../../src/path/peer-message.ts';
 import { plan } from '../../src/path/plan.ts';
+import { Reason, RowNote } from '../../src/path/plan-facts.ts';
 import { flowOf, Status } from '../support/flows.ts';
 
-const [SYN_SENT, SYN_RECV, TIME_WAIT] = [1, 2, 7];
-const use = (natPort: number, spec = {}) => flowOf({ natTo: '192.168.1.100', natPort, ...spec });
-const standby = { mode: 'standby', forwards: true };
-const record = { entry: 'missing', isLogged: false, source: 'peer', followsClose: false };
-const found = { same: null, other: null, otherIs: 'new', hasRaced: false };
+const { beLiberal, maxAckSet } = ConntrackTcpFlag;
+const tcp = (spec = {}) =>
+  flowOf({ natTo: '192.168.1.100', natPort: 5_000, timeoutSeconds: 432_000, ...spec });
+const copy = (flow, flags = 0) =>
+  Object.assign(flow, { tcpFlagsOriginal: beLiberal | flags, tcpFlagsReply: beLiberal });
+const own = (flow) => Object.assign(flow, { tcpFlagsOriginal: maxAckSet });
+const udp = (timeoutSeconds: number, spec = {}) => tcp({ protocol: 17, timeoutSeconds, ...spec });
+const [closed, handshake] = [tcp({ state: 7, timeoutSeconds: 60 }), tcp({ state: 2 })];
+const syn = { state: 1, status: Status.confirmed };
+const [next, neighbour] = [own(tcp({ natPort: 5_001 })), own(tcp({ sport: 2 }))];
+const idleNext = own(tcp({ natPort: 5_001, timeoutSeconds: 431_990 }));
+const missing = { entry: 'missing', phase: 3, isLogged: false, source: 'peer' };
+const present = { ...missing, entry: 'present' };
+const recent = { isNew: true, isRecent: true };
+const standby = {
+  ...{ mode: 'standby', epoch: 1, forwards: false, events: 'complete', uptimeMs: 60_000 },
+  ...{ hold: new Hold(applierDefaults), isReplicated: () => true, isAdmitted: isReplied },
+};
+const [master, active] = [{ mode: 'addOnly', wasMaster: true }, { mode: 'active' }];
+const [forwards, lost] = [{ forwards: true }, { events: 'lost' }];
 
-describe('a claim that arrives with its commit finds the clash of its NAT port', () => {
-  const claim = { ...record, isLogged: true, source: 'claim' };
-  const other = use(5_000, { sport: 2, state: SYN_SENT, status: Status.confirmed });
+/** One object has the wanted flow, the entries and the role. As in the writer, a create fails if an entry is in its way. */
+function decide(reason: string, facts) {
+  const wanted = {
+    reason: Reason[reason],
+    flow: tcp(),
+    recordFlow: tcp(),
+    ageMs: Infinity,
+    ...facts,
+  };
+  const [found, role] = [
+    { same: null, other: null, otherKey: {}, ...facts },
+    { ...standby, ...facts },
+  ];
+  const first = plan(wanted, null, role);
+  const isInTheWay = Boolean(found.same ?? found.other);
+  const looksUp = first.action === 'look-up' || (first.action === 'create' && isInTheWay);
+  const { action, verdict, reports, setsLiberal } = looksUp ? plan(wanted, found, role) : first;
+  if (action === 'create' && isInTheWay) return verdict === Verdict.clashed ? 'clash' : 'replace';
+  if (action !== 'none') return action;
+  if (reports || setsLiberal) return reports ? 'report' : 'liberal';
+  return verdict === Verdict.later ? 'retry' : 'nothing';
+}
 
-  it.each([
-    ['alone', null],
-    ["beside the entry of its tuple's earlier connection", use(5_001, { state: TIME_WAIT })],
-  ])('%s', (_, same) => {
-    const flow = use(5_000, { state: SYN_RECV });
-    expect(plan(flow, claim, { ...found, same, other }, standby)).toEqual({
-      command: 'create',
-      verdict: Verdict.clashed,
-    });
-  });
-});
-
-it.each([
-  [true, 'create'],
-  [false, 'none'],
-])(
-  'a closed connection replaces an open entry only after its close (%s)',
-  (followsClose, command) => {
-    const [flow, same] = [use(5_001, { state: TIME_WAIT }), use(5_000)];
-    expect(plan(flow, { ...record, followsClose }, { ...found, same }, standby).command).toBe(
-      command,
-    );
+/** By reason and situation: the result, and examples. */
+const cases = {
+  pending: {
+    'no entry': ['create', { record: missing }],
+    'its own entry, which is behind': [
+      'update',
+      { record: present, same: copy(tcp({ state: 2 })) },
+      {
+        record: present,
+        ...forwards,
+        flow: closed,
+        same: tcp({ state: 2, status: Status.confirmed | Status.seenReply }),
+      },
+    ],
+    'its own entry, with too short a timeout': [
+      'renew',
+      { record: missing, flow: udp(99), same: udp(9) },
+    ],
+    'an entry with other NAT that is over': [
+      'replace',
+      { record: missing, same: next },
+      { record: { ...missing, followsClose: true }, flow: closed, same: next },
+    ],
+    'it is closed, and the entry may be the next connection': [
+      'nothing',
+      { record: missing, flow: closed, same: next },
+      { record: present, ...forwards, flow: closed, same: handshake },
+    ],
+    'packets have replaced its entry while events were lost': [
+      'report',
+      { record: present, ...forwards, ...lost, same: next },
+    ],
+    'an open flow has its NAT port': ['nothing', { record: missing, other: neighbour }],
+    'its reply is held, and an unreplied flow has its NAT port': [
+      'clash',
+      ...[null, tcp({ natPort: 5_001, state: 7 })].map((same) => ({
+        record: { ...missing, isLogged: true, source: 'claim' },
+        flow: handshake,
+        same,
+        other: tcp({ sport: 2, ...syn }),
+      })),
+    ],
   },
+  missing: {
+    'no entry': ['create', {}, master, active],
+    'the key has a pending record': ['nothing', { record: present }],
+    'that record has other NAT, and is undecided': ['retry', { record: present, recordFlow: next }],
+    'a stray entry, or that of an earlier connection': [
+      'replace',
+      { same: next },
+      { same: closed },
+      { ...master, same: next },
+      { ...master, ...recent, flow: udp(99), same: udp(30, { natPort: 5_001, ...syn }) },
+    ],
+    'a handshake of the last second has one of its tuples': [
+      'retry',
+      { ...recent, same: tcp({ natPort: 5_001, ...syn }) },
+      { otherKey: recent, other: tcp({ sport: 2, ...syn }) },
+    ],
+    "events were lost, and another connection has had a packet since the row's began": [
+      'report',
+      { ...lost, same: next },
+      { ...lost, ageMs: 20_000, same: idleNext },
+      { ...lost, flow: closed, same: own(tcp()) },
+    ],
+    'the same, but it has had none, or its traffic has left': [
+      'replace',
+      { ...lost, ageMs: 5_000, same: idleNext },
+      { ...lost, ...forwards, notes: RowNote.ownedElsewhere, same: next },
+      { ...lost, wasMaster: true, same: next },
+    ],
+    'an older flow has its NAT port': [
+      'replace',
+      { other: neighbour },
+      { ...master, other: neighbour },
+    ],
+    'a newer row has its NAT port, or a flow that this MASTER may forward': [
+      'nothing',
+      { notes: RowNote.newerRival, other: neighbour },
+      { ...master, notes: RowNote.olderRival, other: neighbour },
+      { ...master, ...lost, other: neighbour },
+      { ...active, other: neighbour },
+    ],
+    'the entry is outside the replication filter': [
+      'nothing',
+      { same: next, isReplicated: () => false },
+    ],
+  },
+  changed: {
+    'on a standby': ['update', { flow: closed }],
+    'on a MASTER': ['nothing', { ...master, flow: closed, same: own(tcp()) }],
+    'a stray entry is pending': [
+      'replace',
+      {
+        flow: udp(99),
+        record: { ...present, phase: 0 },
+        recordFlow: udp(30, { natPort: 5_001, ...syn }),
+        same: udp(30, { natPort: 5_001, ...syn }),
+      },
+    ],
+  },
+  dumped: {
+    'the entry is as its row': ['nothing', { same: copy(tcp()) }],
+    'it differs, or half of its extended timeout is gone': [
+      'update',
+      { same: copy(tcp({ mark: 1 })) },
+      { flow: udp(99), same: udp(250) },
+    ],
+    'it has tracked packets that no longer pass here': [
+      'replace',
+      { same: copy(tcp(), maxAckSet) },
+    ],
+    'packets through this standby have renewed it': [
+      'report',
+      { ...forwards, flow: udp(120), same: udp(60) },
+    ],
+  },
+  movedHere: { 'on a MASTER': ['renew', { ...active, flow: udp(99), same: udp(699) }] },
+  expiring: { 'on the active node': ['renew', { ...active, flow: udp(9), same: udp(9) }] },
+  movedAway: { 'a TCP connection': ['liberal', {}, master] },
+  closed: {
+    'on a standby': ['delete', { flow: closed }, { ...lost, flow: closed, same: copy(tcp()) }],
+    'on a MASTER, or the tuple has a new connection': [
+      'nothing',
+      master,
+      recent,
+      { record: present },
+    ],
+    'events were lost, and packets have made the entry': [
+      'retry',
+      { ...lost, flow: closed, same: own(tcp()) },
+    ],
+  },
+  expired: {
+    'packets have renewed the entry': ['report', { ...forwards, flow: udp(0), same: udp(60) }],
+    'none has': ['delete', { ...forwards, flow: udp(0), same: udp(600) }],
+  },
+  revoked: {
+    'also if packets use the entry': [
+      'delete',
+      { ...forwards, ...lost, flow: udp(0), same: udp(60) },
+    ],
+  },
+  extra: {
+    'packets have made it, and this firewall may have had traffic': [
+      'report',
+      ...[forwards, lost, { wasMaster: true }].map((role) => ({ ...role, same: own(tcp()) })),
+    ],
+    'it is a copy, or was idle for 15 minutes before the start': [
+      'delete',
+      { ...forwards, same: copy(tcp()) },
+      { ...lost, same: own(tcp({ timeoutSeconds: 430_000 })) },
+    ],
+  },
+  delete: { 'an order': ['delete', active] },
+  mark: { 'an order': ['mark', active] },
+  copy: { 'an order': ['create', { mode: 'blocked' }] },
+};
+const rows = Object.entries(cases).flatMap(([reason, situations]) =>
+  Object.entries(situations).map(([situation, [result, ...examples]]) => [
+    reason,
+    situation,
+    result,
+    examples,
+  ]),
 );
 
-it.each([
-  ['spares a handshake that has restarted the entry', {}, 'none'],
-  [
-    "ends its own connection's handshake",
-    { status: Status.confirmed | Status.seenReply },
-    'update',
-  ],
-])('a close %s', (_, spec, command) => {
-  const [flow, same] = [use(5_000, { state: TIME_WAIT }), use(5_000, { state: SYN_RECV, ...spec })];
-  expect(plan(flow, { ...record, entry: 'present' }, { ...found, same }, standby).command).toBe(
-    command,
+it.each(rows)('%s, %s: %s', (reason, _, result, examples) => {
+  expect(examples.map((facts) => decide(reason, facts))).toEqual(examples.map(() => result));
+});
+
+it('data-path.md lists these cases, and every reason has one', () => {
+  const page = readFileSync(
+    new URL('../../../../docs/internals/data-path.md', import.meta.url),
+    'utf8',
   );
+  const table = rows.map(
+    ([reason, situation, result]) => `| \`${reason}\` | ${situation} | ${result} |`,
+  );
+  expect(page).toContain(`|\n${table.join('\n')}\n\n`);
+  expect(Object.keys(cases)).toEqual(Object.keys(Reason));
+});
+
+describe('whatever the row and the role', () => {
+  const roles = [{}, forwards, master, active].flatMap((role) => [role, { ...role, ...lost }]);
+  const reasons = Object.keys(Reason).filter((it) => Reason[it] > 0 && Reason[it] < Reason.delete);
+  const flows = [tcp(), closed, handshake, tcp({ state: 4 }), tcp({ natPort: 5_002 })];
+  const harms = (facts) =>
+    reasons
+      .flatMap((reason) =>
+        roles.flatMap((role) => flows.map((flow) => decide(reason, { flow, ...role, ...facts }))),
+      )
+      .filter((result) => ['update', 'replace', 'delete'].includes(result));
+
+  it('an open connection that the log has yet to get stays as it is', () => {
+    expect(harms({ record: present, same: own(tcp()) })).toEqual([]);
+    expect(harms({ same: own(tcp()) })).not.toEqual([]);
+  });
+
+  it("the active node's entries stay as they are", () => {
+    for (const same of [own(tcp()), next, closed]) expect(harms({ ...active, same })).toEqual([]);
+  });
 });

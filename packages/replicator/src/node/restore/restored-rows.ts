@@ -26,7 +26,6 @@ export interface RestoredRowsDependencies extends NodeContext {
 }
 
 const pageRows = 2_000;
-const lookupFlows = 250;
 const sliceMs = 5;
 
 /** Queues the stored rows for the appliers, with the outage taken off their timeouts, and takes back those that the log turns out to have ended. */
@@ -78,12 +77,10 @@ export class RestoredRows implements RestoreRecord {
   async deleteOutdated(): Promise<void> {
     const { table } = this.#dependencies;
     while (this.#keys.count > 0 && this.#mayWrite) {
-      const changed: FlowRecord[] = [];
-      for (let left = Math.min(lookupFlows, this.#keys.count); left > 0; left -= 1) {
-        this.#keys.takeInto(this.#row);
-        const slot = table.find(this.#row);
-        if (slot < 0 || table.localIndex(slot) > this.index) changed.push(copyOfFlow(this.#row));
-      }
+      const changed = this.#keys.takePage().filter((key) => {
+        const slot = table.find(key);
+        return slot < 0 || table.localIndex(slot) > this.index;
+      });
       if (changed.length > 0) await this.#followLog(changed);
       if (this.#slice.isOver) await this.#slice.next();
     }

@@ -43,12 +43,12 @@ export class Capture {
     this.admission = context.admission;
     this.window = new CaptureWindow(context);
     this.#lookups = new FlowLookups(context);
-    this.#delayed = new DelayedFlows(context, this.window);
+    this.#delayed = new DelayedFlows(context, this.window.outbox);
     this.destroys = new Destroys({ ...context, window: this.window });
   }
 
   get running(): boolean {
-    return this.window.isOpen;
+    return this.window.outbox.epoch > 0;
   }
 
   /** For how long something is known to have happened that is not in the log; 0: everything is. */
@@ -67,7 +67,7 @@ export class Capture {
   start(epoch: number): void {
     this.stop();
     this.#delayed.forgetNotes();
-    this.window.open(epoch);
+    this.window.reset(epoch);
   }
 
   /** Proposes all that is pending at once; what the node proposes after this comes behind it in the log. */
@@ -79,7 +79,7 @@ export class Capture {
 
   /** Forgets everything that is not applied: the next epoch's reconcile finds it again. */
   stop(): void {
-    this.window.close();
+    this.window.reset(0);
     this.#lookups.forget();
     this.#delayed.expedite();
     this.destroys.clear();
@@ -166,7 +166,7 @@ export class Capture {
   report(flow: FlowFields, known: boolean): void {
     if (!this.running) return;
     const probe = this.#probe.set(flow);
-    if (this.window.pendingKind(probe) >= 0) return;
+    if (this.window.pendingKind(probe)) return;
     if (known) this.window.put(probe, PendingKind.update, flow);
     else if (this.isDue(flow)) {
       // Without a gap, a flow that is not ASSURED is one whose reply is about to be held.
@@ -186,7 +186,7 @@ export class Capture {
   touch(flow: FlowFields): void {
     if (!this.running) return;
     const probe = this.#probe.set(flow);
-    if (this.window.pendingKind(probe) >= 0) return;
+    if (this.window.pendingKind(probe)) return;
     this.window.put(probe, PendingKind.touch, flow);
     this.#context.counters.touches += 1;
   }
@@ -194,7 +194,7 @@ export class Capture {
   /** A flow whose row shall go: surely gone from the kernel (rule K9), or out of the domain (rule K1). */
   reportGone(flow: FlowFields): void {
     const probe = this.#probe.set(flow);
-    if (!this.running || this.destroys.areSuspended || this.window.pendingKind(probe) >= 0) return;
+    if (!this.running || this.destroys.areSuspended || this.window.pendingKind(probe)) return;
     this.window.put(probe, PendingKind.delete, flow);
   }
 

@@ -4,7 +4,7 @@ import { KeyQueue } from '../../flows/key-queue.ts';
 import { isClosedTcp } from '../../flows/tcp-tracking.ts';
 import { Alarm } from '../../tasks.ts';
 import type { TableContext } from '../context.ts';
-import type { CaptureWindow } from './capture-window.ts';
+import type { Outbox } from './outbox.ts';
 
 /** The flows of one delay, oldest first. */
 interface Line {
@@ -25,7 +25,7 @@ const pageFlows = 500;
 /** Flows in mode `delayed` that are too young to be replicated. One that closes in time costs no look-up and no log entry. */
 export class DelayedFlows {
   readonly #context: TableContext;
-  readonly #window: CaptureWindow;
+  readonly #outbox: Outbox;
   readonly #lines = new Map<number, Line>();
   /** A forgotten note costs a look-up. */
   readonly #notes = new KeyMemory(flowsRemembered);
@@ -34,8 +34,8 @@ export class DelayedFlows {
   /** When the page that the data path works on was due; infinite without one. */
   #releasedDueMs = Number.POSITIVE_INFINITY;
 
-  constructor(context: TableContext, window: CaptureWindow) {
-    this.#window = window;
+  constructor(context: TableContext, outbox: Outbox) {
+    this.#outbox = outbox;
     this.#context = context;
     this.#alarm = new Alarm(context.clock, () => void this.#releaseDue());
   }
@@ -102,7 +102,7 @@ export class DelayedFlows {
   async #releaseDue(): Promise<void> {
     const { clock, path, dispatch } = this.#context;
     if (Number.isFinite(this.#releasedDueMs)) return;
-    while (this.#nextDueMs <= clock.nowMs() && this.#window.hasRoom) {
+    while (this.#nextDueMs <= clock.nowMs() && this.#outbox.hasRoom) {
       const page: FlowRecord[] = [];
       this.#releasedDueMs = this.#nextDueMs;
       for (const line of this.#lines.values()) this.#take(line, clock.nowMs(), page);

@@ -92,7 +92,7 @@ export class Destroys {
   #defer(probe: FlowKeyProbe, flow: FlowFields): void {
     const { window, onUnnotedLoss } = this.#context;
     // A pending operation may replace the row, and its flags with it.
-    if (!this.#mark(probe, SlotFlag.cutShort) || window.pendingKind(probe) >= 0) onUnnotedLoss();
+    if (!this.#mark(probe, SlotFlag.cutShort) || window.pendingKind(probe)) onUnnotedLoss();
     if (!this.areSuspended) this.#held.add(probe.text(), copyOfFlow(flow));
   }
 
@@ -101,7 +101,7 @@ export class Destroys {
     const { table, window, foreignDeletes, applier } = this.#context;
     const slot = table.findProbe(probe);
     const isWanted = this.#context.options.capture.foreignDeletes === 'restore';
-    const isRestored = isWanted && slot >= 0 && window.pendingKind(probe) < 0;
+    const isRestored = isWanted && slot >= 0 && !window.pendingKind(probe);
     foreignDeletes.note(portId, isRestored ? 'restored' : 'replicated');
     if (isRestored) applier.restore(slot);
     return isRestored;

@@ -1,74 +1,84 @@
 import type { FlowKeyProbe } from '@raftwall/flow-table';
 import { refused } from '../../log/cluster-state.ts';
-import type { BatchCommand } from '../../log/command.ts';
-import { CommandKind, encodeCommand, encodeDeflated } from '../../log/command.ts';
+import {
+  type BatchCommand,
+  CommandKind,
+  encodeCommand,
+  encodeDeflated,
+} from '../../log/command.ts';
 import { isAgreed } from '../../log/feature-level.ts';
 import type { Outcome } from '../../ports.ts';
-import { pause } from '../../tasks.ts';
+import { Alarm, pause } from '../../tasks.ts';
 import type { TableContext } from '../context.ts';
 import { PendingFlows, PendingKind } from './pending-flows.ts';
 
-/** Is told when a batch is applied, and when the epoch is over. */
-type Owner = Record<'onProgress' | 'loseSequence', () => void>;
+type Content = Pick<BatchCommand, 'operations' | 'generations' | 'revoked'>;
 
-interface OutboxBatch {
+interface Batch {
   readonly sequence: number;
   readonly command: Uint8Array;
-  /** Kept until the batch is applied: until then the table does not know these flows. */
+  /** Until the batch is applied, the table does not know these flows. */
   readonly flows: PendingFlows;
   readonly madeAtMs: number;
-  /** `queued`: not sent yet; `sent`: on its way; `again`: it came to nothing and is sent again. */
+  /** `again`: a change of leader has dropped it, or it arrived after a gap. */
   state: 'queued' | 'sent' | 'again';
 }
 
-/**
- * The batches of one epoch that were proposed and are not applied yet, in order (rule A1). Each is kept until this node
- * applies it: what a leader change dropped, and what came too early after a gap, is sent again from the gap.
- */
+/** The batches of this node's epoch that are not applied yet. They are numbered, and each is sent until this node applies it. */
 export class Outbox {
+  /** 0 while this node has none. */
+  epoch = 0;
+  batches: Batch[] = [];
   lastProposed = 0;
   lastApplied = 0;
-  /** The flows of the batches that are not applied. */
+  /** In all of `batches`. */
   pendingFlows = 0;
   readonly #context: TableContext;
-  readonly #epoch: number;
-  readonly #owner: Owner;
-  #batches: OutboxBatch[] = [];
+  readonly #onProgress: () => void;
+  readonly #alarm: Alarm;
   readonly #spare: PendingFlows[] = [];
-  #closed = false;
+  readonly #waiters: (() => void)[] = [];
   #isSubmitting = false;
-  #cancelRetry: (() => void) | null = null;
 
-  constructor(context: TableContext, epoch: number, owner: Owner) {
+  /** @param onProgress a batch is applied */
+  constructor(context: TableContext, onProgress: () => void) {
     this.#context = context;
-    this.#epoch = epoch;
-    this.#owner = owner;
+    this.#onProgress = onProgress;
+    this.#alarm = new Alarm(context.clock, () => this.#sendEach('again'));
   }
 
-  /** Batches that are not applied, sent or not. */
-  get length(): number {
-    return this.#batches.length;
+  get hasRoom(): boolean {
+    return this.batches.length < this.#context.options.capture.batchesInFlightMax;
   }
 
-  /** When the oldest batch that is not applied was made, or null. */
-  get oldestMadeAtMs(): number | null {
-    return this.#batches[0]?.madeAtMs ?? null;
+  async roomForMore(): Promise<void> {
+    while (!this.hasRoom) await new Promise<void>((resolve) => this.#waiters.push(resolve));
   }
 
-  /** Numbers the operations, proposes them in their turn and keeps `flows` until they are applied. */
-  add(
-    content: Pick<BatchCommand, 'operations' | 'generations' | 'revoked'>,
-    flows: PendingFlows,
-    madeAtMs: number,
-  ): void {
+  /** Forgets all batches. */
+  reset(epoch: number): void {
+    this.epoch = epoch;
+    this.batches = [];
+    this.lastProposed = this.lastApplied = this.pendingFlows = 0;
+    for (const wake of this.#waiters.splice(0)) wake();
+  }
+
+  /** The epoch is no longer this node's, or too much is uncommitted. The role then activates again. */
+  loseSequence(): void {
+    this.reset(0);
+    this.#context.counters.captureRestarts += 1;
+    this.#context.dispatch({ kind: 'sequence-lost' });
+  }
+
+  add(content: Content, flows: PendingFlows, madeAtMs: number): void {
     const { state, group, options } = this.#context;
-    const writer = { group, epoch: this.#epoch, node: options.node };
+    const writer = { group, epoch: this.epoch, node: options.node };
     const sequence = ++this.lastProposed;
     const encode = isAgreed(state, CommandKind.deflated) ? encodeDeflated : encodeCommand;
     const command = encode({ kind: CommandKind.batch, ...writer, sequence, ...content });
     this.pendingFlows += flows.live;
-    this.#batches.push({ sequence, command, flows, madeAtMs, state: 'queued' });
-    this.#sendQueued();
+    this.batches.push({ sequence, command, flows, madeAtMs, state: 'queued' });
+    this.#sendEach('queued', options.capture.batchesInFlightMax);
   }
 
   /** An empty set of pending flows, reused from an applied batch where there is one. */
@@ -76,111 +86,81 @@ export class Outbox {
     return this.#spare.pop() ?? new PendingFlows();
   }
 
-  /** What the newest batch that names the flow does with it, or -1. */
-  lastKind(probe: FlowKeyProbe): number {
-    for (let i = this.#batches.length - 1; i >= 0; i -= 1) {
-      const { flows } = this.#batches[i]!;
-      const cell = flows.find(probe);
-      if (cell >= 0 && flows.kind(cell) !== PendingKind.cancelled) return flows.kind(cell);
-    }
-    return -1;
+  /** What the newest batch that names the flow does with it. */
+  kindOf(probe: FlowKeyProbe): number {
+    let kind: number = PendingKind.cancelled;
+    for (let at = this.batches.length - 1; at >= 0 && kind === PendingKind.cancelled; at -= 1)
+      kind = this.batches[at]!.flows.kindOf(probe);
+    return kind;
   }
 
   /** This node has applied everything before `nextSequence`. */
   acknowledge(nextSequence: number): void {
-    const before = this.#batches.length;
-    while (this.#batches.length > 0 && this.#batches[0]!.sequence < nextSequence) {
-      const { flows } = this.#batches.shift()!;
+    if (this.epoch === 0) return;
+    while (this.batches.length > 0 && this.batches[0]!.sequence < nextSequence) {
+      const { flows } = this.batches.shift()!;
       this.pendingFlows -= flows.live;
       flows.clear();
       if (this.#spare.length < 8) this.#spare.push(flows);
     }
     this.lastApplied = nextSequence - 1;
-    this.#sendQueued();
-    if (this.#batches.length < before) this.#owner.onProgress();
+    this.#sendEach('queued', this.#context.options.capture.batchesInFlightMax);
+    this.#onProgress();
+    for (const wake of this.#waiters.splice(0)) wake();
   }
 
-  /** Sends what waits for its turn: nothing will follow it. */
+  /** Nothing will follow, so no batch waits for its turn. */
   sendAll(): void {
-    for (const batch of this.#batches) {
-      if (batch.state !== 'sent') this.#send(batch);
-    }
+    this.#sendEach('again');
+    this.#sendEach('queued');
   }
 
-  close(): void {
-    this.#closed = true;
-    this.#batches = [];
-    this.#cancelRetry?.();
+  #sendEach(state: Batch['state'], count = this.batches.length): void {
+    for (const batch of this.batches.slice(0, count)) if (batch.state === state) this.#send(batch);
   }
 
-  #sendQueued(): void {
-    for (const batch of this.#batches.slice(0, this.#context.options.capture.batchesInFlightMax)) {
-      if (batch.state === 'queued') this.#send(batch);
-    }
-  }
-
-  #send(batch: OutboxBatch): void {
-    if (this.#context.consensus.isGuest) {
-      void this.#submitInTurn();
-      return;
-    }
+  #send(batch: Batch): void {
+    const { consensus } = this.#context;
+    if (consensus.isGuest) void this.#submitInTurn();
     // Without a leader it would only be rejected again.
-    if (batch.state === 'again' && this.#context.consensus.status().leader === null) {
-      this.#resendLater();
-      return;
+    else if (batch.state === 'again' && consensus.status().leader === null) this.#sendLater(batch);
+    else {
+      batch.state = 'sent';
+      // A rejected proposal may be in the log all the same. Its repetition is then a duplicate.
+      const proposed = consensus.propose(batch.command).catch(() => refused('gap'));
+      void proposed.then((outcome) => this.#onOutcome(batch, outcome));
     }
-    batch.state = 'sent';
-    // A rejected proposal may or may not be in the log; apply tells a duplicate from a new one (rule A1).
-    void this.#context.consensus
-      .propose(batch.command)
-      .catch(() => refused('gap'))
-      .then((outcome) => this.#onOutcome(batch, outcome));
   }
 
-  #onOutcome(batch: OutboxBatch, outcome: Outcome): void {
-    if (this.#closed || outcome.kind === 'accepted') return;
-    // A duplicate of what this life has not seen applied: somebody else has used the sequence (rule A2).
-    const isForeign = outcome.kind === 'duplicate' && batch.sequence > this.lastApplied;
-    if (outcome.kind === 'duplicate' && !isForeign) return;
-    if (isForeign || (outcome.kind === 'refused' && outcome.reason !== 'gap')) {
-      this.#owner.loseSequence();
-      return;
-    }
+  #onOutcome(batch: Batch, outcome: Outcome): void {
+    if (outcome.kind === 'accepted' || !this.batches.includes(batch)) return;
+    if (outcome.kind === 'refused' && outcome.reason === 'gap') this.#sendLater(batch);
+    // The epoch is over. Or it is a duplicate that this node never applied, so another run has used its number.
+    else this.loseSequence();
+  }
+
+  #sendLater(batch: Batch): void {
+    const { clock, options } = this.#context;
     batch.state = 'again';
-    this.#resendLater();
-  }
-
-  #resendLater(): void {
-    this.#cancelRetry ??= this.#context.clock.setTimer(this.#context.options.activity.retryMs, () =>
-      this.#resend(),
-    );
+    this.#alarm.set(clock.nowMs() + options.activity.retryMs);
   }
 
   /**
-   * Rule V4: nothing is applied here any more, so a batch has arrived when it is in the leader's log. One by one, since it is not
-   * told what becomes of it: what overtakes a batch is refused behind the gap (rule A1).
+   * This node's storage has failed, so it applies nothing, and a batch has arrived when the leader has it. They go one by one, because
+   * nobody would report that one has overtaken another and was refused.
    */
   async #submitInTurn(): Promise<void> {
     if (this.#isSubmitting) return;
     this.#isSubmitting = true;
-    const { consensus, clock } = this.#context;
-    for (let batch = this.#batches[0]; batch !== undefined; batch = this.#batches[0]) {
-      const { sequence, command } = batch;
-      const hasArrived = await consensus.submit(command).then(
-        () => true,
-        () => false,
-      );
-      if (this.#closed) return;
-      if (hasArrived) this.acknowledge(sequence + 1);
-      else await pause(clock, this.#context.options.activity.retryMs);
+    const { consensus, clock, options } = this.#context;
+    for (let batch = this.batches[0]; batch !== undefined; batch = this.batches[0]) {
+      try {
+        await consensus.submit(batch.command);
+        if (this.batches[0] === batch) this.acknowledge(batch.sequence + 1);
+      } catch {
+        await pause(clock, options.activity.retryMs);
+      }
     }
     this.#isSubmitting = false;
-  }
-
-  #resend(): void {
-    this.#cancelRetry = null;
-    for (const batch of this.#batches) {
-      if (batch.state === 'again') this.#send(batch);
-    }
   }
 }

@@ -68,6 +68,11 @@ export class PendingFlows {
     }
   }
 
+  kindOf(probe: FlowKeyProbe): number {
+    const cell = this.find(probe);
+    return cell < 0 ? PendingKind.cancelled : this.kind(cell);
+  }
+
   kind(cell: number): number {
     return this.#kinds[cell]!;
   }

@@ -219,11 +219,11 @@ export class Applier {
 
   /** Takes only what waits now, so that a kernel under load catches up too. */
   async #runPass(): Promise<void> {
-    const [index, expectations] = [this.#appliedIndex, this.expectations.take()];
+    const [index, sendExpectations] = [this.#appliedIndex, this.expectations.take()];
     const waiting = Object.values(this.#rows).map((queue) => [queue, queue.count] as const);
     for (const [queue, count] of waiting) {
       if (queue === this.#rows.changed) await this.#send(this.ends, this.ends.count);
-      if (queue === this.#rows.related) await this.expectations.send(expectations);
+      if (queue === this.#rows.related) await sendExpectations();
       if (count > 0) await this.#send(queue, count);
     }
     this.#reach(index);

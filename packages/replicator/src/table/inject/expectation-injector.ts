@@ -7,12 +7,6 @@ import type { InjectContext } from './row-queues.ts';
 /** Without a quorum nothing says for days that they are gone everywhere: of more, the oldest are forgotten. */
 const endedHereMax = 10_000;
 
-/** What one pass brings into the kernel. */
-export interface ExpectationChanges {
-  readonly made: ExpectationRecord[];
-  readonly gone: ExpectationRecord[];
-}
-
 /**
  * Brings committed expectations into this node's kernel, in the turn that rule K11 gives them: behind the flows that expect.
  * One that the kernel does not take is left to the next comparison.
@@ -51,10 +45,8 @@ export class ExpectationInjector {
   /** This kernel had it and has it no more. */
   noteEnded(expectation: ExpectationFields): void {
     if (this.#context.mode() !== 'addOnly') return;
-    if (this.#endedHere.size >= endedHereMax) {
-      const [oldest] = this.#endedHere;
-      this.#endedHere.delete(oldest!);
-    }
+    if (this.#endedHere.size >= endedHereMax)
+      this.#endedHere.delete(this.#endedHere.values().next().value!);
     this.#endedHere.add(expectationKey(expectation));
   }
 
@@ -65,16 +57,16 @@ export class ExpectationInjector {
     this.#endedHere.clear();
   }
 
-  /** Takes what waits now, for one pass. */
-  take(): ExpectationChanges {
-    const changes = { made: [...this.#made.values()], gone: [...this.#gone.values()] };
+  /** Takes what waits now. @returns the function that sends it */
+  take(): () => Promise<void> {
+    const [made, gone] = [[...this.#made.values()], [...this.#gone.values()]];
     this.#made.clear();
     this.#gone.clear();
-    return changes;
+    return () => this.#sendAll(made, gone);
   }
 
   /** One that is in both lists is replaced. */
-  async send({ made, gone }: ExpectationChanges): Promise<void> {
+  async #sendAll(made: ExpectationRecord[], gone: ExpectationRecord[]): Promise<void> {
     const { mode } = this.#context;
     // Each takes up to three messages.
     const size = Math.max(1, Math.floor(this.#context.options.applier.batchMessagesMax / 3));

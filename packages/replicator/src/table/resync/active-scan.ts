@@ -105,7 +105,7 @@ export class ActiveScan extends Scan<ActiveScanContext> {
   protected override afterPage(): void | Promise<void> {
     const { capture } = this.context;
     capture.flush();
-    if (!capture.window.hasRoom) return capture.window.roomForMore();
+    if (!capture.window.outbox.hasRoom) return capture.window.outbox.roomForMore();
   }
 
   get #isOverdue(): boolean {

@@ -29,14 +29,9 @@ export class FlowKeyList {
   takePage(): FlowRecord[] {
     return Array.from({ length: Math.min(250, this.count) }, () => {
       const flow = new FlowRecord();
-      this.takeInto(flow);
+      this.#queue.shift(this.#probe);
+      this.#probe.unpack(flow);
       return flow;
     });
-  }
-
-  /** Takes the oldest one out; the list must not be empty. */
-  takeInto(flow: FlowRecord): void {
-    this.#queue.shift(this.#probe);
-    this.#probe.unpack(flow);
   }
 }

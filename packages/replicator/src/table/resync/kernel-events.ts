@@ -1,5 +1,4 @@
-import type { ExpectationFields, FlowFields } from '@raftwall/flow-table';
-import { FlowRecord } from '@raftwall/flow-table';
+import { type ExpectationFields, type FlowFields, FlowRecord } from '@raftwall/flow-table';
 import { ConntrackStatus } from '@raftwall/netlink/constants';
 import { replyProbeOf, sameReply } from '../../flows/flow-place.ts';
 import { changeFlags, SlotFlag } from '../../flows/local-flag.ts';
@@ -21,12 +20,6 @@ interface Context extends CaptureParts {
   readonly notePacket: () => void;
 }
 
-/**
- * Of two first packets of one flow, worked on at once and translated otherwise, the second has an
- * entry of its own for a second, of the same tuple. The flow is the other one.
- */
-const { natClash } = ConntrackStatus;
-
 /** What a kernel destroys it had. */
 const ended = SlotFlag.destroyedHere | SlotFlag.seenInKernel;
 
@@ -41,7 +34,8 @@ export class KernelEvents {
 
   /** @param generation the value of the `PathEvent` */
   handle(kind: number, entry: FlowFields, portId: number, generation: number): void {
-    if (entry.status & natClash) return;
+    // The loser of a NAT clash has a second entry with the flow's tuple, for one second.
+    if (entry.status & ConntrackStatus.natClash) return;
     const { capture, reconciler, domain, notePacket } = this.#context;
     reconciler.noteEvent(entry);
     if (kind === KernelEventKind.destroy && this.#isRestored(entry, portId)) return;
@@ -94,7 +88,7 @@ export class KernelEvents {
     const { table, applier } = this.#context;
     const slot = table.find(entry);
     if (slot < 0) return;
-    this.#noteMissing(slot);
+    changeFlags(table, slot, 0, SlotFlag.inKernel);
     table.read(slot, this.#row);
     if (!sameReply(this.#row, entry)) applier.enqueue(slot);
   }
@@ -104,19 +98,13 @@ export class KernelEvents {
     const { table, applier, forwarders } = this.#context;
     // This kernel has seen it close.
     if (applier.mode !== 'standby' && isClosedTcp(flow)) return;
-    if (verdict !== 0) {
-      if (applier.mode === 'standby') applier.end(flow, Reason.revoked);
-      if (verdict > 0) forwarders.announce(verdict);
-    }
+    if (verdict !== 0 && applier.mode === 'standby') applier.end(flow, Reason.revoked);
+    if (verdict > 0) forwarders.announce(verdict);
     for (const slot of [table.find(flow), table.findOpposite(replyProbeOf(flow))]) {
-      this.#noteMissing(slot);
-      if (slot >= 0) applier.enqueue(slot);
+      if (slot < 0) continue;
+      changeFlags(table, slot, 0, SlotFlag.inKernel);
+      applier.enqueue(slot);
     }
-  }
-
-  #noteMissing(slot: number): void {
-    const { table } = this.#context;
-    if (slot >= 0) table.setLocalFlags(slot, table.localFlags(slot) & ~SlotFlag.inKernel);
   }
 
   /** What helpers expect, between the events of the batch that is being handled. */

@@ -41,12 +41,8 @@ export class Promotion {
   onDemoted(): Promise<void> {
     const { table, applier } = this.#context;
     return this.#visitRows((slot) => {
-      if (
-        !(table.localFlags(slot) & SlotFlag.checksWindows) ||
-        applier.mode === 'active' ||
-        !this.#isOwn(slot)
-      )
-        return;
+      const checksWindows = table.localFlags(slot) & SlotFlag.checksWindows;
+      if (!checksWindows || applier.mode === 'active' || !this.#isOwn(slot)) return;
       changeFlags(table, slot, 0, SlotFlag.checksWindows);
       applier.note('movedAway', slot);
     });

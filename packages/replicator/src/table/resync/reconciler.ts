@@ -190,7 +190,7 @@ export class Reconciler {
       wasMaster: this.wasMaster,
       hold: applier.hold,
       isSteered: false,
-      uptimeMs: 0,
+      uptimeMs: Infinity,
       events: this.losses === this.resyncedLosses ? 'complete' : 'lost',
       isReplicated: () => true,
       isAdmitted: (flow) => capture.admission.isAdmitted(flow),

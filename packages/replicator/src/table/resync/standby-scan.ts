@@ -2,8 +2,9 @@ import type { FlowFields } from '@raftwall/flow-table';
 import { entryDifference } from '../../flows/flow-difference.ts';
 import { changeFlags, SlotFlag } from '../../flows/local-flag.ts';
 import { isReplied } from '../../flows/tcp-tracking.ts';
+import type { Decision } from '../../path/decision.ts';
 import { plan } from '../../path/plan.ts';
-import { type Decision, Reason, type Role } from '../../path/plan-facts.ts';
+import { Reason, type Role } from '../../path/plan-facts.ts';
 import { type DumpObserver, Scan, type ScanContext } from './scan.ts';
 
 /**
