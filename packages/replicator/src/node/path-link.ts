@@ -47,9 +47,8 @@ export class PathLink {
   async start(events: EventDispatch): Promise<void> {
     const { path, appliedIndex } = this.#context;
     this.#isRunning = true;
-    await path.start(
-      { kind: 'start', options: this.#options, settings: this.#settings(), index: appliedIndex() },
-      (news) => this.#onNews(news, events),
+    await path.start({ kind: 'start', options: this.#options, index: appliedIndex() }, (news) =>
+      this.#onNews(news, events),
     );
   }
 

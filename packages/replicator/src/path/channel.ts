@@ -17,9 +17,9 @@ export interface GroupSettings {
   /** Whether packets pass this standby. */
   readonly forwards: boolean;
   /** It has been MASTER since its last resync as a standby, so it may have flows that the log never had. */
-  readonly wasMaster: boolean;
+  readonly wasMaster?: boolean;
   /** How many losses of events a resync has made up for. */
-  readonly resyncedLosses: number;
+  readonly resyncedLosses?: number;
   readonly isTableFull: boolean;
 }
 
@@ -46,17 +46,10 @@ export interface PathSettings {
 /** A record's tag in a `write` is its `Reason`, plus this times its `RowNote` bits. Its value is the generation. */
 export const noteFactor = 16;
 
-export interface Start {
-  readonly kind: 'start';
-  readonly options: ReplicatorOptions;
-  readonly settings: PathSettings;
-  readonly index: number;
-}
-
 /** These are answered by a `done` with their id. */
 export type PathRequest =
-  | Start
-  | { readonly kind: 'write'; readonly records: Uint8Array; readonly outageSeconds: number | null }
+  | { readonly kind: 'start'; readonly options: ReplicatorOptions; readonly index: number }
+  | { readonly kind: 'write'; readonly records: Uint8Array; readonly outageSeconds?: number | null }
   /** Expectations, with the tag `PathEvent.expected` or `unexpected`. */
   | { readonly kind: 'expect'; readonly records: Uint8Array }
   | { readonly kind: 'lookup'; readonly by: LookupBy; readonly records: Uint8Array }
@@ -76,6 +69,9 @@ export type ToPath =
   | (PathRequest & { readonly id: number })
   | Commit
   | { readonly kind: 'watch'; readonly isOn: boolean }
+  /** @deprecated Only a node of release 0.3.0 sends these two. They are ignored. */
+  | { readonly kind: 'adopt'; readonly operations: Uint8Array }
+  | { readonly kind: 'share'; readonly records: Uint8Array }
   | { readonly kind: 'restored'; readonly index: number }
   | { readonly kind: 'settings'; readonly settings: PathSettings }
   | { readonly kind: 'addresses'; readonly group: number; readonly roles: AddressRoles }

@@ -7,7 +7,7 @@ import { ReplicationRules } from '../flows/replication-rules.ts';
 import { type ReplicatorOptions, replicationDefaults } from '../options.ts';
 import type { ArrivalQueue, Clock, Kernel, ReplyQueue } from '../ports.ts';
 import { Admission } from './admission.ts';
-import type { FromPath, GroupSettings, PathSettings, Start } from './channel.ts';
+import type { FromPath, GroupSettings, PathSettings } from './channel.ts';
 import { GenerationClock } from './generation-clock.ts';
 import { Hold } from './hold.ts';
 import { NewEntries } from './new-entries.ts';
@@ -34,6 +34,10 @@ export interface PathPorts {
 type OnEntry = (entry: FlowFields, group: number, position: number) => void;
 
 const clashedMs = 5_000;
+const idle: GroupSettings = {
+  ...{ mode: 'blocked', epoch: 0, active: null },
+  ...{ isMaster: false, forwards: false, isTableFull: false },
+};
 
 /** The state that the parts of the data path share. */
 export class PathContext {
@@ -61,7 +65,7 @@ export class PathContext {
   nowMs: number;
   readonly selectors: GroupSelectors;
 
-  constructor({ options, settings }: Start, ports: PathPorts) {
+  constructor(options: ReplicatorOptions, ports: PathPorts) {
     const { replication = replicationDefaults, groups } = options;
     this.options = options;
     this.ports = ports;
@@ -74,8 +78,11 @@ export class PathContext {
     this.deadlineMs = replication.syncDeadlineMs;
     this.nowMs = ports.clock.nowMs();
     this.selectors = new GroupSelectors(groups);
-    // The next settings show the peers as newly connected.
-    this.settings = { ...settings, peers: [] };
+    this.settings = {
+      ...{ number: 0, firewalls: 1, isSteered: false, peers: [], standbys: [] },
+      ...{ hasQuorum: false, isInSync: false, needsLog: true },
+      ...{ timeouts: options.applier, groups: groups.map(() => idle) },
+    };
   }
 
   reconfigure({ domain, capture, replication = replicationDefaults }: ReplicatorOptions): void {
@@ -107,7 +114,7 @@ export class PathContext {
   planRoles(): readonly Role[] {
     const { hold, settings, generations, feed, admission } = this;
     const loss = this.isLosingEvents ? 'losing' : 'lost';
-    return settings.groups.map(({ mode, epoch, forwards, wasMaster, resyncedLosses }) => ({
+    return settings.groups.map(({ mode, epoch, forwards, wasMaster = false, resyncedLosses }) => ({
       mode,
       epoch,
       forwards,

@@ -37,9 +37,10 @@ export class DataPath {
   onMessage(message: ToPath): void {
     if (message.kind === 'start')
       this.#rounds = new Rounds(
-        new PathContext(message, this.#ports),
+        new PathContext(message.options, this.#ports),
         new FlowBatch(this.#ports.kernel),
       );
+    if (message.kind === 'adopt' || message.kind === 'share') return;
     const rounds = this.#rounds!;
     const { domains, feed } = rounds.context;
     switch (message.kind) {

@@ -16,12 +16,11 @@ import { Reason, type Role } from './plan-facts.ts';
 import { establish, learn } from './plan-record.ts';
 import { RecordReader } from './record-list.ts';
 import { namesOfRefused, refusedAttributes } from './refused-attributes.ts';
-import { limitOf } from './room.ts';
+import { Room } from './room.ts';
 import { Write } from './write.ts';
 import { finishRecord, finishRow } from './write-results.ts';
 
 const triesMax = 4;
-const countAgeMs = 100;
 /** The entry is not as it was expected to be. */
 const surprises: ReadonlySet<number> = new Set([Errno.eexist, Errno.enoent, Errno.ebusy]);
 
@@ -41,12 +40,13 @@ export class KernelWriter {
   readonly #raced = new Map<number, FlowRecord>();
   /** While a batch is in flight: the hashes of the entries that the kernel has destroyed. */
   #destroyed: Set<number> | null = null;
-  #counted = { atMs: Number.NEGATIVE_INFINITY, entries: 0, limit: 0 };
+  readonly #room: Room;
 
   constructor(context: PathContext, batch: FlowBatch, local: LocalEvents) {
     this.#context = context;
     this.#batch = batch;
     this.#local = local;
+    this.#room = new Room(context.options.room, context.ports.kernel);
   }
 
   onEvent({ hash }: FlowKeyProbe, kind: number, entry: FlowFields): void {
@@ -78,7 +78,7 @@ export class KernelWriter {
     for (const reader = this.#reader.reset(rows); reader.next(); )
       writes.push(this.#pooled(writes.length).ofRow(reader.flow, reader.tag, reader.value));
     // A row that finds no capacity makes the node not ready, so the count must be current.
-    this.#counted.atMs = Number.NEGATIVE_INFINITY;
+    this.#room.countedAtMs = Number.NEGATIVE_INFINITY;
     await this.#write(writes);
     return new Int32Array(writes.map(({ verdict }) => verdict));
   }
@@ -124,14 +124,12 @@ export class KernelWriter {
     this.#destroyed = new Set();
     const errnos = await this.#execute();
     const left: Write[] = [];
+    // The role may have changed while the kernel worked.
     const rolesNow = this.#context.planRoles();
     for (const write of writes) {
-      if (!this.#isDone(write, write.position < 0 ? Errno.none : errnos[write.position]!))
-        left.push(write);
-      else {
-        write.hasRaced = this.#raced.has(write.hash);
+      if (this.#isDone(write, write.position < 0 ? 0 : errnos[write.position]!))
         this.#finish(write, rolesNow);
-      }
+      else left.push(write);
     }
     return this.#raced.size === 0 ? left : await this.#addRaces(left);
   }
@@ -150,10 +148,12 @@ export class KernelWriter {
       return !isLookedUp && write.record?.source === 'claim' ? null : command;
     if (action === 'create' && write.other !== null) this.#displace(write);
     this.#batch.add(command, write, isRecord ? isLookedUp : role.forwards);
-    // The VIPs or a steering bucket may be arriving. Only a create that deletes nothing cannot undo a packet's change.
-    const mayHarm =
-      action !== 'create' && (isRecord ? role.isSteered : write.reason < Reason.delete);
-    if (isLookedUp ? action !== 'none' || command.setsLiberal : mayHarm && action !== 'none')
+    if (action === 'none' || write.reason >= Reason.delete) return command;
+    // The row takes the place of a new entry. A late event of that must not open a connection.
+    if (!isRecord && action !== 'renew' && (isLookedUp || !write.isRecent))
+      this.#context.newEntries.delete(write.hash);
+    // The VIPs or a steering bucket may be arriving. A create that deletes nothing cannot undo a packet's change.
+    if (isLookedUp || (action !== 'create' && (!isRecord || role.isSteered)))
       this.#watched.add(write.hash);
     return command;
   }
@@ -165,12 +165,8 @@ export class KernelWriter {
       // A packet has changed the state for which the timeout was chosen.
       if (reason === Reason.movedHere) return !this.#raced.has(hash);
       // A DESTROY that is read before the create's result finds nothing to change.
-      return (
-        command.action !== 'create' ||
-        reason > Reason.dumped ||
-        isClosingTcp(write.flow) ||
-        !this.#destroyed!.has(hash)
-      );
+      const isOpen = reason <= Reason.dumped && !isClosingTcp(write.flow);
+      return !(command.action === 'create' && isOpen && this.#destroyed!.has(hash));
     }
     write.verdict = errno === Errno.enoent ? Verdict.obsolete : -errno;
     return reason > Reason.dumped || !(this.#dropsAttribute(write, errno) || surprises.has(errno));
@@ -180,10 +176,8 @@ export class KernelWriter {
   #dropsAttribute(write: Write, errno: number): boolean {
     const isCreate = write.command!.action === 'create';
     if (write.reason === Reason.pending && !this.#context.isActive(write.group)) return false;
-    const refused =
-      isCreate || write.same || errno !== Errno.enoent
-        ? refusedAttributes(errno, write.flow.attributes)
-        : 0;
+    if (errno === Errno.enoent && !isCreate && write.same === null) return false;
+    const refused = refusedAttributes(errno, write.flow.attributes);
     if (isCreate) this.#context.feed.counts.attributesRefused.push(...namesOfRefused(refused));
     write.refused |= refused;
     return refused !== 0;
@@ -191,6 +185,7 @@ export class KernelWriter {
 
   #finish(write: Write, roles: readonly Role[]): void {
     const finish = write.reason === Reason.pending ? finishRecord : finishRow;
+    write.hasRaced = this.#raced.has(write.hash);
     finish(this.#context, write, roles[write.record?.group ?? write.group]!);
   }
 
@@ -201,9 +196,9 @@ export class KernelWriter {
       this.#watched.add(write.hash);
     }
     for (const by of ['reply', 'original'] as const) {
-      const open = writes.filter(
-        ({ same, reason }) => same === null && (by === 'original' || reason <= Reason.dumped),
-      );
+      // Only a create needs the reply tuple to be free.
+      const needs = ({ reason }: Write): boolean => by === 'original' || reason <= Reason.dumped;
+      const open = writes.filter((it) => it.same === null && needs(it));
       const flows = open.map(({ flow }) => flow);
       if (open.length === 0) continue;
       await kernel.lookup(flows, by, (at, entry) => {
@@ -280,22 +275,10 @@ export class KernelWriter {
 
   /** Each create in a full kernel evicts another entry. The last places are for the rows of ASSURED flows. */
   #takeCapacity(write: Write): boolean {
-    const { options, ports, feed, nowMs } = this.#context;
-    const { room } = options;
-    if (nowMs - this.#counted.atMs >= countAgeMs)
-      this.#counted = {
-        atMs: nowMs,
-        entries: ports.kernel.count(),
-        limit: limitOf(room, ports.kernel),
-      };
+    const { feed, nowMs } = this.#context;
     const isRecord = write.reason === Reason.pending;
-    const share =
-      !isRecord && write.flow.status & ConntrackStatus.assured
-        ? room.assuredShare
-        : room.createShare;
-    if (write.reason === Reason.copy) return true;
-    if (this.#counted.entries < Math.floor(this.#counted.limit * share))
-      return ++this.#counted.entries > 0;
+    const isPreferred = !isRecord && (write.flow.status & ConntrackStatus.assured) !== 0;
+    if (write.reason === Reason.copy || this.#room.take(isPreferred, nowMs)) return true;
     if (isRecord) feed.counts.earlyCopiesSkipped += 1;
     write.verdict = Verdict.full;
     return false;

@@ -3,7 +3,13 @@ import { ConntrackStatus, Protocol, TcpState } from '@raftwall/netlink/constants
 import { sameReply } from '../flows/flow-place.ts';
 import { isClosingTcp } from '../flows/flow-progress.ts';
 import { mergeFlow, promptAttributes, specialAttributes } from '../flows/merge-flow.ts';
-import { isClosedTcp, isHalfOpenTcp, isOpenTcp, isReplied } from '../flows/tcp-tracking.ts';
+import {
+  checksWindows,
+  isClosedTcp,
+  isHalfOpenTcp,
+  isOpenTcp,
+  isReplied,
+} from '../flows/tcp-tracking.ts';
 import { KernelEventKind } from '../ports.ts';
 import { PathEvent, withheld } from './channel.ts';
 import type { PathContext } from './context.ts';
@@ -154,9 +160,10 @@ export class LocalEvents {
     return record.generation;
   }
 
-  /** A handshake can take over an entry without a NEW. Its state then goes back. */
+  /** A handshake can take over an entry without a NEW. Its state then goes back, and a copy is no longer liberal. */
   #isRestarted(known: Pending | undefined, entry: FlowFields): boolean {
-    if (isHalfOpenTcp(entry)) return known?.phase !== TcpState.synReceived;
+    if (isHalfOpenTcp(entry))
+      return known?.phase !== TcpState.synReceived || (!known.isLocal && checksWindows(entry));
     if (known === undefined || known.phase <= TcpState.established) return false;
     return isOpenTcp(entry) && !this.#context.records.unwritten.has(known);
   }

@@ -6,7 +6,6 @@ import {
   type PathChannel,
   type PathRequest,
   type PathResult,
-  type Start,
   type ToPath,
 } from './channel.ts';
 import type { PathPorts } from './context.ts';
@@ -45,7 +44,7 @@ export class PathClient {
     this.#channel = channel;
   }
 
-  async start(start: Start, onNews: (news: PathNews) => void): Promise<void> {
+  async start(start: PathRequest, onNews: (news: PathNews) => void): Promise<void> {
     const early = this.#early ?? [];
     this.#early = null;
     this.#channel.listen((message) => {

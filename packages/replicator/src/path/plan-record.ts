@@ -24,7 +24,7 @@ export function planRecord(wanted: Wanted, found: Found | null, role: Role): Dec
   if (found === null) return planExpected(wanted, role);
   const { same, other } = found;
   if (same !== null && mayBeNext(wanted, same, role)) return refuse(Verdict.later);
-  if (same !== null && wasReplaced(wanted, same, role))
+  if (same !== null && !found.hasRaced && wasReplaced(wanted, same, role))
     return { ...refuse(Verdict.obsolete), reports: 'next' };
   if (same !== null && isClosingTcp(flow) && isNextHandshake(same)) return refuse(Verdict.obsolete);
   if (same !== null && sameReply(same, flow)) return planSame(wanted, same, found.hasRaced, role);

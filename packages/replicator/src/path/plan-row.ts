@@ -83,7 +83,7 @@ export function isUnseenConnection(row: Wanted, entry: FlowFields, role: Role): 
   if (row.record && row.record.phase <= TcpState.established) return false;
   // A rule may have switched a flow's events off. Only a dump finds it then.
   const isKnown = role.events === 'complete' && !(role.forwards && row.reason === Reason.dumped);
-  if (isKnown || !isOpenTcp(entry) || !checksWindows(entry)) return false;
+  if (isKnown || !isOpenTcp(entry) || !isReplied(entry) || !checksWindows(entry)) return false;
   return role.forwards || !role.wasMaster || !sameReply(row.flow, entry);
 }
 

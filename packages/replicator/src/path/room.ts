@@ -1,15 +1,22 @@
 import type { RoomOptions } from '../options.ts';
 import type { KernelView } from '../ports.ts';
 
+type Counted = Pick<KernelView, 'count' | 'countMax'>;
+
+const countAgeMs = 100;
+
 /**
  * Rule K15: a kernel that is nearly full gets no more flows, since each create over its limit evicts another one. A node
  * that had to leave flows out is not fit to take over until a comparison has found room for all.
  */
 export class Room {
+  /** How many rows were left out since the last resync that left none out. */
+  refused = 0;
+  countedAtMs = Number.NEGATIVE_INFINITY;
   readonly #options: RoomOptions;
   readonly #kernel: Counted;
-  #isShort = false;
-  #refusedInRound = false;
+  #entries = 0;
+  #limit = 0;
 
   constructor(options: RoomOptions, kernel: Counted) {
     this.#options = options;
@@ -18,7 +25,7 @@ export class Room {
 
   /** The effective limit; infinite if there is none. */
   get entriesMax(): number {
-    return limitOf(this.#options, this.#kernel);
+    return Math.min(this.#kernel.countMax() || Infinity, this.#options.entriesMax ?? Infinity);
   }
 
   get capacity(): number {
@@ -28,28 +35,21 @@ export class Room {
     );
   }
 
-  noteRefused(): void {
-    this.#isShort = this.#refusedInRound = true;
-  }
-
-  /** A comparison of kernel and table begins: what it finds missing is created if there is room. */
-  beginRound(): void {
-    this.#refusedInRound = false;
-  }
-
-  /** What the comparison found missing has been created or refused. */
-  endRound(): void {
-    if (!this.#refusedInRound) this.#isShort = false;
-  }
-
-  /** Flows were left out, and some of them would have room now. */
-  get hasRoomAgain(): boolean {
-    return this.#isShort && this.capacity > 0;
+  /** Takes the place of one flow; false if there is none. A count reads two files of /proc, so it serves for a while. */
+  take(isPreferred: boolean, nowMs: number): boolean {
+    if (nowMs - this.countedAtMs >= countAgeMs) {
+      [this.#entries, this.#limit] = [this.#kernel.count(), this.entriesMax];
+      this.countedAtMs = nowMs;
+    }
+    const share = isPreferred ? this.#options.assuredShare : this.#options.createShare;
+    const isFree = this.#entries < Math.floor(this.#limit * share);
+    if (isFree) this.#entries += 1;
+    return isFree;
   }
 
   /** What is wrong, in words, or null. */
   get shortage(): string | null {
-    if (!this.#isShort) return null;
+    if (this.refused === 0) return null;
     const { entriesMax } = this.#options;
     const limit = this.entriesMax;
     const name = entriesMax === limit ? 'kernel.maxEntries' : 'nf_conntrack_max';
@@ -58,10 +58,4 @@ export class Room {
       `${name} is ${limit}, and flows are created up to ${this.#options.createShare * 100} % of it`
     );
   }
-}
-
-type Counted = Pick<KernelView, 'count' | 'countMax'>;
-
-export function limitOf({ entriesMax }: RoomOptions, kernel: Counted): number {
-  return Math.min(kernel.countMax() || Number.POSITIVE_INFINITY, entriesMax ?? Infinity);
 }

@@ -61,7 +61,7 @@ export function finishRecord(context: PathContext, write: Write, role: Role): vo
 
 /** Notes what a row's write, or an order, has done to the record of its key and to the counters. */
 export function finishRow(context: PathContext, write: Write, role: Role): void {
-  const { records, newEntries, generations, feed, nowMs } = context;
+  const { records, generations, feed, nowMs } = context;
   const { reason, record, flow } = write;
   const isRow = reason <= Reason.dumped;
   if (write.verdict !== Verdict.taken || reason === Reason.copy) return;
@@ -69,9 +69,7 @@ export function finishRow(context: PathContext, write: Write, role: Role): void 
   if (reason < Reason.delete) count(feed.counts, reason, action);
   if (setsLiberal) feed.counts.windowsExcused += 1;
   const isWritten = action === 'create' || action === 'update' || action === 'delete';
-  // The note on a new entry goes with that entry. Without a look-up, a recent one may be of a packet that came after the write.
-  if (isWritten && !write.hasRaced && (write.same !== null || !write.isRecent))
-    newEntries.delete(write.hash);
+
   if (record === undefined || record.isRemoved) return;
   if (action === 'mark')
     records.merge(record, {

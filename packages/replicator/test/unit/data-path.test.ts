@@ -46,7 +46,6 @@ async function pair(mode = 'async') {
       kind: 'start',
       id: 1,
       options: { ...options, node, replication },
-      settings,
       index: 0,
     });
     path.onMessage({ kind: 'settings', settings });

@@ -59,6 +59,25 @@ describe.each([5_000, 5_001])('the next connection has the NAT port %i', (port) 
   );
 });
 
+it("case 8: a new MASTER has only the earlier connection's handshake when the next one restarts it", async () => {
+  const { cluster, clock, fw1, fw2, stall } = await site();
+  const synAck = use(5_000, { state: SYN_RECV, status: Status.confirmed | Status.seenReply });
+  stall();
+  fw1.kernel.born(synAck);
+  await clock.advance(5);
+  fw1.kernel.changed(use(5_000, { state: TIME_WAIT }));
+  fw2.setMastering(true);
+  await clock.advance(5);
+  for (const flow of [synAck, use(5_000)]) fw2.kernel.changed(flow);
+  await clock.advance(5);
+  fw2.setVrrp('MASTER');
+  await clock.advance(50);
+  fw1.setVrrp('BACKUP');
+  cluster.drops = () => false;
+  await clock.advance(3_000);
+  expectOpen(cluster, synAck);
+});
+
 it.each([
   ['has expired', true, ({ kernel }) => kernel.died(stream(120))],
   ['was deleted by an operator', false, ({ kernel }) => kernel.deletedBy(4_711, stream(120))],

@@ -434,7 +434,7 @@ describe('reconcile', () => {
     const { reconciler } = fw1.replicator.first.parts;
     let seen: unknown = null;
     fw1.kernel.duringDump = () => {
-      seen = reconciler.progress;
+      seen = { ...reconciler.progress };
     };
     await fw1.replicator.reconcileNow('test');
     expect(seen).toEqual({

@@ -48,7 +48,7 @@ describe('K12 EEXIST has two causes', () => {
     await cluster.clock.advance(100);
     const verbs = fw2.kernel.log.map((line) => line.split(' ')[0]);
     expect(verbs).toEqual(['create', ...Array(4).fill(['delete', 'create']).flat()]);
-    expect(fw2.counters.kernelFailures).toEqual({ 'errno 17': 1 });
+    expect(fw2.counters.kernelFailures).toEqual({ EEXIST: 1 });
   });
 
   it('K12 EEXIST has two causes: what had run out of time is gone when it is looked for', async () => {

@@ -1,6 +1,7 @@
 import { ConntrackTcpFlag } from '@raftwall/netlink/constants';
 import { describe, expect, it } from 'vitest';
 import { replicationDefaults } from '../../src/options.ts';
+import { Reason } from '../../src/path/plan-facts.ts';
 import { activeCluster, FakeCluster } from '../support/fake-cluster.ts';
 import { flowOf, Status } from '../support/flows.ts';
 
@@ -44,6 +45,14 @@ async function masterThatLags() {
   return { clock: cluster.clock, fw2, earlier, catchUp };
 }
 
+/** All nodes have one clock. Events keep this one from counting as frozen. */
+function freezeOthers(clock, { kernel }, ms: number) {
+  for (let sport = 1; sport <= ms / 500; sport += 1) {
+    clock.freeze(500);
+    kernel.born(flowOf({ sport }));
+  }
+}
+
 describe('an open connection is not ended', () => {
   it.each([
     ['closed', TIME_WAIT],
@@ -51,7 +60,7 @@ describe('an open connection is not ended', () => {
   ])("by a frozen daemon's old events of one that is %s", async (_, state) => {
     const { clock, fw1, fw3, reconnect } = await site();
     fw3.connected = false;
-    clock.freeze(2_000);
+    freezeOthers(clock, fw1, 2_000);
     fw1.kernel.born(use(5_000));
     fw3.kernel.born(use(5_000, { state: SYN_RECV, status: Status.confirmed | Status.seenReply }));
     fw3.kernel.changed(use(5_000, { state }));
@@ -66,7 +75,7 @@ describe('an open connection is not ended', () => {
     async (seconds) => {
       const { clock, fw1, fw3, reconnect } = await site();
       fw3.connected = false;
-      clock.freeze(9_000);
+      freezeOthers(clock, fw1, 9_000);
       fw1.kernel.born(use(5_001));
       fw3.kernel.born(use(5_000, { timeoutSeconds: 432_000 }));
       fw3.kernel.get(flowOf())!.timeoutSeconds -= seconds;
@@ -122,7 +131,7 @@ describe('an open connection is not ended', () => {
     const { clock, fw2, earlier, catchUp } = await masterThatLags();
     // The create waits for this command.
     fw2.kernel.pause();
-    fw2.replicator.first.applier.note('movedAway', fw2.table.find(earlier));
+    void fw2.replicator.first.parts.kernel.order(Reason.movedAway, [earlier]);
     catchUp();
     await clock.advance(1);
     fw2.kernel.died(earlier);
@@ -133,7 +142,7 @@ describe('an open connection is not ended', () => {
 
   it("by a command for the earlier one's entry on that MASTER", async () => {
     const { clock, fw2, earlier, catchUp } = await masterThatLags();
-    fw2.replicator.first.applier.note('movedAway', fw2.table.find(earlier));
+    void fw2.replicator.first.parts.kernel.order(Reason.movedAway, [earlier]);
     catchUp();
     await clock.advance(200);
     expect(fw2.kernel.get(flowOf())?.tcpState).toBe(ESTABLISHED);

@@ -43,13 +43,16 @@ export class CommittedChanges {
 
   /** A row is about to leave the table. An entry outside the replication filter stays in this kernel. */
   flowRemoved(row: FlowFields, isRevoked = false): void {
-    const { applier, domain, isReady } = this.#context;
+    const { table, applier, domain, isReady } = this.#context;
     if (applier.mode === 'active' || !(domain.contains(row) || domain.isStranded(row))) return;
     // A row's timeout counts from when it is applied, so it shows nothing on a node that is catching up.
     const hasTimeLeft = row.timeoutSeconds > expiredSecondsMax && isReady();
     const cause =
       isOpenTcp(row) || isClosedTcp(row) || hasTimeLeft ? Reason.closed : Reason.expired;
     applier.end(row, isRevoked ? Reason.revoked : cause);
+    // It may have kept another row with its NAT port from the kernel.
+    const rival = table.findRival(table.find(row));
+    if (rival >= 0 && applier.mode === 'standby') applier.enqueue(rival);
   }
 
   expectationChanged(

@@ -163,7 +163,7 @@ export class EndQueue {
 function countRefusal(verdict: number, { counters, room, errnoName }: InjectContext): void {
   if (verdict === Verdict.full) {
     counters.noRoom += 1;
-    room.noteRefused();
+    room.refused += 1;
   } else if (verdict === Verdict.incomplete) counters.incomplete += 1;
   else if (verdict < 0) countBy(counters.kernelFailures, errnoName(-verdict));
   else if (verdict >= Verdict.originalInUse) countBy(counters.kernelFailures, 'EEXIST');

@@ -52,7 +52,7 @@ export class ReconcileSchedule {
     const sinceMs = clock.nowMs() - Math.max(this.#lastMs, reconciler.endedAtMs);
     if (this.#isBackgroundDue(sinceMs)) this.request('background');
     else if (this.#due !== null && sinceMs >= this.#pauseMs) this.request(this.#due);
-    else if (sinceMs >= roomIntervalMs && room.hasRoomAgain) this.request('room');
+    else if (sinceMs >= roomIntervalMs && room.refused && room.capacity) this.request('room');
     // Closed flows would return to the log if this node took over first.
     else if (reconciler.last?.isUnclean && mayClean()) this.request('cleaning');
   }

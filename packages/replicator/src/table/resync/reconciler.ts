@@ -112,7 +112,7 @@ export class Reconciler {
 
   async #round(reason: string, truth: Truth, purpose: Purpose): Promise<ReconcileResult> {
     const { clock, kernel, applier, room, path, observe, publish, dispatch } = this.#context;
-    const [startMs, losses] = [clock.nowMs(), this.losses];
+    const [startMs, losses, refused] = [clock.nowMs(), this.losses, room.refused];
     applier.hold.follow(kernel.timeouts());
     if (truth === 'table' || applier.enqueued !== this.#enqueued) this.#holds = 'all';
     this.#enqueued = applier.enqueued;
@@ -123,7 +123,6 @@ export class Reconciler {
     if (truth !== 'none') {
       [this.#hasEvents, this.#restingCount] = [false, null];
       if (this.flags === 'stale') this.flags = 'scanning';
-      room.beginRound();
     }
     try {
       publish();
@@ -137,7 +136,11 @@ export class Reconciler {
       if (truth === 'none') return { ...result, found: (scan as Inspection).found };
       this.last = result;
       reportResync(this.#context, result);
-      await this.#repair(truth);
+      // A flow that is created again has lost its expectations.
+      if (truth === 'table') await applier.drained();
+      await this.#context.expectations.run(truth);
+      await applier.drained();
+      if (room.refused === refused) room.refused = 0;
       if (!isOver()) this.#confirm(scan, truth, losses);
       return result;
     } finally {
@@ -147,15 +150,6 @@ export class Reconciler {
       if (truth !== 'none') this.endedAtMs = clock.nowMs();
       dispatch({ kind: 'poll' });
     }
-  }
-
-  async #repair(truth: 'kernel' | 'table'): Promise<void> {
-    const { applier, expectations, room } = this.#context;
-    // A flow that is created again has lost its expectations.
-    if (truth === 'table') await applier.drained();
-    await expectations.run(truth);
-    await applier.drained();
-    room.endRound();
   }
 
   /** A whole resync is done, in one role. The flows that only this kernel had are on their way to the log. */
