@@ -83,7 +83,11 @@ export function isUnseenConnection(row: Wanted, entry: FlowFields, role: Role): 
   if (row.record && row.record.phase <= TcpState.established) return false;
   // A rule may have switched a flow's events off. Only a dump finds it then.
   const isKnown = role.events === 'complete' && !(role.forwards && row.reason === Reason.dumped);
-  if (isKnown || !isOpenTcp(entry) || !isReplied(entry) || !checksWindows(entry)) return false;
+  // While this kernel alone had a stream, its packets may have made a stray entry elsewhere, and the log took that for a one-way flow.
+  const isOwn = isOpenTcp(entry)
+    ? checksWindows(entry)
+    : isStray(row.flow, entry) && role.hold.isRenewed(entry);
+  if (isKnown || !isOwn || !isReplied(entry)) return false;
   return role.forwards || !role.wasMaster || !sameReply(row.flow, entry);
 }
 
@@ -114,7 +118,7 @@ function keepIfLater(
   role: Role,
 ): Decision | null {
   const { hold, forwards, mode, uptimeMs } = role;
-  const isRival = !isClosingTcp(flow);
+  const isRival = !isClosingTcp(flow) && isReplied(flow);
   const hasTrafficLeft =
     notes & RowNote.ownedElsewhere || (mode === 'standby' && !forwards && role.wasMaster);
   if (isRival && hasTrafficLeft && !isOwn) return null;

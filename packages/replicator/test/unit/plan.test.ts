@@ -115,6 +115,7 @@ const cases = {
     "events were lost, and another connection has had a packet since the row's began": [
       'report',
       { ...lost, same: next },
+      { ...lost, wasMaster: true, flow: udp(30, { natPort: 5_001, ...syn }), same: udp(60) },
       { ...lost, ageMs: 20_000, same: idleNext },
       { ...lost, flow: closed, same: own(tcp()) },
     ],
