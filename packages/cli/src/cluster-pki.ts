@@ -1,11 +1,8 @@
-import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { access, chmod, mkdir, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { promisify } from 'node:util';
+import { openssl } from '@raftwall/daemon/internal';
 import { CommandError, UsageError } from './errors.ts';
-
-const run = promisify(execFile);
 
 const dayMs = 86_400_000;
 
@@ -127,14 +124,10 @@ export class ClusterPki {
   }
 
   /** @returns what it prints */
-  async #openssl(...args: string[]): Promise<string> {
-    try {
-      return (await run('openssl', args)).stdout;
-    } catch (error) {
-      const { stderr, message } = error as Error & { readonly stderr?: string };
-      const what = `openssl ${args[0]} failed: ${stderr?.trim() || message}`;
-      throw new CommandError(what, NEXT, { cause: error });
-    }
+  #openssl(...args: string[]): Promise<string> {
+    return openssl(args).catch((cause: Error) => {
+      throw new CommandError(cause.message, NEXT, { cause });
+    });
   }
 }
 

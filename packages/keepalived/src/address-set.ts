@@ -18,7 +18,8 @@ export class AddressSet {
   }
 }
 
-function canonical(address: string): string {
+/** The one spelling of an address, without its prefix length. */
+export function canonical(address: string): string {
   const bare = address.replace(/\/\d+$/, '');
   if (isIP(bare) !== 6) return bare;
   return new SocketAddress({ address: bare, family: 'ipv6' }).address;

@@ -10,6 +10,8 @@ export const exemptions = {
   'lost: NAT port': 'It opened during a fault, with a NAT port that another flow had.',
   'lost: two faults': 'Two faults overlapped.',
   'delayed: fault': 'A packet was dropped or misdelivered during a fault in a routed site.',
+  'delayed: two links':
+    'Two steering firewalls lost a link at once, and the third suspected its own.',
   'moved: two faults': 'Two faults overlapped, and the MASTER could not defend its rank.',
   'moved: split brain': 'The older MASTER was fenced. It hands its flows over afterwards.',
   'moved: both lack flows':

@@ -67,7 +67,9 @@ export function watchOutages(site: Site): void {
           buckets.some((it) => ownerFrom(site, from, it) === to);
         if (!isLost) servedAtMs.set(pair, nowMs);
         else if (nowMs - servedAtMs.get(pair)! > outageMsMax)
-          world.fail(`steering: ${pair}, which has failed`);
+          world.violate(`steering: ${pair}, which has failed`, {
+            'delayed: two links': firewalls.filter((it) => !it.steering.isLinked).length > 1,
+          });
       }
     }
   };

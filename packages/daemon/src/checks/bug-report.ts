@@ -1,11 +1,11 @@
 import { networkInterfaces, release, totalmem, uptime } from 'node:os';
 import { type MemberReport, withoutSecrets } from '@raftwall/admin-api';
 import { KeepalivedProcess } from '@raftwall/keepalived';
+import { readKeepalivedSource, redactedText } from '@raftwall/keepalived/internal';
 import { OWN_TABLES } from '@raftwall/netlink/constants';
 import type { Admin, PeerDocuments } from '@raftwall/replicator';
 import type { DaemonConfig } from '../config/options.ts';
 import { writtenConfig } from '../config/written-config.ts';
-import { readKeepalivedSource, redactedText } from '../keepalived-conf/index.ts';
 import type { RulesetTexts } from '../rules/ruleset-digest.ts';
 import { messageOf } from '../runtime/failure-text.ts';
 import { recentLog } from '../runtime/logger.ts';

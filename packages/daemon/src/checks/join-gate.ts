@@ -2,17 +2,17 @@ import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
+import type { VirtualAddress } from '@raftwall/keepalived/internal';
+import {
+  KeepalivedConfError,
+  priorityRuleOf,
+  readKeepalivedSource,
+} from '@raftwall/keepalived/internal';
 import type { NodeStatus, Problem } from '@raftwall/replicator';
 import type { MemberComparison } from '../compare/member-comparison.ts';
 import type { DaemonConfig } from '../config/options.ts';
 import { joinMarkerName } from '../config/state-names.ts';
 import type { Host } from '../host/host.ts';
-import {
-  KeepalivedConfError,
-  priorityRuleOf,
-  readKeepalivedSource,
-} from '../keepalived-conf/index.ts';
-import type { VirtualAddress } from '../keepalived-conf/values.ts';
 import { messageOf } from '../runtime/failure-text.ts';
 import { JOIN_CHECK_FAILED } from '../setup/join-checks.ts';
 import { replaceFile } from '../setup/replace-file.ts';

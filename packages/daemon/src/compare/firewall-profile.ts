@@ -1,8 +1,8 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { networkInterfaces } from 'node:os';
+import type { VirtualAddress } from '@raftwall/keepalived/internal';
 import { hasRouted } from '@raftwall/netlink';
-import type { VirtualAddress } from '../keepalived-conf/values.ts';
 import { tablesOf } from '../rules/rule-lines.ts';
 import type { RulesetWatch } from '../rules/ruleset-watch.ts';
 import { sourceNatFacts } from '../rules/source-nat-facts.ts';

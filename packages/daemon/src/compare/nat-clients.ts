@@ -1,4 +1,5 @@
-import { forwardingStandbys, type NodeStatus } from '@raftwall/replicator';
+import type { NodeStatus } from '@raftwall/replicator';
+import { forwardingStandbys } from '@raftwall/replicator/internal';
 import type { DaemonConfig } from '../config/options.ts';
 import {
   type AddressSpan,

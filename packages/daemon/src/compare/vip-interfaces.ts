@@ -1,5 +1,5 @@
+import type { VirtualAddress } from '@raftwall/keepalived/internal';
 import { listText, type Problem, plainText, problem } from '@raftwall/replicator';
-import type { VirtualAddress } from '../keepalived-conf/values.ts';
 import type { Tables } from '../rules/rule-lines.ts';
 import type { Profiles, Texts } from './profile.ts';
 import { groupsBy, PROBLEMS_MAX } from './value-differences.ts';

@@ -1,9 +1,9 @@
 import { statSync } from 'node:fs';
 import { dirname } from 'node:path';
+import type { KeepalivedConf } from '@raftwall/keepalived/internal';
 import type { NodeStatus } from '@raftwall/replicator';
 import { offLoop } from '../config/config-thread.ts';
 import type { DaemonConfig } from '../config/options.ts';
-import type { KeepalivedConf } from '../keepalived-conf/index.ts';
 import { configWarning } from './config-checks.ts';
 import { conntrackdChecks } from './conntrackd-checks.ts';
 import type { Finding } from './finding.ts';

@@ -1,4 +1,3 @@
-import type { DaemonConfig, VrrpOptions } from '../config/index.ts';
 import {
   isOutdatedScript,
   type KeepalivedConf,
@@ -10,7 +9,8 @@ import {
   type Tracker,
   type TrackFile,
   type VrrpInstance,
-} from '../keepalived-conf/index.ts';
+} from '@raftwall/keepalived/internal';
+import type { DaemonConfig, VrrpOptions } from '../config/index.ts';
 import { error, type Finding, ok, orOk, warning } from './finding.ts';
 import { timerChecks } from './keepalived-timer-checks.ts';
 

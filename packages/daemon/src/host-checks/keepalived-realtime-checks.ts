@@ -1,4 +1,4 @@
-import type { KeepalivedConf } from '../keepalived-conf/index.ts';
+import type { KeepalivedConf } from '@raftwall/keepalived/internal';
 import { type Finding, warning } from './finding.ts';
 import type { Host } from './host.ts';
 

@@ -1,10 +1,10 @@
+import type { KeepalivedConf, VrrpInstance } from '@raftwall/keepalived/internal';
 import {
   ADVERT_INTERVAL_MS_DEFAULT,
   type DaemonConfig,
   timingMisfit,
   type VrrpOptions,
 } from '../config/index.ts';
-import type { KeepalivedConf, VrrpInstance } from '../keepalived-conf/index.ts';
 import { error, type Finding, orOk, warning } from './finding.ts';
 
 /** VRRP version 2 counts adverts in whole seconds. */

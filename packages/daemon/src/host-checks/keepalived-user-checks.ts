@@ -1,6 +1,10 @@
 import { dirname } from 'node:path';
+import {
+  type KeepalivedConf,
+  scriptsReading,
+  type VrrpScript,
+} from '@raftwall/keepalived/internal';
 import type { VrrpOptions } from '../config/index.ts';
-import { type KeepalivedConf, scriptsReading, type VrrpScript } from '../keepalived-conf/index.ts';
 import { error, type Finding, ok, warning } from './finding.ts';
 import type { Host } from './host.ts';
 

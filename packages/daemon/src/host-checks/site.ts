@@ -1,5 +1,5 @@
+import type { KeepalivedConf } from '@raftwall/keepalived/internal';
 import type { NodeStatus } from '@raftwall/replicator';
-import type { KeepalivedConf } from '../keepalived-conf/index.ts';
 
 /** What the checks of one machine need to know of the others. */
 export interface Site {

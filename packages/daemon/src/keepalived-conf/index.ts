@@ -1,19 +1,3 @@
-// The reader of keepalived.conf. It loads no native code.
+// The public entry point of the reader of keepalived.conf. It loads no native code.
 
-export { bonusOf, checksInForce } from './checks.ts';
-export {
-  type KeepalivedConf,
-  type KeepalivedSource,
-  readKeepalivedConf,
-  readKeepalivedSource,
-  type SyncGroup,
-  scriptsReading,
-} from './conf.ts';
-export { OWNER_PRIORITY, type VrrpInstance } from './instance.ts';
-export { isOutdatedScript, livenessScriptOf, opensTrackFile } from './liveness.ts';
-export { isRaftwallCheck, type PriorityRule, priorityRuleOf } from './priority-rule.ts';
-export { redactedLines, redactedText } from './redacted.ts';
-export { KeepalivedConfError, placeText, visible } from './remarks.ts';
-export { all, descendants, type Statement } from './statements.ts';
-export type { Check, Tracker, TrackFile, VrrpScript, Weighted } from './tracking.ts';
-export { scriptWordsOf } from './words.ts';
+export * from '@raftwall/keepalived/internal';

@@ -1,4 +1,3 @@
-import { execFile } from 'node:child_process';
 import {
   createHash,
   createPrivateKey,
@@ -9,9 +8,9 @@ import {
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { networkInterfaces, tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
 import { certificatesIn } from '../config/certificate-terms.ts';
 import { canonicalIp, isLinkLocal } from '../config/ip.ts';
+import { openssl } from './openssl.ts';
 
 export const DAY_MS = 86_400_000;
 const caDays = 3650;
@@ -19,7 +18,6 @@ const nodeDays = 365;
 /** Certificates are valid from 1970, so that neither a slow clock of the reader nor a fast one of the issuer makes them invalid. */
 const earliestMs = 0;
 const addressesMax = 64;
-const opensslTimeoutMs = 30_000;
 
 /** The files of a node that has the CA's key. */
 export interface PkiFiles {
@@ -136,13 +134,15 @@ async function sign(
   signer: X509Certificate | null,
 ): Promise<string> {
   const cwd = await mkdtemp(join(tmpdir(), 'raftwall-certificate-'));
+  const run = (command: string, args: readonly string[]): Promise<string> =>
+    openssl([command, '-config', 'config', ...args], cwd);
   try {
     await writeFile(join(cwd, 'config'), `${opensslConfig}${extensions.join('\n')}\n`);
     await writeFile(join(cwd, 'index'), '');
     await writeFile(join(cwd, 'signer'), signer?.toString() ?? '');
     const subject = ['-subj', `/CN=${commonName}`];
-    await openssl(cwd, 'req', ['-new', '-key', keyFile, ...subject, '-out', 'request']);
-    return await openssl(cwd, 'ca', [
+    await run('req', ['-new', '-key', keyFile, ...subject, '-out', 'request']);
+    return await run('ca', [
       ...['-batch', '-notext', '-in', 'request', '-keyfile', caKeyFile],
       ...(signer === null ? ['-selfsign'] : ['-cert', 'signer']),
       ...['-startdate', dateOf(Math.max(earliestMs, fromMs - DAY_MS)), '-enddate', dateOf(toMs)],
@@ -154,14 +154,4 @@ async function sign(
 
 function dateOf(ms: number): string {
   return new Date(ms).toISOString().replace(/[-:T]|\.\d+/g, '');
-}
-
-async function openssl(cwd: string, command: string, args: readonly string[]): Promise<string> {
-  const all = [command, '-config', 'config', ...args];
-  try {
-    return (await promisify(execFile)('openssl', all, { cwd, timeout: opensslTimeoutMs })).stdout;
-  } catch (cause) {
-    const { stderr, message } = cause as Error & { readonly stderr?: string };
-    throw new Error(`openssl ${command} failed: ${stderr?.trim() || message}`, { cause });
-  }
 }

@@ -1,4 +1,5 @@
-import { allBuckets, bucketOf } from '@raftwall/replicator';
+import { bucketOf } from '@raftwall/replicator';
+import { allBuckets } from '@raftwall/replicator/internal';
 import { networkOf, type Prefix } from '../config/ip.ts';
 import type { RulesetTexts } from '../rules/ruleset-digest.ts';
 import { inSlices } from '../runtime/pacing.ts';

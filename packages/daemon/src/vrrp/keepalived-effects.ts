@@ -1,6 +1,6 @@
 import type { KeepalivedProcess, TrackFile } from '@raftwall/keepalived';
+import { opensTrackFile, type VrrpScript } from '@raftwall/keepalived/internal';
 import type { FileAccessCounter } from '@raftwall/netlink';
-import { opensTrackFile, type VrrpScript } from '../keepalived-conf/index.ts';
 
 export interface KeepalivedEffectsDependencies {
   readonly file: Pick<TrackFile, 'reads' | 'announce'>;

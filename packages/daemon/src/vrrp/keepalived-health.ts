@@ -1,6 +1,6 @@
 import type { KeepalivedProcess, VrrpFifo } from '@raftwall/keepalived';
+import type { PriorityRule } from '@raftwall/keepalived/internal';
 import { type Problem, problem } from '@raftwall/replicator';
-import type { PriorityRule } from '../keepalived-conf/index.ts';
 import type { KeepalivedEffects } from './keepalived-effects.ts';
 import type { KeepalivedWatch } from './keepalived-watch.ts';
 

@@ -1,6 +1,7 @@
 import { statSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 import type { KeepalivedProcess } from '@raftwall/keepalived';
+import type { VirtualAddress } from '@raftwall/keepalived/internal';
 import {
   descendants,
   type KeepalivedConf,
@@ -10,8 +11,7 @@ import {
   priorityRuleOf,
   readKeepalivedSource,
   type VrrpScript,
-} from '../keepalived-conf/index.ts';
-import type { VirtualAddress } from '../keepalived-conf/values.ts';
+} from '@raftwall/keepalived/internal';
 
 /** Finds a new file that an `include` pattern matches, and a directory that has become readable. */
 const rereadMs = 10_000;

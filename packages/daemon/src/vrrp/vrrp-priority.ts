@@ -1,6 +1,6 @@
 import type { VrrpLine } from '@raftwall/keepalived';
+import type { PriorityRule } from '@raftwall/keepalived/internal';
 import type { VrrpPriority } from '@raftwall/replicator';
-import type { PriorityRule } from '../keepalived-conf/index.ts';
 
 /** The track file as keepalived finds it. */
 export interface TrackFileState {

@@ -6,6 +6,7 @@ import {
   VrrpFollower,
   type VrrpName,
 } from '@raftwall/keepalived';
+import type { KeepalivedConf, VirtualAddress } from '@raftwall/keepalived/internal';
 import { FileAccessCounter } from '@raftwall/netlink';
 import {
   type Consensus,
@@ -15,8 +16,6 @@ import {
   readinessDefaults,
 } from '@raftwall/replicator';
 import type { DaemonConfig, TrafficGroupOptions, VrrpOptions } from '../config/options.ts';
-import type { KeepalivedConf } from '../keepalived-conf/index.ts';
-import type { VirtualAddress } from '../keepalived-conf/values.ts';
 import type { LocalAddresses } from '../kernel/addresses.ts';
 import type { Logger } from '../runtime/logger.ts';
 import { LeaderActivity, PrivateReadiness, VrrpActivity } from './activity.ts';

@@ -1,12 +1,12 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { readKeepalivedConf } from '@raftwall/keepalived/internal';
 import { problem, problemKinds } from '@raftwall/replicator';
 import { afterEach, expect, it, vi } from 'vitest';
 import { FindingWatch } from '../../src/checks/finding-watch.ts';
 import { parseConfig } from '../../src/config/index.ts';
 import { checkCodes } from '../../src/host-checks/check-codes.ts';
 import { ContinuousChecks } from '../../src/host-checks/continuous-checks.ts';
-import { readKeepalivedConf } from '../../src/keepalived-conf/index.ts';
 
 const root = join(import.meta.dirname, '../../../..');
 const sysctl = '/proc/sys/net/netfilter/nf_conntrack_';

@@ -1,11 +1,11 @@
 import { withoutSecrets } from '@raftwall/admin-api';
+import { redactedText } from '@raftwall/keepalived/internal';
 import { SetTable } from '@raftwall/replicator/sets';
 import { expect, it } from 'vitest';
 import { parseConfig } from '../../src/config/config-file.ts';
 import { withSections } from '../../src/config/settings.ts';
 import { parseSettingsFile } from '../../src/config/settings-file.ts';
 import { writtenConfig } from '../../src/config/written-config.ts';
-import { redactedText } from '../../src/keepalived-conf/redacted.ts';
 import { ClusterClock } from '../../src/sets/cluster-clock.ts';
 import { SetHealth } from '../../src/sets/set-health.ts';
 

@@ -43,7 +43,7 @@ export const removedGuards: readonly RemovedGuard[] = [
     guard: 'a promotion injects what the kernel lacks',
     patches: [
       patch('node/role-requests.ts', 'await this.#group.parts.promotion.run(', 'await ('),
-      patch('table/resync/table-walk.ts', '(flags & SlotFlag.seenInKernel) === 0 &&', 'false &&'),
+      patch('table/resync/active-scan.ts', '!(flags & SlotFlag.seenInKernel) &&', 'false &&'),
     ],
     found: /survival/,
     firstSeed: firstSyncSeed,
@@ -68,10 +68,7 @@ export const removedGuards: readonly RemovedGuard[] = [
   },
   {
     guard: 'a former MASTER hands over the flows that only it has',
-    patches: [
-      patch('table/resync/rescue.ts', 'if (!this.#wasMaster) return null;', 'return null;'),
-      patch('path/reports.ts', 'repeatsMax = 4_000', 'repeatsMax = 0'),
-    ],
+    patches: [patch('path/plan-end.ts', 'return livesOn(wanted, entry, role)', 'return false')],
     found: /survival|the table lacks/,
   },
   {
@@ -214,7 +211,7 @@ export const removedGuards: readonly RemovedGuard[] = [
     guard: 'a flow with SNAT claims its port on all firewalls before its first reply passes',
     patches: [
       patch('path/arrivals.ts', 'flow.status & ConntrackStatus.sourceNat', 'false'),
-      patch('path/plan.ts', 'verdict: Verdict.clashed', 'verdict: Verdict.taken'),
+      patch('path/plan-record.ts', 'verdict: Verdict.clashed', 'verdict: Verdict.taken'),
     ],
     found: /delivery|forwarding/,
     firstSeed: firstRoutedSeed,
@@ -239,7 +236,7 @@ export const removedGuards: readonly RemovedGuard[] = [
   },
   {
     guard: 'a successor keeps the connections that it has in SYN_RECV',
-    patches: [patch('path/hold.ts', 'isHalfOpenTcp(flow) && this.#mayHaveOpened(flow)', 'false')],
+    patches: [patch('path/hold.ts', 'if (mayBeEstablished)', 'if (false)')],
     found: /survival/,
     firstSeed: firstSyncSeed,
   },

@@ -1,4 +1,4 @@
-import { livenessScript } from '@raftwall/keepalived';
+import { livenessScript } from '../keepalived-config.ts';
 import { checksInForce } from './checks.ts';
 import { type KeepalivedConf, scriptsReading } from './conf.ts';
 import { commandOf, type VrrpScript } from './tracking.ts';

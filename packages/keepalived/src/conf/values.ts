@@ -1,4 +1,5 @@
-import { canonicalIp } from '../config/ip.ts';
+import { isIP } from 'node:net';
+import { canonical } from '../address-set.ts';
 import type { Place, Remarks } from './remarks.ts';
 import type { Statement } from './statements.ts';
 
@@ -78,7 +79,7 @@ export class Values {
 
   address(it: Statement, instanceDevice: string | null): VirtualAddress | null {
     const [host = '', ...length] = it.keyword.split('/');
-    const address = host.includes('%') ? null : canonicalIp(host);
+    const address = host.includes('%') || isIP(host) === 0 ? null : canonical(host);
     if (address === null) return this.ignore(it, `${it.keyword}, which is not an IP address`);
     const bits = length.length === 0 ? '0' : length.join('/');
     if (!/^\d+$/.test(bits) || Number(bits) > (address.includes(':') ? 128 : 32)) {
