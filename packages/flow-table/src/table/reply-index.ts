@@ -33,7 +33,9 @@ export class ReplyIndex {
       slotsExpected,
       hashWord: SlotWord.replyHash,
       matches: (slot, { words: wanted }) => {
-        if (slot === this.#skipped || this.#header(slot) !== wanted[0]) return false;
+        if (slot === this.#skipped) return false;
+        if (this.#skipped >= 0) this.#hash(this.#skipped);
+        if (this.#header(slot) !== wanted[0]) return false;
         const words = arena.words(slot);
         return sameWords(words, replyAt(words, arena.base(slot)), wanted, 1, tupleWords(wanted[0]));
       },
@@ -64,7 +66,8 @@ export class ReplyIndex {
   /** The slot of another flow with this one's reply tuple, or -1. */
   findRival(slot: number): number {
     if (!this.covers(slot)) return -1;
-    this.#hash(slot);
+    // Nearly always no other flow has even the hash, and the tuple need not be read.
+    this.#probe.hash = this.#word(slot, SlotWord.replyHash) | 0;
     this.#skipped = slot;
     const rival = this.#index.find(this.#probe);
     this.#skipped = -1;

@@ -14,7 +14,7 @@ import { pendingMax } from './pending-records.ts';
 import { type Command, plan } from './plan.ts';
 import { Reason, type Role } from './plan-facts.ts';
 import { establish, learn } from './plan-record.ts';
-import { RecordReader } from './record-list.ts';
+import { RecordReader, RecordWriter } from './record-list.ts';
 import { namesOfRefused, refusedAttributes } from './refused-attributes.ts';
 import { Room } from './room.ts';
 import { Write } from './write.ts';
@@ -74,9 +74,8 @@ export class KernelWriter {
 
   /** @returns a `Verdict` or a negative errno for each */
   async writeRows(rows: Uint8Array): Promise<Int32Array> {
-    const writes: Write[] = [];
-    for (const reader = this.#reader.reset(rows); reader.next(); )
-      writes.push(this.#pooled(writes.length).ofRow(reader.flow, reader.tag, reader.value));
+    const page = this.#reader.reset(rows);
+    const writes = Array.from({ length: page.count }, (_, at) => this.#pooled(at).reset(page, at));
     // A row that finds no capacity makes the node not ready, so the count must be current.
     this.#room.countedAtMs = Number.NEGATIVE_INFINITY;
     await this.#write(writes);
@@ -108,7 +107,7 @@ export class KernelWriter {
   /** @returns the writes that need a look-up and another try */
   async #try(all: readonly Write[], looksUp: boolean): Promise<Write[]> {
     this.#begin();
-    if (looksUp) await this.#lookUp(all.filter((it) => it.refresh()));
+    if (looksUp) await this.#lookUp(all);
     if (this.#watched.size > 0) this.#watched.clear();
     const roles = this.#context.planRoles();
     const writes: Write[] = [];
@@ -165,8 +164,8 @@ export class KernelWriter {
       // A packet has changed the state for which the timeout was chosen.
       if (reason === Reason.movedHere) return !this.#raced.has(hash);
       // A DESTROY that is read before the create's result finds nothing to change.
-      const isOpen = reason <= Reason.dumped && !isClosingTcp(write.flow);
-      return !(command.action === 'create' && isOpen && this.#destroyed!.has(hash));
+      const mayBeGone = command.action === 'create' && this.#destroyed!.has(hash);
+      return !mayBeGone || reason > Reason.dumped || !write.refresh() || isClosingTcp(write.flow);
     }
     write.verdict = errno === Errno.enoent ? Verdict.obsolete : -errno;
     return reason > Reason.dumped || !(this.#dropsAttribute(write, errno) || surprises.has(errno));
@@ -176,8 +175,8 @@ export class KernelWriter {
   #dropsAttribute(write: Write, errno: number): boolean {
     const isCreate = write.command!.action === 'create';
     if (write.reason === Reason.pending && !this.#context.isActive(write.group)) return false;
-    if (errno === Errno.enoent && !isCreate && write.same === null) return false;
-    const refused = refusedAttributes(errno, write.flow.attributes);
+    if (!write.refresh() || (errno === Errno.enoent && !isCreate && !write.same)) return false;
+    const refused = refusedAttributes(errno, write.flow.attributes & ~write.refused);
     if (isCreate) this.#context.feed.counts.attributesRefused.push(...namesOfRefused(refused));
     write.refused |= refused;
     return refused !== 0;
@@ -189,9 +188,13 @@ export class KernelWriter {
     finish(this.#context, write, roles[write.record?.group ?? write.group]!);
   }
 
-  async #lookUp(writes: readonly Write[]): Promise<void> {
+  async #lookUp(all: readonly Write[]): Promise<void> {
     const { kernel, clock } = this.#context.ports;
-    for (const write of writes) {
+    const writes: Write[] = [];
+    for (const write of all) {
+      if (!write.refresh()) continue;
+      writes.push(write);
+      write.keep('flow', write.flow);
       write.same = write.other = null;
       this.#watched.add(write.hash);
     }
@@ -203,7 +206,7 @@ export class KernelWriter {
       if (open.length === 0) continue;
       await kernel.lookup(flows, by, (at, entry) => {
         const isSame = entry.zone === flows[at]!.zone && sameKey(entry, flows[at]!);
-        open[at]!.noteFound(isSame ? 'same' : 'other', entry);
+        open[at]!.keep(isSame ? 'same' : 'other', entry);
         if (!isSame) this.#watched.add(this.#key.set(entry).hash);
       });
     }
@@ -254,16 +257,15 @@ export class KernelWriter {
       stages.set(handshakes[at]!, stageOf(entry)),
     );
     await readEvents(kernel, clock);
-    const copies: Write[] = [];
+    const copies = new RecordWriter();
     for (const flow of handshakes.filter(isNew)) {
-      if (!stages.has(flow))
-        copies.push(
-          new Write(context).ofRow(withTimeout(flow, flow.timeoutSeconds + 1), Reason.copy),
-        );
+      if (!stages.has(flow)) copies.add(withTimeout(flow, flow.timeoutSeconds + 1), Reason.copy);
       else if (stages.get(flow)! > TcpState.synReceived)
         this.#local.open(establish(flow), context.groupOf(flow));
     }
-    await this.#try(copies, false);
+    const page = new RecordReader().reset(copies.take());
+    const copyAt = (_: unknown, at: number): Write => new Write(context).reset(page, at);
+    await this.#try(Array.from({ length: page.count }, copyAt), false);
     const records = raced.flatMap(
       (flow) => (!isNew(flow) && context.records.find(this.#key)) || [],
     );

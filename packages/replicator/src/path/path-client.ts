@@ -65,11 +65,8 @@ export class PathClient {
 
   /** Has the planner decide about a page of flows, and empties it. @returns a `Verdict` or a negative errno for each */
   write(page: RecordWriter, outageSeconds: number | null = null): Promise<Int32Array> {
-    return this.#request({
-      kind: 'write',
-      records: page.take(),
-      outageSeconds,
-    }) as Promise<Int32Array>;
+    const records = page.take();
+    return this.#request({ kind: 'write', records, outageSeconds }) as Promise<Int32Array>;
   }
 
   /** @param event `PathEvent.expected` or `unexpected`. @returns their errnos */

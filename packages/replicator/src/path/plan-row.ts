@@ -27,10 +27,8 @@ export function planRow(row: Wanted, found: Found | null, role: Role): Decision 
   const { flow, reason } = row;
   const { mode, events } = role;
   // While events are being lost, the record's entry may have gone without one.
-  if (
-    isRecordNewer(row, role) &&
-    (events !== 'losing' || row.record?.entry !== 'present' || found?.same)
-  )
+  const mayBeGone = events === 'losing' && row.record?.entry === 'present' && !found?.same;
+  if (isRecordNewer(row, role) && !mayBeGone)
     return isContested(row, role) ? refuse(Verdict.later) : nothing;
   if (!isInjectable(flow))
     return refuse(isClosingTcp(flow) ? Verdict.obsolete : Verdict.incomplete);
@@ -56,7 +54,7 @@ function write(action: 'create' | 'update', row: FlowFields, { mode, hold }: Rol
 }
 
 /** Commits reach the pending records before their rows do. So a record has all of its row, or is of a later connection. */
-export function isRecordNewer(row: Wanted, { mode }: Role): boolean {
+function isRecordNewer(row: Wanted, { mode }: Role): boolean {
   const { record, flow } = row;
   if (record === undefined || mode === 'active') return false;
   const isOpen = record.phase <= TcpState.established;

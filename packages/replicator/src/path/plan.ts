@@ -28,13 +28,11 @@ function decide(wanted: Wanted, found: Found | null, role: Role): Decision {
   if (reason === Reason.delete) return take('delete');
   if (reason === Reason.mark) return take('mark');
   if (reason === Reason.copy) return take('create', flow.timeoutSeconds);
+  if (reason >= Reason.closed) return planEnd(wanted, found, role);
   // An entry outside the replication filter belongs to this firewall alone.
-  if (found?.same && !role.isReplicated(found.same) && reason < Reason.closed)
-    return refuse(Verdict.originalInUse);
-  if (found?.other && !role.isReplicated(found.other) && reason < Reason.closed)
-    return refuse(Verdict.replyInUse);
+  if (found?.same && !role.isReplicated(found.same)) return refuse(Verdict.originalInUse);
+  if (found?.other && !role.isReplicated(found.other)) return refuse(Verdict.replyInUse);
   if (reason === Reason.pending) return planRecord(wanted, found, role);
   if (role.mode === 'blocked') return refuse(Verdict.obsolete);
-  if (reason <= Reason.dumped) return planRow(wanted, found, role);
-  return reason <= Reason.movedAway ? planMove(wanted, found, role) : planEnd(wanted, found, role);
+  return reason <= Reason.dumped ? planRow(wanted, found, role) : planMove(wanted, found, role);
 }

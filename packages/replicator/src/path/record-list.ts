@@ -84,6 +84,7 @@ export class RecordReader {
   value = 0;
   readonly #operations = new OperationReader();
   #numbers: DataView = new DataView(new ArrayBuffer(0));
+  #bytes: Uint8Array = new Uint8Array();
   #at = 0;
 
   get count(): number {
@@ -104,7 +105,15 @@ export class RecordReader {
     const count = bytes.length < 4 ? 0 : this.#numbers.getUint32(0, true);
     this.#operations.reset(bytes.subarray(4 + count * numberBytes));
     if (count !== this.count) throw new FlowCodecError(0, 'the counts of records differ');
+    this.#bytes = bytes;
     this.#at = 4;
+    return this;
+  }
+
+  /** Goes to the record at this position. Going back starts over. */
+  seek(position: number): this {
+    if (this.#at > 4 + (position + 1) * numberBytes) this.reset(this.#bytes);
+    while (this.#at <= 4 + position * numberBytes && this.next());
     return this;
   }
 

@@ -152,7 +152,8 @@ export class Rounds {
     this.context.hold.outageSeconds = outageSeconds;
     return await this.#writer.writeRows(rows).finally(() => {
       this.context.hold.outageSeconds = null;
-      this.context.feed.flush();
+      // A restore reports how many flows it has written.
+      if (outageSeconds !== null) this.context.feed.flush();
     });
   }
 

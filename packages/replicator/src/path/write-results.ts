@@ -7,7 +7,6 @@ import { Note } from './new-entries.ts';
 import { Verdict } from './peer-message.ts';
 import { Reason, type Role } from './plan-facts.ts';
 import { secondsOf } from './plan-record.ts';
-import { isRecordNewer } from './plan-row.ts';
 import type { Write } from './write.ts';
 
 /** Notes the result of a record's write, and passes it on to the node. */
@@ -62,7 +61,7 @@ export function finishRecord(context: PathContext, write: Write, role: Role): vo
 /** Notes what a row's write, or an order, has done to the record of its key and to the counters. */
 export function finishRow(context: PathContext, write: Write, role: Role): void {
   const { records, generations, feed, nowMs } = context;
-  const { reason, record, flow } = write;
+  const { reason, record } = write;
   const isRow = reason <= Reason.dumped;
   if (write.verdict !== Verdict.taken || reason === Reason.copy) return;
   const { action, setsLiberal } = write.command!;
@@ -71,15 +70,12 @@ export function finishRow(context: PathContext, write: Write, role: Role): void 
   const isWritten = action === 'create' || action === 'update' || action === 'delete';
 
   if (record === undefined || record.isRemoved) return;
-  if (action === 'mark')
-    records.merge(record, {
-      flow,
-      generation: record.generation,
-      revision: generations.next(record.revision),
-    });
-  else if (role.mode === 'active') {
+  if (action === 'mark' && write.refresh()) {
+    const revision = generations.next(record.revision);
+    records.merge(record, { flow: write.flow, generation: record.generation, revision });
+  } else if (role.mode === 'active') {
     if (isWritten) record.entry = action === 'delete' ? 'deleted' : 'present';
-  } else if (isRow && isRecordNewer(write, role)) {
+  } else if (isRow && action === 'none') {
     // The record has waited for its row. Only the end of a handshake may still follow.
     if (record.isCovered && record.phase !== TcpState.synReceived) record.dueMs = nowMs;
   } else if (isRow || isWritten) {

@@ -5,8 +5,9 @@ import { Verdict } from './peer-message.ts';
 import type { Pending } from './pending-records.ts';
 import type { Command } from './plan.ts';
 import { type Found, type Known, Reason, type Wanted } from './plan-facts.ts';
+import type { RecordReader } from './record-list.ts';
 
-const probe = new FlowKeyProbe();
+const [probe, recordCell] = [new FlowKeyProbe(), new FlowRecord()];
 
 /** Most plans need few of these facts, so each is read when it is asked for. */
 class KnownKey implements Known {
@@ -38,7 +39,8 @@ class KnownKey implements Known {
 
 /** One flow on its way into the kernel, with all that the planner needs to know about it. It is reused. */
 export class Write extends KnownKey implements Wanted, Found {
-  readonly flow = new FlowRecord();
+  /** Valid until another write is refreshed, unless it is kept. One cell for all stays in the CPU's cache. */
+  flow = recordCell;
   readonly otherKey = new KnownKey(this.context);
   reason = 0;
   notes = 0;
@@ -54,7 +56,9 @@ export class Write extends KnownKey implements Wanted, Found {
   position = -1;
   verdict = 0;
   #generation = 0;
-  #cells: Record<'same' | 'other', FlowRecord> | null = null;
+  #page: RecordReader | null = null;
+  #at = 0;
+  readonly #cells: Record<string, FlowRecord> = {};
 
   get ageMs(): number {
     return this.#generation > 0 ? this.context.generations.ageMs(this.#generation) : Infinity;
@@ -67,39 +71,44 @@ export class Write extends KnownKey implements Wanted, Found {
   ofRecord(record: Pending): this {
     this.record = record;
     this.hash = record.hash;
-    return this.#reset(Reason.pending, record.group, record.generation);
+    this.reason = Reason.pending;
+    this.group = record.group;
+    this.#generation = record.generation;
+    return this.reset(null, 0);
   }
 
-  ofRow(row: FlowFields, tag: number, generation = 0): this {
-    this.flow.copyFrom(row);
-    // An order is carried out in any role, and its flow may be in no group.
-    return this.#reset(tag, Math.max(0, this.context.selectors.indexOf(row)), generation);
-  }
-
-  /** Events may have changed the records. @returns whether there still is something to write */
-  refresh(): boolean {
-    if (this.other !== null) this.otherKey.find(this.other);
-    if (this.reason !== Reason.pending) this.find(this.flow);
-    else if (this.record!.isRemoved || this.record!.entry === 'deleted') return false;
-    else this.context.records.read(this.record!, this.flow);
-    return true;
-  }
-
-  noteFound(which: 'same' | 'other', entry: FlowFields): void {
-    this.#cells ??= { same: new FlowRecord(), other: new FlowRecord() };
-    this[which] = this.#cells[which];
-    this[which].copyFrom(entry);
-  }
-
-  #reset(tag: number, group: number, generation: number): this {
-    this.reason = tag % noteFactor;
-    this.notes = Math.floor(tag / noteFactor);
-    this.group = group;
-    this.#generation = generation;
+  /** It becomes the write of the row at this position of a page. */
+  reset(page: RecordReader | null, position: number): this {
+    this.#page = page;
+    this.#at = position;
     this.same = this.other = null;
     this.hasRaced = false;
     this.refused = 0;
     this.verdict = Verdict.later;
     return this;
+  }
+
+  /** Reads the flow, and the records, which events may have changed. @returns whether there still is something to write */
+  refresh(): boolean {
+    if (this.other !== null) this.otherKey.find(this.other);
+    if (this.#page !== null) {
+      const { flow, tag, value } = this.#page.seek(this.#at);
+      this.flow = flow;
+      this.reason = tag & (noteFactor - 1);
+      this.notes = (tag / noteFactor) | 0;
+      this.#generation = value;
+      // An order is carried out in any role, and its flow may be in no group.
+      this.group = Math.max(0, this.context.selectors.indexOf(flow));
+      this.find(flow);
+    } else if (this.record!.isRemoved || this.record!.entry === 'deleted') return false;
+    else this.flow = this.context.records.read(this.record!, recordCell);
+    return true;
+  }
+
+  /** Copies a flow into a cell of this write. */
+  keep(which: 'flow' | 'same' | 'other', flow: FlowFields): void {
+    this.#cells[which] ??= new FlowRecord();
+    this[which] = this.#cells[which];
+    this[which].copyFrom(flow);
   }
 }

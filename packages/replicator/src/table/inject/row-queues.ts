@@ -18,12 +18,8 @@ export interface InjectContext extends TableContext {
 }
 
 const { inKernel, seenInKernel, destroyedHere, cutShort, queued } = SlotFlag;
-const [page, reader, key, row] = [
-  new RecordWriter(),
-  new RecordReader(),
-  new FlowKeyProbe(),
-  new FlowRecord(),
-];
+const [page, reader] = [new RecordWriter(), new RecordReader()];
+const [key, row] = [new FlowKeyProbe(), new FlowRecord()];
 
 /** The keys of the rows that wait for the planner for one reason. A row is read in its turn, so one that changed ten times is sent once. */
 export class RowQueue extends KeyQueue {
@@ -60,7 +56,7 @@ export class RowQueue extends KeyQueue {
     for (const verdict of await write(page)) {
       sent.shift(key);
       const slot = table.findProbe(key);
-      countRefusal(verdict, this.#context);
+      if (verdict !== Verdict.taken) countRefusal(verdict, this.#context);
       // A row that has changed meanwhile may be of the tuple's next connection. It is queued again.
       if (this.#reason <= Reason.dumped && slot >= 0 && table.localIndex(slot) <= index)
         this.#onVerdict(slot, verdict);
@@ -81,10 +77,8 @@ export class RowQueue extends KeyQueue {
     const owner = steering()?.isOwnedElsewhere(row) ? RowNote.ownedElsewhere : 0;
     const rival = table.findRival(slot);
     if (rival < 0) return owner;
-    return (
-      owner |
-      (table.localIndex(slot) > table.localIndex(rival) ? RowNote.olderRival : RowNote.newerRival)
-    );
+    const isNewer = table.localIndex(slot) > table.localIndex(rival);
+    return owner | (isNewer ? RowNote.olderRival : RowNote.newerRival);
   }
 
   #onVerdict(slot: number, verdict: number): void {
