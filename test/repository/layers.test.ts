@@ -151,14 +151,19 @@ describe('layers', () => {
     expect([...ours].sort()).toEqual(Object.keys(layers).sort());
   });
 
+  it('only the planner makes a flow command', () => {
+    const makers = files.filter(
+      ({ path, text }) => path.includes('replicator/src/') && /\bas Command\b/.test(text),
+    );
+    expect(makers.map(({ path }) => path)).toEqual(['packages/replicator/src/path/plan.ts']);
+  });
+
   it('one file of the replicator writes flows to the kernel', () => {
     const writers = files.filter(
       ({ package: name, text }) =>
-        name === '@raftwall/replicator' && /\.(execute|newBatch)\(/.test(text),
+        name === '@raftwall/replicator' && /(kernel\.execute|\.newBatch)\(/.test(text),
     );
-    expect(writers.map(({ path }) => path)).toEqual([
-      'packages/replicator/src/path/kernel-writer.ts',
-    ]);
+    expect(writers.map(({ path }) => path)).toEqual(['packages/replicator/src/path/flow-batch.ts']);
   });
 
   it('imports go the allowed way only', () => {
@@ -188,7 +193,7 @@ describe('layers', () => {
       ({ package: name, imports }) =>
         name === '@raftwall/cli' &&
         imports.some((it) =>
-          /^@raftwall\/daemon(?!\/(config|setup|keepalived-conf|host-checks)$)/.test(it),
+          /^@raftwall\/daemon(?!\/(config|setup|keepalived-conf|host-checks|internal)$)/.test(it),
         ),
     );
     expect(wrong.map(({ path }) => path)).toEqual([]);

@@ -101,8 +101,8 @@ export class NoReturn {
     // Another node has logged it for this MASTER.
     const isOwn = this.#site.clients.openers.get(connection) === this.#site.machine(host.id).daemon;
     if (isCopied && isOwn && this.#logged.get(connection) !== host.id) return true;
-    // The daemon that opened it here exited before the commit, so the standbys hand their early copies over.
-    if (isCopied && !isOwn && connection.origin === host.conntrack) return true;
+    // The daemon of its first firewall was down, so that kernel or an early copy is handed over after the restart.
+    if (isCopied && !this.#site.clients.openers.get(connection)?.process.isAlive) return true;
     const group = groupNameOf(connection.endpoint.group);
     return this.#activations.some(
       (it) => it.atMs > closedAtMs && it.group === group && it.node !== host.id,

@@ -77,7 +77,7 @@ export interface FlowTableDependencies {
 }
 
 /**
- * All flows, in memory: a slot of 80 bytes each (IPv6: 128) in segments of typed arrays, found by key and by reply tuple over
+ * All flows, in memory: a slot of 88 bytes each (IPv6: 136) in segments of typed arrays, found by key and by reply tuple over
  * indexes seeded at random, no object per flow. Changed by applying blobs of operations, never refused by count (T3).
  *
  * A slot number is valid until its flow is deleted and never moves; a new flow may then get the same number.

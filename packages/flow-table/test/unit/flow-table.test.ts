@@ -154,7 +154,7 @@ describe('FlowTable', () => {
     const empty = table.usage();
     expect(empty.flows).toBe(0);
     // A segment of each family.
-    expect(empty.slotBytes).toBe((640 + 1024) * 1024);
+    expect(empty.slotBytes).toBe((704 + 1088) * 1024);
     expect(empty.indexBytes).toBeLessThan(full.indexBytes / 16);
     expect(table.digest()).toEqual(newTable().digest());
   });
@@ -298,6 +298,23 @@ describe('FlowTable', () => {
     writer.delete(moved);
     table.apply(writer.finish());
     expect(table.findByReply(moved)).toBe(-1);
+  });
+
+  it('finds the other flow with a reply tuple, and keeps generations out of the digest', () => {
+    const [table, writer] = [newTable(), new OperationWriter()];
+    const flows = [1, 2, 3].map((originalL4) => Object.assign(newFlow(1, 0x1f, 1), { originalL4 }));
+    flows[2].replyL4 ^= 1;
+    for (const flow of flows) writer.create(flow);
+    table.apply(writer.finish());
+    const [slots, digest] = [flows.map((it) => table.find(it)), table.digest()];
+    table.setGeneration(slots[0], Number.MAX_SAFE_INTEGER);
+    expect(slots.map((it) => table.findRival(it))).toEqual([slots[1], slots[0], -1]);
+    expect(slots.map((it) => table.generation(it))).toEqual([Number.MAX_SAFE_INTEGER, 0, 0]);
+    writer.reset();
+    writer.delete(flows[0]);
+    writer.create(flows[0]);
+    table.apply(writer.finish());
+    expect([table.generation(table.find(flows[0])), table.digest()]).toEqual([0, digest]);
   });
 
   it('K12 finds some flow by reply for every flow, over many operations', () => {

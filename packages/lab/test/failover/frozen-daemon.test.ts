@@ -1,5 +1,12 @@
 import { expect, it } from 'vitest';
-import { type Cluster, type Firewall, frozenDaemon, seedFlows, waitFor } from '../../src/index.ts';
+import {
+  type Cluster,
+  type Firewall,
+  frozenDaemon,
+  seedFlows,
+  Traffic,
+  waitFor,
+} from '../../src/index.ts';
 import { SEEDED_SOURCE, seededCount } from '../support/flows.ts';
 import { metricOf } from '../support/metric.ts';
 import { oneWriter, sameActivations } from '../support/one-writer.ts';
@@ -84,5 +91,20 @@ it('A1 A3 the active raftwalld is frozen and deposed: what it sends when it wake
     expect(new Set(refused).size, `refused: ${refused}`).toBe(1);
     // A busy machine may have been too slow for anything to be late.
     if (isFresh) expect(refused[0]).toBeGreaterThan(0);
+  });
+});
+
+it("sessions that open while the MASTER's raftwalld is dead go on when it is back, although the VIPs have left", async () => {
+  await withCluster({}, async (cluster) => {
+    const victim = cluster.holder!;
+    await victim.killDaemon();
+    const { hostA: a, hostB: b } = cluster.topology;
+    const traffic = await Traffic.open({ a, b }, { sessions: 50 });
+    await victim.keepalived.stop();
+    await deposed(cluster, victim);
+    await traffic.mark();
+    victim.startRaftwall();
+    expect(await traffic.settle()).toMatchObject({ survived: 50, faults: {}, silent: 0 });
+    await traffic.close();
   });
 });

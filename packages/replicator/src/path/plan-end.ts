@@ -15,6 +15,7 @@ import { isUnseenConnection } from './plan-row.ts';
 /** Linux hosts give a connection up after about this time without an answer. */
 const absentMsMax = 900_000;
 const stays = refuse(Verdict.obsolete);
+const waits = refuse(Verdict.later);
 const goes = take('delete');
 
 /** The table has no row for the flow. Its entry is reported if it lives on here, and is otherwise deleted. */
@@ -34,9 +35,9 @@ export function planEnd(wanted: Wanted, found: Found | null, role: Role): Decisi
   if (!role.isAdmitted(entry)) return role.forwards ? stays : goes;
   // It may be the copy that a held reply has made. The end of the handshake causes an event.
   if (reason === Reason.expired && isHalfOpenTcp(entry) && role.hold.isRenewed(entry)) return stays;
-  // The log's next delete may be of this very connection. If it is not, a resync reports the entry.
+  // If it is a later connection than the row's, the log's next delete may be of it. Otherwise a resync reports it.
   if (reason !== Reason.extra && isUnseenConnection(wanted, entry, role))
-    return refuse(Verdict.later);
+    return role.hold.idleMs(entry, !role.forwards) > wanted.ageMs ? goes : waits;
   return livesOn(wanted, entry, role) ? { ...report, verdict: Verdict.obsolete } : goes;
 }
 

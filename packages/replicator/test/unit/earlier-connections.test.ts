@@ -1,5 +1,6 @@
 import { ConntrackTcpFlag } from '@raftwall/netlink/constants';
 import { describe, expect, it } from 'vitest';
+import { packFlows } from '../../src/flows/packed-flows.ts';
 import { CommandKind } from '../../src/log/command.ts';
 import { activeCluster, FakeCluster } from '../support/fake-cluster.ts';
 import { flowOf } from '../support/flows.ts';
@@ -240,4 +241,45 @@ it('a UDP stream keeps its NAT port when a late report has two earlier flows wit
   fw2.catchUp();
   await clock.advance(500);
   expect(fw1.kernel.get(udp(0))?.replyL4).toBe(udp(5_001).replyL4);
+});
+
+it('a row keeps its generation on every member, until its tuple has another connection', async () => {
+  const { cluster, clock, fw1 } = await site();
+  const after = async (event, flow) => {
+    fw1.kernel[event](flow);
+    await clock.advance(3_000);
+    const all = new Set(cluster.nodes.map(({ table }) => table.generation(table.find(flow))));
+    expect(all.size).toBe(1);
+    return [...all][0];
+  };
+  const first = await after('born', use(5_000));
+  expect(first).toBeGreaterThan(0);
+  expect(await after('changed', use(5_000, { state: TIME_WAIT }))).toBe(first);
+  expect(await after('born', use(5_000))).toBeGreaterThan(first);
+});
+
+it('a former MASTER keeps its own flows for as long as it has no link to the active node', async () => {
+  const { cluster, clock, fw1, fw2 } = await site();
+  const status = fw1.status.bind(fw1);
+  fw1.status = () => ({
+    ...status(),
+    members: status().members.map((it) => ({ ...it, connected: it.id !== 'fw2' })),
+  });
+  fw1.kernel.unobserved(use(5_000));
+  cluster.takesDirect = false;
+  fw1.setVrrp('BACKUP');
+  fw2.setVrrp('MASTER');
+  await clock.advance(100_000);
+  [fw1.status, cluster.takesDirect] = [status, true];
+  await clock.advance(2_000);
+  expect(cluster.nodes.map(portIn)).toEqual([5_000, 5_000, 5_000]);
+});
+
+it('the active node takes the flows that a former MASTER of release 0.3.0 hands over', async () => {
+  const { cluster, clock, fw2 } = await site();
+  const { questions } = fw2.replicator.parts.firewall.context;
+  const answers = questions.ask(['fw1'], 'adopt default', packFlows([use(5_000)]));
+  await clock.advance(1_000);
+  expect([...(await answers).get('fw1')]).toEqual([1]);
+  expect(cluster.nodes.map(portIn)).toEqual([5_000, 5_000, 5_000]);
 });

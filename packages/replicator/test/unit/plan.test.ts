@@ -175,7 +175,12 @@ const cases = {
   expiring: { 'on the active node': ['renew', { ...active, flow: udp(9), same: udp(9) }] },
   movedAway: { 'a TCP connection': ['liberal', {}, master] },
   closed: {
-    'on a standby': ['delete', { flow: closed }, { ...lost, flow: closed, same: copy(tcp()) }],
+    'on a standby': [
+      'delete',
+      { flow: closed },
+      { ...lost, flow: closed, same: copy(tcp()) },
+      { ...lost, ageMs: 5_000, same: idleNext },
+    ],
     'on a MASTER, or the tuple has a new connection': [
       'nothing',
       master,

@@ -65,3 +65,17 @@ it("a standby does not delete a connection after writing it, for the tuple's ear
   expect(log.lastIndexOf('delete 40000')).toBeLessThan(log.indexOf('create 40000'));
   expect(fw2.kernel.get(flowOf())?.replyL4).toBe(use(5_002).replyL4);
 });
+
+it('a row that a newer one has kept from its NAT port is written when that is deleted', async () => {
+  const { clock, nodes } = await activeCluster();
+  const [fw1, fw2] = nodes;
+  const [older, newer] = [use(5_000), use(5_000, { sport: 2 })];
+  for (const flow of [older, newer]) {
+    fw1.kernel.born(flow);
+    await clock.advance(200);
+  }
+  expect([older, newer].map((it) => fw2.kernel.has(it))).toEqual([false, true]);
+  fw1.kernel.died(newer);
+  await clock.advance(200);
+  expect([older, newer].map((it) => fw2.kernel.has(it))).toEqual([true, false]);
+});

@@ -140,9 +140,9 @@ export class Applier {
   }
 
   /** The table has no row for this flow. @param reason from `Reason.closed` to `Reason.extra` */
-  end(flow: FlowFields, reason: number): void {
+  end(flow: FlowFields, reason: number, generation = 0): void {
     if (this.#mode === 'active' || !this.writesKernel) return;
-    const isQueued = this.ends.push(flow, reason);
+    const isQueued = this.ends.push(flow, reason, generation);
     if (this.#mode === 'standby') this.#onPushed(isQueued);
   }
 

@@ -49,9 +49,10 @@ export class CommittedChanges {
     const hasTimeLeft = row.timeoutSeconds > expiredSecondsMax && isReady();
     const cause =
       isOpenTcp(row) || isClosedTcp(row) || hasTimeLeft ? Reason.closed : Reason.expired;
-    applier.end(row, isRevoked ? Reason.revoked : cause);
+    const slot = table.find(row);
+    applier.end(row, isRevoked ? Reason.revoked : cause, slot < 0 ? 0 : table.generation(slot));
     // It may have kept another row with its NAT port from the kernel.
-    const rival = table.findRival(table.find(row));
+    const rival = slot < 0 ? -1 : table.findRival(slot);
     if (rival >= 0 && applier.mode === 'standby') applier.enqueue(rival);
   }
 

@@ -109,9 +109,9 @@ export class EndQueue {
   }
 
   /** @returns false if the queue is full */
-  push(flow: FlowFields, reason: number): boolean {
+  push(flow: FlowFields, reason: number, generation: number): boolean {
     if (this.#bytes >= this.#context.options.applier.queueBytesMax) return false;
-    this.#last.add(flow, reason);
+    this.#last.add(flow, reason, generation);
     this.count += 1;
     if (this.#last.count >= this.#context.options.applier.batchMessagesMax) this.#endPage();
     return true;
@@ -129,7 +129,7 @@ export class EndQueue {
     this.#bytes -= bytes.length;
     for (reader.reset(bytes); reader.next(); this.count -= 1) {
       if (this.#isOvertaken(reader.flow)) continue;
-      page.add(reader.flow, reader.tag);
+      page.add(reader.flow, reader.tag, reader.value);
       reasons.push(reader.tag);
     }
     if (reasons.length === 0) return;
@@ -144,6 +144,8 @@ export class EndQueue {
   #isOvertaken(flow: FlowFields): boolean {
     const { table } = this.#context;
     const [slot, opposite] = [table.findProbe(key.set(flow)), table.findOpposite(key)];
+    // Where packets pass, the new row's own write replaces the entry, which leaves no gap.
+    if (slot >= 0 && this.#context.isForwarding()) return true;
     if (slot >= 0 && (table.localFlags(slot) & (queued | inKernel)) !== queued) return true;
     return opposite >= 0 && (table.localFlags(opposite) & inKernel) !== 0;
   }
