@@ -57,6 +57,7 @@ export function watchOutages(site: Site): void {
         stoppedAtMs.set(it, nowMs);
     }
     const isWatched = firewalls.some((it) => nowMs - (stoppedAtMs.get(it) ?? 0) > warmUpMs);
+    const hasTwoDown = firewalls.filter((it) => !it.steering.isLinked).length > 1;
     for (const from of firewalls) {
       for (const to of firewalls) {
         const pair = `${from.id} steers to ${to.id}`;
@@ -65,10 +66,12 @@ export function watchOutages(site: Site): void {
           forwards(from) &&
           !forwards(to) &&
           buckets.some((it) => ownerFrom(site, from, it) === to);
-        if (!isLost) servedAtMs.set(pair, nowMs);
+        // An outage that was counted ends a second after the first of the two links has returned.
+        if (!isLost || (hasTwoDown && world.coverage.has('delayed: two links')))
+          servedAtMs.set(pair, nowMs);
         else if (nowMs - servedAtMs.get(pair)! > outageMsMax)
           world.violate(`steering: ${pair}, which has failed`, {
-            'delayed: two links': firewalls.filter((it) => !it.steering.isLinked).length > 1,
+            'delayed: two links': hasTwoDown,
           });
       }
     }
