@@ -4,6 +4,7 @@ import { stageOf } from '../flows/flow-progress.ts';
 import {
   checksWindows,
   hasTrackedPackets,
+  isClosedTcp,
   isHalfOpenTcp,
   isOpenTcp,
 } from '../flows/tcp-tracking.ts';
@@ -25,14 +26,16 @@ export function planEnd(wanted: Wanted, found: Found | null, role: Role): Decisi
   if (role.mode !== 'standby' || wanted.isRecent || (record && record.entry !== 'missing'))
     return stays;
   // A packet that only renews a timeout causes no event, so complete events prove nothing about an expiry.
-  const mayBeUsed = (role.forwards || role.wasMaster) && reason !== Reason.closed;
+  const mayBeUsed = role.forwards || (role.wasMaster && reason !== Reason.closed);
   if (reason === Reason.revoked || record?.isCovered || !(mayBeUsed || role.events !== 'complete'))
     return goes;
   if (found === null) return lookUp;
   const entry = found.same;
   if (entry === null) return stays;
   if (!role.isReplicated(entry)) return sameReply(entry, wanted.flow) ? goes : stays;
-  if (!role.isAdmitted(entry)) return role.forwards ? stays : goes;
+  // A delete could hit the tuple's next SYN, so a closed entry expires by itself.
+  if (role.forwards && isClosedTcp(entry) && !role.hold.isExtended(entry)) return stays;
+  if (reason === Reason.extra && !role.isAdmitted(entry)) return role.forwards ? stays : goes;
   // It may be the copy that a held reply has made. The end of the handshake causes an event.
   if (reason === Reason.expired && isHalfOpenTcp(entry) && role.hold.isRenewed(entry)) return stays;
   // If it is a later connection than the row's, the log's next delete may be of it. Otherwise a resync reports it.

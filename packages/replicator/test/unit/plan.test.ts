@@ -181,6 +181,10 @@ const cases = {
       { ...lost, flow: closed, same: copy(tcp()) },
       { ...lost, ageMs: 5_000, same: idleNext },
     ],
+    'packets pass this standby, and the entry is about to expire': [
+      'nothing',
+      { ...forwards, flow: closed, same: closed },
+    ],
     'on a MASTER, or the tuple has a new connection': [
       'nothing',
       master,
@@ -194,7 +198,11 @@ const cases = {
   },
   expired: {
     'packets have renewed the entry': ['report', { ...forwards, flow: udp(0), same: udp(60) }],
-    'none has': ['delete', { ...forwards, flow: udp(0), same: udp(600) }],
+    'none has': [
+      'delete',
+      { ...forwards, flow: udp(0), same: udp(600) },
+      { ...forwards, flow: udp(0, syn), same: udp(600, syn) },
+    ],
   },
   revoked: {
     'also if packets use the entry': [
