@@ -59,6 +59,8 @@ function tupleKey(flow: FlowFields, source: Uint8Array, target: Uint8Array, l4: 
  * real one.
  */
 export class ConntrackModel {
+  /** When the last daemon started here that needed a snapshot. */
+  lateStartMs = -1;
   /** Receives the changes that packets, timeouts and other programs make. */
   listener: EventListener | null = null;
   holdReply: HoldReply = () => false;

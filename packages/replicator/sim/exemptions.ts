@@ -9,6 +9,7 @@ export const exemptions = {
   'lost: reused tuple': 'It reused a tuple during a fault.',
   'lost: NAT port': 'It opened during a fault, with a NAT port that another flow had.',
   'lost: two faults': 'Two faults overlapped.',
+  'lost: late daemon': 'It was new, and its daemon was down for so long that it needed a snapshot.',
   'delayed: fault': 'A packet was dropped or misdelivered during a fault in a routed site.',
   'delayed: two links':
     'Two steering firewalls lost a link at once, and the third suspected its own.',

@@ -14,6 +14,8 @@ export interface Loss {
   readonly isKernelGone: boolean;
   /** It is UDP, and no packet of it has passed for its whole timeout. */
   readonly hasTimedOut: boolean;
+  /** That firewall's daemon returned only after the log had been compacted. */
+  readonly isDaemonLate: boolean;
   /** The documented limits that apply to it. */
   readonly limits: Pick<
     Exemptions,
@@ -26,7 +28,7 @@ export interface Loss {
  *
  * 1. Under a single fault, a connection survives if it was replicated before.
  * 2. Without a fault, every connection survives.
- * 3. One that opens during a single fault survives, unless its tuple or NAT port was in use, or its entry is gone before a daemon reports it.
+ * 3. One that opens during a single fault survives, unless its tuple or NAT port was in use, its entry is gone, or its daemon returns too late.
  * 4. After any faults, tables and kernels converge. `recovery.ts` checks that.
  */
 export function outsidePromise(loss: Loss): Exemptions {
@@ -38,5 +40,6 @@ export function outsidePromise(loss: Loss): Exemptions {
     'lost: reused tuple': isNew && loss.hasReusedTuple,
     'lost: NAT port': isNew && loss.hasSharedPort,
     'lost: two faults': loss.faults > 1,
+    'lost: late daemon': isNew && loss.isDaemonLate,
   };
 }

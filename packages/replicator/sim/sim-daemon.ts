@@ -299,7 +299,7 @@ export class SimDaemon {
 
   #observed(machine: ReplicatedStateMachine): StateMachine<Outcome> {
     const { world, observer } = this.#host;
-    const host = this.#host;
+    const [host, startMs] = [this.#host, world.nowMs];
     return {
       get appliedIndex() {
         return machine.appliedIndex;
@@ -322,6 +322,7 @@ export class SimDaemon {
       },
       restore: (meta, content) => {
         world.coverage.add('snapshot installed');
+        host.conntrack.lateStartMs = startMs;
         return world.inRealTime(machine.restore(meta, content));
       },
     };

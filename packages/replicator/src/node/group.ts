@@ -271,6 +271,8 @@ export class TrafficGroup {
   onRestoring(): Promise<void> {
     this.dispatch({ kind: 'restoring' });
     this.applier.reset();
+    if (!this.activity.mastering && !this.parts.isForwarding())
+      this.parts.reconciler.forgoHandOver();
     return this.parts.promotion.forgetTable((row) => this.parts.changes.flowRemoved(row));
   }
 

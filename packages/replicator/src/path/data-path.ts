@@ -118,7 +118,7 @@ function follow(rounds: Rounds, settings: PathSettings): void {
   const before = context.settings;
   context.settings = settings;
   context.generations.memberNumber = settings.number;
-  context.hold.follow(settings.timeouts);
+  context.hold.timeouts = settings.timeouts;
   rounds.add(() => {
     // An empty message sets their clocks, and its answer sets this one. They may not have noticed a restart.
     const connected = settings.peers.filter((id) => !before.peers.includes(id));

@@ -45,41 +45,33 @@ export type HoldOptions = Pick<
 export class Hold {
   /** Set while stored flows are restored. No active node would report their expiry, so they get no extended timeout. */
   outageSeconds: number | null = null;
+  /** The kernel's, which an operator may change. */
+  timeouts: FlowTimeouts;
   readonly #options: HoldOptions;
   readonly #mayHaveOpened: (flow: FlowFields) => boolean;
-  #timeouts: FlowTimeouts;
 
   constructor(options: HoldOptions, mayHaveOpened: (flow: FlowFields) => boolean = () => false) {
     this.#mayHaveOpened = mayHaveOpened;
     this.#options = options;
-    this.#timeouts = options;
-  }
-
-  get timeouts(): FlowTimeouts {
-    return this.#timeouts;
-  }
-
-  /** An operator may have changed them. */
-  follow(timeouts: FlowTimeouts): void {
-    this.#timeouts = timeouts;
+    this.timeouts = options;
   }
 
   /** Timeout with which a standby injects the flow: the protocol's own for ESTABLISHED TCP, else longer than it has left. */
   timeoutSeconds(flow: FlowFields): number {
     if (isEstablishedTcp(flow))
-      return Math.max(1, this.#timeouts.tcpEstablishedSeconds - (this.outageSeconds ?? 0));
+      return Math.max(1, this.timeouts.tcpEstablishedSeconds - (this.outageSeconds ?? 0));
     if (this.outageSeconds !== null) return Math.max(1, flow.timeoutSeconds);
     return leftSeconds(flow) + this.#lengthOf(flow);
   }
 
   /** What a stored flow had left. Packets renew an established connection without an entry in the log. */
   storedSeconds(row: FlowFields): number {
-    return isEstablishedTcp(row) ? this.#timeouts.tcpEstablishedSeconds : this.ownSeconds(row);
+    return isEstablishedTcp(row) ? this.timeouts.tcpEstablishedSeconds : this.ownSeconds(row);
   }
 
   /** At least three of the protocol's own timeouts, so that a timeout that a packet has set never looks like a hold. */
   #lengthOf({ protocol }: FlowFields): number {
-    const { udpStreamSeconds, genericSeconds = 0 } = this.#timeouts;
+    const { udpStreamSeconds, genericSeconds = 0 } = this.timeouts;
     const own = protocol === Protocol.udp ? udpStreamSeconds : genericSeconds;
     return Math.max(this.#options.holdSeconds, shortLived.has(protocol) ? 0 : 3 * own);
   }
@@ -103,7 +95,7 @@ export class Hold {
       return isRenewedElsewhere(row, entry.timeoutSeconds);
     // In a copy, the acknowledgement has passed another firewall.
     if (hasUnacknowledgedData(entry)) return !checksWindows(entry);
-    const whole = this.#timeouts.tcpEstablishedSeconds - movedSecondsMin;
+    const whole = this.timeouts.tcpEstablishedSeconds - movedSecondsMin;
     return entry.timeoutSeconds < Math.min(whole, quietSecondsMax);
   }
 
@@ -122,7 +114,7 @@ export class Hold {
 
   /** Timeout of a flow on the node that sees its packets: what it has left, with some grace unless it is closing. */
   rearmedSeconds(flow: FlowFields, mayBeEstablished = this.mayBeEstablished(flow)): number {
-    const { tcpEstablishedSeconds, udpStreamSeconds } = this.#timeouts;
+    const { tcpEstablishedSeconds, udpStreamSeconds } = this.timeouts;
     if (isEstablishedTcp(flow)) return tcpEstablishedSeconds;
     if (mayBeEstablished) return Math.min(tcpEstablishedSeconds, quietSecondsMax);
     if (flow.protocol !== Protocol.tcp && !isTimed(flow)) return udpStreamSeconds;
@@ -164,7 +156,7 @@ export class Hold {
 
   /** The time since the entry's last packet, in whole seconds. A packet gives an established connection its whole timeout, unless data is unacknowledged. */
   idleMs(entry: FlowFields, roundsUp = false): number {
-    const whole = this.#timeouts.tcpEstablishedSeconds;
+    const whole = this.timeouts.tcpEstablishedSeconds;
     const isKnown = isOpenTcp(entry) && 2 * entry.timeoutSeconds > whole;
     return isKnown ? 1_000 * Math.max(0, whole - entry.timeoutSeconds - Number(!roundsUp)) : 0;
   }

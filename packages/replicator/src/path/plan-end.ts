@@ -1,6 +1,8 @@
 import type { FlowFields } from '@raftwall/flow-table';
+import { Protocol } from '@raftwall/netlink/constants';
 import { sameReply } from '../flows/flow-place.ts';
 import { stageOf } from '../flows/flow-progress.ts';
+import { isOffloaded } from '../flows/offload.ts';
 import {
   checksWindows,
   hasTrackedPackets,
@@ -38,7 +40,7 @@ export function planEnd(wanted: Wanted, found: Found | null, role: Role): Decisi
   if (reason === Reason.extra && !role.isAdmitted(entry)) return role.forwards ? stays : goes;
   // It may be the copy that a held reply has made. The end of the handshake causes an event.
   if (reason === Reason.expired && isHalfOpenTcp(entry) && role.hold.isRenewed(entry)) return stays;
-  // If it is a later connection than the row's, the log's next delete may be of it. Otherwise a resync reports it.
+  // This may be a newer connection than the row's. It stays until the log's next delete, or until a resync reports it.
   if (reason !== Reason.extra && isUnseenConnection(wanted, entry, role))
     return role.hold.idleMs(entry, !role.forwards) > wanted.ageMs ? goes : waits;
   return livesOn(wanted, entry, role) ? { ...report, verdict: Verdict.obsolete } : goes;
@@ -48,10 +50,12 @@ function livesOn({ reason, flow }: Wanted, entry: FlowFields, role: Role): boole
   const { hold } = role;
   // A member that returns after a long time has entries of connections that have closed elsewhere.
   if (!role.forwards && hold.idleMs(entry) > role.uptimeMs + absentMsMax) return false;
-  if (reason === Reason.extra)
-    return isOpenTcp(entry)
-      ? checksWindows(entry) || hasTrackedPackets(entry)
-      : hold.isRenewed(entry);
+  if (reason === Reason.extra) {
+    if (isOpenTcp(entry)) return checksWindows(entry) || hasTrackedPackets(entry);
+    const isMissed = role.wasMaster || (role.forwards && role.events !== 'complete');
+    // A helper or a policy can give this kernel's own entry a timeout that looks like a copy's.
+    if (isOffloaded(entry) || (isMissed && entry.protocol !== Protocol.tcp)) return true;
+  }
   if (reason === Reason.closed || stageOf(entry) < stageOf(flow)) return false;
   return hold.isRenewed(entry) || hold.outlastsHold(entry);
 }

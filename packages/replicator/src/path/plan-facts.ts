@@ -7,7 +7,7 @@ import type { Pending } from './pending-records.ts';
 export const Reason = {
   /** A pending record has changed. */
   pending: 0,
-  /** A row has changed, and the kernel is believed to lack it, or to have it. */
+  /** A row has changed. With `missing` no entry is expected in the kernel, and with `changed` one is. */
   missing: 1,
   changed: 2,
   /** A dump has shown that the row's entry needs attention. */
@@ -35,7 +35,7 @@ export interface Known {
   readonly record: Readonly<Pending> | undefined;
   /** The flow of `record`. */
   readonly recordFlow: FlowFields;
-  /** Packets have made an entry that is not replicated yet, and have done so within the last second. */
+  /** `isNew`: packets have made an entry that is not replicated yet. `isRecent`: they did so within the last second. */
   readonly isNew: boolean;
   readonly isRecent: boolean;
 }

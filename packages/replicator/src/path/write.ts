@@ -39,7 +39,7 @@ class KnownKey implements Known {
 
 /** One flow on its way into the kernel, with all that the planner needs to know about it. It is reused. */
 export class Write extends KnownKey implements Wanted, Found {
-  /** Valid until another write is refreshed, unless it is kept. One cell for all stays in the CPU's cache. */
+  /** All writes share this buffer, so it stays in the CPU's cache. The next `refresh()` overwrites it, and `keep()` copies it. */
   flow = recordCell;
   readonly otherKey = new KnownKey(this.context);
   reason = 0;

@@ -17,13 +17,7 @@ it(`no invariant breaks in ${asyncSeeds} seeds, which cover every fault`, {
   const wanted = [
     ...Object.keys({ ...matrixFaults, ...otherFaults, ...rankFaults, ...operations }),
     ...['mode follow', 'mode lead', 'mode strict', 'two groups', 'witness'],
-    ...[
-      'overlapping faults',
-      'snapshot installed',
-      'preemption',
-      'lost: new',
-      'returned: missed close',
-    ],
+    ...['overlapping faults', 'snapshot installed', 'preemption', 'returned: missed close'],
   ];
   expect(wanted.filter((name) => (tally.seedsWith[name] ?? 0) < occurrencesMin)).toEqual([]);
 });
@@ -73,7 +67,7 @@ it('connections survive a power loss of all machines, and nothing stale returns'
 });
 
 it('an exemption whose share has grown is named', () => {
-  const seedsWith = { 'lost: new': 110, 'moved: two faults': 20 };
+  const seedsWith = { 'returned: missed close': 110, 'moved: two faults': 20 };
   expect(grownExemptions(1, { seeds: 2_000, seedsWith })).toEqual([
     'moved: two faults: 20 seeds, at most 8',
   ]);

@@ -205,7 +205,7 @@ const cases = {
     ],
   },
   revoked: {
-    'also if packets use the entry': [
+    'on a standby, also if packets use the entry': [
       'delete',
       { ...forwards, ...lost, flow: udp(0), same: udp(60) },
     ],

@@ -23,7 +23,7 @@ export class Applier {
   readonly hold: Hold;
   readonly expectations: ExpectationInjector;
   readonly writesKernel: boolean;
-  /** They wait until this node is a standby. Otherwise their entries would return to the log at its next promotion. */
+  /** Deletes. They are sent while this node is a standby, and discarded when it becomes active. */
   readonly ends: EndQueue;
   /** Counts the rows that were queued while this kernel was not authoritative. They get extended timeouts. */
   enqueued = 0;

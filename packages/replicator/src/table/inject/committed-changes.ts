@@ -12,7 +12,7 @@ type Context = TableContext & { readonly applier: Applier; readonly wasBackup: (
 /** A row has the timeout of the active node's last dump. The pause between two dumps is at most 20 s. */
 const expiredSecondsMax = 22;
 
-/** What the log decides of a group's flows: brought into this kernel, or noted as come from it, by what the kernel is now. */
+/** Queues a group's committed changes for this kernel, unless they came from it. */
 export class CommittedChanges {
   readonly #context: Context;
   readonly #row = new FlowRecord();

@@ -86,6 +86,14 @@ export class Reconciler {
     return true;
   }
 
+  /** A snapshot hides which flows were closed or deleted while raftwalld was down. So no entry of that time is handed over. */
+  forgoHandOver(): void {
+    if (this.resyncedLosses > 0) return;
+    this.resyncedLosses = 1;
+    this.wasMaster = false;
+    this.#context.publish();
+  }
+
   /** An event came for this flow while a dump runs: what the dump says of it may be older. */
   noteEvent(flow: FlowFields): void {
     this.#hasEvents = true;
@@ -113,7 +121,7 @@ export class Reconciler {
   async #round(reason: string, truth: Truth, purpose: Purpose): Promise<ReconcileResult> {
     const { clock, kernel, applier, room, path, observe, publish, dispatch } = this.#context;
     const [startMs, losses, refused] = [clock.nowMs(), this.losses, room.refused];
-    applier.hold.follow(kernel.timeouts());
+    applier.hold.timeouts = kernel.timeouts();
     if (truth === 'table' || applier.enqueued !== this.#enqueued) this.#holds = 'all';
     this.#enqueued = applier.enqueued;
     const isSameMode = applier.watchMode();

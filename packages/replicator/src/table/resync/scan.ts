@@ -41,12 +41,12 @@ const { dumped, inKernel, seenInKernel, missedOnce, destroyedHere, queued } = Sl
  * *outdated* for a flow that has had a commit or an event meanwhile.
  */
 export abstract class Scan<Context extends ScanContext = ScanContext> {
-  /** The flows that the side to be repaired lacked, had otherwise, and had too many. */
+  /** The flows that were missing, different and extra on the side that is repaired. */
   readonly counts = { created: 0, updated: 0, deleted: 0 };
   readonly progress = { entries: 0, entriesExpected: 0, rows: 0, rowsExpected: 0 };
   /** The dump has shown a flow whose timeout packets renew without an event. */
   hasTimedFlows = false;
-  /** The next scan has something to repair already; entries without a row wait for the time when they may go. */
+  /** `isUnfinished`: repairs remain. `isUnclean`: there are extra entries that may not be deleted yet. */
   isUnfinished = false;
   isUnclean = false;
   protected readonly context: Context;

@@ -12,7 +12,7 @@ import { type DumpObserver, Scan, type ScanContext } from './scan.ts';
  * entry, the data path looks that entry up and plans again.
  */
 export class StandbyScan extends Scan<ScanContext & { readonly role: Role }> {
-  /** The table shows no pending records, so this asks for too much rather than too little. */
+  /** Assumes that there is no pending record, so some keys are queued without need. */
   readonly #wanted = {
     reason: 0,
     flow: this.row as FlowFields,
