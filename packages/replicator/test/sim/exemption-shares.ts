@@ -10,39 +10,46 @@ import {
 /** By kind of site: the percentage of seeds that use each exemption. Lower a figure when a change allows it. */
 const percents = {
   async: {
-    'lost: new': 6.7,
-    'lost: table emptied': 0.2,
+    'lost: kernel gone': 1.6,
+    'lost: masquerade': 1.8,
+    'lost: reused tuple': 0.4,
+    'lost: late daemon': 0.3,
     'returned: missed close': 5.3,
     'returned: split brain': 0.15,
     'returned: snapshot': 0.8,
     'returned: restart': 0.3,
   },
   sync: {
-    'lost: new': 3.5,
+    'lost: kernel gone': 0.3,
+    'lost: masquerade': 0.7,
+    'lost: reused tuple': 0.2,
+    'lost: late daemon': 0.3,
     'returned: restart': 0.2,
     'lost: NAT port': 0.2,
     'returned: missed close': 2.5,
     'returned: snapshot': 0.2,
   },
   routed: {
-    'lost: new': 1,
-    'lost: keepalive': 53,
-    'lost: NAT port': 4.6,
-    'lost: table emptied': 0.2,
+    'lost: kernel gone': 1.2,
+    'lost: no port ranges': 1.5,
+    'lost: reused tuple': 0.4,
+    'lost: two faults': 0.4,
+    'lost: keepalive': 0.2,
+    'lost: NAT port': 0.3,
     'delayed: fault': 16,
   },
   hasty: {
-    'lost: new': 2.6,
-    'lost: keepalive': 53,
-    'lost: NAT port': 5.5,
-    'lost: table emptied': 0.2,
+    'lost: kernel gone': 1.2,
+    'lost: reused tuple': 0.5,
+    'lost: keepalive': 0.2,
+    'lost: NAT port': 0.2,
     'delayed: fault': 26,
-    'lost: generation': 1,
   },
 };
 /** In the last tenth of the seeds. A steering owner keeps its traffic without the member link. A pair forgets the active node when it removes a member. */
 const pairs = {
-  'lost: new': 6.7,
+  'lost: kernel gone': 2.5,
+  'lost: masquerade': 2.5,
   'returned: restart': 2,
   'returned: snapshot': 2,
   'returned: two faults': 0.3,
@@ -51,13 +58,14 @@ const pairs = {
 const lastTenth = {
   async: pairs,
   sync: pairs,
-  routed: { 'lost: new': 3 },
-  hasty: { 'lost: new': 4 },
+  routed: { 'lost: kernel gone': 2.5 },
+  hasty: { 'lost: kernel gone': 2.5 },
 };
 /** Clients of VIPs that reuse tuples. They open five times as many connections in a seed. */
 const reusing = {
-  'lost: new': 13,
-  'lost: table emptied': 0.6,
+  'lost: kernel gone': 2.5,
+  'lost: masquerade': 5,
+  'lost: reused tuple': 1.2,
   'returned: missed close': 13,
   'returned: split brain': 1,
   'returned: snapshot': 2.2,
@@ -68,18 +76,21 @@ const reusing = {
 const mixed = { 'lost: mode': 23 };
 /** More connections open and close during a long fault. */
 const longWithVips = {
+  'lost: masquerade': 2,
+  'lost: timed out': 0.7,
+  'lost: NAT port': 0.4,
+  'lost: late daemon': 1,
   'returned: missed close': 11,
   'returned: snapshot': 1.5,
   'returned: split brain': 0.6,
   'returned: restart': 0.4,
   'returned: two faults': 0.3,
-  'lost: table emptied': 0.3,
 };
 const longRouted = {
-  'lost: new': 2.6,
-  'lost: NAT port': 18,
-  'lost: table emptied': 0.6,
-  'lost: generation': 1,
+  'lost: no port ranges': 9,
+  'lost: reused tuple': 1.7,
+  'lost: timed out': 1.7,
+  'lost: NAT port': 1.2,
   'delayed: fault': 43,
 };
 const longFaults = {
