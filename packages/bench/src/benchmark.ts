@@ -1,5 +1,5 @@
-/** `raftwall` has the mode `async`, `conntrackd` has DisableExternalCache, `cache` is conntrackd with its external cache, and `relay` is the floor. */
-export type Side = 'raftwall' | 'sync' | 'conntrackd' | 'cache' | 'relay';
+/** `raftwall` has the mode `async`, `release` is the last release, `conntrackd` has DisableExternalCache, `cache` is conntrackd with its external cache, and `relay` is the floor. */
+export type Side = 'raftwall' | 'sync' | 'release' | 'conntrackd' | 'cache' | 'relay';
 
 /** The figures of one run, by the keys of the rows. */
 export type Sample = Record<string, number>;
@@ -52,5 +52,5 @@ export interface Benchmark {
 }
 
 export function isRaftwall(side: Side): boolean {
-  return side === 'raftwall' || side === 'sync';
+  return side === 'raftwall' || side === 'sync' || side === 'release';
 }

@@ -1,17 +1,19 @@
 import type { Benchmark } from './benchmark.ts';
-import { benchmarks, mainBenchmarks } from './benchmarks/all.ts';
+import { benchmarks, mainBenchmarks, unpublished } from './benchmarks/all.ts';
 import { benchCli } from './cli-bench.ts';
+import { release } from './lab/release.ts';
 import { raiseKernelCapacity } from './load/kernel-capacity.ts';
 import { parseOptions, type Request } from './options.ts';
 import { checkRegressions, writeBaseline } from './regression/check.ts';
 import { machineFacts } from './report/machine.ts';
-import { tableOf } from './report/page.ts';
+import { figure, tableOf } from './report/page.ts';
 import { recordResults } from './report/results.ts';
-import { runInTurns } from './run.ts';
+import { ratiosToRelease, runInTurns } from './run.ts';
 
 /** Three members and one that joins. */
 const kernelsMax = 4;
 
+const known = [...benchmarks, ...unpublished];
 const tools = new Map<string, (options: readonly string[]) => void | Promise<void>>([
   ['page', () => recordResults(benchmarks, {})],
   ['cli', benchCli],
@@ -20,7 +22,7 @@ const tools = new Map<string, (options: readonly string[]) => void | Promise<voi
 ]);
 
 const usage = `usage: npm run bench -w bench -- NAME... [options]
-Names: all, ${[...benchmarks.map(({ name }) => name), ...tools.keys()].join(', ')}.
+Names: all, ${[...known.map(({ name }) => name), ...tools.keys()].join(', ')}.
 packages/bench/README.md lists the options.`;
 
 async function run(benchmark: Benchmark, request: Request): Promise<void> {
@@ -35,7 +37,9 @@ async function run(benchmark: Benchmark, request: Request): Promise<void> {
     );
     if (measured.length > 0)
       console.log(`\n${tableOf({ ...benchmark, rows: measured }, samples)}\n`);
-    if (!request.isRecorded) return;
+    for (const [key, ratio] of ratiosToRelease(samples))
+      console.log(`${key} / ${release.version}: ${figure(ratio)}`);
+    if (!request.isRecorded || unpublished.includes(benchmark)) return;
     recordResults(benchmarks, { [benchmark.name]: { machine, runs: request.runs, samples } });
   } finally {
     restoreKernel?.();
@@ -49,7 +53,7 @@ function parse(args: readonly string[]): (readonly [Benchmark, Request])[] {
   try {
     if (names.length === 0) throw new Error('Name a benchmark.');
     return names.flatMap((name) => {
-      const chosen = name === 'all' ? mainBenchmarks : benchmarks.filter((it) => it.name === name);
+      const chosen = name === 'all' ? mainBenchmarks : known.filter((it) => it.name === name);
       if (chosen.length === 0) throw new Error(`There is no benchmark ${name}.`);
       return chosen.map((it) => [it, parseOptions(it, args.slice(names.length))] as const);
     });

@@ -1,6 +1,7 @@
 import type { Benchmark, Options, Sample, Side } from './benchmark.ts';
 import type { Samples } from './report/page.ts';
 import { figure } from './report/page.ts';
+import { median } from './report/statistics.ts';
 
 /** Runs the sides in turns. The order rotates, so that no side is always first. */
 export async function runInTurns(benchmark: Benchmark, options: Options): Promise<Samples> {
@@ -20,4 +21,13 @@ export async function runInTurns(benchmark: Benchmark, options: Options): Promis
     }
   }
   return samples;
+}
+
+/** For each figure, the median of this tree / the release over the pairs. Empty without both sides. */
+export function ratiosToRelease({ raftwall, release }: Samples): [string, number][] {
+  if (raftwall === undefined || release === undefined) return [];
+  return Object.keys(release[0]!).map((key) => [
+    key,
+    median(raftwall.map((it, run) => it[key]! / release[run]![key]!)),
+  ]);
 }

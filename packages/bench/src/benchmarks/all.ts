@@ -5,6 +5,7 @@ import { cpu } from './cpu.ts';
 import { disk } from './disk.ts';
 import { idle } from './idle.ts';
 import { large } from './large.ts';
+import { mix, packets } from './packets.ts';
 import { pause } from './pause.ts';
 import { rate } from './rate.ts';
 import { restore } from './restore.ts';
@@ -37,3 +38,6 @@ export const benchmarks: readonly Benchmark[] = [
   routed,
   sets,
 ];
+
+/** They only print their figures. */
+export const unpublished: readonly Benchmark[] = [packets, mix];

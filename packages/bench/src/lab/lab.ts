@@ -10,6 +10,7 @@ import { startBareRelay } from './bare-relay.ts';
 import { ConntrackdDaemon } from './conntrackd-daemon.ts';
 import { parseCache } from './conntrackd-output.ts';
 import { launcherEnvironment, profileRequest, reniceMainThread } from './launcher.ts';
+import { release, releaseTree } from './release.ts';
 
 interface LabOptions extends Options {
   /** Start keepalived beside conntrackd too, for real packets or a failover. */
@@ -53,9 +54,10 @@ export class Lab {
     options: LabOptions,
     work: (lab: Lab) => Promise<Value>,
   ): Promise<Value> {
+    const node = side === 'release' ? release.node : process.execPath;
     const ours: ClusterOptions = {
       replicationModes: { default: side === 'sync' ? 'sync' : 'async' },
-      environment: (directory) => launcherEnvironment(directory, options.profile !== null),
+      environment: (directory) => launcherEnvironment(directory, options.profile !== null, node),
     };
     const cluster = await Cluster.create({
       sysctls: { 'net.netfilter.nf_conntrack_events': 1 },
@@ -145,6 +147,8 @@ export class Lab {
 
   async #startRaftwall(): Promise<void> {
     if (this.#options.needsDisks) this.disks.push(...(await Disk.mountAll(this.cluster)));
+    if (this.#side === 'release')
+      for (const { raftwall } of this.cluster.firewalls) raftwall.install(await releaseTree());
     await this.cluster.start();
     for (const pid of this.pids) reniceMainThread(pid);
     await this.cluster.waitActive();

@@ -2,9 +2,10 @@ import { describe, expect, it } from 'vitest';
 import type { Sample, Side } from '../../src/benchmark.ts';
 import { cpu } from '../../src/benchmarks/cpu.ts';
 import { parseWrk } from '../../src/benchmarks/wrk.ts';
+import { arrivals } from '../../src/load/packet-plan.ts';
 import { RateSearch, type RateStep } from '../../src/load/rate-search.ts';
 import { parseOptions } from '../../src/options.ts';
-import { runInTurns } from '../../src/run.ts';
+import { ratiosToRelease, runInTurns } from '../../src/run.ts';
 
 describe('options', () => {
   it('record only the default method', () => {
@@ -52,4 +53,20 @@ it("reads wrk's report", () => {
 Requests/sec:    200.00`;
   expect(parseWrk(text)).toEqual({ perSecond: 200, requests: 800, errors: 3 });
   expect(() => parseWrk('')).toThrow('no request');
+});
+
+it('the ratio to the release is the median over the pairs', () => {
+  const [raftwall, release] = [
+    [1, 8, 3],
+    [2, 10, 30],
+  ].map((all) => all.map((us) => ({ us })));
+  expect(ratiosToRelease({ raftwall, release })).toEqual([['us', 0.5]]);
+  expect(ratiosToRelease({ raftwall })).toEqual([]);
+});
+
+it('random arrivals have their rate, and 1 / e of their gaps exceed the mean', () => {
+  const timesMs = arrivals(1_000, 50);
+  const long = timesMs.filter((it, at) => it - timesMs[at - 1] > 1);
+  expect(timesMs.length / 50_000).toBeCloseTo(1, 1);
+  expect(long.length / timesMs.length).toBeCloseTo(1 / Math.E, 1);
 });

@@ -1,0 +1,145 @@
+import { type Firewall, plan, waitFor } from '@raftwall/lab';
+import {
+  type Benchmark,
+  isRaftwall,
+  type Options,
+  type Row,
+  type Sample,
+  type Side,
+} from '../benchmark.ts';
+import { Lab, namespaceOf } from '../lab/lab.ts';
+import { AskedProcess } from '../load/asked-process.ts';
+import { dumpFlows } from '../load/flow-set.ts';
+import { type PacketLoad, type PacketRequest, scripts, sides } from '../load/packet-plan.ts';
+import { figure } from '../report/page.ts';
+
+/** @returns the number of flows */
+type Send = (loads: readonly PacketLoad[], seconds: number) => Promise<number>;
+
+const rates = [500, 5_000];
+const extra = [
+  `-A FORWARD -i ${sides.clients.device} -m state --state NEW,ESTABLISHED -j ACCEPT`,
+  `-A FORWARD -i ${sides.servers.device} -m state --state ESTABLISHED -j ACCEPT`,
+  `-A POSTROUTING -t nat -o ${sides.servers.device} -j SNAT --to ${plan.virtualRight}`,
+];
+const rowsOf = (rate: number): Row[] => [
+  { key: `active@${rate}`, title: `${figure(rate)} flows/s: active node, µs per flow` },
+  { key: `standby@${rate}`, title: `${figure(rate)} flows/s: standby, µs per flow` },
+];
+const shared = {
+  sides: ['raftwall', 'release', 'conntrackd', 'cache'],
+  settings: ['rate', 'seconds', 'warm-up'],
+} as const;
+
+export const packets: Benchmark = {
+  ...shared,
+  name: 'packets',
+  title: 'CPU per short connection',
+  method: `TCP connections of 80 ms begin at random times, and their packets pass SNAT. TIME_WAIT lasts a second.
+Each rate runs for 10 s, after a warm-up of 10 s at 5,000 a second.`,
+  rows: rates.flatMap(rowsOf),
+  measure: (side, options) =>
+    withPackets(side, options, async (lab, send) => {
+      const { rate, seconds = 10 } = options;
+      const sample: Sample = {};
+      await lab.active.namespace.sysctl({ 'net.netfilter.nf_conntrack_tcp_timeout_time_wait': 1 });
+      // The kernel collects expired entries up to a minute late. A dump does so at once, so each measurement has its own deletes.
+      const sendAll = async (perSecond: number, length: number): Promise<number> => {
+        const flows = await send([{ kind: 'short', perSecond }], length);
+        await waitFor(
+          'the connections have expired',
+          async () => (await count(lab.active, scripts.short.port)) === 0 || null,
+          { intervalMs: 300 },
+        );
+        return flows;
+      };
+      if (isRaftwall(side)) await sendAll(5_000, options['warm-up'] ?? 10);
+      for (const it of rate === undefined ? rates : [rate])
+        Object.assign(sample, await cpuOf(lab, it, () => sendAll(it, seconds)));
+      return sample;
+    }),
+};
+
+export const mix: Benchmark = {
+  ...shared,
+  name: 'mix',
+  title: 'CPU for mixed traffic',
+  method: `20,000 sessions are open. Of 500 new flows a second, 59 % are short connections, 40 % DNS queries, and 1 % sessions that stay open.
+The timeouts are the kernel's defaults, so the table fills for 130 s. The next 60 s are measured, with their resyncs and checkpoints.`,
+  rows: rowsOf(500),
+  flows: 100_000,
+  measure: (side, options) =>
+    withPackets(side, options, async (lab, send) => {
+      const { rate = 500, seconds = 60 } = options;
+      const loads: PacketLoad[] = [
+        { kind: 'short', perSecond: 0.59 * rate },
+        { kind: 'dns', perSecond: 0.4 * rate },
+        { kind: 'session', perSecond: 0.01 * rate },
+      ];
+      await send([{ kind: 'session', perSecond: 5_000 }], 4);
+      await send(loads, options['warm-up'] ?? 130);
+      return cpuOf(lab, rate, () => send(loads, seconds));
+    }),
+};
+
+async function cpuOf(lab: Lab, rate: number, work: () => Promise<number>): Promise<Sample> {
+  const { value: flows, activeUs, standbyUs } = await lab.observe(`packets-${rate}`, work);
+  return { [`active@${rate}`]: activeUs / flows, [`standby@${rate}`]: standbyUs / flows };
+}
+
+/** The TCP entries with this server port. */
+async function count(firewall: Firewall, port: number): Promise<number> {
+  let found = 0;
+  await dumpFlows(namespaceOf(firewall), ({ originalL4 }) =>
+    (originalL4 & 0xffff) === port ? found++ : -1,
+  );
+  return found;
+}
+
+/** @throws {Error} If the firewall drops packets, or a standby lacks sessions. The figures would then be too good. */
+function withPackets(
+  side: Side,
+  options: Options,
+  work: (lab: Lab, send: Send) => Promise<Sample>,
+): Promise<Sample> {
+  return Lab.use(
+    side,
+    { ...options, cluster: { rules: { extra } }, needsVips: true },
+    async (lab) => {
+      const { active, standbys } = lab;
+      for (const { namespace } of [active, ...standbys]) {
+        await namespace.sysctl({ 'net.netfilter.nf_conntrack_checksum': 0 });
+        for (const { device, prefix } of Object.values(sides))
+          for (const command of [
+            `tuntap add ${device} mode tun`,
+            `link set ${device} up`,
+            `route add ${prefix} dev ${device}`,
+          ])
+            await namespace.exec('ip', command.split(' '));
+      }
+      const source = new AskedProcess<PacketRequest, { kind: 'run'; flows: number }>(
+        'packets-process.js',
+        [plan.virtualRight],
+        active.namespace.name,
+      );
+      const send: Send = async (loads, seconds) =>
+        (await source.ask({ kind: 'run', loads, seconds })).flows;
+      try {
+        const sample = await work(lab, send);
+        lab.assertNoFailover();
+        const added = await send([{ kind: 'session', perSecond: 1_000 }], 0.1);
+        const sessions = await count(active, scripts.session.port);
+        if (sessions < added || (await active.invalidCounters()).forward > 0)
+          throw new Error('The firewall has dropped packets of the load.');
+        for (const it of side === 'cache' ? [] : standbys)
+          await waitFor(
+            `${it.id} has the sessions`,
+            async () => (await count(it, scripts.session.port)) === sessions || null,
+          );
+        return sample;
+      } finally {
+        await source.end();
+      }
+    },
+  );
+}

@@ -1,0 +1,22 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { buildOlderTree } from '@raftwall/lab';
+
+/** The side `release`. Its package has the Node.js that built it, which is the system's. */
+export const release = { version: '0.3.0', commit: '252fc33', node: '/usr/bin/node' } as const;
+
+let tree: Promise<string> | undefined;
+
+/** It is built once, and removed when this process exits. */
+export function releaseTree(): Promise<string> {
+  tree ??= build();
+  return tree;
+}
+
+async function build(): Promise<string> {
+  const directory = mkdtempSync(join(tmpdir(), 'raftwall-release-'));
+  process.once('exit', () => rmSync(directory, { recursive: true, force: true }));
+  await buildOlderTree(release.commit, directory);
+  return directory;
+}

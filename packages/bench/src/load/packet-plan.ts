@@ -1,0 +1,59 @@
+/** Flows of one kind, which begin at random times. */
+export interface PacketLoad {
+  readonly kind: keyof typeof scripts;
+  readonly perSecond: number;
+}
+
+/** `run` is answered with the number of flows, after their last packets. */
+export interface PacketRequest {
+  readonly kind: 'run';
+  readonly loads: readonly PacketLoad[];
+  readonly seconds: number;
+}
+
+/** One packet of a flow. Without `flags` it is UDP. */
+export interface Step {
+  readonly atMs: number;
+  readonly isReply: boolean;
+  readonly flags?: number;
+  readonly sequence?: number;
+  readonly acknowledged?: number;
+}
+
+/** Tun devices of the firewall, and the networks behind them (RFC 2544). */
+export const sides = {
+  clients: { device: 'bench0', prefix: '198.18.0.0/16' },
+  servers: { device: 'bench1', prefix: '198.19.0.0/16' },
+} as const;
+
+const [fin, syn, ack] = [0x01, 0x02, 0x10];
+const handshake: readonly Step[] = [
+  { atMs: 0, isReply: false, flags: syn, sequence: 1 },
+  { atMs: 20, isReply: true, flags: syn | ack, sequence: 1, acknowledged: 2 },
+  { atMs: 21, isReply: false, flags: ack, sequence: 2, acknowledged: 2 },
+];
+const close: readonly Step[] = [
+  { atMs: 59, isReply: false, flags: fin | ack, sequence: 2, acknowledged: 2 },
+  { atMs: 78, isReply: true, flags: ack, sequence: 2, acknowledged: 3 },
+  { atMs: 79, isReply: true, flags: fin | ack, sequence: 2, acknowledged: 3 },
+  { atMs: 80, isReply: false, flags: ack, sequence: 3, acknowledged: 3 },
+];
+const query: readonly Step[] = [
+  { atMs: 0, isReply: false },
+  { atMs: 20, isReply: true },
+];
+
+/** The packets that change a flow's entry. Data causes no event, so there is none. A `session` stays open. */
+export const scripts = {
+  short: { port: 443, steps: [...handshake, ...close] },
+  session: { port: 22, steps: handshake },
+  dns: { port: 53, steps: query },
+} as const;
+
+/** The start times of a Poisson process, in milliseconds. */
+export function arrivals(perSecond: number, seconds: number): number[] {
+  const timesMs: number[] = [];
+  const gapMs = (): number => (-1_000 * Math.log(1 - Math.random())) / perSecond;
+  for (let atMs = gapMs(); atMs < 1_000 * seconds; atMs += gapMs()) timesMs.push(atMs);
+  return timesMs;
+}
