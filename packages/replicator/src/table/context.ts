@@ -10,7 +10,7 @@ import type { KernelView } from '../ports.ts';
 import type { Input } from '../role/state.ts';
 
 /** With steering, all packets of a flow pass one firewall: its owner. */
-export interface FlowOwners {
+interface FlowOwners {
   /** Whether this firewall owns any bucket. */
   readonly isOwner: boolean;
   /** @returns null if the flow is not steered */
