@@ -8,7 +8,7 @@ import { grownExemptions } from './exemption-shares.ts';
 import { search, seeds } from './search.ts';
 
 /** The number of seeds, and in how many of them each fault must occur. */
-const [asyncSeeds, occurrencesMin] = process.env['RAFTWALL_TEST_LONG'] ? [seeds, 20] : [230, 4];
+const [asyncSeeds, occurrencesMin] = process.env['RAFTWALL_TEST_LONG'] ? [seeds, 20] : [400, 4];
 
 it(`no invariant breaks in ${asyncSeeds} seeds, which cover every fault`, {
   timeout: 1_500_000,
