@@ -219,7 +219,7 @@ export const removedGuards: readonly RemovedGuard[] = [
   {
     guard: 'a commit changes only its own generation',
     patches: [patch('path/commits.ts', 'else if (!known.isLogged) continue;')],
-    found: /forwarding|survival|recovery|no return/,
+    found: /opening|forwarding|survival|recovery|no return/,
     firstSeed: firstHastySeed,
   },
   {
