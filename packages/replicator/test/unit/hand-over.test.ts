@@ -73,3 +73,17 @@ describe.each(['TCP', 'UDP'])(
     );
   },
 );
+
+it('a firewall that has the VIPs while it gets a snapshot still hands its flows over', async () => {
+  const { cluster, clock, fw1, fw2, failOver } = await start();
+  fw1.kernel.unobserved(kinds.TCP());
+  await failOver();
+  fw1.setVrrp('MASTER');
+  fw1.connected = false;
+  await fw1.start();
+  await clock.advance(100);
+  await fw1.restoreFrom(fw2);
+  fw1.setVrrp('BACKUP');
+  await clock.advance(40_000);
+  expect(holders(cluster, kinds.TCP())).toBe(3);
+});

@@ -214,10 +214,12 @@ const cases = {
     'packets have made it, and this firewall may have had traffic': [
       'report',
       ...[forwards, lost, { wasMaster: true }].map((role) => ({ ...role, same: own(tcp()) })),
+      { ...forwards, ...lost, same: udp(3_590) },
     ],
     'it is a copy, or was idle for 15 minutes before the start': [
       'delete',
       { ...forwards, same: copy(tcp()) },
+      { ...forwards, same: udp(3_590) },
       { ...lost, same: own(tcp({ timeoutSeconds: 430_000 })) },
     ],
   },
