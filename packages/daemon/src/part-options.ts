@@ -37,7 +37,7 @@ import type { NetlinkKernelOptions } from './data-thread/kernel-options.ts';
 import type { KernelTimeouts } from './kernel/kernel-timeouts.ts';
 
 /** A flow in mode `async` is lost with the firewall for as long as its event waits. */
-const promptPace = { paceMsMax: 1, paceMsBusy: 3 };
+const promptPace = { paceMsMin: 3, paceMsMax: 3 };
 
 /** Without an outcome for so long a proposal is sent again; apply tells duplicates (rule A1). */
 const proposalTimeoutMs = 1_500;

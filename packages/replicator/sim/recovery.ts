@@ -6,6 +6,8 @@ import type { Site } from './site.ts';
 import { groupNameOf } from './site-plan.ts';
 
 const row = new FlowRecord();
+/** TIME_WAIT, and the second that a copy gets more. */
+const closedMsMax = 121_000;
 
 /** Why the cluster has not recovered; null if it has one active node for each group, all nodes ready, and equal tables and kernels. */
 export function unrecovered(site: Site): string | null {
@@ -56,14 +58,15 @@ function groupProblem(site: Site, group: number): string | null {
 function kernelDifference({ conntrack, daemon }: Machine, { clients, world }: Site): string | null {
   const { table } = daemon!;
   let rows = 0;
-  for (const { flow, replyKey } of conntrack.entries) {
+  for (const { flow, replyKey, expiresAtMs } of conntrack.entries) {
     // Flood packets, which nobody replies to.
     if (flow.mark === 0) continue;
     const slot = table.find(flow);
     const connection = clients.all[flow.mark - 1];
-    // Its mode leaves it out so far, or permanently if it has closed.
+    // Its mode leaves it out so far, or it has closed before its commit and expires by itself.
     const isLeftOut =
-      connection?.endpoint.waitMs && (connection.dueAtMs > world.nowMs || isClosedTcp(flow));
+      (connection?.endpoint.waitMs && connection.dueAtMs > world.nowMs) ||
+      (isClosedTcp(flow) && expiresAtMs - world.nowMs <= closedMsMax);
     if (slot < 0 && (isLeftOut || !isReplied(flow))) continue;
     if (slot < 0) return `the table lacks #${flow.mark}`;
     table.read(slot, row);

@@ -104,6 +104,8 @@ export interface CaptureOptions {
 
 /** A commit costs the same for one flow as for hundreds. A failover misses the closes and other changes of this time. */
 export const copiedWindowMs = 100;
+/** The same while the standbys get those changes directly too. With the pause between two stamps, it stays below the 2 s of a restore. */
+export const rareWindowMs = 900;
 /** Early copies in one message of release 0.2.0. */
 export const copiesPerMessageMax = 250;
 
@@ -192,6 +194,8 @@ export interface ReconcilerOptions {
   readonly activeIntervalMs: number;
   /** On the active node a pause is so many times as long as the round before, between the two above: bounded CPU. */
   readonly pausePerRound: number;
+  /** The least pause between two periodic dumps of the whole kernel, for each entry; `fullPauseMsPerEntry` when absent. */
+  readonly fullPauseMsPerEntry?: number;
   /** Least pause behind a round that has left work to the next one; it is at least as long as that round. */
   readonly unfinishedIntervalMs: number;
   /** A node that VRRP made MASTER for so long, without an activation, ends the holds in its kernel (rule K14). */
@@ -205,6 +209,9 @@ export interface ReconcilerOptions {
   /** What a round takes of one turn of the loop, in milliseconds: events and peers are served in between. */
   readonly sliceMs: number;
 }
+
+/** An entry costs about 5 µs, so these dumps take 1 % of a core. */
+export const fullPauseMsPerEntry = 0.5;
 
 export const reconcilerDefaults: ReconcilerOptions = {
   intervalMs: 30_000,

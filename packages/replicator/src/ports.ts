@@ -85,8 +85,11 @@ export interface Kernel {
     by: LookupBy,
     found: (position: number, entry: FlowFields) => void,
   ): Promise<void>;
-  /** Reads the whole table page by page; resolves with whether it changed shape meanwhile (NLM_F_DUMP_INTR). */
-  dump(onPage: PageReader): Promise<{ interrupted: boolean }>;
+  /** Reads the whole table page by page; resolves with whether it changed shape meanwhile (NLM_F_DUMP_INTR). With `unreplied`, it may leave out the other flows. */
+  dump(
+    onPage: PageReader,
+    filter?: { readonly unreplied: boolean },
+  ): Promise<{ interrupted: boolean }>;
   /** Reads the expectations of all helpers; the cell is reused. */
   dumpExpectations(found: (expectation: ExpectationFields) => void): Promise<void>;
   /** Entries now in the kernel's table. */
@@ -153,6 +156,9 @@ export interface FlowTimeouts {
   readonly udpStreamSeconds: number;
   /** Protocols that conntrack does not know, such as ESP: nf_conntrack_generic_timeout. */
   readonly genericSeconds?: number;
+  /** nf_conntrack_tcp_timeout_time_wait and nf_conntrack_tcp_timeout_close. */
+  readonly tcpTimeWaitSeconds?: number;
+  readonly tcpCloseSeconds?: number;
 }
 
 /** What the kernel does with the packets of one address family. */

@@ -1,12 +1,6 @@
 import { type Firewall, plan, waitFor } from '@raftwall/lab';
-import {
-  type Benchmark,
-  isRaftwall,
-  type Options,
-  type Row,
-  type Sample,
-  type Side,
-} from '../benchmark.ts';
+import { type Benchmark, isRaftwall, type Row, type Sample, type Side } from '../benchmark.ts';
+import type { LabOptions } from '../lab/lab.ts';
 import { Lab, namespaceOf } from '../lab/lab.ts';
 import { AskedProcess } from '../load/asked-process.ts';
 import { dumpFlows } from '../load/flow-set.ts';
@@ -16,6 +10,10 @@ import { figure } from '../report/page.ts';
 /** @returns the number of flows */
 type Send = (loads: readonly PacketLoad[], seconds: number) => Promise<number>;
 
+const shortTimeWait = {
+  'net.netfilter.nf_conntrack_events': 1,
+  'net.netfilter.nf_conntrack_tcp_timeout_time_wait': 1,
+};
 const rates = [500, 5_000];
 const extra = [
   `-A FORWARD -i ${sides.clients.device} -m state --state NEW,ESTABLISHED -j ACCEPT`,
@@ -39,16 +37,19 @@ export const packets: Benchmark = {
 Each rate runs for 10 s, after a warm-up of 10 s at 5,000 a second.`,
   rows: rates.flatMap(rowsOf),
   measure: (side, options) =>
-    withPackets(side, options, async (lab, send) => {
+    withPackets(side, { ...options, cluster: { sysctls: shortTimeWait } }, async (lab, send) => {
       const { rate, seconds = 10 } = options;
       const sample: Sample = {};
-      await lab.active.namespace.sysctl({ 'net.netfilter.nf_conntrack_tcp_timeout_time_wait': 1 });
+
       // The kernel collects expired entries up to a minute late. A dump does so at once, so each measurement has its own deletes.
       const sendAll = async (perSecond: number, length: number): Promise<number> => {
         const flows = await send([{ kind: 'short', perSecond }], length);
         await waitFor(
           'the connections have expired',
-          async () => (await count(lab.active, scripts.short.port)) === 0 || null,
+          async () =>
+            (
+              await Promise.all(lab.cluster.firewalls.map((it) => count(it, scripts.short.port)))
+            ).every((it) => it === 0) || null,
           { intervalMs: 300 },
         );
         return flows;
@@ -99,12 +100,12 @@ async function count(firewall: Firewall, port: number): Promise<number> {
 /** @throws {Error} If the firewall drops packets, or a standby lacks sessions. The figures would then be too good. */
 function withPackets(
   side: Side,
-  options: Options,
+  options: LabOptions,
   work: (lab: Lab, send: Send) => Promise<Sample>,
 ): Promise<Sample> {
   return Lab.use(
     side,
-    { ...options, cluster: { rules: { extra } }, needsVips: true },
+    { ...options, cluster: { ...options.cluster, rules: { extra } }, needsVips: true },
     async (lab) => {
       const { active, standbys } = lab;
       for (const { namespace } of [active, ...standbys]) {

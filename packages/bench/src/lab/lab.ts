@@ -12,7 +12,7 @@ import { parseCache } from './conntrackd-output.ts';
 import { launcherEnvironment, profileRequest, reniceMainThread } from './launcher.ts';
 import { release, releaseTree } from './release.ts';
 
-interface LabOptions extends Options {
+export interface LabOptions extends Options {
   /** Start keepalived beside conntrackd too, for real packets or a failover. */
   readonly needsVips?: boolean;
   /** Give each raftwalld its own file system. */

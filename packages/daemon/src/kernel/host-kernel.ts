@@ -1,4 +1,5 @@
 import type { ExpectationFields } from '@raftwall/flow-table';
+import type { DumpFilter } from '@raftwall/netlink';
 import {
   CommandSocket,
   type ConntrackCursor,
@@ -98,11 +99,11 @@ export class HostKernel {
     }
   }
 
-  async dump(onPage: PageReader): Promise<{ interrupted: boolean }> {
+  async dump(onPage: PageReader, filter: DumpFilter = {}): Promise<{ interrupted: boolean }> {
     const delivery = new DumpDelivery(onPage);
     try {
       const take = (cursor: ConntrackCursor): void => delivery.take(cursor);
-      const result = await this.#inTurn(() => this.#dumper.dump({}, take));
+      const result = await this.#inTurn(() => this.#dumper.dump(filter, take));
       await delivery.done();
       return result;
     } catch (error) {

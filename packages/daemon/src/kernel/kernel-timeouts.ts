@@ -8,6 +8,8 @@ export interface KernelTimeouts {
   readonly udpStreamSeconds: number;
   /** nf_conntrack_generic_timeout, in seconds. */
   readonly genericSeconds?: number;
+  readonly tcpTimeWaitSeconds?: number;
+  readonly tcpCloseSeconds?: number;
   /** The shortest timeout whose renewal emits no event, in seconds: the active node must dump well within it. */
   readonly shortestSeconds: number;
 }
@@ -27,6 +29,8 @@ export function readKernelTimeouts(sysctls: ConntrackSysctls): KernelTimeouts {
     tcpEstablishedSeconds: sysctls.read('nf_conntrack_tcp_timeout_established'),
     udpStreamSeconds: sysctls.read('nf_conntrack_udp_timeout_stream'),
     genericSeconds: sysctls.read('nf_conntrack_generic_timeout'),
+    tcpTimeWaitSeconds: sysctls.read('nf_conntrack_tcp_timeout_time_wait'),
+    tcpCloseSeconds: sysctls.read('nf_conntrack_tcp_timeout_close'),
     shortestSeconds: Math.min(...silent.flatMap((setting) => readIfThere(sysctls, setting))),
   };
 }

@@ -65,5 +65,9 @@ export function makeReplicator(
   });
   host.kernel.onMalformed = () => void replicator.dependencies.counters.malformedMessages++;
 
+  // New rules may change the coverage, or switch the events of some flows off.
+  host.ruleset.onChange(() => {
+    for (const { parts } of replicator.groups) parts.reconciler.pace.doubt();
+  });
   return replicator;
 }

@@ -226,6 +226,11 @@ export class FlowTable {
     return this.#word(slot, SlotWord.attributes) >>> 16;
   }
 
+  /** Its TCP state, or 0, without reading the rest. */
+  tcpState(slot: number): number {
+    return (this.#word(slot, SlotWord.attributes) >>> 8) & 0xff;
+  }
+
   /** Seconds until the flow ends, rounded up, 0 if it should have; 0 also if it has no timeout. */
   remainingSeconds(slot: number, nowMs: number = this.nowMs()): number {
     const deadline = readPair(this.#arena.words(slot), this.#at(slot, SlotWord.deadline));

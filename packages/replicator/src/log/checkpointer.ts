@@ -21,9 +21,9 @@ export interface CheckpointerOptions {
 
 /** 64 MiB are about a million operations, and a second of replay. Writing a flow costs several times as much as replaying it. */
 export const checkpointerDefaults: CheckpointerOptions = {
-  lookIntervalMs: 500,
+  lookIntervalMs: 2_000,
   logBytesMax: 64 * 1024 * 1024,
-  intervalMsMax: 30_000,
+  intervalMsMax: 300_000,
 };
 
 /** Each round writes all elements of the sets, so large sets space the rounds out. */

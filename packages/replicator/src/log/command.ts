@@ -33,6 +33,8 @@ export interface BatchCommand {
   readonly generations?: Uint8Array;
   /** Those of its deletes that a program has made, as operations. It needs `generations`. Releases before 0.4.0 neither write nor read it. */
   readonly revoked?: Uint8Array;
+  /** The connections that have closed before their commit, as creates. They get no rows. Their generations follow those of `operations`. It needs `revoked`. */
+  readonly closed?: Uint8Array;
 }
 
 /** A node that VRRP made MASTER asks to become the active node: compare-and-set on the epoch (rules A3, A4). */
@@ -161,6 +163,7 @@ function fieldsOf(command: Command): readonly unknown[] {
         command.operations,
         ...(command.generations ? [command.generations] : []),
         ...(command.revoked ? [command.revoked] : []),
+        ...(command.closed ? [command.closed] : []),
       ];
     case CommandKind.activate:
       return [
@@ -324,5 +327,6 @@ function batchOf(read: FieldReader): BatchCommand {
     operations: read.bytes('operations'),
     ...(read.hasMore ? { generations: read.bytes('generations') } : {}),
     ...(read.hasMore ? { revoked: read.bytes('revoked') } : {}),
+    ...(read.hasMore ? { closed: read.bytes('closed') } : {}),
   };
 }

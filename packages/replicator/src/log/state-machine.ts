@@ -76,6 +76,8 @@ export interface AppliedListener {
   ): void;
   /** Only the remaining time of a row has changed. */
   onFlowTouched(slot: number): void;
+  /** Connections have closed before their commit. It comes before the batch's rows, which may be of their tuples' next connections. */
+  onFlowsClosed?(creates: Uint8Array): void;
   /** A row is about to leave the table. @param isRevoked whether a program has deleted the flow */
   onFlowRemoved(flow: FlowFields, isRevoked?: boolean): void;
   /** An expectation came into the state or left it, by a batch of that node. */
@@ -210,7 +212,10 @@ export class ReplicatedStateMachine implements StateMachine<Outcome> {
     this.#begunMs = this.#dependencies.table.nowMs();
     const command = decodeCommand(entry.data);
     if (command.kind === CommandKind.batch)
-      this.#appliedBytes += Math.max(0, command.operations.length - entry.data.length);
+      this.#appliedBytes += Math.max(
+        0,
+        command.operations.length + (command.closed?.length ?? 0) - entry.data.length,
+      );
     return this.#applyCommand(command, entry.index);
   }
 
@@ -315,6 +320,7 @@ export class ReplicatedStateMachine implements StateMachine<Outcome> {
     try {
       this.#notes = new BatchNotes(command.generations);
       if (command.revoked) this.#notes.findRevoked(command.revoked, table);
+      if (command.closed) this.#dependencies.listener.onFlowsClosed?.(command.closed);
       const counts = table.apply(operations, this.#observer);
       counters.operationsApplied.create += counts.created + counts.replaced;
       counters.operationsApplied.update += counts.updated;

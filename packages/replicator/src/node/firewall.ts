@@ -9,7 +9,7 @@ import { leaveSteering, Steering } from '../cluster/steering/steering.ts';
 import { CommandFormatError } from '../errors.ts';
 import { addressRoles } from '../flows/address-roles.ts';
 import { ReplicationRules } from '../flows/replication-rules.ts';
-import { type Command, CommandKind, decodeCommand } from '../log/command.ts';
+import { type BatchCommand, type Command, CommandKind, decodeCommand } from '../log/command.ts';
 import { isAgreed } from '../log/feature-level.ts';
 import { countBy } from '../metrics.ts';
 import { serveExplain } from '../operator/checks/explain-answers.ts';
@@ -41,6 +41,7 @@ type OwnParts =
   | 'path'
   | 'publish'
   | 'needsLog'
+  | 'commitsRarely'
   | 'hasUnreported'
   | 'hooksWatch'
   | 'foreignDeletes'
@@ -94,6 +95,7 @@ export class Firewall {
       steering: () => this.#steering,
       restorePhase: () => this.restore?.phase ?? 'none',
       ...{ path, kernel, publish: () => this.link.publish(), needsLog: () => this.link.needsLog },
+      commitsRarely: () => this.link.commitsRarely,
       hasUnreported: () => this.link.hasUnreported,
       hooksWatch: new HooksWatch(options.hooks, { ...shared, kernel }),
       foreignDeletes: new ForeignDeletes(shared),
@@ -158,6 +160,7 @@ export class Firewall {
 
   stop(): void {
     this.link.stop();
+    this.restore?.stamps.stop();
     this.#steering?.stop();
     this.context.sync.stop();
     this.proof.prover.stop();
@@ -202,6 +205,12 @@ export class Firewall {
     if (this.groups.some(({ state }) => state.isDrained)) this.#steering?.withdraw('drain');
     this.#steering?.start();
     this.context.wake();
+  }
+
+  /** The log has accepted a batch. */
+  onBatch(command: BatchCommand, index: number): void {
+    this.link.onBatch(command, index);
+    this.restore?.stamps.noteFlows();
   }
 
   /** The members or their addresses may have changed. */

@@ -42,6 +42,7 @@ export interface FirewallContext extends NodeContext, Omit<ReplicatorDependencie
   /** Sends the data path its settings, if they have changed. */
   readonly publish: () => void;
   readonly needsLog: () => boolean;
+  readonly commitsRarely: () => boolean;
   /** Whether packets have changed a flow here that another node has yet to commit. */
   readonly hasUnreported: () => boolean;
   readonly selectors: GroupSelectors;

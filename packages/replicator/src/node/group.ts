@@ -307,7 +307,7 @@ export class TrafficGroup {
 
   #beacon(): Beacon {
     const { mastering: isMaster, priority = null } = this.activity;
-    const isStuck = this.parts.capture.oldestUncommittedMs >= stuckMs;
+    const isStuck = this.parts.capture.overdueMs >= stuckMs;
     return {
       isMaster,
       priority,

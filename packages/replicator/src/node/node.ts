@@ -141,6 +141,11 @@ export class ClusterNode<Options extends NodeOptions, Dependencies extends NodeD
     return kernelSideOf(this.parts, mode, this.#failure);
   }
 
+  /** Resolves when the table has the flows that this kernel has now, or after a second. */
+  async settle(): Promise<void> {
+    await Promise.all(this.groups.filter((it) => it.isActive).map((it) => it.settle()));
+  }
+
   deleteFlows(flows: readonly FlowFields[] = []): Promise<number> {
     return new FlowOrders(this.parts.firewall).delete(flows);
   }
@@ -195,7 +200,7 @@ export class ClusterNode<Options extends NodeOptions, Dependencies extends NodeD
   onBatch(command: Log.BatchCommand, outcome: Outcome, index = 0): void {
     const { group, node, epoch } = command;
     const isAccepted = outcome.kind === 'accepted';
-    if (isAccepted) this.parts.firewall?.link.onBatch(command, index);
+    if (isAccepted) this.parts.firewall?.onBatch(command, index);
     if (isAccepted) this.parts.leaderDuties.noteWritten(group);
     this.#group(group)?.onBatch(node, epoch, isAccepted, index);
   }
@@ -279,6 +284,10 @@ export class ClusterNode<Options extends NodeOptions, Dependencies extends NodeD
     const group = this.parts.firewall?.groupOfRow(slot);
     group?.parts.changes.flowChanged(slot, change === 'replaced', source);
     if (change !== 'updated') group?.parts.expectations.onFlowCreated(slot);
+  }
+
+  onFlowsClosed(creates: Uint8Array): void {
+    this.flowFeed.noteClosed(creates);
   }
 
   onFlowRemoved(flow: FlowFields, isRevoked = false): void {

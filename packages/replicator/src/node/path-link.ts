@@ -1,5 +1,6 @@
 import { isWitness } from '../log/cluster-state.ts';
 import type { BatchCommand } from '../log/command.ts';
+import { closedListLevel } from '../log/feature-level.ts';
 import type { ReplicatorOptions } from '../options.ts';
 import type { PathSettings } from '../path/channel.ts';
 import type { PathNews } from '../path/path-client.ts';
@@ -15,6 +16,8 @@ export class PathLink {
   hasUnreported = false;
   /** Whether a ready standby that is connected gets new flows from the log alone. */
   needsLog = true;
+  /** No standby forwards, and all that are ready take closes and marks directly. So none waits for the log. */
+  commitsRarely = false;
   readonly #options: ReplicatorOptions;
   readonly #context: FirewallContext;
   readonly #groups: readonly TrafficGroup[];
@@ -58,12 +61,13 @@ export class PathLink {
   }
 
   /** Call it before the batch's rows are written to the kernel. */
-  onBatch({ operations, generations }: BatchCommand, index: number): void {
+  onBatch({ operations, generations, closed }: BatchCommand, index: number): void {
     this.#index = index;
     // They are views on the log's buffer, all of which a thread would get.
     const copies = {
       operations: new Uint8Array(operations),
       generations: generations && new Uint8Array(generations),
+      closed: closed && new Uint8Array(closed),
     };
     this.#context.path.post({ kind: 'commit', index, ...copies });
   }
@@ -80,10 +84,11 @@ export class PathLink {
     if (text === this.#published) return;
     this.#published = text;
     this.needsLog = settings.needsLog;
+    this.commitsRarely = settings.commitsRarely;
     this.#context.path.post({ kind: 'settings', settings });
   }
 
-  #settings(): PathSettings {
+  #settings(): Required<PathSettings> {
     const { state, consensus } = this.#context;
     const { node } = this.#options;
     const { members, quorum } = consensus.status();
@@ -91,6 +96,13 @@ export class PathLink {
     const others = firewalls.filter(({ id }) => id !== node);
     const connected = others.filter(
       ({ id }) => consensus.isGuest || members.some((it) => it.id === id && it.connected),
+    );
+    const isRouted =
+      this.#options.replication?.asymmetric ||
+      this.#context.steering() !== null ||
+      this.#groups.some(({ parts }) => parts.forwarders.isShared);
+    const reachesAll = others.every(
+      (it) => !it.ready || (connected.includes(it) && this.#reached.has(it.id)),
     );
     return {
       number: firewalls.filter(({ id }) => id < node).length,
@@ -101,6 +113,7 @@ export class PathLink {
       hasQuorum: quorum,
       isInSync: this.#groups.every(({ isReady }) => isReady),
       needsLog: connected.some(({ id, ready }) => ready && !this.#reached.has(id)),
+      commitsRarely: reachesAll && !isRouted && state.featureLevel >= closedListLevel,
       timeouts: this.#groups[0]!.applier.hold.timeouts,
       groups: this.#groups.map((group) => group.pathSettings),
     };

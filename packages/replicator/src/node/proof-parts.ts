@@ -21,18 +21,20 @@ export function makeProofParts(
     isActive: () => groups.some(({ role }) => role.name === 'active'),
     forwards: () => hasForwarded() && groups.some(isStandby),
     isReplicated: (entry) => isReplicated(entry, groups[context.selectors.indexOf(entry)]),
-    oldestUncommittedMs: () =>
-      Math.max(...groups.map((it) => it.parts.capture.oldestUncommittedMs)),
+    oldestUncommittedMs: () => Math.max(...groups.map((it) => it.parts.capture.overdueMs)),
   });
   const kernelIndex = (): number =>
     Math.min(
       context.appliedIndex(),
       ...groups.filter(isStandby).map((it) => it.applier.kernelIndex),
     );
+  const onDifference = (): void => {
+    for (const { parts } of groups) parts.reconciler.pace.doubt();
+  };
   return {
     synthetic,
     prover,
-    answers: new ProofAnswers(node, { ...context, synthetic, kernelIndex }),
+    answers: new ProofAnswers(node, { ...context, synthetic, kernelIndex, onDifference }),
   };
 }
 

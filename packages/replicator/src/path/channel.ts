@@ -39,6 +39,8 @@ export interface PathSettings {
   readonly isInSync: boolean;
   /** Whether a standby gets its flows from the log alone. */
   readonly needsLog: boolean;
+  /** The active node commits about once a second, and sends closes and marks directly. */
+  readonly commitsRarely?: boolean;
   readonly timeouts: FlowTimeouts;
   readonly groups: readonly GroupSettings[];
 }
@@ -63,6 +65,7 @@ export interface Commit {
   readonly operations?: Uint8Array;
   /** Absent if the active node runs a release before 0.3.0. */
   readonly generations?: Uint8Array | undefined;
+  readonly closed?: Uint8Array | undefined;
 }
 
 export type ToPath =
@@ -103,6 +106,8 @@ export const PathEvent = {
   ahead: 9,
   /** The value is a position in `releaseReasons`. */
   unprotected: 10,
+  /** The log lists the connection as closed, and no record has closed its entry. The value is its generation. */
+  ended: 11,
   expected: 12,
   unexpected: 13,
 } as const;

@@ -11,6 +11,7 @@ import { isStray } from '../flows/stray-entry.ts';
 import { isOpenTcp, isReplied } from '../flows/tcp-tracking.ts';
 import { BatchNotes } from '../log/batch-notes.ts';
 import type { Commit } from './channel.ts';
+import { PathEvent } from './channel.ts';
 import type { PathContext } from './context.ts';
 import { hasStatusOf, isRevised, phaseOf } from './merge.ts';
 import { olderCommitGeneration } from './older-records.ts';
@@ -70,7 +71,7 @@ export class Commits {
     });
   }
 
-  apply({ index, operations, generations }: Commit): void {
+  apply({ index, operations, generations, closed }: Commit): void {
     const context = this.#context;
     context.index = index;
     if (operations === undefined) return;
@@ -92,7 +93,26 @@ export class Commits {
       else if (kind === OperationKind.delete) this.#onDelete(known);
       else this.#merge(known, reader.fields);
     }
+    if (closed !== undefined) this.#applyClosed(closed, notes);
     context.generations.observe(this.#newestGeneration);
+  }
+
+  /** No row follows for these connections. So an entry that no record closes is treated like that of a deleted row. */
+  #applyClosed(creates: Uint8Array, notes: BatchNotes): void {
+    const { records, feed, index, nowMs } = this.#context;
+    for (const reader = this.#reader.reset(creates); reader.next(); ) {
+      const [key, generation] = [this.#key.set(reader.fields), notes.nextGeneration()];
+      const known = records.find(key);
+      this.#buckets[bucketOf(key) + changedAt] = index;
+      // The batch has created the tuple's next connection.
+      if (this.hasPassed(key, generation + 1)) continue;
+      this.#noteCreate(key, generation, reader.fields);
+      if (known !== undefined && known.generation <= generation)
+        this.#onCreate(known, reader.fields, generation);
+      if (known === undefined || known.isRemoved || known.entry === 'missing')
+        feed.add(PathEvent.ended, reader.fields, generation);
+      if (known?.isCovered && known.generation === generation) known.dueMs = nowMs;
+    }
   }
 
   #noteCreate(key: FlowKeyProbe, generation: number, flow: FlowFields): void {

@@ -64,6 +64,15 @@ export class Hold {
     return leftSeconds(flow) + this.#lengthOf(flow);
   }
 
+  /** The entry of a closed record expires by itself, because it may never get a row. The record has the longest timeout of all closing states. */
+  closedSeconds({ tcpState, timeoutSeconds }: FlowFields): number {
+    const { tcpCloseSeconds = Infinity, tcpTimeWaitSeconds = Infinity } = this.timeouts;
+    return (
+      1 +
+      Math.min(timeoutSeconds, tcpState === TcpState.close ? tcpCloseSeconds : tcpTimeWaitSeconds)
+    );
+  }
+
   /** What a stored flow had left. Packets renew an established connection without an entry in the log. */
   storedSeconds(row: FlowFields): number {
     return isEstablishedTcp(row) ? this.timeouts.tcpEstablishedSeconds : this.ownSeconds(row);
@@ -78,6 +87,7 @@ export class Hold {
 
   /** A hold that ran down, or was undone by a packet, is due to be restored. */
   isDue(row: FlowFields, entry: FlowFields): boolean {
+    if (isClosedTcp(entry)) return outlives(row, entry.timeoutSeconds);
     const wanted = Math.min(this.timeoutSeconds(row), this.#lengthOf(row));
     const own = isEstablishedTcp(row) ? 0 : leftSeconds(row);
     return isTimed(entry) && entry.timeoutSeconds < Math.max(wanted / 2, own);
@@ -200,6 +210,11 @@ export function isRenewedElsewhere(row: FlowFields, entrySeconds = 0): boolean {
     !longLived.has(row.protocol) &&
     leftSeconds(row) - entrySeconds > movedSecondsMin
   );
+}
+
+/** A repeated FIN takes a half-closed connection to TIME_WAIT, where its data still passes. Its row then outlives a standby's entry. */
+export function outlives(closedRow: FlowFields, entrySeconds = 0): boolean {
+  return leftSeconds(closedRow) - entrySeconds > movedSecondsMin;
 }
 
 /** Whether the protocol's own long timeout counts, which is no hold and neither touched nor re-armed. */

@@ -184,7 +184,8 @@ export class LocalEvents {
     const context = this.#context;
     const { records, generations } = context;
     if (known === undefined) {
-      if (context.logs(group) || context.admission.rules.of(entry).mode === 'none') return 0;
+      const isLeftToLog = context.logs(group) && !context.settings.commitsRarely;
+      if (isLeftToLog || context.admission.rules.of(entry).mode === 'none') return 0;
       const isClosing = isClosingTcp(entry);
       const record = this.#add(entry, group, 0, isClosing ? 0 : generations.next());
       if (isClosing) this.#publish(record, false);
@@ -276,5 +277,6 @@ export class LocalEvents {
     if (mode !== 'active') context.feed.hasUnreported = true;
     else if (isReported && !context.records.unwritten.has(record)) record.reportedIn = epoch;
     if (isUrgent || !context.logs(record.group)) context.records.unsent.add(record);
+    else if (context.settings.commitsRarely) this.#reports.gathered.add(record);
   }
 }

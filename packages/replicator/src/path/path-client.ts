@@ -96,7 +96,7 @@ export class PathClient {
         for (const flow of flows) this.#keys.add(flow, reason);
         return this.write(this.#keys);
       },
-      dump: (onPage) => table.dump(onPage),
+      dump: (onPage, filter) => table.dump(onPage, filter),
       dumpExpectations: (found) => table.dumpExpectations(found),
       count: () => table.count(),
       countMax: () => table.countMax(),

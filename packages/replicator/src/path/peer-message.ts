@@ -18,7 +18,7 @@ export const MessageFlag = {
   inSync: 2,
   /** Translated from a release without generations. */
   older: 4,
-  /** A held reply waits for the commit of records that were sent before. */
+  /** A held reply or a standby waits for the commit of records that were sent before. */
   urgent: 8,
 } as const;
 

@@ -1,6 +1,7 @@
 import { type FlowFields, FlowKeyProbe } from '@raftwall/flow-table';
 import { Protocol } from '@raftwall/netlink/constants';
 import { isClosingTcp } from '../flows/flow-progress.ts';
+import { copiedWindowMs } from '../options.ts';
 import type { Commits } from './commits.ts';
 import type { PathContext } from './context.ts';
 import { olderRecordGeneration } from './older-records.ts';
@@ -29,6 +30,7 @@ export class PeerRecords {
     readonly groups: readonly number[];
   }[] = [];
   #isUrged = false;
+  #urgedAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(context: PathContext, commits: Commits, peers: Peers) {
     this.#context = context;
@@ -46,7 +48,7 @@ export class PeerRecords {
       outcomes.push(this.#take(message, reader, group));
     }
     this.#isUrged ||= (message.flags & MessageFlag.urgent) !== 0;
-    if (message.id !== 0) this.#unanswered.push({ message, outcomes, groups });
+    this.#unanswered.push({ message, outcomes, groups });
   }
 
   /** Call it when the records are written. */
@@ -55,8 +57,12 @@ export class PeerRecords {
     this.#isUrged = false;
     if (this.#unanswered.length === 0) return;
     for (const { message, outcomes, groups } of this.#unanswered.splice(0)) {
+      if (message.id === 0) {
+        if (outcomes.some(needsRow)) this.#urge(message.from);
+        continue;
+      }
       const verdicts = outcomes.map((it, at) => {
-        const verdict = typeof it === 'number' ? it : it.verdict;
+        const verdict = verdictOf(it);
         // Only the active node refuses a flow permanently.
         const mayRefuse =
           message.flags & MessageFlag.claim ||
@@ -66,6 +72,17 @@ export class PeerRecords {
       });
       this.#peers.answer(message, new Uint8Array(verdicts));
     }
+  }
+
+  #urge(sender: string): void {
+    const { nowMs, settings } = this.#context;
+    if (
+      nowMs - this.#urgedAtMs < copiedWindowMs ||
+      !settings.groups.some((it) => it.active === sender && !it.forwards)
+    )
+      return;
+    this.#urgedAtMs = nowMs;
+    this.#peers.urge(sender);
   }
 
   #take(
@@ -137,4 +154,13 @@ export class PeerRecords {
     if (!known?.isLogged) return 0;
     return tag === 0 || known.generation === 0 ? known.generation : null;
   }
+}
+
+function verdictOf(outcome: Outcome): number {
+  return typeof outcome === 'number' ? outcome : outcome.verdict;
+}
+
+/** This kernel gets the flow only from the log, so the active node should commit soon. */
+function needsRow(outcome: Outcome): boolean {
+  return verdictOf(outcome) !== Verdict.taken && verdictOf(outcome) !== Verdict.obsolete;
 }

@@ -55,11 +55,10 @@ function create(wanted: Wanted, role: Role): Decision {
 }
 
 /** The timeout of the record's entry. */
-export function secondsOf(wanted: Wanted, { mode, forwards, hold }: Role): number {
+export function secondsOf(wanted: Wanted, { mode, hold }: Role): number {
   const [flow, { source, isLocal }] = [wanted.flow, wanted.record!];
   const isUsed = mode === 'active' || mode === 'addOnly';
-  // A closed entry that packets may meet expires by itself.
-  if (isClosedTcp(flow) && (isUsed || forwards)) return flow.timeoutSeconds + 1;
+  if (isClosedTcp(flow)) return hold.closedSeconds(flow);
   if (!isUsed) return hold.timeoutSeconds(flow);
   // The firewall that saw the end of an older handshake may have died.
   const isOrphan = hold.mayBeEstablished(flow) || (isHalfOpenTcp(flow) && wanted.ageMs > repeatMs);

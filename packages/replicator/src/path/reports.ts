@@ -19,6 +19,8 @@ const gatherMs = 25;
 
 /** Sends pending records to the other firewalls, repeats them until the active node has them, and removes them when the log does. */
 export class Reports {
+  /** The active node's closes and marks. They leave with the next sweep, by when most closes are complete. */
+  readonly gathered = new Set<Pending>();
   readonly #context: PathContext;
   readonly #peers: Peers;
   /** The closes of a steering owner, which only the active node needs. */
@@ -33,7 +35,7 @@ export class Reports {
   /** Sends the records that packets have changed. */
   send(): void {
     const context = this.#context;
-    const { records, settings, feed } = context;
+    const { records, feed } = context;
     if (context.nowMs >= this.#closesDueMs) this.#sendCloses();
     if (records.unsent.size === 0) return;
     const due: Pending[] = [];
@@ -47,9 +49,12 @@ export class Reports {
       if (!context.isActive(record.group)) feed.counts.relayed += 1;
     }
     records.unsent.clear();
-    for (let at = 0; at < due.length; at += recordsMax) {
-      this.#peers.sendState(settings.peers, due.slice(at, at + recordsMax));
-    }
+    this.#sendToAll(due);
+  }
+
+  #sendToAll(due: readonly Pending[]): void {
+    for (let at = 0; at < due.length; at += recordsMax)
+      this.#peers.sendState(this.#context.settings.peers, due.slice(at, at + recordsMax));
   }
 
   /** The record is about to be replaced. */
@@ -62,6 +67,10 @@ export class Reports {
   sweep(): void {
     const { records, feed, nowMs, settings } = this.#context;
     const due = settings.groups.map((): Pending[] => []);
+    this.#sendToAll(
+      [...this.gathered].filter((it) => !it.isRemoved && !it.isCovered && isReportable(it)),
+    );
+    this.gathered.clear();
     feed.hasUnreported = false;
     records.forEach((record) => {
       const { mode, epoch } = this.#context.role(record.group);

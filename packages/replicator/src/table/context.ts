@@ -39,6 +39,8 @@ export interface TableContext extends NodeContext {
   readonly mayClean: () => boolean;
   /** Whether a standby gets new flows from the log alone. */
   readonly needsLog: () => boolean;
+  /** As in `PathSettings`. */
+  readonly commitsRarely: () => boolean;
   /** Informs the role, and the data path of its settings. */
   readonly dispatch: (input: Input) => void;
   readonly publish: () => void;

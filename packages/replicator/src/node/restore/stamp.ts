@@ -1,4 +1,5 @@
 import type { Clock, LocalDisk, Logger, RestoreRecord, Stamp } from '../../ports.ts';
+import { Alarm } from '../../tasks.ts';
 
 export interface StampKeeperDependencies {
   readonly disk: LocalDisk;
@@ -8,7 +9,7 @@ export interface StampKeeperDependencies {
 }
 
 /** The least time between two writes. Flows that are newer than the stamp are restored only with a quorum. */
-const pauseMs = { urgent: 0, applied: 900, idle: 5_000 } as const;
+const pauseMs = { urgent: 0, applied: 800, idle: 5_000 } as const;
 
 /** Keeps the stamp on disk up to date. */
 export class StampKeeper {
@@ -18,6 +19,8 @@ export class StampKeeper {
   #written: Stamp;
   #writtenAtMs = Number.NEGATIVE_INFINITY;
   #urgentIndex = 0;
+  /** null until the first check: a start replays batches before that. */
+  #alarm: Alarm | null = null;
   #writing: Promise<void> | null = null;
   #hasFailed = false;
 
@@ -48,7 +51,19 @@ export class StampKeeper {
     queueMicrotask(() => this.check());
   }
 
+  /** A batch is being applied. Its flows have waited for it, and must not wait for the next check too. */
+  noteFlows(): void {
+    this.#alarm?.set(
+      Math.max(this.#writtenAtMs + pauseMs.applied, this.#dependencies.clock.nowMs()) + 2,
+    );
+  }
+
+  stop(): void {
+    this.#alarm?.stop();
+  }
+
   check(): void {
+    this.#alarm ??= new Alarm(this.#dependencies.clock, () => this.check());
     this.#update();
     if (this.#writing !== null || this.#stamp === this.#written) return;
     const { index } = this.#written.applied;

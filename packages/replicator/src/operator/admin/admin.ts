@@ -108,12 +108,14 @@ export class Admin implements AdminPort {
     return this.#listing.page(query, from, limit, signal);
   }
 
-  deleteFlows(query: FlowQuery): Promise<number> {
-    return this.#listing.forEach(query, (flows) => this.#node.deleteFlows(flows));
+  async deleteFlows(query: FlowQuery): Promise<number> {
+    await this.#node.settle?.();
+    return await this.#listing.forEach(query, (flows) => this.#node.deleteFlows(flows));
   }
 
-  markFlows(query: FlowQuery, mark: number): Promise<number> {
-    return this.#listing.forEach(query, (flows) => this.#node.markFlows(flows, mark));
+  async markFlows(query: FlowQuery, mark: number): Promise<number> {
+    await this.#node.settle?.();
+    return await this.#listing.forEach(query, (flows) => this.#node.markFlows(flows, mark));
   }
 
   async limitFlows(flowsMax: number): Promise<void> {

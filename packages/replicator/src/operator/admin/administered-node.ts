@@ -81,6 +81,8 @@ export interface AdministeredNode extends TableNode {
   deleteFlows(flows: readonly FlowFields[]): Promise<number>;
   /** Sets the mark of flows of the table, which it writes into the cells; else as `deleteFlows`. */
   markFlows(flows: readonly FlowFields[], mark: number): Promise<number>;
+  /** Commits the newest flows of this kernel, so that an order finds them in the table. */
+  settle?(): Promise<void>;
   reconcileNow(reason: string): Promise<void>;
   /** Carries nothing any more until `undrain`; resolves when another node does. Rejects with a `RefusalError`. */
   drain(): Promise<void>;

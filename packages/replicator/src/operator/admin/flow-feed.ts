@@ -1,4 +1,4 @@
-import { type FlowFields, FlowRecord } from '@raftwall/flow-table';
+import { type FlowFields, FlowRecord, OperationReader } from '@raftwall/flow-table';
 import type { FlowEvent, FlowQuery } from '../views/admin-port.ts';
 import { compileQuery, viewFlow } from '../views/flow-view.ts';
 import { Owners } from './owners.ts';
@@ -54,6 +54,15 @@ export class FlowFeed {
   /** A row is about to go. */
   noteRemoved(flow: FlowFields): void {
     if (this.#watchers.size > 0) this.#note('destroy', flow);
+  }
+
+  /** These connections have begun and ended without a row. */
+  noteClosed(creates: Uint8Array): void {
+    if (this.#watchers.size === 0) return;
+    for (const reader = new OperationReader(creates); reader.next(); ) {
+      this.#note('new', reader.fields);
+      this.#note('destroy', reader.fields);
+    }
   }
 
   /** The table was replaced by a snapshot: what changed by that is not told flow by flow. */

@@ -14,6 +14,8 @@ export interface ProofAnswersDependencies extends NodeContext {
   readonly kernel: KernelView;
   readonly synthetic: SyntheticEntry;
   readonly kernelIndex: () => number;
+  /** The kernel differs from the table, so the next periodic resync has to read all of it. */
+  readonly onDifference: () => void;
 }
 
 const natBits = ConntrackStatus.sourceNat | ConntrackStatus.destinationNat;
@@ -65,6 +67,11 @@ export class ProofAnswers {
     ]).finally(() => {
       this.#requests -= 1;
     });
+    const isLacking = (flow: FlowFields, at: number): boolean => {
+      const row = operations[1 + at] === 1 ? null : this.#rowOf(flow);
+      return row !== null && this.#wouldCarry(row, flow);
+    };
+    if (isChanged || flows.some(isLacking)) this.#dependencies.onDifference();
     operations[0] = isWritten ? this.#state(sequence, isChanged) : StandbyState.refusing;
     const answer = { kind: PeerMessageKind.proofAnswer, node: this.#node, id, sequence };
     consensus.sendDirect?.(node, encodeProofMessage({ ...answer, operations }));

@@ -1,5 +1,6 @@
 import { type FlowFields, FlowKeyProbe, OperationWriter } from '@raftwall/flow-table';
-import { type CaptureOptions, copiedWindowMs } from '../../options.ts';
+import { isClosedTcp } from '../../flows/tcp-tracking.ts';
+import { type CaptureOptions, copiedWindowMs, rareWindowMs } from '../../options.ts';
 import { Alarm } from '../../tasks.ts';
 import type { TableContext } from '../context.ts';
 import { ExpectationCapture } from './expectation-capture.ts';
@@ -18,6 +19,9 @@ export class CaptureWindow {
   readonly #context: TableContext;
   readonly #writer = new OperationWriter({ byteLengthMax: 32 * 1024 * 1024 });
   readonly #revoked = new OperationWriter();
+  /** The connections that have closed before their commit, and their generations. */
+  readonly #closed = new OperationWriter({ byteLengthMax: 32 * 1024 * 1024 });
+  readonly #closedGenerations: number[] = [];
   #flows = new PendingFlows();
   #sinceMs = 0;
   #proposedAtMs = Number.NEGATIVE_INFINITY;
@@ -25,6 +29,8 @@ export class CaptureWindow {
   #isUrgent = false;
   /** The window has a change that matters to a session and that no early copy carries. */
   #isPrompt = false;
+  /** It has a change that the data path does not send, and that should not wait for a rare commit. */
+  #isShort = false;
   readonly #alarm: Alarm;
 
   constructor(context: TableContext) {
@@ -44,9 +50,15 @@ export class CaptureWindow {
 
   get oldestUncommittedMs(): number {
     const sinceMs = this.outbox.batches[0]?.madeAtMs ?? this.#sinceMs;
-    return this.outbox.batches.length + this.#flows.live === 0
+    return this.outbox.batches.length + this.#count === 0
       ? 0
       : this.#context.clock.nowMs() - sinceMs;
+  }
+
+  /** How long the oldest change has waited beyond its window. */
+  get overdueMs(): number {
+    const isLong = this.#context.commitsRarely();
+    return Math.max(0, this.oldestUncommittedMs - (isLong ? rareWindowMs : 0));
   }
 
   /** Flows with operations that are not applied. */
@@ -57,7 +69,7 @@ export class CaptureWindow {
   /** Forgets everything that is not applied. @param epoch that this node holds from now on, or 0 */
   reset(epoch: number): void {
     this.#flows.clear();
-    this.#revoked.reset();
+    this.#clearLists();
     this.expectations.clear();
     this.outbox.reset(epoch);
   }
@@ -84,12 +96,24 @@ export class CaptureWindow {
     const cell = this.#flows.find(probe);
     if (cell < 0 || this.#flows.kind(cell) === PendingKind.cancelled)
       this.put(probe, PendingKind.update, flow);
-    else this.#flows.merge(cell, probe, flow);
+    else {
+      this.#flows.merge(cell, probe, flow);
+      if (isClosedTcp(flow) && this.#context.commitsRarely()) this.#close(cell, probe, flow);
+    }
+  }
+
+  /** A connection that has closed before its commit needs no row. */
+  #close(cell: number, probe: FlowKeyProbe, flow: FlowFields): void {
+    const generation = this.#flows.moveCreate(cell, this.#closed);
+    if (generation === 0) return;
+    this.#closedGenerations.push(generation);
+    this.end(probe, flow);
   }
 
   /** @param isRevoked whether a program has deleted it. Then packets through another firewall must not bring it back. */
   end(probe: FlowKeyProbe, flow: FlowFields, isRevoked = false): void {
     if (isRevoked) this.#revoked.delete(flow);
+    if (isRevoked) this.shorten();
     const cell = this.#flows.find(probe);
     if (cell >= 0 && this.#flows.endAnnounced(cell)) return;
     const isUnknown =
@@ -106,7 +130,7 @@ export class CaptureWindow {
     const { outbox } = this;
     if (outbox.epoch === 0) return;
     // A batch is applied in one go, so it must not hold anybody's loop for long.
-    if (this.#flows.live >= this.#options.windowOperationsMax) this.#propose();
+    if (this.#count >= this.#options.windowOperationsMax) this.#propose();
     if (outbox.pendingFlows + this.#flows.size > this.#options.pendingFlowsMax)
       outbox.loseSequence();
   }
@@ -132,6 +156,10 @@ export class CaptureWindow {
     this.#isPrompt = true;
   }
 
+  shorten(): void {
+    this.#isShort = true;
+  }
+
   /** A packet waits for what is pending, so it is proposed as soon as the log can take it. */
   hurry(): void {
     this.#isUrgent = !this.#isEmpty;
@@ -146,14 +174,28 @@ export class CaptureWindow {
 
   /** Nothing waits to be proposed. */
   get #isEmpty(): boolean {
-    return this.#flows.live === 0 && this.expectations.ready === 0;
+    return this.#count === 0 && this.expectations.ready === 0;
+  }
+
+  get #count(): number {
+    return this.#flows.live + this.#closed.count;
+  }
+
+  #clearLists(): void {
+    this.#revoked.reset();
+    this.#closed.reset();
+    this.#closedGenerations.length = 0;
   }
 
   /** The first change after a silence is due at once. */
   #dueMs(): number {
     const { windowMsMin, windowMsMax } = this.#options;
     if (!this.#context.needsLog() && !this.#isPrompt && this.expectations.ready === 0) {
-      return this.#proposedAtMs + (this.#options.copiedWindowMs ?? copiedWindowMs);
+      const isLong = this.#context.commitsRarely() && !this.#isShort;
+      return (
+        this.#proposedAtMs +
+        (this.#options.copiedWindowMs ?? (isLong ? rareWindowMs : copiedWindowMs))
+      );
     }
     const isIdle = this.outbox.batches.length === 0;
     return isIdle ? this.#proposedAtMs + windowMsMin : this.#sinceMs + windowMsMax;
@@ -163,18 +205,18 @@ export class CaptureWindow {
     const flows = this.#flows;
     const { counters, clock } = this.#context;
     this.#proposedAtMs = clock.nowMs();
-    this.#isUrgent = false;
-    this.#isPrompt = false;
+    this.#isUrgent = this.#isPrompt = this.#isShort = false;
     this.#writer.reset();
-    const generations = flows.writeTo(this.#writer);
+    const generations = flows.writeTo(this.#writer, this.#closedGenerations);
     this.expectations.writeTo(this.#writer);
     counters.operationsProposed += this.#writer.count;
     counters.batchesProposed += 1;
     this.#flows = this.outbox.takeSpare();
     this.#flows.takeCells(flows);
-    const revoked = this.#revoked.count > 0 && { revoked: this.#revoked.finish() };
-    this.#revoked.reset();
+    const closed = this.#closed.count > 0 && { closed: this.#closed.finish() };
+    const revoked = (closed || this.#revoked.count > 0) && { revoked: this.#revoked.finish() };
+    this.#clearLists();
     const operations = this.#writer.finish();
-    this.outbox.add({ operations, generations, ...revoked }, flows, this.#sinceMs);
+    this.outbox.add({ operations, generations, ...revoked, ...closed }, flows, this.#sinceMs);
   }
 }

@@ -57,6 +57,11 @@ export class Capture {
     return Math.max(oldestUncommittedMs, this.#lookups.oldestMs, this.#delayed.overdueMs);
   }
 
+  /** The same without the planned wait for a rare commit, so it shows a log that hangs. */
+  get overdueMs(): number {
+    return Math.max(this.window.overdueMs, this.#lookups.oldestMs, this.#delayed.overdueMs);
+  }
+
   /** Whether every change that was captured until then is applied. */
   isCommittedUntil(atMs: number): boolean {
     const { uncommitted, oldestUncommittedMs } = this.window;
@@ -223,7 +228,8 @@ export class Capture {
     if (this.window.isKnown(probe)) this.#merge(probe, flow);
     else if (!this.#isAdmitted(probe, flow) || this.#isDeferred(probe, flow)) {
       this.#context.counters.notAdmitted += 1;
-    } else if (this.isFull) this.#refuse();
+    } else if (isClosedTcp(flow)) return;
+    else if (this.isFull) this.#refuse();
     else {
       this.noteUnheld(flow);
       this.#lookups.add(probe, flow);
@@ -257,9 +263,11 @@ export class Capture {
   }
 
   #onDestroy(probe: FlowKeyProbe, flow: FlowFields, portId: number): void {
-    this.#lookups.forget(probe);
+    const isKnown = this.window.isKnown(probe);
     this.#delayed.close(probe);
-    if (this.window.isKnown(probe)) this.destroys.handle(probe, flow, portId);
+    if (!isKnown && isClosedTcp(flow)) return;
+    this.#lookups.forget(probe);
+    if (isKnown) this.destroys.handle(probe, flow, portId);
     // It may be the late DESTROY of an earlier flow. A delayed flow is looked up when it is due.
     else if (
       this.admission.rules.of(flow).mode !== 'delayed' &&

@@ -1,7 +1,7 @@
 import { CaptureState, CommandKind, encodeCommand } from '../../log/command.ts';
 import { countBy } from '../../metrics.ts';
-import { Alarm } from '../../tasks.ts';
-import type { TableContext } from '../context.ts';
+import { Alarm, readEvents } from '../../tasks.ts';
+import type { CaptureParts } from './capture.ts';
 
 const retryMs = 100;
 
@@ -23,7 +23,7 @@ interface Moment {
 
 /** The active node's entry in the log that shows that it runs, and whether the log has the flows of its kernel. */
 export class Heartbeat {
-  readonly #context: TableContext;
+  readonly #context: CaptureParts;
   readonly #source: () => HeartbeatSource;
   readonly #alarm: Alarm;
   /** When the next one is due. */
@@ -32,9 +32,12 @@ export class Heartbeat {
   #asOf: Moment | null = null;
   /** The newest entry that asked for one. The applied index moves only after a run of entries. */
   #askedIndex = 0;
+  /** Capture has had every event from before this entry was applied. */
+  #readIndex = 0;
+  #isReading = false;
   #proposing = 0;
 
-  constructor(context: TableContext, source: () => HeartbeatSource) {
+  constructor(context: CaptureParts, source: () => HeartbeatSource) {
     this.#context = context;
     this.#source = source;
     this.#alarm = new Alarm(context.clock, () => this.check());
@@ -51,8 +54,9 @@ export class Heartbeat {
     }
     const source = this.#source();
     if (source.epoch === 0) return;
-    this.#asOf ??= this.#now();
-    const isKnown = this.#stateOf(source, this.#asOf) !== CaptureState.unknown;
+    if (this.#asOf === null) void this.#readEvents();
+    const isKnown =
+      this.#asOf !== null && this.#stateOf(source, this.#asOf) !== CaptureState.unknown;
     if (consensus.isGuest || (isKnown && consensus.status().quorum)) this.send();
   }
 
@@ -70,9 +74,10 @@ export class Heartbeat {
     const source = this.#source();
     const { epoch, coverage } = source;
     if (epoch === 0) return;
-    const asOf = this.#asOf ?? this.#now();
+    const asOf = this.#asOf ?? { ms: clock.nowMs(), index: this.#readIndex };
     const capture = this.#stateOf(source, asOf);
-    if (capture === CaptureState.unknown && !consensus.isGuest) this.#dueAtMs = 0;
+    const isOwed = capture === CaptureState.unknown || asOf.index < this.#askedIndex;
+    if (isOwed && !consensus.isGuest) this.#dueAtMs = 0;
     else {
       this.#dueAtMs = clock.nowMs() + this.#intervalMs;
       this.#asOf = null;
@@ -99,15 +104,26 @@ export class Heartbeat {
     this.#alarm.stop();
   }
 
-  #now(): Moment {
-    const { clock, appliedIndex } = this.#context;
-    return { ms: clock.nowMs(), index: Math.max(appliedIndex(), this.#askedIndex) };
+  /** The data path gathers events, so capture may not know the newest flows yet. */
+  async #readEvents(): Promise<void> {
+    if (this.#isReading) return;
+    const { clock, kernel, capture, appliedIndex } = this.#context;
+    const index = Math.max(appliedIndex(), this.#askedIndex);
+    this.#isReading = true;
+    await readEvents(kernel, clock);
+    this.#isReading = false;
+    this.#readIndex = index;
+    if (index >= this.#askedIndex) this.#asOf = { ms: clock.nowMs(), index };
+    capture.flush();
+    this.check();
   }
 
   #stateOf({ hasGap, oldestUncommittedMs }: HeartbeatSource, asOf: Moment): number {
     if (hasGap) return CaptureState.gap;
     const waitedMs = this.#context.clock.nowMs() - asOf.ms;
-    return oldestUncommittedMs <= waitedMs ? CaptureState.complete : CaptureState.unknown;
+    const isCommitted =
+      oldestUncommittedMs <= waitedMs && this.#context.capture.isCommittedUntil(asOf.ms);
+    return isCommitted ? CaptureState.complete : CaptureState.unknown;
   }
 
   /** A node whose storage has failed answers no Raft message. Only its heartbeats keep the leader from releasing its epoch. */

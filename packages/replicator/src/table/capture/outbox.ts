@@ -12,7 +12,7 @@ import { Alarm, pause } from '../../tasks.ts';
 import type { TableContext } from '../context.ts';
 import { PendingFlows, PendingKind } from './pending-flows.ts';
 
-type Content = Pick<BatchCommand, 'operations' | 'generations' | 'revoked'>;
+type Content = Pick<BatchCommand, 'operations' | 'generations' | 'revoked' | 'closed'>;
 
 interface Batch {
   readonly sequence: number;

@@ -97,6 +97,14 @@ export class PendingFlows {
     this.#fill(cell, kind, probe, isWhole ? flow : unpacked);
   }
 
+  /** Writes the create of a connection that the other firewalls know by its generation, which the cell then loses. @returns that, or 0 */
+  moveCreate(cell: number, writer: OperationWriter): number {
+    const generation = this.#generations[cell]!;
+    if (generation > 0) this.#cells.writeTo(cell, writer);
+    this.#generations[cell] = 0;
+    return generation;
+  }
+
   cancel(cell: number): void {
     this.#setKind(cell, PendingKind.cancelled);
   }
@@ -108,9 +116,9 @@ export class PendingFlows {
     return true;
   }
 
-  /** Writes every live flow as operations, in order. @returns the generations of the creates */
-  writeTo(writer: OperationWriter): Uint8Array {
-    const generations = new Float64Array(this.#size);
+  /** Writes every live flow as operations, in order. @returns the generations of the creates, and then `more` */
+  writeTo(writer: OperationWriter, more: readonly number[] = []): Uint8Array {
+    const generations = new Float64Array(this.#size + more.length);
     let creates = 0;
     for (let cell = 0; cell < this.#size; cell += 1) {
       const [kind, generation] = [this.#kinds[cell]!, this.#generations[cell]!];
@@ -122,7 +130,8 @@ export class PendingFlows {
         generations[creates++] = generation;
       if (isBrief) writer.delete(unpacked);
     }
-    return new Uint8Array(generations.buffer, 0, 8 * creates);
+    generations.set(more, creates);
+    return new Uint8Array(generations.buffer, 0, 8 * (creates + more.length));
   }
 
   /** Takes the cells of a window that is written: of a batch that waits for the log only keys and kinds are asked any more. */

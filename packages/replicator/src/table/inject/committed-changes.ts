@@ -9,8 +9,8 @@ import type { Applier } from './applier.ts';
 /** `wasBackup`: the VIPs have left since this node was last active, and its masqueraded flows with them. */
 type Context = TableContext & { readonly applier: Applier; readonly wasBackup: () => boolean };
 
-/** A row has the timeout of the active node's last dump. The pause between two dumps is at most 20 s. */
-const expiredSecondsMax = 22;
+/** A row has the timeout of the active node's last dump. The pause between two dumps is at most 20 s, and a commit follows within a second. */
+const expiredSecondsMax = 23;
 
 /** Queues a group's committed changes for this kernel, unless they came from it. */
 export class CommittedChanges {

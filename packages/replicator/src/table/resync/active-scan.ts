@@ -1,10 +1,18 @@
-import { FlowAttribute, type FlowFields, type FlowRecord } from '@raftwall/flow-table';
+import {
+  FlowAttribute,
+  type FlowFields,
+  FlowKeyProbe,
+  type FlowRecord,
+} from '@raftwall/flow-table';
 import { entryDifference } from '../../flows/flow-difference.ts';
 import { sameKey } from '../../flows/flow-place.ts';
 import { changeFlags, SlotFlag } from '../../flows/local-flag.ts';
+import { isClosedTcp, isReplied } from '../../flows/tcp-tracking.ts';
 import { handshakeProtocols } from '../../path/admission.ts';
 import { isEstablishedTcp, isTimed } from '../../path/hold.ts';
 import { Reason } from '../../path/plan-facts.ts';
+import type { KernelEntryCursor } from '../../ports.ts';
+import { PendingKind } from '../capture/pending-flows.ts';
 import type { UnseenPackets } from '../relay/unseen-packets.ts';
 import type { DeadlineMemory } from './deadline-memory.ts';
 import { FlowKeyList } from './flow-key-list.ts';
@@ -20,8 +28,11 @@ interface ActiveScanContext extends ScanContext {
   /** null unless standbys forward too. */
   readonly unseen: UnseenPackets | null;
   readonly deadlines: DeadlineMemory;
+  readonly closedDeadlines: DeadlineMemory;
   readonly holds: Holds;
 }
+
+const foundMax = 4_096;
 
 /** The active node's resync. Its kernel is authoritative, so the differences go to the log. */
 export class ActiveScan extends Scan<ActiveScanContext> {
@@ -29,10 +40,21 @@ export class ActiveScan extends Scan<ActiveScanContext> {
   readonly #gone = new FlowKeyList(this.context.options.reconciler.deletesMax);
   readonly #stranded = new FlowKeyList(this.context.options.reconciler.deletesMax);
 
+  /** The first replied flows that it has logged. Most were only new, and their events have come since. */
+  readonly #found: FlowKeyProbe[] = [];
+
+  override get hasSurprises(): boolean {
+    return (
+      this.#found.length === foundMax || this.#found.some((it) => !this.context.touched.has(it))
+    );
+  }
+
   override async run(observer: DumpObserver | null): Promise<void> {
     const { kernel, capture, applier, isOver } = this.context;
     this.digest = null;
     await super.run(observer);
+    if (this.context.isPartial)
+      await kernel.dump((page) => this.#onUnreplied(page), { unreplied: true });
     while (this.#gone.count > 0 && !isOver()) await this.#reportGone(this.#gone.takePage());
     // Their next packets create new entries, with a NAT address that works here.
     while (this.#stranded.count > 0 && applier.writesKernel && !isOver()) {
@@ -42,6 +64,7 @@ export class ActiveScan extends Scan<ActiveScanContext> {
       this.counts.deleted += flows.length;
       await this.afterPage();
     }
+    capture.flush();
     this.isUnfinished ||= this.#gone.wasCut && this.counts.deleted > 0;
   }
 
@@ -57,6 +80,7 @@ export class ActiveScan extends Scan<ActiveScanContext> {
       // An extended timeout shows nothing about the flow's packets, so it must not reach the log.
       entry.timeoutSeconds = isHeld ? hold.ownSeconds(row) : hold.rearmedSeconds(row);
     } else unseen?.inspect(slot, row, entry);
+    if (capture.window.pendingKind(this.key)) return;
     const attributes = entryDifference('kernel', row, entry);
     if (attributes !== 0) {
       this.counts.updated += 1;
@@ -66,7 +90,10 @@ export class ActiveScan extends Scan<ActiveScanContext> {
 
   protected onExtra(entry: FlowFields, isOutdated: boolean): boolean {
     const { capture } = this.context;
-    if (isOutdated || !this.#isAdmitted(entry) || !capture.isDue(entry)) return false;
+    if (isOutdated || capture.window.pendingKind(this.key)) return false;
+    if (!this.#isAdmitted(entry) || !capture.isDue(entry)) return false;
+    if (isReplied(entry) && this.#found.length < foundMax)
+      this.#found.push(new FlowKeyProbe().set(entry));
     this.counts.created += 1;
     capture.report(entry, false);
     return false;
@@ -74,9 +101,10 @@ export class ActiveScan extends Scan<ActiveScanContext> {
 
   /** A flow has ended only if it was here, and was missed twice or seen to be destroyed. Or its own time has run out. */
   protected onMissing(slot: number, hasEvent: boolean): void {
-    const { table, applier, room } = this.context;
+    const { table, applier, room, capture } = this.context;
     const flags = table.localFlags(slot);
-    if (hasEvent) return;
+    if (hasEvent || capture.window.pendingKind(this.key.set(this.row)) === PendingKind.delete)
+      return;
     // Packets renew an established connection without the log. So it may live, and only lack its place here.
     const mayLive = (): boolean =>
       !this.#isOverdue || (room.shortage !== null && isEstablishedTcp(this.row));
@@ -104,17 +132,34 @@ export class ActiveScan extends Scan<ActiveScanContext> {
 
   protected override afterPage(): void | Promise<void> {
     const { capture } = this.context;
-    capture.flush();
+    capture.flushEvents();
     if (!capture.window.outbox.hasRoom) return capture.window.outbox.roomForMore();
+  }
+
+  /** A stream that nobody answers has no row to look up. */
+  #onUnreplied(page: KernelEntryCursor): void | Promise<void> {
+    const { table, domain, touched, isOver } = this.context;
+    while (!isOver() && page.next()) {
+      if (isReplied(page.entry) || !domain.contains(page.entry)) continue;
+      this.extras += 1;
+      if (table.findProbe(this.key.set(page.entry)) < 0)
+        this.onExtra(page.entry, touched.has(this.key));
+    }
+    return this.afterPage();
   }
 
   get #isOverdue(): boolean {
     return isTimed(this.row) && this.row.timeoutSeconds === 0;
   }
 
-  /** A flow that nobody answers is admitted too, if a later packet has moved its deadline since an earlier dump. */
+  /** A flow that is closed, or that nobody answers, is admitted if a later packet has moved its deadline since an earlier dump. */
   #isAdmitted(entry: FlowFields): boolean {
-    const { deadlines, clock, admission } = this.context;
+    const { deadlines, closedDeadlines, clock, admission } = this.context;
+    if (
+      isClosedTcp(entry) &&
+      !closedDeadlines.hasMoved(this.key, clock.nowMs(), entry.timeoutSeconds)
+    )
+      return false;
     if (admission.isAdmitted(entry)) return true;
     if (!admission.admitsUnreplied || !admission.passes(entry)) return false;
     if (handshakeProtocols.has(entry.protocol)) return false;

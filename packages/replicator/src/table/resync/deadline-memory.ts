@@ -31,8 +31,13 @@ export class DeadlineMemory {
     // A deadline that has passed was another flow's.
     const isKnown = this.#hashes[place] === probe.hash && moved <= timeoutSeconds;
     if (isKnown && moved < movedSecondsMin) return false;
-    this.#hashes[place] = probe.hash;
-    this.#deadlines[place] = deadline;
+    this.note(probe, nowMs, timeoutSeconds);
     return isKnown;
+  }
+
+  /** An event has shown the flow's timeout. */
+  note({ hash }: FlowKeyProbe, nowMs: number, timeoutSeconds: number): void {
+    this.#hashes[hash & this.#mask] = hash;
+    this.#deadlines[hash & this.#mask] = nowMs / 1000 + timeoutSeconds;
   }
 }

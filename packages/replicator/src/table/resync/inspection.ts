@@ -6,6 +6,7 @@ import { stageOf } from '../../flows/flow-progress.ts';
 import { changeFlags, SlotFlag } from '../../flows/local-flag.ts';
 import { isStray } from '../../flows/stray-entry.ts';
 import { checksWindows, isClosedTcp, isReplied } from '../../flows/tcp-tracking.ts';
+import { outlives } from '../../path/hold.ts';
 import { DifferenceKind, DifferenceList } from './difference-list.ts';
 import { Scan, type ScanContext } from './scan.ts';
 
@@ -41,7 +42,7 @@ export class Inspection extends Scan<ScanContext & { readonly endsHolds: boolean
 
   protected onExtra(entry: FlowFields, isOutdated: boolean): boolean {
     const { capture } = this.context;
-    if (isOutdated || !isReplied(entry) || this.#hasEnded(entry)) return false;
+    if (isOutdated || !isReplied(entry) || isClosedTcp(entry)) return false;
     this.digest = null;
     this.counts.deleted += 1;
     if (capture.admission.isAdmitted(entry) && capture.isDue(entry))
@@ -59,8 +60,8 @@ export class Inspection extends Scan<ScanContext & { readonly endsHolds: boolean
     changeFlags(table, slot, 0, SlotFlag.inKernel);
   }
 
-  /** Each kernel that forwards a closed connection's packets expires it at its own time, which is no difference. */
+  /** Each kernel expires a closed connection at its own time, which is no difference. */
   #hasEnded(flow: FlowFields): boolean {
-    return this.context.isShared && isClosedTcp(flow);
+    return isClosedTcp(flow) && (this.context.isShared || !outlives(flow));
   }
 }

@@ -4,7 +4,7 @@ import { replyProbeOf, sameReply } from '../../flows/flow-place.ts';
 import { changeFlags, SlotFlag } from '../../flows/local-flag.ts';
 import { isClosedTcp } from '../../flows/tcp-tracking.ts';
 import { PathEvent, withheld } from '../../path/channel.ts';
-import { isRenewedElsewhere, isSuspectDestroy } from '../../path/hold.ts';
+import { isRenewedElsewhere, isSuspectDestroy, outlives } from '../../path/hold.ts';
 import { Reason } from '../../path/plan-facts.ts';
 import { KernelEventKind } from '../../ports.ts';
 import type { CaptureParts } from '../capture/capture.ts';
@@ -70,8 +70,10 @@ export class KernelEvents {
 
   /** An event of the data path itself. */
   handleRecord(kind: number, flow: FlowFields, value: number): void {
-    const { capture, reconciler, sync } = this.#context;
-    reconciler.noteEvent(flow);
+    const { capture, reconciler, sync, applier, domain } = this.#context;
+    if (kind !== PathEvent.ended) reconciler.noteEvent(flow);
+    else if (domain.contains(flow)) applier.end(flow, Reason.closed, value);
+    if (kind === PathEvent.written) capture.window.shorten();
     if (kind === PathEvent.held) sync.onHeld(flow);
     else if (kind === PathEvent.found && value > 0) capture.noteUnheld(flow);
     if (!capture.running) {
@@ -96,6 +98,7 @@ export class KernelEvents {
   /** The rows that have the flow's tuples were kept from the kernel. */
   #onDropped(flow: FlowFields, verdict: number): void {
     const { table, applier, forwarders } = this.#context;
+    if (!isClosedTcp(flow)) this.#context.reconciler.pace.doubt();
     // This kernel has seen it close.
     if (applier.mode !== 'standby' && isClosedTcp(flow)) return;
     if (verdict !== 0 && applier.mode === 'standby') applier.end(flow, Reason.revoked);
@@ -131,8 +134,11 @@ export class KernelEvents {
     table.setLocalFlags(slot, flags & ~SlotFlag.inKernel);
     const isReplicated = isEnd || (portId !== 0 && ownerChanges.reportDelete(entry));
     if (portId !== 0) foreignDeletes.note(portId, isReplicated ? 'replicated' : 'restored');
+    table.read(slot, this.#row);
+    const hasExpired = isClosedTcp(this.#row) && !outlives(this.#row);
     // A SYN has ended it, or its own time.
-    const isOver = portId === 0 && isClosedTcp(entry) && this.#context.isForwarding();
+    const isOver =
+      portId === 0 && isClosedTcp(entry) && (hasExpired || this.#context.isForwarding());
     if (!isReplicated && !isOver) applier.enqueue(slot);
   }
 

@@ -1,5 +1,5 @@
 import type { CaptureParts } from '../capture/capture.ts';
-import type { Reconciler } from './reconciler.ts';
+import type { Purpose, Reconciler } from './reconciler.ts';
 
 type Context = CaptureParts & { readonly reconciler: Reconciler };
 
@@ -29,13 +29,13 @@ export class ReconcileSchedule {
   }
 
   /** A round is due now; nobody waits for it. */
-  request(reason: string): void {
+  request(reason: string, purpose: Purpose = 'repair'): void {
     if (this.#stopped) return;
     const { reconciler, clock, logger } = this.#context;
     this.#lastMs = clock.nowMs();
     this.#due = null;
     void reconciler
-      .run(reason, 'repair')
+      .run(reason, purpose)
       .catch((error) => logger.error({ err: error, reason }, 'A resync failed'));
   }
 
@@ -50,7 +50,8 @@ export class ReconcileSchedule {
     this.#endHolds(isMaster);
     if (reconciler.progress !== null) return;
     const sinceMs = clock.nowMs() - Math.max(this.#lastMs, reconciler.endedAtMs);
-    if (this.#isBackgroundDue(sinceMs)) this.request('background');
+    if (this.#isBackgroundDue(sinceMs))
+      this.request('background', reconciler.needsDump || this.#due !== null ? 'repair' : 'partial');
     else if (this.#due !== null && sinceMs >= this.#pauseMs) this.request(this.#due);
     else if (sinceMs >= roomIntervalMs && room.refused && room.capacity) this.request('room');
     // Closed flows would return to the log if this node took over first.
@@ -91,7 +92,7 @@ export class ReconcileSchedule {
     if (applier.mode !== 'active')
       return sinceMs >= intervalMs || ((!isPaused || sinceMs >= reportMs) && isForwarding());
     if (isPaused) return false;
-    return sinceMs >= intervalMs || !reconciler.isAtRest;
+    return (sinceMs >= intervalMs && reconciler.needsDump) || !reconciler.isAtRest;
   }
 
   /** So many times as long as the round before that the rounds take little of the CPU, but no longer than in the background. */

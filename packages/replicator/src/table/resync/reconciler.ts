@@ -1,7 +1,9 @@
 import { type FlowFields, FlowKeyProbe } from '@raftwall/flow-table';
 import { KeyMemory } from '../../flows/key-memory.ts';
+import { isClosedTcp } from '../../flows/tcp-tracking.ts';
 import type { Role } from '../../path/plan-facts.ts';
 import type { Turns } from '../../tasks.ts';
+import { readEvents } from '../../tasks.ts';
 import type { CaptureParts } from '../capture/capture.ts';
 import type { Forwarders } from '../relay/forwarders.ts';
 import { UnseenPackets } from '../relay/unseen-packets.ts';
@@ -9,6 +11,7 @@ import { ActiveScan, type Holds } from './active-scan.ts';
 import { DeadlineMemory } from './deadline-memory.ts';
 import type { DifferenceList } from './difference-list.ts';
 import type { ExpectationComparison } from './expectation-comparison.ts';
+import { FullPace } from './full-pace.ts';
 import { Inspection } from './inspection.ts';
 import { type ResyncCounts, reportResync } from './resync-report.ts';
 import type { DumpObserver, Scan, Truth } from './scan.ts';
@@ -34,8 +37,8 @@ interface Context extends CaptureParts {
   readonly observe: (truth: Truth) => DumpObserver | null;
 }
 
-/** `repair` is a resync. The others are an `Inspection`. */
-export type Purpose = 'repair' | 'inspect' | 'endHolds';
+/** `repair` and `partial` are resyncs. The others are an `Inspection`. */
+export type Purpose = 'repair' | 'partial' | 'inspect' | 'endHolds';
 
 /** Flows that may change while a round runs before it is called off: the next one is due soon. */
 const touchedMax = 1_000_000;
@@ -55,9 +58,11 @@ export class Reconciler {
   progress: (Scan['progress'] & { readonly reason: string }) | null = null;
   /** When the last resync ended. */
   endedAtMs = 0;
+  readonly pace: FullPace;
   readonly #context: Context;
   readonly #probe = new FlowKeyProbe();
   readonly #deadlines: DeadlineMemory;
+  readonly #closedDeadlines: DeadlineMemory;
   readonly #touched = new KeyMemory(touchedMax);
   /** Rounds that wait for the one that runs, at most one of each purpose. */
   readonly #waiting = new Map<Purpose, Promise<ReconcileResult | null>>();
@@ -66,13 +71,24 @@ export class Reconciler {
   /** `Applier.enqueued` at the start of the last round. */
   #enqueued = 0;
   #hasEvents = false;
-  /** The kernel's count at the start of the last resync, if that found only established TCP connections. */
+  /** The kernel's count at the start of the last resync, if that found no flow near its deadline. */
   #restingCount: number | null = null;
   #countedAtMs = 0;
 
   constructor(context: Context) {
     this.#context = context;
     this.#deadlines = new DeadlineMemory(context.options.reconciler.deadlinesRemembered);
+    this.#closedDeadlines = new DeadlineMemory(context.options.reconciler.deadlinesRemembered);
+    this.pace = new FullPace(context);
+  }
+
+  /** Where packets pass several kernels, only a dump shows which connections each one carries. */
+  get needsDump(): boolean {
+    const { applier, forwarders, isForwarding, hasGap } = this.#context;
+    if (this.pace.isDue || this.last?.isUnfinished || this.losses !== this.resyncedLosses)
+      return true;
+    if (applier.mode === 'active') return this.#holds !== 'none' || forwarders.isShared || hasGap();
+    return applier.isBehind || applier.ends.hasLeftovers || isForwarding();
   }
 
   /** Whether another resync of the active node would find nothing: no event came, and no timeout has to be watched. */
@@ -97,6 +113,12 @@ export class Reconciler {
   /** An event came for this flow while a dump runs: what the dump says of it may be older. */
   noteEvent(flow: FlowFields): void {
     this.#hasEvents = true;
+    if (isClosedTcp(flow) && flow.timeoutSeconds > 0)
+      this.#closedDeadlines.note(
+        this.#probe.set(flow),
+        this.#context.clock.nowMs(),
+        flow.timeoutSeconds,
+      );
     if (this.progress !== null && !this.#touched.isFull)
       this.#touched.remember(this.#probe.set(flow));
   }
@@ -111,7 +133,8 @@ export class Reconciler {
     if (waiting !== undefined) return waiting;
     const round = this.#context.rounds.take(async () => {
       this.#waiting.delete(purpose);
-      const truth = purpose === 'repair' ? this.#context.applier.truth : 'none';
+      const truth =
+        purpose === 'repair' || purpose === 'partial' ? this.#context.applier.truth : 'none';
       return truth === null ? null : await this.#round(reason, truth, purpose);
     });
     this.#waiting.set(purpose, round);
@@ -126,15 +149,22 @@ export class Reconciler {
     this.#enqueued = applier.enqueued;
     const isSameMode = applier.watchMode();
     const isOver = (): boolean => this.#touched.isFull || (truth !== 'none' && !isSameMode());
-    const [scan, observer] = [this.#makeScan(truth, purpose, isOver), observe(truth)];
+    const isPartial = purpose === 'partial';
+    const [scan, observer] = [
+      this.#makeScan(truth, purpose, isOver),
+      isPartial ? null : observe(truth),
+    ];
+    if (purpose === 'repair') this.pace.doubt();
     this.progress = Object.assign(scan.progress, { reason });
     if (truth !== 'none') {
       [this.#hasEvents, this.#restingCount] = [false, null];
-      if (this.flags === 'stale') this.flags = 'scanning';
+      if (this.flags === 'stale' && !isPartial) this.flags = 'scanning';
     }
     try {
       publish();
       if (applier.mode !== 'active') path.watch(true);
+      // The data path may have closed connections to report.
+      if (truth === 'table') await readEvents(kernel, clock);
       // A row that is being written would look like a difference.
       await applier.drained();
       await scan.run(observer);
@@ -148,6 +178,9 @@ export class Reconciler {
       if (truth === 'table') await applier.drained();
       await this.#context.expectations.run(truth);
       await applier.drained();
+      if (truth === 'kernel' && !isOver() && scan.extras + scan.nearRows === 0)
+        this.#restingCount = scan.progress.entriesExpected;
+      if (isPartial) return result;
       if (room.refused === refused) room.refused = 0;
       if (!isOver()) this.#confirm(scan, truth, losses);
       return result;
@@ -161,14 +194,12 @@ export class Reconciler {
   }
 
   /** A whole resync is done, in one role. The flows that only this kernel had are on their way to the log. */
-  #confirm({ hasTimedFlows, progress }: Scan, truth: Truth, losses: number): void {
+  #confirm(scan: Scan, truth: Truth, losses: number): void {
     const { applier, publish } = this.#context;
     if (this.flags === 'scanning') this.flags = 'current';
     if (truth === 'table') applier.confirmLevel();
-    else {
-      this.#holds = this.#holds === 'all' ? 'rest' : 'none';
-      if (!hasTimedFlows) this.#restingCount = progress.entriesExpected;
-    }
+    else this.#holds = this.#holds === 'all' ? 'rest' : 'none';
+    this.pace.plan(scan, truth);
     if (truth === 'table' && applier.ends.hasLeftovers) return;
     this.resyncedLosses = losses;
     this.wasMaster &&= applier.mode !== 'standby';
@@ -179,11 +210,24 @@ export class Reconciler {
     const { clock, applier, capture, forwarders, options, isForwarding } = this.#context;
     const slice = new TimeSlice(options.reconciler.sliceMs, clock);
     const isShared = capture.running ? forwarders.isShared : isForwarding();
-    const shared = { ...this.#context, touched: this.#touched, slice, isOver, isShared };
+    const shared = {
+      ...this.#context,
+      touched: this.#touched,
+      slice,
+      isOver,
+      isShared,
+      isPartial: purpose === 'partial',
+    };
     if (truth === 'none') return new Inspection({ ...shared, endsHolds: purpose === 'endHolds' });
     if (truth === 'kernel') {
       const unseen = isShared ? new UnseenPackets(shared, forwarders) : null;
-      return new ActiveScan({ ...shared, unseen, deadlines: this.#deadlines, holds: this.#holds });
+      return new ActiveScan({
+        ...shared,
+        unseen,
+        deadlines: this.#deadlines,
+        closedDeadlines: this.#closedDeadlines,
+        holds: this.#holds,
+      });
     }
     const role: Role = {
       mode: 'standby',

@@ -5,12 +5,15 @@ import {
   FlowKeyProbe,
   FlowRecord,
 } from '@raftwall/flow-table';
+import { TcpState } from '@raftwall/netlink/constants';
+import { sameKey } from '../../flows/flow-place.ts';
 import type { KeyMemory } from '../../flows/key-memory.ts';
 import { changeFlags, SlotFlag } from '../../flows/local-flag.ts';
 import { checksWindows } from '../../flows/tcp-tracking.ts';
-import { isEstablishedTcp } from '../../path/hold.ts';
 import type { KernelEntryCursor } from '../../ports.ts';
+import { readEvents } from '../../tasks.ts';
 import type { CaptureParts } from '../capture/capture.ts';
+import { FlowKeyList } from './flow-key-list.ts';
 import type { TimeSlice } from './time-slice.ts';
 
 /** The authoritative side: the active node's `kernel`, a standby's `table`, or `none` if differences are only noted. */
@@ -32,9 +35,13 @@ export interface ScanContext extends CaptureParts {
   readonly isOver: () => boolean;
   /** Packets pass both this kernel and another. */
   readonly isShared: boolean;
+  /** Instead of a dump, it looks up the rows that are near their deadline, or that the kernel may lack. */
+  readonly isPartial: boolean;
 }
 
-const { dumped, inKernel, seenInKernel, missedOnce, destroyedHere, queued } = SlotFlag;
+const { dumped, inKernel, seenInKernel, missedOnce, destroyedHere, cutShort, queued } = SlotFlag;
+/** A row with more time left can wait for the next full scan. */
+const nearSeconds = 1_200;
 
 /**
  * One walk through a dump of the kernel, and then through the table. A subclass decides what each finding means. A dump takes time, so it is
@@ -44,8 +51,11 @@ export abstract class Scan<Context extends ScanContext = ScanContext> {
   /** The flows that were missing, different and extra on the side that is repaired. */
   readonly counts = { created: 0, updated: 0, deleted: 0 };
   readonly progress = { entries: 0, entriesExpected: 0, rows: 0, rowsExpected: 0 };
-  /** The dump has shown a flow whose timeout packets renew without an event. */
-  hasTimedFlows = false;
+  /** The entries without a row, and the rows near their deadline. Packets renew those without an event. */
+  extras = 0;
+  nearRows = 0;
+  /** The least time that the entry of any other row has left. */
+  farSeconds = Infinity;
   /** `isUnfinished`: repairs remain. `isUnclean`: there are extra entries that may not be deleted yet. */
   isUnfinished = false;
   isUnclean = false;
@@ -65,9 +75,12 @@ export abstract class Scan<Context extends ScanContext = ScanContext> {
 
   async run(observer: DumpObserver | null): Promise<void> {
     const { kernel, table, slice, isOver } = this.context;
+    if (this.context.isPartial) return await this.#lookUpNear();
     let isDumpWhole = false;
     try {
       await kernel.dump((page) => (isOver() ? undefined : this.#onPage(page, observer)));
+      // The dump has made the kernel destroy its expired entries.
+      await readEvents(kernel, this.context.clock);
       await this.afterDump();
       isDumpWhole = true;
     } finally {
@@ -83,6 +96,11 @@ export abstract class Scan<Context extends ScanContext = ScanContext> {
     this.#compareDigests();
   }
 
+  /** It has found flows that no event or commit has shown, so there may be more. */
+  get hasSurprises(): boolean {
+    return false;
+  }
+
   /** An entry and its row, which is in `row`. */
   protected abstract onPair(slot: number, entry: FlowFields, isOutdated: boolean): void;
   /** An entry without a row. @returns whether the table is about to have it */
@@ -93,6 +111,44 @@ export abstract class Scan<Context extends ScanContext = ScanContext> {
   protected onOutsider(): void {}
   protected afterPage(): void | Promise<void> {}
   protected afterDump(): void | Promise<void> {}
+
+  async #lookUpNear(): Promise<void> {
+    const { kernel, table, domain, slice, clock, options, isOver } = this.context;
+    const [due, startMs] = [new FlowKeyList(options.reconciler.deletesMax), table.nowMs()];
+    this.digest = null;
+    await slice.walk(table, (slot) => {
+      const flags = table.localFlags(slot) & (inKernel | missedOnce | destroyedHere | cutShort);
+      if (flags === inKernel && !this.#isNear(slot, startMs)) return;
+      table.read(slot, this.row, startMs);
+      if (domain.contains(this.row)) due.add(this.row);
+    });
+    while (due.count > 0 && !isOver()) {
+      const [flows, nowMs] = [due.takePage(), table.nowMs()];
+      const isWhole = await kernel
+        .lookup(
+          flows,
+          'original',
+          (at, it) => sameKey(it, flows[at]!) && domain.contains(it) && this.#onEntry(it, nowMs),
+        )
+        .then(
+          () => true,
+          () => false,
+        );
+      this.isUnfinished ||= !isWhole;
+      await readEvents(kernel, clock);
+      for (const slot of flows.map((it) => table.find(it)))
+        if (slot >= 0) this.#onRow(slot, isWhole);
+      await this.afterPage();
+    }
+  }
+
+  #isNear(slot: number, nowMs: number): boolean {
+    const { table } = this.context;
+    return (
+      table.tcpState(slot) !== TcpState.established &&
+      table.remainingSeconds(slot, nowMs) < nearSeconds
+    );
+  }
 
   /** They may show a difference that no single flow has shown. With several groups, the dump's lacks the other groups. */
   #compareDigests(): void {
@@ -126,8 +182,12 @@ export abstract class Scan<Context extends ScanContext = ScanContext> {
     const { table, touched } = this.context;
     const slot = table.findProbe(this.key.set(entry));
     const hasEvent = !touched.isEmpty && touched.has(this.key);
-    this.hasTimedFlows ||= slot < 0 || !isEstablishedTcp(entry);
-    if (slot < 0) return this.onExtra(entry, hasEvent);
+    if (slot < 0) {
+      this.extras += 1;
+      return this.onExtra(entry, hasEvent);
+    }
+    if (this.#isNear(slot, nowMs)) this.nearRows += 1;
+    else this.farSeconds = Math.min(this.farSeconds, entry.timeoutSeconds);
     const isRowNewer = this.#isRowNewer(slot);
     table.read(slot, this.row, nowMs);
     // A related flow that has outlived its master is created without it.

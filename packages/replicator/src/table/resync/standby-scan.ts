@@ -1,8 +1,9 @@
 import type { FlowFields } from '@raftwall/flow-table';
 import { entryDifference } from '../../flows/flow-difference.ts';
 import { changeFlags, SlotFlag } from '../../flows/local-flag.ts';
-import { isReplied } from '../../flows/tcp-tracking.ts';
+import { isClosedTcp, isReplied } from '../../flows/tcp-tracking.ts';
 import type { Decision } from '../../path/decision.ts';
+import { outlives } from '../../path/hold.ts';
 import { plan } from '../../path/plan.ts';
 import { Reason, type Role } from '../../path/plan-facts.ts';
 import { type DumpObserver, Scan, type ScanContext } from './scan.ts';
@@ -50,8 +51,9 @@ export class StandbyScan extends Scan<ScanContext & { readonly role: Role }> {
 
   protected onExtra(entry: FlowFields, isOutdated: boolean): boolean {
     const { applier, mayClean } = this.context;
-    // An unreplied entry is left to expire.
-    if (!isReplied(entry)) return isOutdated;
+    // An unreplied or closed entry is left to expire.
+    if (!isReplied(entry) || (isClosedTcp(entry) && !applier.hold.isExtended(entry)))
+      return isOutdated;
     const { action, reports } = this.#plan(Reason.extra, entry, entry);
     this.digest = null;
     if (reports) {
@@ -75,8 +77,12 @@ export class StandbyScan extends Scan<ScanContext & { readonly role: Role }> {
       applier.ends.hasLeftovers || (this.#deletes > this.#deletesMax && this.counts.deleted > 0);
   }
 
+  override get hasSurprises(): boolean {
+    return this.counts.created + this.counts.deleted > 0;
+  }
+
   protected onMissing(slot: number, hasEvent: boolean): void {
-    if (hasEvent) return;
+    if (hasEvent || (isClosedTcp(this.row) && !outlives(this.row))) return;
     this.counts.created += 1;
     changeFlags(this.context.table, slot, 0, SlotFlag.inKernel | SlotFlag.destroyedHere);
     this.context.applier.enqueue(slot);
