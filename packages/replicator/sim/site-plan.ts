@@ -247,6 +247,8 @@ export function replicatorOptionsOf(
     hooks: hooksDefaults,
     reconciler: {
       ...reconcilerDefaults,
+      // As if the table were large.
+      fullPauseMsPerEntry: 2_000,
       activeIntervalMs: (1000 * simTimeouts.udpStreamSeconds) / 3,
       deadlinesRemembered: 64,
     },

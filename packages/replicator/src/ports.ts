@@ -267,6 +267,8 @@ export interface Consensus {
   /** Sends data to one member beside the log; it may be lost. @returns false if the member cannot take it now */
   sendDirect?(to: string, data: Uint8Array): boolean;
   onDirect?(listener: (data: Uint8Array) => void): void;
+  /** Makes its heartbeats and its election timeout so many times as long. */
+  slowDown?(factor: number): void;
   /** A commit index that the leader, confirmed by a quorum, named after the call. */
   readIndex(): Promise<number>;
   transferLeadership(target: string): Promise<void>;

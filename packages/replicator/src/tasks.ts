@@ -136,3 +136,9 @@ export function readEvents(
 export function pause(clock: Clock, delayMs: number): Promise<void> {
   return new Promise((resolve) => void clock.setTimer(delayMs, resolve));
 }
+
+/** The next multiple of the period. Periodic work that uses it shares its wake-ups, which cost more than most of that work. */
+export function nextBeatMs(nowMs: number, periodMs: number): number {
+  // A timer may ring a little early.
+  return (Math.floor((nowMs + 2) / periodMs) + 1) * periodMs;
+}

@@ -260,6 +260,11 @@ export class Driver<R> {
     if (!this.#isInTurn) this.#ticker.catchUp();
   }
 
+  slowDown(factor: number): void {
+    this.catchUp();
+    this.#ticker.slowDown(factor);
+  }
+
   /** Asks for one round in the next turn of the event loop. */
   schedule(): void {
     if (this.#isScheduled || this.#stopped !== null) return;

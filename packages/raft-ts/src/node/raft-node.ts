@@ -121,6 +121,18 @@ export class RaftNode<R> extends Emitter<RaftEvents> {
     return this.#driver.sendDirect(to, data);
   }
 
+  /**
+   * Makes this member's heartbeats and election timeout so many times as long; 1 ends that. It is for an idle group whose owner detects
+   * failures in another way. Slow the followers before their leader, and restore the leader's pace as soon as a follower's.
+   *
+   * @throws {InvalidOptionError} If `factor` is below 1.
+   */
+  slowDown(factor: number): void {
+    if (!(factor >= 1 && Number.isFinite(factor)))
+      throw new InvalidOptionError('factor', '1 or more', factor);
+    this.#driver.slowDown(factor);
+  }
+
   /** Whether the own storage has failed, and nothing but `submit` works any more. */
   get isGuest(): boolean {
     return this.#driver.guest !== null;

@@ -20,7 +20,8 @@ export interface TickerDependencies {
  * After a stall the lost time is not counted: no message could be received in it.
  */
 export class Ticker {
-  readonly #options: TickerOptions;
+  readonly #fullPace: TickerOptions;
+  #options: TickerOptions;
   readonly #dependencies: TickerDependencies;
   /** Time of the last tick that was counted. */
   #lastMs = 0;
@@ -35,7 +36,7 @@ export class Ticker {
   };
 
   constructor(options: TickerOptions, dependencies: TickerDependencies) {
-    this.#options = options;
+    this.#fullPace = this.#options = options;
     this.#dependencies = dependencies;
   }
 
@@ -68,6 +69,16 @@ export class Ticker {
     this.#dueTicks = ticks;
     const dueMs = this.#lastMs + ticks * this.#options.tickMs;
     this.#cancel = clock.setTimer(Math.max(0, dueMs - clock.nowMs()), this.#onTimer);
+  }
+
+  /** From now on a tick lasts so many times as long. */
+  slowDown(factor: number): void {
+    const { tickMs, lateMsMax } = this.#fullPace;
+    if (factor * tickMs === this.#options.tickMs) return;
+    this.#options = { tickMs: factor * tickMs, lateMsMax: factor * lateMsMax };
+    this.#lastMs = this.#dependencies.clock.nowMs();
+    this.#disarm();
+    this.plan();
   }
 
   #disarm(): void {

@@ -14,8 +14,11 @@ import { type SegmentHeader, segmentHeaderBytes } from './segment-header.ts';
 interface Spare {
   readonly path: string;
   readonly file: number;
+  readonly isReused?: boolean;
 }
 
+/** A compaction frees one segment as a rule, and now and then two or none. */
+const usedMax = 2;
 const spareSuffix = '.spare';
 const noSpaceCodes = new Set(['ENOSPC', 'EDQUOT', 'EFBIG']);
 
@@ -28,7 +31,7 @@ export function isSpareName(name: string): boolean {
 const stepBytes = 1024 * 1024;
 
 /**
- * Makes segment files. One spare is filled with zeros in the background, so that a sync of it moves data only and the
+ * Makes segment files. The spare is a compacted segment, or else is filled with zeros in the background, so that a sync of it moves data only and the
  * filesystem's journal is not involved; without a spare in time a segment begins as an empty file that grows.
  */
 export class SegmentFactory {
@@ -36,6 +39,8 @@ export class SegmentFactory {
   readonly #directory: string;
   readonly #segmentBytes: number;
   #spare: Spare | null = null;
+  /** Compacted segments, which become the next spares. */
+  readonly #used: Spare[] = [];
   #preparing: Promise<void> | null = null;
   #spareNumber = 0;
   #state: 'running' | 'closed' | 'stopped' = 'running';
@@ -51,6 +56,7 @@ export class SegmentFactory {
    * Resolves also when there is no room for it: the append that needs the room will say so.
    */
   prepare(): Promise<void> {
+    if (this.#preparing === null) this.#spare ??= this.#used.pop() ?? null;
     if (this.#spare !== null || this.#state !== 'running') return Promise.resolve();
     this.#preparing ??= this.#fill().finally(() => {
       this.#preparing = null;
@@ -58,10 +64,26 @@ export class SegmentFactory {
     return this.#preparing;
   }
 
+  /** Takes the file of a compacted segment. Its indexes are below all later ones, so none of its records can continue the log. @returns whether it is wanted */
+  async reuse({ path: name, file }: Segment): Promise<boolean> {
+    if (
+      this.#used.length >= usedMax ||
+      (await this.#fileSystem.sizeBytes(file)) !== this.#segmentBytes
+    )
+      return false;
+    const draft = this.#nextName();
+    await this.#fileSystem.rename(name, draft);
+    // A crash must not leave the next header under the old name.
+    await this.#fileSystem.syncDirectory(this.#directory);
+    this.#used.push({ path: draft, file, isReused: true });
+    return true;
+  }
+
   /** Begins a segment: when this resolves, the file with its header is durable under its name. */
-  async begin(header: SegmentHeader): Promise<{ segment: Segment; wasPrepared: boolean }> {
+  async begin(place: SegmentHeader): Promise<{ segment: Segment; wasPrepared: boolean }> {
     const spare = this.#spare;
     this.#spare = null;
+    const header = spare?.isReused ? { ...place, isReused: true } : place;
     const { path: draft, file } = spare ?? (await this.#createDraft());
     await writeSegmentHeader(this.#fileSystem, file, header);
     await dataSyncAsync(this.#fileSystem, file);
@@ -87,12 +109,17 @@ export class SegmentFactory {
     if (this.#state === 'running') this.#state = 'closed';
     await this.#preparing?.catch(() => undefined);
     if (this.#spare !== null) await this.#giveUp(this.#spare);
+    for (const used of this.#used.splice(0)) await this.#giveUp(used);
     this.#spare = null;
   }
 
-  async #createDraft(): Promise<Spare> {
+  #nextName(): string {
     this.#spareNumber += 1;
-    const draft = path.join(this.#directory, `${this.#spareNumber}${spareSuffix}`);
+    return path.join(this.#directory, `${this.#spareNumber}${spareSuffix}`);
+  }
+
+  async #createDraft(): Promise<Spare> {
+    const draft = this.#nextName();
     const file = await this.#fileSystem.open(draft, 'create', segmentHints);
     return { path: draft, file };
   }

@@ -16,6 +16,8 @@ export interface SegmentHeader {
   readonly previousTerm: Term;
   /** CRC of the record before the first one: the chain goes on from it. */
   readonly seed: number;
+  /** The file has held an earlier segment, so only the block after its last group is zero. */
+  readonly isReused?: boolean;
 }
 
 export const segmentHeaderBytes = 4096;
@@ -31,6 +33,7 @@ const at = {
   firstIndex: 40,
   previousTerm: 48,
   clusterId: 56,
+  isReused: 311,
   crc: 4092,
 };
 
@@ -44,6 +47,7 @@ export function encodeSegmentHeader(header: SegmentHeader): Buffer {
   writeUint64(block, header.sequence, at.sequence);
   writeUint64(block, header.firstIndex, at.firstIndex);
   writeUint64(block, header.previousTerm, at.previousTerm);
+  block[at.isReused] = Number(header.isReused ?? false);
   block.writeUInt32LE(crc32(block.subarray(0, at.crc)), at.crc);
   return block;
 }
@@ -70,10 +74,16 @@ export function decodeSegmentHeader(block: Buffer, path: string): SegmentHeader 
     firstIndex: readUint64(block, at.firstIndex),
     previousTerm: readUint64(block, at.previousTerm),
     seed: block.readUInt32LE(at.seed),
+    ...(block[at.isReused] === 1 && { isReused: true }),
   };
 }
 
 /** Seed of the footers' own CRC: a footer that came from another file or member does not fit. */
 export function footerSeedOf(header: SegmentHeader): number {
   return crc32(Buffer.from(`${header.incarnation}:${header.sequence}`));
+}
+
+/** In a reused file, zeros follow a group that ends at `offset` up to here. They hold at least a record's header, and end with a block. */
+export function zerosEnd(offset: number): number {
+  return Math.ceil((offset + 32) / segmentHeaderBytes) * segmentHeaderBytes;
 }

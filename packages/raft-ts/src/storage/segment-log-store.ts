@@ -16,7 +16,7 @@ import {
 import { encodeGroup, groupBytes } from './record.ts';
 import type { Segment } from './segment.ts';
 import type { SegmentFactory } from './segment-factory.ts';
-import { segmentHeaderBytes } from './segment-header.ts';
+import { segmentHeaderBytes, zerosEnd } from './segment-header.ts';
 import type { SegmentList } from './segment-list.ts';
 import type { VoteChange, VoteFile } from './vote-file.ts';
 import { encodeBootstrap } from './vote-slot.ts';
@@ -373,8 +373,11 @@ export class SegmentLogStore implements LogStore {
   #writeGroup(segment: Segment, entries: readonly Entry[], done: Done): void {
     const { fileSystem, metrics } = this.#dependencies;
     const bytes = groupBytes(entries);
-    const target = this.#takeBuffer(bytes);
-    const { end: offset, crc, footerSeed } = segment;
+    const { end: offset, crc, footerSeed, header } = segment;
+    const end = header.isReused
+      ? Math.min(zerosEnd(offset + bytes), this.#options.segmentBytes)
+      : 0;
+    const target = this.#takeBuffer(Math.max(bytes, end - offset)).fill(0, bytes);
     const group = encodeGroup(target, entries, { offset, crc, footerSeed });
     fileSystem.write(segment.file, target, offset, (writeError) => {
       if (writeError) done(writeError);
@@ -436,13 +439,14 @@ export class SegmentLogStore implements LogStore {
 
   async #compactNow(index: Index): Promise<void> {
     if (this.#failure !== null) throw this.#failure;
-    const { segments, vote } = this.#opened();
+    const { segments, vote, factory } = this.#opened();
     const compacted = segments.compactionPoint(index);
     if (compacted === null) return;
     try {
       await vote.update({ compacted });
       this.#compacted = compacted;
-      await this.#removeSegments(segments.dropBefore(compacted.index));
+      for (const segment of segments.dropBefore(compacted.index))
+        if (!(await factory.reuse(segment))) await this.#removeSegments([segment]);
       this.#dependencies.metrics?.segments.set(segments.all.length);
     } catch (error) {
       throw this.#latch(error);

@@ -1,14 +1,13 @@
 import type { Buffer } from 'node:buffer';
 import { EntryIndex } from './entry-index.ts';
 import { StorageCorruptionError } from './errors.ts';
+import { decodeRecord, type EntryRecord, type FooterRecord, findFooter } from './record.ts';
 import {
-  decodeRecord,
-  type EntryRecord,
-  type FooterRecord,
-  findFooter,
-  footerBytes,
-} from './record.ts';
-import { footerSeedOf, type SegmentHeader, segmentHeaderBytes } from './segment-header.ts';
+  footerSeedOf,
+  type SegmentHeader,
+  segmentHeaderBytes,
+  zerosEnd,
+} from './segment-header.ts';
 
 /** What reading a segment from its beginning found. */
 export interface SegmentContent {
@@ -127,7 +126,10 @@ class SegmentScan {
     const searchFrom = isBodyWhole ? position + 1 : position;
     const footer = findFooter(this.#image, searchFrom, footerSeedOf(this.#header));
     if (footer !== null) this.#fail(`damaged, though a whole footer follows at ${footer}`);
-    const isTorn = !isZero(this.#image, isBodyWhole ? position + footerBytes : position);
+    const isTorn = !isZero(
+      this.#header.isReused ? this.#image.subarray(0, zerosEnd(position)) : this.#image,
+      position,
+    );
     if (group === null) return this.#content(!isTorn, isTorn);
     if (isBodyWhole) {
       // Groups behind a footer that was damaged later may be gone with it, and nothing here would tell.

@@ -9,6 +9,7 @@ import {
   footerSeedOf,
   type SegmentHeader,
   segmentHeaderBytes,
+  zerosEnd,
 } from './segment-header.ts';
 
 const suffix = '.segment';
@@ -87,5 +88,6 @@ export function writeSegmentHeader(
   file: number,
   header: SegmentHeader,
 ): Promise<void> {
-  return writeAsync(fileSystem, file, encodeSegmentHeader(header), 0);
+  const bytes = header.isReused ? zerosEnd(segmentHeaderBytes) : segmentHeaderBytes;
+  return writeAsync(fileSystem, file, Buffer.concat([encodeSegmentHeader(header)], bytes), 0);
 }

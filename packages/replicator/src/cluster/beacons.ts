@@ -4,7 +4,7 @@ import type { VrrpPriority } from '../ports.ts';
 import { beaconMs } from '../role/contact.ts';
 import type { Peer } from '../role/state.ts';
 import { encodePeerMessage, type PeerMessage, PeerMessageKind } from '../table/relay/messages.ts';
-import { Alarm } from '../tasks.ts';
+import { Alarm, nextBeatMs } from '../tasks.ts';
 
 export interface BeaconsOptions {
   readonly node: string;
@@ -18,6 +18,8 @@ export interface Beacon {
   /** It is the active node, and its flows reach the log. */
   readonly replicates: boolean;
   readonly priority: VrrpPriority | null;
+  /** Of its `Sleep`. */
+  readonly depth: number;
 }
 
 /**
@@ -42,12 +44,18 @@ export class Beacons {
   /** Sends one now, and then regularly. */
   send(): void {
     const { clock, consensus, state } = this.#context;
-    this.#alarm.set(clock.nowMs() + beaconMs);
-    const { isMaster, isEligible, replicates, priority } = this.#own();
+    this.#alarm.set(nextBeatMs(clock.nowMs(), beaconMs));
+    const { isMaster, isEligible, replicates, priority, depth } = this.#own();
     const numbers = priority ? [priority.ready, priority.current, priority.weight] : [];
     const operations = Uint8Array.of(...[isMaster, isEligible, replicates].map(Number), ...numbers);
     const kind = PeerMessageKind.beacon;
-    const bytes = encodePeerMessage({ ...this.#options, kind, id: '', operations });
+    const bytes = encodePeerMessage({
+      ...this.#options,
+      kind,
+      id: '',
+      sequence: depth,
+      operations,
+    });
     for (const { id } of consensus.status().members) {
       if (id !== this.#options.node && !isWitness(state.member(id)))
         consensus.sendDirect?.(id, bytes);

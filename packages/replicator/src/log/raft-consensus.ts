@@ -50,6 +50,10 @@ export class RaftConsensus implements Consensus {
     this.#raft.on('direct', (_, data) => listener(data));
   }
 
+  slowDown(factor: number): void {
+    this.#raft.slowDown(factor);
+  }
+
   readIndex(): Promise<number> {
     return this.#raft.readIndex();
   }

@@ -4,6 +4,7 @@ import { FailoverHook } from '../cluster/failover-hook.ts';
 import { OwnAddresses } from '../cluster/own-addresses.ts';
 import { Predecessor } from '../cluster/predecessor.ts';
 import { RouteAnnouncer } from '../cluster/route-announcer.ts';
+import { Sleep } from '../cluster/sleep.ts';
 import type { SteeringKernel } from '../cluster/steering/port.ts';
 import { leaveSteering, Steering } from '../cluster/steering/steering.ts';
 import { CommandFormatError } from '../errors.ts';
@@ -41,6 +42,7 @@ type OwnParts =
   | 'path'
   | 'publish'
   | 'needsLog'
+  | 'sleep'
   | 'commitsRarely'
   | 'hasUnreported'
   | 'hooksWatch'
@@ -99,6 +101,12 @@ export class Firewall {
       hasUnreported: () => this.link.hasUnreported,
       hooksWatch: new HooksWatch(options.hooks, { ...shared, kernel }),
       foreignDeletes: new ForeignDeletes(shared),
+      sleep: new Sleep(options.node, {
+        ...shared,
+        isSteady: () =>
+          this.isReady && this.#steering === null && !policyOf(options.vrrpMode).followsLeader,
+        onChange: () => this.groups[0]!.beacons.send(),
+      }),
     };
     const groups = options.groups.map((group) => new TrafficGroup(group, options, context));
     this.options = options;
@@ -155,11 +163,13 @@ export class Firewall {
     this.restore?.start();
     for (const group of this.groups) group.start();
     this.#steering?.start();
+    consensus.onChange(this.context.sleep.wake);
     consensus.onDirect?.((message) => this.#onDirect(message));
   }
 
   stop(): void {
     this.link.stop();
+    this.context.sleep.stop();
     this.restore?.stamps.stop();
     this.#steering?.stop();
     this.context.sync.stop();
@@ -210,6 +220,7 @@ export class Firewall {
   /** The log has accepted a batch. */
   onBatch(command: BatchCommand, index: number): void {
     this.link.onBatch(command, index);
+    this.context.sleep.wake();
     this.restore?.stamps.noteFlows();
   }
 
@@ -337,8 +348,10 @@ export class Firewall {
     // A packet that waits for it passes at its deadline, and a sample is requested again.
     const onError = (): void => countBy(this.context.counters.retries, 'query');
     if (message.kind === PeerMessageKind.report) group?.parts.forwarders.onReport(message);
-    if (message.kind === PeerMessageKind.beacon) group?.beacons.receive(message);
-    else if (message.kind === PeerMessageKind.ownerChanges)
+    if (message.kind === PeerMessageKind.beacon) {
+      group?.beacons.receive(message);
+      this.context.sleep.onBeacon(message.node, message.sequence);
+    } else if (message.kind === PeerMessageKind.ownerChanges)
       group?.parts.ownerChanges.onMessage(message).catch(onError);
     else if (
       message.kind === PeerMessageKind.kernelQuery ||

@@ -1,6 +1,7 @@
 import type { FlowFields } from '@raftwall/flow-table';
 import type { Announcer } from '../cluster/announcer.ts';
 import type { RollCall } from '../cluster/roll-call.ts';
+import type { Sleep } from '../cluster/sleep.ts';
 import type { Steering } from '../cluster/steering/steering.ts';
 import { Domain } from '../flows/domain.ts';
 import type { GroupSelectors } from '../flows/group-selectors.ts';
@@ -54,6 +55,7 @@ export interface FirewallContext extends NodeContext, Omit<ReplicatorDependencie
   readonly announcer: Announcer;
   readonly rollCall: RollCall;
   readonly hooksWatch: HooksWatch;
+  readonly sleep: Sleep;
   readonly foreignDeletes: ForeignDeletes;
   readonly rules: ReplicationRules;
   /** Whether this node is MASTER of another group than that. */

@@ -185,6 +185,7 @@ export class TrafficGroup {
     };
     this.activity.onChange(() => {
       const { state } = this.activity;
+      this.#context.sleep.wake();
       events.add('vrrp', `The VRRP state is ${state}`, { state, group: this.name });
       noteVips();
       this.dispatch({ kind: 'poll' });
@@ -311,6 +312,7 @@ export class TrafficGroup {
     return {
       isMaster,
       priority,
+      depth: this.#context.sleep.depth,
       isEligible: this.#state.trackValue > 0,
       replicates: this.isActive && this.#state.hasQuorum && !isStuck,
     };

@@ -17,7 +17,7 @@ import { FlowFeed } from '../operator/admin/flow-feed.ts';
 import { CoverageBoard } from '../operator/checks/coverage-board.ts';
 import { type NodeOptions, readinessDefaults, type VrrpMode } from '../options.ts';
 import type { Consensus, Outcome } from '../ports.ts';
-import { Alarm, pause, Tasks } from '../tasks.ts';
+import { Alarm, nextBeatMs, pause, Tasks } from '../tasks.ts';
 import { FlowOrders } from './flow-orders.ts';
 import type { TrafficGroup } from './group.ts';
 import { kernelSideOf } from './kernel-side.ts';
@@ -340,7 +340,7 @@ export class ClusterNode<Options extends NodeOptions, Dependencies extends NodeD
   /** Twice a second, also on an idle node. */
   #tick(): void {
     const { signOfLifeMs } = this.parts.firewall?.options.readiness ?? readinessDefaults;
-    this.#ticker.set(this.dependencies.clock.nowMs() + signOfLifeMs);
+    this.#ticker.set(nextBeatMs(this.dependencies.clock.nowMs(), signOfLifeMs));
     this.#check();
     for (const group of this.groups) group.tick();
   }

@@ -2,6 +2,7 @@ import { type FlowFields, FlowKeyProbe } from '@raftwall/flow-table';
 import { Protocol } from '@raftwall/netlink/constants';
 import { isClosingTcp } from '../flows/flow-progress.ts';
 import { copiedWindowMs } from '../options.ts';
+import { Alarm } from '../tasks.ts';
 import type { Commits } from './commits.ts';
 import type { PathContext } from './context.ts';
 import { olderRecordGeneration } from './older-records.ts';
@@ -19,6 +20,7 @@ type Outcome = Pending | number;
 
 /** Merges the other firewalls' records into the pending ones. */
 export class PeerRecords {
+  readonly alarm: Alarm;
   readonly #context: PathContext;
   readonly #commits: Commits;
   readonly #peers: Peers;
@@ -36,6 +38,7 @@ export class PeerRecords {
     this.#context = context;
     this.#commits = commits;
     this.#peers = peers;
+    this.alarm = new Alarm(context.ports.clock, () => this.#urge());
   }
 
   /** Call it after this kernel's events are read: they may be of a connection that a record replaces. @throws {FlowCodecError} */
@@ -58,7 +61,8 @@ export class PeerRecords {
     if (this.#unanswered.length === 0) return;
     for (const { message, outcomes, groups } of this.#unanswered.splice(0)) {
       if (message.id === 0) {
-        if (outcomes.some(needsRow)) this.#urge(message.from);
+        if (outcomes.some(needsRow))
+          this.alarm.set(Math.max(this.#context.nowMs, this.#urgedAtMs + copiedWindowMs));
         continue;
       }
       const verdicts = outcomes.map((it, at) => {
@@ -74,15 +78,11 @@ export class PeerRecords {
     }
   }
 
-  #urge(sender: string): void {
-    const { nowMs, settings } = this.#context;
-    if (
-      nowMs - this.#urgedAtMs < copiedWindowMs ||
-      !settings.groups.some((it) => it.active === sender && !it.forwards)
-    )
-      return;
-    this.#urgedAtMs = nowMs;
-    this.#peers.urge(sender);
+  #urge(): void {
+    const { ports, settings } = this.#context;
+    this.#urgedAtMs = ports.clock.nowMs();
+    for (const { active, mode, forwards } of settings.groups)
+      if (active !== null && mode !== 'active' && !forwards) this.#peers.urge(active);
   }
 
   #take(

@@ -107,7 +107,8 @@ export class Rounds {
 
   stop(): void {
     this.#isStopped = true;
-    for (const alarm of [this.#alarm, this.#sendAlarm, this.#freeze.alarm]) alarm.stop();
+    for (const alarm of [this.#alarm, this.#sendAlarm, this.#freeze.alarm, this.peerRecords.alarm])
+      alarm.stop();
     for (const part of [this.#sync, this.#arrivals, this.context.feed]) part?.stop();
   }
 

@@ -1,5 +1,5 @@
 import type { Logger } from '../../ports.ts';
-import { Alarm } from '../../tasks.ts';
+import { Alarm, nextBeatMs } from '../../tasks.ts';
 import { isSilent, silentMsMax } from '../health/assessment.ts';
 import { kindOf } from '../health/problems.ts';
 import type { Problem } from '../views/health.ts';
@@ -78,7 +78,7 @@ export class HealthWatch {
   #check(): void {
     const { node, board, poll, sendNote } = this.#dependencies;
     const nowMs = node.dependencies.clock.nowMs();
-    this.#alarm.set(nowMs + intervalMs);
+    this.#alarm.set(nextBeatMs(nowMs, intervalMs));
     poll();
     const status = board.status();
     this.status = status;
