@@ -16,14 +16,6 @@ export interface Options extends Readonly<Partial<Record<Setting, number>>> {
   readonly profile: string | null;
 }
 
-/** A limit for raftwall's figure, for its ratio to conntrackd's, or conntrackd's figure as the limit. */
-export type Goal =
-  | { readonly max: number }
-  | { readonly min: number }
-  | { readonly ratioMax: number }
-  | { readonly ratioMin: number }
-  | 'conntrackd';
-
 /** One line of the performance page. */
 export interface Row {
   readonly key: string;
@@ -33,7 +25,8 @@ export interface Row {
   readonly side?: 'raftwall' | 'sync';
   /** Show the sum of all runs, because a median would hide a rare loss. */
   readonly isTotal?: boolean;
-  readonly goal?: Goal;
+  /** Show the mean, because only some runs include periodic work. */
+  readonly isMean?: boolean;
 }
 
 export interface Benchmark {

@@ -1,5 +1,5 @@
 import type { Benchmark } from './benchmark.ts';
-import { benchmarks, mainBenchmarks, unpublished } from './benchmarks/all.ts';
+import { benchmarks, unpublished } from './benchmarks/all.ts';
 import { benchCli } from './cli-bench.ts';
 import { release } from './lab/release.ts';
 import { raiseKernelCapacity } from './load/kernel-capacity.ts';
@@ -37,7 +37,7 @@ async function run(benchmark: Benchmark, request: Request): Promise<void> {
     );
     if (measured.length > 0)
       console.log(`\n${tableOf({ ...benchmark, rows: measured }, samples)}\n`);
-    for (const [key, ratio] of ratiosToRelease(samples))
+    for (const [key, ratio] of ratiosToRelease(samples, benchmark.rows))
       console.log(`${key} / ${release.version}: ${figure(ratio)}`);
     if (!request.isRecorded || unpublished.includes(benchmark)) return;
     recordResults(benchmarks, { [benchmark.name]: { machine, runs: request.runs, samples } });
@@ -53,7 +53,7 @@ function parse(args: readonly string[]): (readonly [Benchmark, Request])[] {
   try {
     if (names.length === 0) throw new Error('Name a benchmark.');
     return names.flatMap((name) => {
-      const chosen = name === 'all' ? mainBenchmarks : known.filter((it) => it.name === name);
+      const chosen = name === 'all' ? benchmarks : known.filter((it) => it.name === name);
       if (chosen.length === 0) throw new Error(`There is no benchmark ${name}.`);
       return chosen.map((it) => [it, parseOptions(it, args.slice(names.length))] as const);
     });

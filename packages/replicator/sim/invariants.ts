@@ -238,11 +238,18 @@ export class Invariants implements Observer {
   }
 
   /** @returns the operations, for the trace */
-  #follow({ operations, node }: BatchCommand, index: number): string {
+  #follow({ operations, closed, node }: BatchCommand, index: number): string {
     const { clients } = this.#site;
     let text = '';
     // A replacement is a delete and a create in one batch.
     const deleted = new Set<Connection>();
+    for (const reader = closed && new OperationReader(closed); reader?.next(); ) {
+      const connection = clients.all[reader.fields.mark - 1]!;
+      text += ` closed-${connection.id}`;
+      this.survival.onLogCreate(connection);
+      this.#deletedAt.set(connection.id, index);
+      deleted.add(connection);
+    }
     for (const reader = new OperationReader(operations); reader.next(); ) {
       const { kind, fields } = reader;
       const key = originalKeyOf(fields);
@@ -282,6 +289,8 @@ const hiddenFields = new Set([
   'request',
   'operations',
   'generations',
+  'closed',
+  'revoked',
   'coverage',
   'body',
   'records',

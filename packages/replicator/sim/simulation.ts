@@ -43,6 +43,8 @@ export interface SimulationReport {
   readonly virtualMs: number;
 }
 
+const patienceMs = 5_000;
+
 /** One run of a cluster under faults. The seed decides everything. */
 export class Simulation {
   readonly #world: World;
@@ -144,7 +146,14 @@ export class Simulation {
   async #recover(): Promise<void> {
     const world = this.#world;
     const sinceMs = world.nowMs;
-    if (!(await world.until(() => unrecovered(this.#site) === null, recoveryMsMax))) {
+    const isRecovered = (): boolean => {
+      // While connections keep opening, a table that is a second behind may never equal its kernel.
+      if (world.nowMs - sinceMs > patienceMs)
+        for (const { daemon } of this.#site.firewalls)
+          for (const { parts } of daemon?.member.groups ?? []) parts.capture.flush();
+      return unrecovered(this.#site) === null;
+    };
+    if (!(await world.until(isRecovered, recoveryMsMax))) {
       throw new Violation(`recovery: ${unrecovered(this.#site)}`);
     }
     world.trace?.('site', 'has recovered');

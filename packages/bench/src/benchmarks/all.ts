@@ -2,7 +2,7 @@ import type { Benchmark } from '../benchmark.ts';
 import { burst } from './burst.ts';
 import { connect, crash } from './connect.ts';
 import { cpu } from './cpu.ts';
-import { disk } from './disk.ts';
+import { delay } from './delay.ts';
 import { idle } from './idle.ts';
 import { large } from './large.ts';
 import { mix, packets } from './packets.ts';
@@ -15,29 +15,27 @@ import { steering } from './steering.ts';
 import { takeover } from './takeover.ts';
 import { wrk } from './wrk.ts';
 
-/** The name `all` runs these. */
-export const mainBenchmarks: readonly Benchmark[] = [
-  cpu,
-  rate,
+/** In the order of the page. The name `all` runs these. */
+export const benchmarks: readonly Benchmark[] = [
+  packets,
+  mix,
+  idle,
+  delay,
   burst,
   wrk,
   connect,
-  crash,
-  idle,
-  disk,
+  pause,
   large,
 ];
 
-/** In the order of the page. */
-export const benchmarks: readonly Benchmark[] = [
-  ...mainBenchmarks,
+/** They only print their figures. */
+export const unpublished: readonly Benchmark[] = [
+  cpu,
+  rate,
+  crash,
   takeover,
-  pause,
   restore,
   steering,
   routed,
   sets,
 ];
-
-/** They only print their figures. */
-export const unpublished: readonly Benchmark[] = [packets, mix];

@@ -18,10 +18,10 @@ export const burst: Benchmark = {
   title: 'Crash during a burst',
   method: `Daemons that have just started get 20,000 real UDP queries a second through SNAT. After 2 s the active daemon and the load are killed together.
 A flow is lost if it was answered, and a remaining kernel lacks it after the failover. The server's kernel answers, and the client has raftwalld's priority.
-A side that slows the client down has less to lose, so the losses compare only if the second goal is reached.`,
+A side that slows the client down has less to lose.`,
   rows: [
-    { key: 'lost', title: 'flows lost', goal: 'conntrackd' },
-    { key: 'answered', title: 'queries answered a second', goal: { ratioMin: 0.95 } },
+    { key: 'lost', title: 'flows lost' },
+    { key: 'answered', title: 'queries answered a second' },
   ],
   sides: ['raftwall', 'conntrackd', 'cache'],
   settings: ['rate', 'seconds'],

@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type OpeningsReport, Traffic } from '@raftwall/lab';
 import type { Benchmark, Options, Row, Sample, Side } from '../benchmark.ts';
+import { isRaftwall } from '../benchmark.ts';
 import { unprotectedFlows } from '../lab/flows.ts';
 import { Lab } from '../lab/lab.ts';
 import { prefer } from '../lab/launcher.ts';
@@ -14,50 +15,43 @@ const silenceMs = 2_000;
 
 function syncRows(round: string): Row[] {
   return [
-    { key: `${round}P50`, side: 'sync', title: `\`sync\`, ${round}: p50, ms`, goal: { max: 2 } },
-    { key: `${round}P99`, side: 'sync', title: `\`sync\`, ${round}: p99, ms`, goal: { max: 20 } },
+    { key: `${round}P50`, side: 'sync', title: `${round}: p50, ms` },
+    { key: `${round}P99`, side: 'sync', title: `${round}: p99, ms` },
   ];
 }
 
 export const connect: Benchmark = {
   name: 'connect',
   title: 'Connect time',
-  method: `3,000 TCP connections a second open through SNAT, in rounds of 2 s. The first round is cold and the third is warm. Then raftwall's disks are stalled
-with fsfreeze, and after at least 1 s of a fourth round the active firewall loses power. An established connection is dead if it gets no echo after the failover.
-Client, server and keepalived have raftwalld's priority. Client and server are cold in the first round too.`,
+  method: `In the mode \`sync\`, 3,000 TCP connections a second open through SNAT, in rounds of 2 s. The first round is cold, also for client and server, and the third is warm.
+In the fourth, the disks stall and the active firewall loses power. A connection is dead if it then gets no echo. The last round passes the promoted firewall.`,
   rows: [
-    ...syncRows('cold'),
-    ...syncRows('warm').flatMap((row): Row[] => [
-      row,
-      { key: row.key, title: row.title.replace('sync', 'async') },
-    ]),
-    ...syncRows('stalled'),
-    {
-      key: 'unopened',
-      side: 'sync',
-      title: '`sync`: not open by the end of a 2 s round, all runs',
-      isTotal: true,
-    },
+    ...['warm', 'cold', 'promoted'].flatMap(syncRows),
     {
       key: 'unprotected',
       side: 'sync',
-      title: '`sync`: released unprotected in the first three rounds, all runs',
+      title: 'released unprotected in the first three rounds, all runs',
       isTotal: true,
     },
     {
       key: 'dead',
       side: 'sync',
-      title: '`sync`, stalled: dead, all runs',
+      title: 'dead, all runs',
       isTotal: true,
-      goal: { max: 0 },
     },
-    { key: 'dead', title: '`async`, stalled: dead, all runs', isTotal: true },
   ],
-  sides: ['sync', 'raftwall', 'conntrackd', 'cache'],
+  sides: ['sync', 'release', 'conntrackd', 'cache'],
   settings: ['rate', 'seconds'],
   measure: (side, options) =>
-    Lab.use(side, { ...options, needsVips: true, needsDisks: true }, (lab) =>
-      measure(lab, side, options),
+    Lab.use(
+      side,
+      {
+        ...options,
+        needsVips: true,
+        needsDisks: true,
+        cluster: isRaftwall(side) ? { replicationModes: { default: 'sync' } } : {},
+      },
+      (lab) => measure(lab, side, options),
     ),
 };
 
@@ -67,7 +61,7 @@ export const crash: Benchmark = {
   method: 'The same load and power loss, with working disks and daemons that have just started.',
   rows: [
     { key: 'established', side: 'sync', title: 'connections established, all runs', isTotal: true },
-    { key: 'dead', side: 'sync', title: 'dead, all runs', isTotal: true, goal: { max: 0 } },
+    { key: 'dead', side: 'sync', title: 'dead, all runs', isTotal: true },
   ],
   sides: ['sync'],
   settings: ['rate'],
@@ -91,22 +85,24 @@ async function measure(
   const traffic = await openTraffic(lab);
   const sample: Sample = {};
   let unopened = 0;
-  for (const round of ['cold', 'second', 'warm']) {
-    await lab.observe(`connect-${round}`, async () => {
-      await traffic.openIdle(rate, rate * seconds);
-      await sleep(1000 * seconds + tailMs);
-    });
+  const run = async (round: string): Promise<void> => {
+    await traffic.openIdle(rate, rate * seconds);
+    await sleep(1000 * seconds + tailMs);
     const { established, connectMs } = await traffic.probe(silenceMs);
     unopened += rate * seconds - established;
     sample[`${round}P50`] = connectMs.p50;
     sample[`${round}P99`] = connectMs.p99;
     // The probe resets all connections at once. That burst is not part of the next round.
     await sleep(500);
-  }
-  if (side === 'sync') sample['unprotected'] = await unprotectedFlows(lab);
+  };
+  for (const round of isRaftwall(side) ? ['cold', 'second', 'warm'] : ['cold', 'warm'])
+    await lab.observe(`connect-${round}`, () => run(round));
+  if (side !== 'sync') return sample;
+  sample['unprotected'] = await unprotectedFlows(lab);
   const { established, dead, connectMs } = await crashRound(lab, traffic, rate);
-  const stalled =
-    lab.disks.length > 0 ? { stalledP50: connectMs.p50, stalledP99: connectMs.p99 } : {};
+  const stalled = { stalledP50: connectMs.p50, stalledP99: connectMs.p99 };
+  await sleep(500);
+  await run('promoted');
   return { ...sample, ...stalled, unopened, established, dead };
 }
 

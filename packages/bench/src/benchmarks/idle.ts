@@ -1,46 +1,41 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type Benchmark, isRaftwall, type Options, type Sample, type Side } from '../benchmark.ts';
-import { fill } from '../lab/flows.ts';
+import { type Benchmark, isRaftwall, type Sample } from '../benchmark.ts';
 import { Lab } from '../lab/lab.ts';
-
-const flows = 100_000;
-const goal = { max: 1.5 };
 
 export const idle: Benchmark = {
   name: 'idle',
-  title: 'Idle CPU',
-  method: `CPU of the daemon and the programs that it starts, over 30 s, which include every node's resync. The measurement begins 60 s after startup, and 30 s after the
-last flow. Node.js still compiles a little then. The other sides are measured for 3 s. The runs share one cluster.`,
+  title: 'At rest',
+  method:
+    'A cluster without flows, from 45 s after its start, with the programs that the daemon starts. Means of slices of 12 s.',
   rows: [
-    { key: 'emptyActive', title: 'no flows: active node, % of a core', goal },
-    { key: 'emptyStandby', title: 'no flows: standby, % of a core', goal },
-    { key: 'fullActive', title: '100,000 flows: active node, % of a core', goal },
-    { key: 'fullStandby', title: '100,000 flows: standby, % of a core', goal },
+    { key: 'restActive', title: 'active node, % of a core', isMean: true },
+    { key: 'restStandby', title: 'standby, % of a core', isMean: true },
+    { key: 'disk', title: 'disk writes, GB a day', isMean: true },
   ],
-  sides: ['raftwall', 'conntrackd', 'cache', 'relay'],
-  settings: ['flows', 'seconds', 'warm-up'],
-  flows,
-  measure: (side, options) => Lab.use(side, options, (lab) => measure(lab, side, options)),
+  sides: ['raftwall', 'release', 'conntrackd', 'cache'],
+  settings: ['seconds', 'warm-up'],
+  measure: (side, options) =>
+    Lab.use(side, { ...options, needsDisks: true }, async (lab) => {
+      // conntrackd has no periodic work and compiles nothing.
+      if (!isRaftwall(side)) return await rest(lab, options.runs, 1);
+      await sleep(1_000 * (options['warm-up'] ?? 45));
+      return await rest(lab, options.runs, options.seconds);
+    }),
 };
 
-async function measure(lab: Lab, side: Side, options: Options): Promise<Sample[]> {
-  const seconds = options.seconds ?? (isRaftwall(side) ? 30 : 3);
-  const restMs = 1000 * (isRaftwall(side) ? (options['warm-up'] ?? 60) : 2);
-  const samples = Array.from({ length: options.runs }, (): Sample => ({}));
-  const measureTable = async (table: string): Promise<void> => {
-    for (const sample of samples) {
-      const { activeUs, standbyUs } = await lab.observe(`idle-${table}`, () =>
-        sleep(1000 * seconds),
-      );
-      sample[`${table}Active`] = activeUs / seconds / 10_000;
-      sample[`${table}Standby`] = standbyUs / seconds / 10_000;
-    }
-  };
-  await sleep(restMs);
-  await measureTable('empty');
-  await fill(lab, options.flows ?? flows);
-  await sleep(restMs / 2);
-  await measureTable('full');
+/** Measures a cluster in which nothing changes, in slices. */
+export async function rest(lab: Lab, runs: number, seconds = 12): Promise<Sample[]> {
+  const samples: Sample[] = [];
+  while (samples.length < runs) {
+    const { activeUs, standbyUs, gigabytesPerDay } = await lab.observe('rest', () =>
+      sleep(1_000 * seconds),
+    );
+    samples.push({
+      restActive: activeUs / seconds / 10_000,
+      restStandby: standbyUs / seconds / 10_000,
+      disk: gigabytesPerDay,
+    });
+  }
   lab.assertNoFailover();
   return samples;
 }

@@ -34,11 +34,11 @@ export const packets: Benchmark = {
   name: 'packets',
   title: 'CPU per short connection',
   method: `TCP connections of 80 ms begin at random times, and their packets pass SNAT. TIME_WAIT lasts a second.
-Each rate runs for 10 s, after a warm-up of 10 s at 5,000 a second.`,
+Each rate runs for 8 s after 6 s of warm-up, and for 2 s with conntrackd.`,
   rows: rates.flatMap(rowsOf),
   measure: (side, options) =>
     withPackets(side, { ...options, cluster: { sysctls: shortTimeWait } }, async (lab, send) => {
-      const { rate, seconds = 10 } = options;
+      const { rate, seconds = isRaftwall(side) ? 8 : 2 } = options;
       const sample: Sample = {};
 
       // The kernel collects expired entries up to a minute late. A dump does so at once, so each measurement has its own deletes.
@@ -54,7 +54,7 @@ Each rate runs for 10 s, after a warm-up of 10 s at 5,000 a second.`,
         );
         return flows;
       };
-      if (isRaftwall(side)) await sendAll(5_000, options['warm-up'] ?? 10);
+      if (isRaftwall(side)) await sendAll(5_000, options['warm-up'] ?? 6);
       for (const it of rate === undefined ? rates : [rate])
         Object.assign(sample, await cpuOf(lab, it, () => sendAll(it, seconds)));
       return sample;
@@ -64,14 +64,17 @@ Each rate runs for 10 s, after a warm-up of 10 s at 5,000 a second.`,
 export const mix: Benchmark = {
   ...shared,
   name: 'mix',
-  title: 'CPU for mixed traffic',
+  title: 'Mixed traffic',
   method: `20,000 sessions are open. Of 500 new flows a second, 59 % are short connections, 40 % DNS queries, and 1 % sessions that stay open.
-The timeouts are the kernel's defaults, so the table fills for 130 s. The next 60 s are measured, with their resyncs and checkpoints.`,
-  rows: rowsOf(500),
+The timeouts are the kernel's defaults, so the table fills for 130 s. Means of the next slices of 36 s, which include resyncs and a checkpoint. Each firewall has its own ext4, and the busiest counts.`,
+  rows: [...rowsOf(500), { key: 'disk', title: 'disk writes, GB a day' }].map((it) => ({
+    ...it,
+    isMean: true,
+  })),
   flows: 100_000,
   measure: (side, options) =>
-    withPackets(side, options, async (lab, send) => {
-      const { rate = 500, seconds = 60 } = options;
+    withPackets(side, { ...options, needsDisks: true }, async (lab, send) => {
+      const { rate = 500, seconds = isRaftwall(side) ? 36 : 3 } = options;
       const loads: PacketLoad[] = [
         { kind: 'short', perSecond: 0.59 * rate },
         { kind: 'dns', perSecond: 0.4 * rate },
@@ -79,13 +82,21 @@ The timeouts are the kernel's defaults, so the table fills for 130 s. The next 6
       ];
       await send([{ kind: 'session', perSecond: 5_000 }], 4);
       await send(loads, options['warm-up'] ?? 130);
-      return cpuOf(lab, rate, () => send(loads, seconds));
+      const samples: Sample[] = [];
+      while (samples.length < options.runs)
+        samples.push(await cpuOf(lab, rate, () => send(loads, seconds)));
+      return samples;
     }),
 };
 
 async function cpuOf(lab: Lab, rate: number, work: () => Promise<number>): Promise<Sample> {
-  const { value: flows, activeUs, standbyUs } = await lab.observe(`packets-${rate}`, work);
-  return { [`active@${rate}`]: activeUs / flows, [`standby@${rate}`]: standbyUs / flows };
+  const {
+    value: flows,
+    activeUs,
+    standbyUs,
+    gigabytesPerDay: disk,
+  } = await lab.observe(`packets-${rate}`, work);
+  return { [`active@${rate}`]: activeUs / flows, [`standby@${rate}`]: standbyUs / flows, disk };
 }
 
 /** The TCP entries with this server port. */
@@ -98,11 +109,11 @@ async function count(firewall: Firewall, port: number): Promise<number> {
 }
 
 /** @throws {Error} If the firewall drops packets, or a standby lacks sessions. The figures would then be too good. */
-function withPackets(
+function withPackets<Result>(
   side: Side,
   options: LabOptions,
-  work: (lab: Lab, send: Send) => Promise<Sample>,
-): Promise<Sample> {
+  work: (lab: Lab, send: Send) => Promise<Result>,
+): Promise<Result> {
   return Lab.use(
     side,
     { ...options, cluster: { ...options.cluster, rules: { extra } }, needsVips: true },

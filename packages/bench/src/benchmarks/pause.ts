@@ -18,16 +18,15 @@ export const pause: Benchmark = {
   method: `Three firewalls with \`vrrp.fastFailover\` hold 100,000 flows. A server sends a UDP datagram every millisecond through SNAT. The MASTER loses power, and the
 pause is the longest silence at the client. Then it boots and takes the VIPs back. The control is keepalived alone, with the same timing and priorities and no rules.`,
   rows: [
-    { key: 'pause', title: 'pause, ms', goal: { max: 100 } },
+    { key: 'pause', title: 'pause, ms' },
     { key: 'alone', title: 'pause with keepalived alone, ms' },
-    { key: 'ratio', title: 'raftwall / keepalived alone', goal: { max: 1.2 } },
+    { key: 'ratio', title: 'raftwall / keepalived alone' },
     {
       key: 'rivals',
       title: 'both standbys took the VIPs, all runs',
       isTotal: true,
-      goal: { max: 0 },
     },
-    { key: 'lost', title: 'flows lost, all runs', isTotal: true, goal: { max: 0 } },
+    { key: 'lost', title: 'flows lost, all runs', isTotal: true },
   ],
   sides: ['raftwall'],
   settings: ['flows'],

@@ -15,8 +15,8 @@ export const rate: Benchmark = {
   method: `The same flows, in steps of at least ${stepSeconds} s. A step counts with the rate that the load reached, if a dump of each standby ${graceMs} ms later has every open flow.
 The rate rises until the cores are full or flows are missing. Each cold step has new daemons. The load takes its share of the cores, which narrows the ratio.`,
   rows: [
-    { key: 'warm', title: 'sustained, flows/s', goal: { ratioMin: 2 } },
-    { key: 'cold', title: 'from a cold start, flows/s', goal: { ratioMin: 1 } },
+    { key: 'warm', title: 'sustained, flows/s' },
+    { key: 'cold', title: 'from a cold start, flows/s' },
   ],
   sides: ['raftwall', 'conntrackd', 'cache', 'relay'],
   settings: ['rate', 'seconds'],

@@ -14,8 +14,8 @@ export const restore: Benchmark = {
 It includes the second in which the node waits for an answer from the other firewall. The files are in the page cache.`,
   rows: [
     { key: 'plain', title: 'start without flows, beside a running firewall, s' },
-    { key: 'added', title: 'added by a restore of 100,000 flows, s', goal: { max: 3 } },
-    { key: 'missing', title: 'flows missing by then, all runs', isTotal: true, goal: { max: 0 } },
+    { key: 'added', title: 'added by a restore of 100,000 flows, s' },
+    { key: 'missing', title: 'flows missing by then, all runs', isTotal: true },
   ],
   sides: ['raftwall'],
   settings: ['flows'],

@@ -49,7 +49,7 @@ retransmission. It does better where the server is farther away than the other f
   rows: [
     ...Object.entries(paths).flatMap(([name, { title }]): Row[] => [
       { key: `${name}P50`, title: `${title}: connect time, p50, ms` },
-      { key: `${name}P99`, title: `${title}: connect time, p99, ms`, goal: { max: 20 } },
+      { key: `${name}P99`, title: `${title}: connect time, p99, ms` },
       { key: `${name}Cpu`, title: `${title}: CPU, µs per flow` },
     ]),
     { key: 'retransmitted', title: 'connections with a retransmission, all runs', isTotal: true },

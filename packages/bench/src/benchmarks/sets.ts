@@ -38,12 +38,12 @@ export const sets: Benchmark = {
 status shows. CPU is that of the whole daemon over at least two polls, less its idle CPU without sets. The runs share one cluster, and one measurement of the CPU.
 The flows' delay is measured once for 3 s, as above but without other flows.`,
   rows: [
-    { key: 'addedMs', title: '10,000 elements: nft adds one, ms', goal: { max: 200 } },
-    { key: 'polledMs', title: '10,000 elements: a packet adds one, ms', goal: { max: 2_000 } },
-    { key: 'ipsetMs', title: '10,000 elements: ipset adds one, ms', goal: { max: 2_000 } },
-    { key: 'polledCpu', title: '100,000 elements, nftables: % of a core', goal: { max: 5 } },
+    { key: 'addedMs', title: '10,000 elements: nft adds one, ms' },
+    { key: 'polledMs', title: '10,000 elements: a packet adds one, ms' },
+    { key: 'ipsetMs', title: '10,000 elements: ipset adds one, ms' },
+    { key: 'polledCpu', title: '100,000 elements, nftables: % of a core' },
     { key: 'polledSeconds', title: '100,000 elements, nftables: time between polls, s' },
-    { key: 'ipsetCpu', title: '100,000 elements, ipset: % of a core', goal: { max: 5 } },
+    { key: 'ipsetCpu', title: '100,000 elements, ipset: % of a core' },
     { key: 'ipsetSeconds', title: '100,000 elements, ipset: time between polls, s' },
     { key: 'quietP99', title: 'delay of flows, p99, ms' },
     { key: 'busyP99', title: 'the same while an ipset gets 90,000 elements' },

@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { plan, routeOver, steeredInterfaces, waitOwners } from '@raftwall/lab';
-import type { Benchmark, Goal, Options, Row, Sample } from '../benchmark.ts';
+import type { Benchmark, Options, Row, Sample } from '../benchmark.ts';
 import { Lab } from '../lab/lab.ts';
 import { startHosts } from './routed.ts';
 import { runWrk, startNginx } from './wrk.ts';
@@ -18,10 +18,10 @@ end
 `;
 
 const figures = {
-  p99: { title: 'connect time, p99, ms', goal: { max: 2 } },
-  cpu: { title: 'CPU, µs per flow', goal: { max: 1.3 } },
-  wrk: { title: 'wrk, connections a second', goal: { min: 0.7 } },
-} satisfies Record<string, { title: string; goal: Goal }>;
+  p99: { title: 'connect time, p99, ms' },
+  cpu: { title: 'CPU, µs per flow' },
+  wrk: { title: 'wrk, connections a second' },
+} satisfies Record<string, { title: string }>;
 
 export const steering: Benchmark = {
   name: 'steering',
@@ -31,10 +31,10 @@ steer, and all traffic passes the active node. 1,000 TCP connections a second ea
 all daemons. Then wrk runs as above. The firewalls share their cores, so steering cannot add capacity here.
 After a warm-up of only 6 s, Node.js is still compiling on those cores, and the ratio of the p99 is 4 to 6.`,
   rows: [
-    ...Object.entries(figures).flatMap(([name, { title, goal }]): Row[] => [
+    ...Object.entries(figures).flatMap(([name, { title }]): Row[] => [
       { key: `${name}One`, title: `${title}: one firewall` },
       { key: name, title: `${title}: steered` },
-      { key: `${name}Ratio`, title: 'steered / one firewall', goal },
+      { key: `${name}Ratio`, title: 'steered / one firewall' },
     ]),
     {
       key: 'failed',

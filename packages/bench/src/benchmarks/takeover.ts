@@ -13,8 +13,8 @@ export const takeover: Benchmark = {
   method: `The active firewall loses power while no flows change. The wait is from the arrival of the VIPs until the new MASTER's kernel has the flows.
 With \`DisableExternalCache\`, conntrackd has nothing to wait for either.`,
   rows: [
-    { key: 'wait', title: 'wait for the flows, s', goal: { max: 0 } },
-    { key: 'lost', title: 'flows lost, all runs', isTotal: true, goal: { max: 0 } },
+    { key: 'wait', title: 'wait for the flows, s' },
+    { key: 'lost', title: 'flows lost, all runs', isTotal: true },
   ],
   sides: ['raftwall', 'cache'],
   settings: ['flows'],

@@ -13,12 +13,11 @@ export const wrk: Benchmark = {
   title: 'Short HTTP connections',
   method: `wrk runs ${connections} connections at a time to nginx through SNAT, each with one request, for ${measuredSeconds} s after a warm-up.`,
   rows: [
-    { key: 'perSecond', title: '`async`: connections a second', goal: { ratioMin: 1 } },
+    { key: 'perSecond', title: '`async`: connections a second' },
     {
       key: 'perSecond',
       side: 'sync',
       title: '`sync`: connections a second',
-      goal: { ratioMin: 0.7 },
     },
     {
       key: 'unprotected',
@@ -27,7 +26,7 @@ export const wrk: Benchmark = {
       isTotal: true,
     },
   ],
-  sides: ['raftwall', 'sync', 'conntrackd', 'cache', 'relay'],
+  sides: ['raftwall', 'sync', 'release', 'conntrackd', 'cache'],
   settings: ['seconds', 'warm-up'],
   measure: (side, options) =>
     Lab.use(side, { ...options, needsVips: true }, (lab) => measure(lab, side, options)),

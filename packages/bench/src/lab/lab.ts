@@ -26,6 +26,8 @@ interface Observed<Value> {
   readonly activeUs: number;
   /** The mean of the standbys. */
   readonly standbyUs: number;
+  /** Of the busiest disk; 0 unless the lab has its own. */
+  readonly gigabytesPerDay: number;
 }
 
 /** The firewalls of one side, with their daemons running. The first one is active. */
@@ -95,7 +97,10 @@ export class Lab {
     const { pids } = this;
     await this.#toggleProfilers(label);
     const [before, threads] = [pids.map(cpuUsWithChildren), pids.map(threadCpuUs)];
+    const [written, startMs] = [this.disks.map((it) => it.bytesWritten), performance.now()];
     const value = await work();
+    const bytes = Math.max(0, ...this.disks.map((it, at) => it.bytesWritten - written[at]!));
+    const gigabytesPerDay = (bytes * 86_400_000) / (performance.now() - startMs) / 1e9;
     const [activeUs, ...others] = pids.map((pid, at) => cpuUsWithChildren(pid) - before[at]!);
     for (const [at, pid] of this.#options.threads ? pids.entries() : []) {
       console.error(`  ${label}, fw${at + 1}: ${threadsText(pid, threads[at]!)}`);
@@ -103,6 +108,7 @@ export class Lab {
     await this.#toggleProfilers(label);
     return {
       value,
+      gigabytesPerDay,
       activeUs: activeUs!,
       standbyUs: others.reduce((sum, us) => sum + us) / others.length,
     };

@@ -53,13 +53,19 @@ export class FlowTraffic {
 export async function probeLatency(
   paths: { readonly active: string; readonly standby: string },
   durationMs: number,
+  load?: () => Promise<unknown>,
 ): Promise<LatencySummary> {
   const process = new AskedProcess<ProbeRequest, ProbeAnswer>('probe-process.js', [
     paths.active,
     paths.standby,
   ]);
   try {
-    return (await process.ask<'probe'>({ kind: 'probe', durationMs })).latency;
+    await process.ask({ kind: 'probe', durationMs: 0 });
+    const [{ latency }] = await Promise.all([
+      process.ask<'probe'>({ kind: 'probe', durationMs }),
+      load?.(),
+    ]);
+    return latency;
   } finally {
     await process.end();
   }

@@ -78,7 +78,10 @@ async function run(durationMs: number): Promise<ProbeAnswer> {
   const latency = new LatencyHistogram();
   const untilMs = performance.now() + durationMs;
   while (performance.now() < untilMs) {
-    latency.add(probe());
+    const delayMs = probe();
+    latency.add(delayMs);
+    // A slow probe has kept others from starting, which would have waited for the same backlog.
+    for (let leftMs = delayMs - pauseMs; leftMs >= pauseMs; leftMs -= pauseMs) latency.add(leftMs);
     // Of varying length, so that it does not fall into step with anybody's timer.
     await new Promise((resolve) => setTimeout(resolve, pauseMs * (0.5 + Math.random())));
   }

@@ -11,8 +11,8 @@ interface Headline {
 const headlines: readonly Headline[] = [
   { name: 'pause', key: 'pause', title: 'Pause with fast failover, ms' },
   { name: 'burst', key: 'lost', title: 'Flows lost in a crash under overload' },
-  { name: 'cpu', key: 'delayP50', title: 'Replication delay at 5,000 flows/s, ms' },
-  { name: 'cpu', key: 'active@5000', title: "Active node's CPU at that rate, µs per flow" },
+  { name: 'delay', key: 'warmP50', title: 'Replication delay at 5,000 flows/s, ms' },
+  { name: 'packets', key: 'active@5000', title: "Active node's CPU at that rate, µs per flow" },
   { name: 'wrk', key: 'perSecond', title: 'Short HTTP connections a second' },
   { name: 'large', key: 'activeMiB', title: 'Memory with a million flows, MiB' },
 ];

@@ -8,3 +8,7 @@ export function median(values: readonly number[]): number {
   const sorted = [...values].sort((left, right) => left - right);
   return quantile(sorted, 0.5);
 }
+
+export function mean(values: readonly number[]): number {
+  return values.reduce((sum, it) => sum + it) / values.length;
+}

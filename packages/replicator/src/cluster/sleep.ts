@@ -33,6 +33,10 @@ export class Sleep {
     this.#wokenAtMs = dependencies.clock.nowMs();
   }
 
+  get isAsleep(): boolean {
+    return this.depth === Depth.asleep;
+  }
+
   readonly wake = (): void => {
     this.#wokenAtMs = this.#dependencies.clock.nowMs();
     this.stop();
@@ -67,7 +71,7 @@ export class Sleep {
   #setDepth(depth: number): void {
     if (depth === this.depth) return;
     this.depth = depth;
-    this.#dependencies.consensus.slowDown?.(depth === Depth.asleep ? slowFactor : 1);
+    this.#dependencies.consensus.slowDown?.(this.isAsleep ? slowFactor : 1);
     this.#dependencies.onChange();
   }
 }

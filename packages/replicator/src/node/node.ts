@@ -17,7 +17,7 @@ import { FlowFeed } from '../operator/admin/flow-feed.ts';
 import { CoverageBoard } from '../operator/checks/coverage-board.ts';
 import { type NodeOptions, readinessDefaults, type VrrpMode } from '../options.ts';
 import type { Consensus, Outcome } from '../ports.ts';
-import { Alarm, nextBeatMs, pause, Tasks } from '../tasks.ts';
+import { Alarm, nextBeatMs, pause, readEvents, Tasks } from '../tasks.ts';
 import { FlowOrders } from './flow-orders.ts';
 import type { TrafficGroup } from './group.ts';
 import { kernelSideOf } from './kernel-side.ts';
@@ -143,7 +143,10 @@ export class ClusterNode<Options extends NodeOptions, Dependencies extends NodeD
 
   /** Resolves when the table has the flows that this kernel has now, or after a second. */
   async settle(): Promise<void> {
-    await Promise.all(this.groups.filter((it) => it.isActive).map((it) => it.settle()));
+    for (const group of this.groups.filter((it) => it.isActive)) {
+      await readEvents(group.parts.kernel, this.dependencies.clock);
+      if (group.parts.capture.window.uncommitted > 0) await group.settle();
+    }
   }
 
   deleteFlows(flows: readonly FlowFields[] = []): Promise<number> {

@@ -123,6 +123,9 @@ function follow(rounds: Rounds, settings: PathSettings): void {
     // An empty message sets their clocks, and its answer sets this one. They may not have noticed a restart.
     const connected = settings.peers.filter((id) => !before.peers.includes(id));
     peers.sendState(connected, [], () => {});
+    // The VIPs have come, and the active node may not know that yet.
+    if (settings.groups.some((it, at) => it.isMaster && !before.groups[at]!.isMaster))
+      rounds.peerRecords.alarm.set(context.nowMs);
     context.records.forEach((record) => {
       const [was, is] = [before.groups[record.group]!, settings.groups[record.group]!];
       if (record.isCovered) return;

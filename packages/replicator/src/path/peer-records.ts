@@ -79,10 +79,12 @@ export class PeerRecords {
   }
 
   #urge(): void {
-    const { ports, settings } = this.#context;
+    const { ports, settings, options } = this.#context;
+    // Such a cluster commits often anyway.
+    if (settings.isSteered || options.replication?.asymmetric) return;
     this.#urgedAtMs = ports.clock.nowMs();
-    for (const { active, mode, forwards } of settings.groups)
-      if (active !== null && mode !== 'active' && !forwards) this.#peers.urge(active);
+    for (const { active, mode } of settings.groups)
+      if (active !== null && mode !== 'active') this.#peers.urge(active);
   }
 
   #take(

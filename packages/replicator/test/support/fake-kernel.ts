@@ -69,6 +69,7 @@ export class FakeKernel implements Kernel {
   hurries = 0;
   /** Every message that reached the kernel, in order, except those of the proof's synthetic entry. */
   readonly log: string[] = [];
+  /** Of the whole table. */
   dumps = 0;
   entriesMax = 262_144;
   hooked: KernelHooks = {
@@ -119,8 +120,9 @@ export class FakeKernel implements Kernel {
 
   async dump(
     onPage: (page: KernelEntryCursor) => void | Promise<void>,
+    filter?: { unreplied: boolean },
   ): Promise<{ interrupted: boolean }> {
-    this.dumps += 1;
+    if (!filter?.unreplied) this.dumps += 1;
     const taken = [...this.entries.values()].map(copyOf);
     const hook = this.duringDump;
     this.duringDump = null;

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { packFlows } from '../../src/flows/packed-flows.ts';
 import { CommandKind, encodeCommand } from '../../src/log/command.ts';
+import { rareWindowMs } from '../../src/options.ts';
 import { KernelEventKind } from '../../src/ports.ts';
 import { site } from '../support/copying-site.ts';
 import { flowOf, Status } from '../support/flows.ts';
@@ -15,7 +16,7 @@ describe('a new flow', () => {
     fw1.kernel.born(flowOf({ protocol: 17, timeoutSeconds: 30, status: synAck.status }));
     await clock.advance(1);
     expect(fw2.kernel.get(flowOf({ protocol: 17 }))?.timeoutSeconds).toBe(630);
-    await clock.advance(90);
+    await clock.advance(rareWindowMs - 10);
     expect(fw2.table.size).toBe(1);
     await clock.advance(10);
     expect(fw2.table.size).toBe(2);
@@ -87,7 +88,7 @@ describe('a new flow', () => {
     fw1.kernel.born(flowOf());
     await clock.advance(1);
     fw2.kernel.deletedBy(4711, flowOf());
-    await clock.advance(100);
+    await clock.advance(rareWindowMs);
     expect(fw2.kernel.has(flowOf())).toBe(true);
   });
 
@@ -96,7 +97,7 @@ describe('a new flow', () => {
     fw1.kernel.born(flowOf());
     await clock.advance(1);
     fw1.kernel.died(flowOf());
-    await clock.advance(200);
+    await clock.advance(rareWindowMs);
     expect(fw2.kernel.has(flowOf())).toBe(false);
   });
 
@@ -106,7 +107,7 @@ describe('a new flow', () => {
   ])('displaces the entry whose %s it reuses', async (_, next) => {
     const { clock, fw1, fw2, stall } = await site();
     fw1.kernel.born(nat(1));
-    await clock.advance(200);
+    await clock.advance(rareWindowMs);
     stall();
     fw1.kernel.died(nat(1));
     fw1.kernel.born(next);
@@ -231,7 +232,7 @@ describe('a new flow', () => {
     fw2.kernel.overrun();
     await clock.advance(1);
     fw2.kernel.vanished(flowOf());
-    await clock.advance(100);
+    await clock.advance(rareWindowMs);
     expect(fw2.kernel.has(flowOf())).toBe(true);
   });
 
@@ -267,7 +268,7 @@ describe('after a failover, a connection in SYN_RECV', () => {
     const { clock, fw1, fw2, stall, failOver } = await site();
     if (!isCommitted) stall();
     fw1.kernel.born(flowOf(synAck));
-    await clock.advance(200);
+    await clock.advance(rareWindowMs);
     stall();
     if (isEstablished) fw1.kernel.changed(flowOf());
     await clock.advance(1);

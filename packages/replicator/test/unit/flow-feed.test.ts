@@ -93,13 +93,15 @@ describe('the feed of flows', () => {
     expect(short(got)).toEqual(['new 1']);
   });
 
-  it('bounds what it makes in one turn, and says how much it left out', async () => {
+  it('delivers a large commit in pages, and says how much it left out', async () => {
     const cluster = await activeCluster();
     const { got } = watch(cluster.node('fw2'), { proto: 'tcp' });
     const feed = cluster.node('fw2').replicator.flowFeed;
-    for (let sport = 1; sport <= 1_500; sport += 1) feed.noteRemoved(flowOf({ sport }));
+    for (let sport = 1; sport <= 10_500; sport += 1) feed.noteRemoved(flowOf({ sport }));
     await turn();
-    expect(got).toHaveLength(1_001);
+    expect(got).toHaveLength(250);
+    await cluster.clock.advance(1_000);
+    expect(got).toHaveLength(10_001);
     expect(got.at(-1)).toMatchObject({ kind: 'gap', missed: 500 });
   });
 

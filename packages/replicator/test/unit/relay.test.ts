@@ -31,7 +31,7 @@ describe('an unanswered SYN on a standby, for the tuple of a closed connection',
   async function strayed() {
     const it = await site();
     it.fw1.kernel.born(use(5_000, { state: TIME_WAIT }));
-    await it.clock.advance(200);
+    await it.clock.advance(1_000);
     it.fw2.kernel.died(use(5_000, { state: TIME_WAIT }));
     it.fw2.kernel.born(use(5_000, { state: SYN_SENT, status: Status.confirmed | Status.srcNat }));
     return it;

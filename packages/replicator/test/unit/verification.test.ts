@@ -86,7 +86,7 @@ describe('verify', () => {
     expect(named(await verify(cluster, 'fw1'), 'fw1')).toEqual(['kernel extra 103']);
   });
 
-  it('ignores a closed connection that the table lacks, but only on a standby that forwards', async () => {
+  it('ignores a closed connection that the table lacks', async () => {
     const cluster = await clusterWithFlows();
     cluster.takesDirect = true;
     await cluster.clock.advance(3_000);
@@ -99,7 +99,7 @@ describe('verify', () => {
     }
     const report = await verify(cluster, 'fw1');
     expect(named(report, 'fw2')).toEqual(['kernel extra 99']);
-    expect(named(report, 'fw3')).toEqual(['kernel extra 98', 'kernel extra 99']);
+    expect(named(report, 'fw3')).toEqual(['kernel extra 99']);
   });
 
   it('is answered by a member that has just started, and knows only later what in the log is history', async () => {

@@ -65,7 +65,10 @@ export interface AdministeredNode extends TableNode {
     readonly consensus: Consensus;
     readonly firewall?: {
       readonly proof: ProofParts;
-      readonly context?: { readonly steering: () => Steering | null };
+      readonly context?: {
+        readonly steering: () => Steering | null;
+        readonly sleep?: { readonly isAsleep: boolean };
+      };
     } | null;
     readonly verification: Verification;
     readonly survey: Survey;

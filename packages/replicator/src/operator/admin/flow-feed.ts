@@ -1,15 +1,17 @@
 import { type FlowFields, FlowRecord, OperationReader } from '@raftwall/flow-table';
+import { Alarm } from '../../tasks.ts';
 import type { FlowEvent, FlowQuery } from '../views/admin-port.ts';
 import { compileQuery, viewFlow } from '../views/flow-view.ts';
 import { Owners } from './owners.ts';
 import type { TableNode } from './table-node.ts';
 
-/** Changes of one turn of the loop that a watcher gets at most: so much work may be done for it between two batches. */
-const eventsPerTurnMax = 1_000;
+/** A commit has the changes of a second. A watcher gets them in pages, so that its reader can keep up. */
+const eventsMax = 10_000;
+const [pageEvents, pageMs] = [250, 25];
 
 type Listener = (events: readonly FlowEvent[]) => void;
 
-/** One who watches, and what waits for the end of the turn. */
+/** One who watches, and the events that wait for it. */
 interface Watcher {
   readonly matches: (flow: FlowFields) => boolean;
   readonly listener: Listener;
@@ -23,6 +25,7 @@ interface Watcher {
  */
 export class FlowFeed {
   readonly #node: TableNode;
+  readonly #alarm: Alarm;
   readonly #watchers = new Set<Watcher>();
   readonly #flow = new FlowRecord();
   /** Of this turn of the loop; null before the first change in it that somebody wants. */
@@ -30,10 +33,11 @@ export class FlowFeed {
 
   constructor(node: TableNode) {
     this.#node = node;
+    this.#alarm = new Alarm(node.dependencies.clock, () => this.#flush());
   }
 
   /**
-   * Calls back, once for each turn of the loop, with the changes of flows that match.
+   * Calls back with pages of the changes of flows that match.
    *
    * @returns the way to stop.
    * @throws {AddressFormatError} If an address of the query is none.
@@ -68,14 +72,14 @@ export class FlowFeed {
   /** The table was replaced by a snapshot: what changed by that is not told flow by flow. */
   noteRestored(): void {
     const gap = { kind: 'gap', atMs: Date.now(), missed: null } as const;
-    for (const { listener } of this.#watchers) listener([gap]);
+    for (const { listener, events } of this.#watchers) listener([...events.splice(0), gap]);
   }
 
   #note(kind: 'new' | 'update' | 'destroy', flow: FlowFields): void {
     let event: FlowEvent | undefined;
     for (const watcher of this.#watchers) {
       if (!watcher.matches(flow)) continue;
-      if (watcher.events.length >= eventsPerTurnMax) watcher.missed += 1;
+      if (watcher.events.length >= eventsMax) watcher.missed += 1;
       else {
         event ??= { kind, atMs: Date.now(), flow: this.#view(flow) };
         watcher.events.push(event);
@@ -95,11 +99,10 @@ export class FlowFeed {
     this.#owners = null;
     for (const watcher of this.#watchers) {
       const { events, missed } = watcher;
-      if (events.length === 0) continue;
-      watcher.events = [];
-      watcher.missed = 0;
       if (missed > 0) events.push({ kind: 'gap', atMs: Date.now(), missed });
-      watcher.listener(events);
+      watcher.missed = 0;
+      if (events.length > 0) watcher.listener(events.splice(0, pageEvents));
+      if (events.length > 0) this.#alarm.set(this.#node.dependencies.clock.nowMs() + pageMs);
     }
   }
 }

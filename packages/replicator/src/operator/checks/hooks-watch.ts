@@ -61,10 +61,10 @@ export class HooksWatch {
     this.#dependencies = dependencies;
   }
 
-  /** Looks if it is time; what was seen last holds until the kernel answers. */
+  /** Looks if it is about time; what was seen last holds until the kernel answers. */
   check(): void {
     const nowMs = this.#dependencies.clock.nowMs();
-    if (this.#isLooking || nowMs - this.#lookedAtMs < this.#options.intervalMs) return;
+    if (this.#isLooking || nowMs - this.#lookedAtMs < 0.9 * this.#options.intervalMs) return;
     this.#lookedAtMs = nowMs;
     void this.#look();
   }

@@ -155,10 +155,8 @@ export class ActiveScan extends Scan<ActiveScanContext> {
   /** A flow that is closed, or that nobody answers, is admitted if a later packet has moved its deadline since an earlier dump. */
   #isAdmitted(entry: FlowFields): boolean {
     const { deadlines, closedDeadlines, clock, admission } = this.context;
-    if (
-      isClosedTcp(entry) &&
-      !closedDeadlines.hasMoved(this.key, clock.nowMs(), entry.timeoutSeconds)
-    )
+    const expires = isClosedTcp(entry) && !this.context.applier.hold.isExtended(entry);
+    if (expires && !closedDeadlines.hasMoved(this.key, clock.nowMs(), entry.timeoutSeconds))
       return false;
     if (admission.isAdmitted(entry)) return true;
     if (!admission.admitsUnreplied || !admission.passes(entry)) return false;

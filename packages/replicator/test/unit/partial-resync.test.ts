@@ -1,0 +1,68 @@
+import { FlowRecord } from '@raftwall/flow-table';
+import { expect, it } from 'vitest';
+import { reconcilerDefaults } from '../../src/options.ts';
+import { site } from '../support/copying-site.ts';
+import { flowOf, Status } from '../support/flows.ts';
+
+const stream = flowOf({ protocol: 17, timeoutSeconds: 120 });
+const halfClosed = flowOf({ state: 4, timeoutSeconds: 120 });
+
+/** Its 22 flows count as a million. */
+async function largeSite() {
+  const it = await site({ reconciler: { ...reconcilerDefaults, fullPauseMsPerEntry: 20_000 } });
+  for (let sport = 2; sport <= 20; sport += 1) it.fw1.kernel.born(flowOf({ sport }));
+  for (const flow of [stream, halfClosed]) it.fw1.kernel.born(flow);
+  await it.clock.advance(35_000);
+  const dumps = () => it.cluster.nodes.map(({ kernel }) => kernel.dumps);
+  return { ...it, dumps, before: dumps() };
+}
+
+it('keeps streams and half-closed connections alive without dumping a large table', async () => {
+  const { clock, fw2, dumps, before } = await largeSite();
+  fw2.kernel.get(stream)!.timeoutSeconds = 200;
+  await clock.advance(130_000);
+  const row = new FlowRecord();
+  for (const flow of [stream, halfClosed]) {
+    fw2.table.read(fw2.table.find(flow), row);
+    expect(row.timeoutSeconds).toBeGreaterThan(60);
+  }
+  expect(fw2.kernel.get(stream)!.timeoutSeconds).toBeGreaterThan(600);
+  expect(dumps()).toEqual(before);
+});
+
+it('finds a stream that nobody answers', async () => {
+  const { clock, fw1, fw2, dumps, before } = await largeSite();
+  const syslog = flowOf({ protocol: 17, dport: 514, status: Status.confirmed, timeoutSeconds: 30 });
+  fw1.kernel.born(syslog);
+  await clock.advance(25_000);
+  expect(fw2.kernel.has(syslog)).toBe(true);
+  expect(dumps()).toEqual(before);
+});
+
+it('dumps often again once a flow has come without events', async () => {
+  const { clock, fw1, fw2 } = await largeSite();
+  fw1.kernel.unobserved(flowOf({ sport: 98 }));
+  for (let second = 0; second < 600 && !fw2.kernel.has(flowOf({ sport: 98 })); second += 1)
+    await clock.advance(1_000);
+  fw1.kernel.unobserved(flowOf({ sport: 99 }));
+  await clock.advance(12_000);
+  expect(fw2.kernel.has(flowOf({ sport: 99 }))).toBe(true);
+});
+
+it("renews a standby's old connection before it expires", async () => {
+  const { clock, fw2 } = await largeSite();
+  const entry = fw2.kernel.get(flowOf({ sport: 2 }))!;
+  entry.timeoutSeconds = 310;
+  await fw2.replicator.reconcileNow();
+  entry.timeoutSeconds = 200;
+  await clock.advance(140_000);
+  expect(entry.timeoutSeconds).toBe(432_000);
+});
+
+it('repairs a standby soon when a proof finds a difference', async () => {
+  const { clock, fw1, fw2 } = await largeSite();
+  fw1.replicator.parts.firewall!.proof.prover.start(() => {});
+  fw2.kernel.vanished(flowOf({ sport: 2 }));
+  await clock.advance(40_000);
+  expect(fw2.kernel.has(flowOf({ sport: 2 }))).toBe(true);
+});

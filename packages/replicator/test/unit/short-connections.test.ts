@@ -1,0 +1,171 @@
+import { FlowAttribute } from '@raftwall/flow-table';
+import { describe, expect, it } from 'vitest';
+import { CommandKind } from '../../src/log/command.ts';
+import { Admin } from '../../src/operator/admin/admin.ts';
+import { site } from '../support/copying-site.ts';
+import { flowOf } from '../support/flows.ts';
+
+const [ESTABLISHED, FIN_WAIT, TIME_WAIT, CLOSE] = [3, 4, 7, 8];
+const closed = () => flowOf({ state: TIME_WAIT, timeoutSeconds: 120 });
+
+/** The connection is in all kernels, and not committed. */
+async function opened() {
+  const it = await site();
+  it.fw1.kernel.born(flowOf());
+  await it.clock.advance(10);
+  return it;
+}
+
+describe('a connection that closes before its commit', () => {
+  it('gets no row, and its copies are left to expire', async () => {
+    const { clock, fw1, fw2 } = await opened();
+    fw1.kernel.changed(closed());
+    await clock.advance(100);
+    expect(fw2.kernel.get(flowOf())).toMatchObject({ tcpState: TIME_WAIT, timeoutSeconds: 121 });
+    for (let second = 0; second < 40; second += 1) {
+      fw1.kernel.get(flowOf())!.timeoutSeconds -= 1;
+      await clock.advance(1_000);
+    }
+    fw1.kernel.died(closed());
+    await clock.advance(1_000);
+    expect(fw2.kernel.log.filter((it) => it.endsWith(' 40000'))).toEqual([
+      'create 40000',
+      'update 40000',
+    ]);
+    expect(fw2.counters.operationsApplied).toMatchObject({ create: 1, delete: 0 });
+    expect(fw1.counters).toMatchObject({ reconcileRepairs: 0, lookups: 0 });
+  });
+
+  it('has the timeout of its last state on a standby', async () => {
+    const { clock, fw1, fw2 } = await opened();
+    fw2.kernel.flowTimeouts = { ...fw2.kernel.flowTimeouts, tcpCloseSeconds: 10 };
+    await fw2.replicator.reconcileNow();
+    fw1.kernel.changed(flowOf({ state: FIN_WAIT, timeoutSeconds: 120 }));
+    fw1.kernel.changed(flowOf({ state: CLOSE, timeoutSeconds: 10 }));
+    await clock.advance(100);
+    expect(fw2.kernel.get(flowOf())?.timeoutSeconds).toBe(11);
+  });
+
+  it("is in every member's event stream", async () => {
+    const { clock, fw1, fw2 } = await opened();
+    const kinds: string[] = [];
+    fw2.replicator.flowFeed.watch({}, (events) => kinds.push(...events.map((it) => it.kind)));
+    fw1.kernel.changed(closed());
+    await clock.advance(1_000);
+    await new Promise(setImmediate);
+    expect(kinds).toEqual(['new', 'destroy']);
+  });
+
+  it('is closed by the log if the direct message is lost', async () => {
+    const { clock, fw1, fw2 } = await opened();
+    fw1.sendDirect = () => true;
+    fw1.kernel.changed(closed());
+    await clock.advance(1_000);
+    expect(fw2.kernel.get(flowOf())?.tcpState).toBe(TIME_WAIT);
+  });
+
+  it('leaves a standby whose daemon has missed the close', async () => {
+    const { clock, fw1, fw2 } = await opened();
+    fw2.kill();
+    fw1.kernel.changed(closed());
+    await clock.advance(1_000);
+    await fw2.start();
+    await clock.advance(1_000);
+    expect(fw2.kernel.has(flowOf())).toBe(false);
+  });
+
+  it("does not harm its tuple's next connection in the same batch", async () => {
+    const { clock, fw1, fw2 } = await opened();
+    fw1.kernel.changed(closed());
+    fw1.kernel.died(closed());
+    fw1.kernel.born(flowOf());
+    await clock.advance(3_000);
+    expect(fw2.table.size).toBe(2);
+    expect(fw2.kernel.get(flowOf())?.tcpState).toBe(ESTABLISHED);
+  });
+
+  it('gets a row after all if packets keep renewing it', async () => {
+    const { clock, fw1, fw2 } = await opened();
+    fw1.kernel.changed(closed());
+    await clock.advance(12_000);
+    expect(fw2.table.find(flowOf())).not.toBe(-1);
+  });
+
+  it('gets a row while a member runs release 0.3.0', async () => {
+    const { clock, fw1, fw2 } = await opened();
+    Object.defineProperty(fw1.state, 'featureLevel', { value: 3 });
+    fw1.replicator.parts.firewall!.link.publish();
+    fw1.kernel.changed(closed());
+    await clock.advance(100);
+    expect(fw2.table.size).toBe(2);
+  });
+});
+
+describe('between two commits', () => {
+  it.each([
+    ['close', closed(), { tcpState: TIME_WAIT }],
+    [
+      'mark',
+      Object.assign(flowOf({ mark: 7 }), {
+        attributes: FlowAttribute.mark | FlowAttribute.reply | FlowAttribute.status,
+      }),
+      { mark: 7, tcpState: ESTABLISHED },
+    ],
+  ])("a logged connection's %s survives a failover", async (_, change, expected) => {
+    const { clock, fw1, fw2, fw3, stall, failOver } = await opened();
+    await clock.advance(5_000);
+    stall();
+    fw1.kernel.changed(change);
+    await clock.advance(100);
+    await failOver();
+    for (const { kernel } of [fw2, fw3]) expect(kernel.get(flowOf())).toMatchObject(expected);
+  });
+
+  it('a second of new flows is gathered', async () => {
+    const { cluster, clock, fw1 } = await site();
+    for (let sport = 2; sport < 100; sport += 1) {
+      fw1.kernel.born(flowOf({ sport }));
+      await clock.advance(50);
+    }
+    expect(cluster.commands().filter(({ kind }) => kind === CommandKind.batch)).toHaveLength(6);
+  });
+
+  it('a standby that cannot take a copy asks for the commit', async () => {
+    const { clock, fw1, fw2 } = await site();
+    const EOPNOTSUPP = 95;
+    fw2.kernel.refuses = (_, flow) => (flow.attributes & FlowAttribute.helper ? EOPNOTSUPP : 0);
+    fw1.kernel.born(flowOf({ helper: 'ftp' }));
+    await clock.advance(20);
+    expect(fw2.kernel.has(flowOf())).toBe(true);
+  });
+
+  it("another program's delete does not wait", async () => {
+    const { clock, fw1, fw2 } = await opened();
+    fw1.kernel.deletedBy(4711, flowOf());
+    await clock.advance(100);
+    expect(fw2.kernel.has(flowOf())).toBe(false);
+  });
+
+  it("an operator's order finds the newest flows", async () => {
+    const { clock, fw1 } = await opened();
+    const deleted = new Admin(
+      { vrrpMode: 'follow', transferTimeoutMs: 1_000 },
+      fw1.replicator,
+    ).deleteFlows({});
+    await clock.advance(50);
+    expect(await deleted).toBe(2);
+  });
+
+  it('a member does not become ready without a flow whose event is unread', async () => {
+    const { clock, fw1, fw2 } = await site();
+    fw2.kill();
+    fw1.kernel.unobserved(flowOf());
+    fw1.kernel.late = new Promise((resolve) => clock.setTimer(400, resolve)).then(() =>
+      fw1.kernel.born(flowOf()),
+    );
+    await fw2.start();
+    for (let ms = 0; ms < 5_000 && !fw2.replicator.groups[0]!.isReady; ms += 10)
+      await clock.advance(10);
+    expect([fw2.replicator.groups[0]!.isReady, fw2.kernel.has(flowOf())]).toEqual([true, true]);
+  });
+});
