@@ -50,9 +50,11 @@ async function measure(lab: Lab, side: Side, { rate = 5_000 }: Options): Promise
   await run('warm', lab.active, lab.traffic);
   lab.assertNoFailover();
   if (!isRaftwall(side)) return sample;
-  const next = await lab.failOver();
-  const traffic = new FlowTraffic(namespaceOf(next), lab.traffic.next);
+  await lab.failOver();
   await lab.finishFailover();
+  // Both standbys may take the VIPs for a moment.
+  const next = lab.cluster.holder!;
+  const traffic = new FlowTraffic(namespaceOf(next), lab.traffic.next);
   await run('promoted', next, traffic).finally(() => traffic.end());
   return sample;
 }

@@ -38,7 +38,8 @@ const entry = new ConntrackEntry();
 const bytes = new Uint8Array(new ArrayBuffer(4096));
 const datagram = new SingleDatagram();
 const cursor = new ConntrackCursor(datagram);
-let next = 0;
+/** An earlier probe may have left a flow, if a failover has lost its delete. */
+let next = (process.pid % 1_000) * 10_000;
 
 /** 10.51.0.0/16, beside the load. */
 function fillProbe(number: number): void {

@@ -27,26 +27,17 @@ function someCheckout(): { directory: string; readme: string } {
 }
 
 describe('a row', () => {
-  it("is judged by the median of the pairs' ratios", () => {
-    expect(lineOf({ goal: { ratioMax: 0.5 } }, [1, 2, 9], [1, 8, 10])).toBe(
-      '| x | 2 (1 to 9) | 8 | 0.9 |  |  | ratio ≤ 0.5: **missed** |',
-    );
+  it('has the medians, and our range', () => {
+    expect(lineOf({}, [1, 2, 9], [1, 8, 10])).toBe('| x | 2 (1 to 9) | 8 |  |');
   });
 
-  it('has no verdict without its figures', () => {
-    expect(lineOf({ goal: { max: 0 }, isTotal: true }, [], [])).toBe(
-      '| x | not measured |  |  |  |  | ≤ 0 |',
-    );
-    expect(lineOf({ goal: { ratioMin: 1 } }, [1], [])).not.toMatch(/reached|missed/);
+  it('shows that it lacks its figures', () => {
+    expect(lineOf({ isTotal: true }, [], [])).toBe('| x | not measured |  |  |');
   });
 
-  it('shows a loss in a single run in its total', () => {
-    expect(lineOf({ goal: { max: 0 }, isTotal: true }, [0, 3, 0], [])).toContain('missed');
-  });
-
-  it('compares with a figure of zero', () => {
-    expect(lineOf({ goal: 'conntrackd' }, [0], [0])).toContain('reached');
-    expect(lineOf({ goal: 'conntrackd' }, [1], [0])).toContain('missed');
+  it('shows a single run in its total or its mean', () => {
+    expect(lineOf({ isTotal: true }, [0, 3, 0], [0])).toBe('| x | 3 | 0 |  |');
+    expect(lineOf({ isMean: true }, [0, 3, 0], [])).toBe('| x | 1 (0 to 3) |  |  |');
   });
 });
 
@@ -60,10 +51,10 @@ describe('the performance page', () => {
   it("keeps the other benchmarks' results", () => {
     const { directory } = someCheckout();
     const old = { machine: someMachine, runs: 5, samples: {} };
-    writeFileSync(join(directory, 'results.json'), JSON.stringify({ cpu: old, disk: old }));
-    recordResults(benchmarks, { cpu: { ...old, runs: 3 } }, directory);
-    expect(readResults(directory)).toMatchObject({ cpu: { runs: 3 }, disk: { runs: 5 } });
-    expect(readFileSync(join(directory, 'README.md'), 'utf8')).toContain('cpu`: 3 runs of commit');
+    writeFileSync(join(directory, 'results.json'), JSON.stringify({ wrk: old, mix: old }));
+    recordResults(benchmarks, { wrk: { ...old, runs: 3 } }, directory);
+    expect(readResults(directory)).toMatchObject({ wrk: { runs: 3 }, mix: { runs: 5 } });
+    expect(readFileSync(join(directory, 'README.md'), 'utf8')).toContain('Runs: 3.');
   });
 
   it('has no commit outside a repository', () => {

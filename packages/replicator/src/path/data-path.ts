@@ -12,6 +12,8 @@ import { flowsOf } from './record-list.ts';
 import { Rounds } from './rounds.ts';
 
 export type { FromPath, PathChannel } from './channel.ts';
+export { Reason } from './plan-facts.ts';
+export { RecordReader, RecordWriter } from './record-list.ts';
 export type { PathPorts, ToPath };
 
 /** The traffic is about to move, and its last events must be in the log first. */

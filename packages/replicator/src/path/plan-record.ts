@@ -81,8 +81,12 @@ function wasReplaced(wanted: Wanted, entry: FlowFields, role: Role): boolean {
   const [flow, record] = [wanted.flow, wanted.record!];
   if (sameReply(flow, entry) || isClosingTcp(entry) || !role.isAdmitted(entry)) return false;
   if (record.entry === 'present') return role.events !== 'complete';
-  const isOfEarlierRun = !record.isLogged && wanted.isOwn && wanted.ageMs > role.uptimeMs;
-  return isOfEarlierRun && isOpenTcp(entry) && checksWindows(entry);
+  return isOfEarlierRun(wanted, role) && isOpenTcp(entry) && checksWindows(entry);
+}
+
+/** The connection began in this kernel before the daemon started. So an entry that packets have made is of it, or of a later one. */
+function isOfEarlierRun({ record, isOwn, ageMs }: Wanted, { uptimeMs }: Role): boolean {
+  return !record!.isLogged && isOwn && ageMs > uptimeMs;
 }
 
 /** Another flow's entry has the record's NAT port. */
@@ -175,6 +179,8 @@ function planSame(wanted: Wanted, entry: FlowFields, hasRaced: boolean, role: Ro
   const { mode, hold } = role;
   if (phaseOf(entry) > phaseOf(flow)) {
     if (record.entry === 'present' && hasRaced) return take('update', seconds);
+    if (isClosedTcp(entry) && checksWindows(entry) && isOfEarlierRun(wanted, role))
+      return refuse(Verdict.obsolete);
     // An update could not reset the windows and flags of the earlier connection.
     return record.entry === 'present' || record.isLogged
       ? refuse(Verdict.obsolete)

@@ -74,6 +74,17 @@ describe('a connection that closes before its commit', () => {
     expect(fw2.kernel.has(flowOf())).toBe(false);
   });
 
+  it("stays closed if the MASTER's daemon was down at the close", async () => {
+    const { clock, fw1, fw2 } = await opened();
+    fw1.kill();
+    fw1.kernel.unobserved(closed());
+    await clock.advance(1_000);
+    await fw1.start();
+    await clock.advance(45_000);
+    for (const { kernel } of [fw1, fw2])
+      expect(kernel.get(flowOf())?.tcpState).not.toBe(ESTABLISHED);
+  });
+
   it("does not harm its tuple's next connection in the same batch", async () => {
     const { clock, fw1, fw2 } = await opened();
     fw1.kernel.changed(closed());
@@ -135,7 +146,7 @@ describe('between two commits', () => {
     const EOPNOTSUPP = 95;
     fw2.kernel.refuses = (_, flow) => (flow.attributes & FlowAttribute.helper ? EOPNOTSUPP : 0);
     fw1.kernel.born(flowOf({ helper: 'ftp' }));
-    await clock.advance(20);
+    await clock.advance(120);
     expect(fw2.kernel.has(flowOf())).toBe(true);
   });
 

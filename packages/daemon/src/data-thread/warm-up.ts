@@ -1,0 +1,137 @@
+import { setTimeout as pause } from 'node:timers/promises';
+import { OperationWriter } from '@raftwall/flow-table';
+import { Protocol } from '@raftwall/netlink';
+import type { ReplicatorOptions } from '@raftwall/replicator';
+import {
+  DataPath,
+  type FromPath,
+  type PathPorts,
+  Reason,
+  RecordReader,
+  RecordWriter,
+  type ToPath,
+} from '@raftwall/replicator/data-path';
+import { SyntheticKernel } from './synthetic-kernel.ts';
+
+const [rounds, roundsPerCommit] = [400, 25];
+const nodes = ['active', 'standby'];
+
+/**
+ * Runs synthetic flows between two data paths of its own, so that V8 has compiled the code of both roles before the first burst. They share
+ * nothing with the real one, and have no sockets.
+ *
+ * @param isBusy whether real work goes first
+ */
+export async function warmUp(
+  options: ReplicatorOptions,
+  real: PathPorts,
+  isBusy: () => boolean,
+): Promise<void> {
+  const kernels = nodes.map(() => new SyntheticKernel());
+  const events: Uint8Array[] = [];
+  const paths: DataPath[] = nodes.map(
+    (node, at) =>
+      new DataPath({
+        ...real,
+        kernel: kernels[at]!,
+        replyQueue: kernels[at]!.replyQueue,
+        arrivalQueue: null,
+        refusalQueue: null,
+        sendToPeer: (_, bytes) => {
+          paths[1 - at]!.onPeerMessage(node, bytes);
+          return true;
+        },
+        post: (message: FromPath) => {
+          if (at === 0 && message.kind === 'events') events.push(message.records);
+        },
+      }),
+  );
+  for (const [at, path] of paths.entries())
+    for (const message of startOf(options, at)) path.onMessage(structuredClone(message));
+  for (let round = 1; round <= rounds; round += 1) {
+    await pause(1);
+    while (isBusy()) await pause(100);
+    await kernels[0]!.runFlows(hasSync(options));
+    if (round % roundsPerCommit === 0) commit(paths, events.splice(0), round);
+  }
+  for (const path of paths) path.onMessage({ kind: 'stop' });
+}
+
+function hasSync({ replication }: ReplicatorOptions): boolean {
+  return (
+    replication?.default === 'sync' || (replication?.rules ?? []).some((it) => it.mode === 'sync')
+  );
+}
+
+/** The operator's filters would leave the synthetic flows out. */
+function startOf(real: ReplicatorOptions, at: number): ToPath[] {
+  const options: ReplicatorOptions = {
+    ...real,
+    node: nodes[at]!,
+    groups: [{ name: 'default', select: null, virtualAddresses: [] }],
+    domain: {
+      ...real.domain,
+      protocols: [Protocol.tcp, Protocol.udp],
+      ignorePrefixes: ['127.0.0.0/8'],
+      ignoreEndpoints: [],
+      onlyPrefixes: [],
+      zones: [],
+    },
+    capture: { ...real.capture, tcpStates: [], marks: [] },
+    replication: { ...real.replication!, default: hasSync(real) ? 'sync' : 'async', rules: [] },
+  };
+  const peers = [nodes[1 - at]!];
+  const group = {
+    mode: at === 0 ? 'active' : 'standby',
+    epoch: 1,
+    active: nodes[0]!,
+    isMaster: at === 0,
+    forwards: false,
+    wasMaster: false,
+    resyncedLosses: 1,
+    isTableFull: false,
+  } as const;
+  const settings = {
+    number: at,
+    firewalls: 2,
+    isSteered: false,
+    peers,
+    standbys: peers,
+    hasQuorum: true,
+    isInSync: true,
+    needsLog: false,
+    commitsRarely: true,
+    timeouts: real.applier,
+    groups: [group],
+  };
+  return [
+    { kind: 'start', options, index: 0, id: 0 },
+    { kind: 'settings', settings },
+  ];
+}
+
+/** Logs the new flows among the events, and gives the standby their rows. */
+function commit(paths: readonly DataPath[], events: readonly Uint8Array[], index: number): void {
+  const [operations, rows, generations] = [
+    new OperationWriter(),
+    new RecordWriter(),
+    [] as number[],
+  ];
+  for (const bytes of events) {
+    for (const reader = new RecordReader().reset(bytes); reader.next(); ) {
+      if (reader.value <= 0) continue;
+      operations.create(reader.flow);
+      rows.add(reader.flow, Reason.missing, reader.value);
+      generations.push(reader.value);
+    }
+  }
+  const batch = {
+    operations: operations.finish(),
+    generations: new Uint8Array(Float64Array.from(generations).buffer),
+    closed: undefined,
+  };
+  for (const path of paths) path.onMessage(structuredClone({ kind: 'commit', index, ...batch }));
+  paths[1]!.onMessage(
+    structuredClone({ kind: 'write', records: rows.take(), outageSeconds: null, id: 0 }),
+  );
+}
