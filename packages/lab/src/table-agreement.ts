@@ -9,7 +9,10 @@ export async function tableDifferences(cluster: Cluster, source?: string): Promi
   const views = await Promise.all(
     cluster.powered.map(async (firewall) => ({
       firewall,
-      flows: await conntrackView(firewall.namespace, filter),
+      // Each kernel expires closed connections itself. One that is still open elsewhere remains a difference.
+      flows: (await conntrackView(firewall.namespace, filter)).filter(
+        (it) => !/^tcp (TIME_WAIT|CLOSE) /.test(it),
+      ),
     })),
   );
   const truth = views.find(({ firewall }) => firewall === cluster.holder);

@@ -79,6 +79,7 @@ export { type DatagramSource, SingleDatagram } from './socket/datagram-source.ts
 export { FileAccessCounter, type FileAccesses } from './socket/file-access.ts';
 export { FrameSocket } from './socket/frame-socket.ts';
 export { formatAddress } from './socket/ip-address.ts';
+export { releaseFreeMemory } from './socket/libc.ts';
 export { withNamespace } from './socket/namespace.ts';
 export { NETLINK_NETFILTER, NETLINK_ROUTE } from './socket/netlink-protocol.ts';
 export { NetlinkSocket, type NetlinkSocketOptions } from './socket/netlink-socket.ts';

@@ -61,7 +61,7 @@ const raftLogFields = {
   trailingEntries: defaulted(
     'Entries kept after compaction, so that a slightly lagging member needs no snapshot.',
     integer(0, 10_000_000),
-    1024,
+    1_024,
   ),
 };
 

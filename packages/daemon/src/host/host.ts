@@ -1,3 +1,4 @@
+import { releaseFreeMemory } from '@raftwall/netlink';
 import type { FromPath, PathChannel, ToPath } from '@raftwall/replicator/data-path';
 import type { DaemonConfig } from '../config/options.ts';
 import { DataThread } from '../data-thread/data-thread.ts';
@@ -13,6 +14,8 @@ import { blockConntrackd } from './conntrackd-block.ts';
 import { HookRunner } from './hook-runner.ts';
 import { removeStaleTables } from './own-tables.ts';
 import { QueueKeeper } from './queue-keeper.ts';
+
+const trimIntervalMs = 15_000;
 
 /** The parts of a firewall that a witness lacks. */
 export interface Host {
@@ -52,6 +55,8 @@ export async function joinHost(
   const kernel = new HostKernel(kernelOptions(config), { onFailure, logger });
   stops.push(() => kernel.close());
   const dataPath = await startDataPath(config, kernel, dependencies);
+  const trimming = setInterval(releaseFreeMemory, trimIntervalMs).unref();
+  stops.push(async () => clearInterval(trimming));
   const addresses = new LocalAddresses(onFailure);
   stops.push(() => addresses.stop());
   const ruleset = new RulesetWatch();

@@ -161,17 +161,9 @@ class Course {
   }
 }
 
-/**
- * What nobody has answered is not replicated, and expires in the kernel that saw it (rules K1, K4). A SYN takes the place of a closed
- * connection there.
- */
+/** What nobody has answered is not replicated, and expires in the kernel that saw it (rules K1, K4). */
 function withoutUnreplied(differences: readonly string[]): string[] {
-  const placeOf = (line: string): string => line.replace(/ .*? (src=.*?dport=\d+) .*/, ' $1');
-  const isUnreplied = (line: string): boolean => line.includes('[UNREPLIED]');
-  const taken = new Set(differences.filter(isUnreplied).map(placeOf));
-  return differences.filter(
-    (line) => !isUnreplied(line) && !(/ (TIME_WAIT|CLOSE) /.test(line) && taken.has(placeOf(line))),
-  );
+  return differences.filter((line) => !line.includes('[UNREPLIED]'));
 }
 
 const seededFlows = ({ namespace }: Firewall): Promise<string[]> =>

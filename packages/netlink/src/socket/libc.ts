@@ -136,3 +136,16 @@ export const pollReadable = koffi.node.poll as unknown as (
   fd: number,
   onReadable: (status: number) => void,
 ) => PollHandle;
+
+let trim: KoffiFunc<(keptBytes: number) => number> | undefined;
+
+/** Has glibc return its free pages, on a thread of the pool. It would keep those of the compiler and of every burst. */
+export function releaseFreeMemory(): void {
+  try {
+    trim ??= library.func('int malloc_trim(size_t pad)');
+  } catch {
+    // musl lacks the function, and returns them by itself.
+    return;
+  }
+  trim.async(0, () => undefined);
+}

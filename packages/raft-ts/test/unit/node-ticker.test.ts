@@ -214,3 +214,18 @@ describe('an idle member', () => {
     ]);
   });
 });
+
+it('a slowed group sends fewer heartbeats, and elects in the usual time once it is woken', async () => {
+  const cluster = new ClockedCluster(['a', 'b', 'c']);
+  const leader = await cluster.elect();
+  const followers = [...cluster.members.values()].filter((it) => it !== leader);
+  for (const { node } of [...followers, leader]) node.slowDown(20);
+  cluster.sent.length = 0;
+  await cluster.run(15_000);
+  expect(cluster.sent.filter(({ kind }) => kind === 'heartbeat')).toHaveLength(20);
+  leader.freeze();
+  for (const { node } of followers) node.slowDown(1);
+  await cluster.run(600);
+  expect(followers.map(({ node }) => node.status().role)).toContain('leader');
+  expect(() => leader.node.slowDown(0)).toThrow('factor');
+});
