@@ -36,7 +36,9 @@ async function run(benchmark: Benchmark, request: Request): Promise<void> {
       ({ side = 'raftwall', key }) => samples[side]?.[0]?.[key] !== undefined,
     );
     if (measured.length > 0)
-      console.log(`\n${tableOf({ ...benchmark, rows: measured }, samples)}\n`);
+      console.log(
+        `\n${benchmark.method}\n\n${tableOf({ ...benchmark, rows: measured }, samples)}\n`,
+      );
     for (const [key, ratio] of ratiosToRelease(samples, benchmark.rows))
       console.log(`${key} / ${release.version}: ${figure(ratio)}`);
     if (!request.isRecorded || unpublished.includes(benchmark)) return;

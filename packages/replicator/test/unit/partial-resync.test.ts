@@ -7,7 +7,7 @@ import { flowOf, Status } from '../support/flows.ts';
 const stream = flowOf({ protocol: 17, timeoutSeconds: 120 });
 const halfClosed = flowOf({ state: 4, timeoutSeconds: 120 });
 
-/** Its 22 flows count as a million. */
+/** Its 22 flows count as almost a million. */
 async function largeSite() {
   const it = await site({ reconciler: { ...reconcilerDefaults, fullPauseMsPerEntry: 20_000 } });
   for (let sport = 2; sport <= 20; sport += 1) it.fw1.kernel.born(flowOf({ sport }));

@@ -67,7 +67,6 @@ export interface AdministeredNode extends TableNode {
       readonly proof: ProofParts;
       readonly context?: {
         readonly steering: () => Steering | null;
-        readonly sleep?: { readonly isAsleep: boolean };
       };
     } | null;
     readonly verification: Verification;

@@ -31,7 +31,7 @@ interface Tracked {
   staleSinceMs: number | null;
 }
 
-/** Checks the health twice a second, or once while the cluster sleeps. It logs each problem when it begins and ends, and keeps the other members informed. */
+/** Checks the health twice a second. It logs each problem when it begins and ends, and keeps the other members informed. */
 export class HealthWatch {
   /** As of the last check. */
   status: NodeStatus | null = null;
@@ -78,8 +78,8 @@ export class HealthWatch {
   #check(): void {
     const { node, board, poll, sendNote } = this.#dependencies;
     const nowMs = node.dependencies.clock.nowMs();
-    const isCalm = node.parts.firewall?.context?.sleep?.isAsleep && this.#tracked.size === 0;
-    this.#alarm.set(nextBeatMs(nowMs, isCalm ? 2 * intervalMs : intervalMs));
+
+    this.#alarm.set(nextBeatMs(nowMs, intervalMs));
     poll();
     const status = board.status();
     this.status = status;

@@ -11,6 +11,7 @@ export class FullPace {
   readonly #context: TableContext;
   #dueMs = 0;
   #dropsSeen = 0;
+  #isDoubted = false;
 
   constructor(context: TableContext) {
     this.#context = context;
@@ -23,13 +24,25 @@ export class FullPace {
   /** The kernel may differ from the table in any flow. */
   doubt(): void {
     this.#dueMs = 0;
+    this.#isDoubted = true;
+  }
+
+  /** A full resync begins. It may miss what happens from now on. */
+  begin(): void {
+    [this.#dueMs, this.#isDoubted, this.#dropsSeen] = [0, false, this.#drops];
   }
 
   /** A full resync has ended. */
   plan(scan: Scan, truth: Truth): void {
     const { clock, options, kernel } = this.#context;
     const { entries } = scan.progress;
-    if (scan.hasSurprises || scan.isUnclean || lookupCost * scan.nearRows > entries) return;
+    if (
+      this.#isDoubted ||
+      scan.hasSurprises ||
+      scan.isUnclean ||
+      lookupCost * scan.nearRows > entries
+    )
+      return;
     // No packet renews a standby's established connections.
     const leftSeconds =
       truth === 'table'
@@ -38,7 +51,6 @@ export class FullPace {
     const pauseMs = entries * (options.reconciler.fullPauseMsPerEntry ?? fullPauseMsPerEntry);
     this.#dueMs =
       clock.nowMs() + Math.min(pauseMs, 1_000 * Math.min(pauseSecondsMax, leftSeconds / 3));
-    this.#dropsSeen = this.#drops;
   }
 
   /** The flows that were left to a resync. */

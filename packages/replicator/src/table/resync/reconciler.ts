@@ -154,7 +154,7 @@ export class Reconciler {
       this.#makeScan(truth, purpose, isOver),
       isPartial ? null : observe(truth),
     ];
-    if (purpose === 'repair') this.pace.doubt();
+    if (purpose === 'repair') this.pace.begin();
     this.progress = Object.assign(scan.progress, { reason });
     if (truth !== 'none') {
       [this.#hasEvents, this.#restingCount] = [false, null];
