@@ -56,7 +56,13 @@ export function commitOf(directory: string): string | null {
     spawnSync('git', ['--no-optional-locks', ...words], { cwd: directory, encoding: 'utf8' });
   const head = git('rev-parse', '--short', 'HEAD');
   if (head.status !== 0) return null;
-  const changes = git('status', '--porcelain', '--', ':(top,exclude)docs');
+  const changes = git(
+    'status',
+    '--porcelain',
+    '--',
+    ':(top,exclude)docs',
+    ':(top,exclude)README.md',
+  );
   return `${head.stdout.trim()}${changes.stdout === '' ? '' : '+'}`;
 }
 

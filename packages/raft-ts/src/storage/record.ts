@@ -5,7 +5,7 @@ import { readUint64, writeUint64 } from '../uint64.ts';
 
 /** Bytes before the data of a record; records begin at multiples of 8. */
 const recordHeaderBytes = 32;
-export const footerBytes = 64;
+const footerBytes = 64;
 
 const kindEntry = 1;
 const kindFooter = 2;
