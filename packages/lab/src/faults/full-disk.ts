@@ -13,7 +13,8 @@ const BLOCK = Buffer.alloc(1 << 16);
 export const fullDisk: Fault = {
   name: 'full-disk',
   title: 'the disk is full; space is freed and raftwalld is restarted',
-  cluster: { node: { raftLog: { segmentBytes: 1 << 20 } } },
+  // The daemon needs space only for a new segment or a checkpoint, and small segments bring both soon.
+  cluster: { node: { raftLog: { segmentBytes: 1 << 16 } } },
   async prepare(cluster) {
     for (const { dataDirectory } of cluster.firewalls) {
       mkdirSync(dataDirectory, { recursive: true });
