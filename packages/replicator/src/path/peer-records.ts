@@ -80,6 +80,7 @@ export class PeerRecords {
 
   #urge(): void {
     const { ports, settings, options } = this.#context;
+    if (!options.applier.writesKernel) return;
     // Such a cluster commits often anyway.
     if (settings.isSteered || options.replication?.asymmetric) return;
     this.#urgedAtMs = ports.clock.nowMs();

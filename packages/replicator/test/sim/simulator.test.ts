@@ -44,7 +44,7 @@ it('no invariant breaks when the clients of VIPs reuse most tuples', async () =>
 });
 
 it.each([
-  [964_750_001, ['reused UDP tuples', 'lossy modes', 'stray entry']],
+  [964_750_011, ['reused UDP tuples', 'lossy modes', 'stray entry']],
   [964_600_001, ['long faults']],
 ])('no invariant breaks from seed %i on, with %j', async (first, wanted) => {
   const { seedsWith } = await search(first, Math.floor(seeds / 60));

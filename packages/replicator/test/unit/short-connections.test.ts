@@ -2,6 +2,7 @@ import { FlowAttribute } from '@raftwall/flow-table';
 import { describe, expect, it } from 'vitest';
 import { CommandKind } from '../../src/log/command.ts';
 import { Admin } from '../../src/operator/admin/admin.ts';
+import { applierDefaults } from '../../src/options.ts';
 import { site } from '../support/copying-site.ts';
 import { flowOf } from '../support/flows.ts';
 
@@ -132,14 +133,17 @@ describe('between two commits', () => {
     for (const { kernel } of [fw2, fw3]) expect(kernel.get(flowOf())).toMatchObject(expected);
   });
 
-  it('a second of new flows is gathered', async () => {
-    const { cluster, clock, fw1 } = await site();
-    for (let sport = 2; sport < 100; sport += 1) {
-      fw1.kernel.born(flowOf({ sport }));
-      await clock.advance(50);
-    }
-    expect(cluster.commands().filter(({ kind }) => kind === CommandKind.batch)).toHaveLength(6);
-  });
+  it.each([true, false])(
+    'a second of new flows is gathered, with kernel.apply %s',
+    async (writesKernel) => {
+      const { cluster, clock, fw1 } = await site({ applier: { ...applierDefaults, writesKernel } });
+      for (let sport = 2; sport < 100; sport += 1) {
+        fw1.kernel.born(flowOf({ sport }));
+        await clock.advance(50);
+      }
+      expect(cluster.commands().filter(({ kind }) => kind === CommandKind.batch)).toHaveLength(6);
+    },
+  );
 
   it('a standby that cannot take a copy asks for the commit', async () => {
     const { clock, fw1, fw2 } = await site();
