@@ -63,9 +63,9 @@ function kernelDifference({ conntrack, daemon }: Machine, { clients, world }: Si
     if (flow.mark === 0) continue;
     const slot = table.find(flow);
     const connection = clients.all[flow.mark - 1];
-    // Its mode leaves it out so far, or it has closed before its commit and expires by itself.
+    // Its mode leaves it out so far, or permanently if it has closed. Or it has closed before its commit and expires by itself.
     const isLeftOut =
-      (connection?.endpoint.waitMs && connection.dueAtMs > world.nowMs) ||
+      (connection?.endpoint.waitMs && (connection.dueAtMs > world.nowMs || isClosedTcp(flow))) ||
       (isClosedTcp(flow) && expiresAtMs - world.nowMs <= closedMsMax);
     if (slot < 0 && (isLeftOut || !isReplied(flow))) continue;
     if (slot < 0) return `the table lacks #${flow.mark}`;

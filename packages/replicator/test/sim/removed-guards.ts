@@ -189,7 +189,7 @@ export const removedGuards: readonly RemovedGuard[] = [
   },
   {
     guard: 'a standby creates new flows before they are committed',
-    patches: [patch('path/peer-records.ts', '!options.applier.writesKernel', 'true')],
+    patches: [patch('path/peer-records.ts', '!options.applier.writesKernel ||', 'true ||')],
     found: /survival|the table lacks/,
   },
   {
