@@ -6,7 +6,7 @@ export const idle: Benchmark = {
   name: 'idle',
   title: 'At rest',
   method:
-    'A cluster without flows, from 45 s after its start, with the programs that the daemon starts. Means of slices of 12 s.',
+    'A cluster without flows, from 45 s after its start, with the programs that the daemon starts. Means of slices of 12 s, or 1 s with conntrackd.',
   rows: [
     { key: 'restActive', title: 'active node, % of a core', isMean: true },
     { key: 'restStandby', title: 'standby, % of a core', isMean: true },

@@ -66,7 +66,8 @@ export const mix: Benchmark = {
   name: 'mix',
   title: 'Mixed traffic',
   method: `20,000 sessions are open. Of 500 new flows a second, 59 % are short connections, 40 % DNS queries, and 1 % sessions that stay open.
-The timeouts are the kernel's defaults, so the table fills for 130 s. Means of the next slices of 36 s, which include resyncs and a checkpoint. Each firewall has its own ext4, and the busiest counts.`,
+The timeouts are the kernel's defaults, so the table fills for 130 s. Means of the next slices of 36 s, or 3 s with conntrackd.
+They include resyncs and the first large checkpoint. Each firewall has its own ext4, and the busiest counts.`,
   rows: [...rowsOf(500), { key: 'disk', title: 'disk writes, GB a day' }].map((it) => ({
     ...it,
     isMean: true,
