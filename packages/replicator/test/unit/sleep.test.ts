@@ -58,3 +58,12 @@ it.each([1, 2, 3, 4, 5, 6, 7])(
       expect(leaderOf({ machines: site.machines.filter((it) => it !== leader) })).toBeDefined();
     }),
 );
+
+it('wakes a leader that gets no beacon at all', () =>
+  quiet(1, {}, async (site) => {
+    const leader = leaderOf(site)!;
+    expect(asleep(site)).toEqual([true, true, true]);
+    for (const other of site.machines) if (other !== leader) other.daemon!.process.freeze();
+    await site.world.sleep(300);
+    expect(leader.daemon!.member.parts.firewall!.context.sleep.isAsleep).toBe(false);
+  }));

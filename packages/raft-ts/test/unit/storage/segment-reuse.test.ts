@@ -9,7 +9,7 @@ import { appendBatch, readAll, textEntry } from '../../../src/testing/log-store-
 const plain = { hardState: null, reset: null, truncateFrom: null, clearTorn: false };
 
 /** A closed log whose last entry, `end`, is the first of a reused file. */
-async function reusedLog() {
+async function reusedLog(end = 'end') {
   const directory = mkdtempSync(join(tmpdir(), 'raft-reuse-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   const store = new SegmentLogStore({ directory, clusterId: 'c', segmentBytes: 32_768 });
@@ -18,7 +18,7 @@ async function reusedLog() {
     await sleep(50);
     await appendBatch(store, {
       ...plain,
-      entries: [textEntry(index, 0, index < 6 ? 'old '.repeat(7_140) : 'end')],
+      entries: [textEntry(index, 0, index < 6 ? 'old '.repeat(7_140) : end)],
     });
     await store.compact(index - 1);
   }
@@ -41,4 +41,10 @@ it('L3 still finds a torn write in it', async () => {
   image.write('torn', image.indexOf('RAFTGRPF') + 32);
   writeFileSync(file, image);
   expect(await store.open()).toMatchObject({ lastIndex: 6, tornLog: true });
+});
+
+it('L3 does not mistake the old bytes after a group of several blocks for a torn write', async () => {
+  const { store, image } = await reusedLog('end '.repeat(2_500));
+  expect(image.includes('old old')).toBe(true);
+  expect(await store.open()).toMatchObject({ lastIndex: 6, tornLog: false });
 });
