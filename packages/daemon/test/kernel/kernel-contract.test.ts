@@ -397,6 +397,8 @@ describe.each([
         for (const it of flows) batch.delete(it);
         const sent = subject.executeInBackground?.(batch) ?? kernel.execute(batch);
         while (!(await Promise.race([sent, setImmediate()]))) most = Math.max(most, kernel.count());
+        // The background socket counts as another program, and many rounds would overrun the event socket.
+        await events();
       }
       expect(most).toBeGreaterThan(0);
       expect(await dump()).toEqual([]);
