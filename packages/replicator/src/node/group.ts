@@ -146,7 +146,8 @@ export class TrafficGroup {
 
   get pathSettings(): GroupSettings {
     const { epoch } = this.#context.state.group(this.name);
-    const { capture, isForwarding, reconciler } = this.parts;
+    const { capture, isForwarding, reconciler, promotion, forwarders } = this.parts;
+    const hasKeptVips = this.isActive && this.activity.mastering && !promotion.wasBackup;
     return {
       mode: this.applier.mode,
       epoch: epochOf(this.role) || epoch,
@@ -154,6 +155,7 @@ export class TrafficGroup {
       isMaster: this.activity.mastering,
       forwards: isForwarding(),
       wasMaster: reconciler.wasMaster,
+      hasResumed: promotion.hasResumed && hasKeptVips && !forwarders.isShared,
       resyncedLosses: reconciler.resyncedLosses,
       isTableFull: capture.isFull,
     };

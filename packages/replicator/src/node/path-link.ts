@@ -3,6 +3,7 @@ import type { BatchCommand } from '../log/command.ts';
 import { closedListLevel } from '../log/feature-level.ts';
 import type { ReplicatorOptions } from '../options.ts';
 import type { PathSettings } from '../path/channel.ts';
+import { unlistedNumber } from '../path/generation-clock.ts';
 import type { PathNews } from '../path/path-client.ts';
 import { OlderMembers } from '../table/relay/older-members.ts';
 import type { EventDispatch } from './event-dispatch.ts';
@@ -94,6 +95,7 @@ export class PathLink {
     const { members, quorum } = consensus.status();
     const firewalls = state.members().filter((it) => !isWitness(it));
     const others = firewalls.filter(({ id }) => id !== node);
+    const isListed = others.length < firewalls.length;
     const connected = others.filter(
       ({ id }) => consensus.isGuest || members.some((it) => it.id === id && it.connected),
     );
@@ -105,7 +107,7 @@ export class PathLink {
       (it) => !it.ready || (connected.includes(it) && this.#reached.has(it.id)),
     );
     return {
-      number: firewalls.filter(({ id }) => id < node).length,
+      number: isListed ? firewalls.filter(({ id }) => id < node).length : unlistedNumber,
       firewalls: firewalls.length,
       isSteered: this.#context.steering() !== null && !this.#options.replication?.asymmetric,
       peers: connected.map(({ id }) => id),

@@ -18,6 +18,8 @@ export interface GroupSettings {
   readonly forwards: boolean;
   /** It has been MASTER since its last resync as a standby, so it may have flows that the log never had. */
   readonly wasMaster?: boolean;
+  /** This kernel has been authoritative since before the daemon started, so the flows of that time that it lacks have closed. */
+  readonly hasResumed?: boolean;
   /** How many losses of events a resync has made up for. */
   readonly resyncedLosses?: number;
   readonly isTableFull: boolean;

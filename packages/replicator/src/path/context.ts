@@ -114,15 +114,16 @@ export class PathContext {
   planRoles(): readonly Role[] {
     const { hold, settings, generations, feed, admission } = this;
     const loss = this.isLosingEvents ? 'losing' : 'lost';
-    return settings.groups.map(({ mode, epoch, forwards, wasMaster = false, resyncedLosses }) => ({
-      mode,
-      epoch,
-      forwards,
-      wasMaster,
+    return settings.groups.map((group) => ({
+      mode: group.mode,
+      epoch: group.epoch,
+      forwards: group.forwards,
+      wasMaster: group.wasMaster === true,
+      hasResumed: group.hasResumed === true,
       hold,
       isSteered: settings.isSteered,
       uptimeMs: generations.uptimeMs,
-      events: resyncedLosses === feed.losses && !this.isLosingEvents ? 'complete' : loss,
+      events: group.resyncedLosses === feed.losses && !this.isLosingEvents ? 'complete' : loss,
       isReplicated: (flow) => this.groupOf(flow) >= 0,
       isAdmitted: (flow) => admission.isAdmitted(flow),
     }));

@@ -1,6 +1,8 @@
 import type { Clock } from '../ports.ts';
 
 const membersMax = 64;
+/** Of a node whose log does not list it yet. With a member's number, it would take that member's connections for its own. */
+export const unlistedNumber = membersMax - 1;
 const unitsPerMs = 16 * membersMax;
 /** The year 2109. Generations stay safe integers, whatever a wall clock shows. */
 const startMsMax = 2 ** 52 / unitsPerMs;
@@ -10,7 +12,7 @@ const startMsMax = 2 ** 52 / unitsPerMs;
  * received, so the members agree to within a message's delay, whatever their wall clocks show.
  */
 export class GenerationClock {
-  memberNumber = 0;
+  memberNumber = unlistedNumber;
   readonly #clock: Pick<Clock, 'nowMs'>;
   readonly #startedAtMs: number;
   #offset: number;

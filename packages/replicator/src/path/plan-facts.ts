@@ -62,7 +62,7 @@ export interface Found {
   readonly hasRaced: boolean;
 }
 
-export interface Role extends Pick<GroupSettings, 'mode' | 'epoch' | 'forwards' | 'wasMaster'> {
+export interface Role extends Omit<GroupSettings, 'active' | 'isMaster' | 'isTableFull'> {
   /** Unless they are complete, packets may have made entries that the data path does not know. A start counts as a loss. */
   readonly events: 'complete' | 'losing' | 'lost';
   readonly isSteered: boolean;

@@ -21,8 +21,10 @@ import { isInjectable } from './refused-attributes.ts';
 /** The kernel should have a pending record. It is not committed, so an entry yields to it only if that is sure to be over. */
 export function planRecord(wanted: Wanted, found: Found | null, role: Role): Decision {
   const [flow, record] = [wanted.flow, wanted.record!];
-  if (found === null) return planExpected(wanted, role);
+  const mayHaveClosed = role.hasResumed && isOfEarlierRun(wanted, role);
+  if (found === null) return mayHaveClosed ? lookUp : planExpected(wanted, role);
   const { same, other } = found;
+  if (same === null && mayHaveClosed) return refuse(Verdict.obsolete);
   if (same !== null && mayBeNext(wanted, same, role)) return refuse(Verdict.later);
   if (same !== null && !found.hasRaced && wasReplaced(wanted, same, role))
     return { ...refuse(Verdict.obsolete), reports: 'next' };

@@ -19,13 +19,11 @@ const gatherMs = 25;
 
 /** Sends pending records to the other firewalls, repeats them until the active node has them, and removes them when the log does. */
 export class Reports {
-  /** The active node's closes and marks. They leave with the next sweep, by when most closes are complete. */
+  /** The active node's closes and marks, or a steering owner's closes. The first after a silence leaves at once. */
   readonly gathered = new Set<Pending>();
   readonly #context: PathContext;
   readonly #peers: Peers;
-  /** The closes of a steering owner, which only the active node needs. */
-  readonly #closes = new Set<Pending>();
-  #closesDueMs = 0;
+  #gatheredDueMs = 0;
 
   constructor(context: PathContext, peers: Peers) {
     this.#context = context;
@@ -36,7 +34,7 @@ export class Reports {
   send(): void {
     const context = this.#context;
     const { records, feed } = context;
-    if (context.nowMs >= this.#closesDueMs) this.#sendCloses();
+    if (context.nowMs >= this.#gatheredDueMs) this.#sendGathered();
     if (records.unsent.size === 0) return;
     const due: Pending[] = [];
     for (const record of records.unsent) {
@@ -44,7 +42,7 @@ export class Reports {
       if (context.logs(record.group)) {
         if (!isOver) due.push(record);
       } else if (record.phase > TcpState.established && context.leavesToLog(record.group))
-        this.#closes.add(record);
+        this.gathered.add(record);
       else due.push(record);
       if (!context.isActive(record.group)) feed.counts.relayed += 1;
     }
@@ -60,17 +58,14 @@ export class Reports {
   /** The record is about to be replaced. */
   sendLast(record: Pending): void {
     if (this.#context.records.unsent.has(record)) this.send();
-    if (this.#closes.has(record)) this.#sendCloses();
+    if (this.gathered.has(record)) this.#sendGathered();
   }
 
   /** Every `repeatMs` while there are records. */
   sweep(): void {
     const { records, feed, nowMs, settings } = this.#context;
     const due = settings.groups.map((): Pending[] => []);
-    this.#sendToAll(
-      [...this.gathered].filter((it) => !it.isRemoved && !it.isCovered && isReportable(it)),
-    );
-    this.gathered.clear();
+    if (!settings.isSteered) this.#sendGathered();
     feed.hasUnreported = false;
     records.forEach((record) => {
       const { mode, epoch } = this.#context.role(record.group);
@@ -106,17 +101,18 @@ export class Reports {
     }
   }
 
-  #sendCloses(): void {
-    if (this.#closes.size === 0) return;
+  /** Only the active node needs the closes of a steering owner. */
+  #sendGathered(): void {
+    if (this.gathered.size === 0) return;
     const { settings, nowMs } = this.#context;
-    const closes = [...this.#closes].filter((it) => !it.isRemoved && !it.isCovered);
-    this.#closes.clear();
-    this.#closesDueMs = nowMs + gatherMs;
-    for (const group of settings.groups.keys())
-      this.#repeat(
-        group,
-        closes.filter((it) => it.group === group),
-      );
+    const due = [...this.gathered].filter((it) => !it.isRemoved && !it.isCovered);
+    this.gathered.clear();
+    this.#gatheredDueMs = nowMs + (settings.isSteered ? gatherMs : repeatMs);
+    for (const group of settings.groups.keys()) {
+      const own = due.filter((it) => it.group === group);
+      if (settings.isSteered) this.#repeat(group, own);
+      else this.#sendToAll(own.filter(isReportable));
+    }
   }
 
   #isOverdue(record: Pending): boolean {

@@ -37,6 +37,13 @@ describe('a connection that closes before its commit', () => {
     expect(fw1.counters).toMatchObject({ reconcileRepairs: 0, lookups: 0 });
   });
 
+  it('closes on the standbys at once after a silence', async () => {
+    const { clock, fw1, fw2 } = await opened();
+    fw1.kernel.changed(closed());
+    await clock.advance(2);
+    expect(fw2.kernel.get(flowOf())?.tcpState).toBe(TIME_WAIT);
+  });
+
   it('has the timeout of its last state on a standby', async () => {
     const { clock, fw1, fw2 } = await opened();
     fw2.kernel.flowTimeouts = { ...fw2.kernel.flowTimeouts, tcpCloseSeconds: 10 };
@@ -75,10 +82,11 @@ describe('a connection that closes before its commit', () => {
     expect(fw2.kernel.has(flowOf())).toBe(false);
   });
 
-  it("stays closed if the MASTER's daemon was down at the close", async () => {
+  it.each(['closed', 'expired'])("stays closed if it has %s while the MASTER's daemon was down", async (how) => {
     const { clock, fw1, fw2 } = await opened();
     fw1.kill();
     fw1.kernel.unobserved(closed());
+    if (how === 'expired') fw1.kernel.died(closed());
     await clock.advance(1_000);
     await fw1.start();
     await clock.advance(45_000);
@@ -114,6 +122,16 @@ describe('a connection that closes before its commit', () => {
 });
 
 describe('between two commits', () => {
+  it('a MASTER that has rebooted gets an open connection back', async () => {
+    const { clock, fw1 } = await opened();
+    fw1.losePower();
+    await clock.advance(1_000);
+    await fw1.start();
+    fw1.setVrrp('MASTER');
+    await clock.advance(5_000);
+    expect(fw1.kernel.get(flowOf())?.tcpState).toBe(ESTABLISHED);
+  });
+
   it.each([
     ['close', closed(), { tcpState: TIME_WAIT }],
     [

@@ -23,6 +23,7 @@ export class Promotion {
   wasBackup = false;
   /** The group before this node's newest own activation. */
   before: GroupState | null = null;
+  hasResumed = false;
 
   constructor(context: Context) {
     this.#context = context;
@@ -66,6 +67,7 @@ export class Promotion {
       await this.#visitRows((slot) => this.#restoreCutShort(slot));
     await this.#compare();
     const continued = this.#continuesOwnEpoch();
+    this.hasResumed = continued && (this.hasResumed || !this.#hasCarried);
     await this.#visitRows((slot) => this.#prepare(slot, continued));
     await applier.drained();
     if (isBehind && !continued && this.restoredIndex < 0) await this.#prepareExpectations();
