@@ -49,9 +49,13 @@ export const rankFaults: Readonly<Record<string, Fault>> = {
     await silence(site.owners(0)[0] ?? drained, site, noticedMs + ms);
     await undrain(drained);
   }),
-  'all-daemons-killed': ofMaster((_master, _standby, site, ms) =>
+  // Real machines have no common clock, so a standby may have renewed its track file up to half a second later.
+  'all-daemons-killed': ofMaster((master, _standby, site, ms) =>
     Promise.all(
-      site.machines.map((it) => matrixFaults['killed-daemon']!(it, site, noticedMs + ms)),
+      site.machines.map(async (it) => {
+        if (it !== master) await site.world.sleep(500);
+        await matrixFaults['killed-daemon']!(it, site, noticedMs + ms);
+      }),
     ),
   ),
   // It reaches no other firewall on any link. VRRP returns first.

@@ -2,6 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import { plan } from '../../src/index.ts';
 import { Datagrams, deliver } from '../support/datagrams.ts';
+import { seedCluster } from '../support/flows.ts';
 import { withCluster } from '../support/with-cluster.ts';
 
 const PORT = 514;
@@ -13,27 +14,56 @@ const extra = [
   `-I POSTROUTING -t nat -s ${plan.hostA} -p udp -j SNAT --to ${plan.virtualRight} --random-fully`,
 ];
 
+/** @returns a function that sends a packet of each stream, and resolves with their NAT ports */
+async function openStreams({ topology }) {
+  const sender = await Datagrams.open(topology.hostA, plan.hostA, sourcePorts);
+  const receiver = await Datagrams.open(topology.hostB, plan.hostB, [PORT]);
+  const target = { side: receiver, port: PORT, by: { address: plan.hostB, port: PORT } };
+  let sent = 0;
+  return async (): Promise<number[]> => {
+    const ports: number[] = [];
+    for (const port of sourcePorts)
+      ports.push((await deliver({ side: sender, port }, target, `${sent++}`)).port);
+    return ports;
+  };
+}
+
+/** @param beforeCrash runs when the streams have that age */
+async function expectSamePorts(cluster, ageMs: number, beforeCrash = async () => {}) {
+  const active = await cluster.waitActive();
+  const natPorts = await openStreams(cluster);
+  const before = await natPorts();
+  const crashAtMs = performance.now() + ageMs;
+  while (performance.now() < crashAtMs) {
+    await sleep(200);
+    expect(await natPorts()).toEqual(before);
+  }
+  await beforeCrash();
+  await active.powerLoss();
+  await cluster.waitActive();
+  expect(await natPorts(), 'after the crash').toEqual(before);
+}
+
 it('P6 one-way UDP streams that are 8 s old at a crash keep their NAT ports', () =>
+  withCluster({ rules: { extra } }, (cluster) => expectSamePorts(cluster, AGE_MS)));
+
+it('P6 they outlive their timeout in a large table, which is not dumped for them', () =>
   withCluster({ rules: { extra } }, async (cluster) => {
+    const others = 200_000;
     const active = await cluster.waitActive();
-    const sender = await Datagrams.open(cluster.topology.hostA, plan.hostA, sourcePorts);
-    const receiver = await Datagrams.open(cluster.topology.hostB, plan.hostB, [PORT]);
-    const target = { side: receiver, port: PORT, by: { address: plan.hostB, port: PORT } };
-    let sent = 0;
-    /** Sends a packet of each stream. */
-    const natPorts = async (): Promise<number[]> => {
-      const ports: number[] = [];
-      for (const port of sourcePorts)
-        ports.push((await deliver({ side: sender, port }, target, `${sent++}`)).port);
-      return ports;
-    };
-    const before = await natPorts();
-    const crashAtMs = performance.now() + AGE_MS;
-    while (performance.now() < crashAtMs) {
-      await sleep(200);
-      expect(await natPorts()).toEqual(before);
-    }
-    await active.powerLoss();
-    await cluster.waitActive();
-    expect(await natPorts(), 'after the crash').toEqual(before);
+    // Only a full dump counts the flows.
+    const counted = async () => (await cluster.statuses()).get(active.id).coverage?.forwarded;
+    await seedCluster(cluster, others);
+    await active.raftwall.command(['-c']);
+    await expect.poll(counted, { timeout: 30_000 }).toBe(others);
+    await expectSamePorts(cluster, 50_000, async () => {
+      expect(await counted()).toBe(others);
+      const { raftwall } = cluster.powered.find((it) => it !== active);
+      const text = await raftwall.command(['flows', '--json', '--proto', 'udp']);
+      const flows = text
+        .trim()
+        .split('\n')
+        .map((it) => JSON.parse(it));
+      expect(flows.filter((it) => it.timeoutSeconds > 0)).toHaveLength(sourcePorts.length);
+    });
   }));

@@ -141,3 +141,23 @@ it('a connection that opened while the daemon of the MASTER was dead is handed o
   expectOpen(cluster, use(5_000));
   expect(cluster.nodes.filter(({ kernel }) => kernel.has(closed))).toEqual([]);
 });
+
+it("case 16: a wiped node does not take the first member's connection for its own", async () => {
+  const { cluster, clock, fw1, fw2, stall } = await site();
+  fw2.kill();
+  fw2.loseCheckpoint();
+  fw2.kernel.unobserved(own(use(5_000, { timeoutSeconds: 431_000 })));
+  stall();
+  fw1.kernel.born(use(5_001, { state: SYN_RECV }));
+  await clock.advance(50);
+  fw2.deaf = true;
+  await fw2.start();
+  await clock.advance(5);
+  fw1.kernel.changed(use(5_001));
+  await clock.advance(5);
+  cluster.drops = () => false;
+  fw2.deaf = false;
+  fw2.catchUp();
+  await clock.advance(15_000);
+  expectOpen(cluster, use(5_001));
+});

@@ -85,7 +85,10 @@ const cases = {
       'report',
       { record: present, ...forwards, ...lost, same: next },
     ],
-    'no entry, and this MASTER had it before its daemon restarted': ['nothing', { record: missing, ...active, hasResumed: true, isOwn: true }],
+    'no entry, and this MASTER had it before its daemon restarted': [
+      'nothing',
+      { record: missing, ...active, hasResumed: true, isOwn: true },
+    ],
     'an open flow has its NAT port': ['nothing', { record: missing, other: neighbour }],
     'its reply is held, and an unreplied flow has its NAT port': [
       'clash',

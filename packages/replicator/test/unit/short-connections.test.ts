@@ -82,17 +82,20 @@ describe('a connection that closes before its commit', () => {
     expect(fw2.kernel.has(flowOf())).toBe(false);
   });
 
-  it.each(['closed', 'expired'])("stays closed if it has %s while the MASTER's daemon was down", async (how) => {
-    const { clock, fw1, fw2 } = await opened();
-    fw1.kill();
-    fw1.kernel.unobserved(closed());
-    if (how === 'expired') fw1.kernel.died(closed());
-    await clock.advance(1_000);
-    await fw1.start();
-    await clock.advance(45_000);
-    for (const { kernel } of [fw1, fw2])
-      expect(kernel.get(flowOf())?.tcpState).not.toBe(ESTABLISHED);
-  });
+  it.each(['closed', 'expired'])(
+    "stays closed if it has %s while the MASTER's daemon was down",
+    async (how) => {
+      const { clock, fw1, fw2 } = await opened();
+      fw1.kill();
+      fw1.kernel.unobserved(closed());
+      if (how === 'expired') fw1.kernel.died(closed());
+      await clock.advance(1_000);
+      await fw1.start();
+      await clock.advance(45_000);
+      for (const { kernel } of [fw1, fw2])
+        expect(kernel.get(flowOf())?.tcpState).not.toBe(ESTABLISHED);
+    },
+  );
 
   it("does not harm its tuple's next connection in the same batch", async () => {
     const { clock, fw1, fw2 } = await opened();

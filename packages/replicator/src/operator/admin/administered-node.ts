@@ -65,9 +65,7 @@ export interface AdministeredNode extends TableNode {
     readonly consensus: Consensus;
     readonly firewall?: {
       readonly proof: ProofParts;
-      readonly context?: {
-        readonly steering: () => Steering | null;
-      };
+      readonly context?: { readonly steering: () => Steering | null };
     } | null;
     readonly verification: Verification;
     readonly survey: Survey;

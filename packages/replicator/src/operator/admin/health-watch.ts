@@ -78,7 +78,6 @@ export class HealthWatch {
   #check(): void {
     const { node, board, poll, sendNote } = this.#dependencies;
     const nowMs = node.dependencies.clock.nowMs();
-
     this.#alarm.set(nextBeatMs(nowMs, intervalMs));
     poll();
     const status = board.status();
