@@ -8,10 +8,17 @@ const udp = (timeoutSeconds = 100, spec = {}) =>
 const holders = ({ nodes }) => nodes.filter(({ kernel }) => kernel.has(udp())).map(({ id }) => id);
 
 /** fw1 is cut off and stays MASTER, like a paused machine. The flow's packets pass fw2. */
-async function paused() {
+async function paused(unapplied?: 'create' | 'update') {
   const { cluster, clock, fw1, fw2 } = await site();
+  fw1.deaf = unapplied === 'create';
   fw1.kernel.born(udp(5));
-  await clock.advance(500);
+  await clock.advance(unapplied ? 1_000 : 500);
+  if (unapplied === 'update') {
+    fw1.deaf = true;
+    fw1.kernel.changed(udp(5, { mark: 1 }));
+    await clock.advance(1_000);
+  }
+  fw1.deaf = false;
   fw1.connected = false;
   cluster.elect('fw2');
   fw2.setVrrp('MASTER');
@@ -39,6 +46,18 @@ describe('a UDP flow whose packets have passed another firewall survives the fai
     await failBack();
     expect(holders(cluster)).toEqual(['fw1', 'fw2', 'fw3']);
   });
+
+  it.each(['create', 'update'])(
+    'if that MASTER applies its own %s only after the expiry',
+    async (operation) => {
+      const { cluster, fw1, reconnect, failBack } = await paused(operation);
+      fw1.kernel.died(udp());
+      await cluster.clock.advance(200);
+      await reconnect();
+      await failBack();
+      expect(holders(cluster)).toEqual(['fw1', 'fw2', 'fw3']);
+    },
+  );
 
   it('if it expires there afterwards', async () => {
     const { cluster, fw1, reconnect, failBack } = await paused();

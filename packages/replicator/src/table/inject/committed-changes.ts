@@ -77,11 +77,11 @@ export class CommittedChanges {
     return applier.mode === 'addOnly' && appliedIndex() < replayedUntil();
   }
 
-  /** The flow may have expired here only because its packets pass another firewall. */
+  /** The flow may have expired here only because its packets pass another firewall. A MASTER's own late commits hide such an expiry from the flags. */
   #revive(slot: number): void {
-    const { table } = this.#context;
+    const { table, applier } = this.#context;
     const flags = table.localFlags(slot);
-    if ((flags & SlotFlag.destroyedHere) === 0) return;
+    if ((flags & SlotFlag.destroyedHere) === 0 && applier.mode !== 'addOnly') return;
     table.read(slot, this.#row);
     if (!isRenewedElsewhere(this.#row)) return;
     table.setLocalFlags(slot, flags & ~(SlotFlag.destroyedHere | SlotFlag.inKernel));
