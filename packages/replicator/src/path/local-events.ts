@@ -237,11 +237,11 @@ export class LocalEvents {
 
   /** The entry has gone before its look-up. Its close needs no more attributes. */
   #onGone(record: Pending): void {
-    if (record.phase <= TcpState.established) this.#reports.drop(record);
-    else {
-      record.entry = 'deleted';
-      this.#publish(record, false);
-    }
+    const isOpen = record.phase <= TcpState.established;
+    // The active node keeps it, to refuse a standby's copy of the tuple's earlier connection.
+    if (isOpen && record.openedIn === 0) this.#reports.drop(record);
+    else record.entry = 'deleted';
+    if (!isOpen) this.#publish(record, false);
   }
 
   #open(known: Pending | undefined, entry: FlowFields, group: number, ageMs = 0): Pending {

@@ -182,6 +182,23 @@ describe('between two commits', () => {
     expect(fw2.kernel.has(flowOf())).toBe(false);
   });
 
+  it("a late copy does not undo a delete, although the tuple's next entry has come and gone", async () => {
+    const { cluster, clock, fw1, stall } = await site();
+    const send = fw1.sendDirect.bind(fw1);
+    fw1.sendDirect = (to, data) => Boolean(clock.setTimer(600, () => send(to, data)));
+    stall();
+    fw1.kernel.born(flowOf());
+    await clock.advance(10);
+    fw1.sendDirect = send;
+    fw1.kernel.deletedBy(4711, flowOf());
+    fw1.kernel.born(flowOf());
+    fw1.kernel.deletedBy(4711, flowOf());
+    await clock.advance(1_500);
+    cluster.drops = () => false;
+    await clock.advance(5_000);
+    expect(cluster.nodes.map(({ kernel }) => kernel.has(flowOf()))).toEqual([false, false, false]);
+  });
+
   it("an operator's order finds the newest flows", async () => {
     const { clock, fw1 } = await opened();
     const deleted = new Admin(
