@@ -88,6 +88,7 @@ function startOf(real: ReplicatorOptions, at: number): ToPath[] {
     isMaster: at === 0,
     forwards: false,
     wasMaster: false,
+    hasResumed: false,
     resyncedLosses: 1,
     isTableFull: false,
   } as const;

@@ -1,4 +1,5 @@
-import { describe, expect, it } from 'vitest';
+import { ProposalUnknownError } from 'raft-ts';
+import { describe, expect, it, vi } from 'vitest';
 import { CommandKind, decodeCommand, encodeCommand } from '../../src/log/command.ts';
 import { Admin } from '../../src/operator/admin/admin.ts';
 import type { SurveyReport } from '../../src/operator/views/admin-port.ts';
@@ -85,6 +86,14 @@ describe('K15 survey', () => {
     fw2.readIndex = readIndex;
     await cluster.clock.advance(20_000);
     expect((await explanation).unanswered).toEqual([]);
+  });
+
+  it('a question that may be lost with a leader is asked again', async () => {
+    const cluster = await activeCluster();
+    const fw2 = cluster.node('fw2');
+    vi.spyOn(fw2, 'propose').mockRejectedValueOnce(new ProposalUnknownError('no answer'));
+    const { nodes } = await survey(cluster, fw2);
+    expect(nodes.map(({ answered }) => answered)).toEqual([true, true, true]);
   });
 
   it('an answer that is lost with a leader is given again', async () => {

@@ -88,7 +88,7 @@ export class Survey {
     this.#asked = asked;
     const { request } = asked;
     const startMs = clock.nowMs();
-    await proposeRequest({ kind: CommandKind.survey, request }, this.#dependencies);
+    await proposeRequest({ kind: CommandKind.survey, request }, this.#dependencies, true);
     const isOver = (): boolean => {
       const missing = members.filter((id) => !asked.answers.has(id));
       return !isAnswerAwaited(consensus, missing, clock.nowMs() - startMs);
