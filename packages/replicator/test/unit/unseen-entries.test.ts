@@ -185,8 +185,7 @@ it("a standby reports a record whose message from the active node is older than 
   cluster.drops = () => true;
   fw1.kernel.born(use(5_000));
   await clock.advance(20);
-  fw1.kill();
-  fw1.kernel.vanished(use(5_000));
+  fw1.losePower();
   fw1.sendDirect = send;
   cluster.drops = () => false;
   await fw1.start();
