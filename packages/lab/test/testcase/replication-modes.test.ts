@@ -74,6 +74,8 @@ test('the rules of sync come back after a flush, and accept nothing that the ope
   expect((await traffic.probe()).established).toBe(0);
   await nft('delete table inet late');
   await traffic.close();
+  // A dropped SYN-ACK leaves its event in the entry. If the next test drew that port, its SYN would deliver the event.
+  await active.namespace.exec('conntrack', ['-D', '-p', 'tcp', '--dport', `${SYNC}`]);
 });
 
 test('with sync, a power loss amid new connections kills none that the client saw established', async (cluster) => {
