@@ -46,7 +46,8 @@ export const removedGuards: readonly RemovedGuard[] = [
       patch('table/resync/active-scan.ts', '!(flags & SlotFlag.seenInKernel) &&', 'false &&'),
     ],
     found: /survival/,
-    firstSeed: firstSyncSeed,
+    // In an earlier seed, a closed connection returns first.
+    firstSeed: firstSyncSeed + 250,
   },
   {
     guard: 'a promotion does not restore what has ended in this kernel',
