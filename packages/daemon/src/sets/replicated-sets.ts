@@ -132,17 +132,18 @@ export class ReplicatedSets {
   }
 
   get #reports(): readonly SetReport[] {
-    const cause = this.#dependencies.log.isAgreed
+    const { log, member } = this.#dependencies;
+    // A node that replays its log has yet to reach the entry that has raised the feature level.
+    const cause = log.isAgreed
       ? this.#thread?.error
-      : 'not all members run release 0.3.0 or later';
+      : member.isCaughtUp && 'not all members run release 0.3.0 or later';
     const fault = cause
       ? ({ code: 'set-incomplete', text: `is not replicated: ${cause}` } as const)
       : null;
     return this.names.map((name) => {
       const reported = fault ? undefined : this.#thread?.reports.find((it) => it.name === name);
-      return (
-        reported ?? { name, type: '', elements: 0, pollMs: null, fault, isLoading: fault === null }
-      );
+      const isLoading = fault === null && log.isAgreed;
+      return reported ?? { name, type: '', elements: 0, pollMs: null, fault, isLoading };
     });
   }
 

@@ -330,6 +330,7 @@ it.each([
     'member-refused',
     'the TLS handshake failed',
   ],
+  [failure('silent'), 'fd00:0::2', 'member-unreachable', 'no answer'],
   [failure('timeout'), 'fd00:0::2', 'member-one-way', 'its member port is blocked'],
   [failure('timeout'), 'fd00::22', 'member-address-changed', 'it connects from another address'],
 ])('%j with a connection from %s is %s', (failure, inboundHost, code, error) => {

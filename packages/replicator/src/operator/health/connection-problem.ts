@@ -49,10 +49,11 @@ export function connectionProblem(
     return found(code, error, `Cannot connect to ${id} at ${address}: ${error}${detail}.`);
   }
   const error = networkError(failure);
-  // A node that has just started connects to this one before it is dialled again.
+  // A node that has just started connects to this one before it is dialled again. A silent one has accepted the connection, and is busy.
   const isBlocked =
     failure !== null &&
     failure.reason !== 'closed' &&
+    failure.reason !== 'silent' &&
     inboundHost !== null &&
     !contact?.hasReturned;
   if (!isBlocked) {
