@@ -330,7 +330,6 @@ it.each([
     'member-refused',
     'the TLS handshake failed',
   ],
-  [failure('silent'), 'fd00:0::2', 'member-unreachable', 'no answer'],
   [failure('timeout'), 'fd00:0::2', 'member-one-way', 'its member port is blocked'],
   [failure('timeout'), 'fd00::22', 'member-address-changed', 'it connects from another address'],
 ])('%j with a connection from %s is %s', (failure, inboundHost, code, error) => {
@@ -397,4 +396,13 @@ it('the member port of a node that has just restarted is not called blocked', ()
   const codeOf = (hasReturned) =>
     connectionProblem(peer, { failure, inboundHost: '10.77.0.2', hasReturned }).problem.code;
   expect([false, true].map(codeOf)).toEqual(['member-one-way', 'member-unreachable']);
+});
+
+it.each([
+  [null, 'member-unreachable'],
+  [3_000, 'member-one-way'],
+])('a silent connection whose last answer is %s ms old is %s', (silentMs, code) => {
+  const peer = { id: 'fw2', address: '[fd00::2]:7650', reachable: false };
+  const contact = { failure: failure('silent'), inboundHost: 'fd00::2', silentMs };
+  expect(connectionProblem(peer, contact)?.problem.code).toBe(code);
 });

@@ -49,11 +49,13 @@ export function connectionProblem(
     return found(code, error, `Cannot connect to ${id} at ${address}: ${error}${detail}.`);
   }
   const error = networkError(failure);
-  // A node that has just started connects to this one before it is dialled again. A silent one has accepted the connection, and is busy.
+  // Its port has accepted the first connection, and the node is too busy to answer.
+  const isStarting = failure?.reason === 'silent' && contact?.silentMs === null;
+  // A node that has just started connects to this one before it is dialled again.
   const isBlocked =
     failure !== null &&
     failure.reason !== 'closed' &&
-    failure.reason !== 'silent' &&
+    !isStarting &&
     inboundHost !== null &&
     !contact?.hasReturned;
   if (!isBlocked) {
