@@ -46,8 +46,7 @@ export const removedGuards: readonly RemovedGuard[] = [
       patch('table/resync/active-scan.ts', '!(flags & SlotFlag.seenInKernel) &&', 'false &&'),
     ],
     found: /survival/,
-    // In an earlier seed, a closed connection returns first.
-    firstSeed: firstSyncSeed + 250,
+    firstSeed: firstSyncSeed,
   },
   {
     guard: 'a promotion does not restore what has ended in this kernel',
