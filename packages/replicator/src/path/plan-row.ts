@@ -61,7 +61,7 @@ function isRecordNewer(row: Wanted, { mode }: Role): boolean {
   if (record.entry === 'missing') return !isOpen && !record.isCovered;
   // An expiry is no close. And a standby follows the log, whatever its kernel saw while it forwarded.
   if (record.entry === 'deleted')
-    return record.phase !== TcpState.none && !(isOpen && record.isCovered && mode === 'standby');
+    return record.phase !== TcpState.none && !(isOpen && mode === 'standby');
   // A stray entry may have been taken for a one-way flow.
   return record.phase !== TcpState.none || record.isLogged || !isStray(row.recordFlow, flow);
 }

@@ -199,6 +199,23 @@ describe('between two commits', () => {
     expect(cluster.nodes.map(({ kernel }) => kernel.has(flowOf()))).toEqual([false, false, false]);
   });
 
+  it("a woken MASTER gets a row, although the tuple's next entry has gone with the VIP", async () => {
+    const { clock, fw1, fw2 } = await opened();
+    fw1.connected = false;
+    clock.freeze(5_000);
+    fw1.kernel.died(closed());
+    fw1.kernel.born(flowOf());
+    fw1.kernel.cutShort(flowOf({ timeoutSeconds: 431_998 }));
+    await clock.advance(10);
+    fw1.setVrrp('BACKUP');
+    fw2.setVrrp('MASTER');
+    await clock.advance(1_000);
+    fw1.connected = true;
+    fw1.catchUp();
+    await clock.advance(2_000);
+    expect([fw2.table.size, fw1.trackFile, fw1.kernel.has(flowOf())]).toEqual([2, 1, true]);
+  });
+
   it("an operator's order finds the newest flows", async () => {
     const { clock, fw1 } = await opened();
     const deleted = new Admin(
