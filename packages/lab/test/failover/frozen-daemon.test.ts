@@ -1,12 +1,14 @@
 import { expect, it } from 'vitest';
 import {
   type Cluster,
+  conntrackView,
   type Firewall,
   frozenDaemon,
   seedFlows,
   Traffic,
   waitFor,
 } from '../../src/index.ts';
+import { CHURN_SOURCE, churn } from '../support/churn.ts';
 import { SEEDED_SOURCE, seededCount } from '../support/flows.ts';
 import { metricOf } from '../support/metric.ts';
 import { oneWriter, sameActivations } from '../support/one-writer.ts';
@@ -25,8 +27,9 @@ const FORGOTTEN_MS = 2_000;
  * Freezes the active raftwalld in the middle of a burst of flows: some are committed, others on their way from its kernel. keepalived
  * is killed, and leaves the addresses there: a daemon that hears of their loss gives its epoch up before it sends anything.
  */
-async function freezeInBurst({ directory }: Cluster, victim: Firewall): Promise<void> {
-  const seeding = seedFlows(victim.namespace, { count: BURST, directory });
+async function freezeInBurst(victim: Firewall): Promise<void> {
+  // A standby hands over only its kernel's own entries. `conntrack` makes liberal ones, which look like copies.
+  const seeding = churn(victim, { perSecond: 2 * BURST, seconds: 0.5, lifeMs: 0, strict: true });
   await waitFor(
     'the first flows are committed',
     async () => ((await victim.raftwall.status()).flows > 0 ? true : null),
@@ -71,7 +74,7 @@ it('A1 A3 the active raftwalld is frozen and deposed: what it sends when it wake
   await withCluster({}, async (cluster) => {
     const victim = cluster.holder!;
     const beganMs = performance.now();
-    await freezeInBurst(cluster, victim);
+    await freezeInBurst(victim);
     const committed = await deposed(cluster, victim);
     expect(committed).toBeLessThan(BURST);
     const isFresh = performance.now() - beganMs < FORGOTTEN_MS;
@@ -84,9 +87,10 @@ it('A1 A3 the active raftwalld is frozen and deposed: what it sends when it wake
     expect(await oneWriter(cluster)).not.toBe(victim);
     await sameActivations(cluster);
     // Its batches are refused, and it hands those flows to the new active node instead (rule K18).
-    for (const firewall of cluster.firewalls)
-      await expect.poll(() => seededCount(firewall)).toBe(BURST);
-    await tablesAgree(cluster, { source: SEEDED_SOURCE });
+    const burst = { source: CHURN_SOURCE };
+    for (const { namespace } of cluster.firewalls)
+      await expect.poll(async () => (await conntrackView(namespace, burst)).length).toBe(BURST);
+    await tablesAgree(cluster, burst);
     const refused = await Promise.all(cluster.firewalls.map((it) => metricOf(it, REFUSED)));
     expect(new Set(refused).size, `refused: ${refused}`).toBe(1);
     // A busy machine may have been too slow for anything to be late.

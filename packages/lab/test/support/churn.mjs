@@ -1,7 +1,8 @@
 // Makes flows in the kernel of its network namespace and takes them out again, as fast as its arguments say: flows a
 // second, seconds, how long one lives in milliseconds (0: until the end), and the number of the first one. Every second flow
 // is translated. What lives at the end stays. `unreplied` as fifth argument makes flows that nobody answers, of TCP and UDP in
-// turn, each from another source. Prints one line of JSON: how many it made and how many of them it took out.
+// turn, each from another source. `strict` makes entries that check TCP windows.
+// Prints one line of JSON: how many it made and how many of them it took out.
 import { setTimeout as sleep } from 'node:timers/promises';
 import {
   CommandBatch,
@@ -21,7 +22,9 @@ const assured = 4;
 
 const socket = new NetlinkSocket({ protocol: NETLINK_NETFILTER, receiveBufferBytes: 1 << 22 });
 const answer = new Uint8Array(new ArrayBuffer(1 << 16));
-const batch = new CommandBatch();
+const batch = new CommandBatch(
+  process.argv.includes('strict') ? { tcpWindowTracking: 'strict' } : {},
+);
 const entry = new ConntrackEntry();
 entry.family = 2;
 entry.originalSource.set([10, 60, 0, 1]);

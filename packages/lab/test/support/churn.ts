@@ -19,15 +19,18 @@ export interface ChurnOptions {
   readonly first?: number;
   /** Flows that nobody answers, as a flood from forged sources makes them. */
   readonly unreplied?: boolean;
+  /** Entries that check TCP windows, as those of packets do. Otherwise they are liberal, like a standby's copies. */
+  readonly strict?: boolean;
 }
 
 /** Makes and ends flows in a firewall's kernel. @returns how many it made, and ended by itself */
 export async function churn(
   firewall: Firewall,
-  { perSecond, seconds, lifeMs, first = 0, unreplied = false }: ChurnOptions,
+  { perSecond, seconds, lifeMs, first = 0, unreplied = false, strict = false }: ChurnOptions,
 ): Promise<{ made: number; ended: number }> {
   const args = [SCRIPT, String(perSecond), String(seconds), String(lifeMs), String(first)];
   if (unreplied) args.push('unreplied');
+  if (strict) args.push('strict');
   const child = firewall.namespace.spawn(process.execPath, args, {
     stdio: ['ignore', 'pipe', 'inherit'],
   });
