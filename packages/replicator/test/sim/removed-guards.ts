@@ -42,7 +42,8 @@ export const removedGuards: readonly RemovedGuard[] = [
   {
     guard: 'a promotion injects what the kernel lacks',
     patches: [
-      patch('node/role-requests.ts', 'await this.#group.parts.promotion.run(', 'await ('),
+      patch('table/resync/promotion.ts', ') applier.enqueue(slot);', ') return;'),
+      patch('table/resync/promotion.ts', 'applier.enqueue(slot);\n    return true', 'return true'),
       patch('table/resync/active-scan.ts', '!(flags & SlotFlag.seenInKernel) &&', 'false &&'),
     ],
     found: /survival/,
