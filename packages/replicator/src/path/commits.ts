@@ -10,8 +10,7 @@ import { isClosingTcp } from '../flows/flow-progress.ts';
 import { isStray } from '../flows/stray-entry.ts';
 import { isOpenTcp, isReplied } from '../flows/tcp-tracking.ts';
 import { BatchNotes } from '../log/batch-notes.ts';
-import type { Commit } from './channel.ts';
-import { PathEvent } from './channel.ts';
+import { type Commit, PathEvent } from './channel.ts';
 import type { PathContext } from './context.ts';
 import { hasStatusOf, isRevised, phaseOf } from './merge.ts';
 import { olderCommitGeneration } from './older-records.ts';
@@ -76,7 +75,7 @@ export class Commits {
     context.index = index;
     if (operations === undefined) return;
     const keys = new DataView(operations.buffer, operations.byteOffset, operations.length);
-    const notes = new BatchNotes(generations);
+    const [notes, resynced] = [new BatchNotes(generations), new Set<Pending>()];
     for (const reader = this.#reader.reset(operations); reader.next(); ) {
       const { kind } = reader;
       if (kind > OperationKind.delete || kind === OperationKind.touch) continue;
@@ -86,6 +85,7 @@ export class Commits {
       this.#buckets[bucketOf(key) + changedAt] = index;
       if (generation > 0) this.#noteCreate(key, generation, reader.fields);
       if (known === undefined) continue;
+      if (kind === OperationKind.create && generation === 0) resynced.add(known);
       if (!generations) generation = olderCommitGeneration(context, known, kind, reader.fields);
       if (kind === OperationKind.create || generation > 0)
         this.#onCreate(known, reader.fields, generation);
@@ -93,21 +93,22 @@ export class Commits {
       else if (kind === OperationKind.delete) this.#onDelete(known);
       else this.#merge(known, reader.fields);
     }
-    if (closed !== undefined) this.#applyClosed(closed, notes);
+    if (closed !== undefined) this.#applyClosed(closed, notes, resynced);
     context.generations.observe(this.#newestGeneration);
   }
 
   /** No row follows for these connections. So an entry that no record closes is treated like that of a deleted row. */
-  #applyClosed(creates: Uint8Array, notes: BatchNotes): void {
+  #applyClosed(creates: Uint8Array, notes: BatchNotes, resynced: ReadonlySet<Pending>): void {
     const { records, feed, index, nowMs } = this.#context;
     for (const reader = this.#reader.reset(creates); reader.next(); ) {
       const [key, generation] = [this.#key.set(reader.fields), notes.nextGeneration()];
       const known = records.find(key);
       this.#buckets[bucketOf(key) + changedAt] = index;
-      // The batch has created the tuple's next connection.
+      // The batch may have created the tuple's next connection: with a later generation, or from a resync without one.
       if (this.hasPassed(key, generation + 1)) continue;
       this.#noteCreate(key, generation, reader.fields);
-      if (known !== undefined && known.generation <= generation)
+      if (known?.generation === generation && resynced.has(known)) records.remove(known);
+      else if (known !== undefined && known.generation <= generation)
         this.#onCreate(known, reader.fields, generation);
       if (known === undefined || known.isRemoved || known.entry === 'missing')
         feed.add(PathEvent.ended, reader.fields, generation);

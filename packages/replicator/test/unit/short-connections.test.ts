@@ -107,6 +107,17 @@ describe('a connection that closes before its commit', () => {
     expect(fw2.kernel.get(flowOf())?.tcpState).toBe(ESTABLISHED);
   });
 
+  it("does not harm its tuple's next connection that a resync has found", async () => {
+    const { clock, fw1, fw2 } = await opened();
+    fw1.kernel.changed(closed());
+    await clock.advance(10);
+    fw1.kernel.unobserved(flowOf());
+    fw1.kernel.overrun();
+    await clock.advance(3_000);
+    expect(fw2.table.size).toBe(2);
+    expect(fw2.kernel.get(flowOf())?.tcpState).toBe(ESTABLISHED);
+  });
+
   it('gets a row after all if packets keep renewing it', async () => {
     const { clock, fw1, fw2 } = await opened();
     fw1.kernel.changed(closed());
