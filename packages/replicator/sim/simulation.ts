@@ -88,8 +88,11 @@ export class Simulation {
     for (let count = 0; count < 4; count += 1) clients.openOne();
     for (let episodes = random.integer(1, 2); episodes > 0; episodes -= 1) {
       await world.sleep(random.between(0, 1_500));
-      if (plan.hasSpareLinks && random.chance(0.5))
+      if (plan.hasSpareLinks && random.chance(0.5)) {
         await changeLink(random.pick(machines), this.#site);
+        // It may have delayed a takeover, and the next fault counts as a single one.
+        await this.#recover();
+      }
       await this.#episode();
       await this.#recover();
     }

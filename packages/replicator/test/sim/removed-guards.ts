@@ -184,6 +184,8 @@ export const removedGuards: readonly RemovedGuard[] = [
     guard: 'a second MASTER does not become ready',
     patches: [
       patch('role/readiness.ts', "state.injection === 'addOnly' && active !== null", 'false'),
+      // Even with this fault, fewer than one seed in a hundred needs the guard.
+      { file: 'sim/simulation.ts', from: 'first = random.pick(names)', to: "first = 'split-vrrp'" },
     ],
     found: /readiness/,
     firstSeed: 964_750_001,
