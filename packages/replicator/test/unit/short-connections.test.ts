@@ -2,7 +2,7 @@ import { FlowAttribute } from '@raftwall/flow-table';
 import { describe, expect, it } from 'vitest';
 import { CommandKind } from '../../src/log/command.ts';
 import { Admin } from '../../src/operator/admin/admin.ts';
-import { applierDefaults } from '../../src/options.ts';
+import { applierDefaults, replicationDefaults } from '../../src/options.ts';
 import { site } from '../support/copying-site.ts';
 import { flowOf } from '../support/flows.ts';
 
@@ -176,6 +176,15 @@ describe('between two commits', () => {
       expect(cluster.commands().filter(({ kind }) => kind === CommandKind.batch)).toHaveLength(6);
     },
   );
+
+  it('a flow in the mode sync is committed within 100 ms', async () => {
+    const { clock, fw1, fw2 } = await site({
+      replication: { ...replicationDefaults, default: 'sync' },
+    });
+    fw1.kernel.born(flowOf());
+    await clock.advance(105);
+    expect(fw2.table.size).toBe(2);
+  });
 
   it('a standby that cannot take a copy asks for the commit', async () => {
     const { clock, fw1, fw2 } = await site();

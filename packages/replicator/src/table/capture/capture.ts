@@ -120,11 +120,12 @@ export class Capture {
     if (flow.status & seenReply) this.#syncOf(flow)?.onReplied(flow);
   }
 
-  /** A whole flow that the data path has given a generation. */
+  /** A whole flow that the data path has given a generation. In the mode `sync` it is committed soon, because all kernels may lose power. */
   open(flow: FlowFields, generation: number): void {
     const probe = this.#probe.set(flow);
     this.destroys.onReuse(probe);
     this.#lookups.forget(probe);
+    if (this.admission.isSync(flow)) this.window.shorten();
     // Without a delete: the row may be of this very connection, whose entries packets are using.
     if (this.window.isKnown(probe)) this.window.create(probe, flow, generation);
     else this.#create(probe, flow, generation);
@@ -310,10 +311,9 @@ export class Capture {
    * that was not admitted is now; one that was not heard of is about to be, since helpers come before the NEW.
    */
   #lookUpMaster(master: FlowKeyFields): void {
-    const probe = this.#probe.set(master);
     const flow = new FlowRecord();
     flow.copyKeyFrom(master);
-    this.#lookups.add(probe, flow);
+    this.#lookups.add(this.#probe.set(master), flow);
   }
 
   /** What the kernel has come to know of a flow without an event. */
