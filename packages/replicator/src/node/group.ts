@@ -64,6 +64,7 @@ export class TrafficGroup {
   readonly #inputs: Input[] = [];
   #state = initialState;
   #publishedActive: string | null = null;
+  #beforeSnapshot: GroupState | null = null;
 
   constructor(group: GroupOptions, options: ReplicatorOptions, context: FirewallContext) {
     const { name } = group;
@@ -272,11 +273,20 @@ export class TrafficGroup {
 
   /** Resolves when the old table is no longer needed. */
   onRestoring(): Promise<void> {
+    this.#beforeSnapshot = this.#context.state.group(this.name);
     this.dispatch({ kind: 'restoring' });
     this.applier.reset();
     if (!this.activity.mastering && !this.parts.isForwarding())
       this.parts.reconciler.forgoHandOver();
     return this.parts.promotion.forgetTable((row) => this.parts.changes.flowRemoved(row));
+  }
+
+  /** If the snapshot has hidden only this node's own activation, no other kernel has been authoritative meanwhile. */
+  onRestored(): void {
+    const { node, epoch } = this.#context.state.group(this.name);
+    if (node === this.#options.node && this.#beforeSnapshot?.epoch === epoch - 1)
+      this.parts.promotion.before = this.#beforeSnapshot;
+    this.dispatch({ kind: 'restored' });
   }
 
   onOverrun(): void {

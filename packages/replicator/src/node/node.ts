@@ -328,7 +328,7 @@ export class ClusterNode<Options extends NodeOptions, Dependencies extends NodeD
     this.events.add('snapshot', message, { index });
     this.flowFeed.noteRestored();
     this.parts.firewall?.onMembers();
-    for (const group of this.groups) group.dispatch({ kind: 'restored' });
+    for (const group of this.groups) group.onRestored();
     this.#wake();
   }
 

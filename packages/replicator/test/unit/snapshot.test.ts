@@ -160,6 +160,34 @@ describe('T5 snapshot', () => {
     expect(group.role.name).toBe('active');
   });
 
+  it.each([
+    ['stays closed if no other node was active', false],
+    ['is restored if another node was active', true],
+  ])(
+    "T5 K8: when a snapshot has the MASTER's next activation, a flow that its kernel lacks %s",
+    async (_, hasMoved) => {
+      const cluster = await activeCluster();
+      const [fw1, fw2] = [cluster.node('fw1'), cluster.node('fw2')];
+      await bear(cluster, fw1, 0, 2);
+      fw1.connected = false;
+      cluster.elect('fw3');
+      await cluster.clock.advance(3_000);
+      for (const state of hasMoved ? (['MASTER', 'BACKUP'] as const) : []) {
+        fw2.setVrrp(state);
+        await cluster.clock.advance(2_000);
+      }
+      fw1.kernel.died(flows(0, 1)[0]!);
+      fw1.deaf = fw1.connected = true;
+      fw1.replicator.first.dispatch({ kind: 'sequence-lost' });
+      await cluster.clock.advance(100);
+      fw1.deaf = false;
+      await fw1.restoreFrom(fw2);
+      await cluster.clock.advance(3_000);
+      expect(fw1.replicator.first.role.name).toBe('active');
+      expect(has(fw1, 0, 2).map(({ kernel }) => kernel)).toEqual([hasMoved, true]);
+    },
+  );
+
   it('T5 A4: an activation that was decided in the part of the log that was skipped is taken up', async () => {
     const cluster = await activeCluster();
     const [fw1, fw2] = [cluster.node('fw1'), cluster.node('fw2')];
