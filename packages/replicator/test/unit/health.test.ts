@@ -127,6 +127,24 @@ describe('the health', () => {
     expect(fw2.log).toEqual([]);
   });
 
+  it('is reported after an election, and without delay once the quorum is lost', async () => {
+    const { cluster, clock, fw2 } = await watchedCluster();
+    const answers: string[][] = [];
+    const ask = async (thenMs: number) => {
+      void fw2.admin.waitForElection().then(() => answers.push(fw2.codes));
+      await clock.advance(thenMs);
+    };
+    cluster.leader = '';
+    await ask(600);
+    cluster.elect('fw1');
+    await clock.advance(20);
+    expect(answers.splice(0)).toEqual([[]]);
+    cluster.leader = '';
+    await ask(1_400);
+    await ask(1);
+    expect(answers).toEqual([['no-quorum'], ['no-quorum']]);
+  });
+
   it('never says that a dead firewall carries the traffic', async () => {
     const { cluster, clock, fw1, fw2, fw3 } = await watchedCluster();
     for (const { node } of [fw1, fw2]) node.connected = false;

@@ -100,6 +100,10 @@ export class Admin implements AdminPort {
     return this.board.status();
   }
 
+  waitForElection(): Promise<void> {
+    return this.board.waitForElection();
+  }
+
   flows(query: FlowQuery, pageSize: number): AsyncIterable<readonly FlowView[]> {
     return this.#listing.pages(query, pageSize);
   }

@@ -4,6 +4,7 @@ import { isWitness } from '../../log/cluster-state.ts';
 import type { VrrpMode } from '../../options.ts';
 import type { ConsensusMember, ConsensusStatus } from '../../ports.ts';
 import { policyOf } from '../../role/modes/policies.ts';
+import { until } from '../../tasks.ts';
 import { forwardingStandbys, healthOf, quorumText } from '../health/assessment.ts';
 import { type ConnectionProblem, connectionProblem } from '../health/connection-problem.ts';
 import { HarmWatch } from '../health/harm-watch.ts';
@@ -48,6 +49,9 @@ export interface HealthSources {
 
 const noSources: HealthSources = { contactOf: () => null, problems: () => [] };
 
+/** Counted from the last status with a quorum, which is at most half a second old when an election starts. */
+const electionWaitMs = 1_400;
+
 interface Received {
   readonly report: Report;
   readonly lag: number;
@@ -70,6 +74,7 @@ export class StatusBoard {
   readonly #masters = new MasterOrder();
   readonly #splits = new SplitBrainMemory();
   readonly #startedAtMs: number;
+  #quorumSeenAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(mode: VrrpMode | null, node: AdministeredNode, sources: HealthSources = noSources) {
     this.#mode = mode;
@@ -117,6 +122,13 @@ export class StatusBoard {
     });
   }
 
+  /** Resolves when there is a quorum, or when it has been missing for longer than an election takes. */
+  async waitForElection(): Promise<void> {
+    const { clock } = this.#node.dependencies;
+    const timeoutMs = this.#quorumSeenAtMs + electionWaitMs - clock.nowMs();
+    await until(clock, () => this.#node.parts.consensus.status().quorum, { timeoutMs });
+  }
+
   status(): NodeStatus {
     const { options, appliedIndex, dependencies, parts } = this.#node;
     const { state, table } = dependencies;
@@ -128,6 +140,7 @@ export class StatusBoard {
     const peers = consensus.members.map((member) => this.#memberStatus(member, consensus));
     this.#forgetUnreachable(peers.map(({ member }) => member));
     const nowMs = dependencies.clock.nowMs();
+    if (quorum) this.#quorumSeenAtMs = nowMs;
     this.#proofs.note(options.node, parts.firewall?.proof.prover.results ?? {}, nowMs);
     const status = {
       ...{ cluster: options.cluster, node: options.node, version: options.version },

@@ -191,6 +191,8 @@ export interface DrillReport {
 /** What the admin API needs of a running node. What it refuses it rejects with a `RefusalError`. */
 export interface AdminPort {
   status(): NodeStatus;
+  /** While leadership moves, `status` shows no quorum for a moment. Wait for this before you report it. */
+  waitForElection?(): Promise<void>;
   /** Flows page by page, at most `pageSize` at a time, so that a long list never holds the loop. */
   flows(query: FlowQuery, pageSize: number): AsyncIterable<readonly FlowView[]>;
   /**
