@@ -28,7 +28,9 @@ export function planRecord(wanted: Wanted, found: Found | null, role: Role): Dec
   if (same !== null && mayBeNext(wanted, same, role)) return refuse(Verdict.later);
   if (same !== null && !found.hasRaced && wasReplaced(wanted, same, role))
     return { ...refuse(Verdict.obsolete), reports: 'next' };
-  if (same !== null && isClosingTcp(flow) && isNextHandshake(same)) return refuse(Verdict.obsolete);
+  // A resumed MASTER's kernel has seen every close, so its open entry is the tuple's next connection.
+  if (same && isClosingTcp(flow) && (isNextHandshake(same) || (role.hasResumed && isOpenTcp(same))))
+    return refuse(Verdict.obsolete);
   if (same !== null && sameReply(same, flow)) return planSame(wanted, same, found.hasRaced, role);
   if (record.isLogged && record.entry !== 'present') {
     if (isClosingTcp(flow)) return refuse(Verdict.obsolete);

@@ -80,6 +80,7 @@ const cases = {
       'nothing',
       { record: missing, flow: closed, same: next },
       { record: present, ...forwards, flow: closed, same: handshake },
+      { record: missing, ...active, hasResumed: true, flow: closed, same: own(tcp()) },
     ],
     'packets have replaced its entry while events were lost': [
       'report',

@@ -170,9 +170,8 @@ export class Capture {
 
   /** A flow that a dump shows and the table has otherwise (`known`) or lacks; `whole` entries carry every attribute. */
   report(flow: FlowFields, known: boolean): void {
-    if (!this.running) return;
     const probe = this.#probe.set(flow);
-    if (this.window.pendingKind(probe)) return;
+    if (!this.running || this.window.pendingKind(probe)) return;
     if (known) this.window.put(probe, PendingKind.update, flow);
     else if (this.isDue(flow)) {
       // Without a gap, a flow that is not ASSURED is one whose reply is about to be held.
@@ -190,9 +189,8 @@ export class Capture {
 
   /** A flow whose life a dump shows to have moved: refreshes emit no event. */
   touch(flow: FlowFields): void {
-    if (!this.running) return;
     const probe = this.#probe.set(flow);
-    if (this.window.pendingKind(probe)) return;
+    if (!this.running || this.window.pendingKind(probe)) return;
     this.window.put(probe, PendingKind.touch, flow);
     this.#context.counters.touches += 1;
   }
