@@ -236,6 +236,13 @@ export class RaftCore {
     return this.#inFlight === null && (this.#isAppendDue() || state.sendAfterAppend.length > 0);
   }
 
+  /** The messages that the next `ready` would have in `send` so far, for a caller that cannot wait for it. */
+  takeMessages(): Ready['send'] {
+    const send = this.#state.send.splice(0);
+    traceSent(this.#state, send);
+    return send;
+  }
+
   /** Everything to do now; what is handed out here is not handed out again. */
   ready(): Ready {
     const state = this.#state;

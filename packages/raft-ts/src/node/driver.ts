@@ -295,6 +295,12 @@ export class Driver<R> {
     if (this.#applyLoop.hasWork || this.#core.hasReady()) this.schedule();
   }
 
+  /** A lease runs out while heartbeats and their answers wait for the end of a long turn. */
+  #sendForLease(): void {
+    if (!this.#core.state.options.lease) return;
+    for (const message of this.#core.takeMessages()) this.#transport.send(message);
+  }
+
   #append(append: ReadyAppend): void {
     const startMs = this.#clock.nowMs();
     this.#isBusy = true;
@@ -329,6 +335,7 @@ export class Driver<R> {
         this.requests.onForwarded(message);
       } else {
         this.#core.step(message);
+        if (message.kind === 'heartbeat') this.#sendForLease();
         this.#settle();
         return;
       }
@@ -346,8 +353,9 @@ export class Driver<R> {
       if (id !== this.#options.id && !this.#transport.isReachable(id))
         this.#core.reportUnreachable(id);
     }
-    // A sole voter confirms its rounds of heartbeats without a message, so no `#run` follows to renew the lease.
+    // The lease counts from before the heartbeats leave, and no `#run` may follow.
     this.requests.onSending();
+    this.#sendForLease();
     this.requests.onTick();
     this.#meter?.onTick(this.requests.waiting);
     this.#snapshots?.onTick();

@@ -29,7 +29,6 @@ export class Connection {
   #silentChecks = 0;
   /** Something has arrived since the last pong. */
   #isPongDue = false;
-  #isCorked = false;
   #error: Error | null = null;
 
   constructor(socket: Socket, events: ConnectionEvents, metrics: TransportMetrics) {
@@ -66,19 +65,16 @@ export class Connection {
     this.#reader.frameBytesMax = frameBytesMax;
   }
 
-  /** What is written in one turn of the loop leaves together. */
-  write(parts: readonly Uint8Array[], bytes: number): void {
+  /** What is written in one turn of the loop leaves together. An urgent frame does not wait for the end of the turn. */
+  write(parts: readonly Uint8Array[], bytes: number, isUrgent = false): void {
     const socket = this.#socket;
     if (!socket.writable) return;
-    if (!this.#isCorked) {
-      this.#isCorked = true;
+    if (socket.writableCorked === 0) {
       socket.cork();
-      process.nextTick(() => {
-        this.#isCorked = false;
-        socket.uncork();
-      });
+      process.nextTick(() => socket.uncork());
     }
     for (const part of parts) socket.write(part);
+    if (isUrgent) socket.uncork();
     this.#metrics.sentFramesTotal.inc();
     this.#metrics.sentBytesTotal.inc(bytes);
   }

@@ -59,13 +59,13 @@ export class Lane {
   }
 
   /** Drops the frame when the peer is not connected or too much waits already. */
-  send(frame: EncodedFrame): void {
+  send(frame: EncodedFrame, isUrgent = false): void {
     const outbound = this.#outbound;
     const { metrics } = this.#context;
     if (outbound === null || !outbound.isReady) metrics.droppedUnreachableTotal.inc();
     else if (outbound.waitingBytes + frame.bytes > this.#bytesMax) metrics.droppedFullTotal.inc();
     else {
-      outbound.write(frame.parts, frame.bytes);
+      outbound.write(frame.parts, frame.bytes, isUrgent);
       this.#hasSent = true;
     }
   }

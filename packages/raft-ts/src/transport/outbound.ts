@@ -83,8 +83,8 @@ export class Outbound {
     return this.#connection.waitingBytes;
   }
 
-  write(parts: readonly Uint8Array[], bytes: number): void {
-    this.#connection.write(parts, bytes);
+  write(parts: readonly Uint8Array[], bytes: number, isUrgent = false): void {
+    this.#connection.write(parts, bytes, isUrgent);
   }
 
   writeFrame(type: FrameType, body?: Uint8Array): void {

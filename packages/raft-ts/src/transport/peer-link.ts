@@ -19,7 +19,10 @@ type SnapshotToSend = Pick<Shipment, 'message' | 'reader'>;
 /** A direct message is not queued behind more than this: it would be late, and take the place of entries. */
 const directBacklogBytesMax = 256 * 1024;
 
-/** They prevent an election while a link's failure is not detected yet. Raft tolerates duplicates. */
+/**
+ * They prevent an election while a link's failure is not detected yet. Raft tolerates duplicates. They also leave at once, because a lease
+ * runs out while the rest of the turn applies entries.
+ */
 const onAllLinks: ReadonlySet<Message['kind']> = new Set(['heartbeat', 'heartbeat-response']);
 
 /** The way to one peer: its links, and a snapshot beside them. */
@@ -69,7 +72,7 @@ export class PeerLink {
     const frame = encodeMessage(message);
     if (frame.bytes > limits.frameBytesMax) metrics.droppedOversizeTotal.inc();
     else if (!onAllLinks.has(message.kind)) lane.send(frame);
-    else for (const { control } of this.routes.all) if (control.isReady) control.send(frame);
+    else for (const { control } of this.routes.all) if (control.isReady) control.send(frame, true);
   }
 
   /** One at a time. `done` gets a `SnapshotNotSentError` when it does not arrive. */

@@ -61,6 +61,17 @@ describe('B27 a lease survives a transfer or a pause', () => {
     },
   );
 
+  it('a lease is renewed ahead of the work that waits for the end of a turn', async () => {
+    const cluster = new ClockedCluster(ids, options);
+    const leader = await cluster.elect();
+    await cluster.run(200);
+    cluster.clock.defer = (callback) => void cluster.clock.setTimer(150, callback);
+    for (let step = 0; step < 50; step++) {
+      await cluster.run(20);
+      expect(leader.node.quorumAgeMs).toBeLessThan(60);
+    }
+  });
+
   it('the age of the last word of a quorum grows from when it was asked for, on the leader alone', async () => {
     const cluster = new ClockedCluster(ids, options);
     const leader = await cluster.elect();

@@ -25,6 +25,17 @@ function tracedCluster(ids: readonly string[]): { cluster: CoreCluster; events: 
 }
 
 describe('trace', () => {
+  it('has the messages that are taken before a ready, which then lacks them', () => {
+    const events: TraceEvent[] = [];
+    const bench = new CoreBench({ trace: (event) => void events.push(event) });
+    bench.lead('b');
+    events.length = 0;
+    bench.core.tick(false);
+    expect(bench.core.takeMessages().map(({ to }) => to)).toEqual(['b', 'c']);
+    expect(short(events).filter((line) => line.includes('heartbeat'))).toHaveLength(2);
+    expect(bench.core.ready().send).toEqual([]);
+  });
+
   it('tells an election and a commit, transition by transition', () => {
     const events: TraceEvent[] = [];
     const bench = new CoreBench({ trace: (event) => void events.push(event) });

@@ -156,13 +156,15 @@ describe('TcpTransport between two members', () => {
     expect(appends[699]?.entries[0]?.data.length).toBe(699);
   });
 
-  it('sends the frames of one turn together', async () => {
+  it('sends the frames of one turn together, and a heartbeat at once', async () => {
     const [a, b] = await pair();
     const sockets = net.Socket.prototype as unknown as { _write(): void; _writev(): void };
     const write = vi.spyOn(sockets, '_write');
     const writev = vi.spyOn(sockets, '_writev');
-    for (let i = 0; i < 100; i++) a.transport.send(heartbeat(i));
-    await b.until(() => b.received.length === 100);
+    for (let i = 0; i < 100; i++) a.transport.send(bulk(10, i));
+    a.transport.send(heartbeat(1));
+    expect(writev.mock.calls.length + write.mock.calls.length).toBe(1);
+    await b.until(() => b.received.length === 101);
     expect(writev.mock.calls.length + write.mock.calls.length).toBeLessThan(10);
     vi.restoreAllMocks();
   });
