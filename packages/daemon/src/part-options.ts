@@ -64,11 +64,16 @@ export function raftOptions(config: DaemonConfig): RaftNodeOptions {
     autoPromote: Boolean(config.peers.tls?.caKey),
     proposalTimeoutMs,
     readTimeoutMs,
-    limits: { applyBytesMax },
+    limits: { applyBytesMax: applyBytesMax / turnDivisor(config) },
     compactionTrailingEntries: config.node.raftLog.trailingEntries,
     // Members keep the promise on which a lease rests only where one is needed.
     leaseDriftMax: policyOf(config.vrrp?.mode ?? null).needsLease ? clockDriftMax : null,
   };
+}
+
+/** A lease has to outlast three turns of the event loop, even in a first burst on busy cores. So each turn gets less work. */
+function turnDivisor({ vrrp }: DaemonConfig): number {
+  return policyOf(vrrp?.mode ?? null).needsLease ? 8 : 1;
 }
 
 /** A joining member has no say before the log of the others has given it one. */
@@ -189,6 +194,7 @@ export function liveOptions(
     },
     capture: {
       ...captureDefaults,
+      windowOperationsMax: Math.floor(captureDefaults.windowOperationsMax / turnDivisor(config)),
       admit: capture.admit,
       tcpStates: capture.filter.tcpStates,
       marks: capture.filter.marks,

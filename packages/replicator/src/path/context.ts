@@ -73,7 +73,7 @@ export class PathContext {
     this.admission = new Admission(options.capture, new ReplicationRules(replication));
     this.hold = new Hold(options.applier, (flow) => this.admission.isSync(flow));
     this.generations = new GenerationClock(ports.clock, ports.wallClockMs?.());
-    this.feed = new NodeFeed(ports, ports.sendToPeer !== undefined);
+    this.feed = new NodeFeed(ports, Boolean(ports.sendToPeer), options.capture.windowOperationsMax);
     this.clashed = new WaitingList(clashedMs, 4_096, ports.clock);
     this.deadlineMs = replication.syncDeadlineMs;
     this.nowMs = ports.clock.nowMs();

@@ -12,7 +12,6 @@ interface FeedPorts {
 /** Waking another thread costs more than a hundred events do. */
 const gatherMs = 25;
 const countsMs = 250;
-const recordsMax = 1_000;
 /** Messages that may wait for the node. Further events are lost, as in an overrun of the socket. */
 const unreadMax = 16 * eventsPerReceipt;
 
@@ -28,6 +27,7 @@ export class NodeFeed {
   promptUntilMs = Number.NEGATIVE_INFINITY;
   readonly #ports: FeedPorts;
   readonly #gathers: boolean;
+  readonly #recordsMax: number;
   readonly #records = new RecordWriter();
   readonly #alarm: Alarm;
   #sentAtMs = Number.NEGATIVE_INFINITY;
@@ -35,15 +35,16 @@ export class NodeFeed {
   #unread = 0;
   #hasLost = false;
 
-  constructor(ports: FeedPorts, gathers: boolean) {
+  constructor(ports: FeedPorts, gathers: boolean, batchSize: number) {
     this.#ports = ports;
     this.#gathers = gathers;
+    this.#recordsMax = Math.min(1_000, batchSize);
     this.#alarm = new Alarm(ports.clock, () => this.flush());
   }
 
   add(kind: number, flow: FlowFields, value = 0, portId = 0): void {
     this.#records.add(flow, kind + portId * portIdFactor, value);
-    if (this.#records.count >= recordsMax) this.flush();
+    if (this.#records.count >= this.#recordsMax) this.flush();
   }
 
   addExpectation(kind: number, expectation: ExpectationFields): void {
@@ -97,7 +98,6 @@ export class NodeFeed {
       return;
     }
     this.#unread += 1;
-
     const { counts, hasUnreported } = this;
     const isUrgent = this.#isUrgent;
     this.counts = new PathCounts();
