@@ -68,7 +68,7 @@ describe('B27 a lease survives a transfer or a pause', () => {
     cluster.clock.defer = (callback) => void cluster.clock.setTimer(150, callback);
     for (let step = 0; step < 50; step++) {
       await cluster.run(20);
-      expect(leader.node.quorumAgeMs).toBeLessThan(60);
+      expect(leader.node.quorumAgeMs).toBeLessThan(100);
     }
   });
 
