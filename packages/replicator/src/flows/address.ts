@@ -19,13 +19,17 @@ export function parseAddress(text: string): Address {
   const version = isIP(bare);
   if (version === 0) throw new AddressFormatError(text);
   const bytes = new Uint8Array(16);
+  if (version === 4) {
+    bytes.set(bare.split('.').map(Number));
+    return { family: AddressFamily.ipv4, bytes };
+  }
   const [head = [], tail = []] = bare.split('::').map(bytesOf);
   bytes.set(head);
   bytes.set(tail, 16 - tail.length);
-  return { family: version === 4 ? AddressFamily.ipv4 : AddressFamily.ipv6, bytes };
+  return { family: AddressFamily.ipv6, bytes };
 }
 
-/** Of a valid address, or of one side of its `::`. New settings bring thousands at once, and with ipaddr.js that stalls the event loop. */
+/** Of a valid IPv6 address, or of one side of its `::`. New settings bring thousands at once, and with ipaddr.js that stalls the event loop. */
 function bytesOf(text: string): number[] {
   const bytes: number[] = [];
   for (const group of text.split(':')) {

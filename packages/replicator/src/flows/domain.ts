@@ -116,7 +116,7 @@ export class Domain {
 
   #collectNamed(): void {
     const sets = [this.#firewalls, this.#exclusive, this.#ignored, this.#ignoredEndpoints];
-    this.#named = new PrefixSet(sets.flatMap(({ texts }) => texts));
+    this.#named = new PrefixSet(sets.flatMap(({ prefixes }) => prefixes));
   }
 
   /** Whether replication may create, change, report or delete this flow. */

@@ -4,14 +4,14 @@ import { Ipv4Set, ipv4Word } from './ipv4-set.ts';
 
 /** Prefixes and single addresses of both families. */
 export class PrefixSet {
-  readonly texts: readonly string[];
+  readonly prefixes: readonly Prefix[];
   readonly #ipv4: Ipv4Set;
   readonly #ipv6: readonly Prefix[];
 
   /** @throws {AddressFormatError} If a text is neither an address nor a prefix. */
-  constructor(texts: Iterable<string> = []) {
-    this.texts = [...texts];
-    const prefixes = this.texts.map(parsePrefix);
+  constructor(items: Iterable<string | Prefix> = []) {
+    const prefixes = Array.from(items, (it) => (typeof it === 'string' ? parsePrefix(it) : it));
+    this.prefixes = prefixes;
     this.#ipv4 = new Ipv4Set(prefixes.filter(({ family }) => family === AddressFamily.ipv4));
     this.#ipv6 = prefixes.filter(({ family }) => family !== AddressFamily.ipv4);
   }
