@@ -172,8 +172,10 @@ export class Commits {
   #merge(known: Pending, flow: FlowFields): void {
     const { records, nowMs } = this.#context;
     const { mode, epoch, forwards } = this.#context.role(known.group);
-    // The log goes back only when a resync has found the tuple's next connection.
-    if (known.loggedPhase > TcpState.established && isOpenTcp(flow)) {
+    // Only the tuple's next connection reopens what the log, or the active node of an earlier epoch, has closed.
+    const isEarlier = known.source === 'active' && known.reportedIn > 0 && known.reportedIn < epoch;
+    const phase = isEarlier && !known.isLocal ? known.phase : known.loggedPhase;
+    if (phase > TcpState.established && isOpenTcp(flow)) {
       records.remove(known);
       return;
     }

@@ -98,8 +98,7 @@ export class NodeFeed {
       return;
     }
     this.#unread += 1;
-    const { counts, hasUnreported } = this;
-    const isUrgent = this.#isUrgent;
+    const [{ counts, hasUnreported }, isUrgent] = [this, this.#isUrgent];
     this.counts = new PathCounts();
     this.#isUrgent = false;
     this.#sentAtMs = this.#ports.clock.nowMs();

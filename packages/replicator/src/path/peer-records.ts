@@ -58,7 +58,6 @@ export class PeerRecords {
   answer(): void {
     if (this.#isUrged) this.#context.feed.urge();
     this.#isUrged = false;
-    if (this.#unanswered.length === 0) return;
     for (const { message, outcomes, groups } of this.#unanswered.splice(0)) {
       if (message.id === 0) {
         if (outcomes.some(needsRow))

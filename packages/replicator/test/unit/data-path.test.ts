@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { packFlows } from '../../src/flows/packed-flows.ts';
 import { replicationDefaults } from '../../src/options.ts';
 import { eventsPerReceipt } from '../../src/path/channel.ts';
-import { DataPath } from '../../src/path/data-path.ts';
+import { DataPath, Reason } from '../../src/path/data-path.ts';
 import { FreezeWatch } from '../../src/path/freeze-watch.ts';
 import { GenerationClock } from '../../src/path/generation-clock.ts';
 import { RecordReader, RecordWriter } from '../../src/path/record-list.ts';
@@ -80,6 +80,24 @@ it("a refused entry is not taken for the tuple's next connection by a resync tha
   fw2.path.onMessage({ kind: 'share', records: dumped.take() });
   await clock.advance(250);
   expect(fw1.kernel.get(live)?.replyL4).toBe(live.replyL4);
+});
+
+it("an uncommitted close does not hide the tuple's next connection, which a later epoch logs", async () => {
+  const { clock, fw1, fw2 } = await pair();
+  fw1.path.onMessage({ kind: 'settings', settings: { ...fw1.settings, commitsRarely: true } });
+  for (const { kernel } of [fw1, fw2]) kernel.unobserved(flowOf());
+  fw1.kernel.changed(flowOf({ state: 7 }));
+  await clock.advance(150);
+  expect(fw2.kernel.get(flowOf()).tcpState).toBe(7);
+  const groups = [{ mode: 'standby', epoch: 2, active: 'fw1' }];
+  fw2.path.onMessage({ kind: 'settings', settings: { ...fw2.settings, peers: [], groups } });
+  const [operations, generations] = [packFlows([flowOf()]), new Uint8Array(8)];
+  fw2.path.onMessage({ kind: 'commit', index: 1, operations, generations });
+  const rows = new RecordWriter();
+  rows.add(flowOf(), Reason.changed);
+  fw2.path.onMessage({ kind: 'write', id: 2, records: rows.take(), outageSeconds: null });
+  await clock.advance(1);
+  expect(fw2.kernel.get(flowOf()).tcpState).toBe(3);
 });
 
 it('events for a node that hangs are limited, and their loss is an overrun', async () => {
