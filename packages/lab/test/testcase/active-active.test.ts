@@ -47,13 +47,15 @@ async function actives(cluster: Cluster, wanted: readonly string[]): Promise<voi
 
 /** Which node each session's flow comes from, by the API of one firewall. */
 async function sources(firewall: Firewall, src: string): Promise<ReadonlySet<string>> {
-  const text = await firewall.raftwall.command(['flows', '--json', '--proto', 'tcp', '--src', src]);
-  const flows = text
-    .trim()
-    .split('\n')
-    .map((line) => JSON.parse(line) as { node: string });
-  expect(flows.length).toBeGreaterThanOrEqual(SESSIONS);
-  return new Set(flows.map(({ node }) => node));
+  const list = async () =>
+    (await firewall.raftwall.command(['flows', '--json', '--proto', 'tcp', '--src', src]))
+      .trim()
+      .split('\n');
+  // The table is up to a second behind the kernel.
+  await expect
+    .poll(async () => (await list()).length, { timeout: 3_000 })
+    .toBeGreaterThanOrEqual(SESSIONS);
+  return new Set((await list()).map((line) => JSON.parse(line).node));
 }
 
 async function inEveryKernel(cluster: Cluster): Promise<void> {
