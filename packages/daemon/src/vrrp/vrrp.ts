@@ -39,6 +39,8 @@ export interface JoinedVrrp {
   problems(): readonly Problem[];
   /** As of the last call of `problems`. */
   conf(): KeepalivedConf | null;
+  /** keepalived has reported a state, and `problems` last found it stopped. */
+  onStarted(listener: () => void): void;
   stop(): Promise<void>;
 }
 
@@ -71,7 +73,7 @@ export async function joinVrrp(
   const { vrrp } = config;
   if (vrrp === null) return withoutVrrp();
   const fifo = new VrrpFifo({ path: vrrp.fifo });
-  fifo.setMaxListeners(2 * vrrp.groups.length + 3);
+  fifo.setMaxListeners(2 * vrrp.groups.length + 4);
   fifo.on('badLine', (line) => logger.warn({ line }, 'Could not parse a line in the notify FIFO'));
   // It is opened again every second.
   let lastError = '';
@@ -118,6 +120,7 @@ export async function joinVrrp(
       return keepalivedProblems({ ...options, isTrial: !config.kernel.apply }, checked);
     },
     conf: () => watch.conf,
+    onStarted: (listener) => void fifo.on('line', () => watch.isRunning === false && listener()),
     stop: async () => {
       for (const group of groups.values()) group.stop();
       await fifo.stop();
@@ -257,6 +260,7 @@ function withoutVrrp(): JoinedVrrp {
     setVips: () => undefined,
     problems: () => [],
     conf: () => null,
+    onStarted: () => undefined,
     stop: () => Promise.resolve(),
   };
 }

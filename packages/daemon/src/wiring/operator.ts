@@ -181,6 +181,7 @@ export class OperatorParts {
     this.healthWatch = watch;
     stops.push(async () => watch.stop());
     watch.start();
+    this.#host?.vrrp.onStarted(() => watch.hurry());
     return admin;
   }
 

@@ -54,14 +54,14 @@ export class HealthWatch {
   start(): void {
     this.#quietUntilMs = this.#dependencies.node.dependencies.clock.nowMs() + startupMs;
     this.#unsubscribe = this.#dependencies.node.events.onEvent(({ kind }) => {
-      if (kind === 'vrrp' || kind === 'ready' || kind === 'activation') this.#hurry();
+      if (kind === 'vrrp' || kind === 'ready' || kind === 'activation') this.hurry();
     });
     this.#dependencies.node.parts.firewall?.proof.prover.start(this.#dependencies.sendNote);
     this.#check();
   }
 
-  /** The check waits a moment, so that it does not delay a takeover. */
-  #hurry(): void {
+  /** Checks soon. It waits a moment, so that it does not delay a takeover. */
+  hurry(): void {
     this.#alarm.set(this.#dependencies.node.dependencies.clock.nowMs() + 20);
   }
 
