@@ -40,6 +40,8 @@ interface SimWorld {
   readonly plan: Pick<FaultPlan, 'hasSnapshots' | 'isStateDurable' | 'syncMsMax'>;
   readonly fail: (error: unknown) => void;
   readonly onLeader: (member: SimMember) => void;
+  /** It has yet to hear of its successor, so a read could be stale. */
+  readonly onLeaderThawed: (member: SimMember) => void;
   readonly trace: (line: () => string) => void;
 }
 
@@ -186,7 +188,13 @@ export class SimMember {
     this.#isPaused = false;
     const backlog = this.#backlog;
     this.#backlog = [];
-    for (const callback of backlog) callback();
+    const catchUp = (): void => {
+      for (const callback of backlog) callback();
+    };
+    if (this.state?.role === 'leader') {
+      this.#world.onLeaderThawed(this);
+      this.#world.clock.defer(catchUp);
+    } else catchUp();
   }
 
   /** From now on an error of the disk is no surprise. */

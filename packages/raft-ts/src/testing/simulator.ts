@@ -95,6 +95,7 @@ export class Simulator {
         this.#failure ??= error;
       },
       onLeader: (member: SimMember) => this.#faults.harass(member),
+      onLeaderThawed: (member: SimMember) => this.#workload.readIndex(member),
       trace: (line: () => string) => this.#trace(line),
     };
     this.#members = this.#makeMembers(shared);
