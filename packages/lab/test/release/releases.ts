@@ -11,6 +11,7 @@ export const releases: readonly Release[] = [
   // Its programs print 0.1.0.
   { version: '0.2.0', commit: '2f5b4e206e399c8c90fe6da03e551b38dce4e594' },
   { version: '0.3.0', commit: '252fc33a50c1b87a70e47f9c145bb24e0c061ca9' },
+  { version: '0.4.0', commit: '8b71ab8eb499fbc4eaa659eaf530f3885b7c07f0' },
 ];
 
 /** The directory of a release's recorded names and data. */
