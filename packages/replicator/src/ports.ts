@@ -426,6 +426,8 @@ export interface LocalDisk {
   readonly log: LogReader;
   /** false if the wall clock may have stood still or gone back since `stamp.synced`. */
   readonly isClockReliable: boolean;
+  /** Updates `isClockReliable`, because NTP may have set the clock since. */
+  checkClock?(): Promise<void>;
   wallMs(): number;
   /** The last entry that the state machine has applied. */
   applied(): LogId;

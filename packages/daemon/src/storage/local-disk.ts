@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { constants } from 'node:fs';
+import { constants, existsSync } from 'node:fs';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { LocalDisk, Stamp } from '@raftwall/replicator';
@@ -11,6 +11,11 @@ import { hasClockRun } from './wall-clock.ts';
 /** One sector, which a disk writes whole. Overwriting it changes no metadata, so the file system commits no journal. */
 const fileBytes = 512;
 
+/** Whether a firewall's node has run on this directory. */
+export function hasStamp(dataDir: string): boolean {
+  return existsSync(join(dataDir, stampName));
+}
+
 /** The stamp's file has a line of JSON, its SHA-256, and padding. */
 export async function openLocalDisk(
   dataDir: string,
@@ -19,10 +24,18 @@ export async function openLocalDisk(
   const file = join(dataDir, stampName);
   const [json = '', sum = ''] = (await readFile(file, 'utf8').catch(() => '')).split('\n');
   const stamp = sum === sumOf(json) ? (JSON.parse(json) as Stamp) : null;
+  let isClockReliable = false;
+  const checkClock = async (): Promise<void> => {
+    isClockReliable = !stamp?.synced || (await hasClockRun(stamp.synced, thisHost));
+  };
+  await checkClock();
   return {
     stamp,
     ...member,
-    isClockReliable: !stamp?.synced || (await hasClockRun(stamp.synced, thisHost)),
+    get isClockReliable() {
+      return isClockReliable;
+    },
+    checkClock,
     wallMs: () => Date.now(),
     write: (next) => {
       const line = JSON.stringify(next);

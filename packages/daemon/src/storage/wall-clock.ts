@@ -20,7 +20,9 @@ export async function hasClockRun(
   const bootId = (await read('/proc/sys/kernel/random/boot_id')).replaceAll('-', '');
   // Only the daemon or its container has restarted.
   if (bootId !== '' && last.kernel.startsWith(bootId)) return true;
-  const bootMs = nowMs - 1_000 * Number.parseFloat(await read('/proc/uptime'));
+  // A system container has the uptime of its host. Its own boot is the start of its first process.
+  const uptimeMs = 1_000 * Number.parseFloat(await read('/proc/uptime'));
+  const bootMs = nowMs - uptimeMs + startMsOf(await read('/proc/1/stat'));
   if (bootMs < last.wallMs - toleranceMs) return false;
   const hardwareSeconds = Number(await read('/sys/class/rtc/rtc0/since_epoch'));
   if (Math.abs(hardwareSeconds - nowMs / 1_000) < zoneSecondsMax) return true;
@@ -36,4 +38,10 @@ export async function hasClockRun(
     '--value',
   ]);
   return synchronized?.trim() === 'yes';
+}
+
+/** When a process started, counted from the kernel's boot; 0 if that is hidden. It is field 22 of proc_pid_stat(5), in ticks of 10 ms. */
+function startMsOf(stat: string): number {
+  const fieldsFromThird = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
+  return 10 * Number(fieldsFromThird[19] ?? 0);
 }

@@ -22,6 +22,8 @@ it('the stamp outlasts a restart, and a damaged one counts as missing until the 
 });
 
 const nowMs = Date.UTC(2026, 5);
+const container = { since_epoch: nowMs / 1_000, uptime: '300.5 7' };
+const startedAt = (ticks) => `1 (a (b) c) S ${'0 '.repeat(18)}${ticks} 7 7`;
 it.each([
   ['a hardware clock', { since_epoch: nowMs / 1_000 }, true],
   ['a hardware clock in local time', { since_epoch: nowMs / 1_000 - 8 * 3_600 }, true],
@@ -30,6 +32,8 @@ it.each([
   ['no hardware clock, but NTP', { ntp: 'yes\n' }, true],
   ['a virtual machine', { available_clocksource: 'tsc kvm-clock' }, true],
   ['a boot before the last sync', { since_epoch: nowMs / 1_000, uptime: '300.5 7' }, false],
+  ['a system container that has just booted', { ...container, stat: startedAt(29_000) }, true],
+  ['a system container whose clock has gone back', { ...container, stat: startedAt(100) }, false],
   ['a container whose host has kept running', { boot_id: 'a-a\n', uptime: '300.5 7' }, true],
 ])('whether the clock shows an outage of a minute, with %s', async (_, given, expected) => {
   const facts = { boot_id: 'b-b\n', uptime: '20.5 7', ntp: 'no\n', ...given };

@@ -21,6 +21,9 @@ import { storedEnds } from './stored-ends.ts';
 /** A running firewall has connected and answered by then. */
 const answerMs = 1_000;
 const pollMs = 50;
+/** How long the restore waits for NTP and for the firewall's rules. keepalived waits as long. */
+const machineMsMax = 15_000;
+const machinePollMs = 250;
 const triesMax = 5;
 
 /** Writes the stored flows to the kernel after a boot, if no running kernel has them (ADR 12). */
@@ -176,10 +179,12 @@ export class Restore {
     const endMs = clock.nowMs() + answerMs;
     // The groups start after this.
     await pause(clock, 0);
-    while (!isServed() && !this.poll.isAnswered && !hasVips() && clock.nowMs() < endMs) {
+    const mayWait = (): boolean => !isServed() && !hasVips();
+    while (mayWait() && !this.poll.isAnswered && clock.nowMs() < endMs) {
       this.poll.ask();
       await pause(clock, pollMs);
     }
+    await this.#awaitMachine(mayWait);
     if (isServed()) {
       this.#report(
         notRestored('not-needed', `${this.poll.holder ?? 'a running firewall'} had them`),
@@ -187,10 +192,29 @@ export class Restore {
       this.#enter('none');
       await this.#until(() => this.#isConfirmed || this.poll.holder === undefined);
       if (this.#isConfirmed) return false;
+      await this.#disk.checkClock?.();
     }
     const refused = this.#refusal;
     if (refused !== null) this.#report(refused);
     return refused === null;
+  }
+
+  /** NTP and the rules may come after the daemon. Without its NAT rules, the kernel would forward a restored flow without NAT. */
+  async #awaitMachine(mayWait: () => boolean): Promise<void> {
+    const { clock, logger, hooksWatch } = this.#context;
+    const endMs = clock.nowMs() + machineMsMax;
+    let logged: string | null = null;
+    while (mayWait() && clock.nowMs() < endMs) {
+      const refusal = this.#refusal;
+      if (refusal !== null && refusal.outcome !== 'clock') return;
+      const reason = refusal === null ? hooksWatch.lack : 'the clock is not synchronized';
+      if (reason === null) return;
+      if (reason !== logged) logger.info({ reason }, `The restore waits: ${reason}`);
+      logged = reason;
+      this.poll.ask();
+      await pause(clock, machinePollMs);
+      if (refusal !== null) await this.#disk.checkClock?.();
+    }
   }
 
   /** Repeats the work if a snapshot or a failed send has interrupted it. */
