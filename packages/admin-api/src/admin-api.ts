@@ -34,6 +34,8 @@ export interface AdminApiDependencies extends ClusterPorts {
   readonly tokens?: TokenPort | undefined;
   /** Give it if `node` waits for turns in it too. Default: a new one. */
   readonly share?: LoopShare;
+  /** Returns the descriptor of a TCP socket that it has bound to `listen`. With null, or without it, the API binds its own. */
+  readonly bind?: (address: { host: string; port: number }) => number | null;
   /** Reads the tokens file. Default: as UTF-8. */
   readonly readText?: (file: string) => Promise<string>;
 }
@@ -134,7 +136,8 @@ export class AdminApi {
       };
     }
     const app = await this.#build(this.#tokenAccess ?? { kind: 'anonymous' }, tls);
-    await app.listen(listen);
+    const fd = this.#dependencies.bind?.(listen) ?? null;
+    await app.listen({ ...listen, ...(fd !== null && { fd }) });
   }
 
   async #build(access: Access, tls: ApiTlsOptions | null): Promise<App> {

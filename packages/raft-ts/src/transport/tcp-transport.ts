@@ -62,6 +62,8 @@ export interface TcpTransportDependencies {
   readonly note?: () => Uint8Array | undefined;
   /** The bytes are valid only during the call. Older releases send no notes. */
   readonly onNote?: (peer: NodeId, note: Uint8Array) => void;
+  /** For socket options that must precede the bind. It returns the descriptor of a socket that is bound to `listen`, or null for a plain one. */
+  readonly bind?: (address: { host: string; port: number }) => number | null;
   /** For socket options that accepted connections inherit. */
   readonly onListening?: (server: net.Server) => void;
   /** Served only with `tls`. */
@@ -159,7 +161,7 @@ export class TcpTransport implements Transport {
       this.#sockets.add(socket);
       socket.once('close', () => this.#sockets.delete(socket));
     });
-    await listen(server, this.#options);
+    await listen(server, this.#options, this.#dependencies);
     server.on('error', (error) => this.#dependencies.onError?.(error));
     this.#server = server;
     this.#raftServer = raftServer;
@@ -460,11 +462,16 @@ function certificateRefusal(error: Error): PeerRefusedError {
   return new PeerRefusedError(null, 'self', 'certificate', error.message);
 }
 
-function listen(server: net.Server, options: ResolvedTransportOptions): Promise<void> {
+function listen(
+  server: net.Server,
+  options: ResolvedTransportOptions,
+  { bind }: TcpTransportDependencies,
+): Promise<void> {
   const address = parseAddress(options.listen)!;
+  const fd = bind?.(address) ?? null;
   server.maxConnections = options.limits.connectionsMax;
   return new Promise((resolve, reject) => {
     server.once('error', (error) => reject(new ListenError(options.listen, error)));
-    server.listen(address, () => resolve());
+    server.listen(fd === null ? address : { fd }, () => resolve());
   });
 }
