@@ -56,6 +56,7 @@ const LOAD = [
 ];
 const FAULTS = ['failover/faults.test.ts'];
 const SOAK = ['failover/soak.test.ts'];
+const BOOT = ['walk/reboot.test.ts'];
 const BROKEN_RULES = ['packages/*/test/sim/{broken-rules,removed-guards}.test.ts'];
 /** The gate must not depend on chance. */
 const NEW_SEEDS = ['packages/replicator/test/sim/new-seeds.test.ts'];
@@ -186,7 +187,8 @@ export default defineConfig({
       lab('new-keepalived', ['platform/new-keepalived.test.ts']),
       lab('flowtable', ['platform/flowtable.test.ts']),
       lab('interfaces', ['platform/interfaces.test.ts']),
-      lab('walk', ['walk/**/*.test.ts']),
+      lab('walk', ['walk/**/*.test.ts'], BOOT),
+      lab('boot', BOOT),
       {
         test: {
           name: 'package',

@@ -51,6 +51,8 @@ jobs:
           - { part: package, node: 20 }
           - { part: walk, node: 20 }
           - { part: walk-13, node: 20 }
+          - { part: boot, node: 20 }
+          - { part: boot-13, node: 20 }
           - { part: install, node: 20 }
           - { part: debian-kernel, node: 20 }
           - { part: debian-daemon, node: 20 }

@@ -7,9 +7,7 @@ build_deb() {
   local file=$out/raftwall_$version-${revision}_$architecture.deb
   place_tree "$1" "$root/usr" /usr
   link_programs "$root/usr" sbin
-  install -D -m 644 deploy/systemd/raftwalld.service "$root/lib/systemd/system/raftwalld.service"
-  # Releases before 0.4.0 had it in /etc. dpkg keeps that file, and it takes precedence.
-  install -D -m 644 deploy/debian/sysctl.conf "$root/usr/lib/sysctl.d/60-raftwall.conf"
+  install -D -m 644 -t "$root/lib/systemd/system" deploy/systemd/*.service
   install -d "$root/etc/raftwall"
   mv "$root"/usr/share/zsh/{site-functions,vendor-completions}
   deb_documents "$root/usr"
@@ -35,7 +33,7 @@ deb_control_files() {
   local control=$1/DEBIAN depends='nodejs (>= 20.19), '
   if $has_runtime; then depends=$(ldd "$runtime/bin/node" | sed -n 's/^\s*libatomic\..*/libatomic1, /p'); fi
   mkdir "$control"
-  install -m 755 deploy/debian/{postinst,prerm,postrm} "$control"
+  install -m 755 deploy/debian/{preinst,postinst,prerm,postrm} "$control"
   (cd "$1" && find usr lib -type f -print0 | sort -z | xargs -0 md5sum) >"$control/md5sums"
   sed -e "s/@VERSION@/$version-$revision/" -e "s/@ARCHITECTURE@/$2/" -e "s/@RUNTIME@/$depends/" \
     -e "s/@SIZE@/$(du -sk --exclude=DEBIAN "$1" | cut -f1)/" deploy/debian/control >"$control/control"

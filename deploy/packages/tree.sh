@@ -12,6 +12,7 @@ make_tree() {
   prune "$lib/node_modules"
   # Not over the system's conntrackd: README.Debian shows how to put it there.
   install -m 755 deploy/conntrackd/conntrackd "$lib/conntrackd"
+  install -m 755 deploy/systemd/guard "$lib/guard"
   install -D -m 644 deploy/debian/tmpfiles.conf "$1/lib/tmpfiles.d/raftwall.conf"
   install -D -m 644 deploy/debian/modules-load.conf "$1/lib/modules-load.d/raftwall.conf"
   completions "$1/share"
@@ -108,8 +109,7 @@ link_programs() {
 
 # Without Debian's scripts, systemd creates the user and /etc/raftwall.
 add_systemd_files() {
-  install -D -m 644 deploy/systemd/raftwalld.service "$1/lib/systemd/system/raftwalld.service"
-  install -D -m 644 deploy/debian/sysctl.conf "$1/lib/sysctl.d/60-raftwall.conf"
+  install -D -m 644 -t "$1/lib/systemd/system" deploy/systemd/*.service
   install -D -m 644 deploy/systemd/sysusers.conf "$1/lib/sysusers.d/raftwall.conf"
   sed -i '$a # This directory holds keys: root writes, the daemon reads.\nd /etc/raftwall 0750 root raftwall -' \
     "$1/lib/tmpfiles.d/raftwall.conf"

@@ -54,6 +54,7 @@ modprobe -q nf_conntrack_netlink 2>/dev/null || :
 %preun
 if [ "$1" = 0 ] && [ -d /run/systemd/system ]; then
   systemctl disable --now raftwalld.service || :
+  systemctl stop raftwall-shutdown.service raftwall-boot.service || :
 fi
 
 %postun
@@ -73,7 +74,8 @@ fi
 /usr/sbin/raftwalld
 /usr/lib/raftwall
 /usr/lib/modules-load.d/raftwall.conf
-/usr/lib/sysctl.d/60-raftwall.conf
+/usr/lib/systemd/system/raftwall-boot.service
+/usr/lib/systemd/system/raftwall-shutdown.service
 /usr/lib/systemd/system/raftwalld.service
 /usr/lib/sysusers.d/raftwall.conf
 /usr/lib/tmpfiles.d/raftwall.conf

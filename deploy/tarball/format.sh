@@ -8,8 +8,8 @@ build_tar() {
   place_tree "$1" "$top"
   link_programs "$top" bin
   add_systemd_files "$top"
-  sed -i -E 's#/usr/s?bin/raftwall#/usr/local/bin/raftwall#; s#/usr/share/#/usr/local/share/#' \
-    "$top/lib/systemd/system/raftwalld.service" "$top/lib/raftwall/conntrackd"
+  sed -i -E 's#/usr/s?bin/raftwall#/usr/local/bin/raftwall#; s#/usr/(share|lib/raftwall)/#/usr/local/\1/#' \
+    "$top/lib/systemd/system/"*.service "$top/lib/raftwall/conntrackd"
   if $is_fast; then level=1; fi
   tar -C "$2" --sort=name --mtime="@$SOURCE_DATE_EPOCH" --owner=0 --group=0 --numeric-owner -cf - "$name" |
     gzip -n "-$level" >"$out/$name.tar.gz"

@@ -1,4 +1,5 @@
 import { NodeRegistry } from '@raftwall/admin-api';
+import { freeBind } from '@raftwall/netlink/internal';
 import { type LocalDisk, PeerDocuments, ReplicatedStateMachine } from '@raftwall/replicator';
 import { SegmentLogStore, SystemClock, type TcpTransport } from 'raft-ts';
 import { ConfigDrift } from './checks/config-drift.ts';
@@ -16,7 +17,8 @@ import { openSeams, type Seams } from './seams.ts';
 import { RunningConfig } from './settings/running-config.ts';
 import { SharedState } from './settings/shared-state.ts';
 import { isKeptDrained } from './storage/drain-marker.ts';
-import { openLocalDisk } from './storage/local-disk.ts';
+import { updateLiveMarker } from './storage/live-marker.ts';
+import { hasStamp, openLocalDisk } from './storage/local-disk.ts';
 import { makeReplicator, makeWitness } from './wiring/member.ts';
 import { OperatorParts } from './wiring/operator.ts';
 import { openRaft, openTransport } from './wiring/raft.ts';
@@ -76,6 +78,9 @@ class WiredNode implements RunningNode {
         endSeconds: metrics.certificates.endSeconds,
       }),
       joinGate: new JoinGate(config, file),
+      // A member link has no address while it lacks a carrier, as when the other end of its cable is off. The flows must be
+      // restored all the same. At the first start, a missing address is more likely an error in the configuration.
+      bind: hasStamp(config.node.dataDir) ? freeBind : () => null,
       onFailure: (error) => this.#failure.report(error),
       stops: [async () => seams.close()],
     };
@@ -98,6 +103,7 @@ class WiredNode implements RunningNode {
     await this.#running.open();
     // VRRP must hear at once that this node starts, not only when the table is loaded (rule V3).
     const storage = await openStorage(wiring, () => this.#joinHost());
+    await updateLiveMarker(this.#config, process.env);
     const host = this.#host;
     if (host !== null) await wiring.joinGate.start(host.addresses.current());
     const log = new SegmentLogStore(segmentLogOptions(this.#config), {

@@ -7,6 +7,12 @@ const BRIDGES = ['left', 'right', 'members'] as const;
 /** A wire of a firewall, by the bridge that it leads to. */
 export type LinkName = (typeof BRIDGES)[number];
 
+interface Wire {
+  readonly name: string;
+  readonly port: string;
+  readonly bridge: string;
+}
+
 /** A firewall's interfaces and the bridges that they lead to, as in the test case. */
 const FIREWALL_LINKS = { eth1: 'left', eth0: 'right', eth2: 'members' } as const;
 
@@ -90,19 +96,26 @@ export class Topology {
 
   /** Makes the namespace of the n-th firewall, with its interfaces up and its own addresses. */
   async addFirewall(index: number): Promise<Namespace> {
-    const namespace = await this.#namespaces.create(`fw${index}`);
-    await namespace.sysctl(FIREWALL_SYSCTLS);
-    for (const [name, bridge] of Object.entries(FIREWALL_LINKS)) {
-      await this.#connect(namespace, { name, port: portName(index, bridge), bridge });
-    }
+    const namespace = await this.addBareFirewall(index, FIREWALL_SYSCTLS);
     const own = firewallAddresses(index);
     await namespace.ip([
+      ...Object.keys(FIREWALL_LINKS).map((name) => `link set ${name} up`),
       `address add ${own.left}/24 dev eth1`,
       `address add ${own.right}/24 dev eth0`,
       `address add ${own.members}/24 dev eth2`,
       `address add ${own.left6}/64 dev eth1 nodad`,
       `address add ${own.right6}/64 dev eth0 nodad`,
     ]);
+    return namespace;
+  }
+
+  /** The same with its interfaces down and without addresses, as a kernel is before its first service. */
+  async addBareFirewall(index: number, sysctls: Record<string, number> = {}): Promise<Namespace> {
+    const namespace = await this.#namespaces.create(`fw${index}`);
+    await namespace.sysctl(sysctls);
+    for (const [name, bridge] of Object.entries(FIREWALL_LINKS)) {
+      await this.#plug(namespace, { name, port: portName(index, bridge), bridge });
+    }
     return namespace;
   }
 
@@ -194,17 +207,18 @@ export class Topology {
     ]);
   }
 
-  async #connect(
-    namespace: Namespace,
-    link: { name: string; port: string; bridge: string },
-  ): Promise<void> {
+  async #connect(namespace: Namespace, link: Wire): Promise<void> {
+    await this.#plug(namespace, link);
+    await namespace.ip([`link set ${link.name} up`]);
+  }
+
+  async #plug(namespace: Namespace, link: Wire): Promise<void> {
     const mac = this.#macAddresses.get(link.port) ?? randomMacAddress();
     this.#macAddresses.set(link.port, mac);
     await this.#switch.ip([
       `link add ${link.port} type veth peer name ${link.name} address ${mac} netns ${namespace.name}`,
       `link set ${link.port} master ${link.bridge} up`,
     ]);
-    await namespace.ip([`link set ${link.name} up`]);
   }
 }
 

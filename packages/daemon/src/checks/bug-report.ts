@@ -2,9 +2,9 @@ import { networkInterfaces, release, totalmem, uptime } from 'node:os';
 import { type MemberReport, withoutSecrets } from '@raftwall/admin-api';
 import { KeepalivedProcess } from '@raftwall/keepalived';
 import { readKeepalivedSource, redactedText } from '@raftwall/keepalived/internal';
-import { OWN_TABLES } from '@raftwall/netlink/constants';
 import type { Admin, PeerDocuments } from '@raftwall/replicator';
 import type { DaemonConfig } from '../config/options.ts';
+import { withoutOwnTables } from '../config/table-names.ts';
 import { writtenConfig } from '../config/written-config.ts';
 import type { RulesetTexts } from '../rules/ruleset-digest.ts';
 import { messageOf } from '../runtime/failure-text.ts';
@@ -91,8 +91,7 @@ function hostFacts(): object {
 
 /** The steering rules have the cookie that protects their frames. */
 function rulesText(rules: RulesetTexts | null): string {
-  const own = new RegExp(`^table \\w+ (?:${OWN_TABLES.join('|')}) \\{.*?^\\}\\n`, 'gms');
-  return [rules?.nft.replace(own, ''), ...Object.values(rules?.saved ?? {})].join('\n');
+  return [withoutOwnTables(rules?.nft ?? ''), ...Object.values(rules?.saved ?? {})].join('\n');
 }
 
 function keepalivedText(): string {

@@ -39,6 +39,6 @@ export function listenWarnings({ node, api }: DaemonConfig): string[] {
   return Object.entries(keys).flatMap(([key, endpoint]) => {
     const host = endpoint?.host ?? '::';
     if (isWildcard(host) || isLoopback(host) || present.includes(host)) return [];
-    return `${key} is ${host}, which is on no running interface of this machine: raftwalld exits if the address is missing when it starts`;
+    return `${key} is ${host}, which is on no running interface of this machine: raftwalld cannot be reached there, and exits if the address is missing at its first start`;
   });
 }

@@ -4,6 +4,7 @@ export const stampName = 'last-sync';
 export const drainMarkerName = 'drained';
 export const abortMarkerName = 'trial-aborted';
 export const joinMarkerName = 'joining';
+export const liveMarkerName = 'live';
 
 /** What a daemon keeps in its data directory; what else is there, such as the track file, is none of ours. */
 export const stateNames: readonly string[] = [

@@ -1,4 +1,4 @@
-import { OWN_TABLES } from '@raftwall/netlink/constants';
+import { withoutOwnTables } from '../config/table-names.ts';
 import type { RulesetTexts } from '../rules/ruleset-digest.ts';
 import { error, type Finding, ok, orOk, warning } from './finding.ts';
 import type { Host } from './host.ts';
@@ -92,8 +92,6 @@ const unmovable: readonly Unmovable[] = [
   },
 ];
 
-const ownTable = new RegExp(`^table \\w+ (?:${OWN_TABLES.join('|')}) \\{$.*?^\\}$`, 'gms');
-
 /** null if no tool can list the rules. */
 async function rulesetTexts(host: Host): Promise<RulesetTexts | null> {
   const tools = ['iptables', 'ip6tables'];
@@ -128,7 +126,7 @@ export async function rulesetChecks(host: Host, nat: NatContext | null): Promise
     return [warning('ruleset.read', trouble)];
   }
   // First in the words in which rules of iptables were written.
-  const text = [...Object.values(texts.saved), texts.nft].join('\n').replace(ownTable, '');
+  const text = [...Object.values(texts.saved), withoutOwnTables(texts.nft)].join('\n');
   const queues = await queueChecks(
     await queueRules(texts),
     host,
@@ -139,7 +137,7 @@ export async function rulesetChecks(host: Host, nat: NatContext | null): Promise
 
 /** The rules in a listing whose state or NAT a failover loses. */
 export function movableChecks(listing: string, host: Host, nat: NatContext | null): Finding[] {
-  const text = listing.replace(ownTable, '');
+  const text = withoutOwnTables(listing);
   const troubles = unmovable
     .filter(({ pattern }) => pattern.test(text))
     .map(({ check, name, pattern, ...rest }) => {

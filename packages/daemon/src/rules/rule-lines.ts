@@ -1,4 +1,4 @@
-import { OWN_TABLES } from '@raftwall/netlink/constants';
+import { isOwnTable } from '../config/table-names.ts';
 import type { RulesetTexts } from './ruleset-digest.ts';
 
 /** The lines of each table, by names such as `nft inet filter` and `iptables nat`. */
@@ -72,7 +72,7 @@ function* nftTables(text: string): Generator<void, Map<string, Objects>> {
       .replace(/\bcounter packets \d+ bytes \d+/g, 'counter');
     if (table !== undefined) {
       objects = new Map();
-      const isOwn = table === 'keepalived' || OWN_TABLES.some((own) => own === table);
+      const isOwn = table === 'keepalived' || isOwnTable(table);
       if (!isOwn) tables.set(`nft ${family} ${table}`, objects);
     } else if (/^\t\S.* \{$/.test(listed)) object = line.slice(0, -2);
     else if (listed === '\t}') object = '';

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { OWN_TABLES } from '@raftwall/netlink/constants';
+import { withoutOwnTables } from '../config/table-names.ts';
 
 /** What the tools of a firewall say of its rules; empty where a tool is missing. */
 export interface RulesetTexts {
@@ -28,10 +28,9 @@ export function rulesetDigests(
   for (const [tool, text] of Object.entries(texts.saved)) {
     for (const [name, rules] of savedTables(text)) tables.set(`${tool} ${name}`, rules);
   }
-  for (const [name, rules] of nftTables(texts.nft)) {
-    // keepalived and raftwalld write their own tables.
-    if (name.endsWith(' keepalived') || OWN_TABLES.some((own) => name.endsWith(` ${own}`)))
-      continue;
+  for (const [name, rules] of nftTables(withoutOwnTables(texts.nft))) {
+    // keepalived writes its own table too.
+    if (name.endsWith(' keepalived')) continue;
     // The same rules again, without what nft does not know of iptables' matches.
     if (!tables.has(iptablesName(name))) tables.set(`nft ${name}`, rules);
   }

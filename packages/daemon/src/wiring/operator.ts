@@ -103,6 +103,7 @@ export class OperatorParts {
       logger,
       trial: () => trial.collect(node.status()),
       shutDown,
+      bind: this.#wiring.bind,
     });
     this.api = api;
     await api.start();

@@ -50,6 +50,7 @@ export async function openTransport(
     incarnation: () => store.incarnation,
     zoneOf: (peer) => zoneOfPeer(wiring.config(), peer),
     metrics: wiring.metrics.transport,
+    bind: wiring.bind,
     onListening: (server) => limitTcpSegments(server, segmentBytesMax),
     sideChannel: host?.thread.sideChannel,
     sideProtocol: tls?.caKey

@@ -18,6 +18,8 @@ export interface Wiring {
   readonly metrics: NodeRegistry;
   readonly certificates: NodeCertificates;
   readonly joinGate: JoinGate;
+  /** Binds a TCP socket for a listener. With null, the listener binds its own. */
+  readonly bind: (address: { host: string; port: number }) => number | null;
   /** Ends the daemon. */
   readonly onFailure: (error: Error) => void;
   /** How to stop what has started, the newest last. */

@@ -142,12 +142,4 @@ describe('what deploy/ offers', () => {
     const loose = await machine.exec('sysctl', ['-n', 'net.netfilter.nf_conntrack_tcp_loose']);
     expect(loose.trim()).toBe('0');
   });
-
-  it("the package's sysctl.conf turns events on, and leaves the window checks alone", async () => {
-    const names = ['nf_conntrack_events', 'nf_conntrack_tcp_be_liberal'];
-    const settings = names.map((name) => `net.netfilter.${name}`);
-    await machine.exec('sysctl', ['-q', '-w', ...settings.map((name) => `${name}=0`)]);
-    await machine.exec('sysctl', ['-q', '-p', join(DEPLOY, 'debian', 'sysctl.conf')]);
-    expect(await machine.exec('sysctl', ['-n', ...settings])).toBe('1\n0\n');
-  });
 });

@@ -63,7 +63,7 @@ export class DebianRoots {
 
   /** The last log lines of raftwalld and keepalived on every disk. */
   logs(): string {
-    const options = ['--no-pager', '--lines=40', '--unit=raftwalld', '--unit=keepalived'];
+    const options = ['--no-pager', '--lines=40', '--unit=raftwall*', '--unit=keepalived'];
     return this.#mounts
       .map((root) => run('journalctl', `--directory=${root}/var/log/journal`, ...options))
       .join('\n');

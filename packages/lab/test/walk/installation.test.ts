@@ -11,7 +11,7 @@ import { Site, sharedRoots } from './site.ts';
 
 const FIRST_RELEASE = '630aeef';
 const CONFIG = '/etc/raftwall/raftwall.yaml';
-const TOOLS = 'apt-get install -y --no-install-recommends conntrack openssl procps';
+const TOOLS = 'apt-get install -y --no-install-recommends conntrack nftables openssl procps';
 
 const roots = sharedRoots();
 const documented = (where: string): string =>
@@ -101,6 +101,7 @@ it('the tarball installs as the manual says, and starts again after a power loss
   await site.powerOff('fw1');
   await site.powerOn('fw1');
   expect(await runtimeOf(site.on('fw1'))).toBe('/usr/local/lib/raftwall/bin/node\n');
+  expect(await site.on('fw1').run('journalctl -b -u raftwall-boot')).toContain('are dropped until');
   expect(await site.on('fw1').run('sysctl -n net.netfilter.nf_conntrack_tcp_be_liberal')).toBe(
     '1\n',
   );

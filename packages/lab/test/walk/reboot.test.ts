@@ -1,60 +1,113 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import { plan, Traffic } from '../../src/index.ts';
 import { stepsOf } from './readme.ts';
-import { health, OWN_RULES, Site, sharedRoots } from './site.ts';
+import { health, sharedRoots } from './site.ts';
+import { prefixOf, programs } from './stock-programs.ts';
+import {
+  createCluster,
+  expectNoChange,
+  onBoth,
+  startSessions,
+  stockPair,
+  watchRoutes,
+} from './stock-site.ts';
 
-/** The lab configures the links itself. ifupdown takes them down at this point of a shutdown, before nftables.service flushes the rules. */
-const NETWORKING = `cat >/etc/systemd/system/links.service <<END
-[Unit]
-After=nftables.service
-Before=raftwalld.service keepalived.service
-[Service]
-RemainAfterExit=yes
-ExecStop=ip link set eth0 down
-ExecStop=ip link set eth1 down
-[Install]
-WantedBy=multi-user.target
-END
-systemctl enable --now links`;
 const roots = sharedRoots();
+const [install] = stepsOf('README.md');
+const tablesOf = (machine) => machine.namespace.exec('nft', ['list', 'tables']);
 
-it('sessions survive clean reboots of both firewalls, with SNAT and with masquerade to a VIP', async () => {
-  const [install, ...steps] = stepsOf('README.md');
-  roots().download(install.script);
-  const site = await Site.create(roots(), 2);
-  const { hostA: a, hostB: b } = site.topology;
-  // The only address in the second server's network is a VIP, so masquerade takes that.
-  const [vip, server] = ['203.0.113.1', '203.0.113.3'];
-  await b.ip([`address add ${server}/24 dev eth0`]);
-  const nat = `s/snat to \\S*/ip daddr ${plan.hostB} & fully-random; ip daddr ${server} masquerade fully-random/`;
-  const rules = OWN_RULES.replace('\n', `\nsed -i '${nat}' /etc/nftables.conf\n`);
-  await site.take({ where: 'every', script: `${install.script}\n${rules}\n${NETWORKING}` });
-  for (const { where, script } of steps.slice(0, 2))
-    await site.take({ where, script: script.replace('--vip', `--vip ${vip}/24%eth0 --vip`) });
-  await health(site.on('fw1')).toMatchObject({ sessionsSafe: true });
-  const loads = [
-    await Traffic.open({ a, b }, { sessions: 25 }),
-    await Traffic.open({ a, b }, { sessions: 25, host: server, echoPort: 7_077 }),
-  ];
-  // Together, and then the MASTER last, when it has no quorum.
-  for (const isTogether of [true, false]) {
-    for (const it of loads) await it.openIdle(20, 20);
-    await sleep(3_000);
-    for (const it of loads) await it.stopOpening();
-    const order = (await site.activeHolder()) === 'fw1' ? ['fw2', 'fw1'] : ['fw1', 'fw2'];
-    if (isTogether) await Promise.all(order.map((it) => site.shutDown(it)));
-    else for (const it of order) await site.shutDown(it);
-    await Promise.all(order.map((it) => site.powerOn(it)));
-    await health(site.on('fw1')).toMatchObject({ severity: 'ok', sessionsSafe: true });
-    for (const it of loads) {
-      await it.mark();
-      const { survived, faults } = await it.settle(60_000);
-      expect([survived, faults], it === loads[0] ? 'SNAT' : 'masquerade').toEqual([25, {}]);
-      expect(await it.probe()).toMatchObject({ established: 20, dead: 0 });
+async function expectCleanBoot(machine) {
+  const verdict = await machine.run('systemd-analyze verify --man=no default.target 2>&1 || true');
+  expect(verdict).not.toMatch(/cycle|raftwall/);
+  expect(await machine.run('journalctl -b _PID=1')).not.toMatch(/ordering cycle|raftwall.*Failed/);
+  expect(await tablesOf(machine)).not.toContain('guard');
+}
+
+async function expectRouteAfterRestore(machine, learnedAtMs) {
+  const line = await machine.run(
+    "journalctl -b -o short-unix -u raftwalld | grep -m1 'were restored'",
+  );
+  await expect
+    .poll(learnedAtMs, { timeout: 60_000 })
+    .toBeGreaterThan(1_000 * Number.parseFloat(line));
+}
+
+it.each([
+  'systemd-networkd, nftables, FRR',
+  'ifupdown, netfilter-persistent, BIRD',
+  'NetworkManager, firewalld',
+  'systemd-networkd, Shorewall, FRR',
+])(
+  'with %s: the installation changes nothing, and sessions survive a power cut and a reboot of both',
+  async (list) => {
+    const names = list.split(', ');
+    const site = await stockPair(roots(), names);
+    await onBoth((name) => expectNoChange(site.on(name), install.script));
+    await createCluster(site);
+    const routes = names.some((it) => programs[it].announces) ? await watchRoutes(site) : null;
+    const sessions = await startSessions(site);
+    const outages = {
+      'a reboot': () => onBoth((name) => site.shutDown(name)),
+      'a power cut': () => onBoth((name) => site.powerOff(name)),
+      'a reboot with the MASTER last': async () => {
+        const order = (await site.activeHolder()) === 'fw1' ? ['fw2', 'fw1'] : ['fw1', 'fw2'];
+        for (const name of order) await site.shutDown(name);
+      },
+    };
+    for (const [what, stopBoth] of Object.entries(outages)) {
+      await sessions.expectToSurvive(what, async () => {
+        await stopBoth();
+        await onBoth((name) => site.powerOn(name));
+        await onBoth((name) => expectCleanBoot(site.on(name)));
+        await health(site.on('fw1')).toMatchObject({ severity: 'ok', sessionsSafe: true });
+      });
+      if (routes !== null)
+        await onBoth((name, index) =>
+          expectRouteAfterRestore(site.on(name), () => routes.get(prefixOf(index))),
+        );
     }
-  }
-  expect(
-    (await site.on('fw1').run('raftwall failovers')).match(/restored from disk/g),
-  ).toHaveLength(2);
-}, 600_000);
+    const history = await site.on('fw1').run('raftwall failovers');
+    expect(history.match(/restored from disk/g)).toHaveLength(3);
+  },
+  900_000,
+);
+
+it('a firewall boots alone with a dead member link, and forwards even if raftwalld cannot start', async () => {
+  const site = await stockPair(roots(), ['NetworkManager', 'nftables']);
+  await site.take(install);
+  await createCluster(site);
+  const sessions = await startSessions(site);
+  await sessions.expectToSurvive('a boot without the peer', async () => {
+    await onBoth((name) => site.powerOff(name));
+    await site.powerOn('fw1', 'members');
+    expect(await site.on('fw1').run('ip address')).not.toContain('10.77.0.1');
+    expect((await site.on('fw1').status()).restore).toMatchObject({ outcome: 'restored' });
+  });
+  await site.topology.setLink(1, 'members', 'up');
+  await site.powerOn('fw2');
+  await health(site.on('fw1')).toMatchObject({ severity: 'ok', sessionsSafe: true });
+
+  await site.on('fw1').run('systemctl restart raftwall-boot raftwall-shutdown');
+  expect(await tablesOf(site.on('fw1')), 'outside a boot or a shutdown').not.toContain('guard');
+  expect(await site.on('fw1').run('sysctl -n net.ipv4.ip_forward')).toBe('1\n');
+
+  await site.on('fw1').run('echo "no: such key" >>/etc/raftwall/raftwall.yaml');
+  await onBoth((name) => site.powerOff(name));
+  await site.powerOn('fw1');
+  expect(await site.on('fw1').run('journalctl -b -u raftwall-boot')).toContain('are dropped until');
+  expect(await tablesOf(site.on('fw1')), 'after a failed start').not.toContain('guard');
+  await expect.poll(() => site.on('fw1').run('ip address')).toContain(plan.virtualLeft);
+  const { hostA: a, hostB: b } = site.topology;
+  await Traffic.open({ a, b }, { sessions: 5, echoPort: 7_078 });
+}, 900_000);
+
+it('the upgrade from a package with a file in sysctl.d, as 0.4.0 has, changes nothing', async () => {
+  const machine = (await stockPair(roots(), ['systemd-networkd', 'nftables'])).on('fw1');
+  await machine.run(`install -D /dev/null old/usr/lib/sysctl.d/60-raftwall.conf; mkdir old/DEBIAN
+    printf 'Package: raftwall\\nVersion: 0.4.0\\nArchitecture: all\\nDescription: old\\n' >old/DEBIAN/control
+    dpkg-deb --build old old.deb; dpkg --install old.deb`);
+  await expectNoChange(machine, install.script);
+  await expect
+    .poll(() => machine.run('systemctl show -P LoadState systemd-sysctl'))
+    .toBe('loaded\n');
+});

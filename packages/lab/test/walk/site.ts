@@ -25,21 +25,24 @@ export class Site {
   /** Those with power. */
   readonly machines = new Map<string, Machine>();
   readonly #roots: DebianRoots;
+  readonly #isBare: boolean;
   #token = '';
 
-  private constructor(roots: DebianRoots, topology: Topology) {
+  private constructor(roots: DebianRoots, topology: Topology, isBare: boolean) {
+    this.#isBare = isBare;
     this.#roots = roots;
     this.topology = topology;
   }
 
-  static async create(roots: DebianRoots, count: number): Promise<Site> {
+  /** @param isBare The lab sets no link, address or sysctl of a firewall, and that keeps its MAC addresses through a reboot. */
+  static async create(roots: DebianRoots, count: number, { isBare = false } = {}): Promise<Site> {
     const namespaces = new NamespaceSet();
     onTestFinished(async ({ task }) => {
       namespaces.remove();
       if (task.result?.state === 'fail') console.error(roots.logs());
       await roots.removeMachines();
     });
-    const site = new Site(roots, await Topology.create(namespaces));
+    const site = new Site(roots, await Topology.create(namespaces), isBare);
     const names = Array.from({ length: count }, (_, at) => `fw${at + 1}`);
     for (const name of names) roots.add(name);
     for (const name of names) await site.powerOn(name);
@@ -50,15 +53,20 @@ export class Site {
     return this.machines.get(name)!;
   }
 
-  async powerOn(name: string): Promise<void> {
-    const namespace = await this.topology.addFirewall(Number(name.slice(2)));
+  /** @param deadLink a wire that has no carrier */
+  async powerOn(name: string, deadLink?: 'members'): Promise<void> {
+    const [{ topology }, index] = [this, Number(name.slice(2))];
+    const namespace = await (this.#isBare
+      ? topology.addBareFirewall(index)
+      : topology.addFirewall(index));
+    if (deadLink) await topology.setLink(index, deadLink, 'down');
     this.machines.set(name, await this.#roots.boot(name, namespace));
   }
 
   async powerOff(name: string): Promise<void> {
     const machine = this.on(name);
     this.machines.delete(name);
-    await this.topology.removeFirewall(Number(name.slice(2)), machine.namespace);
+    await this.topology.removeFirewall(Number(name.slice(2)), machine.namespace, this.#isBare);
     await machine.ended();
   }
 

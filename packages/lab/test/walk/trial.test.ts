@@ -65,6 +65,10 @@ it('trial, accept, a crash, abort and another crash lose no session, and leave t
   await site.take({ where: 'fw2', script: 'raftwall join TOKEN --id fw2 --address 10.77.0.2' });
   for (const it of [fw1(), fw2()])
     await health(it).toMatchObject({ problems: [], summary: expect.stringContaining('trial') });
+  await site.shutDown('fw2');
+  await site.powerOn('fw2');
+  expect(await fw2().run('journalctl -u raftwall-boot')).not.toContain('are dropped');
+  await health(fw2()).toMatchObject({ problems: [] });
   expect(await states()).toEqual(originals);
   expect(await fw1().run('raftwall status')).not.toMatch(/failed|0 %/);
   await expect(fw1().run('raftwall drill')).rejects.toThrow(/trial accept/);
