@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { readdirSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { FlowAttribute } from '@raftwall/flow-table';
@@ -26,6 +26,8 @@ import { readStoredState, waitApplied } from './stored-state.ts';
 const DAY_SECONDS = 86_400;
 /** Enough to fill several segments of the log. */
 const PASSING_FLOWS = 4000;
+/** In a segment's header. */
+const REUSED_OFFSET = 311;
 
 const samples = [...protocolCases(), ...attributeCases()].map(({ flow }) => flow);
 const capture = { filter: { protocols: [...new Set(samples.map(({ protocol }) => protocol))] } };
@@ -33,7 +35,7 @@ const capture = { filter: { protocols: [...new Set(samples.map(({ protocol }) =>
 /**
  * Runs two clusters of a release through the same history, and writes an archive and the expected state for each.
  * - `crashed`: the whole log, and a checkpoint that is older than its end. The daemons are killed.
- * - `stopped`: a compacted log, a snapshot and a current checkpoint. The daemons stop gracefully. A backup is included.
+ * - `stopped`: a compacted log that ends in a reused segment, a snapshot and a current checkpoint. The daemons stop gracefully. A backup is included.
  */
 export async function recordStoredData(tree: string, fixtures: string): Promise<void> {
   for (const name of ['crashed', 'stopped']) {
@@ -53,6 +55,7 @@ export async function recordStoredData(tree: string, fixtures: string): Promise<
           ...paths,
         ]);
       if (isStopped) {
+        await fillUntilReuse(cluster);
         await raftwall.command(['snapshot', 'save', join(directory, 'backup')]);
         for (const firewall of firewalls) await firewall.raftwall.command(['snapshot']);
         await stopAll(cluster);
@@ -120,6 +123,25 @@ async function makeHistory(cluster: Cluster): Promise<Firewall> {
   for (const { raftwall } of cluster.firewalls) await raftwall.command(['-R']);
   await second.raftwall.command(['verify']);
   return second;
+}
+
+/** Adds, deletes and compacts flows until a member writes to the file of a compacted segment. */
+async function fillUntilReuse(cluster: Cluster): Promise<void> {
+  const { namespace, raftwall } = await cluster.waitActive();
+  const endsInReusedFile = ({ dataDirectory }: Firewall): boolean => {
+    const segments = readdirSync(join(dataDirectory, 'log')).filter((it) =>
+      it.endsWith('.segment'),
+    );
+    return readFileSync(join(dataDirectory, 'log', segments.sort().at(-1)!))[REUSED_OFFSET] === 1;
+  };
+  for (let round = 0; !cluster.firewalls.some(endsInReusedFile); round += 1) {
+    expect(round, 'rounds until a segment is reused').toBeLessThan(10);
+    await Promise.all(cluster.firewalls.map((it) => it.raftwall.command(['snapshot'])));
+    await seedFlows(namespace, { count: PASSING_FLOWS, directory: cluster.directory });
+    await waitForFlows(cluster, samples.length + PASSING_FLOWS);
+    await raftwall.command(['flows', 'delete', '--src', SEEDED_SOURCE]);
+    await waitForFlows(cluster, samples.length);
+  }
 }
 
 /** Creates flows of every protocol, kind of NAT and attribute, and an expectation for each helper. */
