@@ -35,7 +35,9 @@ export async function openLog(
   try {
     const factory = new SegmentFactory(fileSystem, directory, segmentBytes);
     const opening = { directory, fileSystem, vote, factory };
-    const segments = vote.state.initialising ? await initialise(opening) : await restore(opening);
+    const segments = vote.state.initialising
+      ? await initialise(opening)
+      : await restore(opening, options);
     return { vote, factory, segments };
   } catch (error) {
     await vote.close();
@@ -116,9 +118,9 @@ async function initialise({ directory, fileSystem, vote, factory }: Opening): Pr
   return new SegmentList(fileSystem, [segment]);
 }
 
-async function restore(opening: Opening): Promise<SegmentList> {
+async function restore(opening: Opening, options: SegmentLogOptions): Promise<SegmentList> {
   const { directory, fileSystem, vote } = opening;
-  const log = await recoverLog(fileSystem, directory, vote.state);
+  const log = await recoverLog(fileSystem, options, vote.state);
   try {
     // What was found, names included, may be in the page cache only. It counts from now on, so it is made durable; the
     // torn mark comes before the cut, so that no crash can lose it.

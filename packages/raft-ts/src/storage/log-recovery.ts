@@ -2,6 +2,7 @@ import { Buffer } from 'node:buffer';
 import path from 'node:path';
 import { StorageCorruptionError } from './errors.ts';
 import type { FileSystem } from './file-system.ts';
+import type { SegmentLogOptions } from './options.ts';
 import {
   makeSegment,
   openSegmentFile,
@@ -33,7 +34,7 @@ export interface RecoveredLog {
  */
 export async function recoverLog(
   fileSystem: FileSystem,
-  directory: string,
+  { directory, damagedLastGroup }: SegmentLogOptions,
   vote: VoteState,
 ): Promise<RecoveredLog> {
   const files = await openFiles(fileSystem, directory, vote);
@@ -47,12 +48,10 @@ export async function recoverLog(
     let lastGroupOffset = 0;
     for (const [position, file] of live.entries()) {
       const next = live[position + 1]?.header ?? null;
-      const content = scanSegment(
-        file.path,
-        readImage(fileSystem, file, memory),
-        file.header,
+      const content = scanSegment(file.path, readImage(fileSystem, file, memory), file.header, {
         next,
-      );
+        truncatesLastGroup: damagedLastGroup === 'truncate',
+      });
       segments.push(makeSegment(file, content));
       ({ isClean, isTorn, lastGroupOffset } = content);
     }

@@ -14,6 +14,12 @@ export interface SegmentLogOptions {
   readonly cacheBytesMax: number;
   /** How long a synced position may stay unnoted in the vote file, 1 to 1000 ms (rule L2). */
   readonly positionIntervalMs: number;
+  /**
+   * A power cut can leave the last group's footer on the disk without an earlier sector. Later damage to that group looks the same.
+   * `refuse`, the default, reports corruption. `truncate` treats it as a torn write, unless the vote file records it as synced. An
+   * acknowledged entry is then lost without an error if every copy of it is damaged in this way.
+   */
+  readonly damagedLastGroup?: 'refuse' | 'truncate' | undefined;
 }
 
 /** The options that hold where no others are given. */
@@ -41,6 +47,10 @@ export function resolveSegmentLogOptions(settings: SegmentLogSettings): SegmentL
   require(within(options.segmentBytes, 4096, 2 ** 30), 'segmentBytes', '4096 to 1073741824');
   require(within(options.cacheBytesMax, 0, 2 ** 40), 'cacheBytesMax', '0 or more');
   require(within(options.positionIntervalMs, 1, 1000), 'positionIntervalMs', '1 to 1000');
+  const { damagedLastGroup = 'refuse' } = options;
+  require(['refuse', 'truncate'].includes(
+    damagedLastGroup,
+  ), 'damagedLastGroup', 'refuse or truncate');
   return Object.freeze(options);
 }
 

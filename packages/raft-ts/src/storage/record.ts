@@ -176,17 +176,26 @@ export function entryOf(image: Buffer, record: EntryRecord): Entry {
   };
 }
 
+/** Where a footer and its group lie in the file. */
+export interface FooterPlace {
+  readonly bodyOffset: number;
+  readonly offset: number;
+  readonly end: number;
+}
+
 /**
  * Looks for a footer that is whole in itself, whatever became of the records before it.
  * It carries its own offset and a CRC seeded with the file's secret, so that data cannot pass for one.
  * @param image The file from its beginning.
- * @returns Its offset, or null.
  */
-export function findFooter(image: Buffer, from: number, footerSeed: number): number | null {
+export function findFooter(image: Buffer, from: number, footerSeed: number): FooterPlace | null {
   let found = image.indexOf(footerMagic, from);
   while (found !== -1) {
     const position = found - footerAt.magic;
-    if (position >= from && isWholeFooter(image, position, footerSeed)) return position;
+    if (position >= from && isWholeFooter(image, position, footerSeed)) {
+      const bodyOffset = readUint64(image, position + footerAt.bodyOffset);
+      return { bodyOffset, offset: position, end: position + footerBytes };
+    }
     found = image.indexOf(footerMagic, found + 1);
   }
   return null;

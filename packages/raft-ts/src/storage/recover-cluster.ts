@@ -61,7 +61,11 @@ export async function recoverCluster(
 ): Promise<Recovery> {
   const { directory, clusterId, members } = options;
   assertMembers(members);
-  const store = new SegmentLogStore({ directory, clusterId }, dependencies);
+  // A recovery gives up the entries that this member lacks, and it often follows a power cut.
+  const store = new SegmentLogStore(
+    { directory, clusterId, damagedLastGroup: 'truncate' },
+    dependencies,
+  );
   const restored = await store.open();
   try {
     const snapshot = (await snapshots?.open()) ?? null;

@@ -1,7 +1,13 @@
 import type { Buffer } from 'node:buffer';
 import { EntryIndex } from './entry-index.ts';
 import { StorageCorruptionError } from './errors.ts';
-import { decodeRecord, type EntryRecord, type FooterRecord, findFooter } from './record.ts';
+import {
+  decodeRecord,
+  type EntryRecord,
+  type FooterPlace,
+  type FooterRecord,
+  findFooter,
+} from './record.ts';
 import {
   footerSeedOf,
   type SegmentHeader,
@@ -24,21 +30,28 @@ export interface SegmentContent {
   readonly isTorn: boolean;
 }
 
+/** How a segment may end. */
+export interface SegmentEnd {
+  /** The segment that goes on where this one was left, or null for the last one. */
+  readonly next: SegmentHeader | null;
+  /** A damaged last group counts as torn, even if its footer is whole. */
+  readonly truncatesLastGroup: boolean;
+}
+
 /**
  * Reads one segment and judges its end by rule L3.
  *
  * @param image The whole file.
- * @param next The segment that goes on where this one was left, or null for the last one.
- * @throws {StorageCorruptionError} If a record is damaged and a whole footer follows, or a segment that is not the last
+ * @throws {StorageCorruptionError} If a record is damaged and does not count as torn, or a segment that is not the last
  * one does not lead to the next.
  */
 export function scanSegment(
   path: string,
   image: Buffer,
   header: SegmentHeader,
-  next: SegmentHeader | null,
+  end: SegmentEnd,
 ): SegmentContent {
-  return new SegmentScan(path, image, header, next).run();
+  return new SegmentScan(path, image, header, end).run();
 }
 
 class SegmentScan {
@@ -46,6 +59,7 @@ class SegmentScan {
   readonly #image: Buffer;
   readonly #header: SegmentHeader;
   readonly #next: SegmentHeader | null;
+  readonly #truncatesLastGroup: boolean;
   readonly #entries: EntryIndex;
   #position = segmentHeaderBytes;
   #lastGroupOffset: number | null = null;
@@ -57,11 +71,12 @@ class SegmentScan {
   /** Entries that the open group still lacks. */
   #remaining = 0;
 
-  constructor(path: string, image: Buffer, header: SegmentHeader, next: SegmentHeader | null) {
+  constructor(path: string, image: Buffer, header: SegmentHeader, end: SegmentEnd) {
     this.#path = path;
     this.#image = image;
     this.#header = header;
-    this.#next = next;
+    this.#next = end.next;
+    this.#truncatesLastGroup = end.truncatesLastGroup;
     this.#entries = new EntryIndex(header.firstIndex);
     this.#crc = header.seed;
     this.#previousTerm = header.previousTerm;
@@ -125,11 +140,13 @@ class SegmentScan {
     // With a whole body the footer at this very place may be damaged; any later one proves a later group.
     const searchFrom = isBodyWhole ? position + 1 : position;
     const footer = findFooter(this.#image, searchFrom, footerSeedOf(this.#header));
-    if (footer !== null) this.#fail(`damaged, though a whole footer follows at ${footer}`);
-    const isTorn = !isZero(
-      this.#header.isReused ? this.#image.subarray(0, zerosEnd(position)) : this.#image,
-      position,
-    );
+    if (footer !== null && !this.#mayBeTorn(footer)) {
+      this.#fail(`damaged, though a whole footer follows at ${footer.offset}`);
+    }
+    const zeroed = this.#header.isReused
+      ? this.#image.subarray(0, zerosEnd(position))
+      : this.#image;
+    const isTorn = footer !== null || !isZero(zeroed, position);
     if (group === null) return this.#content(!isTorn, isTorn);
     if (isBodyWhole) {
       // Groups behind a footer that was damaged later may be gone with it, and nothing here would tell.
@@ -140,6 +157,16 @@ class SegmentScan {
     this.#position = group.offset;
     this.#crc = group.crc;
     return this.#content(false, true);
+  }
+
+  /** The sectors of one write arrive in any order. But a write begins only when the one before it is synced. */
+  #mayBeTorn({ bodyOffset, end }: FooterPlace): boolean {
+    const isOfDamagedGroup = bodyOffset === (this.#group?.offset ?? this.#position);
+    if (!this.#truncatesLastGroup || !isOfDamagedGroup) return false;
+    // The zeros after a footer in a reused file are part of the same write, and may be missing too.
+    if (this.#header.isReused)
+      return findFooter(this.#image, end, footerSeedOf(this.#header)) === null;
+    return isZero(this.#image, end);
   }
 
   #content(isClean: boolean, isTorn: boolean): SegmentContent {

@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
 import type { Entry, HardState, LogId, Term } from '../../../src/core/types.ts';
 import type { AppendBatch, RestoredState } from '../../../src/ports.ts';
-import { SegmentLogStore, StorageCorruptionError } from '../../../src/storage/index.ts';
+import { SegmentLogStore } from '../../../src/storage/index.ts';
 import { appendBatch, readAll, textEntry } from '../../../src/testing/log-store-contract.ts';
 import { CrashDisk, type CrashMode } from './crash-disk.ts';
 import { seededRandom } from './random.ts';
@@ -35,7 +35,10 @@ const options = {
 const unlocked = async () => async () => undefined;
 
 function openStore(disk: CrashDisk): SegmentLogStore {
-  return new SegmentLogStore(options, { fileSystem: disk, lockDirectory: unlocked });
+  return new SegmentLogStore(
+    { ...options, damagedLastGroup: 'truncate' },
+    { fileSystem: disk, lockDirectory: unlocked },
+  );
 }
 
 function apply(known: Known, batch: AppendBatch): Known {
@@ -78,7 +81,6 @@ const byValue = (log: readonly Entry[]): string =>
 interface Outcome {
   readonly known: Known;
   readonly disk: CrashDisk;
-  readonly isRefused: boolean;
 }
 
 /** Runs a store until the disk stops, then opens what is left and compares it with what was answered. */
@@ -109,26 +111,16 @@ async function crashOnce(
     }
   };
   expect(await Promise.race([run(), crashed])).toBe('crashed');
-  return verify(disk.restart(mode), current, inFlight, mode);
+  return verify(disk.restart(mode), current, inFlight);
 }
 
 async function verify(
   disk: CrashDisk,
   known: Known,
   inFlight: AppendBatch | null,
-  mode: CrashMode,
 ): Promise<Outcome> {
   const store = openStore(disk);
-  let restored: Awaited<ReturnType<SegmentLogStore['open']>>;
-  try {
-    restored = await store.open();
-  } catch (error) {
-    // Only a footer that outran its group on the way to the disk may be refused, and only if it was in flight.
-    expect(error).toBeInstanceOf(StorageCorruptionError);
-    expect(mode).toBe('sectors');
-    expect(inFlight?.entries.length).toBeGreaterThan(0);
-    return { known, disk, isRefused: true };
-  }
+  const restored = await store.open();
   const { hardState, tornLog } = restored;
   const found = readAll(store, restored.compacted.index + 1, restored.lastIndex);
   const next = inFlight === null ? known : apply(known, inFlight);
@@ -140,7 +132,7 @@ async function verify(
   if (known.torn && !inFlight?.clearTorn) expect(tornLog).toBe(true);
   if (tornLog) expect(known.torn || (inFlight?.entries.length ?? 0) > 0).toBe(true);
   await store.close();
-  return { known: { ...state, hardState, torn: tornLog }, disk, isRefused: false };
+  return { known: { ...state, hardState, torn: tornLog }, disk };
 }
 
 /** Whether a log that was found, whose beginning may be compacted, is this one. */
@@ -164,8 +156,8 @@ describe.each(Object.entries(modes))('SegmentLogStore %s', (name, cycle) => {
     'L2 L3: what was answered is there, whatever the crash cut, seed %i',
     async (seed) => {
       const random = seededRandom(seed * 7919 + name.length);
-      let outcome: Outcome = { known: nothing, disk: new CrashDisk(random), isRefused: false };
-      for (let life = 0; life < 12 && !outcome.isRefused; life++) {
+      let outcome: Outcome = { known: nothing, disk: new CrashDisk(random) };
+      for (let life = 0; life < 12; life++) {
         const mode = cycle[life % cycle.length]!;
         outcome = await crashOnce(outcome.disk, outcome.known, random, mode);
       }
