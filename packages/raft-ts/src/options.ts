@@ -77,6 +77,12 @@ export interface RaftNodeOptions {
    */
   readonly leaseDriftMax?: number | null;
   /**
+   * Set it where a member may be rolled back, as a virtual machine is to a snapshot. For this many milliseconds after a start, or
+   * until it has caught up, a member's vote counts only if every voter grants; 0 to `Infinity`. If a leader is elected without a
+   * committed entry all the same, the members that have the entry discard it (`docs/rollbacks.md`). Null when absent: disks are trusted.
+   */
+  readonly rollbackWaitMs?: number | null;
+  /**
    * Learners that the leader makes voters when they are level: all, or those for which it is true. None when absent: `promote`
    * does it.
    */
@@ -104,6 +110,7 @@ export interface ResolvedOptions {
   readonly proposalTimeoutMs: number;
   readonly readTimeoutMs: number;
   readonly leaseDriftMax: number | null;
+  readonly rollbackWaitMs: number | null;
   readonly autoPromote: ((id: NodeId) => boolean) | null;
   readonly applySliceMs: number;
   readonly compactionTrailingEntries: number;
@@ -165,6 +172,7 @@ export function resolveOptions(options: RaftNodeOptions): ResolvedOptions {
     proposalTimeoutMs: options.proposalTimeoutMs ?? 10_000,
     readTimeoutMs: options.readTimeoutMs ?? 5_000,
     leaseDriftMax: options.leaseDriftMax ?? null,
+    rollbackWaitMs: options.rollbackWaitMs ?? null,
     autoPromote: resolveAutoPromote(options.autoPromote),
     applySliceMs: options.applySliceMs ?? 2,
     compactionTrailingEntries: options.compactionTrailingEntries ?? 4096,
@@ -174,7 +182,10 @@ export function resolveOptions(options: RaftNodeOptions): ResolvedOptions {
   for (const name of ['snapshotEntriesMax', 'snapshotBytesMax'] as const) {
     if (resolved[name] !== null) assertPositive(name, resolved[name]);
   }
-  const { leaseDriftMax } = resolved;
+  const { leaseDriftMax, rollbackWaitMs } = resolved;
+  if (rollbackWaitMs !== null && !(rollbackWaitMs >= 0)) {
+    throw new InvalidOptionError('rollbackWaitMs', '0 or more', rollbackWaitMs);
+  }
   if (leaseDriftMax !== null && !(leaseDriftMax >= 0 && Number.isFinite(leaseDriftMax))) {
     throw new InvalidOptionError('leaseDriftMax', '0 or more', leaseDriftMax);
   }
@@ -198,7 +209,7 @@ export function leaseMs({ leaseDriftMax, timing, tickMs }: ResolvedOptions): num
 
 /** The core counts in ticks. */
 export function coreOptions(options: ResolvedOptions): CoreOptions {
-  const { timing, tickMs, limits } = options;
+  const { timing, tickMs, limits, rollbackWaitMs } = options;
   return {
     id: options.id,
     heartbeatTicks: ticksPerHeartbeat,
@@ -207,6 +218,7 @@ export function coreOptions(options: ResolvedOptions): CoreOptions {
     preVote: true,
     checkQuorum: true,
     lease: options.leaseDriftMax !== null,
+    rollbackWaitTicks: rollbackWaitMs === null ? null : Math.ceil(rollbackWaitMs / tickMs),
     appendBytesMax: limits.appendBytesMax,
     inflightMessagesMax: limits.inflightMessagesMax,
     inflightBytesMax: limits.inflightBytesMax,

@@ -9,8 +9,8 @@ export function campaign(state: RaftState, isTransfer: boolean): void {
   if (!state.mayCampaign) return;
   state.counts.elections++;
   state.isTransferCampaign = isTransfer;
-  // A torn member may have lost committed entries: it asks all voters before it raises the term (rule L3).
-  const asksFirst = state.tornLog || (state.options.preVote && !isTransfer);
+  // A member that may have lost committed entries asks all voters before it raises the term (rule L3).
+  const asksFirst = state.isVoteRestricted || (state.options.preVote && !isTransfer);
   if (asksFirst) becomePreCandidate(state);
   else becomeCandidate(state);
 }
@@ -38,7 +38,7 @@ function becomeCandidate(state: RaftState): void {
 }
 
 function ownVote(state: RaftState): Vote {
-  return state.tornLog ? 'granted-torn' : 'granted';
+  return state.isVoteRestricted ? 'granted-torn' : 'granted';
 }
 
 function requestVotes(state: RaftState, kind: 'pre-vote' | 'vote'): void {

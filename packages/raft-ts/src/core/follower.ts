@@ -6,9 +6,11 @@ import type {
   SnapshotMessage,
   TimeoutNow,
 } from './message.ts';
+import { hasOwnTermCommit } from './replication.ts';
+import { admitAppend, admitSnapshot, checkHeartbeat, isRewritten } from './rollback.ts';
 import { acknowledge, installSnapshot } from './snapshot.ts';
 import type { RaftState } from './state.ts';
-import type { Entry, Index } from './types.ts';
+import type { Entry, Index, LogId } from './types.ts';
 
 export function stepFollower(state: RaftState, message: RaftMessage | SnapshotMessage): void {
   if (message.kind === 'append') onAppend(state, message);
@@ -35,15 +37,18 @@ function onHeartbeat(state: RaftState, message: Heartbeat): void {
   heardLeader(state);
   state.allMatched = message.allMatched ?? 0;
   state.commitTo(Math.min(message.commit, matchedWithLeader(state)));
+  if (state.expectsRollbacks) checkHeartbeat(state, message);
   const { id: from, term } = state;
   const { from: to, readRound } = message;
   const kind = 'heartbeat-response';
-  const wanted = state.isStateLost ? { wantedSnapshot: state.log.compacted.index } : {};
+  const wantedSnapshot = state.isDiverged ? state.log.lastIndex + 1 : state.log.compacted.index;
+  const wanted = state.isStateLost ? { wantedSnapshot } : {};
   state.sendDurable({ kind, from, to, term, readRound, ...wanted }, 0);
 }
 
 function onSnapshot(state: RaftState, message: SnapshotMessage): void {
   heardLeader(state);
+  if (state.expectsRollbacks && !admitSnapshot(state, message.meta)) return;
   const isDue = installSnapshot(state, message.meta);
   state.matched = Math.max(state.matched, state.commit);
   if (isDue) return;
@@ -52,6 +57,7 @@ function onSnapshot(state: RaftState, message: SnapshotMessage): void {
 
 function onAppend(state: RaftState, message: AppendRequest): void {
   heardLeader(state);
+  if (state.expectsRollbacks && !admitAppend(state, message)) return;
   if (message.prevIndex < state.commit) {
     // The committed prefix is equal by leader completeness; only what lies behind it may be news.
     acknowledge(state, message.from, state.commit);
@@ -66,6 +72,8 @@ function onAppend(state: RaftState, message: AppendRequest): void {
   state.matched = Math.max(state.matched, last);
   // Raft paper figure 2: never beyond the last entry that this request vouches for.
   state.commitTo(Math.min(message.commit, last));
+  // The log now has all that this leader has committed or counts on, whatever a rollback took.
+  if (last >= message.commit && hasOwnTermCommit(state)) state.trustedTick = state.now;
   acknowledge(state, message.from, last);
 }
 
@@ -73,16 +81,23 @@ function onAppend(state: RaftState, message: AppendRequest): void {
 function store(state: RaftState, entries: readonly Entry[]): void {
   for (const entry of entries) {
     if (entry.index <= state.log.lastIndex) {
-      if (state.log.matches(entry.index, entry.term)) continue;
+      if (state.log.matches(entry.index, entry.term) && !isRewritten(state, entry)) continue;
       state.truncate(entry.index);
     }
     state.appendEntry(entry);
   }
 }
 
+/** A former leader asks for its uncommitted entries again: it may have written them after a rollback of its memory. */
+function hintFor(state: RaftState, { prevIndex, prevTerm }: AppendRequest): LogId {
+  const hint = state.log.findConflictByTerm(prevIndex, prevTerm);
+  const isOwn = state.expectsRollbacks && hint.term === state.ledTerm;
+  return isOwn ? state.log.findConflictByTerm(state.commit, hint.term) : hint;
+}
+
 function refuse(state: RaftState, message: AppendRequest): void {
   const { id: from, term } = state;
-  const hint = state.log.findConflictByTerm(message.prevIndex, message.prevTerm);
+  const hint = hintFor(state, message);
   state.sendDurable(
     {
       kind: 'append-response',

@@ -12,6 +12,7 @@ import {
   quorumActiveTick,
   releaseUncommitted,
 } from './replication.ts';
+import { noteRollback, padLog } from './rollback.ts';
 import type { RaftState } from './state.ts';
 import { trace } from './trace.ts';
 import { type Entry, EntryType, type Index, type NodeId } from './types.ts';
@@ -30,6 +31,8 @@ export function becomeLeader(state: RaftState): void {
   state.role = 'leader';
   state.counts.electionsWon++;
   state.leader = state.id;
+  state.ledTerm = state.term;
+  state.trustedTick = state.now;
   state.isLeaseVoid = false;
   trace(state, { event: 'BecomeLeader' });
   state.heartbeatElapsed = 0;
@@ -93,6 +96,11 @@ function onAppendResponse(state: RaftState, peer: Progress, message: AppendRespo
     peer.refuse(message.index, hint.index);
     return;
   }
+  if (state.expectsRollbacks && message.index > state.log.lastIndex) {
+    noteRollback(state);
+    state.becomeFollower(state.term, null);
+    return;
+  }
   assert(message.index <= state.log.lastIndex, 'an entry was acknowledged that does not exist');
   if (!peer.acknowledge(message.index, state.log.compacted.index)) return;
   advanceCommit(state);
@@ -104,6 +112,7 @@ function onHeartbeatResponse(state: RaftState, peer: Progress, message: Heartbea
   // Answers may have been lost: an empty request finds out, also when the window is full.
   if (peer.match < state.log.lastIndex) peer.pokeDue = true;
   peer.wantedSnapshot = message.wantedSnapshot ?? 0;
+  if (state.expectsRollbacks) padLog(state, peer.wantedSnapshot);
   if (peer.pokeDue || peer.state === 'probe' || peer.needsSnapshot) state.isFlushDue = true;
   if (message.readRound > peer.readRound) {
     peer.readRound = message.readRound;

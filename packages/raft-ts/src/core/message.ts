@@ -22,7 +22,7 @@ export interface VoteResponse extends Envelope {
   readonly kind: 'pre-vote-response' | 'vote-response';
   readonly granted: boolean;
   /**
-   * Set by a voter whose last log group was torn and that no leader has brought level since (rule L3): its vote counts
+   * Set by a voter that may have lost entries to a torn write or a rollback, and has not caught up since: its vote counts
    * only if every voter grants.
    */
   readonly tornLog: boolean;

@@ -87,6 +87,11 @@ export class Progress {
    * still agree. A refusal that is older than what is known has no effect.
    */
   refuse(refused: Index, retry: Index): void {
+    if (this.state === 'probe' && refused === this.match) {
+      // The member lacks an entry that it has acknowledged, as after a rollback. If the refusal is only late, the next probe shows that.
+      this.match = 0;
+      return;
+    }
     if (refused <= this.match || this.state === 'snapshot') return;
     if (this.state === 'replicate') this.becomeProbe();
     else if (this.next - 1 === refused) {

@@ -36,6 +36,8 @@ export interface CoreOptions {
    * nobody to replace it unless it asked for that. Equal on all members.
    */
   readonly lease: boolean;
+  /** `rollbackWaitMs` of `RaftNodeOptions`, in ticks. Absent or null if no member is ever rolled back. */
+  readonly rollbackWaitTicks?: number | null;
   /** One append request carries about this much, at least one entry. */
   readonly appendBytesMax: number;
   readonly inflightMessagesMax: number;
@@ -114,6 +116,10 @@ export class RaftState {
   restoring: SnapshotMeta | null = null;
   tornLog: boolean;
   clearTornDue = false;
+  /** Before this tick the log may lack entries that were acknowledged before a rollback. */
+  trustedTick: number;
+  /** The newest term in which this process has led. */
+  ledTerm: Term | null = null;
 
   now = 0;
   electionElapsed = 0;
@@ -128,6 +134,10 @@ export class RaftState {
   matched: Index = 0;
   /** Follower: what the present leader says that all members hold. */
   allMatched: Index = 0;
+  /** Follower: the leader counts on entries that were rolled back here, and must notice that by this tick. */
+  resendDueTick: number | null = null;
+  /** Follower: the leader lacks entries that are committed here. Only its snapshot can replace them. */
+  isDiverged = false;
   /** Candidate: votes of this campaign. */
   votes = new Map<NodeId, Vote>();
   isTransferCampaign = false;
@@ -170,6 +180,7 @@ export class RaftState {
     this.term = restored.hardState.term;
     this.votedFor = restored.hardState.votedFor;
     this.tornLog = restored.tornLog;
+    this.trustedTick = options.rollbackWaitTicks ?? 0;
     if (restored.tornLog) {
       // A leader of the old term may count on entries that are lost here, so that term must end.
       this.term++;
@@ -195,6 +206,15 @@ export class RaftState {
     return this.durable.term !== this.term || this.durable.votedFor !== this.votedFor;
   }
 
+  get expectsRollbacks(): boolean {
+    return typeof this.options.rollbackWaitTicks === 'number';
+  }
+
+  /** This member may have lost acknowledged entries, so its vote counts only if every voter grants. */
+  get isVoteRestricted(): boolean {
+    return this.tornLog || this.now < this.trustedTick;
+  }
+
   get isVoter(): boolean {
     return isVoter(this.config, this.id);
   }
@@ -209,11 +229,11 @@ export class RaftState {
     return this.isVoter || (isJoint && isVoter(previous, this.id));
   }
 
-  /** The log no longer reaches back to the applied index, and no snapshot is at hand that would. */
+  /** The state has diverged, or neither the log nor a snapshot at hand reaches back to the applied index. */
   get isStateLost(): boolean {
     const { applied, restoring, restoreDue } = this;
     const reached = Math.max(applied, restoring?.lastIndex ?? 0, restoreDue?.lastIndex ?? 0);
-    return reached < this.log.compacted.index;
+    return this.isDiverged || reached < this.log.compacted.index;
   }
 
   resetElectionTimer(): void {
@@ -247,6 +267,8 @@ export class RaftState {
     this.reads = new ReadIndexQueue();
     if (this.progress.size > 0) this.progress = new Map();
     if (this.votes.size > 0) this.votes = new Map();
+    this.resendDueTick = null;
+    this.isDiverged = false;
     this.transferTarget = null;
     this.uncommittedBytes = 0;
     this.isFlushDue = false;

@@ -30,7 +30,9 @@ export function ignoresVoteRequest(state: RaftState, message: VoteRequest): bool
 export function answerVoteRequest(state: RaftState, message: VoteRequest): void {
   const isUpToDate = state.log.isUpToDate(message.lastIndex, message.lastTerm);
   if (message.kind === 'pre-vote') {
-    const isFree = message.term > state.term || isVoteFree(state, message);
+    // A member that was rolled back may have led our present term already.
+    const isFree =
+      message.term > state.term || (!state.expectsRollbacks && isVoteFree(state, message));
     answer(state, message, isUpToDate && isFree);
     return;
   }
@@ -61,7 +63,7 @@ function answer(state: RaftState, message: VoteRequest, granted: boolean): void 
     // A granted pre-vote names the term it was asked for; every refusal tells our own.
     term: granted ? message.term : state.term,
     granted,
-    tornLog: state.tornLog,
+    tornLog: state.isVoteRestricted,
   };
   if (message.kind === 'pre-vote') state.send.push(response);
   else state.sendDurable(response, 0);

@@ -151,7 +151,10 @@ export class SnapshotIntake {
   #arrived(message: SnapshotMessage): void {
     const { core, store } = this.#context;
     const { current } = store;
-    const isOutdone = current !== null && current.lastIndex > message.meta.lastIndex;
+    const { lastIndex, lastTerm } = message.meta;
+    // A higher index with a lower term is of a history that the others have lost in a rollback.
+    const isOutdone =
+      current !== null && current.lastIndex > lastIndex && current.lastTerm >= lastTerm;
     core.step(isOutdone ? { ...message, meta: current } : message);
     this.#pinDue();
   }
