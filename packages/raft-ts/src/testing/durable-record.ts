@@ -45,6 +45,18 @@ export class DurableRecord {
     if (clearTorn) this.#isTorn = false;
   }
 
+  /** The result puts the present record back, once. */
+  copy(): () => void {
+    const [terms, hardState] = [this.#terms.slice(), this.#hardState];
+    const [isTorn, isBeingLifted] = [this.#isTorn, this.#isBeingLifted];
+    return () => {
+      this.#terms = terms;
+      this.#hardState = hardState;
+      this.#isTorn = isTorn;
+      this.#isBeingLifted = isBeingLifted;
+    };
+  }
+
   /** Everything is gone. */
   wiped(): void {
     this.#terms.length = 0;

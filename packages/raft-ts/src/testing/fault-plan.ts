@@ -56,6 +56,8 @@ export interface FaultPlan {
   /** Members keep their logs in files on a simulated disk. */
   readonly isOnDisk: boolean;
   readonly isMembershipChanging: boolean;
+  /** Members are booted from older copies of their disks. */
+  readonly hasRollbacks: boolean;
   /** Members have a place for snapshots; else nobody can be served what was cut. */
   readonly hasSnapshots: boolean;
   /** The state machine has storage of its own; else it lives from snapshots and the log. */
@@ -70,21 +72,25 @@ export interface FaultPlan {
 export interface FaultPlanChoice {
   readonly membership?: boolean | undefined;
   readonly disk?: boolean | undefined;
+  readonly rollback?: boolean | undefined;
 }
 
 /** Swarm testing (Groce et al. 2012): each run has some of the faults only, so that none hides what another one finds. */
 export function drawFaultPlan(random: Random, choice: FaultPlanChoice): FaultPlan {
-  const damage = random.pick(['torn', 'lost'] as const);
+  // A member that was rolled back needs snapshots, and all other voters as a torn one does.
+  const hasRollbacks = choice.rollback === true && choice.membership !== true;
+  const damage = hasRollbacks ? 'torn' : random.pick(['torn', 'lost'] as const);
   const share = random.pick([0.15, 0.4, 0.8]);
   const kinds = faultKinds.filter((kind) => {
     const isOn = random.chance(share);
     return isOn && (onlyWith[kind] ?? damage) === damage;
   });
-  const hasSnapshots = random.chance(0.8);
+  const hasSnapshots = hasRollbacks || random.chance(0.8);
   const isStateDurable = !hasSnapshots || random.chance(0.5);
   return {
     kinds,
     damage,
+    hasRollbacks,
     hasSnapshots,
     isStateDurable,
     snapshotEntriesMax: hasSnapshots
@@ -101,7 +107,7 @@ export function drawFaultPlan(random: Random, choice: FaultPlanChoice): FaultPla
     },
     harassRate: random.pick([0, 0, 0.9]),
     syncMsMax: random.pick([1, 5, 40]),
-    isMembershipChanging: choice.membership ?? random.chance(0.35),
+    isMembershipChanging: choice.membership ?? (!hasRollbacks && random.chance(0.35)),
     isOnDisk: choice.disk ?? random.chance(0.15),
   };
 }

@@ -152,6 +152,16 @@ export class MemoryLogStore implements LogStore {
     if (isTorn) this.#durable.tornLog = true;
   }
 
+  /** Copies all that is durable. The result puts the copy back, once, while the member is down. */
+  copy(): () => void {
+    const image = { ...this.#durable, entries: [...this.#durable.entries] };
+    const lastGroup = this.#lastGroup;
+    return () => {
+      Object.assign(this.#durable, image);
+      this.#lastGroup = lastGroup;
+    };
+  }
+
   /** Number of durable entries that `tear` would take. */
   get tearableEntries(): number {
     return Math.min(this.#lastGroup, this.#durable.entries.length);

@@ -97,6 +97,15 @@ export class MemorySnapshotStore implements SnapshotStore {
     this.#partial?.chunks.pop();
   }
 
+  /** Copies the current snapshot. The result puts the copy back, while the member is down. */
+  copy(): () => void {
+    const current = this.#current;
+    return () => {
+      this.#current = current;
+      this.#partial = null;
+    };
+  }
+
   #later(action: () => void): void {
     const life = this.#life;
     this.#delay(() => {

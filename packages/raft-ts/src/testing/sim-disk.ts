@@ -99,6 +99,20 @@ export class SimDisk implements FileSystem {
     this.#pendingNames = [];
   }
 
+  /** Copies the disk as a power cut would leave it now. The result puts the copy back, once, while the member is down. */
+  copy(): () => void {
+    const names = new Map<string, File>();
+    for (const [name, { durable, pending }] of this.#durableNames) {
+      const image = Buffer.from(durable);
+      names.set(name, { image, durable: image, pending: [...pending], synced: [] });
+    }
+    return () => {
+      this.#durableNames = names;
+      this.#pendingNames = [];
+      this.crash('sectors');
+    };
+  }
+
   /** Everything is gone. */
   wipe(): void {
     this.crash('process');

@@ -4,10 +4,12 @@ import type { FaultDependencies } from './fault-dependencies.ts';
 import type { FaultKind } from './fault-plan.ts';
 import { NetworkPartitions } from './network-partitions.ts';
 import { ProcessFaults } from './process-faults.ts';
+import { RollbackFaults } from './rollback-faults.ts';
 import type { SimMember } from './sim-member.ts';
 
 /** Strikes at random with the kinds of faults that the plan of the run names, and ends them all. */
 export class SimFaults {
+  readonly rollbacks: RollbackFaults;
   readonly #parts: FaultDependencies;
   readonly #partitions: NetworkPartitions;
   readonly #processes: ProcessFaults;
@@ -18,6 +20,7 @@ export class SimFaults {
 
   constructor(parts: FaultDependencies) {
     this.#parts = parts;
+    this.rollbacks = new RollbackFaults(parts);
     const partitions = new NetworkPartitions(parts);
     const processes = new ProcessFaults(parts);
     const clocks = new ClockFaults(parts);
@@ -81,6 +84,7 @@ export class SimFaults {
     network.reset();
     network.faults = { ...network.faults, lossRate: 0, duplicateRate: 0, straggleRate: 0 };
     for (const { storage } of members) storage.slowness = 1;
+    this.rollbacks.end();
     this.#clocks.end();
     this.#processes.end();
   }

@@ -208,6 +208,17 @@ export class SimMember {
     this.storage.tear();
   }
 
+  /** Copies all that is durable. The result puts the copy back, once, while the member is down. */
+  copyDisk(): () => void {
+    const parts = [this.storage.copy(), this.durable.copy()];
+    const [checkpoint, cutIndex] = [this.#checkpoint, this.cutIndex];
+    return () => {
+      for (const putBack of parts) putBack();
+      this.#checkpoint = checkpoint;
+      this.#cutIndex = cutIndex;
+    };
+  }
+
   /** The data directory is deleted, while the member is down or with its end. */
   wipe(): void {
     this.crash('process');

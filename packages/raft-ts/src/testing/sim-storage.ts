@@ -3,6 +3,7 @@ import type { NodeId } from '../core/types.ts';
 import type { LogStore, RestoredState, SnapshotStore } from '../ports.ts';
 import { StorageCorruptionError, StorageFailedError } from '../storage/errors.ts';
 import { FileSnapshotStore } from '../storage/file-snapshot-store.ts';
+import type { SegmentLogOptions } from '../storage/options.ts';
 import { SegmentLogStore } from '../storage/segment-log-store.ts';
 import { MemoryLogStore } from './memory-log-store.ts';
 import { MemorySnapshotStore } from './memory-snapshot-store.ts';
@@ -45,6 +46,8 @@ export interface SimStorage {
   tear(): void;
   /** Everything is gone, as when the data directory was deleted. */
   wipe(): void;
+  /** Copies all that is durable. The result puts the copy back, once, while the member is down. */
+  copy(): () => void;
 }
 
 function drawIncarnation(random: Random): string {
@@ -105,6 +108,13 @@ export class MemoryStorage implements SimStorage {
     this.#snapshots = this.#makeSnapshots();
   }
 
+  copy(): () => void {
+    const parts = [this.#store.copy(), this.#snapshots.copy()];
+    return () => {
+      for (const putBack of parts) putBack();
+    };
+  }
+
   #makeSnapshots(): MemorySnapshotStore {
     const { clock, random, syncMsMax } = this.#parts;
     return new MemorySnapshotStore((action) => {
@@ -128,11 +138,17 @@ export class DiskStorage implements SimStorage {
   readonly #parts: SimStorageDependencies;
   readonly #disk: SimDisk;
   readonly #segmentBytes: number;
+  readonly #damagedLastGroup: SegmentLogOptions['damagedLastGroup'];
   #life = 0;
 
-  constructor(id: NodeId, parts: SimStorageDependencies) {
+  constructor(
+    id: NodeId,
+    parts: SimStorageDependencies,
+    damagedLastGroup: SegmentLogOptions['damagedLastGroup'],
+  ) {
     const { clock, random, syncMsMax } = parts;
     this.#id = id;
+    this.#damagedLastGroup = damagedLastGroup;
     this.#parts = parts;
     this.#segmentBytes = random.pick([4096, 16_384]);
     // An append takes about three calls.
@@ -148,6 +164,7 @@ export class DiskStorage implements SimStorage {
         directory: `/${this.#id}`,
         clusterId: 'sim',
         segmentBytes: this.#segmentBytes,
+        damagedLastGroup: this.#damagedLastGroup,
         // Small, so that what is older is read from the files.
         cacheBytesMax: 1_000,
       },
@@ -172,8 +189,9 @@ export class DiskStorage implements SimStorage {
 
   stop(kind: StopKind): void {
     this.#life++;
-    // Not `sectors`: a group of which only the footer survives counts as damaged (rule L3), and the member would be lost.
-    this.#disk.crash(kind === 'process' ? kind : 'prefix');
+    this.#disk.crash(
+      kind === 'process' ? kind : this.#parts.random.pick(['prefix', 'sectors', 'sectors']),
+    );
   }
 
   refuse(code: 'ENOSPC' | 'EIO'): void {
@@ -190,5 +208,9 @@ export class DiskStorage implements SimStorage {
 
   wipe(): void {
     this.#disk.wipe();
+  }
+
+  copy(): () => void {
+    return this.#disk.copy();
   }
 }

@@ -4,13 +4,14 @@ import { Simulator, type SimulatorOptions } from './simulator.ts';
 import { Swarm } from './swarm.ts';
 import { describeCoverage, type SwarmTally } from './swarm-tally.ts';
 
-const usage = `usage: simulate.js [--seed N] [--seeds N] [--minutes N] [--workers N] [--disk yes|no] [--membership yes|no]
+const usage = `usage: simulate.js [--seed N] [--seeds N] [--minutes N] [--workers N] [--disk yes|no] [--membership yes|no] [--rollback yes|no]
   --seed        the first seed; 1
   --seeds       how many; without it and without --minutes the one seed is run and traced
   --minutes     how long, at most
   --workers     threads; one a core
   --disk        logs in files on simulated disks or in memory, instead of as the seed draws
-  --membership  members come and go or stay, instead of as the seed draws`;
+  --membership  members come and go or stay, instead of as the seed draws
+  --rollback    members boot from older copies of their disks or never do, instead of for every tenth seed`;
 
 function wholeNumber(text: string, min: number): number {
   const value = Number(text);
@@ -44,11 +45,14 @@ async function main(): Promise<void> {
       workers: { type: 'string', default: String(availableParallelism()) },
       disk: { type: 'string' },
       membership: { type: 'string' },
+      rollback: { type: 'string' },
     },
   });
   const seed = wholeNumber(values.seed, 0);
   const [disk, membership] = [parseChoice(values.disk), parseChoice(values.membership)];
+  const rollback = parseChoice(values.rollback);
   const choice = {
+    ...(rollback === undefined ? {} : { rollback }),
     ...(disk === undefined ? {} : { disk }),
     ...(membership === undefined ? {} : { membership }),
   };

@@ -25,6 +25,8 @@ export interface SimulatorOptions {
   readonly membership?: boolean;
   /** Whether the members keep their logs in files on simulated disks; drawn from the seed when absent. */
   readonly disk?: boolean;
+  /** Whether members boot from older copies of their disks, unless `membership` is true; for every tenth seed when absent. */
+  readonly rollback?: boolean;
   /** Virtual milliseconds of faults; 7,000. */
   readonly chaosMs?: number;
   /** Virtual milliseconds in which the healed cluster must agree again; 30,000. */
@@ -80,7 +82,8 @@ export class Simulator {
     this.#onTrace = options.onTrace ?? null;
     const random = new Random(options.seed);
     this.#random = random;
-    this.#plan = drawFaultPlan(random, { membership: options.membership, disk: options.disk });
+    const { membership, disk, rollback = options.seed % 10 === 0 } = options;
+    this.#plan = drawFaultPlan(random, { membership, disk, rollback });
     const network = new SimNetwork(this.#plan.network, this.#clock, random);
     network.onSend = (message) => this.#invariants.sent(message);
     const shared = {
@@ -162,10 +165,17 @@ export class Simulator {
     return isOn ? clockRateMax / clockRateMin - 1 : null;
   }
 
+  /** Only an endless wait keeps every entry through a rollback. A short one must do no harm in runs without any. */
+  get #rollbackWaitMs(): number | null {
+    if (this.#plan.hasRollbacks) return Number.POSITIVE_INFINITY;
+    return this.#seed % 5 === 0 ? 500 : null;
+  }
+
   #makeMembers(shared: Omit<ConstructorParameters<typeof SimMember>[2], 'storage'>): SimMember[] {
     const random = this.#random;
     const { isMembershipChanging, isOnDisk, syncMsMax, trailingEntries } = this.#plan;
-    const ids = Array.from({ length: random.pick([3, 3, 5]) }, (_, i) => `n${i + 1}`);
+    const sizes = this.#plan.hasRollbacks ? [2, 3, 3, 5] : [3, 3, 5];
+    const ids = Array.from({ length: random.pick(sizes) }, (_, i) => `n${i + 1}`);
     const spares = isMembershipChanging ? ['s1', 's2', 's3'] : [];
     const common = {
       members: Object.fromEntries(ids.map((id) => [id, id])),
@@ -176,11 +186,12 @@ export class Simulator {
       proposalTimeoutMs: 3_000,
       readTimeoutMs: 1_000,
       leaseDriftMax: this.#leaseDriftMax,
+      rollbackWaitMs: this.#rollbackWaitMs,
     };
     const storageParts = { clock: this.#clock, random, syncMsMax };
     return [...ids, ...spares].map((id) => {
       const storage = isOnDisk
-        ? new DiskStorage(id, storageParts)
+        ? new DiskStorage(id, storageParts, this.#plan.damage === 'torn' ? 'truncate' : 'refuse')
         : new MemoryStorage(storageParts);
       return new SimMember(id, resolveOptions({ id, ...common }), { ...shared, storage });
     });
@@ -191,6 +202,7 @@ export class Simulator {
     this.#repeat(strikeMeanMs, () => this.#faults.strike());
     this.#repeat(this.#random.pick([25, 60, 150]), () => this.#fillLog());
     this.#clients.start();
+    if (this.#plan.hasRollbacks) this.#repeat(400, () => this.#faults.rollbacks.strike());
     if (isMembershipChanging) {
       this.#repeat(this.#random.pick([30, 150, 500]), () => this.#membership.strike());
     }

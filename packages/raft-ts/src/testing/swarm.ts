@@ -10,7 +10,7 @@ export interface SwarmOptions {
   /** No further seed is begun after this many; null for no limit. */
   readonly minutes: number | null;
   readonly workers: number;
-  readonly choice?: Pick<SimulatorOptions, 'membership' | 'disk'>;
+  readonly choice?: Pick<SimulatorOptions, 'membership' | 'disk' | 'rollback'>;
 }
 
 /** The script that the threads of a {@link Swarm} run. */

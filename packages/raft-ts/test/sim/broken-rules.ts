@@ -1,3 +1,4 @@
+import type { SwarmOptions } from '../../src/testing/swarm.ts';
 import { guards } from '../mutation/guards.ts';
 import type { Patch } from './compiled-sources.ts';
 
@@ -9,7 +10,7 @@ export interface BrokenRule {
   readonly seedsMax: number;
   readonly found: RegExp;
   /** Runs that can see it; as the seed draws when absent. */
-  readonly choice?: { readonly disk?: boolean; readonly membership?: boolean };
+  readonly choice?: SwarmOptions['choice'];
 }
 
 /** The guards that keep known bugs away, by their names in `test/mutation/guards.ts`. */
@@ -84,7 +85,11 @@ const ownRules: readonly BrokenRule[] = [
   {
     rule: 'who hears nobody asks before it raises the term',
     patches: [
-      patch('core/candidate', 'state.tornLog || (state.options.preVote && !isTransfer)', 'false'),
+      patch(
+        'core/candidate',
+        'state.isVoteRestricted || (state.options.preVote && !isTransfer)',
+        'false',
+      ),
     ],
     seedsMax: 40,
     found: /replaced without cause/,
@@ -93,7 +98,7 @@ const ownRules: readonly BrokenRule[] = [
     rule: 'the vote of a torn member counts only when all grant (L3)',
     patches: [
       patch('core/candidate', "message.tornLog ? 'granted-torn' : 'granted'", "'granted'"),
-      patch('core/candidate', "state.tornLog ? 'granted-torn' : 'granted'", "'granted'"),
+      patch('core/candidate', "state.isVoteRestricted ? 'granted-torn' : 'granted'", "'granted'"),
     ],
     seedsMax: 200,
     found: /leader completeness|committed/,
@@ -103,6 +108,30 @@ const ownRules: readonly BrokenRule[] = [
     patches: [patch('core/state', 'this.term++;', '')],
     seedsMax: 400,
     found: /voted for|committed|leader completeness|no agreement/,
+  },
+  {
+    rule: 'a footer that arrives before its group is a torn write (L3)',
+    patches: [patch('storage/segment-scan', 'this.#mayBeTorn(footer)', 'false')],
+    seedsMax: 400,
+    found: /a whole footer follows/,
+    choice: { disk: true, rollback: true },
+  },
+  {
+    rule: 'a member that was rolled back gets its entries again (L6)',
+    patches: [
+      patch('core/progress', 'this.match = 0;', ''),
+      patch('core/rollback', 'state.now >= state.resendDueTick', 'false'),
+    ],
+    seedsMax: 60,
+    found: /no agreement/,
+    choice: { disk: false, rollback: true },
+  },
+  {
+    rule: 'the vote is restricted after a start, which may follow a rollback (L6)',
+    patches: [patch('core/state', 'options.rollbackWaitTicks ?? 0', '0')],
+    seedsMax: 600,
+    found: /leader completeness|committed|voted for/,
+    choice: { disk: false, rollback: true },
   },
   {
     rule: 'a read waits until a quorum has answered its round',

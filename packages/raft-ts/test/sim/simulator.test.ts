@@ -17,6 +17,7 @@ const regressions: readonly (readonly [options: SimulatorOptions, found: string]
   [{ seed: 21_063_458 }, 'a leader without its state could hand over to a torn member alone'],
   [{ seed: 41_000_131 }, 'a member that its disk had stopped was taken for the leader'],
   [{ seed: 21_071_863 }, 'the log was torn that a lost state had to come back from'],
+  [{ seed: 3, disk: false, rollback: true }, 'a leader that was rolled back won its term again'],
 ];
 
 async function traceOf(seed: number, disk: boolean): Promise<readonly string[]> {

@@ -11,6 +11,7 @@ const seeds = Number(process.env['RAFT_SIM_SEEDS'] ?? (isLong ? 10_000 : 100));
 const events = [
   'fault: harassed leader',
   'fault: torn majority',
+  'fault: rollback',
   'stop: process',
   'stop: power',
   'crashed in a write',
