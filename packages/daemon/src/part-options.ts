@@ -44,6 +44,9 @@ const proposalTimeoutMs = 1_500;
 /** The same for the question up to where the log is committed, which may go to a leader that is not connected yet. */
 const readTimeoutMs = 1_500;
 
+/** After a start, a running member with a newer log has this many election timeouts to connect and win. Then a majority is enough. */
+const rollbackWaitElections = 4;
+
 /** In a given time the clock of one member counts at most this fraction more than that of another. */
 const clockDriftMax = 0.1;
 
@@ -64,6 +67,7 @@ export function raftOptions(config: DaemonConfig): RaftNodeOptions {
     autoPromote: Boolean(config.peers.tls?.caKey),
     proposalTimeoutMs,
     readTimeoutMs,
+    rollbackWaitMs: rollbackWaitElections * electionTimeoutMsMax,
     limits: { applyBytesMax: applyBytesMax / turnDivisor(config) },
     compactionTrailingEntries: config.node.raftLog.trailingEntries,
     // Members keep the promise on which a lease rests only where one is needed.
@@ -92,6 +96,7 @@ export function segmentLogOptions(config: DaemonConfig): SegmentLogSettings {
     clusterId: config.cluster.name,
     segmentBytes,
     positionIntervalMs,
+    damagedLastGroup: 'truncate',
   };
 }
 
