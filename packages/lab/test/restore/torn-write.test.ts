@@ -11,7 +11,8 @@ import { boot, cutPower, expectHealthy, randomNat } from './blackout.ts';
 const SECTOR_BYTES = 512;
 
 /** Adds a write that the power cut has interrupted: its footer is on the disk, and a sector before it is not. */
-async function tearWrite({ dataDirectory }: Firewall, clusterId: string): Promise<void> {
+async function tearWrite({ raftwall, dataDirectory }: Firewall, clusterId: string): Promise<void> {
+  await expect.poll(() => raftwall.running).toBe(false);
   const directory = join(dataDirectory, 'log');
   const store = new SegmentLogStore({ directory, clusterId });
   const { lastIndex, hardState } = await store.open();

@@ -91,7 +91,13 @@ export const guards: readonly Guard[] = [
   {
     bug: 7,
     guard: 'entries that match are passed over',
-    edits: [edit('core/follower', 'if (state.log.matches(entry.index, entry.term)) continue;', '')],
+    edits: [
+      edit(
+        'core/follower',
+        'if (state.log.matches(entry.index, entry.term) && !isRewritten(state, entry)) continue;',
+        '',
+      ),
+    ],
   },
   {
     bug: 8,

@@ -43,8 +43,12 @@ const groups: readonly Group[] = [
     ],
   },
   {
+    reason: 'one entry is read whatever the limit',
+    mutants: ['rollback.ts isRewritten: 0 -> 1'],
+  },
+  {
     reason: 'without leases nobody looks at the promise',
-    mutants: ['state.ts constructor: 0 -> 1 (2)', 'state.ts constructor: options.lease -> true'],
+    mutants: ['state.ts constructor: 0 -> 1 (3)', 'state.ts constructor: options.lease -> true'],
   },
   {
     reason: 'saves making an event when there is no sink; `trace` asks again',
@@ -83,7 +87,7 @@ const groups: readonly Group[] = [
       'what it guards against has no effect either: nothing is committed, sent or confirmed twice',
     mutants: [
       'leader.ts tickLeader: return; -> nothing',
-      'leader.ts onAppendResponse: return; -> nothing (2)',
+      'leader.ts onAppendResponse: return; -> nothing (3)',
       'leader.ts onHeartbeatResponse: message.readRound > peer.readRound -> message.readRound >= peer.readRound',
       'leader.ts advanceCommit: isNews -> true',
       'membership.ts onLeaderCommit: return; -> nothing (2)',
@@ -198,9 +202,6 @@ const groups: readonly Group[] = [
     reason:
       'following the same leader again restarts the election timer, as any of its messages does, and what is known of its log is learnt again',
     mutants: [
-      'raft.ts #stepPresent: term > state.term -> term >= state.term',
-      'raft.ts #stepPresent: term > state.term -> term <= state.term',
-      'raft.ts #stepPresent: term > state.term || state.leader !== from -> true',
       'state.ts becomeFollower: term > this.term -> term >= this.term',
       'state.ts becomeFollower: isNewLeader -> true',
     ],
@@ -212,7 +213,7 @@ const groups: readonly Group[] = [
   {
     reason: 'costs a `ready` that has nothing to do',
     mutants: [
-      'state.ts leaveRole: false -> true',
+      'state.ts leaveRole: false -> true (2)',
       'state.ts leaveRole: this.isFlushDue = false; -> nothing',
     ],
   },
