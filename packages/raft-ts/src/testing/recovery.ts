@@ -4,6 +4,7 @@ import type { Index, Term } from '../core/types.ts';
 import type { FaultDependencies } from './fault-dependencies.ts';
 import { InvariantError } from './invariants.ts';
 import { haveState } from './lost-state.ts';
+import { bootMs } from './rollback-faults.ts';
 import type { SimClients } from './sim-clients.ts';
 import type { SimFaults } from './sim-faults.ts';
 import type { SimMember } from './sim-member.ts';
@@ -64,8 +65,23 @@ export class Recovery {
     await this.#serve(
       members.filter(({ id, isDestroyed }) => present.includes(id) && !isDestroyed),
     );
+    if (this.#parts.plan.hasRollbacks) await this.#rollBackFollower();
     await this.#stayCalm();
     return healedAfterMs;
+  }
+
+  /** Amid other faults the next election repairs a rollback. Here the leader stays, and must do it. */
+  async #rollBackFollower(): Promise<void> {
+    const { members, random, play } = this.#parts;
+    await play(settleMs);
+    const follower = random.pick(members.filter(({ state }) => state?.role !== 'leader'));
+    const rollBack = follower.copyDisk();
+    await this.#serve(members);
+    follower.crash('process');
+    await play(bootMs);
+    rollBack();
+    follower.start();
+    await this.#agreeSoon();
   }
 
   /**

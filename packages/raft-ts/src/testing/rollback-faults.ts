@@ -3,7 +3,7 @@ import type { FaultDependencies } from './fault-dependencies.ts';
 import type { SimMember } from './sim-member.ts';
 
 /** A machine boots for longer than a message is under way. */
-const bootMs = 400;
+export const bootMs = 400;
 
 /** Copies the disks of running members, and boots a member from its copy, as a hypervisor does with a snapshot. */
 export class RollbackFaults {
