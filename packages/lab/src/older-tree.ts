@@ -25,6 +25,11 @@ export async function buildOlderTree(
   const projects = packages.map((name) => join(directory, 'packages', name));
   // Its types were checked when it was committed.
   await run(process.execPath, [compiler, '-b', '--noCheck', ...projects], { timeoutMs: BUILD_MS });
+  // Its programs start as fast as they did in its packages.
+  for (const project of projects)
+    await run('npm', ['run', '--prefix', project, '--if-present', 'build'], {
+      timeoutMs: BUILD_MS,
+    });
 }
 
 /** Whether this checkout has the commit; a shallow clone may not. @throws {CommandFailedError} If git cannot read the checkout. */
