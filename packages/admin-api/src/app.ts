@@ -1,10 +1,7 @@
-import AjvCompiler from '@fastify/ajv-compiler';
 import {
   type FastifyError,
   type FastifyReply,
   type FastifyRequest,
-  type FastifySchema,
-  type FastifySchemaCompiler,
   type FastifyServerFactory,
   fastify,
 } from 'fastify';
@@ -43,6 +40,7 @@ import { addTokenRoutes } from './routes/tokens.ts';
 import { addVerifyRoutes } from './routes/verify.ts';
 import { compileSerializer } from './serializer.ts';
 import type { App, TypeProvider } from './type-provider.ts';
+import { newValidator } from './validator.ts';
 
 const urlLengthMax = 200;
 
@@ -101,16 +99,6 @@ export async function buildApp(given: AppDependencies): Promise<App> {
   addDocumentationRoutes(app, dependencies);
   await addDashboardRoutes(app, dependencies);
   return app;
-}
-
-/** A query is text, of which numbers are made; in a body `null` is not 0, nor `true` 1. */
-function newValidator(): FastifySchemaCompiler<FastifySchema> {
-  const compilerOf = AjvCompiler();
-  // What is sent in excess is a fault to be told, not to be dropped.
-  const options = { removeAdditional: false } as const;
-  const ofText = compilerOf({}, { customOptions: options });
-  const ofValues = compilerOf({}, { customOptions: { ...options, coerceTypes: false } });
-  return (route) => (route.httpPart === 'body' ? ofValues : ofText)(route);
 }
 
 function send(reply: FastifyReply, problem: Problem): FastifyReply {

@@ -1,3 +1,4 @@
+import AjvCompiler from '@fastify/ajv-compiler';
 import { Registry } from 'prom-client';
 import { expect, it } from 'vitest';
 import { buildApp } from '../../src/app.ts';
@@ -13,8 +14,8 @@ interface Document {
 
 interface Operation {
   readonly summary: string;
-  readonly parameters?: readonly { readonly name: string }[];
-  readonly requestBody?: unknown;
+  readonly parameters?: readonly { readonly name: string; readonly schema: unknown }[];
+  readonly requestBody?: { readonly content: Record<string, { schema: unknown }> };
   readonly responses: Record<string, { readonly content: Record<string, { schema: unknown }> }>;
 }
 
@@ -34,6 +35,19 @@ async function readDocument(): Promise<Document> {
   });
   return (await app.inject('/openapi.json')).json();
 }
+
+it('the schemas of requests are valid, which the daemon does not check', async () => {
+  const { paths, components } = await readDocument();
+  const compile = AjvCompiler()({}, { customOptions: { coerceTypes: false, useDefaults: false } });
+  const isSchema = compile({ schema: { $ref: 'http://json-schema.org/draft-07/schema#' } });
+  const schemas = Object.values(paths)
+    .flatMap((methods) => Object.values(methods))
+    .flatMap((it) => [...(it.parameters ?? []), ...Object.values(it.requestBody?.content ?? {})])
+    .map(({ schema }) => schema);
+  const invalid = { type: 'string', maxLength: -1 };
+  const all = [...schemas, ...Object.values(components.schemas), invalid];
+  expect(all.filter((it) => !isSchema(it))).toEqual([invalid]);
+});
 
 it('the document names every route with its answers', async () => {
   const { openapi, paths } = await readDocument();
