@@ -388,7 +388,7 @@ export interface HostFacts {
 /** Monotonic time and timers, so that tests decide about time. */
 export interface Clock {
   nowMs(): number;
-  /** Calls back once; returns the way to cancel. */
+  /** Calls back once, after a delay of 0 or more; returns the way to cancel. */
   setTimer(delayMs: number, callback: () => void): () => void;
   /** Calls back in the next turn of the event loop. `setImmediate` when absent. */
   defer?(callback: () => void): void;

@@ -13,12 +13,13 @@ export class Alarm {
     this.#ring = ring;
   }
 
-  /** It rings then, or earlier if it is already set for an earlier time. */
+  /** It rings then, or earlier if it is already set for an earlier time. A time in the past is due at once. */
   set(atMs: number): void {
     if (atMs >= this.#atMs) return;
     this.#cancel?.();
     this.#atMs = atMs;
-    this.#cancel = this.#clock.setTimer(Math.ceil(atMs - this.#clock.nowMs()), () => {
+    const delayMs = Math.max(0, Math.ceil(atMs - this.#clock.nowMs()));
+    this.#cancel = this.#clock.setTimer(delayMs, () => {
       this.#atMs = Number.POSITIVE_INFINITY;
       this.#ring();
     });
