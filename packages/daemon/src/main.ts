@@ -17,6 +17,7 @@ import { EXIT, type ExitCode } from './runtime/exit-codes.ts';
 import { isJournal, printProblem } from './runtime/journal.ts';
 import { createLogger, type Logger } from './runtime/logger.ts';
 import { takeProcessName } from './runtime/process-name.ts';
+import { captureRuntimeWarnings } from './runtime/runtime-warnings.ts';
 import { SystemdNotifier, sendDatagram } from './runtime/systemd-notify.ts';
 import { keepalivedFile } from './vrrp/keepalived-file.ts';
 import { deviceInterfaces, fifoUser } from './vrrp/keepalived-host.ts';
@@ -50,8 +51,9 @@ export async function main(
   const options = parseArguments(argv);
   if (typeof options === 'number') return options;
   const offline = offlineCommandOf(options);
-  const startsNode = offline === null && !options.keepalivedConfig;
-  const read = options.check ? readWithNamedFiles : startsNode ? readForStart : readConfigFile;
+  if (offline === null && !options.check && !options.keepalivedConfig)
+    return await runDaemon(options.config, startNode);
+  const read = options.check ? readWithNamedFiles : readConfigFile;
   const loaded = await orPrintErrors(read(options.config));
   if (loaded === null) return EXIT.config;
   if (options.check) {
@@ -59,13 +61,10 @@ export async function main(
     process.stdout.write(`${options.config}: valid\n`);
     return EXIT.ok;
   }
-  if (options.keepalivedConfig) return printKeepalivedConfig(await withSettingsCopy(loaded));
-  if (offline !== null) {
-    const { runOffline } = await import('./offline/command.ts');
-    return await runOffline(loaded.config, offline);
-  }
-  takeProcessName(process.argv0);
-  return await runDaemon(resolve(options.config), loaded, startNode);
+  if (options.keepalivedConfig || offline === null)
+    return printKeepalivedConfig(await withSettingsCopy(loaded));
+  const { runOffline } = await import('./offline/command.ts');
+  return await runOffline(loaded.config, offline);
 }
 
 function offlineCommandOf({ restore, alone, recover }: Arguments): OfflineCommand | null {
@@ -85,15 +84,17 @@ function printKeepalivedConfig({ config }: LoadedConfig): ExitCode {
   }
 }
 
-async function runDaemon(
-  file: string,
-  loaded: LoadedConfig,
-  startNode: StartNode,
-): Promise<ExitCode> {
+async function runDaemon(configPath: string, startNode: StartNode): Promise<ExitCode> {
+  const logRuntimeWarnings = captureRuntimeWarnings();
+  const loaded = await orPrintErrors(readForStart(configPath));
+  if (loaded === null) return EXIT.config;
+  takeProcessName(process.argv0);
+  const file = resolve(configPath);
   const { config, warnings } = loaded;
   const isTerminal = process.stderr.isTTY === true;
   const logger = createLogger({ level: config.log.level, isTerminal, isJournal: isJournal() });
   endOnTheUnforeseen(logger);
+  logRuntimeWarnings(logger);
   for (const warning of warnings) logger.warn(warning);
   const notifier = new SystemdNotifier(process.env, {
     pid: process.pid,

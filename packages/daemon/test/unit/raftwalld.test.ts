@@ -94,6 +94,26 @@ describe('raftwalld as a program', () => {
     }
   });
 
+  it('logs the warnings of Node.js as JSON lines, from every thread', async () => {
+    const daemon = startFake('warnings');
+    const ended = collect(daemon);
+    await logged(daemon, 'in a nested worker');
+    daemon.kill('SIGTERM');
+    const lines = (await ended).stderr.trimEnd().split('\n');
+    const places = [
+      'before the log is open',
+      'in the main thread',
+      'in a worker',
+      'in a nested worker',
+    ];
+    expect(lines.map((line) => JSON.parse(line)).filter((it) => 'warning' in it)).toMatchObject(
+      places.map((place) => ({
+        msg: 'Node.js reported a warning',
+        warning: expect.stringContaining(place),
+      })),
+    );
+  });
+
   it('gives each line its priority if stderr is the journal, and only then', async () => {
     const file = join(directory, 'journal');
     const fd = openSync(file, 'w');
