@@ -6,6 +6,7 @@ import { Firewall } from './firewall.ts';
 import { NamespaceSet } from './namespace.ts';
 import type { RaftTiming, StatusView, VrrpMode } from './raftwall-daemon.ts';
 import type { RulesetOptions } from './ruleset.ts';
+import { assertNoRuntimeWarning } from './runtime-warnings.ts';
 import { Timeline } from './timeline.ts';
 import { Topology } from './topology.ts';
 import { waitFor } from './wait.ts';
@@ -54,6 +55,8 @@ export interface ClusterOptions {
   readonly api?: object;
   /** Whole sections that are added to the configuration of each firewall; `undefined` removes one. */
   readonly sections?: object;
+  /** Whether a raftwalld may log a warning of Node.js. Default false. */
+  readonly allowsRuntimeWarnings?: boolean;
   /** Default: a new one, silent. */
   readonly timeline?: Timeline;
 }
@@ -249,11 +252,16 @@ export class Cluster {
     this.#undo.push(undo);
   }
 
-  /** Ends everything. `keep` leaves the directory with the logs. */
+  /**
+   * Ends everything. `keep` leaves the directory with the logs.
+   * @throws {LabError} Instead of removing a log that has a warning of Node.js.
+   */
   remove({ keep = false }: { keep?: boolean } = {}): void {
     this.#namespaces.remove();
     for (const undo of this.#undo.splice(0)) undo();
-    if (!keep) rmSync(this.directory, { recursive: true, force: true });
+    if (keep) return;
+    if (!this.#options.allowsRuntimeWarnings) assertNoRuntimeWarning(this.directory);
+    rmSync(this.directory, { recursive: true, force: true });
   }
 
   #makeWitness(members: number, options: ClusterOptions): Witness {

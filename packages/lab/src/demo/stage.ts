@@ -83,6 +83,8 @@ export async function onCluster(
     timeline,
     // A user namespace cannot give keepalived real-time priority.
     fastFailover: isFast && !hasOneUser(),
+    // The user's Node.js may be newer than any that was tested.
+    allowsRuntimeWarnings: true,
   });
   const onInterrupt = (): void => cluster.remove();
   process.once('exit', onInterrupt);

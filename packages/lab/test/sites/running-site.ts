@@ -12,6 +12,7 @@ import {
   Topology,
   waitFor,
 } from '../../src/index.ts';
+import { assertNoRuntimeWarning } from '../../src/runtime-warnings.ts';
 import { ProtocolFlows } from '../support/protocol-flows.ts';
 import { ARRIVAL_PORTS, SERVER_PORT, type Session, type Site, sessionsOf } from './site.ts';
 import { SiteFirewall, type SiteState } from './site-firewall.ts';
@@ -52,6 +53,7 @@ export class RunningSite {
     } finally {
       namespaces.remove();
     }
+    assertNoRuntimeWarning(directory);
     rmSync(directory, { recursive: true });
   }
 
