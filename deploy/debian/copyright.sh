@@ -25,10 +25,26 @@ const isOwn = (name) => name === 'raft-ts' || name.startsWith('@raftwall/');
 
 const APACHE = 'On Debian systems the text is in /usr/share/common-licenses/Apache-2.0.';
 
+// Also those of the libraries that are compiled or bundled into the module.
+function licenseFiles(path) {
+  const isLicense = (name) => /(^|\/)(licen[sc]e|copying)[^/]*$/i.test(name) && !name.includes('node_modules/');
+  return readdirSync(path, { recursive: true }).filter(isLicense).sort();
+}
+
 function licenseText({ path, manifest }) {
   if (manifest.license === 'Apache-2.0') return APACHE;
-  const file = readdirSync(path).find((name) => /^(licen[sc]e|copying)/i.test(name));
-  return file === undefined ? 'The module has no text of its own; its package.json names the license.' : readFileSync(join(path, file), 'utf8');
+  const texts = licenseFiles(path).map((file) => `${file}:\n${readFileSync(join(path, file), 'utf8')}`);
+  return texts.join('\n') || 'The module has no text of its own; its package.json names the license.';
+}
+
+function bundleParagraph(patterns, name, text) {
+  const files = patterns.map((pattern) => `usr/lib/raftwall/node_modules/${pattern}`);
+  return [
+    `Files: ${files.join(' ')}`,
+    `Copyright: the authors of ${name} and of its libraries`,
+    `License: licenses-of-${name}`,
+    indented(`${name} is under Apache-2.0. ${APACHE}\n${text}`),
+  ].join('\n');
 }
 
 function paragraph(module) {
@@ -52,5 +68,11 @@ if (existsSync(join(process.argv[2], 'bin/node'))) {
   parts.push(`Files: usr/lib/raftwall/bin/node usr/lib/raftwall/node-libraries/*\nCopyright: Node.js contributors and the authors of its libraries\nLicense: licenses-of-node\n${text}`);
 }
 for (const module of manifests(root)) if (!isOwn(module.manifest.name)) parts.push(paragraph(module));
+const dashboardLibraries = readFileSync(join(root, '@raftwall/dashboard/dist/site/LICENSE.md'), 'utf8');
+parts.push(
+  bundleParagraph(['@raftwall/daemon/dist/bundle/*', '@raftwall/cli/dist/*.cjs'], 'raftwall', 'These bundles also have code of the modules above, under their licenses.'),
+  bundleParagraph(['@raftwall/dashboard/dist/site/*'], 'raftwall-dashboard', dashboardLibraries),
+  bundleParagraph(['@fastify/swagger-ui/static/*'], 'swagger-ui', 'The npm package swagger-ui-dist has the notices of its libraries.'),
+);
 console.log(parts.join('\n\n'));
 NODE

@@ -7,11 +7,11 @@ source "$(dirname "$0")/../../scripts/checkout.sh"
 # shellcheck source=scripts/apt.sh
 source "$(dirname "$0")/../../scripts/apt.sh"
 
-# Choose a version that conda-forge has too. The checksums are from the release's announcement on nodejs.org.
-readonly VERSION=24.16.0
+# The checksums are from the release's announcement on nodejs.org.
+readonly VERSION=24.22.3
 declare -rA SHA256=(
-  [x64]=2faf6a387e9b62b888e21c54f01249fb27537ffecf1842f29f4c919d0a59a0ff
-  [arm64]=589f5b6dd4fcfee4dfda73013903c966abaa8abd93dbc9d436544e472b4f0e74
+  [x64]=061ec3e3062115705b56b51fa9cc330ab50d34b6969387d4e4b1a50c6809acc2
+  [arm64]=261af2af250dfd7e9f25cf151d1b2713a0adf8f10a9ad116c4947f68627affe8
 )
 
 platform=$(node -p process.arch)
@@ -30,20 +30,23 @@ unpack_release() {
 
 # copy_from_conda PREFIX TARGET
 copy_from_conda() {
-  local library
+  local library records
   command -v micromamba >/dev/null ||
     fail "$url cannot be reached. Set NODEJS_ORG_MIRROR, install micromamba to use conda-forge's build, or pass --system-node."
-  say "$url cannot be reached. Using conda-forge's build."
+  say "$url cannot be reached. Using conda-forge's newest build up to that release."
   # OpenSSL reads its configuration below the prefix, so only root may own that path on a firewall.
   micromamba create --yes --quiet --prefix "$1" --relocate-prefix /usr/lib/raftwall \
-    --override-channels --channel conda-forge "nodejs==$VERSION"
+    --override-channels --channel conda-forge "nodejs>=${VERSION%%.*},<=$VERSION"
   install -D -m 755 "$1/bin/node" "$2/bin/node"
   for library in $(ldd "$1/bin/node" | awk '$2 == "=>" { print $1 }'); do
     [[ ! -e $1/lib/$library ]] || install -D -m 644 "$1/lib/$library" "$2/lib/$library"
   done
   node "$(dirname "$0")/conda-licenses.mjs" "$1" "$2" >"$2/LICENSE"
-  echo "Node.js $VERSION from conda-forge" >"$2/ORIGIN"
+  records=("$1"/conda-meta/nodejs-*.json)
+  echo "Node.js $(basename "${records[0]}" | cut -d- -f2) from conda-forge" >"$2/ORIGIN"
 }
+
+version_in() { cut -d' ' -f2 "$1/ORIGIN"; }
 
 fetch() {
   install_packages curl=curl
@@ -56,11 +59,15 @@ fetch() {
   else
     copy_from_conda "$work/conda" "$work/node"
   fi
-  [[ $("$work/node/bin/node" --version) == "v$VERSION" ]] || fail "$(<"$work/node/ORIGIN") does not run on this machine."
+  [[ $("$work/node/bin/node" --version) == "v$(version_in "$work/node")" ]] || fail "$(<"$work/node/ORIGIN") does not run on this machine."
   # Another build may have been faster.
   mv -T "$work/node" "$cache/$name" || [[ -d $cache/$name ]]
 }
 
 umask 022
 [[ -d $cache/$name ]] || fetch >&2
+if [[ $(version_in "$cache/$name") != "$VERSION" ]]; then
+  say "Warning: $(<"$cache/$name/ORIGIN") is older than the pinned $VERSION, and may lack security fixes." >&2
+  say "To replace it, remove $cache/$name and set NODEJS_ORG_MIRROR." >&2
+fi
 echo "$cache/$name"

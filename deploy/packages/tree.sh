@@ -43,7 +43,9 @@ copy_modules() {
 prune() {
   local modules=$1 name
   find "$modules/classic-level/prebuilds" -mindepth 1 -maxdepth 1 ! -name "linux-$platform" -exec rm -r {} +
-  rm -rf "$modules"/koffi/{vendor,doc,cnoke.cjs} "$modules/classic-level/deps"
+  rm -rf "$modules"/koffi/{doc,cnoke.cjs}
+  # These libraries are compiled into the binaries, so their licenses stay.
+  find "$modules"/{koffi/vendor,classic-level/deps} ! -type d ! -name 'LICENSE*' ! -name COPYING -delete
   for name in test tests __tests__ bench benchmark benchmarks integration examples fixture fixtures '.*' '*musl*'; do
     find "$modules" -mindepth 2 -depth -name "$name" -exec rm -rf {} +
   done

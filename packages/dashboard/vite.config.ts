@@ -14,6 +14,8 @@ export default defineConfig({
     cssTarget: BROWSERS,
     // `data:` would need a weaker content security policy.
     assetsInlineLimit: 0,
+    // Of the libraries in the bundle.
+    license: { fileName: 'LICENSE.md' },
     modulePreload: false,
     reportCompressedSize: false,
     rolldownOptions: {

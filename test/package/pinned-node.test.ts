@@ -1,5 +1,13 @@
 import { execFileSync, spawnSync } from 'node:child_process';
-import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
@@ -46,4 +54,16 @@ it('a download with the pinned checksum is unpacked once', () => {
   expect(files.sort()).toEqual(['LICENSE', 'ORIGIN', 'bin', 'bin/node']);
   rmSync(join(cwd, version), { recursive: true });
   expect(fetch()).toMatchObject({ status: 0, stdout, stderr: '' });
+});
+
+it('each use of an older release than the pinned one has a warning', () => {
+  const { cwd, fetch } = withMirror();
+  const kept = join(cwd, 'raftwall', name);
+  mkdirSync(kept, { recursive: true });
+  writeFileSync(join(kept, 'ORIGIN'), 'Node.js 24.1.0 from conda-forge\n');
+  expect(fetch()).toMatchObject({
+    status: 0,
+    stdout: `${kept}\n`,
+    stderr: expect.stringContaining('24.1.0 from conda-forge is older than the pinned'),
+  });
 });
