@@ -4,6 +4,9 @@ export type Side = 'raftwall' | 'sync' | 'release' | 'conntrackd' | 'cache' | 'r
 /** The figures of one run, by the keys of the rows. */
 export type Sample = Record<string, number>;
 
+/** The runs of each side. Runs with the same index are a pair. */
+export type Samples = Readonly<Partial<Record<Side, readonly Sample[]>>>;
+
 /** The numbers that the command line can change. */
 export type Setting = 'rate' | 'seconds' | 'flows' | 'warm-up';
 
@@ -35,6 +38,8 @@ export interface Benchmark {
   readonly method: string;
   readonly rows: readonly Row[];
   readonly sides: readonly Side[];
+  /** The page has the figures of the side `release`, and the ratio to them. */
+  readonly showsRelease?: boolean;
   readonly settings: readonly Setting[];
   /** Default 5. */
   readonly runs?: number;

@@ -7,8 +7,9 @@ import { parseOptions, type Request } from './options.ts';
 import { checkRegressions, writeBaseline } from './regression/check.ts';
 import { machineFacts } from './report/machine.ts';
 import { figure, tableOf } from './report/page.ts';
+import { ratiosToRelease } from './report/ratios.ts';
 import { recordResults } from './report/results.ts';
-import { ratiosToRelease, runInTurns } from './run.ts';
+import { runInTurns } from './run.ts';
 
 /** Three members and one that joins. */
 const kernelsMax = 4;
@@ -37,12 +38,13 @@ async function run(benchmark: Benchmark, request: Request): Promise<void> {
     );
     if (measured.length > 0)
       console.log(
-        `\n${benchmark.method}\n\n${tableOf({ ...benchmark, rows: measured }, samples)}\n`,
+        `\n${benchmark.method}\n\n${tableOf({ ...benchmark, rows: measured }, samples, release.version)}\n`,
       );
     for (const [key, ratio] of ratiosToRelease(samples, benchmark.rows))
       console.log(`${key} / ${release.version}: ${figure(ratio)}`);
     if (!request.isRecorded || unpublished.includes(benchmark)) return;
-    recordResults(benchmarks, { [benchmark.name]: { machine, runs: request.runs, samples } });
+    const result = { machine, runs: request.runs, release: release.version, samples };
+    recordResults(benchmarks, { [benchmark.name]: result });
   } finally {
     restoreKernel?.();
   }

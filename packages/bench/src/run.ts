@@ -1,7 +1,5 @@
-import type { Benchmark, Options, Row, Sample, Side } from './benchmark.ts';
-import type { Samples } from './report/page.ts';
+import type { Benchmark, Options, Sample, Samples, Side } from './benchmark.ts';
 import { figure } from './report/page.ts';
-import { mean, median } from './report/statistics.ts';
 
 /** Runs the sides in turns. The order rotates, so that no side is always first. */
 export async function runInTurns(benchmark: Benchmark, options: Options): Promise<Samples> {
@@ -21,20 +19,4 @@ export async function runInTurns(benchmark: Benchmark, options: Options): Promis
     }
   }
   return samples;
-}
-
-/** For each figure, this tree / the release: the median over the pairs, or the ratio of the means. Empty without both sides. */
-export function ratiosToRelease(
-  { sync, raftwall = sync, release }: Samples,
-  rows: readonly Row[] = [],
-): [string, number][] {
-  if (raftwall === undefined || release === undefined) return [];
-  return Object.keys(release[0]!).map((key) => {
-    const [ours, theirs] = [raftwall, release].map((all) => all.flatMap((it) => it[key] ?? []));
-    const isMean = rows.some((it) => it.key === key && it.isMean);
-    return [
-      key,
-      isMean ? mean(ours!) / mean(theirs!) : median(ours!.map((it, run) => it / theirs![run]!)),
-    ];
-  });
 }

@@ -11,6 +11,7 @@ import { rate } from './rate.ts';
 import { restore } from './restore.ts';
 import { routed } from './routed.ts';
 import { sets } from './sets.ts';
+import { start } from './start.ts';
 import { steering } from './steering.ts';
 import { takeover } from './takeover.ts';
 import { wrk } from './wrk.ts';
@@ -26,6 +27,7 @@ export const benchmarks: readonly Benchmark[] = [
   connect,
   pause,
   large,
+  start,
 ];
 
 /** They only print their figures. */

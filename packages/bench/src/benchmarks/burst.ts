@@ -18,7 +18,8 @@ export const burst: Benchmark = {
   title: 'Crash during a burst',
   method: `Daemons that have just started get 20,000 real UDP queries a second through SNAT. After 2 s the active daemon and the load are killed together.
 A flow is lost if it was answered, and a remaining kernel lacks it after the failover. The server's kernel answers, and the client has raftwalld's priority.
-A side that slows the client down has less to lose.`,
+A side that slows the client down has less to lose.
+These figures apply only while the daemons keep up. On slower or busier cores the same burst overloads raftwall, and a crash loses thousands of flows.`,
   rows: [
     { key: 'lost', title: 'flows lost' },
     { key: 'answered', title: 'queries answered a second' },

@@ -1,4 +1,3 @@
-import type { Firewall } from '@raftwall/lab';
 import { type Benchmark, isRaftwall, type Options, type Sample, type Side } from '../benchmark.ts';
 import { Lab, namespaceOf } from '../lab/lab.ts';
 import { FlowTraffic, probeLatency } from '../load/flow-traffic.ts';
@@ -21,40 +20,47 @@ export const delay: Benchmark = {
   measure: (side, options) => Lab.use(side, options, (lab) => measure(lab, side, options)),
 };
 
+const defaultRate = 5_000;
 const roundMs = 1_200;
 
-async function measure(lab: Lab, side: Side, { rate = 5_000 }: Options): Promise<Sample> {
-  const sample: Sample = {};
-  const load = (traffic: FlowTraffic, ms: number): Promise<unknown> =>
-    traffic.create({
-      flowsPerSecond: rate,
-      flows: Math.ceil((rate * ms) / 1_000),
-      isClosing: true,
-    });
-  const run = async (
-    round: keyof typeof rounds,
-    active: Firewall,
-    traffic: FlowTraffic,
-  ): Promise<void> => {
-    const paths = {
-      active: namespaceOf(active),
-      standby: namespaceOf(lab.standbys.find((it) => it !== active)!),
-    };
-    // Its process has started when it answers.
-    await traffic.finish();
-    const value = await probeLatency(paths, roundMs, () => load(traffic, roundMs));
-    Object.assign(sample, { [`${round}P50`]: value.p50Ms, [`${round}P99`]: value.p99Ms });
+function load(traffic: FlowTraffic, rate: number, ms: number): Promise<unknown> {
+  return traffic.create({
+    flowsPerSecond: rate,
+    flows: Math.ceil((rate * ms) / 1_000),
+    isClosing: true,
+  });
+}
+
+/** One round, from the MASTER to the first standby. @returns the figures `NAMEP50` and `NAMEP99` */
+export async function delayRound(
+  name: string,
+  lab: Lab,
+  rate: number = defaultRate,
+  { active, traffic }: Pick<Lab, 'active' | 'traffic'> = lab,
+): Promise<Sample> {
+  const paths = {
+    active: namespaceOf(active),
+    standby: namespaceOf(lab.standbys.find((it) => it !== active)!),
   };
-  await run('cold', lab.active, lab.traffic);
-  if (isRaftwall(side)) await load(lab.traffic, 4_000);
-  await run('warm', lab.active, lab.traffic);
+  // Its process has started when it answers.
+  await traffic.finish();
+  const { p50Ms, p99Ms } = await probeLatency(paths, roundMs, () => load(traffic, rate, roundMs));
+  return { [`${name}P50`]: p50Ms, [`${name}P99`]: p99Ms };
+}
+
+async function measure(lab: Lab, side: Side, { rate = defaultRate }: Options): Promise<Sample> {
+  const cold = await delayRound('cold', lab, rate);
+  if (isRaftwall(side)) await load(lab.traffic, rate, 4_000);
+  const warm = await delayRound('warm', lab, rate);
   lab.assertNoFailover();
-  if (!isRaftwall(side)) return sample;
+  if (!isRaftwall(side)) return { ...cold, ...warm };
   await lab.failOver();
   await lab.finishFailover();
   // Both standbys may take the VIPs for a moment.
-  const next = lab.cluster.holder!;
-  const traffic = new FlowTraffic(namespaceOf(next), lab.traffic.next);
-  await run('promoted', next, traffic).finally(() => traffic.end());
-  return sample;
+  const active = lab.cluster.holder!;
+  const traffic = new FlowTraffic(namespaceOf(active), lab.traffic.next);
+  const promoted = await delayRound('promoted', lab, rate, { active, traffic }).finally(() =>
+    traffic.end(),
+  );
+  return { ...cold, ...warm, ...promoted };
 }

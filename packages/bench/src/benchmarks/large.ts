@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { changeMembers, type Firewall, memberAddress, waitFor } from '@raftwall/lab';
 import { fullPauseMsPerEntry } from '@raftwall/replicator';
-import type { Benchmark, Options, Sample, Side } from '../benchmark.ts';
+import type { Benchmark, Options, Sample } from '../benchmark.ts';
 import { fill } from '../lab/flows.ts';
 import { Lab, namespaceOf } from '../lab/lab.ts';
 import { reniceMainThread } from '../lab/launcher.ts';
@@ -32,10 +32,10 @@ A standby restarts once, and its kernel keeps the flows. New members join under 
   sides: ['raftwall', 'release'],
   settings: ['flows', 'rate', 'warm-up'],
   flows: tableFlows,
-  measure: (side, options) => Lab.use(side, options, (lab) => measure(lab, side, options)),
+  measure: (side, options) => Lab.use(side, options, (lab) => measure(lab, options)),
 };
 
-async function measure(lab: Lab, side: Side, options: Options): Promise<Sample[]> {
+async function measure(lab: Lab, options: Options): Promise<Sample[]> {
   const { runs, flows = tableFlows, rate = 1_000 } = options;
   const memory = (): number[] => lab.pids.map((pid) => residentBytes(pid) / 1024 ** 2);
   const emptyMiB = memory()[0]!;
@@ -43,11 +43,11 @@ async function measure(lab: Lab, side: Side, options: Options): Promise<Sample[]
   const table = await fill(lab, flows);
   await sleep(1000 * (options['warm-up'] ?? 20));
   const [activeMiB, ...standbys] = memory();
-  const resync = side === 'release' ? null : await fullResyncShare(lab, flows);
+  const resync = await fullResyncShare(lab, flows);
   const samples = await rest(lab, runs);
   for (const [run, sample] of samples.entries()) {
-    sample['restActive']! += resync?.active ?? 0;
-    sample['restStandby']! += resync?.standby ?? 0;
+    sample['restActive']! += resync.active;
+    sample['restStandby']! += resync.standby;
     Object.assign(
       sample,
       await measureJoin(lab, table, rate, lab.traffic.next + run * rate * timeoutSeconds),

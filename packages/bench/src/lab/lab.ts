@@ -10,7 +10,7 @@ import { startBareRelay } from './bare-relay.ts';
 import { ConntrackdDaemon } from './conntrackd-daemon.ts';
 import { parseCache } from './conntrackd-output.ts';
 import { launcherEnvironment, profileRequest, reniceMainThread } from './launcher.ts';
-import { release, releaseTree } from './release.ts';
+import { releaseTree } from './release.ts';
 
 export interface LabOptions extends Options {
   /** Start keepalived beside conntrackd too, for real packets or a failover. */
@@ -56,10 +56,9 @@ export class Lab {
     options: LabOptions,
     work: (lab: Lab) => Promise<Value>,
   ): Promise<Value> {
-    const node = side === 'release' ? release.node : process.execPath;
     const ours: ClusterOptions = {
       replicationModes: { default: side === 'sync' ? 'sync' : 'async' },
-      environment: (directory) => launcherEnvironment(directory, options.profile !== null, node),
+      environment: (directory) => launcherEnvironment(directory, options.profile !== null),
     };
     const cluster = await Cluster.create({
       sysctls: { 'net.netfilter.nf_conntrack_events': 1 },

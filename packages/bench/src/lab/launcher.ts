@@ -14,11 +14,10 @@ const afterStart = [...unit.matchAll(/^ExecStartPost=[-+]*(.*)$/gm)].map(([, com
 export function launcherEnvironment(
   directory: string,
   isProfiled: boolean,
-  node: string = process.execPath,
 ): Record<string, string> {
   const programs = join(directory, 'bin');
   const profiler = isProfiled ? `--import "${new URL('profiler.js', import.meta.url)}"` : '';
-  const command = `exec nice -n ${processNice - getPriority()} "${node}" ${profiler} "$@"`;
+  const command = `exec nice -n ${processNice - getPriority()} "${process.execPath}" ${profiler} "$@"`;
   mkdirSync(programs, { recursive: true });
   writeFileSync(join(programs, 'node'), `#!/bin/sh\n${command}\n`, { mode: 0o755 });
   return {

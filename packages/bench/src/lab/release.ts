@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { buildOlderTree } from '@raftwall/lab';
 
-/** The side `release`. Its package has the Node.js that built it, which is the system's. */
-export const release = { version: '0.3.0', commit: '252fc33', node: '/usr/bin/node' } as const;
+/** The side `release`. */
+export const release = { version: '0.4.0', commit: '8b71ab8' } as const;
 
 let tree: Promise<string> | undefined;
 

@@ -10,7 +10,6 @@ interface Headline {
 
 const headlines: readonly Headline[] = [
   { name: 'pause', key: 'pause', title: 'Pause with fast failover, ms' },
-  { name: 'burst', key: 'lost', title: 'Flows lost in a crash under overload' },
   { name: 'delay', key: 'warmP50', title: 'Replication delay at 5,000 flows/s, ms' },
   { name: 'packets', key: 'active@5000', title: "Active node's CPU at that rate, µs per flow" },
   { name: 'wrk', key: 'perSecond', title: 'Short HTTP connections a second' },

@@ -1,18 +1,23 @@
-import type { Benchmark, Row, Sample, Side } from '../benchmark.ts';
+import type { Benchmark, Row, Sample, Samples, Side } from '../benchmark.ts';
 import type { MachineFacts } from './machine.ts';
+import { ratiosToRelease } from './ratios.ts';
 import { mean, median } from './statistics.ts';
-
-/** The runs of each side. Runs with the same index are a pair. */
-export type Samples = Readonly<Partial<Record<Side, readonly Sample[]>>>;
 
 interface Result {
   readonly machine: MachineFacts;
   readonly runs: number;
+  /** The version of the side `release`. */
+  readonly release?: string;
   readonly samples: Samples;
 }
 
 /** By the benchmark's name. */
 export type Results = Readonly<Record<string, Result>>;
+
+interface Column {
+  readonly title: string;
+  readonly cell: (row: Row) => string;
+}
 
 const introduction = `- raftwall runs on three firewalls, with TLS and the priorities of its systemd unit. The mode is \`async\` unless \`sync\` is named.
 - conntrackd runs FT-FW on two, unencrypted, with real-time priority and enlarged buffers. The column "conntrackd" has
@@ -36,7 +41,7 @@ export function pageOf(benchmarks: readonly Benchmark[], results: Results): stri
     const runs = result ? ` Runs: ${result.runs}.` : '';
     return [
       `## ${benchmark.title}\n${benchmark.method}${runs}`,
-      tableOf(benchmark, result?.samples ?? {}),
+      tableOf(benchmark, result?.samples ?? {}, result?.release),
       ...own,
     ];
   });
@@ -50,19 +55,30 @@ function originOf(result: Result | undefined): string {
 }
 
 /** A Markdown table, without the columns of sides that the benchmark lacks. */
-export function tableOf({ rows, sides }: Benchmark, samples: Samples): string {
-  const others = columns.filter(([side]) => sides.includes(side));
+export function tableOf(benchmark: Benchmark, samples: Samples, release = 'release'): string {
+  const { rows, sides, showsRelease } = benchmark;
+  const columnOf = (side: Side, title: string): Column => ({
+    title,
+    cell: (row) => summary(row, valuesOf(row, samples[side])),
+  });
+  const others = columns.filter(([side]) => sides.includes(side)).map((it) => columnOf(...it));
+  if (showsRelease) others.push(columnOf('release', release), ratioColumn(rows, samples));
   return [
-    ['measurement', 'raftwall', ...others.map(([, title]) => title)],
+    ['measurement', 'raftwall', ...others.map(({ title }) => title)],
     ['---', '---:', ...others.map(() => '---:')],
     ...rows.map((row) => [
       row.title,
       ownCell(row, samples),
-      ...others.map(([side]) => summary(row, valuesOf(row, samples[side]))),
+      ...others.map(({ cell }) => cell(row)),
     ]),
   ]
     .map((cells) => `| ${cells.join(' | ')} |`)
     .join('\n');
+}
+
+function ratioColumn(rows: readonly Row[], samples: Samples): Column {
+  const ratios = new Map(ratiosToRelease(samples, rows));
+  return { title: 'ratio', cell: ({ key }) => figure(ratios.get(key) ?? Number.NaN) };
 }
 
 function ownCell(row: Row, samples: Samples): string {

@@ -5,6 +5,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import type { Row } from '../../src/benchmark.ts';
 import { benchmarks } from '../../src/benchmarks/all.ts';
 import { cpu } from '../../src/benchmarks/cpu.ts';
+import { start } from '../../src/benchmarks/start.ts';
 import { withHeadlines } from '../../src/report/headline.ts';
 import { commitOf } from '../../src/report/machine.ts';
 import { pageOf, tableOf } from '../../src/report/page.ts';
@@ -29,6 +30,16 @@ function someCheckout(): { directory: string; readme: string } {
 describe('a row', () => {
   it('has the medians, and our range', () => {
     expect(lineOf({}, [1, 2, 9], [1, 8, 10])).toBe('| x | 2 (1 to 9) | 8 |  |');
+  });
+
+  it("has the release's median, and the median ratio of the pairs", () => {
+    const samples = {
+      raftwall: [{ up: 1 }, { up: 2 }, { up: 9 }],
+      release: [{ up: 2 }, { up: 8 }, { up: 10 }],
+    };
+    const table = tableOf(start, samples, '0.4.0');
+    expect(table).toContain('| raftwall | 0.4.0 | ratio |');
+    expect(table).toContain('| 2 (1 to 9) | 8 | 0.5 |');
   });
 
   it('shows that it lacks its figures', () => {
@@ -72,12 +83,12 @@ describe("the README's figures", () => {
   it('follow a recorded run, and the other text stays', () => {
     const { directory, readme } = someCheckout();
     const samples = {
-      raftwall: [{ lost: 9 }, { lost: 1 }, { lost: 4 }],
-      conntrackd: [{ lost: 0 }],
+      raftwall: [{ pause: 9 }, { pause: 1 }, { pause: 4 }],
+      conntrackd: [{ pause: 0 }],
     };
-    recordResults(benchmarks, { burst: { machine: someMachine, runs: 3, samples } }, directory);
+    recordResults(benchmarks, { pause: { machine: someMachine, runs: 3, samples } }, directory);
     const text = readFileSync(readme, 'utf8');
-    expect(text).toMatch(/^before\n.*burst\) \| 4 \| 0 \|.*\nafter\n$/s);
+    expect(text).toMatch(/^before\n.*failover\) \| 4 \| 0 \|.*\nafter\n$/s);
     expect(text).not.toContain('stale');
   });
 

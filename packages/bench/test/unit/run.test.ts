@@ -5,7 +5,8 @@ import { parseWrk } from '../../src/benchmarks/wrk.ts';
 import { arrivals } from '../../src/load/packet-plan.ts';
 import { RateSearch, type RateStep } from '../../src/load/rate-search.ts';
 import { parseOptions } from '../../src/options.ts';
-import { ratiosToRelease, runInTurns } from '../../src/run.ts';
+import { ratiosToRelease } from '../../src/report/ratios.ts';
+import { runInTurns } from '../../src/run.ts';
 
 describe('options', () => {
   it('record only the default method', () => {
