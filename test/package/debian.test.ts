@@ -97,11 +97,6 @@ describe('the Debian package', () => {
     const bundled = run('grep', '-rhoP', '^// \\K.*node_modules/(@[^/]+/)?[^/]+', bundle);
     for (const module of new Set(bundled.trim().split('\n')))
       expect(copyright.includes(`Files: usr/lib/raftwall/${module}/*`), module).toBe(true);
-    // Only conda-forge's build has such sections.
-    for (const section of read('LICENSE.node')
-      .split(/^==== /m)
-      .filter((it) => /^.*: GPL-3/.test(it)))
-      expect(section).toContain('GNU GENERAL PUBLIC LICENSE');
   });
 
   it('forgets at a boot what keepalived was told before it, and at no other time', () => {
@@ -167,13 +162,10 @@ describe('the Debian package on a machine without Node.js', () => {
     expect(root.has('/usr/lib/raftwall/conntrackd')).toBe(true);
   });
 
-  it('has the Node.js 24 of node.sh, whichever one built it, and a code cache that fits', () => {
+  it('has the pinned Node.js 24, whichever one built it, and a code cache that fits', () => {
     const node = (code: string): string => root.run('/usr/lib/raftwall/bin/node', '-p', code);
-    const origin = readFileSync(
-      join(run('bash', 'deploy/packages/node.sh').trim(), 'ORIGIN'),
-      'utf8',
-    );
-    expect(node('process.versions.node').trim()).toBe(/^Node\.js (24\.\S+)/.exec(origin)![1]);
+    const script = readFileSync(join(REPOSITORY, 'deploy/packages/node.sh'), 'utf8');
+    expect(node('process.versions.node')).toBe(/VERSION=(24\..*\n)/.exec(script)![1]);
     const isRejected = `let script;
       vm.Script = class extends vm.Script { constructor(...args) { script = super(...args); } };
       require('${MODULES}/@raftwall/cli/bin/load-bundle.js')();

@@ -67,3 +67,18 @@ it('each use of an older release than the pinned one has a warning', () => {
     stderr: expect.stringContaining('24.1.0 from conda-forge is older than the pinned'),
   });
 });
+
+it("conda-forge's libgcc gets the GPL beside its exception, and no library may lack a license", () => {
+  const { cwd } = withMirror();
+  for (const path of ['conda-meta', 'share/licenses'])
+    mkdirSync(join(cwd, path), { recursive: true });
+  const license = 'GPL-3.0-only WITH GCC-exception-3.1';
+  const record = { name: 'libgcc', license, files: ['libgcc_s.so'], extracted_package_dir: cwd };
+  writeFileSync(join(cwd, 'conda-meta/libgcc.json'), JSON.stringify(record));
+  writeFileSync(join(cwd, 'libgcc_s.so'), '');
+  const args = ['deploy/packages/conda-licenses.mjs', cwd, cwd];
+  const print = (): string => execFileSync('node', args, { cwd, encoding: 'utf8', stdio: 'pipe' });
+  expect.soft(print).toThrow('libgcc has no license text');
+  writeFileSync(join(cwd, 'share/licenses/EXCEPTION'), 'The exception');
+  expect(print()).toMatch(/The exception\s+GNU GENERAL PUBLIC LICENSE/);
+});
