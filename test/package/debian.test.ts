@@ -94,7 +94,13 @@ describe('the Debian package', () => {
     for (const text of ['The LevelDB Authors', 'snappy/COPYING', 'node-addon-api', 'uplot'])
       expect.soft(copyright.includes(text), text).toBe(true);
     const bundle = join(root, MODULES, '@raftwall/daemon/dist');
-    const bundled = run('grep', '-rhoP', '^// \\K.*node_modules/(@[^/]+/)?[^/]+', bundle);
+    const bundled = run(
+      'grep',
+      '-rhoP',
+      '--include=*.cjs',
+      '^// \\K.*node_modules/(@[^/]+/)?[^/]+',
+      bundle,
+    );
     for (const module of new Set(bundled.trim().split('\n')))
       expect(copyright.includes(`Files: usr/lib/raftwall/${module}/*`), module).toBe(true);
   });
@@ -171,6 +177,21 @@ describe('the Debian package on a machine without Node.js', () => {
       require('${MODULES}/@raftwall/cli/bin/load-bundle.js')();
       script.cachedDataRejected`;
     expect(node(isRejected)).toBe('false\n');
+  });
+
+  it('starts raftwalld from its bundle, with a code cache that fits', () => {
+    const spy = `const vm = require('node:vm');
+      vm.Script = class extends vm.Script {
+        constructor(...args) { console.log('rejected:', super(...args).cachedDataRejected); }
+      };`;
+    writeFileSync(join(root.path, 'tmp/spy.cjs'), spy);
+    const output = root.run(
+      'env',
+      'NODE_OPTIONS=--require=/tmp/spy.cjs',
+      '/usr/sbin/raftwalld',
+      '--version',
+    );
+    expect(new Set(output.match(/^rejected: .*/gm))).toEqual(new Set(['rejected: false']));
   });
 
   it('names no directory of the builder, where OpenSSL would read its configuration', () => {

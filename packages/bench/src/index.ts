@@ -1,6 +1,7 @@
 import type { Benchmark } from './benchmark.ts';
 import { benchmarks, unpublished } from './benchmarks/all.ts';
 import { benchCli } from './cli-bench.ts';
+import { writeCodeCache } from './lab/launcher.ts';
 import { release } from './lab/release.ts';
 import { raiseKernelCapacity } from './load/kernel-capacity.ts';
 import { parseOptions, type Request } from './options.ts';
@@ -27,6 +28,7 @@ Names: all, ${[...known.map(({ name }) => name), ...tools.keys()].join(', ')}.
 packages/bench/README.md lists the options.`;
 
 async function run(benchmark: Benchmark, request: Request): Promise<void> {
+  writeCodeCache();
   const flows = request.flows ?? benchmark.flows;
   const restoreKernel = flows === undefined ? null : raiseKernelCapacity(flows, kernelsMax);
   try {

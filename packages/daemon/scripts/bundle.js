@@ -44,6 +44,8 @@ for (const script of scripts) {
       dir: dist,
       entryFileNames: bundleOf(script),
       chunkFileNames: (chunk) => chunkOf(script, chunk.moduleIds.at(-1) ?? script),
+      // Cached code cannot use `import()`.
+      dynamicImportInCjs: false,
       comments: false,
       // For stack traces, and for errors that are named after their class.
       keepNames: true,

@@ -2,6 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { getPriority, setPriority } from 'node:os';
 import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 
 const unit = readFileSync(
   new URL('../../../../deploy/systemd/raftwalld.service', import.meta.url),
@@ -24,6 +25,12 @@ export function launcherEnvironment(
     PATH: `${programs}:${process.env['PATH']}`,
     BENCH_PROFILE_REQUEST: profileRequest(directory),
   };
+}
+
+/** Gives raftwalld a code cache for this Node.js, as it has in a package. Another version may have built the checkout. */
+export function writeCodeCache(): void {
+  const script = new URL('../../../daemon/scripts/code-cache.js', import.meta.url);
+  execFileSync(process.execPath, [fileURLToPath(script)]);
 }
 
 /** The file through which a firewall's profiler gets its requests. */

@@ -37,8 +37,14 @@ it('raftwalld runs its bundle, unless one of its packages was compiled later', (
 });
 
 it('a stack trace of the bundle names the function, and leads to its module', () => {
-  const script = 'require(process.argv[1]).main(null).catch((error) => console.log(error.stack))';
-  const stack = node('--eval', script, join(DAEMON, 'dist/bundle/main.cjs'));
+  const script =
+    'require(process.argv[1]).loadChunk(process.argv[2]).main(null).catch(console.log)';
+  const stack = node(
+    '--eval',
+    script,
+    join(DAEMON, 'bin/cached-chunks.js'),
+    join(DAEMON, 'dist/bundle/main.cjs'),
+  );
   const [, file, line] = /at parseArguments \((.*):(\d+):\d+\)/.exec(stack)!;
   const above = readFileSync(file!, 'utf8').split('\n').slice(0, Number(line));
   expect(above.findLast((it) => it.startsWith('// '))).toBe('// packages/daemon/dist/main.js');
