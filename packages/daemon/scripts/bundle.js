@@ -8,6 +8,8 @@ import { moduleUrls } from './module-urls.js';
 const dist = join(import.meta.dirname, '../dist');
 /** They find their native code beside their own files. */
 const nativeModules = ['koffi', 'msgpackr-extract', 'level'];
+/** `debug` uses it if it is installed, and only development tools install it. */
+const optionalModules = ['supports-color'];
 /** It grows while the bundles are built. */
 const scripts = new Set([join(dist, 'main.js')]);
 
@@ -35,7 +37,7 @@ for (const script of scripts) {
     input: script,
     cwd: join(dist, '../../..'),
     platform: 'node',
-    external: nativeModules,
+    external: [...nativeModules, ...optionalModules],
     plugins: [moduleUrls(addThread)],
     output: {
       // An ES module would run every getter of the built-in modules that it imports, and some of those load much code.
