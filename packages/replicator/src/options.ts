@@ -140,7 +140,7 @@ export interface ApplierOptions {
   readonly batchesInFlightMax: number;
   /** Bytes of waiting deletes; beyond it they are dropped and a reconcile is due. */
   readonly queueBytesMax: number;
-  /** Added to the remaining time of every flow that is not ESTABLISHED TCP (rule K14). */
+  /** Added to the remaining time of every flow that is not ESTABLISHED TCP, and the least timeout of a copy that is (rule K14). */
   readonly holdSeconds: number;
   /** Timeout of ESTABLISHED TCP flows: the kernel's own (nf_conntrack_tcp_timeout_established). */
   readonly tcpEstablishedSeconds: number;

@@ -2,6 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import { type Cluster, conntrackView, plan, waitFor } from '../../src/index.ts';
 import { admitNoNewFlows, type ProtocolFlow, ProtocolFlows } from '../support/protocol-flows.ts';
+import { crash, Sessions } from '../support/sessions.ts';
 import { withCluster } from '../support/with-cluster.ts';
 
 const PORT = 7100;
@@ -61,5 +62,16 @@ it('K14 holds: a UDP stream far longer than its timeout survives, a silent one e
     await stream.goOn();
     expect(await whereIs(cluster, 21_001)).toBe(2);
     stream.close();
+  });
+});
+
+it('K14 holds: TCP sessions survive although their timeout is shorter than the interval of resyncs', async () => {
+  const sysctls = { 'net.netfilter.nf_conntrack_tcp_timeout_established': 8 };
+  await withCluster({ sysctls }, async (cluster) => {
+    const sessions = await Sessions.open(cluster, { sessions: 30 });
+    await sleep(9_000);
+    await crash(cluster, cluster.holder!, sessions);
+    await sessions.expectAllSurvive();
+    await sessions.close();
   });
 });

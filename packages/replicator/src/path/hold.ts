@@ -26,7 +26,7 @@ export const movedSecondsMin = 2;
 /** An established connection with less left is about to expire: it is idle, and the kernel has seen only a part of it. */
 export const expiringSeconds = 150;
 
-/** Apart from established TCP, which has no hold. */
+/** Apart from established TCP, whose hold is a minimum and is not added. */
 const shortLived: ReadonlySet<number> = new Set([Protocol.tcp, Protocol.icmp, Protocol.icmpv6]);
 const longLived: ReadonlySet<number> = new Set([Protocol.sctp, Protocol.dccp]);
 
@@ -56,11 +56,14 @@ export class Hold {
     this.timeouts = options;
   }
 
-  /** Timeout with which a standby injects the flow: the protocol's own for ESTABLISHED TCP, else longer than it has left. */
+  /** Timeout with which a standby injects the flow: at least what it has left, and long enough for a resync to renew it. */
   timeoutSeconds(flow: FlowFields): number {
-    if (isEstablishedTcp(flow))
-      return Math.max(1, this.timeouts.tcpEstablishedSeconds - (this.outageSeconds ?? 0));
-    if (this.outageSeconds !== null) return Math.max(1, flow.timeoutSeconds);
+    const { tcpEstablishedSeconds } = this.timeouts;
+    if (this.outageSeconds !== null) {
+      const establishedSeconds = tcpEstablishedSeconds - this.outageSeconds;
+      return Math.max(1, isEstablishedTcp(flow) ? establishedSeconds : flow.timeoutSeconds);
+    }
+    if (isEstablishedTcp(flow)) return Math.max(tcpEstablishedSeconds, this.#options.holdSeconds);
     return leftSeconds(flow) + this.#lengthOf(flow);
   }
 
@@ -145,14 +148,24 @@ export class Hold {
    * length; a timeout of the kernel's own that is as long is hardly shortened, since the row's is about as long.
    */
   isHeld(row: FlowFields, entry: FlowFields): boolean {
-    if (isEstablishedTcp(row) || isEstablishedTcp(entry) || this.isFixed(entry)) return false;
-    if (!isTimed(entry)) return false;
+    if (!isTimed(entry) || this.isFixed(entry)) return false;
+    if (isEstablishedTcp(entry)) return this.#isHeldConnection(entry);
+    if (isEstablishedTcp(row)) return false;
     // No hold is that long: the entry got it for being worn.
     if (isHalfOpenTcp(entry) && entry.timeoutSeconds > 2 * this.#options.holdSeconds) return false;
     return this.isExtended(entry) && entry.timeoutSeconds > this.rearmedSeconds(row);
   }
 
-  /** Whether the entry has as much left as a hold always has. */
+  /** Whether an established connection has more left than the kernel gives it. After a packet, a timeout policy explains that. */
+  #isHeldConnection(entry: FlowFields): boolean {
+    return (
+      entry.timeoutSeconds > this.timeouts.tcpEstablishedSeconds &&
+      entry.timeoutSeconds <= this.#options.holdSeconds &&
+      !hasTrackedPackets(entry)
+    );
+  }
+
+  /** Whether an entry other than established TCP has as much left as a hold always has. */
   isExtended(entry: FlowFields): boolean {
     return !isEstablishedTcp(entry) && entry.timeoutSeconds > 0.4 * this.#lengthOf(entry);
   }
@@ -166,7 +179,9 @@ export class Hold {
 
   /** The time since the entry's last packet, in whole seconds. A packet gives an established connection its whole timeout, unless data is unacknowledged. */
   idleMs(entry: FlowFields, roundsUp = false): number {
-    const whole = this.timeouts.tcpEstablishedSeconds;
+    const whole = this.#isHeldConnection(entry)
+      ? this.#options.holdSeconds
+      : this.timeouts.tcpEstablishedSeconds;
     const isKnown = isOpenTcp(entry) && 2 * entry.timeoutSeconds > whole;
     return isKnown ? 1_000 * Math.max(0, whole - entry.timeoutSeconds - Number(!roundsUp)) : 0;
   }
@@ -217,7 +232,7 @@ export function outlives(closedRow: FlowFields, entrySeconds = 0): boolean {
   return leftSeconds(closedRow) - entrySeconds > movedSecondsMin;
 }
 
-/** Whether the protocol's own long timeout counts, which is no hold and neither touched nor re-armed. */
+/** Whether the flow has the timeout of established TCP. Its renewals are not committed. */
 export function isEstablishedTcp(flow: FlowFields): boolean {
   if (flow.protocol !== Protocol.tcp) return false;
   // The kernel tells neither state nor timeout of a flow in a flowtable; only established ones get there.

@@ -1,4 +1,5 @@
 import { FlowAttribute, type FlowRecord } from '@raftwall/flow-table';
+import { ConntrackTcpFlag } from '@raftwall/netlink/constants';
 import { describe, expect, it } from 'vitest';
 import { applierDefaults } from '../../src/options.ts';
 import { Hold } from '../../src/path/hold.ts';
@@ -41,6 +42,22 @@ describe('K14 holds that ran down', () => {
       true,
       false,
     ]);
+  });
+});
+
+describe('K14 holds of established TCP with a timeout of 40 s', () => {
+  const short = new Hold({ ...applierDefaults, tcpEstablishedSeconds: 40 });
+  const copy = flowOf({ timeoutSeconds: 500 });
+
+  it('are not confused with a timeout policy', () => {
+    const used = flowOf({ timeoutSeconds: 500 });
+    used.tcpFlagsOriginal |= ConntrackTcpFlag.maxAckSet;
+    const entries = [copy, used, flowOf({ timeoutSeconds: 3_600 })];
+    expect(entries.map((entry) => short.isHeld(flowOf(), entry))).toEqual([true, false, false]);
+  });
+
+  it('do not look like a recent packet', () => {
+    expect(short.idleMs(copy, true)).toBe(100_000);
   });
 });
 

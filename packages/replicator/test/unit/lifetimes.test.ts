@@ -206,6 +206,36 @@ describe('K14 promotion', () => {
   });
 });
 
+describe('K14 a short timeout for established TCP', () => {
+  async function clusterWithConnection(tcpEstablishedSeconds: number): Promise<FakeCluster> {
+    const cluster = await activeCluster();
+    for (const { kernel, replicator } of cluster.nodes) {
+      kernel.flowTimeouts = { ...kernel.flowTimeouts, tcpEstablishedSeconds };
+      await replicator.reconcileNow('test');
+    }
+    cluster.node('fw1').kernel.born(flowOf({ timeoutSeconds: tcpEstablishedSeconds }));
+    await cluster.clock.advance(100);
+    return cluster;
+  }
+
+  it('does not apply to a copy, which a resync renews long before it expires', async () => {
+    const cluster = await clusterWithConnection(40);
+    const { kernel } = cluster.node('fw2');
+    expect(kernel.get(flowOf())?.timeoutSeconds).toBe(600);
+    kernel.get(flowOf())!.timeoutSeconds = 299;
+    await cluster.clock.advance(31_000);
+    expect(kernel.get(flowOf())?.timeoutSeconds).toBe(600);
+  });
+
+  it('applies again after a promotion', async () => {
+    const cluster = await clusterWithConnection(40);
+    cluster.node('fw2').setVrrp('MASTER');
+    cluster.node('fw1').setVrrp('BACKUP');
+    await cluster.clock.advance(3_000);
+    expect(cluster.node('fw2').kernel.get(flowOf())?.timeoutSeconds).toBe(40);
+  });
+});
+
 describe('K14 flowtables', () => {
   const OFFLOAD = 1 << 14;
   const dns = { ...udp, timeoutSeconds: 30 };

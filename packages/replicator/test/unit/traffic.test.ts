@@ -158,6 +158,17 @@ describe('the views', () => {
     expect(fw3.health.carriers).toEqual(['fw2']);
   });
 
+  it('do not take the extended timeout of a copy for that of unacknowledged data', async () => {
+    const { fw1, fw2, fw3, forward, answer } = await site();
+    const { kernel } = fw2.node;
+    kernel.flowTimeouts = { ...kernel.flowTimeouts, tcpEstablishedSeconds: 40 };
+    fw1.node.kernel.born(seen(true, true));
+    await forward(5, fw1, fw2);
+    kernel.unobserved(seen(false, false, 300));
+    const { nodes } = await answer(fw3.admin.verify(false));
+    expect(nodes.map(({ traffic }) => traffic?.tcpFlows)).toEqual([1, 0, 0]);
+  });
+
   it('stay plain through a failover, and the last packets of the former MASTER', async () => {
     const { fw1, fw2, fw3, forward } = await site();
     fw1.node.setVrrp('BACKUP');

@@ -127,9 +127,10 @@ export class CarriedFlows {
     // A packet replaces a standby's extended timeout by the protocol's own.
     if (entry.protocol !== Protocol.tcp) return isForwarding() && !hold.isExtended(entry);
     if (!isOpenTcp(entry)) return false;
-    // Injection gives an entry the whole timeout too, but never the short one.
-    if (isRenewedTo(entry, shortSeconds)) return true;
-    return isTracked && isRenewedTo(entry, hold.rearmedSeconds(entry));
+    const wholeSeconds = hold.rearmedSeconds(entry);
+    // Injection gives an entry the whole timeout too, but never the short one. The kernel applies that only if it is shorter.
+    if (shortSeconds < wholeSeconds && isRenewedTo(entry, shortSeconds)) return true;
+    return isTracked && isRenewedTo(entry, wholeSeconds);
   }
 }
 
