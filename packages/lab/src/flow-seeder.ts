@@ -23,6 +23,18 @@ export async function seedFlows(
   );
 }
 
+/** Puts idle UDP streams into it, which outlast a test. */
+export async function seedStreams(
+  namespace: Namespace,
+  options: { readonly count: number; readonly directory: string },
+): Promise<void> {
+  await load(
+    namespace,
+    options.directory,
+    Array.from({ length: options.count }, (_, i) => streamLine(i)),
+  );
+}
+
 /** Puts flows of forged sources into it, as a SYN flood makes them: nobody answers, and they end after five seconds. */
 export async function floodFlows(
   namespace: Namespace,
@@ -59,6 +71,12 @@ function seedLine(i: number): string {
     `-I -p tcp -s ${source} -d ${plan.hostB} --sport ${port} --dport ${service}` +
     ` --state ESTABLISHED --status ASSURED,SEEN_REPLY --timeout 86400${nat}\n`
   );
+}
+
+function streamLine(i: number): string {
+  const source = `10.50.0.${1 + Math.floor(i / PORTS_PER_SOURCE)}`;
+  const port = 10_000 + (i % PORTS_PER_SOURCE);
+  return `-I -p udp -s ${source} -d ${plan.hostB} --sport ${port} --dport 53 --status ASSURED,SEEN_REPLY --timeout 3000\n`;
 }
 
 function floodLine(i: number): string {

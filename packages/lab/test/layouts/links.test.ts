@@ -4,7 +4,14 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { dropPackets } from '../../src/faults/dropped-packets.ts';
-import { Arrivals, firewallAddresses, Traffic } from '../../src/index.ts';
+import {
+  Arrivals,
+  type Cluster,
+  type Firewall,
+  firewallAddresses,
+  Traffic,
+} from '../../src/index.ts';
+import { crash, Sessions } from '../support/sessions.ts';
 import { withCluster } from '../support/with-cluster.ts';
 
 /** Each breaks fw1's member link, and returns its repair. */
@@ -31,6 +38,31 @@ function addSpare({ directory, index, raftwall }) {
   raftwall.signal('SIGHUP');
 }
 
+/** Waits until its links to both peers have these states. */
+async function expectLinks({ id, raftwall }: Firewall, states: string): Promise<void> {
+  const read = async () =>
+    (await raftwall.status()).members
+      .filter((member) => member.id !== id)
+      .map(({ links }) => links?.map((it) => it.state).join());
+  await expect.poll(read, { interval: 200 }).toEqual([states, states]);
+}
+
+async function roles(
+  cluster: Cluster,
+): Promise<{ term: number; leader: string | null; epoch: number }[]> {
+  const statuses = [...(await cluster.statuses()).values()];
+  return statuses.map(({ term, leader, epoch }) => ({ term, leader, epoch }));
+}
+
+/** Also waits until the active node has taken the leadership, which raises the term. */
+async function addSpares(cluster: Cluster): Promise<void> {
+  cluster.firewalls.forEach(addSpare);
+  for (const firewall of cluster.firewalls) await expectLinks(firewall, 'in-use,spare');
+  await expect
+    .poll(async () => (await roles(cluster)).map(({ leader }) => leader))
+    .toEqual(['fw1', 'fw1', 'fw1']);
+}
+
 it.each(Object.keys(faults))(
   'a member link that %s under 1,000 connections a second changes neither term nor MASTER, and a later crash loses no session',
   (name) =>
@@ -39,46 +71,26 @@ it.each(Object.keys(faults))(
       async (cluster) => {
         const [fw1, fw2] = cluster.firewalls;
         const hosts = { a: cluster.topology.hostA, b: cluster.topology.hostB };
-        const expectLinks = (states) =>
-          expect
-            .poll(
-              async () =>
-                (await fw1.raftwall.status()).members
-                  .slice(1)
-                  .map(({ links }) => links?.map((it) => it.state).join()),
-              { interval: 200 },
-            )
-            .toEqual([states, states]);
-        const roles = async () =>
-          [...(await cluster.statuses()).values()].map(({ term, leader, epoch }) => [
-            term,
-            leader,
-            epoch,
-          ]);
         const problems = async () =>
           (await fw2.raftwall.status()).health.problems.map((it) => it.code);
-        cluster.firewalls.forEach(addSpare);
-        await expectLinks('in-use,spare');
-        await expect
-          .poll(async () => (await roles()).map((it) => it[1]))
-          .toEqual(['fw1', 'fw1', 'fw1']);
-        const before = await roles();
+        await addSpares(cluster);
+        const before = await roles(cluster);
         const traffic = await Traffic.open(hosts, { sessions: 20 });
         const arrivals = await Arrivals.start(hosts, { perSecond: 5 });
 
         const repair = await faults[name](cluster);
-        await expectLinks('down,in-use');
+        await expectLinks(fw1, 'down,in-use');
         await expect.poll(problems).toContain('member-link-down');
         await repair();
-        await expectLinks('spare,in-use');
+        await expectLinks(fw1, 'spare,in-use');
         await traffic.openIdle(1_000, 15_000);
-        await expectLinks('in-use,spare');
+        await expectLinks(fw1, 'in-use,spare');
         await expect.poll(problems).not.toContain('member-link-down');
         await faults[name](cluster);
         await sleep(3_000);
         await traffic.stopOpening();
         await sleep(200);
-        expect([await roles(), cluster.holder.id]).toEqual([before, 'fw1']);
+        expect([await roles(cluster), cluster.holder.id]).toEqual([before, 'fw1']);
 
         const crashedAtMs = Date.now();
         await fw1.powerLoss();
@@ -96,3 +108,20 @@ it.each(Object.keys(faults))(
       },
     ),
 );
+
+it('the loss of all first links at once changes neither term nor MASTER, and a later crash loses no session', () =>
+  withCluster({ tls: true }, async (cluster) => {
+    const { firewalls, topology } = cluster;
+    await addSpares(cluster);
+    const before = await roles(cluster);
+    await Promise.all(firewalls.map(({ index }) => topology.setLink(index, 'members', 'down')));
+    const [sessions] = await Promise.all([Sessions.open(cluster, { sessions: 30 }), sleep(6_000)]);
+    for (const firewall of firewalls) await expectLinks(firewall, 'down,in-use');
+    expect(await roles(cluster)).toEqual(before);
+    expect(cluster.holder?.id).toBe('fw1');
+
+    await crash(cluster, cluster.holder!, sessions);
+    await sessions.expectAllSurvive();
+    await cluster.waitActive();
+    await sessions.close();
+  }));
