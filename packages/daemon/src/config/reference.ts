@@ -14,7 +14,7 @@ It also checks the files and paths that the configuration names, and warns of a 
 | keys and fixed words | any letter case. Ids, names and paths are case-sensitive. |
 | true or false | also \`yes\`, \`no\`, \`on\`, \`off\`, \`1\`, \`0\` |
 | numbers | with or without quotes; \`1_000_000\`, \`0x10\` |
-| milliseconds | \`3000\`, \`3000ms\`, \`3s\`, \`0.5 s\`, \`1min\` |
+| milliseconds and seconds | a number in the key's unit, or with a unit: \`3000ms\`, \`3s\`, \`0.5 s\`, \`15m\`, \`15min\`, \`2h\`, \`1d\` |
 | bytes | \`64MiB\` and \`64M\` are powers of 1024, \`64MB\` of 1000 |
 | ids and names | numbers too, as typed: \`01\` is not \`1\` |
 | lists | also one value, or values with commas and no brackets |

@@ -33,14 +33,20 @@ export const vrrpName: Reader<string> = {
   },
 };
 
+type Suffixes = readonly (readonly [pattern: RegExp, factor: number])[];
+
+const millisecondsPerSuffix: Suffixes = [
+  [/^(ms|msecs?|milliseconds?)$/, 1],
+  [/^(s|secs?|seconds?)$/, 1000],
+  [/^(m|mins?|minutes?)$/, 60_000],
+  [/^(h|hours?)$/, 3_600_000],
+  [/^(d|days?)$/, 86_400_000],
+];
+
 /** The suffixes of each unit with their factors. A size's single letter is binary, as in systemd. */
-const suffixes: Readonly<Record<string, readonly (readonly [RegExp, number])[]>> = {
-  milliseconds: [
-    [/^(ms|msecs?|milliseconds?)$/, 1],
-    [/^(s|secs?|seconds?)$/, 1000],
-    [/^(m|mins?|minutes?)$/, 60_000],
-    [/^(h|hours?)$/, 3_600_000],
-  ],
+const suffixes: Readonly<Record<string, Suffixes>> = {
+  milliseconds: millisecondsPerSuffix,
+  seconds: millisecondsPerSuffix.map(([pattern, ms]) => [pattern, ms / 1000]),
   bytes: [
     [/^(b|bytes?)$/, 1],
     [/^k(ib?)?$/, 2 ** 10],
