@@ -13,13 +13,15 @@ import type { ClusterSettings, PriorityBand } from '@raftwall/daemon/setup';
 import { CommandError } from '../errors.ts';
 import { runRaftwalld } from '../raftwalld.ts';
 import { configOf, type Follow, type OwnSettings } from './config-text.ts';
-import { conntrackdSections, disableConntrackdScripts } from './conntrackd.ts';
+import { conntrackdSections } from './conntrackd.ts';
 import { type FileChange, keepalivedChanges } from './file-changes.ts';
 import { KeepalivedEdits, type Tuning } from './keepalived-edits.ts';
 import { unitWith } from './keepalived-units.ts';
 import type { Machine } from './machine.ts';
 import { placeFirst, placeJoiner } from './placement.ts';
 import { type Grant, readAccessFor } from './read-access.ts';
+import type { Hook } from './scripts/hooks.ts';
+import { reviewScripts } from './scripts/review.ts';
 import { SourceEditor } from './source-editor.ts';
 import { vipsOf } from './vrrp-settings.ts';
 
@@ -37,6 +39,8 @@ export interface Plan {
   /** The priorities to store for later joins. */
   readonly bands: readonly PriorityBand[];
   readonly stopsConntrackd: boolean;
+  /** The site's scripts that still use conntrackd. With any, only a trial can start. */
+  readonly scriptConflicts: readonly Hook[];
   readonly notes: readonly string[];
 }
 
@@ -92,8 +96,13 @@ export async function planNode(
   const tuning = { bands: settings.bands, place: config.node.join ? placeJoiner : placeFirst };
   const plan = await planFirewall(config, tuning, machine, config.node.join);
   const generated = hasVrrp && source === null ? await generate(text, machine) : [];
+  // `init` and a trial leave conntrackd running, but the operator must know now what would stop the migration later.
+  const keepsConntrackd = !config.node.join || !config.kernel.apply;
+  const preview = source !== null && keepsConntrackd ? await reviewScripts(source, machine) : null;
   return {
     ...plan,
+    scriptConflicts: preview?.conflicts ?? plan.scriptConflicts,
+    notes: [...plan.notes, ...(preview?.notes ?? [])],
     configChange: { ...file, rights: { mode: 0o640, owner } },
     keepalivedChanges: [...plan.keepalivedChanges, ...generated],
   };
@@ -118,6 +127,7 @@ export async function planFirewall(
     grants: [],
     bands,
     stopsConntrackd,
+    scriptConflicts: [],
     notes,
   };
   const source = isLive && config.vrrp ? readKeepalived(machine, config.node.id) : null;
@@ -125,8 +135,10 @@ export async function planFirewall(
   requireReadable(source, machine);
   const editor = new SourceEditor(source.top);
   const edits = new KeepalivedEdits(source, editor, machine);
+  const scripts = retiresConntrackd ? await reviewScripts(source, machine) : null;
+  notes.push(...(scripts?.notes ?? []));
   try {
-    if (retiresConntrackd) notes.push(...(await disableConntrackdScripts(source, editor)));
+    for (const it of scripts?.obsolete ?? []) editor.disable(it);
     if (tuning !== null) bands = edits.apply(config, tuning);
   } catch (error) {
     throw explanation(error);
@@ -135,7 +147,13 @@ export async function planFirewall(
   notes.push(...source.conf.remarks.map(({ text }) => text), ...edits.notes, ...closed);
   const contents = editor.result();
   requireBelowRoot([...contents.keys(), ...grants.map(({ path }) => path)], machine);
-  return { ...plan, grants, bands, keepalivedChanges: keepalivedChanges(contents, source.file) };
+  return {
+    ...plan,
+    grants,
+    bands,
+    scriptConflicts: scripts?.conflicts ?? [],
+    keepalivedChanges: keepalivedChanges(contents, source.file),
+  };
 }
 
 /** With `--root`, an absolute include must not lead to an edit of the system's own files. */

@@ -16,6 +16,8 @@ import type { Issuer } from './issuer.ts';
 import type { Machine, MachineOptions } from './machine.ts';
 import type { Plan } from './plan.ts';
 import { applyGrant, grantText } from './read-access.ts';
+import { recordCalls } from './scripts/call-record.ts';
+import { conflictError } from './scripts/review.ts';
 import { Services } from './services.ts';
 import {
   activateKeepalived,
@@ -67,6 +69,7 @@ export async function carryOut(
 ): Promise<void> {
   const { plan, machine } = setup;
   const isDryRun = options.dryRun === true;
+  await requireSeparateScripts(setup, isDryRun);
   const services = options.start ? await Services.find(machine.root) : null;
   const changes = [...plan.keepalivedChanges, ...(plan.configChange ? [plan.configChange] : [])];
   const hasChanges = changes.length + plan.grants.length > 0;
@@ -106,6 +109,14 @@ export async function carryOut(
   if (failure === null) return;
   const problem = `${plan.config.node.id} is a member, but ${JOIN_CHECK_FAILED}${failure}`;
   throw new CommandError(problem, fixAndRepeat);
+}
+
+/** @throws {CommandError} If the firewall would go live while a script of the site uses conntrackd. */
+async function requireSeparateScripts({ plan, machine }: Setup, isDryRun: boolean): Promise<void> {
+  if (plan.scriptConflicts.length === 0) return;
+  // The record must outlast a refusal, because the operator then removes the calls.
+  if (!isDryRun) await recordCalls(plan.scriptConflicts, machine);
+  if (plan.config.kernel.apply) throw conflictError(plan.scriptConflicts);
 }
 
 function planText(setup: Setup, changes: readonly FileChange[], services: Services | null): string {

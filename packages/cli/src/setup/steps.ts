@@ -49,8 +49,9 @@ export async function runSteps(
   if (!dryRun && !yes) await confirm((text) => terminal.err((json ? plan : '') + text));
   for (const { run } of dryRun ? [] : own) await run!();
   const files = changes.map((it) => ({ path: it.path, backup: it.backup, diff: diffOf(it) }));
+  const left = next.length > 0 ? `Left to you:\n${listText(next)}` : '';
   const outcome = dryRun
-    ? 'Dry run: nothing was changed.\n'
+    ? `${left}Dry run: nothing was changed.\n`
     : `Done.${next.length > 0 ? ' Next:' : ''}\n${listText(next)}`;
   await terminal.out(json ? jsonText({ dryRun, files, steps: texts, next }) : outcome);
 }

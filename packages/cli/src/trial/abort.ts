@@ -32,6 +32,7 @@ import {
   readOriginals,
   restoreSettings,
 } from './originals.ts';
+import { scriptSteps } from './script-steps.ts';
 
 interface Abort extends Member {
   readonly services: Services | null;
@@ -39,6 +40,7 @@ interface Abort extends Member {
   readonly status: NodeStatus | null;
   readonly originals: Originals | null;
   readonly changes: readonly FileChange[];
+  readonly scripts: readonly Step[];
   /** This firewall has been live, so conntrackd and keepalived have to be put back. */
   readonly wasLive: boolean;
   readonly hasConntrackd: boolean;
@@ -88,10 +90,12 @@ async function planAbort(member: Member, options: CommonOptions): Promise<Abort>
     );
   if (carries && isLive && live.length > 0) await requireWayBack(member, live);
   const wasLive = isLive || originals !== null;
+  const changes = wasLive ? removalChanges(config, machine, originals && editsOf(originals)) : [];
   return {
     ...{ ...member, status, originals, wasLive, hasConntrackd },
     services: options.start ? await Services.find(machine.root) : null,
-    changes: wasLive ? removalChanges(config, machine, originals && editsOf(originals)) : [],
+    changes,
+    scripts: await scriptSteps(member, changes, wasLive && hasConntrackd),
     dependents: carries ? idsText(live) : '',
   };
 }
@@ -133,6 +137,7 @@ function stepsOf(plan: Abort): readonly Step[] {
   const others = status?.members.filter(({ id }) => id !== status.node) ?? [];
   return [
     ...(carries.includes(true) ? asMaster : [raftwalld, conntrackd, keepalived]).flat(),
+    ...plan.scripts,
     ...(originals ? [restoreStep(originals, plan)] : []),
     ...(dependents === '' ? [moveStep(plan)] : []),
     ...(others.length > 0
