@@ -6,7 +6,7 @@ import { Machine, vipChanges } from './machine.ts';
 
 export const SESSIONS = 200;
 export const KEEPALIVED = 'etc/keepalived/keepalived.conf';
-const CONNTRACKD = 'etc/conntrackd/conntrackd.conf';
+export const CONNTRACKD = 'etc/conntrackd/conntrackd.conf';
 export const SCRIPT = 'etc/conntrackd/primary-backup.sh';
 /** A BACKUP with a higher priority takes over within four adverts. */
 export const TAKEOVER_MS = 5_000;
@@ -90,3 +90,14 @@ export async function expectUndisturbed({ traffic, moves }: Pair): Promise<void>
 /** Both VIPs in one sync group. @param lines of each instance */
 export const keepalivedOfPair = (script: string, lines: string): string =>
   syncGroup(script) + instance(0, lines) + instance(1, lines);
+
+export async function startTrial(first: Machine, second: Machine): Promise<void> {
+  const printed = [
+    await first.raftwall('init', '--trial', '--name', 'edge', ...first.own),
+    await second.raftwall('join', await first.token(), ...second.own),
+  ];
+  expect(printed.join('')).not.toMatch(/^error/m);
+}
+
+export const trial = (machine: Machine, verb: string): Promise<string> =>
+  machine.raftwall('trial', verb, '--root', machine.root, '--yes');

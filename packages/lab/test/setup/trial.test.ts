@@ -10,20 +10,13 @@ import {
   keepalivedOfPair,
   runningPair,
   SCRIPT,
+  startTrial,
+  trial,
 } from './conntrackd-pair.ts';
 
 const CONFIG = 'etc/raftwall/raftwall.yaml';
-const trial = (machine, verb) => machine.raftwall('trial', verb, '--root', machine.root, '--yes');
 const services = (machine) =>
   Promise.all(['raftwalld', 'conntrackd'].map((it) => machine.isActive(it)));
-
-async function startTrial(first, second) {
-  const printed = [
-    await first.raftwall('init', '--trial', '--name', 'edge', ...first.own),
-    await second.raftwall('join', await first.token(), ...second.own),
-  ];
-  expect(printed.join('')).not.toMatch(/^error/m);
-}
 
 async function interruptAccept(machine, signal) {
   const child = machine.spawnRaftwall('trial', 'accept', '--root', machine.root, '--yes');
