@@ -106,11 +106,12 @@ describe('a script with the usual name stays enabled', () => {
   it.each([
     ['without calls', withLine(ROUTE).replace(/\$CONNTRACKD_BIN .*/g, ':'), /^$/],
     ['with a function that is not used', `old() { conntrackd -c; }\n${ROUTE}`, /^$/],
+    ['that restarts another service', 'service dnsmasq restart', /^$/],
     ['as a binary', readFileSync('/bin/true'), /conf:\d+: .*primary-backup.sh is a binary/],
     ['in Python', '#!/usr/bin/python3\n# no conntrackd\nprint(1)', /is not a shell script/],
     ['above the size limit', '#'.repeat(2 ** 20 + 1), /is larger than 1 MiB/],
     ['with an unknown command', '$(cat /run/next)', /sh:1: the command is known only/],
-    ['with endless recursion', '"$0" x "$@"; "$0" y "$@"', /more than 200 scripts/],
+    ['with endless recursion', '"$0" x "$@"; "$0" y "$@"', /run each other too often/],
   ])('%s', async (_, script, note) => {
     expect(await migrate(site({ [USUAL]: script }, notify))).toEqual({
       isDisabled: false,
@@ -184,6 +185,7 @@ describe('init refuses, and names the line', () => {
     'on_primary() { conntrackd -c; }; on_$2',
     'retry() { shift; "$@"; }; retry 3 conntrackd -c',
     `CT=(conntrackd -C /x); "\${CT[@]}" -c`,
+    'a() { $X; }; b() { $X; }; c() { $X; }; "$0" x "$@"; "$0" y "$@"; /site/primary-backup.sh',
     '$CONNTRACKD -c',
     'if conntrackd -s; then',
   ])('of a call: %s', async (line) => {

@@ -19,15 +19,25 @@ const bytesMax = 2 ** 20;
 /** Finds the programs that scripts name: below `--root` first, and then on this machine. */
 export class ProgramFiles {
   readonly #root: string;
+  readonly #found = new Map<string, string | null>();
+  readonly #systemDirectories: readonly string[];
 
   constructor(root: string) {
     this.#root = root;
+    this.#systemDirectories = [...systemDirectories, '/etc/init.d'].flatMap((it) =>
+      this.#places(it),
+    );
   }
 
   /** @param directories where a relative name is searched */
   find(name: string, directories: readonly string[]): string | null {
+    const key = [name, ...directories].join('\0');
+    const known = this.#found.get(key);
+    if (known !== undefined) return known;
     const paths = name.startsWith('/') ? [name] : directories.map((it) => join(it, name));
-    return paths.flatMap((it) => this.#places(it)).find(mayExist) ?? null;
+    const path = paths.flatMap((it) => this.#places(it)).find(mayExist) ?? null;
+    this.#found.set(key, path);
+    return path;
   }
 
   /** The paths that match a `*` in the last component. */
@@ -48,9 +58,7 @@ export class ProgramFiles {
 
   /** Whether the path is in a directory of the distribution's programs. */
   isSystem(path: string): boolean {
-    return [...systemDirectories, '/etc/init.d'].some((it) =>
-      this.#places(it).includes(dirname(path)),
-    );
+    return this.#systemDirectories.includes(dirname(path));
   }
 
   #places(path: string): readonly string[] {
@@ -81,8 +89,7 @@ export function statsOf(path: string): Stats | null {
 /** A directory that this user cannot enter may hold the file. */
 function mayExist(path: string): boolean {
   try {
-    statSync(path);
-    return true;
+    return statSync(path, { throwIfNoEntry: false }) !== undefined;
   } catch (error) {
     return (error as NodeJS.ErrnoException).code === 'EACCES';
   }

@@ -27,7 +27,11 @@ interface Invocation {
   readonly isSourced?: boolean;
 }
 
-const scriptsMax = 200;
+/** Beyond this, only the scripts that have not been read yet are followed. */
+const scriptsMax = 100;
+const depthMax = 10;
+/** Marks a script of the site among the distribution's programs. */
+const failoverWord = /conntrackd|keepalived|primary-backup/;
 
 /** Finds the effects of one command, and of the scripts that it runs. A command that is not known counts as an action of the site. */
 export class ProgramReader {
@@ -35,6 +39,7 @@ export class ProgramReader {
   readonly #lockFile: string | null;
   /** The command lines of the scripts that are being read. */
   readonly #open = new Set<string>();
+  readonly #seen = new Set<string>();
   #scripts = 0;
 
   constructor({ root, lockFile }: ProgramReaderOptions) {
@@ -141,7 +146,10 @@ export class ProgramReader {
       const unchecked = effect('unchecked', at, `${path} is a binary`);
       return isUser ? [unchecked, effect('call', at, path)] : [unchecked];
     }
-    return this.#nested([path, ...args].join(' '), at, () => {
+    // Some branch of a tool such as `service` runs every init script, including conntrackd's.
+    const isTool = this.#files.isSystem(path) && !isSourced && !failoverWord.test(content.text);
+    if (isTool) return [effect('own', at, path)];
+    return this.#nested(path, args, at, () => {
       if (content.kind !== 'shell') return this.#otherLanguage(path, content.text, invocation);
       const reader = isSourced ? shell : this.#newShell([path, ...args], shell);
       return reader.readFile(path, content.text);
@@ -159,15 +167,23 @@ export class ProgramReader {
   }
 
   #inline(code: string, at: Span, shell: ShellReader): readonly Effect[] {
-    return this.#nested(code, at, () => shell.readInline(code, at));
+    return this.#nested(code, [], at, () => shell.readInline(code, at));
   }
 
   /** A script that runs itself with the same arguments has no further effects. */
-  #nested(commandLine: string, at: Span, read: () => readonly Effect[]): readonly Effect[] {
+  #nested(
+    script: string,
+    args: readonly string[],
+    at: Span,
+    read: () => readonly Effect[],
+  ): readonly Effect[] {
+    const commandLine = [script, ...args].join(' ');
     if (this.#open.has(commandLine)) return [];
     this.#scripts += 1;
-    if (this.#scripts > scriptsMax)
-      return [effect('unchecked', at, `more than ${scriptsMax} scripts are run`)];
+    const isOverLimit = this.#scripts > scriptsMax && this.#seen.has(script);
+    if (isOverLimit || this.#open.size > depthMax)
+      return [effect('unchecked', at, 'the scripts run each other too often')];
+    this.#seen.add(script);
     this.#open.add(commandLine);
     const effects = read();
     this.#open.delete(commandLine);

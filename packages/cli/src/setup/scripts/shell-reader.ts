@@ -17,7 +17,8 @@ interface ShellFunction {
   readonly locate: Locate;
 }
 
-const functionCallsMax = 2_000;
+/** Beyond this, only the functions that have not been read yet are followed. */
+const functionCallsMax = 300;
 
 /** Reads the code of one shell process, through all its branches. It runs nothing. */
 export class ShellReader {
@@ -25,6 +26,7 @@ export class ShellReader {
   readonly #readCommand: CommandReader;
   readonly #functions: ShellFunction[] = [];
   readonly #running = new Set<ShellFunction>();
+  readonly #seen = new Set<ShellFunction>();
   #functionCalls = 0;
 
   constructor(values: ShellValues, readCommand: CommandReader) {
@@ -90,7 +92,9 @@ export class ShellReader {
       this.#trackBuiltin(program, rest);
       const isComputed = program.includes(UNKNOWN);
       const functions = this.#functions.filter((it) => isComputed || it.name === program);
-      const effects = functions.flatMap((it) => this.#callFunction(it, rest, at));
+      const effects = functions.flatMap((it) =>
+        isComputed && this.#seen.has(it) ? [] : this.#callFunction(it, rest, at),
+      );
       if (functions.length > 0 && !isComputed) return throughCall(effects, at, program);
       if (program === UNKNOWN && /conntrackd/i.test(name.text))
         effects.push(effect('call', at, name.text));
@@ -108,9 +112,11 @@ export class ShellReader {
 
   #callFunction(callee: ShellFunction, args: readonly string[], at: Span): readonly Effect[] {
     this.#functionCalls += 1;
-    if (this.#running.has(callee) || this.#functionCalls > functionCallsMax)
-      return [effect('unchecked', at, 'the functions are nested too deeply')];
+    const isOverLimit = this.#functionCalls > functionCallsMax && this.#seen.has(callee);
+    if (this.#running.has(callee) || isOverLimit)
+      return [effect('unchecked', at, `${callee.name} calls itself, or is called too often`)];
     const { positional } = this.values;
+    this.#seen.add(callee);
     this.#running.add(callee);
     this.values.positional = [...positional.slice(0, 1), ...args];
     const effects = this.#visit(callee.body, callee.locate);
