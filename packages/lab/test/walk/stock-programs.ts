@@ -21,9 +21,11 @@ const natRules = [
   `-d ${masqueraded.server} -j MASQUERADE --random-fully`,
 ];
 
-const zone = (name, device, more = '') =>
+/** NetworkManager assigns its interfaces to firewalld's zones. */
+const zones = { eth0: 'wan', eth1: 'lan', eth2: 'members' };
+const zone = (device, more = '') =>
   file(
-    `/etc/firewalld/zones/${name}.xml`,
+    `/etc/firewalld/zones/${zones[device]}.xml`,
     `<zone><interface name="${device}"/><protocol value="vrrp"/>${more}</zone>`,
   );
 
@@ -58,7 +60,7 @@ export const programs = {
       eachLink(index, (name, address) =>
         file(
           `/etc/NetworkManager/system-connections/${name}.nmconnection`,
-          `[connection]\nid=${name}\ntype=ethernet\ninterface-name=${name}
+          `[connection]\nid=${name}\ntype=ethernet\ninterface-name=${name}\nzone=${zones[name]}
           [ipv4]\nmethod=manual\naddress1=${address}\n[ipv6]\nmethod=link-local`,
         ),
       ),
@@ -100,9 +102,9 @@ export const programs = {
   firewalld: {
     packages: 'firewalld iptables',
     script: () => [
-      zone('wan', 'eth0'),
-      zone('lan', 'eth1'),
-      zone('members', 'eth2', `<port port="${plan.peerPort}" protocol="tcp"/>`),
+      zone('eth0'),
+      zone('eth1'),
+      zone('eth2', `<port port="${plan.peerPort}" protocol="tcp"/>`),
       file(
         '/etc/firewalld/policies/out.xml',
         '<policy target="ACCEPT"><ingress-zone name="lan"/><egress-zone name="wan"/></policy>',

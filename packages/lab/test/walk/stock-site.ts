@@ -22,7 +22,7 @@ export async function stockPair(roots, names) {
   await onBoth(async (name, index) => {
     const forwarding = 'echo net.ipv4.ip_forward=1 >/etc/sysctl.d/50-forward.conf';
     const scripts = names.flatMap((it) => programs[it].script(index));
-    await site.on(name).run([install, forwarding, ...scripts].join('\n'));
+    await site.on(name).run([`${install} >&2`, forwarding, ...scripts].join('\n'));
     await site.shutDown(name);
     await site.powerOn(name);
   });
