@@ -131,7 +131,8 @@ export const programs = {
     ],
   },
   FRR: {
-    packages: 'frr',
+    // Debian 13's package uses groupadd, which a minimal root lacks.
+    packages: 'passwd frr',
     announces: true,
     script: (index) => [
       "sed -i 's/^bgpd=no/bgpd=yes/' /etc/frr/daemons",
