@@ -15,6 +15,8 @@ import {
 const roots = sharedRoots();
 const [install] = stepsOf('README.md');
 const tablesOf = (machine) => machine.namespace.exec('nft', ['list', 'tables']);
+const restoresOf = async (machine) =>
+  (await machine.run('raftwall failovers')).match(/restored from disk/g)?.length ?? 0;
 
 async function expectCleanBoot(machine) {
   const verdict = await machine.run('systemd-analyze verify --man=no default.target 2>&1 || true');
@@ -55,19 +57,20 @@ it.each([
       },
     };
     for (const [what, stopBoth] of Object.entries(outages)) {
+      const restoresBefore = await restoresOf(site.on('fw1'));
       await sessions.expectToSurvive(what, async () => {
         await stopBoth();
         await onBoth((name) => site.powerOn(name));
         await onBoth((name) => expectCleanBoot(site.on(name)));
         await health(site.on('fw1')).toMatchObject({ severity: 'ok', sessionsSafe: true });
       });
+      // Firewalls that boot together may each be MASTER for a moment, and the history lists both.
+      expect(await restoresOf(site.on('fw1')), what).toBeGreaterThan(restoresBefore);
       if (routes !== null)
         await onBoth((name, index) =>
           expectRouteAfterRestore(site.on(name), () => routes.get(prefixOf(index))),
         );
     }
-    const history = await site.on('fw1').run('raftwall failovers');
-    expect(history.match(/restored from disk/g)).toHaveLength(3);
   },
   900_000,
 );
