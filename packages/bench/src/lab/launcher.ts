@@ -9,7 +9,7 @@ const unit = readFileSync(
   'utf8',
 );
 const processNice = Number(/^Nice=(-?\d+)$/m.exec(unit)?.[1] ?? 0);
-const afterStart = [...unit.matchAll(/^ExecStartPost=[-+]*(.*)$/gm)].map(([, command]) => command);
+const afterStart = [...unit.matchAll(/^ExecStartPost=[-+]*(.*renice.*)$/gm)].map(([, command]) => command);
 
 /** The environment in which raftwalld starts at the unit's `Nice=`, through a `node` that comes first in PATH. */
 export function launcherEnvironment(
