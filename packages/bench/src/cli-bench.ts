@@ -21,13 +21,10 @@ export async function benchCli(options: readonly string[]): Promise<void> {
   // Another Node.js may have built the checkout.
   await run(process.execPath, [CODE_CACHE]);
   if (options.length > 0) return measure(options);
-  const cluster = await Cluster.create();
-  try {
+  await Cluster.use({}, async (cluster) => {
     await cluster.start();
     await measure(['--socket', cluster.firewall('fw2').raftwall.socket]);
-  } finally {
-    cluster.remove();
-  }
+  });
 }
 
 async function measure(options: readonly string[]): Promise<void> {

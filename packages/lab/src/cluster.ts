@@ -1,19 +1,15 @@
-import { mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { ClusterAuthority } from './cluster-authority.ts';
 import { LabError } from './errors.ts';
-import { Firewall } from './firewall.ts';
-import { NamespaceSet } from './namespace.ts';
+import { Firewall, type OwnSetup } from './firewall.ts';
 import type { RaftTiming, StatusView, VrrpMode } from './raftwall-daemon.ts';
 import type { RulesetOptions } from './ruleset.ts';
-import { assertNoRuntimeWarning } from './runtime-warnings.ts';
-import { Timeline } from './timeline.ts';
-import { Topology } from './topology.ts';
+import { Site, type SiteOptions, type SiteParts } from './site.ts';
 import { waitFor } from './wait.ts';
 import { Witness } from './witness.ts';
 
 /** What a cluster of the lab is made of. */
-export interface ClusterOptions {
+export interface ClusterOptions extends SiteOptions {
   /** Number of firewalls. Default 3. */
   readonly firewalls?: number;
   /** One more member that votes and carries no traffic. Default false. */
@@ -55,46 +51,30 @@ export interface ClusterOptions {
   readonly api?: object;
   /** Whole sections that are added to the configuration of each firewall; `undefined` removes one. */
   readonly sections?: object;
-  /** Whether a raftwalld may log a warning of Node.js. Default false. */
-  readonly allowsRuntimeWarnings?: boolean;
-  /** Default: a new one, silent. */
-  readonly timeline?: Timeline;
+  /** By the firewall's number. Default: the rules of the test case, and a generated keepalived.conf. */
+  readonly ownSetup?: (index: number) => OwnSetup;
 }
 
-/** On a disk, where /tmp often is not: what a member writes there, it waits for. */
-const DIRECTORY = '/var/tmp';
 const FIREWALLS = 3;
 const READY_SECONDS = 60;
 
-/** The firewalls between A and B. */
-export class Cluster {
-  readonly topology: Topology;
+/** A site whose firewalls are network namespaces. */
+export class Cluster extends Site {
   /** Who vouches for the members; null: they trust their link. */
   readonly authority: ClusterAuthority | null;
   readonly witness: Witness | null;
-  readonly timeline: Timeline;
-  /** Configurations, logs and data of all firewalls. */
-  readonly directory: string;
-  readonly #namespaces: NamespaceSet;
   readonly #options: ClusterOptions;
   readonly #replication: boolean;
   readonly #firewalls: Firewall[];
   /** Number of members that the configuration names. */
   readonly #founders: number;
   #joined = 0;
-  readonly #undo: (() => void)[] = [];
 
-  private constructor(
-    parts: { namespaces: NamespaceSet; topology: Topology; directory: string },
-    options: ClusterOptions,
-  ) {
+  private constructor(parts: SiteParts, options: ClusterOptions) {
+    super(parts, options);
     const firewalls = options.firewalls ?? FIREWALLS;
     this.#options = options;
     this.#founders = firewalls + (options.witness ? 1 : 0);
-    this.#namespaces = parts.namespaces;
-    this.topology = parts.topology;
-    this.directory = parts.directory;
-    this.timeline = options.timeline ?? new Timeline();
     this.#replication = options.replication ?? true;
     const pki = join(parts.directory, 'pki');
     this.authority = options.tls === true ? ClusterAuthority.create(pki, options.hasCaKey) : null;
@@ -116,20 +96,22 @@ export class Cluster {
   }
 
   /** Makes the machines and wires; no daemon runs yet. */
-  static async create(options: ClusterOptions = {}): Promise<Cluster> {
-    const namespaces = new NamespaceSet();
-    const directory = mkdtempSync(join(DIRECTORY, 'raftwall-lab-'));
-    try {
-      const topology = await Topology.create(namespaces);
-      const cluster = new Cluster({ namespaces, topology, directory }, options);
+  static create(options: ClusterOptions = {}): Promise<Cluster> {
+    return Site.build(async (parts) => {
+      const cluster = new Cluster(parts, options);
       await Promise.all(cluster.firewalls.map((firewall) => firewall.boot()));
       await cluster.witness?.boot();
       return cluster;
-    } catch (error) {
-      namespaces.remove();
-      rmSync(directory, { recursive: true, force: true });
-      throw error;
-    }
+    });
+  }
+
+  /** Creates a cluster for one scenario: see {@link Site.use}. */
+  static async use<Value>(
+    options: ClusterOptions,
+    scenario: (cluster: Cluster) => Promise<Value>,
+  ): Promise<Value> {
+    const cluster = await Cluster.create(options);
+    return cluster.use(scenario);
   }
 
   /** The firewall of that name. @throws {LabError} If there is none. */
@@ -247,23 +229,6 @@ export class Cluster {
     return all.reduce((sum, counters) => sum + counters.forward, 0);
   }
 
-  /** Has something undone when the cluster is removed. */
-  onRemove(undo: () => void): void {
-    this.#undo.push(undo);
-  }
-
-  /**
-   * Ends everything. `keep` leaves the directory with the logs.
-   * @throws {LabError} Instead of removing a log that has a warning of Node.js.
-   */
-  remove({ keep = false }: { keep?: boolean } = {}): void {
-    this.#namespaces.remove();
-    for (const undo of this.#undo.splice(0)) undo();
-    if (keep) return;
-    if (!this.#options.allowsRuntimeWarnings) assertNoRuntimeWarning(this.directory);
-    rmSync(this.directory, { recursive: true, force: true });
-  }
-
   #makeWitness(members: number, options: ClusterOptions): Witness {
     const { rules, twoPairs = false, timing = 'default' } = options;
     const directory = join(this.directory, `fw${members}`);
@@ -298,6 +263,7 @@ export class Cluster {
         api: options.api ?? {},
         sections: options.sections ?? {},
         replication: this.#replication,
+        ownSetup: options.ownSetup?.(index),
       },
       this.topology,
     );

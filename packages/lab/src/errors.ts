@@ -4,6 +4,7 @@ export type LabErrorCode =
   | 'LAB_COMMAND_FAILED'
   | 'LAB_PROCESS_ENDED'
   | 'LAB_RUNTIME_WARNING'
+  | 'LAB_SESSIONS_LOST'
   | 'LAB_TIMED_OUT';
 
 /** Base of the lab's errors; `detail` holds what a person needs to find the cause. */

@@ -15,6 +15,16 @@ import {
 } from './ruleset.ts';
 import type { Topology } from './topology.ts';
 
+/** Replaces the setup of the test case. */
+export interface OwnSetup {
+  /** Adds interfaces, routes and rules, at each boot. */
+  readonly boot: (namespace: Namespace) => Promise<void>;
+  /** @param stateDirectory has the FIFO and the track file */
+  readonly keepalivedConf: (stateDirectory: string) => string;
+  /** Keys of raftwalld's section `cluster`. */
+  readonly cluster: object;
+}
+
 /** How a firewall of the lab is set up. */
 export interface FirewallOptions {
   /** From 1; its name is `fw` and this number. */
@@ -57,6 +67,7 @@ export interface FirewallOptions {
   readonly sections?: object;
   /** Without it the firewall keeps its flows to itself. */
   readonly replication: boolean;
+  readonly ownSetup?: OwnSetup | undefined;
 }
 
 /** Events of {@link Firewall}. */
@@ -92,17 +103,19 @@ export class Firewall extends EventEmitter<FirewallEvents> {
     const stateDirectory = join(options.directory, 'keepalived');
     const { dataDirectory } = this;
     const ipv6 = options.rules.ipv6 ?? false;
-    const { twoPairs, fastFailover = false } = options;
+    const { twoPairs, fastFailover = false, ownSetup } = options;
     this.keepalived = new KeepalivedDaemon({
       ...{ index, runDirectory, stateDirectory, ipv6, mode, fastFailover },
       ...{ notifies: options.notifies, checksLiveness: options.checksLiveness },
       firstPairStays: options.firstPairStays,
       // The second pair's place is the second firewall, when that is ready.
       secondPriority: twoPairs ? (index === 2 ? 110 : 100) : null,
+      ...(ownSetup && { config: () => ownSetup.keepalivedConf(stateDirectory) }),
     });
     this.raftwall = new RaftwallDaemon({
       ...{ index, members, ipv6, twoPairs, capture: options.capture, kernel: options.kernel },
       api: options.api ?? {},
+      cluster: ownSetup?.cluster ?? {},
       sections: options.sections ?? {},
       replicationModes: options.replicationModes,
       ...{ node: options.node, witness: false, join: isJoining, mode, timing, tls },
@@ -129,7 +142,8 @@ export class Firewall extends EventEmitter<FirewallEvents> {
   /** Makes the machine with its wires and rules; no daemon runs yet. */
   async boot(): Promise<void> {
     this.#namespace = await this.#topology.addFirewall(this.#options.index);
-    await applyRuleset(this.#namespace, this.#options.rules);
+    const { ownSetup } = this.#options;
+    await (ownSetup ? ownSetup.boot(this.#namespace) : this.reloadRuleset());
     await this.#namespace.sysctl(this.#options.sysctls);
     this.#powered = true;
     this.#startWatch();
@@ -165,12 +179,19 @@ export class Firewall extends EventEmitter<FirewallEvents> {
   /**
    * Brings it back. After a reboot (`emptyKernel`, the default) the machine is new and only the
    * disk is what it was; else the kernel has kept its flows, as after a cut wire and killed daemons.
+   * For `keepsMac`, see {@link Topology.removeFirewall}.
    */
-  async powerOn({ emptyKernel = true }: { emptyKernel?: boolean } = {}): Promise<void> {
+  async powerOn({
+    emptyKernel = true,
+    keepsMac = false,
+  }: {
+    emptyKernel?: boolean;
+    keepsMac?: boolean;
+  } = {}): Promise<void> {
     const { index } = this.#options;
     if (emptyKernel) {
       this.#forgetReadiness();
-      await this.#topology.removeFirewall(index, this.namespace);
+      await this.#topology.removeFirewall(index, this.namespace, keepsMac);
       await this.boot();
       return;
     }

@@ -34,7 +34,7 @@ export {
 export { everyReplicationMode } from './matrix/cell-traffic.ts';
 export { measureControl } from './matrix/control.ts';
 export { Namespace, NamespaceSet, sweepOrphans } from './namespace.ts';
-export { buildOlderTree, hasCommit } from './older-tree.ts';
+export { buildOlderTree, hasCommit, olderTree } from './older-tree.ts';
 export type { StatusView, VrrpMode } from './raftwall-daemon.ts';
 export {
   type Paths,
@@ -44,6 +44,7 @@ export {
 } from './routed/routed-site.ts';
 export { routeOver, steeredInterfaces, waitOwners } from './routed/steering.ts';
 export { applyRuleset, type InvalidCounters, type RulesetOptions } from './ruleset.ts';
+export { Site } from './site.ts';
 export { schedule } from './soak/schedule.ts';
 export { type SoakOptions, type SoakReport, soak } from './soak/soak.ts';
 export { type SshOptions, SshSession } from './ssh-session.ts';
@@ -53,6 +54,6 @@ export { Topology } from './topology.ts';
 export { Arrivals, type ArrivalsOptions, type ArrivalsReport } from './traffic/arrivals.ts';
 export { NumberedStream, type StreamReport } from './traffic/numbered-stream.ts';
 export type { OpeningsReport, TrafficReport } from './traffic/protocol.ts';
-export { Traffic, type TrafficOptions } from './traffic/traffic.ts';
+export { assertAllSurvived, Traffic, type TrafficOptions } from './traffic/traffic.ts';
 export { type WaitOptions, waitFor } from './wait.ts';
 export { capabilities, netlinkSockets, Witness, type WitnessOptions } from './witness.ts';

@@ -1,10 +1,36 @@
-import { mkdirSync, readdirSync, symlinkSync } from 'node:fs';
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { run } from './command.ts';
 
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
 const BUILD_MS = 240_000;
+const CACHE = join(ROOT, '.cache/older-trees');
+
+/** @returns a tree with raftwalld and raftwall of that commit. It is built once and shared, so do not change it. */
+export async function olderTree(commit: string): Promise<string> {
+  // Its code caches are for one version of Node.js.
+  const tree = join(CACHE, `${commit}-${process.version}`);
+  if (existsSync(tree)) return tree;
+  mkdirSync(CACHE, { recursive: true });
+  const draft = mkdtempSync(`${tree}-`);
+  try {
+    await buildOlderTree(commit, draft);
+    // Another test may have built it meanwhile.
+    if (!existsSync(tree)) renameSync(draft, tree);
+  } finally {
+    rmSync(draft, { recursive: true, force: true });
+  }
+  return tree;
+}
 
 /**
  * Builds packages, by default raftwalld and raftwall, as they were at a commit; what they depend on is what is installed here, so that no network is needed.

@@ -65,12 +65,10 @@ async function withoutRaftwall({ runs }: Options): Promise<Sample[]> {
     firewall.startKeepalived(priorities[firewall.index - 1]);
     return {};
   };
-  try {
+  return cluster.use(async () => {
     for (const firewall of cluster.firewalls) await start(firewall);
     return await powerLosses(cluster, runs, start);
-  } finally {
-    cluster.remove();
-  }
+  });
 }
 
 /** @param start Starts the daemons of the first firewall after its boot. */

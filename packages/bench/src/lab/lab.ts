@@ -1,6 +1,13 @@
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { Cluster, type ClusterOptions, Disk, type Firewall, waitFor } from '@raftwall/lab';
+import {
+  Cluster,
+  type ClusterOptions,
+  Disk,
+  type Firewall,
+  olderTree,
+  waitFor,
+} from '@raftwall/lab';
 import { isRaftwall, type Options, type Side } from '../benchmark.ts';
 import { type FlowSet, repliedFlows } from '../load/flow-set.ts';
 import { FlowTraffic } from '../load/flow-traffic.ts';
@@ -10,7 +17,7 @@ import { startBareRelay } from './bare-relay.ts';
 import { ConntrackdDaemon } from './conntrackd-daemon.ts';
 import { parseCache } from './conntrackd-output.ts';
 import { launcherEnvironment, profileRequest, reniceMainThread } from './launcher.ts';
-import { releaseTree } from './release.ts';
+import { release } from './release.ts';
 
 export interface LabOptions extends Options {
   /** Start keepalived beside conntrackd too, for real packets or a failover. */
@@ -66,16 +73,13 @@ export class Lab {
       ...(side === 'conntrackd' || side === 'cache' ? { firewalls: 2 } : { tls: true }),
       ...options.cluster,
     });
-    const lab = new Lab(cluster, side, options);
-    try {
+    return cluster.use(async () => {
+      const lab = new Lab(cluster, side, options);
       // connect() becomes slow when half of the ports are in use.
       await cluster.topology.hostA.sysctl({ 'net.ipv4.ip_local_port_range': '10000 65000' });
       await (isRaftwall(side) ? lab.#startRaftwall() : lab.#startOther());
-      return await work(lab);
-    } finally {
-      await lab.#traffic?.end();
-      cluster.remove();
-    }
+      return work(lab).finally(() => lab.#traffic?.end());
+    });
   }
 
   /** Creates flows in the active kernel, without packets. */
@@ -153,7 +157,8 @@ export class Lab {
   async #startRaftwall(): Promise<void> {
     if (this.#options.needsDisks) this.disks.push(...(await Disk.mountAll(this.cluster)));
     if (this.#side === 'release')
-      for (const { raftwall } of this.cluster.firewalls) raftwall.install(await releaseTree());
+      for (const { raftwall } of this.cluster.firewalls)
+        raftwall.install(await olderTree(release.commit));
     await this.cluster.start();
     for (const pid of this.pids) reniceMainThread(pid);
     await this.cluster.waitActive();

@@ -77,23 +77,16 @@ function usesEveryMode(options: CellOptions): boolean {
 }
 
 /** Lets one fault happen to a cluster of its own, with sessions, and measures what comes of it. */
-export async function measureCell(options: CellOptions): Promise<CellResult> {
+export function measureCell(options: CellOptions): Promise<CellResult> {
   const { fault, mode, timeline = new Timeline() } = options;
   const modes = usesEveryMode(options) ? everyReplicationMode : {};
-  const cluster = await Cluster.create({ ...fault.cluster, ...modes, mode, timeline });
-  const writers = new WriterWatch(cluster);
-  let isKept = true;
-  try {
+  return Cluster.use({ ...fault.cluster, ...modes, mode, timeline }, async (cluster) => {
     await fault.prepare?.(cluster);
     await cluster.start();
-    const result = await new Measurement(cluster, writers, options).run();
-    isKept = shortcomings(result).length > 0;
+    const result = await measureFault(cluster, options);
+    if (shortcomings(result).length > 0) cluster.keepLogs();
     return result;
-  } finally {
-    await writers.stop();
-    cluster.remove({ keep: isKept });
-    if (isKept) timeline.note(`logs and data: ${cluster.directory}`, 'bad');
-  }
+  });
 }
 
 /** The same on a running cluster, which must have what the fault needs, `everyReplicationMode`, and no flows of an earlier measurement. */

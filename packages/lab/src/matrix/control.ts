@@ -21,7 +21,7 @@ export async function measureControl(
     checksLiveness: false,
     notifies: false,
   });
-  try {
+  return cluster.use(async () => {
     await fault.prepare?.(cluster);
     await cluster.start();
     const pair = new Pair(cluster, fault);
@@ -40,9 +40,7 @@ export async function measureControl(
     await pair.waitMaster();
     await traffic.settle();
     return await traffic.result(false);
-  } finally {
-    cluster.remove();
-  }
+  });
 }
 
 /** Both conntrackds, with the work of their service manager and of keepalived's notify script. */

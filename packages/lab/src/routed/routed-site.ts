@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { firewallAddresses } from '../address-plan.ts';
 import type { Cluster, ClusterOptions } from '../cluster.ts';
 import type { Firewall } from '../firewall.ts';
-import { type Namespace, NamespaceSet } from '../namespace.ts';
+import type { Namespace } from '../namespace.ts';
 import { waitFor } from '../wait.ts';
 import { nextHops, startRouter } from './router.ts';
 import { type RoutingConfig, startRoutingDaemon } from './routing-daemon.ts';
@@ -63,16 +63,18 @@ const PATH_RECORDER = `table inet paths {
 /** A cluster between two BIRD routers, with a client behind one and a server behind the other. The routers are its hosts A and B. */
 export class RoutedSite {
   readonly cluster: Cluster;
-  /** The client and the server. */
-  readonly hosts: { readonly a: Namespace; readonly b: Namespace };
   readonly #options: RoutedSiteOptions;
   /** By firewall: what `raftwall nat-rules` has printed, as it is saved for the next boot. */
   readonly #natRules = new Map<string, string>();
 
-  private constructor(cluster: Cluster, hosts: RoutedSite['hosts'], options: RoutedSiteOptions) {
+  private constructor(cluster: Cluster, options: RoutedSiteOptions) {
     this.cluster = cluster;
-    this.hosts = hosts;
     this.#options = options;
+  }
+
+  /** The client and the server. */
+  get hosts(): Cluster['hosts'] {
+    return this.cluster.hosts;
   }
 
   /** What the cluster of such a site is created with. Its rules drop INVALID packets, and pick up no TCP connection. */
@@ -93,10 +95,9 @@ export class RoutedSite {
 
   /** Starts all daemons of a cluster that was created with `clusterOptions`. The site is removed with the cluster. */
   static async start(cluster: Cluster, options: RoutedSiteOptions): Promise<RoutedSite> {
-    const namespaces = new NamespaceSet();
-    cluster.onRemove(() => namespaces.remove());
-    const [a, b] = [await namespaces.create('client'), await namespaces.create('server')];
-    const site = new RoutedSite(cluster, { a, b }, options);
+    const [a, b] = [await cluster.addMachine('client'), await cluster.addMachine('server')];
+    cluster.hosts = { a, b };
+    const site = new RoutedSite(cluster, options);
     const { hostA, hostB } = cluster.topology;
     const firewalls = cluster.firewalls.map(({ index }) => index);
     const placeOf = (name: string) => ({ firewalls, directory: join(cluster.directory, name) });

@@ -8,7 +8,7 @@ import { WriterWatch } from '../matrix/writers.ts';
 import type { VrrpMode } from '../raftwall-daemon.ts';
 import { tableDifferences } from '../table-agreement.ts';
 import { Timeline } from '../timeline.ts';
-import { Traffic } from '../traffic/traffic.ts';
+import type { Traffic } from '../traffic/traffic.ts';
 import { waitFor } from '../wait.ts';
 import { type Round, schedule, soakCluster } from './schedule.ts';
 
@@ -59,8 +59,7 @@ export async function soak(options: SoakOptions): Promise<SoakReport> {
   let isKept = true;
   try {
     await cluster.start();
-    const { hostA: a, hostB: b } = cluster.topology;
-    const traffic = await Traffic.open({ a, b }, { sessions: options.sessions ?? SESSIONS });
+    const traffic = await cluster.openSessions({ sessions: options.sessions ?? SESSIONS });
     const course = new Course(cluster, traffic, writers);
     // All firewalls know the sessions: what is younger than a capture window may be lost with the first of them.
     await course.checkInvariants();

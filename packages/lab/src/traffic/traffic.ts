@@ -77,6 +77,12 @@ export class Traffic {
     return this.#report({ verb: 'settle', timeoutMs });
   }
 
+  /** @throws {LabError} Unless every session gets an answer to what it sends from now on. */
+  async assertSurvival(timeoutMs?: number): Promise<void> {
+    await this.mark();
+    assertAllSurvived(await this.settle(timeoutMs));
+  }
+
   report(): Promise<TrafficReport> {
     return this.#report({ verb: 'report' });
   }
@@ -132,4 +138,13 @@ export class Traffic {
     }
     return answer;
   }
+}
+
+/** @throws {LabError} If a session has failed or is silent, or if there is none. */
+export function assertAllSurvived({ sessions, survived, silent, faults }: TrafficReport): void {
+  if (sessions > 0 && survived === sessions) return;
+  throw new LabError(
+    'LAB_SESSIONS_LOST',
+    `${survived} of ${sessions} sessions survived. Silent: ${silent}. Failed: ${JSON.stringify(faults)}.`,
+  );
 }

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { AdminClient, NodeTransport } from '@raftwall/admin-api/client';
 import { expect, it } from 'vitest';
 import { launchBrowser, WatchedPage } from '../../../dashboard/test/support/watched-page.ts';
-import { type Cluster, type Firewall, Traffic } from '../../src/index.ts';
+import type { Cluster, Firewall } from '../../src/index.ts';
 import { PageDoor } from '../../src/page-door.ts';
 import { withCluster } from '../support/with-cluster.ts';
 
@@ -20,8 +20,7 @@ it('a failover is on the page within a second of the API knowing it, and nothing
   await withCluster({}, async (cluster) => {
     const holder = cluster.holder!;
     const survivor = cluster.firewalls.find((it) => it !== holder)!;
-    const { hostA, hostB } = cluster.topology;
-    const traffic = await Traffic.open({ a: hostA, b: hostB }, { sessions: SESSIONS });
+    const traffic = await cluster.openSessions({ sessions: SESSIONS });
     const door = await PageDoor.open(survivor.raftwall.socket);
     const browser = await launchBrowser();
     try {

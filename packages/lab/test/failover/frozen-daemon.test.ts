@@ -5,7 +5,6 @@ import {
   type Firewall,
   frozenDaemon,
   seedFlows,
-  Traffic,
   waitFor,
 } from '../../src/index.ts';
 import { CHURN_SOURCE, churn } from '../support/churn.ts';
@@ -102,13 +101,12 @@ it("sessions that open while the MASTER's raftwalld is dead go on when it is bac
   await withCluster({}, async (cluster) => {
     const victim = cluster.holder!;
     await victim.killDaemon();
-    const { hostA: a, hostB: b } = cluster.topology;
-    const traffic = await Traffic.open({ a, b }, { sessions: 50 });
+    const traffic = await cluster.openSessions({ sessions: 50 });
     await victim.keepalived.stop();
     await deposed(cluster, victim);
     await traffic.mark();
     victim.startRaftwall();
-    expect(await traffic.settle()).toMatchObject({ survived: 50, faults: {}, silent: 0 });
+    await traffic.assertSurvival();
     await traffic.close();
   });
 });

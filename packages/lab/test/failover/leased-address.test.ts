@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
-import { conntrackView, type Firewall, plan, Traffic } from '../../src/index.ts';
+import { conntrackView, type Firewall, plan } from '../../src/index.ts';
 import { withCluster } from '../support/with-cluster.ts';
 
 const [SERVER, LEASE, OTHER_LEASE] = ['203.0.113.1', '203.0.113.7', '203.0.113.8'];
@@ -14,7 +14,7 @@ async function leasedFlows({ namespace }: Firewall): Promise<number> {
 
 it('masqueraded sessions wait for a WAN address that comes 12 s after a crash, and are deleted when another one comes', () =>
   withCluster({ rules }, async (cluster) => {
-    const { hostA: a, hostB: b } = cluster.topology;
+    const { hostB: b } = cluster.topology;
     const lease = async ({ namespace }: Firewall, address: string) => {
       await namespace.ip([`address add ${address}/24 dev eth0`]);
       await b.ip([`neighbor flush to ${address}`]);
@@ -22,7 +22,7 @@ it('masqueraded sessions wait for a WAN address that comes 12 s after a crash, a
     await b.ip([`address add ${SERVER}/24 dev eth0`]);
     const first = cluster.holder!;
     await lease(first, LEASE);
-    const traffic = await Traffic.open({ a, b }, { sessions: 0, host: SERVER });
+    const traffic = await cluster.openSessions({ sessions: 0, host: SERVER });
     await traffic.openIdle(100, SESSIONS);
     const counts = () => Promise.all(cluster.powered.map(leasedFlows));
     await expect.poll(counts, { timeout: 5_000 }).toEqual([SESSIONS, SESSIONS, SESSIONS]);

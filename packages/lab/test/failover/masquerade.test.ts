@@ -1,7 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import {
-  Arrivals,
   type Cluster,
   conntrackView,
   type Firewall,
@@ -120,9 +119,8 @@ it.each(FAMILIES.flatMap((family) => [false, true].map((isPaused) => ({ ...famil
       for (const { namespace } of cluster.firewalls) await namespace.exec('nft', [DROP_INVALID]);
       const sessions = await Sessions.open(cluster, { sessions: SESSIONS, host });
       // Their server also sends unasked.
-      const { hostA: a, hostB: b } = cluster.topology;
       const targets = [{ host, port: plan.arrivalsPort }];
-      const talkers = await Arrivals.start({ a, b }, { targets, perSecond: 100 });
+      const talkers = await cluster.keepOpening({ targets, perSecond: 100 });
       await sleep(2_000);
       const replicatedUntilMs = Date.now() - 500;
       const before = await metricOf(master, DESTROYED);

@@ -1,12 +1,5 @@
 import { expect, it } from 'vitest';
-import {
-  type Cluster,
-  type Firewall,
-  plan,
-  seedFlows,
-  Traffic,
-  type VrrpMode,
-} from '../../src/index.ts';
+import { type Cluster, type Firewall, plan, seedFlows, type VrrpMode } from '../../src/index.ts';
 import { SEEDED_SOURCE, successorWithAll } from '../support/flows.ts';
 import { Sessions } from '../support/sessions.ts';
 import { tablesAgree } from '../support/tables.ts';
@@ -80,8 +73,7 @@ it.each<VrrpMode>(['follow', 'lead', 'strict'])(
   async (mode) => {
     await withCluster({ mode, rules: { extra: CUT_VISITS } }, async (cluster) => {
       const holder = await cluster.waitActive();
-      const { hostA: a, hostB: b } = cluster.topology;
-      const visitors = await Traffic.open({ a, b }, { sessions: 0, echoPort: VISIT_PORT });
+      const visitors = await cluster.openSessions({ sessions: 0, echoPort: VISIT_PORT });
       const sessions = await Sessions.open(cluster, { sessions: SESSIONS });
       await tablesAgree(cluster, { timeoutMs: 20_000 });
       const { directory } = cluster;

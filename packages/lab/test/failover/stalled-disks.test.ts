@@ -1,15 +1,13 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
-import { Cluster, Disk, Traffic } from '../../src/index.ts';
+import { Cluster, Disk } from '../../src/index.ts';
 
 it('connections that open while all disks are stalled survive a power loss', async () => {
-  const cluster = await Cluster.create();
-  try {
+  await Cluster.use({}, async (cluster) => {
     const disks = await Disk.mountAll(cluster);
     await cluster.start();
     const active = await cluster.waitActive();
-    const { hostA: a, hostB: b } = cluster.topology;
-    const traffic = await Traffic.open({ a, b }, { sessions: 0 });
+    const traffic = await cluster.openSessions({ sessions: 0 });
     await Promise.all(disks.map((disk) => disk.stall()));
     // Longer than the pause between two renewals of the track file, which is on the same disk.
     await traffic.openIdle(100, 120);
@@ -18,7 +16,5 @@ it('connections that open while all disks are stalled survive a power loss', asy
     await Promise.all(disks.map((disk) => disk.resume()));
     await cluster.waitTakeover(active);
     expect(await traffic.probe()).toMatchObject({ established: 120, dead: 0 });
-  } finally {
-    cluster.remove();
-  }
+  });
 });

@@ -2,12 +2,11 @@ import { once } from 'node:events';
 import { setTimeout as delay } from 'node:timers/promises';
 import { expect } from 'vitest';
 import { run } from '../../src/command.ts';
-import { type Cluster, plan, Traffic, waitFor } from '../../src/index.ts';
-import { KEEPALIVED, Operator } from '../remedies/operator.ts';
-import { keepalivedConf } from '../remedies/site.ts';
+import type { Cluster } from '../../src/index.ts';
+import { initAndJoin } from '../remedies/init-and-join.ts';
+import { Operator } from '../remedies/operator.ts';
 import { withMachines } from '../support/with-cluster.ts';
 
-const SESSIONS = 20;
 const soon = { timeout: 15_000, interval: 200 };
 
 /** A firewall whose programs have their own /run, /var/log and /var/lib. */
@@ -45,32 +44,18 @@ export class Box extends Operator {
   }
 }
 
-/** Two firewalls that were set up by `init` and `join`, with sessions through fw1. */
-export class Pair {
+/** Checks the health that both firewalls report. */
+class PairHealth {
   readonly fw1: Box;
   readonly fw2: Box;
-  readonly #cluster: Cluster;
-  #traffic!: Traffic;
 
   constructor(cluster: Cluster) {
-    this.#cluster = cluster;
     this.fw1 = new Box(cluster, 1);
     this.fw2 = new Box(cluster, 2);
   }
 
   onBoth<T>(work: (box: Box) => Promise<T>): Promise<T[]> {
     return Promise.all([this.fw1, this.fw2].map(work));
-  }
-
-  async start(): Promise<void> {
-    const { fw1, fw2 } = this;
-    fw1.write(KEEPALIVED, keepalivedConf(110));
-    fw2.write(KEEPALIVED, keepalivedConf(100));
-    await fw1.raftwall('init', '--name', 'edge', ...fw1.own);
-    await waitFor(`fw1 has ${plan.virtualLeft}`, () => this.#cluster.holder);
-    const { hostA: a, hostB: b } = this.#cluster.topology;
-    this.#traffic = await Traffic.open({ a, b }, { sessions: SESSIONS });
-    await fw2.raftwall('join', await fw1.token(), ...fw2.own);
   }
 
   async becomesGreen(): Promise<void> {
@@ -107,28 +92,22 @@ export class Pair {
   alarms(box: Box): string[] {
     return box.read('run/raftwalld.log').match(/^.*(?:-differ|comparison-incomplete)".*/gm) ?? [];
   }
-
-  async survivesPowerLoss(): Promise<void> {
-    await this.becomesGreen();
-    const master = this.#cluster.holder!;
-    await master.powerLoss();
-    await waitFor('the other firewall has the VIPs', () => this.#cluster.holder);
-    await this.#traffic.mark();
-    expect(await this.#traffic.settle()).toMatchObject({ survived: SESSIONS });
-    await this.#traffic.close();
-  }
 }
 
 /** Each scenario must leave a green cluster, whose sessions survive the loss of the MASTER. */
 export function withPair(
   prepare: (box: Box) => Promise<unknown>,
-  scenario: (pair: Pair) => Promise<void>,
+  scenario: (pair: PairHealth) => Promise<void>,
 ): Promise<void> {
   return withMachines({ firewalls: 2 }, async (cluster) => {
-    const pair = new Pair(cluster);
+    const pair = new PairHealth(cluster);
     await pair.onBoth((it) => it.boot().then(() => prepare(it)));
-    await pair.start();
+    const traffic = await initAndJoin(cluster, [pair.fw1, pair.fw2]);
     await scenario(pair);
-    await pair.survivesPowerLoss();
+    await pair.becomesGreen();
+    const master = cluster.holder!;
+    await master.powerLoss();
+    await cluster.waitTakeover(master);
+    await traffic.assertSurvival();
   });
 }

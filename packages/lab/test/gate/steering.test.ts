@@ -1,7 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'vitest';
 import {
-  Arrivals,
   firewallAddresses,
   plan,
   routeOver,
@@ -107,10 +106,9 @@ test("a standby's expectation is used after its drain, and then leaves all kerne
 });
 
 test('sessions outlive reloads, a dead daemon, a power loss that ends the quorum, and the last daemon', async (cluster) => {
-  const { hostA: a, hostB: b } = cluster.topology;
   const [fw1, fw2, fw3] = cluster.firewalls;
   const targets = servers.map((host) => ({ host, port: plan.arrivalsPort }));
-  const arrivals = await Arrivals.start({ a, b }, { targets });
+  const arrivals = await cluster.keepOpening({ targets });
   const table = 'table netdev raftwall_steering';
   await nft(fw1, `delete ${table}\n${await nft(fw1, `list ${table}`)}`);
   await nft(fw2, `flush ${table}`);

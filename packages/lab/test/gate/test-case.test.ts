@@ -18,7 +18,7 @@ async function expectAllSurvive(cluster: Cluster, firewalls = cluster.powered): 
   await Promise.all([sessions, ...others].map((traffic) => traffic.mark()));
   await sessions.expectAllSurvive(firewalls);
   for (const traffic of others) {
-    expect(await traffic.settle()).toMatchObject({ survived: OTHER_SESSIONS, faults: {} });
+    await traffic.assertSurvival();
   }
 }
 

@@ -2,7 +2,7 @@ import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
-import { type Cluster, plan, Traffic } from '../../src/index.ts';
+import { type Cluster, plan } from '../../src/index.ts';
 import { isGreen, waitGreen } from '../support/verdict.ts';
 import { sharedCluster, withMachines } from '../support/with-cluster.ts';
 
@@ -131,15 +131,13 @@ describe('with a slow take on fw2, the route ends at the active node', () => {
   });
 
   step('after a stop, and the sessions survive', async (cluster) => {
-    const { hostA: a, hostB: b } = cluster.topology;
-    const traffic = await Traffic.open({ a, b }, { sessions: 10 });
+    const traffic = await cluster.openSessions({ sessions: 10 });
     await beginTake(cluster);
     const before = moves(cluster).length;
     expect(await cluster.firewall('fw2').stopDaemon()).toBe(0);
     expect(moves(cluster).slice(before)).toContain('fw2');
     expect(moves(cluster).at(-1)).toBe((await cluster.firewall('fw1').raftwall.status()).active);
     await cluster.firewall('fw2').powerLoss();
-    await traffic.mark();
-    expect(await traffic.settle()).toMatchObject({ survived: 10 });
+    await traffic.assertSurvival();
   });
 });

@@ -1,4 +1,4 @@
-import { type Cluster, NamespaceSet } from '../../src/index.ts';
+import type { Cluster } from '../../src/index.ts';
 import { LineProcess } from '../support/line-process.ts';
 
 /** Each zone has a client and a server. They stand for routers, and answer for all addresses of their networks. */
@@ -60,9 +60,7 @@ async function plugFirewall({ namespace, index, id }, wires, { isBridged }) {
 
 /** Adds the DMZ and the six hosts to a cluster. */
 export async function addZones(cluster: Cluster, layout) {
-  const namespaces = new NamespaceSet();
-  cluster.onRemove(() => namespaces.remove());
-  const wires = await namespaces.create('dmz');
+  const wires = await cluster.addMachine('dmz');
   await wires.exec('sysctl', [
     '-qew',
     ...['ip', 'ip6'].map((it) => `net.bridge.bridge-nf-call-${it}tables=0`),
@@ -71,7 +69,7 @@ export async function addZones(cluster: Cluster, layout) {
   await Promise.all(cluster.firewalls.map((it) => plugFirewall(it, wires, layout)));
   const neighbors = { eth1: cluster.topology.hostA, eth0: cluster.topology.hostB };
   const addHost = async ({ zone, network }) => {
-    const host = await namespaces.create(`host${network}`);
+    const host = await cluster.addMachine(`host${network}`);
     // The kernel sorts the two ends before it hashes, unless the fields are chosen.
     const fields = [4, 6].map((it) => [
       `net.ipv${it}.fib_multipath_hash_fields`,

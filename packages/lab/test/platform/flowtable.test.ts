@@ -47,8 +47,7 @@ function waitForFlows({ id, namespace }: Firewall, text: string): Promise<true> 
 
 /** Every flow is answered, and the flowtable of this firewall forwards it. */
 async function expectOffloadedOn(firewall: Firewall): Promise<void> {
-  await tcp.mark();
-  expect(await tcp.settle()).toMatchObject({ survived: SESSIONS, faults: {}, silent: 0 });
+  await tcp.assertSurvival();
   await udp.goOn();
   await waitForFlows(firewall, '[OFFLOAD]');
   expect((await firewall.invalidCounters()).forward).toBe(0);

@@ -71,8 +71,7 @@ async function expectSurvival(
   await loser.powerLoss();
   const goneMs = Date.now();
   await cluster.waitTakeover(loser);
-  await traffic.mark();
-  expect(await traffic.settle()).toMatchObject({ survived: SESSIONS, faults: {}, silent: 0 });
+  await traffic.assertSurvival();
   // IPVS sends a connection after its third packet, in batches of up to 3 s.
   const youngMs = host === plan.hostB ? 1_000 : 5_000;
   const { dead } = await arrivals.settle();

@@ -4,7 +4,7 @@ import { mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'nod
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { NodeStatus } from '@raftwall/admin-api/client';
 import { expect, it } from 'vitest';
-import { type Cluster, hasCommit, plan, Traffic, waitFor } from '../../src/index.ts';
+import { type Cluster, hasCommit, plan, waitFor } from '../../src/index.ts';
 import { setUpWith } from '../release/release-setup.ts';
 import { releases } from '../release/releases.ts';
 import { Machine, vipChanges } from '../setup/machine.ts';
@@ -78,14 +78,12 @@ async function expectDeadStandbyPassedOver(
   const [alive, dead] = machines.filter(({ id }) => id !== master.id) as [Machine, Machine];
   expect(dead.read('run/keepalived.log')).toContain('Keepalived v2.3');
   process.kill(Number(dead.read('run/raftwalld.main')), 'SIGKILL');
-  const { hostA: a, hostB: b } = cluster.topology;
-  const traffic = await Traffic.open({ a, b }, { sessions: SESSIONS });
+  const traffic = await cluster.openSessions({ sessions: SESSIONS });
   await sleep(DETECTION_MS);
   expect(dead.read('run/keepalived.log')).toMatch(/VRRP_Script\(\w+\) failed/);
   await master.powerLoss();
   await cluster.waitTakeover(master);
-  await traffic.mark();
-  expect(await traffic.settle()).toMatchObject({ survived: SESSIONS, faults: {}, silent: 0 });
+  await traffic.assertSurvival();
   expect(cluster.holder?.id).toBe(alive.id);
   await traffic.close();
 }

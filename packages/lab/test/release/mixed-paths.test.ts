@@ -1,7 +1,5 @@
-import { mkdirSync } from 'node:fs';
-import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { buildOlderTree, hasCommit, Traffic } from '../../src/index.ts';
+import { hasCommit, olderTree, Traffic } from '../../src/index.ts';
 import { route } from '../support/routes.ts';
 import { withCluster } from '../support/with-cluster.ts';
 import { releases } from './releases.ts';
@@ -14,9 +12,7 @@ it.for(['fw1 and fw2', 'fw3'])(
   async (olderIds, { skip }) => {
     skip(!(await hasCommit(commit)), `this checkout lacks commit ${commit}`);
     const prepare = async (cluster) => {
-      const older = join(cluster.directory, 'older');
-      mkdirSync(older);
-      await buildOlderTree(commit, older);
+      const older = await olderTree(commit);
       for (const id of olderIds.split(' and ')) cluster.firewall(id).raftwall.install(older);
     };
     const scenario = async (cluster) => {
@@ -42,8 +38,7 @@ it.for(['fw1 and fw2', 'fw3'])(
             .poll(open, { timeout: 5_000, message: `${out.id} and ${back.id}, on ${firewall.id}` })
             .toHaveLength(SESSIONS);
           await route(cluster, firewall, firewall, 4);
-          await traffic.mark();
-          expect(await traffic.settle()).toMatchObject({ survived: SESSIONS, faults: {} });
+          await traffic.assertSurvival();
         }
         expect(await cluster.invalidPackets()).toBe(0);
         await traffic.close();

@@ -1,10 +1,7 @@
-import { mkdirSync } from 'node:fs';
-import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { buildOlderTree, hasCommit } from '../../src/index.ts';
+import { hasCommit, olderTree } from '../../src/index.ts';
 import {
   adminToken,
-  directory,
   joinAs,
   kill,
   on,
@@ -31,9 +28,7 @@ it('A2 the tokens of release 0.2.0 work during and after an upgrade, until they 
 }) => {
   const { commit } = releases.find(({ version }) => version === '0.2.0')!;
   skip(!(await hasCommit(commit)), 'this checkout lacks the commit');
-  const tree = join(directory, 'release');
-  mkdirSync(tree);
-  await buildOlderTree(commit, tree, ['daemon']);
+  const tree = await olderTree(commit);
   await startThree(tree);
   const [kept, missed] = [await adminToken(1, 'kept'), await adminToken(1, 'missed')];
   const joinToken = tokenOf(1);

@@ -1,6 +1,4 @@
-import { mkdirSync } from 'node:fs';
-import { join } from 'node:path';
-import { buildOlderTree, type Cluster, plan, waitFor } from '../../src/index.ts';
+import { type Cluster, olderTree, plan, waitFor } from '../../src/index.ts';
 import { Machine } from '../setup/machine.ts';
 
 const machinesOf = (cluster: Cluster) =>
@@ -8,9 +6,7 @@ const machinesOf = (cluster: Cluster) =>
 
 /** The release writes its files in each run. They hold private keys, so they are not recorded. */
 export async function setUpWith(commit: string, cluster: Cluster): Promise<Machine[]> {
-  const tree = join(cluster.directory, 'release');
-  mkdirSync(tree);
-  await buildOlderTree(commit, tree);
+  const tree = await olderTree(commit);
   const machines = machinesOf(cluster);
   for (const machine of machines) machine.tree = tree;
   const first = machines[0]!;

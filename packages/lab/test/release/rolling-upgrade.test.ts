@@ -1,16 +1,8 @@
-import { mkdirSync } from 'node:fs';
-import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { VERSION } from '../../../daemon/src/version.ts';
 import { ownFeatureLevel } from '../../../replicator/src/log/feature-level.ts';
 import type { NodeStatus } from '../../../replicator/src/operator/views/status.ts';
-import {
-  buildOlderTree,
-  type Cluster,
-  type Firewall,
-  hasCommit,
-  waitFor,
-} from '../../src/index.ts';
+import { type Cluster, type Firewall, hasCommit, olderTree, waitFor } from '../../src/index.ts';
 import { Sessions } from '../support/sessions.ts';
 import { tablesAgree } from '../support/tables.ts';
 import { withCluster } from '../support/with-cluster.ts';
@@ -63,9 +55,7 @@ it.for(starts)(
   async ({ commit, version, checksLiveness }, { skip }) => {
     skip(!(await hasCommit(commit)), `this checkout lacks commit ${commit}`);
     const prepare = async (cluster: Cluster) => {
-      const older = join(cluster.directory, 'older');
-      mkdirSync(older);
-      await buildOlderTree(commit, older);
+      const older = await olderTree(commit);
       for (const firewall of cluster.firewalls) firewall.raftwall.install(older);
     };
     await withCluster(

@@ -2,8 +2,8 @@ import { routedCases, tableCases } from './flow-cases.ts';
 import { hostCases } from './host-cases.ts';
 import { keepalivedCases } from './keepalived-cases.ts';
 import { memberCases } from './member-cases.ts';
+import type { RemedyCase } from './operators.ts';
 import { settingsCases } from './settings-cases.ts';
-import type { RemedyCase } from './site.ts';
 
 /** They run in this order, on one cluster. */
 export const remedyCases: Readonly<Record<string, readonly RemedyCase[]>> = {

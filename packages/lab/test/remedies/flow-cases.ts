@@ -1,12 +1,13 @@
 import { rmSync } from 'node:fs';
 import { expect, vi } from 'vitest';
 import { firewallAddresses, plan, waitFor } from '../../src/index.ts';
+import { SESSIONS } from './init-and-join.ts';
 import { outputOf } from './operator.ts';
-import { type RemedyCase, SESSIONS, type Site } from './site.ts';
+import type { Operators, RemedyCase } from './operators.ts';
 
 const steering = ['steering.outside: [eth0]', 'steering.inside: [eth1]'];
 
-function setOnAll(site: Site, lines: readonly string[], command: string): Promise<void> {
+function setOnAll(site: Operators, lines: readonly string[], command: string): Promise<void> {
   return site.onEach((firewall) => {
     for (const line of lines) firewall.set(line);
     return firewall.type(command);
@@ -36,13 +37,13 @@ function filterCase(wrong: string, advice: string, ...right: readonly string[]):
   };
 }
 
-function openSession({ cluster }: Site, seconds: number): Promise<string> {
+function openSession({ cluster }: Operators, seconds: number): Promise<string> {
   const script = `exec 3<>/dev/tcp/${plan.hostB}/${plan.echoPort}`;
   return cluster.topology.hostA.exec('timeout', [`${seconds}`, 'bash', '-c', script]);
 }
 
 /** The replies pass fw3, until the remedy has shown its effect. */
-function asymmetryCase(code: string, provoke: (site: Site) => Promise<unknown>): RemedyCase {
+function asymmetryCase(code: string, provoke: (site: Operators) => Promise<unknown>): RemedyCase {
   const route = `${plan.virtualRight} via ${firewallAddresses(3).right}`;
   return {
     name: code,

@@ -1,5 +1,5 @@
 import { configuration } from '../../src/conntrackd.ts';
-import type { RemedyCase } from './site.ts';
+import type { RemedyCase } from './operators.ts';
 
 const typeOnFw3: RemedyCase['apply'] = ({ fw3 }, ...commands) => fw3.type(...commands);
 

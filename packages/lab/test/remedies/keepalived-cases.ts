@@ -1,5 +1,5 @@
 import { CONFIG, KEEPALIVED } from './operator.ts';
-import type { RemedyCase } from './site.ts';
+import type { RemedyCase } from './operators.ts';
 
 type Edit = (text: string, ...printed: string[]) => string;
 

@@ -5,7 +5,7 @@ import { expect } from 'vitest';
 import { parseDocument } from 'yaml';
 import { stateNames } from '../../../daemon/src/config/state-names.ts';
 import { CONFIG, DATA, type Operator } from './operator.ts';
-import type { RemedyCase, Site } from './site.ts';
+import type { Operators, RemedyCase } from './operators.ts';
 
 const [stop, start] = ['systemctl stop raftwalld', 'systemctl start raftwalld'];
 const resetThere = /run `(.+?)` and `(raftwall reset.*?)` there/;
@@ -18,7 +18,7 @@ async function loseData(firewall: Operator): Promise<void> {
 }
 
 async function rebuild(
-  site: Site,
+  site: Operators,
   survivor: Operator,
   [here = '', ...there]: readonly string[],
 ): Promise<void> {

@@ -1,11 +1,11 @@
 import { describe, expect } from 'vitest';
 import { sharedCluster } from '../support/with-cluster.ts';
 import { remedyCases } from './cases.ts';
-import { Site } from './site.ts';
+import { Operators } from './operators.ts';
 
-let site: Site;
+let site: Operators;
 const test = sharedCluster({}, (cluster) => {
-  site = new Site(cluster);
+  site = new Operators(cluster);
   return site.start();
 });
 
@@ -24,6 +24,6 @@ test('after all remedies, the sessions survive the loss of the MASTER', async (c
   const master = cluster.holder!;
   await master.powerLoss();
   await cluster.waitTakeover(master);
-  await site.expectSessions();
+  await site.traffic.assertSurvival();
   await site.traffic.close();
 });

@@ -1,5 +1,5 @@
 import { plan } from '../../src/index.ts';
-import type { RemedyCase } from './site.ts';
+import type { RemedyCase } from './operators.ts';
 
 const APPLY = 'raftwall config apply';
 

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import { jumpedClock } from '../../src/faults/jumped-clock.ts';
-import { applyRuleset, Traffic } from '../../src/index.ts';
+import { applyRuleset } from '../../src/index.ts';
 import { withCluster } from '../support/with-cluster.ts';
 import { boot, cutPower } from './blackout.ts';
 
@@ -12,8 +12,7 @@ it('the restore waits for a clock that NTP sets late, and for late rules', () =>
     { ...jumpedClock.cluster, firewalls: 1 },
     async (cluster) => {
       const [fw1] = cluster.firewalls;
-      const { hostA: a, hostB: b } = cluster.topology;
-      const traffic = await Traffic.open({ a, b }, { sessions: 10 });
+      const traffic = await cluster.openSessions({ sessions: 10 });
       await sleep(2_000);
       await cutPower(cluster);
       const setClock = (offset) => writeFileSync(join(fw1.directory, 'clock'), `${offset}\n`);
@@ -26,8 +25,7 @@ it('the restore waits for a clock that NTP sets late, and for late rules', () =>
       expect(log()).not.toContain('restored from disk');
       await applyRuleset(fw1.namespace, {});
       expect((await booted).restore).toMatchObject({ outcome: 'restored', flows: 10 });
-      await traffic.mark();
-      expect(await traffic.settle(60_000)).toMatchObject({ survived: 10, faults: {} });
+      await traffic.assertSurvival(60_000);
     },
     jumpedClock.prepare,
   ));

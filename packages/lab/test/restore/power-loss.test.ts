@@ -18,8 +18,7 @@ async function openIdle(traffic) {
 }
 
 async function expectAlive(traffic) {
-  await traffic.mark();
-  expect(await traffic.settle(RETRY_MS)).toMatchObject({ survived: traffic.sessions, faults: {} });
+  await traffic.assertSurvival(RETRY_MS);
 }
 
 async function expectIdleAlive(traffic) {

@@ -29,8 +29,7 @@ async function openSessions({ topology }: Cluster, echoPort: number): Promise<Tr
 }
 
 async function expectAlive(traffic: Traffic): Promise<void> {
-  await traffic.mark();
-  expect(await traffic.settle(90_000)).toMatchObject({ survived: 20, faults: {} });
+  await traffic.assertSurvival(90_000);
 }
 
 it('L6 a standby that boots from a snapshot catches up under the same leader', () =>

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import { jumpedClock } from '../../src/faults/jumped-clock.ts';
-import { plan, Traffic, waitFor } from '../../src/index.ts';
+import { plan, waitFor } from '../../src/index.ts';
 import { withCluster } from '../support/with-cluster.ts';
 import { boot, cutPower, expectHealthy } from './blackout.ts';
 
@@ -128,10 +128,8 @@ it.each(['last-sync', 'table', 'log'])(
       );
       fw1.startKeepalived();
       await waitFor('fw1 has the VIPs', () => cluster.holder);
-      const { hostA: a, hostB: b } = cluster.topology;
-      const traffic = await Traffic.open({ a, b }, { sessions: 5 });
-      await traffic.mark();
-      expect(await traffic.settle()).toMatchObject({ survived: 5 });
+      const traffic = await cluster.openSessions({ sessions: 5 });
+      await traffic.assertSurvival();
     }),
 );
 
@@ -152,12 +150,11 @@ it('a banned address never gets in: sets and settings come from the disk at a bo
     { firewalls: 2 },
     async (cluster) => {
       const [fw1, fw2] = cluster.firewalls;
-      const { hostA: a, hostB: b } = cluster.topology;
       const file = join(cluster.directory, 'settings.yaml');
       writeFileSync(file, 'sets: [{ nft: inet fw banned }]\n');
       await fw1.raftwall.command(['config', 'apply', file, '--yes']);
       await fw1.raftwall.command(['verify']);
-      const traffic = await Traffic.open({ a, b }, { sessions: 5 });
+      const traffic = await cluster.openSessions({ sessions: 5 });
       await traffic.visit(20);
       await nft(
         fw1,

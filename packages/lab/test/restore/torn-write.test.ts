@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import { SegmentLogStore } from '../../../raft-ts/src/storage/index.ts';
 import { appendBatch, textEntry } from '../../../raft-ts/src/testing/log-store-contract.ts';
-import { type Firewall, Traffic } from '../../src/index.ts';
+import type { Firewall } from '../../src/index.ts';
 import { withCluster } from '../support/with-cluster.ts';
 import { boot, cutPower, expectHealthy, randomNat } from './blackout.ts';
 
@@ -31,8 +31,7 @@ async function tearWrite({ raftwall, dataDirectory }: Firewall, clusterId: strin
 
 it('L3 a pair restores its sessions after a power cut has torn the last write on both disks', () =>
   withCluster({ firewalls: 2, rules: { extra: [randomNat] } }, async (cluster) => {
-    const { hostA: a, hostB: b } = cluster.topology;
-    const traffic = await Traffic.open({ a, b }, { sessions: 30 });
+    const traffic = await cluster.openSessions({ sessions: 30 });
     const { cluster: clusterId } = await cluster.firewall('fw1').raftwall.status();
     await sleep(2_000);
     await cutPower(cluster);
@@ -41,6 +40,5 @@ it('L3 a pair restores its sessions after a power cut has torn the last write on
     expect((await boot(cluster.firewall('fw2'))).restore).toMatchObject({ outcome: 'restored' });
     await boot(cluster.firewall('fw1'));
     await expectHealthy(cluster);
-    await traffic.mark();
-    expect(await traffic.settle(90_000)).toMatchObject({ survived: 30, faults: {} });
+    await traffic.assertSurvival(90_000);
   }));

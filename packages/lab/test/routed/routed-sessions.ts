@@ -67,7 +67,7 @@ export class Sessions {
   async expectAllGoOn(): Promise<void> {
     await Promise.all(this.#tcp.map((traffic) => traffic.mark()));
     for (const traffic of this.#tcp) {
-      expect(await traffic.settle()).toMatchObject({ survived: traffic.sessions, faults: {} });
+      await traffic.assertSurvival();
     }
     await this.#udp.goOn();
     this.#site.cluster.timeline.note('all sessions go on');

@@ -1,7 +1,7 @@
 import { rmSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
-import { type Cluster, plan, Traffic, waitFor } from '../../src/index.ts';
+import { type Cluster, plan, type Traffic, waitFor } from '../../src/index.ts';
 import { withMachines } from '../support/with-cluster.ts';
 import { Machine, vipChanges } from './machine.ts';
 
@@ -53,8 +53,7 @@ async function joinedWithTraffic(cluster: Cluster, [fw1, fw2]: Pair): Promise<Tr
   const witness = new Machine(cluster, 3, await cluster.topology.addWitness(3));
   await witness.raftwall('join', await fw1.token(), ...witness.own, '--witness');
   await fw2.raftwall('join', await witness.token(), ...fw2.own);
-  const { hostA: a, hostB: b } = cluster.topology;
-  return await Traffic.open({ a, b }, { sessions: SESSIONS });
+  return await cluster.openSessions({ sessions: SESSIONS });
 }
 
 async function expectOwners(pair: Pair, vip: string, ...ids: readonly string[]): Promise<void> {
@@ -66,8 +65,7 @@ async function expectOwners(pair: Pair, vip: string, ...ids: readonly string[]):
 }
 
 async function expectSurvival(traffic: Traffic): Promise<void> {
-  await traffic.mark();
-  expect(await traffic.settle()).toMatchObject({ survived: SESSIONS, faults: {}, silent: 0 });
+  await traffic.assertSurvival();
   await traffic.close();
 }
 

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'vitest';
 import { configuration } from '../../src/conntrackd.ts';
-import { type Cluster, plan, Traffic, waitFor } from '../../src/index.ts';
+import { type Cluster, plan, type Traffic, waitFor } from '../../src/index.ts';
 import { Machine, vipChanges } from './machine.ts';
 
 export const SESSIONS = 200;
@@ -75,15 +75,13 @@ export async function runningPair(
     () => /BACKUP STATE/.test(backup.read('run/keepalived.log')) || null,
   );
   await sleep(1_000);
-  const { hostA: a, hostB: b } = cluster.topology;
-  const traffic = await Traffic.open({ a, b }, { sessions: SESSIONS });
+  const traffic = await cluster.openSessions({ sessions: SESSIONS });
   return { master, backup, witness, traffic, moves: vipChanges(cluster) };
 }
 
 export async function expectUndisturbed({ traffic, moves }: Pair): Promise<void> {
   await sleep(TAKEOVER_MS);
-  await traffic.mark();
-  expect(await traffic.settle()).toMatchObject({ survived: SESSIONS, faults: {}, silent: 0 });
+  await traffic.assertSurvival();
   expect(moves).toEqual([]);
 }
 

@@ -28,8 +28,7 @@ const conf = (priority: number, inside = 'eth1') => `vrrp_instance VI {
 `;
 
 async function expectSurvival(traffic: Traffic): Promise<void> {
-  await traffic.mark();
-  expect(await traffic.settle()).toMatchObject({ survived: 20, faults: {} });
+  await traffic.assertSurvival();
 }
 
 it('a replacement in a fast pair takes no traffic until it has all rules, also after a restart', () =>

@@ -12,7 +12,6 @@ import {
   type Pair,
   runningPair,
   SCRIPT,
-  SESSIONS,
   TAKEOVER_MS,
 } from './conntrackd-pair.ts';
 import { Machine } from './machine.ts';
@@ -39,7 +38,7 @@ async function expectWorkingCluster(cluster: Cluster, pair: Pair): Promise<void>
   await cluster.firewall('fw1').powerLoss();
   await traffic.mark();
   await cluster.waitTakeover(cluster.firewall('fw1'));
-  expect(await traffic.settle()).toMatchObject({ survived: SESSIONS, faults: {}, silent: 0 });
+  await traffic.assertSurvival();
   await expect.poll(() => backup.status()).toMatchObject({ active: 'fw2', quorum: true });
   await traffic.close();
 }

@@ -1,14 +1,13 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import { parseDocument } from 'yaml';
-import { type Cluster, plan, Traffic, waitFor } from '../../src/index.ts';
+import { type Cluster, plan, waitFor } from '../../src/index.ts';
 import { withMachines } from '../support/with-cluster.ts';
 import { Machine, vipChanges } from './machine.ts';
 
 const SESSIONS = 200;
 const CONFIG = 'etc/raftwall/raftwall.yaml';
 const KEEPALIVED = 'etc/keepalived/keepalived.conf';
-const survivors = { survived: SESSIONS, faults: {}, silent: 0 };
 
 const machinesOf = (cluster: Cluster) =>
   [1, 2, 3].map((n) => new Machine(cluster, n)) as [Machine, Machine, Machine];
@@ -27,8 +26,7 @@ async function expectJoins(cluster: Cluster, mode: string): Promise<void> {
   await fw1.raftwall('status', '--wait-ready', '60');
   await fw1.systemctl('start', 'keepalived');
   await waitFor('fw1 has the VIPs', () => cluster.holder);
-  const { hostA: a, hostB: b } = cluster.topology;
-  const traffic = await Traffic.open({ a, b }, { sessions: SESSIONS });
+  const traffic = await cluster.openSessions({ sessions: SESSIONS });
   const moves = vipChanges(cluster);
   await fw2.raftwall('join', await fw1.token(), ...fw2.own);
   await fw3.raftwall('join', await fw2.token(), ...fw3.own);
@@ -43,7 +41,7 @@ async function expectJoins(cluster: Cluster, mode: string): Promise<void> {
   await cluster.firewall('fw3').powerLoss();
   await traffic.mark();
   await cluster.waitTakeover(cluster.firewall('fw3'));
-  expect(await traffic.settle()).toMatchObject(survivors);
+  await traffic.assertSurvival();
   await traffic.close();
 }
 

@@ -2,13 +2,12 @@ import { execFileSync } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
 import { renameSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import { plan, Traffic, waitFor } from '../../src/index.ts';
+import { plan, waitFor } from '../../src/index.ts';
 import { withMachines } from '../support/with-cluster.ts';
 import { Machine, vipChanges } from './machine.ts';
 
 const SESSIONS = 200;
 const PKI = 'var/lib/raftwall/pki';
-const survivors = { survived: SESSIONS, faults: {}, silent: 0 };
 
 const daysLeft = (pem: string): number =>
   Math.round((Date.parse(new X509Certificate(pem).validTo) - Date.now()) / 86_400_000);
@@ -45,15 +44,13 @@ it('certificates near their expiry are renewed under traffic, also after the fir
     await fw1.raftwall('init', '--name', 'edge', ...fw1.own, ...vips);
     await waitFor('fw1 has the VIPs', () => cluster.holder);
     const moves = vipChanges(cluster);
-    const { hostA: a, hostB: b } = cluster.topology;
-    const traffic = await Traffic.open({ a, b }, { sessions: SESSIONS });
+    const traffic = await cluster.openSessions({ sessions: SESSIONS });
     for (const machine of [fw2, fw3])
       await machine.raftwall('join', await fw1.token(), ...machine.own);
 
     for (const machine of [fw1, fw2]) age(machine, 2);
     for (const machine of [fw1, fw2]) await expectRenewed(machine);
-    await traffic.mark();
-    expect(await traffic.settle()).toMatchObject(survivors);
+    await traffic.assertSurvival();
     expect(moves).toEqual([]);
 
     await cluster.firewall('fw1').powerLoss();
@@ -71,7 +68,6 @@ it('certificates near their expiry are renewed under traffic, also after the fir
     await fw4.raftwall('status', '--wait-ready', '60');
     await expectRenewed(fw4);
     await fw2.waitForVoters(['fw2', 'fw3', 'fw4']);
-    await traffic.mark();
-    expect(await traffic.settle()).toMatchObject(survivors);
+    await traffic.assertSurvival();
     await traffic.close();
   }));

@@ -1,7 +1,7 @@
 import { existsSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { expect } from 'vitest';
 import { jumpedClock } from '../../src/faults/jumped-clock.ts';
-import { Traffic, waitFor } from '../../src/index.ts';
+import { type Traffic, waitFor } from '../../src/index.ts';
 import { setUpWith } from '../release/release-setup.ts';
 import { releases } from '../release/releases.ts';
 import { sharedCluster } from '../support/with-cluster.ts';
@@ -26,8 +26,7 @@ function setClocks(offset: string): void {
 
 async function expectFlowsKept(): Promise<void> {
   for (const it of machines) expect((await it.status()).flows).toBeGreaterThanOrEqual(SESSIONS);
-  await traffic.mark();
-  expect(await traffic.settle()).toMatchObject({ survived: SESSIONS });
+  await traffic.assertSurvival();
 }
 
 // The certificates of release 0.2.0 have a start date, which makes them the harder case.
@@ -40,8 +39,7 @@ const test = sharedCluster({}, async (cluster) => {
     'a node is active',
     async () => cluster.holder && (await machines[0]!.status()).active,
   );
-  const { hostA: a, hostB: b } = cluster.topology;
-  traffic = await Traffic.open({ a, b }, { sessions: SESSIONS });
+  traffic = await cluster.openSessions({ sessions: SESSIONS });
 });
 
 test('H13 a node rebuilds its checkpoint, snapshot, peers, certificates and key', async (cluster) => {

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import { type Cluster, plan, Traffic } from '../../src/index.ts';
+import { type Cluster, plan, type Traffic } from '../../src/index.ts';
 import { withMachines } from '../support/with-cluster.ts';
 import {
   CONNTRACKD,
@@ -45,8 +45,7 @@ async function pairInTrial(
 
 async function expectToSurviveCrash(cluster: Cluster, traffic: Traffic): Promise<void> {
   await cluster.firewall('fw1').powerLoss();
-  await traffic.mark();
-  expect(await traffic.settle()).toMatchObject({ survived: traffic.sessions });
+  await traffic.assertSurvival();
 }
 
 it('a route in primary-backup.sh is still set after accept', () =>
@@ -83,8 +82,7 @@ it('the lines that abort prints make conntrackd protect new sessions again', () 
       expect(printed).toContain(`back into ${machine.path(OWN)}`);
       machine.write(OWN, `${own}${/line 3: (.*)/.exec(printed)?.[1]}\n`);
     }
-    const { hostA: a, hostB: b } = cluster.topology;
-    const later = await Traffic.open({ a, b }, { sessions: 10, echoPort: 7_100 });
+    const later = await cluster.openSessions({ sessions: 10, echoPort: 7_100 });
     await expectUndisturbed(pair);
     await expectToSurviveCrash(cluster, later);
   }));

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
-import { Arrivals, waitFor } from '../../src/index.ts';
+import { waitFor } from '../../src/index.ts';
 import { withMachines } from '../support/with-cluster.ts';
 import {
   expectUndisturbed,
@@ -38,8 +38,7 @@ it('an interrupted accept is undone or finished, no VIP moves, and an abort keep
     });
     const { master, backup, traffic } = pair;
     const originals = [master, backup].map((it) => it.read(KEEPALIVED));
-    const { hostA: a, hostB: b } = cluster.topology;
-    const arrivals = await Arrivals.start({ a, b }, { perSecond: 5 });
+    const arrivals = await cluster.keepOpening({ perSecond: 5 });
     await startTrial(backup, master);
     expect(await master.raftwall('trial', 'report')).toMatch(
       /^100 % .*None that affect.*on fw2, then on fw1/s,
@@ -71,8 +70,7 @@ it('an interrupted accept is undone or finished, no VIP moves, and an abort keep
     for (const it of [master, backup]) expect(await services(it)).toEqual([false, true]);
     expect((await arrivals.settle()).dead).toEqual([]);
     await cluster.firewall('fw1').powerLoss();
-    await traffic.mark();
-    expect(await traffic.settle()).toMatchObject({ survived: traffic.sessions });
+    await traffic.assertSurvival();
   }));
 
 it('a trial that is aborted before accept leaves nothing behind, and another can follow', () =>

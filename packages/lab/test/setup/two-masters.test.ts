@@ -131,13 +131,12 @@ step('sessions between the LANs and to the WAN survive a power loss', async (clu
   const all = [
     await Traffic.open({ a: hostA, b: host2 }, { host: HOST2, sessions: 50, echoPort: 7001 }),
     await Traffic.open({ a: host2, b: hostA }, { host: plan.hostA, sessions: 50 }),
-    await Traffic.open({ a: hostA, b: hostB }, { sessions: 50 }),
+    await cluster.openSessions({ sessions: 50 }),
     await Traffic.open({ a: host2, b: hostB }, { sessions: 50, echoPort: 7001 }),
   ];
   await expectGreen();
   await cluster.firewall('fw1').powerLoss();
   for (const it of all) {
-    await it.mark();
-    expect(await it.settle()).toMatchObject({ survived: 50, faults: {} });
+    await it.assertSurvival();
   }
 });

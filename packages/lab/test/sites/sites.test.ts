@@ -1,11 +1,13 @@
 import { it } from 'vitest';
-import { RunningSite } from './running-site.ts';
-import { readSites } from './site.ts';
+import { withDescribedCluster } from './described-cluster.ts';
+import { readSites } from './description.ts';
+import { boot, SiteChecks } from './site-checks.ts';
 
 it.for(readSites().map((site) => [site.name, site] as const))(
   'site %s',
   async ([, site], { annotate }) => {
-    await RunningSite.run(site, async (running) => {
+    await withDescribedCluster(site, async (cluster, state) => {
+      const running = new SiteChecks(cluster, state);
       await running.start();
       await running.expectSessions();
       await running.expectChecksTellTheTruth(await running.settled());
@@ -16,7 +18,7 @@ it.for(readSites().map((site) => [site.name, site] as const))(
         await running.expectSessions();
       }
       const first = await running.settled();
-      const second = running.firewalls.find((firewall) => firewall !== first)!;
+      const second = cluster.firewalls.find((firewall) => firewall !== first)!;
       // A transfer from a firewall with a higher priority is refused.
       const isEven = new Set(site.priorities).size === 1;
       await first.raftwall.command(isEven ? ['transfer', second.id] : ['drain']);
@@ -36,8 +38,7 @@ it.for(readSites().map((site) => [site.name, site] as const))(
       await running.settled();
       await running.expectSessions();
 
-      await first.boot();
-      first.startDaemons();
+      await boot(first);
       await (await running.settled()).raftwall.command(['transfer', first.id]);
       await running.settled(first);
       await running.expectSessions();

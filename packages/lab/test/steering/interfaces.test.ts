@@ -1,8 +1,8 @@
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
-import { buildOlderTree, hasCommit, plan, waitOwners } from '../../src/index.ts';
+import { hasCommit, olderTree, plan, waitOwners } from '../../src/index.ts';
 import { addressIn, addZones, zones } from '../parity/zones.ts';
 import { releases } from '../release/releases.ts';
 import { addresses, serveOn, trafficOf } from '../support/many-hosts.ts';
@@ -87,10 +87,8 @@ it('connections between inside networks open at each step of an upgrade from 0.3
 }) => {
   const { commit } = releases.find((it) => it.version === '0.3.0');
   skip(!(await hasCommit(commit)), `this checkout lacks commit ${commit}`);
-  const installOlder = async ({ directory, firewalls }) => {
-    const older = join(directory, 'older');
-    mkdirSync(older);
-    await buildOlderTree(commit, older);
+  const installOlder = async ({ firewalls }) => {
+    const older = await olderTree(commit);
     for (const it of firewalls) it.raftwall.install(older);
   };
   const scenario = async (cluster, hosts) => {

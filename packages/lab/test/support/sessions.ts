@@ -1,11 +1,12 @@
 import { join } from 'node:path';
 import { expect } from 'vitest';
 import {
+  assertAllSurvived,
   type Cluster,
   type Firewall,
   plan,
   SshSession,
-  Traffic,
+  type Traffic,
   type TrafficOptions,
   tableDifferences,
   waitFor,
@@ -27,7 +28,7 @@ export class Sessions {
   static async open(cluster: Cluster, options: TrafficOptions = {}): Promise<Sessions> {
     const { hostA, hostB } = cluster.topology;
     const isIPv6 = options.host?.includes(':') ?? false;
-    const traffic = await Traffic.open({ a: hostA, b: hostB }, options);
+    const traffic = await cluster.openSessions(options);
     const ssh = await SshSession.open({
       directory: join(cluster.directory, 'ssh'),
       client: hostA,
@@ -54,7 +55,7 @@ export class Sessions {
       `${report.survived} of ${report.sessions} survived, longest gap ${report.longestGapMs} ms, ` +
         `ssh ${ssh.survived ? 'too' : `not: ${ssh.fault}`}, INVALID ${invalid}`,
     );
-    expect(report).toMatchObject({ survived: report.sessions, faults: {}, silent: 0 });
+    assertAllSurvived(report);
     expect(ssh).toMatchObject({ survived: true, fault: null });
     expect(invalid).toBe(0);
   }

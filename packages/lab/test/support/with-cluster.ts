@@ -1,9 +1,5 @@
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { afterAll, beforeAll, it } from 'vitest';
-import { Cluster, type ClusterOptions, type Firewall } from '../../src/index.ts';
-
-const LOG_LINES = 15;
+import { Cluster, type ClusterOptions } from '../../src/index.ts';
 
 /**
  * Runs `scenario` on a cluster of its own, `prepare` before its daemons start. When it fails, the error says what happened when, shows
@@ -22,20 +18,7 @@ export function withCluster(
 }
 
 /** As {@link withCluster}, but no daemon is started. */
-export async function withMachines(
-  options: ClusterOptions,
-  scenario: (cluster: Cluster) => Promise<void>,
-): Promise<void> {
-  const cluster = await Cluster.create(options);
-  try {
-    await scenario(cluster);
-  } catch (error) {
-    const explained = explain(cluster, error);
-    cluster.remove({ keep: true });
-    throw explained;
-  }
-  cluster.remove();
-}
+export const withMachines = Cluster.use;
 
 /**
  * One cluster for all tests of a file.
@@ -51,7 +34,7 @@ export function sharedCluster(
   // A scenario that times out neither returns nor throws, so the cluster counts as broken while one runs.
   const attempt = async (scenario: (cluster: Cluster) => Promise<void>) => {
     isIntact = false;
-    await scenario(cluster).catch((error) => Promise.reject(explain(cluster, error)));
+    await cluster.attempt(scenario);
     isIntact = true;
   };
   beforeAll(async () => {
@@ -64,21 +47,4 @@ export function sharedCluster(
       skip(!isIntact, 'an earlier test on this cluster failed');
       await attempt(scenario);
     });
-}
-
-function explain(cluster: Cluster, error: unknown): Error {
-  const logs = cluster.firewalls.map((firewall) => endOfLog(cluster, firewall)).join('\n');
-  const story = `${cluster.timeline}\n\n${logs}\nlogs and data: ${cluster.directory}`;
-  return new Error(`${error instanceof Error ? error.message : error}\n\n${story}`, {
-    cause: error,
-  });
-}
-
-function endOfLog(cluster: Cluster, firewall: Firewall): string {
-  try {
-    const log = readFileSync(join(cluster.directory, firewall.id, 'run', 'raftwalld.log'), 'utf8');
-    return `raftwalld of ${firewall.id}:\n${log.trimEnd().split('\n').slice(-LOG_LINES).join('\n')}\n`;
-  } catch {
-    return `raftwalld of ${firewall.id}: no log`;
-  }
 }

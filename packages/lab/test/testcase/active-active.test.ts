@@ -22,9 +22,9 @@ const options = {
 /** The sync group `blue` stays where it is (equal priorities), the instance `red` goes home to fw2 when that is ready. */
 async function openBoth(cluster: Cluster): Promise<readonly [Traffic, Traffic]> {
   await actives(cluster, ['fw1', 'fw2']);
-  const { hostA, hostB } = cluster.topology;
+  const { hostB } = cluster.topology;
   const hostA2 = await cluster.topology.addSecondHost();
-  const blue = await Traffic.open({ a: hostA, b: hostB }, { sessions: SESSIONS });
+  const blue = await cluster.openSessions({ sessions: SESSIONS });
   const red = await Traffic.open(
     { a: hostA2, b: hostB },
     { sessions: SESSIONS, echoPort: plan.echoPort + 1 },

@@ -34,8 +34,7 @@ async function open(cluster: Cluster) {
   const flows = await ProtocolFlows.open(hosts, PORT, specs);
   const traffic = await Traffic.open(hosts, { sessions: 50 });
   const expectAllGoOn = async (): Promise<void> => {
-    await traffic.mark();
-    expect(await traffic.settle()).toMatchObject({ survived: 50, faults: {} });
+    await traffic.assertSurvival();
     await flows.goOn();
   };
   return { expectAllGoOn, close: () => traffic.close().finally(() => flows.close()) };

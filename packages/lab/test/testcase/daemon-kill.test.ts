@@ -1,5 +1,4 @@
 import { expect, it } from 'vitest';
-import { Traffic } from '../../src/index.ts';
 import { Sessions } from '../support/sessions.ts';
 import { tablesAgree } from '../support/tables.ts';
 import { withCluster } from '../support/with-cluster.ts';
@@ -16,14 +15,12 @@ it('kill -9 of the active raftwalld cuts no session, and what it missed is made 
 
     // Flows that begin and end while nobody listens.
     await sessions.close();
-    const { hostA, hostB } = cluster.topology;
-    const later = await Traffic.open({ a: hostA, b: hostB }, { sessions: 100 });
+    const later = await cluster.openSessions({ sessions: 100 });
     holder.startRaftwall();
     await cluster.waitReady();
     expect(await cluster.waitActive()).toBe(holder);
     await tablesAgree(cluster);
-    await later.mark();
-    expect(await later.settle()).toMatchObject({ survived: 100, faults: {} });
+    await later.assertSurvival();
     await later.close();
   });
 });

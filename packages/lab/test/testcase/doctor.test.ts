@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { type Firewall, firewallAddresses, plan, Traffic } from '../../src/index.ts';
+import { type Firewall, firewallAddresses, plan } from '../../src/index.ts';
 import { diagnose, troubles } from '../support/doctor.ts';
 import { withCluster } from '../support/with-cluster.ts';
 
@@ -89,7 +89,7 @@ it('doctor reports NAT ports that overlap only when a standby forwards', async (
   await withCluster({ rules: { extra } }, async (cluster) => {
     const [fw1, fw2] = cluster.firewalls as [Firewall, Firewall];
     const { hostA: a, hostB: b } = cluster.topology;
-    const traffic = await Traffic.open({ a, b }, { sessions: 5 });
+    const traffic = await cluster.openSessions({ sessions: 5 });
     const found = async (): Promise<readonly string[]> => troubles(await diagnose(cluster, fw1));
     expect(await found()).toEqual([]);
     const { left, right } = firewallAddresses(fw2.index);

@@ -1,13 +1,6 @@
 import { expect, it } from 'vitest';
 import { Conntrackd } from '../../src/conntrackd.ts';
-import {
-  Cluster,
-  CommandFailedError,
-  type Firewall,
-  plan,
-  Traffic,
-  waitFor,
-} from '../../src/index.ts';
+import { Cluster, CommandFailedError, type Firewall, plan, waitFor } from '../../src/index.ts';
 
 const SESSIONS = 50;
 
@@ -56,13 +49,11 @@ async function startInShadow({ firewalls }: Cluster): Promise<void> {
 it('from conntrackd to raftwall: side by side, compared, one after the other, and a session lives through it all', async () => {
   // As the file that is edited on the way.
   const kernel = { apply: false };
-  const cluster = await Cluster.create({ kernel: () => kernel });
-  try {
+  await Cluster.use({ kernel: () => kernel }, async (cluster) => {
     const [fw1, fw2, fw3] = cluster.firewalls as [Firewall, Firewall, Firewall];
-    const { hostA, hostB } = cluster.topology;
     await startInShadow(cluster);
     const pair = [await Conntrackd.start(fw1, fw2), await Conntrackd.start(fw2, fw1)];
-    const traffic = await Traffic.open({ a: hostA, b: hostB }, { sessions: SESSIONS });
+    const traffic = await cluster.openSessions({ sessions: SESSIONS });
     await hasSessions(fw2);
     await waitFor('all tables have the sessions', async () => {
       const statuses = [...(await cluster.statuses()).values()];
@@ -92,9 +83,7 @@ it('from conntrackd to raftwall: side by side, compared, one after the other, an
     await holder.powerLoss();
     await traffic.mark();
     await cluster.waitTakeover(holder);
-    expect(await traffic.settle()).toMatchObject({ survived: SESSIONS, faults: {}, silent: 0 });
+    await traffic.assertSurvival();
     await traffic.close();
-  } finally {
-    cluster.remove();
-  }
+  });
 });

@@ -67,7 +67,7 @@ it('G1 replication goes on with member interfaces at MTU 9000 and their switch a
     await master.powerLoss();
     await burst.mark();
     await cluster.waitTakeover(master);
-    expect(await burst.settle()).toMatchObject({ survived: 300 });
+    await burst.assertSurvival();
     const { dead } = await arrivals.settle();
     expect(dead.filter((it) => it.establishedAtMs < cutMs - 1_000)).toEqual([]);
   };

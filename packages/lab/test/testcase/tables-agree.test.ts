@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { type Cluster, conntrackView, plan, Traffic, waitFor } from '../../src/index.ts';
+import { type Cluster, conntrackView, plan, waitFor } from '../../src/index.ts';
 import { Sessions } from '../support/sessions.ts';
 import { tablesAgree } from '../support/tables.ts';
 import { withCluster } from '../support/with-cluster.ts';
@@ -10,8 +10,7 @@ const ROUNDS_MS = 180_000;
 
 /** Opens sessions and ends them. @returns how long after the last packet the tables differed, in milliseconds */
 async function differingMs(cluster: Cluster): Promise<number> {
-  const { hostA, hostB } = cluster.topology;
-  const traffic = await Traffic.open({ a: hostA, b: hostB }, { sessions: SESSIONS });
+  const traffic = await cluster.openSessions({ sessions: SESSIONS });
   await traffic.close();
   const begin = performance.now();
   await tablesAgree(cluster);

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
-import { type Cluster, plan, Traffic } from '../../src/index.ts';
+import { type Cluster, plan } from '../../src/index.ts';
 import { Datagrams } from '../support/datagrams.ts';
 import { Sessions } from '../support/sessions.ts';
 import { waitGreen } from '../support/verdict.ts';
@@ -24,7 +24,7 @@ async function scenario(cluster: Cluster) {
     [
       ...Object.values(PORTS).map((echoPort) => ({ echoPort })),
       { echoPort: 7_006, host: plan.hostB6 },
-    ].map((target) => Traffic.open({ a, b }, { ...target, sessions: 10, intervalMs: 1_000 })),
+    ].map((target) => cluster.openSessions({ ...target, sessions: 10, intervalMs: 1_000 })),
   );
   const client = await Datagrams.open(a, plan.hostA, UDP_PORTS);
   const server = await Datagrams.open(b, plan.hostB, [53]);

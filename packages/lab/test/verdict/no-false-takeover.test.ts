@@ -1,7 +1,6 @@
 import { availableParallelism } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
-import { Arrivals } from '../../src/index.ts';
 import { Sessions } from '../support/sessions.ts';
 import { withCluster } from '../support/with-cluster.ts';
 
@@ -12,10 +11,10 @@ it(
   { timeout: 1_000 * (seconds + 180) },
   () =>
     withCluster({ fastFailover: true, tls: true }, async (cluster) => {
-      const { hostA, hostB } = cluster.topology;
+      const { hostA } = cluster.topology;
       const moves = [];
       const sessions = await Sessions.open(cluster);
-      const arrivals = await Arrivals.start({ a: hostA, b: hostB }, { perSecond: 1 });
+      const arrivals = await cluster.keepOpening({ perSecond: 1 });
       for (const it of cluster.firewalls) it.on('virtualAddress', () => moves.push(it.id));
       for (let loop = 0; loop < availableParallelism(); loop += 1)
         hostA.spawn('timeout', [`${seconds}`, 'sh', '-c', 'while :; do :; done'], {

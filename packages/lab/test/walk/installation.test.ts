@@ -5,9 +5,9 @@ import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { applyRuleset } from '../../src/index.ts';
 import { REPOSITORY } from './debian-roots.ts';
+import { DebianSite, sharedRoots } from './debian-site.ts';
 import type { Machine } from './machine.ts';
 import { stepsOf } from './readme.ts';
-import { Site, sharedRoots } from './site.ts';
 
 const FIRST_RELEASE = '630aeef';
 const CONFIG = '/etc/raftwall/raftwall.yaml';
@@ -17,9 +17,9 @@ const roots = sharedRoots();
 const documented = (where: string): string =>
   stepsOf('docs/install.md').find((step) => step.where === where)!.script;
 
-async function freshMachine(packages: string): Promise<[Site, Machine]> {
+async function freshMachine(packages: string): Promise<[DebianSite, Machine]> {
   roots().download(packages);
-  const site = await Site.create(roots(), 1);
+  const site = await DebianSite.create(roots(), 1);
   const machine = site.on('fw1');
   await applyRuleset(machine.namespace, {});
   await machine.run(packages);

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
+import { DebianSite, OWN_RULES, sharedRoots } from './debian-site.ts';
 import { stepsOf } from './readme.ts';
-import { OWN_RULES, Site, sharedRoots } from './site.ts';
 
 const roots = sharedRoots();
 const [install, init] = stepsOf('README.md');
@@ -9,7 +9,7 @@ const FILE = '/etc/keepalived/keepalived.conf';
 
 it('in its sandbox, raftwalld detects whether keepalived runs the script and reads the track file', async () => {
   roots().download(install.script);
-  const site = await Site.create(roots(), 1);
+  const site = await DebianSite.create(roots(), 1);
   await site.take({ where: 'every', script: install.script + OWN_RULES });
   const fw1 = site.on('fw1');
   const status = () =>

@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { beforeAll, expect, it } from 'vitest';
 import { plan } from '../../src/index.ts';
+import { DebianSite, health, OWN_RULES, sharedRoots, startTraffic } from './debian-site.ts';
 import { stepsOf } from './readme.ts';
-import { health, OWN_RULES, Site, sharedRoots, startTraffic } from './site.ts';
 
 const roots = sharedRoots();
 const [install, init] = stepsOf('README.md');
@@ -18,7 +18,7 @@ beforeAll(() => {
 }, 300_000);
 
 async function installed(count) {
-  const site = await Site.create(roots(), count);
+  const site = await DebianSite.create(roots(), count);
   await site.take({ where: 'every', script: install.script + OWN_RULES });
   return site;
 }

@@ -2,10 +2,10 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { launchBrowser } from '../../../dashboard/test/support/watched-page.ts';
-import { Traffic } from '../../src/index.ts';
+import type { Traffic } from '../../src/index.ts';
+import { DebianSite, OWN_RULES, sharedRoots } from './debian-site.ts';
 import type { Machine } from './machine.ts';
 import { type Step, stepsOf } from './readme.ts';
-import { OWN_RULES, Site, sharedRoots } from './site.ts';
 
 const FIREWALLS = 3;
 const SESSIONS = 200;
@@ -15,30 +15,28 @@ const CONFIG = '/etc/raftwall/raftwall.yaml';
 const roots = sharedRoots();
 
 /** Fresh Debian machines after the step that installs the package. */
-async function installed({ script }: Step): Promise<Site> {
+async function installed({ script }: Step): Promise<DebianSite> {
   roots().download(script);
-  const site = await Site.create(roots(), FIREWALLS);
+  const site = await DebianSite.create(roots(), FIREWALLS);
   await site.take({ where: 'every', script: `${script}\ntest -z "$(command -v node nodejs)"` });
   return site;
 }
 
-async function openSessions(site: Site): Promise<Traffic> {
+async function openSessions(site: DebianSite): Promise<Traffic> {
   await site.activeHolder();
-  const { hostA, hostB } = site.topology;
-  const traffic = await Traffic.open({ a: hostA, b: hostB }, { sessions: SESSIONS });
+  const traffic = await site.openSessions({ sessions: SESSIONS });
   await site.everyKernelHas(SESSIONS);
   return traffic;
 }
 
-async function expectSurvival(site: Site, traffic: Traffic, loser: string): Promise<void> {
+async function expectSurvival(site: DebianSite, traffic: Traffic, loser: string): Promise<void> {
   await site.powerOff(loser);
-  await traffic.mark();
-  expect(await traffic.settle()).toMatchObject({ survived: SESSIONS, faults: {}, silent: 0 });
+  await traffic.assertSurvival();
   await site.activeHolder();
 }
 
 /** Opens the first dashboard that `raftwall api-token create` printed, from a workstation on the members' network. */
-async function expectDashboard(site: Site, printed: string): Promise<void> {
+async function expectDashboard(site: DebianSite, printed: string): Promise<void> {
   const workstation = await site.topology.addWitness(FIREWALLS + 1);
   const program = join(site.on('fw1').root, 'tmp/chromium');
   const script = `#!/bin/sh\nexec ip netns exec ${workstation.name} chromium "$@"\n`;

@@ -1,8 +1,8 @@
 import { beforeAll, expect, it } from 'vitest';
 import { firewallAddresses, plan, steeredInterfaces } from '../../src/index.ts';
 import { addresses, serveOn, trafficOf } from '../support/many-hosts.ts';
+import { DebianSite, health, OWN_RULES, sharedRoots, startTraffic } from './debian-site.ts';
 import { stepsOf } from './readme.ts';
-import { health, OWN_RULES, Site, sharedRoots, startTraffic } from './site.ts';
 
 const roots = sharedRoots();
 const [install, ...setup] = stepsOf('README.md');
@@ -17,13 +17,13 @@ beforeAll(() => {
   for (const line of [install.script, HOOK_TOOLS, `${APT} arping`]) roots().download(line);
 }, 300_000);
 
-async function installed(count: number, more: string): Promise<Site> {
-  const site = await Site.create(roots(), count);
+async function installed(count: number, more: string): Promise<DebianSite> {
+  const site = await DebianSite.create(roots(), count);
   await site.take({ where: 'every', script: `${install.script}${OWN_RULES}\n${more}` });
   return site;
 }
 
-async function expectSetsFrom(site: Site, name: string, address: string): Promise<void> {
+async function expectSetsFrom(site: DebianSite, name: string, address: string): Promise<void> {
   await site
     .on(name)
     .run(`nft add element inet portal paid '{ ${address} }'\nipset add banned ${address}`);

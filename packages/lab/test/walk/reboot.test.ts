@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { plan, Traffic } from '../../src/index.ts';
+import { plan } from '../../src/index.ts';
+import { health, sharedRoots } from './debian-site.ts';
 import { stepsOf } from './readme.ts';
-import { health, sharedRoots } from './site.ts';
 import { prefixOf, programs } from './stock-programs.ts';
 import {
   createCluster,
@@ -100,8 +100,7 @@ it('a firewall boots alone with a dead member link, and forwards even if raftwal
   expect(await site.on('fw1').run('journalctl -b -u raftwall-boot')).toContain('are dropped until');
   expect(await tablesOf(site.on('fw1')), 'after a failed start').not.toContain('guard');
   await expect.poll(() => site.on('fw1').run('ip address')).toContain(plan.virtualLeft);
-  const { hostA: a, hostB: b } = site.topology;
-  await Traffic.open({ a, b }, { sessions: 5, echoPort: 7_078 });
+  await site.openSessions({ sessions: 5, echoPort: 7_078 });
 }, 900_000);
 
 it('the upgrade from a package with a file in sysctl.d, as 0.4.0 has, changes nothing', async () => {

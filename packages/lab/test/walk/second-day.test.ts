@@ -4,8 +4,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import { run } from '../../src/command.ts';
 import { REPOSITORY } from './debian-roots.ts';
+import { DebianSite, health, sharedRoots, startTraffic } from './debian-site.ts';
 import { stepsOf } from './readme.ts';
-import { health, Site, sharedRoots, startTraffic } from './site.ts';
 
 const roots = sharedRoots();
 const [install] = stepsOf('README.md');
@@ -116,7 +116,7 @@ async function expectLastingDrain(site) {
 
 it('Ansible sets a cluster up, and no session is lost in changes of settings, a lasting drain and the removal of raftwall', async () => {
   for (const line of [install.script, BASE]) roots().download(line);
-  const site = await Site.create(roots(), 3);
+  const site = await DebianSite.create(roots(), 3);
   for (const { root } of site.machines.values())
     await run('cp', [join(REPOSITORY, 'deploy/firewall/testcase.nft'), join(root, 'root')]);
   await site.take({

@@ -6,8 +6,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished } from 'vitest';
 import { firewallAddresses, plan, Traffic } from '../../src/index.ts';
 import { startBird } from '../../src/routed/routing-daemon.ts';
+import { DebianSite, health } from './debian-site.ts';
 import { stepsOf } from './readme.ts';
-import { health, Site } from './site.ts';
 import { masqueraded, programs, STREAM_PORT } from './stock-programs.ts';
 
 export const onBoth = (action) => Promise.all([1, 2].map((index) => action(`fw${index}`, index)));
@@ -18,7 +18,7 @@ export async function stockPair(roots, names) {
   const install = `apt-get install -y --no-install-recommends procps ${packages}`;
   roots.download(install);
   roots.download(stepsOf('README.md')[0].script);
-  const site = await Site.create(roots, 2, { isBare: true });
+  const site = await DebianSite.create(roots, 2, { isBare: true });
   await onBoth(async (name, index) => {
     const forwarding = 'echo net.ipv4.ip_forward=1 >/etc/sysctl.d/50-forward.conf';
     const scripts = names.flatMap((it) => programs[it].script(index));

@@ -5,8 +5,8 @@ import { expect, it } from 'vitest';
 import { configuration } from '../../src/conntrackd.ts';
 import { Arrivals, plan, Traffic } from '../../src/index.ts';
 import { keepalivedOfPair } from '../setup/conntrackd-pair.ts';
+import { DebianSite, health, OWN_RULES, sharedRoots } from './debian-site.ts';
 import { stepsOf } from './readme.ts';
-import { health, OWN_RULES, Site, sharedRoots } from './site.ts';
 
 const roots = sharedRoots();
 const SCRIPT = '/etc/conntrackd/primary-backup.sh';
@@ -19,7 +19,7 @@ const stateOf = (it) =>
 async function conntrackdPair() {
   const [install] = stepsOf('README.md');
   roots().download(`${install.script.trim()} conntrackd`);
-  const site = await Site.create(roots(), 2);
+  const site = await DebianSite.create(roots(), 2);
   for (const [at, machine] of [site.on('fw1'), site.on('fw2')].entries()) {
     await machine.run('apt-get install -y conntrackd procps && systemctl stop conntrackd');
     const before = await machine.run(SYSCTLS);

@@ -1,21 +1,18 @@
-import { mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
 import {
-  Arrivals,
+  type Arrivals,
   type ArrivalsReport,
+  type Cluster,
   CommandFailedError,
-  type Namespace,
-  NamespaceSet,
+  type Firewall,
   plan,
   seedFlows,
-  Topology,
   waitFor,
 } from '../../src/index.ts';
-import { assertNoRuntimeWarning } from '../../src/runtime-warnings.ts';
 import { ProtocolFlows } from '../support/protocol-flows.ts';
-import { ARRIVAL_PORTS, SERVER_PORT, type Session, type Site, sessionsOf } from './site.ts';
-import { SiteFirewall, type SiteState } from './site-firewall.ts';
+import { loadRules, type SiteState } from './described-cluster.ts';
+import { ARRIVAL_PORTS, SERVER_PORT, type Session, sessionsOf } from './description.ts';
 
 /** Flows that begin during an outage beside the sessions: their resync takes longer than VRRP needs to preempt. */
 const OUTAGE_FLOWS = 40_000;
@@ -25,44 +22,24 @@ const REPLICATION_MS = 100;
 const OVERTAKEN_MAX = 2;
 const RAFTWALL = join(import.meta.dirname, '../../../cli/bin/raftwall');
 
-/** A site with its firewalls and sessions, and the steps that every site goes through. */
-export class RunningSite {
-  readonly firewalls: readonly SiteFirewall[];
+/** The steps and checks that every site of the catalogue goes through. */
+export class SiteChecks {
+  readonly #cluster: Cluster;
   readonly #state: SiteState;
   readonly #sessions: readonly Session[];
   #flows: ProtocolFlows | null = null;
 
-  private constructor(state: SiteState) {
+  constructor(cluster: Cluster, state: SiteState) {
+    this.#cluster = cluster;
     this.#state = state;
     this.#sessions = sessionsOf(state.site);
-    this.firewalls = state.site.priorities.map((_, at) => new SiteFirewall(at + 1, state));
-  }
-
-  /** If the scenario fails, the logs are kept and the error names their directory. */
-  static async run(site: Site, scenario: (running: RunningSite) => Promise<void>): Promise<void> {
-    const namespaces = new NamespaceSet();
-    const directory = mkdtempSync('/var/tmp/raftwall-lab-');
-    try {
-      const topology = await Topology.create(namespaces);
-      await topology.hostA.exec('sh', ['-e'], { input: site.hostA });
-      await topology.hostB.exec('sh', ['-e'], { input: site.hostB });
-      const state = { site, topology, directory, vips: site.vips, admitsNewFlows: true };
-      await scenario(new RunningSite(state));
-    } catch (cause) {
-      throw new Error(`${cause}\nlogs and data: ${directory}`, { cause });
-    } finally {
-      namespaces.remove();
-    }
-    assertNoRuntimeWarning(directory);
-    rmSync(directory, { recursive: true });
   }
 
   /** Starts the daemons so that fw1 is active, and then the sessions. */
   async start(): Promise<void> {
     const { site } = this.#state;
-    const [first, ...others] = this.firewalls as [SiteFirewall, ...SiteFirewall[]];
-    await Promise.all(this.firewalls.map((firewall) => firewall.boot()));
-    for (const { raftwall, namespace } of this.firewalls) raftwall.start(namespace);
+    const [first, ...others] = this.#cluster.firewalls as [Firewall, ...Firewall[]];
+    for (const { raftwall, namespace } of this.#cluster.firewalls) raftwall.start(namespace);
     // In the order of the systemd units. A daemon that first starts on a MASTER takes its unlisted addresses for fixed ones.
     await waitFor(`${first.id} is up`, () => first.raftwall.status());
     first.keepalived.start(first.namespace);
@@ -75,9 +52,9 @@ export class RunningSite {
   }
 
   /** Waits until all firewalls with power are ready, and agree that the only MASTER is active. @returns that one */
-  settled(wanted?: SiteFirewall): Promise<SiteFirewall> {
+  settled(wanted?: Firewall): Promise<Firewall> {
     return waitFor(`${wanted?.id ?? 'one firewall'} is active, and all are ready`, async () => {
-      const powered = this.firewalls.filter(({ powered }) => powered);
+      const { powered } = this.#cluster;
       const all = await Promise.all(powered.map(({ raftwall }) => raftwall.status()));
       const masters = powered.filter((_, at) => all[at]!.vrrp?.state === 'MASTER');
       const [master] = masters;
@@ -102,7 +79,7 @@ export class RunningSite {
   }
 
   /** When the sessions go idle, each connection has the established timeout, and not one of the kernel's five-minute ones. */
-  async expectIdleTimeouts({ namespace }: SiteFirewall): Promise<void> {
+  async expectIdleTimeouts({ namespace }: Firewall): Promise<void> {
     await this.#flows!.send('none');
     const short = async () => {
       const filter = `-L -p tcp --state ESTABLISHED --dport ${SERVER_PORT}`.split(' ');
@@ -113,11 +90,13 @@ export class RunningSite {
   }
 
   /** `doctor`, `verify` and `explain` name exactly the sessions that the site declares as lost, with its reasons. */
-  async expectChecksTellTheTruth(active: SiteFirewall): Promise<void> {
+  async expectChecksTellTheTruth(active: Firewall): Promise<void> {
     const { doctorFinds } = this.#state.site;
     const lost = this.#sessions.filter((session) => session.lost);
     const reasons = [...new Set(lost.map((session) => session.lost))].sort();
-    const files = ['raftwall.yaml', 'keepalived.conf'].map((it) => join(active.runDirectory, it));
+    const files = ['raftwall.yaml', 'keepalived.conf'].map((it) =>
+      join(active.directory, 'run', it),
+    );
     // The rules have just been replaced, one firewall at a time. `doctor` has them compared at once, so it runs first.
     const doctor = await json(active, 'doctor', '--config', files[0]!, '--keepalived', files[1]!);
     const [verify, explain] = await Promise.all([
@@ -153,7 +132,7 @@ export class RunningSite {
   }
 
   /** For the checks after the failovers, in which the lost sessions' entries are gone or stale. */
-  async expectVerified(active: SiteFirewall): Promise<void> {
+  async expectVerified(active: Firewall): Promise<void> {
     await expect.poll(() => json(active, 'verify')).toMatchObject({ equal: true });
   }
 
@@ -172,7 +151,7 @@ export class RunningSite {
         localAddress: path?.source ?? plan.hostA,
       };
     });
-    return Arrivals.start(this.#hosts, { targets, perSecond: 10 });
+    return this.#cluster.keepOpening({ targets, perSecond: 10 });
   }
 
   /** None is dead, except those that the crash or a move overtook. A site that declares its TCP sessions as lost must lose these too. */
@@ -189,14 +168,9 @@ export class RunningSite {
     }
   }
 
-  get #hosts(): { a: Namespace; b: Namespace } {
-    const { topology, site } = this.#state;
-    return { a: topology.hostA, b: site.serverHost === 'A' ? topology.hostA : topology.hostB };
-  }
-
   async #open(): Promise<void> {
     this.#flows = await ProtocolFlows.open(
-      this.#hosts,
+      this.#cluster.hosts,
       SERVER_PORT,
       this.#sessions,
       this.#state.site.servers,
@@ -204,12 +178,12 @@ export class RunningSite {
     await this.#flows.send('busy');
     this.#state.admitsNewFlows = false;
     // With `flush ruleset`, as a reload of nftables does it.
-    await Promise.all(this.firewalls.filter((it) => it.powered).map((it) => it.loadRules()));
+    await Promise.all(this.#cluster.powered.map((it) => loadRules(this.#state, it)));
   }
 
   async #addVips(): Promise<void> {
     this.#state.vips = [...this.#state.vips, ...this.#state.site.reloadAdds];
-    for (const { keepalived } of this.firewalls) {
+    for (const { keepalived } of this.#cluster.firewalls) {
       keepalived.configure();
       await keepalived.reload();
     }
@@ -217,20 +191,22 @@ export class RunningSite {
 
   /** Only the last firewall has power while the sessions begin. Then the first one boots. */
   async #openDuringOutage(): Promise<void> {
-    const survivor = this.firewalls.at(-1)!;
-    const others = this.firewalls.slice(0, -1);
+    const survivor = this.#cluster.firewalls.at(-1)!;
+    const others = this.#cluster.firewalls.slice(0, -1);
     await Promise.all(others.map((firewall) => firewall.powerLoss()));
     await survivor.keepalived.waitForState('MASTER');
     await this.#open();
-    await seedFlows(survivor.namespace, { count: OUTAGE_FLOWS, directory: this.#state.directory });
+    await seedFlows(survivor.namespace, {
+      count: OUTAGE_FLOWS,
+      directory: this.#cluster.directory,
+    });
     for (const firewall of others) {
-      await firewall.boot();
-      firewall.startDaemons();
+      await boot(firewall);
       await this.settled(others[0]);
     }
   }
 
-  async restartDaemons({ keepalived, raftwall, namespace }: SiteFirewall): Promise<void> {
+  async restartDaemons({ keepalived, raftwall, namespace }: Firewall): Promise<void> {
     await this.expectVerified(await this.settled());
     await Promise.all([keepalived.stop(), raftwall.stop()]);
     raftwall.start(namespace);
@@ -239,8 +215,14 @@ export class RunningSite {
   }
 }
 
+export async function boot(firewall: Firewall): Promise<void> {
+  await firewall.powerOn({ keepsMac: true });
+  firewall.startRaftwall();
+  firewall.startKeepalived();
+}
+
 /** `doctor` and `verify` exit 1 when they find something, and print it all the same. */
-async function json({ raftwall, namespace }: SiteFirewall, ...args: string[]) {
+async function json({ raftwall, namespace }: Firewall, ...args: string[]) {
   const all = ['--socket', raftwall.socket, ...args, '--json'];
   const text = await namespace.exec(RAFTWALL, all).catch((error) => {
     if (error instanceof CommandFailedError && error.stdout !== '') return error.stdout;

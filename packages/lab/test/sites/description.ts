@@ -5,7 +5,7 @@ import { plan } from '../../src/index.ts';
 import type { ProtocolFlow } from '../support/protocol-flows.ts';
 
 /** One file of `packages/lab/sites`; the README there describes the keys. */
-export interface Site {
+export interface Description {
   readonly name: string;
   readonly about: string;
   readonly vips: readonly string[];
@@ -45,7 +45,7 @@ export const ARRIVAL_PORTS: readonly number[] = Array.from(
 );
 const DIRECTORY = join(import.meta.dirname, '../../sites');
 
-const defaults: Omit<Site, 'name'> = {
+const defaults: Omit<Description, 'name'> = {
   about: '',
   vips: [`${plan.virtualLeft}/24 dev eth1`, `${plan.virtualRight}/24 dev eth0`],
   cluster: {},
@@ -68,7 +68,7 @@ const defaults: Omit<Site, 'name'> = {
   ],
 };
 
-export function readSites(): Site[] {
+export function readSites(): Description[] {
   const files = readdirSync(DIRECTORY).filter((file) => file.endsWith('.yaml'));
   return files.map((file) => {
     const { source: _, ...written } = parse(readFileSync(join(DIRECTORY, file), 'utf8'));
@@ -78,7 +78,7 @@ export function readSites(): Site[] {
   });
 }
 
-export function sessionsOf({ traffic }: Site): Session[] {
+export function sessionsOf({ traffic }: Description): Session[] {
   return traffic
     .flatMap(({ count = 1, ...rest }) => Array.from({ length: count }, () => rest))
     .map(({ from = plan.hostA, to = plan.hostB, ...rest }, at) => ({

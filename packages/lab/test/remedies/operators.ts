@@ -1,42 +1,23 @@
 import { existsSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, vi } from 'vitest';
-import { type Cluster, plan, Traffic, tableDifferences, waitFor } from '../../src/index.ts';
-import { DATA, KEEPALIVED, Operator } from './operator.ts';
-
-export const SESSIONS = 50;
+import { type Cluster, type Traffic, tableDifferences, waitFor } from '../../src/index.ts';
+import { initAndJoin } from './init-and-join.ts';
+import { DATA, Operator } from './operator.ts';
 
 /** A problem, and what an operator does with its remedy. */
 export interface RemedyCase {
   /** Starts with the problem's code or the name of the check. */
   readonly name: string;
   /** Causes the problem. @returns the printed remedy */
-  readonly cause: (site: Site) => Promise<string>;
+  readonly cause: (site: Operators) => Promise<string>;
   /** Its groups take the commands or lines from the remedy. The gate matches it against the source, where each variable reads `0`. */
   readonly remedy: RegExp;
-  readonly apply: (site: Site, ...printed: string[]) => Promise<unknown>;
+  readonly apply: (site: Operators, ...printed: string[]) => Promise<unknown>;
 }
 
-/** With an operator's own file, `init` chooses other weights than those of the generated files. */
-export function keepalivedConf(priority: number): string {
-  const instances = [plan.virtualRight, plan.virtualLeft].map(
-    (vip, n) => `vrrp_instance VI_${n} {
-  state BACKUP
-  interface eth${n}
-  advert_int 0.3
-  virtual_router_id 6${n}
-  priority ${priority}
-  virtual_ipaddress {
-    ${vip}/24
-  }
-}
-`,
-  );
-  return `global_defs {\n  vrrp_version 3\n}\n${instances.join('')}`;
-}
-
-/** Three firewalls that were set up by `init` and `join`, with sessions. fw1 has the highest priority, and fw3 the lowest. */
-export class Site {
+/** The operators of a cluster's three firewalls. fw1 has the highest priority, and fw3 the lowest. */
+export class Operators {
   readonly cluster: Cluster;
   readonly fw1: Operator;
   readonly fw2: Operator;
@@ -60,12 +41,7 @@ export class Site {
     const { cluster, fw1, fw2, fw3 } = this;
     mkdirSync(this.bin);
     vi.stubEnv('PATH', `${this.bin}:${process.env['PATH']}`);
-    for (const [i, it] of this.all.entries()) it.write(KEEPALIVED, keepalivedConf(100 + 10 * i));
-    await fw1.raftwall('init', '--name', 'edge', ...fw1.own);
-    await waitFor('fw1 has the VIPs', () => cluster.holder);
-    const { hostA: a, hostB: b } = cluster.topology;
-    this.traffic = await Traffic.open({ a, b }, { sessions: SESSIONS });
-    for (const it of [fw2, fw3]) await it.raftwall('join', await fw1.token(), ...it.own);
+    this.traffic = await initAndJoin(cluster, [fw1, fw2, fw3]);
     await this.expectHealthy();
   }
 
@@ -114,15 +90,6 @@ export class Site {
       return true;
     };
     await waitFor('the cluster is healthy', probe, { intervalMs: 200 });
-    await this.expectSessions();
-  }
-
-  async expectSessions(): Promise<void> {
-    await this.traffic.mark();
-    expect(await this.traffic.settle()).toMatchObject({
-      survived: SESSIONS,
-      faults: {},
-      silent: 0,
-    });
+    await this.traffic.assertSurvival();
   }
 }

@@ -2,14 +2,16 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { LabError } from './errors.ts';
 
-/**
- * @param directory has a directory for each machine
- * @throws {LabError} If a raftwalld has logged a warning of Node.js.
- */
+/** @param directory has a directory for each machine */
+export function daemonLogs(directory: string): string[] {
+  return readdirSync(directory)
+    .map((machine) => join(directory, machine, 'run/raftwalld.log'))
+    .filter(existsSync);
+}
+
+/** @throws {LabError} If a raftwalld has logged a warning of Node.js. */
 export function assertNoRuntimeWarning(directory: string): void {
-  const machines = existsSync(directory) ? readdirSync(directory) : [];
-  const logs = machines.map((machine) => join(directory, machine, 'run/raftwalld.log'));
-  for (const log of logs.filter(existsSync)) {
+  for (const log of daemonLogs(directory)) {
     const lines = readFileSync(log, 'utf8').split('\n');
     const warning = lines.find((line) => line.includes('"Node.js reported a warning"'));
     if (warning !== undefined) throw new LabError('LAB_RUNTIME_WARNING', `${log}: ${warning}`);

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, onTestFinished } from 'vitest';
-import { Arrivals, NamespaceSet, plan, Topology, Traffic, waitFor } from '../../src/index.ts';
+import { plan, Site, waitFor } from '../../src/index.ts';
 import { DebianRoots } from './debian-roots.ts';
 import type { Machine } from './machine.ts';
 import type { Step } from './readme.ts';
@@ -20,29 +20,31 @@ export function sharedRoots(): () => DebianRoots {
 }
 
 /** Fresh Debian machines `fw1`, `fw2`… between the lab's hosts, for one test. */
-export class Site {
-  readonly topology: Topology;
+export class DebianSite extends Site {
   /** Those with power. */
   readonly machines = new Map<string, Machine>();
   readonly #roots: DebianRoots;
   readonly #isBare: boolean;
   #token = '';
 
-  private constructor(roots: DebianRoots, topology: Topology, isBare: boolean) {
+  private constructor(parts, roots: DebianRoots, isBare: boolean) {
+    super(parts);
     this.#isBare = isBare;
     this.#roots = roots;
-    this.topology = topology;
   }
 
   /** @param isBare The lab sets no link, address or sysctl of a firewall, and that keeps its MAC addresses through a reboot. */
-  static async create(roots: DebianRoots, count: number, { isBare = false } = {}): Promise<Site> {
-    const namespaces = new NamespaceSet();
+  static async create(
+    roots: DebianRoots,
+    count: number,
+    { isBare = false } = {},
+  ): Promise<DebianSite> {
+    const site = await Site.build((parts) => new DebianSite(parts, roots, isBare));
     onTestFinished(async ({ task }) => {
-      namespaces.remove();
+      site.remove();
       if (task.result?.state === 'fail') console.error(roots.logs());
       await roots.removeMachines();
     });
-    const site = new Site(roots, await Topology.create(namespaces), isBare);
     const names = Array.from({ length: count }, (_, at) => `fw${at + 1}`);
     for (const name of names) roots.add(name);
     for (const name of names) await site.powerOn(name);
@@ -113,15 +115,11 @@ export class Site {
 }
 
 /** @returns Checks the long sessions, and at the end those that have kept opening. */
-export async function startTraffic({ topology }) {
-  const hosts = { a: topology.hostA, b: topology.hostB };
-  const traffic = await Traffic.open(hosts, { sessions: 50 });
-  const arrivals = await Arrivals.start(hosts, { perSecond: 5 });
+export async function startTraffic(site) {
+  const traffic = await site.openSessions({ sessions: 50 });
+  const arrivals = await site.keepOpening({ perSecond: 5 });
   return {
-    async expectAlive() {
-      await traffic.mark();
-      expect(await traffic.settle()).toMatchObject({ survived: 50, faults: {}, silent: 0 });
-    },
+    expectAlive: () => traffic.assertSurvival(),
     expectNoneLost: async () => expect((await arrivals.settle()).dead).toEqual([]),
   };
 }
