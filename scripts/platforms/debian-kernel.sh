@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # debian-kernel.sh COMMAND...: runs a command on Debian 12's own kernel (Linux 6.1) under qemu, and exits with its status.
-# The guest has no network. It sees this machine's files, and its changes are discarded, except in $RAFTWALL_TEST_REPORTS.
+# The guest has no network. It sees this machine's files, and its changes are discarded.
 # The CPU is emulated, so this also works on machines without KVM.
 set -euo pipefail
 here=$(dirname "$(realpath "$0")")
@@ -52,12 +52,12 @@ make_job() {
   for name in PATH HOME "${!RAFT@}"; do printf 'export %s=%q\n' "$name" "${!name}"; done
   printf 'mkdir -p /lib/modules/%q\n' "$release"
   printf 'mount --bind %q /lib/modules/%q\n' "$kernel/lib/modules/$release" "$release"
-  printf 'mount -t 9p -o trans=virtio,version=9p2000.L reports %q\n' "$reports"
+  printf 'mount -t 9p -o trans=virtio,version=9p2000.L work %q\n' "$work"
   # The default depends on the memory, and is too low for the tests here.
   printf 'modprobe nf_conntrack\nsysctl -qw net.netfilter.nf_conntrack_max=262144\n'
   printf 'export RAFTWALL_TEST_SLOWDOWN=4\nip link set lo up\ncd %q\nuname -sr\n' "$PWD"
   printf '%q ' "$@"
-  printf '\necho $? >%q\n' "$reports/guest-status"
+  printf '\necho $? >%q\n' "$work/guest-status"
 }
 
 (($# > 0)) || fail 'Usage: debian-kernel.sh COMMAND...'
@@ -72,19 +72,17 @@ kernel=$CACHE/$package
 
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
-reports=${RAFTWALL_TEST_REPORTS:-$work}
 unpack "$package" "$kernel"
 unpack busybox-static "$CACHE/busybox"
 [[ -e $kernel/lib/modules/$release/modules.dep ]] || depmod --basedir "$kernel" "$release"
 make_initramfs
 make_job "$@" >"$work/job.sh"
-rm -f "$reports/guest-status"
 
 timeout --foreground "$LIMIT" qemu-system-x86_64 -accel tcg,thread=multi,tb-size=1024 -cpu Nehalem -smp 2 -m 3G \
   -nodefaults -nic none -display none -serial stdio -no-reboot \
   -kernel "$kernel/boot/vmlinuz-$release" -initrd "$work/initramfs.cpio" \
   -append "console=ttyS0 loglevel=3 panic=-1 mitigations=off JOB=$work/job.sh" \
   -virtfs local,path=/,mount_tag=root,security_model=none,readonly=on,multidevs=remap \
-  -virtfs "local,path=$reports,mount_tag=reports,security_model=none" </dev/null
-[[ -s $reports/guest-status ]] || fail 'The guest stopped before the command had finished. See its output above.'
-exit "$(<"$reports/guest-status")"
+  -virtfs "local,path=$work,mount_tag=work,security_model=none" </dev/null
+[[ -s $work/guest-status ]] || fail 'The guest stopped before the command had finished. See its output above.'
+exit "$(<"$work/guest-status")"

@@ -1,54 +1,52 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
-import { join, relative } from 'node:path';
+import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { gateParts, longParts, suitesNamed } from '../../scripts/runner/parts.js';
 
 const ROOT = join(import.meta.dirname, '..', '..');
-const run = (file: string, ...args: string[]): string =>
-  execFileSync(file, args, { cwd: ROOT, encoding: 'utf8' }).trim();
+const options = { cwd: ROOT, encoding: 'utf8' } as const;
+const [gate, long] = [gateParts, longParts].map(Object.keys);
 
-const gate = run('bash', 'scripts/test.sh', '--list');
-const long = run('bash', 'scripts/test.sh', '--long', '--list');
-const namesIn = (parts: string) => parts.split('\n').map((line) => line.split(' ')[0]);
+const PARTS_OF_0_4_0 = `sim histories routed-sim new-seeds process kernel mutation lab load failover faults setup meaning remedies
+  sites routed steering parity restore layouts shared front-ends full-cores debian-13 bird-3 new-nft new-keepalived soak verdict quiet
+  release dashboard package walk walk-13 install debian-kernel debian-daemon debian-sets flowtable interfaces node-22 node-24`;
 
 describe('the parts of the tests', () => {
   it('every test file runs in the gate or in a long part', () => {
-    const projects = new Set(`${gate}\n${long}`.match(/--project \S+/g));
-    const options = [...projects].flatMap((option) => option.split(' '));
-    const listing = run(
-      'node',
-      'node_modules/vitest/vitest.mjs',
-      'list',
-      '--filesOnly',
-      ...options,
-      '--json',
-    );
-    const listed = new Set(JSON.parse(listing).map(({ file }) => relative(ROOT, file)));
-    const files = run('git', 'ls-files', '-co', '--exclude-standard', '*.test.ts').split('\n');
+    const script = `import { planJobs } from './scripts/runner/jobs.js';
+      import { gateParts, longParts } from './scripts/runner/parts.js';
+      const jobs = await planJobs({ ...gateParts, ...longParts }, process.cwd());
+      console.log(jobs.flatMap((job) => job.files).join('\\n'));`;
+    const linesOf = (file, ...args) => execFileSync(file, args, options).trim().split('\n');
+    const planned = linesOf('node', '--input-type=module', '--eval', script);
+    const files = linesOf('git', 'ls-files', '-co', '--exclude-standard', '*.test.ts');
     expect(files.length).toBeGreaterThan(300);
-    expect(files.filter((file) => !listed.has(file))).toEqual([]);
+    expect(files.filter((file) => !planned.includes(file))).toEqual([]);
+  });
+
+  it('each part of release 0.4.0 still runs under its name', () => {
+    for (const name of PARTS_OF_0_4_0.split(/\s+/))
+      expect(suitesNamed(name, longParts).map((suite) => suite.name)).toContain(name);
   });
 
   it('the nightly workflow runs every long part', () => {
     const workflow = readFileSync(join(ROOT, '.github/workflows/nightly.yml'), 'utf8');
-    expect(workflow.match(/(?<=^ +- \{ part: )[\w-]+/gm)).toEqual(namesIn(long));
+    expect(workflow).toContain(`part: [${long.join(', ')}]`);
   });
 
-  it('the manual describes every part', () => {
+  it('the manual describes every part and names every suite', () => {
     const page = readFileSync(join(ROOT, 'docs/internals/testing.md'), 'utf8');
     const rows = [...page.matchAll(/^\| `([a-z0-9-]+)` \|/gm)].map(([, name]) => name);
-    expect(rows).toEqual([...namesIn(gate), ...namesIn(long)]);
+    expect(rows).toEqual([...gate, ...long]);
+    for (const { name } of Object.values(longParts).flat()) expect(page).toContain(`\`${name}\``);
   });
 
   it('an unknown part is refused before any set-up, with the names of the parts', () => {
-    const options = { cwd: ROOT, encoding: 'utf8' } as const;
-    const { status, stdout, stderr } = spawnSync(
-      'bash',
-      ['scripts/test.sh', '--long', 'sok'],
-      options,
-    );
+    const args = ['scripts/test.sh', '--long', 'sok'];
+    const { status, stdout, stderr } = spawnSync('bash', args, options);
     expect({ status, stdout }).toEqual({ status: 2, stdout: '' });
     expect(stderr).toContain('There is no part "sok" here.');
-    for (const parts of [gate, long]) expect(stderr).toContain(namesIn(parts).join(' '));
+    for (const parts of [gate, long]) expect(stderr).toContain(parts.join(' '));
   });
 });

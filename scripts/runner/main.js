@@ -1,0 +1,121 @@
+// `npm test` and `npm run test:long`. This is JavaScript, because it runs before a fresh clone is built.
+/** @import { Parts } from './parts.js' */
+import { execFileSync } from 'node:child_process';
+import { rmSync } from 'node:fs';
+import { availableParallelism, cpus } from 'node:os';
+import { join, relative } from 'node:path';
+import { parseArgs } from 'node:util';
+import { planJobs } from './jobs.js';
+import { gateParts, longParts, suitesNamed } from './parts.js';
+import { Results } from './results.js';
+import { revisionOf } from './revision.js';
+import { runJobs } from './run.js';
+import { tableOf, tally } from './table.js';
+
+const root = join(import.meta.dirname, '../..');
+const USAGE = `npm test [PART...]           ${Object.keys(gateParts).join(' ')}
+npm run test:long [PART...]  ${Object.keys(longParts).join(' ')}
+
+Options, after "--":
+  --list     Print the suites of each part. A suite's name also works as PART.
+  --fresh    Discard the recorded results. Without it, the long tests resume their run.
+  --nightly  Run the long tests with all repetitions and new seeds.`;
+
+/** @throws {Error} For an unknown option or part. */
+function readArguments() {
+  const flag = /** @type {const} */ ({ type: 'boolean', default: false });
+  const { values, positionals } = parseArgs({
+    options: { long: flag, nightly: flag, fresh: flag, list: flag, help: { ...flag, short: 'h' } },
+    allowPositionals: true,
+  });
+  const long = values.long || values.nightly;
+  const offered = long ? longParts : gateParts;
+  /** @type {Parts} */
+  const parts = {};
+  for (const name of positionals.length > 0 ? positionals : Object.keys(offered)) {
+    parts[name] = suitesNamed(name, offered);
+    if (parts[name].length === 0) throw new Error(`There is no part "${name}" here.`);
+  }
+  return { ...values, long, parts };
+}
+
+/** @param {Parts} parts */
+function setUp(parts) {
+  execFileSync('bash', ['scripts/setup.sh'], { cwd: root, stdio: 'inherit' });
+  const suites = Object.values(parts).flat();
+  for (const tool of new Set(suites.flatMap((suite) => suite.tools ?? [])))
+    execFileSync(`scripts/platforms/${tool}.sh`, ['true'], { cwd: root, stdio: 'inherit' });
+}
+
+/**
+ * @param {ReturnType<typeof readArguments>} options
+ * @returns {Promise<boolean>} Whether every file has run and passed.
+ */
+async function test({ parts, long, nightly, fresh }) {
+  setUp(parts);
+  const environment = {
+    ...process.env,
+    RAFTWALL_TEST_LONG: long ? '1' : undefined,
+    RAFTWALL_TEST_NIGHTLY: nightly ? '1' : undefined,
+  };
+  const revision = revisionOf(root, environment);
+  const directory = join(root, 'test-reports', revision.id);
+  if (fresh || !long) rmSync(directory, { recursive: true, force: true });
+  const results = new Results(directory);
+  const jobs = await planJobs(parts, root);
+  const { files, notRun } = tally(jobs, results);
+  if (notRun < files)
+    console.log(
+      `Resuming: ${files - notRun} of ${files} files have a result. --fresh discards it.`,
+    );
+
+  const stop = new AbortController();
+  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => stop.abort());
+  await runJobs(jobs, {
+    root,
+    environment,
+    results,
+    stopsAtFailure: !long,
+    interruption: stop.signal,
+    print: console.log,
+  });
+
+  const machine = `${availableParallelism()} cores of ${cpus()[0]?.model}`;
+  console.log(`\n${revision.title}: ${Math.round(results.seconds)} s after setup, on ${machine}`);
+  console.log(`Results and logs: ${relative(root, directory)}`);
+  console.log(tableOf(jobs, results).join('\n'));
+  const total = tally(jobs, results);
+  return total.passed > 0 && total.failures.length === 0 && total.notRun === 0;
+}
+
+/** @type {(error: unknown) => string} */
+const messageOf = (error) => (error instanceof Error ? error.message : String(error));
+
+/** @returns {Promise<number>} The exit code. */
+async function main() {
+  let options;
+  try {
+    options = readArguments();
+  } catch (error) {
+    console.error(`${messageOf(error)}\n${USAGE}`);
+    return 2;
+  }
+  if (options.help) {
+    console.log(USAGE);
+    return 0;
+  }
+  if (options.list) {
+    for (const [part, suites] of Object.entries(options.parts))
+      console.log(`${part.padEnd(11)} ${suites.map((suite) => suite.name).join(' ')}`);
+    return 0;
+  }
+  try {
+    return (await test(options)) ? 0 : 1;
+  } catch (error) {
+    console.error(messageOf(error));
+    console.log('0 passed, 1 failed, 0 skipped');
+    return 1;
+  }
+}
+
+process.exitCode = await main();

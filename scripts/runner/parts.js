@@ -1,0 +1,136 @@
+/**
+ * @typedef {object} Suite Test files that one vitest process runs.
+ * @property {string} name
+ * @property {string[]} [projects] Of `vitest.config.ts`. Default: the one with the suite's name.
+ * @property {string[]} [only] Limits it to the files whose path contains one of these.
+ * @property {string[]} [tools] Scripts in `scripts/platforms` that install the programs that it needs.
+ * @property {string[]} [platform] The command that starts vitest.
+ * @property {string[]} [flags] Of vitest.
+ * @property {true | string[]} [alone] All its files, or these, fill the cores or have time bounds. Nothing runs beside them.
+ *
+ * @typedef {Record<string, Suite[]>} Parts
+ */
+
+/** @type {(packages: string) => string[]} */
+const fromDebian13 = (packages) => ['scripts/platforms/debian-13.sh', packages];
+const onDebian13 = ['env', 'RAFTWALL_WALK_SUITE=trixie'];
+const onOldKernel = ['scripts/platforms/debian-kernel.sh'];
+const kernelProjects = ['kernel', 'slow-kernel'];
+const routingFiles = {
+  projects: ['routed'],
+  only: ['routing-daemons'],
+  tools: ['routing-daemons'],
+};
+const testCase = { projects: ['cluster'], only: ['test-case'] };
+
+/** @type {Suite[]} */
+const gateSuites = [
+  { name: 'unit', projects: ['unit', 'in-memory', 'isolated', 'contract'], alone: true },
+  { name: 'sim', alone: true },
+  { name: 'cluster', alone: true },
+  { name: 'parity', alone: true },
+  { name: 'kernel' },
+  { name: 'release', only: ['public-names', 'stored-data', 'rolling-upgrade'] },
+  { name: 'dashboard', only: ['packages/dashboard'] },
+  { name: 'process', only: ['chaos-of-three', 'partitions', 'snapshots'] },
+  { name: 'core', flags: ['--coverage'] },
+];
+
+/** @type {Parts} */
+export const gateParts = Object.fromEntries(gateSuites.map((suite) => [suite.name, [suite]]));
+
+/**
+ * The longer suites of a part come first, so that both lanes end at about the same time.
+ * @type {Parts}
+ */
+export const longParts = {
+  simulate: [
+    { name: 'sim', projects: ['sim', 'broken-rules'], only: ['packages/raft-ts'], alone: true },
+    { name: 'histories', projects: ['sim'], only: ['packages/replicator'], alone: true },
+    { name: 'routed-sim', projects: ['broken-rules'], only: ['packages/replicator'], alone: true },
+    { name: 'new-seeds', alone: true },
+    { name: 'mutation', projects: ['guards', 'mutants'], alone: true },
+    { name: 'process' },
+    { name: 'meaning', projects: ['unit'], only: ['keepalived-meaning'] },
+  ],
+  faults: [
+    { name: 'lab' },
+    { name: 'faults' },
+    { name: 'failover', alone: ['planned', 'modes', 'sync'] },
+    { name: 'restore', tools: ['routing-daemons'] },
+    { name: 'verdict', only: ['random-faults'], alone: true },
+    { name: 'layouts', alone: ['fast', 'links'] },
+    { name: 'kernel', projects: kernelProjects, alone: ['arrival-budget', 'held-traffic'] },
+  ],
+  sites: [
+    { name: 'sites' },
+    { name: 'steering', tools: ['routing-daemons', 'real-clients'], alone: ['faults', 'traffic'] },
+    { name: 'routed', tools: ['routing-daemons'], alone: ['ecmp'] },
+    { name: 'parity' },
+    { name: 'front-ends', tools: ['front-ends'], platform: fromDebian13('suricata') },
+    { name: 'shared', tools: ['site-tools'] },
+  ],
+  operate: [
+    { name: 'setup' },
+    { name: 'release' },
+    { name: 'remedies' },
+    { name: 'dashboard', only: ['packages/lab'] },
+  ],
+  endure: [
+    { name: 'load', alone: true },
+    { name: 'full-cores', projects: ['verdict'], only: ['no-false-takeover'], alone: true },
+    { name: 'soak' },
+    { name: 'quiet', projects: ['verdict'], only: ['no-false-alarm'] },
+  ],
+  boot: [
+    { name: 'boot-12', projects: ['boot'], tools: ['routing-daemons'] },
+    { name: 'boot-13', projects: ['boot'], tools: ['routing-daemons'], platform: onDebian13 },
+  ],
+  packages: [
+    { name: 'walk', tools: ['site-tools'] },
+    { name: 'install' },
+    {
+      name: 'walk-13',
+      projects: ['walk'],
+      only: ['newcomer', 'own-tools', 'second-day', 'trial'],
+      tools: ['site-tools'],
+      platform: onDebian13,
+    },
+    { name: 'debian-13', ...routingFiles, platform: fromDebian13('frr,bird2') },
+    { name: 'bird-3', ...routingFiles, platform: fromDebian13('bird3') },
+    { name: 'new-keepalived', platform: fromDebian13('keepalived') },
+    { name: 'package' },
+    { name: 'node-22', ...testCase, platform: ['scripts/platforms/node.sh', '22'], alone: true },
+    { name: 'node-24', ...testCase, platform: ['scripts/platforms/packaged-node.sh'], alone: true },
+  ],
+  'old-kernel': [
+    {
+      name: 'debian-kernel',
+      projects: kernelProjects,
+      only: ['packages/netlink', 'packages/keepalived', 'packages/cli'],
+    },
+    { name: 'debian-daemon', projects: kernelProjects, only: ['packages/daemon'] },
+    { name: 'interfaces' },
+    { name: 'debian-sets', projects: ['shared'], only: ['sets'], tools: ['site-tools'] },
+    { name: 'flowtable' },
+    {
+      name: 'new-nft',
+      projects: ['kernel'],
+      only: ['saved-ruleset'],
+      platform: [...fromDebian13('nftables'), ...onOldKernel],
+    },
+  ].map((suite) => ({ platform: onOldKernel, alone: true, ...suite })),
+};
+
+/**
+ * @param {string} name Of one of `parts`, of a long part, or of a suite in that.
+ * @param {Parts} parts
+ * @returns {Suite[]} Empty for an unknown name.
+ */
+export function suitesNamed(name, parts) {
+  const owner = [parts, longParts].find((it) => Object.hasOwn(it, name));
+  if (owner !== undefined) return owner[name];
+  return Object.values(longParts)
+    .flat()
+    .filter((suite) => suite.name === name);
+}

@@ -1,0 +1,47 @@
+/** @import { TestCase, TestModule } from 'vitest/node' */
+
+/**
+ * @typedef {object} FileResult
+ * @property {string} file
+ * @property {number} passed
+ * @property {number} skipped
+ * @property {string[]} failures The names of the failed tests.
+ * @property {number} seconds
+ */
+
+/** Begins a line with a result. Standard output also reaches the runner from a qemu guest. */
+export const RESULT_MARK = '##result ';
+
+/** A reporter for vitest, which passes each file's result to the runner. */
+// biome-ignore lint/style/noDefaultExport: vitest loads the default export.
+export default class ResultReporter {
+  /**
+   * A failure is reported at once, so that it also counts in a file that is interrupted.
+   * @param {TestCase} test
+   */
+  onTestCaseResult(test) {
+    if (test.result().state === 'failed') report(test.module);
+  }
+
+  /** @param {TestModule} module */
+  onTestModuleEnd(module) {
+    report(module);
+  }
+}
+
+/** @param {TestModule} module */
+function report(module) {
+  const { children } = module;
+  const failures = [...children.allTests('failed')].map((test) => test.fullName);
+  if (failures.length === 0 && module.state() === 'failed')
+    failures.push('An import or a hook failed.');
+  /** @type {FileResult} */
+  const result = {
+    file: module.relativeModuleId,
+    passed: [...children.allTests('passed')].length,
+    skipped: [...children.allTests('skipped')].length,
+    failures,
+    seconds: Math.round(module.diagnostic().duration) / 1000,
+  };
+  process.stdout.write(`${RESULT_MARK}${JSON.stringify(result)}\n`);
+}
