@@ -1,0 +1,47 @@
+import { expect, it } from 'vitest';
+import { hasCommit, olderTree } from '../../src/index.ts';
+import {
+  KEEPALIVED,
+  keepalivedOfPair,
+  runningPair,
+  SCRIPT,
+  startTrial,
+  trial,
+} from '../setup/conntrackd-pair.ts';
+import { withMachines } from '../support/with-cluster.ts';
+import { releases } from './releases.ts';
+
+const withTrial = releases.slice(releases.findIndex(({ version }) => version === '0.4.0'));
+
+it.for(withTrial)(
+  'a trial that release $version has half accepted can be finished and then aborted',
+  async ({ commit }, { skip }) => {
+    skip(!(await hasCommit(commit)), 'this checkout lacks the commit');
+    const older = await olderTree(commit);
+    await withMachines({ firewalls: 2 }, async (cluster) => {
+      const { master, backup, traffic } = await runningPair(cluster, false, (it, isMaster) =>
+        it.write(KEEPALIVED, keepalivedOfPair(it.path(SCRIPT), `priority ${isMaster ? 150 : 100}`)),
+      );
+      const both = [master, backup];
+      const originals = both.map((it) => it.read(KEEPALIVED));
+      const current = master.tree;
+      for (const it of both) it.tree = older;
+      await startTrial(master, backup);
+      await trial(backup, 'accept');
+
+      for (const it of [backup, master]) {
+        it.tree = current;
+        await it.systemctl('restart', 'raftwalld');
+        await expect.poll(() => backup.status(), { interval: 500 }).toMatchObject({ ready: true });
+      }
+      await trial(master, 'accept');
+      await expect.poll(() => backup.status()).toMatchObject({ health: { sessionsSafe: true } });
+
+      for (const it of both) await trial(it, 'abort');
+      expect(both.map((it) => it.read(KEEPALIVED))).toEqual(originals);
+      for (const it of both) expect(await it.isActive('conntrackd')).toBe(true);
+      await cluster.holder.powerLoss();
+      await traffic.assertSurvival();
+    });
+  },
+);
