@@ -52,7 +52,7 @@ const SLOW_KERNEL = [
 /** The variants of the test case that run in the gate: they cover the most for their time. */
 const QUICK_LAB = ['testcase/{protocols,replication-modes}.test.ts', 'deploy/**/*.test.ts'];
 const LOAD = [
-  'testcase/{api-load,costly-requests,churn,overload,standby-stopped,failover-100k}.test.ts',
+  'testcase/{api-load,cold-burst,costly-requests,churn,overload,standby-stopped,failover-100k}.test.ts',
 ];
 const FAULTS = ['failover/faults.test.ts'];
 const SOAK = ['failover/soak.test.ts'];

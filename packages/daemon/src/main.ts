@@ -19,6 +19,7 @@ import { createLogger, type Logger } from './runtime/logger.ts';
 import { takeProcessName } from './runtime/process-name.ts';
 import { captureRuntimeWarnings } from './runtime/runtime-warnings.ts';
 import { SystemdNotifier, sendDatagram } from './runtime/systemd-notify.ts';
+import { prioritizeThreads } from './runtime/thread-priorities.ts';
 import { keepalivedFile } from './vrrp/keepalived-file.ts';
 import { deviceInterfaces, fifoUser } from './vrrp/keepalived-host.ts';
 
@@ -35,7 +36,9 @@ interface Arguments {
 /** Loads the wiring, and with it the native code, only when a node is to start: validating must work without. */
 const startWiredNode: StartNode = async (config, logger, file) => {
   const { startNode } = await import('./wire.ts');
-  return await startNode(config, logger, file);
+  const node = await startNode(config, logger, file);
+  prioritizeThreads(config.vrrp?.mode === 'strict');
+  return node;
 };
 
 /**

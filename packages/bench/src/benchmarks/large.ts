@@ -4,7 +4,6 @@ import { fullPauseMsPerEntry } from '@raftwall/replicator';
 import type { Benchmark, Options, Sample } from '../benchmark.ts';
 import { fill } from '../lab/flows.ts';
 import { Lab, namespaceOf } from '../lab/lab.ts';
-import { reniceMainThread } from '../lab/launcher.ts';
 import { type FlowSet, repliedFlows } from '../load/flow-set.ts';
 import { FlowTraffic } from '../load/flow-traffic.ts';
 import { residentBytes } from '../load/process-memory.ts';
@@ -104,8 +103,6 @@ async function measureJoin(
 async function startUntilReady(firewall: Firewall): Promise<void> {
   const { id, raftwall } = firewall;
   firewall.startRaftwall();
-  await waitFor(`${id} answers`, () => raftwall.status(), polling);
-  reniceMainThread(raftwall.pid);
   await waitFor(`${id} is ready`, async () => (await raftwall.status()).ready || null, polling);
 }
 

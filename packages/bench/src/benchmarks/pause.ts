@@ -3,7 +3,7 @@ import { Cluster, type Firewall, plan, waitFor } from '@raftwall/lab';
 import type { Benchmark, Options, Sample } from '../benchmark.ts';
 import { fill } from '../lab/flows.ts';
 import { Lab, namespaceOf } from '../lab/lab.ts';
-import { prefer, reniceMainThread } from '../lab/launcher.ts';
+import { prefer } from '../lab/launcher.ts';
 import { AskedProcess } from '../load/asked-process.ts';
 import { repliedFlows } from '../load/flow-set.ts';
 import type { StreamAnswer, StreamRequest } from '../load/stream-process.ts';
@@ -50,7 +50,6 @@ function withRaftwall(options: Options): Promise<Sample[]> {
       booted.startRaftwall();
       booted.startKeepalived();
       await lab.cluster.waitReady();
-      reniceMainThread(booted.raftwall.pid);
       await booted.keepalived.waitForState('MASTER');
       await lab.finishFailover();
       return { lost };

@@ -160,7 +160,7 @@ export class Lab {
       for (const { raftwall } of this.cluster.firewalls)
         raftwall.install(await olderTree(release.commit));
     await this.cluster.start();
-    for (const pid of this.pids) reniceMainThread(pid);
+    if (this.#side === 'release') for (const pid of this.pids) reniceMainThread(pid);
     await this.cluster.waitActive();
     this.assertNoFailover();
   }

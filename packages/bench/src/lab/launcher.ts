@@ -1,28 +1,18 @@
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { getPriority, setPriority } from 'node:os';
+import { readdirSync } from 'node:fs';
+import { setPriority } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { unitEnvironment, unitNice } from '@raftwall/lab';
 
-const unit = readFileSync(
-  new URL('../../../../deploy/systemd/raftwalld.service', import.meta.url),
-  'utf8',
-);
-const processNice = Number(/^Nice=(-?\d+)$/m.exec(unit)?.[1] ?? 0);
-const afterStart = [...unit.matchAll(/^ExecStartPost=[-+]*(.*renice.*)$/gm)].map(([, command]) => command);
-
-/** The environment in which raftwalld starts at the unit's `Nice=`, through a `node` that comes first in PATH. */
+/** The environment in which raftwalld starts at the unit's priority, and with the profiler if that is wanted. */
 export function launcherEnvironment(
   directory: string,
   isProfiled: boolean,
 ): Record<string, string> {
-  const programs = join(directory, 'bin');
   const profiler = isProfiled ? `--import "${new URL('profiler.js', import.meta.url)}"` : '';
-  const command = `exec nice -n ${processNice - getPriority()} "${process.execPath}" ${profiler} "$@"`;
-  mkdirSync(programs, { recursive: true });
-  writeFileSync(join(programs, 'node'), `#!/bin/sh\n${command}\n`, { mode: 0o755 });
   return {
-    PATH: `${programs}:${process.env['PATH']}`,
+    ...unitEnvironment(directory, profiler),
     BENCH_PROFILE_REQUEST: profileRequest(directory),
   };
 }
@@ -38,14 +28,12 @@ export function profileRequest(directory: string): string {
   return join(directory, 'profile-request');
 }
 
-/** Runs the unit's `ExecStartPost=`. The data thread and the compiler keep their priority. */
+/** As the unit of release 0.4.0 does after a start. Later versions do it themselves. */
 export function reniceMainThread(pid: number): void {
-  execFileSync('sh', ['-ec', afterStart.join('\n')], {
-    env: { ...process.env, MAINPID: `${pid}` },
-  });
+  setPriority(pid, unitNice() + 5);
 }
 
 /** Gives a running process the priority of raftwalld's data thread. */
 export function prefer(pid: number): void {
-  for (const thread of readdirSync(`/proc/${pid}/task`)) setPriority(Number(thread), processNice);
+  for (const thread of readdirSync(`/proc/${pid}/task`)) setPriority(Number(thread), unitNice());
 }

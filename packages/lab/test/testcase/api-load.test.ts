@@ -3,12 +3,14 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll } from 'vitest';
+import { bySize } from '../../../../test/size.ts';
 import { ClusterAuthority } from '../../src/cluster-authority.ts';
+import { unitEnvironment } from '../../src/index.ts';
 import { type ApiLoad, expectStableUnderLoad, requestOf } from '../support/api-load.ts';
 import { seedCluster } from '../support/flows.ts';
 import { sharedCluster } from '../support/with-cluster.ts';
 
-const SECONDS = process.env['RAFTWALL_TEST_LONG'] === '1' ? 15 : 3;
+const SECONDS = bySize({ long: 5, nightly: 15 });
 const TOKEN = 'operator-of-the-lab';
 
 const directory = mkdtempSync(join(tmpdir(), 'raftwall-api-'));
@@ -55,6 +57,7 @@ const LOADS: Readonly<Record<string, Omit<ApiLoad, 'seconds'>>> = {
 // In `strict`, a stall of 240 ms already moves the VIPs.
 const step = sharedCluster({
   mode: 'strict',
+  environment: unitEnvironment,
   api: { listen: `${tls.host}:${tls.port}`, tls: { cert, key }, tokensFile },
 });
 
