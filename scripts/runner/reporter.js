@@ -20,7 +20,10 @@ export default class ResultReporter {
    * @param {TestCase} test
    */
   onTestCaseResult(test) {
-    if (test.result().state === 'failed') report(test.module);
+    const { state, errors } = test.result();
+    if (state !== 'failed') return;
+    process.stdout.write(`FAIL ${test.fullName}: ${errors[0]?.stack}\n`);
+    report(test.module);
   }
 
   /** @param {TestModule} module */

@@ -15,12 +15,8 @@ export async function seedFlows(
   namespace: Namespace,
   options: { readonly count: number; readonly first?: number; readonly directory: string },
 ): Promise<void> {
-  const { count, first = 0 } = options;
-  await load(
-    namespace,
-    options.directory,
-    Array.from({ length: count }, (_, i) => seedLine(first + i)),
-  );
+  const { first = 0 } = options;
+  await load(namespace, options, (i) => seedLine(first + i));
 }
 
 /** Puts idle UDP streams into it, which outlast a test. */
@@ -28,11 +24,7 @@ export async function seedStreams(
   namespace: Namespace,
   options: { readonly count: number; readonly directory: string },
 ): Promise<void> {
-  await load(
-    namespace,
-    options.directory,
-    Array.from({ length: options.count }, (_, i) => streamLine(i)),
-  );
+  await load(namespace, options, streamLine);
 }
 
 /** Puts flows of forged sources into it, as a SYN flood makes them: nobody answers, and they end after five seconds. */
@@ -40,20 +32,16 @@ export async function floodFlows(
   namespace: Namespace,
   options: { readonly count: number; readonly directory: string },
 ): Promise<void> {
-  await load(
-    namespace,
-    options.directory,
-    Array.from({ length: options.count }, (_, i) => floodLine(i)),
-  );
+  await load(namespace, options, floodLine);
 }
 
 async function load(
   namespace: Namespace,
-  directory: string,
-  lines: readonly string[],
+  { count, directory }: { readonly count: number; readonly directory: string },
+  lineOf: (i: number) => string,
 ): Promise<void> {
   const file = join(directory, `seed-${process.pid}.txt`);
-  writeFileSync(file, lines.join(''));
+  writeFileSync(file, Array.from({ length: count }, (_, i) => lineOf(i)).join(''));
   try {
     await namespace.exec('conntrack', ['--load-file', file], { timeoutMs: 120_000 });
   } finally {

@@ -3,8 +3,8 @@ import { plan } from '../address-plan.ts';
 import type { Cluster, ClusterOptions } from '../cluster.ts';
 import type { Mend } from '../faults/fault.ts';
 import type { ArrivalOutcome } from '../traffic/arrival.ts';
-import { Arrivals, type ArrivalsReport } from '../traffic/arrivals.ts';
-import { Traffic } from '../traffic/traffic.ts';
+import type { Arrivals, ArrivalsReport } from '../traffic/arrivals.ts';
+import type { Traffic, TrafficOptions } from '../traffic/traffic.ts';
 
 const PORTS = {
   async: plan.arrivalsPort,
@@ -56,7 +56,7 @@ export interface TrafficResult {
 /** The traffic of one measurement, for raftwall and conntrackd alike. Call the methods in the order in which they are declared. */
 export class CellTraffic {
   readonly #cluster: Cluster;
-  readonly #sessions: Traffic;
+  readonly sessions: Traffic;
   #arrivals!: Arrivals;
   #report!: ArrivalsReport;
   #faultAtMs = 0;
@@ -64,26 +64,24 @@ export class CellTraffic {
 
   private constructor(cluster: Cluster, sessions: Traffic) {
     this.#cluster = cluster;
-    this.#sessions = sessions;
+    this.sessions = sessions;
   }
 
-  static async open(cluster: Cluster): Promise<CellTraffic> {
-    const { hostA: a, hostB: b } = cluster.topology;
-    return new CellTraffic(cluster, await Traffic.open({ a, b }));
+  static async open(cluster: Cluster, options?: TrafficOptions): Promise<CellTraffic> {
+    return new CellTraffic(cluster, await cluster.openSessions(options));
   }
 
   async keepOpening(usesEveryMode: boolean): Promise<void> {
-    const { hostA: a, hostB: b } = this.#cluster.topology;
     const ports = usesEveryMode ? Object.values(PORTS) : [PORTS.async];
     const targets = ports.map((port) => ({ host: plan.hostB, port }));
-    this.#arrivals = await Arrivals.start({ a, b }, { targets });
+    this.#arrivals = await this.#cluster.keepOpening({ targets });
     await sleep(BEFORE_MS);
   }
 
   async suffer(inject: () => Promise<Mend>): Promise<Mend> {
     this.#faultAtMs = Date.now();
     const mend = await inject();
-    await this.#sessions.mark();
+    await this.sessions.mark();
     return mend;
   }
 
@@ -93,16 +91,16 @@ export class CellTraffic {
     await sleep(AFTER_MS);
     [this.#report] = await Promise.all([
       this.#arrivals.settle(SETTLE_MS),
-      this.#sessions.settle(SETTLE_MS),
+      this.sessions.settle(SETTLE_MS),
     ]);
   }
 
   /** @param mustLoseNothing Otherwise a connection that opened between the fault and the recovery is counted, but is no violation. */
   async result(mustLoseNothing: boolean): Promise<TrafficResult> {
-    const during = await this.#sessions.report();
+    const during = await this.sessions.report();
     // A session that has survived the fault may still be cut by the recovery.
-    await this.#sessions.mark();
-    const { sessions, survived, longestGapMs } = await this.#sessions.settle(SETTLE_MS);
+    await this.sessions.mark();
+    const { sessions, survived, longestGapMs } = await this.sessions.settle(SETTLE_MS);
     const { established, dead, neverOpened } = this.#report;
     const violations = describe(dead.filter((it) => mustLoseNothing || !this.#openedInFault(it)));
     if (mustLoseNothing && neverOpened > 0)
@@ -113,8 +111,13 @@ export class CellTraffic {
     };
   }
 
+  /** Another fault can follow on the same sessions, from {@link keepOpening} on. */
+  closeNewConnections(): Promise<void> {
+    return this.#arrivals.close();
+  }
+
   async close(): Promise<void> {
-    await Promise.all([this.#sessions.close(), this.#arrivals.close()]);
+    await Promise.all([this.sessions.close(), this.#arrivals.close()]);
   }
 
   #openedInFault({ establishedAtMs: atMs }: ArrivalOutcome): boolean {

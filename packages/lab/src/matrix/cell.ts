@@ -68,7 +68,7 @@ export function shortcomings(result: CellResult): readonly string[] {
   ];
 }
 
-function mustLoseNothing({ fault, mode }: CellOptions): boolean {
+export function mustLoseNothing({ fault, mode }: Pick<CellOptions, 'fault' | 'mode'>): boolean {
   return fault.isOwnPart === true && mode !== 'strict';
 }
 

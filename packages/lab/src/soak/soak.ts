@@ -1,14 +1,17 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { plan } from '../address-plan.ts';
 import { Cluster } from '../cluster.ts';
 import { conntrackView } from '../conntrack-view.ts';
 import { LabError } from '../errors.ts';
 import type { Firewall } from '../firewall.ts';
 import { seedFlows } from '../flow-seeder.ts';
+import { mustLoseNothing } from '../matrix/cell.ts';
+import { CellTraffic } from '../matrix/cell-traffic.ts';
 import { WriterWatch } from '../matrix/writers.ts';
 import type { VrrpMode } from '../raftwall-daemon.ts';
 import { tableDifferences } from '../table-agreement.ts';
 import { Timeline } from '../timeline.ts';
-import type { Traffic } from '../traffic/traffic.ts';
+import type { VisitsReport } from '../traffic/protocol.ts';
 import { waitFor } from '../wait.ts';
 import { type Round, schedule, soakCluster } from './schedule.ts';
 
@@ -48,42 +51,36 @@ const SEEDED_SOURCE = '10.50.0.1';
 /**
  * Fault after fault for one cluster, with sessions that last and others that come and go. Throughout, every number of a lasting session comes
  * back once and in order, and no epoch has two holders. After each round no flow is lost that a second firewall knew before the fault, none
- * that had ended is back, and all kernels and tables are equal.
- * @throws {LabError} At the first round after which that does not hold; its message names seed and round.
+ * that had ended is back, and all kernels and tables are equal. New connections are judged as in the matrix of faults.
+ * @throws {Error} At the first round after which that does not hold; its message names seed and round.
  */
-export async function soak(options: SoakOptions): Promise<SoakReport> {
-  const { seed, mode, timeline = new Timeline() } = options;
-  const cluster = await Cluster.create({ ...soakCluster, mode, timeline });
-  const writers = new WriterWatch(cluster);
+export function soak(options: SoakOptions): Promise<SoakReport> {
+  const { mode, timeline = new Timeline() } = options;
+  return Cluster.use({ ...soakCluster, mode, timeline }, (cluster) => {
+    const writers = new WriterWatch(cluster);
+    return runRounds(cluster, writers, options).finally(() => writers.stop());
+  });
+}
+
+async function runRounds(
+  cluster: Cluster,
+  writers: WriterWatch,
+  options: SoakOptions,
+): Promise<SoakReport> {
+  const { seed, mode, minutes, sessions = SESSIONS } = options;
   let report: SoakReport = { rounds: 0, flows: 0, youngFlowsLost: 0, visits: 0, visitsServed: 0 };
-  let isKept = true;
-  try {
-    await cluster.start();
-    const traffic = await cluster.openSessions({ sessions: options.sessions ?? SESSIONS });
-    const course = new Course(cluster, traffic, writers);
-    // All firewalls know the sessions: what is younger than a capture window may be lost with the first of them.
-    await course.checkInvariants();
-    const endMs = performance.now() + options.minutes * 60_000;
-    for (const next of schedule(seed)) {
-      if (performance.now() > endMs) break;
-      report = { ...report, rounds: report.rounds + 1 };
-      report = sum(report, await course.run(next));
-    }
-    await traffic.close();
-    isKept = false;
-    return report;
-  } catch (error) {
-    const message = error instanceof Error ? error.message : String(error);
-    const story = `${timeline}\nlogs and data: ${cluster.directory}`;
-    throw new LabError(
-      'LAB_COMMAND_FAILED',
-      `seed ${seed}, round ${report.rounds}: ${message}\n${story}`,
-      error,
-    );
-  } finally {
-    await writers.stop();
-    cluster.remove({ keep: isKept });
+  await cluster.start();
+  const course = new Course(cluster, await CellTraffic.open(cluster, { sessions }), writers);
+  // All firewalls know the sessions: what is younger than a capture window may be lost with the first of them.
+  await course.checkInvariants();
+  const endMs = performance.now() + minutes * 60_000;
+  for (const next of schedule(seed)) {
+    if (performance.now() > endMs) break;
+    report = { ...report, rounds: report.rounds + 1 };
+    cluster.timeline.note(`seed ${seed}, round ${report.rounds}`);
+    report = sum(report, await course.run(next, mode));
   }
+  return report;
 }
 
 type RoundReport = Omit<SoakReport, 'rounds'>;
@@ -101,16 +98,16 @@ function sum(total: SoakReport, round: RoundReport): SoakReport {
 /** What the cluster goes through, round after round. */
 class Course {
   readonly #cluster: Cluster;
-  readonly #traffic: Traffic;
+  readonly #traffic: CellTraffic;
   readonly #writers: WriterWatch;
 
-  constructor(cluster: Cluster, traffic: Traffic, writers: WriterWatch) {
+  constructor(cluster: Cluster, traffic: CellTraffic, writers: WriterWatch) {
     this.#cluster = cluster;
     this.#traffic = traffic;
     this.#writers = writers;
   }
 
-  async run(round: Round): Promise<RoundReport> {
+  async run(round: Round, mode: VrrpMode): Promise<RoundReport> {
     const cluster = this.#cluster;
     const holder = await cluster.waitActive();
     const standbys = cluster.firewalls.filter((firewall) => firewall !== holder);
@@ -118,13 +115,7 @@ class Course {
     await seedFlows(holder.namespace, { count: round.flows, directory: cluster.directory });
     await sleep(round.pauseMs);
     const before = await Promise.all([holder, ...standbys].map(seededFlows));
-    cluster.timeline.note(`${victim.id} (${round.role}) ${round.fault.title}`, 'fault');
-    await this.#traffic.visit(VISITS_PER_SECOND);
-    const mend = await round.fault.inject({ cluster, victim, outageMs: round.outageMs });
-    await mend();
-    await cluster.waitReady(READY_SECONDS);
-    const { made, served } = await this.#traffic.leave();
-    await this.checkInvariants();
+    const { made, served } = await this.#suffer(round, victim, mode);
     const active = await cluster.waitActive();
     const after = await seededFlows(active);
     const youngFlowsLost = countLostFlows(before, after);
@@ -134,17 +125,40 @@ class Course {
     return { flows: round.flows, youngFlowsLost, visits: made, visitsServed: served };
   }
 
+  /** Injects and repairs the fault while connections keep opening. */
+  async #suffer(
+    { fault, role, outageMs }: Round,
+    victim: Firewall,
+    mode: VrrpMode,
+  ): Promise<VisitsReport> {
+    const [cluster, traffic] = [this.#cluster, this.#traffic];
+    await traffic.keepOpening(false);
+    await traffic.sessions.visit(VISITS_PER_SECOND);
+    cluster.timeline.note(`${victim.id} (${role}) ${fault.title}`, 'fault');
+    const mend = await traffic.suffer(() => fault.inject({ cluster, victim, outageMs }));
+    await mend();
+    await cluster.waitReady(READY_SECONDS);
+    await cluster.waitActive();
+    await traffic.settle();
+    const visits = await traffic.sessions.leave();
+
+    const isLossless = mustLoseNothing({ fault, mode });
+    const violations = [...(await traffic.result(isLossless)).newConnections.violations];
+    if (visits.served < (isLossless ? visits.made : 1))
+      violations.push(`${visits.served} of ${visits.made} short sessions were served`);
+    if (violations.length > 0) throw new LabError('LAB_SESSIONS_LOST', violations.join('; '));
+    await this.checkInvariants();
+
+    await traffic.closeNewConnections();
+    const { namespace } = await cluster.waitActive();
+    await namespace.exec('conntrack', ['-D', '-p', 'tcp', '--dport', `${plan.arrivalsPort}`]);
+    return visits;
+  }
+
   async checkInvariants(): Promise<void> {
     const cluster = this.#cluster;
     await cluster.waitActive();
-    await this.#traffic.mark();
-    const { survived, sessions, faults } = await this.#traffic.settle(SETTLE_MS);
-    if (survived < sessions) {
-      throw new LabError(
-        'LAB_COMMAND_FAILED',
-        `${sessions - survived} sessions are lost: ${JSON.stringify(faults)}`,
-      );
-    }
+    await this.#traffic.sessions.assertSurvival(SETTLE_MS);
     await waitFor(
       'the kernels agree, and raftwall verify says equal',
       async () => {

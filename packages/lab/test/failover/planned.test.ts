@@ -22,15 +22,16 @@ const CUT_VISITS = ['sport', 'dport'].map(
 );
 /** Nobody waits for a master-down interval. */
 const GAP_MS_MAX = 900;
-/** Where leadership moves first. A busy machine may need more than one try. */
-const BEST_GAP_MS_MAX = 100;
-const TRIES = 10;
+/** In the modes where leadership moves first. */
+const MEDIAN_GAP_MS_MAX = 100;
+const TRANSFERS = 7;
 
 /** Moves everything to `target`. @returns the longest gap of a session, in ms; docs/internals/leaving.md has the figures of an idle machine */
 async function transfer(cluster: Cluster, sessions: Sessions, target: Firewall): Promise<number> {
   const holder = await cluster.waitActive();
   await sessions.mark();
   await holder.raftwall.command(['transfer', target.id]);
+  expect(cluster.holder).toBe(target);
   expect(await cluster.waitActive()).toBe(target);
   const { longestGapMs } = await sessions.traffic.report();
   expect(longestGapMs).toBeLessThan(GAP_MS_MAX);
@@ -50,17 +51,19 @@ it.each<VrrpMode>(['follow', 'lead', 'strict'])(
       const gapsMs = [await transfer(cluster, sessions, target)];
       expect(await target.raftwall.status()).toMatchObject({ leader: target.id, role: 'leader' });
       await sessions.mark();
+      // VRRP moves the VIPs some milliseconds apart, so the former MASTER may count INVALID packets.
       await sessions.expectAllSurvive([target]);
       await cluster.waitReady();
       await tablesAgree(cluster);
-      while (mode !== 'follow' && Math.min(...gapsMs) >= BEST_GAP_MS_MAX && gapsMs.length < TRIES) {
+      while (mode !== 'follow' && gapsMs.length < TRANSFERS) {
         const next = gapsMs.length % 2 === 0 ? target : holder;
         gapsMs.push(await transfer(cluster, sessions, next));
         await cluster.waitReady();
         await tablesAgree(cluster);
       }
       process.stdout.write(`transfer in ${mode}: longest gap ${gapsMs.join(', ')} ms\n`);
-      if (mode !== 'follow') expect(Math.min(...gapsMs)).toBeLessThan(BEST_GAP_MS_MAX);
+      const medianMs = gapsMs.toSorted((a, b) => a - b)[gapsMs.length >> 1];
+      if (mode !== 'follow') expect(medianMs).toBeLessThan(MEDIAN_GAP_MS_MAX);
       await sessions.mark();
       await sessions.expectAllSurvive([]);
       await sessions.close();
@@ -113,6 +116,10 @@ it('drain moves everything away before maintenance, and undrain brings the node 
     });
     const transfer = active.raftwall.command(['transfer', holder.id]);
     await expect(transfer).rejects.toThrow(/is not ready/);
+    await expect(active.raftwall.command(['transfer', 'fw9'])).rejects.toMatchObject({
+      exitCode: 1,
+      stderr: expect.stringContaining('fw9 is not a member'),
+    });
     await sessions.expectAllSurvive([active]);
     await holder.raftwall.command(['undrain']);
     await cluster.waitReady();

@@ -1,9 +1,14 @@
+import { execFileSync } from 'node:child_process';
 import { expect, it } from 'vitest';
+import { bySize, newSeedOr } from '../../../../test/size.ts';
 import { soak, Timeline } from '../../src/index.ts';
 
-const { RAFTWALL_SOAK_MINUTES, RAFTWALL_SOAK_SEED, RAFTWALL_TEST_LONG } = process.env;
-const MINUTES = Number(RAFTWALL_SOAK_MINUTES ?? (RAFTWALL_TEST_LONG === '1' ? 20 : 5));
-const SEED = Number(RAFTWALL_SOAK_SEED ?? 5);
+const { RAFTWALL_SOAK_MINUTES, RAFTWALL_SOAK_SEED } = process.env;
+const MINUTES = Number(RAFTWALL_SOAK_MINUTES ?? bySize({ long: 5, nightly: 60 }));
+/** Each commit has other faults, and the same ones in every run. */
+const seedOfCommit = () =>
+  Number.parseInt(execFileSync('git', ['rev-parse', 'HEAD'], { encoding: 'utf8' }).slice(0, 7), 16);
+const SEED = Number(RAFTWALL_SOAK_SEED ?? newSeedOr(seedOfCommit()));
 /** Behind the last round begun: it mends, becomes ready and agrees. */
 const LAST_ROUND_MINUTES = 4;
 

@@ -1,6 +1,6 @@
-import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
+import { bySize, newSeedOr } from '../../../../test/size.ts';
 import { Random } from '../../../raft-ts/src/testing/random.ts';
 import { Arrivals, plan, waitOwners } from '../../src/index.ts';
 import { withMachines } from '../support/with-cluster.ts';
@@ -15,11 +15,11 @@ import { addZones, vipOf, zones } from './zones.ts';
 // 4. A path that raftwall must learn loses its first packets.
 
 const SEEDS_PER_CLUSTER = 20;
-const { RAFTWALL_TEST_LONG: isLong, RAFTWALL_PARITY_SEED, RAFTWALL_PARITY_SEEDS } = process.env;
+const { RAFTWALL_PARITY_SEED, RAFTWALL_PARITY_SEEDS } = process.env;
 const firstSeed = Number(
-  RAFTWALL_PARITY_SEED ?? (isLong ? randomInt(1e6) * SEEDS_PER_CLUSTER : 20),
+  RAFTWALL_PARITY_SEED ?? newSeedOr(bySize({ gate: 1, long: 2 })) * SEEDS_PER_CLUSTER,
 );
-const seedCount = Number(RAFTWALL_PARITY_SEEDS ?? (isLong ? 300 : SEEDS_PER_CLUSTER));
+const seedCount = Number(RAFTWALL_PARITY_SEEDS ?? bySize({ gate: 20, long: 100, nightly: 300 }));
 
 const RULES = `flush ruleset
 table inet site {

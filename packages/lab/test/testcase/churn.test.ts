@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { bySize } from '../../../../test/size.ts';
 import { AGREEMENT_MS, allAgree, churn, expectVerified } from '../support/churn.ts';
 import { holdAddresses } from '../support/hold-addresses.ts';
 import { allLoopDelays, p99Ms } from '../support/loop-delay.ts';
@@ -10,10 +11,10 @@ const long = process.env['RAFTWALL_TEST_LONG'] === '1';
 const PER_SECOND = 20_000;
 /** Until every buffer, window and cache has had its first full load. */
 const WARM_SECONDS = 10;
-const SECONDS = long ? 600 : 60;
+const SECONDS = bySize({ long: 60, nightly: 600 });
 /**
  * What a daemon may hold more behind the load than before it, its garbage collected. Buffers that have once been large for a
- * backlog stay; a leak of one small object a flow (80 bytes) would be more in a minute, and one of 8 bytes in the long run.
+ * backlog stay; a leak of one small object a flow (80 bytes) would be more in a minute, and one of 8 bytes in the nightly run.
  */
 const LIVE_GROWTH_MEBIBYTES = 96;
 /** Garbage and backlog included, whatever else the machine does. */

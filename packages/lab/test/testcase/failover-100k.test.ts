@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
+import { bySize } from '../../../../test/size.ts';
 import { seedStreams } from '../../src/flow-seeder.ts';
 import { conntrackView, plan } from '../../src/index.ts';
 import { seedCluster, seededCount } from '../support/flows.ts';
@@ -8,17 +9,20 @@ import { withCluster } from '../support/with-cluster.ts';
 
 const OTHERS = 100_000;
 
-it.each([1, 2, 3])('run %i of 3: all survive beside 100,000 other flows', async () => {
-  await withCluster({}, async (cluster) => {
-    await seedCluster(cluster, OTHERS);
-    const sessions = await Sessions.open(cluster);
-    await crash(cluster, cluster.holder!, sessions);
-    await sessions.expectAllSurvive();
-    const heir = await cluster.waitActive();
-    expect(await heir.kernelFlowCount()).toBeGreaterThanOrEqual(OTHERS);
-    await sessions.close();
-  });
-});
+it.each(bySize({ long: [1], nightly: [1, 2, 3] }))(
+  'run %i: all survive beside 100,000 other flows',
+  async () => {
+    await withCluster({}, async (cluster) => {
+      await seedCluster(cluster, OTHERS);
+      const sessions = await Sessions.open(cluster);
+      await crash(cluster, cluster.holder!, sessions);
+      await sessions.expectAllSurvive();
+      const heir = await cluster.waitActive();
+      expect(await heir.kernelFlowCount()).toBeGreaterThanOrEqual(OTHERS);
+      await sessions.close();
+    });
+  },
+);
 
 it('sessions outlast a short timeout beside 80,000 idle streams, and survive with a new mark; a flush then reaches the standby', async () => {
   const sysctls = {

@@ -38,13 +38,23 @@ export const switchMtu =
     await cluster.topology.setMtu(victim.index, 'members', bytes);
   };
 
-const ofMatrix = [
-  ...['killed-daemon', 'frozen-daemon', 'killed-keepalived', 'cut-member-link', 'cut-left-link'],
-  ...['cut-pair', 'slow-link', 'flushed-table', 'flushed-ruleset'],
-].map((name) => [name, faults.find((it) => it.name === name).inject]);
+const onAll =
+  (line: string) =>
+  ({ cluster }) =>
+    Promise.all(cluster.firewalls.map((victim) => shell(line)({ victim })));
+
+const deleteEvery =
+  (seconds: number) =>
+  ({ victim }) => {
+    const loop = `for i in $(seq 200); do conntrack -D -s ${plan.hostA}; sleep ${seconds}; done`;
+    victim.namespace.spawn('sh', ['-c', loop], { stdio: 'ignore' });
+  };
+
+const ofMatrix = (...names: string[]) =>
+  Object.fromEntries(names.map((name) => [name, faults.find((it) => it.name === name).inject]));
 
 /** Each breaks one thing on `victim`, and is not repaired. No named check exists for most of the first ones. */
-export const breakages = {
+const onAnyFirewall = {
   'stuck-connection': async ({ victim: { namespace }, pick }) => {
     const text = await namespace.exec('ss', [
       '-Htn',
@@ -59,25 +69,43 @@ export const breakages = {
   'stuck-thread': (scene) => stopThread(scene, () => true),
   'stuck-event-thread': (scene) => stopThread(scene, (call) => /skb|sleep/.test(call)),
   'stuck-kernel-writes': inside({ applierDelayMs: 60_000 }),
-  'slow-kernel-writes': (scene) => inside({ applierDelayMs: scene.pick([50, 400, 1_500]) })(scene),
+  'kernel-writes-take-50-ms': inside({ applierDelayMs: 50 }),
+  'kernel-writes-take-400-ms': inside({ applierDelayMs: 400 }),
+  'kernel-writes-take-1500-ms': inside({ applierDelayMs: 1_500 }),
   'lost-events': inside({ loseEvents: true }),
   'events-off': shell('sysctl -w net.netfilter.nf_conntrack_events=0'),
-  'event-mask': async ({ cluster, pick }) => {
-    const events = pick(['new,destroy', 'assured,destroy']);
-    const add = shell(`iptables -t raw -A PREROUTING -j CT --ctevents ${events}`);
-    for (const victim of cluster.firewalls) await add({ victim });
-  },
-  'deleting-program': ({ victim, pick }) => {
-    const loop = `for i in $(seq 200); do conntrack -D -s ${plan.hostA}; sleep ${pick([0.3, 1, 4])}; done`;
-    victim.namespace.spawn('sh', ['-c', loop], { stdio: 'ignore' });
-  },
-  'closed-entries': shell(`conntrack -U -s ${plan.hostA} -p tcp --state CLOSE`),
   'switch-mtu-1400': switchMtu(1_400),
   'switch-mtu-600': switchMtu(600),
   'no-forwarding': shell('sysctl -w net.ipv4.ip_forward=0'),
   'no-forwarding-inside': shell('sysctl -w net.ipv4.conf.eth1.forwarding=0'),
   'drop-rule': shell(`iptables -I FORWARD -s ${plan.hostA} -j DROP`),
   'legacy-drop-rule': shell(`iptables-legacy -I FORWARD -s ${plan.hostA} -j DROP`),
-  'no-nat-rule': shell('iptables -t nat -F'),
-  ...Object.fromEntries(ofMatrix),
+  ...ofMatrix('killed-daemon', 'frozen-daemon', 'killed-keepalived'),
+  ...ofMatrix('cut-member-link', 'cut-left-link', 'cut-pair', 'slow-link'),
 };
+
+/** On the MASTER these end the sessions at once, so they would be no test of the verdict. */
+const onStandbysOnly = {
+  'deletes-every-300-ms': deleteEvery(0.3),
+  'deletes-every-second': deleteEvery(1),
+  'deletes-every-4-s': deleteEvery(4),
+  'closed-entries': shell(`conntrack -U -s ${plan.hostA} -p tcp --state CLOSE`),
+  'no-nat-rule': shell('iptables -t nat -F'),
+  ...ofMatrix('flushed-table', 'flushed-ruleset'),
+};
+
+/** The rules stay equal, but new flows are not replicated, or only in part. */
+const onAllFirewalls = {
+  'no-update-events': onAll('iptables -t raw -A PREROUTING -j CT --ctevents new,destroy'),
+  'no-new-events': onAll('iptables -t raw -A PREROUTING -j CT --ctevents assured,destroy'),
+  'nat-to-own-address': onAll(`iptables -t nat -I POSTROUTING -s ${plan.hostA} -j MASQUERADE`),
+};
+
+const casesOf = (table, place: string) =>
+  Object.entries(table).map(([name, inject]) => ({ name, inject, place }));
+
+export const breakages = [
+  ...casesOf(onAnyFirewall, 'the MASTER'),
+  ...casesOf({ ...onAnyFirewall, ...onStandbysOnly }, 'a standby'),
+  ...casesOf(onAllFirewalls, 'all firewalls'),
+];

@@ -1,12 +1,13 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
+import { bySize } from '../../../../test/size.ts';
 import { type Cluster, plan } from '../../src/index.ts';
 import { Datagrams } from '../support/datagrams.ts';
 import { Sessions } from '../support/sessions.ts';
 import { waitGreen } from '../support/verdict.ts';
 import { withCluster } from '../support/with-cluster.ts';
 
-const MINUTES = process.env.RAFTWALL_TEST_LONG === '1' ? 20 : 1;
+const MINUTES = bySize({ gate: 1, long: 3, nightly: 20 });
 const UDP_PORTS = Array.from({ length: 100 }, (_, at) => 20_000 + at);
 const PORTS = { sync: 7_001, delayed: 7_002, none: 7_003 };
 const options = {

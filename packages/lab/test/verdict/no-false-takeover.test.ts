@@ -1,13 +1,14 @@
 import { availableParallelism } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
+import { bySize } from '../../../../test/size.ts';
 import { Sessions } from '../support/sessions.ts';
 import { withCluster } from '../support/with-cluster.ts';
 
-const seconds = 20 * 60;
+const seconds = 60 * bySize({ long: 2, nightly: 20 });
 
 it(
-  'with fast adverts, the VIPs stay for 20 minutes while all cores are full',
+  `with fast adverts, the VIPs stay for ${seconds} s while all cores are full`,
   { timeout: 1_000 * (seconds + 180) },
   () =>
     withCluster({ fastFailover: true, tls: true }, async (cluster) => {

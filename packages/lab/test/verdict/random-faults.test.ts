@@ -1,32 +1,31 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, expect, it, vi } from 'vitest';
-import { Arrivals, breakableCluster, type Cluster } from '../../src/index.ts';
+import { bySize, newSeedOr } from '../../../../test/size.ts';
+import { breakableCluster, type Cluster } from '../../src/index.ts';
 import { mulberry32 } from '../../src/soak/schedule.ts';
 import { isGreen, waitGreen } from '../support/verdict.ts';
 import { withCluster } from '../support/with-cluster.ts';
 import { breakages } from './breakages.ts';
 
-const firstSeed = Number(process.env.RAFTWALL_VERDICT_SEED ?? 0);
-const runs = Number(process.env.RAFTWALL_VERDICT_RUNS ?? 100);
-const names = Object.keys(breakages);
+const firstSeed = Number(process.env.RAFTWALL_VERDICT_SEED ?? newSeedOr(0));
+const runs = Number(
+  process.env.RAFTWALL_VERDICT_RUNS ?? breakages.length * bySize({ long: 1, nightly: 2 }),
+);
 const results = [];
 vi.setConfig({ maxConcurrency: 2 });
 
-/** On the MASTER these end the sessions at once, so they are no test of the verdict. */
-const onStandbysOnly = /^(deleting-program|closed-entries|flushed-|no-nat-rule)/;
-
-async function run(cluster: Cluster, seed: number, name: string) {
+async function run(cluster: Cluster, seed: number, { name, place, inject }) {
   const random = mulberry32(seed);
   const pick = (list) => list[Math.floor(random() * list.length)];
-  const { topology, firewalls } = cluster;
+  const { firewalls } = cluster;
   // VRRP prefers fw3, so a fault there cannot hide behind the healthy fw2.
   firewalls[1].keepalived.configure(95);
   await firewalls[1].keepalived.reload();
-  const arrivals = await Arrivals.start({ a: topology.hostA, b: topology.hostB });
+  const arrivals = await cluster.keepOpening();
   await waitGreen(cluster);
-  const victim = firewalls[onStandbysOnly.test(name) ? 2 : pick([0, 2])];
-  cluster.timeline.note(`${name} on ${victim.id}`, 'fault');
-  await breakages[name]({ cluster, victim, pick, outageMs: 0 });
+  const victim = firewalls[place === 'the MASTER' ? 0 : 2];
+  cluster.timeline.note(`${name} on ${place}`, 'fault');
+  await inject({ cluster, victim, pick, outageMs: 0 });
   await sleep(10_000);
 
   const all = [...(await cluster.statuses()).values()];
@@ -41,20 +40,19 @@ async function run(cluster: Cluster, seed: number, name: string) {
   const codes = new Set(all.flatMap(({ health }) => health.problems.map(({ code }) => code)));
   results.push({ isGreen: Boolean(green), lost: lost.length });
   console.log(
-    `seed ${seed}: ${name} on ${victim.id}: ${green ? 'green' : 'not green'} [${[...codes]}], lost ${lost.length} of ${established}`,
+    `seed ${seed}: ${name} on ${place}: ${green ? 'green' : 'not green'} [${[...codes]}], lost ${lost.length} of ${established}`,
   );
   if (green) expect(lost).toEqual([]);
 }
 
-const seeds = Array.from({ length: runs }, (_, at) => firstSeed + at);
-it.concurrent.for(seeds.map((seed) => [seed, names[seed % names.length]]))(
-  'seed %i, %s: after a green verdict, a power loss costs no session older than a second',
-  ([seed, name]) =>
-    withCluster({ ...breakableCluster, tls: true }, (cluster) => run(cluster, seed, name)),
-);
+for (let seed = firstSeed; seed < firstSeed + runs; seed += 1) {
+  const breakage = breakages[seed % breakages.length];
+  it.concurrent(`seed ${seed}, ${breakage.name} on ${breakage.place}: after a green verdict, a power loss costs no session older than a second`, () =>
+    withCluster({ ...breakableCluster, tls: true }, (cluster) => run(cluster, seed, breakage)));
+}
 
 afterAll(() => {
-  if (results.length < 50) return;
+  if (results.length < breakages.length) return;
   // Neither a verdict that is never green nor faults that never do harm would show anything.
   expect(results.filter((it) => it.isGreen).length).toBeGreaterThan(results.length / 10);
   expect(results.filter((it) => it.lost > 0).length).toBeGreaterThan(results.length / 10);
