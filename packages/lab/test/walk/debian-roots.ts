@@ -61,9 +61,15 @@ export class DebianRoots {
     return machine;
   }
 
-  /** The last log lines of raftwalld and keepalived on every disk. */
+  /** The last log lines of raftwalld, keepalived and conntrackd on every disk. */
   logs(): string {
-    const options = ['--no-pager', '--lines=40', '--unit=raftwall*', '--unit=keepalived'];
+    const options = [
+      '--no-pager',
+      '--lines=40',
+      '--unit=raftwall*',
+      '--unit=keepalived',
+      '--unit=conntrackd',
+    ];
     return this.#mounts
       .map((root) => run('journalctl', `--directory=${root}/var/log/journal`, ...options))
       .join('\n');
