@@ -38,9 +38,11 @@ async function conntrackdPair() {
       keepalivedOfPair(SCRIPT, `state BACKUP\n    priority ${at === 0 ? 150 : 100}`),
       { mode: 0o600 },
     );
+    // The notify script starts a second conntrackd if the first does not answer yet.
     await machine.run(`${OWN_RULES}
       install /usr/share/doc/conntrackd/examples/sync/primary-backup.sh ${SCRIPT}
-      systemctl start conntrackd keepalived`);
+      systemctl start conntrackd
+      systemctl start keepalived`);
   }
   await expect.poll(() => site.on('fw1').run('ip address')).toContain(plan.virtualLeft);
   return site;
