@@ -17,7 +17,7 @@ Group: System/Daemons
 Packager: raftwall maintainers <maintainers@raftwall.example>
 License: Apache-2.0 AND MIT AND BSD-3-Clause AND ISC AND BlueOak-1.0.0
 AutoProv: no
-Requires: openssl, procps, systemd
+Requires: nftables, openssl, procps, systemd
 %if %{with system_node}
 Requires: nodejs(engine) >= 20.19
 %endif
