@@ -11,6 +11,8 @@
 
 /** Begins a line with a result. Standard output also reaches the runner from a qemu guest. */
 export const RESULT_MARK = '##result ';
+/** Such tests show the progress, because vitest prints nothing before their file ends. */
+const SLOW_MS = 30_000;
 
 /** A reporter for vitest, which passes each file's result to the runner. */
 // biome-ignore lint/style/noDefaultExport: vitest loads the default export.
@@ -21,6 +23,8 @@ export default class ResultReporter {
    */
   onTestCaseResult(test) {
     const { state, errors } = test.result();
+    const isSlow = (test.diagnostic()?.duration ?? 0) > SLOW_MS;
+    if (state === 'passed' && isSlow) process.stdout.write(`ok ${test.fullName}\n`);
     if (state !== 'failed') return;
     process.stdout.write(`FAIL ${test.fullName}: ${errors[0]?.stack}\n`);
     report(test.module);
