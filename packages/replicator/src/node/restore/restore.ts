@@ -184,11 +184,13 @@ export class Restore {
       this.poll.ask();
       await pause(clock, pollMs);
     }
+    const hasFoundFlows = isServed();
     await this.#awaitMachine(mayWait);
     if (isServed()) {
-      this.#report(
-        notRestored('not-needed', `${this.poll.holder ?? 'a running firewall'} had them`),
-      );
+      // A firewall that has become active during the wait may have restored nothing either.
+      const ownReason = hasFoundFlows ? null : this.#refusal;
+      const holder = this.poll.holder ?? 'a running firewall';
+      this.#report(ownReason ?? notRestored('not-needed', `${holder} had them`));
       this.#enter('none');
       await this.#until(() => this.#isConfirmed || this.poll.holder === undefined);
       if (this.#isConfirmed) return false;
