@@ -2,7 +2,7 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect } from 'vitest';
-import { Arrivals, type Cluster, type Firewall } from '../../src/index.ts';
+import type { Cluster, Firewall } from '../../src/index.ts';
 import { sharedCluster } from '../support/with-cluster.ts';
 
 /** By then keepalived has noticed a dead daemon on the MASTER, and a standby could have preempted it. */
@@ -21,8 +21,8 @@ async function healthy(cluster: Cluster) {
 }
 
 /** Connections keep opening during `fault`. All are checked before the repair, because a firewall that returns hands its flows over. */
-async function expectNoLoss({ topology }: Cluster, fault: () => Promise<void>) {
-  const arrivals = await Arrivals.start({ a: topology.hostA, b: topology.hostB });
+async function expectNoLoss(cluster: Cluster, fault: () => Promise<void>) {
+  const arrivals = await cluster.keepOpening();
   try {
     await fault();
     const { established, dead } = await arrivals.settle();

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
-import { type Cluster, type Firewall, plan, Traffic } from '../../src/index.ts';
+import { type Cluster, type Firewall, plan, type Traffic } from '../../src/index.ts';
 import { metricOf } from '../support/metric.ts';
 import { type ProtocolFlow, ProtocolFlows, surviveCrash } from '../support/protocol-flows.ts';
 import { withCluster } from '../support/with-cluster.ts';
@@ -8,8 +8,8 @@ import { withCluster } from '../support/with-cluster.ts';
 /** Test machines are busy. */
 const replicationModes = { default: 'sync', syncDeadlineMs: 2000 };
 
-function open({ topology }: Cluster, sessions: number): Promise<Traffic> {
-  return Traffic.open({ a: topology.hostA, b: topology.hostB }, { sessions });
+function open(cluster: Cluster, sessions: number): Promise<Traffic> {
+  return cluster.openSessions({ sessions });
 }
 
 const unprotected = (firewall: Firewall, reason: string): Promise<number> =>

@@ -1,5 +1,5 @@
 import { expect } from 'vitest';
-import { type Cluster, conntrackView, plan, Traffic } from '../../src/index.ts';
+import { type Cluster, conntrackView, plan, type Traffic } from '../../src/index.ts';
 import { expectStableUnderLoad, requestOf } from '../support/api-load.ts';
 import { metricOf } from '../support/metric.ts';
 import { crash, Sessions } from '../support/sessions.ts';
@@ -36,14 +36,13 @@ step(`the daemons run on Node.js ${process.version}`, async ({ firewalls }) => {
 });
 
 step('every kernel gets every session, with its NAT', async (cluster) => {
-  const hosts = { a: cluster.topology.hostA, b: cluster.topology.hostB };
   sessions = await Sessions.open(cluster);
   const targets = [
     { host: plan.hostB6, echoPort: 7001 },
     { host: plan.virtualLeft, port: plan.forwardedPort, echoPort: 7002 },
   ];
   others = await Promise.all(
-    targets.map((target) => Traffic.open(hosts, { ...target, sessions: OTHER_SESSIONS })),
+    targets.map((target) => cluster.openSessions({ ...target, sessions: OTHER_SESSIONS })),
   );
   await allTablesAgree(cluster);
   for (const { namespace } of cluster.firewalls) {

@@ -1,6 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
-import { Arrivals } from '../../src/index.ts';
 import { crash, Sessions } from '../support/sessions.ts';
 import { withCluster } from '../support/with-cluster.ts';
 
@@ -10,7 +9,7 @@ it('with fast adverts, one standby takes the VIPs without a leader, and a failba
     const takers = [];
     for (const it of cluster.firewalls) it.on('virtualAddress', (has) => has && takers.push(it.id));
     const sessions = await Sessions.open(cluster);
-    const arrivals = await Arrivals.start({ a: cluster.topology.hostA, b: cluster.topology.hostB });
+    const arrivals = await cluster.keepOpening();
     // Without fw3's vote there is no election.
     await sleep(1_000);
     fw3.raftwall.signal('SIGSTOP');

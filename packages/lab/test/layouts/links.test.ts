@@ -4,13 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { dropPackets } from '../../src/faults/dropped-packets.ts';
-import {
-  Arrivals,
-  type Cluster,
-  type Firewall,
-  firewallAddresses,
-  Traffic,
-} from '../../src/index.ts';
+import { type Cluster, type Firewall, firewallAddresses } from '../../src/index.ts';
 import { crash, Sessions } from '../support/sessions.ts';
 import { withCluster } from '../support/with-cluster.ts';
 
@@ -70,13 +64,12 @@ it.each(Object.keys(faults))(
       { tls: true },
       async (cluster) => {
         const [fw1, fw2] = cluster.firewalls;
-        const hosts = { a: cluster.topology.hostA, b: cluster.topology.hostB };
         const problems = async () =>
           (await fw2.raftwall.status()).health.problems.map((it) => it.code);
         await addSpares(cluster);
         const before = await roles(cluster);
-        const traffic = await Traffic.open(hosts, { sessions: 20 });
-        const arrivals = await Arrivals.start(hosts, { perSecond: 5 });
+        const traffic = await cluster.openSessions({ sessions: 20 });
+        const arrivals = await cluster.keepOpening({ perSecond: 5 });
 
         const repair = await faults[name](cluster);
         await expectLinks(fw1, 'down,in-use');

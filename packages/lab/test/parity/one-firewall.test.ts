@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import { bySize, newSeedOr } from '../../../../test/size.ts';
 import { Random } from '../../../raft-ts/src/testing/random.ts';
-import { Arrivals, plan, waitOwners } from '../../src/index.ts';
+import { plan, waitOwners } from '../../src/index.ts';
 import { withMachines } from '../support/with-cluster.ts';
 import { drawPath, special } from './drawn-paths.ts';
 import { contentsOf, drawSet } from './drawn-sets.ts';
@@ -152,9 +152,9 @@ async function compare(site, plain, cluster) {
 }
 
 async function failOver(cluster, { fault }, hosts) {
-  const { holder: lost, topology } = cluster;
+  const lost = cluster.holder;
   const rest = cluster.firewalls.filter((it) => it !== lost);
-  const arrivals = await Arrivals.start({ a: topology.hostA, b: topology.hostB });
+  const arrivals = await cluster.keepOpening();
   const faultAtMs = Date.now();
   if (fault === 'drain') await lost.raftwall.command(['drain']);
   else

@@ -1,5 +1,5 @@
 import { expect } from 'vitest';
-import { conntrackView, type Firewall, plan, Traffic, waitFor } from '../../src/index.ts';
+import { conntrackView, type Firewall, plan, type Traffic, waitFor } from '../../src/index.ts';
 import { admitNoNewFlows, ProtocolFlows } from '../support/protocol-flows.ts';
 import { sharedCluster } from '../support/with-cluster.ts';
 
@@ -55,7 +55,7 @@ async function expectOffloadedOn(firewall: Firewall): Promise<void> {
 
 step('flows in a flowtable reach the standby, with their NAT', async (cluster) => {
   const hosts = { a: cluster.topology.hostA, b: cluster.topology.hostB };
-  tcp = await Traffic.open(hosts, { sessions: SESSIONS, intervalMs: 500 });
+  tcp = await cluster.openSessions({ sessions: SESSIONS, intervalMs: 500 });
   const flows = Array.from({ length: UDP_FLOWS }, (_, i) => ({
     ...{ label: `udp ${i}`, kind: 'udp' as const, localPort: 21_000 + i, port: UDP_PORT },
     ...{ source: plan.hostA, destination: plan.hostB },

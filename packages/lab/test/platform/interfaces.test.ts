@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { AdminClient, NodeTransport } from '../../../admin-api/src/client/index.ts';
-import { Arrivals, type Cluster, plan, routeOver, Traffic, waitFor } from '../../src/index.ts';
+import { Arrivals, type Cluster, plan, routeOver, waitFor } from '../../src/index.ts';
 import { Machine } from '../setup/machine.ts';
 import { addresses, trafficOf } from '../support/many-hosts.ts';
 import { withMachines } from '../support/with-cluster.ts';
@@ -59,11 +59,10 @@ async function expectSurvival(
   machine,
   { host = plan.hostB, disturb = null } = {},
 ) {
-  const hosts = { a: cluster.topology.hostA, b: cluster.topology.hostB };
   await waitFor('a firewall has the VIPs', () => cluster.holder);
-  const traffic = await Traffic.open(hosts, { sessions: SESSIONS, intervalMs: 500, host });
+  const traffic = await cluster.openSessions({ sessions: SESSIONS, intervalMs: 500, host });
   const targets = [{ host, port: plan.arrivalsPort }];
-  const arrivals = await Arrivals.start(hosts, { targets, perSecond: 1 });
+  const arrivals = await cluster.keepOpening({ targets, perSecond: 1 });
   await disturb?.(cluster.holder);
   await healthOf(machine).toMatchObject({ sessionsSafe: true, problems: [] });
   const loser = cluster.holder;

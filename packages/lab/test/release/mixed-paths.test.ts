@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { hasCommit, olderTree, Traffic } from '../../src/index.ts';
+import { hasCommit, olderTree } from '../../src/index.ts';
 import { route } from '../support/routes.ts';
 import { withCluster } from '../support/with-cluster.ts';
 import { releases } from './releases.ts';
@@ -17,7 +17,6 @@ it.for(['fw1 and fw2', 'fw3'])(
     };
     const scenario = async (cluster) => {
       const [fw1, fw2, fw3] = cluster.firewalls;
-      const hosts = { a: cluster.topology.hostA, b: cluster.topology.hostB };
       expect(await cluster.waitActive()).toBe(fw1);
       await expect.poll(async () => (await fw3.raftwall.status()).featureLevel).toBe(2);
       for (const [out, back] of [
@@ -28,7 +27,7 @@ it.for(['fw1 and fw2', 'fw3'])(
         [fw3, fw3],
       ]) {
         await route(cluster, out, back, 4);
-        const traffic = await Traffic.open(hosts, { sessions: SESSIONS });
+        const traffic = await cluster.openSessions({ sessions: SESSIONS });
         for (const firewall of cluster.firewalls) {
           const open = async () =>
             (await firewall.namespace.exec('conntrack', ['-L'])).match(

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
-import { Arrivals, RoutedSite, routedPlan, Traffic } from '../../src/index.ts';
+import { Arrivals, RoutedSite, routedPlan } from '../../src/index.ts';
 import { Sessions } from '../support/sessions.ts';
 import { withCluster, withMachines } from '../support/with-cluster.ts';
 import { boot, cutPower, expectHealthy, randomNat } from './blackout.ts';
@@ -15,10 +15,6 @@ async function openIdle(traffic) {
   await sleep(2_000);
   await traffic.stopOpening();
   await sleep(2_000);
-}
-
-async function expectAlive(traffic) {
-  await traffic.assertSurvival(RETRY_MS);
 }
 
 async function expectIdleAlive(traffic) {
@@ -59,7 +55,7 @@ it.each([
         id === 'witness' ? cluster.witness.start() : boot(cluster.firewall(id));
       const [status] = await Promise.all(ids.map(start));
       ssh.mark();
-      await expectAlive(traffic);
+      await traffic.assertSurvival(RETRY_MS);
       expect(await ssh.settle(RETRY_MS)).toMatchObject({ survived: true });
       if (arrivals) continue;
       expect(status.restore).toMatchObject({ outcome: 'restored' });
@@ -70,7 +66,7 @@ it.each([
       arrivals = await Arrivals.start({ a, b }, { perSecond: 10 });
     }
     await expectHealthy(cluster);
-    await expectAlive(traffic);
+    await traffic.assertSurvival(RETRY_MS);
     expect((await arrivals.settle()).dead).toEqual([]);
     if (order.length > 1) expect(cluster.holder.id).toBe(order[0][0]);
     expect(await cluster.firewalls[0].raftwall.command(['failovers'])).toMatch(/outage of 3\d s/);
@@ -87,18 +83,18 @@ it.each([{ steering: false }, { steering: true }])(
       const [fw1, fw2] = cluster.firewalls;
       await site.waitRoutes([fw1, fw2]);
       const host = routedPlan.outside.host[0];
-      const traffic = await Traffic.open(site.hosts, { sessions: 50, host });
+      const traffic = await site.cluster.openSessions({ sessions: 50, host });
       await openIdle(traffic);
       await cutPower(cluster);
       await sleep(3_000);
       await site.reboot(fw2);
-      await expectAlive(traffic);
+      await traffic.assertSurvival(RETRY_MS);
       await expectIdleAlive(traffic);
-      const later = await Traffic.open(site.hosts, { sessions: 20, host, echoPort: 7_077 });
+      const later = await site.cluster.openSessions({ sessions: 20, host, echoPort: 7_077 });
       await site.reboot(fw1);
       await cluster.waitReady();
       await site.waitRoutes([fw1, fw2]);
-      for (const it of [traffic, later]) await expectAlive(it);
+      for (const it of [traffic, later]) await it.assertSurvival(RETRY_MS);
     });
   },
 );

@@ -28,10 +28,6 @@ async function openSessions({ topology }: Cluster, echoPort: number): Promise<Tr
   return traffic;
 }
 
-async function expectAlive(traffic: Traffic): Promise<void> {
-  await traffic.assertSurvival(90_000);
-}
-
 it('L6 a standby that boots from a snapshot catches up under the same leader', () =>
   withCluster({ rules }, async (cluster) => {
     const [master, standby] = cluster.firewalls;
@@ -45,7 +41,7 @@ it('L6 a standby that boots from a snapshot catches up under the same leader', (
     await tablesAgree(cluster);
     expect(await standby.raftwall.status()).toMatchObject({ term });
     await master.powerLoss();
-    await expectAlive(traffic);
+    await traffic.assertSurvival(90_000);
   }));
 
 it('L6 the MASTER of a pair boots from a snapshot, and later takes the newer sessions back', () =>
@@ -55,12 +51,12 @@ it('L6 the MASTER of a pair boots from a snapshot, and later takes the newer ses
     const traffic = await openSessions(cluster, 7_077);
     await master.powerLoss();
     rollBack();
-    await expectAlive(traffic);
+    await traffic.assertSurvival(90_000);
     await boot(master);
     await expectHealthy(cluster);
     await tablesAgree(cluster);
     await standby.powerLoss();
-    await expectAlive(traffic);
+    await traffic.assertSurvival(90_000);
   }));
 
 it('L6 a newer disk follows two firewalls that went on from their snapshots without it', () =>
@@ -80,5 +76,5 @@ it('L6 a newer disk follows two firewalls that went on from their snapshots with
     await expectHealthy(cluster);
     await tablesAgree(cluster);
     await Promise.all(older.map((it) => it.powerLoss()));
-    for (const traffic of [before, after]) await expectAlive(traffic);
+    for (const traffic of [before, after]) await traffic.assertSurvival(90_000);
   }));

@@ -9,7 +9,7 @@ import {
   RoutedSite,
   type RoutedSiteOptions,
   routedPlan,
-  Traffic,
+  type Traffic,
   waitFor,
 } from '../../src/index.ts';
 import { ProtocolFlows } from '../support/protocol-flows.ts';
@@ -56,7 +56,7 @@ export class Sessions {
     const pace = { sessions: counts.tcp / 2, intervalMs: 1_000, openingMs: gapMs * counts.tcp };
     const tcp = await Promise.all(
       outside.host.map((host, at) =>
-        Traffic.open(site.hosts, { ...pace, host, echoPort: 7_000 + 2 * round + at }),
+        site.cluster.openSessions({ ...pace, host, echoPort: 7_000 + 2 * round + at }),
       ),
     );
     const udp = await ProtocolFlows.open(site.hosts, UDP_PORT + round, flows, outside.host);

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
-import { type Cluster, plan, Traffic, waitFor } from '../../src/index.ts';
+import { type Cluster, plan, waitFor } from '../../src/index.ts';
 import { withMachines } from '../support/with-cluster.ts';
 import { Machine, vipChanges } from './machine.ts';
 
@@ -9,8 +9,7 @@ const VIPS = ['--vip', plan.virtualLeft, '--vip', plan.virtualRight];
 const accept = '-i eth1 -p tcp --syn -m state --state NEW -j ACCEPT'.split(' ');
 const removeRule = (it: Machine) => it.namespace.exec('iptables', ['-D', 'FORWARD', ...accept]);
 const addRule = (it: Machine) => it.namespace.exec('iptables', ['-I', 'FORWARD', '2', ...accept]);
-const open = ({ topology }: Cluster) =>
-  Traffic.open({ a: topology.hostA, b: topology.hostB }, { sessions: 20 });
+const open = (cluster: Cluster) => cluster.openSessions({ sessions: 20 });
 const expectReason = (it: Machine, reason: RegExp) =>
   expect.poll(async () => (await it.status()).notReadyReason, { interval: 300 }).toMatch(reason);
 
@@ -26,10 +25,6 @@ const conf = (priority: number, inside = 'eth1') => `vrrp_instance VI {
   }
 }
 `;
-
-async function expectSurvival(traffic: Traffic): Promise<void> {
-  await traffic.assertSurvival();
-}
 
 it('a replacement in a fast pair takes no traffic until it has all rules, also after a restart', () =>
   withMachines({}, async (cluster) => {
@@ -60,7 +55,7 @@ it('a replacement in a fast pair takes no traffic until it has all rules, also a
     await addRule(fw3);
     await fw3.raftwall(...join);
     await expect.poll(() => cluster.holder?.id).toBe('fw3');
-    await expectSurvival(traffic);
+    await traffic.assertSurvival();
   }));
 
 it('after --no-start, a firewall with another interface name waits, and one beside it joins', () =>
@@ -92,7 +87,7 @@ it('a MASTER that joins with other rules keeps its traffic', () =>
     const [traffic, moves] = [await open(cluster), vipChanges(cluster)];
     await fw1.raftwall('init', '--name', 'edge', ...fw1.own);
     expect(await fw2.raftwall('join', await fw1.token(), ...fw2.own)).toMatch(/rules .* differ/);
-    await expectSurvival(traffic);
+    await traffic.assertSurvival();
     expect(moves).toEqual([]);
   }));
 

@@ -2,7 +2,7 @@ import { appendFileSync, cpSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { slowdown } from '../../../daemon/test/support/slowdown.ts';
-import { Arrivals, plan } from '../../src/index.ts';
+import { plan } from '../../src/index.ts';
 import { withMachines } from '../support/with-cluster.ts';
 
 const RULES = `table inet portal {
@@ -124,10 +124,7 @@ it(
       );
       const added = { fromMs, untilMs: Date.now() };
       await resolve(fw1);
-      const arrivals = await Arrivals.start(
-        { a: topology.hostA, b: topology.hostB },
-        { perSecond: 20 / slowdown ** 2 },
-      );
+      const arrivals = await cluster.keepOpening({ perSecond: 20 / slowdown ** 2 });
       expect(await admitted(topology)).toEqual(['mail', 'web', 'welcome']);
       for (const name of ['web', 'mail']) bans[0].log(`${name} refused ${guests[name]}`);
       const complete =

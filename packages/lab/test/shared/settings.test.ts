@@ -2,14 +2,14 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
 import { run } from '../../src/command.ts';
-import { Arrivals, plan, waitOwners } from '../../src/index.ts';
+import { plan, waitOwners } from '../../src/index.ts';
 import { sharedCluster } from '../support/with-cluster.ts';
 
 let arrivals = null;
 let activations = null;
 const step = sharedCluster({ witness: true }, async (cluster) => {
   await cluster.start();
-  arrivals = await Arrivals.start({ a: cluster.topology.hostA, b: cluster.topology.hostB });
+  arrivals = await cluster.keepOpening();
   activations = await cluster.firewalls[0].raftwall.activations();
 });
 

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
-import { Arrivals, plan, waitOwners } from '../../src/index.ts';
+import { plan, waitOwners } from '../../src/index.ts';
 import { activeOf, without } from '../routed/routed-sessions.ts';
 import { servers, withSteeredSite } from './steered-site.ts';
 
@@ -21,7 +21,7 @@ it.each([
       const all = cluster.firewalls;
       const choose = async (isActive) =>
         isActive ? activeOf(site) : without(all, await activeOf(site))[0];
-      const arrivals = await Arrivals.start(site.hosts, { targets, perSecond: 50 });
+      const arrivals = await site.cluster.keepOpening({ targets, perSecond: 50 });
       await sleep(2_000);
       const lost = await choose(options.loser === 'active');
       const lostAtMs = Date.now();
@@ -60,7 +60,7 @@ it('a firewall gives up its buckets while it lacks a path, a carrier, its routes
     const ipset = ({ namespace }, line) => namespace.exec('ipset', line.split(' '));
     for (const it of all) await ipset(it, 'create banned hash:ip');
     await ipset(fw1, 'add banned 192.0.2.1');
-    const arrivals = await Arrivals.start(site.hosts, { targets });
+    const arrivals = await site.cluster.keepOpening({ targets });
     const expectOut = async (firewall, problem, repair) => {
       await waitOwners(cluster, without(all, firewall));
       await expect.poll(() => problemsOf(fw1)).toContain(problem);

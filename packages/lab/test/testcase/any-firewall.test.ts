@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
-import { type Cluster, type Firewall, plan, Traffic, waitFor } from '../../src/index.ts';
+import { type Cluster, type Firewall, plan, waitFor } from '../../src/index.ts';
 import { expectVerified } from '../support/churn.ts';
 import { LineProcess } from '../support/line-process.ts';
 import { metricOf } from '../support/metric.ts';
@@ -32,7 +32,7 @@ async function open(cluster: Cluster) {
     })),
   );
   const flows = await ProtocolFlows.open(hosts, PORT, specs);
-  const traffic = await Traffic.open(hosts, { sessions: 50 });
+  const traffic = await cluster.openSessions({ sessions: 50 });
   const expectAllGoOn = async (): Promise<void> => {
     await traffic.assertSurvival();
     await flows.goOn();

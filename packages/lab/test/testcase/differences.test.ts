@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { NodeStatus } from '@raftwall/replicator';
 import { expect } from 'vitest';
-import { type Cluster, type Firewall, Traffic } from '../../src/index.ts';
+import type { Cluster, Firewall, Traffic } from '../../src/index.ts';
 import { diagnose, troubles } from '../support/doctor.ts';
 import { sharedCluster } from '../support/with-cluster.ts';
 
@@ -51,8 +51,8 @@ function edit(
   writeFileSync(file, change(readFileSync(file, 'utf8')));
 }
 
-function open({ topology }: Cluster): Promise<Traffic> {
-  return Traffic.open({ a: topology.hostA, b: topology.hostB }, { sessions: 3 });
+function open(cluster: Cluster): Promise<Traffic> {
+  return cluster.openSessions({ sessions: 3 });
 }
 
 function explain(cluster: Cluster): Promise<string> {

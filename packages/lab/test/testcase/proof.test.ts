@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
-import { Arrivals, type Cluster, Traffic } from '../../src/index.ts';
+import type { Cluster } from '../../src/index.ts';
 import { metricOf } from '../support/metric.ts';
 import { isGreen, waitGreen } from '../support/verdict.ts';
 import { sharedCluster, withCluster } from '../support/with-cluster.ts';
@@ -58,9 +58,8 @@ it('G1 replication goes on with member interfaces at MTU 9000 and their switch a
       await namespace.ip(['link set eth2 mtu 9000 gso_max_segs 1']);
   };
   const scenario = async (cluster: Cluster) => {
-    const hosts = { a: cluster.topology.hostA, b: cluster.topology.hostB };
-    const arrivals = await Arrivals.start(hosts);
-    const burst = await Traffic.open(hosts, { sessions: 300, intervalMs: 500 });
+    const arrivals = await cluster.keepOpening();
+    const burst = await cluster.openSessions({ sessions: 300, intervalMs: 500 });
     await sleep(2_500);
     await waitGreen(cluster);
     const [master, cutMs] = [cluster.holder, Date.now()];

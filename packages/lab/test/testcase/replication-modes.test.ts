@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'vitest';
-import { type Cluster, conntrackView, type Firewall, plan, Traffic } from '../../src/index.ts';
+import { type Cluster, conntrackView, type Firewall, plan, type Traffic } from '../../src/index.ts';
 import { metricOf } from '../support/metric.ts';
 import { sharedCluster } from '../support/with-cluster.ts';
 
@@ -19,8 +19,8 @@ const test = sharedCluster({
   },
 });
 
-function open({ topology }: Cluster, echoPort: number, sessions = 0): Promise<Traffic> {
-  return Traffic.open({ a: topology.hostA, b: topology.hostB }, { echoPort, sessions });
+function open(cluster: Cluster, echoPort: number, sessions = 0): Promise<Traffic> {
+  return cluster.openSessions({ echoPort, sessions });
 }
 
 async function flowsTo({ namespace }: Firewall, port: number): Promise<number> {

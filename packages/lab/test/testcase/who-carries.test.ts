@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Explanation, NodeStatus, VerifyReport } from '@raftwall/admin-api/client';
 import { expect, it } from 'vitest';
-import { type Cluster, type Firewall, plan, Traffic, waitFor } from '../../src/index.ts';
+import { type Cluster, type Firewall, plan, type Traffic, waitFor } from '../../src/index.ts';
 import { LineProcess } from '../support/line-process.ts';
 import { metricOf } from '../support/metric.ts';
 import type { ProtocolFlow } from '../support/protocol-flows.ts';
@@ -41,8 +41,8 @@ function attempt(cluster: Cluster, kind: ProtocolFlow['kind'], family: 4 | 6, po
   return new LineProcess(cluster.topology.hostA, 'protocol-client', [JSON.stringify(flows)]);
 }
 
-function openTraffic({ topology }: Cluster): Promise<Traffic> {
-  return Traffic.open({ a: topology.hostA, b: topology.hostB }, { sessions: SESSIONS });
+function openTraffic(cluster: Cluster): Promise<Traffic> {
+  return cluster.openSessions({ sessions: SESSIONS });
 }
 
 /** The connections that each node carries, which `verify` counts again. */

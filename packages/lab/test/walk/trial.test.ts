@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import { configuration } from '../../src/conntrackd.ts';
-import { Arrivals, plan, Traffic } from '../../src/index.ts';
+import { plan } from '../../src/index.ts';
 import { keepalivedOfPair } from '../setup/conntrackd-pair.ts';
 import { DebianSite, health, OWN_RULES, sharedRoots } from './debian-site.ts';
 import { stepsOf } from './readme.ts';
@@ -53,14 +53,13 @@ it('trial, accept, a crash, abort and another crash lose no session, and leave t
   const [fw1, fw2] = [() => site.on('fw1'), () => site.on('fw2')];
   const states = () => Promise.all([fw1(), fw2()].map(stateOf));
   const originals = await states();
-  const hosts = { a: site.topology.hostA, b: site.topology.hostB };
-  const loads = [await Traffic.open(hosts, { sessions: 40 })];
+  const loads = [await site.openSessions({ sessions: 40 })];
   const survivors = async (it, ms = 30_000) => (await it.mark().then(() => it.settle(ms))).survived;
   const expectAlive = async () => {
     for (const it of loads) expect(await survivors(it)).toBe(it.sessions);
-    loads.push(await Traffic.open(hosts, { sessions: 10, echoPort: 7_100 + loads.length }));
+    loads.push(await site.openSessions({ sessions: 10, echoPort: 7_100 + loads.length }));
   };
-  const arrivals = await Arrivals.start(hosts, { perSecond: 2 });
+  const arrivals = await site.keepOpening({ perSecond: 2 });
 
   await fw1().run('raftwall init --trial --name edge --id fw1 --address 10.77.0.1');
   await site.take({ where: 'fw1', script: 'raftwall token create' });
@@ -83,7 +82,7 @@ it('trial, accept, a crash, abort and another crash lose no session, and leave t
       'nft insert rule ip testcase_nat postrouting oifname eth0 tcp dport 7099 masquerade',
     );
   await fw1().run('nft add rule ip testcase_filter forward udp dport 4711 accept');
-  const masqueraded = await Traffic.open(hosts, { sessions: 20, echoPort: 7_099 });
+  const masqueraded = await site.openSessions({ sessions: 20, echoPort: 7_099 });
   const text = await fw2().run('raftwall trial report');
   console.log(text);
   expect(text).toMatch(/masquerade.*udp dport 4711.*MiB.*keepalived.conf/is);
