@@ -3,6 +3,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { CommandKind } from '../../src/log/command.ts';
 import { Admin, type AdminOptions } from '../../src/operator/admin/admin.ts';
 import { activeCluster, FakeCluster, type FakeNode } from '../support/fake-cluster.ts';
+import { watchedCluster } from '../support/watched-cluster.ts';
 
 const transferTimeoutMs = 5_000;
 const added = { kind: 'add', id: 'fw9', address: '10.77.0.9:7400' } as const;
@@ -160,3 +161,21 @@ it('the active node of a pair is removed by force while its connection still loo
   await Promise.all([removed, cluster.clock.advance(2_100)]);
   expect(fw2.memberChanges).toEqual([change]);
 });
+
+it.each([
+  ['not-member', /^removed$/],
+  ['network', /fw1 has not confirmed the removal/],
+])(
+  'a member misses the entry of its own removal, and then gets the failure %s',
+  async (reason, outcome) => {
+    const { cluster, fw1, fw2 } = await watchedCluster();
+    const leaving = fw2.admin
+      .changeMembers({ kind: 'remove', id: 'fw2' })
+      .then(() => 'removed', String);
+    await cluster.clock.advance(2_000);
+    expect(fw1.node.memberChanges).toEqual([{ kind: 'remove', id: 'fw2' }]);
+    fw2.contacts.set('fw1', { failure: { reason, code: '', message: '' } });
+    await cluster.clock.advance(transferTimeoutMs);
+    expect(await leaving).toMatch(outcome);
+  },
+);

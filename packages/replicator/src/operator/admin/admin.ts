@@ -76,7 +76,7 @@ export class Admin implements AdminPort {
     this.#listing = new FlowListing(node, nextTurn);
     this.#switchover = new Switchover(options, node);
     this.#removalDrain = new RemovalDrain(node);
-    this.#memberChanges = new MemberChanges(options, node);
+    this.#memberChanges = new MemberChanges(options, node, sources);
     this.#drill = new Drill(
       {
         node: node.options.node,

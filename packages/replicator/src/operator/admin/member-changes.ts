@@ -11,6 +11,7 @@ import { partnerOf } from '../health/pair.ts';
 import type { AdministeredNode } from './administered-node.ts';
 import { addressProblem, isSameEndpoint } from './member-address.ts';
 import { requireQuorum } from './quorum.ts';
+import type { HealthSources } from './status-board.ts';
 import type { SwitchoverOptions } from './switchover.ts';
 
 /** Between two attempts at a change, or at leadership. */
@@ -25,8 +26,10 @@ const leaveTopic = 'leave';
 export class MemberChanges {
   readonly #options: SwitchoverOptions;
   readonly #node: AdministeredNode;
+  readonly #sources: HealthSources | undefined;
 
-  constructor(options: SwitchoverOptions, node: AdministeredNode) {
+  constructor(options: SwitchoverOptions, node: AdministeredNode, sources?: HealthSources) {
+    this.#sources = sources;
     this.#options = options;
     this.#node = node;
     node.parts.questions.serve(leaveTopic, (body) =>
@@ -90,8 +93,11 @@ export class MemberChanges {
       .then((it) => {
         refusal = it;
       });
+    // The others may commit the removal before this member has its entry. The leader then never sends it.
+    const isStranger = (): boolean =>
+      this.#sources?.contactOf(leader)?.failure?.reason === 'not-member';
     const isRemoved = (): boolean =>
-      parts.consensus.status().members.every(({ id }) => id !== options.node);
+      isStranger() || parts.consensus.status().members.every(({ id }) => id !== options.node);
     await until(dependencies.clock, () => isRemoved() || refusal !== '', {
       timeoutMs: this.#options.transferTimeoutMs,
     });
