@@ -212,12 +212,24 @@ describe('init refuses, and names the line', () => {
 
   it.each([
     ['track_script', 'vrrp_script sync {\nscript "killall -0 conntrackd"\n}\n'],
+    ['track_script', 'vrrp_script sync {\nscript "/usr/bin/test -S /var/run/conntrackd.ctl"\n}\n'],
+    ['track_script', 'vrrp_script sync {\nscript "test -f /run/sync.lck"\n}\n'],
+    ['track_script', 'vrrp_script sync {\nscript "pgrep -F /run/conntrackd.pid"\n}\n'],
+    [
+      'track_script',
+      'vrrp_script sync {\nscript "bash -c \'[[ -e /var/lock/conntrack.lock ]]\'"\n}\n',
+    ],
     ['track_process', 'vrrp_track_process sync {\nprocess conntrackd\n}\n'],
   ])('of a %s that would fail without conntrackd', async (list, head) => {
     expect(await refusal(site({}, `${list} {\nsync\n}`, head))).toContain(
       `${MAIN}:2: the check sync uses conntrackd`,
     );
     expect((await init(site({}, '', head))).code).toBe(0);
+  });
+
+  it('in a flush, which only a commit of conntrackd made up for', async () => {
+    const text = await refusal(site({ [HOOK]: `${ROUTE}\nconntrack -F\n` }));
+    expect(text).toContain(`${HOOK}:2: conntrack -F, which would delete the replicated flows`);
   });
 
   it('without writing a file in a dry run', async () => {

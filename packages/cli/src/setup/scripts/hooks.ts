@@ -42,7 +42,8 @@ export async function hooksOf(
       return { ...hook, effects: namesConntrackd(program) ? [effect('call', at, program)] : [] };
     // keepalived appends the type, name, state and priority.
     if (keyword === 'notify') args.push(UNKNOWN);
-    return { ...hook, effects: new ProgramReader(options).read([program, ...args], at) };
+    const reader = new ProgramReader({ ...options, isCheck: trackers.length > 0 });
+    return { ...hook, effects: reader.read([program, ...args], at) };
   };
   const known = descendants(source.top).filter(({ isUnknown }) => !isUnknown);
   const checksOf = (definition: string, kind: string): readonly Hook[] =>

@@ -24,12 +24,22 @@ export function managesConntrackd(name: string, args: readonly string[]): boolea
   return processTools.has(name) && targets.length > 0 && targets.every(namesConntrackd);
 }
 
+/** Whether the file exists only while conntrackd runs. @param lockFile that of conntrackd.conf */
+export function isRuntimeFile(path: string, lockFile: string | null): boolean {
+  return path === lockFile || /^conntrackd?\.(lock|ctl|sock|pid)$/.test(basename(path));
+}
+
+/** Scripts empty the kernel's table before conntrackd commits its cache. */
+export function flushesFlows(name: string, args: readonly string[]): boolean {
+  return name === 'conntrack' && args.some((it) => it === '-F' || it === '--flush');
+}
+
 /** Whether the site loses only log lines if the command no longer runs. @param lockFile that of conntrackd.conf */
 export function isPassive(name: string, args: readonly string[], lockFile: string | null): boolean {
   const operands = operandsOf(args);
   switch (name) {
     case 'rm':
-      return operands.every((it) => it === lockFile || /^conntrackd?\.lock$/.test(basename(it)));
+      return operands.every((it) => isRuntimeFile(it, lockFile));
     case 'tee':
       return operands.every((it) => isLog(it, args.includes('-a')));
     case 'date':

@@ -1,7 +1,9 @@
 import { basename } from 'node:path';
 import { type Effect, effect, isCall, type Span, throughCall } from './effects.ts';
 import {
+  flushesFlows,
   isPassive,
+  isRuntimeFile,
   launchedBy,
   managesConntrackd,
   namesConntrackd,
@@ -16,6 +18,8 @@ export interface ProgramReaderOptions {
   readonly root: string;
   /** The LockFile of conntrackd.conf. */
   readonly lockFile: string | null;
+  /** keepalived tracks the exit code, so a command that only reads counts too. */
+  readonly isCheck: boolean;
 }
 
 interface Invocation {
@@ -37,14 +41,16 @@ const failoverWord = /conntrackd|keepalived|primary-backup/;
 export class ProgramReader {
   readonly #files: ProgramFiles;
   readonly #lockFile: string | null;
+  readonly #isCheck: boolean;
   /** The command lines of the scripts that are being read. */
   readonly #open = new Set<string>();
   readonly #seen = new Set<string>();
   #scripts = 0;
 
-  constructor({ root, lockFile }: ProgramReaderOptions) {
+  constructor({ root, lockFile, isCheck }: ProgramReaderOptions) {
     this.#files = new ProgramFiles(root);
     this.#lockFile = lockFile;
+    this.#isCheck = isCheck;
   }
 
   read(
@@ -74,7 +80,10 @@ export class ProgramReader {
     const { program, args, at, shell } = invocation;
     const name = basename(program);
     const [first = UNKNOWN, ...rest] = operandsOf(args);
-    if (managesConntrackd(name, args)) return [effect('call', at, name)];
+    const checksItsFile = this.#isCheck && args.some((it) => isRuntimeFile(it, this.#lockFile));
+    if (checksItsFile || managesConntrackd(name, args)) return [effect('call', at, name)];
+    if (flushesFlows(name, args))
+      return [effect('call', at, 'conntrack -F, which would delete the replicated flows')];
     if (isPassive(name, args, this.#lockFile)) return [];
     if (name === 'eval') return this.#inline(args.join(' '), at, shell);
     if (name === 'trap') return rest.length === 0 ? [] : this.#inline(first, at, shell);

@@ -70,6 +70,10 @@ export class ShellReader {
   #effectsOf(node: SyntaxNode, locate: Locate): readonly Effect[] {
     if (node.type === 'Command') return this.#command(node, locate(node));
     if (node.type === 'Redirect') return this.#redirect(node, locate(node));
+    if (node.type === 'TestUnary') {
+      const operands = this.values.expand([node.operand]).flat();
+      return this.#readCommand(['test', ...operands], locate(node), this);
+    }
     const error = node.type === 'Script' ? node.errors?.[0] : undefined;
     if (error === undefined) return [];
     const at = locate({ pos: error.pos, end: error.pos });
