@@ -57,6 +57,7 @@ const LOAD = [
 const FAULTS = ['failover/faults.test.ts'];
 const SOAK = ['failover/soak.test.ts'];
 const BOOT = ['walk/reboot.test.ts'];
+const BUILD_PACKAGES = ['walk/build-packages.ts'];
 const BROKEN_RULES = ['packages/*/test/sim/{broken-rules,removed-guards}.test.ts'];
 /** The gate must not depend on chance. */
 const NEW_SEEDS = ['packages/replicator/test/sim/new-seeds.test.ts'];
@@ -82,6 +83,7 @@ function lab(
   name: string,
   include: readonly string[],
   exclude: readonly string[] = [],
+  globalSetup: readonly string[] = [],
 ): TestProjectConfiguration {
   const below = (pattern: string): string => `packages/lab/test/${pattern}`;
   return {
@@ -89,6 +91,7 @@ function lab(
       name,
       include: include.map(below),
       exclude: exclude.map(below),
+      globalSetup: globalSetup.map(below),
       expect: patient.expect,
       pool: 'forks',
       fileParallelism: false,
@@ -187,8 +190,8 @@ export default defineConfig({
       lab('new-keepalived', ['platform/new-keepalived.test.ts']),
       lab('flowtable', ['platform/flowtable.test.ts']),
       lab('interfaces', ['platform/interfaces.test.ts']),
-      lab('walk', ['walk/**/*.test.ts'], BOOT),
-      lab('boot', BOOT),
+      lab('walk', ['walk/**/*.test.ts'], BOOT, BUILD_PACKAGES),
+      lab('boot', BOOT, [], BUILD_PACKAGES),
       {
         test: {
           name: 'package',

@@ -3,6 +3,7 @@ import { chmodSync, copyFileSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { inject } from 'vitest';
 import type { Namespace } from '../../src/index.ts';
 import { login, Machine } from './machine.ts';
 
@@ -12,8 +13,6 @@ const run = (file: string, ...args: string[]): string =>
   execFileSync(file, args, { encoding: 'utf8', stdio: 'pipe', cwd: REPOSITORY });
 
 const SUITE = process.env['RAFTWALL_WALK_SUITE'] ?? 'bookworm';
-/** A directory with packages that are already built. */
-const PACKAGES = process.env['RAFTWALL_WALK_PACKAGES'];
 
 /** A fresh Debian with raftwall's packages in /root, and machines that are copies of it. It needs root and Debian's archive. */
 export class DebianRoots {
@@ -33,9 +32,7 @@ export class DebianRoots {
     mkdirSync(this.#cgroup);
     run('cp', '-a', run('scripts/platforms/debian-root.sh', SUITE).trim(), this.#image);
     run('chroot', this.#image, ...login('apt-get update'));
-    const home = join(this.#image, 'root');
-    if (PACKAGES) run('cp', '-rT', PACKAGES, home);
-    else run('bash', 'deploy/packages/build.sh', '--no-build', '--fast', '--output', home);
+    run('cp', '-rT', inject('packages'), join(this.#image, 'root'));
   }
 
   /** Downloads what a line of `apt-get install` needs, and installs nothing: the machines cannot reach the archive. Call it before {@link add}. */
