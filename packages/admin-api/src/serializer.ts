@@ -6,13 +6,22 @@ interface Schema {
   readonly [keyword: string]: unknown;
 }
 
+type Serializer = (data: unknown) => string;
+
+/** By the text of the schema. Routes share schemas, and every listener has the same routes. */
+const compiled = new Map<string, Serializer>();
+
 /**
  * Compiles the serializer of a response, all of it at once. For each `anyOf`, fast-json-stringify would compile a validator during
  * the first response, and block the event loop for up to 150 ms.
  */
-export function compileSerializer(route: { readonly schema: unknown }): (data: unknown) => string {
+export function compileSerializer(route: { readonly schema: unknown }): Serializer {
   const text = JSON.stringify(route.schema);
-  return fastJson(JSON.parse(text, (_key, part) => (part?.anyOf ? asTypeList(part) : part)));
+  const serializer =
+    compiled.get(text) ??
+    fastJson(JSON.parse(text, (_key, part) => (part?.anyOf ? asTypeList(part) : part)));
+  compiled.set(text, serializer);
+  return serializer;
 }
 
 /** The alternatives must be told apart by their type alone, unless they are constants. */
