@@ -71,7 +71,10 @@ export function contentOf(path: string): Content {
     const stats = statSync(path);
     if (!stats.isFile()) return { kind: 'unreadable', reason: 'is not a regular file' };
     if (stats.size > bytesMax) return { kind: 'unreadable', reason: 'is larger than 1 MiB' };
-    const text = decodeText(readFileSync(path));
+    const bytes = readFileSync(path);
+    // Decoding a whole executable is slow, and it is only searched for a name.
+    const isElf = bytes.toString('latin1', 0, 4) === '\x7fELF';
+    const text = isElf ? bytes.toString('latin1') : decodeText(bytes);
     if (text.includes('\0')) return { kind: 'binary', text };
     const interpreter = /^#!(.*)/.exec(text)?.[1] ?? 'sh';
     const isShell = interpreter.split(/\s+/).some((it) => shellName.test(basename(it)));
