@@ -42,7 +42,7 @@ class KeptJournal extends Journal {
 
   async restore(_meta: SnapshotMeta, content: SnapshotContent): Promise<void> {
     const parts: Uint8Array[] = [];
-    for await (const part of content) parts.push(Uint8Array.from(part));
+    for await (const part of content) parts.push(new Uint8Array(part));
     const text = Buffer.concat(parts).toString();
     this.lines.splice(0, this.lines.length, ...text.split('\n').slice(0, -1));
   }

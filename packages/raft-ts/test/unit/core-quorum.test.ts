@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { initialConfig } from '../../src/core/config.ts';
 import { quorumIndex, type Vote, voteResult } from '../../src/core/quorum.ts';
 import type { ClusterConfig } from '../../src/core/types.ts';
+import { repetitions } from '../repetitions.ts';
 
 const names = ['a', 'b', 'c', 'd', 'e', 'f', 'g'];
 
@@ -54,7 +55,7 @@ describe('quorum', { timeout: 120_000 }, () => {
         const reached = new Map(Object.entries(match));
         expect(quorumIndex(config, (id) => reached.get(id) ?? 0)).toBe(naiveIndex(config, reached));
       }),
-      { numRuns: 100_000 },
+      { numRuns: repetitions(100_000) },
     );
   });
 
@@ -85,7 +86,7 @@ describe('quorum', { timeout: 120_000 }, () => {
         const cast = new Map(Object.entries(record));
         expect(voteResult(config, (id) => cast.get(id))).toBe(naiveVote(config, cast));
       }),
-      { numRuns: 100_000 },
+      { numRuns: repetitions(100_000) },
     );
   });
 });

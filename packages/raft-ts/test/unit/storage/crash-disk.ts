@@ -20,7 +20,7 @@ interface Change {
 interface File {
   /** What readers see. */
   image: Buffer;
-  /** What surely survives. */
+  /** What surely survives. It is never changed in place, so copies of a disk share it. */
   durable: Buffer;
   pending: Change[];
 }
@@ -82,7 +82,7 @@ export class CrashDisk implements FileSystem {
       else names.set(name, file);
     }
     for (const [name, file] of names) {
-      const image = this.#survivor(file, mode);
+      const image = overlay(Buffer.from(file.durable), this.#survivors(file, mode));
       after.#names.set(name, { image, durable: Buffer.from(image), pending: [] });
     }
     after.#durableNames = new Map(after.#names);
@@ -134,10 +134,10 @@ export class CrashDisk implements FileSystem {
 
   write(descriptor: number, data: Uint8Array, position: number, done: Done): void {
     const file = this.#file(descriptor);
-    const change = { offset: position, data: Uint8Array.from(data) };
+    const change = { offset: position, data: new Uint8Array(data) };
     // A crash may come while the write is under way: it is pending from its beginning.
     file.pending.push(change);
-    file.image = overlay(file.image, change);
+    file.image = overlay(file.image, [change]);
     void this.#step().then(() => done(null));
   }
 
@@ -189,26 +189,25 @@ export class CrashDisk implements FileSystem {
     return new Promise(() => undefined);
   }
 
-  #survivor(file: File, mode: CrashMode): Buffer {
-    let image: Buffer = Buffer.from(file.durable);
+  #survivors(file: File, mode: CrashMode): Change[] {
     if (mode === 'prefix') {
       const kept = file.pending.slice(0, this.#upTo(file.pending.length));
       const torn = file.pending[kept.length];
-      for (const change of kept) image = overlay(image, change);
-      if (torn === undefined) return image;
+      if (torn === undefined) return kept;
       const bytes = this.#upTo(torn.data.length);
-      return overlay(image, { offset: torn.offset, data: torn.data.subarray(0, bytes) });
+      return [...kept, { offset: torn.offset, data: torn.data.subarray(0, bytes) }];
     }
+    const sectors: Change[] = [];
     for (const { offset, data } of file.pending) {
       let from = 0;
       while (from < data.length) {
         const end = (Math.floor((offset + from) / sectorBytes) + 1) * sectorBytes - offset;
         const part = data.subarray(from, Math.min(end, data.length));
-        if (this.#random() < 0.5) image = overlay(image, { offset: offset + from, data: part });
+        if (this.#random() < 0.5) sectors.push({ offset: offset + from, data: part });
         from += part.length;
       }
     }
-    return image;
+    return sectors;
   }
 
   #upTo(count: number): number {
@@ -223,14 +222,14 @@ export class CrashDisk implements FileSystem {
 }
 
 function cloned({ image, durable, pending }: File): File {
-  return { image: Buffer.from(image), durable: Buffer.from(durable), pending: [...pending] };
+  return { image: Buffer.from(image), durable, pending: [...pending] };
 }
 
-function overlay(image: Buffer, { offset, data }: Change): Buffer {
-  if (data.length === 0) return image;
-  const size = Math.max(image.length, offset + data.length);
-  const result = Buffer.alloc(size);
-  image.copy(result);
-  result.set(data, offset);
+/** Writes into `image`, or into a longer copy if the file grows. */
+function overlay(image: Buffer, changes: readonly Change[]): Buffer {
+  const written = changes.filter(({ data }) => data.length > 0);
+  const end = written.reduce((max, { offset, data }) => Math.max(max, offset + data.length), 0);
+  const result = end > image.length ? Buffer.concat([image], end) : image;
+  for (const { offset, data } of written) result.set(data, offset);
   return result;
 }

@@ -22,7 +22,8 @@ vi.setConfig({ testTimeout: 120_000 });
 const contents = new Map(
   [4, 8, 12].map((lastIndex) => [lastIndex, contentOf(280_000 + lastIndex, lastIndex)]),
 );
-const metaAt = (lastIndex: number): SnapshotMeta => metaOf(lastIndex, contents.get(lastIndex)!);
+const metas = new Map([...contents].map(([at, content]) => [at, metaOf(at, content)]));
+const metaAt = (lastIndex: number): SnapshotMeta => metas.get(lastIndex)!;
 
 /** What a member was told, or will be told: the indexes that may be current. */
 interface Told {

@@ -31,6 +31,7 @@ const snapshot = `${directory}/0000000000000001.snapshot`;
 const headerBytes = 65_536;
 const strideBytes = 262_144 + 16;
 const content = contentOf(600_000);
+const contentMeta = metaOf(9, content);
 
 /** A disk with one current snapshot, or with one that was received in part. */
 async function diskWith(isComplete: boolean): Promise<CrashDisk> {
@@ -39,7 +40,7 @@ async function diskWith(isComplete: boolean): Promise<CrashDisk> {
   await store.open();
   if (isComplete) await create(store, 9, piecesOf(content, 90_000));
   else {
-    const writer = await receive(store, metaOf(9, content));
+    const writer = await receive(store, contentMeta);
     await write(writer, content.subarray(0, 560_000));
   }
   await store.close();
@@ -212,7 +213,7 @@ it('one flipped bit in what was received in part never becomes a part of the sta
   const disk = await diskWith(false);
   const offsets = new Set<number>();
   const complete = async (store: FileSnapshotStore): Promise<void> => {
-    const writer = await receive(store, metaOf(9, content));
+    const writer = await receive(store, contentMeta);
     offsets.add(writer.offset);
     await write(writer, content.subarray(writer.offset));
     await finish(writer);
@@ -225,7 +226,7 @@ it('one flipped bit in what was received in part never becomes a part of the sta
     await complete(store);
     expect(Buffer.compare((await currentContent(store))!, content), `byte ${position}`).toBe(0);
     await store.close();
-    expect((await storeOn(damaged).open())?.digest).toBe(metaOf(9, content).digest);
+    expect((await storeOn(damaged).open())?.digest).toBe(contentMeta.digest);
   }
   expect([...offsets].sort((a, b) => a - b)).toEqual([0, 262_144, 524_288]);
 });

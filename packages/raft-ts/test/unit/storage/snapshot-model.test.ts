@@ -2,6 +2,7 @@ import { expect, it, vi } from 'vitest';
 import type { SnapshotMeta } from '../../../src/core/types.ts';
 import type { SnapshotReader } from '../../../src/ports.ts';
 import type { FileSnapshotStore } from '../../../src/storage/index.ts';
+import { repetitions } from '../../repetitions.ts';
 import { CrashDisk } from './crash-disk.ts';
 import { seededRandom } from './random.ts';
 import {
@@ -155,7 +156,7 @@ class Model {
 
 it('T5: agrees after any sequence of create, receive, break off, pin, read and reopen', async () => {
   const seen = new Set<string>();
-  for (let seed = 1; seed <= 30; seed++) {
+  for (let seed = 1; seed <= repetitions(30); seed++) {
     const model = new Model(seededRandom(seed * 31));
     await model.open();
     for (let i = 0; i < 40; i++) await model.step();

@@ -6,6 +6,7 @@ import { describe, expect, it } from 'vitest';
 import type { Entry, HardState } from '../../../src/core/types.ts';
 import { SegmentLogStore } from '../../../src/storage/index.ts';
 import { appendBatch, readAll, textEntry } from '../../../src/testing/log-store-contract.ts';
+import { repetitions } from '../../repetitions.ts';
 
 const step = fc.oneof(
   {
@@ -162,7 +163,7 @@ describe('SegmentLogStore beside a plain array', () => {
           rmSync(directory, { recursive: true });
         }
       }),
-      { numRuns: 60 },
+      { numRuns: repetitions(60) },
     );
   }, 60_000);
 });

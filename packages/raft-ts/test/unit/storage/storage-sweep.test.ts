@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import type { Entry } from '../../../src/core/types.ts';
 import { StorageCorruptionError } from '../../../src/storage/index.ts';
+import { repetitions } from '../../repetitions.ts';
 import { CrashDisk } from './crash-disk.ts';
 import {
   copyOf,
@@ -118,7 +119,7 @@ describe.each([
   });
 
   it('L2: bits in both slots of the vote file', async () => {
-    for (let round = 0; round < 200; round++) {
+    for (let round = 0; round < repetitions(200); round++) {
       const offsets = [below(600), pageBytes + below(600)];
       await start(`bits in bytes ${offsets} of the vote file`, (all) => {
         for (const offset of offsets) all.get('/log/vote')![offset]! ^= 1 << below(8);
@@ -130,7 +131,7 @@ describe.each([
     for (const name of names) {
       const image = disk.images().get(name)!;
       const lengths = [0, 1, pageBytes - 1, pageBytes, pageBytes + 1, image.length - 1];
-      for (let i = 0; i < 100; i++) lengths.push(below(image.length));
+      for (let i = 0; i < repetitions(100); i++) lengths.push(below(image.length));
       for (const length of lengths) {
         if (isTraceless(name, length)) continue;
         const damaged = copyOf(disk);
@@ -155,7 +156,7 @@ describe.each([
   });
 
   it('L1 L2: a page that was written in the place of another, in the same file or not', async () => {
-    for (let round = 0; round < 400; round++) {
+    for (let round = 0; round < repetitions(400); round++) {
       const [from, to] = [names[below(names.length)]!, names[below(names.length)]!];
       const page = (name: string): number =>
         pageBytes * below(disk.images().get(name)!.length / pageBytes);

@@ -3,13 +3,14 @@ import { StorageCorruptionError } from '../../../src/storage/index.ts';
 import { appendBatch, textEntry } from '../../../src/testing/log-store-contract.ts';
 import { CrashDisk } from './crash-disk.ts';
 import { copyOf, storeOn } from './log-image.ts';
+import { seededRandom } from './random.ts';
 
 const sectorBytes = 512;
 const open = (disk: CrashDisk) => storeOn(disk, { damagedLastGroup: 'truncate' }).open();
 
 /** A killed member's log. The last segment has entry 6, and then one write with 7 and 8, which crosses a block boundary. */
 async function writeLog(isReused: boolean) {
-  const disk = new CrashDisk(Math.random, () => Promise.resolve());
+  const disk = new CrashDisk(seededRandom(1), () => Promise.resolve());
   const store = storeOn(disk);
   await store.open();
   for (let index = 1; index <= 6; index++) {

@@ -25,6 +25,7 @@ import {
   encodeProgress,
   encodeSnapshotRefusal,
 } from '../../../src/transport/snapshot-codec.ts';
+import { repetitions } from '../../repetitions.ts';
 import { contentOf, messageOf, metaOf } from './snapshot-ends.ts';
 
 const count = fc.maxSafeNat();
@@ -150,7 +151,7 @@ describe('every decoder of bytes from the network', () => {
           takeOrRefuse(decode, body.subarray(0, cut % body.length));
           takeOrRefuse(decode, Buffer.concat([body, body.subarray(0, cut % 9)]));
         }),
-        { numRuns: 2000 },
+        { numRuns: repetitions(2000) },
       );
     },
   );
@@ -162,7 +163,7 @@ describe('every decoder of bytes from the network', () => {
         fc.property(fc.uint8Array({ maxLength: 100 }), (bytes) =>
           takeOrRefuse(decode, Buffer.from(bytes)),
         ),
-        { numRuns: 2000 },
+        { numRuns: repetitions(2000) },
       );
     },
   );
@@ -277,7 +278,7 @@ describe('the frame reader', () => {
           expect(seen(splits)).toEqual(seen([stream.length]));
         },
       ),
-      { numRuns: 2000 },
+      { numRuns: repetitions(2000) },
     );
   });
 

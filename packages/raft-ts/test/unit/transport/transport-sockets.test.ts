@@ -9,6 +9,7 @@ import { encodeFrame, FrameType } from '../../../src/transport/frame.ts';
 import { encodeHello } from '../../../src/transport/handshake.ts';
 import { PeersFileError, type TcpTransportOptions } from '../../../src/transport/index.ts';
 import { encodeMessage } from '../../../src/transport/message-codec.ts';
+import { seededRandom } from '../storage/random.ts';
 import { connectedPair, eventually, Member } from './pair.ts';
 
 // Real sockets, on machines that may be busy.
@@ -469,13 +470,16 @@ describe('bytes from strangers', () => {
     const samples = [heartbeat(1, 'x', 'b'), { ...bulk(30), from: 'x' }].map((message) =>
       Buffer.concat(encodeMessage(message).parts),
     );
+    const draw = seededRandom(1);
+    const drawBytes = (length: number): Buffer =>
+      Buffer.from(Array.from({ length }, () => Math.floor(256 * draw())));
     for (let round = 0; round < 300; round++) {
-      const random = randomBytes(8);
+      const random = drawBytes(8);
       const frame = Buffer.from(samples[round % 2]!);
       for (let i = 0; i < 1 + (random[0]! % 3); i++) {
         frame[random[1 + i]! % frame.length] = random[4 + i]!;
       }
-      const bytes = round % 5 === 0 ? randomBytes(64) : frame;
+      const bytes = round % 5 === 0 ? drawBytes(64) : frame;
       await attackAsMember(b, bytes);
     }
     expect(b.counts.of('badFramesTotal')).toBeGreaterThan(50);
