@@ -1,10 +1,11 @@
 import { createHash } from 'node:crypto';
-import { fastify } from 'fastify';
+import AjvCompiler from '@fastify/ajv-compiler';
 import { buildApp } from '../../src/app.ts';
 import { Tokens } from '../../src/auth.ts';
 import { type ApiLimits, DEFAULT_LIMITS } from '../../src/options.ts';
 import type { App } from '../../src/type-provider.ts';
 import { FakeNode } from '../fixtures/fake-node.ts';
+import { unlimitedShare } from '../fixtures/unlimited-share.ts';
 import { wholeRegistry } from '../fixtures/whole-registry.ts';
 
 /** What the requesters of a listener with tokens show. */
@@ -79,6 +80,7 @@ export async function apiUnderTest(limits: Partial<ApiLimits> = {}): Promise<Api
     logger: { info: write, warn: write, error: write },
     nowMs: () => 0,
     serverFactory: null,
+    share: unlimitedShare(),
   });
   return { app, node, log: () => lines.join('\n') };
 }
@@ -96,42 +98,35 @@ export interface OpenApi {
   readonly components: { readonly schemas: Readonly<Record<string, unknown>> };
 }
 
+/** The validator that the API itself uses, but nothing is converted to what the schema wants. */
+const compile = AjvCompiler()(
+  {},
+  { customOptions: { coerceTypes: false, removeAdditional: false } },
+);
+
 /** Tells what of a value a schema of the document does not allow; '' for nothing. */
 export class SchemaCheck {
   readonly #document: OpenApi;
-  readonly #validate: (schema: object, value: unknown) => Promise<string>;
+  /** By the text of the schema. */
+  readonly #validators = new Map<string, ReturnType<typeof compile>>();
 
   constructor(document: OpenApi) {
     this.#document = document;
-    this.#validate = async (schema, value) => {
-      // The validator that the API itself uses, but nothing is converted to what the schema wants.
-      const checker = fastify({
-        ajv: { customOptions: { coerceTypes: false, removeAdditional: false } },
-      });
-      checker.post(
-        '/',
-        { schema: { body: { type: 'object', properties: { value: schema } } } },
-        () => '',
-      );
-      const answer = await checker.inject({
-        method: 'POST',
-        url: '/',
-        payload: { value } as object,
-      });
-      return answer.statusCode === 200 ? '' : answer.body;
-    };
   }
 
   /** @param place `GET /v1/status` and the key of the answer, a status or `default`. */
-  async faults(
+  faults(
     place: { path: string; method: string; answer: string; type: string },
     value: unknown,
-  ) {
+  ): string {
     const { path, method, answer, type } = place;
     const schema = this.#document.paths[path]?.[method]?.responses[answer]?.content[type]?.schema;
     if (schema === undefined)
       return `the document has no ${type} for ${answer} of ${method} ${path}`;
-    return await this.#validate(this.#whole(schema) as object, value);
+    const text = JSON.stringify(schema);
+    const validate = this.#validators.get(text) ?? compile({ schema: this.#whole(schema) });
+    this.#validators.set(text, validate);
+    return validate(value) ? '' : JSON.stringify(validate.errors);
   }
 
   /** The schema with its references replaced by what they lead to. */

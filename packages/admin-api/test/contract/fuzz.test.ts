@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { expect, it, vi } from 'vitest';
+import { repetitions } from '../../../raft-ts/test/repetitions.ts';
 import { apiUnderTest, TOKENS } from './api-under-test.ts';
 
 // Two thousand requests, on a busy machine.
@@ -163,7 +164,7 @@ it('whatever a reader or a stranger sends: no 500, an answer, nothing changed, n
       expect(answer).not.toMatch(/root:|node_modules|\.[jt]s:\d/);
       expect(state(node)).toEqual(before);
     }),
-    { numRuns: 2000 },
+    { numRuns: repetitions(2000) },
   );
   for (const token of Object.values(TOKENS)) expect(log()).not.toContain(token);
 });

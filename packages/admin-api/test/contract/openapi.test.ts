@@ -115,7 +115,7 @@ async function expectProblem(route: (typeof routes)[number], code: string, asked
   expect({ route: route.name, code: problem.code }).toEqual({ route: route.name, code });
   expect(problem.status).toBe(answer.statusCode);
   const place = { ...route, answer: 'default', type: 'application/problem+json' };
-  expect(await check.faults(place, problem)).toBe('');
+  expect(check.faults(place, problem)).toBe('');
 }
 
 it('the tests know every route of the document', () => {
@@ -134,7 +134,7 @@ describe.each(plain)('$name', (route) => {
     const [type = ''] = types;
     expect(answer.headers['content-type']?.toString().split(';')[0]).toBe(type.split(';')[0]);
     const value = type === 'application/json' ? answer.json() : answer.body;
-    expect(await check.faults({ path, method, answer: '200', type }, value)).toBe('');
+    expect(check.faults({ path, method, answer: '200', type }, value)).toBe('');
   });
 
   if (needsToken)

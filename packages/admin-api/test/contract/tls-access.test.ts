@@ -12,6 +12,7 @@ import { Registry } from 'prom-client';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { AdminApi } from '../../src/admin-api.ts';
 import { FakeNode, sampleFlow } from '../fixtures/fake-node.ts';
+import { unlimitedShare } from '../fixtures/unlimited-share.ts';
 import type { OpenApi } from './api-under-test.ts';
 
 // Keys and schema compilers take their time on a busy machine.
@@ -67,6 +68,7 @@ describe('over a real TLS socket', () => {
         registry: new Registry(),
         config: { api: { tls, tokensFile: file('tokens') }, peers: { tls } },
         logger: { info: write, warn: write, error: write },
+        share: unlimitedShare(),
       },
     );
     await api.start();

@@ -15,6 +15,7 @@ import {
   sampleStatus,
   silentReport,
 } from '../fixtures/fake-node.ts';
+import { unlimitedShare } from '../fixtures/unlimited-share.ts';
 
 // Processes and schema compilers start slowly on a busy machine.
 vi.setConfig({ testTimeout: 60_000 });
@@ -50,6 +51,7 @@ async function appOf(setup: Setup = {}) {
     logger: { info: write, warn: write, error: write },
     nowMs: () => 0,
     serverFactory: null,
+    share: unlimitedShare(),
   });
 }
 
