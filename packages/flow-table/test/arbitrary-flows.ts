@@ -1,3 +1,4 @@
+import { deepStrictEqual } from 'node:assert';
 import fc from 'fast-check';
 import { FlowAttribute, type FlowFields, FlowRecord, type FlowTable } from '../src/index.ts';
 
@@ -90,11 +91,18 @@ export function attributeSet(random: Random): number {
   return reply | status | timeout | (random.below(2) ? tcp : mark);
 }
 
+const hexScratch = Buffer.alloc(16);
+
+function hexOf(bytes: Uint8Array, end = bytes.length): string {
+  hexScratch.set(bytes);
+  return hexScratch.toString('hex', 0, end);
+}
+
 /** Exactly the fields that count, as plain values: what two records must agree in to be equal. */
 export function contentOf(fields: FlowFields): Record<string, unknown> {
   const set = fields.attributes;
   const length = fields.family === 10 ? 16 : 4;
-  const hex = (bytes: Uint8Array, end = length) => Buffer.from(bytes.slice(0, end)).toString('hex');
+  const hex = (bytes: Uint8Array, end = length) => hexOf(bytes, end);
   const content: Record<string, unknown> = {
     attributes: set,
     key: keyText(fields),
@@ -136,9 +144,15 @@ export function contentOf(fields: FlowFields): Record<string, unknown> {
 
 /** The key as text. */
 export function keyText(fields: FlowFields): string {
-  const hex = (bytes: Uint8Array) => Buffer.from(bytes).toString('hex');
   const { family, protocol, zone, originalSource, originalDestination, originalL4 } = fields;
-  return [family, protocol, zone, hex(originalSource), hex(originalDestination), originalL4].join();
+  return [
+    family,
+    protocol,
+    zone,
+    hexOf(originalSource),
+    hexOf(originalDestination),
+    originalL4,
+  ].join();
 }
 
 /** A record with key number `key`, attributes of `set` and values from `seed`. */
@@ -178,4 +192,9 @@ export function contents(table: FlowTable): Record<string, unknown> {
     all.push([keyText(into), { ...contentOf(into), localIndex: table.localIndex(slot) }]);
   });
   return Object.fromEntries(all.sort(([left], [right]) => (left < right ? -1 : 1)));
+}
+
+/** `toEqual` takes several times as long over thousands of flows. */
+export function expectSameFlows(actual: FlowTable, expected: FlowTable): void {
+  deepStrictEqual(contents(actual), contents(expected));
 }

@@ -12,6 +12,7 @@ import { join } from 'node:path';
 import fc from 'fast-check';
 import { Level } from 'level';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { repetitions } from '../../../raft-ts/test/repetitions.ts';
 import { readSeptets, SeptetWriter } from '../../src/codec/septets.ts';
 import {
   Checkpoint,
@@ -26,7 +27,14 @@ import {
   FlowTable,
   OperationWriter,
 } from '../../src/index.ts';
-import { arbitraryStep, contents, newFlow, Random, type Step } from '../arbitrary-flows.ts';
+import {
+  arbitraryStep,
+  contents,
+  expectSameFlows,
+  newFlow,
+  Random,
+  type Step,
+} from '../arbitrary-flows.ts';
 import { MapTable } from '../map-table.ts';
 
 vi.setConfig({ testTimeout: 120_000 });
@@ -146,7 +154,7 @@ describe('Checkpoint', () => {
       sizes.push(journalBytes(directory));
       const again = await reload(directory);
       expect(again.loaded).toMatchObject({ appliedIndex: 150, flows: 600 });
-      expect(contents(again.table)).toEqual(contents(table));
+      expectSameFlows(again.table, table);
     }
     expect(sizes[1]).toBeLessThan(3 * 4096);
     expect(sizes[0]).toBeGreaterThan(2 * sizes[1]!);
@@ -160,7 +168,7 @@ describe('Checkpoint', () => {
     ]);
     const again = await reload(directory);
     expect(again.loaded).toEqual({ appliedIndex: 1, appliedTerm: 7, meta: meta(1), flows: 501 });
-    expect(contents(again.table)).toEqual(contents(table));
+    expectSameFlows(again.table, table);
     expect(again.table.digest()).toEqual(table.digest());
     expect(again.table.usage().changed).toBe(0);
   });
@@ -373,10 +381,10 @@ describe('T1 rounds', () => {
         expect(withoutIndex(contents(recovered))).toEqual(expected);
         await discardCheckpoint(directory);
       }),
-      { numRuns: 150 },
+      { numRuns: repetitions(150) },
     );
-    expect(crashes).toBeGreaterThan(30);
-    expect(midRound).toBeGreaterThan(5);
+    expect(crashes).toBeGreaterThan(repetitions(30));
+    expect(midRound).toBeGreaterThan(repetitions(5));
   });
 
   it('T1 rounds after a restart go on from what the disk has', async () => {
@@ -395,7 +403,7 @@ describe('T1 rounds', () => {
         },
         { flowsPerBatchMax: 4 },
       );
-      expect(contents((await reload(directory)).table)).toEqual(contents(table));
+      expectSameFlows((await reload(directory)).table, table);
     }
   });
 });
@@ -430,7 +438,7 @@ describe('T2 keys and tombstones', () => {
       { flowsPerBatchMax: 2 },
     );
     const { table: again } = await reload(directory);
-    expect(contents(again)).toEqual(contents(table));
+    expectSameFlows(again, table);
     expect(again.size).toBe(6);
   });
 
@@ -480,7 +488,7 @@ describe('format 1', () => {
     await expect(
       withCheckpoint(directory, load, {}, { metrics: null, beforeWrite }),
     ).rejects.toThrow(CheckpointWriteError);
-    expect(contents((await reload(directory)).table)).toEqual(contents(table));
+    expectSameFlows((await reload(directory)).table, table);
     expect(await entriesOf(directory)).toEqual(written);
   });
 });

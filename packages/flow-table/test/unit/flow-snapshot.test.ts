@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { repetitions } from '../../../raft-ts/test/repetitions.ts';
 import {
   Checkpoint,
   FlowSnapshotDamagedError,
@@ -15,6 +16,7 @@ import {
 import {
   arbitraryStep,
   contents,
+  expectSameFlows,
   keyText,
   newFlow,
   Random,
@@ -67,7 +69,7 @@ describe('snapshot of a flow table', () => {
     for (const most of [1, 7, 4_096, 10_000_000]) {
       const copy = newTable();
       expect(await unpackFlowTable(chunked(bytes, most), copy)).toEqual(position);
-      expect(contents(copy)).toEqual(contents(table));
+      expectSameFlows(copy, table);
       expect(copy.digest()).toEqual(table.digest());
     }
   });
@@ -97,9 +99,9 @@ describe('snapshot of a flow table', () => {
         const copy = newTable();
         await unpack(Buffer.concat(chunks), copy);
         for (const [at, blob] of blobs.entries()) apply(copy, blob, position.index + 1 + at);
-        expect(contents(copy)).toEqual(contents(table));
+        expectSameFlows(copy, table);
       }),
-      { numRuns: 25 },
+      { numRuns: repetitions(25) },
     );
   });
 
@@ -129,7 +131,7 @@ describe('snapshot of a flow table', () => {
     const key = keyText(newFlow(5, 0, 0));
     expect(contents(copy)[key]).toEqual(contents(table)[key]);
     for (const [at, blob] of blobs.entries()) apply(copy, blob, position.index + 1 + at);
-    expect(contents(copy)).toEqual(contents(table));
+    expectSameFlows(copy, table);
     expect(copy.digest()).toEqual(table.digest());
     expect(copy.size).toBe(2_501);
   });
@@ -206,7 +208,7 @@ describe('snapshot of a flow table', () => {
       const loaded = await again.load(reloaded);
       await again.close();
       expect(loaded).toMatchObject({ appliedIndex: 41, appliedTerm: 7, flows: 100 });
-      expect(contents(reloaded)).toEqual(contents(source));
+      expectSameFlows(reloaded, source);
     } finally {
       rmSync(root, { recursive: true, force: true });
     }

@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
+import { repetitions } from '../../../raft-ts/test/repetitions.ts';
 import {
   FlowAttribute,
   FlowCodecError,
@@ -137,7 +138,7 @@ describe('FlowTable', () => {
         expect(changes + ignored).toBe(steps.length);
         expect(created - deleted).toBe(table.size);
       }),
-      { numRuns: 500 },
+      { numRuns: repetitions(500) },
     );
   });
 

@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
+import { repetitions } from '../../../raft-ts/test/repetitions.ts';
 import {
   FlowAttribute,
   FlowCodecError,
@@ -118,14 +119,14 @@ describe('operations', () => {
         for (const [at, value] of changes) blob[at % blob.length] = value;
         walk(blob);
       }),
-      { numRuns: 3000 },
+      { numRuns: repetitions(3000) },
     );
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 300 }), (bytes) => {
         walk(Buffer.concat([Uint8Array.of(1, 0, 0, 0, 0, 0, 0, bytes.length & 7), bytes]));
         walk(bytes);
       }),
-      { numRuns: 3000 },
+      { numRuns: repetitions(3000) },
     );
   });
 
