@@ -323,10 +323,13 @@ export class FakeKernel implements Kernel {
   /** The kernel finds a flow by either of its tuples, whichever it is asked for (nf_conntrack_find_get). */
   #byTuple(tuple: FlowFields): FlowRecord | undefined {
     const wanted = originalKey(tuple);
-    // Ports first: making the key of every entry is slow.
-    const isReply = (it: FlowRecord) =>
-      it.replyL4 === tuple.originalL4 && originalKey(inverseOf(it)) === wanted;
-    return this.entries.get(wanted) ?? [...this.entries.values()].find(isReply);
+    if (this.entries.has(wanted)) return this.entries.get(wanted);
+    for (const entry of this.entries.values()) {
+      // Ports first: making the key of every entry is slow.
+      if (entry.replyL4 === tuple.originalL4 && originalKey(inverseOf(entry)) === wanted)
+        return entry;
+    }
+    return undefined;
   }
 
   #execute(message: Message): number {

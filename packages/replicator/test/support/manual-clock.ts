@@ -1,11 +1,19 @@
 import type { Clock } from '../../src/ports.ts';
 
+const settleTurns = 6;
+
+interface Timer {
+  readonly atMs: number;
+  readonly callback: () => void;
+}
+
 /** Time that moves only when a test says so. */
 export class ManualClock implements Clock {
   /** Time that passes with each look at the clock, as if work were done meanwhile. */
   lookMs = 0;
   #nowMs = 1_000_000;
-  #timers: { atMs: number; callback: () => void }[] = [];
+  /** In the order in which they run. */
+  readonly #timers: Timer[] = [];
 
   nowMs(): number {
     this.#nowMs += this.lookMs;
@@ -14,9 +22,10 @@ export class ManualClock implements Clock {
 
   setTimer(delayMs: number, callback: () => void): () => void {
     const timer = { atMs: this.#nowMs + delayMs, callback };
-    this.#timers.push(timer);
+    this.#timers.splice(this.#timers.findLastIndex(({ atMs }) => atMs <= timer.atMs) + 1, 0, timer);
     return () => {
-      this.#timers = this.#timers.filter((other) => other !== timer);
+      const at = this.#timers.indexOf(timer);
+      if (at >= 0) this.#timers.splice(at, 1);
     };
   }
 
@@ -29,12 +38,10 @@ export class ManualClock implements Clock {
   async advance(ms: number): Promise<void> {
     const endMs = this.#nowMs + ms;
     for (;;) {
-      await settle();
-      const due = this.#timers
-        .filter(({ atMs }) => atMs <= endMs)
-        .sort((a, b) => a.atMs - b.atMs)[0];
-      if (due === undefined) break;
-      this.#timers = this.#timers.filter((timer) => timer !== due);
+      await settleUnlessIdle();
+      const due = this.#timers[0];
+      if (due === undefined || due.atMs > endMs) break;
+      this.#timers.shift();
       this.#nowMs = Math.max(this.#nowMs, due.atMs);
       due.callback();
     }
@@ -45,5 +52,14 @@ export class ManualClock implements Clock {
 
 /** Lets promises and immediates that are due run. */
 export async function settle(): Promise<void> {
-  for (let turn = 0; turn < 6; turn += 1) await new Promise((resolve) => setImmediate(resolve));
+  for (let turn = 0; turn < settleTurns; turn += 1)
+    await new Promise((resolve) => setImmediate(resolve));
+}
+
+/** As `settle`, but stops at the first turn after which no immediate is waiting. */
+async function settleUnlessIdle(): Promise<void> {
+  for (let turn = 0; turn < settleTurns; turn += 1) {
+    await new Promise((resolve) => setImmediate(resolve));
+    if (!process.getActiveResourcesInfo().includes('Immediate')) return;
+  }
 }

@@ -10,7 +10,7 @@ function fill(queue: KeyQueue, flows: number): void {
   for (let flow = 0; flow < flows; flow += 1) {
     record.originalL4 = flow;
     record.family = flow % 3 === 0 ? 10 : 2;
-    expect(queue.push(key.set(record))).toBe(true);
+    if (!queue.push(key.set(record))) expect.fail(`flow ${flow} was refused`);
   }
 }
 

@@ -57,14 +57,26 @@ function* walk(seeds: number) {
       nowMs += random.chance(0.02) ? 4_000 : 10;
       const input = drawInput(random, state, log);
       const facts: Facts = {
-        ...{ nowMs, log, quorumAgeMs: 0, appliedIndex: 1, kernelIndex: 1 },
+        nowMs,
+        log,
+        quorumAgeMs: 0,
+        appliedIndex: 1,
+        kernelIndex: 1,
         replayedUntil: state.role.name === 'starting' ? Number.POSITIVE_INFINITY : 10,
-        ...{ restore: 'none', isTableEmpty: false, missingHooks: null, shortage: null },
+        restore: 'none',
+        isTableEmpty: false,
+        missingHooks: null,
+        shortage: null,
         vrrp: { state: isMaster ? 'MASTER' : 'BACKUP', mastering: isMaster, advertIntervalMs: 300 },
         peers: new Map(),
         cluster: {
-          ...{ role: 'follower', leader: 'fw2', term: 1, commitIndex: 1, appliedIndex: 1 },
-          ...{ quorum: true, members: [] },
+          role: 'follower',
+          leader: 'fw2',
+          term: 1,
+          commitIndex: 1,
+          appliedIndex: 1,
+          quorum: true,
+          members: [],
         },
       };
       const next = step(options, policy, Object.freeze(state), input, facts);
@@ -144,9 +156,8 @@ describe('the role state machine', () => {
   });
 
   it("never lets a MASTER's entries be changed or deleted", () => {
-    const modes = new Set(
-      [...walk(500)].filter((it) => it.isMaster).map((it) => it.next.state.injection),
-    );
+    const modes = new Set<string>();
+    for (const { isMaster, next } of walk(500)) if (isMaster) modes.add(next.state.injection);
     expect([...modes].sort()).toEqual(['active', 'addOnly', 'blocked']);
   });
 });
