@@ -6,7 +6,12 @@ import type { Browser, Locator, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { sampleFlow } from '../../../admin-api/test/fixtures/fake-node.ts';
 import { PageServer, wellStatus } from '../support/page-server.ts';
-import { launchBrowser, WatchedPage, type WatchOptions } from '../support/watched-page.ts';
+import {
+  launchBrowser,
+  skipToNextPoll,
+  WatchedPage,
+  type WatchOptions,
+} from '../support/watched-page.ts';
 
 let browser: Browser;
 let server: PageServer;
@@ -74,13 +79,14 @@ describe('what the page shows', () => {
   });
 
   it('what passes each firewall, in a routed cluster only', async () => {
-    const { page, faults } = await open();
+    const { page, faults } = await open({ skipsTime: true });
     expect(await textOf(page, '#traffic')).toBe('');
     const traffic = { forwards: true, packetsPerSecond: 12_000, tcpFlows: 70 };
     const members = wellStatus('fw1').members.map((it) =>
       it.id === 'fw3' ? it : { ...it, traffic },
     );
     server.node.current = { ...wellStatus('fw1', { members }), routed: true };
+    await skipToNextPoll(page);
     await page.locator('tr[data-member=fw2][data-state="standby, forwarding"]').waitFor();
     expect(await page.locator('#traffic tbody tr').allTextContents()).toEqual([
       'fw1yes12,00070',
@@ -95,6 +101,7 @@ describe('what the page shows', () => {
       ...server.node.current,
       steering: { buckets: 120, revision: 1, owners },
     };
+    await skipToNextPoll(page);
     await expect
       .poll(() => page.locator('#traffic td[data-label^=Steering]').allTextContents())
       .toEqual(['75', '25', '0']);
@@ -154,16 +161,19 @@ describe('charts', () => {
   });
 
   it('a latency that is known of single moments only is a dot, and then a line', async () => {
-    const { page } = await open();
+    const { page } = await open({ skipsTime: true });
     const latency = page.locator('figure', { hasText: 'Commit latency' });
     const value = latency.locator('b').first();
     await expect.poll(() => page.locator('figure b').allInnerTexts()).toContain('2');
     server.commitAfter(0.003);
+    await skipToNextPoll(page);
     await expect.poll(() => value.textContent()).toMatch(/ms$/);
     const dot = await linePixels(latency);
     expect(dot).toBeGreaterThan(0);
+    await skipToNextPoll(page);
     await expect.poll(() => value.textContent()).toBe('–');
     server.commitAfter(0.003);
+    await skipToNextPoll(page);
     await expect.poll(() => value.textContent()).toMatch(/ms$/);
     // At least the two seconds between two looks, of the minute that the chart is wide.
     const width = await latency.locator('canvas').evaluate((canvas) => canvas.clientWidth);
@@ -173,9 +183,10 @@ describe('charts', () => {
   it.each([390, 760, 1280])(
     '%d pixels wide: captions are of one height, whatever they say',
     async (width) => {
-      const { page } = await open({ viewport: { width, height: 900 } });
+      const { page } = await open({ viewport: { width, height: 900 }, skipsTime: true });
       await expect.poll(() => page.locator('figure b').allInnerTexts()).toContain('2');
       server.commitAfter(0.123);
+      await skipToNextPoll(page);
       const latency = page.locator('figure', { hasText: 'Commit latency' }).locator('b').first();
       await expect.poll(() => latency.textContent()).toMatch(/ms$/);
       const heights = await page
@@ -258,9 +269,10 @@ describe('flows', () => {
   });
 
   it('live, or held', async () => {
-    const { page } = await open();
+    const { page } = await open({ skipsTime: true });
     await expect.poll(() => textOf(page, '#flow-count')).toBe('1–50');
     server.node.table = [sampleFlow({ node: 'fw9' })];
+    await skipToNextPoll(page);
     await expect.poll(() => textOf(page, '#flow-count')).toBe('1–1');
     await page.locator('#live-button').click();
     const before = server.node.table;
@@ -276,11 +288,13 @@ describe('flows', () => {
 
 describe('when the node is away', () => {
   it('the page says since when, and goes on by itself when it is back', async () => {
-    const { page } = await open();
+    const { page } = await open({ skipsTime: true });
     await server.halt();
+    await skipToNextPoll(page);
     await page.locator('#verdict', { hasText: /No answer since \d\d:\d\d:\d\d/ }).waitFor();
     expect(await textOf(page, '#link')).toContain('no answer');
     await server.restart();
+    await skipToNextPoll(page);
     await page.locator('#link', { hasText: 'live' }).waitFor();
     expect(await textOf(page, '#verdict strong')).toMatch(/^fw1 carries/);
     await expect.poll(() => server.node.listeners.size).toBe(1);

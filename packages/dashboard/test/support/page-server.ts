@@ -9,6 +9,7 @@ import {
   sampleFlow,
   sampleStatus,
 } from '../../../admin-api/test/fixtures/fake-node.ts';
+import { unlimitedShare } from '../../../admin-api/test/fixtures/unlimited-share.ts';
 import { dashboardFiles } from '../../src/index.ts';
 
 /** The real API with the real page, on a node in memory that tests lead. */
@@ -72,6 +73,7 @@ export class PageServer {
         registry: this.#registry,
         config: {},
         logger: null,
+        share: unlimitedShare(),
         charts: { samples: () => this.history },
       },
     );

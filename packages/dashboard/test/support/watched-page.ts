@@ -4,15 +4,46 @@ import { type Browser, chromium, type Page } from 'playwright-core';
 /** As `scripts/setup.sh` installs it; nothing is downloaded. */
 const CHROMIUM = '/usr/bin/chromium';
 
+const DISABLED_FEATURES = [
+  // Each new window would load the popups of its address bar, for more than a second of CPU time.
+  'WebUIOmniboxPopup',
+  'WebUIOmniboxAimPopup',
+  // This list replaces Playwright's own. The rest is from there: they use the network, or disturb automation.
+  'AimEnabled',
+  'AvoidCorsURLLoaderRestartOnRedirect',
+  'AvoidUnnecessaryBeforeUnloadCheckSync',
+  'DestroyProfileOnBrowserClose',
+  'HttpsFirstBalancedModeAutoEnable',
+  'HttpsUpgrades',
+  'LensOverlay',
+  'MediaRouter',
+  'NetworkTimeServiceQuerying',
+  'OptimizationHints',
+  'PaintHolding',
+  'PreconnectToSearch',
+  'ThirdPartyStoragePartitioning',
+];
+
 export function launchBrowser(executablePath = CHROMIUM): Promise<Browser> {
   // Root may not use the sandbox, and containers have little shared memory.
-  const args = ['--no-sandbox', '--disable-dev-shm-usage'];
+  const args = [
+    '--no-sandbox',
+    '--disable-dev-shm-usage',
+    `--disable-features=${DISABLED_FEATURES.join()}`,
+  ];
   return chromium.launch({ executablePath, args });
 }
 
 export interface WatchOptions {
   readonly colorScheme?: 'light' | 'dark';
   readonly viewport?: { readonly width: number; readonly height: number };
+  /** Allows `skipToNextPoll`. */
+  readonly skipsTime?: boolean;
+}
+
+/** Moves the page's clock on by the two seconds within which it polls the status, the metrics and the flows. */
+export function skipToNextPoll(page: Page): Promise<void> {
+  return page.clock.fastForward(2_000);
 }
 
 /** The dashboard in a tab of its own, and everything that goes wrong there. */
@@ -40,10 +71,15 @@ export class WatchedPage {
   static async open(
     browser: Browser,
     origin: string,
-    { colorScheme = 'light', viewport = { width: 1280, height: 900 } }: WatchOptions = {},
+    {
+      colorScheme = 'light',
+      viewport = { width: 1280, height: 900 },
+      skipsTime = false,
+    }: WatchOptions = {},
   ): Promise<WatchedPage> {
     const page = await browser.newPage({ colorScheme, viewport });
     const watched = new WatchedPage(page, origin);
+    if (skipsTime) await page.clock.install();
     await page.addInitScript(() => {
       document.addEventListener('securitypolicyviolation', (event) => {
         console.error(`content security policy: ${event.violatedDirective} ${event.blockedURI}`);
@@ -56,9 +92,12 @@ export class WatchedPage {
 
   /** What axe-core finds wrong, as `rule: elements`. */
   async accessibilityFaults(): Promise<string[]> {
-    await this.page.evaluate(axe.source);
+    if (!(await this.page.evaluate(() => 'axe' in window))) await this.page.evaluate(axe.source);
     return this.page.evaluate(async () => {
-      const { violations } = await (window as unknown as { axe: typeof axe }).axe.run();
+      // All rules run, but the elements that pass are not described.
+      const { violations } = await (window as unknown as { axe: typeof axe }).axe.run({
+        resultTypes: ['violations'],
+      });
       return violations.map(
         ({ id, nodes }) => `${id}: ${nodes.map(({ target }) => target.join(' ')).join(', ')}`,
       );
