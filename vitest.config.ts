@@ -93,6 +93,7 @@ function lab(
       exclude: exclude.map(below),
       globalSetup: globalSetup.map(below),
       expect: patient.expect,
+      ...builtAsIs,
       pool: 'forks',
       fileParallelism: false,
       testTimeout: 300_000,

@@ -13,3 +13,8 @@ export function bySize<T>(sizes: { gate?: T; long: T; nightly?: T }): T {
 export function newSeedOr(fixed: number): number {
   return isNightly ? randomInt(1_000_000) : fixed;
 }
+
+/** How often a test repeats itself with other random values. The gate runs a fifth of them. */
+export function repetitions(full: number): number {
+  return bySize({ gate: Math.ceil(full / 5), long: full });
+}

@@ -50,6 +50,12 @@ export const longParts = {
     { name: 'routed-sim', projects: ['broken-rules'], only: ['packages/replicator'], alone: true },
     { name: 'new-seeds', alone: true },
     { name: 'mutation', projects: ['guards', 'mutants'], alone: true },
+    {
+      name: 'properties',
+      projects: ['unit', 'isolated', 'contract', 'core'],
+      only: ['packages/flow-table', 'packages/raft-ts/test/unit', 'fuzz'],
+      alone: true,
+    },
     { name: 'process' },
     { name: 'meaning', projects: ['unit'], only: ['keepalived-meaning'] },
   ],
@@ -88,7 +94,8 @@ export const longParts = {
   ],
   packages: [
     { name: 'walk', tools: ['site-tools'] },
-    { name: 'install' },
+    // It rebuilds this checkout.
+    { name: 'install', alone: true },
     {
       name: 'walk-13',
       projects: ['walk'],
@@ -99,7 +106,7 @@ export const longParts = {
     { name: 'debian-13', ...routingFiles, platform: fromDebian13('frr,bird2') },
     { name: 'bird-3', ...routingFiles, platform: fromDebian13('bird3') },
     { name: 'new-keepalived', platform: fromDebian13('keepalived') },
-    { name: 'package' },
+    { name: 'package', alone: true },
     { name: 'node-22', ...testCase, platform: ['scripts/platforms/node.sh', '22'], alone: true },
     { name: 'node-24', ...testCase, platform: ['scripts/platforms/packaged-node.sh'], alone: true },
   ],

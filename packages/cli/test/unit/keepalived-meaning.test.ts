@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
+import { bySize } from '../../../../test/size.ts';
 import { directoryWith } from '../support/keepalived-files.ts';
 import { type PlannedFirewall, plannedFirewalls } from '../support/planned-cluster.ts';
 import {
@@ -89,10 +90,7 @@ function expectReadinessDecides(site: Site, done: readonly Conversion[]): void {
 
 it('H4, H5: init and join keep the VIP owners for all results of the checks, or name a line', async () => {
   const firewalls = await plannedFirewalls(directoryWith(), 3);
-  // The long run draws a new seed, and prints it at a failure.
-  const { numRuns, seed } = process.env['RAFTWALL_TEST_LONG']
-    ? { numRuns: 1_000 }
-    : { numRuns: 100, seed: 1 };
+  const numRuns = bySize({ gate: 100, long: 1_000 });
   let complete = 0;
   const property = fc.asyncProperty(
     sites,
@@ -118,7 +116,7 @@ it('H4, H5: init and join keep the VIP owners for all results of the checks, or 
     { layout: 'weighted group', nopreempt: false, checks, priorities },
     'stopped',
   ]);
-  await fc.assert(property, { numRuns, seed, examples });
+  await fc.assert(property, { numRuns, examples });
   expect(complete).toBeGreaterThan(numRuns / 3);
 }, 600_000);
 

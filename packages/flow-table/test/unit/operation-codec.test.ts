@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
-import { repetitions } from '../../../raft-ts/test/repetitions.ts';
+import { repetitions } from '../../../../test/size.ts';
 import {
   FlowAttribute,
   FlowCodecError,

@@ -34,7 +34,11 @@ it.for(withTrial)(
         await it.systemctl('restart', 'raftwalld');
         await expect.poll(() => backup.status(), { interval: 500 }).toMatchObject({ ready: true });
       }
-      await trial(master, 'accept');
+      // `accept` is refused until the restarted MASTER has written its flows to the log.
+      await expect
+        .poll(() => trial(master, 'accept').catch(String), { interval: 1_000 })
+        .not.toContain('cannot take over yet');
+      expect(await master.isActive('conntrackd')).toBe(false);
       await expect.poll(() => backup.status()).toMatchObject({ health: { sessionsSafe: true } });
 
       for (const it of both) await trial(it, 'abort');
