@@ -5,10 +5,11 @@ import { expect, it } from 'vitest';
 import { type Mutant, Mutator } from './mutants.ts';
 import { Sandbox, testFiles } from './sandbox.ts';
 import { reasons } from './survivors.ts';
+import { killIfHung } from './watchdog.ts';
 import type { Order, Report } from './worker.ts';
 
 const workers = 2;
-/** A mutant that takes longer than this has hung in a way that the count of steps does not see. */
+/** A mutant that computes or sleeps for longer than this has hung in a way that the count of steps does not see. */
 const attemptMsMax = 60_000;
 /** Only these files of the core, by their names and parted by commas: a quick look, which writes and demands nothing. */
 const only = process.env['RAFT_MUTATION_FILES']?.split(',');
@@ -30,12 +31,12 @@ function mutate(sandbox: Sandbox): Mutant[] {
   return all;
 }
 
-/** Sends an order and resolves with the answer, or with null when there is none in time. */
+/** Sends an order and resolves with the answer, or with null if the worker hangs or crashes. */
 function ask(worker: ChildProcess, order: Order, withinMs: number): Promise<Report | null> {
   return new Promise((resolve) => {
-    const timer = setTimeout(() => settle(null), withinMs);
+    const endWatch = killIfHung(worker, withinMs);
     const settle = (report: Report | null): void => {
-      clearTimeout(timer);
+      endWatch();
       worker.off('message', settle);
       worker.off('exit', onExit);
       resolve(report);
@@ -48,7 +49,9 @@ function ask(worker: ChildProcess, order: Order, withinMs: number): Promise<Repo
 }
 
 async function start(sandbox: Sandbox, files: readonly string[]) {
-  const worker = fork(sandbox.pathOf('test/mutation/worker.ts'));
+  // A compiler thread that waits for a CPU keeps objects alive, and one test checks that they are collected.
+  const execArgv = ['--no-concurrent-recompilation'];
+  const worker = fork(sandbox.pathOf('test/mutation/worker.ts'), { execArgv });
   const loaded = await ask(worker, { kind: 'load', files }, 300_000);
   if (loaded?.kind !== 'loaded') throw new Error('the tests could not be loaded');
   return { worker, loaded };
@@ -77,9 +80,10 @@ async function work(
     }
     const report = await ask(worker, { kind: 'try', id: mutant.id }, attemptMsMax);
     const isAlive = report?.kind === 'tried' && report.killer === null;
+    if (report === null) console.log(`${mutant.key} hangs or crashes`);
+    else if (!isAlive && mutant.key in reasons) console.log(`${mutant.key} is killed:`, report);
     outcomes.push({ mutant, state: isAlive ? 'survived' : 'killed' });
     if (report !== null) continue;
-    worker.kill('SIGKILL');
     ({ worker, loaded } = await start(sandbox, files));
   }
   worker.kill();

@@ -1,4 +1,5 @@
 import { pathToFileURL } from 'node:url';
+import fc from 'fast-check';
 import { beginFile, type Case, cases } from './collector.ts';
 
 /** What the worker is told. */
@@ -48,6 +49,9 @@ interface Profile {
   readonly tookMs: number;
 }
 
+// Each mutant meets the inputs for which the steps were counted.
+fc.configureGlobal({ seed: 1, endOnFailure: true });
+
 const mutants = new Switch();
 Reflect.set(globalThis, 'mutants', mutants);
 const profiles: Profile[] = [];
@@ -91,6 +95,8 @@ async function attempt(id: number): Promise<Report> {
       break;
     }
   }
+  // An error that a test leaves behind must not be blamed on the next mutant.
+  await new Promise(setImmediate);
   mutants.active = 0;
   mutants.stepsMax = Number.POSITIVE_INFINITY;
   return { kind: 'tried', id, killer };
