@@ -28,8 +28,8 @@ export class Invariants implements Observer {
   /** Whether at most one fault is under way. */
   isSingleFault = true;
   readonly survival: Survival;
+  readonly vipMoves: VipMoves;
   readonly #noReturn: NoReturn;
-  readonly #vipMoves: VipMoves;
   readonly #site: Site;
   /** By log index: how the first member that applied the entry decided it. */
   readonly #outcomes = new Map<number, Outcome>();
@@ -52,7 +52,7 @@ export class Invariants implements Observer {
     this.#site = site;
     this.survival = new Survival(site);
     this.#noReturn = new NoReturn(site);
-    this.#vipMoves = new VipMoves(site, (id, connection) => this.#sinceMs(id, connection));
+    this.vipMoves = new VipMoves(site, (id, connection) => this.#sinceMs(id, connection));
   }
 
   onStart(host: Host, consensus: Consensus): void {
@@ -76,7 +76,10 @@ export class Invariants implements Observer {
       if (kind === 'snapshot') this.#noReturn.onSnapshot(host);
       if (kind !== 'ready') return;
       const group = askedAtMs.findIndex((_, at) => groupNameOf(at) === details['group']);
-      if (message === 'ready') this.#checkReady(host, group, askedAtMs[group]!);
+      if (message === 'ready') {
+        this.#checkReady(host, group, askedAtMs[group]!);
+        this.vipMoves.onReady(host.instances[group]!);
+      }
       askedAtMs[group] = Number.POSITIVE_INFINITY;
     });
   }
@@ -177,7 +180,7 @@ export class Invariants implements Observer {
   onVip(host: Host, group: number): void {
     this.survival.onVip(group);
     if (host.instances[group]!.hasVip) {
-      this.#vipMoves.onVip(this.#site.machine(host.id), group, this.isSingleFault);
+      this.vipMoves.onVip(this.#site.machine(host.id), group, this.isSingleFault);
       return;
     }
     this.#noReturn.onVipLost(host, groupNameOf(group));

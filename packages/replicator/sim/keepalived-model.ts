@@ -2,7 +2,8 @@ import type { VrrpPriority, VrrpState } from '../src/ports.ts';
 import type { SimProcess } from './sim-process.ts';
 import type { World } from './world.ts';
 
-const scriptMs = 1_000;
+/** The interval of the liveness script. */
+export const scriptMs = 1_000;
 const scriptFall = 3;
 const trackFileAgeMsMax = 3_000;
 

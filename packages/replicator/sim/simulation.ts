@@ -126,6 +126,7 @@ export class Simulation {
     const ms = this.#site.plan.hasLongFaults ? drawLongFaultMs(random) : shortMs;
     coverage.add(name);
     trace?.(machine.id, `FAULT ${name} for ${Math.round(ms)} ms`);
+    this.#invariants.vipMoves.onFault(machine);
     await allFaults[name]!(machine, this.#site, ms);
     trace?.(machine.id, `FAULT ${name} is over`);
   }

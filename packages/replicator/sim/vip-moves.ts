@@ -1,6 +1,7 @@
 import type { Connection } from './connection.ts';
 import type { Entry } from './conntrack-model.ts';
 import type { Exemptions } from './exemptions.ts';
+import { scriptMs, type VrrpInstance } from './keepalived-model.ts';
 import type { Machine } from './machine.ts';
 import type { Site } from './site.ts';
 
@@ -16,10 +17,20 @@ export class VipMoves {
   readonly #site: Site;
   /** Since when this firewall's kernel has had the connection. */
   readonly #sinceMs: (id: string, connection: Connection) => number;
+  readonly #readyAtMs = new Map<VrrpInstance, number>();
+  readonly #faultAtMs = new Map<Machine, number>();
 
   constructor(site: Site, sinceMs: (id: string, connection: Connection) => number) {
     this.#site = site;
     this.#sinceMs = sinceMs;
+  }
+
+  onReady(instance: VrrpInstance): void {
+    this.#readyAtMs.set(instance, this.#site.world.nowMs);
+  }
+
+  onFault(machine: Machine): void {
+    this.#faultAtMs.set(machine, this.#site.world.nowMs);
   }
 
   /** `target` has just added the VIP. */
@@ -29,9 +40,10 @@ export class VipMoves {
     const master = this.#site.owners(group).find((it) => own.preempts(it.instances[group]!));
     if (master === undefined || !canCarry(master, group)) return;
     world.coverage.add('preemption');
+    const windowMs = preemptionMs + (this.#hasFailedSinceReady(target, own) ? scriptMs : 0);
     for (const [connection, forwarder] of clients.forwarders) {
       if (forwarder !== master || connection.endpoint.group !== group) continue;
-      if (world.nowMs - this.#sinceMs(master.id, connection) < preemptionMs) continue;
+      if (world.nowMs - this.#sinceMs(master.id, connection) < windowMs) continue;
       const entry = connection.entryIn(master.conntrack);
       if (!entry || connection.entryIn(target.conntrack)) continue;
       // A link has flapped before keepalived noticed the dead daemon, which can neither restore the flows nor lower the rank.
@@ -45,6 +57,14 @@ export class VipMoves {
       const text = `rank: ${target.id} takes the VIP from ${master.id} without ${connection}`;
       world.clock.setTimer(electionMs, () => own.hasVip && world.violate(text, unless));
     }
+  }
+
+  /** A firewall that has just become ready gets its full rank at the next run of the liveness script, even if it has failed by then. */
+  #hasFailedSinceReady(target: Machine, instance: VrrpInstance): boolean {
+    const readyAtMs = this.#readyAtMs.get(instance);
+    const faultAtMs = this.#faultAtMs.get(target);
+    if (readyAtMs === undefined || faultAtMs === undefined) return false;
+    return readyAtMs <= faultAtMs && faultAtMs < readyAtMs + scriptMs;
   }
 
   #exemptions({ instances, daemon }: Machine, group: number, isSingleFault: boolean): Exemptions {

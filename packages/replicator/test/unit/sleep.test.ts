@@ -1,28 +1,6 @@
 import { expect, it } from 'vitest';
-import { Invariants } from '../../sim/invariants.ts';
-import { Site } from '../../sim/site.ts';
-import { World } from '../../sim/world.ts';
-
-/** Three simulated firewalls that have had no traffic for a while. */
-async function quiet(seed: number, changes: object, test: (site: Site) => Promise<void>) {
-  const world = new World(seed, null);
-  const plan = {
-    mode: 'follow',
-    firewalls: 3,
-    hasWitness: false,
-    groups: 1,
-    priorities: {},
-    dumpMs: 3,
-    trailingEntries: 4_096,
-    ...changes,
-  };
-  const site = new Site(world, plan, (it) => new Invariants(it));
-  await world.run(async () => {
-    for (const machine of site.machines) machine.boot();
-    await world.sleep(15_000 + 37 * seed);
-    await test(site);
-  });
-}
+import type { Site } from '../../sim/site.ts';
+import { onQuietSite } from '../support/simulated-site.ts';
 
 const asleep = ({ firewalls }: Site) =>
   firewalls.map(({ daemon }) => daemon!.member.parts.firewall!.context.sleep.isAsleep);
@@ -30,7 +8,7 @@ const leaderOf = ({ machines }: Site) =>
   machines.find(({ daemon }) => daemon?.consensus?.status().role === 'leader');
 
 it('sleeps without an election, and wakes for a flow', () =>
-  quiet(1, {}, async (site) => {
+  onQuietSite(1, {}, async (site) => {
     const { consensus } = leaderOf(site)!.daemon!;
     let changes = 0;
     for (const { daemon } of site.machines) daemon!.consensus!.onChange(() => changes++);
@@ -44,13 +22,13 @@ it('sleeps without an election, and wakes for a flow', () =>
 
 it.each([{ mode: 'lead' }, { mode: 'strict' }, { hasWitness: true, firewalls: 2 }])(
   'stays awake with %o',
-  (changes) => quiet(1, changes, async (site) => expect(asleep(site)).not.toContain(true)),
+  (changes) => onQuietSite(1, changes, async (site) => expect(asleep(site)).not.toContain(true)),
 );
 
 it.each([1, 2, 3, 4, 5, 6, 7])(
   'replaces a leader that freezes in its sleep within a second: %i',
   (seed) =>
-    quiet(seed, {}, async (site) => {
+    onQuietSite(seed, {}, async (site) => {
       const leader = leaderOf(site)!;
       expect(asleep(site)).toEqual([true, true, true]);
       leader.daemon!.process.freeze();
@@ -60,7 +38,7 @@ it.each([1, 2, 3, 4, 5, 6, 7])(
 );
 
 it('wakes a leader that gets no beacon at all', () =>
-  quiet(1, {}, async (site) => {
+  onQuietSite(1, {}, async (site) => {
     const leader = leaderOf(site)!;
     expect(asleep(site)).toEqual([true, true, true]);
     for (const other of site.machines) if (other !== leader) other.daemon!.process.freeze();
