@@ -39,6 +39,7 @@ export class Machine implements Host {
   diskStallMs = 0;
   clockJumpMs = 0;
   readonly deadLinks = new Set<string>();
+  readonly reported = new Set<number>();
 
   constructor(id: string, joins: boolean, site: Surroundings) {
     const { world, plan } = site;

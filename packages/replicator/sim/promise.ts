@@ -12,6 +12,8 @@ export interface Loss {
   readonly hasSharedPort: boolean;
   /** The firewall through which it opened has lost power. */
   readonly isKernelGone: boolean;
+  /** A daemon has received an event that shows its reply. */
+  readonly wasReported: boolean;
   /** It is UDP, and no packet of it has passed for its whole timeout. */
   readonly hasTimedOut: boolean;
   /** That firewall's daemon returned only after the log had been compacted. */
@@ -33,9 +35,12 @@ export interface Loss {
  */
 export function outsidePromise(loss: Loss): Exemptions {
   const isNew = loss.faults > 0 && !loss.wasReplicated;
+  const isGone = isNew && loss.isKernelGone;
   return {
     ...loss.limits,
-    'lost: kernel gone': isNew && loss.isKernelGone,
+    'lost: no event': isGone && !loss.wasReported,
+    'lost: kernel gone, two faults': isGone && loss.faults > 1,
+    'lost: kernel gone': isGone,
     'lost: timed out': isNew && loss.hasTimedOut,
     'lost: reused tuple': isNew && loss.hasReusedTuple,
     'lost: NAT port': isNew && loss.hasSharedPort,

@@ -146,6 +146,7 @@ export class RoutedInvariants implements Observer, ClientsObserver {
       hasReusedTuple: this.clients.all.some((it) => it.id < id && it.key === key),
       hasSharedPort,
       isKernelGone: firewalls.every(({ conntrack }) => conntrack !== origin),
+      wasReported: firewalls.some(({ reported }) => reported.has(id)),
       isDaemonLate: openedAtMs < (origin?.lateStartMs ?? -1),
       hasTimedOut: !endpoint.isTcp && idleMs >= 1_000 * simTimeouts.udpStreamSeconds,
       limits: {

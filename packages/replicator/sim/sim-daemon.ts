@@ -1,5 +1,6 @@
 import { FlowRecord, FlowTable, OperationWriter } from '@raftwall/flow-table';
 import { RaftNode, type StateMachine, type Transport } from 'raft-ts';
+import { isReplied } from '../src/flows/tcp-tracking.ts';
 import { Checkpointer } from '../src/log/checkpointer.ts';
 import { ClusterState } from '../src/log/cluster-state.ts';
 import { RaftConsensus } from '../src/log/raft-consensus.ts';
@@ -63,6 +64,9 @@ export class SimDaemon {
       dumpMs: () => plan.dumpMs * random.between(0.5, 1),
       onCreated: (flow) => observer.onCreated(host, flow),
       onDeleted: (entry) => observer.onDeleted(host, entry),
+      onEvent: (flow) => {
+        if (isReplied(flow)) host.reported.add(flow.mark);
+      },
     });
     this.table = new FlowTable({}, { nowMs: () => clock.nowMs() });
     const saved = disk.checkpoint;

@@ -54,6 +54,8 @@ export interface Host {
   readonly network: SimNetwork;
   /** The members to which the transport has yet to change to a spare link. */
   readonly deadLinks: ReadonlySet<string>;
+  /** The ids of the connections whose reply a daemon here has seen in an event. */
+  readonly reported: Set<number>;
   readonly observer: Observer;
   readonly disk: Disk;
   readonly conntrack: ConntrackModel;

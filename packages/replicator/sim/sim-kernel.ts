@@ -39,6 +39,8 @@ export interface SimKernelDependencies {
   /** A batch has deleted this entry, and has not created it again. */
   readonly onDeleted: (entry: Entry) => void;
   readonly onCreated: (flow: FlowFields) => void;
+  /** The daemon receives an event. */
+  readonly onEvent?: (flow: FlowFields) => void;
 }
 
 interface QueuedEvent {
@@ -206,6 +208,7 @@ export class SimKernel implements Kernel {
     const events = this.#events;
     if (events.length === 0) return;
     this.#events = [];
+    for (const { entry } of events) this.#dependencies.onEvent?.(entry);
     this.#handlers?.onEvents(cursorOver(events));
   }
 }

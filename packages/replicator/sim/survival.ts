@@ -85,6 +85,7 @@ export class Survival {
       hasReusedTuple: clients.all.some((it) => it.id < id && it.key === key),
       hasSharedPort: this.#hasClashed(connection),
       isKernelGone: firewalls.every(({ conntrack }) => conntrack !== origin),
+      wasReported: firewalls.some(({ reported }) => reported.has(id)),
       isDaemonLate: connection.openedAtMs < (origin?.lateStartMs ?? -1),
       hasTimedOut: clients.hasTimedOut(connection),
       limits: {
