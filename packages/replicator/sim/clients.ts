@@ -42,6 +42,8 @@ export class Clients {
   /** The reply tuples that floods have taken. */
   readonly floodKeys = new Set<string>();
   readonly closed = new Map<Connection, Close>();
+  /** No connection opens or closes. The open ones are still used. */
+  isPaused = false;
   readonly #dependencies: ClientsDependencies;
   /** Every endpoint is used once, or again after its connection has closed. */
   readonly #used = new Set<string>();
@@ -65,6 +67,7 @@ export class Clients {
   }
 
   openOne(): void {
+    if (this.isPaused) return;
     const { world, route, plan } = this.#dependencies;
     const { reusesTuples } = plan;
     const isReused = this.#reusable.length > 0 && world.random.chance(reusesTuples ? 0.8 : 0.2);
@@ -176,6 +179,7 @@ export class Clients {
   }
 
   #close(connection: Connection): boolean {
+    if (this.isPaused) return false;
     const { world, route, plan } = this.#dependencies;
     const machine = route(connection.endpoint.group);
     if (machine === null || !connection.close(machine.conntrack)) return false;

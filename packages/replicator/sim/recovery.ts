@@ -11,6 +11,11 @@ const closedMsMax = 121_000;
 
 /** Why the cluster has not recovered; null if it has one active node for each group, all nodes ready, and equal tables and kernels. */
 export function unrecovered(site: Site): string | null {
+  return unready(site) ?? flowDifference(site);
+}
+
+/** The same for the roles alone. */
+export function unready(site: Site): string | null {
   const { machines, firewalls, segments } = site;
   const down = machines.find(({ daemon }) => daemon?.consensus?.status().quorum !== true);
   if (down !== undefined) return `${down.id} has no quorum`;
@@ -25,6 +30,11 @@ export function unrecovered(site: Site): string | null {
     const { ready, notReadyReason } = daemon!.member.kernelSide(site.plan.mode);
     if (!ready) return `${id} is not ready: ${notReadyReason}`;
   }
+  return null;
+}
+
+function flowDifference(site: Site): string | null {
+  const { machines, firewalls } = site;
   for (const firewall of firewalls) {
     const difference = kernelDifference(firewall, site);
     if (difference !== null) return `${firewall.id}: ${difference}`;

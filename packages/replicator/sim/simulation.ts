@@ -3,7 +3,7 @@ import { Invariants } from './invariants.ts';
 import type { Machine } from './machine.ts';
 import { operations } from './operations.ts';
 import { rankFaults } from './rank-faults.ts';
-import { unrecovered } from './recovery.ts';
+import { unready, unrecovered } from './recovery.ts';
 import { Site } from './site.ts';
 import { drawLongFaultMs, drawPlan, siteKindOf } from './site-plan.ts';
 import { type Trace, Violation, World } from './world.ts';
@@ -43,6 +43,7 @@ export interface SimulationReport {
   readonly virtualMs: number;
 }
 
+/** The clients pause if only the flows still differ after this time. */
 const patienceMs = 5_000;
 
 /** One run of a cluster under faults. The seed decides everything. */
@@ -148,18 +149,17 @@ export class Simulation {
   }
 
   async #recover(): Promise<void> {
-    const world = this.#world;
+    const { world, clients } = this.#site;
     const sinceMs = world.nowMs;
     const isRecovered = (): boolean => {
       // While connections keep opening, a table that is a second behind may never equal its kernel.
-      if (world.nowMs - sinceMs > patienceMs)
-        for (const { daemon } of this.#site.firewalls)
-          for (const { parts } of daemon?.member.groups ?? []) parts.capture.flush();
+      clients.isPaused = world.nowMs - sinceMs > patienceMs && unready(this.#site) === null;
       return unrecovered(this.#site) === null;
     };
     if (!(await world.until(isRecovered, recoveryMsMax))) {
       throw new Violation(`recovery: ${unrecovered(this.#site)}`);
     }
+    clients.isPaused = false;
     world.trace?.('site', 'has recovered');
     this.#recoveryMsMax = Math.max(this.#recoveryMsMax, world.nowMs - sinceMs);
     this.#invariants.survival.check();
