@@ -9,6 +9,7 @@ import { ReplicatorCounters } from '../src/metrics.ts';
 import type { GroupPorts } from '../src/node/dependencies.ts';
 import { Replicator, Witness } from '../src/node/replicator.ts';
 import { Admin } from '../src/operator/admin/admin.ts';
+import { defaultSetup } from '../src/path/setup.ts';
 import type { Activity, Consensus, LocalDisk, Logger, Outcome, VrrpState } from '../src/ports.ts';
 import { pause } from '../src/tasks.ts';
 import type { VrrpInstance } from './keepalived-model.ts';
@@ -163,6 +164,7 @@ export class SimDaemon {
 
   #makeMember(appliedIndex: number): Replicator | Witness {
     const host = this.#host;
+    const { random, entropy } = host.world;
     const options = replicatorOptionsOf(host.plan, host.id, `boot ${host.boots}`);
     const common = {
       clock: this.process,
@@ -171,6 +173,7 @@ export class SimDaemon {
       state: this.state,
       table: this.table,
       hostFacts: async () => ({ wallClockMs: 0, facts: {} }),
+      newId: () => entropy.integer(0, 2 ** 32).toString(16).padStart(16, '0'),
     };
     if (host.isWitness) return new Witness(options, appliedIndex, common);
     const ports = host.instances.map((instance) => this.#portsOf(instance));
@@ -189,7 +192,8 @@ export class SimDaemon {
       kernel: this.kernel,
       disk: this.#localDisk(pathPorts.wallClockMs),
       steeringKernel: host.plan.routes?.isSteered ? host.steering.open() : null,
-      dataPath: simThread(pathPorts, host.world.random),
+      dataPath: simThread(pathPorts, random, {
+ cacheSizes: host.plan.cacheSizes ?? defaultSetup.cacheSizes, random: () => entropy.next() }),
       portsOf: (group) => ports[options.groups.findIndex(({ name }) => name === group)]!,
       addresses: {
         current: () => host.addresses(),

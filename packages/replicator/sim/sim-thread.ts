@@ -1,14 +1,24 @@
 import type { Random } from 'raft-ts/testing';
 import type { FromPath, PathChannel } from '../src/path/channel.ts';
 import { DataPath, type PathPorts } from '../src/path/data-path.ts';
+import type { PathSetup } from '../src/path/setup.ts';
 
 const delayMsMax = 0.5;
 /** Either thread is sometimes busy for longer. */
 const stallChance = 0.01;
 export const stallMsMax = 20;
 
+class SeededPath extends DataPath {
+  protected override readonly setup: PathSetup;
+
+  constructor(ports: PathPorts, setup: PathSetup) {
+    super(ports);
+    this.setup = setup;
+  }
+}
+
 /** A data path as raftwalld runs it: its messages to and from the node take time, and keep their order. */
-export function simThread(ports: Omit<PathPorts, 'post'>, random: Random): PathChannel {
+export function simThread(ports: Omit<PathPorts, 'post'>, random: Random, setup: PathSetup): PathChannel {
   const pipe = <Message>(deliver: (message: Message) => void) => {
     const queue: Message[] = [];
     return (message: Message): void => {
@@ -20,7 +30,7 @@ export function simThread(ports: Omit<PathPorts, 'post'>, random: Random): PathC
     };
   };
   let listener = (_: FromPath): void => {};
-  const path = new DataPath({ ...ports, post: pipe((message) => listener(message)) });
+  const path = new SeededPath({ ...ports, post: pipe((message) => listener(message)) }, setup);
   return {
     post: pipe((message) => path.onMessage(message)),
     listen: (it) => {

@@ -14,6 +14,7 @@ import {
   roomDefaults,
   type VrrpMode,
 } from '../src/options.ts';
+import type { CacheSizes } from '../src/path/setup.ts';
 import { lossyRules } from './lossy-modes.ts';
 import { simTimeouts } from './sim-kernel.ts';
 
@@ -34,6 +35,8 @@ export interface SitePlan {
   readonly dumpMs: number;
   /** With few, a member that was away needs a snapshot. */
   readonly trailingEntries: number;
+  /** In small caches, the few flows of a run collide as those of a busy site do. */
+  readonly cacheSizes?: CacheSizes & { readonly deadlines: number };
   /** Every flow's mode is `sync`, and not `async`. */
   readonly isSync?: boolean;
   /** The thread that reads the events sometimes waits so long for a CPU. */
@@ -158,6 +161,7 @@ function drawSite(random: Random): SitePlan {
     ...Array.from({ length: 3 }, () => [2, true] as const),
     [4, true],
   ]);
+  const drawSize = (): number => random.pick([8, 64, 4_096]);
   return {
     mode: random.pick(['follow', 'follow', 'lead', 'strict'] as const),
     firewalls,
@@ -169,6 +173,8 @@ function drawSite(random: Random): SitePlan {
     dumpMs: random.pick([3, 3, 30, 300, 1_500]),
     eventStallMs: random.pick([0, 40]),
     trailingEntries: random.pick([4, 4_096]),
+    cacheSizes: {
+ commits: drawSize(), newEntries: drawSize(), pendingRecords: drawSize(), deadlines: drawSize() },
   };
 }
 
@@ -250,7 +256,7 @@ export function replicatorOptionsOf(
       // As if the table were large.
       fullPauseMsPerEntry: 2_000,
       activeIntervalMs: (1000 * simTimeouts.udpStreamSeconds) / 3,
-      deadlinesRemembered: 64,
+      deadlinesRemembered: plan.cacheSizes?.deadlines ?? 64,
     },
     checks: checksDefaults,
     activity: activityDefaults,

@@ -1,3 +1,4 @@
+import { reseedKeyHashes } from '@raftwall/flow-table/internal';
 import { Random, SimClock } from 'raft-ts/testing';
 import type { Exemption, Exemptions } from './exemptions.ts';
 
@@ -15,6 +16,8 @@ const pollMs = 100;
 export class World {
   readonly clock = new SimClock();
   readonly random: Random;
+  /** For ids and hash seeds, so that one more id does not change the rest of a run. */
+  readonly entropy: Random;
   /** null when nobody reads it, so that callers can skip building the text. */
   readonly trace: ((source: string, text: string) => void) | null;
   /** Rare things that happened in this run. */
@@ -23,8 +26,11 @@ export class World {
   /** Work that waits for turns of the real event loop. Virtual time stops meanwhile. */
   #realWork = 0;
 
+  /** It seeds the thread's hashes, so a thread has one world at a time. */
   constructor(seed: number, trace: Trace | null = null) {
     this.random = new Random(seed);
+    this.entropy = new Random(~seed);
+    reseedKeyHashes(() => this.entropy.integer(0, 2 ** 32 - 1));
     this.trace = trace && ((source, text) => trace(this.nowMs, source, text));
   }
 

@@ -1,15 +1,12 @@
-import { randomBytes } from 'node:crypto';
 import type { FlowKeyFields } from './flow-fields.ts';
 import { FLOW_KEY_BYTES_MAX } from './flow-key.ts';
 import { keyWords, packKey, unpackKey, writeKeyWords } from './flow-slot.ts';
-import { WordHash } from './word-hash.ts';
+import { keyHashes } from './key-hashes.ts';
+import type { WordHash } from './word-hash.ts';
 
 /** Most words that {@link FlowKeyProbe.store} takes: the hash, and a key of IPv6. */
 export const PROBE_WORDS_MAX = 1 + FLOW_KEY_BYTES_MAX / 4;
 
-// Keys are chosen by strangers: a seed of this process keeps them from colliding on purpose.
-const seed = randomBytes(8);
-const seededHash = new WordHash(seed.readInt32LE(0), seed.readInt32LE(4));
 const textScratch = Buffer.alloc(FLOW_KEY_BYTES_MAX);
 
 /**
@@ -23,10 +20,10 @@ export class FlowKeyProbe {
   length = 0;
   /** 32 bits, signed; the same for a key in all probes of a process, and in no other process. */
   hash = 0;
-  readonly #hasher: WordHash;
+  readonly #hasher: WordHash | undefined;
 
   /** @param hasher Another one only to provoke collisions in tests. */
-  constructor(hasher: WordHash = seededHash) {
+  constructor(hasher?: WordHash) {
     this.#hasher = hasher;
   }
 
@@ -47,7 +44,7 @@ export class FlowKeyProbe {
   /** Takes what was written into `words`. */
   seal(): this {
     this.length = keyWords(this.words[0]!);
-    this.hash = this.#hasher.words(this.words, 0, this.length);
+    this.hash = (this.#hasher ?? keyHashes.first).words(this.words, 0, this.length);
     return this;
   }
 

@@ -1,9 +1,8 @@
-import { randomInt } from 'node:crypto';
-import { type FlowKeyProbe, WordHash } from '@raftwall/flow-table';
+import type { FlowKeyProbe } from '@raftwall/flow-table';
+import { keyHashes } from '@raftwall/flow-table/internal';
 
 const placesMin = 256;
 const growth = 8;
-const secondHash = new WordHash(randomInt(2 ** 32), randomInt(2 ** 32));
 
 /**
  * Remembers one of three notes (1 to 3) for each of many flow keys, in two generations of bounded size. When the young one is full, the
@@ -32,7 +31,7 @@ export class KeyMemory {
     if (this.isFull) [this.#young, this.#old] = [new Notes(this.#young.places), this.#young];
     else if (2 * this.#young.count >= this.#young.places)
       this.#young = this.#young.copy(Math.min(growth * this.#young.places, 2 * this.#capacity));
-    this.#young.put((hash & ~3) | note, secondHash.words(words, 0, length));
+    this.#young.put((hash & ~3) | note, keyHashes.second.words(words, 0, length));
   }
 
   /** The note, or 0. */
@@ -63,7 +62,7 @@ class Notes {
   get({ hash, words, length }: FlowKeyProbe): number {
     const own = this.#words;
     for (let at = this.#first(hash); own[at] !== 0; at = (at + 2) % own.length) {
-      if (((own[at]! ^ hash) & ~3) === 0 && own[at + 1] === secondHash.words(words, 0, length))
+      if (((own[at]! ^ hash) & ~3) === 0 && own[at + 1] === keyHashes.second.words(words, 0, length))
         return own[at]! & 3;
     }
     return 0;

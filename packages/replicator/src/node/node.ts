@@ -64,14 +64,14 @@ export class ClusterNode<Options extends NodeOptions, Dependencies extends NodeD
     this.#tasks = new Tasks(options.activity.retryMs, { clock, counters, poll: this.#check });
     this.#ticker = new Alarm(clock, () => this.#tick());
     const context = {
+      // Unlike `randomBytes`, it draws on a buffer. The simulator's dependencies replace it.
+      newId: () => randomUUID().replaceAll('-', '').slice(-16),
       ...dependencies,
       consensus: this.#consensus,
       events: this.events,
       tasks: this.#tasks,
       replayedUntil: () => this.#replayedUntil,
       appliedIndex: () => this.#appliedIndex,
-      // Unlike `randomBytes`, it draws on a buffer.
-      newId: () => randomUUID().replaceAll('-', '').slice(-16),
       wake: () => this.#wake(),
     };
     this.parts = makeNodeParts(options, context, this.selectors, firewall);

@@ -17,10 +17,8 @@ import { olderCommitGeneration } from './older-records.ts';
 import { Verdict } from './peer-message.ts';
 import type { Pending } from './pending-records.ts';
 
-const buckets = 1 << 17;
 /** Each has the last entry with an operation, and the whole hash and the generation of the last create. */
 const [changedAt, createdHash, created, bucketNumbers] = [0, 1, 2, 3];
-const bucketOf = ({ hash }: FlowKeyProbe): number => bucketNumbers * (hash & (buckets - 1));
 /** A covered record waits so long for the end of its handshake, or for the node's write of its row. */
 const lingerMs = 2_000;
 
@@ -30,18 +28,22 @@ export class Commits {
   readonly #reader = new OperationReader();
   readonly #key = new FlowKeyProbe();
   /** By the hash of the key. One array makes it one cache miss. */
-  readonly #buckets = new Float64Array(bucketNumbers * buckets);
+  readonly #buckets: Float64Array;
+  readonly #mask: number;
   /** The operations up to this entry are not known. */
   #firstIndex = 0;
   #newestGeneration = 0;
 
   constructor(context: PathContext) {
+    const buckets = context.setup.cacheSizes.commits;
     this.#context = context;
+    this.#buckets = new Float64Array(bucketNumbers * buckets);
+    this.#mask = buckets - 1;
   }
 
   /** Whether a node at this log index had merged every committed change of the key. */
   isCurrent(key: FlowKeyProbe, index: number): boolean {
-    return index >= this.#firstIndex && index >= this.#buckets[bucketOf(key) + changedAt]!;
+    return index >= this.#firstIndex && index >= this.#buckets[this.#bucketOf(key) + changedAt]!;
   }
 
   /** Whether the connection began after all that the log has. */
@@ -51,7 +53,7 @@ export class Commits {
 
   /** Whether the log is known to have had this connection, or a later one of its key. */
   hasPassed(key: FlowKeyProbe, generation: number): boolean {
-    const at = bucketOf(key);
+    const at = this.#bucketOf(key);
     return (
       this.#buckets[at + createdHash] === key.hash && generation <= this.#buckets[at + created]!
     );
@@ -82,7 +84,7 @@ export class Commits {
       const key = this.#key.read(keys, reader.keyOffset);
       const known = context.records.find(key);
       let generation = kind === OperationKind.create ? notes.nextGeneration() : 0;
-      this.#buckets[bucketOf(key) + changedAt] = index;
+      this.#buckets[this.#bucketOf(key) + changedAt] = index;
       if (generation > 0) this.#noteCreate(key, generation, reader.fields);
       if (known === undefined) continue;
       if (kind === OperationKind.create && generation === 0) resynced.add(known);
@@ -97,13 +99,17 @@ export class Commits {
     context.generations.observe(this.#newestGeneration);
   }
 
+  #bucketOf({ hash }: FlowKeyProbe): number {
+    return bucketNumbers * (hash & this.#mask);
+  }
+
   /** No row follows for these connections. So an entry that no record closes is treated like that of a deleted row. */
   #applyClosed(creates: Uint8Array, notes: BatchNotes, resynced: ReadonlySet<Pending>): void {
     const { records, feed, index, nowMs } = this.#context;
     for (const reader = this.#reader.reset(creates); reader.next(); ) {
       const [key, generation] = [this.#key.set(reader.fields), notes.nextGeneration()];
       const known = records.find(key);
-      this.#buckets[bucketOf(key) + changedAt] = index;
+      this.#buckets[this.#bucketOf(key) + changedAt] = index;
       // The batch may have created the tuple's next connection: with a later generation, or from a resync without one.
       if (this.hasPassed(key, generation + 1)) continue;
       this.#noteCreate(key, generation, reader.fields);
@@ -120,8 +126,8 @@ export class Commits {
     this.#newestGeneration = Math.max(this.#newestGeneration, generation);
     // It may be a stray entry of an older flow that is still pending elsewhere.
     if (flow.protocol !== Protocol.tcp && !isReplied(flow)) return;
-    this.#buckets[bucketOf(key) + createdHash] = key.hash;
-    this.#buckets[bucketOf(key) + created] = generation;
+    this.#buckets[this.#bucketOf(key) + createdHash] = key.hash;
+    this.#buckets[this.#bucketOf(key) + created] = generation;
   }
 
   /** An expiry is no close. If packets have used the flow here since, the active node gets it again. */

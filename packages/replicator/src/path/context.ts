@@ -14,6 +14,7 @@ import { NewEntries } from './new-entries.ts';
 import { NodeFeed } from './node-feed.ts';
 import { PendingRecords } from './pending-records.ts';
 import type { Role } from './plan-facts.ts';
+import type { PathSetup } from './setup.ts';
 import { WaitingList } from './waiting-list.ts';
 
 export interface PathPorts {
@@ -46,13 +47,14 @@ export class PathContext {
   readonly ports: Omit<PathPorts, 'kernel'> & {
     readonly kernel: Omit<PathPorts['kernel'], 'newBatch' | 'execute'>;
   };
+  readonly setup: PathSetup;
   readonly domains: readonly Domain[];
   readonly admission: Admission;
   readonly hold: Hold;
   readonly generations: GenerationClock;
   readonly feed: NodeFeed;
-  readonly records = new PendingRecords();
-  readonly newEntries = new NewEntries();
+  readonly records: PendingRecords;
+  readonly newEntries: NewEntries;
   /** The reply tuples that two flows have just had. The server may still answer both, so their packets are dropped. */
   readonly clashed: WaitingList<null>;
   deadlineMs: number;
@@ -65,10 +67,13 @@ export class PathContext {
   nowMs: number;
   readonly selectors: GroupSelectors;
 
-  constructor(options: ReplicatorOptions, ports: PathPorts) {
+  constructor(options: ReplicatorOptions, ports: PathPorts, setup: PathSetup) {
     const { replication = replicationDefaults, groups } = options;
     this.options = options;
     this.ports = ports;
+    this.setup = setup;
+    this.records = new PendingRecords(setup.cacheSizes.pendingRecords);
+    this.newEntries = new NewEntries(setup.cacheSizes.newEntries);
     this.domains = groups.map(() => new Domain(options.domain));
     this.admission = new Admission(options.capture, new ReplicationRules(replication));
     this.hold = new Hold(options.applier, (flow) => this.admission.isSync(flow));

@@ -10,6 +10,7 @@ import { PathContext, type PathPorts } from './context.ts';
 import { FlowBatch } from './flow-batch.ts';
 import { flowsOf } from './record-list.ts';
 import { Rounds } from './rounds.ts';
+import { defaultSetup, type PathSetup } from './setup.ts';
 
 export type { FromPath, PathChannel } from './channel.ts';
 export { Reason } from './plan-facts.ts';
@@ -24,6 +25,7 @@ const hurryMs = 5_000;
  * it can run in another thread.
  */
 export class DataPath {
+  protected readonly setup: PathSetup = defaultSetup;
   readonly #ports: PathPorts;
   #rounds: Rounds | null = null;
 
@@ -39,7 +41,7 @@ export class DataPath {
   onMessage(message: ToPath): void {
     if (message.kind === 'start')
       this.#rounds = new Rounds(
-        new PathContext(message.options, this.#ports),
+        new PathContext(message.options, this.#ports, this.setup),
         new FlowBatch(this.#ports.kernel),
       );
     if (message.kind === 'adopt' || message.kind === 'share') return;

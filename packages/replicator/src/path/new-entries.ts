@@ -8,7 +8,6 @@ export const Note = {
   destroyed: 3,
 } as const;
 
-const places = 1 << 18;
 /** Commits and events of the tuple's earlier connection have arrived by then. */
 const recentMs = 1_000;
 
@@ -18,16 +17,22 @@ const recentMs = 1_000;
  */
 export class NewEntries {
   /** For each place: the hash with the note in its two low bits, and the time. */
-  readonly #words = new Int32Array(2 * places);
+  readonly #words: Int32Array;
+  readonly #mask: number;
+
+  constructor(places: number) {
+    this.#words = new Int32Array(2 * places);
+    this.#mask = places - 1;
+  }
 
   set(hash: number, note: number, nowMs: number): void {
-    const at = placeOf(hash);
+    const at = this.#placeOf(hash);
     this.#words[at] = (hash & ~3) | note;
     this.#words[at + 1] = nowMs;
   }
 
   get(hash: number): number {
-    const word = this.#words[placeOf(hash)]!;
+    const word = this.#words[this.#placeOf(hash)]!;
     return ((word ^ hash) & ~3) === 0 ? word & 3 : Note.none;
   }
 
@@ -37,14 +42,14 @@ export class NewEntries {
   }
 
   isRecent(hash: number, nowMs: number): boolean {
-    return ((nowMs | 0) - this.#words[placeOf(hash) + 1]!) >>> 0 < recentMs;
+    return ((nowMs | 0) - this.#words[this.#placeOf(hash) + 1]!) >>> 0 < recentMs;
   }
 
   delete(hash: number): void {
-    if (this.get(hash) !== Note.none) this.#words[placeOf(hash)] = 0;
+    if (this.get(hash) !== Note.none) this.#words[this.#placeOf(hash)] = 0;
   }
-}
 
-function placeOf(hash: number): number {
-  return 2 * ((hash >>> 2) & (places - 1));
+  #placeOf(hash: number): number {
+    return 2 * ((hash >>> 2) & this.#mask);
+  }
 }

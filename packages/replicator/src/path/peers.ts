@@ -20,11 +20,12 @@ export class Peers {
   readonly #requests = new Map<number, { left: number; readonly onAnswer: OnAnswer }>();
   readonly #answeredAtMs = new Map<string, number>();
   /** An answer to an earlier run of this daemon must not match. */
-  #lastId = Math.floor(Math.random() * 2 ** 30);
+  #lastId: number;
 
   constructor(context: PathContext, toSelf: (bytes: Uint8Array) => void) {
     this.#context = context;
     this.#toSelf = toSelf;
+    this.#lastId = Math.floor(context.setup.random() * 2 ** 30);
   }
 
   /** @param records at most `recordsMax` */

@@ -73,7 +73,6 @@ export class Pending {
 
 /** Beyond it the oldest records are dropped, and left to a resync. */
 export const pendingMax = 65_536;
-const buckets = pendingMax / 2;
 
 /** The one table of pending records, with at most one for each key. While a key has one, that decides its entry, and the row does not. */
 export class PendingRecords {
@@ -81,7 +80,8 @@ export class PendingRecords {
   readonly unwritten = new Set<Pending>();
   readonly unsent = new Set<Pending>();
   /** Chains of cells, each as its number plus 1. Most keys have no record, and one read shows that. */
-  readonly #buckets = new Int32Array(buckets);
+  readonly #buckets: Int32Array;
+  readonly #mask: number;
   readonly #chained: number[] = [];
   readonly #byCell: (Pending | undefined)[] = [];
   readonly #flows = new OperationCells();
@@ -93,12 +93,17 @@ export class PendingRecords {
   #oldest: Pending | undefined;
   #newest: Pending | undefined;
 
+  constructor(buckets: number) {
+    this.#buckets = new Int32Array(buckets);
+    this.#mask = buckets - 1;
+  }
+
   get size(): number {
     return this.#cells - this.#free.length;
   }
 
   find(key: FlowKeyProbe): Pending | undefined {
-    let link = this.#buckets[key.hash & (buckets - 1)]!;
+    let link = this.#buckets[key.hash & this.#mask]!;
     for (; link > 0; link = this.#chained[link - 1]!) {
       if (key.isStored(this.#keys, (link - 1) * PROBE_WORDS_MAX)) return this.#byCell[link - 1];
     }
@@ -116,8 +121,8 @@ export class PendingRecords {
       earlier?.entry === 'missing'
         ? earlier.followsClose
         : earlier?.entry === 'present' && earlier.phase > TcpState.established;
-    this.#chained[record.cell] = this.#buckets[key.hash & (buckets - 1)]!;
-    this.#buckets[key.hash & (buckets - 1)] = record.cell + 1;
+    this.#chained[record.cell] = this.#buckets[key.hash & this.#mask]!;
+    this.#buckets[key.hash & this.#mask] = record.cell + 1;
     this.#byCell[record.cell] = record;
     this.#link(this.#newest, record);
     this.#newest = record;
@@ -161,7 +166,7 @@ export class PendingRecords {
 
   remove(record: Pending): void {
     assert(!record.isRemoved, 'a record is removed twice');
-    const bucket = record.hash & (buckets - 1);
+    const bucket = record.hash & this.#mask;
     const chained = this.#chained;
     let before = this.#buckets[bucket]! - 1;
     if (before === record.cell) this.#buckets[bucket] = chained[before]!;

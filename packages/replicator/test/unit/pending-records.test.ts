@@ -4,7 +4,7 @@ import { PendingRecords } from '../../src/path/pending-records.ts';
 import { flowOf } from '../support/flows.ts';
 
 it('finds records whose hashes collide, and visits them by age, after any removal', () => {
-  const [records, key] = [new PendingRecords(), new FlowKeyProbe({ words: () => 7 })];
+  const [records, key] = [new PendingRecords(8), new FlowKeyProbe({ words: () => 7 })];
   const model = new Map();
   for (let step = 1; step < 300; step += 1) {
     const sport = (step * step) % 23;

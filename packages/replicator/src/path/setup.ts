@@ -1,0 +1,18 @@
+/** The places in each of the data path's hash tables; powers of two. */
+export interface CacheSizes {
+  readonly commits: number;
+  readonly newEntries: number;
+  readonly pendingRecords: number;
+}
+
+/** What the simulator draws from its seed. */
+export interface PathSetup {
+  readonly cacheSizes: CacheSizes;
+  /** Uniform in [0, 1). */
+  readonly random: () => number;
+}
+
+export const defaultSetup: PathSetup = {
+  cacheSizes: { commits: 1 << 17, newEntries: 1 << 18, pendingRecords: 1 << 15 },
+  random: Math.random,
+};
