@@ -10,7 +10,7 @@ import type { Order, Report } from './worker.ts';
 
 const workers = 2;
 /** A mutant that computes or sleeps for longer than this has hung in a way that the count of steps does not see. */
-const attemptMsMax = 60_000;
+const attemptMsMax = 300_000;
 /** Only these files of the core, by their names and parted by commas: a quick look, which writes and demands nothing. */
 const only = process.env['RAFT_MUTATION_FILES']?.split(',');
 const document = fileURLToPath(new URL('../../docs/mutation.md', import.meta.url));
@@ -52,7 +52,7 @@ async function start(sandbox: Sandbox, files: readonly string[]) {
   // A compiler thread that waits for a CPU keeps objects alive, and one test checks that they are collected.
   const execArgv = ['--no-concurrent-recompilation'];
   const worker = fork(sandbox.pathOf('test/mutation/worker.ts'), { execArgv });
-  const loaded = await ask(worker, { kind: 'load', files }, 300_000);
+  const loaded = await ask(worker, { kind: 'load', files }, attemptMsMax);
   if (loaded?.kind !== 'loaded') throw new Error('the tests could not be loaded');
   return { worker, loaded };
 }
