@@ -1,5 +1,6 @@
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
+import { saveTraces } from './failure-traces.ts';
 import { Simulator, type SimulatorOptions } from './simulator.ts';
 import { Swarm } from './swarm.ts';
 import { describeCoverage, type SwarmTally } from './swarm-tally.ts';
@@ -67,16 +68,15 @@ async function main(): Promise<void> {
       minutes: values.minutes === undefined ? null : wholeNumber(values.minutes, 1),
       workers: wholeNumber(values.workers, 1),
       choice,
+      failuresMax: Number.POSITIVE_INFINITY,
     },
     { worker: new URL('./sim-worker.js', import.meta.url), onProgress: say },
   );
   const tally = await swarm.run();
   say(tally, swarm.elapsedMs);
   console.log(`seeds with: ${describeCoverage(tally)}`);
-  for (const failure of tally.failures) {
-    console.error(
-      `seed ${failure.seed} failed (--seed ${failure.seed} replays it): ${failure.message}`,
-    );
+  for (const line of saveTraces('raft', tally.failures)) {
+    console.error(line);
     process.exitCode = 1;
   }
 }

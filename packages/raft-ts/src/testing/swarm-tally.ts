@@ -4,6 +4,8 @@ import type { SimulationReport } from './simulator.ts';
 export interface SwarmFailure {
   readonly seed: number;
   readonly message: string;
+  /** What happened in the run, line by line. */
+  readonly trace?: readonly string[];
 }
 
 /** The counters of a run that a tally adds up. */

@@ -11,6 +11,10 @@ export interface SwarmOptions {
   readonly minutes: number | null;
   readonly workers: number;
   readonly choice?: Pick<SimulatorOptions, 'membership' | 'disk' | 'rollback'>;
+  /** Passed on to a worker script that has several kinds of run. */
+  readonly scenario?: string;
+  /** No further seed is begun after this many have failed; 1. */
+  readonly failuresMax?: number;
 }
 
 /** The script that the threads of a {@link Swarm} run. */
@@ -28,12 +32,12 @@ export interface SwarmChunk {
   readonly firstSeed: number;
   readonly seeds: number;
   readonly choice: NonNullable<SwarmOptions['choice']>;
+  readonly scenario?: string | undefined;
 }
 
-const chunkSeedsMax = 20;
 const progressMs = 10_000;
 
-/** Runs seeds on several worker threads until all are done, time is up, or one fails. */
+/** Runs seeds on several worker threads until all are done, time is up, or `failuresMax` have failed. */
 export class Swarm {
   readonly #options: SwarmOptions;
   readonly #dependencies: SwarmDependencies;
@@ -48,7 +52,7 @@ export class Swarm {
     this.#nextSeed = options.firstSeed;
   }
 
-  /** The lowest failed seed is named; chunks under way are finished first. */
+  /** The failures are sorted by seed. Seeds under way are finished first. */
   async run(): Promise<SwarmTally> {
     const workers = Array.from({ length: this.#options.workers }, () => this.#work());
     await Promise.all(workers);
@@ -75,13 +79,12 @@ export class Swarm {
   }
 
   #take(): SwarmChunk | null {
-    const { firstSeed, seeds, minutes, choice = {} } = this.#options;
+    const { firstSeed, seeds, minutes, choice = {}, scenario, failuresMax = 1 } = this.#options;
     const left = firstSeed + seeds - this.#nextSeed;
     const isTimeUp = minutes !== null && this.elapsedMs >= minutes * 60_000;
-    if (left <= 0 || isTimeUp || this.#tally.failures.length > 0) return null;
-    const chunk = { firstSeed: this.#nextSeed, seeds: Math.min(left, chunkSeedsMax), choice };
-    this.#nextSeed += chunk.seeds;
-    return chunk;
+    if (left <= 0 || isTimeUp || this.#tally.failures.length >= failuresMax) return null;
+    // A run costs far more than a message, and single seeds keep all threads busy to the end.
+    return { firstSeed: this.#nextSeed++, seeds: 1, choice, scenario };
   }
 
   #runOn(worker: Worker, chunk: SwarmChunk): Promise<SwarmTally> {
