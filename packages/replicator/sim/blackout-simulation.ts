@@ -7,8 +7,9 @@ import type { Host, Observer } from './sim-host.ts';
 import { simTimeouts } from './sim-kernel.ts';
 import type { SimulationReport } from './simulation.ts';
 import { Site } from './site.ts';
-import { drawPlan, restoredAfterMs, siteKindOf } from './site-plan.ts';
-import { type Trace, Violation, World } from './world.ts';
+import type { SiteKind } from './site-kinds.ts';
+import { drawPlan, restoredAfterMs } from './site-plan.ts';
+import { Violation, type World } from './world.ts';
 
 const recoveryMsMax = 60_000;
 const sizes = [
@@ -33,11 +34,10 @@ export class BlackoutSimulation implements Observer {
   #outageMs = 0;
   #isRefused = false;
 
-  constructor(seed: number, trace: Trace | null = null) {
-    const world = new World(seed, trace);
+  constructor(world: World, kind: SiteKind) {
     const [firewalls, hasWitness] = world.random.pick(sizes);
-    const plan = { ...drawPlan(world.random, seed), firewalls, hasWitness };
-    this.#site = new Site(world, { ...plan, isSync: siteKindOf(seed) === 'sync' }, () => this);
+    const plan = { ...drawPlan(world.random, kind), firewalls, hasWitness };
+    this.#site = new Site(world, plan, () => this);
   }
 
   /** @throws {Error} The first violation of an invariant. */

@@ -1,6 +1,7 @@
-/** What happens outside the promise (`promise.ts`). It does not fail a run, but is counted against a budget. */
+/** What happens outside the promise (`promise.ts`). It does not fail a run, but is counted. */
 export const exemptions = {
-  'lost: mode': 'Its replication mode is `none`, or `delayed` and it was too young.',
+  'lost: mode none': 'Its replication mode is `none`.',
+  'lost: mode delayed': 'Its replication mode is `delayed`, and it was too young.',
   'lost: masquerade': 'It was new, and the kernel deleted it with the VIP.',
   'lost: keepalive': 'Its last UDP keepalive passed a firewall that could not report it.',
   'lost: no port ranges': 'Two firewalls that share their NAT ports gave out the same one.',

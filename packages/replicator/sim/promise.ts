@@ -21,7 +21,11 @@ export interface Loss {
   /** The documented limits that apply to it. */
   readonly limits: Pick<
     Exemptions,
-    'lost: mode' | 'lost: masquerade' | 'lost: keepalive' | 'lost: no port ranges'
+    | 'lost: mode none'
+    | 'lost: mode delayed'
+    | 'lost: masquerade'
+    | 'lost: keepalive'
+    | 'lost: no port ranges'
   >;
 }
 

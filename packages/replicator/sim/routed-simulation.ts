@@ -5,9 +5,10 @@ import { expiredEntry, unrecovered } from './recovery.ts';
 import { RoutedInvariants } from './routed-invariants.ts';
 import type { SimulationReport } from './simulation.ts';
 import { Site } from './site.ts';
+import type { SiteKind } from './site-kinds.ts';
 import { drawLongFaultMs, drawRoutedPlan, restoredAfterMs } from './site-plan.ts';
 import { steeringFaults, unsteered, watchOutages } from './steering-invariants.ts';
-import { type Trace, Violation, World } from './world.ts';
+import { Violation, type World } from './world.ts';
 
 const recoveryMsMax = 90_000;
 const allFaults: Readonly<Record<string, Fault>> = {
@@ -30,11 +31,10 @@ export class RoutedSimulation {
   readonly #invariants: RoutedInvariants;
   #recoveryMsMax = 0;
 
-  constructor(seed: number, trace: Trace | null = null) {
-    const world = new World(seed, trace);
+  constructor(world: World, kind: SiteKind) {
     this.#site = new Site(
       world,
-      drawRoutedPlan(world.random, seed),
+      drawRoutedPlan(world.random, kind),
       (it) => new RoutedInvariants(it),
     );
     this.#invariants = this.#site.observer as RoutedInvariants;

@@ -1,18 +1,26 @@
-import { randomInt } from 'node:crypto';
+import { crc32 } from 'node:zlib';
 import { BlackoutSimulation } from './blackout-simulation.ts';
 import { RoutedSimulation } from './routed-simulation.ts';
-import { Simulation } from './simulation.ts';
-import { hasBlackout, type SiteKind, seedsPerKind, siteKindOf, siteKinds } from './site-plan.ts';
-import type { Trace } from './world.ts';
+import { Simulation, type SimulationReport } from './simulation.ts';
+import { siteKinds } from './site-kinds.ts';
+import { World } from './world.ts';
 
-export function simulationOf(seed: number, trace: Trace | null = null): Pick<Simulation, 'run'> {
-  const isRouted = ['routed', 'hasty'].includes(siteKindOf(seed));
-  if (isRouted) return new RoutedSimulation(seed, trace);
-  return hasBlackout(seed) ? new BlackoutSimulation(seed, trace) : new Simulation(seed, trace);
-}
-
-/** The first of `count` seeds of this kind, at random. */
-export function drawSeed(kind: SiteKind, count: number): number {
-  const million = randomInt(1, 200) * siteKinds.length + siteKinds.indexOf(kind);
-  return million * seedsPerKind + randomInt(1, Math.max(2, seedsPerKind - count));
+/**
+ * @param site a name in `siteKinds`
+ * @throws {Error} The first violation of an invariant.
+ */
+export function runSeed(
+  site: string,
+  seed: number,
+  onTrace: (line: string) => void,
+): Promise<SimulationReport> {
+  const kind = siteKinds[site];
+  if (kind === undefined) throw new TypeError(`${site} is no kind of site`);
+  // Without the name, all kinds would draw the same machines for a seed.
+  const world = new World(crc32(site) + seed, (atMs, source, text) =>
+    onTrace(`${(atMs / 1000).toFixed(3).padStart(8)} ${source.padEnd(9)} ${text}`),
+  );
+  if (kind.isRouted) return new RoutedSimulation(world, kind).run();
+  if (kind.hasBlackout) return new BlackoutSimulation(world, kind).run();
+  return new Simulation(world, kind).run();
 }

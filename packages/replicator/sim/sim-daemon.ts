@@ -173,7 +173,11 @@ export class SimDaemon {
       state: this.state,
       table: this.table,
       hostFacts: async () => ({ wallClockMs: 0, facts: {} }),
-      newId: () => entropy.integer(0, 2 ** 32).toString(16).padStart(16, '0'),
+      newId: () =>
+        entropy
+          .integer(0, 2 ** 32)
+          .toString(16)
+          .padStart(16, '0'),
     };
     if (host.isWitness) return new Witness(options, appliedIndex, common);
     const ports = host.instances.map((instance) => this.#portsOf(instance));
@@ -193,7 +197,9 @@ export class SimDaemon {
       disk: this.#localDisk(pathPorts.wallClockMs),
       steeringKernel: host.plan.routes?.isSteered ? host.steering.open() : null,
       dataPath: simThread(pathPorts, random, {
- cacheSizes: host.plan.cacheSizes ?? defaultSetup.cacheSizes, random: () => entropy.next() }),
+        cacheSizes: host.plan.cacheSizes ?? defaultSetup.cacheSizes,
+        random: () => entropy.next(),
+      }),
       portsOf: (group) => ports[options.groups.findIndex(({ name }) => name === group)]!,
       addresses: {
         current: () => host.addresses(),

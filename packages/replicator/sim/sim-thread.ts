@@ -18,7 +18,11 @@ class SeededPath extends DataPath {
 }
 
 /** A data path as raftwalld runs it: its messages to and from the node take time, and keep their order. */
-export function simThread(ports: Omit<PathPorts, 'post'>, random: Random, setup: PathSetup): PathChannel {
+export function simThread(
+  ports: Omit<PathPorts, 'post'>,
+  random: Random,
+  setup: PathSetup,
+): PathChannel {
   const pipe = <Message>(deliver: (message: Message) => void) => {
     const queue: Message[] = [];
     return (message: Message): void => {

@@ -5,8 +5,9 @@ import { operations } from './operations.ts';
 import { rankFaults } from './rank-faults.ts';
 import { unready, unrecovered } from './recovery.ts';
 import { Site } from './site.ts';
-import { drawLongFaultMs, drawPlan, siteKindOf } from './site-plan.ts';
-import { type Trace, Violation, World } from './world.ts';
+import type { SiteKind } from './site-kinds.ts';
+import { drawLongFaultMs, drawPlan } from './site-plan.ts';
+import { Violation, type World } from './world.ts';
 
 /** After the last fault ends, the cluster has recovered within this time. */
 const recoveryMsMax = 60_000;
@@ -53,13 +54,9 @@ export class Simulation {
   readonly #invariants: Invariants;
   #recoveryMsMax = 0;
 
-  constructor(seed: number, trace: Trace | null = null) {
-    this.#world = new World(seed, trace);
-    const plan = {
-      ...drawPlan(this.#world.random, seed),
-      isSync: siteKindOf(seed) === 'sync',
-    };
-    this.#site = new Site(this.#world, plan, (it) => new Invariants(it));
+  constructor(world: World, kind: SiteKind) {
+    this.#world = world;
+    this.#site = new Site(world, drawPlan(world.random, kind), (it) => new Invariants(it));
     this.#invariants = this.#site.observer as Invariants;
   }
 

@@ -17,6 +17,7 @@ import {
 import type { CacheSizes } from '../src/path/setup.ts';
 import { lossyRules } from './lossy-modes.ts';
 import { simTimeouts } from './sim-kernel.ts';
+import type { SiteKind } from './site-kinds.ts';
 
 /** How a simulated site is set up. */
 export interface SitePlan {
@@ -65,56 +66,15 @@ export interface SitePlan {
   };
 }
 
-/** Each million of seeds has the next kind of site. Hasty sites are routed too. */
-export const siteKinds = ['async', 'sync', 'routed', 'hasty'] as const;
-export type SiteKind = (typeof siteKinds)[number];
-export const seedsPerKind = 1_000_000;
-export const firstSyncSeed = 1_000_001;
-export const firstRoutedSeed = 2_000_001;
-export const firstHastySeed = 3_000_001;
-
-/** In the last tenth of each million of routed or hasty seeds, the firewalls steer. The other kinds have spare links there, and pairs or fast adverts. */
-export const lastTenth = 900_000;
-
-export function siteKindOf(seed: number): SiteKind {
-  return siteKinds[Math.floor((seed - 1) / seedsPerKind) % siteKinds.length]!;
-}
-
-export function isInLastTenth(seed: number): boolean {
-  return (seed - 1) % seedsPerKind >= lastTenth;
-}
-
-/** In the second half of the last three tenths of the kinds with VIPs. */
-export function isReusing(seed: number): boolean {
-  const at = (seed - 1) % seedsPerKind;
-  return ['async', 'sync'].includes(siteKindOf(seed)) && at >= 700_000 && at % 100_000 >= 50_000;
-}
-
-/** The first of those three parts also reuses UDP tuples, and half of its sites have lossy modes. */
-export function isMixed(seed: number): boolean {
-  return isReusing(seed) && (seed - 1) % seedsPerKind < 800_000;
-}
-
-/** In the seventh tenth of each kind, faults outlast the UDP timeouts and the age limits of pending records. */
-export function hasLongFaults(seed: number): boolean {
-  return Math.floor(((seed - 1) % seedsPerKind) / 100_000) === 6;
-}
-
-/** In the sixth tenth of each kind, all machines lose power. */
-export function hasBlackout(seed: number): boolean {
-  return Math.floor(((seed - 1) % seedsPerKind) / 100_000) === 5;
-}
-
-/** A TCP connection of this age survives that. */
+/** A TCP connection of this age survives a blackout. */
 export const restoredAfterMs = 2_000;
 
 export function drawLongFaultMs(random: Random): number {
   return random.between(11_000, random.chance(0.8) ? 30_000 : 80_000);
 }
 
-export function drawRoutedPlan(random: Random, seed: number): SitePlan {
-  const isHasty = siteKindOf(seed) === 'hasty';
-  const isSteered = isInLastTenth(seed) || (hasBlackout(seed) && seed % 2 === 0);
+export function drawRoutedPlan(random: Random, kind: SiteKind): SitePlan {
+  const { isHasty = false, isSteered = false, hasBlackout = false, hasLongFaults = false } = kind;
   const isAsymmetric = random.chance(0.5) && !isSteered;
   const hasPortRanges = random.chance(0.8) || isHasty || isSteered;
   const routes = { isAsymmetric, hasPortRanges, isHasty, isSteered };
@@ -125,21 +85,24 @@ export function drawRoutedPlan(random: Random, seed: number): SitePlan {
     groups: 1,
     masquerades: false,
     routes,
-    hasBlackout: hasBlackout(seed),
-    hasLongFaults: hasLongFaults(seed),
+    hasBlackout,
+    hasLongFaults,
   };
 }
 
 /** In half of the sites, the priorities differ by up to just under one weight. */
-export function drawPlan(random: Random, seed: number): SitePlan {
-  const plan = {
+export function drawPlan(random: Random, kind: SiteKind): SitePlan {
+  const { isSync = false, reusesTuples = false, isMixed = false, hasLongFaults = false } = kind;
+  const plan: SitePlan = {
     ...drawSite(random),
-    reusesTuples: isReusing(seed),
-    hasLongFaults: hasLongFaults(seed),
+    isSync,
+    reusesTuples,
+    hasLongFaults,
+    hasRandomNat: (isMixed || hasLongFaults) && random.chance(0.5),
+    reusesUdp: isMixed,
+    hasLossyModes: isMixed && random.chance(0.5),
   };
-  if (isMixed(seed) || plan.hasLongFaults) Object.assign(plan, { hasRandomNat: seed % 2 === 0 });
-  if (isMixed(seed)) Object.assign(plan, { reusesUdp: true, hasLossyModes: random.chance(0.5) });
-  if (isInLastTenth(seed)) {
+  if (kind.isPairOrFast) {
     const pair = { firewalls: 2, hasWitness: false };
     const fast = { isFast: true, priorities: { fw1: 130, fw2: 102, fw3: 74, fw4: 116, fw5: 88 } };
     return {
@@ -174,7 +137,11 @@ function drawSite(random: Random): SitePlan {
     eventStallMs: random.pick([0, 40]),
     trailingEntries: random.pick([4, 4_096]),
     cacheSizes: {
- commits: drawSize(), newEntries: drawSize(), pendingRecords: drawSize(), deadlines: drawSize() },
+      commits: drawSize(),
+      newEntries: drawSize(),
+      pendingRecords: drawSize(),
+      deadlines: drawSize(),
+    },
   };
 }
 

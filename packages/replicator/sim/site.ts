@@ -1,3 +1,4 @@
+import { crc32 } from 'node:zlib';
 import { type NetworkFaults, SimNetwork } from 'raft-ts/testing';
 import { Clients } from './clients.ts';
 import { VrrpSegment } from './keepalived-model.ts';
@@ -32,6 +33,10 @@ export class Site {
     this.world = world;
     this.plan = plan;
     this.network = new SimNetwork(soundNetwork, world.clock, world.random);
+    this.network.onSend = (message) => {
+      if ('data' in message) this.#addToChecksum(message.data);
+      if ('entries' in message) for (const { data } of message.entries) this.#addToChecksum(data);
+    };
     const length = plan.mode === null ? 0 : plan.groups;
     this.segments = Array.from({ length }, () => new VrrpSegment());
     this.clients = new Clients({
@@ -71,6 +76,10 @@ export class Site {
     const wanted = owners.find(({ instances }) => (instances[group] === announced) !== isStray);
     const owner = wanted ?? owners[0];
     return owner?.conntrack.hasRuleset ? owner : null;
+  }
+
+  #addToChecksum(data: Uint8Array): void {
+    if (data.length > 0) this.world.checksum = crc32(data, this.world.checksum);
   }
 
   #collectGarbage(): void {

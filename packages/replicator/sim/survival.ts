@@ -89,7 +89,8 @@ export class Survival {
       isDaemonLate: connection.openedAtMs < (origin?.lateStartMs ?? -1),
       hasTimedOut: clients.hasTimedOut(connection),
       limits: {
-        'lost: mode': !wasReplicated && Boolean(endpoint.waitMs),
+        'lost: mode none': endpoint.waitMs === Number.POSITIVE_INFINITY,
+        'lost: mode delayed': !wasReplicated && Boolean(endpoint.waitMs),
         'lost: masquerade': !wasReplicated && plan.masquerades && !this.#logged.has(connection),
       },
     });

@@ -8,7 +8,7 @@ export class Violation extends Error {
 }
 
 /** Receives what happens, one line at a time. */
-export type Trace = (atMs: number, source: string, text: string) => void;
+type Trace = (atMs: number, source: string, text: string) => void;
 
 const pollMs = 100;
 
@@ -22,6 +22,8 @@ export class World {
   readonly trace: ((source: string, text: string) => void) | null;
   /** Rare things that happened in this run. */
   readonly coverage = new Set<string>();
+  /** Of the data that the members have sent. Equal traces then mean equal ids too. */
+  checksum = 0;
   #failure: unknown = null;
   /** Work that waits for turns of the real event loop. Virtual time stops meanwhile. */
   #realWork = 0;
@@ -97,6 +99,7 @@ export class World {
     // Node.js reports unhandled rejections only now.
     await new Promise(setImmediate);
     process.off('unhandledRejection', fail);
+    this.trace?.('site', `checksum of the messages: ${this.checksum}`);
     if (this.#failure !== null) throw this.#failure;
   }
 

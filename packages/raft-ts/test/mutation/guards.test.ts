@@ -57,11 +57,14 @@ describe('removal of a guard is caught', { timeout: 10 * patienceMs }, () => {
     console.log(['bug  guard that was removed, and what fails then', ...table].join('\n'));
   });
 
-  it.each(bugs.map((bug) => ({ bug })))('B$bug passes while nothing is removed', async ({ bug }) => {
-    const { failed, passed } = await run(bug, patienceMs);
-    expect(failed).toEqual([]);
-    expect(passed).toBeGreaterThan(0);
-  });
+  it.each(bugs.map((bug) => ({ bug })))(
+    'B$bug passes while nothing is removed',
+    async ({ bug }) => {
+      const { failed, passed } = await run(bug, patienceMs);
+      expect(failed).toEqual([]);
+      expect(passed).toBeGreaterThan(0);
+    },
+  );
 
   it.each(guards)('B$bug fails without: $guard', async (guard) => {
     without(guard);

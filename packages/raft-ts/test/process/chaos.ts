@@ -1,15 +1,16 @@
 import { afterEach, expect, it } from 'vitest';
 import { Random } from '../../src/testing/random.ts';
+import { firstSeedOf, testSize } from '../sim/test-size.ts';
 import { expectLinearizable } from './expect-linearizable.ts';
 import { KvCluster } from './kv-cluster.ts';
 import { KvWorkload } from './kv-workload.ts';
 import { Nemesis } from './nemesis.ts';
-import { schedule } from './schedule.ts';
+import { missingScenarios, schedule } from './schedule.ts';
 
-const isLong = process.env['RAFTWALL_TEST_LONG'] === '1';
-/** Of both clusters together; 500 on the long run. */
-const kills = Number(process.env['RAFT_PROCESS_KILLS'] ?? (isLong ? 500 : 20));
-const seed = Number(process.env['RAFT_PROCESS_SEED'] ?? 1);
+/** Of both clusters together. */
+const killCounts = { gate: 20, long: 120, nightly: 500 };
+const kills = Number(process.env['RAFT_PROCESS_KILLS'] ?? killCounts[testSize]);
+const seed = Number(process.env['RAFT_PROCESS_SEED'] ?? firstSeedOf('RAFT_PROCESS_SEED'));
 const clients = ['a', 'b', 'c', 'd', 'e'];
 /** The run ends by count; this only ends one that hangs. */
 const killMsMax = 20_000;
@@ -28,6 +29,7 @@ export function testChaos(size: number, share: number): void {
       const words = ['--snapshot-entries', '100', '--segment-bytes', '32768'];
       cluster = await KvCluster.start({ size, words });
       const steps = schedule(random, cluster.ids, wanted);
+      if (seed === 1 && kills >= killCounts.long) expect(missingScenarios(steps, size)).toEqual([]);
       const workload = new KvWorkload(cluster, random);
       const nemesis = new Nemesis(cluster, workload, random);
       const running = clients.map((name) => workload.runClient(name));

@@ -3,9 +3,11 @@ import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { Random } from '../../src/testing/random.ts';
+import { firstSeedOf, testSize } from '../sim/test-size.ts';
 import { KvCluster, retryMs } from './kv-cluster.ts';
 
-const rounds = process.env['RAFTWALL_TEST_LONG'] === '1' ? 60 : 12;
+const rounds = { gate: 12, long: 24, nightly: 60 }[testSize];
+const seed = Number(process.env['RAFT_PROCESS_SEED'] ?? firstSeedOf('RAFT_PROCESS_SEED'));
 const valuesPerRound = 5;
 /** For two of three members to elect one of them, or not. */
 const electionMsMax = 3000;
@@ -17,7 +19,7 @@ interface Damage {
 }
 
 describe('one of three members has a damaged file', () => {
-  const random = new Random(20);
+  const random = new Random(20 * seed);
   const seen = { refused: 0, started: 0 };
   const values = new Map<string, string>();
   let cluster: KvCluster;

@@ -52,6 +52,25 @@ export function killsIn({ process }: Step): number {
   return process.againMs === null ? victims : 2 * victims;
 }
 
+/** What a schedule for `size` members can have, and these steps lack. */
+export function missingScenarios(steps: readonly Step[], size: number): string[] {
+  const seen = new Set<string>();
+  for (const { network, process } of steps) {
+    if (network !== null) seen.add(network.kind);
+    seen.add(process.kind);
+    if (process.kind !== 'kill') continue;
+    seen.add(`kill ${process.victims === 'leader' ? 'leader' : process.victims.length}`);
+    if (process.againMs !== null) seen.add('kill in the start');
+    if (process.operationsWhileDown > 0) seen.add('operations while down');
+  }
+  const minority = (size - 1) / 2;
+  const kills = ['leader', 1, minority, minority + 1, size, 'in the start'].map(
+    (it) => `kill ${it}`,
+  );
+  const wanted = ['cut', 'block', 'delay', 'pause', 'operations while down', ...kills];
+  return wanted.filter((name) => !seen.has(name));
+}
+
 function kill(random: Random, ids: readonly string[]): ProcessFault {
   return {
     kind: 'kill',

@@ -1,38 +1,35 @@
-import type { SwarmOptions } from '../../src/testing/swarm.ts';
 import { guards } from '../mutation/guards.ts';
 import type { Patch } from './compiled-sources.ts';
+import type { Defect } from './defect-search.ts';
 
 /** A rule of the library, how to break it, and what the simulator must say then. */
-export interface BrokenRule {
+interface BrokenRule extends Defect {
   readonly rule: string;
-  readonly patches: readonly Patch[];
-  /** So many seeds must be enough: several times what it took when this was written. */
-  readonly seedsMax: number;
-  readonly found: RegExp;
-  /** Runs that can see it; as the seed draws when absent. */
-  readonly choice?: SwarmOptions['choice'];
 }
 
+type BrokenGuard = readonly [guard: string, seed: number, seedsMax: number, found: RegExp];
+
 /** The guards that keep known bugs away, by their names in `test/mutation/guards.ts`. */
-const brokenGuards: readonly (readonly [guard: string, seedsMax: number, found: RegExp])[] = [
-  ['a vote answer waits until it is durable', 20, /names term|vote that is not durable/],
-  ['a vote request waits until the own vote is durable', 20, /names term/],
-  ['commit only what the request vouches for', 20, /commit beyond the log|committed/],
-  ['a conflict cuts the tail', 40, /appended entry is not the next one|log matching/],
-  ['a failed append stops the member', 60, /durable|gap before entry/],
-  ['an acknowledgement waits until its entries are durable', 20, /before it is durable/],
-  ['the leader counts itself when its append is done', 20, /without a majority/],
+const brokenGuards: readonly BrokenGuard[] = [
+  ['a vote answer waits until it is durable', 1, 20, /names term|vote that is not durable/],
+  ['a vote request waits until the own vote is durable', 1, 20, /names term/],
+  ['commit only what the request vouches for', 1, 20, /commit beyond the log|committed/],
+  ['a conflict cuts the tail', 1, 40, /appended entry is not the next one|log matching/],
+  ['a failed append stops the member', 1, 60, /durable|gap before entry/],
+  ['an acknowledgement waits until its entries are durable', 1, 20, /before it is durable/],
+  ['the leader counts itself when its append is done', 1, 20, /without a majority/],
   [
     'no change before the former one is committed',
+    1,
     600,
     /committed|majority|leader completeness|out of order|election safety|no agreement/,
   ],
-  ['every leader leaves a committed joint configuration', 60, /no agreement/],
-  ['both halves of a joint configuration', 60, /without a majority|committed|leader/],
-  ['a majority is more than half', 60, /without a majority|committed|leader/],
-  ['learners do not count', 120, /without a majority|committed/],
-  ['other first members are refused', 40, /election safety|committed|without a majority|leader/],
-  ['a read round waits for a commit of the own term', 120, /not linearizable|stale read/],
+  ['every leader leaves a committed joint configuration', 1, 60, /no agreement/],
+  ['both halves of a joint configuration', 1, 60, /without a majority|committed|leader/],
+  ['a majority is more than half', 1, 60, /without a majority|committed|leader/],
+  ['learners do not count', 1, 120, /without a majority|committed/],
+  ['other first members are refused', 1, 40, /election safety|committed|without a majority|leader/],
+  ['a read round waits for a commit of the own term', 1, 120, /not linearizable|stale read/],
 ];
 
 const patch = (file: string, from: string, to: string): Patch => ({ file: `${file}.ts`, from, to });
@@ -43,6 +40,7 @@ const ownRules: readonly BrokenRule[] = [
     patches: [
       patch('core/state', '(entryTerm, leaderTerm) => entryTerm === leaderTerm', '() => true'),
     ],
+    seed: 1,
     seedsMax: 1_500,
     found: /leader completeness|committed entries change|state machine safety|committed entry/,
     choice: { disk: false, membership: false },
@@ -56,6 +54,7 @@ const ownRules: readonly BrokenRule[] = [
         'return true;',
       ),
     ],
+    seed: 1,
     seedsMax: 20,
     found: /voted for|vote that is not durable|election safety/,
   },
@@ -73,12 +72,14 @@ const ownRules: readonly BrokenRule[] = [
         'answer(state, message, isFree);',
       ),
     ],
+    seed: 1,
     seedsMax: 120,
     found: /leader completeness|committed/,
   },
   {
     rule: 'nobody helps to replace a leader that is heard',
     patches: [patch('core/voter', ' || isSticky(state, message);', ';')],
+    seed: 1,
     seedsMax: 400,
     found: /replaced without cause/,
   },
@@ -91,6 +92,7 @@ const ownRules: readonly BrokenRule[] = [
         'false',
       ),
     ],
+    seed: 1,
     seedsMax: 40,
     found: /replaced without cause/,
   },
@@ -100,18 +102,21 @@ const ownRules: readonly BrokenRule[] = [
       patch('core/candidate', "message.tornLog ? 'granted-torn' : 'granted'", "'granted'"),
       patch('core/candidate', "state.isVoteRestricted ? 'granted-torn' : 'granted'", "'granted'"),
     ],
+    seed: 1,
     seedsMax: 200,
     found: /leader completeness|committed/,
   },
   {
     rule: 'a torn member starts in a new term (L3)',
     patches: [patch('core/state', 'this.term++;', '')],
+    seed: 1,
     seedsMax: 400,
     found: /voted for|committed|leader completeness|no agreement/,
   },
   {
     rule: 'a footer that arrives before its group is a torn write (L3)',
     patches: [patch('storage/segment-scan', 'this.#mayBeTorn(footer)', 'false')],
+    seed: 1,
     seedsMax: 400,
     found: /a whole footer follows/,
     choice: { disk: true, rollback: true },
@@ -122,6 +127,7 @@ const ownRules: readonly BrokenRule[] = [
       patch('core/progress', 'this.match = 0;', ''),
       patch('core/rollback', 'state.now >= state.resendDueTick', 'false'),
     ],
+    seed: 1,
     seedsMax: 60,
     found: /no agreement/,
     choice: { disk: false, rollback: true },
@@ -129,6 +135,7 @@ const ownRules: readonly BrokenRule[] = [
   {
     rule: 'the vote is restricted after a start, which may follow a rollback (L6)',
     patches: [patch('core/state', 'options.rollbackWaitTicks ?? 0', '0')],
+    seed: 1,
     seedsMax: 600,
     found: /leader completeness|committed|voted for/,
     choice: { disk: false, rollback: true },
@@ -143,12 +150,14 @@ const ownRules: readonly BrokenRule[] = [
       ),
     ],
     choice: { disk: false, membership: false },
+    seed: 1,
     seedsMax: 1_000,
     found: /not linearizable|stale read/,
   },
   {
     rule: 'a proposal that comes twice is taken once',
     patches: [patch('node/requests', 'if (!this.#inbox.admits(from, requestId)) return;', '')],
+    seed: 1,
     seedsMax: 40,
     found: /in the log twice|overtook/,
   },
@@ -161,6 +170,7 @@ const ownRules: readonly BrokenRule[] = [
         'await dataSyncAsync(fileSystem, log.segments.at(-1)!.file);',
       ),
     ],
+    seed: 1,
     seedsMax: 600,
     found: /forgot its durable entry|is damaged|was synced, but/,
     choice: { disk: true },
@@ -174,6 +184,7 @@ const ownRules: readonly BrokenRule[] = [
         '',
       ),
     ],
+    seed: 1,
     seedsMax: 60,
     found: /forgot its durable term or vote/,
     choice: { disk: true },
@@ -187,22 +198,20 @@ const ownRules: readonly BrokenRule[] = [
         '((done: (error: null) => void) => done(null))((syncError: Error | null) => {',
       ),
     ],
+    seed: 1,
     seedsMax: 120,
     found: /forgot its durable entry|is damaged|was synced, but/,
     choice: { disk: true },
   },
 ];
 
-function ofGuard(name: string, seedsMax: number, found: RegExp): BrokenRule {
+function ofGuard([name, seed, seedsMax, found]: BrokenGuard): BrokenRule {
   const guard = guards.find((other) => other.guard === name);
   if (guard === undefined) throw new Error(`test/mutation/guards.ts has no guard: ${name}`);
   const patches = guard.edits.map(({ file, find, replace }) => {
     return { file: file.replace(/^src\//, ''), from: find, to: replace };
   });
-  return { rule: `B${guard.bug} ${name}`, patches, seedsMax, found };
+  return { rule: `B${guard.bug} ${name}`, patches, seed, seedsMax, found };
 }
 
-export const brokenRules: readonly BrokenRule[] = [
-  ...ownRules,
-  ...brokenGuards.map(([name, seedsMax, found]) => ofGuard(name, seedsMax, found)),
-];
+export const brokenRules: readonly BrokenRule[] = [...ownRules, ...brokenGuards.map(ofGuard)];

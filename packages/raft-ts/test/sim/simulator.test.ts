@@ -1,9 +1,8 @@
+import { type SimulationReport, Simulator, type SimulatorOptions } from 'raft-ts/testing';
 import { describe, expect, it } from 'vitest';
-import {
-  type SimulationReport,
-  Simulator,
-  type SimulatorOptions,
-} from '../../src/testing/simulator.ts';
+import { traceOfProcess } from './replay.ts';
+
+const program = new URL('../../dist/testing/simulate.js', import.meta.url);
 
 /** Seeds that once failed, and what they failed by. */
 const regressions: readonly (readonly [options: SimulatorOptions, found: string])[] = [
@@ -27,10 +26,12 @@ async function traceOf(seed: number, disk: boolean): Promise<readonly string[]> 
 }
 
 describe('simulator', () => {
-  it.each([false, true])('gives the same run for the same seed, on disk: %s', async (disk) => {
+  it.each([false, true])('gives the same run in any process, on disk: %s', async (disk) => {
     const first = await traceOf(7, disk);
     expect(first.length).toBeGreaterThan(100);
     expect(await traceOf(7, disk)).toEqual(first);
+    const args = ['--seed', '7', '--disk', disk ? 'yes' : 'no'];
+    expect(await traceOfProcess(program, args)).toEqual(first);
   });
 
   it('gives another run for another seed', async () => {

@@ -1,11 +1,14 @@
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { availableParallelism } from 'node:os';
+import { describe, expect, it } from 'vitest';
+import { saveTraces } from '../../src/testing/failure-traces.ts';
 import { faultKinds } from '../../src/testing/fault-plan.ts';
 import { Swarm } from '../../src/testing/swarm.ts';
 import { describeCoverage, type SwarmTally } from '../../src/testing/swarm-tally.ts';
-import { CompiledSources } from './compiled-sources.ts';
+import { firstSeedOf, testSize } from './test-size.ts';
 
-const isLong = process.env['RAFTWALL_TEST_LONG'] === '1';
-const seeds = Number(process.env['RAFT_SIM_SEEDS'] ?? (isLong ? 10_000 : 100));
+const seedCounts = { gate: 100, long: 3_000, nightly: 10_000 };
+const seeds = Number(process.env['RAFT_SIM_SEEDS'] ?? seedCounts[testSize]);
+const worker = new URL('../../dist/testing/sim-worker.js', import.meta.url);
 
 /** What must occur besides the faults, so that the runs are known to go where it hurts. */
 const events = [
@@ -48,17 +51,12 @@ function say(tally: SwarmTally, elapsedMs: number): void {
   console.log(`simulator: ${tally.seeds} of ${seeds} seeds, ${(elapsedMs / 1000).toFixed(0)} s`);
 }
 
-describe('swarm of simulations', () => {
-  let sources: CompiledSources;
-  beforeAll(async () => {
-    sources = await CompiledSources.make();
-  });
-  afterAll(() => sources.remove());
-
+describe('swarm of simulations', { timeout: 600_000 + 1_000 * seeds }, () => {
   it(`holds every property, heals and is linearizable in ${seeds} seeds`, async () => {
+    const firstSeed = firstSeedOf('Raft simulator');
     const swarm = new Swarm(
-      { firstSeed: 1, seeds, minutes: null, workers: 2 },
-      { worker: sources.url('testing/sim-worker.ts'), onProgress: say },
+      { firstSeed, seeds, minutes: null, workers: availableParallelism(), failuresMax: seeds },
+      { worker, onProgress: say },
     );
     const tally = await swarm.run();
     const { failures, totals, seedsWith } = tally;
@@ -66,8 +64,7 @@ describe('swarm of simulations', () => {
     console.log(`simulator: totals ${JSON.stringify(totals)}`);
     console.log(`simulator: slowest recovery ${tally.healedAfterMsMax} virtual ms`);
     console.log(`simulator: seeds with ${describeCoverage(tally)}`);
-    // Replay: npm run simulate -- --seed N
-    expect(failures).toEqual([]);
+    expect(saveTraces('raft', failures), 'npm run simulate -- --seed N replays a seed').toEqual([]);
     expect(tally.seeds).toBe(seeds);
     // A history that was given up undecided proves nothing.
     expect(totals.undecided).toBe(0);

@@ -62,7 +62,10 @@ class Notes {
   get({ hash, words, length }: FlowKeyProbe): number {
     const own = this.#words;
     for (let at = this.#first(hash); own[at] !== 0; at = (at + 2) % own.length) {
-      if (((own[at]! ^ hash) & ~3) === 0 && own[at + 1] === keyHashes.second.words(words, 0, length))
+      if (
+        ((own[at]! ^ hash) & ~3) === 0 &&
+        own[at + 1] === keyHashes.second.words(words, 0, length)
+      )
         return own[at]! & 3;
     }
     return 0;

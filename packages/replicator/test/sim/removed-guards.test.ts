@@ -1,30 +1,16 @@
-import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
-import { Swarm } from 'raft-ts/testing';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, it } from 'vitest';
 import { CompiledSources } from '../../../raft-ts/test/sim/compiled-sources.ts';
+import { DefectSearch } from '../../../raft-ts/test/sim/defect-search.ts';
 import { removedGuards } from './removed-guards.ts';
 
-let sources: CompiledSources;
+let search: DefectSearch;
 beforeAll(async () => {
-  sources = await CompiledSources.make(join(import.meta.dirname, '../..'), ['src', 'sim']);
-}, 120_000);
-afterAll(() => sources.remove());
+  const sources = await CompiledSources.make(join(import.meta.dirname, '../..'), ['src', 'sim']);
+  search = new DefectSearch(sources, 'sim/sim-worker.ts');
+}, 300_000);
+afterAll(() => search.close());
 
-it.each(removedGuards)(
-  'the simulator fails without this: $guard',
-  async ({ guard, patches, found, firstSeed = 1 }) => {
-    const options = {
-      firstSeed,
-      seeds: 3_000,
-      minutes: null,
-      workers: availableParallelism(),
-    };
-    const worker = sources.url('sim/sim-worker.ts');
-    const { failures } = await sources.withPatches(patches, () =>
-      new Swarm(options, { worker }).run(),
-    );
-    console.log(`${guard}: seed ${failures[0]?.seed}: ${failures[0]?.message}`);
-    expect(failures[0]?.message).toMatch(found);
-  },
+it.each(removedGuards)('the simulator fails without this: $guard', ({ guard, site, ...defect }) =>
+  search.expectFound(guard, { ...defect, scenario: site, seedsMax: 3_000 }),
 );

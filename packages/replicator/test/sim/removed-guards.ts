@@ -1,12 +1,10 @@
 import type { Patch } from '../../../raft-ts/test/sim/compiled-sources.ts';
-import { firstHastySeed, firstRoutedSeed, firstSyncSeed } from '../../sim/site-plan.ts';
+import type { Defect } from '../../../raft-ts/test/sim/defect-search.ts';
 
-export interface RemovedGuard {
+interface RemovedGuard extends Pick<Defect, 'patches' | 'found' | 'seed'> {
   readonly guard: string;
-  readonly patches: readonly Patch[];
-  /** The invariant that breaks. */
-  readonly found: RegExp;
-  readonly firstSeed?: number;
+  /** The kind of site; `async` when absent. */
+  readonly site?: string;
 }
 
 const patch = (file: string, from: string, to = ''): Patch => ({ file: `src/${file}`, from, to });
@@ -19,6 +17,7 @@ export const removedGuards: readonly RemovedGuard[] = [
       patch('role/readiness.ts', 'state.activeHasGap ? otherActiveOf', 'false ? otherActiveOf'),
     ],
     found: /readiness|survival/,
+    seed: 1,
   },
   {
     guard: 'a node is ready only when its kernel has caught up',
@@ -26,6 +25,7 @@ export const removedGuards: readonly RemovedGuard[] = [
       patch('role/readiness.ts', 'isDone = facts.kernelIndex >= readiness.index', 'isDone = true'),
     ],
     found: /readiness/,
+    seed: 1,
   },
   {
     guard: "a MASTER's kernel is only added to",
@@ -38,6 +38,7 @@ export const removedGuards: readonly RemovedGuard[] = [
       ),
     ],
     found: /forwarding|no return|survival/,
+    seed: 1,
   },
   {
     guard: 'a promotion injects what the kernel lacks',
@@ -47,7 +48,8 @@ export const removedGuards: readonly RemovedGuard[] = [
       patch('table/resync/active-scan.ts', '!(flags & SlotFlag.seenInKernel) &&', 'false &&'),
     ],
     found: /survival/,
-    firstSeed: firstSyncSeed,
+    site: 'sync',
+    seed: 1,
   },
   {
     guard: 'a promotion does not restore what has ended in this kernel',
@@ -59,6 +61,7 @@ export const removedGuards: readonly RemovedGuard[] = [
       ),
     ],
     found: /no return/,
+    seed: 1,
   },
   {
     guard: 'flows that the kernel destroys with an address have not ended',
@@ -66,11 +69,13 @@ export const removedGuards: readonly RemovedGuard[] = [
       patch('table/capture/destroys.ts', 'if (isSuspectDestroy(flow, portId))', 'if (false)'),
     ],
     found: /survival|forwarding/,
+    seed: 1,
   },
   {
     guard: 'a former MASTER hands over the flows that only it has',
     patches: [patch('path/plan-end.ts', 'return livesOn(wanted, entry, role)', 'return false')],
     found: /survival|the table lacks/,
+    seed: 1,
   },
   {
     guard: 'the log refuses batches of a former epoch',
@@ -82,11 +87,13 @@ export const removedGuards: readonly RemovedGuard[] = [
       ),
     ],
     found: /one writer/,
+    seed: 1,
   },
   {
     guard: 'a batch that was dropped is sent again',
     patches: [patch('table/capture/outbox.ts', "batch.state = 'again';")],
     found: /recovery|readiness|survival/,
+    seed: 1,
   },
   {
     guard: 'a fenced MASTER activates when the epoch is free',
@@ -94,50 +101,55 @@ export const removedGuards: readonly RemovedGuard[] = [
       patch('role/step.ts', 'return mayClaim && !isTaken ? claim(turn) : null;', 'return null;'),
     ],
     found: /recovery/,
+    seed: 1,
   },
-  ...[
-    [
-      'a planned move waits until keepalived has noticed a dead standby',
-      'role/contact.ts',
-      'noticedMs = 6_000',
-      'noticedMs = 0',
-    ],
-    [
-      'an isolated MASTER loses to one with a quorum',
-      'role/rank.ts',
-      'isSilent ? TrackAge.old',
-      'false ? TrackAge.old',
-    ],
-    [
-      'a MASTER keeps its value without a quorum',
-      'role/rank.ts',
-      'offered, state.trackValue, Number(hasWon)',
-      'offered',
-    ],
-    [
-      'standbys step back for a silent MASTER',
-      'role/readiness.ts',
-      'state.contact.isLost ||',
-      'state.isCutOff ||',
-    ],
-    [
-      'a standby that is behind ranks below a silent MASTER',
-      'role/rank.ts',
-      'wasFresh && isNext(turn)',
-      'true',
-    ],
-    ["the MASTER's liveness script fails last", 'role/rank.ts', 'ahead: -2_500', 'ahead: 0'],
-    [
-      'a failed check moves the VIPs although no standby is ready',
-      'role/rank.ts',
-      'if (hasFailedCheck(turn))',
-      'if (false)',
-    ],
-  ].map(([guard, file, from, to]) => ({ guard, patches: [patch(file, from, to)], found: /rank/ })),
+  {
+    guard: 'a planned move waits until keepalived has noticed a dead standby',
+    patches: [patch('role/contact.ts', 'noticedMs = 6_000', 'noticedMs = 0')],
+    found: /rank/,
+    seed: 1,
+  },
+  {
+    guard: 'an isolated MASTER loses to one with a quorum',
+    patches: [patch('role/rank.ts', 'isSilent ? TrackAge.old', 'false ? TrackAge.old')],
+    found: /rank/,
+    seed: 1,
+  },
+  {
+    guard: 'a MASTER keeps its value without a quorum',
+    patches: [patch('role/rank.ts', 'offered, state.trackValue, Number(hasWon)', 'offered')],
+    found: /rank/,
+    seed: 1,
+  },
+  {
+    guard: 'standbys step back for a silent MASTER',
+    patches: [patch('role/readiness.ts', 'state.contact.isLost ||', 'state.isCutOff ||')],
+    found: /rank/,
+    seed: 1,
+  },
+  {
+    guard: 'a standby that is behind ranks below a silent MASTER',
+    patches: [patch('role/rank.ts', 'wasFresh && isNext(turn)', 'true')],
+    found: /rank/,
+    seed: 1,
+  },
+  {
+    guard: "the MASTER's liveness script fails last",
+    patches: [patch('role/rank.ts', 'ahead: -2_500', 'ahead: 0')],
+    found: /rank/,
+    seed: 1,
+  },
+  {
+    guard: 'a failed check moves the VIPs although no standby is ready',
+    patches: [patch('role/rank.ts', 'if (hasFailedCheck(turn))', 'if (false)')],
+    found: /rank/,
+    seed: 1,
+  },
   {
     guard: 'a witness passes leadership on',
     patches: [patch('role/placement.ts', '=== 0 ? leadershipToFirewall(turn)', '=== 0 ? null')],
     found: /recovery/,
+    seed: 1,
   },
   {
     guard: 'a standby deletes the entries that the table lacks',
@@ -149,6 +161,7 @@ export const removedGuards: readonly RemovedGuard[] = [
       ),
     ],
     found: /recovery/,
+    seed: 1,
   },
   {
     guard: 'a touch does not hide a missing flow from a resync',
@@ -160,6 +173,7 @@ export const removedGuards: readonly RemovedGuard[] = [
       ),
     ],
     found: /readiness/,
+    seed: 1,
   },
   {
     guard: 'a resync that a snapshot interrupts proves nothing',
@@ -172,6 +186,7 @@ export const removedGuards: readonly RemovedGuard[] = [
       patch('table/inject/applier.ts', 'changes === this.#modeChanges', 'changes === this.#mode'),
     ],
     found: /readiness/,
+    seed: 1,
   },
   {
     guard: 'a former MASTER proves its readiness again',
@@ -179,6 +194,7 @@ export const removedGuards: readonly RemovedGuard[] = [
       patch('role/outputs.ts', "if (state.readiness.name !== 'ready') resetReadiness(turn);"),
     ],
     found: /readiness/,
+    seed: 1,
   },
   {
     guard: 'a second MASTER does not become ready',
@@ -188,18 +204,21 @@ export const removedGuards: readonly RemovedGuard[] = [
       { file: 'sim/simulation.ts', from: 'first = random.pick(names)', to: "first = 'split-vrrp'" },
     ],
     found: /readiness/,
-    firstSeed: 964_750_001,
+    site: 'async-mixed',
+    seed: 1,
   },
   {
     guard: 'a standby creates new flows before they are committed',
     patches: [patch('path/peer-records.ts', '!options.applier.writesKernel ||', 'true ||')],
     found: /survival|the table lacks/,
+    seed: 1,
   },
   {
     guard: 'a standby reports the flows that it forwards',
     patches: [patch('path/local-events.ts', 'portId === 0 &&', 'false &&')],
     found: /forwarding|survival|recovery|no return/,
-    firstSeed: firstRoutedSeed,
+    site: 'routed',
+    seed: 1,
   },
   {
     guard: 'the firewall that saw the SYN leaves SYN_SENT before the SYN-ACK passes',
@@ -208,7 +227,8 @@ export const removedGuards: readonly RemovedGuard[] = [
       patch('path/arrivals.ts', 'awaited.size > 0 &&', 'false &&'),
     ],
     found: /opening/,
-    firstSeed: firstRoutedSeed,
+    site: 'routed',
+    seed: 1,
   },
   {
     guard: 'a flow with SNAT claims its port on all firewalls before its first reply passes',
@@ -217,30 +237,35 @@ export const removedGuards: readonly RemovedGuard[] = [
       patch('path/plan-record.ts', 'verdict: Verdict.clashed', 'verdict: Verdict.taken'),
     ],
     found: /delivery|forwarding/,
-    firstSeed: firstRoutedSeed,
+    site: 'routed',
+    seed: 1,
   },
   {
     guard: 'a commit changes only its own generation',
     patches: [patch('path/commits.ts', 'else if (!known.isLogged) continue;')],
     found: /opening|forwarding|survival|recovery|no return/,
-    firstSeed: firstHastySeed,
+    site: 'hasty',
+    seed: 1,
   },
   {
     guard: 'a held reply waits for the kernels or the commit',
     patches: [patch('path/sync-replies.ts', 'takenBy.includes(id)', 'true')],
     found: /sync/,
-    firstSeed: firstSyncSeed,
+    site: 'sync',
+    seed: 1,
   },
   {
     guard: "a held flow is looked up after the kernel's earlier events",
     patches: [patch('path/rounds.ts', 'await readEvents(ports.kernel, ports.clock);')],
     found: /survival|sync|no return/,
-    firstSeed: firstSyncSeed,
+    site: 'sync',
+    seed: 1,
   },
   {
     guard: 'a successor keeps the connections that it has in SYN_RECV',
     patches: [patch('path/hold.ts', 'if (mayBeEstablished)', 'if (false)')],
     found: /survival/,
-    firstSeed: firstSyncSeed,
+    site: 'sync',
+    seed: 1,
   },
 ];

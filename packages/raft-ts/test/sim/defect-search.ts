@@ -1,0 +1,63 @@
+import { availableParallelism } from 'node:os';
+import type { Worker } from 'node:worker_threads';
+import { expect } from 'vitest';
+import { Swarm, type SwarmOptions } from '../../src/testing/swarm.ts';
+import type { SwarmFailure } from '../../src/testing/swarm-tally.ts';
+import type { CompiledSources, Patch } from './compiled-sources.ts';
+
+/** A defect that is made on purpose. */
+export interface Defect extends Pick<SwarmOptions, 'choice' | 'scenario'> {
+  readonly patches: readonly Patch[];
+  /** The message of the check that fails. */
+  readonly found: RegExp;
+  /** The seed that found it last. */
+  readonly seed: number;
+  /** If that seed no longer does, one of the seeds up to this one has to. */
+  readonly seedsMax: number;
+}
+
+/** Shows that a simulator finds defects. */
+export class DefectSearch {
+  readonly #sources: CompiledSources;
+  readonly #worker: URL;
+  /** Threads that have loaded the sources without a defect. */
+  readonly #sound: Worker[] = [];
+
+  constructor(sources: CompiledSources, workerFile: string) {
+    this.#sources = sources;
+    this.#worker = sources.url(workerFile);
+  }
+
+  async expectFound(name: string, defect: Defect): Promise<void> {
+    const failure = await this.#sources.withPatches(defect.patches, () => this.#find(defect));
+    expect(failure?.message).toMatch(defect.found);
+    const { seed } = failure!;
+    if (seed !== defect.seed) console.log(`${name}: change its seed to ${seed}`);
+    const control = await this.#run(defect, seed, 1, this.#sound);
+    expect(control?.message, `seed ${seed} without the defect`).toBeUndefined();
+  }
+
+  async close(): Promise<void> {
+    await Promise.all(this.#sound.map((worker) => worker.terminate()));
+    await this.#sources.remove();
+  }
+
+  async #find(defect: Defect): Promise<SwarmFailure | undefined> {
+    const failure = await this.#run(defect, defect.seed, 1);
+    if (failure !== undefined && defect.found.test(failure.message)) return failure;
+    return await this.#run(defect, 1, defect.seedsMax);
+  }
+
+  /** @returns the failure with the lowest seed */
+  async #run(
+    { choice, scenario }: Defect,
+    firstSeed: number,
+    seeds: number,
+    idle?: Worker[],
+  ): Promise<SwarmFailure | undefined> {
+    const workers = Math.min(seeds, availableParallelism());
+    const options = { firstSeed, seeds, minutes: null, workers, choice, scenario };
+    const { failures } = await new Swarm(options, { worker: this.#worker, idle }).run();
+    return failures[0];
+  }
+}

@@ -1,0 +1,55 @@
+import type { SwarmTally } from 'raft-ts/testing';
+import { matrixFaults, otherFaults } from '../../sim/dist/sim/faults.js';
+import { operations } from '../../sim/dist/sim/operations.js';
+import { rankFaults } from '../../sim/dist/sim/rank-faults.js';
+
+/** By kind of site: what has to occur in its seeds. */
+const scenarios: Readonly<Record<string, readonly string[]>> = {
+  async: [
+    ...Object.keys({ ...matrixFaults, ...otherFaults, ...rankFaults, ...operations }),
+    'mode follow',
+    'mode lead',
+    'mode strict',
+    'two groups',
+    'witness',
+    'overlapping faults',
+    'snapshot installed',
+    'preemption',
+    'returned: missed close',
+  ],
+  'async-pair': ['pair', 'declared gone', 'changed link', 'fast adverts', 'overlapping faults'],
+  'async-reuse': ['reused tuples'],
+  'async-mixed': ['reused UDP tuples', 'lossy modes', 'stray entry'],
+  'async-long-faults': ['long faults'],
+  'async-blackout': [
+    '1 members',
+    '2 members',
+    '3 members',
+    'open and ended connections',
+    'stale disk',
+    'clock behind',
+    'long outage',
+  ],
+  sync: [
+    'reply held for the kernels',
+    'reply held until the commit',
+    'reply released unprotected',
+    'established connection is half open',
+  ],
+  routed: ['asymmetric paths', 'symmetric paths', 'no VRRP', 'mode follow', 'power-loss'],
+  'routed-steered': [
+    'overlapping faults',
+    'cut-data-link',
+    'reloaded-ruleset',
+    'lost-quorum',
+    'drain',
+  ],
+  'routed-blackout': ['blackout'],
+};
+
+/** The rarest occur in about one seed of a hundred. */
+const shareMin = 0.005;
+
+export function missingScenarios(site: string, { seeds, seedsWith }: SwarmTally): string[] {
+  return (scenarios[site] ?? []).filter((name) => (seedsWith[name] ?? 0) < shareMin * seeds);
+}
