@@ -3,7 +3,7 @@ import type { SwarmChunk } from './swarm.ts';
 import { emptyTally, type SwarmTally } from './swarm-tally.ts';
 
 /** One seed of a chunk. */
-export interface SwarmRun extends Pick<SwarmChunk, 'choice' | 'scenario'> {
+interface SwarmRun extends Pick<SwarmChunk, 'choice' | 'scenario'> {
   readonly seed: number;
   readonly onTrace: (line: string) => void;
 }

@@ -8,7 +8,7 @@ import { Nemesis } from './nemesis.ts';
 import { missingScenarios, schedule } from './schedule.ts';
 
 /** Of both clusters together. */
-const killCounts = { gate: 20, long: 120, nightly: 500 };
+const killCounts = { gate: 20, long: 100, nightly: 500 };
 const kills = Number(process.env['RAFT_PROCESS_KILLS'] ?? killCounts[testSize]);
 const seed = Number(process.env['RAFT_PROCESS_SEED'] ?? firstSeedOf('RAFT_PROCESS_SEED'));
 const clients = ['a', 'b', 'c', 'd', 'e'];

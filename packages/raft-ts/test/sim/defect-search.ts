@@ -30,7 +30,7 @@ export class DefectSearch {
 
   async expectFound(name: string, defect: Defect): Promise<void> {
     const failure = await this.#sources.withPatches(defect.patches, () => this.#find(defect));
-    expect(failure?.message).toMatch(defect.found);
+    expect(failure, `a seed that fails with ${defect.found}`).toBeDefined();
     const { seed } = failure!;
     if (seed !== defect.seed) console.log(`${name}: change its seed to ${seed}`);
     const control = await this.#run(defect, seed, 1, this.#sound);
@@ -43,9 +43,15 @@ export class DefectSearch {
   }
 
   async #find(defect: Defect): Promise<SwarmFailure | undefined> {
-    const failure = await this.#run(defect, defect.seed, 1);
-    if (failure !== undefined && defect.found.test(failure.message)) return failure;
-    return await this.#run(defect, 1, defect.seedsMax);
+    let failure = await this.#run(defect, defect.seed, 1);
+    let next = 1;
+    // A defect may break other checks too, in an earlier seed.
+    while (failure === undefined || !defect.found.test(failure.message)) {
+      failure = await this.#run(defect, next, defect.seedsMax - next + 1);
+      if (failure === undefined) break;
+      next = failure.seed + 1;
+    }
+    return failure;
   }
 
   /** @returns the failure with the lowest seed */

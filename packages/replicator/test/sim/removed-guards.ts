@@ -17,7 +17,8 @@ export const removedGuards: readonly RemovedGuard[] = [
       patch('role/readiness.ts', 'state.activeHasGap ? otherActiveOf', 'false ? otherActiveOf'),
     ],
     found: /readiness|survival/,
-    seed: 1,
+    site: 'sync-pair-reuse',
+    seed: 2,
   },
   {
     guard: 'a node is ready only when its kernel has caught up',
@@ -25,7 +26,7 @@ export const removedGuards: readonly RemovedGuard[] = [
       patch('role/readiness.ts', 'isDone = facts.kernelIndex >= readiness.index', 'isDone = true'),
     ],
     found: /readiness/,
-    seed: 1,
+    seed: 2,
   },
   {
     guard: "a MASTER's kernel is only added to",
@@ -69,6 +70,7 @@ export const removedGuards: readonly RemovedGuard[] = [
       patch('table/capture/destroys.ts', 'if (isSuspectDestroy(flow, portId))', 'if (false)'),
     ],
     found: /survival|forwarding/,
+    site: 'async-mixed',
     seed: 1,
   },
   {
@@ -93,7 +95,7 @@ export const removedGuards: readonly RemovedGuard[] = [
     guard: 'a batch that was dropped is sent again',
     patches: [patch('table/capture/outbox.ts', "batch.state = 'again';")],
     found: /recovery|readiness|survival/,
-    seed: 1,
+    seed: 2,
   },
   {
     guard: 'a fenced MASTER activates when the epoch is free',
@@ -113,7 +115,7 @@ export const removedGuards: readonly RemovedGuard[] = [
     guard: 'an isolated MASTER loses to one with a quorum',
     patches: [patch('role/rank.ts', 'isSilent ? TrackAge.old', 'false ? TrackAge.old')],
     found: /rank/,
-    seed: 1,
+    seed: 73,
   },
   {
     guard: 'a MASTER keeps its value without a quorum',
@@ -125,13 +127,13 @@ export const removedGuards: readonly RemovedGuard[] = [
     guard: 'standbys step back for a silent MASTER',
     patches: [patch('role/readiness.ts', 'state.contact.isLost ||', 'state.isCutOff ||')],
     found: /rank/,
-    seed: 1,
+    seed: 79,
   },
   {
     guard: 'a standby that is behind ranks below a silent MASTER',
     patches: [patch('role/rank.ts', 'wasFresh && isNext(turn)', 'true')],
     found: /rank/,
-    seed: 1,
+    seed: 79,
   },
   {
     guard: "the MASTER's liveness script fails last",
@@ -143,7 +145,8 @@ export const removedGuards: readonly RemovedGuard[] = [
     guard: 'a failed check moves the VIPs although no standby is ready',
     patches: [patch('role/rank.ts', 'if (hasFailedCheck(turn))', 'if (false)')],
     found: /rank/,
-    seed: 1,
+    site: 'sync',
+    seed: 5,
   },
   {
     guard: 'a witness passes leadership on',
@@ -161,7 +164,8 @@ export const removedGuards: readonly RemovedGuard[] = [
       ),
     ],
     found: /recovery/,
-    seed: 1,
+    site: 'sync-pair-reuse',
+    seed: 2,
   },
   {
     guard: 'a touch does not hide a missing flow from a resync',
@@ -194,7 +198,8 @@ export const removedGuards: readonly RemovedGuard[] = [
       patch('role/outputs.ts', "if (state.readiness.name !== 'ready') resetReadiness(turn);"),
     ],
     found: /readiness/,
-    seed: 1,
+    site: 'async-pair-reuse',
+    seed: 3,
   },
   {
     guard: 'a second MASTER does not become ready',
@@ -227,7 +232,7 @@ export const removedGuards: readonly RemovedGuard[] = [
       patch('path/arrivals.ts', 'awaited.size > 0 &&', 'false &&'),
     ],
     found: /opening/,
-    site: 'routed',
+    site: 'routed-blackout',
     seed: 1,
   },
   {
@@ -238,14 +243,14 @@ export const removedGuards: readonly RemovedGuard[] = [
     ],
     found: /delivery|forwarding/,
     site: 'routed',
-    seed: 1,
+    seed: 2,
   },
   {
     guard: 'a commit changes only its own generation',
     patches: [patch('path/commits.ts', 'else if (!known.isLogged) continue;')],
     found: /opening|forwarding|survival|recovery|no return/,
     site: 'hasty',
-    seed: 1,
+    seed: 6,
   },
   {
     guard: 'a held reply waits for the kernels or the commit',
@@ -259,7 +264,7 @@ export const removedGuards: readonly RemovedGuard[] = [
     patches: [patch('path/rounds.ts', 'await readEvents(ports.kernel, ports.clock);')],
     found: /survival|sync|no return/,
     site: 'sync',
-    seed: 1,
+    seed: 10,
   },
   {
     guard: 'a successor keeps the connections that it has in SYN_RECV',
