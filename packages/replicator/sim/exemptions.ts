@@ -1,10 +1,13 @@
-/** What happens outside the promise (`promise.ts`). It does not fail a run, but is counted against a budget. */
+/** What happens outside the promise (`promise.ts`). It does not fail a run, but is counted. */
 export const exemptions = {
-  'lost: mode': 'Its replication mode is `none`, or `delayed` and it was too young.',
+  'lost: mode none': 'Its replication mode is `none`.',
+  'lost: mode delayed': 'Its replication mode is `delayed`, and it was too young.',
   'lost: masquerade': 'It was new, and the kernel deleted it with the VIP.',
   'lost: keepalive': 'Its last UDP keepalive passed a firewall that could not report it.',
   'lost: no port ranges': 'Two firewalls that share their NAT ports gave out the same one.',
-  'lost: kernel gone': 'It was new, and its firewall lost power.',
+  'lost: no event': 'It was new, and its firewall lost power before any daemon received its event.',
+  'lost: kernel gone, two faults': 'It was new, and its firewall lost power beside another fault.',
+  'lost: kernel gone': 'It was new, and its firewall lost power before the daemon had sent it.',
   'lost: timed out': 'It was new, and expired before its firewall could report it.',
   'lost: reused tuple': 'It reused a tuple during a fault.',
   'lost: NAT port': 'It opened during a fault, with a NAT port that another flow had.',

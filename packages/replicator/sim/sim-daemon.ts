@@ -1,5 +1,6 @@
 import { FlowRecord, FlowTable, OperationWriter } from '@raftwall/flow-table';
 import { RaftNode, type StateMachine, type Transport } from 'raft-ts';
+import { isReplied } from '../src/flows/tcp-tracking.ts';
 import { Checkpointer } from '../src/log/checkpointer.ts';
 import { ClusterState } from '../src/log/cluster-state.ts';
 import { RaftConsensus } from '../src/log/raft-consensus.ts';
@@ -8,6 +9,7 @@ import { ReplicatorCounters } from '../src/metrics.ts';
 import type { GroupPorts } from '../src/node/dependencies.ts';
 import { Replicator, Witness } from '../src/node/replicator.ts';
 import { Admin } from '../src/operator/admin/admin.ts';
+import { defaultSetup } from '../src/path/setup.ts';
 import type { Activity, Consensus, LocalDisk, Logger, Outcome, VrrpState } from '../src/ports.ts';
 import { pause } from '../src/tasks.ts';
 import type { VrrpInstance } from './keepalived-model.ts';
@@ -63,6 +65,9 @@ export class SimDaemon {
       dumpMs: () => plan.dumpMs * random.between(0.5, 1),
       onCreated: (flow) => observer.onCreated(host, flow),
       onDeleted: (entry) => observer.onDeleted(host, entry),
+      onEvent: (flow) => {
+        if (isReplied(flow)) host.reported.add(flow.mark);
+      },
     });
     this.table = new FlowTable({}, { nowMs: () => clock.nowMs() });
     const saved = disk.checkpoint;
@@ -159,6 +164,7 @@ export class SimDaemon {
 
   #makeMember(appliedIndex: number): Replicator | Witness {
     const host = this.#host;
+    const { random, entropy } = host.world;
     const options = replicatorOptionsOf(host.plan, host.id, `boot ${host.boots}`);
     const common = {
       clock: this.process,
@@ -167,6 +173,11 @@ export class SimDaemon {
       state: this.state,
       table: this.table,
       hostFacts: async () => ({ wallClockMs: 0, facts: {} }),
+      newId: () =>
+        entropy
+          .integer(0, 2 ** 32)
+          .toString(16)
+          .padStart(16, '0'),
     };
     if (host.isWitness) return new Witness(options, appliedIndex, common);
     const ports = host.instances.map((instance) => this.#portsOf(instance));
@@ -185,7 +196,10 @@ export class SimDaemon {
       kernel: this.kernel,
       disk: this.#localDisk(pathPorts.wallClockMs),
       steeringKernel: host.plan.routes?.isSteered ? host.steering.open() : null,
-      dataPath: simThread(pathPorts, host.world.random),
+      dataPath: simThread(pathPorts, random, {
+        cacheSizes: host.plan.cacheSizes ?? defaultSetup.cacheSizes,
+        random: () => entropy.next(),
+      }),
       portsOf: (group) => ports[options.groups.findIndex(({ name }) => name === group)]!,
       addresses: {
         current: () => host.addresses(),

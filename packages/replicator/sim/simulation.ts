@@ -3,10 +3,11 @@ import { Invariants } from './invariants.ts';
 import type { Machine } from './machine.ts';
 import { operations } from './operations.ts';
 import { rankFaults } from './rank-faults.ts';
-import { unrecovered } from './recovery.ts';
+import { unready, unrecovered } from './recovery.ts';
 import { Site } from './site.ts';
-import { drawLongFaultMs, drawPlan, siteKindOf } from './site-plan.ts';
-import { type Trace, Violation, World } from './world.ts';
+import type { SiteKind } from './site-kinds.ts';
+import { drawLongFaultMs, drawPlan } from './site-plan.ts';
+import { Violation, type World } from './world.ts';
 
 /** After the last fault ends, the cluster has recovered within this time. */
 const recoveryMsMax = 60_000;
@@ -43,6 +44,7 @@ export interface SimulationReport {
   readonly virtualMs: number;
 }
 
+/** The clients pause if only the flows still differ after this time. */
 const patienceMs = 5_000;
 
 /** One run of a cluster under faults. The seed decides everything. */
@@ -52,13 +54,9 @@ export class Simulation {
   readonly #invariants: Invariants;
   #recoveryMsMax = 0;
 
-  constructor(seed: number, trace: Trace | null = null) {
-    this.#world = new World(seed, trace);
-    const plan = {
-      ...drawPlan(this.#world.random, seed),
-      isSync: siteKindOf(seed) === 'sync',
-    };
-    this.#site = new Site(this.#world, plan, (it) => new Invariants(it));
+  constructor(world: World, kind: SiteKind) {
+    this.#world = world;
+    this.#site = new Site(world, drawPlan(world.random, kind), (it) => new Invariants(it));
     this.#invariants = this.#site.observer as Invariants;
   }
 
@@ -126,6 +124,7 @@ export class Simulation {
     const ms = this.#site.plan.hasLongFaults ? drawLongFaultMs(random) : shortMs;
     coverage.add(name);
     trace?.(machine.id, `FAULT ${name} for ${Math.round(ms)} ms`);
+    this.#invariants.vipMoves.onFault(machine);
     await allFaults[name]!(machine, this.#site, ms);
     trace?.(machine.id, `FAULT ${name} is over`);
   }
@@ -147,18 +146,17 @@ export class Simulation {
   }
 
   async #recover(): Promise<void> {
-    const world = this.#world;
+    const { world, clients } = this.#site;
     const sinceMs = world.nowMs;
     const isRecovered = (): boolean => {
       // While connections keep opening, a table that is a second behind may never equal its kernel.
-      if (world.nowMs - sinceMs > patienceMs)
-        for (const { daemon } of this.#site.firewalls)
-          for (const { parts } of daemon?.member.groups ?? []) parts.capture.flush();
+      clients.isPaused = world.nowMs - sinceMs > patienceMs && unready(this.#site) === null;
       return unrecovered(this.#site) === null;
     };
     if (!(await world.until(isRecovered, recoveryMsMax))) {
       throw new Violation(`recovery: ${unrecovered(this.#site)}`);
     }
+    clients.isPaused = false;
     world.trace?.('site', 'has recovered');
     this.#recoveryMsMax = Math.max(this.#recoveryMsMax, world.nowMs - sinceMs);
     this.#invariants.survival.check();

@@ -14,8 +14,10 @@ import {
   roomDefaults,
   type VrrpMode,
 } from '../src/options.ts';
+import type { CacheSizes } from '../src/path/setup.ts';
 import { lossyRules } from './lossy-modes.ts';
 import { simTimeouts } from './sim-kernel.ts';
+import type { SiteKind } from './site-kinds.ts';
 
 /** How a simulated site is set up. */
 export interface SitePlan {
@@ -34,6 +36,8 @@ export interface SitePlan {
   readonly dumpMs: number;
   /** With few, a member that was away needs a snapshot. */
   readonly trailingEntries: number;
+  /** In small caches, the few flows of a run collide as those of a busy site do. */
+  readonly cacheSizes?: CacheSizes & { readonly deadlines: number };
   /** Every flow's mode is `sync`, and not `async`. */
   readonly isSync?: boolean;
   /** The thread that reads the events sometimes waits so long for a CPU. */
@@ -62,56 +66,15 @@ export interface SitePlan {
   };
 }
 
-/** Each million of seeds has the next kind of site. Hasty sites are routed too. */
-export const siteKinds = ['async', 'sync', 'routed', 'hasty'] as const;
-export type SiteKind = (typeof siteKinds)[number];
-export const seedsPerKind = 1_000_000;
-export const firstSyncSeed = 1_000_001;
-export const firstRoutedSeed = 2_000_001;
-export const firstHastySeed = 3_000_001;
-
-/** In the last tenth of each million of routed or hasty seeds, the firewalls steer. The other kinds have spare links there, and pairs or fast adverts. */
-export const lastTenth = 900_000;
-
-export function siteKindOf(seed: number): SiteKind {
-  return siteKinds[Math.floor((seed - 1) / seedsPerKind) % siteKinds.length]!;
-}
-
-export function isInLastTenth(seed: number): boolean {
-  return (seed - 1) % seedsPerKind >= lastTenth;
-}
-
-/** In the second half of the last three tenths of the kinds with VIPs. */
-export function isReusing(seed: number): boolean {
-  const at = (seed - 1) % seedsPerKind;
-  return ['async', 'sync'].includes(siteKindOf(seed)) && at >= 700_000 && at % 100_000 >= 50_000;
-}
-
-/** The first of those three parts also reuses UDP tuples, and half of its sites have lossy modes. */
-export function isMixed(seed: number): boolean {
-  return isReusing(seed) && (seed - 1) % seedsPerKind < 800_000;
-}
-
-/** In the seventh tenth of each kind, faults outlast the UDP timeouts and the age limits of pending records. */
-export function hasLongFaults(seed: number): boolean {
-  return Math.floor(((seed - 1) % seedsPerKind) / 100_000) === 6;
-}
-
-/** In the sixth tenth of each kind, all machines lose power. */
-export function hasBlackout(seed: number): boolean {
-  return Math.floor(((seed - 1) % seedsPerKind) / 100_000) === 5;
-}
-
-/** A TCP connection of this age survives that. */
+/** A TCP connection of this age survives a blackout. */
 export const restoredAfterMs = 2_000;
 
 export function drawLongFaultMs(random: Random): number {
   return random.between(11_000, random.chance(0.8) ? 30_000 : 80_000);
 }
 
-export function drawRoutedPlan(random: Random, seed: number): SitePlan {
-  const isHasty = siteKindOf(seed) === 'hasty';
-  const isSteered = isInLastTenth(seed) || (hasBlackout(seed) && seed % 2 === 0);
+export function drawRoutedPlan(random: Random, kind: SiteKind): SitePlan {
+  const { isHasty = false, isSteered = false, hasBlackout = false, hasLongFaults = false } = kind;
   const isAsymmetric = random.chance(0.5) && !isSteered;
   const hasPortRanges = random.chance(0.8) || isHasty || isSteered;
   const routes = { isAsymmetric, hasPortRanges, isHasty, isSteered };
@@ -122,21 +85,24 @@ export function drawRoutedPlan(random: Random, seed: number): SitePlan {
     groups: 1,
     masquerades: false,
     routes,
-    hasBlackout: hasBlackout(seed),
-    hasLongFaults: hasLongFaults(seed),
+    hasBlackout,
+    hasLongFaults,
   };
 }
 
 /** In half of the sites, the priorities differ by up to just under one weight. */
-export function drawPlan(random: Random, seed: number): SitePlan {
-  const plan = {
+export function drawPlan(random: Random, kind: SiteKind): SitePlan {
+  const { isSync = false, reusesTuples = false, isMixed = false, hasLongFaults = false } = kind;
+  const plan: SitePlan = {
     ...drawSite(random),
-    reusesTuples: isReusing(seed),
-    hasLongFaults: hasLongFaults(seed),
+    isSync,
+    reusesTuples,
+    hasLongFaults,
+    hasRandomNat: (isMixed || hasLongFaults) && random.chance(0.5),
+    reusesUdp: isMixed,
+    hasLossyModes: isMixed && random.chance(0.5),
   };
-  if (isMixed(seed) || plan.hasLongFaults) Object.assign(plan, { hasRandomNat: seed % 2 === 0 });
-  if (isMixed(seed)) Object.assign(plan, { reusesUdp: true, hasLossyModes: random.chance(0.5) });
-  if (isInLastTenth(seed)) {
+  if (kind.isPairOrFast) {
     const pair = { firewalls: 2, hasWitness: false };
     const fast = { isFast: true, priorities: { fw1: 130, fw2: 102, fw3: 74, fw4: 116, fw5: 88 } };
     return {
@@ -158,6 +124,7 @@ function drawSite(random: Random): SitePlan {
     ...Array.from({ length: 3 }, () => [2, true] as const),
     [4, true],
   ]);
+  const drawSize = (): number => random.pick([8, 64, 4_096]);
   return {
     mode: random.pick(['follow', 'follow', 'lead', 'strict'] as const),
     firewalls,
@@ -169,6 +136,12 @@ function drawSite(random: Random): SitePlan {
     dumpMs: random.pick([3, 3, 30, 300, 1_500]),
     eventStallMs: random.pick([0, 40]),
     trailingEntries: random.pick([4, 4_096]),
+    cacheSizes: {
+      commits: drawSize(),
+      newEntries: drawSize(),
+      pendingRecords: drawSize(),
+      deadlines: drawSize(),
+    },
   };
 }
 
@@ -250,7 +223,7 @@ export function replicatorOptionsOf(
       // As if the table were large.
       fullPauseMsPerEntry: 2_000,
       activeIntervalMs: (1000 * simTimeouts.udpStreamSeconds) / 3,
-      deadlinesRemembered: 64,
+      deadlinesRemembered: plan.cacheSizes?.deadlines ?? 64,
     },
     checks: checksDefaults,
     activity: activityDefaults,

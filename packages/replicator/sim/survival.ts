@@ -85,10 +85,12 @@ export class Survival {
       hasReusedTuple: clients.all.some((it) => it.id < id && it.key === key),
       hasSharedPort: this.#hasClashed(connection),
       isKernelGone: firewalls.every(({ conntrack }) => conntrack !== origin),
+      wasReported: firewalls.some(({ reported }) => reported.has(id)),
       isDaemonLate: connection.openedAtMs < (origin?.lateStartMs ?? -1),
       hasTimedOut: clients.hasTimedOut(connection),
       limits: {
-        'lost: mode': !wasReplicated && Boolean(endpoint.waitMs),
+        'lost: mode none': endpoint.waitMs === Number.POSITIVE_INFINITY,
+        'lost: mode delayed': !wasReplicated && Boolean(endpoint.waitMs),
         'lost: masquerade': !wasReplicated && plan.masquerades && !this.#logged.has(connection),
       },
     });

@@ -1,3 +1,4 @@
+import { reseedKeyHashes } from '@raftwall/flow-table/internal';
 import { Random, SimClock } from 'raft-ts/testing';
 import type { Exemption, Exemptions } from './exemptions.ts';
 
@@ -7,7 +8,7 @@ export class Violation extends Error {
 }
 
 /** Receives what happens, one line at a time. */
-export type Trace = (atMs: number, source: string, text: string) => void;
+type Trace = (atMs: number, source: string, text: string) => void;
 
 const pollMs = 100;
 
@@ -15,16 +16,23 @@ const pollMs = 100;
 export class World {
   readonly clock = new SimClock();
   readonly random: Random;
+  /** For ids and hash seeds, so that one more id does not change the rest of a run. */
+  readonly entropy: Random;
   /** null when nobody reads it, so that callers can skip building the text. */
   readonly trace: ((source: string, text: string) => void) | null;
   /** Rare things that happened in this run. */
   readonly coverage = new Set<string>();
+  /** Of the data that the members have sent. Equal traces then mean equal ids too. */
+  checksum = 0;
   #failure: unknown = null;
   /** Work that waits for turns of the real event loop. Virtual time stops meanwhile. */
   #realWork = 0;
 
+  /** It seeds the thread's hashes, so a thread has one world at a time. */
   constructor(seed: number, trace: Trace | null = null) {
     this.random = new Random(seed);
+    this.entropy = new Random(~seed);
+    reseedKeyHashes(() => this.entropy.integer(0, 2 ** 32 - 1));
     this.trace = trace && ((source, text) => trace(this.nowMs, source, text));
   }
 
@@ -91,6 +99,7 @@ export class World {
     // Node.js reports unhandled rejections only now.
     await new Promise(setImmediate);
     process.off('unhandledRejection', fail);
+    this.trace?.('site', `checksum of the messages: ${this.checksum}`);
     if (this.#failure !== null) throw this.#failure;
   }
 
