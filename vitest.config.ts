@@ -59,8 +59,6 @@ const SOAK = ['failover/soak.test.ts'];
 const BOOT = ['walk/reboot.test.ts'];
 const BUILD_PACKAGES = ['walk/build-packages.ts'];
 const BROKEN_RULES = ['packages/*/test/sim/{broken-rules,removed-guards}.test.ts'];
-/** The gate must not depend on chance. */
-const NEW_SEEDS = ['packages/replicator/test/sim/new-seeds.test.ts'];
 
 /** Tests against the real kernel, one file at a time. */
 function kernel(name: string, include: string[], exclude: string[] = []): TestProjectConfiguration {
@@ -150,11 +148,10 @@ export default defineConfig({
         test: {
           name: 'sim',
           include: ['packages/*/test/sim/**/*.test.ts'],
-          exclude: [...BROKEN_RULES, ...NEW_SEEDS],
+          exclude: BROKEN_RULES,
           ...simulated,
         },
       },
-      { test: { name: 'new-seeds', include: NEW_SEEDS, ...simulated } },
       { test: { name: 'broken-rules', include: BROKEN_RULES, ...simulated } },
       {
         test: {

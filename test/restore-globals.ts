@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { afterAll, vi } from 'vitest';
-import { newSeedOr } from './size.ts';
+import { newSeedOr } from '../packages/raft-ts/test/size.ts';
 
 // A failure prints the seed.
 fc.configureGlobal({ seed: newSeedOr(1) });

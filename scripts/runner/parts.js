@@ -48,7 +48,6 @@ export const longParts = {
     { name: 'sim', projects: ['sim', 'broken-rules'], only: ['packages/raft-ts'], alone: true },
     { name: 'histories', projects: ['sim'], only: ['packages/replicator'], alone: true },
     { name: 'routed-sim', projects: ['broken-rules'], only: ['packages/replicator'], alone: true },
-    { name: 'new-seeds', alone: true },
     { name: 'mutation', projects: ['guards', 'mutants'], alone: true },
     {
       name: 'properties',
@@ -130,6 +129,18 @@ export const longParts = {
 };
 
 /**
+ * It depends on chance, so it belongs to no part, and runs only by its name.
+ * @type {Suite}
+ */
+const newSeeds = {
+  name: 'new-seeds',
+  projects: ['sim'],
+  only: ['replicator/test/sim/simulator'],
+  platform: ['env', `RAFTWALL_NEW_SEEDS=${process.env['RAFTWALL_NEW_SEEDS'] ?? 12_000}`],
+  alone: true,
+};
+
+/**
  * @param {string} name Of one of `parts`, of a long part, or of a suite in that.
  * @param {Parts} parts
  * @returns {Suite[]} Empty for an unknown name.
@@ -137,7 +148,5 @@ export const longParts = {
 export function suitesNamed(name, parts) {
   const owner = [parts, longParts].find((it) => Object.hasOwn(it, name));
   if (owner !== undefined) return owner[name];
-  return Object.values(longParts)
-    .flat()
-    .filter((suite) => suite.name === name);
+  return [...Object.values(longParts).flat(), newSeeds].filter((suite) => suite.name === name);
 }

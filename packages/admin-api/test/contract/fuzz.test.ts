@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, it, vi } from 'vitest';
-import { repetitions } from '../../../../test/size.ts';
+import { repetitions } from '../../../raft-ts/test/size.ts';
 import { apiUnderTest, TOKENS } from './api-under-test.ts';
 
 // Two thousand requests, on a busy machine.

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { bySize } from '../../../../test/size.ts';
+import { bySize } from '../../../raft-ts/test/size.ts';
 import { directoryWith } from '../support/keepalived-files.ts';
 import { type PlannedFirewall, plannedFirewalls } from '../support/planned-cluster.ts';
 import {

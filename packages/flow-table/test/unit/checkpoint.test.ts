@@ -12,7 +12,7 @@ import { join } from 'node:path';
 import fc from 'fast-check';
 import { Level } from 'level';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { repetitions } from '../../../../test/size.ts';
+import { repetitions } from '../../../raft-ts/test/size.ts';
 import { readSeptets, SeptetWriter } from '../../src/codec/septets.ts';
 import {
   Checkpoint,

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { repetitions } from '../../../../test/size.ts';
+import { repetitions } from '../../../raft-ts/test/size.ts';
 import {
   Checkpoint,
   FlowSnapshotDamagedError,

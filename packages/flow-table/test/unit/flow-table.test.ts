@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
-import { repetitions } from '../../../../test/size.ts';
+import { repetitions } from '../../../raft-ts/test/size.ts';
 import {
   FlowAttribute,
   FlowCodecError,

@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { expect, it } from 'vitest';
-import { bySize, newSeedOr } from '../../../../test/size.ts';
+import { bySize, newSeedOr } from '../../../raft-ts/test/size.ts';
 import { soak, Timeline } from '../../src/index.ts';
 
 const { RAFTWALL_SOAK_MINUTES, RAFTWALL_SOAK_SEED } = process.env;

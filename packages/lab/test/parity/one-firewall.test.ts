@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
-import { bySize, newSeedOr } from '../../../../test/size.ts';
 import { Random } from '../../../raft-ts/src/testing/random.ts';
+import { bySize, newSeedOr } from '../../../raft-ts/test/size.ts';
 import { plan, waitOwners } from '../../src/index.ts';
 import { withMachines } from '../support/with-cluster.ts';
 import { drawPath, special } from './drawn-paths.ts';

@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll } from 'vitest';
-import { bySize } from '../../../../test/size.ts';
+import { bySize } from '../../../raft-ts/test/size.ts';
 import { ClusterAuthority } from '../../src/cluster-authority.ts';
 import { unitEnvironment } from '../../src/index.ts';
 import { type ApiLoad, expectStableUnderLoad, requestOf } from '../support/api-load.ts';

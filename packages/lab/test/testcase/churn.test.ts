@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { bySize } from '../../../../test/size.ts';
+import { bySize } from '../../../raft-ts/test/size.ts';
 import { AGREEMENT_MS, allAgree, churn, expectVerified } from '../support/churn.ts';
 import { holdAddresses } from '../support/hold-addresses.ts';
 import { allLoopDelays, p99Ms } from '../support/loop-delay.ts';

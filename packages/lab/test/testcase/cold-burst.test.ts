@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { bySize } from '../../../../test/size.ts';
+import { bySize } from '../../../raft-ts/test/size.ts';
 import { unitEnvironment } from '../../src/index.ts';
 import { vipChanges } from '../setup/machine.ts';
 import { seedCluster } from '../support/flows.ts';

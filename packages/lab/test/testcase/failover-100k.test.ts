@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
-import { bySize } from '../../../../test/size.ts';
+import { bySize } from '../../../raft-ts/test/size.ts';
 import { seedStreams } from '../../src/flow-seeder.ts';
 import { conntrackView, plan } from '../../src/index.ts';
 import { seedCluster, seededCount } from '../support/flows.ts';

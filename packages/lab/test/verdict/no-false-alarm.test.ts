@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
-import { bySize } from '../../../../test/size.ts';
+import { bySize } from '../../../raft-ts/test/size.ts';
 import { type Cluster, plan } from '../../src/index.ts';
 import { Datagrams } from '../support/datagrams.ts';
 import { Sessions } from '../support/sessions.ts';

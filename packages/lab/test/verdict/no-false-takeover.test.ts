@@ -1,7 +1,7 @@
 import { availableParallelism } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
-import { bySize } from '../../../../test/size.ts';
+import { bySize } from '../../../raft-ts/test/size.ts';
 import { Sessions } from '../support/sessions.ts';
 import { withCluster } from '../support/with-cluster.ts';
 

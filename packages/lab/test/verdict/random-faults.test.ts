@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, expect, it, vi } from 'vitest';
-import { bySize, newSeedOr } from '../../../../test/size.ts';
+import { bySize, newSeedOr } from '../../../raft-ts/test/size.ts';
 import { breakableCluster, type Cluster } from '../../src/index.ts';
 import { mulberry32 } from '../../src/soak/schedule.ts';
 import { isGreen, waitGreen } from '../support/verdict.ts';

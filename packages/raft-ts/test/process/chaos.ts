@@ -1,6 +1,6 @@
 import { afterEach, expect, it } from 'vitest';
 import { Random } from '../../src/testing/random.ts';
-import { firstSeedOf, testSize } from '../sim/test-size.ts';
+import { firstSeedOf, testSize } from '../size.ts';
 import { expectLinearizable } from './expect-linearizable.ts';
 import { KvCluster } from './kv-cluster.ts';
 import { KvWorkload } from './kv-workload.ts';

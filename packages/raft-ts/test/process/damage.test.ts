@@ -3,7 +3,7 @@ import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { Random } from '../../src/testing/random.ts';
-import { firstSeedOf, testSize } from '../sim/test-size.ts';
+import { firstSeedOf, testSize } from '../size.ts';
 import { KvCluster, retryMs } from './kv-cluster.ts';
 
 const rounds = { gate: 12, long: 24, nightly: 60 }[testSize];

@@ -4,7 +4,7 @@ import { saveTraces } from '../../src/testing/failure-traces.ts';
 import { faultKinds } from '../../src/testing/fault-plan.ts';
 import { Swarm } from '../../src/testing/swarm.ts';
 import { describeCoverage, type SwarmTally } from '../../src/testing/swarm-tally.ts';
-import { firstSeedOf, testSize } from './test-size.ts';
+import { firstSeedOf, testSize } from '../size.ts';
 
 const seedCounts = { gate: 100, long: 3_000, nightly: 10_000 };
 const seeds = Number(process.env['RAFT_SIM_SEEDS'] ?? seedCounts[testSize]);

@@ -1,9 +1,9 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { repetitions } from '../../../../test/size.ts';
 import { initialConfig } from '../../src/core/config.ts';
 import { quorumIndex, type Vote, voteResult } from '../../src/core/quorum.ts';
 import type { ClusterConfig } from '../../src/core/types.ts';
+import { repetitions } from '../size.ts';
 
 const names = ['a', 'b', 'c', 'd', 'e', 'f', 'g'];
 

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { traceOfProcess } from '../../../raft-ts/test/sim/replay.ts';
-import { testSize } from '../../../raft-ts/test/sim/test-size.ts';
+import { testSize } from '../../../raft-ts/test/size.ts';
 import { runSeed } from '../../sim/dist/sim/seeds.js';
 import { siteKinds } from '../../sim/site-kinds.ts';
 

@@ -3,7 +3,7 @@ import { setFlagsFromString } from 'node:v8';
 import type { Worker } from 'node:worker_threads';
 import { Swarm, type SwarmTally } from 'raft-ts/testing';
 import { afterAll } from 'vitest';
-import { testSize } from '../../../raft-ts/test/sim/test-size.ts';
+import { testSize } from '../../../raft-ts/test/size.ts';
 
 // A run makes much short-lived garbage.
 setFlagsFromString('--max-semi-space-size=64');

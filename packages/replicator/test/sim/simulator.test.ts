@@ -1,7 +1,7 @@
 import { addTally, saveTraces } from 'raft-ts/internal';
 import { emptyTally, type SwarmTally } from 'raft-ts/testing';
 import { expect, it } from 'vitest';
-import { firstSeedOf, testSize } from '../../../raft-ts/test/sim/test-size.ts';
+import { firstSeedOf, testSize } from '../../../raft-ts/test/size.ts';
 import { exemptions } from '../../sim/exemptions.ts';
 import { siteKinds } from '../../sim/site-kinds.ts';
 import { grownExemptions } from './exemption-budgets.ts';

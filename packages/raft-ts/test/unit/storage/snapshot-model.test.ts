@@ -1,8 +1,8 @@
 import { expect, it, vi } from 'vitest';
-import { repetitions } from '../../../../../test/size.ts';
 import type { SnapshotMeta } from '../../../src/core/types.ts';
 import type { SnapshotReader } from '../../../src/ports.ts';
 import type { FileSnapshotStore } from '../../../src/storage/index.ts';
+import { repetitions } from '../../size.ts';
 import { CrashDisk } from './crash-disk.ts';
 import { seededRandom } from './random.ts';
 import {

@@ -3,10 +3,10 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { repetitions } from '../../../../../test/size.ts';
 import type { Entry, HardState } from '../../../src/core/types.ts';
 import { SegmentLogStore } from '../../../src/storage/index.ts';
 import { appendBatch, readAll, textEntry } from '../../../src/testing/log-store-contract.ts';
+import { repetitions } from '../../size.ts';
 
 const step = fc.oneof(
   {

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { repetitions } from '../../../../../test/size.ts';
 import type { Entry } from '../../../src/core/types.ts';
 import { StorageCorruptionError } from '../../../src/storage/index.ts';
+import { repetitions } from '../../size.ts';
 import { CrashDisk } from './crash-disk.ts';
 import {
   copyOf,

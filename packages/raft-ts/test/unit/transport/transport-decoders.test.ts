@@ -1,6 +1,5 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { repetitions } from '../../../../../test/size.ts';
 import { initialConfig } from '../../../src/core/config.ts';
 import type { SnapshotMessage } from '../../../src/core/message.ts';
 import { redialDelayMs, type TransportContext } from '../../../src/transport/context.ts';
@@ -26,6 +25,7 @@ import {
   encodeProgress,
   encodeSnapshotRefusal,
 } from '../../../src/transport/snapshot-codec.ts';
+import { repetitions } from '../../size.ts';
 import { contentOf, messageOf, metaOf } from './snapshot-ends.ts';
 
 const count = fc.maxSafeNat();
