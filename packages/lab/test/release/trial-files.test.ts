@@ -32,6 +32,10 @@ it.for(withTrial)(
       for (const it of [backup, master]) {
         it.tree = current;
         await it.systemctl('restart', 'raftwalld');
+        const members = both.map(() => ({ reachable: true, version: expect.any(String) }));
+        await expect
+          .poll(() => it.status(), { interval: 500 })
+          .toMatchObject({ quorum: true, members });
         await expect.poll(() => backup.status(), { interval: 500 }).toMatchObject({ ready: true });
       }
       // `accept` is refused until the restarted MASTER has written its flows to the log.
