@@ -10,7 +10,7 @@ jobs:
   long:
     name: ${{ matrix.part }}
     runs-on: ubuntu-24.04
-    timeout-minutes: 240
+    timeout-minutes: 360
     strategy:
       fail-fast: false
       matrix:

@@ -9,6 +9,7 @@ import {
 import { plan, virtualAddresses } from './address-plan.ts';
 import { ManagedProcess } from './managed-process.ts';
 import { killNow, type Namespace } from './namespace.ts';
+import { hasOneUser } from './owner.ts';
 import type { VrrpMode } from './raftwall-daemon.ts';
 import { waitFor } from './wait.ts';
 
@@ -94,7 +95,8 @@ export class KeepalivedDaemon {
     const { runDirectory, config, secondPriority } = this.#options;
     const file = join(runDirectory, 'keepalived.conf');
     const text = config?.() ?? configOf(this.#options, priority);
-    writeFileSync(file, text);
+    // In an unprivileged user's namespace, root does not own the system's programs, so keepalived would refuse to run them.
+    writeFileSync(file, hasOneUser() ? text.replace('enable_script_security', '') : text);
     this.#instances = text.split(/^vrrp_instance /m).length - (secondPriority === null ? 1 : 2);
     return file;
   }
