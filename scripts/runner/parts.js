@@ -25,10 +25,10 @@ const testCase = { projects: ['cluster'], only: ['test-case'] };
 
 /** @type {Suite[]} */
 const gateSuites = [
-  { name: 'unit', projects: ['unit', 'in-memory', 'isolated', 'contract'], alone: true },
-  { name: 'sim', alone: true },
-  { name: 'cluster', alone: true },
-  { name: 'parity', alone: true },
+  { name: 'unit', projects: ['unit', 'in-memory', 'isolated', 'contract'] },
+  { name: 'sim' },
+  { name: 'cluster' },
+  { name: 'parity' },
   { name: 'kernel' },
   { name: 'release', only: ['public-names', 'stored-data', 'rolling-upgrade'] },
   { name: 'dashboard', only: ['packages/dashboard'] },
@@ -36,8 +36,13 @@ const gateSuites = [
   { name: 'core', flags: ['--coverage'] },
 ];
 
-/** @type {Parts} */
-export const gateParts = Object.fromEntries(gateSuites.map((suite) => [suite.name, [suite]]));
+/**
+ * They keep both cores busy, so each runs alone.
+ * @type {Parts}
+ */
+export const gateParts = Object.fromEntries(
+  gateSuites.map((suite) => [suite.name, [{ ...suite, alone: true }]]),
+);
 
 /**
  * The longer suites of a part come first, so that both lanes end at about the same time.
@@ -77,7 +82,7 @@ export const longParts = {
   ],
   operate: [
     { name: 'setup' },
-    { name: 'release' },
+    { name: 'release', alone: ['stored-data'] },
     { name: 'remedies' },
     { name: 'dashboard', only: ['packages/lab'] },
   ],
