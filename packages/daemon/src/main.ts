@@ -15,11 +15,11 @@ import { createDaemonProgram } from './program.ts';
 import { run, type StartNode } from './run.ts';
 import { EXIT, type ExitCode } from './runtime/exit-codes.ts';
 import { isJournal, printProblem } from './runtime/journal.ts';
+import { markLease } from './runtime/lease-marker.ts';
 import { createLogger, type Logger } from './runtime/logger.ts';
 import { takeProcessName } from './runtime/process-name.ts';
 import { captureRuntimeWarnings } from './runtime/runtime-warnings.ts';
 import { SystemdNotifier, sendDatagram } from './runtime/systemd-notify.ts';
-import { prioritizeThreads } from './runtime/thread-priorities.ts';
 import { keepalivedFile } from './vrrp/keepalived-file.ts';
 import { deviceInterfaces, fifoUser } from './vrrp/keepalived-host.ts';
 
@@ -36,9 +36,8 @@ interface Arguments {
 /** Loads the wiring, and with it the native code, only when a node is to start: validating must work without. */
 const startWiredNode: StartNode = async (config, logger, file) => {
   const { startNode } = await import('./wire.ts');
-  const node = await startNode(config, logger, file);
-  prioritizeThreads(config.vrrp?.mode === 'strict');
-  return node;
+  if (config.vrrp?.mode === 'strict') await markLease(logger);
+  return await startNode(config, logger, file);
 };
 
 /**

@@ -55,6 +55,6 @@ export { Arrivals, type ArrivalsOptions, type ArrivalsReport } from './traffic/a
 export { NumberedStream, type StreamReport } from './traffic/numbered-stream.ts';
 export type { OpeningsReport, TrafficReport } from './traffic/protocol.ts';
 export { assertAllSurvived, Traffic, type TrafficOptions } from './traffic/traffic.ts';
-export { unitEnvironment, unitNice } from './unit-priority.ts';
+export { reniceThreads, unitEnvironment, unitNice } from './unit-priority.ts';
 export { type WaitOptions, waitFor } from './wait.ts';
 export { capabilities, netlinkSockets, Witness, type WitnessOptions } from './witness.ts';

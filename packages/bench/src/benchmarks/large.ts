@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { changeMembers, type Firewall, memberAddress, waitFor } from '@raftwall/lab';
+import { changeMembers, type Firewall, memberAddress, reniceThreads, waitFor } from '@raftwall/lab';
 import { fullPauseMsPerEntry } from '@raftwall/replicator';
 import type { Benchmark, Options, Sample } from '../benchmark.ts';
 import { fill } from '../lab/flows.ts';
@@ -103,6 +103,8 @@ async function measureJoin(
 async function startUntilReady(firewall: Firewall): Promise<void> {
   const { id, raftwall } = firewall;
   firewall.startRaftwall();
+  await waitFor(`${id} answers`, () => raftwall.status(), polling);
+  reniceThreads(firewall);
   await waitFor(`${id} is ready`, async () => (await raftwall.status()).ready || null, polling);
 }
 

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Cluster, type Firewall, plan, waitFor } from '@raftwall/lab';
+import { Cluster, type Firewall, plan, reniceThreads, waitFor } from '@raftwall/lab';
 import type { Benchmark, Options, Sample } from '../benchmark.ts';
 import { fill } from '../lab/flows.ts';
 import { Lab, namespaceOf } from '../lab/lab.ts';
@@ -50,6 +50,7 @@ function withRaftwall(options: Options): Promise<Sample[]> {
       booted.startRaftwall();
       booted.startKeepalived();
       await lab.cluster.waitReady();
+      reniceThreads(booted);
       await booted.keepalived.waitForState('MASTER');
       await lab.finishFailover();
       return { lost };
@@ -64,10 +65,12 @@ async function withoutRaftwall({ runs }: Options): Promise<Sample[]> {
     firewall.startKeepalived(priorities[firewall.index - 1]);
     return {};
   };
-  return cluster.use(async () => {
+  try {
     for (const firewall of cluster.firewalls) await start(firewall);
     return await powerLosses(cluster, runs, start);
-  });
+  } finally {
+    cluster.remove();
+  }
 }
 
 /** @param start Starts the daemons of the first firewall after its boot. */

@@ -1,9 +1,8 @@
 import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { type Firewall, waitFor } from '@raftwall/lab';
+import { type Firewall, reniceThreads, waitFor } from '@raftwall/lab';
 import type { Benchmark, Options, Sample } from '../benchmark.ts';
 import { Lab } from '../lab/lab.ts';
-import { reniceMainThread } from '../lab/launcher.ts';
 import { cpuUsWithChildren } from '../load/process-cpu.ts';
 import { residentBytes } from '../load/process-memory.ts';
 import { delayRound } from './delay.ts';
@@ -59,7 +58,7 @@ async function restart(firewall: Firewall): Promise<Sample> {
   await waitFor(`${id} is up`, isUp, polling);
   const up = seconds();
   const cpu = cpuUsWithChildren(raftwall.pid) / 1e6;
-  reniceMainThread(raftwall.pid);
+  reniceThreads(firewall);
   await waitFor(`${id} is ready`, async () => (await raftwall.status()).ready || null, polling);
   return { up, cpu, ready: seconds() };
 }

@@ -6,6 +6,7 @@ import {
   Disk,
   type Firewall,
   olderTree,
+  reniceThreads,
   waitFor,
 } from '@raftwall/lab';
 import { isRaftwall, type Options, type Side } from '../benchmark.ts';
@@ -16,7 +17,7 @@ import { threadCpuUs, threadsText } from '../load/thread-cpu.ts';
 import { startBareRelay } from './bare-relay.ts';
 import { ConntrackdDaemon } from './conntrackd-daemon.ts';
 import { parseCache } from './conntrackd-output.ts';
-import { launcherEnvironment, profileRequest, reniceMainThread } from './launcher.ts';
+import { launcherEnvironment, profileRequest } from './launcher.ts';
 import { release } from './release.ts';
 
 export interface LabOptions extends Options {
@@ -160,7 +161,7 @@ export class Lab {
       for (const { raftwall } of this.cluster.firewalls)
         raftwall.install(await olderTree(release.commit));
     await this.cluster.start();
-    if (this.#side === 'release') for (const pid of this.pids) reniceMainThread(pid);
+    for (const firewall of this.cluster.firewalls) reniceThreads(firewall);
     await this.cluster.waitActive();
     this.assertNoFailover();
   }

@@ -28,11 +28,6 @@ export function profileRequest(directory: string): string {
   return join(directory, 'profile-request');
 }
 
-/** As the unit of release 0.4.0 does after a start. Later versions do it themselves. */
-export function reniceMainThread(pid: number): void {
-  setPriority(pid, unitNice() + 5);
-}
-
 /** Gives a running process the priority of raftwalld's data thread. */
 export function prefer(pid: number): void {
   for (const thread of readdirSync(`/proc/${pid}/task`)) setPriority(Number(thread), unitNice());

@@ -3,7 +3,6 @@ import { Worker } from 'node:worker_threads';
 import type { SetBatch } from '@raftwall/replicator/sets';
 import { messageOf } from '../runtime/failure-text.ts';
 import { withThreadName } from '../runtime/process-name.ts';
-import { SET_THREAD_NAME } from '../runtime/thread-priorities.ts';
 import type {
   FromSetThread,
   SetCounts,
@@ -32,7 +31,7 @@ export class SetThread {
     const script = new URL('./set-worker.js', import.meta.url);
     // The systemd unit lowers its priority by this name, as soon as the node is up.
     this.#worker = withThreadName(
-      SET_THREAD_NAME,
+      'raftwall-sets',
       (name) => new Worker(script, { name, workerData: options, execArgv: [] }),
     );
     this.#worker.on('error', (error) => {

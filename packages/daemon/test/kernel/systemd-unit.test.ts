@@ -149,7 +149,7 @@ vrrp:
       mount -o remount,bind,ro /
       umask ${unit.one('UMask')}
       cd /
-      exec nice -n ${Number(unit.one('Nice')) - getPriority()} setpriv --reuid ${SOMEBODY} --regid ${SOMEBODY} --clear-groups \\
+      exec setpriv --reuid ${SOMEBODY} --regid ${SOMEBODY} --clear-groups \\
         --no-new-privs --inh-caps ${capabilities('AmbientCapabilities')} --ambient-caps ${capabilities('AmbientCapabilities')} \\
         --bounding-set ${capabilities('CapabilityBoundingSet')} \\
         strace -f -c -qq -o ${directory}/run/calls ${CODE}/packages/daemon/bin/raftwalld --config ${directory}/raftwall.yaml 2>${directory}/run/log`;
@@ -182,6 +182,7 @@ vrrp:
       .toContain('READY=1;STATUS=Member a of cluster one');
     await expect.poll(status, wait).toMatchObject({ ready: true });
     const pid = daemonPid();
+    run('env', `MAINPID=${pid}`, 'sh', '-ec', unit.all('ExecStartPost').flatMap(asRoot).join('\n'));
     const threads = readdirSync(`/proc/${pid}/task`).map(Number);
     const sets = threads.filter(
       (it) => readFileSync(`/proc/${pid}/task/${it}/comm`, 'utf8') === 'raftwall-sets\n',

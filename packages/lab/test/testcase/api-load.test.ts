@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterAll } from 'vitest';
 import { bySize } from '../../../raft-ts/test/size.ts';
 import { ClusterAuthority } from '../../src/cluster-authority.ts';
-import { unitEnvironment } from '../../src/index.ts';
+import { reniceThreads, unitEnvironment } from '../../src/index.ts';
 import { type ApiLoad, expectStableUnderLoad, requestOf } from '../support/api-load.ts';
 import { seedCluster } from '../support/flows.ts';
 import { sharedCluster } from '../support/with-cluster.ts';
@@ -61,7 +61,10 @@ const step = sharedCluster({
   api: { listen: `${tls.host}:${tls.port}`, tls: { cert, key }, tokensFile },
 });
 
-step('the table has 20,000 flows', (cluster) => seedCluster(cluster, 20_000));
+step('the table has 20,000 flows', (cluster) => {
+  cluster.firewalls.forEach(reniceThreads);
+  return seedCluster(cluster, 20_000);
+});
 
 for (const [name, load] of Object.entries(LOADS)) {
   step(`${name}: leadership and the VIPs stay, and probes answer`, (cluster) =>
