@@ -27,7 +27,7 @@ const brokenGuards: readonly BrokenGuard[] = [
   ['every leader leaves a committed joint configuration', 1, 60, /no agreement/],
   ['both halves of a joint configuration', 1, 60, /without a majority|committed|leader/],
   ['a majority is more than half', 1, 60, /without a majority|committed|leader/],
-  ['learners do not count', 1, 120, /without a majority|committed/],
+  ['learners do not count', 18, 120, /without a majority|committed/],
   ['other first members are refused', 1, 40, /election safety|committed|without a majority|leader/],
   ['a read round waits for a commit of the own term', 1, 120, /not linearizable|stale read/],
 ];

@@ -39,7 +39,7 @@ export const removedGuards: readonly RemovedGuard[] = [
       ),
     ],
     found: /forwarding|no return|survival/,
-    seed: 1,
+    seed: 83,
   },
   {
     guard: 'a promotion injects what the kernel lacks',
@@ -89,7 +89,7 @@ export const removedGuards: readonly RemovedGuard[] = [
       ),
     ],
     found: /one writer/,
-    seed: 1,
+    seed: 64,
   },
   {
     guard: 'a batch that was dropped is sent again',
@@ -103,13 +103,13 @@ export const removedGuards: readonly RemovedGuard[] = [
       patch('role/step.ts', 'return mayClaim && !isTaken ? claim(turn) : null;', 'return null;'),
     ],
     found: /recovery/,
-    seed: 1,
+    seed: 27,
   },
   {
     guard: 'a planned move waits until keepalived has noticed a dead standby',
     patches: [patch('role/contact.ts', 'noticedMs = 6_000', 'noticedMs = 0')],
     found: /rank/,
-    seed: 1,
+    seed: 150,
   },
   {
     guard: 'an isolated MASTER loses to one with a quorum',
@@ -139,7 +139,7 @@ export const removedGuards: readonly RemovedGuard[] = [
     guard: "the MASTER's liveness script fails last",
     patches: [patch('role/rank.ts', 'ahead: -2_500', 'ahead: 0')],
     found: /rank/,
-    seed: 1,
+    seed: 133,
   },
   {
     guard: 'a failed check moves the VIPs although no standby is ready',
@@ -177,7 +177,8 @@ export const removedGuards: readonly RemovedGuard[] = [
       ),
     ],
     found: /readiness/,
-    seed: 1,
+    site: 'async-long-faults',
+    seed: 29,
   },
   {
     guard: 'a resync that a snapshot interrupts proves nothing',
@@ -216,7 +217,7 @@ export const removedGuards: readonly RemovedGuard[] = [
     guard: 'a standby creates new flows before they are committed',
     patches: [patch('path/peer-records.ts', '!options.applier.writesKernel ||', 'true ||')],
     found: /survival|the table lacks/,
-    seed: 1,
+    seed: 28,
   },
   {
     guard: 'a standby reports the flows that it forwards',
@@ -271,6 +272,6 @@ export const removedGuards: readonly RemovedGuard[] = [
     patches: [patch('path/hold.ts', 'if (mayBeEstablished)', 'if (false)')],
     found: /survival/,
     site: 'sync',
-    seed: 1,
+    seed: 51,
   },
 ];
