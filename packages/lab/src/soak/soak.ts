@@ -135,8 +135,8 @@ class Course {
     await traffic.keepOpening(false);
     await traffic.sessions.visit(VISITS_PER_SECOND);
     cluster.timeline.note(`${victim.id} (${role}) ${fault.title}`, 'fault');
-    const mend = await traffic.suffer(() => fault.inject({ cluster, victim, outageMs }));
-    await mend();
+    const repair = await traffic.suffer(() => fault.inject({ cluster, victim, outageMs }));
+    await repair();
     await cluster.waitReady(READY_SECONDS);
     await cluster.waitActive();
     await traffic.settle();
