@@ -6,7 +6,7 @@ import type { SurveyReport } from '@raftwall/admin-api/client';
 import type { PortRange, SourceNatRule } from '@raftwall/daemon/setup';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { FakeNode, sampleStatus } from '../../../admin-api/test/fixtures/fake-node.ts';
-import { natPortProblems } from '../../../daemon/src/compare/nat-ports.ts';
+import { natPortProblems } from '../../../daemon/src/health/compare/nat-ports.ts';
 import { planPorts } from '../../src/nat/port-plan.ts';
 import { runMain } from '../support/run-main.ts';
 

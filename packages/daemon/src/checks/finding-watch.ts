@@ -1,7 +1,7 @@
 import { type HealthCode, type Problem, problem, problemKinds } from '@raftwall/replicator';
-import { codeOf } from '../host-checks/check-codes.ts';
-import type { CheckInputs, ContinuousChecks } from '../host-checks/continuous-checks.ts';
-import type { Finding } from '../host-checks/finding.ts';
+import { codeOf } from '../health/host/check-codes.ts';
+import type { CheckInputs, ContinuousChecks } from '../health/host/continuous-checks.ts';
+import type { Finding } from '../health/host/finding.ts';
 import type { Logger } from '../runtime/logger.ts';
 
 export interface FindingWatchDependencies {

@@ -4,7 +4,7 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { LocalDisk, Stamp } from '@raftwall/replicator';
 import { stampName } from '../config/state-names.ts';
-import { thisHost } from '../host-checks/host.ts';
+import { thisHost } from '../health/host/host.ts';
 import { replaceFile } from '../setup/replace-file.ts';
 import { hasClockRun } from './wall-clock.ts';
 

@@ -1,4 +1,4 @@
-import type { Host } from '../host-checks/host.ts';
+import type { Host } from '../health/host/host.ts';
 
 /** A hardware clock may run in local time. */
 const zoneSecondsMax = 15 * 3_600;

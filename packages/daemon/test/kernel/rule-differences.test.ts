@@ -1,11 +1,11 @@
 import { execFileSync } from 'node:child_process';
 import { describe, expect, it } from 'vitest';
-import { forwardedOf } from '../../src/compare/forwarded-views.ts';
-import { listingOf } from '../../src/compare/listing.ts';
-import { ListingDifferences } from '../../src/compare/listing-differences.ts';
-import { Normalizer } from '../../src/compare/normalizer.ts';
-import { decodeProfile, emptyProfile, type Links } from '../../src/compare/profile.ts';
-import { usedSets } from '../../src/compare/set-lines.ts';
+import { forwardedOf } from '../../src/health/compare/forwarded-views.ts';
+import { listingOf } from '../../src/health/compare/listing.ts';
+import { ListingDifferences } from '../../src/health/compare/listing-differences.ts';
+import { Normalizer } from '../../src/health/compare/normalizer.ts';
+import { decodeProfile, emptyProfile, type Links } from '../../src/health/compare/profile.ts';
+import { usedSets } from '../../src/health/compare/set-lines.ts';
 import { tablesOf } from '../../src/rules/rule-lines.ts';
 import type { RulesetTexts } from '../../src/rules/ruleset-digest.ts';
 import { inSlices } from '../../src/runtime/pacing.ts';

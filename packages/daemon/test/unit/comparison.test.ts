@@ -1,18 +1,18 @@
 import { describe, expect, it } from 'vitest';
-import { forwardingLack } from '../../src/compare/forwarding.ts';
-import { listingOf } from '../../src/compare/listing.ts';
-import { ListingDifferences } from '../../src/compare/listing-differences.ts';
-import { Normalizer } from '../../src/compare/normalizer.ts';
-import { PeerProfiles } from '../../src/compare/peer-profiles.ts';
+import { forwardingLack } from '../../src/health/compare/forwarding.ts';
+import { listingOf } from '../../src/health/compare/listing.ts';
+import { ListingDifferences } from '../../src/health/compare/listing-differences.ts';
+import { Normalizer } from '../../src/health/compare/normalizer.ts';
+import { PeerProfiles } from '../../src/health/compare/peer-profiles.ts';
 import {
   decodeProfile,
   emptyProfile,
   type Profile,
   type Profiles,
-} from '../../src/compare/profile.ts';
-import { elementsOf, usedSets } from '../../src/compare/set-lines.ts';
-import { clockProblems, valueProblems } from '../../src/compare/value-differences.ts';
-import { interfaceProblems, vipInterfaces } from '../../src/compare/vip-interfaces.ts';
+} from '../../src/health/compare/profile.ts';
+import { elementsOf, usedSets } from '../../src/health/compare/set-lines.ts';
+import { clockProblems, valueProblems } from '../../src/health/compare/value-differences.ts';
+import { interfaceProblems, vipInterfaces } from '../../src/health/compare/vip-interfaces.ts';
 import { tablesOf } from '../../src/rules/rule-lines.ts';
 import { inSlices } from '../../src/runtime/pacing.ts';
 

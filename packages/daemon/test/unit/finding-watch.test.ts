@@ -5,8 +5,8 @@ import { problem, problemKinds } from '@raftwall/replicator';
 import { afterEach, expect, it, vi } from 'vitest';
 import { FindingWatch } from '../../src/checks/finding-watch.ts';
 import { parseConfig } from '../../src/config/index.ts';
-import { checkCodes } from '../../src/host-checks/check-codes.ts';
-import { ContinuousChecks } from '../../src/host-checks/continuous-checks.ts';
+import { checkCodes } from '../../src/health/host/check-codes.ts';
+import { ContinuousChecks } from '../../src/health/host/continuous-checks.ts';
 
 const root = join(import.meta.dirname, '../../../..');
 const sysctl = '/proc/sys/net/netfilter/nf_conntrack_';

@@ -1,7 +1,7 @@
 import { afterEach, expect, it, vi } from 'vitest';
-import { MemberComparison } from '../../src/compare/member-comparison.ts';
-import { emptyProfile } from '../../src/compare/profile.ts';
 import { parseConfig } from '../../src/config/index.ts';
+import { MemberComparison } from '../../src/health/compare/member-comparison.ts';
+import { emptyProfile } from '../../src/health/compare/profile.ts';
 
 const { config } = parseConfig(`
 cluster: { name: edge, members: [{ id: w, address: "10.77.0.1:7650" }] }

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { natPortProblems } from '../../src/compare/nat-ports.ts';
+import { natPortProblems } from '../../src/health/compare/nat-ports.ts';
 import { sourceNatFacts } from '../../src/rules/source-nat-facts.ts';
 
 const gateways = [1, 2].map((n) => ({

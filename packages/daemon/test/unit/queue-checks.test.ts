@@ -2,8 +2,8 @@ import { mkdtempSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
-import { thisHost } from '../../src/host-checks/host.ts';
-import { queueChecks, queueRules } from '../../src/host-checks/queue-checks.ts';
+import { thisHost } from '../../src/health/host/host.ts';
+import { queueChecks, queueRules } from '../../src/health/host/queue-checks.ts';
 
 const file = join(mkdtempSync(join(tmpdir(), 'raftwall-queue-')), 'suricata.yaml');
 afterAll(() => rmSync(dirname(file), { recursive: true }));

@@ -1,6 +1,6 @@
 import type { TrafficReport } from '../operator/admin/administered-node.ts';
 import { steeringProblems } from '../operator/admin/steering-report.ts';
-import { problem } from '../operator/health/problems.ts';
+import { problem } from '../operator/health/registry/problems.ts';
 import type { Problem } from '../operator/views/health.ts';
 import type { Firewall } from './firewall.ts';
 

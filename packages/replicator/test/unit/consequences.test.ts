@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { healthOf } from '../../src/operator/health/assessment.ts';
 import { withConsequences } from '../../src/operator/health/consequences.ts';
-import { linkProblems } from '../../src/operator/health/link-problems.ts';
-import { kindOf, problem, problemKinds } from '../../src/operator/health/problems.ts';
+import { healthOf } from '../../src/operator/health/facts/cluster-facts.ts';
+import { linkProblems } from '../../src/operator/health/facts/link-problems.ts';
+import { kindOf, problem, problemKinds } from '../../src/operator/health/registry/problems.ts';
 import { flowOf } from '../support/flows.ts';
 import { watchedCluster } from '../support/watched-cluster.ts';
 

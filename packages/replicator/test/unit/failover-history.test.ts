@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { ClusterState } from '../../src/log/cluster-state.ts';
 import { CommandKind } from '../../src/log/command.ts';
 import { failoversOf } from '../../src/operator/health/failover-history.ts';
-import { problem } from '../../src/operator/health/problems.ts';
+import { problem } from '../../src/operator/health/registry/problems.ts';
 import { FakeCluster } from '../support/fake-cluster.ts';
 import { WatchedNode, watchedCluster } from '../support/watched-cluster.ts';
 

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import { ReplicatorCounters } from '../../src/metrics.ts';
-import { harmCounters } from '../../src/operator/health/harm-counters.ts';
-import { HarmWatch } from '../../src/operator/health/harm-watch.ts';
-import { problem } from '../../src/operator/health/problems.ts';
+import { harmCounters } from '../../src/operator/health/facts/harm-counters.ts';
+import { HarmWatch } from '../../src/operator/health/facts/harm-watch.ts';
+import { problem } from '../../src/operator/health/registry/problems.ts';
 import { decodeReport, encodeReport } from '../../src/operator/health/report.ts';
 import { watchedCluster } from '../support/watched-cluster.ts';
 

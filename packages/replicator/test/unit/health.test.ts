@@ -1,7 +1,7 @@
 import type { ConnectionFailure } from 'raft-ts';
 import { describe, expect, it, vi } from 'vitest';
-import { connectionProblem } from '../../src/operator/health/connection-problem.ts';
-import { problem } from '../../src/operator/health/problems.ts';
+import { connectionProblem } from '../../src/operator/health/facts/connection-problem.ts';
+import { problem } from '../../src/operator/health/registry/problems.ts';
 import { decodeReport, encodeReport } from '../../src/operator/health/report.ts';
 import { summaryOf } from '../../src/operator/health/summary.ts';
 import { replicationDefaults } from '../../src/options.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { ProofBoard } from '../../src/operator/health/proof-board.ts';
+import { ProofBoard } from '../../src/operator/health/facts/proof-board.ts';
 import { KernelEventKind } from '../../src/ports.ts';
 import { flowOf } from '../support/flows.ts';
 import { WatchedNode, watchedCluster } from '../support/watched-cluster.ts';

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import { problemKinds } from '../../src/operator/health/problems.ts';
-import { troubleshootingPage } from '../../src/operator/health/troubleshooting.ts';
+import { problemKinds } from '../../src/operator/health/registry/problems.ts';
+import { troubleshootingPage } from '../../src/operator/health/registry/troubleshooting.ts';
 
 it('the troubleshooting page is that of the registry', async () => {
   await expect(troubleshootingPage()).toMatchFileSnapshot(

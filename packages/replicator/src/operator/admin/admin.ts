@@ -4,7 +4,7 @@ import type { NodeEvent } from '../../log/event-log.ts';
 import { proposeRequest } from '../../log/propose-request.ts';
 import type { Backup, BackupInfo, MemberChange } from '../../ports.ts';
 import { pause } from '../../tasks.ts';
-import { quorumText } from '../health/assessment.ts';
+import { quorumText } from '../health/facts/cluster-facts.ts';
 import { failoversOf } from '../health/failover-history.ts';
 import type {
   ActivationView,

@@ -1,7 +1,7 @@
 import type { Logger } from '../../ports.ts';
 import { Alarm, nextBeatMs } from '../../tasks.ts';
-import { isSilent, silentMsMax } from '../health/assessment.ts';
-import { kindOf } from '../health/problems.ts';
+import { isSilent, silentMsMax } from '../health/facts/cluster-facts.ts';
+import { kindOf } from '../health/registry/problems.ts';
 import type { Problem } from '../views/health.ts';
 import type { NodeStatus } from '../views/status.ts';
 import type { AdministeredNode } from './administered-node.ts';

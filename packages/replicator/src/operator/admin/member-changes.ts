@@ -7,7 +7,7 @@ import { isAgreed } from '../../log/feature-level.ts';
 import type { MemberChange } from '../../ports.ts';
 import { policyOf } from '../../role/modes/policies.ts';
 import { pause, until } from '../../tasks.ts';
-import { partnerOf } from '../health/pair.ts';
+import { partnerOf } from '../health/facts/pair.ts';
 import type { AdministeredNode } from './administered-node.ts';
 import { addressProblem, isSameEndpoint } from './member-address.ts';
 import { requireQuorum } from './quorum.ts';

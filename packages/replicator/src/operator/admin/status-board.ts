@@ -5,13 +5,13 @@ import type { VrrpMode } from '../../options.ts';
 import type { ConsensusMember, ConsensusStatus } from '../../ports.ts';
 import { policyOf } from '../../role/modes/policies.ts';
 import { until } from '../../tasks.ts';
-import { forwardingStandbys, healthOf, quorumText } from '../health/assessment.ts';
-import { type ConnectionProblem, connectionProblem } from '../health/connection-problem.ts';
-import { HarmWatch } from '../health/harm-watch.ts';
-import { linkProblems } from '../health/link-problems.ts';
-import { MasterOrder } from '../health/master-order.ts';
-import { problem } from '../health/problems.ts';
-import { firstProofMs, ProofBoard } from '../health/proof-board.ts';
+import { forwardingStandbys, healthOf, quorumText } from '../health/facts/cluster-facts.ts';
+import { type ConnectionProblem, connectionProblem } from '../health/facts/connection-problem.ts';
+import { HarmWatch } from '../health/facts/harm-watch.ts';
+import { linkProblems } from '../health/facts/link-problems.ts';
+import { MasterOrder } from '../health/facts/master-order.ts';
+import { firstProofMs, ProofBoard } from '../health/facts/proof-board.ts';
+import { problem } from '../health/registry/problems.ts';
 import {
   decodeReport,
   encodeReport,

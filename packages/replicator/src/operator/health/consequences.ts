@@ -1,7 +1,7 @@
 import type { Problem } from '../views/health.ts';
 import type { NodeStatus } from '../views/status.ts';
-import type { Cause, CauseScope } from './problem-kind.ts';
-import { kindOf } from './problems.ts';
+import type { Cause, CauseScope } from './registry/problem-kind.ts';
+import { kindOf } from './registry/problems.ts';
 
 type Cluster = Pick<NodeStatus, 'node' | 'members'>;
 /** Picks the cause of `effect` among the problems that have a fitting code and message. */

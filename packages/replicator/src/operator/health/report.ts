@@ -3,7 +3,7 @@ import type { ReplicationOptions } from '../../options.ts';
 import type { VrrpPriority } from '../../ports.ts';
 import type { Problem, ProofResult } from '../views/health.ts';
 import type { MemberTraffic, VrrpStatus } from '../views/status.ts';
-import { type HealthCode, kindOf, problem } from './problems.ts';
+import { type HealthCode, kindOf, problem } from './registry/problems.ts';
 
 /** What a node reports of itself to each member that is connected to it. It bypasses the log, so it needs no quorum. */
 export interface Report {

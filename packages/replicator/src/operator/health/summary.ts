@@ -1,6 +1,6 @@
 import type { Problem } from '../views/health.ts';
 import type { NodeStatus } from '../views/status.ts';
-import { kindOf } from './problems.ts';
+import { kindOf } from './registry/problems.ts';
 import type { LossyMode } from './report.ts';
 
 /** Where the traffic of one group is. */

@@ -1,0 +1,198 @@
+import { existsSync, readFileSync } from 'node:fs';
+import { isIP } from 'node:net';
+import { networkInterfaces } from 'node:os';
+import type { VirtualAddress } from '@raftwall/keepalived/internal';
+import { hasRouted } from '@raftwall/netlink';
+import { tablesOf } from '../../rules/rule-lines.ts';
+import type { RulesetWatch } from '../../rules/ruleset-watch.ts';
+import { sourceNatFacts } from '../../rules/source-nat-facts.ts';
+import { messageOf } from '../../runtime/failure-text.ts';
+import { coalesced, inSlices, PollPace } from '../../runtime/pacing.ts';
+import { wholeView } from './forwarded-views.ts';
+import { ForwardedWatch } from './forwarded-watch.ts';
+import { loadedHelpers } from './helper-modules.ts';
+import { type Listing, listingOf } from './listing.ts';
+import type { Normalizer } from './normalizer.ts';
+import type { Links, Profile, Texts } from './profile.ts';
+import { usedSets } from './set-lines.ts';
+import { SETS_MAX, SetWatch } from './set-watch.ts';
+import { SysctlReader } from './sysctl-reader.ts';
+import { vipInterfaces } from './vip-interfaces.ts';
+
+export interface FirewallSources {
+  readonly ruleset: RulesetWatch;
+  readonly vrrp: { vips(): readonly VirtualAddress[] | null };
+}
+
+/** The kernel sums its packet counters over all CPUs. */
+const routesPollMs = 10_000;
+
+function hasVirtualServers(): boolean {
+  const file = '/proc/net/ip_vs';
+  return existsSync(file) && /^(?:TCP|UDP|SCTP|FWM) /m.test(readFileSync(file, 'latin1'));
+}
+
+/** Keeps the part of the profile current that a witness lacks. */
+export class FirewallProfile {
+  readonly #sources: FirewallSources;
+  readonly #onChange: () => void;
+  readonly #sysctls = new SysctlReader();
+  readonly #pace = new PollPace();
+  readonly #forwarded = new ForwardedWatch();
+  readonly #sets: SetWatch;
+  /** A large set takes seconds, so nothing but an operator waits for it. */
+  readonly #checkSets = coalesced(() => this.#runSetCheck());
+  #isUrgent = false;
+  #setError: string | null = null;
+  #hasMoreSets = false;
+  #isDirector = false;
+  #isChanging = false;
+  #values = new Map<string, string>();
+  #routes: readonly string[] = [];
+  #tables: ReadonlyMap<string, Listing> | null = null;
+  #routesDueMs = 0;
+  #nat: Texts = {};
+  #interfaces: Texts = {};
+  /** What the tables were made from. */
+  #inputs: readonly unknown[] = [];
+
+  constructor(sources: FirewallSources, onChange: () => void) {
+    this.#sources = sources;
+    this.#onChange = onChange;
+    this.#sets = new SetWatch(onChange);
+  }
+
+  get current(): Omit<Profile, 'ignore' | 'basis'> {
+    const { ruleset, vrrp } = this.#sources;
+    const { sets } = this.#sets;
+    const tables = ruleset.error === null ? this.#tables : null;
+    const forwarded = this.#forwarded.current?.forwarded ?? null;
+    const needed = forwarded && wholeView(forwarded)?.sets;
+    const setErrors = sets.filter(({ used }) => needed?.includes(used.name)).map((it) => it.error);
+    const gaps = [
+      ...[ruleset.error, this.#setError, ...setErrors],
+      this.#hasMoreSets ? `the rules use more than ${SETS_MAX} sets` : null,
+    ];
+    return {
+      values: Object.fromEntries(this.#values),
+      tables: tables && Object.fromEntries([...tables].map(([name, it]) => [name, it.digest])),
+      sets: Object.fromEntries(
+        sets.flatMap(({ used, listing }) => (listing ? [[used.name, listing.digest]] : [])),
+      ),
+      forwarded,
+      isChanging: this.#isChanging,
+      blocklists: sets.filter(({ used }) => used.isBlocklist).map(({ used }) => used.name),
+      vips: vrrp.vips()?.map(({ address }) => address) ?? null,
+      interfaces: this.#interfaces,
+      routes: this.#routes,
+      nat: this.#nat,
+      gaps: [...new Set(gaps.filter((it) => it !== null))],
+    };
+  }
+
+  /** The interfaces with VIPs of an IP version. */
+  devices(version: 4 | 6): readonly string[] {
+    const vips = (this.#sources.vrrp.vips() ?? []).filter(
+      ({ address }) => isIP(address) === version,
+    );
+    return [...new Set(vips.flatMap(({ device }) => device ?? []))];
+  }
+
+  document(digest: string): string | undefined {
+    const listings = [
+      ...(this.#tables?.values() ?? []),
+      ...(this.#forwarded.current?.listings ?? []),
+      ...this.#sets.sets.map((it) => it.listing),
+    ];
+    return listings.find((it) => it?.documents.has(digest))?.documents.get(digest);
+  }
+
+  /** One call at a time. @param isUrgent an operator waits, so the pacing does not apply */
+  async check(
+    normalizer: Normalizer,
+    isUrgent: boolean,
+    peers: readonly Links[] = [],
+  ): Promise<void> {
+    const { ruleset, vrrp } = this.#sources;
+    if (isUrgent) await ruleset.refresh();
+    if (isUrgent || this.#pace.isDue) this.#readValues(isUrgent);
+    const inputs = [ruleset.texts, ruleset.error, normalizer, vrrp.vips(), this.#isDirector];
+    const isNew = inputs.some((it, at) => it !== this.#inputs[at]);
+    if (isNew) {
+      await this.#readTables(normalizer, peers);
+      this.#inputs = inputs;
+      this.#routesDueMs = 0;
+      this.#onChange();
+    }
+    // Rules that never stop changing are compared after each listing.
+    const isChanging = !isNew && ruleset.isChanging();
+    if (isChanging !== this.#isChanging) this.#onChange();
+    this.#isChanging = isChanging;
+    // Interfaces and sets change together with the rules.
+    const when = isUrgent ? 'now' : isChanging ? 'later' : 'paced';
+    if (await this.#forwarded.check(peers, when)) this.#onChange();
+    if (when === 'later') return;
+    this.#isUrgent ||= isUrgent;
+    const checked = this.#checkSets();
+    if (isUrgent) await checked;
+  }
+
+  async stop(): Promise<void> {
+    await this.#sets.stop(this.#checkSets);
+    this.#sysctls.close();
+  }
+
+  async #runSetCheck(): Promise<void> {
+    const [isUrgent, before] = [this.#isUrgent, this.#setError];
+    this.#isUrgent = false;
+    this.#setError = await this.#sets.check(isUrgent).then(() => null, messageOf);
+    if (this.#setError !== before) this.#onChange();
+  }
+
+  #readValues(isUrgent: boolean): void {
+    const startMs = performance.now();
+    const [before, values] = [
+      this.#values,
+      this.#sysctls.read(isUrgent).set('helpers', loadedHelpers()),
+    ];
+    this.#pace.ran(startMs);
+    this.#isDirector = hasVirtualServers();
+    const isSame =
+      values.size === before.size && [...values].every(([name, it]) => before.get(name) === it);
+    if (isSame && startMs < this.#routesDueMs) return;
+    this.#routesDueMs = startMs + routesPollMs;
+    const routes = ([4, 6] as const)
+      .filter(
+        (it) => this.#routes.includes(`ipv${it}`) || this.devices(it).length > 1 || hasRouted(it),
+      )
+      .map((it) => `ipv${it}`);
+    if (isSame && routes.length === this.#routes.length) return;
+    this.#values = values;
+    this.#routes = routes;
+    this.#onChange();
+  }
+
+  async #readTables(normalizer: Normalizer, peers: readonly Links[]): Promise<void> {
+    const { texts } = this.#sources.ruleset;
+    if (texts === null) return;
+    const all = await inSlices(tablesOf(texts, this.current.vips ?? []));
+    const tables = new Map([...all].filter(([name]) => !normalizer.ignores(name)));
+    const listings = new Map<string, Listing>();
+    for (const [name, lines] of tables) {
+      listings.set(name, await inSlices(listingOf(lines, (it) => normalizer.line(it))));
+    }
+    const sets = (await inSlices(usedSets(tables))).filter(
+      ({ name }) => !normalizer.ignoresSet(name),
+    );
+    this.#interfaces = await inSlices(vipInterfaces(tables, this.#sources.vrrp.vips() ?? []));
+    const withVips = [...this.devices(4), ...this.devices(6)];
+    await this.#forwarded.onRules(
+      { tables, normalizer, withVips, isDirector: this.#isDirector },
+      peers,
+    );
+    this.#sets.watch(sets, normalizer);
+    this.#hasMoreSets = sets.length > SETS_MAX;
+    this.#tables = listings;
+    this.#nat = sourceNatFacts(texts, networkInterfaces());
+  }
+}

@@ -1,0 +1,280 @@
+import { isDeepStrictEqual } from 'node:util';
+import {
+  type Comparison,
+  type NodeStatus,
+  type PeerDocuments,
+  type Problem,
+  problem,
+  type Replicator,
+  type Witness,
+} from '@raftwall/replicator';
+import type { DaemonConfig } from '../../config/options.ts';
+import { setName } from '../../config/set-options.ts';
+import { messageOf } from '../../runtime/failure-text.ts';
+import { coalesced, inSlices } from '../../runtime/pacing.ts';
+import type { FirewallSources } from './firewall-profile.ts';
+import { haveMutualViews } from './forwarded-views.ts';
+import { forwardingLack } from './forwarding.ts';
+import { ListingDifferences } from './listing-differences.ts';
+import { type Gateway, gatewaysOf } from './nat-clients.ts';
+import { natPortProblems } from './nat-ports.ts';
+import type { Intended } from './normalizer.ts';
+import { OwnProfile } from './own-profile.ts';
+import { PeerProfiles } from './peer-profiles.ts';
+import type { Profiles } from './profile.ts';
+import {
+  clockProblems,
+  PROBLEMS_MAX,
+  partialVips,
+  valueProblems,
+  vipProblems,
+} from './value-differences.ts';
+import { interfaceProblems } from './vip-interfaces.ts';
+
+export interface MemberComparisonDependencies {
+  readonly member: Replicator | Witness;
+  readonly documents: PeerDocuments;
+  /** null on a witness. */
+  readonly host: FirewallSources | null;
+  readonly revision: () => number;
+  readonly config: () => DaemonConfig;
+}
+
+/** The members learn of a new address, interface or `comparison.ignore` one after the other. Their digests differ meanwhile. */
+const settlingMs = 4_000;
+/** The same change of the rules is listed later on a firewall whose reload takes longer. */
+const changingMs = 6_000;
+/** Every other status of the health watch. */
+const intervalMs = 900;
+
+/** Compares all members continuously. The reports carry one digest for each member, and the rest is fetched when that changes. */
+export class MemberComparison implements Comparison {
+  problems: readonly Problem[] = [];
+  readonly #dependencies: MemberComparisonDependencies;
+  readonly #own: OwnProfile;
+  readonly #peers: PeerProfiles;
+  readonly #listings: ListingDifferences;
+  readonly #pairListings: ListingDifferences;
+  readonly #run = coalesced(() => this.#check());
+  #status: NodeStatus | null = null;
+  #announced: ReadonlyMap<string, string | undefined> = new Map();
+  #urgent = { own: false, peers: false };
+  #lastActive = '';
+  #isStopped = false;
+  #checkedAtMs = Number.NEGATIVE_INFINITY;
+  #unsettledSinceMs: number | null = null;
+  /** What the problems were made from. */
+  #inputs = '';
+  #nat: { readonly inputs: string; readonly problems: readonly Problem[] } = {
+    inputs: '',
+    problems: [],
+  };
+
+  constructor(dependencies: MemberComparisonDependencies) {
+    const { documents, host } = dependencies;
+    documents.serve((name) => this.#own.document(name));
+    host?.ruleset.onChange(() => void this.#run());
+    this.#dependencies = dependencies;
+    this.#own = new OwnProfile(host);
+    this.#peers = new PeerProfiles(documents);
+    this.#listings = new ListingDifferences((id, digest) => documents.fetch(id, digest));
+    this.#pairListings = new ListingDifferences((id, digest) => documents.fetch(id, digest));
+  }
+
+  get digest(): string | undefined {
+    return this.#own.digest;
+  }
+
+  onStatus(status: NodeStatus, digestOf: (member: string) => string | undefined): void {
+    const before = this.#announced;
+    const others = status.members.filter(({ id }) => id !== status.node);
+    this.#status = status;
+    this.#announced = new Map(others.map(({ id }) => [id, digestOf(id)]));
+    const hasNews = others.some(({ id }) => digestOf(id) !== before.get(id));
+    if (!hasNews && performance.now() - this.#checkedAtMs < intervalMs) return;
+    this.#checkedAtMs = performance.now();
+    void this.#run();
+  }
+
+  /** Reads this machine again, whatever that costs. */
+  refresh(): Promise<void> {
+    this.#urgent.own = true;
+    return this.#run();
+  }
+
+  compareNow(): Promise<void> {
+    this.#urgent.peers = true;
+    return this.#run();
+  }
+
+  /** The differences between this firewall and one other. @returns null until the rules of both are known */
+  async differencesFrom(id: string): Promise<readonly Problem[] | null> {
+    const [status, peer] = [this.#status, this.#peers.known.get(id)];
+    if (status === null || !peer || peer.digest !== this.#announced.get(id)) return null;
+    const profiles: Profiles = new Map([
+      [id, peer.profile],
+      [status.node, this.#own.profile],
+    ]);
+    if ([...profiles.values()].some((it) => !it.tables && it.gaps.length + it.ignore.length === 0))
+      return null;
+    return await this.#differences(profiles, status, this.#pairListings);
+  }
+
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    await this.#own.firewall?.stop();
+  }
+
+  async #check(): Promise<void> {
+    const [status, urgent] = [this.#status, this.#urgent];
+    if (this.#isStopped || status === null) return;
+    this.#urgent = { own: false, peers: false };
+    try {
+      await this.#peers.update(this.#announced, urgent.peers);
+      if (this.#isStopped) return;
+      const links = [...this.#peers.known.values()].flatMap(
+        (it) => it.profile.forwarded?.links ?? [],
+      );
+      await this.#own.check(this.#dependencies.config(), this.#intended(), urgent.own, links);
+      await this.#compare(status);
+    } catch (error) {
+      this.#inputs = '';
+      this.problems = [incomplete(status.node, messageOf(error))];
+    }
+  }
+
+  #intended(): Intended {
+    const { member, config } = this.#dependencies;
+    const owners = new Map<string, number>();
+    for (const { addresses, floating } of member.dependencies.state.members()) {
+      for (const it of addresses)
+        if (!floating?.includes(it)) owners.set(it, (owners.get(it) ?? 0) + 1);
+    }
+    const ofPeers = [...this.#peers.known].flatMap(([id, it]) =>
+      this.#announced.get(id) ? it.profile.ignore : [],
+    );
+    return {
+      addresses: [...owners.keys()].filter((it) => owners.get(it) === 1).sort(),
+      names: member.dependencies.state
+        .members()
+        .map(({ id }) => id)
+        .sort(),
+      revision: this.#dependencies.revision(),
+      sets: config().sets?.map(setName) ?? [],
+      ignore: [...new Set([...(config().comparison?.ignore ?? []), ...ofPeers])].sort(),
+    };
+  }
+
+  async #compare(status: NodeStatus): Promise<void> {
+    const { node, active } = status;
+    const { profile, digest, clockMs } = this.#own;
+    const { known, overdue } = this.#peers;
+    const peers = [...known].filter(([id]) => this.#announced.get(id));
+    const inputs = [
+      digest,
+      active,
+      JSON.stringify(this.#natGateways(status)),
+      overdue,
+      peers.map(([, it]) => it.atMs),
+      known.size,
+    ].join();
+    if (inputs === this.#inputs) return;
+    const profiles: Profiles = new Map(
+      [[node, profile] as const, ...peers.map(([id, it]) => [id, it.profile] as const)].sort(
+        ([a], [b]) => Number(b === active) - Number(a === active) || (a < b ? -1 : 1),
+      ),
+    );
+    this.#lastActive = active ?? this.#lastActive;
+    this.#informFirewall(profiles);
+    const isChanging = [...profiles.values()].some((it) => it.isChanging);
+    const isSettled =
+      !isChanging &&
+      peers.every(([, it]) => it.profile.basis === profile.basis) &&
+      (await inSlices(haveMutualViews(profiles)));
+    this.#unsettledSinceMs = isSettled ? null : (this.#unsettledSinceMs ?? performance.now());
+    if (
+      this.#unsettledSinceMs !== null &&
+      performance.now() - this.#unsettledSinceMs < (isChanging ? changingMs : settlingMs)
+    ) {
+      // Only a new difference has to wait.
+      if (haveEqualRules(profiles))
+        this.problems = this.problems.filter(({ code }) => code !== 'rules-differ');
+      this.#inputs = '';
+      return;
+    }
+    this.problems = [
+      ...(await this.#differences(profiles, status, this.#listings)),
+      ...clockProblems([
+        { id: node, minMs: clockMs, maxMs: clockMs },
+        ...peers.map(([, it]) => it.clock),
+      ]),
+      ...[...profiles].flatMap(([id, { gaps }]) =>
+        gaps.slice(0, PROBLEMS_MAX).map((it) => incomplete(id, it)),
+      ),
+      ...overdue.map((id) => incomplete(id, `it does not send its settings to ${node}`)),
+    ];
+    this.#inputs = this.#listings.isComplete ? inputs : '';
+  }
+
+  async #differences(
+    profiles: Profiles,
+    status: NodeStatus,
+    listings: ListingDifferences,
+  ): Promise<Problem[]> {
+    return [
+      ...vipProblems(profiles),
+      ...interfaceProblems(profiles),
+      ...valueProblems(profiles),
+      ...(await listings.problems(profiles)),
+      ...this.#natProblems(profiles, status),
+    ];
+  }
+
+  /** Null if one firewall assigns all NAT ports towards a host, as with steering. */
+  #natGateways(status: NodeStatus): readonly Gateway[] | null {
+    const { member, config } = this.#dependencies;
+    const isSteered = member.dependencies.state.steering.members.length > 0;
+    return status.routed && !isSteered ? gatewaysOf(config(), status) : null;
+  }
+
+  /** A firewall that cannot forward stays not ready when the others fail, so their last profiles count. */
+  #informFirewall(profiles: Profiles): void {
+    const others = [...this.#peers.known.values()].map((it) => it.profile);
+    this.#dependencies.member.parts.firewall?.onComparison(
+      forwardingLack(
+        this.#own.profile,
+        others,
+        this.#own.firewall?.devices(4) ?? [],
+        this.#peers.known.get(this.#lastActive)?.profile,
+      ),
+      partialVips(profiles),
+    );
+  }
+
+  /** Each rule is compared with every other, so the result is kept until they change. */
+  #natProblems(profiles: Profiles, status: NodeStatus): readonly Problem[] {
+    const gateways = this.#natGateways(status);
+    if (gateways === null) return [];
+    const facts = [...profiles.keys()]
+      .sort()
+      .map((node) => ({ node, facts: profiles.get(node)!.nat }));
+    const inputs = JSON.stringify([facts, gateways]);
+    if (inputs !== this.#nat.inputs)
+      this.#nat = { inputs, problems: natPortProblems(facts, gateways) };
+    return this.#nat.problems;
+  }
+}
+
+function haveEqualRules(profiles: Profiles): boolean {
+  const [first, ...others] = [...profiles.values()].map(({ tables }) => tables).filter(Boolean);
+  const isComplete = [...profiles.values()].every(({ gaps }) => gaps.length === 0);
+  return isComplete && others.length > 0 && others.every((it) => isDeepStrictEqual(it, first));
+}
+
+function incomplete(member: string, reason: string): Problem {
+  return problem(
+    'comparison-incomplete',
+    member,
+    `${member} could not be compared in full: ${reason.replace(/\.$/, '')}.`,
+  );
+}

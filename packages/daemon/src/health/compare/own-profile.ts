@@ -1,0 +1,79 @@
+import type { DaemonConfig } from '../../config/options.ts';
+import { FirewallProfile, type FirewallSources } from './firewall-profile.ts';
+import { digestOf } from './listing.ts';
+import { type Intended, Normalizer } from './normalizer.ts';
+import { emptyProfile, type Links, type Profile } from './profile.ts';
+import { sharedSettings } from './shared-settings.ts';
+
+/** The name of the document with the profile. The others are named by their digests. */
+export const PROFILE_DOCUMENT = 'profile';
+const clockStepMs = 250;
+
+/** This member's profile, and the documents that the others may fetch. */
+export class OwnProfile {
+  profile: Profile = emptyProfile;
+  /** Changes with the profile, and when the wall clock is set. */
+  digest: string | undefined;
+  /** The wall clock minus the monotonic clock. */
+  clockMs = 0;
+  /** null on a witness. */
+  readonly firewall: FirewallProfile | null;
+  #intended = '';
+  #basis = '';
+  #normalizer = new Normalizer({ addresses: [], ignore: [] });
+  #config: DaemonConfig | null = null;
+  #isStale = true;
+
+  constructor(sources: FirewallSources | null) {
+    this.firewall =
+      sources &&
+      new FirewallProfile(sources, () => {
+        this.#isStale = true;
+      });
+  }
+
+  document(name: string): string | undefined {
+    if (name !== PROFILE_DOCUMENT) return this.firewall?.document(name);
+    return JSON.stringify({ profile: this.profile, digest: this.digest, wallClockMs: Date.now() });
+  }
+
+  /** One call at a time. */
+  async check(
+    config: DaemonConfig,
+    intended: Intended,
+    isUrgent: boolean,
+    peers: readonly Links[],
+  ): Promise<void> {
+    const text = JSON.stringify(intended);
+    if (text !== this.#intended) {
+      this.#intended = text;
+      // A witness need not list the sets.
+      this.#basis = digestOf(JSON.stringify({ ...intended, sets: undefined }));
+      this.#normalizer = new Normalizer(intended);
+      this.#isStale = true;
+    }
+    await this.firewall?.check(this.#normalizer, isUrgent, peers);
+    const clockMs = Date.now() - performance.now();
+    if (!this.#isStale && config === this.#config && Math.abs(clockMs - this.clockMs) < clockStepMs)
+      return;
+    this.#isStale = false;
+    this.#config = config;
+    this.clockMs = clockMs;
+    this.profile = this.#make(config);
+    this.digest = digestOf(JSON.stringify([this.profile, Math.round(clockMs / clockStepMs)]));
+  }
+
+  #make(config: DaemonConfig): Profile {
+    const isCompared = (text: string): boolean => !this.#normalizer.ignores(text);
+    const { values, vips, gaps, ...rest } = this.firewall?.current ?? emptyProfile;
+    const all = Object.entries({ ...sharedSettings(config), ...values });
+    return {
+      ...rest,
+      ignore: config.comparison?.ignore ?? [],
+      basis: this.#basis,
+      values: Object.fromEntries(all.filter(([name]) => isCompared(name))),
+      vips: vips?.filter((it) => isCompared(`VIP ${it}`)) ?? null,
+      gaps: gaps.filter(isCompared),
+    };
+  }
+}

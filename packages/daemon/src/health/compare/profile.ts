@@ -1,0 +1,133 @@
+import { plainText } from '@raftwall/replicator';
+import { IGNORED_TEXTS_MAX } from '../../config/comparison-options.ts';
+import { canonicalIp } from '../../config/ip.ts';
+
+export type Texts = Readonly<Record<string, string>>;
+
+/** The interfaces of a firewall. */
+export interface Links {
+  /** By interface: the prefixes of its addresses, with spaces between them. */
+  readonly networks: Texts;
+  readonly withVips: readonly string[];
+  /** The names and wildcards in the rules that forwarded packets can reach. */
+  readonly named: readonly string[];
+}
+
+/** The rules that can affect forwarded packets, while some interfaces count as absent. */
+export interface ForwardedView {
+  /** By table: the digest of its `ForwardedRules`. */
+  readonly effects: Texts;
+  /** By table: the digest of the listing of these rules. */
+  readonly tables: Texts;
+  /** The sets that they use. */
+  readonly sets: readonly string[];
+}
+
+export interface Forwarded {
+  readonly links: Links;
+  /** By a digest of the absent interfaces, which can differ for each other firewall. */
+  readonly views: Readonly<Record<string, ForwardedView>>;
+}
+
+export const VIEWS_MAX = 8;
+
+/** What a member offers for comparison. null stands for a part that is not known, or that a witness lacks. */
+export interface Profile {
+  /** Its `comparison.ignore`. */
+  readonly ignore: readonly string[];
+  /** The digest of the intended differences that were removed. */
+  readonly basis: string;
+  /** `config KEY`, `sysctl NAME` and `helpers`. Each is compared between the members that have it. */
+  readonly values: Texts;
+  /** The digests of the listings, by name. */
+  readonly tables: Texts | null;
+  readonly sets: Texts;
+  /** Release 0.3.0 lacks it. */
+  readonly forwarded: Forwarded | null;
+  /** Its rules have just changed, and a newer profile will follow. */
+  readonly isChanging: boolean;
+  readonly blocklists: readonly string[];
+  /** Of keepalived.conf. */
+  readonly vips: readonly string[] | null;
+  /** See `vipInterfaces`. */
+  readonly interfaces: Texts;
+  /** `ipv4` and `ipv6`, if this firewall is a router for them. A bridge or a proxy is none. */
+  readonly routes: readonly string[];
+  /** The host fact with its source NAT rules. */
+  readonly nat: Texts;
+  /** Why something could not be listed. */
+  readonly gaps: readonly string[];
+}
+
+/** By member. The first one is the active node, if that is known. */
+export type Profiles = ReadonlyMap<string, Profile>;
+
+export const emptyProfile: Profile = {
+  ignore: [],
+  basis: '',
+  values: {},
+  tables: null,
+  sets: {},
+  forwarded: null,
+  isChanging: false,
+  blocklists: [],
+  vips: null,
+  interfaces: {},
+  routes: [],
+  nat: {},
+  gaps: [],
+};
+
+/** Of each list in a profile. */
+const itemsMax = 2_048;
+
+/** Reads the answer of another member. Values are kept whole, and become plain text where they are shown. @returns null if it is no profile */
+export function decodeProfile(
+  text: string,
+): { readonly profile: Profile; readonly digest: string; readonly wallClockMs: number } | null {
+  const list = (all: readonly string[]): string[] => all.slice(0, itemsMax).map(plainText);
+  const texts = (all: Texts): Texts =>
+    Object.fromEntries(
+      Object.entries(all)
+        .slice(0, itemsMax)
+        .map(([name, value]) => [plainText(name), String(value)]),
+    );
+  const forwarded = ({ links, views }: Forwarded): Forwarded => ({
+    links: {
+      networks: texts(links.networks),
+      withVips: list(links.withVips),
+      named: list(links.named),
+    },
+    views: Object.fromEntries(
+      Object.entries(views)
+        .slice(0, VIEWS_MAX)
+        .map(([key, it]) => [
+          key,
+          { effects: texts(it.effects), tables: texts(it.tables), sets: list(it.sets) },
+        ]),
+    ),
+  });
+  try {
+    const { profile: it, digest, wallClockMs } = JSON.parse(text);
+    const profile = {
+      ignore: list(it.ignore).slice(0, IGNORED_TEXTS_MAX),
+      basis: plainText(it.basis),
+      values: texts(it.values),
+      tables: it.tables === null ? null : texts(it.tables),
+      sets: texts(it.sets),
+      forwarded: it.forwarded ? forwarded(it.forwarded) : null,
+      isChanging: it.isChanging === true,
+      blocklists: list(it.blocklists),
+      vips: it.vips === null ? null : list(it.vips).flatMap((vip) => canonicalIp(vip) ?? []),
+      interfaces: texts(it.interfaces),
+      routes: list(it.routes),
+      nat: texts(it.nat),
+      gaps: list(it.gaps),
+    };
+    return Number.isFinite(wallClockMs)
+      ? { profile, digest: plainText(digest), wallClockMs }
+      : null;
+  } catch {
+    return null;
+  }
+}

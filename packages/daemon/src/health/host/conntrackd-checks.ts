@@ -1,0 +1,56 @@
+import type { DaemonConfig } from '../../config/index.ts';
+import { error, type Finding, orOk, warning } from './finding.ts';
+import type { Host } from './host.ts';
+
+const check = 'conntrackd.running';
+const fileDefault = '/etc/conntrackd/conntrackd.conf';
+
+/** Reports a conntrackd that replicates flows in this network namespace. One that only logs or runs helpers is harmless. */
+export async function conntrackdChecks(
+  host: Host,
+  { kernel, node, peers }: DaemonConfig,
+): Promise<Finding[]> {
+  if (!kernel.apply) return [];
+  // `raftwall join` has stopped or blocked the other conntrackd of the pair.
+  const isCutOff = Boolean(peers.tls?.caKey || node.blockConntrackdPorts?.length);
+  const troubles = Array.from(await replicatingPids(host), ([pid, isCertain]) => {
+    const found = `conntrackd is running (pid ${pid})`;
+    const doubt = isCertain ? {} : ({ code: 'check-skipped' } as const);
+    return isCutOff
+      ? warning(check, {
+          ...doubt,
+          found,
+          meaning: 'its notify scripts can commit a stale cache or flush the kernel at a failover',
+          remedy: 'when a second firewall is ready, run raftwall retire-conntrackd',
+        })
+      : error(check, {
+          ...doubt,
+          found,
+          meaning: "conntrackd and raftwalld write each other's flows back, which breaks sessions",
+          remedy: 'run raftwall retire-conntrackd on each firewall, or set kernel.apply to false',
+        });
+  });
+  return orOk(check, troubles, 'found no conntrackd that replicates flows');
+}
+
+/** By pid: whether that is certain. Only root can be sure to read conntrackd.conf. */
+async function replicatingPids(host: Host): Promise<ReadonlyMap<number, boolean>> {
+  const pids = new Map<number, boolean>();
+  for (const { pid, file } of await conntrackdProcesses(host)) {
+    const text = await host.read(file);
+    if (text === null || /\bSync\s*\{/i.test(text.replace(/#.*/g, ''))) {
+      pids.set(pid, text !== null || host.isRoot);
+    }
+  }
+  return pids;
+}
+
+/** Those of this network namespace, each with its configuration file. */
+export async function conntrackdProcesses(host: Host): Promise<{ pid: number; file: string }[]> {
+  // The wrapper starts raftwalld under this name. conntrackd has no long options.
+  const lines = (await host.processes('conntrackd')).filter((it) => !it.includes(' --config '));
+  return lines.map((it) => ({
+    pid: Number.parseInt(it, 10),
+    file: / -C +(\S+)/.exec(it)?.[1] ?? fileDefault,
+  }));
+}

@@ -1,0 +1,93 @@
+import type { KeepalivedConf, VrrpInstance } from '@raftwall/keepalived/internal';
+import {
+  ADVERT_INTERVAL_MS_DEFAULT,
+  type DaemonConfig,
+  timingMisfit,
+  type VrrpOptions,
+} from '../../config/index.ts';
+import { error, type Finding, orOk, warning } from './finding.ts';
+
+/** VRRP version 2 counts adverts in whole seconds. */
+const version2AdvertMsMin = 1_000;
+
+/** Checks `advert_int` against the VRRP version, the election timeout and `capture.destroyHoldMs`. */
+export function timerChecks(
+  conf: KeepalivedConf,
+  config: DaemonConfig,
+  vrrp: VrrpOptions,
+): Finding[] {
+  const tooFast = conf.instances.filter(isTooFast);
+  const others = conf.instances.filter((it) => !isTooFast(it));
+  const adverts = [...new Set(others.map(({ advertIntervalMs }) => advertIntervalMs))];
+  const findings = adverts.flatMap((ms) => advertChecks(ms, config, vrrp));
+  if (adverts.length > 1) {
+    findings.push(
+      warning('keepalived.advert-interval', {
+        found: `the instances have several advert_int: ${adverts.map((ms) => `${ms} ms`).join(', ')}`,
+        meaning: 'instances that move together detect a failure at different times',
+        remedy: 'set the same advert_int in all of them',
+      }),
+    );
+  }
+  for (const { name, writtenAdvertMs } of tooFast) {
+    findings.push(
+      error('keepalived.advert-interval', {
+        found: `vrrp_instance ${name} adverts every ${writtenAdvertMs} ms, with VRRP version 2`,
+        meaning: 'version 2 supports only whole seconds',
+        remedy:
+          'if the other firewalls use version 3, set vrrp_version 3 in global_defs. Otherwise use whole seconds: firewalls with different versions both become MASTER',
+      }),
+    );
+  }
+  return orOk(
+    'keepalived.timers',
+    findings,
+    `adverts every ${adverts.join(', ')} ms fit cluster.timing ${config.cluster.timing.name}`,
+  );
+}
+
+function isTooFast({ version, writtenAdvertMs }: VrrpInstance): boolean {
+  return version === 2 && writtenAdvertMs < version2AdvertMsMin;
+}
+
+function advertChecks(
+  ms: number,
+  { cluster, capture }: DaemonConfig,
+  vrrp: VrrpOptions,
+): Finding[] {
+  const findings: Finding[] = [];
+  const misfit = timingMisfit(cluster.timing, ms);
+  if (misfit !== null && vrrp.mode !== 'follow') {
+    findings.push(
+      warning('keepalived.timers', {
+        found: misfit,
+        meaning: 'after a crash, the VIPs may move before a new leader is elected',
+        remedy: 'change one of the two, on all firewalls',
+      }),
+    );
+  }
+  const { advertIntervalMs } = vrrp;
+  const isWrong =
+    advertIntervalMs === null ? ms > ADVERT_INTERVAL_MS_DEFAULT : ms !== advertIntervalMs;
+  if (isWrong) {
+    findings.push(
+      warning('keepalived.advert-interval', {
+        found: `vrrp.advertIntervalMs is ${advertIntervalMs ?? 'not set'}, advert_int ${ms} ms`,
+        meaning:
+          'raftwalld derives its timers from a wrong interval, and may abort a planned move too early',
+        remedy: `set vrrp.advertIntervalMs: ${ms}`,
+      }),
+    );
+  }
+  if (capture.destroyHoldMs < 3 * ms) {
+    findings.push(
+      warning('keepalived.destroy-hold', {
+        found: `capture.destroyHoldMs is ${capture.destroyHoldMs}, less than three adverts (${3 * ms} ms)`,
+        meaning:
+          'when a VIP is removed, the kernel deletes its masqueraded flows, and those deletes may be replicated',
+        remedy: `set capture.destroyHoldMs: ${3 * ms}, or a shorter advert_int, on all firewalls`,
+      }),
+    );
+  }
+  return findings;
+}

@@ -1,0 +1,56 @@
+import type { ProblemSeverity } from '../../views/health.ts';
+
+/** Which member must have the cause. `consequences.ts` defines each. */
+export type CauseScope =
+  | 'any'
+  | 'same-member'
+  | 'named-member'
+  | 'other-firewall'
+  | 'every-firewall'
+  | 'lost-majority'
+  | 'isolated-node'
+  | 'same-link';
+
+/** Problems that explain another one while both are present. */
+export interface Cause {
+  /** `connection` stands for every kind with `isConnection`, and `blocker` for those with `blocksTakeover`. */
+  readonly codes: readonly string[];
+  readonly scope: CauseScope;
+  /** For a consequence with several reasons: its message must match. Members of all releases report the reason only there. */
+  readonly when?: RegExp;
+  /** The same for the message of the cause. */
+  readonly reporting?: RegExp;
+}
+
+/** One kind of problem. Everything that shows a problem takes its words from here. */
+export interface ProblemKind {
+  /** `error`: sessions fail, a failover now could lose some, or a member is lost. `warning`: the cluster works, but needs attention. */
+  readonly severity: ProblemSeverity;
+  readonly title: string;
+  /** The title repeats the code or the cause, so the troubleshooting page leaves it out. */
+  readonly isSelfExplanatory?: true;
+  readonly cause: string;
+  readonly remedy: string;
+  /** By the reasons that the message lists in parentheses. `remedy` has them all. */
+  readonly remedies?: Readonly<Record<string, string>>;
+  /** It is shown as a consequence of the first of these that is present. */
+  readonly follows?: readonly Cause[];
+  /** Only the node itself can detect it, so it reports it to the other members. */
+  readonly isShared?: true;
+  /** A node with this problem cannot take the traffic. */
+  readonly blocksTakeover?: true;
+  /** A failover now may lose sessions, so the verdict is not green. The node stays eligible. */
+  readonly risksSessions?: true;
+  /** A working site may have it on purpose. It is listed apart from the problems, and leaves the severity alone. */
+  readonly isAdvice?: true;
+  /** The daemon does not make this check. */
+  readonly isDoctorOnly?: true;
+  /** It explains why a member is lost. A member has one of these at a time. */
+  readonly isConnection?: true;
+  /** It is not reported without a quorum. */
+  readonly needsQuorum?: true;
+  /** It comes and goes with the traffic, so the log has no line for its start and its end. */
+  readonly isUnlogged?: true;
+  /** The Prometheus alert for it, if that is not `RaftwallProblem`. */
+  readonly alert?: string;
+}
