@@ -168,6 +168,7 @@ class WiredNode implements RunningNode {
   /** Leaves in order (rule V4). */
   async stop(): Promise<void> {
     this.#operator?.healthWatch?.mute();
+    if (!this.#failure.hasOccurred) this.#operator?.healthWatch?.announce('stop');
     await this.#running.stop();
     await this.#leave();
     await this.#shared?.sets.settle();
@@ -177,6 +178,7 @@ class WiredNode implements RunningNode {
   async reload(config: DaemonConfig = this.#running.file): Promise<void> {
     await this.#operator?.api?.reloadTokens(config.api.tokensFile);
     await this.#running.reload(config);
+    this.#operator?.healthWatch?.announce('reload');
     this.#tcp?.setBackupAddresses(backupAddresses(config));
     await this.#wiring.certificates.reload();
   }

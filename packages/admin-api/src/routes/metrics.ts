@@ -3,7 +3,7 @@ import type { App } from '../type-provider.ts';
 import type { RouteContext } from './route-context.ts';
 
 /** `GET /metrics`. Requests that were waiting when a collection started share its result. */
-export function addMetricsRoutes(app: App, { node, registry }: RouteContext): void {
+export function addMetricsRoutes(app: App, { registry }: RouteContext): void {
   let newest: { readonly startMs: number; readonly text: Promise<string> } | null = null;
   app.get(
     '/metrics',
@@ -15,7 +15,6 @@ export function addMetricsRoutes(app: App, { node, registry }: RouteContext): vo
       },
     },
     async (_request, reply) => {
-      await node.waitForElection?.();
       const waitedMs = reply.elapsedTime;
       const nowMs = performance.now();
       if (newest === null || newest.startMs <= nowMs - waitedMs) {

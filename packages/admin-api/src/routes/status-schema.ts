@@ -140,6 +140,7 @@ const ProofField = Type.Optional(
             description: 'From the event of the newest flow until this member had confirmed it.',
           }),
         ),
+        reason: Type.Optional(Type.String({ description: 'The failure as a fixed name.' })),
         failure: Nullable(Type.String({ description: 'Why there is no proof now.' })),
       }),
       Type.Null(),
@@ -323,6 +324,17 @@ const HealthProblemSchema = Type.Object({
   code: Type.String({ description: 'Stable; the troubleshooting page lists all codes.' }),
   severity: Type.Union([Type.Literal('warning'), Type.Literal('error')]),
   member: Nullable(Type.String({ description: 'null for a problem of the whole cluster.' })),
+  reason: Type.Optional(
+    Type.String({ description: 'A fixed name, where the code has several reasons.' }),
+  ),
+  peers: Type.Optional(
+    Type.Array(Type.String(), { description: 'The other members that it concerns.' }),
+  ),
+  inProgress: Type.Optional(
+    Type.Boolean({
+      description: 'A change in `health.planned` explains it, so it is only a warning.',
+    }),
+  ),
   message: Type.String(),
   cause: Type.String(),
   remedy: Type.String(),
@@ -332,6 +344,15 @@ const HealthProblemSchema = Type.Object({
         'The position in `health.problems`, from 0, of the problem that explains this one.',
     }),
   ),
+});
+
+const PlannedChangeSchema = Type.Object({
+  kind: Type.String({
+    description: 'start, stop, reload, join, leave, transfer, drain or trial-step.',
+  }),
+  member: Nullable(Type.String()),
+  message: Type.String(),
+  remainingMs: Nullable(Type.Number({ description: 'Until its deadline; null for a drain.' })),
 });
 
 const HealthSchema = Type.Object(
@@ -354,6 +375,11 @@ const HealthSchema = Type.Object(
     }),
     standbys: Type.Array(Type.String(), { description: 'Members that can take over.' }),
     problems: Type.Array(HealthProblemSchema, { description: 'Errors first.' }),
+    planned: Type.Optional(
+      Type.Array(PlannedChangeSchema, {
+        description: 'Planned work that explains problems. Absent if there is none.',
+      }),
+    ),
     advice: Type.Optional(
       Type.Array(HealthProblemSchema, {
         description:
@@ -389,6 +415,11 @@ export const StatusSchema = schemaOf<NodeStatus>()(
       }),
       ready: Type.Boolean(),
       notReadyReason: Nullable(Type.String()),
+      joinFailure: Type.Optional(
+        Type.String({
+          description: 'The error that keeps a firewall that has joined from becoming ready.',
+        }),
+      ),
       quorum: Type.Boolean(),
       featureLevel: Type.Number({ description: 'The feature level that all members support.' }),
       coverage: CoverageField,

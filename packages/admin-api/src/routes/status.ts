@@ -5,12 +5,10 @@ import { MemberSchema, StatusSchema } from './status-schema.ts';
 
 /** `GET /v1/status` and `GET /v1/members`. */
 export function addStatusRoutes(app: App, { node }: RouteContext): void {
-  const preHandler = async (): Promise<void> => await node.waitForElection?.();
   app.get(
     '/v1/status',
     {
       config: { urgent: 'on-socket' },
-      preHandler,
       schema: {
         summary: 'The state and health of this node and its cluster',
         response: { 200: StatusSchema },
@@ -21,7 +19,6 @@ export function addStatusRoutes(app: App, { node }: RouteContext): void {
   app.get(
     '/v1/members',
     {
-      preHandler,
       schema: {
         summary: 'The members of the cluster',
         response: { 200: Type.Array(MemberSchema) },

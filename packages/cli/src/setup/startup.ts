@@ -1,7 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { AdminClient, NodeTransport, UnreachableError } from '@raftwall/admin-api/client';
 import type { DaemonConfig } from '@raftwall/daemon/config';
-import { JOIN_CHECK_FAILED } from '@raftwall/daemon/setup';
 import { CommandError } from '../errors.ts';
 import type { Machine } from './machine.ts';
 import type { Plan } from './plan.ts';
@@ -66,7 +65,7 @@ export async function waitUntilReady({ plan, signal, report }: Execution): Promi
       if (isVoter && (status.witness || !plan.config.kernel.apply ? status.quorum : status.ready))
         return null;
       answeredMs = performance.now();
-      const [, failure] = status.notReadyReason?.split(JOIN_CHECK_FAILED) ?? [];
+      const failure = status.joinFailure;
       if (failure === undefined) passingMs = answeredMs;
       else if (answeredMs - passingMs > failingMsMax) return failure;
       const lost = status.members.find((it) => it.connectionError);

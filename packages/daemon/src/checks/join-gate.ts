@@ -18,6 +18,7 @@ import { JOIN_CHECK_FAILED } from '../setup/join-checks.ts';
 import { replaceFile } from '../setup/replace-file.ts';
 
 type Comparison = Pick<MemberComparison, 'refresh' | 'differencesFrom'>;
+type Outcome = 'passed' | 'unchecked' | { readonly failure: string };
 
 const unchecked = 'it has joined, and has not been compared with another firewall yet';
 /** The errors of this machine that count. Those of keepalived do not, because it is started or reloaded when the node is ready. */
@@ -27,8 +28,7 @@ const olderRelease = /^0\.[12]\./;
 
 /** Keeps a firewall that has joined from becoming ready until its checks have passed once. A file carries that over a restart. */
 export class JoinGate {
-  /** Why the firewall must not take traffic; null if it may. */
-  reason: string | null = null;
+  #outcome: Outcome = 'passed';
   /** The list is replaced only when it changes. */
   #vips: readonly VirtualAddress[] | null = null;
   readonly #config: DaemonConfig;
@@ -42,6 +42,16 @@ export class JoinGate {
     this.#keepalivedFile = configFile && join(dirname(configFile), '../keepalived/keepalived.conf');
   }
 
+  /** Why the firewall must not take traffic; null if it may. */
+  get reason(): string | null {
+    if (this.#outcome === 'passed') return null;
+    return this.#outcome === 'unchecked' ? unchecked : JOIN_CHECK_FAILED + this.#outcome.failure;
+  }
+
+  get status(): Pick<NodeStatus, 'joinFailure'> {
+    return typeof this.#outcome === 'string' ? {} : { joinFailure: this.#outcome.failure };
+  }
+
   /** Call it before the log is opened. A firewall that has VIPs at its first start keeps its traffic. */
   async start(addresses: readonly string[]): Promise<void> {
     const { node, cluster, kernel } = this.#config;
@@ -50,7 +60,7 @@ export class JoinGate {
     const carries = cluster.virtualAddresses.some((it) => addresses.includes(it));
     if (isNew && !carries)
       await replaceFile(this.#marker, 'This firewall takes no traffic until its checks pass.\n');
-    if (existsSync(this.#marker)) this.reason = unchecked;
+    if (existsSync(this.#marker)) this.#outcome = 'unchecked';
   }
 
   /** The host with the VIPs of keepalived.conf, so that they are compared before keepalived runs. */
@@ -58,21 +68,32 @@ export class JoinGate {
     return { ...host, vrrp: { ...host.vrrp, vips: () => host.vrrp.vips() ?? this.#vips } };
   }
 
-  /** Never rejects. @param status Of a node that has caught up with the log. */
-  async check(status: NodeStatus, comparison: Comparison): Promise<void> {
+  /**
+   * Never rejects.
+   *
+   * @param status Of a node that has caught up with the log.
+   * @param own The facts of this machine. Its health would show them only after a wait.
+   */
+  async check(
+    status: NodeStatus,
+    comparison: Comparison,
+    own: readonly Problem[] = [],
+  ): Promise<void> {
     if (this.reason === null || this.#isChecking || !status.quorum) return;
     this.#isChecking = true;
     try {
       const vips = this.#readVips();
       if (!isDeepStrictEqual(vips, this.#vips)) this.#vips = vips;
       // Rules and sets are read in the background, so a pass has to be confirmed.
-      const reason =
-        (await reasonOf(status, comparison)) ??
-        (await comparison.refresh().then(() => reasonOf(status, comparison)));
-      if (reason === null) await rm(this.#marker, { force: true });
-      this.reason = reason;
+      let outcome = await outcomeOf(status, own, comparison);
+      if (outcome === 'passed') {
+        await comparison.refresh();
+        outcome = await outcomeOf(status, own, comparison);
+      }
+      if (outcome === 'passed') await rm(this.#marker, { force: true });
+      this.#outcome = outcome;
     } catch (error) {
-      this.reason = JOIN_CHECK_FAILED + messageOf(error);
+      this.#outcome = { failure: messageOf(error) };
     }
     this.#isChecking = false;
   }
@@ -92,14 +113,16 @@ export class JoinGate {
   }
 }
 
-async function reasonOf(status: NodeStatus, comparison: Comparison): Promise<string | null> {
+async function outcomeOf(
+  status: NodeStatus,
+  own: readonly Problem[],
+  comparison: Comparison,
+): Promise<Outcome> {
   const differences = await differencesOf(status, comparison);
-  if (differences === null) return unchecked;
-  const own = (status.health?.problems ?? []).filter(
-    ({ member, code }) => member === status.node && ownErrors.includes(code),
-  );
-  const error = [...differences, ...own].find(({ severity }) => severity === 'error');
-  return error ? JOIN_CHECK_FAILED + error.message.replace(/\.$/, '') : null;
+  if (differences === null) return 'unchecked';
+  const problems = [...differences, ...own.filter(({ code }) => ownErrors.includes(code))];
+  const error = problems.find(({ severity }) => severity === 'error');
+  return error ? { failure: error.message.replace(/\.$/, '') } : 'passed';
 }
 
 /** The active node is the model, so a standby that differs blocks no join. @returns null if there is no result yet */

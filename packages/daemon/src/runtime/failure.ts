@@ -1,5 +1,6 @@
 /** The first thing that makes this node unfit to go on; later ones are its consequences. */
 export class Failure {
+  hasOccurred = false;
   readonly occurred: Promise<Error>;
   readonly #report: (error: Error) => void;
 
@@ -10,6 +11,7 @@ export class Failure {
   }
 
   report(error: Error): void {
+    this.hasOccurred = true;
     this.#report(error);
   }
 }

@@ -43,7 +43,9 @@ export class SetHealth {
       .map(({ name }) => ({ name, code: 'set-swap-may-fail', text: swapRisk }) as const);
     this.problems = [...faults.filter(({ isLasting }) => isLasting), ...advice].map(
       ({ code, name, text }) =>
-        problem(code, facts.node, `On ${facts.node}, the set ${name} ${text}.`),
+        problem(code, facts.node, `On ${facts.node}, the set ${name} ${text}.`, {
+          reason: name.startsWith('nft ') ? 'nft' : 'ipset',
+        }),
     );
     this.#lacks = faults
       .filter(

@@ -36,7 +36,9 @@ export function keepalivedProblems(
     const error = writeError();
     if (error === null) return [];
     const { code = 'error' } = (error.cause ?? {}) as NodeJS.ErrnoException;
-    return problem('track-file-unwritable', node, `On ${node}, ${error.message} (${code}).`);
+    return problem('track-file-unwritable', node, `On ${node}, ${error.message} (${code}).`, {
+      reason: code,
+    });
   });
   const { isRunning } = watch;
   if (isRunning === null) return unwritable;

@@ -153,7 +153,7 @@ export class OperatorParts {
     stops.push(() => comparison.stop());
     const admin = new Admin(adminOptions(config()), member, probe, () => share.turn('scans'), {
       comparison,
-      sharedState: () => shared.status,
+      sharedState: () => ({ ...shared.status, ...joinGate.status }),
       verifySets: (members) => shared.sets.verify(members),
       keepDrained: (isDrained) => keepDrained(config(), isDrained),
       contactOf: (peer) => tcp.contactOf(peer),
@@ -172,7 +172,8 @@ export class OperatorParts {
         host.poll();
         shared.poll();
         void findings.poll();
-        if (member.isCaughtUp && watch.status) void joinGate.check(watch.status, comparison);
+        if (member.isCaughtUp && watch.status)
+          void joinGate.check(watch.status, comparison, admin.board.reportOf(node.id)?.problems);
         if (watch.status) this.#trial?.poll(watch.status);
         this.enrollment?.poll();
       },

@@ -23,6 +23,7 @@ import type { PathChannel } from '../path/channel.ts';
 import { localChannel, PathClient } from '../path/path-client.ts';
 import { isPathMessage } from '../path/peer-message.ts';
 import { policyOf } from '../role/modes/policies.ts';
+import type { ForwardingFault } from '../role/not-ready.ts';
 import { activeOf, isCapturing } from '../role/state.ts';
 import { ForeignDeletes } from '../table/capture/foreign-deletes.ts';
 import { UnprotectedFlows } from '../table/capture/unprotected-flows.ts';
@@ -130,7 +131,9 @@ export class Firewall {
         })
       : null;
     const hasVips = (): boolean => this.hook?.hasVips ?? (movesVips && isMastering());
-    this.meter = new PacketMeter({ ...context, hasVips });
+    const awaitsMaster = (): boolean =>
+      movesVips && groups.every(({ role }) => role.name === 'starting' || role.name === 'syncing');
+    this.meter = new PacketMeter({ ...context, hasVips, awaitsMaster });
     this.asymmetry = this.#makeAsymmetryProbe();
     this.proof = makeProofParts(options, context, groups, () => this.meter.forwards);
     this.ownAddresses = new OwnAddresses(
@@ -266,14 +269,17 @@ export class Firewall {
   }
 
   /** A node that starts is barred until it has checked its kernel, which is no fault. */
-  #forwardingFault(wasReady: boolean): string | null {
+  #forwardingFault(wasReady: boolean): ForwardingFault | null {
     const { routeSink, consensus } = this.context;
     const [router] = routeSink?.status.missingRouters ?? [];
-    if (router !== undefined) return `it has no route to the router ${router}`;
-    if (consensus.isGuest) return 'its storage has failed';
+    if (router !== undefined)
+      return { reason: 'no-route', text: `it has no route to the router ${router}` };
+    if (consensus.isGuest) return { reason: 'storage', text: 'its storage has failed' };
     if (!wasReady) return null;
     const barred = this.groups.find((it) => it.isBarred && !it.state.isDrained);
-    return barred?.notReadyReason ?? this.context.sharedStateLack?.(true) ?? null;
+    if (barred !== undefined) return barred.notReady;
+    const text = this.context.sharedStateLack?.(true);
+    return text ? { reason: 'shared-state', text } : null;
   }
 
   #makeAsymmetryProbe(): AsymmetryProbe {

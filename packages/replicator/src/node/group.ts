@@ -11,8 +11,8 @@ import type { GroupSettings } from '../path/channel.ts';
 import type { Activity, ReadinessSink } from '../ports.ts';
 import { policyOf } from '../role/modes/policies.ts';
 import type { ModePolicy } from '../role/modes/policy.ts';
+import { type NotReady, notReadyOf } from '../role/not-ready.ts';
 import { mayClean } from '../role/outputs.ts';
-import { notReadyReason } from '../role/readiness.ts';
 import {
   type Effect,
   epochOf,
@@ -169,13 +169,19 @@ export class TrafficGroup {
   /** It is not ready for a reason that a quorum would not remove. */
   get isBarred(): boolean {
     if (this.#state.isDrained) return true;
-    const { missingHooks, shortage } = this.#facts();
-    const obstacle = missingHooks ?? shortage;
-    return obstacle !== null && obstacle === this.notReadyReason;
+    const facts = this.#facts();
+    const notReady = notReadyOf(this.#roleOptions, this.#state, facts);
+    return (
+      notReady !== null && (notReady === facts.missingHooks || notReady.reason === 'no-capacity')
+    );
+  }
+
+  get notReady(): NotReady | null {
+    return notReadyOf(this.#roleOptions, this.#state, this.#facts());
   }
 
   get notReadyReason(): string | null {
-    return notReadyReason(this.#roleOptions, this.#state, this.#facts());
+    return this.notReady?.text ?? null;
   }
 
   /** Call it when kernel events arrive. From then on the node may become active. */

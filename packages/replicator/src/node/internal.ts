@@ -1,4 +1,4 @@
 // For raftwall's own packages. These names may change in any release.
 
 export { allBuckets } from '../log/steering-map.ts';
-export { forwardingStandbys } from '../operator/health/facts/cluster-facts.ts';
+export { forwardingStandbys } from '../operator/health/facts/traffic.ts';

@@ -34,8 +34,10 @@ export function kernelSideOf(
   const steering = parts.firewall?.context.steering() ?? null;
   const unready = groups.find(({ local }) => !local.ready);
   const reason = unready === undefined ? null : whyNot(unready, groups.length);
+  const notReady = parts.firewall?.groups.find((it) => !it.isReady)?.notReady;
   return {
     witness,
+    ...(notReady && { notReady: { reason: notReady.reason, peers: notReady.peers } }),
     ...(parts.firewall?.options.applier.writesKernel === false && { trial: true }),
     kernelIndex: witness ? 0 : Math.min(...groups.map(({ local }) => local.kernelIndex)),
     ready: !witness && unready === undefined,

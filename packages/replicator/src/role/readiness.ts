@@ -1,15 +1,8 @@
 import { CaptureState } from '../log/command.ts';
 import { isInContact, isMasterReturning } from './contact.ts';
 import type { ModePolicy } from './modes/policy.ts';
-import {
-  type ActiveReport,
-  activeOf,
-  type Facts,
-  type Readiness,
-  type RoleOptions,
-  type RoleState,
-  type Turn,
-} from './state.ts';
+import { gapOf, impairmentOf, obstacleOf, otherActiveOf } from './not-ready.ts';
+import type { ActiveReport, Readiness, Turn } from './state.ts';
 
 /** From this feature level on, an active node's heartbeats have a `CaptureState`. */
 const reportingLevel = 2;
@@ -102,65 +95,4 @@ function isActivationLikely(turn: Turn, policy: ModePolicy): boolean {
   if (!policy.electsWithoutQuorum || facts.vrrp.mastering || group.epoch === 0) return false;
   const { rollCallMs, holderLostMs } = options.activity;
   return !isInContact(turn) || !time.hasPassed(state.quorumSinceMs + rollCallMs + holderLostMs);
-}
-
-/** One sentence that names what is missing; null when the node is ready. */
-export function notReadyReason(
-  options: RoleOptions,
-  state: Readonly<RoleState>,
-  facts: Facts,
-): string | null {
-  const { readiness } = state;
-  if (readiness.name === 'ready') return null;
-  if (state.failure !== null) return state.failure;
-  if (state.isDrained) return 'drained by an operator; run `raftwall undrain` to end that';
-  if (facts.joinBar) return facts.joinBar;
-  const obstacle = obstacleOf(options, state, facts) ?? gapOf(options, state, facts);
-  if (obstacle !== null) return obstacle;
-  if (readiness.name === 'catching-up') {
-    return `the kernel has caught up to index ${facts.kernelIndex} of ${readiness.index}`;
-  }
-  if (readiness.name !== 'confirming' && (readiness.name === 'asking' || !state.hasQuorum)) {
-    return 'waiting for a quorum to confirm the commit index';
-  }
-  const active = otherActiveOf(options, facts);
-  if (active === null) return 'no node is active; waiting for a MASTER to activate';
-  return `waiting for the active node ${active} to confirm that all its flows are in the log`;
-}
-
-function obstacleOf(options: RoleOptions, state: Readonly<RoleState>, facts: Facts): string | null {
-  if (!options.writesKernel) {
-    return 'kernel.apply is false: this node is in a trial, and does not write its kernel';
-  }
-  if (facts.restore === 'writing') return 'the stored flows are being restored';
-  const active = otherActiveOf(options, facts);
-  // Such a kernel may have other entries in the way of the active node's.
-  if (state.injection === 'addOnly' && active !== null) {
-    if (!facts.cluster.quorum) return 'this node is MASTER, but has no quorum to become active';
-    if (state.role.name !== 'fenced') return `this node is taking over from ${active}`;
-    return `split brain: this node is MASTER, and ${active} is active`;
-  }
-  if (state.injection === 'blocked' && !facts.isTableEmpty) {
-    return 'no heartbeat from an active node since startup';
-  }
-  return impairmentOf(facts);
-}
-
-function impairmentOf({
-  missingHooks,
-  shortage,
-  sharedStateLack = null,
-  vrrp,
-}: Facts): string | null {
-  return missingHooks ?? shortage ?? (vrrp.mastering ? null : sharedStateLack);
-}
-
-function gapOf(options: RoleOptions, state: Readonly<RoleState>, facts: Facts): string | null {
-  const active = state.activeHasGap ? otherActiveOf(options, facts) : null;
-  return active && `the active node ${active} is still writing the flows of its kernel to the log`;
-}
-
-function otherActiveOf(options: RoleOptions, { log }: Facts): string | null {
-  const active = activeOf(log.group(options.group));
-  return active === options.node ? null : active;
 }

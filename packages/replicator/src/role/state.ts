@@ -153,6 +153,12 @@ export function isRestoring({ restore }: Facts): boolean {
   return restore === 'pending' || restore === 'writing';
 }
 
+/** Why a kernel cannot forward the table's flows. `catching-up`: it has not been checked yet. */
+export interface KernelLack {
+  readonly reason: 'catching-up' | 'no-forwarding' | 'no-tracking' | 'no-nat';
+  readonly text: string;
+}
+
 /** The committed state, read only. */
 export type LogView = Pick<ClusterState, 'group' | 'groups' | 'member' | 'members' | 'isLevel'>;
 
@@ -179,7 +185,7 @@ export interface Facts {
   readonly replayedUntil: number;
   readonly isTableEmpty: boolean;
   /** Why the kernel cannot forward the table's flows, or null. */
-  readonly missingHooks: string | null;
+  readonly missingHooks: KernelLack | null;
   readonly areHooksChecked: boolean;
   /** Why the kernel has no capacity for all flows, or null. */
   readonly shortage: string | null;

@@ -17,6 +17,13 @@ const codes: readonly (readonly [RegExp, HealthCode])[] = [
   [/^sysctl /, 'sysctls-differ'],
 ];
 
+/** By the name of a value, where something else can explain its difference. */
+const reasons: readonly (readonly [RegExp, string])[] = [
+  [/^config kernel\.apply$|\.nf_conntrack_tcp_be_liberal$/, 'trial'],
+  [/^sysctl .*forward(?:ing)?$/, 'forwarding'],
+  [/\.nf_conntrack_events$/, 'events'],
+];
+
 /** The members by their value, in their order. Those without one are left out. */
 export function groupsBy(
   profiles: Profiles,
@@ -42,7 +49,9 @@ export function valueProblems(profiles: Profiles): Problem[] {
       .replace(/ipv4\.conf\..*\.forwarding$/, 'ipv4.ip_forward')
       .replace(/conf\..*\.forwarding$/, 'conf.all.forwarding');
     if (code === undefined || text === null || (main !== name && textOf(main) === text)) return [];
-    return problem(code, null, `${name.replace(/^\w+ /, '')}: ${text}.`);
+    const reason = reasons.find(([pattern]) => pattern.test(name))?.[1];
+    const peers = [...profiles.keys()].sort();
+    return problem(code, null, `${name.replace(/^\w+ /, '')}: ${text}.`, { reason, peers });
   });
   return codes.flatMap(([, code]) => found.filter((it) => it.code === code).slice(0, PROBLEMS_MAX));
 }

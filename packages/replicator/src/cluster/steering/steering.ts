@@ -6,6 +6,7 @@ import { CommandKind, encodeCommand } from '../../log/command.ts';
 import { isAgreed } from '../../log/feature-level.ts';
 import { noOwner, type SteeringMap, type SteeringMember } from '../../log/steering-map.ts';
 import type { Clock, Consensus } from '../../ports.ts';
+import type { ForwardingFault } from '../../role/not-ready.ts';
 import { Alarm, type Tasks } from '../../tasks.ts';
 import { Assignments } from './assignments.ts';
 import { helloFrame } from './frames.ts';
@@ -36,7 +37,7 @@ export interface SteeringDependencies extends LogAccess {
   /** Whether the log is applied up to where it was at startup. */
   readonly isCaughtUp: () => boolean;
   /** Why this firewall must not carry flows; null if it may. */
-  readonly fault: (wasReady: boolean) => string | null;
+  readonly fault: (wasReady: boolean) => ForwardingFault | null;
 }
 
 /** Without a quorum the stored map is used after this time. The kernel's own may be newer. */
@@ -56,7 +57,7 @@ export class Steering {
   /** As this kernel uses them; empty while nothing is steered. */
   owners: readonly number[] = [];
   /** Why this firewall takes no buckets. */
-  fault: string | null = null;
+  fault: ForwardingFault | null = null;
   /** The other firewalls that are connected as members. */
   connected: readonly string[] = [];
   /** The links that are down on all firewalls. */
@@ -280,12 +281,15 @@ export class Steering {
     };
   }
 
-  #findFault(broken: readonly number[], peers: readonly Peer[]): string | null {
+  #findFault(broken: readonly number[], peers: readonly Peer[]): ForwardingFault | null {
     const { links, gateways, error } = this.kernel;
     const link = links[broken.find((it) => !this.unusedLinks.includes(it)) ?? -1];
-    if (link?.isMissing) return `there is no interface ${link.name}`;
+    if (link?.isMissing) return { reason: 'link', text: `there is no interface ${link.name}` };
     if (link)
-      return `${link.name} ${link.hasCarrier ? 'reaches no other firewall' : 'has no carrier'}`;
+      return {
+        reason: 'link',
+        text: `${link.name} ${link.hasCarrier ? 'reaches no other firewall' : 'has no carrier'}`,
+      };
     const better = peers.find(({ hello }) => {
       const theirs = hello?.gateways ?? uncomparedGateways;
       return (
@@ -293,8 +297,12 @@ export class Steering {
       );
     });
     if (better)
-      return `it has no route through a gateway on a side where ${better.member.id} has one`;
-    return error ?? this.#dependencies.fault(this.#flows > Standing.empty);
+      return {
+        reason: 'no-route',
+        text: `it has no route through a gateway on a side where ${better.member.id} has one`,
+      };
+    if (error !== null) return { reason: 'rules', text: error };
+    return this.#dependencies.fault(this.#flows > Standing.empty);
   }
 
   #rules(): SteeringRules {

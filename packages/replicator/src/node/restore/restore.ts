@@ -209,7 +209,8 @@ export class Restore {
     while (mayWait() && clock.nowMs() < endMs) {
       const refusal = this.#refusal;
       if (refusal !== null && refusal.outcome !== 'clock') return;
-      const reason = refusal === null ? hooksWatch.lack : 'the clock is not synchronized';
+      const reason =
+        refusal === null ? (hooksWatch.lack?.text ?? null) : 'the clock is not synchronized';
       if (reason === null) return;
       if (reason !== logged) logger.info({ reason }, `The restore waits: ${reason}`);
       logged = reason;

@@ -3,8 +3,8 @@ import { CommandKind } from '../../log/command.ts';
 import type { NodeEvent } from '../../log/event-log.ts';
 import { proposeRequest } from '../../log/propose-request.ts';
 import type { Backup, BackupInfo, MemberChange } from '../../ports.ts';
-import { pause } from '../../tasks.ts';
-import { quorumText } from '../health/facts/cluster-facts.ts';
+import { pause, until } from '../../tasks.ts';
+import { quorumText } from '../health/facts/quorum.ts';
 import { failoversOf } from '../health/failover-history.ts';
 import type {
   ActivationView,
@@ -47,6 +47,7 @@ interface AdminSources extends HealthSources {
 const readRetryMs = 50;
 /** By then each member has reported the flows that it counted for a verification. */
 const reportMs = 600;
+const electionMs = 1_400;
 
 /** What people may ask of a running node and have it do. */
 export class Admin implements AdminPort {
@@ -100,8 +101,12 @@ export class Admin implements AdminPort {
     return this.board.status();
   }
 
-  waitForElection(): Promise<void> {
-    return this.board.waitForElection();
+  /** Resolves when there is a quorum, or after the time of an election. */
+  async waitForElection(): Promise<void> {
+    const { dependencies, parts } = this.#node;
+    await until(dependencies.clock, () => parts.consensus.status().quorum, {
+      timeoutMs: electionMs,
+    });
   }
 
   flows(query: FlowQuery, pageSize: number): AsyncIterable<readonly FlowView[]> {

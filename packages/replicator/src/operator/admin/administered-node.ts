@@ -11,6 +11,7 @@ import type { CoverageBoard } from '../checks/coverage-board.ts';
 import type { DigestWatch } from '../checks/digest-watch.ts';
 import type { Survey } from '../checks/survey.ts';
 import type { Verification } from '../checks/verification.ts';
+import type { FactDetails } from '../health/registry/problems.ts';
 import type { ProofParts } from '../proof/parts.ts';
 import type { Problem } from '../views/health.ts';
 import type { LocalGroupStatus, MemberTraffic, NodeStatus } from '../views/status.ts';
@@ -44,6 +45,8 @@ export interface KernelSide
     | 'trial'
     | 'kernel'
   > {
+  /** `notReadyReason` as a fact. */
+  readonly notReady?: FactDetails | undefined;
   /** Its part in each traffic group, by name; none on a witness. */
   readonly locals: ReadonlyMap<string, LocalGroupStatus>;
   /** null on a witness. */

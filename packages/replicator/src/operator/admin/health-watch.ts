@@ -1,7 +1,7 @@
 import type { Logger } from '../../ports.ts';
 import { Alarm, nextBeatMs } from '../../tasks.ts';
-import { isSilent, silentMsMax } from '../health/facts/cluster-facts.ts';
-import { kindOf } from '../health/registry/problems.ts';
+import { alarmKey } from '../health/alarms.ts';
+import { rowOf } from '../health/registry/problems.ts';
 import type { Problem } from '../views/health.ts';
 import type { NodeStatus } from '../views/status.ts';
 import type { AdministeredNode } from './administered-node.ts';
@@ -19,17 +19,6 @@ export interface HealthWatchDependencies {
 }
 
 const intervalMs = 500;
-/** An election, a planned move or a reconnection takes less, and is no problem. */
-const lastingMs = 900;
-/** keepalived starts after this daemon, and the members have yet to connect. */
-const startupMs = 3_000;
-
-interface Tracked {
-  /** As the log has it; null if it has not, or has it as resolved. */
-  logged: Problem | null;
-  /** Since when that has been out of date; null while it is current. */
-  staleSinceMs: number | null;
-}
 
 /** Checks the health twice a second. It logs each problem when it begins and ends, and keeps the other members informed. */
 export class HealthWatch {
@@ -38,10 +27,10 @@ export class HealthWatch {
   readonly #dependencies: HealthWatchDependencies;
   readonly #recorder: TakeoverRecorder;
   readonly #alarm: Alarm;
-  /** By `keyOf`. */
-  readonly #tracked = new Map<string, Tracked>();
+  /** By `alarmKey`. */
+  readonly #logged = new Map<string, Problem>();
   #sent = '';
-  #quietUntilMs = 0;
+  #isMuted = false;
   #unsubscribe: (() => void) | null = null;
 
   constructor(dependencies: HealthWatchDependencies) {
@@ -52,11 +41,11 @@ export class HealthWatch {
   }
 
   start(): void {
-    this.#quietUntilMs = this.#dependencies.node.dependencies.clock.nowMs() + startupMs;
     this.#unsubscribe = this.#dependencies.node.events.onEvent(({ kind }) => {
       if (kind === 'vrrp' || kind === 'ready' || kind === 'activation') this.hurry();
     });
-    this.#dependencies.node.parts.firewall?.proof.prover.start(this.#dependencies.sendNote);
+    const { node, board, sendNote } = this.#dependencies;
+    node.parts.firewall?.proof.prover.start(sendNote, (id) => board.responsiveForMs(id));
     this.#check();
   }
 
@@ -67,7 +56,15 @@ export class HealthWatch {
 
   /** The node is shutting down, so it is no news that it is not ready. The other members still get its reports. */
   mute(): void {
-    this.#quietUntilMs = Number.POSITIVE_INFINITY;
+    this.#isMuted = true;
+  }
+
+  /** The operator stops or reloads the daemon. The other members get the report at once. */
+  announce(plan: 'stop' | 'reload'): void {
+    const { board, node } = this.#dependencies;
+    if (plan === 'stop') board.plans.noteStop();
+    else board.plans.noteReload(node.dependencies.clock.nowMs());
+    this.#check();
   }
 
   stop(): void {
@@ -80,35 +77,26 @@ export class HealthWatch {
     const nowMs = node.dependencies.clock.nowMs();
     this.#alarm.set(nextBeatMs(nowMs, intervalMs));
     poll();
-    const status = board.status();
+    const status = board.check();
     this.status = status;
     const report = JSON.stringify(board.reportOf(status.node));
     if (report !== this.#sent) sendNote();
     this.#sent = report;
-    this.#track(status, nowMs);
+    if (!this.#isMuted) this.#log(board.alarms.filter((it) => !rowOf(it).isUnlogged));
     this.#recorder.check(status);
   }
 
-  #track(status: NodeStatus, nowMs: number): void {
-    const logged = (status.health?.problems ?? []).filter(({ code }) => !kindOf(code)?.isUnlogged);
-    const present = new Map(logged.map((problem) => [keyOf(problem), problem]));
-    for (const key of new Set([...present.keys(), ...this.#tracked.keys()])) {
-      const tracked = this.#tracked.get(key) ?? { logged: null, staleSinceMs: null };
-      const isHeld = tracked.logged !== null && isUnknown(tracked.logged, status);
-      const current = present.get(key) ?? (isHeld ? tracked.logged : null);
-      const isStale = current?.code !== tracked.logged?.code;
-      tracked.staleSinceMs = isStale ? (tracked.staleSinceMs ?? nowMs) : null;
-      // The message names the lost members, so they must count as silent by then.
-      const waitMs = current?.code === 'no-quorum' ? silentMsMax : lastingMs;
-      const hasLasted = nowMs - (tracked.staleSinceMs ?? nowMs) >= waitMs;
-      if (hasLasted && nowMs >= this.#quietUntilMs) {
-        if (current === null) this.#logEnd(tracked.logged!);
-        else this.#logStart(current);
-        tracked.logged = current;
-        tracked.staleSinceMs = null;
-      }
-      if (current === null && tracked.logged === null) this.#tracked.delete(key);
-      else this.#tracked.set(key, tracked);
+  #log(alarms: readonly Problem[]): void {
+    const raised = new Map(alarms.map((it) => [alarmKey(it), it]));
+    for (const [key, alarm] of raised) {
+      if (this.#logged.get(key)?.code === alarm.code) continue;
+      this.#logged.set(key, alarm);
+      this.#logStart(alarm);
+    }
+    for (const [key, logged] of this.#logged) {
+      if (raised.has(key)) continue;
+      this.#logged.delete(key);
+      this.#logEnd(logged);
     }
   }
 
@@ -126,19 +114,4 @@ export class HealthWatch {
     logger.info({ resolved: code, member }, `Resolved: ${message}`);
     node.events.add('problem', `Resolved: ${message}`, { resolved: code });
   }
-}
-
-/** A lost member is one problem, whose reason may change. */
-function keyOf({ code, member }: Problem): string {
-  return `${kindOf(code)?.isConnection ? 'connection' : code} ${member}`;
-}
-
-/** A problem that this node can no longer see is not resolved. */
-function isUnknown({ code, member }: Problem, { members, health }: NodeStatus): boolean {
-  if (members.some((it) => it.id === member && isSilent(it))) return true;
-  return (health?.problems ?? []).some((it) =>
-    it.code === 'no-quorum'
-      ? kindOf(code)?.needsQuorum
-      : it.member === member && kindOf(it.code)?.isConnection,
-  );
 }

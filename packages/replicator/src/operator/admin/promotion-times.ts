@@ -23,6 +23,8 @@ interface TimedGroup {
 
 /** VRRP has carried out a planned move by then, even with a long advertisement interval. */
 const planMs = 20_000;
+/** The health is checked within this time, so it misses no fast move. */
+const noticeMs = 1_000;
 const promotionsMax = 16;
 
 /** Notes when this node became MASTER and active, and which planned move led to that. */
@@ -59,6 +61,13 @@ export class PromotionTimes {
   /** Every planned move begins as a `drain` would. Only a transfer continues with a handover. */
   notePlan(group: string, epoch: number, plan: 'transfer' | 'drain'): void {
     this.#plans.set(group, { plan, epoch, atMs: this.#clock.nowMs() });
+  }
+
+  /** Whether a planned move has yet to end this epoch, or has only just begun. */
+  isMoving(group: string, epoch: number): boolean {
+    const planned = this.#plans.get(group);
+    if (planned === undefined) return false;
+    return this.#clock.nowMs() - planned.atMs < (planned.epoch === epoch ? planMs : noticeMs);
   }
 
   /** The log has accepted an activation that this run of the daemon proposed. */

@@ -4,13 +4,16 @@ import { isWitness } from '../../log/cluster-state.ts';
 import type { VrrpMode } from '../../options.ts';
 import type { ConsensusMember, ConsensusStatus } from '../../ports.ts';
 import { policyOf } from '../../role/modes/policies.ts';
-import { until } from '../../tasks.ts';
-import { forwardingStandbys, healthOf, quorumText } from '../health/facts/cluster-facts.ts';
+import { type Evidence, factsOf } from '../health/facts/cluster-facts.ts';
 import { type ConnectionProblem, connectionProblem } from '../health/facts/connection-problem.ts';
 import { HarmWatch } from '../health/facts/harm-watch.ts';
 import { linkProblems } from '../health/facts/link-problems.ts';
-import { MasterOrder } from '../health/facts/master-order.ts';
-import { firstProofMs, ProofBoard } from '../health/facts/proof-board.ts';
+import { type MasterTimes, masterTimes, withoutReplaced } from '../health/facts/master-order.ts';
+import { OwnPlans } from '../health/facts/own-plans.ts';
+import { firstProofMs, type ReportedProofs, withProofs } from '../health/facts/proof-board.ts';
+import { quorumText, silentMsMax } from '../health/facts/quorum.ts';
+import { forwardingStandbys } from '../health/facts/traffic.ts';
+import { emptyMemory, healthOf, judge } from '../health/judge.ts';
 import { problem } from '../health/registry/problems.ts';
 import {
   decodeReport,
@@ -19,7 +22,6 @@ import {
   type Report,
   versionOf,
 } from '../health/report.ts';
-import { SplitBrainMemory } from '../health/split-brain-memory.ts';
 import type { Health, Problem } from '../views/health.ts';
 import type { GroupStatus, MemberStatus, NodeStatus } from '../views/status.ts';
 import type { AdministeredNode, KernelSide } from './administered-node.ts';
@@ -29,7 +31,7 @@ export interface Comparison {
   /** Of this member's rules and settings, for its report. */
   readonly digest: string | undefined;
   readonly problems: readonly Problem[];
-  /** Gets each status, and the digests in the reports of the reachable members. */
+  /** Gets the status of each check, and the digests in the reports of the reachable members. */
   onStatus(status: NodeStatus, digestOf: (member: string) => string | undefined): void;
   /** Resolves when `problems` reflects what the members offer now. */
   compareNow(): Promise<void>;
@@ -38,7 +40,7 @@ export interface Comparison {
 /** What the health depends on outside the replicator. */
 export interface HealthSources {
   readonly comparison?: Comparison;
-  sharedState?(): Pick<NodeStatus, 'settings' | 'sets'>;
+  sharedState?(): Pick<NodeStatus, 'settings' | 'sets' | 'joinFailure'>;
   contactOf(member: string): PeerContact | null;
   linksOf?(member: string): readonly LinkStatus[];
   /** How often the rules that hold packets were installed again, as after a reload of the ruleset. */
@@ -49,38 +51,52 @@ export interface HealthSources {
 
 const noSources: HealthSources = { contactOf: () => null, problems: () => [] };
 
-/** Counted from the last status with a quorum, which is at most half a second old when an election starts. */
-const electionWaitMs = 1_400;
-
-interface Received {
+interface Received extends ReportedProofs {
   readonly report: Report;
   readonly lag: number;
-  readonly atMs: number;
+  /** Since then its reports have had no gap, and its kernel was not late. */
+  readonly responsiveSinceMs: number;
+}
+
+/** What this node knows at one moment, before it is judged. */
+interface Reading {
+  readonly status: NodeStatus;
+  readonly evidence: Evidence;
+  readonly own: Report;
+  readonly masters: MasterTimes;
 }
 
 /** Builds the status from the node's parts and the reports of the other members. */
 export class StatusBoard {
+  readonly plans: OwnPlans;
   readonly #mode: VrrpMode | null;
   readonly #node: AdministeredNode;
   readonly #sources: HealthSources;
-  readonly #proofs = new ProofBoard();
   /** The newest report of each member. */
   readonly #received = new Map<string, Received>();
   /** The problems of unreachable members that still count. */
   #lasting: readonly Problem[] = [];
-  /** This node's report, as of the last status. */
+  /** This node's report, as of the last check. */
   #own: Report | null = null;
   readonly #harm = new HarmWatch();
-  readonly #masters = new MasterOrder();
-  readonly #splits = new SplitBrainMemory();
+  #harmProblems: readonly Problem[] = [];
+  #masters: MasterTimes = new Map();
   readonly #startedAtMs: number;
-  #quorumSeenAtMs = Number.NEGATIVE_INFINITY;
+  #memory = emptyMemory;
+  /** null without a `HealthWatch`. */
+  #checkedAtMs: number | null = null;
 
   constructor(mode: VrrpMode | null, node: AdministeredNode, sources: HealthSources = noSources) {
     this.#mode = mode;
     this.#node = node;
     this.#sources = sources;
     this.#startedAtMs = node.dependencies.clock.nowMs();
+    this.plans = new OwnPlans(this.#startedAtMs);
+  }
+
+  /** The problems whose alarm is raised and not resolved, as of the last check. */
+  get alarms(): Problem[] {
+    return this.#memory.tracks.flatMap(({ alarm }) => alarm ?? []);
   }
 
   /** Whether that member has gone on without this one, by a forced removal or a recovery. */
@@ -88,7 +104,7 @@ export class StatusBoard {
     return this.#sources.contactOf(member)?.failure?.reason === 'cluster-generation';
   }
 
-  /** The report of this node or of a reachable member, as of the last status. */
+  /** The report of this node or of a reachable member, as of the last check. */
   reportOf(member: string): Report | null {
     return member === this.#node.options.node
       ? this.#own
@@ -99,6 +115,13 @@ export class StatusBoard {
   reportAgeMs(member: string): number | null {
     const received = this.#received.get(member);
     return received ? this.#node.dependencies.clock.nowMs() - received.atMs : null;
+  }
+
+  /** For how long another member's reports have arrived without a gap, and have shown a working kernel. */
+  responsiveForMs(member: string): number {
+    const received = this.#received.get(member);
+    const nowMs = this.#node.dependencies.clock.nowMs();
+    return received && nowMs - received.atMs < silentMsMax ? nowMs - received.responsiveSinceMs : 0;
   }
 
   /** This node's report, for the transport. */
@@ -114,34 +137,71 @@ export class StatusBoard {
     if (decoded === null) return;
     const { commitIndex } = this.#node.parts.consensus.status();
     const atMs = this.#node.dependencies.clock.nowMs();
-    this.#proofs.note(member, decoded.proofs, atMs);
     this.#received.set(member, {
       report: decoded.report,
+      proofs: decoded.proofs,
       atMs,
+      responsiveSinceMs: decoded.report.isKernelLate ? atMs : atMs - this.responsiveForMs(member),
       lag: behindOf(decoded.index, commitIndex),
     });
   }
 
-  /** Resolves when there is a quorum, or when it has been missing for longer than an election takes. */
-  async waitForElection(): Promise<void> {
-    const { clock } = this.#node.dependencies;
-    const timeoutMs = this.#quorumSeenAtMs + electionWaitMs - clock.nowMs();
-    await until(clock, () => this.#node.parts.consensus.status().quorum, { timeoutMs });
+  /** Changes nothing. The facts are fresh, so a risk shows at once. Alarms and deadlines keep the time of the last check. */
+  status(): NodeStatus {
+    const reading = this.#read();
+    const { status, evidence } = reading;
+    const health =
+      this.#checkedAtMs === null
+        ? healthOf(status, evidence)
+        : judge(this.#memory, factsOf(status, evidence), this.#checkedAtMs).health;
+    return this.#withHealth(reading, health);
   }
 
-  status(): NodeStatus {
+  /** Reads the status, and advances every memory that it depends on. */
+  check(): NodeStatus {
+    const { options, dependencies } = this.#node;
+    const nowMs = dependencies.clock.nowMs();
+    this.#harm.observeRepairs(this.#sources.ruleRepairs?.() ?? 0, nowMs);
+    this.#harmProblems = this.#harm.problems(options.node, dependencies.counters, nowMs);
+    const reading = this.#read();
+    const { memory, health } = judge(
+      this.#memory,
+      factsOf(reading.status, reading.evidence),
+      nowMs,
+    );
+    const status = this.#withHealth(reading, health);
+    this.#memory = memory;
+    this.#checkedAtMs = nowMs;
+    this.#own = reading.own;
+    this.#masters = reading.masters;
+    this.#lasting = reading.evidence.lasting ?? [];
+    this.#forgetUnreachable(status.members);
+    this.#harm.observe(status, nowMs);
+    this.plans.observe(status, nowMs);
+    this.#sources.comparison?.onStatus(status, (id) => this.reportOf(id)?.profile);
+    return status;
+  }
+
+  #read(): Reading {
     const { options, appliedIndex, dependencies, parts } = this.#node;
     const { state, table } = dependencies;
     const consensus = parts.consensus.status();
     const { role, leader, term, commitIndex, quorum } = consensus;
     const first = state.group(options.groups[0]!.name);
-    const { locals, packets, ...kernelSide } = this.#node.kernelSide(this.#mode);
-    this.#own = this.#ownReport({ locals, packets, ...kernelSide });
-    const peers = consensus.members.map((member) => this.#memberStatus(member, consensus));
-    this.#forgetUnreachable(peers.map(({ member }) => member));
+    const side = this.#node.kernelSide(this.#mode);
+    const { locals, packets, notReady, ...kernelSide } = side;
+    const own = this.#ownReport(side, consensus);
+    const peers = consensus.members.map((member) => this.#memberStatus(member, consensus, own));
+    const members = peers.map(({ member }) => member);
+    const reports = new Map([[options.node, own]]);
+    for (const { id, reachable } of members) {
+      const report = this.#received.get(id)?.report;
+      if (reachable && report) reports.set(id, report);
+    }
     const nowMs = dependencies.clock.nowMs();
-    if (quorum) this.#quorumSeenAtMs = nowMs;
-    this.#proofs.note(options.node, parts.firewall?.proof.prover.results ?? {}, nowMs);
+    const masters = masterTimes(this.#masters, members, nowMs);
+    const proofs = new Map<string, ReportedProofs>(this.#received);
+    proofs.set(options.node, { atMs: nowMs, proofs: parts.firewall?.proof.prover.results ?? {} });
     const status = {
       ...{ cluster: options.cluster, node: options.node, version: options.version },
       ...{ role, leader, term, commitIndex, appliedIndex, quorum },
@@ -153,60 +213,50 @@ export class StatusBoard {
       featureLevel: state.featureLevel,
       coverage: this.#node.coverage.current(consensus),
       groups: this.#groups(locals),
-      members: this.#proofs.withProofs(
-        this.#masters.withoutReplaced(
-          peers.map(({ member }) => member),
-          nowMs,
-        ),
+      members: withProofs(
+        withoutReplaced(masters, members, nowMs),
+        proofs,
         nowMs,
-        (id) => this.reportOf(id)?.isStarting === true,
+        (id) => reports.get(id)?.isStarting === true,
       ),
       verifying: parts.verification.progress,
       ...this.#sources.sharedState?.(),
       ...kernelSide,
     };
-    const connections = peers.flatMap(({ connection }) => connection?.problem ?? []);
-    this.#harm.observe(status, nowMs);
-    const result = this.#withHealth(status, connections);
-    this.#sources.comparison?.onStatus(result, (id) => this.reportOf(id)?.profile);
-    return result;
+    const evidence = {
+      reports,
+      connections: peers.flatMap(({ connection }) => connection?.problem ?? []),
+      lasting: members.filter((it) => !it.reachable).flatMap(({ id }) => this.#lastingOf(id)),
+      differences: this.#sources.comparison?.problems,
+      stopped: members
+        .filter(({ id, reachable }) => !reachable && this.reportOf(id)?.plans?.includes('stop'))
+        .map(({ id }) => id),
+      isMoving: status.groups.some(({ name, epoch }) => parts.promotionTimes.isMoving(name, epoch)),
+    };
+    return { status, evidence, own, masters };
   }
 
-  #withHealth(status: NodeStatus, connections: readonly Problem[]): NodeStatus {
+  #withHealth({ status, own }: Reading, health: Health): NodeStatus {
     const { members, coverage, quorum, ready, witness } = status;
-    const ids = members.map(({ id }) => id);
-    const reports = new Map(
-      [status.node, ...ids].flatMap((id) => {
-        const report = this.reportOf(id);
-        return report === null ? [] : [[id, report] as const];
-      }),
-    );
-    const differences = this.#sources.comparison?.problems;
-    const healthWith = (lasting: readonly Problem[]): Health =>
-      healthOf(status, { reports, connections, lasting, differences });
-    const seen = healthWith(this.#lasting);
-    const splits = this.#splits.missingIn(seen.problems, this.#node.dependencies.clock.nowMs());
-    const health = splits.length === 0 ? seen : healthWith([...splits, ...this.#lasting]);
-    const lacksStandby = coverage && health.problems.some(({ code }) => code === 'no-standby');
+    const lacksStandby =
+      coverage &&
+      (health.standbys.length === 0 || health.problems.some(({ code }) => code === 'no-standby'));
     const waitsForQuorum = !quorum && !ready && !witness && !this.#node.isBarred;
     return {
       ...status,
       health,
-      routed:
-        forwardingStandbys(status).length > 0 || Boolean(status.steering ?? this.#own?.asymmetric),
+      routed: forwardingStandbys(status).length > 0 || Boolean(status.steering ?? own.asymmetric),
       ...(lacksStandby ? { coverage: { ...coverage, share: 0, hasStandby: false } } : {}),
       ...(waitsForQuorum ? { notReadyReason: quorumText(members) } : {}),
     };
   }
 
-  #ownReport(side: KernelSide): Report {
+  #ownReport(side: KernelSide, { members }: ConsensusStatus): Report {
     const { locals, packets, notReadyReason, kernel, routing } = side;
     const { node, replication, version } = this.#node.options;
     const states = [...locals].flatMap(([name, { vrrp }]) => (vrrp ? { name, ...vrrp } : []));
-    const { counters, clock } = this.#node.dependencies;
-    this.#harm.observeRepairs(this.#sources.ruleRepairs?.() ?? 0, clock.nowMs());
-    const harm = this.#harm.problems(node, counters, clock.nowMs());
-    const problems = [...this.#sources.problems(), ...harm];
+    const nowMs = this.#node.dependencies.clock.nowMs();
+    const problems = [...this.#sources.problems(), ...this.#harmProblems];
     problems.push(...(packets?.problems ?? []), ...routingProblems(node, routing));
     for (const { id } of this.#node.dependencies.state.members())
       problems.push(...linkProblems(node, id, this.#sources.linksOf?.(id) ?? []));
@@ -225,8 +275,14 @@ export class StatusBoard {
     return {
       version,
       profile: this.#sources.comparison?.digest,
-      ...(clock.nowMs() - this.#startedAtMs < firstProofMs && { isStarting: true }),
+      ...(nowMs - this.#startedAtMs < firstProofMs && { isStarting: true }),
       notReadyReason,
+      notReady: side.notReady,
+      plans: this.plans.current(
+        members.some(({ id }) => id === node),
+        nowMs,
+      ),
+      ...(this.#node.parts.firewall?.proof.answers.isKernelLate && { isKernelLate: true }),
       vrrp: Object.fromEntries(states.map(({ name, state }) => [name, state])),
       fenced: states.filter(({ splitVip }) => splitVip).map(({ name }) => name),
       lossyModes: lossyModesOf(replication),
@@ -242,17 +298,15 @@ export class StatusBoard {
 
   /** A member that returns may run another release, which sends no report. */
   #forgetUnreachable(members: readonly MemberStatus[]): void {
-    const lasting = [...this.#lasting];
-    for (const [id, { report }] of this.#received) {
-      if (members.some((it) => it.id === id && it.reachable)) continue;
-      this.#received.delete(id);
-      if (lasting.some(({ member }) => member === id)) continue;
-      // Its keepalived may still run, and take the VIPs without the flows.
-      lasting.push(...report.problems.filter(({ code }) => code === 'track-file-unused'));
+    for (const id of this.#received.keys()) {
+      if (!members.some((it) => it.id === id && it.reachable)) this.#received.delete(id);
     }
-    this.#lasting = lasting.filter(({ member }) =>
-      members.some((it) => it.id === member && !it.reachable),
-    );
+  }
+
+  /** The keepalived of an unreachable member may still run, and take the VIPs without the flows. */
+  #lastingOf(id: string): Problem[] {
+    const problems = this.#received.get(id)?.report.problems ?? this.#lasting;
+    return problems.filter(({ code, member }) => member === id && code === 'track-file-unused');
   }
 
   /** The configured groups in their order, and after them those that only the log knows. */
@@ -270,6 +324,7 @@ export class StatusBoard {
   #memberStatus(
     { connected, ...member }: ConsensusMember,
     { commitIndex, quorum }: ConsensusStatus,
+    own: Report,
   ): { readonly member: MemberStatus; readonly connection: ConnectionProblem | null } {
     const { options, dependencies, parts, kernelIndex } = this.#node;
     const { id, matchIndex } = member;
@@ -280,13 +335,14 @@ export class StatusBoard {
     const contact = isSelf ? null : this.#sources.contactOf(id);
     const links = this.#sources.linksOf?.(id) ?? [];
     const connection = connectionProblem({ ...member, reachable }, contact);
-    const report = reachable ? this.reportOf(id) : null;
+    const report = isSelf ? own : reachable ? this.reportOf(id) : null;
     const progress =
       matchIndex === null
         ? parts.joinProgress.of(id)
         : { matchIndex, behind: behindOf(matchIndex, commitIndex) };
-    // Without a quorum a member cannot commit that it is no longer ready.
-    const ready = reachable && known?.ready === true && (quorum || report?.notReadyReason === null);
+    // The log is behind a member's own report, and without a quorum it stays so.
+    const reportsReady = report === null ? quorum : report.notReadyReason === null;
+    const ready = reportsReady && (isSelf || (reachable && known?.ready === true));
     const isActive =
       quorum && dependencies.state.groups().some((it) => !it.released && it.node === id);
     const lag = isSelf ? behindOf(kernelIndex, commitIndex) : this.#received.get(id)?.lag;

@@ -35,7 +35,7 @@ export function steeringProblems(node: string, steering: Steering): Problem[] {
   const odd = peers.find(({ member }) => member.macs.length !== kernel.links.length)?.member;
   if (odd && kernel.links.length > 0) {
     const text = `The section steering lists ${kernel.links.length} interfaces on ${node}, and ${odd.macs.length} on ${odd.id}.`;
-    return [problem('steering-path-down', node, text)];
+    return [problem('steering-path-down', node, text, { peers: [odd.id] })];
   }
   const problems = kernel.links.flatMap(({ name }, link) => {
     const lost = peers.filter(({ missed }) => missed[link]! >= reportedRounds);
@@ -44,16 +44,21 @@ export function steeringProblems(node: string, steering: Steering): Problem[] {
       lost.some(({ answer }) => answer === null) || owners.length === 0
         ? ' They may share no segment.'
         : '';
-    const text = `${node} cannot reach ${listText(lost.map(({ member }) => member.id))} on ${name}.${hint}`;
-    return problem('steering-path-down', node, text);
+    const ids = lost.map(({ member }) => member.id);
+    const text = `${node} cannot reach ${listText(ids)} on ${name}.${hint}`;
+    return problem('steering-path-down', node, text, { peers: ids });
   });
   if (steering.isStarting) return [...problems, ...interfaceProblems(node, steering)];
   if (problems.length === 0 && fault !== null)
-    problems.push(problem('steering-no-share', node, `${node} gives up its buckets: ${fault}.`));
+    problems.push(
+      problem('steering-no-share', node, `${node} gives up its buckets: ${fault.text}.`, {
+        reason: fault.reason,
+      }),
+    );
   const missing = connected.filter((id) => map.members.every((it) => it.id !== id));
   if (missing.length > 0) {
     const text = `steering is set up on ${node}, but not on ${listText(missing)}.`;
-    problems.push(problem('steering-incomplete', node, text));
+    problems.push(problem('steering-incomplete', node, text, { peers: missing }));
   } else if (problems.length === 0 && owners.length === 0) {
     problems.push(problem('steering-incomplete', node, `${node} has not begun to steer.`));
   }

@@ -3,6 +3,7 @@ import { AddressFamily, ConntrackStatus } from '@raftwall/netlink/constants';
 import { countBy, type ReplicatorCounters } from '../../metrics.ts';
 import type { HooksOptions } from '../../options.ts';
 import type { Clock, KernelHooks, KernelView, Logger } from '../../ports.ts';
+import type { KernelLack } from '../../role/state.ts';
 
 /** What the watch reads of the replicated table. */
 interface WatchedTable {
@@ -32,6 +33,7 @@ interface Example {
   readonly matches: (flow: FlowFields) => boolean;
   /** What the kernel must do for such flows; null: it cannot, the family is switched off. */
   readonly isServed: (hooks: KernelHooks) => boolean | null;
+  readonly reason: KernelLack['reason'];
   readonly lack: string;
   slot: number;
 }
@@ -73,16 +75,20 @@ export class HooksWatch {
     return this.#hasLooked;
   }
 
-  /** What the kernel lacks for the flows of the table, in words, or null. */
-  get lack(): string | null {
-    if (!this.#hasLooked) return 'connection tracking in the kernel has not been checked yet';
-    if (this.forwardingLack !== null) return this.forwardingLack;
+  /** What the kernel lacks for the flows of the table, or null. */
+  get lack(): KernelLack | null {
+    if (!this.#hasLooked)
+      return {
+        reason: 'catching-up',
+        text: 'connection tracking in the kernel has not been checked yet',
+      };
+    if (this.forwardingLack !== null) return { reason: 'no-forwarding', text: this.forwardingLack };
     const hooks = this.#hooks;
     if (hooks === null) return null;
     const lacking = this.#examples.find((it) => it.slot >= 0 && it.isServed(hooks) !== true);
-    return lacking === undefined
-      ? null
-      : `the table has ${lacking.name} flows and ${lacking.lack}; load the firewall's rules`;
+    if (lacking === undefined) return null;
+    const text = `the table has ${lacking.name} flows and ${lacking.lack}; load the firewall's rules`;
+    return { reason: lacking.reason, text };
   }
 
   async #look(): Promise<void> {
@@ -99,7 +105,7 @@ export class HooksWatch {
     this.#isLooking = false;
     this.#hasLooked = true;
     const now = this.lack;
-    if (now === before) return;
+    if (now?.reason === before?.reason) return;
     this.#dependencies.wake();
   }
 
@@ -138,6 +144,7 @@ function examplesOf(family: number): Example[] {
       name: label,
       matches: (flow) => flow.family === family,
       isServed: (hooks) => hooks[name].tracks,
+      reason: 'no-tracking',
       lack: `the kernel tracks no ${label} connections`,
       slot: -1,
     },
@@ -145,6 +152,7 @@ function examplesOf(family: number): Example[] {
       name: `${label} NAT`,
       matches: (flow) => flow.family === family && (flow.status & translated) !== 0,
       isServed: (hooks) => hooks[name].translates,
+      reason: 'no-nat',
       lack: `there is no NAT chain for ${label}`,
       slot: -1,
     },

@@ -1,14 +1,15 @@
 import type { Problem } from '../views/health.ts';
 import type { NodeStatus } from '../views/status.ts';
-import type { Cause, CauseScope } from './registry/problem-kind.ts';
-import { kindOf } from './registry/problems.ts';
+import type { CauseScope } from './registry/problem-kind.ts';
+import { isAmong, kindOf } from './registry/problems.ts';
 
 type Cluster = Pick<NodeStatus, 'node' | 'members'>;
-/** Picks the cause of `effect` among the problems that have a fitting code and message. */
+/** Picks the cause of `effect` among the problems that have a fitting code and reason. */
 type Picker = (
   causes: readonly Problem[],
   effect: Problem,
   cluster: Cluster,
+  isIsolated: boolean,
 ) => Problem | undefined;
 
 const pickers: Readonly<Record<CauseScope, Picker>> = {
@@ -24,12 +25,12 @@ const pickers: Readonly<Record<CauseScope, Picker>> = {
     members.every(({ id, witness }) => witness || causes.some((it) => it.member === id))
       ? causes[0]
       : undefined,
-  'lost-majority': (causes, _, cluster) => {
+  'lost-majority': (causes, _, cluster, isIsolated) => {
     const voters = cluster.members.filter(({ role }) => role !== 'learner');
     const lost = causes.filter(({ member }) => voters.some(({ id }) => id === member));
-    return 2 * lost.length >= voters.length && !isIsolated(cluster) ? lost[0] : undefined;
+    return 2 * lost.length >= voters.length && !isIsolated ? lost[0] : undefined;
   },
-  'isolated-node': ([first], _, cluster) => (isIsolated(cluster) ? first : undefined),
+  'isolated-node': ([first], _effect, _cluster, isIsolated) => (isIsolated ? first : undefined),
   // Both ends report a dead link. It is one member's if all reports involve that member, once for each direction and peer.
   'same-link': (causes) =>
     causes.find(({ member: end }) => {
@@ -48,16 +49,7 @@ export function withConsequences(problems: readonly Problem[], cluster: Cluster)
   const causes = new Map<Problem, Problem>();
   const rootOf = (it: Problem): Problem => (causes.has(it) ? rootOf(causes.get(it)!) : it);
   for (const effect of problems) {
-    const cause = (kindOf(effect.code)?.follows ?? [])
-      .filter(({ when }) => when?.test(effect.message) ?? true)
-      .map((rule) =>
-        pickers[rule.scope](
-          problems.filter((it) => fits(it, rule)),
-          effect,
-          cluster,
-        ),
-      )
-      .find((it) => it !== undefined && rootOf(it) !== effect);
+    const cause = causesOf(effect, problems, cluster).find((it) => rootOf(it) !== effect);
     if (cause) causes.set(effect, cause);
   }
   return problems.map((it) =>
@@ -65,21 +57,31 @@ export function withConsequences(problems: readonly Problem[], cluster: Cluster)
   );
 }
 
-function fits({ code, message }: Problem, { codes, reporting }: Cause): boolean {
-  const kind = kindOf(code);
-  const family = kind?.isConnection ? 'connection' : kind?.blocksTakeover ? 'blocker' : code;
-  return (codes.includes(code) || codes.includes(family)) && (reporting?.test(message) ?? true);
+/** The first of `problems` that explains the effect. */
+export function causeOf(
+  effect: Problem,
+  problems: readonly Problem[],
+  cluster: Cluster,
+): Problem | undefined {
+  return causesOf(effect, problems, cluster)[0];
 }
 
-function names({ message }: Problem, member: string | null): boolean {
-  return message.split(/[^\w.-]+/).some((word) => word.replace(/\.$/, '') === member);
+function causesOf(effect: Problem, problems: readonly Problem[], cluster: Cluster): Problem[] {
+  return (kindOf(effect.code)?.follows ?? [])
+    .filter(({ effectReasons }) => effectReasons?.includes(effect.reason ?? '') ?? true)
+    .flatMap(({ scope, codes, causeReasons }) => {
+      const fitting = problems.filter((it) => isAmong(it, codes, causeReasons));
+      return pickers[scope](fitting, effect, cluster, isIsolated(problems, cluster)) ?? [];
+    });
+}
+
+function names({ member, peers = [] }: Problem, id: string | null): boolean {
+  return id !== null && (member === id || peers.includes(id));
 }
 
 /** No packet comes from any of several members, as when this node's own link is cut. */
-function isIsolated({ node, members }: Cluster): boolean {
+function isIsolated(problems: readonly Problem[], { node, members }: Cluster): boolean {
   const others = members.filter(({ id }) => id !== node);
-  const silence = /no answer|timed out|no route|network unreachable/;
-  return (
-    others.length > 1 && others.every(({ connectionError }) => silence.test(connectionError ?? ''))
-  );
+  const silent = problems.filter((it) => isAmong(it, ['member-unreachable'], ['silent']));
+  return others.length > 1 && others.every(({ id }) => silent.some(({ member }) => member === id));
 }

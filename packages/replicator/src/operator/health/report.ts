@@ -1,9 +1,10 @@
 import { noteBytesMax } from 'raft-ts';
 import type { ReplicationOptions } from '../../options.ts';
 import type { VrrpPriority } from '../../ports.ts';
-import type { Problem, ProofResult } from '../views/health.ts';
+import type { PlanKind, Problem, ProofResult } from '../views/health.ts';
 import type { MemberTraffic, VrrpStatus } from '../views/status.ts';
-import { type HealthCode, kindOf, problem } from './registry/problems.ts';
+import { planKinds } from './registry/plan-kinds.ts';
+import { type FactDetails, type HealthCode, kindOf, problem, rowOf } from './registry/problems.ts';
 
 /** What a node reports of itself to each member that is connected to it. It bypasses the log, so it needs no quorum. */
 export interface Report {
@@ -14,6 +15,11 @@ export interface Report {
   /** Its daemon has just started, so a failed proof may be from before. */
   readonly isStarting?: boolean;
   readonly notReadyReason: string | null;
+  /** The same as a fact. Releases before 0.5.0 lack this and the next two. */
+  readonly notReady?: FactDetails | undefined;
+  readonly plans?: readonly PlanKind[];
+  /** Its kernel has not finished a check that another firewall has asked for. */
+  readonly isKernelLate?: boolean;
   /** By traffic group. */
   readonly vrrp: Readonly<Record<string, VrrpStatus['state']>>;
   /** By traffic group, where it is known. */
@@ -54,20 +60,35 @@ export function plainText(text: string): string {
 /** By standby. They are read when a report is sent, because they have ages. */
 type Proofs = Readonly<Record<string, ProofResult>>;
 
-function rankOf({ code, severity }: Problem): number {
-  const kind = kindOf(code);
-  if (kind?.isAdvice) return 2;
-  return severity === 'error' || kind?.risksSessions ? 0 : 1;
+function rankOf(found: Problem): number {
+  const { isAdvice, risksSessions } = rowOf(found);
+  if (isAdvice) return 2;
+  return found.severity === 'error' || risksSessions ? 0 : 1;
 }
 
-/** The least severe problems are left out until it fits. @param index up to which its kernel has the log */
+/** Releases before 0.5.0 neither send nor read the details. */
+type SentProblem = [code: string, message: string, details?: FactDetails];
+
+function sentProblem(found: Problem): SentProblem {
+  const { code, message, reason, peers } = found;
+  // A command that is cut short could do harm.
+  const isSent = found.remedy !== rowOf(found).remedy && found.remedy.length <= textLengthMax;
+  return [code, plainText(message), { reason, peers, remedy: isSent ? found.remedy : undefined }];
+}
+
+/**
+ * Until it fits, remedies are left out, and then problems. The least severe go first.
+ *
+ * @param index up to which its kernel has the log
+ */
 export function encodeReport(report: Report, index: number, proofs: Proofs = {}): Uint8Array {
-  const problems = report.problems
-    .toSorted((a, b) => rankOf(a) - rankOf(b))
-    .map(({ code, message }) => [code, plainText(message)]);
-  for (; ; problems.pop()) {
+  const problems = report.problems.toSorted((a, b) => rankOf(a) - rankOf(b)).map(sentProblem);
+  for (;;) {
     const bytes = Buffer.from(JSON.stringify({ ...report, problems, index, proofs }));
     if (bytes.length <= noteBytesMax || problems.length === 0) return bytes;
+    const withRemedy = problems.findLast(([, , details]) => details?.remedy !== undefined);
+    if (withRemedy === undefined) problems.pop();
+    else withRemedy[2] = { ...withRemedy[2], remedy: undefined };
   }
 }
 
@@ -82,6 +103,9 @@ export function decodeReport(
       profile,
       isStarting,
       notReadyReason,
+      notReady,
+      plans,
+      isKernelLate,
       vrrp,
       fenced,
       priorities,
@@ -101,6 +125,11 @@ export function decodeReport(
       ...(typeof profile === 'string' ? { profile: plainText(profile) } : {}),
       ...(isStarting === true ? { isStarting } : {}),
       notReadyReason: notReadyReason === null ? null : plainText(notReadyReason),
+      ...(notReady ? { notReady: detailsOf(notReady) } : {}),
+      ...(plans
+        ? { plans: (plans as PlanKind[]).filter((it) => Object.hasOwn(planKinds, it)) }
+        : {}),
+      ...(isKernelLate === true ? { isKernelLate } : {}),
       vrrp: Object.fromEntries(
         states.map(([group, it]) => [plainText(group), it]),
       ) as Report['vrrp'],
@@ -110,9 +139,11 @@ export function decodeReport(
       ...(traffic ? { traffic: trafficOf(traffic), asymmetric: asymmetric === true } : {}),
       ...(typeof hasVips === 'boolean' ? { hasVips } : {}),
       ...(trial === true ? { trial } : {}),
-      problems: (problems as [HealthCode, string][])
+      problems: (problems as SentProblem[])
         .filter(([code]) => kindOf(code)?.isShared)
-        .map(([code, message]) => problem(code, member, plainText(message))),
+        .map(([code, message, details]) =>
+          problem(code as HealthCode, member, plainText(message), detailsOf(details)),
+        ),
     };
     return { report, index, proofs: proofsOf(proofs) };
   } catch {
@@ -124,6 +155,12 @@ export function decodeReport(
 export function versionOf(report: Report | null, featureLevel: number | undefined): string | null {
   if (report !== null) return report.version ?? '0.2.0';
   return featureLevel === 1 ? '0.1.0' : null;
+}
+
+function detailsOf({ reason, peers, remedy }: FactDetails = {}): FactDetails {
+  const textOf = (it: unknown): string | undefined =>
+    typeof it === 'string' ? plainText(it) : undefined;
+  return { reason: textOf(reason), peers: peers?.map(plainText), remedy: textOf(remedy) };
 }
 
 function trafficOf({ forwards, packetsPerSecond, tcpFlows }: MemberTraffic): MemberTraffic {
@@ -146,12 +183,13 @@ function prioritiesOf(all: Record<string, VrrpPriority>): Record<string, VrrpPri
 function proofsOf(all: Proofs): Proofs {
   const time = (ms: number | null): number | null => (Number.isFinite(ms) ? ms : null);
   return Object.fromEntries(
-    Object.entries(all).map(([standby, { ageMs, delayMs, failure }]) => [
+    Object.entries(all).map(([standby, { ageMs, delayMs, failure, reason }]) => [
       standby,
       {
         ageMs: time(ageMs),
         delayMs: time(delayMs),
         failure: failure === null ? null : plainText(failure),
+        ...(typeof reason === 'string' && { reason: plainText(reason) }),
       },
     ]),
   );

@@ -1,6 +1,4 @@
-import type { Problem } from '../views/health.ts';
 import type { NodeStatus } from '../views/status.ts';
-import { kindOf } from './registry/problems.ts';
 import type { LossyMode } from './report.ts';
 
 /** Where the traffic of one group is. */
@@ -82,40 +80,12 @@ function vacancyText({ active }: GroupTraffic, traffic: string, { members }: Nod
   return `No reachable firewall carries ${traffic}. ${last}`;
 }
 
-/** Why a failure now may lose sessions, as a sentence. VRRP may choose any standby, so each one needs a fresh proof. */
-export function riskOf(
-  groups: readonly GroupTraffic[],
-  { quorum, members }: NodeStatus,
-  problems: readonly Problem[],
-): string | null {
-  if (!quorum) return 'This node has no quorum, so new sessions are not replicated to or from it.';
-  if (groups.some(({ carriers }) => carriers.length > 1)) {
-    return 'Sessions are at risk: this is a split brain.';
-  }
-  if (groups.some(({ active, carriers }) => active === null || carriers[0] !== active)) {
-    return 'New sessions are not being replicated.';
-  }
-  if (groups.some(({ standbys }) => standbys.length === 0)) {
-    return 'Sessions would not survive a failure now.';
-  }
-  if (problems.some(({ code }) => kindOf(code)?.risksSessions)) {
-    return 'A failure now may lose sessions.';
-  }
-  const unproven = members
-    .filter(
-      ({ id, proof }) => proof?.state !== 'fresh' && groups.some((it) => it.standbys.includes(id)),
-    )
-    .map(({ id }) => id);
-  return unproven.length === 0 ? null : `Replication to ${listText(unproven)} is not proven.`;
-}
-
-function survivalText(groups: readonly GroupTraffic[], { coverage }: NodeStatus): string {
-  if (!coverage) return 'Replicated sessions would survive a failure now.';
+export function survivalText(groups: readonly GroupTraffic[], { coverage }: NodeStatus): string {
   // The coverage does not count the flows that their mode leaves out.
   const modes = [...new Set(groups.flatMap(({ lossyModes }) => lossyModes))];
   const except =
     modes.length === 0 ? '' : `, except ${listText(modes.map((it) => exceptions[it]))}`;
-  const { forwarded, replicated } = coverage;
+  const { forwarded = 0, replicated = 0 } = coverage ?? {};
   if (replicated >= forwarded) return `Sessions would survive a failure now${except}.`;
   // Rounded down, so that it is never 100 %.
   const percent = Math.floor((1000 * replicated) / forwarded) / 10;

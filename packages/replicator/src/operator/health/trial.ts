@@ -1,4 +1,4 @@
-import type { Health, Problem } from '../views/health.ts';
+import type { Health } from '../views/health.ts';
 import type { NodeStatus } from '../views/status.ts';
 import { listText } from './summary.ts';
 
@@ -10,40 +10,22 @@ function sidesOf({ members }: NodeStatus): readonly [trial: string[], live: stri
   return [ids(true), ids(false)];
 }
 
-/** While all firewalls are in a trial, none is meant to be ready. Beside a live firewall that is a fault again. */
-export function withoutTrialProblems(
-  problems: readonly Problem[],
-  status: NodeStatus,
-): readonly Problem[] {
+/** All firewalls only watch, so none is meant to be ready. */
+export function isInTrial(status: NodeStatus): boolean {
   const [trial, live] = sidesOf(status);
-  if (trial.length === 0) return problems;
-  if (live.length > 0) return halfwayProblems(problems, listText(trial), listText(live));
-  // The MASTER may be the firewall that has yet to join.
-  const isAlone = status.members.every(({ id, witness }) => witness || id === status.node);
-  const expected = [
-    'no-standby',
-    'not-ready',
-    'member-not-ready',
-    ...(isAlone ? ['no-active-node'] : []),
-  ];
-  return problems.filter(({ code }) => !expected.includes(code));
+  return trial.length > 0 && live.length === 0;
 }
 
-/** Between the commands on two firewalls, the usual remedies would have the operator edit what the next command sets. */
-function halfwayProblems(problems: readonly Problem[], trial: string, live: string): Problem[] {
-  const texts = {
-    cause: `Only some firewalls are live. If the VIPs move to ${trial}, sessions are lost.`,
-    remedy: `To go live, run \`raftwall trial accept\` on ${trial}. To go back, run \`raftwall trial abort\` on ${live}.`,
-  };
-  return problems
-    .filter(({ code, message }) => code !== 'sysctls-differ' || !message.includes('tcp_be_liberal'))
-    .map((it) => (it.message.includes('kernel.apply') ? { ...it, ...texts } : it));
+/** The two ways out of a trial that only some firewalls have left; null at other times. */
+export function trialRemedy(status: NodeStatus): string | null {
+  const [trial, live] = sidesOf(status);
+  if (trial.length === 0 || live.length === 0) return null;
+  return `To go live, run \`raftwall trial accept\` on ${listText(trial)}. To go back, run \`raftwall trial abort\` on ${listText(live)}.`;
 }
 
 /** Replaces the summary, whose "would not survive" is false while conntrackd protects the sessions. null outside a trial. */
 export function trialSummary(status: NodeStatus, carriers: Health['carriers']): string | null {
-  const [trial, live] = sidesOf(status);
-  if (trial.length === 0 || live.length > 0) return null;
+  if (!isInTrial(status)) return null;
   const verb = carriers.length > 1 ? 'carry' : 'carries';
   return [
     ...(carriers.length > 0 ? [`${listText(carriers)} ${verb} the traffic.`] : []),

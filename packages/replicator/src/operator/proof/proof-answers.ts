@@ -7,7 +7,7 @@ import { isClosedTcp } from '../../flows/tcp-tracking.ts';
 import type { NodeContext } from '../../log/node-context.ts';
 import type { KernelView } from '../../ports.ts';
 import { type PeerMessage, PeerMessageKind } from '../../table/relay/messages.ts';
-import { encodeProofMessage, StandbyState } from './proof-messages.ts';
+import { encodeProofMessage, proofDeadlineMs, StandbyState } from './proof-messages.ts';
 import type { SyntheticEntry } from './synthetic-entry.ts';
 
 export interface ProofAnswersDependencies extends NodeContext {
@@ -33,11 +33,19 @@ export class ProofAnswers {
   /** Replicated entries that another program has changed. They are compared with the table until they agree. */
   readonly #changed = new Set<FlowRecord>();
   #requests = 0;
+  #busySinceMs = 0;
   #deletes = { count: 0, atMs: Number.NEGATIVE_INFINITY };
 
   constructor(node: string, dependencies: ProofAnswersDependencies) {
     this.#node = node;
     this.#dependencies = dependencies;
+  }
+
+  get isKernelLate(): boolean {
+    return (
+      this.#requests > 0 &&
+      this.#dependencies.clock.nowMs() - this.#busySinceMs > proofDeadlineMs / 2
+    );
   }
 
   /** Twice a second. */
@@ -57,6 +65,7 @@ export class ProofAnswers {
     const { kernel, consensus, synthetic } = this.#dependencies;
     const flows = unpackFlows(packed);
     const operations = new Uint8Array(1 + flows.length);
+    if (this.#requests === 0) this.#busySinceMs = this.#dependencies.clock.nowMs();
     this.#requests += 1;
     const [isWritten, isChanged] = await Promise.all([
       synthetic.write(),

@@ -10,6 +10,28 @@ export const StandbyState = {
   changed: 5,
 } as const;
 
+export type ProofReason =
+  | 'pending'
+  | 'stale'
+  | 'no-answer'
+  | 'large-messages'
+  | 'behind'
+  | 'uncommitted'
+  | 'no-events'
+  | 'refusing'
+  | 'foreign-writes'
+  | 'missing'
+  | 'kernel';
+
+export interface ProofFailure {
+  readonly reason: ProofReason;
+  /** The end of a sentence. */
+  readonly failure: string;
+}
+
+/** A flow that takes longer counts as missing. */
+export const proofDeadlineMs = 1_000;
+
 /** Members of this feature level answer. */
 export const proofFeatureLevel = 3;
 

@@ -4,8 +4,8 @@ import type { NodeContext } from '../../log/node-context.ts';
 import type { PeerMessage } from '../../table/relay/messages.ts';
 import type { ProofResult } from '../views/health.ts';
 import { FlowSample, type FlowSampleDependencies } from './flow-sample.ts';
-import { proofFeatureLevel } from './proof-messages.ts';
-import { proofDeadlineMs, StandbyProof } from './standby-proof.ts';
+import { type ProofFailure, proofDeadlineMs, proofFeatureLevel } from './proof-messages.ts';
+import { StandbyProof } from './standby-proof.ts';
 import type { SyntheticEntry } from './synthetic-entry.ts';
 
 export interface ProverDependencies extends NodeContext, FlowSampleDependencies {
@@ -31,11 +31,12 @@ export class Prover {
   #standbys = new Map<string, { readonly basis: string; readonly proof: StandbyProof }>();
   /** null while it is stopped. */
   #onChange: (() => void) | null = null;
+  #responsiveForMs: (member: string) => number = () => 0;
   #lastMs = Number.NEGATIVE_INFINITY;
   #lastIndex = 0;
   #runningSinceMs: number | null = null;
   #awaitsFlow = false;
-  #kernelFailure: string | null = null;
+  #kernelFailure: ProofFailure | null = null;
   #announced = '';
 
   constructor(node: string, dependencies: ProverDependencies) {
@@ -47,15 +48,13 @@ export class Prover {
   /** By standby. */
   get results(): Record<string, ProofResult> {
     const own = this.#ownFailure;
-    const all = [...this.#standbys].map(([id, { proof }]) => {
-      const { result } = proof;
-      return [id, { ...result, failure: own ?? result.failure }];
-    });
+    const all = [...this.#standbys].map(([id, { proof }]) => [id, { ...proof.result, ...own }]);
     return Object.fromEntries(all);
   }
 
   /** @param onChange a proof has begun to pass or to fail */
-  start(onChange: () => void): void {
+  start(onChange: () => void, responsiveForMs: (member: string) => number): void {
+    this.#responsiveForMs = responsiveForMs;
     this.#onChange = onChange;
   }
 
@@ -84,16 +83,19 @@ export class Prover {
   }
 
   /** No standby can have the newest flows. */
-  get #ownFailure(): string | null {
+  get #ownFailure(): ProofFailure | null {
     const { clock, synthetic, oldestUncommittedMs } = this.#dependencies;
     const [node, nowMs] = [this.#node, clock.nowMs()];
     if (nowMs - (this.#runningSinceMs ?? nowMs) > 2 * proofDeadlineMs) {
-      return `the kernel of ${node} does not answer`;
+      return { reason: 'kernel', failure: `the kernel of ${node} does not answer` };
     }
     if (this.#kernelFailure !== null) return this.#kernelFailure;
-    if (synthetic.areEventsLate) return `the conntrack events of ${node} are lost or late`;
+    if (synthetic.areEventsLate)
+      return { reason: 'no-events', failure: `the conntrack events of ${node} are lost or late` };
     const isStalled = oldestUncommittedMs() > uncommittedMsMax;
-    return isStalled ? `the flows of ${node} are not being committed` : null;
+    return isStalled
+      ? { reason: 'uncommitted', failure: `the flows of ${node} are not being committed` }
+      : null;
   }
 
   #followMembers(): void {
@@ -115,7 +117,11 @@ export class Prover {
   #begin(standby: string): StandbyProof {
     this.#lastMs = Number.NEGATIVE_INFINITY;
     this.#lastIndex = 0;
-    return new StandbyProof(this.#node, standby, { ...this.#dependencies, sample: this.#sample });
+    return new StandbyProof(this.#node, standby, {
+      ...this.#dependencies,
+      sample: this.#sample,
+      responsiveForMs: this.#responsiveForMs,
+    });
   }
 
   async #run(): Promise<void> {
@@ -124,7 +130,10 @@ export class Prover {
     this.#lastMs = clock.nowMs();
     this.#runningSinceMs = this.#lastMs;
     await this.#round(this.#lastMs).catch((error: Error) => {
-      this.#kernelFailure = `the kernel of ${this.#node} returned an error: ${error.message}`;
+      this.#kernelFailure = {
+        reason: 'kernel',
+        failure: `the kernel of ${this.#node} returned an error: ${error.message}`,
+      };
     });
     this.#runningSinceMs = null;
     this.check();
@@ -142,7 +151,9 @@ export class Prover {
       ...(isActive() ? sample.takeOlder() : []),
     ];
     const [isWritten, flows] = await Promise.all([synthetic.write(), sample.read(chosen)]);
-    this.#kernelFailure = isWritten ? null : `the kernel of ${this.#node} refuses new entries`;
+    this.#kernelFailure = isWritten
+      ? null
+      : { reason: 'refusing', failure: `the kernel of ${this.#node} refuses new entries` };
     if (this.#ownFailure !== null) return;
     const round = { startMs, flows, index };
     await Promise.all(proofs.map((proof) => proof.run(round).then(() => this.#announce())));

@@ -6,10 +6,17 @@ import { pause } from '../../tasks.ts';
 import { flowText } from '../views/flow-view.ts';
 import type { ProofResult } from '../views/health.ts';
 import type { FlowSample } from './flow-sample.ts';
-import { encodeProofMessage, StandbyState } from './proof-messages.ts';
+import {
+  encodeProofMessage,
+  type ProofFailure,
+  proofDeadlineMs,
+  StandbyState,
+} from './proof-messages.ts';
 
 export interface StandbyProofDependencies extends NodeContext {
   readonly sample: FlowSample;
+  /** For how long that member's reports have arrived without a gap, and have shown a working kernel. */
+  readonly responsiveForMs: (member: string) => number;
 }
 
 /** One check of all standbys. */
@@ -21,17 +28,24 @@ export interface Round {
   readonly index: number;
 }
 
-/** A flow that takes longer counts as missing. */
-export const proofDeadlineMs = 1_000;
 const missingMax = 8;
 const pauseMsMax = 100;
 
-const stateTexts: Readonly<Record<number, string>> = {
-  [StandbyState.refusing]: 'its kernel refuses new entries',
-  [StandbyState.noEvents]: 'its conntrack events are lost or late',
-  [StandbyState.deleted]: 'another program deletes its conntrack entries',
-  [StandbyState.changed]: 'another program has changed its conntrack entries',
-  [StandbyState.behind]: 'its kernel is seconds behind the log',
+const stateFailures: Readonly<Record<number, ProofFailure>> = {
+  [StandbyState.refusing]: { reason: 'refusing', failure: 'its kernel refuses new entries' },
+  [StandbyState.noEvents]: {
+    reason: 'no-events',
+    failure: 'its conntrack events are lost or late',
+  },
+  [StandbyState.deleted]: {
+    reason: 'foreign-writes',
+    failure: 'another program deletes its conntrack entries',
+  },
+  [StandbyState.changed]: {
+    reason: 'foreign-writes',
+    failure: 'another program has changed its conntrack entries',
+  },
+  [StandbyState.behind]: { reason: 'behind', failure: 'its kernel is seconds behind the log' },
 };
 
 /** Checks the kernel of one other firewall, and keeps the result. */
@@ -42,7 +56,9 @@ export class StandbyProof {
   readonly #standby: string;
   readonly #dependencies: StandbyProofDependencies;
   #passed: { readonly atMs: number; readonly delayMs: number } | null = null;
-  #failure: string | null = null;
+  #failure: ProofFailure | null = null;
+  /** The start of the last round, if it got no answer. */
+  #unansweredAtMs: number | null = null;
   #awaited: { readonly id: string; readonly take: (answer: Uint8Array) => void } | null = null;
 
   constructor(node: string, standby: string, dependencies: StandbyProofDependencies) {
@@ -54,12 +70,12 @@ export class StandbyProof {
   get result(): ProofResult {
     const passed = this.#passed;
     const ageMs = passed && Math.round(this.#dependencies.clock.nowMs() - passed.atMs);
-    return { ageMs, delayMs: passed?.delayMs ?? null, failure: this.#failure };
+    return { ageMs, delayMs: passed?.delayMs ?? null, failure: null, ...this.#failure };
   }
 
   async run(round: Round): Promise<void> {
     const { clock } = this.#dependencies;
-    this.#failure = await this.#check(round);
+    this.#failure = this.#withCause(await this.#check(round), round);
     const delayMs = Math.round(10 * (clock.nowMs() - round.startMs)) / 10;
     if (this.#failure === null) this.#passed = { atMs: round.startMs, delayMs };
   }
@@ -68,22 +84,41 @@ export class StandbyProof {
     if (this.#awaited?.id === id) this.#awaited.take(operations);
   }
 
+  /** A busy or stopped host answers nothing. Only if its short reports go on for two rounds does the size matter. */
+  #withCause(found: ProofFailure | null, { startMs }: Round): ProofFailure | null {
+    const { clock, responsiveForMs } = this.#dependencies;
+    const lastMs = this.#unansweredAtMs;
+    const isUnanswered = found?.reason === 'no-answer';
+    this.#unansweredAtMs = isUnanswered ? startMs : null;
+    const isRepeated = isUnanswered && lastMs !== null;
+    if (!isRepeated || responsiveForMs(this.#standby) < clock.nowMs() - lastMs) return found;
+    const failure = `it answers short messages from ${this.#node}, but no full-size ones (check the MTU of the member link)`;
+    return { reason: 'large-messages', failure };
+  }
+
   /** The newest flows are still under way, and others close meanwhile, so both kernels are read again until they agree. */
-  async #check({ startMs, flows, index }: Round): Promise<string | null> {
+  async #check({ startMs, flows, index }: Round): Promise<ProofFailure | null> {
     const { clock, sample } = this.#dependencies;
     const endMs = startMs + proofDeadlineMs;
-    let failure = `it did not answer a full-size message from ${this.#node} within a second (check the MTU of the member link)`;
+    let found: ProofFailure = {
+      reason: 'no-answer',
+      failure: `it did not answer ${this.#node} within a second`,
+    };
     let left = flows;
     for (let pauseMs = 2; ; pauseMs = Math.min(2 * pauseMs, pauseMsMax)) {
       const answer = await this.#ask(left, index, endMs);
-      if (answer === null) return failure;
+      if (answer === null) return found;
       const state = answer[0]!;
-      if (state !== StandbyState.ok) return stateTexts[state] ?? 'it reports an error';
+      if (state !== StandbyState.ok)
+        return stateFailures[state] ?? { reason: 'kernel', failure: 'it reports an error' };
       left = left.filter((_, at) => answer[1 + at] !== 1);
       this.missing = left.slice(0, missingMax);
       if (left.length === 0) return null;
-      failure = `${left.length} of ${flows.length} sampled flows of ${this.#node} are missing or differ in its kernel, such as ${flowText(left[0]!)}`;
-      if (clock.nowMs() + pauseMs >= endMs) return failure;
+      found = {
+        reason: 'missing',
+        failure: `${left.length} of ${flows.length} sampled flows of ${this.#node} are missing or differ in its kernel, such as ${flowText(left[0]!)}`,
+      };
+      if (clock.nowMs() + pauseMs >= endMs) return found;
       await pause(clock, pauseMs);
       left = await sample.read(left);
     }

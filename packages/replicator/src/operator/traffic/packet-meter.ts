@@ -6,6 +6,8 @@ export interface PacketMeterDependencies {
   readonly clock: Clock;
   /** Whether this firewall has VIPs, whose traffic leaves with them. */
   readonly hasVips: () => boolean;
+  /** After a boot, the neighbours send to the last MASTER until a new one has announced the VIPs. */
+  readonly awaitsMaster: () => boolean;
 }
 
 /** A firewall counts as carrying traffic, and a connection as carried, for so long after a packet. */
@@ -26,7 +28,12 @@ export class PacketMeter {
     this.#dependencies = dependencies;
   }
 
+  get #hasLostVips(): boolean {
+    return this.#hadVips && !this.#dependencies.hasVips();
+  }
+
   get forwards(): boolean {
+    if (this.#hasLostVips) return false;
     return this.#dependencies.clock.nowMs() - this.#packetAtMs < 1000 * recentSeconds;
   }
 
@@ -35,9 +42,9 @@ export class PacketMeter {
   }
 
   check(): void {
-    const { kernel, clock, hasVips } = this.#dependencies;
+    const { kernel, clock, hasVips, awaitsMaster } = this.#dependencies;
     const nowMs = clock.nowMs();
-    if (this.#hadVips && !hasVips()) {
+    if (this.#hasLostVips || awaitsMaster()) {
       this.#packets = undefined;
       this.#packetAtMs = Number.NEGATIVE_INFINITY;
       this.#strayUntilMs = nowMs + strayMs;

@@ -7,11 +7,38 @@ export interface Problem {
   readonly severity: ProblemSeverity;
   /** The member that has it; null for the cluster. */
   readonly member: string | null;
+  /** A fixed name, where the code has several reasons. Members before release 0.5.0 report none. */
+  readonly reason?: string;
+  /** The other members that it concerns. */
+  readonly peers?: readonly string[];
+  /** A change in `Health.planned` explains it. Until that is overdue, it is a warning without a log line or an alert. */
+  readonly inProgress?: boolean;
   readonly message: string;
   readonly cause: string;
   readonly remedy: string;
   /** The position in `Health.problems` of the problem that explains this one. That one is no consequence itself. */
   readonly consequenceOf?: number;
+}
+
+export type PlanKind =
+  | 'start'
+  | 'stop'
+  | 'reload'
+  | 'join'
+  | 'leave'
+  | 'transfer'
+  | 'drain'
+  | 'trial-step';
+
+/** Planned work that is in progress. */
+export interface PlannedChange {
+  /** A `PlanKind`. Later releases may add some. */
+  readonly kind: string;
+  /** null for the cluster. */
+  readonly member: string | null;
+  readonly message: string;
+  /** Until its deadline; null if only the operator ends it. */
+  readonly remainingMs: number | null;
 }
 
 /** The state of the cluster, as far as one node can know it. */
@@ -28,6 +55,8 @@ export interface Health {
   readonly standbys: readonly string[];
   /** Errors first. */
   readonly problems: readonly Problem[];
+  /** The changes that explain the problems with `inProgress`. Absent if there are none. */
+  readonly planned?: readonly PlannedChange[];
   /** Settings to review, which a working site may have on purpose. Absent if there are none. */
   readonly advice?: readonly Problem[];
 }
@@ -40,6 +69,8 @@ export interface ProofResult {
   readonly delayMs: number | null;
   /** Why there is no proof now. */
   readonly failure: string | null;
+  /** The same as a fixed name. Members before release 0.5.0 report none. */
+  readonly reason?: string;
 }
 
 export interface Proof extends ProofResult {

@@ -36,6 +36,8 @@ export interface NodeStatus {
   readonly ready: boolean;
   /** One sentence that says what is missing; null when ready. */
   readonly notReadyReason: string | null;
+  /** The error that keeps a firewall that has joined from becoming ready. */
+  readonly joinFailure?: string;
   /** Whether this node is in contact with a quorum. */
   readonly quorum: boolean;
   /** What all members understand in the log (ADR 5). */

@@ -1,13 +1,15 @@
-import { policyOf } from '../../../role/modes/policies.ts';
-import type { Health, Problem } from '../../views/health.ts';
-import type { GroupStatus, MemberStatus, NodeStatus } from '../../views/status.ts';
-import { withConsequences } from '../consequences.ts';
-import { kindOf, problem } from '../registry/problems.ts';
+import type { Problem } from '../../views/health.ts';
+import type { UnreplicatedReason } from '../../views/reasons.ts';
+import type { NodeStatus } from '../../views/status.ts';
+import type { Plan } from '../plans.ts';
+import { problem, rowOf } from '../registry/problems.ts';
 import type { Report } from '../report.ts';
-import { type GroupTraffic, listText, riskOf, summaryOf } from '../summary.ts';
-import { trialSummary, withoutTrialProblems } from '../trial.ts';
-import { loneMemberTexts, pairAdvice } from './pair.ts';
+import { type GroupTraffic, listText } from '../summary.ts';
+import { isInTrial, trialRemedy } from '../trial.ts';
+import { pairAdvice } from './pair.ts';
 import { priorityProblems } from './priority-problems.ts';
+import { isSilent, quorumProblems } from './quorum.ts';
+import { type Traffic, trafficOf } from './traffic.ts';
 
 /** What the status itself does not show. */
 export interface Evidence {
@@ -19,91 +21,73 @@ export interface Evidence {
   readonly lasting?: readonly Problem[];
   /** From the comparison of the members. */
   readonly differences?: readonly Problem[] | undefined;
+  /** The members that have reported their stop and gone, both since the last check. */
+  readonly stopped?: readonly string[];
+  /** The log has a planned move of the traffic that is not complete. */
+  readonly isMoving?: boolean;
+}
+
+/** All that the judge gets. Nothing in it is delayed. */
+export interface Facts {
+  readonly status: NodeStatus;
+  readonly traffic: Traffic;
+  readonly problems: readonly Problem[];
+  readonly advice: readonly Problem[];
+  readonly plans: readonly Plan[];
 }
 
 const tableShareMax = 0.85;
-/** Reports arrive about twice as often. A firewall that has lost power stays connected for longer than VRRP needs to replace it. */
-export const silentMsMax = 1_500;
+/** Of the forwarded flows. If more are not replicated, and the operator has not excluded them, sessions are at risk. */
+const unreplicatedShareMax = 0.01;
+/** The other reasons come from the operator's filter. */
+const unintendedReasons: readonly UnreplicatedReason[] = [
+  'nat-to-firewall',
+  'no-group',
+  'table-full',
+  'vip-missing',
+];
 
-/** Whether a member's reports have stopped. Its connection may not have timed out yet. */
-export function isSilent({ lastContactMs }: MemberStatus): boolean {
-  return (lastContactMs ?? 0) >= silentMsMax;
-}
-
-function isLost(member: MemberStatus): boolean {
-  return !member.reachable || Boolean(member.connectionError) || isSilent(member);
-}
-
-/** Derives the health from a node's status. It is a pure function. */
-export function healthOf(status: NodeStatus, evidence: Evidence): Health {
-  const reported = [...evidence.reports.values()].flatMap(({ problems }) => problems);
-  const { differences = [] } = evidence;
-  const advice = [
-    ...[...reported, ...differences].filter(({ code }) => kindOf(code)?.isAdvice),
-    ...pairAdvice(status),
-  ];
-  const blocked = reported.filter(({ code }) => kindOf(code)?.blocksTakeover);
-  const able = status.members
-    .filter(({ id, ready }) => ready && !blocked.some(({ member }) => member === id))
-    .filter(({ reachable, witness, connectionError }) => reachable && !witness && !connectionError)
-    .map(({ id }) => id);
-  const owners = vipOwners(status, evidence);
-  const groups = status.groups.map((group) => trafficOf(group, status, evidence, able));
-  // Another failover manager may put the VIPs on any firewall.
-  const shown = owners
-    ? groups.map((it) => ({
-        ...it,
-        carriers: owners,
-        standbys: canFailOver(status) ? able.filter((id) => !owners.includes(id)) : [],
-      }))
-    : groups;
+/** Adds the facts that the status shows to those of the checks. It is a pure function. */
+export function factsOf(status: NodeStatus, evidence: Evidence): Facts {
+  const traffic = trafficOf(status, evidence.reports);
+  const { groups, owners, able } = traffic;
   const found = [
-    ...(status.quorum
-      ? []
-      : [
-          {
-            ...problem('no-quorum', null, quorumText(status.members)),
-            ...(status.members.some(isLost) && loneMemberTexts(status, evidence.connections)),
-          },
-        ]),
+    ...quorumProblems(status, evidence.connections),
     ...evidence.connections,
     ...(evidence.lasting ?? []),
     ...groups.flatMap((group) => groupProblems(group, status)),
     ...(owners && status.quorum ? ownerProblems(owners) : []),
     ...proofProblems(status, able),
-    ...reported.filter((it) => !advice.includes(it)),
+    ...[...evidence.reports.values()].flatMap(({ problems }) => problems),
     ...mismatchProblems(status, evidence),
     ...readinessProblems(status, evidence),
-    ...differences.filter((it) => !advice.includes(it)),
+    ...(evidence.differences ?? []),
     ...priorityProblems(status),
     ...capacityProblems(status),
+    ...coverageProblems(status),
+    ...pairAdvice(status),
   ];
-  const relevant = withoutTrialProblems(found, status);
-  const errors = relevant.filter(({ severity }) => severity === 'error');
-  const problems = [...errors, ...relevant.filter(({ severity }) => severity !== 'error')];
-  const forwarders = forwardingStandbys(status).filter((id) => !owners?.includes(id));
-  const carriers = carriersOf(shown, forwarders, status);
-  const dropsReplies = errors.some(({ code }) => /^asymmetric-(traffic|ungrouped)$/.test(code));
-  const risk = riskOf(groups, status, problems);
-  return {
-    severity: problems[0]?.severity ?? 'ok',
-    summary: [
-      trialSummary(status, carriers) ??
-        summaryOf(shown, status, risk, forwarders.length > 0 ? carriers : []),
-      ...(dropsReplies ? ['New sessions fail on asymmetric paths.'] : []),
-    ].join(' '),
-    sessionsSafe: risk === null,
-    carriers,
-    standbys: [...new Set(shown.flatMap(({ standbys }) => standbys))],
-    problems: withConsequences(problems, status),
-    ...(advice.length > 0 && { advice }),
-  };
+  // Halfway out of a trial, the usual remedies would have the operator edit what the next command sets.
+  const remedy = trialRemedy(status);
+  const problems = found
+    .filter((it) => !rowOf(it).isAdvice)
+    .map((it) => (remedy !== null && it.reason === 'trial' ? { ...it, remedy } : it));
+  const advice = found.filter((it) => rowOf(it).isAdvice);
+  return { status, traffic, problems, advice, plans: plansOf(status, evidence) };
 }
 
-/** Null unless another failover manager moves VIPs. */
-function vipOwners({ members }: NodeStatus, { reports }: Evidence): string[] | null {
-  if ([...reports.values()].every(({ hasVips }) => hasVips === undefined)) return null;
-  return members.filter((it) => reports.get(it.id)?.hasVips && !isSilent(it)).map(({ id }) => id);
+function plansOf(status: NodeStatus, { reports, stopped = [], isMoving }: Evidence): Plan[] {
+  const plans = stopped.map((member): Plan => ({ kind: 'stop', member }));
+  for (const [member, report] of reports) {
+    for (const kind of report.plans ?? []) plans.push({ kind, member });
+    if (report.notReady?.reason === 'drained') plans.push({ kind: 'drain', member });
+  }
+  for (const { id, role } of status.members) {
+    if (role === 'learner') plans.push({ kind: 'join', member: id });
+  }
+  if (isMoving) plans.push({ kind: 'transfer', member: null });
+  if (trialRemedy(status) !== null) plans.push({ kind: 'trial-step', member: null });
+  return plans;
 }
 
 function ownerProblems(owners: readonly string[]): Problem[] {
@@ -112,122 +96,68 @@ function ownerProblems(owners: readonly string[]): Problem[] {
     owners.length === 0
       ? 'No reachable firewall has the VIPs.'
       : `${listText(owners)} each have VIPs.`;
-  return [problem('vips-misplaced', null, text)];
-}
-
-/** The firewalls that forward packets although they are neither active nor MASTER. */
-export function forwardingStandbys({ members, groups }: NodeStatus): string[] {
-  return members
-    .filter((it) => it.traffic?.forwards && !isSilent(it))
-    .filter(({ vrrp = {} }) => !Object.values(vrrp).includes('MASTER'))
-    .filter(({ id }) => !groups.some(({ active }) => active === id))
-    .map(({ id }) => id);
-}
-
-/** Where routes lead the traffic through standbys, the active node may have none. */
-function carriersOf(
-  groups: readonly GroupTraffic[],
-  forwarders: readonly string[],
-  { members }: NodeStatus,
-): string[] {
-  const masters = [...new Set(groups.flatMap(({ carriers }) => carriers))];
-  if (forwarders.length === 0) return masters;
-  return members
-    .filter(
-      ({ id, traffic }) => [...masters, ...forwarders].includes(id) && traffic?.forwards !== false,
-    )
-    .map(({ id }) => id);
-}
-
-/** `No quorum: 1 of 3 voters reachable. fw2: connection refused. fw3: no answer.` */
-export function quorumText(members: readonly MemberStatus[]): string {
-  const voters = members.filter(({ role }) => role !== 'learner');
-  const lost = voters.filter(isLost);
-  const reached = voters.length - lost.length;
-  const count = `${reached} of ${voters.length} voters`;
-  return [
-    2 * reached > voters.length
-      ? `No leader is in contact with this node, although ${count} answer it. An election may be under way.`
-      : `No quorum: ${count} reachable.`,
-    ...lost.map(({ id, connectionError }) => `${id}: ${connectionError ?? 'no answer'}.`),
-  ].join(' ');
-}
-
-function trafficOf(
-  { name, active, local }: GroupStatus,
-  status: NodeStatus,
-  { reports }: Evidence,
-  able: readonly string[],
-): GroupTraffic {
-  const masters = status.members
-    .filter((member) => {
-      const { id, reachable, vrrp } = member;
-      if (!reachable) return false;
-      if (vrrp?.[name] === undefined) return id === active && status.quorum;
-      return vrrp[name] === 'MASTER' && !isSilent(member);
-    })
-    .map(({ id }) => id);
-  // Two firewalls are MASTER for a moment at every move. With a quorum, the log decides between them and fences the other.
-  const isFenced =
-    local?.vrrp?.splitVip || masters.some((id) => reports.get(id)?.fenced.includes(name));
-  const isDecided = status.quorum && active !== null && masters.includes(active) && !isFenced;
-  const carriers = isDecided ? [active] : masters;
-  const standbys = canFailOver(status) ? able.filter((id) => !carriers.includes(id)) : [];
-  const lossyModes = reports.get(active ?? '')?.lossyModes ?? [];
-  return { name, active, carriers, standbys, lossyModes };
-}
-
-/** Whether VRRP moves the VIPs without a quorum, or one would be left without the active node. */
-function canFailOver({ witness, vrrp, members }: NodeStatus): boolean {
-  if (witness || policyOf(vrrp?.mode ?? null).electsWithoutQuorum) return true;
-  const voters = members.filter(({ role }) => role !== 'learner');
-  return 2 * (voters.filter(({ reachable }) => reachable).length - 1) > voters.length;
+  const reason = owners.length === 0 ? 'none' : 'several';
+  return [problem('vips-misplaced', null, text, { reason, peers: owners })];
 }
 
 function groupProblems(
   { name, active, carriers, standbys }: GroupTraffic,
-  { quorum, members, groups }: NodeStatus,
+  status: NodeStatus,
 ): Problem[] {
+  const { node, quorum, members, groups } = status;
   const of = groups.length > 1 ? ` for group ${name}` : '';
   if (carriers.length > 1) {
     const text = `Split brain: ${listText(carriers)} are VRRP MASTER${of} at the same time.`;
-    return [problem('split-brain', null, text)];
+    return [problem('split-brain', null, text, { peers: carriers })];
   }
   if (!quorum) return [];
   if (active === null) {
+    // The MASTER may be the firewall that has yet to join the trial.
+    if (isInTrial(status) && members.every(({ id, witness }) => witness || id === node)) return [];
     const text = `No node is active${of}, so flows are not being replicated.`;
     return [problem('no-active-node', null, text)];
   }
-  if (standbys.length > 0 || members.length === 1) return [];
-  return [problem('no-standby', null, `No standby can take over from ${active}${of}.`)];
+  if (standbys.length > 0 || members.length === 1 || isInTrial(status)) return [];
+  return [
+    problem('no-standby', null, `No standby can take over from ${active}${of}.`, {
+      peers: [active],
+    }),
+  ];
 }
 
 /** A firewall that cannot take over, or whose reports have stopped, has another problem. */
 function proofProblems({ members, quorum }: NodeStatus, able: readonly string[]): Problem[] {
   const standbys = quorum ? members.filter((it) => able.includes(it.id) && !isSilent(it)) : [];
+  const peers = members.filter(({ state }) => state === 'active').map(({ id }) => id);
   return standbys.flatMap(({ id, proof }) => {
-    if (!proof?.failure) return [];
+    if (!proof || proof.state === 'fresh') return [];
     const code = proof.state === 'unsupported' ? 'proof-unsupported' : 'proof-failed';
-    return problem(code, id, `There is no proof that ${id} has the flows: ${proof.failure}.`);
+    const reason = proof.state === 'pending' ? 'pending' : proof.reason;
+    const failure = proof.failure ?? 'the active node reports no check';
+    return problem(code, id, `There is no proof that ${id} has the flows: ${failure}.`, {
+      reason,
+      peers,
+    });
   });
 }
 
 /** Without a quorum no node is ready, and that has its own problem. */
 function readinessProblems(status: NodeStatus, { reports }: Evidence): Problem[] {
-  if (!status.quorum) return [];
+  if (!status.quorum || isInTrial(status)) return [];
   const { node, ready, witness, notReadyReason, members } = status;
-  const text = (id: string, reason: string | null | undefined): string => {
+  const problemOf = (id: string, text: string | null | undefined): Problem => {
     // The reason names only the symptom of a link that drops large packets.
-    const failure = members.find((it) => it.id === id)?.proof?.failure;
-    const cause = reason && failure?.includes('MTU') ? ` Also, ${failure}.` : '';
-    return `${id} is not ready${reason ? `: ${reason}` : ''}.${cause}`;
+    const proof = members.find((it) => it.id === id)?.proof;
+    const cause = text && proof?.reason === 'large-messages' ? ` Also, ${proof.failure}.` : '';
+    const message = `${id} is not ready${text ? `: ${text}` : ''}.${cause}`;
+    // Without a text, its first report or its entry in the log is still on its way.
+    const details = text ? reports.get(id)?.notReady : { reason: 'unconfirmed' };
+    return problem(id === node ? 'not-ready' : 'member-not-ready', id, message, details);
   };
   const others = members.filter((it) => it.id !== node && it.reachable && !it.ready && !it.witness);
   return [
-    ...(ready || witness ? [] : [problem('not-ready', node, text(node, notReadyReason))]),
-    ...others.map(({ id }) =>
-      problem('member-not-ready', id, text(id, reports.get(id)?.notReadyReason)),
-    ),
+    ...(ready || witness ? [] : [problemOf(node, notReadyReason)]),
+    ...others.map(({ id }) => problemOf(id, reports.get(id)?.notReadyReason)),
   ];
 }
 
@@ -244,17 +174,21 @@ function mismatchProblems({ members }: NodeStatus, { reports }: Evidence): Probl
   return [problem('asymmetric-mismatch', null, text)];
 }
 
-function capacityProblems({ flows, flowsMax, coverage }: NodeStatus): Problem[] {
-  const problems: Problem[] = [];
-  if (flows > tableShareMax * flowsMax) {
-    const code = flows >= flowsMax ? 'table-full' : 'table-nearly-full';
-    problems.push(problem(code, null, `The table has ${flows} of at most ${flowsMax} flows.`));
-  }
+function capacityProblems({ flows, flowsMax }: NodeStatus): Problem[] {
+  if (flows <= tableShareMax * flowsMax) return [];
+  const code = flows >= flowsMax ? 'table-full' : 'table-nearly-full';
+  return [problem(code, null, `The table has ${flows} of at most ${flowsMax} flows.`)];
+}
+
+function coverageProblems({ coverage }: NodeStatus): Problem[] {
   const largest = coverage?.classes[0];
-  if (coverage && largest) {
-    const text = `${coverage.forwarded - coverage.replicated} of ${coverage.forwarded} forwarded flows are not replicated.`;
-    const { cause, remedy } = largest;
-    problems.push({ ...problem('flows-not-replicated', null, text), cause, remedy });
-  }
-  return problems;
+  if (!coverage || !largest) return [];
+  const { forwarded, replicated, unreplicated, classes } = coverage;
+  const unintended = unintendedReasons.reduce((sum, reason) => sum + unreplicated[reason], 0);
+  const isRisk = unintended > unreplicatedShareMax * forwarded;
+  const { cause, remedy } =
+    classes.find((it) => isRisk && unintendedReasons.includes(it.reason)) ?? largest;
+  const text = `${forwarded - replicated} of ${forwarded} forwarded flows are not replicated.`;
+  const reason = isRisk ? 'unintended' : 'tolerated';
+  return [{ ...problem('flows-not-replicated', null, text, { reason, remedy }), cause }];
 }

@@ -32,9 +32,14 @@ export function connectionProblem(
   contact: PeerContact | null,
 ): ConnectionProblem | null {
   const { id, address, reachable } = peer;
-  const found = (code: HealthCode, error: string, text: string): ConnectionProblem => ({
+  const found = (
+    code: HealthCode,
+    error: string,
+    text: string,
+    reason?: string,
+  ): ConnectionProblem => ({
     error,
-    problem: problem(code, id, text),
+    problem: problem(code, id, text, { reason }),
   });
   if (contact?.isOutboundOnly) {
     const text = `${id} accepts connections from this node, but does not connect to it.`;
@@ -46,7 +51,12 @@ export function connectionProblem(
   if (failure !== null && refusal !== null) {
     const [code, error] = refusal;
     const detail = code === 'member-certificate-expired' ? '' : ` (${plainText(failure.message)})`;
-    return found(code, error, `Cannot connect to ${id} at ${address}: ${error}${detail}.`);
+    return found(
+      code,
+      error,
+      `Cannot connect to ${id} at ${address}: ${error}${detail}.`,
+      failure.reason,
+    );
   }
   const error = networkError(failure);
   // Its port has accepted the first connection, and the node is too busy to answer.
@@ -59,8 +69,8 @@ export function connectionProblem(
     inboundHost !== null &&
     !contact?.hasReturned;
   if (!isBlocked) {
-    const lost = problem('member-unreachable', id, `${id} is unreachable at ${address}: ${error}.`);
-    return { error, problem: { ...lost, cause: likelyCause(failure) ?? lost.cause } };
+    const text = `${id} is unreachable at ${address}: ${error}.`;
+    return found('member-unreachable', error, text, reasonOf(failure));
   }
   if (hasMoved(address, inboundHost)) {
     const text = `${id} connects from ${inboundHost}, but is unreachable at its member address ${address}: ${error}.`;
@@ -109,14 +119,12 @@ function certificateRefusal(code: string): readonly [HealthCode, string] {
   return ['member-refused', 'the TLS handshake failed'];
 }
 
-/** An answer from that firewall narrows the general cause. */
-function likelyCause(failure: ConnectionFailure | null): string | null {
-  if (failure?.code === 'ECONNREFUSED') {
-    return 'The firewall is up, but raftwalld is not running there, or a rule rejects the member port.';
-  }
-  return failure?.reason === 'closed'
-    ? "raftwalld has just stopped there, it refuses this node's certificate, or the member port is blocked."
-    : null;
+/** `silent`: no packet comes from that firewall. */
+function reasonOf(failure: ConnectionFailure | null): 'silent' | 'refused' | 'closed' | 'other' {
+  if (failure?.code === 'ECONNREFUSED') return 'refused';
+  if (failure?.reason === 'closed') return 'closed';
+  if (failure?.reason !== 'network') return 'silent';
+  return ['EHOSTUNREACH', 'ENETUNREACH'].includes(failure.code) ? 'silent' : 'other';
 }
 
 function networkError(failure: ConnectionFailure | null): string {

@@ -65,10 +65,13 @@ export class HarmWatch {
         byLabel.set(label, series);
         return nowMs - this.#lastRiseMs(harm, series, count, nowMs) < minutes * 60_000 ? label : [];
       });
-      if (labels.length === 0) return [];
       const period = minutes === 1 ? 'minute' : `${minutes} minutes`;
-      const details = typeof value === 'number' ? '' : ` (${labels.join(', ')})`;
-      return problem(code, node, `${node} ${text} in the last ${period}${details}.`);
+      const found = `${node} ${text} in the last ${period}`;
+      return labels.map((reason) =>
+        reason === ''
+          ? problem(code, node, `${found}.`)
+          : problem(code, node, `${found} (${reason}).`, { reason }),
+      );
     });
   }
 

@@ -13,6 +13,7 @@ export function linkProblems(node: string, peer: string, links: readonly LinkSta
       'member-link-down',
       node,
       `${node} cannot reach ${peer} at ${listText(down)}, and uses ${used.address}.`,
+      { peers: [peer] },
     ),
   ];
 }

@@ -16,8 +16,8 @@ export const differenceKinds = {
       {
         codes: unready,
         scope: 'named-member',
-        when: /^The rules of [^.]*\bnat differ/,
-        reporting: /no NAT chain/,
+        effectReasons: ['nat'],
+        causeReasons: ['no-nat'],
       },
     ],
   },
@@ -30,6 +30,7 @@ export const differenceKinds = {
     remedy:
       'None is needed for forwarded sessions, as long as VRRP is accepted. If the interface appears at a failover, check that its rules appear with it.',
     isAdvice: true,
+    risksSessions: false,
   },
   'sets-differ': {
     severity: 'error',
@@ -45,6 +46,7 @@ export const differenceKinds = {
     title: 'A standby lacks elements of a blocklist',
     cause: 'Rules drop the packets that match the set. After a failover these packets pass.',
     remedy: `Add the set to \`sets\` with \`raftwall config apply\`, or fill it on all firewalls. ${accept}`,
+    risksSessions: false,
   },
   'vips-differ': {
     severity: 'error',
@@ -79,8 +81,13 @@ export const differenceKinds = {
     remedy: `Set the same value on all firewalls, also in /etc/sysctl.d. ${accept}`,
     risksSessions: true,
     follows: [
-      { codes: ['kernel-events-off'], scope: 'any', when: /nf_conntrack_events/ },
-      { codes: unready, scope: 'named-member', when: /forward/, reporting: /does not forward/ },
+      { codes: ['kernel-events-off'], scope: 'any', effectReasons: ['events'] },
+      {
+        codes: unready,
+        scope: 'named-member',
+        effectReasons: ['forwarding'],
+        causeReasons: ['no-forwarding'],
+      },
     ],
   },
   'tunings-differ': {
@@ -89,6 +96,7 @@ export const differenceKinds = {
     cause:
       'Sessions continue after a failover, with other limits, counters or logs. The default sizes depend on the memory.',
     remedy: `Set the same value on all firewalls, also in /etc/sysctl.d. ${accept}`,
+    risksSessions: false,
   },
   'helpers-differ': {
     severity: 'warning',
@@ -105,7 +113,8 @@ export const differenceKinds = {
     remedy:
       'Install the tool that the message names, or check the member link. To accept the gap, list the message in comparison.ignore.',
     risksSessions: true,
-    follows: [{ codes: ['connection'], scope: 'same-member', when: /does not send/ }],
+    follows: [{ codes: ['connection'], scope: 'same-member', effectReasons: ['not-sent'] }],
+    reasons: { pending: { isAwaited: true, showAfterMs: 9_000 } },
   },
   'clock-offset': {
     severity: 'warning',
@@ -113,6 +122,7 @@ export const differenceKinds = {
     cause:
       'Replication does not depend on them, but times in the logs and the failover history do not match.',
     remedy: 'Synchronize the clocks with NTP.',
+    risksSessions: false,
   },
   'nat-ports-overlap': {
     severity: 'error',
@@ -122,6 +132,7 @@ export const differenceKinds = {
       'Several firewalls forward, so two flows can get the same address and port. One of them is then deleted.',
     remedy:
       'On each firewall, load the output of `raftwall nat-rules INTERFACE ADDRESS --source PREFIX` with `nft -f`, and remove the rules that it replaces.',
+    risksSessions: false,
   },
   'nat-ports-uncertain': {
     severity: 'warning',
@@ -131,5 +142,6 @@ export const differenceKinds = {
       'Several firewalls forward. Their rules could not be compared, or overlap only for ping, masquerading or mapped addresses.',
     remedy:
       'Check that each firewall has its own addresses or ports in these rules. The command `nat-rules` prints such rules.',
+    risksSessions: false,
   },
 } as const satisfies Record<string, ProblemKind>;

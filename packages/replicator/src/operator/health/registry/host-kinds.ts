@@ -39,6 +39,7 @@ export const hostKinds = {
     cause:
       'It is above 90 % of its limit. A standby then adds no flows. At the limit, the active firewall refuses new connections.',
     remedy: 'Raise nf_conntrack_max and kernel.maxEntries on all firewalls.',
+    risksSessions: false,
   },
   'keepalived-misconfigured': {
     ...error,
@@ -47,6 +48,7 @@ export const hostKinds = {
     cause:
       'An instance, a sync group, a user, nopreempt or advert_int is wrong. The VIPs may not follow the readiness of the firewalls.',
     remedy: askDoctor,
+    risksSessions: false,
   },
   'conntrackd-running': {
     ...error,
@@ -71,12 +73,14 @@ export const hostKinds = {
     title: 'conntrackd still runs after a migration',
     cause: 'Its notify scripts can commit a stale cache or flush the kernel at a failover.',
     remedy: askDoctor,
+    risksSessions: false,
   },
   'kernel-settings': {
     ...advice,
     title: 'A conntrack sysctl differs from the recommended value',
     cause: 'With this value, a failover can lose or reset connections.',
     remedy: askDoctor,
+    risksSessions: false,
   },
   'kernel-sizing': {
     ...advice,
@@ -84,6 +88,7 @@ export const hostKinds = {
     isSelfExplanatory: true,
     cause: 'nf_conntrack_max, nf_conntrack_buckets or the event buffer may not suffice under load.',
     remedy: askDoctor,
+    risksSessions: false,
   },
   'keepalived-settings': {
     ...advice,
@@ -92,6 +97,7 @@ export const hostKinds = {
     cause:
       'Timers, priorities, preemption, the initial state, sync groups or users differ from the recommended ones.',
     remedy: askDoctor,
+    risksSessions: false,
   },
   'vip-not-moved': {
     ...advice,
@@ -99,6 +105,7 @@ export const hostKinds = {
     isSelfExplanatory: true,
     cause: 'The address is in cluster.virtualAddresses, but not in keepalived.conf.',
     remedy: 'Add it to keepalived.conf. If all firewalls have it, remove it from the list.',
+    risksSessions: false,
   },
   'selinux-label': {
     ...advice,
@@ -106,6 +113,7 @@ export const hostKinds = {
     cause:
       'While SELinux is enforcing, keepalived cannot use it, unless your own policy allows that.',
     remedy: askDoctor,
+    risksSessions: false,
   },
   'state-not-replicated': {
     ...advice,
@@ -114,6 +122,7 @@ export const hostKinds = {
     cause:
       'Flowtables, timeout policies, local proxies, counters, quotas, address lists, security marks, PPTP and IPVS have state that is not replicated.',
     remedy: askDoctor,
+    risksSessions: false,
   },
   'nat-not-replicated': {
     ...advice,
@@ -121,6 +130,7 @@ export const hostKinds = {
     cause:
       'It masquerades, uses an address of only one firewall, or uses an address that capture.filter ignores.',
     remedy: 'Use NAT to a VIP that capture.filter does not ignore.',
+    risksSessions: false,
   },
   'config-warning': {
     ...advice,
@@ -128,6 +138,7 @@ export const hostKinds = {
     isSelfExplanatory: true,
     cause: 'The setting is valid, but weakens replication or security.',
     remedy: '`raftwalld --check` on that member explains it.',
+    risksSessions: false,
   },
   'config-invalid': {
     severity: 'error',
@@ -137,6 +148,7 @@ export const hostKinds = {
       'raftwall.yaml or keepalived.conf is missing, has errors, or is not readable for this user.',
     remedy: 'Fix the error in the message. Give other paths with --config and --keepalived.',
     isDoctorOnly: true,
+    risksSessions: false,
   },
   'kernel-unsupported': {
     severity: 'error',
@@ -144,6 +156,7 @@ export const hostKinds = {
     cause: 'It is older than Linux 5.14, or the module nf_conntrack is not loaded.',
     remedy: 'Upgrade the kernel, or load the module.',
     isDoctorOnly: true,
+    risksSessions: false,
   },
   'daemon-unreachable': {
     severity: 'error',
@@ -151,6 +164,7 @@ export const hostKinds = {
     cause: 'It is not running, or has another socket.',
     remedy: 'Start raftwalld, or give its socket with --socket.',
     isDoctorOnly: true,
+    risksSessions: false,
   },
   'clock-wrong': {
     severity: 'warning',
@@ -159,6 +173,7 @@ export const hostKinds = {
       'Replication does not depend on it, but times in the logs and the failover history may be wrong.',
     remedy: 'Run an NTP client on every member.',
     isDoctorOnly: true,
+    risksSessions: false,
   },
   'check-skipped': {
     severity: 'warning',
@@ -166,5 +181,6 @@ export const hostKinds = {
     cause: 'It needs root, a missing program, a quorum, an active node or a newer raftwalld.',
     remedy: 'Fix the reason in the message, and run `raftwall doctor` again as root.',
     isDoctorOnly: true,
+    risksSessions: false,
   },
 } as const satisfies Record<string, ProblemKind>;

@@ -1,5 +1,8 @@
 import type { ProblemSeverity } from '../../views/health.ts';
 
+/** A reconnection, a change of VRRP's state or a reload takes less. It is just short of two checks. */
+export const momentMs = 900;
+
 /** Which member must have the cause. `consequences.ts` defines each. */
 export type CauseScope =
   | 'any'
@@ -16,10 +19,10 @@ export interface Cause {
   /** `connection` stands for every kind with `isConnection`, and `blocker` for those with `blocksTakeover`. */
   readonly codes: readonly string[];
   readonly scope: CauseScope;
-  /** For a consequence with several reasons: its message must match. Members of all releases report the reason only there. */
-  readonly when?: RegExp;
-  /** The same for the message of the cause. */
-  readonly reporting?: RegExp;
+  /** The effect must have one of these reasons. */
+  readonly effectReasons?: readonly string[];
+  /** The cause must have one of these. */
+  readonly causeReasons?: readonly string[];
 }
 
 /** One kind of problem. Everything that shows a problem takes its words from here. */
@@ -31,7 +34,7 @@ export interface ProblemKind {
   readonly isSelfExplanatory?: true;
   readonly cause: string;
   readonly remedy: string;
-  /** By the reasons that the message lists in parentheses. `remedy` has them all. */
+  /** By reason. `remedy` has them all. */
   readonly remedies?: Readonly<Record<string, string>>;
   /** It is shown as a consequence of the first of these that is present. */
   readonly follows?: readonly Cause[];
@@ -40,7 +43,15 @@ export interface ProblemKind {
   /** A node with this problem cannot take the traffic. */
   readonly blocksTakeover?: true;
   /** A failover now may lose sessions, so the verdict is not green. The node stays eligible. */
-  readonly risksSessions?: true;
+  readonly risksSessions: boolean;
+  /** A healthy cluster can have it for less than this, so its alarm waits. Its risk counts at once. Default: 0. */
+  readonly showAfterMs?: number;
+  /** After its alarm, it counts for so long although it is no longer found. Default: 0. */
+  readonly keepMs?: number;
+  /** A check has no result yet. */
+  readonly isAwaited?: true;
+  /** By reason: the fields that differ from those of the code. */
+  readonly reasons?: Readonly<Record<string, Partial<ProblemKind>>>;
   /** A working site may have it on purpose. It is listed apart from the problems, and leaves the severity alone. */
   readonly isAdvice?: true;
   /** The daemon does not make this check. */

@@ -20,7 +20,7 @@ export const sharedStateKinds = {
       'raftwall copies elements, but it creates neither sets nor rules. A standby is not ready while it lacks a set that has elements.',
     remedy:
       'Create the set on this firewall, or correct its name in `sets`. For fail2ban, set actionstart_on_demand=false.',
-    follows: [{ ...flushedRules, when: /the set nft / }],
+    follows: [{ ...flushedRules, effectReasons: ['nft'] }],
   },
   'set-type-differs': {
     ...risk,
@@ -47,6 +47,7 @@ export const sharedStateKinds = {
     cause:
       'The kernel refuses a swap while any program lists a large ipset. raftwalld does not poll while a script fills the new set. A script that pauses before its swap, or runs for over 10 s, can still meet a poll.',
     remedy: 'Have the script repeat a swap that fails.',
+    risksSessions: false,
   },
   'set-incomplete': {
     ...risk,

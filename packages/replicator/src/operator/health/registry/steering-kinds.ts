@@ -1,7 +1,7 @@
-import type { ProblemKind } from './problem-kind.ts';
+import { momentMs, type ProblemKind } from './problem-kind.ts';
 import { failedDisk, flushedRules } from './shared-causes.ts';
 
-const shared = { severity: 'error', isShared: true } as const;
+const shared = { severity: 'error', isShared: true, showAfterMs: momentMs } as const;
 
 export const steeringKinds = {
   'steering-failed': {
@@ -44,6 +44,7 @@ export const steeringKinds = {
     title: 'No firewall has an interface that steering lists',
     cause: 'It was deleted, or its name is wrong. Steering goes on with the other interfaces.',
     remedy: 'Create the interface, or remove it from the section steering.',
+    risksSessions: false,
   },
   'steering-no-share': {
     ...shared,
@@ -54,10 +55,11 @@ export const steeringKinds = {
     remedy:
       'Check its links and its routing daemon. If its routes differ on purpose, set routing.routers.',
     follows: [
-      { codes: ['router-unreachable'], scope: 'same-member', when: /route/ },
-      { ...failedDisk, when: /storage/ },
-      { ...flushedRules, when: /tracks no/ },
+      { codes: ['router-unreachable'], scope: 'same-member', effectReasons: ['no-route'] },
+      { ...failedDisk, effectReasons: ['storage'] },
+      { ...flushedRules, effectReasons: ['no-tracking'] },
     ],
+    risksSessions: false,
   },
   'steering-incomplete': {
     ...shared,
@@ -68,5 +70,6 @@ export const steeringKinds = {
     remedy:
       'Apply the section steering with `raftwall config apply`. Or add it to the file and run `systemctl restart raftwalld` on every firewall, one at a time.',
     follows: [{ codes: ['steering-failed'], scope: 'named-member' }],
+    risksSessions: false,
   },
 } as const satisfies Record<string, ProblemKind>;

@@ -1,0 +1,44 @@
+import type { PlanKind } from '../../views/health.ts';
+import type { NodeStatus } from '../../views/status.ts';
+import { briefMs } from '../registry/plan-kinds.ts';
+import { firstProofMs } from './proof-board.ts';
+
+/** The planned changes in the life of this daemon: its start, its reloads, its stop, and its way into and out of the cluster. */
+export class OwnPlans {
+  readonly #startedAtMs: number;
+  #hasStarted = false;
+  #wasMember = false;
+  #isStopping = false;
+  #reloadedAtMs = Number.NEGATIVE_INFINITY;
+
+  constructor(startedAtMs: number) {
+    this.#startedAtMs = startedAtMs;
+  }
+
+  noteStop(): void {
+    this.#isStopping = true;
+  }
+
+  noteReload(nowMs: number): void {
+    this.#reloadedAtMs = nowMs;
+  }
+
+  observe(
+    { node, members, health, ready, witness, trial, quorum }: NodeStatus,
+    nowMs: number,
+  ): void {
+    const isUp = witness || trial ? quorum : ready;
+    const isWell = health?.sessionsSafe === true && health.planned === undefined;
+    this.#hasStarted ||= isUp && (isWell || nowMs - this.#startedAtMs >= firstProofMs);
+    this.#wasMember ||= quorum && members.some(({ id }) => id === node);
+  }
+
+  current(isMember: boolean, nowMs: number): PlanKind[] {
+    if (this.#isStopping) return ['stop'];
+    const plans: PlanKind[] = [];
+    if (!this.#hasStarted) plans.push('start');
+    if (!isMember) plans.push(this.#wasMember ? 'leave' : 'join');
+    if (nowMs - this.#reloadedAtMs < briefMs) plans.push('reload');
+    return plans;
+  }
+}

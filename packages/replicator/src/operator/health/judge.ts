@@ -1,0 +1,97 @@
+import type { Health, PlannedChange, Problem } from '../views/health.ts';
+import type { NodeStatus } from '../views/status.ts';
+import { type Track, trackProblems, unresolvedTracks } from './alarms.ts';
+import { withConsequences } from './consequences.ts';
+import { type Evidence, type Facts, factsOf } from './facts/cluster-facts.ts';
+import { advancePlans, isSamePlan, type TimedPlan, viewPlan } from './plans.ts';
+import { rowOf } from './registry/problems.ts';
+import { riskOf } from './risk.ts';
+import { summaryOf } from './summary.ts';
+import { trialSummary } from './trial.ts';
+
+/** All that one judgement passes on to the next. */
+export interface HealthMemory {
+  readonly tracks: readonly Track[];
+  readonly plans: readonly TimedPlan[];
+}
+
+export interface Judgement {
+  readonly memory: HealthMemory;
+  readonly health: Health;
+}
+
+export const emptyMemory: HealthMemory = { tracks: [], plans: [] };
+
+/**
+ * Decides the verdict, and which problems are shown with which severity and cause. It is a pure function.
+ * The verdict counts every fact at once. Only an alarm waits: for `showAfterMs`, or for the deadline of a plan.
+ */
+export function judge(memory: HealthMemory, facts: Facts, nowMs: number): Judgement {
+  const { status } = facts;
+  const plans = advancePlans(memory.plans, facts.plans, nowMs);
+  const present = trackProblems(memory.tracks, facts.problems, plans, status, nowMs);
+  const unresolved = unresolvedTracks(memory.tracks, present, status, nowMs);
+  const kept = unresolved.filter((it) => nowMs - it.seenMs < (rowOf(it.problem).keepMs ?? 0));
+  const tracks = [...kept, ...present];
+  const inProgress = present.filter(({ plan }) => plan !== null);
+  const shownPlans = inProgress
+    .flatMap(({ plan }) => plan ?? [])
+    .filter((plan, at, all) => all.findIndex((it) => isSamePlan(it, plan)) === at);
+  const isShown = (plan: TimedPlan): boolean => shownPlans.some((it) => isSamePlan(it, plan));
+  const health = healthFrom(
+    { ...facts, problems: problemsOf(tracks) },
+    problemsOf(tracks.filter(({ alarm }) => alarm !== null)),
+    problemsOf(inProgress),
+    shownPlans.map((plan) => viewPlan(plan, status, nowMs)),
+  );
+  // A change that has gone well must not excuse the next fault.
+  const unfinished = plans.filter((it) => it.isReported || isShown(it) || !health.sessionsSafe);
+  return { memory: { tracks: [...present, ...unresolved], plans: unfinished }, health };
+}
+
+/** The health as it is judged once the facts have lasted, and no change is planned. It is a pure function. */
+export function healthOf(status: NodeStatus, evidence: Evidence): Health {
+  const facts = factsOf(status, evidence);
+  return healthFrom(
+    facts,
+    facts.problems.filter((it) => !rowOf(it).isAwaited),
+    [],
+    [],
+  );
+}
+
+function problemsOf(tracks: readonly Track[]): Problem[] {
+  return tracks.map(({ problem }) => problem);
+}
+
+function healthFrom(
+  facts: Facts,
+  alarms: readonly Problem[],
+  inProgress: readonly Problem[],
+  planned: readonly PlannedChange[],
+): Health {
+  const { status, advice, traffic } = facts;
+  const errors = alarms.filter(({ severity }) => severity === 'error');
+  const warnings = alarms.filter(({ severity }) => severity !== 'error');
+  const problems = [
+    ...withConsequences([...errors, ...warnings], status),
+    ...inProgress.map((it): Problem => ({ ...it, severity: 'warning', inProgress: true })),
+  ];
+  const risk = riskOf(traffic.groups, status, facts.problems);
+  const summary =
+    trialSummary(status, traffic.carriers) ??
+    summaryOf(traffic.shown, status, risk, traffic.isRouted ? traffic.carriers : []);
+  const dropsReplies = errors.some(
+    ({ code }) => code === 'asymmetric-traffic' || code === 'asymmetric-ungrouped',
+  );
+  return {
+    severity: problems[0]?.severity ?? 'ok',
+    summary: dropsReplies ? `${summary} New sessions fail on asymmetric paths.` : summary,
+    sessionsSafe: risk === null,
+    carriers: traffic.carriers,
+    standbys: [...new Set(traffic.shown.flatMap(({ standbys }) => standbys))],
+    problems,
+    ...(planned.length > 0 && { planned }),
+    ...(advice.length > 0 && { advice }),
+  };
+}

@@ -1,0 +1,91 @@
+import type { PlanKind, PlannedChange, Problem } from '../views/health.ts';
+import type { NodeStatus } from '../views/status.ts';
+import { briefMs, type Expected, planKinds } from './registry/plan-kinds.ts';
+import { isAmong } from './registry/problems.ts';
+import { trialRemedy } from './trial.ts';
+
+/** A planned change that a member reports now. */
+export interface Plan {
+  readonly kind: PlanKind;
+  /** null for the cluster. */
+  readonly member: string | null;
+}
+
+export interface TimedPlan extends Plan {
+  readonly sinceMs: number;
+  readonly isReported: boolean;
+  readonly endMs: number;
+}
+
+export function isSamePlan(left: Plan, right: Plan | null): boolean {
+  return left.kind === right?.kind && left.member === right.member;
+}
+
+/** Only the operator ends it. */
+export function isOpenEnded({ kind }: Plan): boolean {
+  return planKinds[kind].limitMs === Number.POSITIVE_INFINITY;
+}
+
+/** The plans in the order of the registry. An overdue one stays while it is reported, so that its time does not start again. */
+export function advancePlans(
+  before: readonly TimedPlan[],
+  reported: readonly Plan[],
+  nowMs: number,
+): TimedPlan[] {
+  const current = reported.map((plan): TimedPlan => {
+    const sinceMs = before.find((it) => it.isReported && isSamePlan(it, plan))?.sinceMs ?? nowMs;
+    return { ...plan, sinceMs, isReported: true, endMs: sinceMs + planKinds[plan.kind].limitMs };
+  });
+  const isReplaced = ({ kind, member }: Plan): boolean =>
+    reported.some(
+      (it) => it.member === member && [kind, planKinds[kind].endsWith].includes(it.kind),
+    );
+  const settling = before
+    .filter((plan) => !isReplaced(plan))
+    .map((plan) => {
+      const endMs = Math.min(plan.endMs, nowMs + planKinds[plan.kind].settleMs);
+      return { ...plan, isReported: false, endMs };
+    })
+    .filter(({ endMs }) => nowMs < endMs);
+  const order = Object.keys(planKinds);
+  return [...current, ...settling].sort((a, b) => order.indexOf(a.kind) - order.indexOf(b.kind));
+}
+
+/** @param ageMs Of the problem. It has a limit of its own, or a daemon that keeps restarting would never raise an alarm. */
+export function explains(plan: Plan, problem: Problem, ageMs: number, status: NodeStatus): boolean {
+  const { expects, limitMs } = planKinds[plan.kind];
+  return expects.some(
+    (it) =>
+      ageMs < (it.isBrief ? briefMs : limitMs) &&
+      isAmong(problem, it.codes, it.reasons) &&
+      isInScope(it, plan, problem, status),
+  );
+}
+
+function isInScope({ of }: Expected, plan: Plan, { member }: Problem, status: NodeStatus): boolean {
+  switch (of) {
+    case 'any':
+      return true;
+    case 'same-member':
+      return member === plan.member;
+    case 'unseen-member':
+      return (
+        plan.member === status.node &&
+        status.members.some((it) => it.id === member && it.lastContactMs === null)
+      );
+  }
+}
+
+export function viewPlan(
+  { kind, member, endMs }: TimedPlan,
+  status: NodeStatus,
+  nowMs: number,
+): PlannedChange {
+  const nextStep = kind === 'trial-step' ? trialRemedy(status) : null;
+  return {
+    kind,
+    member,
+    message: [planKinds[kind].describe(member), nextStep].filter(Boolean).join(' '),
+    remainingMs: Number.isFinite(endMs) ? Math.max(0, Math.round(endMs - nowMs)) : null,
+  };
+}

@@ -1,0 +1,35 @@
+import { momentMs, type ProblemKind } from './problem-kind.ts';
+import { renew } from './shared-remedies.ts';
+
+export const fileKinds = {
+  'config-changed': {
+    severity: 'warning',
+    title: 'The configuration file has changed',
+    isSelfExplanatory: true,
+    cause: 'raftwalld still runs with the earlier settings.',
+    remedy:
+      'Check the file with `raftwalld --check`, then run `systemctl reload raftwalld`. If this warning stays, the remaining keys need a restart.',
+    isShared: true,
+    showAfterMs: momentMs,
+    risksSessions: false,
+  },
+  'certificate-expiring': {
+    severity: 'warning',
+    title: 'A certificate expires within 30 days',
+    cause:
+      'It has not been renewed. Certificates that were issued together expire together, on all members.',
+    remedy: renew,
+    isShared: true,
+    alert: 'RaftwallCertificateExpires',
+    risksSessions: false,
+  },
+  'certificate-expired': {
+    severity: 'error',
+    title: 'A certificate of this node is expired or not valid yet',
+    cause: 'Open connections continue, but new ones are refused.',
+    remedy: renew,
+    isShared: true,
+    alert: 'RaftwallCertificateExpires',
+    risksSessions: false,
+  },
+} as const satisfies Record<string, ProblemKind>;

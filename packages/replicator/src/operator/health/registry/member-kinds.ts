@@ -1,0 +1,139 @@
+import { momentMs, type ProblemKind } from './problem-kind.ts';
+import { pairFailover, rejoin, renew } from './shared-remedies.ts';
+
+export const memberKinds = {
+  'no-quorum': {
+    severity: 'error',
+    title: 'No quorum',
+    isSelfExplanatory: true,
+    cause:
+      'This node cannot reach a majority of the voters, or they have no leader yet. The firewalls keep forwarding, but no flow is replicated.',
+    remedy:
+      'Fix the connection errors of the other members. If a majority is lost permanently, run `systemctl stop raftwalld` on all survivors. Then run `raftwall recover --yes` on one of them, the MASTER if possible, and follow the steps that it prints.',
+    alert: 'RaftwallNoQuorum',
+    follows: [{ codes: ['connection'], scope: 'lost-majority' }],
+    risksSessions: true,
+    // The message names the lost members, so they must count as silent by then.
+    showAfterMs: 1_400,
+    reasons: { election: { showAfterMs: 2_400 } },
+  },
+  'member-link-down': {
+    severity: 'warning',
+    title: 'One of the links to a member is down',
+    isSelfExplanatory: true,
+    cause:
+      'The member lacks the address, or the link has no carrier or drops packets in one direction or above some size. Replication goes on over another link.',
+    remedy:
+      'Check the cable, the switch and the MTU, and that the member has the address. Allow the member port on that interface in the input rules.',
+    isShared: true,
+    follows: [{ codes: ['member-link-down'], scope: 'same-link' }],
+    showAfterMs: momentMs,
+    risksSessions: false,
+  },
+  'member-unreachable': {
+    severity: 'error',
+    title: 'A member is unreachable',
+    isSelfExplanatory: true,
+    cause:
+      'The firewall is down, raftwalld hangs or is not running there, or the member port is blocked.',
+    remedy:
+      'Run `systemctl status raftwalld` on that firewall. Check the link, and that both firewalls accept TCP to the member port.',
+    alert: 'RaftwallMemberUnreachable',
+    isConnection: true,
+    follows: [{ codes: ['no-quorum'], scope: 'isolated-node' }],
+    showAfterMs: momentMs,
+    reasons: {
+      refused: {
+        cause:
+          'The firewall is up, but raftwalld is not running there, or a rule rejects the member port.',
+      },
+      closed: {
+        cause:
+          "raftwalld has just stopped there, it refuses this node's certificate, or the member port is blocked.",
+      },
+    },
+    risksSessions: false,
+  },
+  'member-one-way': {
+    severity: 'error',
+    title: 'A member is connected in one direction only',
+    isSelfExplanatory: true,
+    cause:
+      'The member port is blocked in one direction. Each member connects to every other member. A node that has not been added to a cluster of an older release gets no connections either.',
+    remedy: 'Accept TCP to the member port from all other members, on every firewall.',
+    isConnection: true,
+    showAfterMs: momentMs,
+    risksSessions: false,
+  },
+  'member-address-changed': {
+    severity: 'error',
+    title: "A member's address has changed",
+    isSelfExplanatory: true,
+    cause:
+      'The cluster keeps the address with which the member was added. Editing cluster.members does not change it.',
+    remedy: `Restore the old address of that firewall. To keep the new one, ${rejoin}.`,
+    isConnection: true,
+    showAfterMs: momentMs,
+    risksSessions: false,
+  },
+  'cluster-name-mismatch': {
+    severity: 'error',
+    title: 'A member has another cluster name',
+    isSelfExplanatory: true,
+    cause: 'cluster.name differs between the two nodes, so they refuse each other.',
+    remedy: `Correct cluster.name on the firewall that differs from the majority. Then ${rejoin}.`,
+    isConnection: true,
+    risksSessions: false,
+  },
+  'member-certificate-untrusted': {
+    severity: 'error',
+    title: "A member's certificate is from another CA",
+    isSelfExplanatory: true,
+    cause: 'The CA in peers.tls.ca of this node did not sign the certificate of that member.',
+    remedy:
+      "Copy the files of peers.tls.ca and peers.tls.caKey from a working member to the firewall that differs, and run `systemctl reload raftwalld` there. Without peers.tls.caKey, also issue its certificate from the cluster's CA.",
+    isConnection: true,
+    risksSessions: false,
+  },
+  'member-certificate-expired': {
+    severity: 'error',
+    title: "A member's certificate is expired or not valid yet",
+    isSelfExplanatory: true,
+    cause:
+      'The certificate is outside its validity period, or the clock of this firewall is wrong.',
+    remedy: renew,
+    isConnection: true,
+    risksSessions: false,
+  },
+  'member-refused': {
+    severity: 'error',
+    title: 'The handshake with a member fails',
+    isSelfExplanatory: true,
+    cause:
+      'The two nodes differ in peers.tls, node.id, vrrp.groups or version, a data directory was emptied or recovered, or this node is not a member.',
+    remedy: `Correct the setting that the message names. If a firewall was removed, has lost its data, or has data from before a recovery, ${rejoin}.`,
+    isConnection: true,
+    showAfterMs: momentMs,
+    risksSessions: false,
+  },
+  'non-member-refused': {
+    severity: 'warning',
+    title: 'A node that is not a member tries to connect',
+    cause:
+      "It has the cluster's name and credentials, but it was removed or has not been added. It is refused.",
+    remedy:
+      'Stop raftwalld on that host, or add it as a member. Only a host that is out of your control calls for a new CA.',
+    isShared: true,
+    risksSessions: false,
+  },
+  'two-voters': {
+    severity: 'warning',
+    title: 'The cluster has two voters',
+    isSelfExplanatory: true,
+    cause:
+      'While one voter is down, the other stores nothing, and members and tokens cannot change. A reboot then loses the newer sessions, or all after kernel.restoreWithinSeconds.',
+    remedy: `${pairFailover} A witness also lets a lone firewall store its sessions, and decides between two MASTERs.`,
+    isAdvice: true,
+    risksSessions: false,
+  },
+} as const satisfies Record<string, ProblemKind>;

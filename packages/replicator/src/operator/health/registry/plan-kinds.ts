@@ -1,0 +1,143 @@
+import type { PlanKind } from '../../views/health.ts';
+import { unready } from './shared-causes.ts';
+
+/** Problems that a planned change brings with it. */
+export interface Expected {
+  readonly codes: readonly string[];
+  /** Default: all. */
+  readonly reasons?: readonly string[];
+  /** `unseen-member`: the plan is this node's, and the member has not answered it yet. */
+  readonly of: 'any' | 'same-member' | 'unseen-member';
+  /** A fault looks the same, so it is expected only for `briefMs`. */
+  readonly isBrief?: true;
+}
+
+interface PlanRow {
+  readonly describe: (member: string | null) => string;
+  /** The deadline, from its first report. */
+  readonly limitMs: number;
+  /** How long its problems may outlast its last report. */
+  readonly settleMs: number;
+  /** A plan of the same member that takes its place. */
+  readonly endsWith?: PlanKind;
+  readonly expects: readonly Expected[];
+}
+
+/** With the wait of its alarm, a fault still shows within 10 seconds. */
+export const briefMs = 6_500;
+
+const lostMember = ['member-unreachable', 'member-one-way'];
+const lostLinks = [
+  'member-link-down',
+  'steering-path-down',
+  'steering-no-share',
+  'steering-incomplete',
+];
+/** keepalived is started or reloaded only when the node is ready. */
+const keepalivedNotSetUp = ['fifo-unused', 'track-file-unused', 'keepalived-outdated'];
+const keepalivedNotUp = ['keepalived-stopped', 'vrrp-fault'];
+
+/** Whenever the leader or the active node changes. */
+const changeOfRoles: readonly Expected[] = [
+  { codes: ['no-standby', 'failover-hook-pending'], of: 'any' },
+  { codes: unready, reasons: ['catching-up'], of: 'any' },
+  {
+    codes: unready,
+    reasons: ['no-quorum', 'no-active-node', 'unconfirmed'],
+    of: 'any',
+    isBrief: true,
+  },
+  { codes: ['no-active-node', 'vips-misplaced'], of: 'any', isBrief: true },
+  { codes: ['no-quorum'], reasons: ['election'], of: 'any', isBrief: true },
+  {
+    codes: ['proof-failed'],
+    reasons: ['no-answer', 'behind', 'uncommitted', 'stale'],
+    of: 'any',
+    isBrief: true,
+  },
+];
+
+/** A problem is listed under the first plan that expects it. */
+export const planKinds: Readonly<Record<PlanKind, PlanRow>> = {
+  'trial-step': {
+    describe: () => 'The trial is ending, one firewall at a time.',
+    limitMs: 300_000,
+    settleMs: 30_000,
+    expects: [
+      ...changeOfRoles,
+      { codes: [...unready, 'settings-differ', 'sysctls-differ'], reasons: ['trial'], of: 'any' },
+      { codes: [...keepalivedNotSetUp, 'vrrp-priorities'], of: 'any' },
+    ],
+  },
+  join: {
+    describe: (member) => `${member} is joining the cluster.`,
+    limitMs: 60_000,
+    settleMs: 15_000,
+    expects: [
+      ...changeOfRoles,
+      { codes: [...lostMember, ...keepalivedNotUp, ...keepalivedNotSetUp], of: 'same-member' },
+      { codes: unready, reasons: ['join-check', 'shared-state'], of: 'same-member' },
+      { codes: ['member-refused'], reasons: ['not-member'], of: 'any', isBrief: true },
+    ],
+  },
+  leave: {
+    describe: (member) => `${member} is leaving the cluster.`,
+    limitMs: 10_000,
+    settleMs: 0,
+    expects: [{ codes: ['connection', 'no-quorum', 'no-standby', 'not-ready'], of: 'any' }],
+  },
+  stop: {
+    describe: (member) => `raftwalld is being stopped or restarted on ${member}.`,
+    limitMs: 50_000,
+    settleMs: 20_000,
+    endsWith: 'start',
+    expects: [
+      ...changeOfRoles,
+      { codes: [...lostMember, ...keepalivedNotUp], of: 'same-member' },
+      { codes: ['no-quorum'], of: 'any' },
+      { codes: lostLinks, of: 'any', isBrief: true },
+    ],
+  },
+  drain: {
+    describe: (member) => `${member} is drained. Run \`raftwall undrain\` there to end that.`,
+    limitMs: Number.POSITIVE_INFINITY,
+    settleMs: 5_000,
+    expects: [
+      {
+        codes: unready,
+        reasons: ['drained', 'catching-up', 'no-quorum', 'unconfirmed'],
+        of: 'same-member',
+      },
+      { codes: ['no-standby'], of: 'any' },
+    ],
+  },
+  start: {
+    describe: (member) => `raftwalld is starting on ${member}.`,
+    limitMs: 60_000,
+    settleMs: briefMs,
+    expects: [
+      ...changeOfRoles,
+      { codes: unready, reasons: ['shared-state'], of: 'same-member' },
+      { codes: lostMember, of: 'unseen-member', isBrief: true },
+      { codes: ['no-quorum', 'member-one-way', ...lostLinks], of: 'any', isBrief: true },
+      {
+        codes: [...keepalivedNotUp, ...keepalivedNotSetUp, 'router-unreachable'],
+        of: 'same-member',
+        isBrief: true,
+      },
+    ],
+  },
+  transfer: {
+    describe: () => 'The traffic is moving to another firewall.',
+    limitMs: 60_000,
+    settleMs: 20_000,
+    expects: changeOfRoles,
+  },
+  reload: {
+    describe: (member) =>
+      `${member} has reloaded its configuration, and the other members may follow.`,
+    limitMs: 60_000,
+    settleMs: 0,
+    expects: [{ codes: ['settings-differ'], of: 'any', isBrief: true }],
+  },
+};
