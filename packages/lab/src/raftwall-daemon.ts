@@ -316,7 +316,7 @@ interface Answer {
   readonly dateMs: number;
 }
 
-function readUnixHttp(socketPath: string, path: string): Promise<Answer> {
+export function readUnixHttp(socketPath: string, path: string): Promise<Answer> {
   return new Promise((resolve, reject) => {
     const request = get({ socketPath, path, timeout: READ_TIMEOUT_MS }, (response) => {
       const chunks: Buffer[] = [];

@@ -10,9 +10,9 @@ const tops = (problems) =>
   problems
     .filter((it) => it.consequenceOf === undefined)
     .map(({ code, member }) => `${code} ${member}`);
-const clusterOf = (connectionError = null) => ({
+const clusterOf = () => ({
   node: 'fw1',
-  members: ['fw1', 'fw2', 'fw3'].map((id) => ({ id, role: 'follower', connectionError })),
+  members: ['fw1', 'fw2', 'fw3'].map((id) => ({ id, role: 'follower' })),
 });
 const stopKeepalived = (it) =>
   it.problems.push(problem('keepalived-stopped', it.node.id, 'stopped'));
@@ -50,18 +50,18 @@ it('flushed rules explain the differences of that firewall, and no others', asyn
   fw1.node.kernel.born(flowOf({ sport: 1 }));
   await clock.advance(3_000);
   const differences = ['fw2', 'fw2', 'fw22'].map((id) =>
-    problem('rules-differ', null, `Only on fw1: a. The table is empty on ${id}.`),
+    problem('rules-differ', null, '', { peers: ['fw1', id] }),
   );
   const all = withConsequences([...fw1.health.problems, ...differences], clusterOf());
   expect(all.map((it) => it.consequenceOf)).toEqual([undefined, 0, 0, undefined]);
 });
 
 it('a failed disk explains the track file, but not a wrong permission', () => {
-  const failed = problem('not-ready', 'fw1', 'fw1 is not ready: this member has stopped: EROFS.');
+  const failed = problem('not-ready', 'fw1', '', { reason: 'storage' });
   const count = (code) =>
     tops(
       withConsequences(
-        [failed, problem('track-file-unwritable', 'fw1', `(${code}).`)],
+        [failed, problem('track-file-unwritable', 'fw1', '', { reason: code })],
         clusterOf(),
       ),
     ).length;
@@ -69,20 +69,20 @@ it('a failed disk explains the track file, but not a wrong permission', () => {
 });
 
 it.each([
-  ['this node is cut off', ['fw2', 'fw3'], 'no answer', ['no-quorum null']],
+  ['this node is cut off', ['fw2', 'fw3'], 'silent', ['no-quorum null']],
   [
     'two daemons are stopped',
     ['fw2', 'fw3'],
-    'connection refused',
+    'refused',
     ['member-unreachable fw2', 'member-unreachable fw3'],
   ],
-  ['a majority is left', ['fw2'], null, ['no-quorum null', 'member-unreachable fw2']],
-])('the cause of a lost quorum when %s', (_, lost, error, expected) => {
+  ['a majority is left', ['fw2'], 'silent', ['no-quorum null', 'member-unreachable fw2']],
+])('the cause of a lost quorum when %s', (_, lost, reason, expected) => {
   const all = [
     problem('no-quorum', null, ''),
-    ...lost.map((id) => problem('member-unreachable', id, '')),
+    ...lost.map((id) => problem('member-unreachable', id, '', { reason })),
   ];
-  expect(tops(withConsequences(all, clusterOf(error)))).toEqual(expected);
+  expect(tops(withConsequences(all, clusterOf()))).toEqual(expected);
 });
 
 it("one member's dead link is one problem, although every member reports it", () => {

@@ -135,7 +135,7 @@ it('G8 a failover without a quorum is listed at once, and keeps its cause when t
   fw2.contacts.set('fw1', { silentMs: 1_000 });
   cluster.leader = '';
   fw2.node.setVrrp('MASTER');
-  expect(fw2.codes).toEqual(['no-quorum']);
+  expect(fw2.health).toMatchObject({ sessionsSafe: false, carriers: ['fw2'] });
   fw2.contacts.set('fw1', { silentMs: 60_000 });
   await clock.advance(5_000);
   const move = { from: 'fw1', to: 'fw2', cause: 'node-lost' };

@@ -45,8 +45,9 @@ it('a failover explains the late packets around it, but no earlier harm and no o
 });
 
 it('a flow that ends while it is written is no harm', async () => {
-  const { fw3 } = await calmCluster();
+  const { clock, fw3 } = await calmCluster();
   fw3.node.counters.kernelFailures['ENOENT'] = 3;
+  await clock.advance(2_000);
   expect(fw3.codes).toEqual([]);
 });
 

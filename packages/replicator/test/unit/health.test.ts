@@ -108,7 +108,7 @@ describe('the health', () => {
     started.problems = stopped('fw3');
     await clock.advance(2_500);
     expect(started.log).toEqual([]);
-    await clock.advance(1_000);
+    await clock.advance(5_500);
     expect(started.log).toEqual(['error keepalived is not running on fw3.']);
     started.watch.mute();
     fw3.node.connected = false;
@@ -116,33 +116,21 @@ describe('the health', () => {
     expect(started.log).toHaveLength(1);
   });
 
-  it('does not log an election', async () => {
+  it('is not safe during an election, which is an error only if it lasts', async () => {
     const { cluster, clock, fw2 } = await watchedCluster();
     cluster.leader = '';
-    await clock.advance(600);
-    expect(fw2.codes).toEqual(['no-quorum']);
-    expect(fw2.health.problems[0]?.message).toMatch(/^No leader is in contact .* 3 of 3 voters/);
+    expect(fw2.health.sessionsSafe).toBe(false);
+    await clock.advance(1_000);
+    expect(fw2.codes).toEqual([]);
     cluster.elect('fw1');
     await clock.advance(5_000);
     expect(fw2.log).toEqual([]);
-  });
-
-  it('is reported after an election, and without delay once the quorum is lost', async () => {
-    const { cluster, clock, fw2 } = await watchedCluster();
-    const answers: string[][] = [];
-    const ask = async (thenMs: number) => {
-      void fw2.admin.waitForElection().then(() => answers.push(fw2.codes));
-      await clock.advance(thenMs);
-    };
     cluster.leader = '';
-    await ask(600);
-    cluster.elect('fw1');
-    await clock.advance(20);
-    expect(answers.splice(0)).toEqual([[]]);
-    cluster.leader = '';
-    await ask(1_400);
-    await ask(1);
-    expect(answers).toEqual([['no-quorum'], ['no-quorum']]);
+    await clock.advance(3_000);
+    expect(fw2.codes).toEqual(['no-quorum']);
+    expect(fw2.log).toEqual([
+      expect.stringMatching(/^error No leader is in contact .* 3 of 3 voters/),
+    ]);
   });
 
   it('never says that a dead firewall carries the traffic', async () => {
@@ -170,14 +158,14 @@ describe('the health', () => {
   it('does not count a standby whose keepalived has stopped', async () => {
     const { clock, fw1, fw2, fw3 } = await watchedCluster();
     fw3.problems = stopped('fw3');
-    await clock.advance(600);
+    await clock.advance(2_000);
     expect(fw1.health).toMatchObject({
       severity: 'error',
       standbys: ['fw2'],
       problems: stopped('fw3'),
     });
     fw2.node.setVrrp('FAULT');
-    await clock.advance(600);
+    await clock.advance(2_000);
     expect(fw1.codes).toEqual(['no-standby', 'vrrp-fault', 'keepalived-stopped']);
     expect(fw1.health.summary).toMatch(
       /No standby can take over\. Sessions would not survive a failure now\.$/,
@@ -213,7 +201,7 @@ describe('the health', () => {
     expect(fw1.log).toEqual([expect.stringContaining('does not connect to it')]);
     fw3.contacts.set('fw1', { silentMs: 2_000 }).set('fw2', { silentMs: 2_000 });
     cluster.leader = '';
-    await clock.advance(600);
+    await clock.advance(2_000);
     expect(fw3.health.problems[0]?.message).toMatch(/^No quorum: 1 of 3 voters reachable\. fw1: /);
   });
 
@@ -248,7 +236,7 @@ describe('the health', () => {
   it('in mode strict, two of three members cannot fail over', async () => {
     const { clock, fw1, fw3 } = await watchedCluster('strict');
     fw3.node.connected = false;
-    await clock.advance(600);
+    await clock.advance(2_000);
     expect(fw1.codes).toEqual(['member-unreachable', 'no-standby']);
   });
 
@@ -285,6 +273,7 @@ describe('the health', () => {
     const { clock, fw1 } = await watchedCluster();
     await clock.advance(5_000);
     fw1.node.counters.syncUnprotected.deadline += 2;
+    await clock.advance(500);
     expect(fw1.health.problems).toMatchObject([
       { code: 'sync-unprotected', message: expect.stringContaining('(deadline)') },
     ]);

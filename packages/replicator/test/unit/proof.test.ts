@@ -1,5 +1,5 @@
-import { describe, expect, it } from 'vitest';
-import { ProofBoard } from '../../src/operator/health/facts/proof-board.ts';
+import { describe, expect, it, vi } from 'vitest';
+import { withProofs } from '../../src/operator/health/facts/proof-board.ts';
 import { KernelEventKind } from '../../src/ports.ts';
 import { flowOf } from '../support/flows.ts';
 import { WatchedNode, watchedCluster } from '../support/watched-cluster.ts';
@@ -61,6 +61,19 @@ describe('the proof', () => {
     inject(site);
     await site.clock.advance(6_000);
     expectFailure(site, failure);
+  });
+
+  it.each([
+    ['its kernel hangs', (it) => it.node.kernel.pause()],
+    ['its daemon stalls', (it) => [dropLarge(it), it.watch.stop()]],
+  ])('V8 does not blame the MTU when %s', async (_, inject) => {
+    const { clock, fw1, fw2 } = await clusterWith(0);
+    inject(fw2);
+    for (let second = 0; second < 12; second += 1) {
+      await clock.advance(1_000);
+      expect(JSON.stringify(fw1.admin.status())).not.toContain('MTU');
+    }
+    expect(fw1.codes).toContain('proof-failed');
   });
 
   it('still suggests the MTU when the standby is not ready', async () => {
@@ -166,16 +179,24 @@ describe('the proofs that a member has received', () => {
     { id: 'fw2', state: 'standby', reachable: true, featureLevel: 3 },
   ];
 
-  it('fail when none comes, and when no new one comes', () => {
-    const board = new ProofBoard();
-    const stateAt = (ms: number) => board.withProofs(members(), ms)[1].proof.state;
-    expect([0, 5_000, 5_001].map(stateAt)).toEqual(['pending', 'pending', 'failed']);
-    board.note('fw1', { fw2: { ageMs: 1_000, delayMs: 2, failure: null } }, 6_000);
+  it('fail when none comes', async () => {
+    const { clock, fw1, fw3 } = await clusterWith(0);
+    vi.spyOn(fw1.node.replicator.parts.firewall.proof.prover, 'results', 'get').mockReturnValue({});
+    await clock.advance(4_000);
+    expect(fw3.health).toMatchObject({ sessionsSafe: false, problems: [] });
+    await clock.advance(2_000);
+    expect(fw3.health.problems[0]).toMatchObject({ code: 'proof-failed', severity: 'error' });
+  });
+
+  it('fail when no new one comes', () => {
+    const proofs = { fw2: { ageMs: 1_000, delayMs: 2, failure: null } };
+    const all = new Map([['fw1', { atMs: 6_000, proofs }]]);
+    const stateAt = (ms: number) => withProofs(members(), all, ms)[1].proof.state;
     expect([6_000, 10_000, 10_001].map(stateAt)).toEqual(['fresh', 'fresh', 'failed']);
   });
 
   it('name an older release', () => {
-    expect(new ProofBoard().withProofs(members(2), 0)[1].proof).toMatchObject({
+    expect(withProofs(members(2), new Map(), 0)[1].proof).toMatchObject({
       state: 'unsupported',
       failure: 'fw1 runs a release before 0.3.0',
     });

@@ -44,8 +44,16 @@ const pickers: Readonly<Record<CauseScope, Picker>> = {
     }),
 };
 
-/** Sets `consequenceOf` by the registry's `follows`. Every problem keeps its place. It is a pure function. */
-export function withConsequences(problems: readonly Problem[], cluster: Cluster): Problem[] {
+/**
+ * Sets `consequenceOf` by the registry's `follows`. Every problem keeps its place. It is a pure function.
+ *
+ * @param offset The position of the first problem in the whole list.
+ */
+export function withConsequences(
+  problems: readonly Problem[],
+  cluster: Cluster,
+  offset = 0,
+): Problem[] {
   const causes = new Map<Problem, Problem>();
   const rootOf = (it: Problem): Problem => (causes.has(it) ? rootOf(causes.get(it)!) : it);
   for (const effect of problems) {
@@ -53,7 +61,7 @@ export function withConsequences(problems: readonly Problem[], cluster: Cluster)
     if (cause) causes.set(effect, cause);
   }
   return problems.map((it) =>
-    causes.has(it) ? { ...it, consequenceOf: problems.indexOf(rootOf(it)) } : it,
+    causes.has(it) ? { ...it, consequenceOf: offset + problems.indexOf(rootOf(it)) } : it,
   );
 }
 

@@ -75,7 +75,9 @@ function healthFrom(
   const warnings = alarms.filter(({ severity }) => severity !== 'error');
   const problems = [
     ...withConsequences([...errors, ...warnings], status),
-    ...inProgress.map((it): Problem => ({ ...it, severity: 'warning', inProgress: true })),
+    ...withConsequences(inProgress, status, alarms.length).map(
+      (it): Problem => ({ ...it, severity: 'warning', inProgress: true }),
+    ),
   ];
   const risk = riskOf(traffic.groups, status, facts.problems);
   const summary =
