@@ -8,9 +8,9 @@ import type {
   Witness,
 } from '@raftwall/replicator';
 import type { SetBatch, SetTable } from '@raftwall/replicator/sets';
+import { SetHealth } from '../health/sets/set-health.ts';
 import { coalesced } from '../runtime/pacing.ts';
 import { ClusterClock, offsetByWallClock } from './cluster-clock.ts';
-import { SetHealth } from './set-health.ts';
 import type { SetReport, SetThreadOptions } from './set-messages.ts';
 import { SetThread } from './set-thread.ts';
 

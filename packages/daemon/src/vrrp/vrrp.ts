@@ -16,11 +16,11 @@ import {
   readinessDefaults,
 } from '@raftwall/replicator';
 import type { DaemonConfig, TrafficGroupOptions, VrrpOptions } from '../config/options.ts';
+import { KeepalivedEffects } from '../health/keepalived/keepalived-effects.ts';
+import { keepalivedProblems } from '../health/keepalived/keepalived-health.ts';
 import type { LocalAddresses } from '../kernel/addresses.ts';
 import type { Logger } from '../runtime/logger.ts';
 import { LeaderActivity, PrivateReadiness, VrrpActivity } from './activity.ts';
-import { KeepalivedEffects } from './keepalived-effects.ts';
-import { keepalivedProblems } from './keepalived-health.ts';
 import { isRefusedProgram } from './keepalived-host.ts';
 import { KeepalivedWatch } from './keepalived-watch.ts';
 import { TrackFileReadiness } from './track-file-readiness.ts';

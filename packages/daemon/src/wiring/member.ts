@@ -1,7 +1,7 @@
 import { errnoName, kernelIncarnation } from '@raftwall/netlink';
 import { type LocalDisk, Replicator, ReplicatorCounters, Witness } from '@raftwall/replicator';
-import { readFirewallFacts, readWitnessFacts } from '../checks/host-facts.ts';
 import type { MemberComparison } from '../health/compare/member-comparison.ts';
+import { readFirewallFacts, readWitnessFacts } from '../health/members/host-facts.ts';
 import type { Host } from '../host/host.ts';
 import { programOf } from '../kernel/port-owner.ts';
 import { replicatorOptions, witnessOptions } from '../part-options.ts';

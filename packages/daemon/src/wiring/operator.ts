@@ -8,19 +8,19 @@ import {
   TokenLog,
 } from '@raftwall/replicator';
 import type { TcpTransport } from 'raft-ts';
-import { BugReport } from '../checks/bug-report.ts';
-import type { ConfigDrift } from '../checks/config-drift.ts';
-import { FindingWatch } from '../checks/finding-watch.ts';
-import { HostHealth } from '../checks/host-health.ts';
-import { RefusedPeers } from '../checks/refused-peers.ts';
-import { Trial } from '../checks/trial.ts';
-import { UdpProbe, udpProbeDefaults } from '../checks/udp-probe.ts';
 import { readTokensText } from '../config/named-files.ts';
 import { writtenConfig } from '../config/written-config.ts';
 import { MemberComparison } from '../health/compare/member-comparison.ts';
+import type { ConfigDrift } from '../health/config/config-drift.ts';
 import { ContinuousChecks } from '../health/host/continuous-checks.ts';
+import { FindingWatch } from '../health/host/finding-watch.ts';
 import { thisHost } from '../health/host/host.ts';
+import { HostHealth } from '../health/host/host-health.ts';
+import { RefusedPeers } from '../health/members/refused-peers.ts';
 import type { Host } from '../host/host.ts';
+import { BugReport } from '../operator/bug-report.ts';
+import { Trial } from '../operator/trial.ts';
+import { UdpProbe, udpProbeDefaults } from '../operator/udp-probe.ts';
 import { adminApiOptions, adminOptions } from '../part-options.ts';
 import { pkiOptions } from '../pki/credentials.ts';
 import { Enrollment } from '../pki/enrollment.ts';

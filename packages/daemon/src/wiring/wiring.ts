@@ -1,8 +1,8 @@
 import type { NodeRegistry } from '@raftwall/admin-api';
 import type { Replicator, Witness } from '@raftwall/replicator';
 import type { SystemClock } from 'raft-ts';
-import type { JoinGate } from '../checks/join-gate.ts';
 import type { DaemonConfig } from '../config/options.ts';
+import type { JoinGate } from '../health/members/join-gate.ts';
 import type { NodeCertificates } from '../pki/node-certificates.ts';
 import type { Logger } from '../runtime/logger.ts';
 import type { Seams } from '../seams.ts';

@@ -2,8 +2,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { ConfigDrift } from '../../src/checks/config-drift.ts';
 import { parseConfig } from '../../src/config/config-file.ts';
+import { ConfigDrift } from '../../src/health/config/config-drift.ts';
 
 const text = `cluster: { name: edge, members: [{ id: fw1, address: "10.77.0.1:7650" }] }
 node: { id: fw1 }

@@ -3,10 +3,10 @@ import { join } from 'node:path';
 import { readKeepalivedConf } from '@raftwall/keepalived/internal';
 import { problem, problemKinds } from '@raftwall/replicator';
 import { afterEach, expect, it, vi } from 'vitest';
-import { FindingWatch } from '../../src/checks/finding-watch.ts';
 import { parseConfig } from '../../src/config/index.ts';
 import { checkCodes } from '../../src/health/host/check-codes.ts';
 import { ContinuousChecks } from '../../src/health/host/continuous-checks.ts';
+import { FindingWatch } from '../../src/health/host/finding-watch.ts';
 
 const root = join(import.meta.dirname, '../../../..');
 const sysctl = '/proc/sys/net/netfilter/nf_conntrack_';

@@ -1,7 +1,7 @@
 import { TrackFileError } from '@raftwall/keepalived';
 import { expect, it } from 'vitest';
-import { HostHealth, type HostHealthDependencies } from '../../src/checks/host-health.ts';
-import { keepalivedProblems } from '../../src/vrrp/keepalived-health.ts';
+import { HostHealth, type HostHealthDependencies } from '../../src/health/host/host-health.ts';
+import { keepalivedProblems } from '../../src/health/keepalived/keepalived-health.ts';
 
 const dayMs = 86_400_000;
 

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { TrackFile } from '@raftwall/keepalived';
 import { FileAccessCounter } from '@raftwall/netlink';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { KeepalivedEffects } from '../../src/vrrp/keepalived-effects.ts';
+import { KeepalivedEffects } from '../../src/health/keepalived/keepalived-effects.ts';
 
 const older = { name: 'alive', runsAs: ['root'], intervalMs: 1_000, command: ['sh', '-c', 'find'] };
 const current = { ...older, command: ['sh', '-c', 'true <ready; find'] };

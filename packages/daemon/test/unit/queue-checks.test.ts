@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
 import { thisHost } from '../../src/health/host/host.ts';
-import { queueChecks, queueRules } from '../../src/health/host/queue-checks.ts';
+import { queueChecks, queueRules } from '../../src/health/ruleset/queue-checks.ts';
 
 const file = join(mkdtempSync(join(tmpdir(), 'raftwall-queue-')), 'suricata.yaml');
 afterAll(() => rmSync(dirname(file), { recursive: true }));

@@ -1,5 +1,5 @@
 import { afterEach, expect, it, vi } from 'vitest';
-import { RefusedPeers } from '../../src/checks/refused-peers.ts';
+import { RefusedPeers } from '../../src/health/members/refused-peers.ts';
 
 afterEach(() => vi.useRealTimers());
 

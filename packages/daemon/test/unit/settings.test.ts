@@ -6,8 +6,8 @@ import { parseConfig } from '../../src/config/config-file.ts';
 import { withSections } from '../../src/config/settings.ts';
 import { parseSettingsFile } from '../../src/config/settings-file.ts';
 import { writtenConfig } from '../../src/config/written-config.ts';
+import { SetHealth } from '../../src/health/sets/set-health.ts';
 import { ClusterClock } from '../../src/sets/cluster-clock.ts';
-import { SetHealth } from '../../src/sets/set-health.ts';
 
 const FILE = `cluster: { name: edge, members: [{ id: fw1, address: 10.77.0.1 }], virtualAddresses: [10.1.0.1, 10.2.0.1] }
 node: { id: fw1 }

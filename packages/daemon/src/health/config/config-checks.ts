@@ -1,4 +1,4 @@
-import { type Finding, warning } from './finding.ts';
+import { type Finding, warning } from '../host/finding.ts';
 
 /** Warnings of the daemon's own, which say what to do in the same sentence. */
 export function configWarning(text: string): Finding {

@@ -1,8 +1,8 @@
-import { readConfigText } from '../config/config-file.ts';
-import { offLoop } from '../config/config-thread.ts';
-import type { DaemonConfig } from '../config/options.ts';
-import { changedKeys } from '../config/reload-plan.ts';
-import { signatureOf } from '../pki/certificate-watch.ts';
+import { readConfigText } from '../../config/config-file.ts';
+import { offLoop } from '../../config/config-thread.ts';
+import type { DaemonConfig } from '../../config/options.ts';
+import { changedKeys } from '../../config/reload-plan.ts';
+import { signatureOf } from '../../pki/certificate-watch.ts';
 
 const keysNamedMax = 5;
 

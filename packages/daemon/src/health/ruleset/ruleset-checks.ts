@@ -1,7 +1,7 @@
 import { withoutOwnTables } from '../../config/table-names.ts';
 import type { RulesetTexts } from '../../rules/ruleset-digest.ts';
-import { error, type Finding, ok, orOk, warning } from './finding.ts';
-import type { Host } from './host.ts';
+import { error, type Finding, ok, orOk, warning } from '../host/finding.ts';
+import type { Host } from '../host/host.ts';
 import { type NatContext, natChecks } from './nat-checks.ts';
 import { queueChecks, queueRules } from './queue-checks.ts';
 

@@ -4,8 +4,8 @@ import { ruleTableOf } from '../../rules/rule-table.ts';
 import type { RulesetTexts } from '../../rules/ruleset-digest.ts';
 import { inSlices } from '../../runtime/pacing.ts';
 import { Normalizer } from '../compare/normalizer.ts';
-import { type Finding, ok, warning } from './finding.ts';
-import type { Host } from './host.ts';
+import { type Finding, ok, warning } from '../host/finding.ts';
+import type { Host } from '../host/host.ts';
 import { suricataInstances } from './suricata.ts';
 
 const queueing = /(?:^| )-j (?:NF)?QUEUE(?!\S)|(?<!\S|jump |goto )queue(?!\S)/;

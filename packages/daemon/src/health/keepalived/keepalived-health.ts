@@ -1,8 +1,8 @@
 import type { KeepalivedProcess, VrrpFifo } from '@raftwall/keepalived';
 import type { PriorityRule } from '@raftwall/keepalived/internal';
 import { type Problem, problem } from '@raftwall/replicator';
+import type { KeepalivedWatch } from '../../vrrp/keepalived-watch.ts';
 import type { KeepalivedEffects } from './keepalived-effects.ts';
-import type { KeepalivedWatch } from './keepalived-watch.ts';
 
 type Effects = Pick<KeepalivedEffects, 'ignoresFile' | 'idleScript'>;
 

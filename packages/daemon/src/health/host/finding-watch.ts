@@ -1,8 +1,8 @@
 import { type HealthCode, type Problem, problem, problemKinds } from '@raftwall/replicator';
-import { codeOf } from '../health/host/check-codes.ts';
-import type { CheckInputs, ContinuousChecks } from '../health/host/continuous-checks.ts';
-import type { Finding } from '../health/host/finding.ts';
-import type { Logger } from '../runtime/logger.ts';
+import type { Logger } from '../../runtime/logger.ts';
+import { codeOf } from './check-codes.ts';
+import type { CheckInputs, ContinuousChecks } from './continuous-checks.ts';
+import type { Finding } from './finding.ts';
 
 export interface FindingWatchDependencies {
   readonly checks: Pick<ContinuousChecks, 'run'>;

@@ -9,13 +9,13 @@ import {
   readKeepalivedSource,
 } from '@raftwall/keepalived/internal';
 import type { NodeStatus, Problem } from '@raftwall/replicator';
-import type { DaemonConfig } from '../config/options.ts';
-import { joinMarkerName } from '../config/state-names.ts';
-import type { MemberComparison } from '../health/compare/member-comparison.ts';
-import type { Host } from '../host/host.ts';
-import { messageOf } from '../runtime/failure-text.ts';
-import { JOIN_CHECK_FAILED } from '../setup/join-checks.ts';
-import { replaceFile } from '../setup/replace-file.ts';
+import type { DaemonConfig } from '../../config/options.ts';
+import { joinMarkerName } from '../../config/state-names.ts';
+import type { Host } from '../../host/host.ts';
+import { messageOf } from '../../runtime/failure-text.ts';
+import { JOIN_CHECK_FAILED } from '../../setup/join-checks.ts';
+import { replaceFile } from '../../setup/replace-file.ts';
+import type { MemberComparison } from '../compare/member-comparison.ts';
 
 type Comparison = Pick<MemberComparison, 'refresh' | 'differencesFrom'>;
 type Outcome = 'passed' | 'unchecked' | { readonly failure: string };

@@ -5,7 +5,7 @@ import {
   timingMisfit,
   type VrrpOptions,
 } from '../../config/index.ts';
-import { error, type Finding, orOk, warning } from './finding.ts';
+import { error, type Finding, orOk, warning } from '../host/finding.ts';
 
 /** VRRP version 2 counts adverts in whole seconds. */
 const version2AdvertMsMin = 1_000;

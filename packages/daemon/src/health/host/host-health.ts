@@ -1,5 +1,5 @@
 import { type Problem, problem } from '@raftwall/replicator';
-import { type CertificateFile, termTroubles } from '../config/certificate-terms.ts';
+import { type CertificateFile, termTroubles } from '../../config/certificate-terms.ts';
 
 /** The parts of this machine that can have a problem. A witness lacks the first two. */
 export interface HostHealthDependencies {

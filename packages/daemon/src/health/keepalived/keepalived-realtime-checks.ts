@@ -1,6 +1,6 @@
 import type { KeepalivedConf } from '@raftwall/keepalived/internal';
-import { type Finding, warning } from './finding.ts';
-import type { Host } from './host.ts';
+import { type Finding, warning } from '../host/finding.ts';
+import type { Host } from '../host/host.ts';
 
 const CAP_SYS_RESOURCE = 1n << 24n;
 

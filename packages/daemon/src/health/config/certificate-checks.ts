@@ -4,8 +4,8 @@ import {
   TERM_REMEDY,
   termTroubles,
 } from '../../config/index.ts';
-import { error, type Finding, orOk, warning } from './finding.ts';
-import type { Host } from './host.ts';
+import { error, type Finding, orOk, warning } from '../host/finding.ts';
+import type { Host } from '../host/host.ts';
 
 /** Whether the certificates that the configuration names are valid, and for how long. */
 export async function certificateChecks(host: Host, config: DaemonConfig): Promise<Finding[]> {

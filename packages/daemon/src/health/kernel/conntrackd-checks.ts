@@ -1,6 +1,6 @@
 import type { DaemonConfig } from '../../config/index.ts';
-import { error, type Finding, orOk, warning } from './finding.ts';
-import type { Host } from './host.ts';
+import { error, type Finding, orOk, warning } from '../host/finding.ts';
+import type { Host } from '../host/host.ts';
 
 const check = 'conntrackd.running';
 const fileDefault = '/etc/conntrackd/conntrackd.conf';

@@ -1,6 +1,6 @@
 import { stat } from 'node:fs/promises';
 import { parse } from 'yaml';
-import type { Host } from './host.ts';
+import type { Host } from '../host/host.ts';
 
 export interface SuricataInstance {
   readonly queues: readonly number[];

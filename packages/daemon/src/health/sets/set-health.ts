@@ -1,7 +1,7 @@
 import { type Problem, problem } from '@raftwall/replicator';
 import { type SetTable, type StoredSet, setId } from '@raftwall/replicator/sets';
-import { swapRisk } from './kernel-sets.ts';
-import type { SetFault, SetReport } from './set-messages.ts';
+import { swapRisk } from '../../sets/kernel-sets.ts';
+import type { SetFault, SetReport } from '../../sets/set-messages.ts';
 
 /** A reload may remove a set for a moment. */
 const graceMs = 3_000;

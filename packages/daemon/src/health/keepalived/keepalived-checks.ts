@@ -11,7 +11,7 @@ import {
   type VrrpInstance,
 } from '@raftwall/keepalived/internal';
 import type { DaemonConfig, VrrpOptions } from '../../config/index.ts';
-import { error, type Finding, ok, orOk, warning } from './finding.ts';
+import { error, type Finding, ok, orOk, warning } from '../host/finding.ts';
 import { timerChecks } from './keepalived-timer-checks.ts';
 
 type Group = VrrpOptions['groups'][number];

@@ -1,6 +1,6 @@
 import { canonicalIp, type DaemonConfig, ignoringPrefix } from '../../config/index.ts';
-import { type Finding, warning } from './finding.ts';
-import type { Host } from './host.ts';
+import { type Finding, warning } from '../host/finding.ts';
+import type { Host } from '../host/host.ts';
 
 export interface NatContext {
   readonly config: DaemonConfig;

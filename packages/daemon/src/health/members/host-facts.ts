@@ -1,12 +1,12 @@
 import { networkInterfaces } from 'node:os';
 import type { HostFacts } from '@raftwall/replicator';
-import type { DaemonConfig } from '../config/options.ts';
-import { loadedHelpers } from '../health/compare/helper-modules.ts';
-import { SysctlReader } from '../health/compare/sysctl-reader.ts';
-import type { Host } from '../host/host.ts';
-import { replicationOptions } from '../part-options.ts';
-import { rulesetDigests } from '../rules/ruleset-digest.ts';
-import { sourceNatFacts } from '../rules/source-nat-facts.ts';
+import type { DaemonConfig } from '../../config/options.ts';
+import type { Host } from '../../host/host.ts';
+import { replicationOptions } from '../../part-options.ts';
+import { rulesetDigests } from '../../rules/ruleset-digest.ts';
+import { sourceNatFacts } from '../../rules/source-nat-facts.ts';
+import { loadedHelpers } from '../compare/helper-modules.ts';
+import { SysctlReader } from '../compare/sysctl-reader.ts';
 
 type Facts = Readonly<Record<string, string>>;
 

@@ -1,8 +1,8 @@
 import { isIPv6 } from 'node:net';
 import type { SurveyReport } from '@raftwall/admin-api/client';
 import type { DaemonConfig } from '../../config/index.ts';
-import { error, type Finding, ok, orOk, warning } from './finding.ts';
-import { type Host, sysctl } from './host.ts';
+import { error, type Finding, ok, orOk, warning } from '../host/finding.ts';
+import { type Host, sysctl } from '../host/host.ts';
 import { ipvsChecks } from './ipvs-checks.ts';
 
 const linuxMin = '5.14';

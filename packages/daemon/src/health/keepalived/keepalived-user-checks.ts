@@ -5,8 +5,8 @@ import {
   type VrrpScript,
 } from '@raftwall/keepalived/internal';
 import type { VrrpOptions } from '../../config/index.ts';
-import { error, type Finding, ok, warning } from './finding.ts';
-import type { Host } from './host.ts';
+import { error, type Finding, ok, warning } from '../host/finding.ts';
+import type { Host } from '../host/host.ts';
 
 /** keepalived runs scripts as this user if it exists. */
 const defaultScriptUser = 'keepalived_script';

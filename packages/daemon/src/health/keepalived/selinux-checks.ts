@@ -1,6 +1,6 @@
 import { dirname } from 'node:path';
-import { error, type Finding, ok, warning } from './finding.ts';
-import type { Host } from './host.ts';
+import { error, type Finding, ok, warning } from '../host/finding.ts';
+import type { Host } from '../host/host.ts';
 
 const check = 'keepalived.selinux';
 /** Of deploy/rpm/raftwall.cil. */

@@ -1,5 +1,5 @@
-import { type Finding, ok, warning } from './finding.ts';
-import { type Host, sysctl } from './host.ts';
+import { type Finding, ok, warning } from '../host/finding.ts';
+import { type Host, sysctl } from '../host/host.ts';
 
 const check = 'kernel.ipvs';
 /** A virtual server and its scheduler. */
