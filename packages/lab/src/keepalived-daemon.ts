@@ -162,6 +162,9 @@ export class KeepalivedDaemon {
     if (line.includes('Reload complete')) this.#reloads += 1;
     const match = /\((\w+)\) Entering (MASTER|BACKUP|FAULT) STATE/i.exec(line);
     if (match !== null) this.#states.set(match[1]!, match[2] as VrrpWord);
+    // A BACKUP that its sync group takes into FAULT has no line of its own.
+    if (!line.includes('Syncing instances to FAULT')) return;
+    for (const name of this.#states.keys()) if (name !== SECOND) this.#states.set(name, 'FAULT');
   }
 }
 
