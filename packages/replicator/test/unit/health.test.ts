@@ -105,6 +105,7 @@ describe('the health', () => {
   it('does not log the normal course of a startup or a shutdown', async () => {
     const { clock, fw3 } = await watchedCluster();
     const started = new WatchedNode(fw3.node, 'follow', () => []);
+    fw3.admin.board.onNote = (id, note) => started.admin.board.onNote(id, note);
     started.problems = stopped('fw3');
     await clock.advance(2_500);
     expect(started.log).toEqual([]);
