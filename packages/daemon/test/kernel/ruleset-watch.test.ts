@@ -4,8 +4,8 @@ import { expect, it } from 'vitest';
 const dist = new URL('../../dist/', import.meta.url);
 const program = `
 import { RulesetWatch } from '${dist}rules/ruleset-watch.js';
-import { FirewallProfile } from '${dist}compare/firewall-profile.js';
-import { Normalizer } from '${dist}compare/normalizer.js';
+import { FirewallProfile } from '${dist}health/compare/firewall-profile.js';
+import { Normalizer } from '${dist}health/compare/normalizer.js';
 const ruleset = new RulesetWatch();
 const profile = new FirewallProfile({ ruleset, vrrp: { vips: () => null } }, () => {});
 await profile.check(new Normalizer({ addresses: [], ignore: [] }), true);

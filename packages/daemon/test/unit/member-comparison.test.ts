@@ -1,7 +1,7 @@
 import { afterEach, expect, it, vi } from 'vitest';
 import { parseConfig } from '../../src/config/index.ts';
 import { MemberComparison } from '../../src/health/compare/member-comparison.ts';
-import { emptyProfile } from '../../src/health/compare/profile.ts';
+import { emptyProfile, type Profile } from '../../src/health/compare/profile.ts';
 
 const { config } = parseConfig(`
 cluster: { name: edge, members: [{ id: w, address: "10.77.0.1:7650" }] }
@@ -11,12 +11,12 @@ peers: { insecure: true }
 
 afterEach(() => vi.useRealTimers());
 
-it('a difference ends as soon as the rules are equal, although a reload goes on', async () => {
-  vi.useFakeTimers({ toFake: ['performance'] });
-  const peers = { fw1: { tables: { 'inet fw': 'a' } }, fw2: { tables: {} } };
+/** A witness compares these firewalls. One that is null sends no profile. @returns the way to compare again */
+async function witnessOf(peers: Record<string, Partial<Profile> | null>, version = '0.4.0') {
+  vi.useFakeTimers({ toFake: ['performance', 'Date'] });
   let own = (_name: string) => '';
   const fetch = async (id: string, name: string) => {
-    if (name !== 'profile') return null;
+    if (name !== 'profile' || peers[id] === null) return null;
     const profile = { ...emptyProfile, ...JSON.parse(own(name)).profile, ...peers[id] };
     return JSON.stringify({ profile, digest: id, wallClockMs: Date.now() });
   };
@@ -35,20 +35,67 @@ it('a difference ends as soon as the rules are equal, although a reload goes on'
     revision: () => 0,
     config: () => config,
   });
-  const codes = async () => {
-    vi.advanceTimersByTime(100);
+  const compare = async (afterMs = 100) => {
+    vi.advanceTimersByTime(afterMs);
     await comparison.compareNow();
-    return comparison.problems.map(({ code }) => code);
+    return comparison.problems;
   };
-  comparison.onStatus(
-    { node: 'w', active: 'fw1', members: [{ id: 'fw1' }, { id: 'fw2' }] },
-    String,
+  const members = Object.keys(peers).map((id) => ({ id, version, reachable: true }));
+  comparison.onStatus({ node: 'w', active: 'fw1', members }, (id) =>
+    version === '0.2.0' ? undefined : id,
   );
-  await codes();
-  expect(await codes()).toContain('rules-differ');
-  expect(comparison.problems[0].message).toContain('The table is empty on fw2.');
+  await compare();
+  return compare;
+}
+
+const tables = { 'iptables nat': 'a' };
+const pending = { code: 'comparison-incomplete', reason: 'pending' };
+
+it('a difference ends as soon as the rules are equal, although a reload goes on', async () => {
+  const peers = { fw1: { tables }, fw2: { tables: {}, isChanging: false } };
+  const compare = await witnessOf(peers);
+  const difference = {
+    code: 'rules-differ',
+    reason: 'nat',
+    peers: ['fw1', 'fw2'],
+    message: expect.stringContaining('The table is empty on fw2.'),
+  };
+  expect(await compare()).toMatchObject([difference]);
   peers.fw2.isChanging = true;
-  expect(await codes()).toContain('rules-differ');
-  peers.fw2.tables = peers.fw1.tables;
-  expect(await codes()).not.toContain('rules-differ');
+  expect(await compare()).toMatchObject([difference]);
+  peers.fw2.tables = tables;
+  expect(await compare()).toEqual([]);
+});
+
+it('a difference during a reload is pending at once, and an error if it lasts', async () => {
+  const peers = { fw1: { tables }, fw2: { tables, isChanging: true } };
+  const compare = await witnessOf(peers);
+  expect(await compare()).toEqual([]);
+  peers.fw1.tables = { 'iptables nat': 'b' };
+  expect(await compare()).toMatchObject([pending, pending]);
+  expect(await compare(6_000)).toMatchObject([{ code: 'rules-differ' }]);
+});
+
+it.each([
+  ['this release', { isListing: true }],
+  ['release 0.4.0', { isListing: undefined, values: { helpers: '' } }],
+])('a firewall of %s is pending until it has listed its rules', async (_, fw2) => {
+  const peers: Record<string, Partial<Profile>> = { fw1: { tables }, fw2 };
+  const compare = await witnessOf(peers);
+  expect(await compare()).toMatchObject([pending, pending]);
+  expect(await compare(60_000)).toMatchObject([{ ...pending, member: 'fw2' }]);
+  peers['fw2'] = { tables };
+  expect(await compare()).toEqual([]);
+});
+
+it('a profile that is not sent is a fact at once, unless it is known', async () => {
+  const peers: Record<string, Partial<Profile> | null> = { fw1: { tables }, fw2: null };
+  const compare = await witnessOf(peers);
+  peers['fw1'] = null;
+  expect(await compare()).toMatchObject([{ member: 'fw2', reason: 'not-sent' }]);
+});
+
+it('nothing is awaited from release 0.2.0', async () => {
+  const compare = await witnessOf({ fw1: null, fw2: null }, '0.2.0');
+  expect(await compare()).toEqual([]);
 });

@@ -68,7 +68,10 @@ export class FirewallProfile {
     const tables = ruleset.error === null ? this.#tables : null;
     const forwarded = this.#forwarded.current?.forwarded ?? null;
     const needed = forwarded && wholeView(forwarded)?.sets;
-    const setErrors = sets.filter(({ used }) => needed?.includes(used.name)).map((it) => it.error);
+    const neededSets = sets.filter(({ used }) => needed?.includes(used.name));
+    const setErrors = neededSets.map((it) => it.error);
+    const lacksRules = tables === null && ruleset.error === null;
+    const lacksSet = neededSets.some((it) => (it.listing ?? it.error ?? this.#setError) === null);
     const gaps = [
       ...[ruleset.error, this.#setError, ...setErrors],
       this.#hasMoreSets ? `the rules use more than ${SETS_MAX} sets` : null,
@@ -81,6 +84,7 @@ export class FirewallProfile {
       ),
       forwarded,
       isChanging: this.#isChanging,
+      isListing: lacksRules || lacksSet,
       blocklists: sets.filter(({ used }) => used.isBlocklist).map(({ used }) => used.name),
       vips: vrrp.vips()?.map(({ address }) => address) ?? null,
       interfaces: this.#interfaces,

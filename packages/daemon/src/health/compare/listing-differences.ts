@@ -15,6 +15,8 @@ interface Pair {
   readonly name: string;
   readonly left: Side;
   readonly right: Side;
+  /** The members of both sides. */
+  readonly peers: readonly string[];
   /** The difference surely does not affect forwarded traffic. */
   readonly isLocal: boolean;
   /** The rules that do, if they are known. */
@@ -70,6 +72,7 @@ export class ListingDifferences {
             code,
             null,
             `${subject} differ${isLocal ? ', with no effect on forwarded packets' : ''}. ${text}${remark}`,
+            { peers: pair.peers, reason: isNat(pair, found) ? 'nat' : undefined },
           ),
         );
     }
@@ -103,6 +106,7 @@ export class ListingDifferences {
           name,
           left: this.#side(lefts, first![0]),
           right: this.#side(rights, digest),
+          peers: [...lefts, ...rights].sort(),
           isLocal: compared.length > 0 && risky === undefined,
           forwarded:
             risky && part === 'tables'
@@ -129,6 +133,12 @@ export class ListingDifferences {
     }
     return this.#views.get(ids.join())!;
   }
+}
+
+/** A table of nftables can have any name, so its lines count too. */
+function isNat({ part, name }: Pair, found: LineDifference | null): boolean {
+  const hasNatChain = found?.lines.some((it) => /^chain \S+ type nat /.test(it)) ?? false;
+  return part === 'tables' && (name.endsWith(' nat') || hasNatChain);
 }
 
 /** Of the lines that differ, it shows those that affect forwarded traffic. */

@@ -1,10 +1,10 @@
-import { isDeepStrictEqual } from 'node:util';
 import {
   type Comparison,
+  type HealthCode,
   type NodeStatus,
   type PeerDocuments,
   type Problem,
-  problem,
+  problemKinds,
   type Replicator,
   type Witness,
 } from '@raftwall/replicator';
@@ -15,6 +15,7 @@ import { coalesced, inSlices } from '../../runtime/pacing.ts';
 import type { FirewallSources } from './firewall-profile.ts';
 import { haveMutualViews } from './forwarded-views.ts';
 import { forwardingLack } from './forwarding.ts';
+import { firewallsToCompare, incomplete } from './incomplete.ts';
 import { ListingDifferences } from './listing-differences.ts';
 import { type Gateway, gatewaysOf } from './nat-clients.ts';
 import { natPortProblems } from './nat-ports.ts';
@@ -49,13 +50,15 @@ const intervalMs = 900;
 
 /** Compares all members continuously. The reports carry one digest for each member, and the rest is fetched when that changes. */
 export class MemberComparison implements Comparison {
-  problems: readonly Problem[] = [];
   readonly #dependencies: MemberComparisonDependencies;
   readonly #own: OwnProfile;
   readonly #peers: PeerProfiles;
   readonly #listings: ListingDifferences;
   readonly #pairListings: ListingDifferences;
   readonly #run = coalesced(() => this.#check());
+  #found: readonly Problem[] = [];
+  /** The members for which `#found` is a result. */
+  #compared: readonly string[] = [];
   #status: NodeStatus | null = null;
   #announced: ReadonlyMap<string, string | undefined> = new Map();
   #urgent = { own: false, peers: false };
@@ -85,13 +88,31 @@ export class MemberComparison implements Comparison {
     return this.#own.digest;
   }
 
+  get problems(): readonly Problem[] {
+    const { silent } = this.#peers;
+    const notSent = `it does not send its settings to ${this.#status?.node}`;
+    return [
+      ...this.#found,
+      ...silent.map((id) => incomplete(id, notSent, 'not-sent')),
+      ...this.#pending
+        .filter((id) => !silent.includes(id))
+        .map((id) => incomplete(id, 'its rules and sets are still being read', 'pending')),
+    ];
+  }
+
+  get #pending(): string[] {
+    if (this.#status === null) return [];
+    return firewallsToCompare(this.#status).filter((id) => !this.#compared.includes(id));
+  }
+
   onStatus(status: NodeStatus, digestOf: (member: string) => string | undefined): void {
     const before = this.#announced;
     const others = status.members.filter(({ id }) => id !== status.node);
     this.#status = status;
     this.#announced = new Map(others.map(({ id }) => [id, digestOf(id)]));
     const hasNews = others.some(({ id }) => digestOf(id) !== before.get(id));
-    if (!hasNews && performance.now() - this.#checkedAtMs < intervalMs) return;
+    const isDue = performance.now() - this.#checkedAtMs >= intervalMs;
+    if (!hasNews && !isDue && this.#pending.length === 0) return;
     this.#checkedAtMs = performance.now();
     void this.#run();
   }
@@ -115,8 +136,7 @@ export class MemberComparison implements Comparison {
       [id, peer.profile],
       [status.node, this.#own.profile],
     ]);
-    if ([...profiles.values()].some((it) => !it.tables && it.gaps.length + it.ignore.length === 0))
-      return null;
+    if (!this.digest || [...profiles.values()].some((it) => it.isListing)) return null;
     return await this.#differences(profiles, status, this.#pairListings);
   }
 
@@ -139,7 +159,7 @@ export class MemberComparison implements Comparison {
       await this.#compare(status);
     } catch (error) {
       this.#inputs = '';
-      this.problems = [incomplete(status.node, messageOf(error))];
+      this.#found = [incomplete(status.node, messageOf(error), 'unreadable')];
     }
   }
 
@@ -168,13 +188,12 @@ export class MemberComparison implements Comparison {
   async #compare(status: NodeStatus): Promise<void> {
     const { node, active } = status;
     const { profile, digest, clockMs } = this.#own;
-    const { known, overdue } = this.#peers;
+    const { known } = this.#peers;
     const peers = [...known].filter(([id]) => this.#announced.get(id));
     const inputs = [
       digest,
       active,
       JSON.stringify(this.#natGateways(status)),
-      overdue,
       peers.map(([, it]) => it.atMs),
       known.size,
     ].join();
@@ -186,34 +205,51 @@ export class MemberComparison implements Comparison {
     );
     this.#lastActive = active ?? this.#lastActive;
     this.#informFirewall(profiles);
-    const isChanging = [...profiles.values()].some((it) => it.isChanging);
-    const isSettled =
-      !isChanging &&
-      peers.every(([, it]) => it.profile.basis === profile.basis) &&
-      (await inSlices(haveMutualViews(profiles)));
-    this.#unsettledSinceMs = isSettled ? null : (this.#unsettledSinceMs ?? performance.now());
-    if (
-      this.#unsettledSinceMs !== null &&
-      performance.now() - this.#unsettledSinceMs < (isChanging ? changingMs : settlingMs)
-    ) {
-      // Only a new difference has to wait.
-      if (haveEqualRules(profiles))
-        this.problems = this.problems.filter(({ code }) => code !== 'rules-differ');
-      this.#inputs = '';
-      return;
-    }
-    this.problems = [
+    const found = [
       ...(await this.#differences(profiles, status, this.#listings)),
       ...clockProblems([
         { id: node, minMs: clockMs, maxMs: clockMs },
         ...peers.map(([, it]) => it.clock),
       ]),
       ...[...profiles].flatMap(([id, { gaps }]) =>
-        gaps.slice(0, PROBLEMS_MAX).map((it) => incomplete(id, it)),
+        gaps.slice(0, PROBLEMS_MAX).map((it) => incomplete(id, it, 'unreadable')),
       ),
-      ...overdue.map((id) => incomplete(id, `it does not send its settings to ${node}`)),
     ];
-    this.#inputs = this.#listings.isComplete ? inputs : '';
+    const isComparable =
+      peers.every(([, it]) => it.profile.basis === profile.basis) &&
+      (await inSlices(haveMutualViews(profiles)));
+    const isSettling = this.#isSettling(profiles, isComparable);
+    if (isSettling) this.#takeInterim(found, profiles, isComparable);
+    else {
+      this.#found = found;
+      this.#compared = [...profiles.keys()].filter((id) => !profiles.get(id)!.isListing);
+    }
+    this.#inputs = !isSettling && this.#listings.isComplete ? inputs : '';
+  }
+
+  /** Whether a newer profile is about to follow. */
+  #isSettling(profiles: Profiles, isComparable: boolean): boolean {
+    const isChanging = [...profiles.values()].some((it) => it.isChanging || it.isListing);
+    if (isComparable && !isChanging) {
+      this.#unsettledSinceMs = null;
+      return false;
+    }
+    this.#unsettledSinceMs ??= performance.now();
+    return performance.now() - this.#unsettledSinceMs < (isChanging ? changingMs : settlingMs);
+  }
+
+  /** Profiles that are about to change can end a problem. A new one is not certain yet, so it only takes the result away. */
+  #takeInterim(found: readonly Problem[], profiles: Profiles, isComparable: boolean): void {
+    const isIn = (all: readonly Problem[], { code }: Problem): boolean =>
+      all.some((it) => it.code === code);
+    const risks = found.filter(
+      (it) => problemKinds[it.code as HealthCode].risksSessions && !isIn(this.#found, it),
+    );
+    const isListed = [...profiles.values()].every((it) => !it.isListing);
+    if (isListed) this.#found = this.#found.filter((it) => isIn(found, it));
+    if (isListed && risks.length === 0) this.#compared = [...profiles.keys()];
+    else if (risks.some((it) => isComparable || it.reason === 'unreadable')) this.#compared = [];
+    else this.#compared = this.#compared.filter((id) => profiles.has(id));
   }
 
   async #differences(
@@ -263,18 +299,4 @@ export class MemberComparison implements Comparison {
       this.#nat = { inputs, problems: natPortProblems(facts, gateways) };
     return this.#nat.problems;
   }
-}
-
-function haveEqualRules(profiles: Profiles): boolean {
-  const [first, ...others] = [...profiles.values()].map(({ tables }) => tables).filter(Boolean);
-  const isComplete = [...profiles.values()].every(({ gaps }) => gaps.length === 0);
-  return isComplete && others.length > 0 && others.every((it) => isDeepStrictEqual(it, first));
-}
-
-function incomplete(member: string, reason: string): Problem {
-  return problem(
-    'comparison-incomplete',
-    member,
-    `${member} could not be compared in full: ${reason.replace(/\.$/, '')}.`,
-  );
 }

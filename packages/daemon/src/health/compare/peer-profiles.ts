@@ -5,7 +5,6 @@ import type { ClockReading } from './value-differences.ts';
 
 /** Clocks drift without a change of the digest. */
 const refetchMs = 300_000;
-const overdueMs = 4_000;
 
 export interface MemberProfile {
   readonly profile: Profile;
@@ -18,17 +17,15 @@ export interface MemberProfile {
 export class PeerProfiles {
   readonly known = new Map<string, MemberProfile>();
   readonly #documents: Pick<PeerDocuments, 'fetch'>;
-  readonly #failingSinceMs = new Map<string, number>();
+  readonly #silent = new Set<string>();
 
   constructor(documents: Pick<PeerDocuments, 'fetch'>) {
     this.#documents = documents;
   }
 
-  /** The members that announce a profile and do not send it. */
-  get overdue(): readonly string[] {
-    return [...this.#failingSinceMs]
-      .filter(([, sinceMs]) => performance.now() - sinceMs > overdueMs)
-      .map(([id]) => id);
+  /** The members that announce a new profile and do not send it. */
+  get silent(): readonly string[] {
+    return [...this.#silent];
   }
 
   /** @param announced The digest of every other member; undefined if it is unreachable or runs an older release. */
@@ -43,20 +40,19 @@ export class PeerProfiles {
         known && known.digest === digest && performance.now() - known.atMs < refetchMs;
       return digest === undefined || (isCurrent && !isUrgent) ? [] : id;
     });
-    for (const id of this.#failingSinceMs.keys())
-      if (!due.includes(id)) this.#failingSinceMs.delete(id);
-    await Promise.all(due.map((id) => this.#fetch(id)));
+    for (const id of this.#silent) if (!due.includes(id)) this.#silent.delete(id);
+    await Promise.all(due.map((id) => this.#fetch(id, announced.get(id))));
   }
 
-  async #fetch(id: string): Promise<void> {
+  async #fetch(id: string, announced: string | undefined): Promise<void> {
     const startMs = performance.now();
     const answer = decodeProfile((await this.#documents.fetch(id, PROFILE_DOCUMENT)) ?? '');
     if (answer === null) {
-      this.#failingSinceMs.set(id, this.#failingSinceMs.get(id) ?? startMs);
+      if (this.known.get(id)?.digest !== announced) this.#silent.add(id);
       return;
     }
     const [{ profile, digest, wallClockMs }, atMs] = [answer, performance.now()];
-    this.#failingSinceMs.delete(id);
+    this.#silent.delete(id);
     this.known.set(id, {
       profile,
       digest,

@@ -46,6 +46,8 @@ export interface Profile {
   readonly forwarded: Forwarded | null;
   /** Its rules have just changed, and a newer profile will follow. */
   readonly isChanging: boolean;
+  /** Its rules, or a set that forwarded packets use, have no listing yet. */
+  readonly isListing: boolean;
   readonly blocklists: readonly string[];
   /** Of keepalived.conf. */
   readonly vips: readonly string[] | null;
@@ -70,6 +72,7 @@ export const emptyProfile: Profile = {
   sets: {},
   forwarded: null,
   isChanging: false,
+  isListing: false,
   blocklists: [],
   vips: null,
   interfaces: {},
@@ -80,6 +83,11 @@ export const emptyProfile: Profile = {
 
 /** Of each list in a profile. */
 const itemsMax = 2_048;
+
+/** For releases before 0.5.0. A witness has no helpers, and an ignored gap leaves no trace. */
+function awaitsFirstListing({ values, tables, gaps, ignore }: Profile): boolean {
+  return 'helpers' in values && tables === null && gaps.length + ignore.length === 0;
+}
 
 /** Reads the answer of another member. Values are kept whole, and become plain text where they are shown. @returns null if it is no profile */
 export function decodeProfile(
@@ -117,6 +125,7 @@ export function decodeProfile(
       sets: texts(it.sets),
       forwarded: it.forwarded ? forwarded(it.forwarded) : null,
       isChanging: it.isChanging === true,
+      isListing: Boolean(it.isListing ?? awaitsFirstListing(it)),
       blocklists: list(it.blocklists),
       vips: it.vips === null ? null : list(it.vips).flatMap((vip) => canonicalIp(vip) ?? []),
       interfaces: texts(it.interfaces),

@@ -20,6 +20,7 @@ export const differenceKinds = {
         causeReasons: ['no-nat'],
       },
     ],
+    check: 'members.ruleset',
   },
   'local-difference': {
     severity: 'warning',
@@ -40,6 +41,7 @@ export const differenceKinds = {
       'Rules depend on the set, and its elements are not replicated. After a failover these rules match other packets.',
     remedy: `Add the set to \`sets\` with \`raftwall config apply\`, or fill it on all firewalls. ${accept}`,
     risksSessions: true,
+    check: 'ruleset.dynamic-sets',
   },
   'blocklists-differ': {
     severity: 'warning',
@@ -47,6 +49,7 @@ export const differenceKinds = {
     cause: 'Rules drop the packets that match the set. After a failover these packets pass.',
     remedy: `Add the set to \`sets\` with \`raftwall config apply\`, or fill it on all firewalls. ${accept}`,
     risksSessions: false,
+    check: 'ruleset.dynamic-sets',
   },
   'vips-differ': {
     severity: 'error',
@@ -55,6 +58,7 @@ export const differenceKinds = {
       'That firewall does not take the address over, so flows that use it fail after a failover.',
     remedy: `List the same VIPs in keepalived.conf on all firewalls, and reload keepalived. ${accept}`,
     risksSessions: true,
+    check: 'members.vips',
   },
   'interfaces-differ': {
     severity: 'error',
@@ -63,6 +67,7 @@ export const differenceKinds = {
       'The rules name it as another firewall does, so they match other packets after a failover.',
     remedy: `Give it the same name on all firewalls, or put both names into the rules. ${accept}`,
     risksSessions: true,
+    check: 'members.vips',
   },
   'settings-differ': {
     severity: 'error',
@@ -72,6 +77,7 @@ export const differenceKinds = {
     remedy:
       'Set the same value on all members, and restart raftwalld on one at a time. For a cluster setting, `raftwall config apply` does that without a restart.',
     risksSessions: true,
+    check: 'members.config',
   },
   'sysctls-differ': {
     severity: 'warning',
@@ -89,6 +95,7 @@ export const differenceKinds = {
         causeReasons: ['no-forwarding'],
       },
     ],
+    check: 'members.sysctl',
   },
   'tunings-differ': {
     severity: 'warning',
@@ -97,6 +104,7 @@ export const differenceKinds = {
       'Sessions continue after a failover, with other limits, counters or logs. The default sizes depend on the memory.',
     remedy: `Set the same value on all firewalls, also in /etc/sysctl.d. ${accept}`,
     risksSessions: false,
+    check: 'members.sysctl',
   },
   'helpers-differ': {
     severity: 'warning',
@@ -104,6 +112,7 @@ export const differenceKinds = {
     cause: 'A firewall without the module creates such flows without their helper.',
     remedy: `Load the same modules on all firewalls, also in /etc/modules-load.d. ${accept}`,
     risksSessions: true,
+    check: 'members.helpers',
   },
   'comparison-incomplete': {
     severity: 'warning',
@@ -114,7 +123,15 @@ export const differenceKinds = {
       'Install the tool that the message names, or check the member link. To accept the gap, list the message in comparison.ignore.',
     risksSessions: true,
     follows: [{ codes: ['connection'], scope: 'same-member', effectReasons: ['not-sent'] }],
-    reasons: { pending: { isAwaited: true, showAfterMs: 9_000 } },
+    reasons: {
+      pending: {
+        isAwaited: true,
+        showAfterMs: 9_000,
+        remedy: 'Wait for the listing. Large rulesets and sets can take a minute.',
+      },
+      'not-sent': { showAfterMs: 3_000 },
+    },
+    check: 'members.ruleset',
   },
   'clock-offset': {
     severity: 'warning',
@@ -123,6 +140,7 @@ export const differenceKinds = {
       'Replication does not depend on them, but times in the logs and the failover history do not match.',
     remedy: 'Synchronize the clocks with NTP.',
     risksSessions: false,
+    check: 'members.clock',
   },
   'nat-ports-overlap': {
     severity: 'error',
@@ -133,6 +151,7 @@ export const differenceKinds = {
     remedy:
       'On each firewall, load the output of `raftwall nat-rules INTERFACE ADDRESS --source PREFIX` with `nft -f`, and remove the rules that it replaces.',
     risksSessions: false,
+    check: 'members.nat-ports',
   },
   'nat-ports-uncertain': {
     severity: 'warning',
@@ -143,5 +162,6 @@ export const differenceKinds = {
     remedy:
       'Check that each firewall has its own addresses or ports in these rules. The command `nat-rules` prints such rules.',
     risksSessions: false,
+    check: 'members.nat-ports',
   },
 } as const satisfies Record<string, ProblemKind>;
