@@ -120,7 +120,7 @@ export const differenceKinds = {
     cause:
       'Its rules or sets could not be listed, or it did not send them. A difference would not be found.',
     remedy:
-      'Install the tool that the message names, or check the member link. To accept the gap, list the message in comparison.ignore.',
+      'Install the tool that the message names, or check the member link. For options that no tool shows, give raftwalld CAP_NET_RAW, and keep native nftables rules out of the tables of iptables. To accept the gap, list the message in comparison.ignore.',
     risksSessions: true,
     follows: [{ codes: ['connection'], scope: 'same-member', effectReasons: ['not-sent'] }],
     reasons: {
@@ -130,6 +130,11 @@ export const differenceKinds = {
         remedy: 'Wait for the listing. Large rulesets and sets can take a minute.',
       },
       'not-sent': { showAfterMs: 3_000 },
+      'older-release': {
+        isAdvice: true,
+        risksSessions: false,
+        remedy: 'Upgrade all members. Until then, compare the output of `nft list ruleset`.',
+      },
     },
     check: 'members.ruleset',
   },
