@@ -193,7 +193,9 @@ describe('layers', () => {
       ({ package: name, imports }) =>
         name === '@raftwall/cli' &&
         imports.some((it) =>
-          /^@raftwall\/daemon(?!\/(config|setup|keepalived-conf|host-checks|internal)$)/.test(it),
+          /^@raftwall\/daemon(?!\/(config|setup|keepalived-conf|host-checks|internal(\/health)?)$)/.test(
+            it,
+          ),
         ),
     );
     expect(wrong.map(({ path }) => path)).toEqual([]);
@@ -237,7 +239,7 @@ describe('layers', () => {
     expect(module?.imports).toEqual([]);
     const wrong = files.filter(
       ({ path, imports }) =>
-        /^packages\/daemon\/src\/(config|host-checks)\//.test(path) &&
+        /^packages\/daemon\/src\/(config|health\/(host|config|kernel|ruleset))\//.test(path) &&
         imports.includes('@raftwall/netlink'),
     );
     expect(wrong.map(({ path }) => path)).toEqual([]);

@@ -1,14 +1,8 @@
-import type { Coverage, NodeStatus } from '@raftwall/admin-api/client';
-import { error, type Finding, orOk, warning } from '@raftwall/daemon/host-checks';
+import type { NodeStatus } from '@raftwall/admin-api/client';
+import { type Finding, orOk } from '@raftwall/daemon/host-checks';
+import { failed, unintendedReasons } from '@raftwall/daemon/internal/health';
 import { classText, coverageText } from '../output/coverage-text.ts';
 import { flowLine } from '../output/flow-line.ts';
-
-/** Nobody chooses these. The other reasons come from the filter, which may be meant. */
-const errors: ReadonlySet<Coverage['classes'][number]['reason']> = new Set([
-  'nat-to-firewall',
-  'no-group',
-  'table-full',
-]);
 
 /** The forwarded flows of the active kernels that would not survive a failover. */
 export function coverageChecks({ coverage, active, health, trial }: NodeStatus): Finding[] {
@@ -18,12 +12,16 @@ export function coverageChecks({ coverage, active, health, trial }: NodeStatus):
     const trouble = {
       found: active === null ? 'no node is active' : `${active} has not reported its coverage`,
       meaning: 'it is not known which flows would survive a failover',
-      remedy: 'run doctor again when a node of this version is active',
+      remedy:
+        'start keepalived and this release of raftwalld on the firewall that should be active',
     };
-    return [warning('coverage.flows', { ...trouble, code: 'check-skipped' })];
+    return [failed('check-skipped', 'coverage', trouble)];
   }
+  // The daemon has judged whether the unintended classes together are a risk.
+  const judged =
+    health?.problems.find(({ code }) => code === 'flows-not-replicated')?.reason ?? null;
   const troubles = coverage.classes.map((it) =>
-    (errors.has(it.reason) ? error : warning)('coverage.flows', {
+    failed('flows-not-replicated', unintendedReasons.includes(it.reason) ? judged : 'tolerated', {
       found: `${classText(it)}, for example: ${flowLine(it.example)}`,
       meaning: `${it.cause} A failover loses these flows.`,
       remedy: it.remedy,

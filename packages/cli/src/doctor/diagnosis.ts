@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import {
   type AdminClient,
   type NodeStatus,
@@ -12,26 +13,8 @@ import {
   parseConfig,
   withSettingsCopy,
 } from '@raftwall/daemon/config';
-import {
-  certificateChecks,
-  codeOf,
-  configWarning,
-  conntrackdChecks,
-  error,
-  type Finding,
-  grantedBufferChecks,
-  type Host,
-  keepalivedChecks,
-  keepalivedRealtimeChecks,
-  keepalivedUserChecks,
-  kernelChecks,
-  ok,
-  rulesetChecks,
-  selinuxChecks,
-  siteOf,
-  warning,
-  withOneIpvsFinding,
-} from '@raftwall/daemon/host-checks';
+import { type Finding, grantedBufferChecks, type Host, ok } from '@raftwall/daemon/host-checks';
+import { checkOnce, failed } from '@raftwall/daemon/internal/health';
 import {
   type KeepalivedConf,
   KeepalivedConfError,
@@ -39,7 +22,7 @@ import {
 } from '@raftwall/daemon/keepalived-conf';
 import { isNotSetUp, SET_UP } from '../advice.ts';
 import { coverageChecks } from './coverage-checks.ts';
-import { healthChecks } from './health-checks.ts';
+import { hasUnexplainedRisk, withHealth } from './health-checks.ts';
 import { surveyChecks } from './member-checks.ts';
 
 export interface DiagnosisOptions {
@@ -53,7 +36,14 @@ export interface DiagnosisDependencies {
   readonly host: Host;
   /** The daemon to ask, once its configuration is known. */
   readonly clientFor: (config: LoadedConfig['config'] | null) => AdminClient;
+  readonly pause?: Pause;
 }
+
+type Pause = (ms: number) => Promise<void>;
+
+/** No alarm waits longer. */
+const alarmWaitMsMax = 10_000;
+const pollMs = 200;
 
 /**
  * Looks at everything that can be looked at from here. Each part needs as little as it can: what the files say is checked without
@@ -61,41 +51,26 @@ export interface DiagnosisDependencies {
  */
 export async function diagnose(
   options: DiagnosisOptions,
-  { host, clientFor }: DiagnosisDependencies,
+  { host, clientFor, pause = sleep }: DiagnosisDependencies,
 ): Promise<readonly Finding[]> {
   const { loaded, findings } = await readConfig(options.configFile, host);
   const config = loaded?.config ?? null;
-  const isWitness = config?.node.witness === true;
-  const daemon = await daemonChecks(clientFor(config));
-  const isNew = config === null && daemon.status === null && isNotSetUp(options.configFile);
-  const local = [
-    ...(isNew ? [notSetUp(options.configFile)] : findings),
-    ...(config === null ? [] : await certificateChecks(host, config)),
-    ...(isWitness
-      ? []
-      : withOneIpvsFinding(await machineChecks(options, host, config, daemon.status))),
-  ].map(withCode);
-  if (isNew) return local;
-  const own = daemon.status?.health?.problems.filter(({ member }) => member === config?.node.id);
-  // The daemon makes the same checks. Its report is kept if it is worse than the local finding.
-  const isRepeated = ({ check, code, severity, found }: Finding): boolean =>
-    check === 'daemon.health' &&
-    own?.some(({ message }) => message === found) === true &&
-    local.some((it) => it.code === code && (it.severity === 'error' || severity !== 'error'));
-  return [...local, ...daemon.findings.filter((it) => !isRepeated(it)).map(withCode)];
+  const { status, findings: ofDaemon } = await daemonChecks(clientFor(config), pause);
+  const { conf, findings: ofKeepalived } = readKeepalived(options, config);
+  const ofHost = await checkOnce({ config, conf, status }, host);
+  if (config === null && status === null && isNotSetUp(options.configFile)) {
+    return [notSetUp(options.configFile), ...ofHost];
+  }
+  const all = [...findings, ...ofKeepalived, ...ofHost, ...ofDaemon];
+  return status === null ? all : withHealth(all, status, config?.node.id);
 }
 
 function notSetUp(file: string): Finding {
-  return error('config.file', {
+  return failed('config-invalid', 'raftwall', {
     found: `${file} does not exist, and raftwalld does not answer`,
     meaning: 'this machine is not set up, unless the file is elsewhere (--config)',
     remedy: SET_UP,
   });
-}
-
-function withCode(finding: Finding): Finding {
-  const code = codeOf(finding);
-  return code === undefined ? finding : { ...finding, code };
 }
 
 async function readConfig(
@@ -109,16 +84,15 @@ async function readConfig(
       meaning: 'the configurations of raftwalld and keepalived were not compared',
       remedy: 'give its path with --config, and run doctor as root',
     };
-    return { loaded: null, findings: [error('config.file', trouble)] };
+    return { loaded: null, findings: [failed('config-invalid', 'raftwall', trouble)] };
   }
   try {
     const loaded = await withSettingsCopy(parseConfig(text));
-    const warnings = loaded.warnings.map(configWarning);
-    return { loaded, findings: [ok('config.file', `${file} is valid`), ...warnings] };
+    return { loaded, findings: [ok('config.file', `${file} is valid`)] };
   } catch (cause) {
     if (!(cause instanceof ConfigError)) throw cause;
     const findings = cause.faults.map((fault) =>
-      error('config.file', {
+      failed('config-invalid', 'raftwall', {
         found: formatFault(fault),
         meaning: 'raftwalld does not start with it',
         remedy: `fix ${file}, and check it with raftwalld --check`,
@@ -128,43 +102,13 @@ async function readConfig(
   }
 }
 
-async function machineChecks(
-  options: DiagnosisOptions,
-  host: Host,
-  config: LoadedConfig['config'] | null,
-  status: NodeStatus | null,
-): Promise<Finding[]> {
-  const vrrp = config === null ? null : await vrrpChecks(options, host, config, status);
-  const { elsewhere } = siteOf(status, vrrp?.conf ?? null);
-  return [
-    ...(await kernelChecks(host, config)),
-    ...(await rulesetChecks(host, config && { config, elsewhere })),
-    ...(vrrp?.findings ?? []),
-    ...(config === null ? [] : await conntrackdChecks(host, config)),
-  ];
-}
-
-async function vrrpChecks(
+function readKeepalived(
   { keepalivedFile, keepalivedId }: DiagnosisOptions,
-  host: Host,
-  config: LoadedConfig['config'],
-  status: NodeStatus | null,
-): Promise<{ readonly findings: readonly Finding[]; readonly conf: KeepalivedConf | null }> {
-  if (config.vrrp === null) return { findings: [], conf: null };
+  config: LoadedConfig['config'] | null,
+): { readonly findings: readonly Finding[]; readonly conf: KeepalivedConf | null } {
+  if (!config?.vrrp || config.node.witness) return { findings: [], conf: null };
   try {
-    const conf = readKeepalivedConf(keepalivedFile, keepalivedId);
-    // A trial leaves keepalived.conf without raftwall's lines.
-    if (!config.kernel.apply) return { findings: [], conf };
-    const findings = [
-      ...keepalivedChecks(conf, config, siteOf(status, conf).arePrioritiesKnown),
-      ...(await keepalivedRealtimeChecks(conf, host)),
-      ...(await keepalivedUserChecks(conf, config.vrrp, host)),
-      ...(await selinuxChecks(
-        [config.vrrp.fifo, ...config.vrrp.groups.map((it) => it.trackFile)],
-        host,
-      )),
-    ];
-    return { findings, conf };
+    return { findings: [], conf: readKeepalivedConf(keepalivedFile, keepalivedId) };
   } catch (cause) {
     if (!(cause instanceof KeepalivedConfError)) throw cause;
     const trouble = {
@@ -172,20 +116,20 @@ async function vrrpChecks(
       meaning: 'the configurations of raftwalld and keepalived were not compared',
       remedy: 'fix the file or give its path with --keepalived, and run doctor as root',
     };
-    return { findings: [error('keepalived.file', trouble)], conf: null };
+    return { findings: [failed('config-invalid', 'keepalived', trouble)], conf: null };
   }
 }
 
 async function daemonChecks(
   client: AdminClient,
+  pause: Pause,
 ): Promise<{ readonly findings: readonly Finding[]; readonly status: NodeStatus | null }> {
   try {
     // A survey makes the active nodes count their flows again, so the status is read after it.
     const report = (await client.status()).quorum ? await survey(client) : null;
-    const status = await client.status();
+    const status = await explainedStatus(client, pause);
     const findings = [
       ok('daemon.reachable', `raftwalld of ${status.node} answers (version ${status.version})`),
-      ...healthChecks(status),
       ...coverageChecks(status),
       ...surveyFindings(report, status),
     ];
@@ -197,7 +141,17 @@ async function daemonChecks(
       meaning: 'raftwalld is not running or not reachable, so only this firewall was checked',
       remedy: 'systemctl start raftwalld, or give its socket with --socket',
     };
-    return { findings: [error('daemon.reachable', trouble)], status: null };
+    return { findings: [failed('daemon-unreachable', null, trouble)], status: null };
+  }
+}
+
+/** The verdict turns before the alarm names its cause, so this waits for the cause, or for the risk to pass. */
+async function explainedStatus(client: AdminClient, pause: Pause): Promise<NodeStatus> {
+  for (let waitedMs = 0; ; waitedMs += pollMs) {
+    const status = await client.status();
+    const isPending = status.members.length > 1 && hasUnexplainedRisk(status);
+    if (!isPending || waitedMs >= alarmWaitMsMax) return status;
+    await pause(pollMs);
   }
 }
 
@@ -206,9 +160,9 @@ function surveyFindings(report: SurveyReport | null, status: NodeStatus): Findin
   const trouble = {
     found: 'the settings of the members could not be collected',
     meaning: 'they were not compared',
-    remedy: 'run doctor again when the cluster has a quorum',
+    remedy: 'start raftwalld on a majority of the members, and check the member link',
   };
-  return [warning('members.survey', trouble)];
+  return [failed('check-skipped', 'survey', trouble)];
 }
 
 /** Null if it is refused: without a quorum, or by a daemon that does not know the question. */

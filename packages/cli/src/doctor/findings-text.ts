@@ -1,4 +1,5 @@
-import { checkCodes, type Finding, type Severity } from '@raftwall/daemon/host-checks';
+import type { Finding, Severity } from '@raftwall/daemon/host-checks';
+import { rowOf } from '@raftwall/daemon/internal/health';
 import { type Style, styled, type Terminal } from '../terminal.ts';
 
 const styles: Readonly<Record<Severity, Style>> = { ok: 'good', warning: 'warn', error: 'bad' };
@@ -18,13 +19,11 @@ export function findingsText(
   return sorted.map((finding) => findingText(finding, terminal)).join('') + summary;
 }
 
-function findingText(
-  { check, code, severity, found, meaning, remedy }: Finding,
-  terminal: Pick<Terminal, 'isInteractive'>,
-): string {
+function findingText(finding: Finding, terminal: Pick<Terminal, 'isInteractive'>): string {
+  const { check, code, severity, found, meaning, remedy } = finding;
   const head = `${styled(terminal, styles[severity], severity.padEnd(7))}  ${check}: ${found}${code ? ` [${code}]` : ''}\n`;
-  if (severity === 'ok') return head;
-  const label = code && !(check in checkCodes) ? 'cause:  ' : 'meaning:';
+  if (severity === 'ok' || code === 'change-in-progress') return head;
+  const label = code && rowOf({ ...finding, code }).localCheck !== check ? 'cause:  ' : 'meaning:';
   return `${head}${indent}${label} ${meaning}\n${indent}remedy:  ${remedy}\n`;
 }
 

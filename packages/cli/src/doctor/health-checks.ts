@@ -1,44 +1,81 @@
 import type { HealthProblem, NodeStatus } from '@raftwall/admin-api/client';
-import { error, type Finding, ok, warning } from '@raftwall/daemon/host-checks';
-import { comparisonChecks } from './member-checks.ts';
+import { type Finding, ok } from '@raftwall/daemon/host-checks';
+import { checkOf, failed, rowOf } from '@raftwall/daemon/internal/health';
 
-/** The check under which a problem is listed, by its code. These names are older than the codes, and scripts may use them. */
-const checks: readonly (readonly [code: RegExp, check: string])[] = [
-  [/^not-ready$/, 'daemon.ready'],
-  [/^no-quorum$/, 'daemon.quorum'],
-  [/^split-brain$/, 'daemon.split-vip'],
-  [/^tables-differ$/, 'daemon.tables'],
-  [/^two-voters$/, 'cluster.voters'],
-  [/^table-/, 'cluster.table-limit'],
-  [/^(member|cluster-name)-/, 'cluster.members'],
-  [/^no-standby$/, 'coverage.standby'],
-];
+/**
+ * Joins the findings of `doctor` with the health of the daemon. A fact that both have is listed once, in the words of `doctor`.
+ * A fact that a planned change explains is left to the line of that change.
+ *
+ * @param node The member whose machine was checked.
+ */
+export function withHealth(
+  findings: readonly Finding[],
+  status: NodeStatus,
+  node: string | undefined,
+): Finding[] {
+  if (status.health === undefined) return [...findings, olderDaemon(status)];
+  const { problems } = status.health;
+  const inProgress = problems.filter((it) => it.inProgress);
+  const kept = findings.filter((finding) => !inProgress.some((it) => isSame(it, finding, node)));
+  const added = problems.filter(
+    (problem) => !problem.inProgress && !kept.some((it) => isSame(problem, it, node)),
+  );
+  const passed = passedChecks(status).filter(
+    ({ check }) => !problems.some((it) => checkOf(it) === check),
+  );
+  return [...kept, ...passed, ...added.map(findingOf), ...verdictChecks(status)];
+}
 
-/** The problems that the daemon reports, in its own words, and a line for each main check that has none. */
-export function healthChecks(status: NodeStatus): Finding[] {
-  const { health, node, witness, ready, members, flows, flowsMax } = status;
-  if (health === undefined) return [olderDaemon(status)];
-  // The coverage check lists each class of such flows.
-  const found = health.problems
-    .filter(({ code }) => code !== 'flows-not-replicated')
-    .map(findingOf);
+/** Sessions are not protected, and neither a problem, a planned change nor a trial gives the reason. */
+export function hasUnexplainedRisk({ health, trial }: NodeStatus): boolean {
+  if (health?.sessionsSafe !== false || trial || health.planned !== undefined) return false;
+  return !health.problems.some((it) => rowOf(it).risksSessions);
+}
+
+/** A problem without a reason stands for every reason of its code, unless it has a check of its own. */
+function isSame(problem: HealthProblem, finding: Finding, node: string | undefined): boolean {
+  if (problem.code !== finding.code || ![node, null].includes(problem.member)) return false;
+  if (problem.reason !== undefined) return problem.reason === finding.reason;
+  return [undefined, finding.check].includes(rowOf(problem).check);
+}
+
+/** From the status itself, because the alarm of a problem may still wait. */
+function passedChecks({
+  node,
+  witness,
+  ready,
+  quorum,
+  members,
+  flows,
+  flowsMax,
+}: NodeStatus): Finding[] {
   const voters = members.filter(({ role }) => role !== 'learner').length;
-  const passed = [
+  return [
     ...(ready || witness
       ? [ok('daemon.ready', `${node} is ${witness ? 'a witness' : 'ready'}`)]
       : []),
-    ok('daemon.quorum', 'a majority of the members is reachable'),
+    ...(quorum ? [ok('daemon.quorum', 'a majority of the members is reachable')] : []),
     ok('cluster.members', `${members.length} members, ${voters} voters`),
     ok('cluster.table-limit', `the table has ${flows} of at most ${flowsMax} flows`),
   ];
-  return [...passed.filter(({ check }) => !found.some((it) => it.check === check)), ...found];
 }
 
-function findingOf({ code, severity, message, cause, remedy }: HealthProblem): Finding {
-  const check =
-    [...checks, ...comparisonChecks].find(([pattern]) => pattern.test(code))?.[1] ??
-    'daemon.health';
-  return { check, code, severity, found: message, meaning: cause, remedy };
+function verdictChecks(status: NodeStatus): Finding[] {
+  const { planned, sessionsSafe, summary = '' } = status.health ?? {};
+  if (planned !== undefined) {
+    const verdict = `Sessions are ${sessionsSafe ? '' : 'not '}protected meanwhile.`;
+    const found = [...planned.map(({ message }) => message), verdict].join(' ');
+    return [failed('change-in-progress', null, { found })];
+  }
+  return hasUnexplainedRisk(status)
+    ? [failed('sessions-unprotected', null, { found: summary })]
+    : [];
+}
+
+function findingOf(problem: HealthProblem): Finding {
+  const { code, reason, severity, message, cause, remedy } = problem;
+  const fact = { code, ...(reason !== undefined && { reason }) };
+  return { check: checkOf(problem), ...fact, severity, found: message, meaning: cause, remedy };
 }
 
 /** The package was upgraded, and the daemon has not been restarted. */
@@ -48,8 +85,7 @@ function olderDaemon({ version, ready, witness, quorum, notReadyReason }: NodeSt
       ? null
       : `is not ready: ${notReadyReason}`
     : 'has no quorum';
-  return (state === null ? warning : error)('daemon.health', {
-    code: 'check-skipped',
+  return failed('check-skipped', state === null ? 'older-daemon' : 'older-daemon-not-ready', {
     found: `raftwalld ${version} ${state ?? 'does not report its health'}`,
     meaning:
       'the running daemon is older than this command, so the cluster was checked only in part',

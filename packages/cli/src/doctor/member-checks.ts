@@ -1,20 +1,16 @@
 import type { NodeStatus, SurveyReport } from '@raftwall/admin-api/client';
-import { type Finding, ok, orOk, warning } from '@raftwall/daemon/host-checks';
+import { type Finding, ok, orOk } from '@raftwall/daemon/host-checks';
+import { checkOf, failed } from '@raftwall/daemon/internal/health';
 
-/** The check under which each result of the daemon's comparison is listed, and the prefix of its host facts. */
-export const comparisonChecks: readonly (readonly [
-  code: RegExp,
-  check: string,
-  prefix?: string,
-])[] = [
-  [/^settings-differ$/, 'members.config', 'config '],
-  [/^(sysctls|tunings)-differ$/, 'members.sysctl', 'sysctl '],
-  [/^(rules-differ|comparison-incomplete)$/, 'members.ruleset', 'ruleset '],
-  [/^helpers-differ$/, 'members.helpers', 'helpers'],
-  [/^(sets|blocklists)-differ$/, 'ruleset.dynamic-sets'],
-  [/^(vips|interfaces)-differ$/, 'members.vips'],
-  [/^clock-offset$/, 'members.clock'],
-  [/^nat-ports-/, 'members.nat-ports'],
+/** The comparisons that get a line when they pass, each with the prefix of the host facts that it counts. */
+const comparisons: readonly (readonly [check: string, prefix?: string])[] = [
+  ['members.config', 'config '],
+  ['members.sysctl', 'sysctl '],
+  ['members.ruleset', 'ruleset '],
+  ['members.helpers', 'helpers'],
+  ['members.vips'],
+  ['members.clock'],
+  ['members.nat-ports'],
 ];
 
 /** Which members were compared, and a line for each comparison without a problem. The problems are part of the health. */
@@ -24,7 +20,7 @@ export function surveyChecks({ nodes }: SurveyReport, { health, members }: NodeS
   const silent = nodes
     .filter(({ node, answered }) => !answered || isOlder(node))
     .map(({ node, answered }) =>
-      warning('members.survey', {
+      failed('check-skipped', 'survey', {
         found: answered ? `${node} runs an older release` : `${node} did not report its settings`,
         meaning: 'it was not compared',
         remedy: `check that raftwalld runs on ${node}, in the same version`,
@@ -37,12 +33,9 @@ export function surveyChecks({ nodes }: SurveyReport, { health, members }: NodeS
       ? ' for forwarded traffic'
       : '';
   // A daemon that does not know whether sessions are safe compares nothing.
-  const passed = (health?.sessionsSafe === undefined ? [] : comparisonChecks)
-    .filter(
-      ([pattern, check]) =>
-        check.startsWith('members.') && !health?.problems.some(({ code }) => pattern.test(code)),
-    )
-    .map(([, check, prefix]) =>
+  const passed = (health?.sessionsSafe === undefined ? [] : comparisons)
+    .filter(([check]) => !health?.problems.some((it) => checkOf(it) === check))
+    .map(([check, prefix]) =>
       ok(
         check,
         prefix === undefined

@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { AdminClient, SurveyReport } from '@raftwall/admin-api/client';
+import type { AdminClient, NodeStatus, SurveyReport } from '@raftwall/admin-api/client';
 import type { Finding, Host } from '@raftwall/daemon/host-checks';
 import { sampleCoverage, sampleStatus } from '../../../admin-api/test/fixtures/fake-node.ts';
 import { diagnose } from '../../src/doctor/diagnosis.ts';
@@ -61,6 +61,8 @@ export interface Patient {
   readonly status?: Parameters<typeof sampleStatus>[0] | Error;
   /** What the daemon has found on its machine. */
   readonly problems?: Parameters<typeof sampleStatus>[1];
+  /** Changes the health, at each reading of the status. */
+  readonly health?: () => Partial<NodeStatus['health']>;
   /** The daemon is of release 0.1.0. */
   readonly isOlder?: boolean;
   readonly survey?: Partial<SurveyReport> | Error;
@@ -71,6 +73,10 @@ export const allReachable = sampleStatus().members.map((it) => ({
   ...it,
   reachable: true,
   ready: true,
+  ...(it.id !== 'fw1' && {
+    proof: { state: 'fresh', ageMs: 1, delayMs: 1, failure: null } as const,
+  }),
+  lastContactMs: 0,
 }));
 
 const sysctlsOf = (changed: Patient['sysctls'] = {}): NonNullable<Patient['sysctls']> => ({
@@ -120,7 +126,13 @@ function hostOf(patient: Patient): Host {
   };
 }
 
-function clientOf({ status = {}, survey = {}, problems, isOlder }: Patient): AdminClient {
+function clientOf({
+  status = {},
+  survey = {},
+  problems,
+  isOlder,
+  health: changes,
+}: Patient): AdminClient {
   const client: Pick<AdminClient, 'status' | 'survey'> = {
     status: async () => {
       if (status instanceof Error) throw status;
@@ -129,7 +141,7 @@ function clientOf({ status = {}, survey = {}, problems, isOlder }: Patient): Adm
         { members: allReachable, coverage, ...status },
         problems,
       );
-      return isOlder ? rest : { ...rest, health: health! };
+      return isOlder ? rest : { ...rest, health: { ...health!, ...changes?.() } };
     },
     survey: async () => {
       if (survey instanceof Error) throw survey;
@@ -145,5 +157,9 @@ export async function examine(patient: Patient): Promise<readonly Finding[]> {
   const main = keepalived(deployed(mode));
   const keepalivedFile = join(directoryWith(main === null ? {} : { main }), 'main');
   const files = { configFile: '/config', keepalivedFile };
-  return diagnose(files, { host: hostOf(patient), clientFor: () => clientOf(patient) });
+  return diagnose(files, {
+    host: hostOf(patient),
+    clientFor: () => clientOf(patient),
+    pause: async () => {},
+  });
 }

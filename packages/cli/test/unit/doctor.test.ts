@@ -189,7 +189,11 @@ describe('doctor', () => {
       { status: { members: allReachable.map((it) => ({ ...it, ready: it.id === 'fw1' })) } },
       ['error coverage.standby', 'warning cluster.members', 'warning cluster.members'],
     ],
-    ['unknown coverage', { status: { coverage: null } }, ['warning coverage.flows']],
+    [
+      'unknown coverage',
+      { status: { coverage: null } },
+      ['warning cluster.sessions', 'warning coverage.flows'],
+    ],
     ['no rules', { iptables: '' }, ['error ruleset.tracking']],
     ['no tools', { iptables: null, nft: null }, ['warning ruleset.read']],
 
@@ -198,7 +202,7 @@ describe('doctor', () => {
     [
       'an address that keepalived lacks',
       keepalived(/ +192\.168\.1\.100.*\n/, ''),
-      ['error keepalived.virtual-addresses'],
+      ['warning keepalived.virtual-addresses'],
       /192\.168\.1\.100 is in cluster\.virtualAddresses/,
     ],
     [
@@ -257,7 +261,7 @@ describe('doctor', () => {
       ['error keepalived.script-user'],
       /runs as nobody, who cannot enter/,
     ],
-    ['another fifo', keepalived('/fifo', '/pipe'), ['error keepalived.fifo']],
+    ['another fifo', keepalived('/fifo', '/pipe'), ['warning keepalived.fifo']],
     [
       'another group',
       keepalived('vrrp_sync_group G1', 'vrrp_sync_group G2'),
@@ -651,8 +655,8 @@ describe('doctor', () => {
     });
     expect(found.sort()).toEqual([
       'error daemon.reachable',
-      'error keepalived.fifo',
       'error kernel.events',
+      'warning keepalived.fifo',
     ]);
   });
 

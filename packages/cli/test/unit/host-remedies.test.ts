@@ -39,9 +39,9 @@ async function troublesOf(settings: Settings): Promise<readonly Finding[]> {
 }
 
 function effectOf(remedy: string): Settings {
-  if (/^modprobe nf_conntrack\b/.test(remedy)) return { [max]: healthy[max] };
-  if (/^timedatectl set-ntp true\b/.test(remedy)) return { ntp: 'yes' };
-  const [, name = '', value = ''] = /^sysctl -w (\S+)=(\d+)/.exec(remedy) ?? [];
+  if (/^run `modprobe nf_conntrack\b/.test(remedy)) return { [max]: healthy[max] };
+  if (/^run `timedatectl set-ntp true\b/.test(remedy)) return { ntp: 'yes' };
+  const [, name = '', value = ''] = /^run `sysctl -w (\S+)=(\d+)/.exec(remedy) ?? [];
   return { [name]: value };
 }
 

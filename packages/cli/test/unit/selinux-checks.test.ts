@@ -28,17 +28,19 @@ it.each([
   ['no SELinux', null, {}, []],
   ['all labeled', '1', labeled, ['ok']],
   ['no files yet', '1', { [directory]: own }, ['ok']],
-  ['no directory', '1', {}, ['warning']],
-  ['permissive', '0', { ...labeled, [fifo]: 'var_lib_t' }, ['warning']],
-  ['keepalived stopped', '1', { [directory]: 'var_lib_t' }, ['error']],
+  ['no directory', '1', {}, ['check-skipped']],
+  ['permissive', '0', { ...labeled, [fifo]: 'var_lib_t' }, ['selinux-label']],
+  ['keepalived stopped', '1', { [directory]: 'var_lib_t' }, ['selinux-label']],
   ['keepalived not confined', '1', { [directory]: 'var_lib_t', keepalived: 'initrc_t' }, ['ok']],
-])('H14 %s', async (_, enforce, types, severities) => {
-  expect((await check(enforce, types)).map(({ severity }) => severity)).toEqual(severities);
+])('H14 %s', async (_, enforce, types, results) => {
+  expect((await check(enforce, types)).map(({ code, severity }) => code ?? severity)).toEqual(
+    results,
+  );
 });
 
 it.each([directory, fifo, ready])('H14 names %s if it has another type', async (path) => {
   expect(await check('1', { ...labeled, [path]: 'var_lib_t' })).toMatchObject([
-    { severity: 'error', found: `the SELinux type must be ${own}, but ${path} has var_lib_t` },
+    { code: 'selinux-label', found: `the SELinux type must be ${own}, but ${path} has var_lib_t` },
   ]);
 });
 

@@ -2,10 +2,16 @@ import { parseConfig } from './config-file.ts';
 import type { Fault } from './fault.ts';
 import { withSections } from './settings.ts';
 import { parseSettingsFile } from './settings-file.ts';
-import { warningsOf } from './warnings.ts';
+import { configWarnings, warningsOf } from './warnings.ts';
 
 /** The functions whose time grows with the size of a configuration. They take and return plain data. */
-const configJobs = { parseConfig, parseSettingsFile, withSections, warningsOf } as const;
+const configJobs = {
+  parseConfig,
+  parseSettingsFile,
+  withSections,
+  warningsOf,
+  configWarnings,
+} as const;
 
 export type ConfigJobs = typeof configJobs;
 

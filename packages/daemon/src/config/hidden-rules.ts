@@ -1,13 +1,18 @@
 import type { FlowMatch } from '@raftwall/replicator';
 import { overlap, type Prefix, parsePrefixes } from './ip.ts';
 import type { ReplicationRule } from './replication-options.ts';
+import type { ConfigWarning } from './warning-text.ts';
 
 /** Warns of each replication rule whose flows all match one earlier rule with another mode. */
-export function hiddenRuleWarnings(rules: readonly ReplicationRule[]): string[] {
+export function hiddenRuleWarnings(rules: readonly ReplicationRule[]): ConfigWarning[] {
   return rules.flatMap(({ match, mode }, index) => {
     const earlier = rules.slice(0, index).findIndex((it) => contains(it.match, match));
     if (earlier === -1 || rules[earlier]!.mode === mode) return [];
-    return `replication.rules[${index}] (mode ${mode}) never applies: replication.rules[${earlier}] matches its flows first; move it before that rule`;
+    return {
+      found: `replication.rules[${index}] (mode ${mode}) never applies`,
+      meaning: `replication.rules[${earlier}] matches its flows first`,
+      remedy: 'move it before that rule',
+    };
   });
 }
 

@@ -4,9 +4,14 @@ import { hiddenRuleWarnings } from './hidden-rules.ts';
 import { overlap, parsePrefix, parsePrefixes } from './ip.ts';
 import type { DaemonConfig } from './options.ts';
 import { ADVERT_INTERVAL_MS_DEFAULT } from './vrrp-options.ts';
+import { type ConfigWarning, warningText } from './warning-text.ts';
 
 /** What is allowed and yet likely to disappoint; one sentence each. */
 export function warningsOf(config: DaemonConfig): string[] {
+  return configWarnings(config).map(warningText);
+}
+
+export function configWarnings(config: DaemonConfig): ConfigWarning[] {
   return [
     ...voterWarnings(config),
     ...witnessWarnings(config),
@@ -20,42 +25,64 @@ export function warningsOf(config: DaemonConfig): string[] {
   ];
 }
 
-function voterWarnings({ cluster, node, peers, vrrp }: DaemonConfig): string[] {
-  const warnings: string[] = [];
+function voterWarnings({ cluster, node, peers, vrrp }: DaemonConfig): ConfigWarning[] {
+  const warnings: ConfigWarning[] = [];
   if (cluster.members.length === 2 && !node.join && vrrp?.mode !== 'follow') {
-    warnings.push(
-      'cluster.members has two voters: no leader is elected if either fails; use vrrp.mode follow, or add a witness',
-    );
+    warnings.push({
+      found: 'cluster.members has two voters',
+      meaning: 'no leader is elected if either fails',
+      remedy: 'use vrrp.mode follow, or add a witness',
+    });
   }
   if (peers.insecure && cluster.members.length > 1) {
-    warnings.push(
-      'peers.insecure is true: anyone who can reach the peer port can read and write the flow table; use tls unless the link is private',
-    );
+    warnings.push({
+      found: 'peers.insecure is true',
+      meaning: 'anyone who can reach the peer port can read and write the flow table',
+      remedy: 'use tls unless the link is private',
+    });
   }
   return warnings;
 }
 
-function steeringWarnings({ steering, replication }: DaemonConfig): string[] {
+function steeringWarnings({ steering, replication }: DaemonConfig): ConfigWarning[] {
   if (!steering || !replication) return [];
   const modes = [replication.default, ...replication.rules.map(({ mode }) => mode)];
   return [
     ...(modes.includes('delayed')
-      ? ['the replication mode delayed acts as async with steering']
+      ? [
+          {
+            found: 'the replication mode delayed acts as async with steering',
+            remedy: 'use async or none instead',
+          },
+        ]
       : []),
     ...(replication.asymmetric
-      ? ['replication.asymmetric only slows steering down: remove it when all firewalls steer']
+      ? [
+          {
+            found: 'replication.asymmetric only slows steering down',
+            remedy: 'remove it when all firewalls steer',
+          },
+        ]
       : []),
   ];
 }
 
-function witnessWarnings({ cluster, node, vrrp }: DaemonConfig): string[] {
+function witnessWarnings({ cluster, node, vrrp }: DaemonConfig): ConfigWarning[] {
   if (!node.witness) return [];
-  const warnings: string[] = [];
+  const warnings: ConfigWarning[] = [];
   if (cluster.members.length === 1 && !node.join) {
-    warnings.push('node.witness is true on the only member: no node can carry traffic');
+    warnings.push({
+      found: 'node.witness is true on the only member',
+      meaning: 'no node can carry traffic',
+      remedy: 'add a firewall to cluster.members',
+    });
   }
   if (vrrp !== null) {
-    warnings.push('vrrp is ignored: a witness carries no traffic');
+    warnings.push({
+      found: 'vrrp is ignored',
+      meaning: 'a witness carries no traffic',
+      remedy: 'remove the section',
+    });
   }
   return warnings;
 }
@@ -68,24 +95,32 @@ export function ignoringPrefix({ capture }: DaemonConfig, address: string): stri
 }
 
 /** Link-local virtual IPs are only next hops, and are in the default list. */
-function filterWarnings(config: DaemonConfig): string[] {
+function filterWarnings(config: DaemonConfig): ConfigWarning[] {
   const defaults: readonly string[] = CAPTURE_FILTER_DEFAULTS.ignoreAddresses;
   return config.cluster.virtualAddresses.flatMap((address) => {
     const prefix = ignoringPrefix(config, address);
     if (prefix === null || defaults.includes(prefix)) return [];
-    return `capture.filter.ignoreAddresses has ${prefix}, which contains the virtual IP ${address}: flows with NAT to it are not replicated; to ignore only clients and servers, use capture.filter.ignoreEndpoints`;
+    return {
+      found: `capture.filter.ignoreAddresses has ${prefix}, which contains the virtual IP ${address}`,
+      meaning: 'flows with NAT to it are not replicated',
+      remedy: 'to ignore only clients and servers, use capture.filter.ignoreEndpoints',
+    };
   });
 }
 
-function shadowWarnings({ kernel, node, peers }: DaemonConfig): string[] {
+function shadowWarnings({ kernel, node, peers }: DaemonConfig): ConfigWarning[] {
   // In a file from `init --trial` or `join`, it is no mistake.
   if (kernel.apply || node.witness || peers.tls?.caKey) return [];
   return [
-    'kernel.apply is false: this node writes nothing into its kernel and is never ready to take over; `raftwall trial accept` ends the trial',
+    {
+      found: 'kernel.apply is false',
+      meaning: 'this node writes nothing into its kernel and is never ready to take over',
+      remedy: '`raftwall trial accept` ends the trial',
+    },
   ];
 }
 
-function groupWarnings({ cluster, vrrp }: DaemonConfig): string[] {
+function groupWarnings({ cluster, vrrp }: DaemonConfig): ConfigWarning[] {
   const groups = vrrp?.groups ?? [];
   if (groups.length < 2) return [];
   const bare = groups.filter(({ virtualAddresses }) => virtualAddresses.length === 0);
@@ -93,14 +128,16 @@ function groupWarnings({ cluster, vrrp }: DaemonConfig): string[] {
     (address) => !groups.some((group) => group.virtualAddresses.includes(address)),
   );
   return [
-    ...bare.map(
-      ({ name }) =>
-        `the group ${name} of vrrp.groups has no virtual IP: after a restart raftwalld cannot detect that it is MASTER, and gives the group up; list the VIPs in its virtualAddresses`,
-    ),
-    ...loose.map(
-      (address) =>
-        `${address} belongs to no group of vrrp.groups: when this VIP is lost, every group suspends its deletes; list it in the virtualAddresses of its group`,
-    ),
+    ...bare.map(({ name }) => ({
+      found: `the group ${name} of vrrp.groups has no virtual IP`,
+      meaning: 'after a restart raftwalld cannot detect that it is MASTER, and gives the group up',
+      remedy: 'list the VIPs in its virtualAddresses',
+    })),
+    ...loose.map((address) => ({
+      found: `${address} belongs to no group of vrrp.groups`,
+      meaning: 'when this VIP is lost, every group suspends its deletes',
+      remedy: 'list it in the virtualAddresses of its group',
+    })),
   ];
 }
 
@@ -110,33 +147,44 @@ function groupWarnings({ cluster, vrrp }: DaemonConfig): string[] {
  * @returns A sentence that says what does not fit, or null.
  */
 export function timingMisfit(timing: TimingProfile, advertIntervalMs: number): string | null {
+  const misfit = timingWarning(timing, advertIntervalMs);
+  return misfit && warningText(misfit);
+}
+
+function timingWarning(timing: TimingProfile, advertIntervalMs: number): ConfigWarning | null {
   const neededMs = timing.electionTimeoutMsMax + 100;
   const masterDownMs = 3 * advertIntervalMs;
   if (neededMs < masterDownMs) return null;
-  return `cluster.timing ${timing.name} elects within ${timing.electionTimeoutMsMax} ms, which plus 100 ms is not below keepalived's master-down interval of ${masterDownMs} ms: use a faster timing or an advert_int above ${(neededMs / 3000).toFixed(2)} s`;
+  return {
+    found: `cluster.timing ${timing.name} elects within ${timing.electionTimeoutMsMax} ms, which plus 100 ms is not below keepalived's master-down interval of ${masterDownMs} ms`,
+    remedy: `use a faster timing or an advert_int above ${(neededMs / 3000).toFixed(2)} s`,
+  };
 }
 
-function timerWarnings({ cluster, vrrp, capture }: DaemonConfig): string[] {
+function timerWarnings({ cluster, vrrp, capture }: DaemonConfig): ConfigWarning[] {
   if (vrrp === null) return [];
-  const warnings: string[] = [];
-  const misfit = timingMisfit(cluster.timing, vrrp.advertIntervalMs ?? ADVERT_INTERVAL_MS_DEFAULT);
+  const warnings: ConfigWarning[] = [];
+  const misfit = timingWarning(cluster.timing, vrrp.advertIntervalMs ?? ADVERT_INTERVAL_MS_DEFAULT);
   if (misfit !== null && vrrp.mode !== 'follow') warnings.push(misfit);
   const heldMs = capture.destroyHoldMs;
   const adverts = 3 * (vrrp.advertIntervalMs ?? 0);
   if (heldMs < adverts) {
-    warnings.push(
-      `capture.destroyHoldMs is ${heldMs}, less than three VRRP advert intervals: ${adverts} ms is used instead`,
-    );
+    warnings.push({
+      found: `capture.destroyHoldMs is ${heldMs}, less than three VRRP advert intervals`,
+      meaning: `${adverts} ms is used instead`,
+      remedy: 'raise it to that',
+    });
   }
   return warnings;
 }
 
-function fileWarnings({ vrrp }: DaemonConfig): string[] {
+function fileWarnings({ vrrp }: DaemonConfig): ConfigWarning[] {
   const files = vrrp === null ? [] : [vrrp.fifo, ...vrrp.groups.map((group) => group.trackFile)];
   return files
     .filter((file) => /^\/(run|tmp|var\/run|dev\/shm)\//.test(file))
-    .map(
-      (file) =>
-        `${file} is in a directory that may be removed and created again, after which keepalived no longer sees the file; use a directory that outlives the daemon`,
-    );
+    .map((file) => ({
+      found: `${file} is in a directory that may be removed and created again`,
+      meaning: 'keepalived then no longer sees the file',
+      remedy: 'use a directory that outlives the daemon',
+    }));
 }

@@ -162,7 +162,7 @@ export class OperatorParts {
       problems: () => [
         ...findings.addTo(host.problems),
         ...shared.problems,
-        ...this.refusedPeers.check(),
+        ...this.refusedPeers.problems,
       ],
     });
     const watch: HealthWatch = new HealthWatch({
@@ -171,6 +171,7 @@ export class OperatorParts {
         void this.#drift?.check(config());
         host.poll();
         shared.poll();
+        this.refusedPeers.poll();
         void findings.poll();
         if (member.isCaughtUp && watch.status)
           void joinGate.check(watch.status, comparison, admin.board.reportOf(node.id)?.problems);

@@ -1,12 +1,13 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { readKeepalivedConf } from '@raftwall/keepalived/internal';
-import { problem, problemKinds } from '@raftwall/replicator';
+import { problem } from '@raftwall/replicator';
+import { rowOf } from '@raftwall/replicator/internal/health';
 import { afterEach, expect, it, vi } from 'vitest';
 import { parseConfig } from '../../src/config/index.ts';
-import { checkCodes } from '../../src/health/host/check-codes.ts';
 import { ContinuousChecks } from '../../src/health/host/continuous-checks.ts';
 import { FindingWatch } from '../../src/health/host/finding-watch.ts';
+import { checkCodes } from '../../src/health/host/index.ts';
 
 const root = join(import.meta.dirname, '../../../..');
 const sysctl = '/proc/sys/net/netfilter/nf_conntrack_';
@@ -19,7 +20,7 @@ vrrp: { mode: follow, instance: { group: G1 }, advertIntervalMs: 300 }
 
 afterEach(() => vi.useRealTimers());
 
-/** As under the systemd unit: not root, so setpriv fails. */
+/** As under the systemd unit: not root. */
 function sandboxed() {
   vi.useFakeTimers();
   const files: Record<string, string> = { [`${sysctl}max`]: '262144', [`${sysctl}events`]: '1' };
@@ -48,27 +49,44 @@ function sandboxed() {
   return { files, host, logger, watch, codes };
 }
 
-it('every check of doctor that can fail has a code in the registry', () => {
-  const source = ['cli/src/doctor', 'daemon/src/host-checks']
+it('every fact of a host check has the name of its check in the registry', () => {
+  const source = ['cli/src/doctor', 'daemon/src/health']
     .map((folder) => join(root, 'packages', folder))
-    .flatMap((folder) => readdirSync(folder).map((it) => readFileSync(join(folder, it), 'utf8')))
+    .flatMap((folder) => readdirSync(folder, { recursive: true }).map((it) => join(folder, it)))
+    .flatMap((file) => (file.endsWith('.ts') ? readFileSync(file, 'utf8') : []))
     .join();
-  const failing = /(?:(?:error|warning)\)?\(|check[: =]+)'(\w+\.[\w-]+)'/g;
-  const checks = new Set(Array.from(source.matchAll(failing), ([, check]) => check));
-  expect(checks.size).toBeGreaterThan(45);
-  // Its findings are the daemon's problems, which have their codes.
-  expect([...checks].filter((it) => !(it in checkCodes))).toEqual(['daemon.health']);
-  expect(
-    Object.values(checkCodes)
-      .flat()
-      .filter((it) => !(it in problemKinds)),
-  ).toEqual([]);
+  const calls = source.matchAll(/\bfailed\(\s*'([\w-]+)',\s*(?:null|'([\w-]+)')/g);
+  const facts = Array.from(calls, ([, code, reason]) => ({ code, reason }));
+  expect(facts.length).toBeGreaterThan(60);
+  expect(facts.filter((it) => rowOf(it).localCheck === undefined)).toEqual([]);
+});
+
+it('checkCodes has the code of a warning, and that of an error', () => {
+  expect(checkCodes).toMatchObject({
+    'config.certificates': ['certificate-expiring', 'certificate-expired'],
+    'keepalived.liveness': ['keepalived-outdated', 'keepalived-misconfigured'],
+    'keepalived.selinux': 'selinux-label',
+    'kernel.forwarding': 'not-ready',
+  });
+});
+
+it('a problem has the reason and the exact remedy of its finding', async () => {
+  const { files, watch, codes } = sandboxed();
+  files[`${sysctl}buckets`] = '4096';
+  await codes();
+  expect(watch.addTo([])).toMatchObject([
+    {
+      reason: 'buckets',
+      remedy: 'Run `sysctl -w net.netfilter.nf_conntrack_buckets=65536` on all firewalls.',
+    },
+  ]);
 });
 
 it('in the sandbox there is no false alarm, and no program runs at rest', async () => {
   const { host, codes } = sandboxed();
   expect(await codes()).toEqual([]);
   expect(host.output).toHaveBeenCalled();
+  expect(host.output).not.toHaveBeenCalledWith('setpriv', expect.anything());
   host.output.mockClear();
   expect(await codes(86_400_000)).toEqual([]);
   expect(host.output).not.toHaveBeenCalled();

@@ -15,12 +15,21 @@ it.each([
   ];
   const logger = { warn: vi.fn() };
   const refused = new RefusedPeers({ node: 'fw1' }, { members: () => members, logger });
-  refused.check();
+  refused.poll();
   members.pop();
   vi.advanceTimersByTime(afterMs);
-  refused.check();
+  refused.poll();
   refused.onStrangerRefused('fw2', '10.77.0.2');
   refused.onRefused({ peer: 'fw2', reason: 'not-member', message: 'refused' });
-  expect(refused.check()).toHaveLength(count);
+  expect(refused.problems).toHaveLength(count);
   expect(logger.warn).toHaveBeenCalledTimes(count);
+});
+
+it('reading the problems changes nothing', () => {
+  const members = ['fw1', 'fw2'].map((id) => ({ id, connected: true }));
+  const refused = new RefusedPeers({ node: 'fw1' }, { members: () => members, logger: {} });
+  expect(refused.problems).toEqual([]);
+  members.pop();
+  refused.onStrangerRefused('fw2', '10.77.0.2');
+  expect(refused.problems).toHaveLength(1);
 });

@@ -126,6 +126,14 @@ it('a set of another type is named, and keeps a standby from becoming ready whil
   ]);
 });
 
+it('a missing set is a fact at once', () => {
+  const health = new SetHealth();
+  const fault = { code: 'set-missing', text: 'does not exist' };
+  const facts = { node: 'fw2', active: 'fw1', table: new SetTable(), nowMs: 0 };
+  health.update([{ name: 'ipset s', type: '', fault }], facts);
+  expect(health.problems).toMatchObject([{ code: 'set-missing' }]);
+});
+
 it("a bug report has neither VRRP passwords nor scripts' arguments", () => {
   const line = (keyword, ...words) => ({ keyword, words, body: [] });
   const body = [

@@ -21,7 +21,7 @@ export const hostCases: readonly RemedyCase[] = [
       fw3
         .type('sysctl -w net.netfilter.nf_conntrack_events=0')
         .then(() => fw3.problem('kernel-events-off')),
-    remedy: /Run `(sysctl -w \S+)` there/,
+    remedy: /Run `(sysctl -w \S+_events=\d)`/,
     apply: typeOnFw3,
   },
   sysctlCase(
@@ -46,10 +46,9 @@ export const hostCases: readonly RemedyCase[] = [
     name: 'not-ready after a drain',
     cause: async ({ fw3 }) => {
       await fw3.type('raftwall drain');
-      const { message, remedy } = await fw3.reported('not-ready');
-      return `${message} ${remedy}`;
+      return await fw3.problem('not-ready');
     },
-    remedy: /run `(.+?)` to end that.* wait with `(.+?)`/,
+    remedy: /Run `(raftwall undrain)` on that firewall/,
     apply: typeOnFw3,
   },
   {
@@ -84,7 +83,7 @@ export const hostCases: readonly RemedyCase[] = [
       await fw3.type('systemctl start conntrackd');
       return await fw3.finding('conntrackd.running');
     },
-    remedy: /run (raftwall retire-\S+)/,
+    remedy: /run `(raftwall retire-\S+)`/,
     apply: typeOnFw3,
   },
 ];

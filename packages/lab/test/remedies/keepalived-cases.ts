@@ -30,7 +30,7 @@ function edited(check: string, spoil: Edit, remedy: RegExp, fix: Edit): RemedyCa
 /** The same, where a command edits the file. */
 function updated(check: string, spoil: Edit): RemedyCase {
   return {
-    ...edited(check, spoil, /run (raftwall keepalived-update)/, (text) => text),
+    ...edited(check, spoil, /run `(raftwall keepalived-update)`/, (text) => text),
     apply: ({ fw3 }, command) => fw3.type(command),
   };
 }

@@ -3,7 +3,8 @@ import { join } from 'node:path';
 import ts from 'typescript';
 
 const packages = join(import.meta.dirname, '../../..');
-const doctor = ['cli/src/doctor', 'daemon/src/host-checks'];
+const subjects = ['host', 'config', 'kernel', 'keepalived', 'ruleset'];
+const doctor = ['cli/src/doctor', ...subjects.map((it) => `daemon/src/health/${it}`)];
 const files = [
   ...doctor.flatMap((folder) =>
     readdirSync(join(packages, folder)).map((name) => `${folder}/${name}`),
@@ -15,7 +16,7 @@ const files = [
 ];
 
 const readOnly =
-  /raftwall (status|doctor|verify(?! --))|raftwalld --check|systemctl (status|or)\b/g;
+  /raftwall (status|doctor|explain|nat-rules(?=`)|verify(?! --))|raftwalld --check|systemctl (status|or)\b/g;
 const command =
   /\b(raftwall (?!that\b)[a-z]|systemctl |sysctl -w|modprobe |timedatectl |chmod |chown |restorecon |semanage )/;
 /** `KEY: VALUE` of raftwall.yaml, or a keyword of keepalived.conf to set, add or remove. */

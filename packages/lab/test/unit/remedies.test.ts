@@ -25,8 +25,10 @@ it('each problem whose remedy has a command or lines has a case in test/remedies
   const untested = Object.entries(problemKinds)
     .filter(([code, { remedy }]) => isApplicable(remedy) && !setupTest.includes(`repair('${code}'`))
     .filter(
-      ([code, { remedy }]) =>
-        !cases.some((it) => it.name.startsWith(code) && it.remedy.test(remedy)),
+      ([code, { remedy, localCheck }]) =>
+        !cases.some(
+          (it) => (it.name.startsWith(code) || it.name === localCheck) && it.remedy.test(remedy),
+        ),
     );
   expect(untested.map(([code]) => code)).toEqual([]);
 });
@@ -46,4 +48,14 @@ it('H7: no remedy empties the data directory, or copies the weights of another c
   const all = [...Object.values(problemKinds).map(({ remedy }) => remedy), ...remediesInSource()];
   const harmful = /empty (\w+ )?data directory|track_file .*keepalived-config|weight 20/i;
   expect(all.filter((text) => harmful.test(text))).toEqual([]);
+});
+
+it('no remedy only refers to doctor, or asks to fix the reason', () => {
+  const rows = Object.values(problemKinds).flatMap((it) => [
+    it,
+    ...Object.values(it.reasons ?? {}),
+  ]);
+  const all = [...rows.flatMap(({ remedy }) => remedy ?? []), ...remediesInSource()];
+  const vague = /\bdoctor\b(?! as root)|^fix the (\w+ )?(reason|cause|error|problem)|^see docs/i;
+  expect(all.filter((text) => vague.test(text))).toEqual([]);
 });

@@ -57,12 +57,15 @@ export class PeerRefusedError extends RaftError {
   readonly reason: RefusalReason;
   /** Who refused: this member, or the peer. */
   readonly by: 'self' | 'peer';
+  /** The message without the peer. */
+  readonly detail: string;
 
   constructor(peer: NodeId | null, by: 'self' | 'peer', reason: RefusalReason, detail: string) {
     const who = by === 'self' ? `member ${peer ?? 'unknown'} is refused` : `refused by ${peer}`;
     super('ERR_RAFT_PEER_REFUSED', `${who}: ${detail}`, { peer, by, reason });
     this.peer = peer;
     this.by = by;
+    this.detail = detail;
     this.reason = reason;
   }
 }

@@ -4,7 +4,7 @@ import {
   TERM_REMEDY,
   termTroubles,
 } from '../../config/index.ts';
-import { error, type Finding, orOk, warning } from '../host/finding.ts';
+import { type Finding, failed, orOk } from '../host/finding.ts';
 import type { Host } from '../host/host.ts';
 
 /** Whether the certificates that the configuration names are valid, and for how long. */
@@ -15,15 +15,18 @@ export async function certificateChecks(host: Host, config: DaemonConfig): Promi
   const unread = files.filter(({ term }) => term === null);
   const troubles = [
     ...unread.map(({ key, file }) =>
-      warning(check, {
-        code: 'check-skipped',
+      failed('check-skipped', 'certificates', {
         found: `${key}: no certificate can be read in ${file}`,
         meaning: 'its validity was not checked',
         remedy: 'run doctor as root; raftwalld --check reports errors in the file',
       }),
     ),
     ...termTroubles(files).map(({ found, meaning, isRefused }) =>
-      (isRefused ? error : warning)(check, { found, meaning, remedy: TERM_REMEDY }),
+      failed(isRefused ? 'certificate-expired' : 'certificate-expiring', null, {
+        found,
+        meaning,
+        remedy: TERM_REMEDY,
+      }),
     ),
   ];
   return orOk(check, troubles, 'the certificates are valid for at least 30 more days');

@@ -3,21 +3,15 @@ import { dirname } from 'node:path';
 import type { KeepalivedConf } from '@raftwall/keepalived/internal';
 import type { NodeStatus } from '@raftwall/replicator';
 import { offLoop } from '../../config/config-thread.ts';
-import type { DaemonConfig } from '../../config/options.ts';
-import { configWarning } from '../config/config-checks.ts';
-import { keepalivedChecks } from '../keepalived/keepalived-checks.ts';
-import { keepalivedRealtimeChecks } from '../keepalived/keepalived-realtime-checks.ts';
-import { keepalivedUserChecks } from '../keepalived/keepalived-user-checks.ts';
-import { selinuxChecks } from '../keepalived/selinux-checks.ts';
-import { conntrackdChecks } from '../kernel/conntrackd-checks.ts';
-import { ipvsChecks, withOneIpvsFinding } from '../kernel/ipvs-checks.ts';
-import { conntrackChecks, grantedBufferCheck } from '../kernel/kernel-checks.ts';
-import { type QueueRules, queueChecks, queueRules } from '../ruleset/queue-checks.ts';
-import { movableChecks } from '../ruleset/ruleset-checks.ts';
+import type { DaemonConfig, VrrpOptions } from '../../config/options.ts';
+import type { RulesetTexts } from '../../rules/ruleset-digest.ts';
+import { withOneIpvsFinding } from '../kernel/ipvs-checks.ts';
+import { hostChecksFor } from './check-list.ts';
 import type { Finding } from './finding.ts';
 import type { Host } from './host.ts';
+import { type HostCheck, type Inputs, runChecks, type Watched } from './host-check.ts';
 import { RepeatedCheck } from './repeated-check.ts';
-import { siteOf } from './site.ts';
+import { siteOf, vrrpInForce } from './site.ts';
 
 /** What the daemon has read already. Each object stays the same until its content changes. */
 export interface CheckInputs {
@@ -25,7 +19,7 @@ export interface CheckInputs {
   readonly status: Pick<NodeStatus, 'node' | 'members'> | null;
   /** null if keepalived is not running, or if the daemon cannot read its files. */
   readonly conf: KeepalivedConf | null;
-  readonly rules: { readonly nft: string; readonly saved: Readonly<Record<string, string>> } | null;
+  readonly rules: RulesetTexts | null;
   /** As the kernel granted it. */
   readonly eventBufferBytes: number;
 }
@@ -36,84 +30,63 @@ const netfilterSocket = /^\S+ +12 .* (\d+) *$/gm;
 /** `doctor`'s checks of this machine, for the daemon. While nothing changes, a run only reads a few files in /proc. */
 export class ContinuousChecks {
   readonly #host: Host;
-  readonly #config = new RepeatedCheck();
-  readonly #keepalived = new RepeatedCheck();
-  readonly #access = new RepeatedCheck();
-  readonly #rules = new RepeatedCheck();
-  readonly #conntrackd = new RepeatedCheck();
-  readonly #queueReaders = new RepeatedCheck();
-  readonly #queues = new WeakMap<object, QueueRules>();
+  readonly #repeated = new Map<HostCheck, RepeatedCheck>();
+  #ofConfig: Inputs = {};
 
   constructor(host: Host) {
     this.#host = host;
   }
 
-  async run({
-    config,
-    status,
-    conf,
-    rules,
-    eventBufferBytes,
-  }: CheckInputs): Promise<readonly Finding[]> {
+  async run(read: CheckInputs): Promise<readonly Finding[]> {
     const host = this.#host;
-    const warnings = await this.#config.findings([config], async () =>
-      (await offLoop('warningsOf', config)).map(configWarning),
-    );
-    if (config.node.witness) return warnings;
-    const { arePrioritiesKnown, elsewhere } = siteOf(status, conf);
-    const table = (await host.read('/proc/net/netlink')) ?? '';
-    const sockets = Array.from(table.matchAll(netfilterSocket), ([, inode]) => inode)
+    const inputs = await this.#inputsOf(read);
+    const watched = read.config.node.witness ? null : await watchedOf(read, host);
+    const findings: Finding[] = [];
+    for (const check of hostChecksFor(read.config)) {
+      if (check.isDoctorOnly || (check.needsRoot && !host.isRoot)) continue;
+      const repeated = this.#repeated.get(check) ?? new RepeatedCheck();
+      this.#repeated.set(check, repeated);
+      const values = [
+        ...[...check.inputs, ...(check.optionalInputs ?? [])].map((name) => inputs[name]),
+        ...(check.watches ?? []).map((name) => watched?.[name]),
+      ];
+      findings.push(
+        ...(await repeated.findings(values.flat(), () => runChecks([check], inputs, host))),
+      );
+    }
+    return withOneIpvsFinding(findings);
+  }
+
+  async #inputsOf({ config, status, conf, rules, eventBufferBytes }: CheckInputs): Promise<Inputs> {
+    if (config !== this.#ofConfig.config) {
+      const warnings = await offLoop('configWarnings', config);
+      this.#ofConfig = { config, warnings, vrrp: vrrpInForce(config) };
+    }
+    return { ...this.#ofConfig, conf, rules, eventBufferBytes, ...siteOf(status, conf) };
+  }
+}
+
+/** For each, a value that changes with it. */
+async function watchedOf(
+  { config, status, conf }: CheckInputs,
+  host: Host,
+): Promise<Record<Watched, unknown>> {
+  const table = (await host.read('/proc/net/netlink')) ?? '';
+  const vrrp = vrrpInForce(config);
+  return {
+    proc: Symbol('always new'),
+    sockets: Array.from(table.matchAll(netfilterSocket), ([, inode]) => inode)
       .sort()
-      .join();
-    const own = status?.members.find(({ id }) => id === status.node)?.addresses;
-    return withOneIpvsFinding([
-      ...(await conntrackChecks(host, config)),
-      ...(await ipvsChecks(host)),
-      ...grantedBufferCheck(config.node.id, config.kernel.eventBufferBytes, eventBufferBytes),
-      ...(await this.#conntrackd.findings([config, sockets], () => conntrackdChecks(host, config))),
-      ...(await this.#keepalived.findings([config, conf, arePrioritiesKnown], () =>
-        conf === null || !config.kernel.apply
-          ? []
-          : keepalivedChecks(conf, config, arePrioritiesKnown),
-      )),
-      ...(await this.#accessChecks(config, conf)),
-      ...(await this.#rules.findings([config, rules, `${own} ${elsewhere}`], () => {
-        const text = [...Object.values(rules?.saved ?? {}), rules?.nft].join('\n');
-        return movableChecks(text, host, { config, elsewhere });
-      })),
-      ...(await this.#queueChecks(config, rules, sockets)),
-      ...warnings,
-    ]);
-  }
+      .join(),
+    permissions: vrrp && conf && permissionsOf(vrrp),
+    addresses: status?.members.find(({ id }) => id === status.node)?.addresses?.join(),
+  };
+}
 
-  /** A program that reads a queue has a netfilter socket, so `sockets` shows its restart. */
-  async #queueChecks(
-    config: DaemonConfig,
-    rules: CheckInputs['rules'],
-    sockets: string,
-  ): Promise<readonly Finding[]> {
-    if (rules === null) return [];
-    const queues = this.#queues.get(rules) ?? (await queueRules(rules));
-    this.#queues.set(rules, queues);
-    return await this.#queueReaders.findings([config, queues, sockets], () =>
-      queueChecks(queues, this.#host, config.comparison?.ignore ?? []),
-    );
-  }
-
-  /** These run programs. Writes change the times of the FIFO and the track files, so those are no input. */
-  async #accessChecks(
-    { vrrp, kernel }: DaemonConfig,
-    conf: KeepalivedConf | null,
-  ): Promise<readonly Finding[]> {
-    if (vrrp === null || conf === null || !kernel.apply) return [];
-    const files = [vrrp.fifo, ...vrrp.groups.map(({ trackFile }) => trackFile)];
-    const paths = new Set([vrrp.fifo, ...files.map((file) => dirname(file)), '/etc/passwd']);
-    return await this.#access.findings([vrrp, conf, [...paths].map(accessOf).join()], async () => [
-      ...(await keepalivedUserChecks(conf, vrrp, this.#host)),
-      ...(await keepalivedRealtimeChecks(conf, this.#host)),
-      ...(await selinuxChecks(files, this.#host)),
-    ]);
-  }
+/** Writes change the times of the FIFO and the track files, so those do not count. */
+function permissionsOf({ fifo, groups }: VrrpOptions): string {
+  const directories = [fifo, ...groups.map(({ trackFile }) => trackFile)].map((it) => dirname(it));
+  return [...new Set([fifo, ...directories, '/etc/passwd'])].map(accessOf).join();
 }
 
 function accessOf(path: string): string {

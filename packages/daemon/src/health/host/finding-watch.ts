@@ -1,6 +1,6 @@
-import { type HealthCode, type Problem, problem, problemKinds } from '@raftwall/replicator';
+import { type HealthCode, type Problem, problem } from '@raftwall/replicator';
+import { rowOf } from '@raftwall/replicator/internal/health';
 import type { Logger } from '../../runtime/logger.ts';
-import { codeOf } from './check-codes.ts';
 import type { CheckInputs, ContinuousChecks } from './continuous-checks.ts';
 import type { Finding } from './finding.ts';
 
@@ -62,8 +62,9 @@ export class FindingWatch {
 
   /** The warnings about the configuration are logged when it is loaded. */
   #logNewAdvice(problems: readonly Problem[]): void {
-    for (const { code, message, cause, remedy } of problems) {
-      if (!problemKinds[code as HealthCode].isAdvice || code === 'config-warning') continue;
+    for (const found of problems) {
+      const { code, message, cause, remedy } = found;
+      if (!rowOf(found).isAdvice || code === 'config-warning') continue;
       if (this.#problems.some((it) => it.message === message)) continue;
       this.#dependencies.logger.info({ advice: code, cause, remedy }, message);
     }
@@ -73,14 +74,22 @@ export class FindingWatch {
 function problemsOf(node: string, findings: readonly Finding[]): Problem[] {
   const problems: Problem[] = [];
   for (const finding of findings) {
-    const code = codeOf(finding) as HealthCode | undefined;
-    if (code === undefined || !problemKinds[code].isShared) continue;
+    const code = finding.code as HealthCode;
+    const { isShared, isAdvice } = rowOf({ ...finding, code });
+    if (!isShared) continue;
     if (problems.filter((it) => it.code === code).length >= findingsPerCodeMax) continue;
-    const found = finding.found.slice(0, foundLengthMax).replace(/\p{Cc}+/gu, ' ');
+    const found = printable(finding.found.slice(0, foundLengthMax));
+    const details = { reason: finding.reason, remedy: sentenceOf(printable(finding.remedy)) };
     // Advice names no node, so that equal advice of several members can be shown once.
-    problems.push(
-      problem(code, node, problemKinds[code].isAdvice ? found : `On ${node}, ${found}.`),
-    );
+    problems.push(problem(code, node, isAdvice ? found : `On ${node}, ${found}.`, details));
   }
   return problems;
+}
+
+function printable(text: string): string {
+  return text.replace(/\p{Cc}+/gu, ' ');
+}
+
+function sentenceOf(text: string): string {
+  return text.charAt(0).toUpperCase() + text.slice(1).replace(/\.?$/, '.');
 }

@@ -1,4 +1,5 @@
-import type { HealthCode } from '@raftwall/replicator';
+import type { Problem } from '@raftwall/replicator';
+import { type HealthCode, problemKinds, rowOf } from '@raftwall/replicator/internal/health';
 
 /** How bad it is: an `error` loses flows or stops replication, a `warning` may, `ok` was looked at and is right. */
 export type Severity = 'ok' | 'warning' | 'error';
@@ -9,6 +10,8 @@ export interface Finding {
   readonly check: string;
   /** Of a warning or an error; the troubleshooting page lists the codes. */
   readonly code?: string;
+  /** A fixed name, where the code has several reasons. */
+  readonly reason?: string;
   readonly severity: Severity;
   /** What was found, one sentence. */
   readonly found: string;
@@ -22,15 +25,21 @@ export function ok(check: string, found: string): Finding {
   return { check, severity: 'ok', found, meaning: '', remedy: '' };
 }
 
-/** What is wrong, what it means, how to mend it. */
-type Trouble = Pick<Finding, 'found' | 'meaning' | 'remedy'> & { readonly code?: HealthCode };
+/** Only for the operator. The registry has the defaults. */
+type Texts = Pick<Finding, 'found'> & Partial<Pick<Finding, 'meaning' | 'remedy'>>;
 
-export function warning(check: string, trouble: Trouble): Finding {
-  return { check, severity: 'warning', ...trouble };
+/** A fact that a check has found, with the severity and the check name of its row in the registry. */
+export function failed(code: HealthCode, reason: string | null, texts: Texts): Finding {
+  const fact = { code, ...(reason !== null && { reason }) };
+  const row = { ...problemKinds[code], ...rowOf(fact) };
+  const { found, meaning = row.cause, remedy = row.remedy } = texts;
+  const check = row.localCheck ?? checkOf(fact);
+  return { check, ...fact, severity: row.severity, found, meaning, remedy };
 }
 
-export function error(check: string, trouble: Trouble): Finding {
-  return { check, severity: 'error', ...trouble };
+/** The check under which `doctor` lists a problem that the daemon reports. */
+export function checkOf(problem: Pick<Problem, 'code' | 'reason'>): string {
+  return rowOf(problem).check ?? 'daemon.health';
 }
 
 /** All troubles, or that there are none. */

@@ -1,15 +1,21 @@
 /** The checks of one machine, which the daemon and `doctor` share. Nothing native is loaded. */
 export { certificateChecks } from '../config/certificate-checks.ts';
-export { configWarning } from '../config/config-checks.ts';
 export { keepalivedChecks } from '../keepalived/keepalived-checks.ts';
 export { keepalivedRealtimeChecks } from '../keepalived/keepalived-realtime-checks.ts';
-export { keepalivedUserChecks } from '../keepalived/keepalived-user-checks.ts';
 export { selinuxChecks } from '../keepalived/selinux-checks.ts';
 export { conntrackdChecks, conntrackdProcesses } from '../kernel/conntrackd-checks.ts';
 export { withOneIpvsFinding } from '../kernel/ipvs-checks.ts';
-export { grantedBufferChecks, kernelChecks } from '../kernel/kernel-checks.ts';
-export { rulesetChecks } from '../ruleset/ruleset-checks.ts';
-export { checkCodes, codeOf } from './check-codes.ts';
-export { error, type Finding, ok, orOk, type Severity, warning } from './finding.ts';
+export { grantedBufferChecks } from '../kernel/kernel-checks.ts';
+export { type Finding, ok, orOk, type Severity } from './finding.ts';
 export { type Host, thisHost } from './host.ts';
+export {
+  checkCodes,
+  codeOf,
+  configWarning,
+  error,
+  keepalivedUserChecks,
+  kernelChecks,
+  rulesetChecks,
+  warning,
+} from './released.ts';
 export { siteOf } from './site.ts';

@@ -1,11 +1,10 @@
-import { codeOf } from './check-codes.ts';
 import type { Finding } from './finding.ts';
 
 /** A finding may be repaired in a way that the inputs do not show. The pause doubles while it stays. */
 const retryMsMin = 10_000;
 const retryMsMax = 600_000;
 
-/** A costly check. Once it passes, it runs again only when one of its inputs has changed. */
+/** Once a check passes, it runs again only when one of its inputs has changed. */
 export class RepeatedCheck {
   #inputs: readonly unknown[] = [];
   #findings: readonly Finding[] = [];
@@ -17,12 +16,14 @@ export class RepeatedCheck {
     inputs: readonly unknown[],
     check: () => Promise<readonly Finding[]> | readonly Finding[],
   ): Promise<readonly Finding[]> {
-    const isSame = inputs.every((input, at) => input === this.#inputs[at]);
+    const isSame =
+      inputs.length === this.#inputs.length &&
+      inputs.every((input, at) => input === this.#inputs[at]);
     if (isSame && performance.now() < this.#dueMs) return this.#findings;
     this.#findings = (await check()).filter(({ severity }) => severity !== 'ok');
     this.#inputs = inputs;
     this.#retryMs = isSame ? Math.min(2 * this.#retryMs, retryMsMax) : retryMsMin;
-    const isClean = this.#findings.every((it) => codeOf(it) === 'check-skipped');
+    const isClean = this.#findings.every((it) => it.code === 'check-skipped');
     this.#dueMs = isClean ? Number.POSITIVE_INFINITY : performance.now() + this.#retryMs;
     return this.#findings;
   }

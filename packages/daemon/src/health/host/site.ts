@@ -1,5 +1,6 @@
 import type { KeepalivedConf } from '@raftwall/keepalived/internal';
 import type { NodeStatus } from '@raftwall/replicator';
+import type { DaemonConfig, VrrpOptions } from '../../config/options.ts';
 
 /** What the checks of one machine need to know of the others. */
 export interface Site {
@@ -21,4 +22,9 @@ export function siteOf(
     arePrioritiesKnown: arePrioritiesKnown ?? false,
     elsewhere: [...vips, ...others.flatMap(({ addresses = [] }) => addresses)],
   };
+}
+
+/** The options that keepalived.conf must fit; null in a trial. */
+export function vrrpInForce(config: DaemonConfig | null): VrrpOptions | null {
+  return config?.kernel.apply ? config.vrrp : null;
 }

@@ -11,7 +11,7 @@ import {
   type VrrpInstance,
 } from '@raftwall/keepalived/internal';
 import type { DaemonConfig, VrrpOptions } from '../../config/index.ts';
-import { error, type Finding, ok, orOk, warning } from '../host/finding.ts';
+import { type Finding, failed, ok, orOk } from '../host/finding.ts';
 import { timerChecks } from './keepalived-timer-checks.ts';
 
 type Group = VrrpOptions['groups'][number];
@@ -22,8 +22,7 @@ const priorityMax = 254;
 const priorityUsual = 100;
 /** keepalived's examples stay within this, but for one firewall that shall always be first. */
 const priorityFar = 50;
-const farText = 'or more away from the usual';
-const update = 'run raftwall keepalived-update';
+const update = 'run `raftwall keepalived-update`';
 
 /**
  * keepalived's configuration against raftwall's. Nothing is wrong with one that raftwall does not follow.
@@ -37,15 +36,15 @@ export function keepalivedChecks(
   const { vrrp } = config;
   if (vrrp === null) return [];
   const remarks = conf.remarks.map(({ severity, text }) =>
-    (severity === 'error' ? error : warning)('keepalived.syntax', {
+    failed(severity === 'error' ? 'keepalived-misconfigured' : 'keepalived-settings', 'syntax', {
       found: text,
       meaning: 'keepalived may not behave as intended',
-      remedy: 'fix the line, and run keepalived --config-test',
+      remedy: 'correct that line of keepalived.conf, and run `keepalived --config-test`',
     }),
   );
   // `raftwall join` has aligned the priorities, so one that is far from the usual says nothing.
-  const isRelevant = ({ found }: Finding): boolean =>
-    !(arePrioritiesKnown || config.peers.tls?.caKey) || !found.includes(farText);
+  const isRelevant = ({ reason }: Finding): boolean =>
+    !(arePrioritiesKnown || config.peers.tls?.caKey) || reason !== 'unusual-priority';
   return [
     ...orOk('keepalived.syntax', remarks, 'keepalived.conf could be read'),
     ...addressChecks(conf, config, vrrp),
@@ -61,7 +60,7 @@ export function keepalivedChecks(
 function ipvsChecks({ hasUnsyncedIpvs }: KeepalivedConf): Finding[] {
   if (!hasUnsyncedIpvs) return [];
   return [
-    warning('keepalived.ipvs', {
+    failed('state-not-replicated', 'ipvs', {
       found: 'keepalived.conf has a virtual_server, but no lvs_sync_daemon',
       meaning:
         'IPVS has its own connection table, which raftwall does not replicate. A failover loses the balanced connections',
@@ -75,7 +74,7 @@ function arpChecks({ instances }: KeepalivedConf): Finding[] {
   const silent = instances.filter((it) => !it.answersHigherPriority).map(({ name }) => name);
   if (silent.length === 0) return [];
   return [
-    warning('keepalived.gratuitous-arp', {
+    failed('keepalived-settings', 'gratuitous-arp', {
       found: `higher_prio_send_advert is off in ${silent.join(', ')}`,
       meaning:
         'when two firewalls were MASTER at once, hosts may keep sending to the one that lost',
@@ -97,8 +96,7 @@ function addressChecks(
   const unnamed = [...moved].filter((address) => !named.has(address));
   const troubles = [
     ...unmoved.map((address) =>
-      error(check, {
-        code: 'vip-not-moved',
+      failed('vip-not-moved', null, {
         found: `${address} is in cluster.virtualAddresses, but no virtual_ipaddress has it`,
         meaning:
           'keepalived does not move it; an address that all firewalls have need not be listed',
@@ -108,7 +106,7 @@ function addressChecks(
     ...vrrp.groups.flatMap((group) => {
       const own = addressesOf(unitOf(conf, group).instances);
       if (own.length === 0 || own.some((address) => named.has(address))) return [];
-      return error(check, {
+      return failed('keepalived-misconfigured', 'virtual-addresses', {
         found: `cluster.virtualAddresses has no VIP of ${group.instance.name}: ${own.join(', ')}`,
         meaning: 'raftwalld cannot see from the VIPs which firewall is MASTER',
         remedy: `add ${own[0]} to cluster.virtualAddresses on all members`,
@@ -145,7 +143,7 @@ function unitOf({ groups, instances }: KeepalivedConf, { instance: { kind, name 
 function fifoCheck({ fifos }: KeepalivedConf, { fifo }: VrrpOptions): Finding {
   const paths = fifos.map(({ path }) => path);
   if (paths.includes(fifo)) return ok('keepalived.fifo', `keepalived writes its states to ${fifo}`);
-  return error('keepalived.fifo', {
+  return failed('fifo-unused', null, {
     found: `vrrp_notify_fifo is ${paths.join(', ') || 'missing'}, vrrp.fifo ${fifo}`,
     meaning:
       'raftwalld receives no VRRP notifications. It follows the VIPs instead, and cannot see the state FAULT',
@@ -166,7 +164,7 @@ function groupChecks(conf: KeepalivedConf, vrrp: VrrpOptions, group: Group): Fin
       meaning: 'raftwalld receives no VRRP notifications for this instance',
       remedy: `name one of them in vrrp.instance, or add ${word} ${name} to keepalived.conf`,
     };
-    return [error('keepalived.instance', trouble)];
+    return [failed('keepalived-misconfigured', 'instance', trouble)];
   }
   const unit = unitOf(conf, group);
   return [
@@ -183,7 +181,7 @@ function ghostChecks({ syncGroup, instances }: Unit): Finding[] {
   return syncGroup.members
     .filter((name) => !known.has(name))
     .map((name) =>
-      error('keepalived.sync-group', {
+      failed('keepalived-misconfigured', 'sync-group', {
         found: `vrrp_sync_group ${syncGroup.name} names ${name}, which is no vrrp_instance`,
         meaning: 'keepalived refuses or ignores the group',
         remedy: `add vrrp_instance ${name}, or remove it from the group`,
@@ -201,7 +199,7 @@ function strayChecks(conf: KeepalivedConf, { groups }: VrrpOptions): Finding[] {
   return conf.instances
     .filter((it) => !followed.has(it))
     .map(({ name, place }) =>
-      warning('keepalived.sync-group', {
+      failed('keepalived-settings', 'sync-group', {
         found: `vrrp_instance ${name} (${placeText(place)}) does not move with ${names}`,
         meaning: 'its VIPs may be on another firewall than the flows',
         remedy: `put ${name} into one vrrp_sync_group with the other instances`,
@@ -229,14 +227,14 @@ function trackChecks(
       meaning: 'keepalived can give the VIPs to this firewall while it is not ready',
       remedy: update,
     };
-    return [error(check, trouble)];
+    return [failed('track-file-unused', null, trouble)];
   }
   const { weight, reverse } = use;
   const isScriptAdded = scriptsReading(conf, group.trackFile).some((it) => it.weight > 0);
   const troubles = weightTroubles({ mode, weight, reverse, defined });
   if (weight !== 0 && syncGroup?.isWeighted === false) {
     troubles.push(
-      error(check, {
+      failed('track-file-unused', null, {
         found: `vrrp_sync_group ${syncGroup.name} tracks with a weight, without sync_group_tracking_weight`,
         meaning: 'keepalived ignores the weight, so readiness has no effect',
         remedy: `add sync_group_tracking_weight to vrrp_sync_group ${syncGroup.name}`,
@@ -262,7 +260,7 @@ function livenessCheck(
   const reading = scriptsReading(conf, trackFile);
   const script = uses.find((use) => reading.some(({ name }) => name === use.name));
   if (script === undefined) {
-    return warning(check, {
+    return failed('keepalived-outdated', null, {
       found: `no track_script of ${instance.name} checks the age of ${trackFile}`,
       meaning: 'a firewall whose raftwalld hangs or was killed stays ready, and keeps the VIPs',
       remedy: update,
@@ -270,7 +268,7 @@ function livenessCheck(
   }
   const { name, weight: own, reverse } = script;
   if (reverse) {
-    return error(check, {
+    return failed('keepalived-misconfigured', 'liveness', {
       found: `track_script ${name} has reverse`,
       meaning: 'a firewall whose raftwalld is dead is preferred to one that works',
       remedy: update,
@@ -281,8 +279,7 @@ function livenessCheck(
     meaning === null &&
     reading.some((it) => it.name === name && isOutdatedScript(it, trackFile))
   ) {
-    return warning(check, {
-      code: 'keepalived-settings',
+    return failed('keepalived-settings', 'liveness', {
       found: `vrrp_script ${name} is from an earlier release of raftwall, or from another system`,
       meaning:
         'keepalived 2.3 and later may disable it, and would then not detect a dead raftwalld',
@@ -290,7 +287,7 @@ function livenessCheck(
     });
   }
   if (meaning === null) return ok(check, `a track_script checks the age of ${trackFile}`);
-  return warning(check, {
+  return failed('keepalived-outdated', null, {
     found: `track_script ${name} has weight ${own}, the track file ${weight}`,
     meaning,
     remedy: update,
@@ -326,7 +323,7 @@ function weightTroubles({ mode, weight, reverse, defined }: Weighing): Finding[]
         'a firewall without the lease keeps the VIPs. Only `weight 0 reverse` turns a 0 or a missing file into FAULT',
       remedy: 'set weight 0 reverse; see deploy/keepalived/strict.conf',
     };
-    return [error('keepalived.track-file', trouble)];
+    return [failed('track-file-unused', null, trouble)];
   }
   if (weight > 0 && !reverse) return [];
   const trouble = {
@@ -337,7 +334,7 @@ function weightTroubles({ mode, weight, reverse, defined }: Weighing): Finding[]
         : 'a ready firewall gets a lower priority than one that is not',
     remedy: update,
   };
-  return [error('keepalived.track-file', trouble)];
+  return [failed('track-file-unused', null, trouble)];
 }
 
 function priorityChecks(
@@ -361,7 +358,7 @@ function priorityChecks(
         meaning: `keepalived caps the sum at ${priorityMax}, so readiness or a failed check may not move the VIPs`,
         remedy: `${update} on each firewall, the MASTER first`,
       };
-      return [warning(check, trouble)];
+      return [failed('keepalived-settings', 'priority', trouble)];
     }
     const distance = Math.abs(priority - priorityUsual);
     const isFar = distance >= priorityFar && distance >= weight;
@@ -374,8 +371,8 @@ function priorityChecks(
 
 /** The priorities of the others are not to be seen from here; most often one stands out and the rest have the usual one. */
 function farPriority(name: string, priority: number, weight: number): Finding {
-  return warning('keepalived.priority', {
-    found: `priority ${priority} of ${name} is ${weight} ${farText} ${priorityUsual}, and ${weight} is the weight of readiness`,
+  return failed('keepalived-settings', 'unusual-priority', {
+    found: `priority ${priority} of ${name} is ${weight} or more away from the usual ${priorityUsual}, and ${weight} is the weight of readiness`,
     meaning: `where another firewall has ${priorityUsual}, the higher priority gets the VIPs, ready or not, so readiness has no effect`,
     remedy: `use priorities around ${priorityUsual} on all firewalls, less than ${weight} apart`,
   });
@@ -386,7 +383,7 @@ function instanceChecks(instance: VrrpInstance, { mode }: VrrpOptions): Finding[
   const findings: Finding[] = [];
   if (nopreempt && mode !== 'strict') {
     findings.push(
-      error('keepalived.preempt', {
+      failed('keepalived-misconfigured', 'preempt', {
         found: `vrrp_instance ${name} has nopreempt, vrrp.mode is ${mode}`,
         meaning: 'a change of weight never moves the VIPs, so readiness has no effect',
         remedy: `remove nopreempt from ${name}`,
@@ -395,7 +392,7 @@ function instanceChecks(instance: VrrpInstance, { mode }: VrrpOptions): Finding[
   }
   if (preemptDelayMs > 0 && mode !== 'strict') {
     findings.push(
-      warning('keepalived.preempt', {
+      failed('keepalived-settings', 'preempt', {
         found: `vrrp_instance ${name} has preempt_delay ${preemptDelayMs / 1000}`,
         meaning:
           'a MASTER that is not ready can keep the VIPs that long, and raftwall transfer can time out',
@@ -405,7 +402,7 @@ function instanceChecks(instance: VrrpInstance, { mode }: VrrpOptions): Finding[
   }
   if (!nopreempt && mode === 'strict') {
     findings.push(
-      warning('keepalived.preempt', {
+      failed('keepalived-settings', 'preempt', {
         found: `vrrp_instance ${name} lacks nopreempt, vrrp.mode is strict`,
         meaning: 'the VIPs may move back and forth during a planned move',
         remedy: `add nopreempt to ${name}`,
@@ -414,7 +411,7 @@ function instanceChecks(instance: VrrpInstance, { mode }: VrrpOptions): Finding[
   }
   if (state === 'MASTER') {
     findings.push(
-      warning('keepalived.state', {
+      failed('keepalived-settings', 'state', {
         found: `vrrp_instance ${name} starts as MASTER`,
         meaning: 'it takes the VIPs at startup, before its kernel has the flows',
         remedy: `set state BACKUP in ${name}, on all firewalls`,

@@ -1,5 +1,5 @@
 import type { KeepalivedConf } from '@raftwall/keepalived/internal';
-import { type Finding, warning } from '../host/finding.ts';
+import { type Finding, failed } from '../host/finding.ts';
 import type { Host } from '../host/host.ts';
 
 const CAP_SYS_RESOURCE = 1n << 24n;
@@ -15,7 +15,7 @@ export async function keepalivedRealtimeChecks(
   for (const process of isRealtime ? await host.processes('keepalived') : []) {
     if (!(await cannotRaiseLimit(`/proc/${Number.parseInt(process, 10)}`, host))) continue;
     return [
-      warning('keepalived.realtime', {
+      failed('keepalived-settings', 'realtime', {
         found: 'keepalived has vrrp_rt_priority, but lacks the capability CAP_SYS_RESOURCE',
         meaning: 'after a reload, the kernel kills its VRRP process, which causes a failover',
         remedy:

@@ -5,7 +5,7 @@ import {
   timingMisfit,
   type VrrpOptions,
 } from '../../config/index.ts';
-import { error, type Finding, orOk, warning } from '../host/finding.ts';
+import { type Finding, failed, orOk } from '../host/finding.ts';
 
 /** VRRP version 2 counts adverts in whole seconds. */
 const version2AdvertMsMin = 1_000;
@@ -22,7 +22,7 @@ export function timerChecks(
   const findings = adverts.flatMap((ms) => advertChecks(ms, config, vrrp));
   if (adverts.length > 1) {
     findings.push(
-      warning('keepalived.advert-interval', {
+      failed('keepalived-settings', 'advert-interval', {
         found: `the instances have several advert_int: ${adverts.map((ms) => `${ms} ms`).join(', ')}`,
         meaning: 'instances that move together detect a failure at different times',
         remedy: 'set the same advert_int in all of them',
@@ -31,7 +31,7 @@ export function timerChecks(
   }
   for (const { name, writtenAdvertMs } of tooFast) {
     findings.push(
-      error('keepalived.advert-interval', {
+      failed('keepalived-misconfigured', 'advert-interval', {
         found: `vrrp_instance ${name} adverts every ${writtenAdvertMs} ms, with VRRP version 2`,
         meaning: 'version 2 supports only whole seconds',
         remedy:
@@ -59,10 +59,10 @@ function advertChecks(
   const misfit = timingMisfit(cluster.timing, ms);
   if (misfit !== null && vrrp.mode !== 'follow') {
     findings.push(
-      warning('keepalived.timers', {
+      failed('keepalived-settings', 'timers', {
         found: misfit,
         meaning: 'after a crash, the VIPs may move before a new leader is elected',
-        remedy: 'change one of the two, on all firewalls',
+        remedy: 'use a faster cluster.timing or a longer advert_int, on all firewalls',
       }),
     );
   }
@@ -71,7 +71,7 @@ function advertChecks(
     advertIntervalMs === null ? ms > ADVERT_INTERVAL_MS_DEFAULT : ms !== advertIntervalMs;
   if (isWrong) {
     findings.push(
-      warning('keepalived.advert-interval', {
+      failed('keepalived-settings', 'advert-interval', {
         found: `vrrp.advertIntervalMs is ${advertIntervalMs ?? 'not set'}, advert_int ${ms} ms`,
         meaning:
           'raftwalld derives its timers from a wrong interval, and may abort a planned move too early',
@@ -81,7 +81,7 @@ function advertChecks(
   }
   if (capture.destroyHoldMs < 3 * ms) {
     findings.push(
-      warning('keepalived.destroy-hold', {
+      failed('keepalived-settings', 'destroy-hold', {
         found: `capture.destroyHoldMs is ${capture.destroyHoldMs}, less than three adverts (${3 * ms} ms)`,
         meaning:
           'when a VIP is removed, the kernel deletes its masqueraded flows, and those deletes may be replicated',

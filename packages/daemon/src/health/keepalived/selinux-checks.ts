@@ -1,5 +1,5 @@
 import { dirname } from 'node:path';
-import { error, type Finding, ok, warning } from '../host/finding.ts';
+import { type Finding, failed, ok } from '../host/finding.ts';
 import type { Host } from '../host/host.ts';
 
 const check = 'keepalived.selinux';
@@ -10,8 +10,7 @@ const moduleFile = '/usr/share/selinux/packages/raftwall.cil';
 
 /** Checks that SELinux lets keepalived use the FIFO and the track files. There is no finding without SELinux. */
 export async function selinuxChecks(files: readonly string[], host: Host): Promise<Finding[]> {
-  const enforce = await host.read('/sys/fs/selinux/enforce');
-  if (enforce === null) return [];
+  if ((await host.read('/sys/fs/selinux/enforce')) === null) return [];
   // A keepalived that is stopped counts as confined.
   const domains = await host.output('ps', ['-o', 'label=', '-C', 'keepalived']);
   if (domains?.includes(':keepalived_t') === false) {
@@ -30,7 +29,7 @@ export async function selinuxChecks(files: readonly string[], host: Host): Promi
         'while SELinux is enforcing, keepalived cannot read the track file or send VRRP notifications, unless your own policy allows it',
       remedy: remedyFor(directories),
     };
-    return [(enforce.trim() === '1' ? error : warning)(check, trouble)];
+    return [failed('selinux-label', null, trouble)];
   }
   const unknown = directories.find((path) => types.get(path) === null);
   if (unknown === undefined) {
@@ -41,7 +40,7 @@ export async function selinuxChecks(files: readonly string[], host: Host): Promi
     meaning: "keepalived's access to it was not checked",
     remedy: host.isRoot ? 'create the directory' : 'run doctor as root',
   };
-  return [warning(check, { ...trouble, code: 'check-skipped' })];
+  return [failed('check-skipped', 'selinux', trouble)];
 }
 
 async function typeOf(path: string, host: Host): Promise<string | null> {
@@ -53,6 +52,6 @@ async function typeOf(path: string, host: Host): Promise<string | null> {
 function remedyFor(directories: readonly string[]): string {
   const commands = `semodule -X 200 -i ${moduleFile} && restorecon -R ${labeledDirectory}`;
   return directories.every((path) => `${path}/`.startsWith(`${labeledDirectory}/`))
-    ? commands
-    : `use ${labeledDirectory} for the FIFO and the track files, in raftwall.yaml and keepalived.conf. Then run ${commands}`;
+    ? `run \`${commands}\``
+    : `use ${labeledDirectory} for the FIFO and the track files, in raftwall.yaml and keepalived.conf. Then run \`${commands}\``;
 }

@@ -1,5 +1,5 @@
 import type { DaemonConfig } from '../../config/index.ts';
-import { error, type Finding, orOk, warning } from '../host/finding.ts';
+import { type Finding, failed, orOk } from '../host/finding.ts';
 import type { Host } from '../host/host.ts';
 
 const check = 'conntrackd.running';
@@ -15,19 +15,23 @@ export async function conntrackdChecks(
   const isCutOff = Boolean(peers.tls?.caKey || node.blockConntrackdPorts?.length);
   const troubles = Array.from(await replicatingPids(host), ([pid, isCertain]) => {
     const found = `conntrackd is running (pid ${pid})`;
-    const doubt = isCertain ? {} : ({ code: 'check-skipped' } as const);
+    if (!isCertain) {
+      return failed('check-skipped', 'conntrackd', {
+        found,
+        meaning: 'its configuration cannot be read, so it is not known whether it replicates flows',
+        remedy: 'run doctor as root',
+      });
+    }
     return isCutOff
-      ? warning(check, {
-          ...doubt,
+      ? failed('conntrackd-not-retired', null, {
           found,
           meaning: 'its notify scripts can commit a stale cache or flush the kernel at a failover',
-          remedy: 'when a second firewall is ready, run raftwall retire-conntrackd',
+          remedy: 'when a second firewall is ready, run `raftwall retire-conntrackd`',
         })
-      : error(check, {
-          ...doubt,
+      : failed('conntrackd-running', null, {
           found,
           meaning: "conntrackd and raftwalld write each other's flows back, which breaks sessions",
-          remedy: 'run raftwall retire-conntrackd on each firewall, or set kernel.apply to false',
+          remedy: 'run `raftwall retire-conntrackd` on each firewall, or set kernel.apply to false',
         });
   });
   return orOk(check, troubles, 'found no conntrackd that replicates flows');

@@ -1,4 +1,4 @@
-import { type Finding, ok, warning } from '../host/finding.ts';
+import { type Finding, failed, ok } from '../host/finding.ts';
 import { type Host, sysctl } from '../host/host.ts';
 
 const check = 'kernel.ipvs';
@@ -19,7 +19,7 @@ export async function ipvsChecks(host: Host): Promise<Finding[]> {
   const sockets = await Promise.all(['udp', 'udp6'].map((it) => host.read(`/proc/net/${it}`)));
   if (multicastSocket.test(sockets.join())) return [ok(check, 'the IPVS sync daemon is running')];
   return [
-    warning(check, {
+    failed('ipvs-not-synced', null, {
       found: 'IPVS has virtual servers, but its sync daemon is not running',
       meaning: 'a failover loses the balanced connections',
       remedy:

@@ -1,9 +1,8 @@
 import { isIPv6 } from 'node:net';
 import type { SurveyReport } from '@raftwall/admin-api/client';
 import type { DaemonConfig } from '../../config/index.ts';
-import { error, type Finding, ok, orOk, warning } from '../host/finding.ts';
+import { type Finding, failed, ok, orOk } from '../host/finding.ts';
 import { type Host, sysctl } from '../host/host.ts';
-import { ipvsChecks } from './ipvs-checks.ts';
 
 const linuxMin = '5.14';
 /** Flows a bucket beyond which each lookup walks a long list. */
@@ -19,17 +18,19 @@ type SysctlCheck = (value: number, config: DaemonConfig | null) => Finding;
 const conntrack = 'net.netfilter.nf_conntrack_';
 
 const sysctlChecks: Readonly<Record<string, SysctlCheck>> = {
-  [`${conntrack}events`]: (value) =>
-    value === 1
-      ? ok('kernel.events', 'nf_conntrack_events is 1')
-      : (value === 0 ? error : warning)('kernel.events', {
-          found: `nf_conntrack_events is ${value}`,
-          meaning:
-            value === 0
-              ? 'flows emit no events, so they are replicated only by the next resync, seconds later'
-              : 'flows that start while raftwalld is not running never emit events',
-          remedy: 'sysctl -w net.netfilter.nf_conntrack_events=1, and put it into /etc/sysctl.d',
-        }),
+  [`${conntrack}events`]: (value) => {
+    const found = `nf_conntrack_events is ${value}`;
+    if (value === 1) return ok('kernel.events', found);
+    const remedy =
+      'run `sysctl -w net.netfilter.nf_conntrack_events=1`, and put it into /etc/sysctl.d';
+    if (value === 0) {
+      const meaning =
+        'flows emit no events, so they are replicated only by the next resync, seconds later';
+      return failed('kernel-events-off', null, { found, meaning, remedy });
+    }
+    const meaning = 'flows that start while raftwalld is not running never emit events';
+    return failed('kernel-settings', 'events', { found, meaning, remedy });
+  },
   [`${conntrack}acct`]: (value) =>
     ok(
       'kernel.accounting',
@@ -38,17 +39,17 @@ const sysctlChecks: Readonly<Record<string, SysctlCheck>> = {
   [`${conntrack}tcp_loose`]: (value) =>
     value === 0
       ? ok('kernel.tcp-loose', 'nf_conntrack_tcp_loose is 0')
-      : warning('kernel.tcp-loose', {
+      : failed('kernel-settings', 'tcp-loose', {
           found: `nf_conntrack_tcp_loose is ${value}`,
           meaning:
             'the kernel picks up unknown connections midstream. Such a flow lacks its NAT, and stays wrong when the replicated one arrives',
           remedy:
-            'sysctl -w net.netfilter.nf_conntrack_tcp_loose=0 on all firewalls, and put it into /etc/sysctl.d',
+            'run `sysctl -w net.netfilter.nf_conntrack_tcp_loose=0` on all firewalls, and put it into /etc/sysctl.d',
         }),
   [`${conntrack}tcp_be_liberal`]: (value, config) => {
     const isStrict = config?.kernel.tcpWindowTracking === 'strict';
     if (value === 1 && isStrict) {
-      return warning('kernel.tcp-be-liberal', {
+      return failed('kernel-settings', 'tcp-be-liberal', {
         found: 'nf_conntrack_tcp_be_liberal is 1, but kernel.tcpWindowTracking is strict',
         meaning: 'the kernel checks no TCP windows, so strict has no effect',
         remedy: 'set the sysctl to 0, or kernel.tcpWindowTracking to liberal',
@@ -57,12 +58,12 @@ const sysctlChecks: Readonly<Record<string, SysctlCheck>> = {
     if (value === 1 || isStrict || config?.kernel.apply === false) {
       return ok('kernel.tcp-be-liberal', `nf_conntrack_tcp_be_liberal is ${value}`);
     }
-    return warning('kernel.tcp-be-liberal', {
+    return failed('kernel-settings', 'tcp-be-liberal', {
       found: `nf_conntrack_tcp_be_liberal is ${value}`,
       meaning:
         'while the VIPs move, a firewall may see only one direction of a connection, mark it INVALID, and answer with RST. raftwalld sets it if it has the permission',
       remedy:
-        'sysctl -w net.netfilter.nf_conntrack_tcp_be_liberal=1 on all firewalls, and put it into /etc/sysctl.d',
+        'run `sysctl -w net.netfilter.nf_conntrack_tcp_be_liberal=1` on all firewalls, and put it into /etc/sysctl.d',
     });
   },
 };
@@ -72,24 +73,15 @@ const forwardingOf = {
   IPv6: 'net.ipv6.conf.all.forwarding',
 } as const;
 
-/** The kernel of this machine. */
-export async function kernelChecks(host: Host, config: DaemonConfig | null): Promise<Finding[]> {
-  const max = await sysctl(host, `${conntrack}max`);
-  if (max === null) {
-    const trouble = {
-      found: 'there is no /proc/sys/net/netfilter/nf_conntrack_max',
-      meaning: 'this kernel tracks no connections, so there is nothing to replicate',
-      remedy: 'modprobe nf_conntrack, and list it in /etc/modules-load.d',
-    };
-    return [error('kernel.conntrack', trouble)];
-  }
-  return [
-    ...(await versionChecks(host)),
-    ...(await conntrackChecks(host, config)),
-    ...(await forwardingChecks(host, config)),
-    ...(await ipvsChecks(host)),
-    await clockCheck(host),
-  ];
+/** Whether raftwalld can run on this kernel. */
+export async function supportChecks(host: Host): Promise<Finding[]> {
+  if ((await sysctl(host, `${conntrack}max`)) !== null) return await versionChecks(host);
+  const trouble = {
+    found: 'there is no /proc/sys/net/netfilter/nf_conntrack_max',
+    meaning: 'this kernel tracks no connections, so there is nothing to replicate',
+    remedy: 'run `modprobe nf_conntrack`, and list it in /etc/modules-load.d',
+  };
+  return [failed('kernel-unsupported', 'conntrack', trouble)];
 }
 
 /** The settings and the size of the conntrack table. It runs no program. */
@@ -117,11 +109,14 @@ async function versionChecks(host: Host): Promise<Finding[]> {
     meaning: 'raftwalld needs the socket option SO_NETNS_COOKIE and does not start without it',
     remedy: `upgrade to Linux ${linuxMin} or newer`,
   };
-  return [error('kernel.version', trouble)];
+  return [failed('kernel-unsupported', 'version', trouble)];
 }
 
 /** Of the families that have a virtual address; IPv4 if none is known. */
-async function forwardingChecks(host: Host, config: DaemonConfig | null): Promise<Finding[]> {
+export async function forwardingChecks(
+  host: Host,
+  config: DaemonConfig | null,
+): Promise<Finding[]> {
   const addresses = config?.cluster.virtualAddresses ?? [];
   const found = new Set(addresses.map((it) => (isIPv6(it) ? 'IPv6' : 'IPv4')));
   const families = found.size === 0 ? (['IPv4'] as const) : [...found];
@@ -133,9 +128,9 @@ async function forwardingChecks(host: Host, config: DaemonConfig | null): Promis
     const trouble = {
       found: `${name} is 0`,
       meaning: `this machine forwards no ${family} packets, even when it has the VIPs`,
-      remedy: `sysctl -w ${name}=1, and put it into /etc/sysctl.d`,
+      remedy: `run \`sysctl -w ${name}=1\`, and put it into /etc/sysctl.d`,
     };
-    return [warning('kernel.forwarding', trouble)];
+    return [failed('not-ready', 'forwarding-sysctl', trouble)];
   });
   return (await Promise.all(findings)).flat();
 }
@@ -152,16 +147,16 @@ async function roomChecks(
   const troubles: Finding[] = [];
   if (wanted !== null && wanted > max) {
     troubles.push(
-      warning('kernel.room', {
+      failed('kernel-sizing', 'room', {
         found: `kernel.maxEntries is ${wanted}, nf_conntrack_max ${max}`,
         meaning: `the smaller value applies: this firewall holds at most ${max} flows`,
-        remedy: `sysctl -w net.netfilter.nf_conntrack_max=${wanted}, or lower kernel.maxEntries`,
+        remedy: `run \`sysctl -w net.netfilter.nf_conntrack_max=${wanted}\`, or lower kernel.maxEntries`,
       }),
     );
   }
   if (count >= createShare * limit) {
     troubles.push(
-      error('kernel.room', {
+      failed('kernel-nearly-full', null, {
         found: `the conntrack table has ${count} entries of at most ${limit}`,
         meaning:
           'above 90 %, a standby adds no flows and is not ready. At the limit, the active firewall refuses new connections',
@@ -171,10 +166,10 @@ async function roomChecks(
   }
   if (buckets > 0 && limit / buckets > flowsPerBucketMax) {
     troubles.push(
-      warning('kernel.buckets', {
+      failed('kernel-sizing', 'buckets', {
         found: `nf_conntrack_buckets is ${buckets} for up to ${limit} entries`,
         meaning: `when it is full, each look-up walks ${Math.round((2 * limit) / buckets)} tuples, which slows packets and resyncs`,
-        remedy: `sysctl -w net.netfilter.nf_conntrack_buckets=${2 ** Math.ceil(Math.log2(limit / 4))} on all firewalls`,
+        remedy: `run \`sysctl -w net.netfilter.nf_conntrack_buckets=${2 ** Math.ceil(Math.log2(limit / 4))}\` on all firewalls`,
       }),
     );
   }
@@ -193,7 +188,7 @@ function bufferChecks(config: DaemonConfig | null): Finding[] {
     meaning: 'a burst of new flows overruns it, and each overrun costs a resync',
     remedy: 'remove kernel.eventBufferBytes; the default is 64 MiB',
   };
-  return [warning('kernel.event-buffer', trouble)];
+  return [failed('kernel-sizing', 'event-buffer', trouble)];
 }
 
 /** Members whose kernel granted a smaller event buffer than they have configured. */
@@ -208,27 +203,27 @@ export function grantedBufferChecks({ nodes }: SurveyReport): Finding[] {
 export function grantedBufferCheck(node: string, configured: number, granted: number): Finding[] {
   if (granted >= configured) return [];
   return [
-    warning('kernel.event-buffer', {
+    failed('kernel-sizing', 'event-buffer', {
       found: `${node} has an event buffer of ${granted} bytes, but kernel.eventBufferBytes is ${configured}`,
       meaning:
         'in a user namespace net.core.rmem_max limits the buffer; a burst of new flows overruns it, and they are replicated only by the next resync',
-      remedy: `sysctl -w net.core.rmem_max=${configured} on the host of ${node}, put it into /etc/sysctl.d, and restart raftwalld`,
+      remedy: `run \`sysctl -w net.core.rmem_max=${configured}\` on the host of ${node}, put it into /etc/sysctl.d, and restart raftwalld`,
     }),
   ];
 }
 
 /** Nothing depends on the clock but what people read. */
-async function clockCheck(host: Host): Promise<Finding> {
+export async function clockCheck(host: Host): Promise<Finding> {
   const args = ['show', '--property=NTPSynchronized', '--value'];
   const answer = (await host.output('timedatectl', args))?.trim();
   if (answer !== 'no') {
     const unknown = 'could not check clock synchronization: timedatectl did not answer';
     return ok('kernel.clock', answer === 'yes' ? 'the clock is synchronized' : unknown);
   }
-  return warning('kernel.clock', {
+  return failed('clock-wrong', null, {
     found: 'the clock is not synchronized',
     meaning:
       'replication does not depend on it, but times in the logs and the failover history may be wrong',
-    remedy: 'timedatectl set-ntp true, or chrony',
+    remedy: 'run `timedatectl set-ntp true`, or install chrony',
   });
 }

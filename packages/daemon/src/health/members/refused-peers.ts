@@ -29,9 +29,7 @@ export class RefusedPeers {
     this.#log = new LimitedLog('failed handshakes on the member port', logger);
   }
 
-  /** Call it at every health check, so that it sees the members leave. */
-  check(): readonly Problem[] {
-    this.#followMembers();
+  get problems(): readonly Problem[] {
     const names = this.#strangers
       .filter(({ id, atMs }) => performance.now() - atMs < reportMs && !this.#isMember(id))
       .map(({ id, host }) => `${id.slice(0, 63).replace(/[^\w.-]/g, '?')} at ${host}`);
@@ -40,15 +38,25 @@ export class RefusedPeers {
     return [problem('non-member-refused', this.#node, text)];
   }
 
-  onRefused({ peer, reason, message }: PeerRefusedError): void {
+  /** Call it at every health check, so that it sees the members leave. */
+  poll(): void {
+    const nowMs = performance.now();
+    for (const { id, connected } of this.#members()) {
+      if (connected) this.#connectedAtMs.set(id, nowMs);
+      else this.#connectedAtMs.delete(id);
+    }
+    for (const [id, atMs] of this.#connectedAtMs)
+      if (nowMs - atMs > leavingMs) this.#connectedAtMs.delete(id);
+  }
+
+  onRefused({ peer, reason, message, detail }: PeerRefusedError): void {
     if (peer !== null && this.#isMember(peer)) return;
     if (reason === 'not-member' && !this.#isStranger(peer ?? '')) return;
-    const detail = peer === null ? message.replace(/^[^:]*: /, '') : message;
     this.#log.write(
       'warn',
       peer,
       { peer, reason },
-      `A handshake on the member port failed: ${detail}`,
+      `A handshake on the member port failed: ${peer === null ? detail : message}`,
     );
   }
 
@@ -65,15 +73,5 @@ export class RefusedPeers {
 
   #isMember(id: string): boolean {
     return this.#members().some((it) => it.id === id);
-  }
-
-  #followMembers(): void {
-    const nowMs = performance.now();
-    for (const { id, connected } of this.#members()) {
-      if (connected) this.#connectedAtMs.set(id, nowMs);
-      else this.#connectedAtMs.delete(id);
-    }
-    for (const [id, atMs] of this.#connectedAtMs)
-      if (nowMs - atMs > leavingMs) this.#connectedAtMs.delete(id);
   }
 }

@@ -1,5 +1,5 @@
 import { canonicalIp, type DaemonConfig, ignoringPrefix } from '../../config/index.ts';
-import { type Finding, warning } from '../host/finding.ts';
+import { type Finding, failed } from '../host/finding.ts';
 import type { Host } from '../host/host.ts';
 
 export interface NatContext {
@@ -19,7 +19,7 @@ export function natChecks(rules: string, host: Host, { config, elsewhere }: NatC
   const ownFindings = sources
     .filter((address) => own.has(address))
     .map((address) =>
-      warning('ruleset.snat-own', {
+      failed('nat-not-replicated', 'snat-own', {
         found: `flows have SNAT to ${address}, an address that only this firewall has`,
         meaning: 'such flows stay on this firewall, and break at a failover',
         remedy: 'use a virtual IP, or an address that all firewalls have',
@@ -29,7 +29,7 @@ export function natChecks(rules: string, host: Host, { config, elsewhere }: NatC
   const ignoredFindings = [...all].flatMap((address) => {
     const prefix = ignoringPrefix(config, address);
     if (prefix === null) return [];
-    return warning('ruleset.nat-ignored', {
+    return failed('nat-not-replicated', 'nat-ignored', {
       found: `the NAT address ${address} is in ${prefix} of capture.filter.ignoreAddresses`,
       meaning: 'flows with NAT to it are not replicated',
       remedy: 'narrow the prefix, or move it to capture.filter.ignoreEndpoints',

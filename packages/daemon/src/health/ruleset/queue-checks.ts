@@ -4,7 +4,7 @@ import { ruleTableOf } from '../../rules/rule-table.ts';
 import type { RulesetTexts } from '../../rules/ruleset-digest.ts';
 import { inSlices } from '../../runtime/pacing.ts';
 import { Normalizer } from '../compare/normalizer.ts';
-import { type Finding, ok, warning } from '../host/finding.ts';
+import { type Finding, failed, ok } from '../host/finding.ts';
 import type { Host } from '../host/host.ts';
 import { suricataInstances } from './suricata.ts';
 
@@ -16,10 +16,17 @@ const queuesMax = 16;
 /** By queue, such as `0`, `0-3` or `unknown`: the first rule that can pass forwarded packets to it. */
 export type QueueRules = ReadonlyMap<string, string>;
 
+/** The check is repeated more often than the rules change. */
+const knownQueues = new WeakMap<RulesetTexts, QueueRules>();
+
 /** raftwalld's own queues are not among them. */
 export async function queueRules(texts: RulesetTexts): Promise<QueueRules> {
+  const known = knownQueues.get(texts);
+  if (known !== undefined) return known;
   const mentions = [texts.nft, ...Object.values(texts.saved)].some((it) => /queue/i.test(it));
-  return mentions ? await inSlices(findQueues(texts)) : new Map();
+  const queues: QueueRules = mentions ? await inSlices(findQueues(texts)) : new Map();
+  knownQueues.set(texts, queues);
+  return queues;
 }
 
 function* findQueues(texts: RulesetTexts): Generator<void, QueueRules> {
@@ -64,7 +71,7 @@ export async function queueChecks(
         : 'its settings are not known';
     if (!doubt)
       return ok('ruleset.queue', `Suricata on queue ${queue} accepts connections midstream`);
-    return warning('ruleset.queue', {
+    return failed('foreign-queue', null, {
       found: `the ${subject} may drop sessions after a failover (${doubt}): ${line}`,
       meaning: 'it has not seen the start of the connections that this firewall takes over',
       remedy: `for Suricata, set stream.midstream to true and restart it. If the program accepts such connections, list "${subject}" in comparison.ignore`,

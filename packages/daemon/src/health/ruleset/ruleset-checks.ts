@@ -1,13 +1,14 @@
+import type { HealthCode } from '@raftwall/replicator';
 import { withoutOwnTables } from '../../config/table-names.ts';
 import type { RulesetTexts } from '../../rules/ruleset-digest.ts';
-import { error, type Finding, ok, orOk, warning } from '../host/finding.ts';
+import { type Finding, failed, ok, orOk } from '../host/finding.ts';
 import type { Host } from '../host/host.ts';
 import { type NatContext, natChecks } from './nat-checks.ts';
-import { queueChecks, queueRules } from './queue-checks.ts';
 
 /** A kind of rule that replication cannot follow. */
 interface Unmovable {
-  readonly check: string;
+  readonly code: HealthCode;
+  readonly reason: string | null;
   readonly pattern: RegExp;
   readonly name: string;
   readonly meaning: string;
@@ -16,7 +17,8 @@ interface Unmovable {
 
 const unmovable: readonly Unmovable[] = [
   {
-    check: 'ruleset.flowtable',
+    code: 'state-not-replicated',
+    reason: 'flowtable',
     pattern: /^\s*flowtable \S+|\bflow (?:add|offload) @\S+|-j FLOWOFFLOAD\b/m,
     name: 'a flowtable',
     meaning:
@@ -24,7 +26,8 @@ const unmovable: readonly Unmovable[] = [
     remedy: 'keep flows that must survive a failover out of the flowtable',
   },
   {
-    check: 'ruleset.masquerade',
+    code: 'nat-not-replicated',
+    reason: 'masquerade',
     pattern: /\bmasquerade\b|-j MASQUERADE\b/im,
     name: 'masquerading',
     meaning:
@@ -33,7 +36,8 @@ const unmovable: readonly Unmovable[] = [
       'use SNAT to a VIP, at least for forwarded traffic (iptables -j SNAT --to-source, nft snat to)',
   },
   {
-    check: 'ruleset.timeout-policy',
+    code: 'state-not-replicated',
+    reason: 'timeout-policy',
     pattern: /\bct timeout set\b|-j CT\b.* --timeout /m,
     name: 'a timeout policy',
     meaning:
@@ -41,14 +45,16 @@ const unmovable: readonly Unmovable[] = [
     remedy: 'set the timeout for the whole protocol, with the net.netfilter.nf_conntrack_* sysctls',
   },
   {
-    check: 'ruleset.events',
+    code: 'events-suppressed',
+    reason: null,
     pattern: /(?:\bct event set|--ctevents) (?!(?:\w+(?:,| \| ))*(?:reply|assured)\b)/m,
     name: 'an event mask without reply and assured',
     meaning: 'its flows are replicated only by the next resync, seconds later',
     remedy: 'add both events to the mask. To leave flows out, use the replication mode none',
   },
   {
-    check: 'ruleset.proxy',
+    code: 'state-not-replicated',
+    reason: 'proxy',
     pattern:
       /-j (?:TPROXY|REDIRECT)\b|(?<!type |chain |jump |goto )(?<!\S)(?:tproxy|redirect)(?= to | ip6? to |$)/m,
     name: 'a redirect to a local service',
@@ -56,35 +62,40 @@ const unmovable: readonly Unmovable[] = [
     remedy: 'run the service on another host and use DNAT, if its connections must survive',
   },
   {
-    check: 'ruleset.connbytes',
+    code: 'state-not-replicated',
+    reason: 'connbytes',
     pattern: /-m connbytes\b|\bct (?:original |reply )?(?:bytes|packets|avgpkt)\b/m,
     name: 'matches on bytes or packets of a flow',
     meaning: 'counters are not replicated, so they restart at zero after a failover',
     remedy: 'accept this, or match on marks, which are replicated',
   },
   {
-    check: 'ruleset.quota',
+    code: 'state-not-replicated',
+    reason: 'quota',
     pattern: /-m quota2?\b|\bquota (?:over |until |name )?["\d]/m,
     name: 'a quota',
     meaning: 'the used amount is not replicated',
     remedy: 'expect the quota to restart after a failover',
   },
   {
-    check: 'ruleset.recent',
+    code: 'state-not-replicated',
+    reason: 'recent',
     pattern: /-m recent\b/m,
     name: 'a list of recent addresses',
     meaning: 'the list is not replicated',
     remedy: 'expect an empty list after a failover',
   },
   {
-    check: 'ruleset.secmark',
+    code: 'state-not-replicated',
+    reason: 'secmark',
     pattern: /-j (?:CONN)?SECMARK\b|\bct secmark\b|\bmeta secmark\b/m,
     name: 'security marks',
     meaning: 'security contexts of flows are not replicated',
     remedy: 'expect flows without a context after a failover',
   },
   {
-    check: 'ruleset.pptp',
+    code: 'state-not-replicated',
+    reason: 'pptp',
     pattern: /--helper pptp\b|\btype "pptp"/m,
     name: 'the helper for PPTP',
     meaning: "the kernel does not export the helper's state, so tunnels break at a failover",
@@ -93,7 +104,7 @@ const unmovable: readonly Unmovable[] = [
 ];
 
 /** null if no tool can list the rules. */
-async function rulesetTexts(host: Host): Promise<RulesetTexts | null> {
+export async function rulesetTexts(host: Host): Promise<RulesetTexts | null> {
   const tools = ['iptables', 'ip6tables'];
   for (const family of ['ip', 'ip6']) {
     const names = await host.read(`/proc/net/${family}_tables_names`);
@@ -110,43 +121,41 @@ async function rulesetTexts(host: Host): Promise<RulesetTexts | null> {
   };
 }
 
-/**
- * The rules of this machine: whether they track at all, and what in them cannot be moved to another (the N list of the rules).
- *
- * @param nat null: the configuration cannot be read, so it is not known which addresses move.
- */
-export async function rulesetChecks(host: Host, nat: NatContext | null): Promise<Finding[]> {
-  const texts = await rulesetTexts(host);
+/** Whether the rules can be listed and track connections, and which helpers they use. */
+export function trackingChecks(texts: RulesetTexts | null, host: Host): Finding[] {
   if (texts === null) {
     const trouble = {
       found: 'neither nft nor iptables-save could list the rules',
       meaning: 'the rules were not checked',
       remedy: host.isRoot ? 'install nftables' : 'run doctor as root',
     };
-    return [warning('ruleset.read', trouble)];
+    return [failed('check-skipped', 'rules', trouble)];
   }
-  // First in the words in which rules of iptables were written.
-  const text = [...Object.values(texts.saved), withoutOwnTables(texts.nft)].join('\n');
-  const queues = await queueChecks(
-    await queueRules(texts),
-    host,
-    nat?.config.comparison?.ignore ?? [],
-  );
-  return [trackingCheck(text), ...movableChecks(text, host, nat), ...queues, ...helperCheck(text)];
+  const text = listingOf(texts);
+  return [trackingCheck(text), ...helperCheck(text)];
 }
 
-/** The rules in a listing whose state or NAT a failover loses. */
-export function movableChecks(listing: string, host: Host, nat: NatContext | null): Finding[] {
-  const text = withoutOwnTables(listing);
+/** The rules of iptables come first, so that they are quoted as they were written. */
+function listingOf({ saved, nft }: RulesetTexts): string {
+  return [...Object.values(saved), withoutOwnTables(nft)].join('\n');
+}
+
+/**
+ * The rules whose state or NAT a failover loses.
+ *
+ * @param nat null: the configuration cannot be read, so it is not known which addresses move.
+ */
+export function movableChecks(texts: RulesetTexts, host: Host, nat: NatContext | null): Finding[] {
+  const text = listingOf(texts);
   const troubles = unmovable
     .filter(({ pattern }) => pattern.test(text))
-    .map(({ check, name, pattern, ...rest }) => {
+    .map(({ code, reason, name, pattern, ...rest }) => {
       const line =
         text
           .split('\n')
           .find((it) => pattern.test(it))
           ?.trim() ?? '';
-      return warning(check, { found: `the rules have ${name}: ${line}`, ...rest });
+      return failed(code, reason, { found: `the rules have ${name}: ${line}`, ...rest });
     });
   return orOk(
     'ruleset.movable',
@@ -159,7 +168,7 @@ export function movableChecks(listing: string, host: Host, nat: NatContext | nul
 function trackingCheck(text: string): Finding {
   const pattern = /-m (?:state|conntrack)\b|\bct \w+|type nat hook|-j (?:S|D)NAT\b|\bmasquerade\b/i;
   if (pattern.test(text)) return ok('ruleset.tracking', 'the rules enable connection tracking');
-  return error('ruleset.tracking', {
+  return failed('not-ready', 'no-tracking-rule', {
     found: 'no rule uses connection tracking or NAT',
     meaning: 'the kernel of this network namespace tracks nothing, so there are no flows',
     remedy: 'load the rules (nft -f, iptables-restore); see deploy/firewall',

@@ -3,8 +3,8 @@ import { type SetTable, type StoredSet, setId } from '@raftwall/replicator/sets'
 import { swapRisk } from '../../sets/kernel-sets.ts';
 import type { SetFault, SetReport } from '../../sets/set-messages.ts';
 
-/** A reload may remove a set for a moment. */
-const graceMs = 3_000;
+/** A reload may remove a set for a moment, so a node that is ready stays so for this long. */
+const staysReadyMs = 3_000;
 
 export interface SetFacts {
   readonly node: string;
@@ -34,18 +34,17 @@ export class SetHealth {
       const { name } = report;
       const fault = report.fault ?? typeFault(report, facts) ?? this.#earlierFault(report, facts);
       const sinceMs = this.#sinceMs.get(name) ?? nowMs;
-      return fault ? { ...fault, name, sinceMs, isLasting: nowMs - sinceMs >= graceMs } : [];
+      return fault ? { ...fault, name, sinceMs, isLasting: nowMs - sinceMs >= staysReadyMs } : [];
     });
     this.#sinceMs = new Map(faults.map(({ name, sinceMs }) => [name, sinceMs]));
     this.errors = new Map(faults.map(({ name, text }) => [name, text]));
     const advice = reports
       .filter(({ risksSwaps }) => risksSwaps)
       .map(({ name }) => ({ name, code: 'set-swap-may-fail', text: swapRisk }) as const);
-    this.problems = [...faults.filter(({ isLasting }) => isLasting), ...advice].map(
-      ({ code, name, text }) =>
-        problem(code, facts.node, `On ${facts.node}, the set ${name} ${text}.`, {
-          reason: name.startsWith('nft ') ? 'nft' : 'ipset',
-        }),
+    this.problems = [...faults, ...advice].map(({ code, name, text }) =>
+      problem(code, facts.node, `On ${facts.node}, the set ${name} ${text}.`, {
+        reason: name.startsWith('nft ') ? 'nft' : 'ipset',
+      }),
     );
     this.#lacks = faults
       .filter(

@@ -28,7 +28,7 @@ export function exportNames(tree: string, wanted: readonly string[]): string[] {
     if (manifest.private) continue;
     for (const bin of Object.keys(manifest.bin ?? {})) names.push(`bin ${manifest.name} ${bin}`);
     for (const [path, target] of Object.entries(manifest.exports)) {
-      if (path === './internal') continue;
+      if (path.startsWith('./internal')) continue;
       const specifier = join(manifest.name, path);
       names.push(`module ${specifier}`);
       if (typeof target === 'object') entries.set(specifier, join(packages, folder, target.types));

@@ -1,7 +1,7 @@
 import type { Problem } from '../../views/health.ts';
-import type { UnreplicatedReason } from '../../views/reasons.ts';
 import type { NodeStatus } from '../../views/status.ts';
 import type { Plan } from '../plans.ts';
+import { unintendedReasons } from '../registry/flow-kinds.ts';
 import { problem, rowOf } from '../registry/problems.ts';
 import type { Report } from '../report.ts';
 import { type GroupTraffic, listText } from '../summary.ts';
@@ -39,13 +39,6 @@ export interface Facts {
 const tableShareMax = 0.85;
 /** Of the forwarded flows. If more are not replicated, and the operator has not excluded them, sessions are at risk. */
 const unreplicatedShareMax = 0.01;
-/** The other reasons come from the operator's filter. */
-const unintendedReasons: readonly UnreplicatedReason[] = [
-  'nat-to-firewall',
-  'no-group',
-  'table-full',
-  'vip-missing',
-];
 
 /** Adds the facts that the status shows to those of the checks. It is a pure function. */
 export function factsOf(status: NodeStatus, evidence: Evidence): Facts {

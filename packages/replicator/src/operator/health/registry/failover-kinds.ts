@@ -63,12 +63,13 @@ export const failoverKinds = {
     risksSessions: true,
   },
   'no-standby': {
+    alert: 'RaftwallNoStandby',
     severity: 'error',
     title: 'No standby can take over',
     isSelfExplanatory: true,
     cause:
       'Every other firewall is unreachable, not ready, or without a working keepalived. Or a takeover needs a quorum, and none would remain.',
-    remedy: `Fix the problems of the other members. ${pairFailover}`,
+    remedy: `Start raftwalld and keepalived on another firewall, load its rules, and end its drain if it has one. ${pairFailover}`,
     needsQuorum: true,
     follows: [
       { codes: ['connection', 'blocker', ...unready], scope: 'other-firewall' },
@@ -76,6 +77,7 @@ export const failoverKinds = {
     ],
     showAfterMs: momentMs,
     risksSessions: true,
+    check: 'coverage.standby',
   },
   'not-ready': {
     severity: 'error',
@@ -87,8 +89,14 @@ export const failoverKinds = {
     needsQuorum: true,
     follows: readinessCauses,
     showAfterMs: momentMs,
-    reasons: readinessReasons,
+    reasons: {
+      ...readinessReasons,
+      // Single interfaces may forward all the same.
+      'forwarding-sysctl': { severity: 'warning', localCheck: 'kernel.forwarding' },
+      'no-tracking-rule': { localCheck: 'ruleset.tracking' },
+    },
     risksSessions: false,
+    check: 'daemon.ready',
   },
   'member-not-ready': {
     severity: 'warning',
@@ -102,6 +110,7 @@ export const failoverKinds = {
     showAfterMs: momentMs,
     reasons: readinessReasons,
     risksSessions: false,
+    check: 'cluster.members',
   },
   'split-brain': {
     severity: 'error',
@@ -117,6 +126,7 @@ export const failoverKinds = {
     showAfterMs: momentMs,
     // Of three firewalls, the fenced MASTER yields to the standby that it still hears. For a moment that looks like a failover.
     keepMs: 1_400,
+    check: 'daemon.split-vip',
   },
   'keepalived-stopped': {
     severity: 'error',
@@ -184,7 +194,7 @@ export const failoverKinds = {
     cause:
       'The program in failover.hook returned an error or timed out, so the traffic may not follow the active node.',
     remedy:
-      'Fix the error in the message. The hook runs as the user of raftwalld, which repeats it every 2 s.',
+      'Check that the user of raftwalld can run the program, and that it exits with 0 within failover.timeoutMs. raftwalld repeats it every 2 s.',
     isShared: true,
     blocksTakeover: true,
     risksSessions: true,
@@ -219,6 +229,7 @@ export const failoverKinds = {
     isShared: true,
     showAfterMs: momentMs,
     risksSessions: false,
+    localCheck: 'keepalived.fifo',
   },
   'track-file-unused': {
     severity: 'error',
@@ -230,6 +241,7 @@ export const failoverKinds = {
     isShared: true,
     risksSessions: true,
     showAfterMs: momentMs,
+    localCheck: 'keepalived.track-file',
   },
   'keepalived-outdated': {
     severity: 'warning',
@@ -240,6 +252,7 @@ export const failoverKinds = {
     isShared: true,
     showAfterMs: momentMs,
     risksSessions: false,
+    localCheck: 'keepalived.liveness',
   },
   'vrrp-priorities': {
     severity: 'warning',

@@ -22,6 +22,7 @@ export const fileKinds = {
     isShared: true,
     alert: 'RaftwallCertificateExpires',
     risksSessions: false,
+    localCheck: 'config.certificates',
   },
   'certificate-expired': {
     severity: 'error',
@@ -31,5 +32,6 @@ export const fileKinds = {
     isShared: true,
     alert: 'RaftwallCertificateExpires',
     risksSessions: false,
+    localCheck: 'config.certificates',
   },
 } as const satisfies Record<string, ProblemKind>;

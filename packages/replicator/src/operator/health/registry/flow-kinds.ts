@@ -1,6 +1,15 @@
 import type { ProofReason } from '../../proof/proof-messages.ts';
+import type { UnreplicatedReason } from '../../views/reasons.ts';
 import { momentMs, type ProblemKind } from './problem-kind.ts';
 import { allowAsymmetry } from './shared-remedies.ts';
+
+/** Why flows are not replicated although nobody chose that. The other reasons come from the operator's filter. */
+export const unintendedReasons: readonly UnreplicatedReason[] = [
+  'nat-to-firewall',
+  'no-group',
+  'table-full',
+  'vip-missing',
+];
 
 const syncRemedies = {
   deadline: 'For deadline, check the disks and links, or raise replication.syncDeadlineMs.',
@@ -82,6 +91,8 @@ export const flowKinds = {
     // Above `unreplicatedShareMax`, without the flows that the operator has excluded.
     reasons: { unintended: { severity: 'error', risksSessions: true } },
     risksSessions: false,
+    check: 'coverage.flows',
+    localCheck: 'coverage.flows',
   },
   'table-nearly-full': {
     severity: 'warning',
@@ -91,6 +102,7 @@ export const flowKinds = {
     remedy: 'Raise the limit with `raftwall flows limit COUNT`, or narrow capture.filter.',
     alert: 'RaftwallTableNearlyFull',
     risksSessions: false,
+    check: 'cluster.table-limit',
   },
   'table-full': {
     severity: 'error',
@@ -100,6 +112,7 @@ export const flowKinds = {
     isUnlogged: true,
     alert: 'RaftwallTableFull',
     risksSessions: true,
+    check: 'cluster.table-limit',
   },
   'tables-differ': {
     severity: 'error',
@@ -111,6 +124,7 @@ export const flowKinds = {
     isShared: true,
     alert: 'RaftwallTablesDiffer',
     risksSessions: true,
+    check: 'daemon.tables',
   },
   'asymmetric-traffic': {
     severity: 'error',

@@ -1,8 +1,12 @@
 import type { ProblemKind } from './problem-kind.ts';
-import { askDoctor } from './shared-remedies.ts';
 
 const advice = { severity: 'warning', isShared: true, isAdvice: true } as const;
 const error = { severity: 'error', isShared: true } as const;
+
+/** Reasons that are named after their checks: `area.reason`. */
+function checksOf(area: string, reasons: readonly string[]): Record<string, Partial<ProblemKind>> {
+  return Object.fromEntries(reasons.map((it) => [it, { localCheck: `${area}.${it}` }]));
+}
 
 /** The findings of the checks of one machine, and the other findings of `doctor`. */
 export const hostKinds = {
@@ -14,14 +18,17 @@ export const hostKinds = {
     remedy:
       'Run `sysctl -w net.netfilter.nf_conntrack_events=1` there, and put it into /etc/sysctl.d.',
     risksSessions: true,
+    localCheck: 'kernel.events',
   },
   'events-suppressed': {
     severity: 'warning',
     isShared: true,
     title: 'A rule suppresses conntrack events',
     cause: 'Its flows emit no event when they are established, so only a resync replicates them.',
-    remedy: askDoctor,
+    remedy:
+      'Add the events reply and assured to the mask of that rule. To leave flows out, use the replication mode none.',
     risksSessions: true,
+    localCheck: 'ruleset.events',
   },
   'foreign-queue': {
     severity: 'warning',
@@ -32,6 +39,7 @@ export const hostKinds = {
     remedy:
       'For Suricata, set stream.midstream to true and restart it. If the program accepts such connections, list "program on queue NUMBER" in comparison.ignore on each firewall.',
     risksSessions: true,
+    localCheck: 'ruleset.queue',
   },
   'kernel-nearly-full': {
     ...error,
@@ -40,6 +48,7 @@ export const hostKinds = {
       'It is above 90 % of its limit. A standby then adds no flows. At the limit, the active firewall refuses new connections.',
     remedy: 'Raise nf_conntrack_max and kernel.maxEntries on all firewalls.',
     risksSessions: false,
+    localCheck: 'kernel.room',
   },
   'keepalived-misconfigured': {
     ...error,
@@ -47,16 +56,30 @@ export const hostKinds = {
     isSelfExplanatory: true,
     cause:
       'An instance, a sync group, a user, nopreempt or advert_int is wrong. The VIPs may not follow the readiness of the firewalls.',
-    remedy: askDoctor,
+    remedy:
+      'Correct the line of keepalived.conf that the message names, test the file with `keepalived --config-test`, and reload keepalived.',
     risksSessions: false,
+    reasons: checksOf('keepalived', [
+      'advert-interval',
+      'fifo-user',
+      'instance',
+      'liveness',
+      'preempt',
+      'script-user',
+      'sync-group',
+      'syntax',
+      'virtual-addresses',
+    ]),
   },
   'conntrackd-running': {
     ...error,
     title: 'conntrackd replicates flows too',
     isSelfExplanatory: true,
     cause: "conntrackd and raftwalld write each other's flows back, which breaks sessions.",
-    remedy: askDoctor,
+    remedy:
+      'To replace conntrackd, run `raftwall retire-conntrackd` on each firewall. To keep it, set kernel.apply to false.',
     risksSessions: true,
+    localCheck: 'conntrackd.running',
   },
   'ipvs-not-synced': {
     severity: 'warning',
@@ -65,30 +88,37 @@ export const hostKinds = {
     isSelfExplanatory: true,
     cause:
       'IPVS has its own connection table, which raftwall does not replicate. A failover loses the balanced connections.',
-    remedy: askDoctor,
+    remedy:
+      'Put `lvs_sync_daemon INTERFACE` into global_defs on all firewalls, with the interface of the member link, and accept 8848/udp there.',
     risksSessions: true,
+    localCheck: 'kernel.ipvs',
   },
   'conntrackd-not-retired': {
     ...advice,
     title: 'conntrackd still runs after a migration',
     cause: 'Its notify scripts can commit a stale cache or flush the kernel at a failover.',
-    remedy: askDoctor,
+    remedy: 'When a second firewall is ready, run `raftwall retire-conntrackd`.',
     risksSessions: false,
+    localCheck: 'conntrackd.running',
   },
   'kernel-settings': {
     ...advice,
     title: 'A conntrack sysctl differs from the recommended value',
     cause: 'With this value, a failover can lose or reset connections.',
-    remedy: askDoctor,
+    remedy:
+      'Use 1 for nf_conntrack_events and 0 for nf_conntrack_tcp_loose, also in /etc/sysctl.d. Use 1 for nf_conntrack_tcp_be_liberal, unless kernel.tcpWindowTracking is strict.',
     risksSessions: false,
+    reasons: checksOf('kernel', ['events', 'tcp-be-liberal', 'tcp-loose']),
   },
   'kernel-sizing': {
     ...advice,
     title: 'A kernel table or buffer is small',
     isSelfExplanatory: true,
     cause: 'nf_conntrack_max, nf_conntrack_buckets or the event buffer may not suffice under load.',
-    remedy: askDoctor,
+    remedy:
+      'Raise nf_conntrack_max to kernel.maxEntries, and nf_conntrack_buckets to a quarter of that. Leave kernel.eventBufferBytes at its default, and in a container raise net.core.rmem_max to it.',
     risksSessions: false,
+    reasons: checksOf('kernel', ['buckets', 'event-buffer', 'room']),
   },
   'keepalived-settings': {
     ...advice,
@@ -96,8 +126,26 @@ export const hostKinds = {
     isSelfExplanatory: true,
     cause:
       'Timers, priorities, preemption, the initial state, sync groups or users differ from the recommended ones.',
-    remedy: askDoctor,
+    remedy:
+      'Change that setting as in the example for your vrrp.mode in deploy/keepalived, on all firewalls, and reload keepalived.',
     risksSessions: false,
+    reasons: {
+      ...checksOf('keepalived', [
+        'advert-interval',
+        'destroy-hold',
+        'fifo-user',
+        'gratuitous-arp',
+        'liveness',
+        'preempt',
+        'priority',
+        'realtime',
+        'state',
+        'sync-group',
+        'syntax',
+        'timers',
+      ]),
+      'unusual-priority': { localCheck: 'keepalived.priority' },
+    },
   },
   'vip-not-moved': {
     ...advice,
@@ -106,14 +154,17 @@ export const hostKinds = {
     cause: 'The address is in cluster.virtualAddresses, but not in keepalived.conf.',
     remedy: 'Add it to keepalived.conf. If all firewalls have it, remove it from the list.',
     risksSessions: false,
+    localCheck: 'keepalived.virtual-addresses',
   },
   'selinux-label': {
     ...advice,
     title: 'The FIFO or a track file has the wrong SELinux type',
     cause:
       'While SELinux is enforcing, keepalived cannot use it, unless your own policy allows that.',
-    remedy: askDoctor,
+    remedy:
+      'Keep both in /var/lib/raftwall/keepalived, load the SELinux module raftwall.cil, and relabel the directory.',
     risksSessions: false,
+    localCheck: 'keepalived.selinux',
   },
   'state-not-replicated': {
     ...advice,
@@ -121,8 +172,22 @@ export const hostKinds = {
     isSelfExplanatory: true,
     cause:
       'Flowtables, timeout policies, local proxies, counters, quotas, address lists, security marks, PPTP and IPVS have state that is not replicated.',
-    remedy: askDoctor,
+    remedy:
+      'Keep flows that must survive out of these rules, and turn on the sync daemon for IPVS. Otherwise expect this state to start empty after a failover.',
     risksSessions: false,
+    reasons: {
+      ...checksOf('ruleset', [
+        'connbytes',
+        'flowtable',
+        'pptp',
+        'proxy',
+        'quota',
+        'recent',
+        'secmark',
+        'timeout-policy',
+      ]),
+      ipvs: { localCheck: 'keepalived.ipvs' },
+    },
   },
   'nat-not-replicated': {
     ...advice,
@@ -131,14 +196,17 @@ export const hostKinds = {
       'It masquerades, uses an address of only one firewall, or uses an address that capture.filter ignores.',
     remedy: 'Use NAT to a VIP that capture.filter does not ignore.',
     risksSessions: false,
+    reasons: checksOf('ruleset', ['masquerade', 'nat-ignored', 'snat-own']),
   },
   'config-warning': {
     ...advice,
     title: 'raftwall.yaml has a risky setting',
     isSelfExplanatory: true,
     cause: 'The setting is valid, but weakens replication or security.',
-    remedy: '`raftwalld --check` on that member explains it.',
+    remedy:
+      'Change the key that the message names, unless it is intended. `raftwalld --check` on that member prints the recommended setting.',
     risksSessions: false,
+    localCheck: 'config.warning',
   },
   'config-invalid': {
     severity: 'error',
@@ -146,9 +214,14 @@ export const hostKinds = {
     isSelfExplanatory: true,
     cause:
       'raftwall.yaml or keepalived.conf is missing, has errors, or is not readable for this user.',
-    remedy: 'Fix the error in the message. Give other paths with --config and --keepalived.',
+    remedy:
+      'Correct the line that the message names, and test the file with `raftwalld --check` or `keepalived --config-test`. Give other paths with --config and --keepalived.',
     isDoctorOnly: true,
     risksSessions: false,
+    reasons: {
+      raftwall: { localCheck: 'config.file' },
+      keepalived: { localCheck: 'keepalived.file' },
+    },
   },
   'kernel-unsupported': {
     severity: 'error',
@@ -157,6 +230,7 @@ export const hostKinds = {
     remedy: 'Upgrade the kernel, or load the module.',
     isDoctorOnly: true,
     risksSessions: false,
+    reasons: checksOf('kernel', ['conntrack', 'version']),
   },
   'daemon-unreachable': {
     severity: 'error',
@@ -165,6 +239,7 @@ export const hostKinds = {
     remedy: 'Start raftwalld, or give its socket with --socket.',
     isDoctorOnly: true,
     risksSessions: false,
+    localCheck: 'daemon.reachable',
   },
   'clock-wrong': {
     severity: 'warning',
@@ -174,13 +249,44 @@ export const hostKinds = {
     remedy: 'Run an NTP client on every member.',
     isDoctorOnly: true,
     risksSessions: false,
+    localCheck: 'kernel.clock',
+  },
+  'change-in-progress': {
+    severity: 'warning',
+    title: 'A planned change is in progress',
+    cause: 'A start, stop, reload, join, leave, transfer, drain or trial step is not complete.',
+    remedy: 'Finish the change or wait for its end, before you take another firewall down.',
+    isDoctorOnly: true,
+    risksSessions: false,
+    localCheck: 'cluster.planned',
+  },
+  'sessions-unprotected': {
+    severity: 'warning',
+    title: 'Sessions are not protected, and no problem explains that',
+    cause: 'The cluster has only one firewall, or a check has no result yet.',
+    remedy:
+      'Add a second firewall if there is none. Otherwise keep all firewalls up until `raftwall status` shows that sessions would survive.',
+    isDoctorOnly: true,
+    risksSessions: true,
+    localCheck: 'cluster.sessions',
   },
   'check-skipped': {
     severity: 'warning',
     title: 'A check could not be made',
     cause: 'It needs root, a missing program, a quorum, an active node or a newer raftwalld.',
-    remedy: 'Fix the reason in the message, and run `raftwall doctor` again as root.',
+    remedy:
+      'Become root, install nftables and util-linux, and start the same release of raftwalld on all members. Then repeat the command.',
     isDoctorOnly: true,
     risksSessions: false,
+    reasons: {
+      certificates: { localCheck: 'config.certificates' },
+      conntrackd: { localCheck: 'conntrackd.running' },
+      coverage: { localCheck: 'coverage.flows' },
+      rules: { localCheck: 'ruleset.read' },
+      survey: { localCheck: 'members.survey' },
+      ...checksOf('keepalived', ['script-user', 'selinux']),
+      'older-daemon': {},
+      'older-daemon-not-ready': { severity: 'error' },
+    },
   },
 } as const satisfies Record<string, ProblemKind>;

@@ -9,13 +9,14 @@ export const memberKinds = {
     cause:
       'This node cannot reach a majority of the voters, or they have no leader yet. The firewalls keep forwarding, but no flow is replicated.',
     remedy:
-      'Fix the connection errors of the other members. If a majority is lost permanently, run `systemctl stop raftwalld` on all survivors. Then run `raftwall recover --yes` on one of them, the MASTER if possible, and follow the steps that it prints.',
+      'Start raftwalld on the other members, and check the member link. If a majority is lost permanently, run `systemctl stop raftwalld` on all survivors. Then run `raftwall recover --yes` on one of them, the MASTER if possible, and follow the steps that it prints.',
     alert: 'RaftwallNoQuorum',
     follows: [{ codes: ['connection'], scope: 'lost-majority' }],
     risksSessions: true,
     // The message names the lost members, so they must count as silent by then.
     showAfterMs: 1_400,
     reasons: { election: { showAfterMs: 2_400 } },
+    check: 'daemon.quorum',
   },
   'member-link-down': {
     severity: 'warning',
@@ -29,6 +30,7 @@ export const memberKinds = {
     follows: [{ codes: ['member-link-down'], scope: 'same-link' }],
     showAfterMs: momentMs,
     risksSessions: false,
+    check: 'cluster.members',
   },
   'member-unreachable': {
     severity: 'error',
@@ -53,6 +55,7 @@ export const memberKinds = {
       },
     },
     risksSessions: false,
+    check: 'cluster.members',
   },
   'member-one-way': {
     severity: 'error',
@@ -64,6 +67,7 @@ export const memberKinds = {
     isConnection: true,
     showAfterMs: momentMs,
     risksSessions: false,
+    check: 'cluster.members',
   },
   'member-address-changed': {
     severity: 'error',
@@ -75,6 +79,7 @@ export const memberKinds = {
     isConnection: true,
     showAfterMs: momentMs,
     risksSessions: false,
+    check: 'cluster.members',
   },
   'cluster-name-mismatch': {
     severity: 'error',
@@ -84,6 +89,7 @@ export const memberKinds = {
     remedy: `Correct cluster.name on the firewall that differs from the majority. Then ${rejoin}.`,
     isConnection: true,
     risksSessions: false,
+    check: 'cluster.members',
   },
   'member-certificate-untrusted': {
     severity: 'error',
@@ -94,6 +100,7 @@ export const memberKinds = {
       "Copy the files of peers.tls.ca and peers.tls.caKey from a working member to the firewall that differs, and run `systemctl reload raftwalld` there. Without peers.tls.caKey, also issue its certificate from the cluster's CA.",
     isConnection: true,
     risksSessions: false,
+    check: 'cluster.members',
   },
   'member-certificate-expired': {
     severity: 'error',
@@ -104,6 +111,7 @@ export const memberKinds = {
     remedy: renew,
     isConnection: true,
     risksSessions: false,
+    check: 'cluster.members',
   },
   'member-refused': {
     severity: 'error',
@@ -115,6 +123,7 @@ export const memberKinds = {
     isConnection: true,
     showAfterMs: momentMs,
     risksSessions: false,
+    check: 'cluster.members',
   },
   'non-member-refused': {
     severity: 'warning',
@@ -135,5 +144,6 @@ export const memberKinds = {
     remedy: `${pairFailover} A witness also lets a lone firewall store its sessions, and decides between two MASTERs.`,
     isAdvice: true,
     risksSessions: false,
+    check: 'cluster.voters',
   },
 } as const satisfies Record<string, ProblemKind>;

@@ -54,6 +54,10 @@ export interface ProblemKind {
   readonly reasons?: Readonly<Record<string, Partial<ProblemKind>>>;
   /** A working site may have it on purpose. It is listed apart from the problems, and leaves the severity alone. */
   readonly isAdvice?: true;
+  /** The check under which `doctor` lists it when the daemon reports it. Default: `daemon.health`. */
+  readonly check?: string;
+  /** The check under which `doctor` lists it when it finds it itself. */
+  readonly localCheck?: string;
   /** The daemon does not make this check. */
   readonly isDoctorOnly?: true;
   /** It explains why a member is lost. A member has one of these at a time. */

@@ -6,6 +6,5 @@ export const renew =
 export const allowAsymmetry =
   'Set `replication.asymmetric: true` and run `systemctl restart raftwalld` on every firewall, one at a time. Where the firewalls share their segments, add the section steering instead.';
 export const accept = 'If the difference is intended, list it in comparison.ignore.';
-export const askDoctor = '`raftwall doctor` on that firewall prints the change to make.';
 export const pairFailover =
   'A pair fails over without a witness only in the VRRP modes follow and lead.';

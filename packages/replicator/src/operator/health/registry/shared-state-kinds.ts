@@ -2,6 +2,8 @@ import type { ProblemKind } from './problem-kind.ts';
 import { flushedRules } from './shared-causes.ts';
 
 const risk = { severity: 'error', isShared: true, risksSessions: true } as const;
+/** A reload of the rules may remove a set for a moment. */
+const setRisk = { ...risk, showAfterMs: 2_900 } as const;
 
 /** The cluster settings and the replicated sets. */
 export const sharedStateKinds = {
@@ -10,10 +12,11 @@ export const sharedStateKinds = {
     title: 'A member cannot apply the cluster settings',
     cause:
       'The settings do not fit its file or its kernel. It may have been down when they were checked. It tries again every 5 seconds.',
-    remedy: 'Fix the cause on that member, or run `raftwall config rollback`.',
+    remedy:
+      'Give that member the interface, program or key that the message names, or run `raftwall config rollback`.',
   },
   'set-missing': {
-    ...risk,
+    ...setRisk,
     title: 'A replicated set does not exist',
     isSelfExplanatory: true,
     cause:
@@ -23,7 +26,7 @@ export const sharedStateKinds = {
     follows: [{ ...flushedRules, effectReasons: ['nft'] }],
   },
   'set-type-differs': {
-    ...risk,
+    ...setRisk,
     title: 'A replicated set has different types',
     isSelfExplanatory: true,
     cause:
@@ -31,7 +34,7 @@ export const sharedStateKinds = {
     remedy: 'Declare the set with the same type and flags on all firewalls.',
   },
   'set-unsupported': {
-    ...risk,
+    ...setRisk,
     title: 'A set cannot be copied safely',
     isSelfExplanatory: true,
     cause:
@@ -50,7 +53,7 @@ export const sharedStateKinds = {
     risksSessions: false,
   },
   'set-incomplete': {
-    ...risk,
+    ...setRisk,
     title: 'Elements of a set are not replicated',
     isSelfExplanatory: true,
     cause:

@@ -1,0 +1,5 @@
+// For `doctor`. Nothing native is loaded. These names may change in any release.
+
+export { rowOf, unintendedReasons } from '@raftwall/replicator/internal/health';
+export { checkOnce } from './check-once.ts';
+export { checkOf, failed } from './finding.ts';
