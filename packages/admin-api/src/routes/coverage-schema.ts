@@ -45,3 +45,14 @@ export const CoverageField = Type.Optional(
       'How many of the forwarded flows would survive a failover now; null until an active node has reported it.',
   }),
 );
+
+/** Of the health and of a verification. */
+export const forecastFields = {
+  replicatedFlowsSafe: Type.Optional(
+    Type.Boolean({
+      description:
+        'The replicated flows would survive a failure now. In a trial: after `raftwall trial accept`.',
+    }),
+  ),
+  trial: Type.Optional(Type.Boolean({ description: 'All reachable firewalls are in a trial.' })),
+};

@@ -18,7 +18,8 @@ const ExplanationSchema = schemaOf<Explanation>()(
         Type.Object({
           flow: FlowSchema,
           survives: Type.Boolean({
-            description: 'It is replicated, and in the kernel of every ready standby.',
+            description:
+              'It is replicated, in the kernel of every ready standby, and the verdict has no risk for it.',
           }),
           members: Type.Array(Type.String(), {
             description: 'Members that have the flow in their kernel.',
@@ -44,6 +45,12 @@ const ExplanationSchema = schemaOf<Explanation>()(
           remedy: textOrNull,
         }),
         { description: 'At most `limit` of them; forwarded flows that are not replicated first.' },
+      ),
+      trial: Type.Optional(
+        Type.Boolean({
+          description:
+            'The cluster is in a trial, so `survives` is the forecast for after `raftwall trial accept`.',
+        }),
       ),
       unanswered: Type.Array(Type.String(), {
         description: 'Firewalls that are unreachable or did not answer in time.',

@@ -1,6 +1,6 @@
 import type { MemberStatus, NodeStatus } from '@raftwall/replicator';
 import { Type } from '@sinclair/typebox';
-import { CoverageField } from './coverage-schema.ts';
+import { CoverageField, forecastFields } from './coverage-schema.ts';
 import { schemaOf } from './schema-check.ts';
 
 const RoleSchema = Type.Union(
@@ -370,6 +370,7 @@ const HealthSchema = Type.Object(
           'Every standby that can take over has a fresh proof, and no problem puts sessions at risk.',
       }),
     ),
+    ...forecastFields,
     carriers: Type.Array(Type.String(), {
       description: 'Members that are known to carry traffic.',
     }),

@@ -1,7 +1,7 @@
 import type { VerifyReport } from '@raftwall/replicator';
 import { Type } from '@sinclair/typebox';
 import type { App } from '../type-provider.ts';
-import { CoverageField } from './coverage-schema.ts';
+import { CoverageField, forecastFields } from './coverage-schema.ts';
 import { FlowSchema } from './flows.ts';
 import type { RouteContext } from './route-context.ts';
 import { schemaOf } from './schema-check.ts';
@@ -28,6 +28,11 @@ const NodeSchema = Type.Object({
   missing: Type.Number({ description: 'Flows that the table has and the kernel lacks.' }),
   extra: Type.Number({ description: 'Flows that the kernel has and the table lacks.' }),
   different: Type.Number(),
+  kernelIgnored: Type.Optional(
+    Type.Boolean({
+      description: 'It is a standby in a trial, so `equal` ignores the differences in its kernel.',
+    }),
+  ),
   tableRanges: Type.Number({
     description: 'Key ranges, of 256, in which the table differs from that of the reference.',
   }),
@@ -52,6 +57,7 @@ const VerifySchema = schemaOf<VerifyReport>()(
       }),
       nodes: Type.Array(NodeSchema),
       coverage: CoverageField,
+      ...forecastFields,
       sets: Type.Optional(
         Type.Array(
           Type.Object({

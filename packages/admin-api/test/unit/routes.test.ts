@@ -1,6 +1,5 @@
 import { request as httpRequest, type RequestOptions } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { setTimeout as delay } from 'node:timers/promises';
 import type { RefusalError } from '@raftwall/replicator';
 import { Counter, Registry } from 'prom-client';
 import { beforeEach, describe, expect, it, vi } from 'vitest';
@@ -60,17 +59,12 @@ async function get(url: string, headers: Record<string, string> = {}, setup: Set
   return { status: answer.statusCode, type: answer.headers['content-type'], body: answer.body };
 }
 
-it.each(['/v1/status', '/v1/members', '/metrics'])('GET %s waits for an election', async (url) => {
-  let elect: (() => void) | undefined;
-  Object.assign(node, { waitForElection: () => new Promise<void>((done) => (elect = done)) });
-  const onAnswer = vi.fn();
-  const answered = get(url).then(onAnswer);
-  await vi.waitUntil(() => elect, 30_000);
-  await delay(100);
-  expect(onAnswer).not.toHaveBeenCalled();
-  elect!();
-  await answered;
-  expect(onAnswer.mock.lastCall![0].status).toBe(200);
+it.each(['/v1/status', '/v1/members', '/metrics'])('GET %s waits for no election', async (url) => {
+  const waitForElection = vi.fn();
+  Object.assign(node, { waitForElection });
+  node.current = sampleStatus({ leader: null, quorum: false });
+  expect((await get(url)).status).toBe(200);
+  expect(waitForElection).not.toHaveBeenCalled();
 });
 
 async function post(url: string, payload: unknown, setup: Setup = {}) {

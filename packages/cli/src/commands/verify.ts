@@ -12,7 +12,8 @@ export function verify(repair: boolean): Run {
     const { client, terminal, json } = context;
     const report = await client.verify({ repair }).finally(showProgress(context));
     await terminal.out(json ? jsonText(report) : verifyText(report));
-    const status = report.equal || json ? null : await client.status().catch(() => null);
+    const status =
+      report.equal || report.trial || json ? null : await client.status().catch(() => null);
     if (status?.members.some(({ trial }) => trial))
       terminal.err(
         'A firewall in a trial writes no flows, so its kernel may lack them. See `raftwall trial report`.\n',

@@ -1,4 +1,5 @@
 import { type FlowEvent, groupedProblems, type NodeStatus } from '@raftwall/admin-api/client';
+import { plannedText } from '@raftwall/admin-api/internal';
 import type { CommandContext, Run } from '../context.ts';
 import { UsageError } from '../errors.ts';
 import { EXIT } from '../exit-codes.ts';
@@ -69,6 +70,8 @@ function summary(status: NodeStatus): string {
       `${it.severity}: ${it.message} [${it.code}]`,
       ...it.consequences.map(({ message, code }) => `  effect: ${message} [${code}]`),
     ]);
+    const planned = plannedText(health);
+    if (planned !== null) problems.push(`planned: ${planned}`);
     return [health.summary, ...problems].join('\n');
   }
   const readiness = status.ready ? 'ready' : `not ready (${status.notReadyReason ?? '?'})`;

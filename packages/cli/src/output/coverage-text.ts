@@ -3,15 +3,30 @@ import { flowLine } from './flow-line.ts';
 
 type FlowClass = Coverage['classes'][number];
 
-/** Rounded down, so that 100 % means every flow. @param isSafe the verdict, which the share must not contradict */
+/** @param isSafe the verdict, which the share must not contradict */
 export function coverageText(
   { share, forwarded, replicated, hasStandby }: Coverage,
   isSafe = true,
 ): string {
-  const percent = `${Math.floor(share * 1000 + 1e-9) / 10} % of flows would survive a failover`;
+  const percent = `${percentText(share)} of flows would survive a failover`;
   const counts = `${replicated} of ${forwarded} forwarded flows are replicated`;
-  if (hasStandby && !isSafe) return counts;
+  if (hasStandby && (!isSafe || forwarded === 0)) return counts;
   return `${percent} (${hasStandby ? '' : 'no standby is ready; '}${counts})`;
+}
+
+/** The answer of a trial. @param isSafe the verdict on the replicated flows */
+export function forecastText(
+  { forwarded, replicated }: Pick<Coverage, 'forwarded' | 'replicated'>,
+  isSafe: boolean,
+): string {
+  if (forwarded === 0) return 'No forwarded sessions were counted.';
+  const percent = `${isSafe ? '' : 'At most '}${percentText(replicated / forwarded)}`;
+  return `${percent} of the sessions would survive a crash with raftwall: ${replicated} of ${forwarded} that are open now.`;
+}
+
+/** Rounded down, so that 100 % means every flow. */
+function percentText(share: number): string {
+  return `${Math.floor(share * 1000 + 1e-9) / 10} %`;
 }
 
 export function classText({ flows, example }: FlowClass): string {
@@ -19,21 +34,23 @@ export function classText({ flows, example }: FlowClass): string {
   return `${flows} ${protocol} ${flows === 1 ? 'flow is' : 'flows are'} not replicated`;
 }
 
-/** The share, then each large class of unreplicated flows with its cause, an example and the remedy. */
-export function coverageLines(coverage: Coverage): string[] {
+/** A large class of unreplicated flows with its cause, an example and the remedy. */
+export function classLines(flows: FlowClass): string[] {
   return [
-    coverageText(coverage),
-    ...coverage.classes.flatMap((it) => [
-      `${classText(it)}. ${it.cause}`,
-      `  example: ${flowLine(it.example)}`,
-      `  remedy:  ${it.remedy}`,
-    ]),
+    `${classText(flows)}. ${flows.cause}`,
+    `  example: ${flowLine(flows.example)}`,
+    `  remedy:  ${flows.remedy}`,
   ];
 }
 
-export function explanationText({ matched, flows, unanswered }: Explanation): string {
+export function explanationText({
+  matched,
+  flows,
+  unanswered,
+  trial = false,
+}: Explanation): string {
   const lines = [
-    ...flows.flatMap(explanationLines),
+    ...flows.flatMap((it) => explanationLines(it, trial)),
     ...(matched === 0 ? ["No flow in the active node's kernel matches."] : []),
     ...(matched > flows.length
       ? [`${flows.length} of ${matched} matching flows are shown. Add filters, or raise --limit.`]
@@ -43,16 +60,22 @@ export function explanationText({ matched, flows, unanswered }: Explanation): st
   return `${lines.join('\n')}\n`;
 }
 
-function explanationLines(explanation: FlowExplanation): string[] {
-  const { flow, survives, members, path, owner, bucket, cause, remedy } = explanation;
+function explanationLines(explanation: FlowExplanation, isTrial: boolean): string[] {
+  const { flow, survives, members, path, owner, bucket, remedy } = explanation;
   return [
     flowLine(flow),
-    `  survives:  ${survives ? 'yes' : `${explanation.reason === 'firewalls-differ' ? 'uncertain' : 'no'}. ${cause}`}`,
+    `  survives:  ${survivalText(explanation, isTrial)}`,
     `  in kernel: ${members.join(', ') || 'none'}`,
     ...(owner ? [`  owner:     ${owner} (bucket ${bucket})`] : []),
     ...(path ? [`  path:      ${pathText(path)}`] : []),
     ...(survives ? [] : [`  remedy:    ${remedy}`]),
   ];
+}
+
+function survivalText({ survives, reason, cause }: FlowExplanation, isTrial: boolean): string {
+  if (survives) return isTrial ? 'yes, after `raftwall trial accept`' : 'yes';
+  const isUncertain = reason === 'firewalls-differ' || reason === 'at-risk';
+  return `${isUncertain ? 'uncertain' : 'no'}. ${cause}`;
 }
 
 function pathText({ original, reply, either }: NonNullable<FlowExplanation['path']>): string {

@@ -1,5 +1,6 @@
 import type { MemberStatus, NodeStatus } from '@raftwall/admin-api/client';
 import { groupedAdvice, groupedProblems } from '@raftwall/admin-api/client';
+import { isShareCertain, plannedText, verdictLevel } from '@raftwall/admin-api/internal';
 import { type Style, styled, type Terminal } from '../terminal.ts';
 import { coverageText } from './coverage-text.ts';
 import { pairs, table } from './table.ts';
@@ -14,7 +15,9 @@ export function statusText(
   terminal: Pick<Terminal, 'isInteractive'>,
   isBrief = false,
 ): string {
-  const paint: Paint = (style, text) => styled(terminal, style, text);
+  // No detail is red unless the verdict is.
+  const worst = (status.health?.severity ?? 'error') === 'error' ? 'bad' : 'warn';
+  const paint: Paint = (style, text) => styled(terminal, style === 'bad' ? worst : style, text);
   const ready = status.ready
     ? paint('good', 'yes')
     : `${paint('bad', 'no')}: ${status.notReadyReason ?? 'no reason given'}`;
@@ -52,12 +55,13 @@ function healthText({ health }: NodeStatus, paint: Paint, isBrief: boolean): str
         ]),
       ].join(''),
   );
+  const planned = plannedText(health);
+  if (planned !== null) problems.push(`${paint('warn', 'planned')}  ${planned}\n`);
   for (const { code, message } of isBrief ? [] : groupedAdvice(health)) {
     problems.push(`${paint('dim', `advice   ${message} [${code}]`)}\n`);
   }
   const list = problems.length === 0 ? '' : `${problems.join('')}\n`;
-  const isUnproven = health.severity === 'ok' && health.sessionsSafe === false;
-  return `${paint(isUnproven ? 'warn' : styles[health.severity], health.summary)}\n\n${list}`;
+  return `${paint(styles[verdictLevel(health)], health.summary)}\n\n${list}`;
 }
 
 function nodeText({ node, role, witness, cluster, version }: NodeStatus): string {
@@ -75,8 +79,8 @@ function proofEntries({ members }: NodeStatus, paint: Paint): [string, string][]
 }
 
 function coverageEntry({ coverage, health, trial }: NodeStatus, paint: Paint): [string, string][] {
-  if (!coverage || trial) return [];
-  const isSafe = health?.sessionsSafe !== false;
+  if (!coverage || trial || health?.trial) return [];
+  const isSafe = isShareCertain(health);
   const hint = coverage.classes.length === 0 ? '' : '; `raftwall doctor` names the others';
   return [
     [

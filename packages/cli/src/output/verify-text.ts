@@ -1,27 +1,57 @@
 import type { VerifyReport } from '@raftwall/admin-api/client';
-import { coverageLines } from './coverage-text.ts';
+import { isShareCertain } from '@raftwall/admin-api/internal';
+import { classLines, coverageText, forecastText } from './coverage-text.ts';
 import { flowLine } from './flow-line.ts';
 import { table } from './table.ts';
 
 type NodeReport = VerifyReport['nodes'][number];
 type Difference = NodeReport['differences'][number];
 
+const ignoredText = 'not written in a trial';
+
 /** The counts of each member, then its differences flow by flow, then the coverage, then the verdict. */
-export function verifyText(report: VerifyReport): string {
+export function verifyText(whole: VerifyReport): string {
+  const report = { ...whole, nodes: whole.nodes.map(withoutIgnoredKernel) };
   const isRouted = report.nodes.some(({ traffic }) => traffic);
   const rows = report.nodes.map((it) => [
     it.node,
-    ...(it.answered ? [countsText(it), tableText(it)] : ['did not answer', '-']),
+    ...(it.answered
+      ? [it.kernelIgnored ? ignoredText : countsText(it), tableText(it)]
+      : ['did not answer', '-']),
     ...(isRouted ? [String(it.traffic?.tcpFlows ?? '-')] : []),
   ]);
   const heading = ['NODE', 'KERNEL', 'TABLE', ...(isRouted ? ['TCP FLOWS CARRIED'] : [])];
-  const lines = report.nodes.flatMap((it) => differenceLines(it));
-  for (const it of report.sets ?? [])
-    lines.push(
-      `${it.node} set ${it.name}: ${it.error ?? `${countsText(it)} (elements: ${it.elements})`}`,
-    );
-  if (report.coverage) lines.push(...coverageLines(report.coverage));
+  const lines = [
+    ...report.nodes.flatMap(differenceLines),
+    ...setLines(report),
+    ...coverageLines(report),
+  ];
   return `${[table(heading, rows).trimEnd(), ...lines, verdict(report)].join('\n')}\n`;
+}
+
+function withoutIgnoredKernel(report: NodeReport): NodeReport {
+  if (!report.kernelIgnored) return report;
+  const differences = report.differences.filter(({ place }) => place !== 'kernel');
+  return { ...report, missing: 0, extra: 0, different: 0, differences };
+}
+
+function setLines({ sets = [], nodes }: VerifyReport): string[] {
+  return sets.map((it) => {
+    const isIgnored = nodes.some(({ node, kernelIgnored }) => node === it.node && kernelIgnored);
+    const counts = isIgnored ? ignoredText : `${countsText(it)} (elements: ${it.elements})`;
+    return `${it.node} set ${it.name}: ${it.error ?? counts}`;
+  });
+}
+
+/** The verdict rests on a sample, so it may not know of the differences above. */
+function coverageLines(report: VerifyReport): string[] {
+  const { coverage, equal, trial } = report;
+  if (!coverage) return [];
+  const isSafe = equal && isShareCertain(report);
+  return [
+    trial ? forecastText(coverage, isSafe) : coverageText(coverage, isSafe),
+    ...coverage.classes.flatMap(classLines),
+  ];
 }
 
 /** `ok`, or `1 missing, 3 different`. */

@@ -1,6 +1,13 @@
 import type { Coverage, HealthProblem, TrialMember } from '@raftwall/admin-api/client';
-import { classText } from '../output/coverage-text.ts';
+import { classText, forecastText } from '../output/coverage-text.ts';
 import { table } from '../output/table.ts';
+
+interface Cost extends Omit<TrialMember, 'priorities'> {
+  /** The rates were measured for long enough. Before that, they show the work of the start. */
+  readonly settled: boolean;
+}
+
+export const settledSeconds = 120;
 
 /** The output of `trial report --json`. */
 export interface TrialReport {
@@ -8,13 +15,17 @@ export interface TrialReport {
   readonly firewalls: readonly string[];
   /** Of the open, forwarded flows, from 0 to 1. null if there are none, or no count. */
   readonly share: number | null;
+  /** If not, `share` is an upper bound. */
+  readonly replicatedFlowsSafe: boolean;
+  /** Planned work in progress, as `status` shows it. */
+  readonly planned: string | null;
   readonly forwarded: number;
   readonly replicated: number;
   readonly lost: Coverage['classes'];
   readonly differences: readonly HealthProblem[];
   readonly problems: readonly HealthProblem[];
   readonly advice: readonly HealthProblem[];
-  readonly costs: readonly Omit<TrialMember, 'priorities'>[];
+  readonly costs: readonly Cost[];
   /** What `trial accept` would change on this firewall. */
   readonly changes: readonly string[];
   /** The firewalls that have yet to accept, in a safe order. */
@@ -25,9 +36,10 @@ export interface TrialReport {
 const itemsMax = 3;
 
 export function reportText(report: TrialReport): string {
-  const { node, problems, changes, order, firewalls } = report;
+  const { node, problems, changes, order, firewalls, planned } = report;
   const sections = [
     section(shareText(report), lossLines(report)),
+    ...(planned === null ? [] : [`planned: ${planned}\n`]),
     section('Differences between the firewalls:', differenceLines(report)),
     ...(problems.length > 0 ? [section('Other problems:', few(problems.map(lineOf)))] : []),
     costText(report),
@@ -41,13 +53,15 @@ export function reportText(report: TrialReport): string {
   return `${sections.join('\n')}\n${next} To go back, run \`raftwall trial abort\`.\n`;
 }
 
-function shareText({ share, forwarded, replicated, differences, problems }: TrialReport): string {
+function shareText(report: TrialReport): string {
+  const { share, replicatedFlowsSafe, differences, problems } = report;
   if (share === null)
     return 'No forwarded sessions were counted. Run the report again under traffic, with all members running.';
-  const isBound = [...differences, ...problems].some(({ severity }) => severity === 'error');
-  const percent = `${isBound ? 'At most ' : ''}${Math.floor(share * 1_000 + 1e-9) / 10} %`;
-  const doubt = isBound ? ' The errors below may cost more.' : '';
-  return `${percent} of the sessions would survive a crash with raftwall: ${replicated} of ${forwarded} that are open now.${doubt}`;
+  const forecast = forecastText(report, replicatedFlowsSafe);
+  if (replicatedFlowsSafe) return forecast;
+  return differences.length + problems.length > 0
+    ? `${forecast} The problems below may cost more.`
+    : `${forecast} Not all checks have a result yet.`;
 }
 
 /** A NAT rule is named even if no session uses it at the moment. */
@@ -75,13 +89,13 @@ function costText({ costs, order }: TrialReport): string {
   const mebibytes = (bytes: number): string => `${Math.round(bytes / 2 ** 20)} MiB`;
   const rows = costs.map((it) => [
     it.id,
-    `${(100 * it.cpuShare).toFixed(1)} % of a core`,
+    it.settled ? `${(100 * it.cpuShare).toFixed(1)} % of a core` : '-',
     mebibytes(it.memoryBytes),
     mebibytes(it.diskBytes),
-    `${((86_400 * it.writtenBytesPerSecond) / 1e9).toFixed(1)} GB a day`,
-    it.seconds < 120
-      ? `${Math.round(it.seconds)} s, too short`
-      : `${Math.round(it.seconds / 60)} min`,
+    it.settled ? `${((86_400 * it.writtenBytesPerSecond) / 1e9).toFixed(1)} GB a day` : '-',
+    it.settled
+      ? `${Math.round(it.seconds / 60)} min`
+      : `${Math.floor(it.seconds)} s; rates need ${settledSeconds} s`,
   ]);
   const lines = table(['FIREWALL', 'CPU', 'MEMORY', 'DISK', 'WRITES', 'MEASURED FOR'], rows)
     .trimEnd()

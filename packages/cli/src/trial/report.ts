@@ -4,6 +4,7 @@ import {
   RefusedError,
   type TrialMember,
 } from '@raftwall/admin-api/client';
+import { isShareCertain, plannedText } from '@raftwall/admin-api/internal';
 import { diffLines } from 'diff';
 import type { Run } from '../context.ts';
 import { CommandError } from '../errors.ts';
@@ -14,7 +15,7 @@ import { clientOf } from '../setup/startup.ts';
 import { planLive } from './live-plan.ts';
 import { inspectMember, isMaster } from './member.ts';
 import { readBeLiberal } from './originals.ts';
-import { reportText, type TrialReport } from './report-text.ts';
+import { reportText, settledSeconds, type TrialReport } from './report-text.ts';
 
 const differenceCode = /-differs?$|^comparison-incomplete$/;
 
@@ -27,18 +28,25 @@ export function report(options: MachineOptions): Run {
     const status = await freshStatus(client);
     const { coverage = null, health, members } = status;
     const firewalls = members.filter(({ witness }) => !witness);
-    const problems = (health?.problems ?? []).filter(({ code }) => code !== 'flows-not-replicated');
+    const problems = (health?.problems ?? []).filter(
+      ({ code, inProgress }) => !inProgress && code !== 'flows-not-replicated',
+    );
     const result: TrialReport = {
       node: status.node,
       firewalls: firewalls.map(({ id }) => id),
       share: coverage?.forwarded && status.quorum ? coverage.replicated / coverage.forwarded : null,
+      replicatedFlowsSafe: isShareCertain(health),
+      planned: health ? plannedText(health) : null,
       forwarded: coverage?.forwarded ?? 0,
       replicated: coverage?.replicated ?? 0,
       lost: coverage?.classes ?? [],
       differences: problems.filter(({ code }) => differenceCode.test(code)),
       problems: problems.filter(({ code }) => !differenceCode.test(code)),
       advice: health?.advice ?? [],
-      costs: facts.map(({ priorities: _, ...cost }) => cost),
+      costs: facts.map(({ priorities: _, ...cost }) => ({
+        ...cost,
+        settled: cost.seconds >= settledSeconds,
+      })),
       changes: status.trial
         ? await changesOf({ ...(await rootOf(client)), ...options }, status, facts)
         : [],

@@ -89,7 +89,7 @@ describe('status', () => {
     expect(await raftwall('status')).toEqual({
       code: 0,
       stderr: '',
-      stdout: `fw1 carries the traffic. fw2 can take over. Replicated sessions would survive a failure now.
+      stdout: `fw1 carries the traffic. fw2 can take over. It is not known yet whether sessions are protected.
 
 error    fw3 is unreachable. [member-unreachable]
          cause:  ${node.current.health?.problems[0]?.cause}

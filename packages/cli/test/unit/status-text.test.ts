@@ -1,7 +1,13 @@
 import { expect, it } from 'vitest';
-import { sampleStatus, silentReport } from '../../../admin-api/test/fixtures/fake-node.ts';
+import {
+  sampleCoverage,
+  sampleStatus,
+  silentReport,
+} from '../../../admin-api/test/fixtures/fake-node.ts';
+import { plannedStatus } from '../../../admin-api/test/fixtures/planned-status.ts';
 import { membersText, statusText } from '../../src/output/status-text.ts';
 import { verifyText } from '../../src/output/verify-text.ts';
+import { reportText } from '../../src/trial/report-text.ts';
 import { clusterViewLines } from '../../src/watch/cluster-view.ts';
 
 it('the status on a terminal is coloured, and says what is wrong', () => {
@@ -114,3 +120,56 @@ it.each([false, true])(
     expect(text.includes('members remove fw2 --force')).toBe(!isBrief);
   },
 );
+
+it.each([false, true])('V5 planned work is one line, and nothing is red (brief: %s)', (isBrief) => {
+  const text = statusText(plannedStatus(), { isInteractive: false }, isBrief);
+  expect(text.match(/^(error|warning|planned| +effect:) .*/gm)).toEqual([
+    'warning  The file has changed. [config-changed]',
+    'planned  fw2 restarts. Sessions are not protected meanwhile. Deadline in 20 s.',
+  ]);
+  expect(statusText(plannedStatus(), { isInteractive: true }, isBrief)).not.toContain('\u001b[31m');
+});
+
+it.each([
+  [[null], 'A0. Sessions are protected meanwhile. No deadline.'],
+  [[null, 9_000, 4_000], 'A0. A1. A2. Sessions are protected meanwhile. Deadline in 4 s.'],
+])('V5 the line has the next of the deadlines %j', (deadlines, expected) => {
+  const planned = deadlines.map((remainingMs, at) => ({
+    kind: 'any',
+    member: null,
+    message: `A${at}.`,
+    remainingMs,
+  }));
+  const text = statusText(plannedStatus({ planned, sessionsSafe: true }), { isInteractive: false });
+  expect(text.match(/^planned.*/gm)).toEqual([`planned  ${expected}`]);
+});
+
+it.each([
+  { equal: true, replicatedFlowsSafe: false },
+  { equal: false, replicatedFlowsSafe: true },
+])('verify promises no share with %j', (result) => {
+  const report = { reference: 'fw1', rangesCompared: 0, nodes: [], coverage: sampleCoverage() };
+  expect(verifyText({ ...report, ...result })).toMatch(
+    /^30 of 40 forwarded flows are replicated$/m,
+  );
+});
+
+it('V7 the trial report shows rates only when they have settled', () => {
+  const cost = {
+    cpuShare: 0.02,
+    memoryBytes: 0,
+    diskBytes: 0,
+    writtenBytesPerSecond: 25_000,
+    canAbort: true,
+  };
+  const costs = [
+    { ...cost, id: 'fw1', seconds: 600, settled: true },
+    { ...cost, id: 'fw2', seconds: 5, settled: false },
+  ];
+  const lists = { lost: [], differences: [], problems: [], advice: [], changes: [], order: [] };
+  const share = { share: 1, forwarded: 1, replicated: 1, replicatedFlowsSafe: true };
+  const text = reportText({ node: 'fw1', firewalls: [], planned: null, costs, ...share, ...lists });
+  expect(text).toMatch(
+    /fw1 +2\.0 % of a core .* 2\.2 GB a day +10 min\n +fw2 +- .* - +5 s; rates need/,
+  );
+});

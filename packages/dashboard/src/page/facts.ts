@@ -1,4 +1,5 @@
 import type { NodeStatus } from '@raftwall/admin-api/client';
+import { isShareCertain } from '@raftwall/admin-api/internal';
 import { compactText, countText, durationText, percentText } from './format.ts';
 import type { Tone } from './tone.ts';
 
@@ -10,8 +11,13 @@ export interface Fact {
   readonly tone: Tone;
 }
 
-/** What the node knows, in the order of its weight. */
+/** What the node knows, in the order of its weight. No tile is red unless the verdict is. */
 export function factsOf(status: NodeStatus): Fact[] {
+  const worst = status.health?.severity === 'error' ? 'bad' : 'warning';
+  return tilesOf(status).map((it) => (it.tone === 'bad' ? { ...it, tone: worst } : it));
+}
+
+function tilesOf(status: NodeStatus): Fact[] {
   const carrier = loneCarrierOf(status);
   return [
     carrier === null
@@ -82,9 +88,9 @@ function kernelText({ kernel: { entriesInKernel, entriesMax } }: NodeStatus): st
 }
 
 function coverageFact({ coverage, health, trial }: NodeStatus): Fact[] {
-  if (!coverage || trial) return [];
+  if (!coverage || trial || health?.trial) return [];
   const { share, forwarded, hasStandby } = coverage;
-  if (hasStandby && health?.sessionsSafe === false) {
+  if (hasStandby && !isShareCertain(health)) {
     return [{ name: 'Would survive', value: '?', note: 'not proven', tone: 'warning' }];
   }
   const note = hasStandby

@@ -149,8 +149,8 @@ export class FlowsPanel {
     } catch (error) {
       if (!(error instanceof RefusedError) || error.status === 401) return;
       if (error.problem === 'busy' && !this.#isBusyForLong()) return;
-      // Cursors end with the run of the daemon that gave them.
-      if (/cursor/.test(error.message)) this.#cursors = [FIRST];
+      // The filter was accepted for the first page, so it is the cursor, which ends with the run of the daemon.
+      if (error.problem === 'bad-request' && this.#cursors.length > 1) this.#cursors = [FIRST];
       else this.#fault.textContent = error.message;
     }
   }

@@ -142,22 +142,27 @@ function reasonItems(reason: Reason, at: number): HTMLElement[] {
   return [item, element('li', { class: 'effects' }, element('ul', {}, ...effects))];
 }
 
+/** Text between backticks is a command. */
+function withCode(text: string): (string | HTMLElement)[] {
+  return text.split('`').map((it, at) => (at % 2 === 0 ? it : element('code', {}, it)));
+}
+
 function reasonItem(
-  { text, code, tone = 'bad', advice = '' }: Reason,
+  { text, code, tone = 'bad', advice = '', isPlanned }: Reason,
   place: 'first' | 'later' | 'effect',
 ): HTMLElement {
+  if (isPlanned) return element('li', {}, badge('plain', 'planned'), ' ', ...withCode(text));
   if (code === undefined) return element('li', {}, text);
   const message = element('span', { class: 'message' }, text);
   const isAdvice = tone === 'plain';
   const level = isAdvice ? 'advice' : tone === 'bad' ? 'error' : 'warning';
   const severity = place === 'effect' ? badge('plain', 'effect') : badge(tone, level);
-  const words = advice.split('`').map((it, i) => (i % 2 === 0 ? it : element('code', {}, it)));
   // Only the worst problem is open, so that the members stay in view on a phone.
   const details = element(
     'details',
     place === 'first' && !isAdvice ? { open: '' } : {},
     element('summary', {}, severity, ' ', message),
-    element('small', {}, ...words, ` [${code}]`),
+    element('small', {}, ...withCode(advice), ` [${code}]`),
   );
   return element('li', { [isAdvice ? 'data-advice' : 'data-problem']: code }, details);
 }

@@ -9,7 +9,7 @@ export function trafficOf({ health }: NodeStatus): Traffic {
 
 /** A member's state in a few words, and how it is meant. */
 export function memberState(
-  { id, reachable, ready, witness, state }: MemberStatus,
+  { id, reachable, ready, witness, state, trial }: MemberStatus,
   { carriers, standbys }: Traffic,
 ): { readonly tone: Tone; readonly text: string } {
   if (!reachable) return { tone: 'bad', text: 'unknown' };
@@ -20,6 +20,7 @@ export function memberState(
       : { tone: 'warning', text: 'forwarding only' };
   }
   if (witness) return { tone: 'plain', text: 'witness' };
+  if (trial) return { tone: 'plain', text: 'trial' };
   if (standbys.includes(id)) return { tone: 'good', text: 'standby, ready' };
   return { tone: 'warning', text: ready ? 'cannot take over' : 'not ready' };
 }

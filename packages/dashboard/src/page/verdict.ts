@@ -4,6 +4,7 @@ import {
   type HealthProblem,
   type NodeStatus,
 } from '@raftwall/admin-api/client';
+import { plannedText, verdictLevel } from '@raftwall/admin-api/internal';
 
 /** The top of the page. */
 export interface Verdict {
@@ -15,6 +16,7 @@ export interface Verdict {
 
 export interface Reason {
   readonly text: string;
+  readonly isPlanned?: boolean;
   /** Of a problem that the node reports. */
   readonly code?: string;
   readonly tone?: Verdict['tone'] | 'plain';
@@ -38,11 +40,12 @@ export function verdictOf({ health }: NodeStatus): Verdict {
     consequences: it.consequences.map(reasonOf),
   }));
   const advice = groupedAdvice(health).map((it): Reason => ({ ...reasonOf(it), tone: 'plain' }));
-  const isUnproven = health.severity === 'ok' && health.sessionsSafe === false;
+  const text = plannedText(health);
+  const planned = text === null ? [] : [{ text, isPlanned: true }];
   return {
-    tone: isUnproven ? 'warning' : TONES[health.severity],
+    tone: TONES[verdictLevel(health)],
     headline: health.summary,
-    reasons: [...reasons, ...advice],
+    reasons: [...reasons, ...planned, ...advice],
   };
 }
 

@@ -5,6 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Browser, Locator, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { sampleFlow } from '../../../admin-api/test/fixtures/fake-node.ts';
+import { plannedStatus } from '../../../admin-api/test/fixtures/planned-status.ts';
 import { PageServer, wellStatus } from '../support/page-server.ts';
 import {
   launchBrowser,
@@ -52,7 +53,7 @@ describe('what the page shows', () => {
   it('the cluster, in words and in a picture, and changes as they come', async () => {
     const { page, faults } = await open();
     expect(await textOf(page, '#verdict strong')).toBe(
-      'fw1 carries the traffic. fw2 and fw3 can take over. Replicated sessions would survive a failure now.',
+      'fw1 carries the traffic. fw2 and fw3 can take over. Sessions would survive a failure now.',
     );
     expect(await page.locator('#picture svg').getAttribute('aria-label')).toBe(
       '3 members. fw1 is the leader. Traffic passes through fw1. All are reachable.',
@@ -214,7 +215,27 @@ function linePixels(figure: Locator): Promise<number> {
   });
 }
 
+it('V5 shows planned work in place of its problems', async () => {
+  server.node.current = plannedStatus();
+  const { page } = await open();
+  await expect.poll(() => textOf(page, '#verdict')).toContain('planned fw2 restarts.');
+  expect(await textOf(page, '#verdict')).not.toContain('member-unreachable');
+});
+
 describe('flows', () => {
+  it('return to the first page when the cursor has expired, whatever the message is', async () => {
+    const { page } = await open();
+    const count = () => textOf(page, '#flow-count');
+    await expect.poll(count).toBe('1–50');
+    await page.locator('#page-next').click();
+    await expect.poll(count).toBe('51–100');
+    const search = server.node.flowPage.bind(server.node);
+    const refusal = Object.assign(new Error('Any text.'), { code: 'bad-request' });
+    server.node.flowPage = (query, cursor, limit) =>
+      cursor === 0 ? search(query, cursor, limit) : Promise.reject(refusal);
+    await expect.poll(count).toBe('1–50');
+  });
+
   it('by pages, with a filter, and never the whole table', async () => {
     const { page, faults, requests } = await open();
     const count = () => textOf(page, '#flow-count');

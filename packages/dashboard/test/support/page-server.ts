@@ -6,6 +6,7 @@ import type { NodeStatus } from '@raftwall/admin-api/client';
 import {
   FakeNode,
   freshProof,
+  fullCoverage,
   sampleFlow,
   sampleStatus,
 } from '../../../admin-api/test/fixtures/fake-node.ts';
@@ -90,6 +91,7 @@ export function wellStatus(active = 'fw1', changes: Partial<NodeStatus> = {}): N
     active,
     groups: groups.map((group) => ({ ...group, active })),
     members: members.map((it) => ({ ...it, ...well, ...(it.id === active ? master : backup) })),
+    coverage: fullCoverage(),
     ...changes,
   });
 }

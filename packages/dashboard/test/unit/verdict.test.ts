@@ -2,9 +2,11 @@ import type { MemberStatus, NodeStatus } from '@raftwall/admin-api/client';
 import { expect, it } from 'vitest';
 import {
   freshProof,
+  fullCoverage,
   sampleCoverage,
   sampleStatus,
 } from '../../../admin-api/test/fixtures/fake-node.ts';
+import { plannedStatus } from '../../../admin-api/test/fixtures/planned-status.ts';
 import { factsOf } from '../../src/page/facts.ts';
 import { kernelNotes } from '../../src/page/kernel-facts.ts';
 import { memberState, trafficOf } from '../../src/page/member-state.ts';
@@ -19,6 +21,7 @@ function statusWith(
   const well = { reachable: true, ready: true, level: true, proof: freshProof };
   return sampleStatus({
     members: sampleStatus().members.map((it) => ({ ...it, ...well, ...members[it.id] })),
+    coverage: fullCoverage(),
     ...changes,
   });
 }
@@ -107,7 +110,7 @@ it('shows the share of flows that would survive, and the largest class that woul
   };
   expect(factsOf(status)).toContainEqual(fact);
   expect(verdictOf(status)).toMatchObject({
-    tone: 'warning',
+    tone: 'bad',
     reasons: [
       {
         text: '10 of 40 forwarded flows are not replicated.',
@@ -156,4 +159,15 @@ it('shows the settings revision, the last boot, the sets and the spare links', (
     'Set ipset banned: 1,200 elements',
     'Links to fw2: a:1 down, b:1 in use',
   ]);
+});
+
+it('V5 planned work is one line, and no tile is red', () => {
+  expect(verdictOf(plannedStatus()).reasons).toMatchObject([
+    { code: 'config-changed' },
+    {
+      isPlanned: true,
+      text: 'fw2 restarts. Sessions are not protected meanwhile. Deadline in 20 s.',
+    },
+  ]);
+  expect(factsOf(plannedStatus()).filter(({ tone }) => tone === 'bad')).toEqual([]);
 });

@@ -73,7 +73,7 @@ it('trial, accept, a crash, abort and another crash lose no session, and leave t
   expect(await states()).toEqual(originals);
   expect(await fw1().run('raftwall status')).not.toMatch(/failed|0 %/);
   await expect(fw1().run('raftwall drill')).rejects.toThrow(/trial accept/);
-  await expect(fw1().run('raftwall verify')).rejects.toThrow(/trial report/);
+  expect(await fw1().run('raftwall verify')).toMatch(/^fw2 +not written in a trial +ok$/m);
   expect(await fw2().namespace.exec('conntrack', ['-L', '-s', plan.hostA])).toBe('');
   await expectAlive();
 

@@ -1,8 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { Admin } from '../../src/operator/admin/admin.ts';
+import { problem } from '../../src/operator/health/registry/problems.ts';
 import type { FlowQuery } from '../../src/operator/views/admin-port.ts';
 import { activeCluster, FakeCluster, type FakeNode } from '../support/fake-cluster.ts';
 import { flowOf, Status } from '../support/flows.ts';
+import { watchedCluster } from '../support/watched-cluster.ts';
 
 const adminOf = (node: FakeNode) =>
   new Admin(
@@ -114,7 +116,8 @@ describe('coverage', () => {
 
 describe('explain', () => {
   it.each([
-    [1, { survives: true, members: ['fw1', 'fw2', 'fw3'], reason: null, cause: null }],
+    // These nodes exchange no reports, so there is no proof.
+    [1, { survives: false, members: ['fw1', 'fw2', 'fw3'], reason: 'at-risk' }],
     [6, { survives: false, members: ['fw1'], reason: 'nat-to-firewall' }],
     [9, { survives: false, reason: 'ends-on-firewall' }],
     [11, { survives: false, reason: 'unreplied' }],
@@ -124,6 +127,26 @@ describe('explain', () => {
       ...{ matched: 1, unanswered: [] },
       flows: [{ flow: { original: { sport }, node: 'fw1' }, ...expected }],
     });
+  });
+
+  it.each([
+    ['config-changed', { survives: true, members: ['fw1', 'fw2'], reason: null, cause: null }],
+    ['conntrackd-running', { survives: false, reason: 'at-risk' }],
+    ['foreign-queue', { survives: false, reason: 'firewalls-differ' }],
+    ['keepalived-stopped', { survives: false, reason: 'no-standby' }],
+  ] as const)('follows the verdict with %s, beside a flow that is lost', async (code, expected) => {
+    const { cluster, fw1, fw2, fw3: witness } = await watchedCluster('follow', ['fw3']);
+    fw1.node.kernel.born(flowOf({ sport: 1 }));
+    fw1.node.kernel.born(flowOf({ sport: 2, natTo: '192.168.0.10' }));
+    fw2.problems = [problem(code, 'fw2', 'Any text.')];
+    await cluster.clock.advance(15_000);
+    expect(witness.health).toMatchObject({
+      sessionsSafe: false,
+      replicatedFlowsSafe: expected.survives,
+    });
+    expect((await answer(cluster, witness.admin.explain({ sport: 1 }))).flows).toMatchObject([
+      expected,
+    ]);
   });
 
   it("checks the standbys' kernels, not only the table", async () => {

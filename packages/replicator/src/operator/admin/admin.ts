@@ -4,6 +4,7 @@ import type { NodeEvent } from '../../log/event-log.ts';
 import { proposeRequest } from '../../log/propose-request.ts';
 import type { Backup, BackupInfo, MemberChange } from '../../ports.ts';
 import { pause, until } from '../../tasks.ts';
+import { completeReport } from '../checks/verify-report.ts';
 import { quorumText } from '../health/facts/quorum.ts';
 import { failoversOf } from '../health/failover-history.ts';
 import type {
@@ -202,18 +203,9 @@ export class Admin implements AdminPort {
     await this.#requireQuorum();
     const report = await throughLog(this.#node.parts.verification.run(repair));
     if (this.status().routed) await pause(this.#node.dependencies.clock, reportMs);
-    const { members, coverage = null, routed } = this.status();
-    const nodes = report.nodes.map((it) => {
-      const { connectionError, traffic = null } = members.find(({ id }) => id === it.node) ?? {};
-      const known = routed ? { ...it, traffic } : it;
-      return it.answered || !connectionError ? known : { ...known, connectionError };
-    });
-    const answered = nodes.flatMap((it) => (it.answered ? it.node : []));
+    const answered = report.nodes.flatMap((it) => (it.answered ? it.node : []));
     const sets = (await this.#sources?.verifySets?.(answered)) ?? [];
-    const equal =
-      report.equal &&
-      sets.every((it) => it.error === null && it.missing + it.extra + it.different === 0);
-    return { ...report, equal, nodes, coverage, ...(sets.length > 0 && { sets }) };
+    return completeReport(report, sets, this.status());
   }
 
   explain(query: FlowQuery): Promise<Explanation> {

@@ -7,14 +7,11 @@ import { requireAgreed } from '../../log/feature-level.ts';
 import { Turns } from '../../tasks.ts';
 import { standbysOf } from '../checks/coverage-board.ts';
 import { ExplainTopic, type Matches } from '../checks/explain-answers.ts';
-import { differenceKinds } from '../health/registry/difference-kinds.ts';
-import { kindOf } from '../health/registry/problems.ts';
+import { survivalOf } from '../checks/flow-survival.ts';
 import { Seen } from '../traffic/carried-flows.ts';
-import type { FlowQuery, FlowView } from '../views/admin-port.ts';
-import type { Explanation, FlowExplanation, FlowPath } from '../views/coverage.ts';
+import type { FlowQuery } from '../views/admin-port.ts';
+import type { Explanation, FlowPath } from '../views/coverage.ts';
 import { compileQuery, viewFlow } from '../views/flow-view.ts';
-import type { Problem } from '../views/health.ts';
-import { adviceOn, type LossReason } from '../views/reasons.ts';
 import type { NodeStatus } from '../views/status.ts';
 import type { AdministeredNode } from './administered-node.ts';
 import { requireQuorum } from './quorum.ts';
@@ -82,17 +79,12 @@ export class Explainer {
     );
     const status = consensus.status();
     const { routed: isRouted, health } = this.#status();
-    const difference = health?.problems.find(concernsEveryFlow);
     const flows = listed.map(({ active, flow, reason }, at) => {
       const holders = asked.filter((id) => has.get(id)?.[at]);
       const seenBy = (id: string): number => has.get(id)![at]! >> 1;
       const standbys = standbysOf(active, status, state);
-      const it = explained(
-        viewFlow(flow, active),
-        holders,
-        reason ?? shortfall(standbys, holders),
-        difference,
-      );
+      const found = { flow: viewFlow(flow, active), reason, members: holders, standbys };
+      const it = survivalOf(found, health!);
       const steered = this.#node.parts.firewall?.context?.steering()?.ownerOf(flow);
       return isRouted ? { ...it, ...steered, path: pathOf(holders, seenBy) } : it;
     });
@@ -100,6 +92,7 @@ export class Explainer {
       matched: matches.reduce((sum, { count }) => sum + count, 0),
       flows,
       unanswered: firewalls.map(({ id }) => id).filter((id) => !has.has(id)),
+      ...(health?.trial && { trial: true }),
     };
   }
 
@@ -131,36 +124,4 @@ function pathOf(holders: readonly string[], seenBy: (id: string) => number): Flo
     return recent.length + either.length > 0 ? recent : ever;
   };
   return { original: via(Seen.original), reply: via(Seen.reply), either };
-}
-
-/** It is not known which flows a rule or setting affects. Those of a VIP have their own reason. */
-function concernsEveryFlow({ code }: Problem): boolean {
-  if (code === 'foreign-queue') return true;
-  return code in differenceKinds && code !== 'vips-differ' && kindOf(code)?.risksSessions === true;
-}
-
-function shortfall(standbys: readonly string[], holders: readonly string[]): LossReason | null {
-  if (standbys.length === 0) return 'no-standby';
-  return standbys.every((id) => holders.includes(id)) ? null : 'not-on-standby';
-}
-
-function explained(
-  flow: FlowView,
-  members: readonly string[],
-  reason: LossReason | null,
-  difference: Problem | undefined,
-): FlowExplanation {
-  if (reason === null && difference !== undefined) {
-    const cause = `${adviceOn('firewalls-differ', flow).cause} ${difference.message}`;
-    return {
-      flow,
-      survives: false,
-      members,
-      reason: 'firewalls-differ',
-      cause,
-      remedy: difference.remedy,
-    };
-  }
-  const advice = reason === null ? { cause: null, remedy: null } : adviceOn(reason, flow);
-  return { flow, survives: reason === null, members, reason, ...advice };
 }

@@ -6,8 +6,14 @@ import {
   DifferingPart,
   decodeDifferences,
 } from '../../table/resync/difference-list.ts';
-import type { DifferenceView, VerifyNodeReport, VerifyReport } from '../views/admin-port.ts';
+import type {
+  DifferenceView,
+  SetVerification,
+  VerifyNodeReport,
+  VerifyReport,
+} from '../views/admin-port.ts';
 import { viewFlow } from '../views/flow-view.ts';
+import type { NodeStatus } from '../views/status.ts';
 
 /** What the members have said in one round. */
 export interface Finding {
@@ -30,11 +36,54 @@ const kindNames = {
 export function reportOf(finding: Finding): VerifyReport {
   const { members, reference, rangesCompared } = finding;
   const nodes = members.map((node) => nodeReport(node, finding));
-  const equal = nodes.every(
-    ({ answered, missing, extra, different, tableRanges }) =>
-      answered && missing + extra + different + tableRanges === 0,
+  return { equal: isEqual(nodes, []), reference, rangesCompared: rangesCompared.size, nodes };
+}
+
+/** Adds the sets, and what the status knows of the members and the verdict. */
+export function completeReport(
+  report: VerifyReport,
+  sets: readonly SetVerification[],
+  status: NodeStatus,
+): VerifyReport {
+  const { coverage = null, health } = status;
+  const nodes = report.nodes.map((it) => withMemberStatus(it, status));
+  return {
+    ...report,
+    equal: isEqual(nodes, sets),
+    nodes,
+    coverage,
+    replicatedFlowsSafe: health?.replicatedFlowsSafe === true,
+    ...(health?.trial && { trial: true }),
+    ...(sets.length > 0 && { sets }),
+  };
+}
+
+function withMemberStatus(
+  report: VerifyNodeReport,
+  { members, groups, routed, health }: NodeStatus,
+): VerifyNodeReport {
+  const {
+    connectionError,
+    traffic = null,
+    trial,
+  } = members.find(({ id }) => id === report.node) ?? {};
+  const isStandby = groups.some(({ active }) => active !== report.node);
+  return {
+    ...report,
+    ...(routed && { traffic }),
+    ...(!report.answered && connectionError && { connectionError }),
+    ...(health?.trial && trial && isStandby && { kernelIgnored: true }),
+  };
+}
+
+function isEqual(nodes: readonly VerifyNodeReport[], sets: readonly SetVerification[]): boolean {
+  const ignored = nodes.filter(({ kernelIgnored }) => kernelIgnored).map(({ node }) => node);
+  const inKernels = [...nodes, ...sets].filter(({ node }) => !ignored.includes(node));
+  return (
+    nodes.every(({ answered, tableRanges }) => answered && tableRanges === 0) &&
+    sets.every(({ error }) => error === null) &&
+    inKernels.every(({ missing, extra, different }) => missing + extra + different === 0)
   );
-  return { equal, reference, rangesCompared: rangesCompared.size, nodes };
 }
 
 function nodeReport(node: string, finding: Finding): VerifyNodeReport {

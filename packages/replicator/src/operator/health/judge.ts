@@ -3,6 +3,7 @@ import type { NodeStatus } from '../views/status.ts';
 import { type Track, trackProblems, unresolvedTracks } from './alarms.ts';
 import { withConsequences } from './consequences.ts';
 import { type Evidence, type Facts, factsOf } from './facts/cluster-facts.ts';
+import { forecastOf } from './forecast.ts';
 import { advancePlans, isSamePlan, type TimedPlan, viewPlan } from './plans.ts';
 import { rowOf } from './registry/problems.ts';
 import { riskOf } from './risk.ts';
@@ -90,6 +91,7 @@ function healthFrom(
     severity: problems[0]?.severity ?? 'ok',
     summary: dropsReplies ? `${summary} New sessions fail on asymmetric paths.` : summary,
     sessionsSafe: risk === null,
+    ...forecastOf(facts),
     carriers: traffic.carriers,
     standbys: [...new Set(traffic.shown.flatMap(({ standbys }) => standbys))],
     problems,

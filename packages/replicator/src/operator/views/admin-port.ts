@@ -99,6 +99,8 @@ export interface VerifyNodeReport extends DifferenceCounts {
   readonly connectionError?: string | null;
   /** What passes it; only in a routed cluster. */
   readonly traffic?: MemberTraffic | null;
+  /** It is a standby in a trial. raftwall does not write its kernel, so `equal` ignores the differences there. */
+  readonly kernelIgnored?: boolean;
   /** Key ranges, of 256, in which its table differs from that of the reference, at one log index. */
   readonly tableRanges: number;
   /** Its table against that of the reference, in the ranges that were compared flow by flow. */
@@ -118,6 +120,9 @@ export interface VerifyReport {
   /** `equal` is about replicated flows only; this has the others. */
   readonly coverage?: Coverage | null;
   readonly sets?: readonly SetVerification[];
+  /** These two are from `Health`. */
+  readonly replicatedFlowsSafe?: boolean;
+  readonly trial?: boolean;
 }
 
 /** The elements of one set in one kernel, against the replicated ones. */

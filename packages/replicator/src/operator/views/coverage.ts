@@ -35,7 +35,7 @@ export interface FlowPath {
 export interface FlowExplanation {
   /** As the active node's kernel has it. */
   readonly flow: FlowView;
-  /** It is replicated, and in the kernel of every standby that could take over. */
+  /** It is replicated, in the kernel of every standby that could take over, and the verdict has no risk for it. */
   readonly survives: boolean;
   /** The members whose kernels have it. */
   readonly members: readonly string[];
@@ -51,6 +51,8 @@ export interface FlowExplanation {
 }
 
 export interface Explanation {
+  /** The cluster is in a trial, so `survives` is the forecast for after `trial accept`. */
+  readonly trial?: boolean;
   /** How many flows in the active nodes' kernels match, listed or not. */
   readonly matched: number;
   readonly flows: readonly FlowExplanation[];

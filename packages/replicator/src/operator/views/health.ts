@@ -49,6 +49,10 @@ export interface Health {
   readonly summary: string;
   /** Every standby that can take over has a fresh proof, and no problem puts sessions at risk. Absent before release 0.3.0. */
   readonly sessionsSafe?: boolean;
+  /** The same for the replicated flows alone. In a trial: as it would be after `trial accept`. Absent before release 0.5.0. */
+  readonly replicatedFlowsSafe?: boolean;
+  /** All reachable firewalls are in a trial. */
+  readonly trial?: boolean;
   /** The members that are known to carry traffic, standbys that forward included. */
   readonly carriers: readonly string[];
   /** The members that could take over from one of them. */

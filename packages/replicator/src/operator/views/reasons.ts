@@ -24,7 +24,8 @@ export type LossReason =
   | UncountedReason
   | 'no-standby'
   | 'not-on-standby'
-  | 'firewalls-differ';
+  | 'firewalls-differ'
+  | 'at-risk';
 
 /** Whole sentences. */
 export interface Advice {
@@ -86,6 +87,10 @@ const advice: Readonly<Record<LossReason, (flow: FlowView) => Advice>> = {
   'firewalls-differ': () => ({
     cause: 'The flow is replicated, but a standby may not forward it.',
     remedy: 'Run `raftwall status` for the differences between the firewalls.',
+  }),
+  'at-risk': () => ({
+    cause: 'The flow is replicated, but it may not be protected.',
+    remedy: 'Run `raftwall status`, and fix its problems. If it lists none, try again shortly.',
   }),
   unreplied: () => ({
     cause: 'The flow has had no reply yet.',

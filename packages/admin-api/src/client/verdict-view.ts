@@ -1,0 +1,32 @@
+// What the command line and the dashboard share to show the verdict. It runs in browsers too.
+import type { Health } from '@raftwall/replicator';
+
+/** Never `ok` while sessions are not safe, although the alarm may still wait. */
+export function verdictLevel({ severity, sessionsSafe }: Health): Health['severity'] {
+  return severity === 'ok' && sessionsSafe === false ? 'warning' : severity;
+}
+
+/** Whether the share of replicated flows may be shown as the share that survives. Older releases report less. */
+export function isShareCertain(
+  verdict: Pick<Health, 'sessionsSafe' | 'replicatedFlowsSafe'> = {},
+): boolean {
+  return verdict.replicatedFlowsSafe ?? verdict.sessionsSafe ?? true;
+}
+
+/** All planned work in one line: the changes, the protection of sessions, and the next deadline. null if there is none. */
+export function plannedText(health: Health): string | null {
+  const { planned = [] } = health;
+  if (planned.length === 0) return null;
+  const deadlinesMs = planned.flatMap(({ remainingMs }) => remainingMs ?? []);
+  const deadline =
+    deadlinesMs.length === 0
+      ? 'No deadline.'
+      : `Deadline in ${Math.ceil(Math.min(...deadlinesMs) / 1_000)} s.`;
+  const changes = new Set(planned.map(({ message }) => message));
+  return [...changes, protectionText(health), deadline].join(' ');
+}
+
+function protectionText({ sessionsSafe, trial }: Health): string {
+  if (trial) return 'Sessions do not depend on raftwall in a trial.';
+  return `Sessions are ${sessionsSafe ? 'protected' : 'not protected'} meanwhile.`;
+}
