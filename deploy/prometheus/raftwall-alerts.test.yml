@@ -23,7 +23,8 @@ tests:
   - name: RaftwallNoQuorum fires
     interval: 30s
     input_series:
-      - { series: 'raftwall_quorum{instance="fw1"}', values: "0x40" }
+      - series: 'raftwall_problem{instance="fw1",code="no-quorum",severity="error"}'
+        values: "1x40"
     alert_rule_test:
       - eval_time: 10m
         alertname: RaftwallNoQuorum
@@ -44,6 +45,8 @@ tests:
     input_series:
       - { series: 'raftwall_active{group="default",instance="fw1"}', values: "0x40" }
       - { series: 'raftwall_active{group="default",instance="fw2"}', values: "0x40" }
+      - series: 'raftwall_problem{instance="fw1",code="no-active-node",severity="error"}'
+        values: "1x40"
     alert_rule_test:
       - eval_time: 10m
         alertname: RaftwallNoActiveNode
@@ -63,10 +66,10 @@ tests:
   - name: RaftwallNoStandby fires
     interval: 30s
     input_series:
-      - { series: 'raftwall_ready{instance="fw1"}', values: "1x40" }
-      - { series: 'raftwall_ready{instance="fw2"}', values: "0x40" }
-      - { series: 'raftwall_active{group="default",instance="fw1"}', values: "1x40" }
-      - { series: 'raftwall_active{group="default",instance="fw2"}', values: "0x40" }
+      - series: 'raftwall_problem{instance="fw1",code="no-standby",severity="error"}'
+        values: "1x40"
+      - series: 'raftwall_problem{instance="fw2",code="no-standby",severity="error"}'
+        values: "1x40"
     alert_rule_test:
       - eval_time: 10m
         alertname: RaftwallNoStandby
@@ -88,8 +91,9 @@ tests:
   - name: RaftwallCoverageLow fires
     interval: 30s
     input_series:
-      - { series: 'raftwall_coverage_ratio{instance="fw1"}', values: "1x4 0.8x36" }
-      - { series: 'raftwall_coverage_ratio{instance="fw2"}', values: "1x4 0.8x36" }
+      - series: 'raftwall_problem{instance="fw1",code="flows-not-replicated",severity="error"}'
+        values: "1x40"
+      - { series: 'raftwall_planned_changes{instance="fw1"}', values: "0x40" }
     alert_rule_test:
       - eval_time: 10m
         alertname: RaftwallCoverageLow
@@ -97,7 +101,7 @@ tests:
           - exp_labels: { severity: warning }
             exp_annotations:
               summary: "Some flows would not survive a failover"
-              description: "Less than 99 % of the forwarded flows are on a ready standby. `raftwall doctor` names the others."
+              description: "More than 1 % of the forwarded flows are not replicated. `raftwall doctor` names them."
               runbook: docs/operations/runbook.md#raftwallcoveragelow
   - name: RaftwallCoverageLow is silent on a healthy cluster
     interval: 30s
@@ -112,6 +116,11 @@ tests:
           series: 'raftwall_sync_unprotected_flows_total{instance="fw1",reason="deadline"}',
           values: "0x17 1x22",
         }
+      - series: 'raftwall_problem{instance="fw1",code="sync-unprotected",severity="warning",member="fw1"}'
+        values: "1x40"
+      - series: 'raftwall_problem{instance="fw2",code="sync-unprotected",severity="warning",member="fw1"}'
+        values: "1x40"
+      - { series: 'raftwall_member_reachable{instance="fw2",member="fw1"}', values: "1x40" }
     alert_rule_test:
       - eval_time: 10m
         alertname: RaftwallSyncUnprotected
@@ -159,8 +168,11 @@ tests:
   - name: RaftwallNotReady fires
     interval: 30s
     input_series:
-      - { series: 'raftwall_ready{instance="fw1"}', values: "0x40" }
-      - { series: 'raftwall_witness{instance="fw1"}', values: "0x40" }
+      - series: 'raftwall_problem{instance="fw1",code="not-ready",severity="error",member="fw1"}'
+        values: "1x40"
+      - series: 'raftwall_problem{instance="fw2",code="member-not-ready",severity="error",member="fw1"}'
+        values: "1x40"
+      - { series: 'raftwall_member_reachable{instance="fw2",member="fw1"}', values: "1x40" }
     alert_rule_test:
       - eval_time: 10m
         alertname: RaftwallNotReady
@@ -181,6 +193,10 @@ tests:
     interval: 30s
     input_series:
       - { series: 'raftwall_split_vip{group="default",instance="fw1"}', values: "1x40" }
+      - series: 'raftwall_problem{instance="fw1",code="split-brain",severity="error"}'
+        values: "1x40"
+      - series: 'raftwall_problem{instance="fw2",code="split-brain",severity="error"}'
+        values: "1x40"
     alert_rule_test:
       - eval_time: 10m
         alertname: RaftwallSplitVip
@@ -188,7 +204,7 @@ tests:
           - exp_labels: { group: default, severity: critical, instance: fw1 }
             exp_annotations:
               summary: "Split brain: two firewalls are VRRP MASTER"
-              description: "fw1 is MASTER while another node is active. VRRP advertisements are blocked."
+              description: "fw1 reports a second MASTER. VRRP advertisements are blocked."
               runbook: docs/operations/runbook.md#raftwallsplitvip
   - name: RaftwallSplitVip is silent on a healthy cluster
     interval: 30s
@@ -199,10 +215,11 @@ tests:
   - name: RaftwallCertificateExpires fires
     interval: 30s
     input_series:
-      - {
-          series: 'raftwall_certificate_end_timestamp_seconds{instance="fw1"}',
-          values: "2592000x40",
-        }
+      - series: 'raftwall_problem{instance="fw1",code="certificate-expiring",severity="warning",member="fw1"}'
+        values: "1x40"
+      - series: 'raftwall_problem{instance="fw2",code="certificate-expiring",severity="warning",member="fw1"}'
+        values: "1x40"
+      - { series: 'raftwall_member_reachable{instance="fw2",member="fw1"}', values: "1x40" }
     alert_rule_test:
       - eval_time: 10m
         alertname: RaftwallCertificateExpires
@@ -232,6 +249,10 @@ tests:
       - { series: 'raftwall_member_reachable{instance="fw2",member="fw3"}', values: "0x40" }
       - { series: 'raftwall_member_reachable{instance="fw3",member="fw1"}', values: "0x40" }
       - { series: 'raftwall_member_reachable{instance="fw3",member="fw2"}', values: "0x40" }
+      - series: 'raftwall_problem{instance="fw1",code="member-unreachable",severity="error",member="fw3"}'
+        values: "1x40"
+      - series: 'raftwall_problem{instance="fw3",code="member-unreachable",severity="error",member="fw1"}'
+        values: "1x40"
     alert_rule_test:
       - eval_time: 10m
         alertname: RaftwallMemberUnreachable
@@ -404,7 +425,11 @@ tests:
   - name: RaftwallTablesDiffer fires
     interval: 30s
     input_series:
-      - { series: 'raftwall_table_digests_different_total{instance="fw1"}', values: "0x5 1x40" }
+      - series: 'raftwall_problem{instance="fw1",code="tables-differ",severity="error",member="fw1"}'
+        values: "1x40"
+      - series: 'raftwall_problem{instance="fw2",code="tables-differ",severity="error",member="fw1"}'
+        values: "1x40"
+      - { series: 'raftwall_member_reachable{instance="fw2",member="fw1"}', values: "1x40" }
     alert_rule_test:
       - eval_time: 10m
         alertname: RaftwallTablesDiffer
@@ -476,6 +501,10 @@ tests:
     interval: 30s
     input_series:
       - { series: 'raftwall_capture_table_full_total{instance="fw1"}', values: "0x10 0+100x30" }
+      - series: 'raftwall_problem{instance="fw1",code="table-full",severity="error"}'
+        values: "1x17 stale"
+      - series: 'raftwall_problem{instance="fw2",code="table-full",severity="error"}'
+        values: "1x17 stale"
     alert_rule_test:
       - eval_time: 10m
         alertname: RaftwallTableFull
@@ -494,8 +523,8 @@ tests:
   - name: RaftwallTableNearlyFull fires
     interval: 30s
     input_series:
-      - { series: 'raftwall_flows{instance="fw1"}', values: "500000x10 900001x30" }
-      - { series: 'raftwall_flows_max{instance="fw1"}', values: "1000000x40" }
+      - series: 'raftwall_problem{instance="fw1",code="table-nearly-full",severity="warning"}'
+        values: "1x40"
     alert_rule_test:
       - eval_time: 10m
         alertname: RaftwallTableNearlyFull
@@ -632,3 +661,117 @@ tests:
       - { eval_time: 19m, alertname: RaftwallNoStandby, exp_alerts: [] }
       - { eval_time: 19m, alertname: RaftwallCoverageLow, exp_alerts: [] }
       - { eval_time: 19m, alertname: RaftwallKernelLag, exp_alerts: [] }
+  - name: A trial raises no alert about the verdict
+    interval: 30s
+    input_series:
+      - { series: 'raftwall_trial{instance="fw1"}', values: "1x40" }
+      - { series: 'raftwall_witness{instance="fw1"}', values: "0x40" }
+      - { series: 'raftwall_trial{instance="fw3"}', values: "0x40" }
+      - { series: 'raftwall_witness{instance="fw3"}', values: "1x40" }
+      - { series: 'raftwall_sessions_safe{instance="fw1"}', values: "0x40" }
+      - series: 'raftwall_problem{instance="fw1",code="flows-not-replicated",severity="error"}'
+        values: "1x40"
+    alert_rule_test:
+      - { eval_time: 10m, alertname: RaftwallSessionsUnsafe, exp_alerts: [] }
+      - { eval_time: 10m, alertname: RaftwallCoverageLow, exp_alerts: [] }
+  - name: RaftwallSessionsUnsafe fires
+    interval: 30s
+    input_series:
+      - { series: 'raftwall_sessions_safe{instance="fw1"}', values: "0x40" }
+      - { series: 'raftwall_quorum{instance="fw1"}', values: "1x40" }
+      - { series: 'raftwall_planned_changes{instance="fw1"}', values: "0x40" }
+      - { series: 'raftwall_trial{instance="fw1"}', values: "0x40" }
+      - { series: 'raftwall_trial{instance="fw2"}', values: "1x40" }
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: RaftwallSessionsUnsafe
+        exp_alerts:
+          - exp_labels: { severity: critical }
+            exp_annotations:
+              summary: "A failure now may lose sessions"
+              description: "The verdict has not been safe for two minutes. `raftwall status` names the reason."
+              runbook: docs/operations/runbook.md#raftwallsessionsunsafe
+  - name: RaftwallSessionsUnsafe fires on a lone witness of release 0.4.0
+    interval: 30s
+    input_series:
+      - { series: 'raftwall_sessions_safe{instance="fw1"}', values: "0x40" }
+      - { series: 'raftwall_quorum{instance="fw1"}', values: "0x40" }
+      - { series: 'raftwall_trial{instance="fw1"}', values: "0x40" }
+      - { series: 'raftwall_witness{instance="fw1"}', values: "1x40" }
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: RaftwallSessionsUnsafe
+        exp_alerts:
+          - exp_labels: { severity: critical }
+            exp_annotations:
+              summary: "A failure now may lose sessions"
+              description: "The verdict has not been safe for two minutes. `raftwall status` names the reason."
+              runbook: docs/operations/runbook.md#raftwallsessionsunsafe
+  - name: RaftwallSessionsUnsafe is silent on a healthy cluster
+    interval: 30s
+    input_series:
+      - { series: 'raftwall_sessions_safe{instance="fw1"}', values: "1x40" }
+      - { series: 'raftwall_quorum{instance="fw1"}', values: "1x40" }
+      # fw3 is cut off, and the others still protect the sessions.
+      - { series: 'raftwall_sessions_safe{instance="fw3"}', values: "0x40" }
+      - { series: 'raftwall_quorum{instance="fw3"}', values: "0x40" }
+    alert_rule_test:
+      - { eval_time: 10m, alertname: RaftwallSessionsUnsafe, exp_alerts: [] }
+  - name: Planned work raises no alert
+    interval: 30s
+    input_series:
+      - { series: 'raftwall_planned_changes{instance="fw1"}', values: "1x40" }
+      - { series: 'raftwall_sessions_safe{instance="fw1"}', values: "0x40" }
+      - { series: 'raftwall_quorum{instance="fw1"}', values: "0x40" }
+      - { series: 'raftwall_ready{instance="fw1"}', values: "0x40" }
+      - { series: 'raftwall_witness{instance="fw1"}', values: "0x40" }
+      - { series: 'raftwall_coverage_ratio{instance="fw1"}', values: "0x40" }
+      - { series: 'raftwall_active{instance="fw1",group="default"}', values: "0x40" }
+      - { series: 'raftwall_member_reachable{instance="fw1",member="fw2"}', values: "0x40" }
+    alert_rule_test:
+      - { eval_time: 10m, alertname: RaftwallSessionsUnsafe, exp_alerts: [] }
+      - { eval_time: 10m, alertname: RaftwallNoQuorum, exp_alerts: [] }
+      - { eval_time: 10m, alertname: RaftwallNoActiveNode, exp_alerts: [] }
+      - { eval_time: 10m, alertname: RaftwallNoStandby, exp_alerts: [] }
+      - { eval_time: 10m, alertname: RaftwallNotReady, exp_alerts: [] }
+      - { eval_time: 10m, alertname: RaftwallCoverageLow, exp_alerts: [] }
+      - { eval_time: 10m, alertname: RaftwallMemberUnreachable, exp_alerts: [] }
+  - name: RaftwallCoverageLow is silent about flows that the filter excludes
+    interval: 30s
+    input_series:
+      - series: 'raftwall_problem{instance="fw1",code="flows-not-replicated",severity="warning"}'
+        values: "1x40"
+      - { series: 'raftwall_coverage_ratio{instance="fw1"}', values: "0.8x40" }
+      - { series: 'raftwall_planned_changes{instance="fw1"}', values: "0x40" }
+    alert_rule_test:
+      - { eval_time: 10m, alertname: RaftwallCoverageLow, exp_alerts: [] }
+  - name: RaftwallCoverageLow fires on release 0.4.0
+    interval: 30s
+    input_series:
+      - series: 'raftwall_problem{instance="fw1",code="flows-not-replicated",severity="warning"}'
+        values: "1x40"
+      - { series: 'raftwall_coverage_ratio{instance="fw1"}', values: "0.8x40" }
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: RaftwallCoverageLow
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: "Some flows would not survive a failover"
+              description: "More than 1 % of the forwarded flows are not replicated. `raftwall doctor` names them."
+              runbook: docs/operations/runbook.md#raftwallcoveragelow
+  - name: RaftwallSplitVip fires without a quorum, when no MASTER is fenced
+    interval: 30s
+    input_series:
+      - series: 'raftwall_problem{instance="fw1",code="split-brain",severity="error"}'
+        values: "1x40"
+      - { series: 'raftwall_split_vip{instance="fw1",group="default"}', values: "0x40" }
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: RaftwallSplitVip
+        exp_alerts:
+          - exp_labels: { severity: critical, instance: fw1 }
+            exp_annotations:
+              summary: "Split brain: two firewalls are VRRP MASTER"
+              description: "fw1 reports a second MASTER. VRRP advertisements are blocked."
+              runbook: docs/operations/runbook.md#raftwallsplitvip
