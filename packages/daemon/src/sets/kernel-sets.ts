@@ -1,7 +1,5 @@
 import { Ipset, type KernelSet, NftSet, type SetFacts } from '@raftwall/netlink';
-import type { SetFault } from './set-messages.ts';
-
-export const swapRisk = 'is so large that the kernel refuses `ipset swap` during a poll';
+import { type SetFault, swapRisk } from '../health/sets/set-report.ts';
 
 /** @param name from `setName` */
 export function openSet(name: string): KernelSet {

@@ -9,9 +9,10 @@ import type {
 } from '@raftwall/replicator';
 import type { SetBatch, SetTable } from '@raftwall/replicator/sets';
 import { SetHealth } from '../health/sets/set-health.ts';
+import type { SetReport } from '../health/sets/set-report.ts';
 import { coalesced } from '../runtime/pacing.ts';
 import { ClusterClock, offsetByWallClock } from './cluster-clock.ts';
-import type { SetReport, SetThreadOptions } from './set-messages.ts';
+import type { SetThreadOptions } from './set-messages.ts';
 import { SetThread } from './set-thread.ts';
 
 export interface ReplicatedSetsDependencies {

@@ -1,27 +1,11 @@
-import type { SetStatus, SetVerification } from '@raftwall/replicator';
+import type { SetVerification } from '@raftwall/replicator';
 import type { PackedSets, SetBatch } from '@raftwall/replicator/sets';
+import type { SetReport } from '../health/sets/set-report.ts';
 
 export interface SetThreadOptions {
   readonly node: string;
   readonly kernelIncarnation: string;
   readonly positionsFile: string;
-}
-
-export interface SetFault {
-  readonly code: 'set-missing' | 'set-unsupported' | 'set-incomplete';
-  /** It follows the name of the set. */
-  readonly text: string;
-}
-
-export interface SetReport extends Omit<SetStatus, 'error'> {
-  readonly type: string;
-  readonly fault: SetFault | null;
-  /** It is being read for the first time, or many elements wait to be written. */
-  readonly isLoading: boolean;
-  /** Elements wait to be written. */
-  readonly hasBacklog?: boolean;
-  /** A script swaps this ipset, and a dump locks it. */
-  readonly risksSwaps?: boolean | undefined;
 }
 
 export type SetCounts = Omit<SetVerification, 'node' | 'error'>;

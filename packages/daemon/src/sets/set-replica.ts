@@ -9,11 +9,11 @@ import {
   type SetFacts,
 } from '@raftwall/netlink';
 import { SetMerge, type SetTable, Source, setId, setLimits } from '@raftwall/replicator/sets';
+import type { SetFault, SetReport } from '../health/sets/set-report.ts';
 import { takeElements } from './element-events.ts';
 import { faultOf, openSet } from './kernel-sets.ts';
 import { LoadWatch, quiet } from './load-watch.ts';
 import { SetDump } from './set-dump.ts';
-import type { SetFault, SetReport } from './set-messages.ts';
 import { SetOrigin } from './set-origin.ts';
 import type { SetPosition } from './set-positions.ts';
 import { SetWriter } from './set-writer.ts';

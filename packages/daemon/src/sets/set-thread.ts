@@ -1,15 +1,10 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { Worker } from 'node:worker_threads';
 import type { SetBatch } from '@raftwall/replicator/sets';
+import type { SetReport } from '../health/sets/set-report.ts';
 import { messageOf } from '../runtime/failure-text.ts';
 import { withThreadName } from '../runtime/process-name.ts';
-import type {
-  FromSetThread,
-  SetCounts,
-  SetReport,
-  SetThreadOptions,
-  ToSetThread,
-} from './set-messages.ts';
+import type { FromSetThread, SetCounts, SetThreadOptions, ToSetThread } from './set-messages.ts';
 
 /** A transaction waits while another program loads its ruleset. */
 const blockedMsMax = 2_000;

@@ -1,7 +1,6 @@
 import type { KeepalivedProcess, VrrpFifo } from '@raftwall/keepalived';
 import type { PriorityRule } from '@raftwall/keepalived/internal';
 import { type Problem, problem } from '@raftwall/replicator';
-import type { KeepalivedWatch } from '../../vrrp/keepalived-watch.ts';
 import type { KeepalivedEffects } from './keepalived-effects.ts';
 
 type Effects = Pick<KeepalivedEffects, 'ignoresFile' | 'idleScript'>;
@@ -17,7 +16,12 @@ export interface KeepalivedHealthOptions {
 
 export interface KeepalivedHealthDependencies {
   readonly process: Pick<KeepalivedProcess, 'isHung' | 'configWithout'>;
-  readonly watch: Pick<KeepalivedWatch, 'isRunning' | 'error' | 'ruleOf'>;
+  readonly watch: {
+    readonly isRunning: boolean | null;
+    /** Why keepalived.conf cannot be read. */
+    readonly error: string | null;
+    ruleOf(trackFile: string): PriorityRule | null;
+  };
   readonly fifo: Pick<VrrpFifo, 'hasWriter'>;
   readonly groups: readonly {
     readonly trackFile: string;

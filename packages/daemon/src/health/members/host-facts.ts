@@ -1,14 +1,19 @@
 import { networkInterfaces } from 'node:os';
 import type { HostFacts } from '@raftwall/replicator';
 import type { DaemonConfig } from '../../config/options.ts';
-import type { Host } from '../../host/host.ts';
 import { replicationOptions } from '../../part-options.ts';
 import { rulesetDigests } from '../../rules/ruleset-digest.ts';
+import type { RulesetWatch } from '../../rules/ruleset-watch.ts';
 import { sourceNatFacts } from '../../rules/source-nat-facts.ts';
 import { loadedHelpers } from '../compare/helper-modules.ts';
 import { SysctlReader } from '../compare/sysctl-reader.ts';
 
 type Facts = Readonly<Record<string, string>>;
+
+interface FactSources {
+  readonly thread: { readonly eventBufferBytes: number };
+  readonly ruleset: Pick<RulesetWatch, 'withElements'>;
+}
 
 /**
  * How this firewall is set up, as far as all members should be alike (rule K15). It needs no more than CAP_NET_ADMIN; what cannot be
@@ -19,7 +24,7 @@ type Facts = Readonly<Record<string, string>>;
 export async function readFirewallFacts(
   config: DaemonConfig,
   addresses: readonly string[],
-  { thread, ruleset }: Host,
+  { thread, ruleset }: FactSources,
 ): Promise<HostFacts> {
   const virtual = new Set(config.cluster.virtualAddresses);
   const own = addresses.filter((address) => !virtual.has(address));

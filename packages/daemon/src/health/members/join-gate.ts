@@ -11,10 +11,10 @@ import {
 import type { NodeStatus, Problem } from '@raftwall/replicator';
 import type { DaemonConfig } from '../../config/options.ts';
 import { joinMarkerName } from '../../config/state-names.ts';
-import type { Host } from '../../host/host.ts';
 import { messageOf } from '../../runtime/failure-text.ts';
 import { JOIN_CHECK_FAILED } from '../../setup/join-checks.ts';
 import { replaceFile } from '../../setup/replace-file.ts';
+import type { FirewallSources } from '../compare/firewall-profile.ts';
 import type { MemberComparison } from '../compare/member-comparison.ts';
 
 type Comparison = Pick<MemberComparison, 'refresh' | 'differencesFrom'>;
@@ -64,7 +64,7 @@ export class JoinGate {
   }
 
   /** The host with the VIPs of keepalived.conf, so that they are compared before keepalived runs. */
-  withVips(host: Host): Host {
+  withVips(host: FirewallSources): FirewallSources {
     return { ...host, vrrp: { ...host.vrrp, vips: () => host.vrrp.vips() ?? this.#vips } };
   }
 

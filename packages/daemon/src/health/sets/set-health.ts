@@ -1,7 +1,6 @@
 import { type Problem, problem } from '@raftwall/replicator';
 import { type SetTable, type StoredSet, setId } from '@raftwall/replicator/sets';
-import { swapRisk } from '../../sets/kernel-sets.ts';
-import type { SetFault, SetReport } from '../../sets/set-messages.ts';
+import { type SetFault, type SetReport, swapRisk } from './set-report.ts';
 
 /** A reload may remove a set for a moment, so a node that is ready stays so for this long. */
 const staysReadyMs = 3_000;
