@@ -51,11 +51,17 @@ function livesOn({ reason, flow }: Wanted, entry: FlowFields, role: Role): boole
   // A member that returns after a long time has entries of connections that have closed elsewhere.
   if (!role.forwards && hold.idleMs(entry) > role.uptimeMs + absentMsMax) return false;
   if (reason === Reason.extra) {
-    if (isOpenTcp(entry)) return checksWindows(entry) || hasTrackedPackets(entry);
+    if (isOpenTcp(entry)) return hasSeenPackets(entry);
     const isMissed = role.wasMaster || (role.forwards && role.events !== 'complete');
     // A helper or a policy can give this kernel's own entry a timeout that looks like a copy's.
     if (isOffloaded(entry) || (isMissed && entry.protocol !== Protocol.tcp)) return true;
   }
   if (reason === Reason.closed || stageOf(entry) < stageOf(flow)) return false;
+  if (isOpenTcp(entry)) return hasSeenPackets(entry);
   return hold.isRenewed(entry) || hold.outlastsHold(entry);
+}
+
+/** The timeout of established TCP does not show that, because a copy has the same one. */
+function hasSeenPackets(entry: FlowFields): boolean {
+  return checksWindows(entry) || hasTrackedPackets(entry);
 }

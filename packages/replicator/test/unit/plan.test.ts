@@ -205,6 +205,7 @@ const cases = {
     'packets have renewed the entry': ['report', { ...forwards, flow: udp(0), same: udp(60) }],
     'none has': [
       'delete',
+      { wasMaster: true, flow: handshake, same: copy(tcp()) },
       { ...forwards, flow: udp(0), same: udp(600) },
       { ...forwards, flow: udp(0, syn), same: udp(600, syn) },
     ],
