@@ -152,8 +152,8 @@ export class KernelWriter {
     if (!isRecord && action !== 'renew' && (isLookedUp || !write.isRecent))
       this.#context.newEntries.delete(write.hash);
     // The VIPs or a steering bucket may be arriving. A create that deletes nothing cannot undo a packet's change.
-    if (isLookedUp || (action !== 'create' && (!isRecord || role.isSteered)))
-      this.#watched.add(write.hash);
+    const mayUndo = !isRecord || role.isSteered || isClosingTcp(write.flow);
+    if (isLookedUp || (action !== 'create' && mayUndo)) this.#watched.add(write.hash);
     return command;
   }
 

@@ -78,6 +78,23 @@ it("case 8: a new MASTER has only the earlier connection's handshake when the ne
   expectOpen(cluster, synAck);
 });
 
+it("case 12: a standby's close is on its way to the kernel when the next connection arrives", async () => {
+  const { cluster, clock, fw1, fw2, stall } = await site();
+  stall();
+  fw1.kernel.born(use(5_000));
+  await clock.advance(5);
+  fw2.kernel.pause();
+  fw1.kernel.changed(use(5_000, { state: TIME_WAIT }));
+  await clock.advance(150);
+  fw1.setVrrp('BACKUP');
+  for (const state of [SYN_RECV, ESTABLISHED]) fw2.kernel.changed(use(5_000, { state }));
+  fw2.kernel.resume();
+  fw2.setVrrp('MASTER');
+  cluster.drops = () => false;
+  await clock.advance(3_000);
+  expectOpen(cluster, use(5_000));
+});
+
 it.each([
   ['has expired', true, ({ kernel }) => kernel.died(stream(120))],
   ['was deleted by an operator', false, ({ kernel }) => kernel.deletedBy(4_711, stream(120))],
