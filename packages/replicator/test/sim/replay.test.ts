@@ -14,6 +14,9 @@ it.each(sites)('a seed of %s has the same trace and messages in a new process', 
     traceOfProcess(program, ['--site', site, '--seed', '2']),
     runSeed(site, 2, (line) => trace.push(line)),
   ]);
-  expect(trace.join('\n')).toMatch(/raftwalld creates[\s\S]*checksum of the messages: [1-9]/);
+  // A cluster of one member sends no message.
+  const checksum = trace.some((line) => / fw2 /.test(line)) ? /messages: [1-9]/ : /messages: 0/;
+  expect(trace.join('\n')).toContain('raftwalld creates');
+  expect(trace.at(-1)).toMatch(checksum);
   expect(replayed).toEqual(trace);
 });
