@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
+import { parseDocument } from 'yaml';
 import { plan } from '../../src/index.ts';
 import { readUnixHttp } from '../../src/raftwall-daemon.ts';
 import { errorsIn, statusesDuring } from '../support/health-poll.ts';
@@ -68,10 +69,9 @@ it.each([2, 3])('V5 planned work on %i firewalls raises no error', (firewalls) =
     }
     await expectNoError('reload', all, async () => {
       for (const it of all) {
-        it.write(
-          CONFIG,
-          `${it.read(CONFIG)}\nreplication: { rules: [{ match: { ports: [53] }, mode: none }] }\n`,
-        );
+        const config = parseDocument(it.read(CONFIG));
+        config.setIn(['capture', 'filter', 'ignoreProtocols'], ['sctp']);
+        it.write(CONFIG, String(config));
         for (const unit of ['raftwalld', 'keepalived']) await it.systemctl('reload', unit);
         await sleep(1_500);
       }

@@ -68,6 +68,8 @@ function isInScope({ of }: Expected, plan: Plan, { member }: Problem, status: No
       return true;
     case 'same-member':
       return member === plan.member;
+    case 'own-view':
+      return plan.member === status.node;
     case 'unseen-member':
       return (
         plan.member === status.node &&

@@ -6,8 +6,8 @@ export interface Expected {
   readonly codes: readonly string[];
   /** Default: all. */
   readonly reasons?: readonly string[];
-  /** `unseen-member`: the plan is this node's, and the member has not answered it yet. */
-  readonly of: 'any' | 'same-member' | 'unseen-member';
+  /** `own-view`: of any member, if the plan is this node's. `unseen-member`: the same, until that member has answered. */
+  readonly of: 'any' | 'same-member' | 'own-view' | 'unseen-member';
   /** A fault looks the same, so it is expected only for `briefMs`. */
   readonly isBrief?: true;
 }
@@ -77,6 +77,8 @@ export const planKinds: Readonly<Record<PlanKind, PlanRow>> = {
       ...changeOfRoles,
       { codes: [...lostMember, ...keepalivedNotUp, ...keepalivedNotSetUp], of: 'same-member' },
       { codes: unready, reasons: ['join-check', 'shared-state'], of: 'same-member' },
+      // The others close its connections until their logs have the new member.
+      { codes: lostMember, of: 'own-view', isBrief: true },
       { codes: ['member-refused'], reasons: ['not-member'], of: 'any', isBrief: true },
     ],
   },
