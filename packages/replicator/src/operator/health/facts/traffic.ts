@@ -27,6 +27,8 @@ export function trafficOf(status: NodeStatus, reports: Reports): Traffic {
     .filter(
       ({ id, ready }) => ready && !reports.get(id)?.problems.some((it) => rowOf(it).blocksTakeover),
     )
+    // Its exit shows only some time after it has missed its first flows.
+    .filter(({ id }) => !reports.get(id)?.plans?.includes('stop'))
     .map(({ id }) => id);
   const owners = vipOwners(status, reports);
   const groups = status.groups.map((group) => groupTraffic(group, status, reports, able));
