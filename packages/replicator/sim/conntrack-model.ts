@@ -8,7 +8,7 @@ import { ConntrackStatus, ConntrackTcpFlag, Protocol, TcpState } from '@raftwall
 import { ipv4Word } from '../src/flows/ipv4-set.ts';
 import { mergeFlow } from '../src/flows/merge-flow.ts';
 import { copyOfFlow } from '../src/flows/packed-flows.ts';
-import { type Clock, Errno, KernelEventKind } from '../src/ports.ts';
+import { type Clock, Errno, KernelEventKind, syntheticDestination } from '../src/ports.ts';
 
 /** One entry of the table. */
 export interface Entry {
@@ -40,6 +40,7 @@ const liberalFlags = beLiberal | sackPermitted | windowScale;
 const settableFlags = 0x0f;
 /** The kernel refuses to clear these. */
 const stickyStatus = ConntrackStatus.seenReply | ConntrackStatus.assured;
+const ownPortId = 1;
 const updatable = FlowAttribute.status | FlowAttribute.mark | FlowAttribute.tcp;
 
 export function originalKeyOf(flow: FlowFields): string {
@@ -70,6 +71,8 @@ export class ConntrackModel {
   packets = 0;
   /** A ruleset with connection tracking and NAT is loaded. */
   hasRuleset = true;
+  /** Its events reach the listener. */
+  hasEvents = true;
   readonly entries = new Set<Entry>();
   readonly #clock: Pick<Clock, 'nowMs'>;
   /** Each entry under both of its tuples. */
@@ -106,7 +109,7 @@ export class ConntrackModel {
   }
 
   emit(kind: number, entry: Entry, portId = 0): void {
-    if (this.listener === null) return;
+    if (this.listener === null || !this.hasEvents) return;
     const flow = copyOfFlow(this.read(entry));
     // A DESTROY has a timeout only if time was left.
     if (kind === KernelEventKind.destroy && flow.timeoutSeconds === 0) {
@@ -126,7 +129,7 @@ export class ConntrackModel {
     for (const entry of this.entries) if (entry.expiresAtMs <= nowMs) this.destroy(entry);
   }
 
-  /** A request of the listener's own process, which gets no event for it. @returns the errno */
+  /** A request of the listener's own process, which gets an event only for the proof's synthetic entry. @returns the errno */
   execute({ verb, flow }: Request): number {
     const entry = this.find(originalKeyOf(flow));
     if (verb === 'create') return entry === undefined ? this.#create(flow) : Errno.eexist;
@@ -148,7 +151,9 @@ export class ConntrackModel {
     } else {
       flow.tcpState = 0;
     }
-    this.#add(flow, false);
+    const entry = this.#add(flow, false);
+    if (ipv4Word(flow.originalDestination) === ipv4Word(syntheticDestination))
+      this.emit(KernelEventKind.new, entry, ownPortId);
     return Errno.none;
   }
 

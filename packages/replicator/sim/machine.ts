@@ -2,6 +2,7 @@ import { MemoryLogStore, MemorySnapshotStore, type SimNetwork } from 'raft-ts/te
 import { formatAddress } from '../src/flows/address.ts';
 import { ConntrackModel } from './conntrack-model.ts';
 import { VrrpInstance, type VrrpSegment } from './keepalived-model.ts';
+import type { MemberPorts } from './sim-connections.ts';
 import { SimDaemon } from './sim-daemon.ts';
 import type { Disk, Host, Observer } from './sim-host.ts';
 import { SimProcess } from './sim-process.ts';
@@ -16,6 +17,7 @@ export interface Surroundings {
   readonly network: SimNetwork;
   readonly observer: Observer;
   readonly segments: readonly VrrpSegment[];
+  readonly memberPorts: MemberPorts;
   readonly byMac: Map<string, SimSteering>;
 }
 
@@ -27,6 +29,7 @@ export class Machine implements Host {
   readonly plan: SitePlan;
   readonly network: SimNetwork;
   readonly observer: Observer;
+  readonly memberPorts: MemberPorts;
   readonly instances: readonly VrrpInstance[];
   readonly steering: SimSteering;
   boots = 0;
@@ -48,6 +51,7 @@ export class Machine implements Host {
     this.world = world;
     this.plan = plan;
     this.network = site.network;
+    this.memberPorts = site.memberPorts;
     this.observer = site.observer;
     this.steering = new SimSteering(id, world, site.byMac);
     this.disk = this.newDisk(joins);
@@ -73,6 +77,7 @@ export class Machine implements Host {
   startDaemon(): void {
     if (this.daemon !== null) return;
     this.world.trace?.(this.id, 'raftwalld starts');
+    this.memberPorts.set(this.id, null);
     const daemon = new SimDaemon(this);
     this.daemon = daemon;
     daemon.process.setTimer(this.world.random.between(10, 400), () => void daemon.start());
@@ -81,6 +86,7 @@ export class Machine implements Host {
   killDaemon(): void {
     if (this.daemon === null) return;
     this.world.trace?.(this.id, 'raftwalld is gone');
+    this.daemon.connections?.close();
     this.daemon.process.kill();
     this.daemon = null;
     this.conntrack.listener = null;
@@ -104,6 +110,7 @@ export class Machine implements Host {
   }
 
   losePower(): void {
+    this.memberPorts.delete(this.id);
     this.killDaemon();
     this.killKeepalived();
     for (const instance of this.instances) instance.reset();

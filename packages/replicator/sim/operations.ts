@@ -7,7 +7,7 @@ import { addressOf } from './site-plan.ts';
 const requestMsMax = 30_000;
 
 /** An operator's request to a daemon, which may refuse it or die. @returns whether it was done */
-async function request(
+export async function request(
   { daemon, world, id }: Machine,
   what: string,
   send: (admin: NonNullable<Machine['daemon']>['admin']) => Promise<unknown>,

@@ -3,6 +3,7 @@ import { BlackoutSimulation } from './blackout-simulation.ts';
 import { RoutedSimulation } from './routed-simulation.ts';
 import { Simulation, type SimulationReport } from './simulation.ts';
 import { siteKinds } from './site-kinds.ts';
+import { VerdictSimulation } from './verdict/verdict-simulation.ts';
 import { World } from './world.ts';
 
 /**
@@ -20,6 +21,7 @@ export function runSeed(
   const world = new World(crc32(site) + seed, (atMs, source, text) =>
     onTrace(`${(atMs / 1000).toFixed(3).padStart(8)} ${source.padEnd(9)} ${text}`),
   );
+  if (kind.isWatched) return new VerdictSimulation(world).run();
   if (kind.isRouted) return new RoutedSimulation(world, kind).run();
   if (kind.hasBlackout) return new BlackoutSimulation(world, kind).run();
   return new Simulation(world, kind).run();

@@ -9,11 +9,15 @@ import { ReplicatorCounters } from '../src/metrics.ts';
 import type { GroupPorts } from '../src/node/dependencies.ts';
 import { Replicator, Witness } from '../src/node/replicator.ts';
 import { Admin } from '../src/operator/admin/admin.ts';
+import { HealthWatch } from '../src/operator/admin/health-watch.ts';
+import type { HealthSources } from '../src/operator/admin/status-board.ts';
+import { problem } from '../src/operator/health/registry/problems.ts';
 import { defaultSetup } from '../src/path/setup.ts';
 import type { Activity, Consensus, LocalDisk, Logger, Outcome, VrrpState } from '../src/ports.ts';
 import { pause } from '../src/tasks.ts';
 import type { VrrpInstance } from './keepalived-model.ts';
 import { SimArrivalQueue } from './sim-arrival-queue.ts';
+import { SimConnections } from './sim-connections.ts';
 import type { Host, StoredRows } from './sim-host.ts';
 import { SimKernel } from './sim-kernel.ts';
 import { SimProcess } from './sim-process.ts';
@@ -36,6 +40,9 @@ export class SimDaemon {
   readonly state: ClusterState;
   readonly member: Replicator | Witness;
   readonly admin: Admin;
+  /** Both are null unless the site is watched. */
+  readonly connections: SimConnections | null;
+  watch: HealthWatch | null = null;
   /** null until it has started. */
   consensus: Consensus | null = null;
   isExiting = false;
@@ -79,7 +86,9 @@ export class SimDaemon {
     this.member.events.onEvent(({ kind, message }) => {
       if (kind === 'ready') this.isReady = message === 'ready';
     });
-    this.admin = new Admin({ vrrpMode: plan.mode, transferTimeoutMs: 10_000 }, this.member);
+    this.connections = plan.isWatched ? this.#makeConnections() : null;
+    const adminOptions = { vrrpMode: plan.mode, transferTimeoutMs: 10_000 };
+    this.admin = new Admin(adminOptions, this.member, undefined, undefined, this.#healthSources());
     const options = { lookIntervalMs: 1_000, logBytesMax: 1 << 20, intervalMsMax: 3_000 };
     this.#checkpointer = new Checkpointer(options, saved?.index ?? 0, {
       store: {
@@ -111,7 +120,7 @@ export class SimDaemon {
       store: disk.log,
       committed: disk.stamp?.applied ?? null,
       snapshots: disk.snapshots,
-      transport: this.#transport(),
+      transport: this.connections?.transport ?? this.#transport(),
       stateMachine: this.#observed(machine),
       clock: this.process,
       random: () => world.random.next(),
@@ -131,14 +140,18 @@ export class SimDaemon {
       appliedBytes: () => machine.appliedBytes,
       compact: (index) => raft.compact(index),
     });
+    if (plan.isWatched) this.#startWatch();
   }
 
-  /** SIGTERM. */
-  async terminate(): Promise<void> {
+  /** SIGTERM, or the exit after a failure. */
+  async terminate(hasFailed = false): Promise<void> {
     if (this.isExiting) return;
     this.isExiting = true;
     this.isReady = false;
+    this.watch?.mute();
+    if (!hasFailed) this.watch?.announce('stop');
     await this.member.leave();
+    this.watch?.stop();
     await this.#checkpointer.stop();
     this.member.stop();
     for (const instance of this.#host.instances) resetUnlessMaster(instance);
@@ -160,6 +173,41 @@ export class SimDaemon {
     if (plan.hasSlowFifo && world.random.chance(lostLineChance)) return;
     const delayMs = plan.hasSlowFifo ? world.random.between(2, 80) : 2;
     this.process.setTimer(delayMs, () => this.#followers[group]?.onState());
+  }
+
+  #makeConnections(): SimConnections {
+    const { id, world, memberPorts } = this.#host;
+    return new SimConnections(id, {
+      process: this.process,
+      setTimer: (delayMs, callback) => world.clock.setTimer(delayMs, callback),
+      ports: memberPorts,
+      network: this.#transport(),
+      note: () => this.admin.board.note(),
+      onNote: (peer, note) => this.watch && this.admin.board.onNote(peer, note),
+    });
+  }
+
+  /** Of the daemon's checks of its host, only that for a running keepalived has a model. */
+  #healthSources(): HealthSources | undefined {
+    const { connections } = this;
+    const host = this.#host;
+    if (connections === null) return undefined;
+    const stopped = problem('keepalived-stopped', host.id, 'keepalived is not running.');
+    return {
+      contactOf: (peer) => connections.contactOf(peer),
+      problems: () => (host.keepalived === null ? [stopped] : []),
+    };
+  }
+
+  #startWatch(): void {
+    this.watch = new HealthWatch({
+      node: this.member,
+      board: this.admin.board,
+      logger: this.#logger,
+      poll: () => {},
+      sendNote: () => this.connections?.sendNote(),
+    });
+    this.watch.start();
   }
 
   #makeMember(appliedIndex: number): Replicator | Witness {
@@ -355,7 +403,7 @@ export class SimDaemon {
 
   #onStorageFailure(error: Error): void {
     this.member.fail(`this member has stopped: ${error.message}`);
-    void this.terminate();
+    void this.terminate(true);
   }
 }
 

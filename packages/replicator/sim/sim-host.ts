@@ -4,6 +4,8 @@ import type { MemoryLogStore, MemorySnapshotStore, SimNetwork } from 'raft-ts/te
 import type { Consensus, Outcome, Stamp } from '../src/ports.ts';
 import type { ConntrackModel, Entry } from './conntrack-model.ts';
 import type { VrrpInstance } from './keepalived-model.ts';
+import type { MemberPorts } from './sim-connections.ts';
+import type { SimProcess } from './sim-process.ts';
 import type { SimSteering } from './sim-steering.ts';
 import type { SitePlan } from './site-plan.ts';
 import type { World } from './world.ts';
@@ -52,6 +54,8 @@ export interface Host {
   readonly world: World;
   readonly plan: SitePlan;
   readonly network: SimNetwork;
+  readonly memberPorts: MemberPorts;
+  readonly keepalived: SimProcess | null;
   /** The members to which the transport has yet to change to a spare link. */
   readonly deadLinks: ReadonlySet<string>;
   /** The ids of the connections whose reply a daemon here has seen in an event. */

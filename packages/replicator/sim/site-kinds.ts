@@ -16,6 +16,8 @@ export interface SiteKind {
   readonly hasLongFaults?: boolean;
   /** All machines lose power. */
   readonly hasBlackout?: boolean;
+  /** The daemons judge their health, and the run checks what they report. */
+  readonly isWatched?: boolean;
 }
 
 type Variants = Readonly<Record<string, SiteKind>>;
@@ -50,4 +52,5 @@ export const siteKinds: Variants = {
   ...family('sync', { isSync: true }, vipVariants),
   ...family('routed', { isRouted: true }, routedVariants),
   ...family('hasty', { isRouted: true, isHasty: true }, routedVariants),
+  verdict: { isWatched: true },
 };

@@ -55,6 +55,8 @@ export interface SitePlan {
   readonly hasRandomNat?: boolean;
   readonly hasLongFaults?: boolean;
   readonly hasBlackout?: boolean;
+  /** The daemons run the health watch and the proofs, and exchange reports. */
+  readonly isWatched?: boolean;
   /** Routers send the packets to any firewall. */
   readonly routes?: {
     readonly isAsymmetric: boolean;
@@ -116,6 +118,14 @@ export function drawPlan(random: Random, kind: SiteKind): SitePlan {
   if (random.chance(0.5)) return plan;
   const priorities = foundersOf(plan).map((id) => [id, random.integer(100, 119)]);
   return { ...plan, priorities: Object.fromEntries(priorities) };
+}
+
+/** Most are pairs. The mode `strict` needs three voters for a failover. */
+export function drawWatchedPlan(random: Random): SitePlan {
+  const plan = { ...drawSite(random), isWatched: true };
+  const isPair = plan.mode !== 'strict' && random.chance(0.75);
+  const hasWitness = !isPair && random.chance(0.5);
+  return { ...plan, firewalls: isPair || hasWitness ? 2 : 3, hasWitness };
 }
 
 function drawSite(random: Random): SitePlan {

@@ -6,7 +6,7 @@ import { outsidePromise } from './promise.ts';
 import type { Site } from './site.ts';
 
 /** A fault may cost the connections that opened less than this before it. */
-const lossWindowMs = 30;
+export const lossWindowMs = 30;
 /** TCP sends a keepalive after two hours. */
 const idleMsMax = 7_200_000;
 

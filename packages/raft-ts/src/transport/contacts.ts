@@ -38,30 +38,32 @@ interface Dialled {
 export class Contacts {
   readonly #peers = new Map<NodeId, Dialled>();
   readonly #idleTimeoutMs: number;
+  readonly #nowMs: () => number;
 
-  constructor(idleTimeoutMs: number) {
+  constructor(idleTimeoutMs: number, nowMs: () => number = () => performance.now()) {
+    this.#nowMs = nowMs;
     this.#idleTimeoutMs = idleTimeoutMs;
   }
 
   onConnected(peer: NodeId): void {
-    const nowMs = performance.now();
+    const nowMs = this.#nowMs();
     this.#peers.set(peer, { failure: null, connectedAtMs: nowMs, answeredAtMs: nowMs });
   }
 
   onAnswer(peer: NodeId): void {
     const known = this.#peers.get(peer);
-    if (known !== undefined) known.answeredAtMs = performance.now();
+    if (known !== undefined) known.answeredAtMs = this.#nowMs();
   }
 
   onFailure(peer: NodeId, failure: ConnectionFailure): void {
     const { answeredAtMs = null, connectedAtMs = null } = this.#peers.get(peer) ?? {};
     // A peer that receives nothing gives up too, and its FIN can arrive before this end's timeout.
     const wasSilent =
-      connectedAtMs !== null && performance.now() - answeredAtMs! > this.#idleTimeoutMs / 2;
+      connectedAtMs !== null && this.#nowMs() - answeredAtMs! > this.#idleTimeoutMs / 2;
     const reason = wasSilent && failure.reason === 'closed' ? 'silent' : failure.reason;
     this.#peers.set(peer, {
       failure: { ...failure, reason },
-      failedAtMs: performance.now(),
+      failedAtMs: this.#nowMs(),
       connectedAtMs: null,
       answeredAtMs,
     });
@@ -84,7 +86,7 @@ export class Contacts {
       connectedAtMs = null,
       answeredAtMs = null,
     } = this.#peers.get(peer) ?? {};
-    const nowMs = performance.now();
+    const nowMs = this.#nowMs();
     const silentMs = answeredAtMs === null ? null : Math.round(nowMs - answeredAtMs);
     // When a link fails in both directions, the two connections time out one after the other.
     const settledMs = this.#idleTimeoutMs / 2;

@@ -14,7 +14,7 @@ export const removedGuards: readonly RemovedGuard[] = [
     guard: "a node is ready only when the active node's kernel is in the log",
     patches: [
       patch('role/readiness.ts', 'if (otherActiveOf(options, facts) === null) {', 'if (true) {'),
-      patch('role/readiness.ts', 'state.activeHasGap ? otherActiveOf', 'false ? otherActiveOf'),
+      patch('role/not-ready.ts', 'state.activeHasGap ? otherActiveOf', 'false ? otherActiveOf'),
     ],
     found: /readiness|survival/,
     site: 'sync-pair-reuse',
@@ -205,7 +205,7 @@ export const removedGuards: readonly RemovedGuard[] = [
   {
     guard: 'a second MASTER does not become ready',
     patches: [
-      patch('role/readiness.ts', "state.injection === 'addOnly' && active !== null", 'false'),
+      patch('role/not-ready.ts', "state.injection === 'addOnly' && active !== null", 'false'),
       // Even with this fault, fewer than one seed in a hundred needs the guard.
       { file: 'sim/simulation.ts', from: 'first = random.pick(names)', to: "first = 'split-vrrp'" },
     ],
@@ -273,5 +273,56 @@ export const removedGuards: readonly RemovedGuard[] = [
     found: /survival/,
     site: 'sync',
     seed: 51,
+  },
+  {
+    guard: 'a firewall whose keepalived cannot take the VIPs is no standby',
+    patches: [patch('operator/health/facts/traffic.ts', 'rowOf(it).blocksTakeover', 'false')],
+    found: /safe verdict/,
+    site: 'verdict',
+    seed: 1,
+  },
+  {
+    guard: 'a safe verdict needs a proof',
+    patches: [
+      patch('operator/health/risk.ts', 'rowOf(it).risksSessions', 'false'),
+      patch('operator/health/risk.ts', "it.proof?.state !== 'fresh'", 'false'),
+    ],
+    found: /safe verdict/,
+    site: 'verdict',
+    seed: 1,
+  },
+  {
+    guard: 'a daemon reports its stop',
+    patches: [patch('operator/health/facts/own-plans.ts', 'if (this.#isStopping)', 'if (false)')],
+    found: /planned work/,
+    site: 'verdict',
+    seed: 1,
+  },
+  {
+    guard: 'a drain is a planned change',
+    patches: [
+      patch(
+        'operator/health/facts/cluster-facts.ts',
+        "report.notReady?.reason === 'drained'",
+        'false',
+      ),
+    ],
+    found: /planned work/,
+    site: 'verdict',
+    seed: 1,
+  },
+  {
+    guard: 'a plan explains only the problems that it expects',
+    patches: [patch('operator/health/plans.ts', 'isAmong(problem, it.codes, it.reasons)', 'true')],
+    found: /lasting fault/,
+    site: 'verdict',
+    seed: 1,
+  },
+  {
+    guard: 'a member reports the problems of its host',
+    patches: [patch('operator/health/report.ts', 'kindOf(code)?.isShared', 'false')],
+    found: /lasting fault/,
+    site: 'verdict',
+    seed: 1,
   },
 ];

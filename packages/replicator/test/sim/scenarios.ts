@@ -1,7 +1,25 @@
 import type { SwarmTally } from 'raft-ts/testing';
+import { testSize } from '../../../raft-ts/test/size.ts';
 import { matrixFaults, otherFaults } from '../../sim/dist/sim/faults.js';
 import { operations } from '../../sim/dist/sim/operations.js';
 import { rankFaults } from '../../sim/dist/sim/rank-faults.js';
+import { lastingFaults } from '../../sim/dist/sim/verdict/lasting-faults.js';
+import { changeWeights } from '../../sim/dist/sim/verdict/planned-work.js';
+
+/** The few seeds of the gate cannot have them all. */
+const verdictCases = [
+  ...Object.keys({ ...lastingFaults, ...changeWeights }),
+  ...['at rest', 'during planned work', 'after planned work'].map((it) => `fault ${it}`),
+  ...['during planned work', 'after planned work', 'during a fault', 'after a repair'].map(
+    (it) => `power loss ${it}`,
+  ),
+  'mode follow',
+  'mode lead',
+  'mode strict',
+  '2 firewalls',
+  '3 firewalls',
+  'witness',
+];
 
 /** By kind of site: what has to occur in its seeds. */
 const scenarios: Readonly<Record<string, readonly string[]>> = {
@@ -45,6 +63,7 @@ const scenarios: Readonly<Record<string, readonly string[]>> = {
     'drain',
   ],
   'routed-blackout': ['blackout'],
+  verdict: testSize === 'gate' ? [] : verdictCases,
 };
 
 /** The rarest occur in about one seed of a hundred. */

@@ -25,3 +25,6 @@ export const seedCounts: Readonly<Record<string, number>> = {
   'hasty-blackout': 25,
   'hasty-steered-blackout': 25,
 };
+
+/** Those of the site `verdict` come on top. */
+export const verdictSeeds = 500;

@@ -1,5 +1,5 @@
 import { addTally, saveTraces } from 'raft-ts/internal';
-import { emptyTally, type SwarmTally } from 'raft-ts/testing';
+import { describeCoverage, emptyTally, type SwarmTally } from 'raft-ts/testing';
 import { expect, it } from 'vitest';
 import { firstSeedOf, testSize } from '../../../raft-ts/test/size.ts';
 import { exemptions } from '../../sim/exemptions.ts';
@@ -7,7 +7,7 @@ import { siteKinds } from '../../sim/site-kinds.ts';
 import { grownExemptions } from './exemption-budgets.ts';
 import { missingScenarios } from './scenarios.ts';
 import { search } from './search.ts';
-import { seedCounts } from './seed-counts.ts';
+import { seedCounts, verdictSeeds } from './seed-counts.ts';
 
 const totals = { gate: 100, long: 5_000, nightly: 55_000 };
 const newSeeds = process.env['RAFTWALL_NEW_SEEDS'];
@@ -47,8 +47,25 @@ it('these seeds keep the budget of each exemption', () => {
   expect(grownExemptions(allSites)).toEqual([]);
 });
 
+// It has no exemptions, so its seeds must not raise their budgets.
+it('the verdict is true, and each of its checks applies', {
+  timeout: 900_000 + 300 * total,
+}, async () => {
+  const tally = await searchScenarios('verdict', verdictSeeds);
+  console.log(`verdict: ${tally.seeds} seeds are clean, with ${describeCoverage(tally)}`);
+  expect(saveTraces('verdict', tally.failures)).toEqual([]);
+  expect(missingScenarios('verdict', tally)).toEqual([]);
+  const checks = [
+    'sessions survived a power loss',
+    'planned change without an error',
+    'fault shown in 10 s',
+  ];
+  for (const check of checks)
+    expect(tally.seedsWith[check], check).toBeGreaterThanOrEqual(tally.seeds / 5);
+});
+
 it('the seeds are divided among all kinds of site', () => {
-  expect(Object.keys(seedCounts).sort()).toEqual(Object.keys(siteKinds).sort());
+  expect([...Object.keys(seedCounts), 'verdict'].sort()).toEqual(Object.keys(siteKinds).sort());
   expect(Object.values(seedCounts).reduce((sum, count) => sum + count)).toBe(totals.long);
 });
 
