@@ -1,20 +1,23 @@
 import { isOwnTable } from '../config/table-names.ts';
+import { builtInChains, nativePart, type Objects } from './native-part.ts';
 import type { RulesetTexts } from './ruleset-digest.ts';
 
 /** The lines of each table, by names such as `nft inet filter` and `iptables nat`. */
 export type Tables = ReadonlyMap<string, readonly string[]>;
 
-/** The lines of a table by chain or other object. */
-type Objects = Map<string, string[]>;
-
 /** What keepalived adds on a MASTER for `no_accept`, if it does not use ipsets. */
 const vipRule =
   /^-A (?:INPUT -d|OUTPUT -s) ([^\s/]+)\/(?:32|128)(?: -[io] \S+)? (?:-j DROP|-p (?:ipv6-icmp|58) .*-j ACCEPT)$/;
 
-/** Splits the listings into tables. Chains are sorted by name, and rules keep their order. It yields after each line. */
+/**
+ * Splits the listings into tables. Chains are sorted by name, and rules keep their order. It yields after each line.
+ *
+ * @param hasNativeParts false leaves out the rules that `iptables-save` does not show of its tables
+ */
 export function* tablesOf(
   { nft, saved }: RulesetTexts,
   vips: readonly string[],
+  hasNativeParts = true,
 ): Generator<void, Tables> {
   const tables = yield* nftTables(nft);
   for (const [tool, text] of Object.entries(saved)) {
@@ -22,7 +25,16 @@ export function* tablesOf(
     if (`${tool}-legacy` in saved && !text.includes('(nf_tables)')) continue;
     for (const [name, chains] of yield* savedTables(text, vips)) {
       // nft lists the tables of iptables-nft too.
-      tables.delete(`nft ${tool.replace('tables', '')} ${name}`);
+      const nftName = `nft ${tool.replace('tables', '')} ${name}`;
+      const listed = hasNativeParts ? tables.get(nftName) : undefined;
+      // iptables-save does not show that a table is turned off.
+      if (listed?.get('')?.some((it) => /^flags .*\bdormant\b/.test(it))) continue;
+      const hasHiddenChains = text.includes(`# Table \`${name}' contains incompatible`);
+      const native = listed && (yield* nativePart(listed, chains, hasHiddenChains));
+      if (native?.size) tables.set(nftName, native);
+      else tables.delete(nftName);
+      // A rule without one of its matches must not be taken for the real one.
+      for (const it of builtInChains) if (native?.has(`chain ${it}`)) chains.delete(it);
       tables.set(`${tool} ${name}`, chains);
     }
   }

@@ -1,4 +1,6 @@
 import { AF_INET, AF_INET6, LegacyIptables, NftablesChanges } from '@raftwall/netlink';
+import { listBaseChains } from '@raftwall/netlink/internal';
+import { isOwnTable } from '../config/table-names.ts';
 import { messageOf } from '../runtime/failure-text.ts';
 import { coalesced, inSlices, ListingBudget, PollPace } from '../runtime/pacing.ts';
 import { type ToolOutput, toolOutput } from '../runtime/tool-output.ts';
@@ -135,6 +137,7 @@ export class RulesetWatch {
       const needsSave = nft.isMissing || hasUntranslatedRules(tool, nft.text);
       if (needsSave && this.#legacySizes === '') error ??= output.error;
     }
+    if (nft.isMissing && hasUnsavedChains(saved)) error ??= nft.error;
     this.texts = { nft: nft.text, saved };
     this.error = error;
   }
@@ -161,6 +164,16 @@ export class RulesetWatch {
   #run(file: string, ...args: readonly string[]): Promise<ToolOutput> {
     return toolOutput(file, args, this.#stopped.signal);
   }
+}
+
+/** Whether nftables has a base chain that these listings lack. */
+function hasUnsavedChains(saved: RulesetTexts['saved']): boolean {
+  return listBaseChains().some(({ family, table, name }) => {
+    if (table === 'keepalived' || isOwnTable(table)) return false;
+    const text = saved[`${family}tables`] ?? '';
+    const isWhole = text.includes('(nf_tables)') && !text.includes(`# Table \`${table}'`);
+    return !(isWhole && text.includes(`\n*${table}\n`) && text.includes(`\n:${name} `));
+  });
 }
 
 /** The tables of iptables-nft in a listing of nft, each with its name. */

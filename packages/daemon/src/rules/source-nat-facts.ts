@@ -36,13 +36,17 @@ export function sourceNatFacts(
     return savedChains(text, family).map((chain) => ({ chain, protocols }));
   });
   // nft lists the tables of iptables-nft too, without the matches that it does not know.
-  const isListedTwice = (table: string): boolean => {
+  const withoutSavedChains = (table: string): string => {
     const family = /^table (ip6?) nat \{/.exec(table)?.[1];
-    return family !== undefined && /\(nf_tables\).*\n\*nat$/m.test(saved[`${family}tables`] ?? '');
+    const text = saved[`${family}tables`] ?? '';
+    const nat = /\(nf_tables\)[^\n]*\n\*nat$.*?^COMMIT$/ms.exec(text)?.[0];
+    if (nat === undefined) return table;
+    const names = new Set(nat.match(/(?<=^-A )\S+/gm));
+    return table.replace(/^\tchain (\S+) .*?^\t\}$/gms, (it, name) => (names.has(name) ? '' : it));
   };
   const ofNft = nft
     .split(/^(?=table )/m)
-    .flatMap((table) => (isListedTwice(table) ? [] : nftChains(table)))
+    .flatMap((table) => nftChains(withoutSavedChains(table)))
     .map((chain) => ({ chain, protocols: NAT_PROTOCOLS }));
   const rules: SourceNatRule[] = [];
   let omitted = 0;

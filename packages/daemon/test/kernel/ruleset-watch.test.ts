@@ -14,7 +14,7 @@ const { tables, sets, gaps } = profile.current;
 const all = Object.entries({ ...tables, ...sets }).map(([name, it]) => [name, linesOf(it).flatMap(linesOf)]);
 console.log(JSON.stringify({ ...Object.fromEntries(all), gaps }));`;
 
-it("lists legacy rules and ipsets with the systemd unit's only capability", () => {
+it('lists legacy rules and ipsets without CAP_NET_RAW', () => {
   const script = `
     ipset create guests hash:ip timeout 60
     ipset add guests 192.0.2.9
@@ -31,7 +31,7 @@ it("lists legacy rules and ipsets with the systemd unit's only capability", () =
     encoding: 'utf8',
   });
   expect(JSON.parse(output)).toMatchObject({
-    gaps: [],
+    gaps: ['no tool shows the options of set in nft ip filter'],
     ipset: ['guests 192.0.2.9'],
     'nft ip filter': [expect.stringContaining('policy accept'), expect.stringContaining('set')],
     'iptables nat': ['-A POSTROUTING -j SNAT --to-source 192.0.2.1'],

@@ -73,7 +73,15 @@ it('a difference during a reload is pending at once, and an error if it lasts', 
   expect(await compare()).toEqual([]);
   peers.fw1.tables = { 'iptables nat': 'b' };
   expect(await compare()).toMatchObject([pending, pending]);
+  peers.fw2.tables = { 'iptables nat': 'c' };
   expect(await compare(6_000)).toMatchObject([{ code: 'rules-differ' }]);
+});
+
+it('a firewall that is slow to list a change is pending for up to a minute', async () => {
+  const compare = await witnessOf({ fw1: { tables }, fw2: { tables: {}, isChanging: true } });
+  await compare();
+  expect(await compare(30_000)).toMatchObject([pending, pending]);
+  expect(await compare(30_000)).toMatchObject([{ code: 'rules-differ' }]);
 });
 
 it.each([

@@ -112,7 +112,7 @@ describe('the source NAT of a firewall', () => {
   });
 
   it('reads a table of iptables-nft once, and a table of nftables beside legacy iptables', () => {
-    const nft = nftText(['snat to 192.0.2.1'], 'ip nat');
+    const nft = nftText(['snat to 192.0.2.1'], 'ip nat').replace('chain out', 'chain POSTROUTING');
     const rules = ['-j SNAT --to-source 192.0.2.1'];
     expect(read({ nft, saved: { iptables: savedText(rules) } })).toHaveLength(1);
     expect(read({ nft, saved: { iptables: savedText(rules, '') } })).toHaveLength(2);

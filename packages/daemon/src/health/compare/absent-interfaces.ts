@@ -3,6 +3,7 @@ import { networkInterfaces } from 'node:os';
 import { canonicalPrefix, isLinkLocal } from '../../config/ip.ts';
 import type { Absent } from '../../rules/forwarded-rules.ts';
 import { addressRange, interfaceRange, intersects } from '../../rules/packet-ranges.ts';
+import { bridgeNetworks, privateBridges } from './container-bridges.ts';
 import type { Links, Texts } from './profile.ts';
 
 /** Of interfaces, of their networks, and of the names in the rules. With more, no interface counts as absent. */
@@ -28,25 +29,35 @@ export function readNetworks(): Texts {
 
 /**
  * The interfaces whose rules two firewalls do not compare: those that neither has, and those that one has while the other has neither
- * the interface nor a rule for it. Such rules come and go with their interface. The result does not depend on the order of the two.
+ * the interface nor a rule for it. Such rules come and go with their interface. So do those of a private bridge.
+ * The result does not depend on the order of the two.
  */
 export function absentInterfaces(left: Links, right: Links): Absent {
   const sizes = [left, right].flatMap((it) => [it.named, Object.keys(it.networks), networksOf(it)]);
   if (sizes.some((it) => it.length > linksMax)) return noneAbsent;
+  const [leftBridges, rightBridges] = [privateBridges(left, right), privateBridges(right, left)];
+  const bridges = [...leftBridges, ...rightBridges];
   const [onlyLeft, onlyRight] = [onlyOn(left, right), onlyOn(right, left)];
   const hasOwnRules = (own: Links, other: Links): boolean =>
     matching(
-      Object.keys(own.networks).filter((it) => !(it in other.networks)),
+      Object.keys(own.networks).filter((it) => !(it in other.networks) && !bridges.includes(it)),
       own.named,
     ).length > 0;
   // That may be one interface under two names.
-  const single =
-    hasOwnRules(left, right) && hasOwnRules(right, left) ? [] : [...onlyLeft, ...onlyRight];
+  const mayBeRenamed = hasOwnRules(left, right) && hasOwnRules(right, left);
+  const single = mayBeRenamed
+    ? []
+    : [...onlyLeft, ...onlyRight].filter((it) => !bridges.includes(it));
   const all = [left, right].flatMap((it) => [...Object.keys(it.networks), ...it.withVips]);
-  const common = [...new Set(all)].filter((it) => !single.includes(it));
+  const common = [...new Set(all)].filter((it) => !single.includes(it) && !bridges.includes(it));
   const networksOn = (names: string[]): string[] =>
     [left, right].flatMap((it) => networksOf(it, names));
-  const taken = single.length === 0 ? [] : networksOn(common).map(addressRange);
+  const networks = [
+    ...networksOn(single),
+    ...bridgeNetworks(left, leftBridges),
+    ...bridgeNetworks(right, rightBridges),
+  ];
+  const taken = networks.length === 0 ? [] : networksOn(common).map(addressRange);
   const isFree = (network: string): boolean => {
     const range = addressRange(network);
     return range !== null && !taken.some((it) => it !== null && intersects(it, range));
@@ -55,7 +66,7 @@ export function absentInterfaces(left: Links, right: Links): Absent {
     names: [...new Set([...left.named, ...right.named])]
       .filter((it) => matching(common, [it]).length === 0)
       .sort(),
-    networks: networksOn(single).filter(isFree).sort(),
+    networks: networks.filter(isFree).sort(),
   };
 }
 

@@ -12,11 +12,13 @@ import { wholeView } from './forwarded-views.ts';
 import { ForwardedWatch } from './forwarded-watch.ts';
 import { loadedHelpers } from './helper-modules.ts';
 import { type Listing, listingOf } from './listing.ts';
+import { Method, NEWEST_METHOD } from './method.ts';
 import type { Normalizer } from './normalizer.ts';
-import type { Links, Profile, Texts } from './profile.ts';
+import type { Forwarded, Links, Profile, Texts } from './profile.ts';
 import { usedSets } from './set-lines.ts';
 import { SETS_MAX, SetWatch } from './set-watch.ts';
 import { SysctlReader } from './sysctl-reader.ts';
+import { usedProtocols } from './used-protocols.ts';
 import { vipInterfaces } from './vip-interfaces.ts';
 
 export interface FirewallSources {
@@ -24,6 +26,15 @@ export interface FirewallSources {
   readonly vrrp: { vips(): readonly VirtualAddress[] | null };
 }
 
+/** How the other members affect this profile. */
+export interface PeerNeeds {
+  readonly links: readonly Links[];
+  readonly method: number;
+  readonly needsProtocols: boolean;
+}
+
+/** The kernel walks its whole table of sockets. */
+const protocolsPollMs = 5_000;
 /** The kernel sums its packet counters over all CPUs. */
 const routesPollMs = 10_000;
 
@@ -34,6 +45,8 @@ function hasVirtualServers(): boolean {
 
 /** Keeps the part of the profile current that a witness lacks. */
 export class FirewallProfile {
+  /** The tables that the method of an older member leaves out. */
+  skippedTables: readonly string[] = [];
   readonly #sources: FirewallSources;
   readonly #onChange: () => void;
   readonly #sysctls = new SysctlReader();
@@ -44,7 +57,8 @@ export class FirewallProfile {
   readonly #checkSets = coalesced(() => this.#runSetCheck());
   #isUrgent = false;
   #setError: string | null = null;
-  #hasMoreSets = false;
+  #protocols: readonly string[] = [];
+  #protocolsDueMs = 0;
   #isDirector = false;
   #isChanging = false;
   #values = new Map<string, string>();
@@ -62,11 +76,11 @@ export class FirewallProfile {
     this.#sets = new SetWatch(onChange);
   }
 
-  get current(): Omit<Profile, 'ignore' | 'basis'> {
+  get current(): Omit<Profile, 'ignore' | 'basis' | 'method' | 'methodMax'> {
     const { ruleset, vrrp } = this.#sources;
     const { sets } = this.#sets;
     const tables = ruleset.error === null ? this.#tables : null;
-    const forwarded = this.#forwarded.current?.forwarded ?? null;
+    const forwarded = this.#forwardedWithMemberSets();
     const needed = forwarded && wholeView(forwarded)?.sets;
     const neededSets = sets.filter(({ used }) => needed?.includes(used.name));
     const setErrors = neededSets.map((it) => it.error);
@@ -74,7 +88,8 @@ export class FirewallProfile {
     const lacksSet = neededSets.some((it) => (it.listing ?? it.error ?? this.#setError) === null);
     const gaps = [
       ...[ruleset.error, this.#setError, ...setErrors],
-      this.#hasMoreSets ? `the rules use more than ${SETS_MAX} sets` : null,
+      ...((tables && this.#forwarded.current?.gaps) ?? []),
+      this.#sets.lacksAny(needed ?? []) ? `the rules use more than ${SETS_MAX} sets` : null,
     ];
     return {
       values: Object.fromEntries(this.#values),
@@ -89,6 +104,7 @@ export class FirewallProfile {
       vips: vrrp.vips()?.map(({ address }) => address) ?? null,
       interfaces: this.#interfaces,
       routes: this.#routes,
+      protocols: this.#protocols,
       nat: this.#nat,
       gaps: [...new Set(gaps.filter((it) => it !== null))],
     };
@@ -115,15 +131,23 @@ export class FirewallProfile {
   async check(
     normalizer: Normalizer,
     isUrgent: boolean,
-    peers: readonly Links[] = [],
+    needs: PeerNeeds = { links: [], method: NEWEST_METHOD, needsProtocols: false },
   ): Promise<void> {
     const { ruleset, vrrp } = this.#sources;
     if (isUrgent) await ruleset.refresh();
     if (isUrgent || this.#pace.isDue) this.#readValues(isUrgent);
-    const inputs = [ruleset.texts, ruleset.error, normalizer, vrrp.vips(), this.#isDirector];
+    if (needs.needsProtocols) await this.#readProtocols(isUrgent);
+    const inputs = [
+      needs.method,
+      ruleset.texts,
+      ruleset.error,
+      normalizer,
+      vrrp.vips(),
+      this.#isDirector,
+    ];
     const isNew = inputs.some((it, at) => it !== this.#inputs[at]);
     if (isNew) {
-      await this.#readTables(normalizer, peers);
+      await this.#readTables(normalizer, needs);
       this.#inputs = inputs;
       this.#routesDueMs = 0;
       this.#onChange();
@@ -134,7 +158,7 @@ export class FirewallProfile {
     this.#isChanging = isChanging;
     // Interfaces and sets change together with the rules.
     const when = isUrgent ? 'now' : isChanging ? 'later' : 'paced';
-    if (await this.#forwarded.check(peers, when)) this.#onChange();
+    if (await this.#forwarded.check(needs.links, when)) this.#onChange();
     if (when === 'later') return;
     this.#isUrgent ||= isUrgent;
     const checked = this.#checkSets();
@@ -144,6 +168,24 @@ export class FirewallProfile {
   async stop(): Promise<void> {
     await this.#sets.stop(this.#checkSets);
     this.#sysctls.close();
+  }
+
+  #forwardedWithMemberSets(): Forwarded | null {
+    const forwarded = this.#forwarded.current?.forwarded;
+    if (forwarded === undefined) return null;
+    const views = Object.entries(forwarded.views).map(([key, view]) => [
+      key,
+      { ...view, sets: this.#sets.withMembers(view.sets) },
+    ]);
+    return { ...forwarded, views: Object.fromEntries(views) };
+  }
+
+  async #readProtocols(isUrgent: boolean): Promise<void> {
+    if (!isUrgent && performance.now() < this.#protocolsDueMs) return;
+    const protocols = await usedProtocols();
+    this.#protocolsDueMs = performance.now() + protocolsPollMs;
+    if (protocols.join() !== this.#protocols.join()) this.#onChange();
+    this.#protocols = protocols;
   }
 
   async #runSetCheck(): Promise<void> {
@@ -176,26 +218,30 @@ export class FirewallProfile {
     this.#onChange();
   }
 
-  async #readTables(normalizer: Normalizer, peers: readonly Links[]): Promise<void> {
+  async #readTables(normalizer: Normalizer, { links, method }: PeerNeeds): Promise<void> {
     const { texts } = this.#sources.ruleset;
     if (texts === null) return;
-    const all = await inSlices(tablesOf(texts, this.current.vips ?? []));
+    const vips = this.current.vips ?? [];
+    const hasNativeParts = method >= Method.nativeParts;
+    const whole = await inSlices(tablesOf(texts, vips));
+    const all = hasNativeParts ? whole : await inSlices(tablesOf(texts, vips, false));
+    this.skippedTables = [...whole.keys()].filter((it) => !all.has(it) && !normalizer.ignores(it));
     const tables = new Map([...all].filter(([name]) => !normalizer.ignores(name)));
     const listings = new Map<string, Listing>();
     for (const [name, lines] of tables) {
       listings.set(name, await inSlices(listingOf(lines, (it) => normalizer.line(it))));
     }
-    const sets = (await inSlices(usedSets(tables))).filter(
-      ({ name }) => !normalizer.ignoresSet(name),
-    );
+    const sets = await inSlices(usedSets(tables));
     this.#interfaces = await inSlices(vipInterfaces(tables, this.#sources.vrrp.vips() ?? []));
     const withVips = [...this.devices(4), ...this.devices(6)];
     await this.#forwarded.onRules(
       { tables, normalizer, withVips, isDirector: this.#isDirector },
-      peers,
+      links,
+      hasNativeParts,
     );
+    const needed = new Set(wholeView(this.#forwarded.current!.forwarded)?.sets);
+    sets.sort((a, b) => Number(needed.has(b.name)) - Number(needed.has(a.name)));
     this.#sets.watch(sets, normalizer);
-    this.#hasMoreSets = sets.length > SETS_MAX;
     this.#tables = listings;
     this.#nat = sourceNatFacts(texts, networkInterfaces());
   }

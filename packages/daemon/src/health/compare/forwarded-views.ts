@@ -1,8 +1,10 @@
+import { controlAccess } from '../../rules/control-access.ts';
 import { type Absent, forwardedRules } from '../../rules/forwarded-rules.ts';
 import { interfacesOf } from '../../rules/packet-ranges.ts';
 import { bareLine } from '../../rules/rule.ts';
 import type { Tables } from '../../rules/rule-lines.ts';
 import { type RuleTable, ruleTableOf } from '../../rules/rule-table.ts';
+import { unreadExtensions } from '../../rules/unread-rules.ts';
 import { absentInterfaces, noneAbsent } from './absent-interfaces.ts';
 import { digestOf, type Listing, listingOf } from './listing.ts';
 import type { Normalizer } from './normalizer.ts';
@@ -11,6 +13,7 @@ import {
   type ForwardedView,
   type Links,
   type Profiles,
+  type Texts,
   VIEWS_MAX,
 } from './profile.ts';
 import { usedSets } from './set-lines.ts';
@@ -28,6 +31,8 @@ export interface Rules {
 export interface OwnForwarded {
   readonly forwarded: Forwarded;
   readonly listings: readonly Listing[];
+  /** The parts of these rules that the listings do not show. */
+  readonly gaps: readonly string[];
 }
 
 /** Raise it when equal rules get another digest. Members of different versions then compare whole tables. */
@@ -83,6 +88,7 @@ export function* forwardedOf(
   { tables, normalizer, withVips, isDirector }: Rules,
   networks: Links['networks'],
   peers: readonly Links[],
+  bridges: Texts = {},
 ): Generator<void, OwnForwarded> {
   const parsed = new Map<string, RuleTable>();
   const named = new Set<string>();
@@ -93,9 +99,11 @@ export function* forwardedOf(
       yield;
     }
   }
-  const links = { networks, withVips, named: [...named].sort() };
+  const links = { networks, bridges, withVips, named: [...named].sort() };
   const views: Record<string, ForwardedView> = {};
   const listings: Listing[] = [];
+  const gaps: string[] = [];
+  const isIgnored = (line: string): boolean => normalizer.line(line) === null;
   const shown = (line: string): string | null => {
     const text = normalizer.line(line);
     return text && bareLine(text);
@@ -106,11 +114,15 @@ export function* forwardedOf(
     const documents: Record<string, string> = {};
     for (const [name, { digest, lines }] of reduced) {
       listings.push(yield* listingOf(lines, shown));
+      const unread = key === keyOf(noneAbsent) ? yield* unreadExtensions(lines, isIgnored) : [];
+      if (unread.length > 0)
+        gaps.push(`no tool shows the options of ${unread.join(', ')} in ${name}`);
       effects[name] = digest;
       documents[name] = listings.at(-1)!.digest;
     }
     const sets = yield* usedSets(new Map([...reduced].map(([name, it]) => [name, it.lines])));
     views[key] = { effects, tables: documents, sets: sets.map((it) => it.name) };
   }
-  return { forwarded: { links, views }, listings };
+  const control = yield* controlAccess(parsed, isIgnored);
+  return { forwarded: { links, views, control }, listings, gaps };
 }

@@ -1,8 +1,11 @@
 import { isDeepStrictEqual } from 'node:util';
 import { inSlices, PollPace } from '../../runtime/pacing.ts';
 import { readNetworks } from './absent-interfaces.ts';
+import { readContainerBridges } from './container-bridges.ts';
 import { forwardedOf, neededViews, type OwnForwarded, type Rules } from './forwarded-views.ts';
 import type { Links, Texts } from './profile.ts';
+
+type Interfaces = Pick<Links, 'networks' | 'bridges'>;
 
 /** Keeps this firewall's views current while its rules, its interfaces and those of the others change. One call at a time. */
 export class ForwardedWatch {
@@ -11,11 +14,14 @@ export class ForwardedWatch {
   #rules: Rules | null = null;
   #peers: readonly Links[] = [];
   #polled: Texts = {};
+  #hasBridges = false;
 
-  async onRules(rules: Rules, peers: readonly Links[]): Promise<void> {
+  /** @param hasBridges all members know `Links.bridges` */
+  async onRules(rules: Rules, peers: readonly Links[], hasBridges: boolean): Promise<void> {
+    this.#hasBridges = hasBridges;
     this.#rules = rules;
     this.#polled = readNetworks();
-    await this.#make(this.#polled, peers);
+    await this.#make(this.#withBridges(this.#polled), peers);
   }
 
   /** @param when to read the own interfaces @returns whether `current` has changed */
@@ -25,14 +31,14 @@ export class ForwardedWatch {
     const polled = when === 'now' ? readNetworks() : when === 'paced' ? this.#poll() : null;
     const links =
       polled && !isDeepStrictEqual(polled, before.networks)
-        ? { ...before, networks: polled }
+        ? { ...before, ...this.#withBridges(polled) }
         : before;
     if (links === before && isDeepStrictEqual(peers, this.#peers)) return false;
     const needed = await inSlices(neededViews(links, peers));
     if ([...needed.keys()].every((it) => it in views)) {
-      this.current = { ...this.current, forwarded: { links, views } };
+      this.current = { ...this.current, forwarded: { ...this.current.forwarded, links } };
       this.#peers = peers;
-    } else await this.#make(links.networks, peers);
+    } else await this.#make(links, peers);
     return true;
   }
 
@@ -46,8 +52,12 @@ export class ForwardedWatch {
     return isDeepStrictEqual(before, previous) ? null : this.#polled;
   }
 
-  async #make(networks: Texts, peers: readonly Links[]): Promise<void> {
-    this.current = await inSlices(forwardedOf(this.#rules!, networks, peers));
+  #withBridges(networks: Texts): Interfaces {
+    return { networks, bridges: this.#hasBridges ? readContainerBridges() : {} };
+  }
+
+  async #make({ networks, bridges }: Interfaces, peers: readonly Links[]): Promise<void> {
+    this.current = await inSlices(forwardedOf(this.#rules!, networks, peers, bridges));
     this.#peers = peers;
   }
 }

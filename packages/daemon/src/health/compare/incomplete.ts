@@ -6,7 +6,7 @@ const releaseWithoutProfile = /^0\.[12]\./;
 export function incomplete(
   member: string,
   text: string,
-  reason: 'unreadable' | 'not-sent' | 'pending',
+  reason: 'unreadable' | 'not-sent' | 'pending' | 'older-release',
 ): Problem {
   const message = `${member} could not be compared in full: ${text.replace(/\.$/, '')}.`;
   return problem('comparison-incomplete', member, message, { reason });

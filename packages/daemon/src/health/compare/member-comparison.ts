@@ -1,22 +1,23 @@
-import {
-  type Comparison,
-  type HealthCode,
-  type NodeStatus,
-  type PeerDocuments,
-  type Problem,
-  problemKinds,
-  type Replicator,
-  type Witness,
+import type {
+  Comparison,
+  NodeStatus,
+  PeerDocuments,
+  Problem,
+  Replicator,
+  Witness,
 } from '@raftwall/replicator';
 import type { DaemonConfig } from '../../config/options.ts';
 import { setName } from '../../config/set-options.ts';
 import { messageOf } from '../../runtime/failure-text.ts';
 import { coalesced, inSlices } from '../../runtime/pacing.ts';
-import type { FirewallSources } from './firewall-profile.ts';
+import { ComparisonResult } from './comparison-result.ts';
+import { controlAccessDiffers, controlProblems } from './control-differences.ts';
+import type { FirewallSources, PeerNeeds } from './firewall-profile.ts';
 import { haveMutualViews } from './forwarded-views.ts';
 import { forwardingLack } from './forwarding.ts';
 import { firewallsToCompare, incomplete } from './incomplete.ts';
 import { ListingDifferences } from './listing-differences.ts';
+import { NEWEST_METHOD } from './method.ts';
 import { type Gateway, gatewaysOf } from './nat-clients.ts';
 import { natPortProblems } from './nat-ports.ts';
 import type { Intended } from './normalizer.ts';
@@ -41,10 +42,6 @@ export interface MemberComparisonDependencies {
   readonly config: () => DaemonConfig;
 }
 
-/** The members learn of a new address, interface or `comparison.ignore` one after the other. Their digests differ meanwhile. */
-const settlingMs = 4_000;
-/** The same change of the rules is listed later on a firewall whose reload takes longer. */
-const changingMs = 6_000;
 /** Every other status of the health watch. */
 const intervalMs = 900;
 
@@ -56,16 +53,13 @@ export class MemberComparison implements Comparison {
   readonly #listings: ListingDifferences;
   readonly #pairListings: ListingDifferences;
   readonly #run = coalesced(() => this.#check());
-  #found: readonly Problem[] = [];
-  /** The members for which `#found` is a result. */
-  #compared: readonly string[] = [];
+  readonly #result = new ComparisonResult();
   #status: NodeStatus | null = null;
   #announced: ReadonlyMap<string, string | undefined> = new Map();
   #urgent = { own: false, peers: false };
   #lastActive = '';
   #isStopped = false;
   #checkedAtMs = Number.NEGATIVE_INFINITY;
-  #unsettledSinceMs: number | null = null;
   /** What the problems were made from. */
   #inputs = '';
   #nat: { readonly inputs: string; readonly problems: readonly Problem[] } = {
@@ -89,10 +83,16 @@ export class MemberComparison implements Comparison {
   }
 
   get problems(): readonly Problem[] {
+    if (this.#status === null) return [];
+    const { node } = this.#status;
     const { silent } = this.#peers;
-    const notSent = `it does not send its settings to ${this.#status?.node}`;
+    const skipped = this.#own.firewall?.skippedTables ?? [];
+    const notSent = `it does not send its settings to ${node}`;
     return [
-      ...this.#found,
+      ...this.#result.problems,
+      ...skipped.map((it) =>
+        incomplete(node, `an older member does not read ${it}`, 'older-release'),
+      ),
       ...silent.map((id) => incomplete(id, notSent, 'not-sent')),
       ...this.#pending
         .filter((id) => !silent.includes(id))
@@ -102,7 +102,7 @@ export class MemberComparison implements Comparison {
 
   get #pending(): string[] {
     if (this.#status === null) return [];
-    return firewallsToCompare(this.#status).filter((id) => !this.#compared.includes(id));
+    return firewallsToCompare(this.#status).filter((id) => !this.#result.members.includes(id));
   }
 
   onStatus(status: NodeStatus, digestOf: (member: string) => string | undefined): void {
@@ -136,6 +136,7 @@ export class MemberComparison implements Comparison {
       [id, peer.profile],
       [status.node, this.#own.profile],
     ]);
+    if (peer.profile.method !== this.#own.profile.method) return null;
     if (!this.digest || [...profiles.values()].some((it) => it.isListing)) return null;
     return await this.#differences(profiles, status, this.#pairListings);
   }
@@ -152,15 +153,27 @@ export class MemberComparison implements Comparison {
     try {
       await this.#peers.update(this.#announced, urgent.peers);
       if (this.#isStopped) return;
-      const links = [...this.#peers.known.values()].flatMap(
-        (it) => it.profile.forwarded?.links ?? [],
+      await this.#own.check(
+        this.#dependencies.config(),
+        this.#intended(),
+        urgent.own,
+        this.#peerNeeds(),
       );
-      await this.#own.check(this.#dependencies.config(), this.#intended(), urgent.own, links);
       await this.#compare(status);
     } catch (error) {
       this.#inputs = '';
-      this.#found = [incomplete(status.node, messageOf(error), 'unreadable')];
+      this.#result.problems = [incomplete(status.node, messageOf(error), 'unreadable')];
     }
+  }
+
+  #peerNeeds(): PeerNeeds {
+    const known = [...this.#peers.known];
+    const present = known.filter(([id]) => this.#announced.get(id)).map(([, it]) => it.profile);
+    return {
+      links: known.flatMap(([, it]) => it.profile.forwarded?.links ?? []),
+      method: Math.min(NEWEST_METHOD, ...present.map((it) => it.methodMax)),
+      needsProtocols: controlAccessDiffers([this.#own.profile, ...present]),
+    };
   }
 
   #intended(): Intended {
@@ -218,38 +231,8 @@ export class MemberComparison implements Comparison {
     const isComparable =
       peers.every(([, it]) => it.profile.basis === profile.basis) &&
       (await inSlices(haveMutualViews(profiles)));
-    const isSettling = this.#isSettling(profiles, isComparable);
-    if (isSettling) this.#takeInterim(found, profiles, isComparable);
-    else {
-      this.#found = found;
-      this.#compared = [...profiles.keys()].filter((id) => !profiles.get(id)!.isListing);
-    }
-    this.#inputs = !isSettling && this.#listings.isComplete ? inputs : '';
-  }
-
-  /** Whether a newer profile is about to follow. */
-  #isSettling(profiles: Profiles, isComparable: boolean): boolean {
-    const isChanging = [...profiles.values()].some((it) => it.isChanging || it.isListing);
-    if (isComparable && !isChanging) {
-      this.#unsettledSinceMs = null;
-      return false;
-    }
-    this.#unsettledSinceMs ??= performance.now();
-    return performance.now() - this.#unsettledSinceMs < (isChanging ? changingMs : settlingMs);
-  }
-
-  /** Profiles that are about to change can end a problem. A new one is not certain yet, so it only takes the result away. */
-  #takeInterim(found: readonly Problem[], profiles: Profiles, isComparable: boolean): void {
-    const isIn = (all: readonly Problem[], { code }: Problem): boolean =>
-      all.some((it) => it.code === code);
-    const risks = found.filter(
-      (it) => problemKinds[it.code as HealthCode].risksSessions && !isIn(this.#found, it),
-    );
-    const isListed = [...profiles.values()].every((it) => !it.isListing);
-    if (isListed) this.#found = this.#found.filter((it) => isIn(found, it));
-    if (isListed && risks.length === 0) this.#compared = [...profiles.keys()];
-    else if (risks.some((it) => isComparable || it.reason === 'unreadable')) this.#compared = [];
-    else this.#compared = this.#compared.filter((id) => profiles.has(id));
+    const isFinal = this.#result.update(found, profiles, isComparable);
+    this.#inputs = isFinal && this.#listings.isComplete ? inputs : '';
   }
 
   async #differences(
@@ -262,6 +245,7 @@ export class MemberComparison implements Comparison {
       ...interfaceProblems(profiles),
       ...valueProblems(profiles),
       ...(await listings.problems(profiles)),
+      ...controlProblems(profiles),
       ...this.#natProblems(profiles, status),
     ];
   }

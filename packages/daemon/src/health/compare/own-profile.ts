@@ -1,8 +1,10 @@
 import type { DaemonConfig } from '../../config/options.ts';
-import { FirewallProfile, type FirewallSources } from './firewall-profile.ts';
+import { messageOf } from '../../runtime/failure-text.ts';
+import { FirewallProfile, type FirewallSources, type PeerNeeds } from './firewall-profile.ts';
 import { digestOf } from './listing.ts';
+import { Method, NEWEST_METHOD } from './method.ts';
 import { type Intended, Normalizer } from './normalizer.ts';
-import { emptyProfile, type Links, type Profile } from './profile.ts';
+import { emptyProfile, type Profile } from './profile.ts';
 import { sharedSettings } from './shared-settings.ts';
 
 /** The name of the document with the profile. The others are named by their digests. */
@@ -23,6 +25,8 @@ export class OwnProfile {
   #normalizer = new Normalizer({ addresses: [], ignore: [] });
   #config: DaemonConfig | null = null;
   #isStale = true;
+  /** Why the last check failed. The others must not take the older listings for current ones. */
+  #failure: string | undefined;
 
   constructor(sources: FirewallSources | null) {
     this.firewall =
@@ -42,7 +46,7 @@ export class OwnProfile {
     config: DaemonConfig,
     intended: Intended,
     isUrgent: boolean,
-    peers: readonly Links[],
+    needs: PeerNeeds,
   ): Promise<void> {
     const text = JSON.stringify(intended);
     if (text !== this.#intended) {
@@ -52,28 +56,34 @@ export class OwnProfile {
       this.#normalizer = new Normalizer(intended);
       this.#isStale = true;
     }
-    await this.firewall?.check(this.#normalizer, isUrgent, peers);
+    const checked = this.firewall?.check(this.#normalizer, isUrgent, needs);
+    const failure = await checked?.then(() => undefined, messageOf);
+    this.#isStale ||= failure !== this.#failure || needs.method !== this.profile.method;
+    this.#failure = failure;
     const clockMs = Date.now() - performance.now();
     if (!this.#isStale && config === this.#config && Math.abs(clockMs - this.clockMs) < clockStepMs)
       return;
     this.#isStale = false;
     this.#config = config;
     this.clockMs = clockMs;
-    this.profile = this.#make(config);
+    this.profile = this.#make(config, needs.method);
     this.digest = digestOf(JSON.stringify([this.profile, Math.round(clockMs / clockStepMs)]));
   }
 
-  #make(config: DaemonConfig): Profile {
+  #make(config: DaemonConfig, method: number): Profile {
     const isCompared = (text: string): boolean => !this.#normalizer.ignores(text);
     const { values, vips, gaps, ...rest } = this.firewall?.current ?? emptyProfile;
     const all = Object.entries({ ...sharedSettings(config), ...values });
     return {
       ...rest,
       ignore: config.comparison?.ignore ?? [],
-      basis: this.#basis,
+      method,
+      methodMax: NEWEST_METHOD,
+      // An older member waits for the same basis, and so for its own method.
+      basis: method === Method.savedTables ? this.#basis : `${this.#basis} ${method}`,
       values: Object.fromEntries(all.filter(([name]) => isCompared(name))),
       vips: vips?.filter((it) => isCompared(`VIP ${it}`)) ?? null,
-      gaps: gaps.filter(isCompared),
+      gaps: gaps.concat(this.#failure ?? []).filter(isCompared),
     };
   }
 }

@@ -1,6 +1,8 @@
 import { plainText } from '@raftwall/replicator';
 import { IGNORED_TEXTS_MAX } from '../../config/comparison-options.ts';
 import { canonicalIp } from '../../config/ip.ts';
+import type { ControlAccess } from '../../rules/control-access.ts';
+import { Method, NEWEST_METHOD } from './method.ts';
 
 export type Texts = Readonly<Record<string, string>>;
 
@@ -8,6 +10,8 @@ export type Texts = Readonly<Record<string, string>>;
 export interface Links {
   /** By interface: the prefixes of its addresses, with spaces between them. */
   readonly networks: Texts;
+  /** The bridges whose ports are all veth devices, each with its addresses as `ADDRESS/BITS`. */
+  readonly bridges?: Texts;
   readonly withVips: readonly string[];
   /** The names and wildcards in the rules that forwarded packets can reach. */
   readonly named: readonly string[];
@@ -25,6 +29,8 @@ export interface ForwardedView {
 
 export interface Forwarded {
   readonly links: Links;
+  /** Releases before 0.5.0 lack it. */
+  readonly control?: ControlAccess | undefined;
   /** By a digest of the absent interfaces, which can differ for each other firewall. */
   readonly views: Readonly<Record<string, ForwardedView>>;
 }
@@ -33,6 +39,9 @@ export const VIEWS_MAX = 8;
 
 /** What a member offers for comparison. null stands for a part that is not known, or that a witness lacks. */
 export interface Profile {
+  /** The `Method` that made it, and the newest one that the member knows. */
+  readonly method: number;
+  readonly methodMax: number;
   /** Its `comparison.ignore`. */
   readonly ignore: readonly string[];
   /** The digest of the intended differences that were removed. */
@@ -55,6 +64,8 @@ export interface Profile {
   readonly interfaces: Texts;
   /** `ipv4` and `ipv6`, if this firewall is a router for them. A bridge or a proxy is none. */
   readonly routes: readonly string[];
+  /** The control protocols that it uses. They are read only while the firewalls treat one differently. */
+  readonly protocols: readonly string[];
   /** The host fact with its source NAT rules. */
   readonly nat: Texts;
   /** Why something could not be listed. */
@@ -65,6 +76,8 @@ export interface Profile {
 export type Profiles = ReadonlyMap<string, Profile>;
 
 export const emptyProfile: Profile = {
+  method: NEWEST_METHOD,
+  methodMax: NEWEST_METHOD,
   ignore: [],
   basis: '',
   values: {},
@@ -77,6 +90,7 @@ export const emptyProfile: Profile = {
   vips: null,
   interfaces: {},
   routes: [],
+  protocols: [],
   nat: {},
   gaps: [],
 };
@@ -87,6 +101,14 @@ const itemsMax = 2_048;
 /** For releases before 0.5.0. A witness has no helpers, and an ignored gap leaves no trace. */
 function awaitsFirstListing({ values, tables, gaps, ignore }: Profile): boolean {
   return 'helpers' in values && tables === null && gaps.length + ignore.length === 0;
+}
+
+function decodeAccess(control: ControlAccess): ControlAccess {
+  const entries = Object.entries(control).map(([key, access]) => {
+    const numbers = Object.entries(access).filter(([, it]) => Number.isInteger(it));
+    return [key, Object.fromEntries(numbers.slice(0, itemsMax))];
+  });
+  return Object.fromEntries(entries.slice(0, itemsMax));
 }
 
 /** Reads the answer of another member. Values are kept whole, and become plain text where they are shown. @returns null if it is no profile */
@@ -100,9 +122,11 @@ export function decodeProfile(
         .slice(0, itemsMax)
         .map(([name, value]) => [plainText(name), String(value)]),
     );
-  const forwarded = ({ links, views }: Forwarded): Forwarded => ({
+  const forwarded = ({ links, views, control }: Forwarded): Forwarded => ({
+    control: control && decodeAccess(control),
     links: {
       networks: texts(links.networks),
+      bridges: texts(links.bridges ?? {}),
       withVips: list(links.withVips),
       named: list(links.named),
     },
@@ -118,6 +142,8 @@ export function decodeProfile(
   try {
     const { profile: it, digest, wallClockMs } = JSON.parse(text);
     const profile = {
+      method: Number(it.method) || Method.savedTables,
+      methodMax: Number(it.methodMax) || Method.savedTables,
       ignore: list(it.ignore).slice(0, IGNORED_TEXTS_MAX),
       basis: plainText(it.basis),
       values: texts(it.values),
@@ -130,6 +156,7 @@ export function decodeProfile(
       vips: it.vips === null ? null : list(it.vips).flatMap((vip) => canonicalIp(vip) ?? []),
       interfaces: texts(it.interfaces),
       routes: list(it.routes),
+      protocols: list(it.protocols ?? []),
       nat: texts(it.nat),
       gaps: list(it.gaps),
     };

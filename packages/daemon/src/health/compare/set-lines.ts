@@ -11,7 +11,7 @@ export interface UsedSet {
 }
 
 const nftLookup = /(!= )?(?<!\b(?:add|update|delete) )@([\w./-]+)/g;
-const ipsetLookup = /-m set (! )?(?:--match-set (\S+))?/g;
+const ipsetLookup = /(?:-m set |(?=--map-set ))(! )?(?:--(?:match|map)-set (\S+))?/g;
 /** nft shows neither the name of the set nor a negation. */
 const ipsetInNft = /\bxt match "?set\b/;
 const dropping = /(?: drop| reject(?: with [\w -]+)?)(?: comment ".*")?$| -j (?:DROP|REJECT)\b/;
@@ -20,8 +20,9 @@ const dropping = /(?: drop| reject(?: with [\w -]+)?)(?: comment ".*")?$| -j (?:
 export function* usedSets(tables: Tables): Generator<void, UsedSet[]> {
   const used = new Map<string, UsedSet>();
   for (const [table, lines] of tables) {
-    const declared = table.startsWith('nft ') ? declaredSets(table.slice(4), lines) : null;
+    const ofTable = table.startsWith('nft ') ? declaredSets(table.slice(4), lines) : null;
     for (const line of lines) {
+      const declared = line.startsWith('-') ? null : ofTable;
       for (const [, negation, name = ''] of line.matchAll(declared ? nftLookup : ipsetLookup)) {
         const set = declared
           ? declared.get(name)
@@ -73,4 +74,10 @@ export function* elementsOf(name: string, listing: string): Generator<string> {
     const element = listed.replace(elementState, '').trim();
     if (element !== '') yield element;
   }
+}
+
+/** The ipsets in the output of `ipset save` for a `list:set`, named as a `UsedSet` is. */
+export function memberSets(name: string, listing: string): string[] {
+  if (name === 'ipset' || !/^create \S+ list:set /.test(listing)) return [];
+  return Array.from(elementsOf(name, listing), (it) => `ipset ${it.split(' ')[0]}`);
 }

@@ -3,7 +3,7 @@ import { inSlices, ListingBudget, PollPace } from '../../runtime/pacing.ts';
 import { toolOutput } from '../../runtime/tool-output.ts';
 import { type Listing, listingOf } from './listing.ts';
 import type { Normalizer } from './normalizer.ts';
-import { elementsOf, type UsedSet } from './set-lines.ts';
+import { elementsOf, memberSets, type UsedSet } from './set-lines.ts';
 
 export const SETS_MAX = 256;
 /** The time to dump a set of nftables grows with the square of its size. */
@@ -16,6 +16,8 @@ interface WatchedSet {
   /** null while its elements are not known. */
   listing: Listing | null;
   error: string | null;
+  /** The ipsets that it consists of. */
+  members: readonly string[];
   checksum: number;
   /** When the next listing is needed. */
   dueMs: number;
@@ -31,16 +33,40 @@ export class SetWatch {
   readonly #probe = new SetProbe();
   readonly #stopped = new AbortController();
   readonly #onChange: () => void;
+  #used: readonly UsedSet[] = [];
   #normalizer: Normalizer | null = null;
 
   constructor(onChange: () => void) {
     this.#onChange = onChange;
   }
 
+  /** Adds the ipsets that these sets consist of. */
+  withMembers(names: readonly string[]): string[] {
+    const members = this.sets.flatMap((it) => (names.includes(it.used.name) ? it.members : []));
+    return [...new Set([...names, ...members])];
+  }
+
+  /** Whether one of these sets is beyond the limit. */
+  lacksAny(names: readonly string[]): boolean {
+    if (this.sets.length < SETS_MAX) return false;
+    const watched = new Set(this.sets.map(({ used }) => used.name));
+    return names.some((it) => !watched.has(it) && !this.#normalizer!.ignoresSet(it));
+  }
+
+  /** @param sets the most important first */
   watch(sets: readonly UsedSet[], normalizer: Normalizer): void {
     const kept = normalizer === this.#normalizer ? this.sets : [];
     this.#normalizer = normalizer;
-    this.sets = sets.slice(0, SETS_MAX).map((used) => {
+    this.#used = sets;
+    const all = new Map<string, UsedSet>();
+    for (const set of sets) {
+      const members = kept.find((it) => it.used.name === set.name)?.members ?? [];
+      for (const name of [set.name, ...members].filter((it) => !normalizer.ignoresSet(it))) {
+        const isBlocklist = set.isBlocklist && all.get(name)?.isBlocklist !== false;
+        all.set(name, { ...set, name, isBlocklist });
+      }
+    }
+    this.sets = [...all.values()].slice(0, SETS_MAX).map((used) => {
       const known = kept.find((it) => it.used.name === used.name);
       return known
         ? Object.assign(known, { used })
@@ -48,6 +74,7 @@ export class SetWatch {
             used,
             listing: null,
             error: null,
+            members: [],
             checksum: 0,
             dueMs: 0,
             pace: new PollPace(),
@@ -61,7 +88,8 @@ export class SetWatch {
     const { signal } = this.#stopped;
     if (signal.aborted) return;
     const { sets: changed } = this.#changes.take();
-    for (const set of this.sets) {
+    const queue = new Set(this.sets);
+    for (const set of queue) {
       const [kind, , table, name] = set.used.name.split(' ');
       if (kind !== 'ipset' && (changed?.has(`${table} ${name}`) ?? true)) set.dueMs = 0;
       if (isUrgent && Number.isFinite(set.dueMs)) set.dueMs = 0;
@@ -70,6 +98,7 @@ export class SetWatch {
       if (set.used.isVolatile && (isUrgent || set.pace.isDue || isDue())) await this.#poll(set);
       if (isDue()) await this.#list(set);
       if (signal.aborted) return;
+      if (set.members.length > 0) for (const it of this.sets) queue.add(it);
     }
   }
 
@@ -112,6 +141,11 @@ export class SetWatch {
       ? startMs + (performance.now() - startMs) * relistFactor
       : Number.POSITIVE_INFINITY;
     set.budget.ran(startMs, this.sets.length);
+    const members = memberSets(name, text);
+    if (members.join() !== set.members.join()) {
+      set.members = members;
+      this.watch(this.#used, this.#normalizer!);
+    }
     this.#onChange();
   }
 }
