@@ -74,6 +74,7 @@ function plansOf(status: NodeStatus, { reports, stopped = [], isMoving }: Eviden
   for (const [member, report] of reports) {
     for (const kind of report.plans ?? []) plans.push({ kind, member });
     if (report.notReady?.reason === 'drained') plans.push({ kind: 'drain', member });
+    if (report.notReady?.reason === 'join-check') plans.push({ kind: 'join', member });
   }
   for (const { id, role } of status.members) {
     if (role === 'learner') plans.push({ kind: 'join', member: id });
