@@ -110,7 +110,8 @@ describe('a profile', () => {
       names.map((it) => `ip saddr @${it} drop`).join(';'),
       names.map((it) => `set ${it} { type ipv4_addr; };`).join(''),
     );
-    const script = `${many.replace('ip filter', 'ip a')}; ${native('forward', 'ip saddr @s drop', set)}`;
+    const last = native('forward', 'ip saddr @s drop', set);
+    const script = `${many.replace('ip filter', 'ip a')}; ${last.replace('ip filter', 'ip b')}`;
     expect(profileAfter(script).gaps).toEqual(gaps);
   });
 });
