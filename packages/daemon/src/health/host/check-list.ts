@@ -7,6 +7,7 @@ import { selinuxChecks } from '../keepalived/selinux-checks.ts';
 import { conntrackdChecks } from '../kernel/conntrackd-checks.ts';
 import { ipvsChecks } from '../kernel/ipvs-checks.ts';
 import {
+  accountingChecks,
   clockCheck,
   conntrackChecks,
   forwardingChecks,
@@ -31,6 +32,12 @@ export const ofKernel: readonly HostCheck[] = [
     watches: ['proc'],
     needsRoot: false,
     run: ({ config = null }, host) => conntrackChecks(host, config),
+  }),
+  hostCheck({
+    inputs: [],
+    needsRoot: false,
+    isDoctorOnly: true,
+    run: (_, host) => accountingChecks(host),
   }),
   // In the daemon, forwarding is part of readiness.
   hostCheck({

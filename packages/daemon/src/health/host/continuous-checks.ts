@@ -46,13 +46,11 @@ export class ContinuousChecks {
       if (check.isDoctorOnly || (check.needsRoot && !host.isRoot)) continue;
       const repeated = this.#repeated.get(check) ?? new RepeatedCheck();
       this.#repeated.set(check, repeated);
-      const values = [
-        ...[...check.inputs, ...(check.optionalInputs ?? [])].map((name) => inputs[name]),
-        ...(check.watches ?? []).map((name) => watched?.[name]),
-      ];
-      findings.push(
-        ...(await repeated.findings(values.flat(), () => runChecks([check], inputs, host))),
-      );
+      const values: unknown[] = [];
+      for (const name of check.inputs) values.push(inputs[name]);
+      for (const name of check.optionalInputs ?? []) values.push(inputs[name]);
+      for (const name of check.watches ?? []) values.push(watched?.[name]);
+      findings.push(...(await repeated.findings(values, () => runChecks([check], inputs, host))));
     }
     return withOneIpvsFinding(findings);
   }

@@ -11,14 +11,12 @@ export class RepeatedCheck {
   #dueMs = 0;
   #retryMs = retryMsMin;
 
-  /** @param inputs They are compared by identity. */
+  /** @param inputs They are compared by identity, and lists by that of their elements. */
   async findings(
     inputs: readonly unknown[],
     check: () => Promise<readonly Finding[]> | readonly Finding[],
   ): Promise<readonly Finding[]> {
-    const isSame =
-      inputs.length === this.#inputs.length &&
-      inputs.every((input, at) => input === this.#inputs[at]);
+    const isSame = inputs.every((input, at) => isSameInput(input, this.#inputs[at]));
     if (isSame && performance.now() < this.#dueMs) return this.#findings;
     this.#findings = (await check()).filter(({ severity }) => severity !== 'ok');
     this.#inputs = inputs;
@@ -27,4 +25,9 @@ export class RepeatedCheck {
     this.#dueMs = isClean ? Number.POSITIVE_INFINITY : performance.now() + this.#retryMs;
     return this.#findings;
   }
+}
+
+function isSameInput(now: unknown, before: unknown): boolean {
+  if (!Array.isArray(now) || !Array.isArray(before)) return now === before;
+  return now.length === before.length && now.every((it, at) => it === before[at]);
 }

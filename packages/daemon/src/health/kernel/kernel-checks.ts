@@ -31,11 +31,6 @@ const sysctlChecks: Readonly<Record<string, SysctlCheck>> = {
     const meaning = 'flows that start while raftwalld is not running never emit events';
     return failed('kernel-settings', 'events', { found, meaning, remedy });
   },
-  [`${conntrack}acct`]: (value) =>
-    ok(
-      'kernel.accounting',
-      `nf_conntrack_acct is ${value}: counters are not replicated, ${value === 1 ? 'they restart at zero after a failover' : 'and none are kept'}`,
-    ),
   [`${conntrack}tcp_loose`]: (value) =>
     value === 0
       ? ok('kernel.tcp-loose', 'nf_conntrack_tcp_loose is 0')
@@ -96,6 +91,15 @@ export async function conntrackChecks(host: Host, config: DaemonConfig | null): 
   const max = await sysctl(host, `${conntrack}max`);
   const room = max ? await roomChecks(host, max, config) : [];
   return [...values.flat(), ...room, ...bufferChecks(config)];
+}
+
+/** Neither value is wrong. */
+export async function accountingChecks(host: Host): Promise<Finding[]> {
+  const value = await sysctl(host, `${conntrack}acct`);
+  if (value === null) return [];
+  const effect = value === 1 ? 'they restart at zero after a failover' : 'and none are kept';
+  const found = `nf_conntrack_acct is ${value}: counters are not replicated, ${effect}`;
+  return [ok('kernel.accounting', found)];
 }
 
 async function versionChecks(host: Host): Promise<Finding[]> {
