@@ -170,7 +170,9 @@ export class SimDaemon {
   /** keepalived has written a line into the FIFO. */
   onState(group: number): void {
     const { world, plan } = this.#host;
-    if (plan.hasSlowFifo && world.random.chance(lostLineChance)) return;
+    // Only its line shows the state FAULT, so the health depends on it.
+    const isNeeded = plan.isWatched && this.#host.instances[group]!.state === 'FAULT';
+    if (plan.hasSlowFifo && !isNeeded && world.random.chance(lostLineChance)) return;
     const delayMs = plan.hasSlowFifo ? world.random.between(2, 80) : 2;
     this.process.setTimer(delayMs, () => this.#followers[group]?.onState());
   }

@@ -93,6 +93,7 @@ export function canHave(
 ): boolean {
   if (needs === undefined) return true;
   if (needs === 'daemon') return machine !== restarting;
-  // In mode strict a standby is always in FAULT, so VRRP shows nothing about its link.
-  return !machine.isWitness && (needs === 'kernel' || machine.plan.mode !== 'strict');
+  if (machine.isWitness) return false;
+  // A new daemon cannot see a FAULT that began before it, and in mode strict a standby is always in FAULT.
+  return needs === 'kernel' || (machine !== restarting && machine.plan.mode !== 'strict');
 }

@@ -7,6 +7,7 @@ import type {
   SyncStatus,
   VrrpStatus,
 } from '../operator/views/status.ts';
+import { hasStaleRival } from '../role/contact.ts';
 import type { Firewall } from './firewall.ts';
 import type { TrafficGroup } from './group.ts';
 import { trafficReportOf } from './traffic-report.ts';
@@ -39,6 +40,7 @@ export function kernelSideOf(
     witness,
     ...(notReady && { notReady: { reason: notReady.reason, peers: notReady.peers } }),
     ...(parts.firewall?.options.applier.writesKernel === false && { trial: true }),
+    ...(parts.firewall && mode && seesStaleRival(parts.firewall) && { hasStaleRival: true }),
     kernelIndex: witness ? 0 : Math.min(...groups.map(({ local }) => local.kernelIndex)),
     ready: !witness && unready === undefined,
     notReadyReason: witness ? (failure ?? witnessReason) : reason,
@@ -52,6 +54,10 @@ export function kernelSideOf(
     locals: new Map(groups.map(({ name, local }) => [name, local])),
     packets: parts.firewall && trafficReportOf(parts.firewall),
   };
+}
+
+function seesStaleRival({ groups, context }: Firewall): boolean {
+  return groups.some(({ beacons }) => hasStaleRival(beacons.peers, context.clock.nowMs()));
 }
 
 function whyNot(

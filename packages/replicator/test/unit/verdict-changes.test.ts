@@ -7,3 +7,13 @@ it('a firewall that has announced its stop is no standby', async () => {
   fw2.watch.announce('stop');
   expect(fw1.health).toMatchObject({ sessionsSafe: false, standbys: [], severity: 'warning' });
 });
+
+it('sessions are not safe until the keepalived of a lost standby has lowered its priority', async () => {
+  const { clock, fw1, fw2, fw3 } = await watchedCluster();
+  fw3.node.connected = false;
+  await clock.advance(4_000);
+  for (const { health } of [fw1, fw2])
+    expect(health).toMatchObject({ sessionsSafe: false, standbys: ['fw2'] });
+  await clock.advance(3_000);
+  expect(fw1.health.sessionsSafe).toBe(true);
+});

@@ -47,6 +47,8 @@ export interface KernelSide
   > {
   /** `notReadyReason` as a fact. */
   readonly notReady?: FactDetails | undefined;
+  /** As in a `Report`. */
+  readonly hasStaleRival?: true;
   /** Its part in each traffic group, by name; none on a witness. */
   readonly locals: ReadonlyMap<string, LocalGroupStatus>;
   /** null on a witness. */

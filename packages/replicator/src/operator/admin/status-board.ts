@@ -189,7 +189,7 @@ export class StatusBoard {
     const { role, leader, term, commitIndex, quorum } = consensus;
     const first = state.group(options.groups[0]!.name);
     const side = this.#node.kernelSide(this.#mode);
-    const { locals, packets, notReady, ...kernelSide } = side;
+    const { locals, packets, notReady, hasStaleRival, ...kernelSide } = side;
     const own = this.#ownReport(side, consensus);
     const peers = consensus.members.map((member) => this.#memberStatus(member, consensus, own));
     const members = peers.map(({ member }) => member);
@@ -278,6 +278,7 @@ export class StatusBoard {
       ...(nowMs - this.#startedAtMs < firstProofMs && { isStarting: true }),
       notReadyReason,
       notReady: side.notReady,
+      ...(side.hasStaleRival && { hasStaleRival: true }),
       plans: this.plans.current(
         members.some(({ id }) => id === node),
         nowMs,

@@ -15,11 +15,13 @@ export interface Report {
   /** Its daemon has just started, so a failed proof may be from before. */
   readonly isStarting?: boolean;
   readonly notReadyReason: string | null;
-  /** The same as a fact. Releases before 0.5.0 lack this and the next two. */
+  /** The same as a fact. Releases before 0.5.0 lack this and the next three. */
   readonly notReady?: FactDetails | undefined;
   readonly plans?: readonly PlanKind[];
   /** Its kernel has not finished a check that another firewall has asked for. */
   readonly isKernelLate?: boolean;
+  /** A standby has fallen silent so recently that its keepalived may still rank it as ready. */
+  readonly hasStaleRival?: boolean;
   /** By traffic group. */
   readonly vrrp: Readonly<Record<string, VrrpStatus['state']>>;
   /** By traffic group, where it is known. */
@@ -106,6 +108,7 @@ export function decodeReport(
       notReady,
       plans,
       isKernelLate,
+      hasStaleRival,
       vrrp,
       fenced,
       priorities,
@@ -130,6 +133,7 @@ export function decodeReport(
         ? { plans: (plans as PlanKind[]).filter((it) => Object.hasOwn(planKinds, it)) }
         : {}),
       ...(isKernelLate === true ? { isKernelLate } : {}),
+      ...(hasStaleRival === true ? { hasStaleRival } : {}),
       vrrp: Object.fromEntries(
         states.map(([group, it]) => [plainText(group), it]),
       ) as Report['vrrp'],

@@ -30,6 +30,9 @@ export function riskOf(
     .filter((it) => it.proof?.state !== 'fresh' || isSilent(it))
     .map(({ id }) => id);
   if (unproven.length > 0) return `Replication to ${listText(unproven)} is not proven.`;
+  const rivals = [...new Set(groups.flatMap((it) => it.rivals ?? []))];
+  if (rivals.length > 0)
+    return `For a few seconds, VRRP may still give the VIPs to ${listText(rivals)}.`;
   if (found.length > 0) return survivalText(groups, status);
   return risks.length > 0 || !coverage
     ? 'It is not known yet whether sessions are protected.'

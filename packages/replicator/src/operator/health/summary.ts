@@ -9,6 +9,8 @@ export interface GroupTraffic {
   /** More than one in a split brain. */
   readonly carriers: readonly string[];
   readonly standbys: readonly string[];
+  /** Lost firewalls that VRRP may still choose. */
+  readonly rivals?: readonly string[];
   /** Those of the active node. */
   readonly lossyModes: readonly LossyMode[];
 }

@@ -3,7 +3,7 @@ import type { GroupStatus, NodeStatus } from '../../views/status.ts';
 import { rowOf } from '../registry/problems.ts';
 import type { Report } from '../report.ts';
 import type { GroupTraffic } from '../summary.ts';
-import { isSilent } from './quorum.ts';
+import { isLost, isSilent } from './quorum.ts';
 
 type Reports = ReadonlyMap<string, Report>;
 
@@ -97,7 +97,12 @@ function groupTraffic(
   const carriers = isDecided ? [active] : masters;
   const standbys = canFailOver(status) ? able.filter((id) => !carriers.includes(id)) : [];
   const lossyModes = reports.get(active ?? '')?.lossyModes ?? [];
-  return { name, active, carriers, standbys, lossyModes };
+  return { name, active, carriers, standbys, rivals: staleRivals(status, reports), lossyModes };
+}
+
+function staleRivals({ members }: NodeStatus, reports: Reports): string[] {
+  if (![...reports.values()].some((it) => it.hasStaleRival)) return [];
+  return members.filter((it) => !it.witness && isLost(it)).map(({ id }) => id);
 }
 
 /** Whether VRRP moves the VIPs without a quorum, or one would be left without the active node. */
