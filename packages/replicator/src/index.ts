@@ -29,7 +29,7 @@ export { PeerDocuments } from './operator/admin/peer-documents.ts';
 export { SharedLog } from './operator/admin/shared-log.ts';
 export type { Comparison, HealthSources } from './operator/admin/status-board.ts';
 export { TokenLog } from './operator/admin/token-log.ts';
-export { healthOf } from './operator/health/judge.ts';
+export { healthOf } from './operator/health/judge/judge.ts';
 export { type HealthCode, problem, problemKinds } from './operator/health/registry/problems.ts';
 export { plainText } from './operator/health/report.ts';
 export { listText } from './operator/health/summary.ts';

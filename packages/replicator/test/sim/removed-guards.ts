@@ -284,8 +284,8 @@ export const removedGuards: readonly RemovedGuard[] = [
   {
     guard: 'a safe verdict needs a proof',
     patches: [
-      patch('operator/health/risk.ts', 'rowOf(it).risksSessions', 'false'),
-      patch('operator/health/risk.ts', "it.proof?.state !== 'fresh'", 'false'),
+      patch('operator/health/judge/risk.ts', 'rowOf(it).risksSessions', 'false'),
+      patch('operator/health/judge/risk.ts', "it.proof?.state !== 'fresh'", 'false'),
     ],
     found: /safe verdict/,
     site: 'verdict',
@@ -313,7 +313,9 @@ export const removedGuards: readonly RemovedGuard[] = [
   },
   {
     guard: 'a plan explains only the problems that it expects',
-    patches: [patch('operator/health/plans.ts', 'isAmong(problem, it.codes, it.reasons)', 'true')],
+    patches: [
+      patch('operator/health/judge/plans.ts', 'isAmong(problem, it.codes, it.reasons)', 'true'),
+    ],
     found: /lasting fault/,
     site: 'verdict',
     seed: 1,

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { withConsequences } from '../../src/operator/health/consequences.ts';
 import { linkProblems } from '../../src/operator/health/facts/link-problems.ts';
-import { healthOf } from '../../src/operator/health/judge.ts';
+import { withConsequences } from '../../src/operator/health/judge/consequences.ts';
+import { healthOf } from '../../src/operator/health/judge/judge.ts';
 import { kindOf, problem, problemKinds } from '../../src/operator/health/registry/problems.ts';
 import { flowOf } from '../support/flows.ts';
 import { watchedCluster } from '../support/watched-cluster.ts';

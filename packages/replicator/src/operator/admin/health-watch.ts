@@ -1,6 +1,6 @@
 import type { Logger } from '../../ports.ts';
 import { Alarm, nextBeatMs } from '../../tasks.ts';
-import { alarmKey } from '../health/alarms.ts';
+import { alarmKey } from '../health/judge/alarms.ts';
 import { rowOf } from '../health/registry/problems.ts';
 import type { Problem } from '../views/health.ts';
 import type { NodeStatus } from '../views/status.ts';

@@ -13,7 +13,7 @@ import { OwnPlans } from '../health/facts/own-plans.ts';
 import { firstProofMs, type ReportedProofs, withProofs } from '../health/facts/proof-board.ts';
 import { quorumText, silentMsMax } from '../health/facts/quorum.ts';
 import { forwardingStandbys } from '../health/facts/traffic.ts';
-import { emptyMemory, healthOf, judge } from '../health/judge.ts';
+import { emptyMemory, healthOf, judge } from '../health/judge/judge.ts';
 import { problem } from '../health/registry/problems.ts';
 import {
   decodeReport,

@@ -1,6 +1,5 @@
-import type { Problem } from '../../views/health.ts';
+import type { PlanKind, Problem } from '../../views/health.ts';
 import type { NodeStatus } from '../../views/status.ts';
-import type { Plan } from '../plans.ts';
 import { unintendedReasons } from '../registry/flow-kinds.ts';
 import { problem, rowOf } from '../registry/problems.ts';
 import type { Report } from '../report.ts';
@@ -25,6 +24,13 @@ export interface Evidence {
   readonly stopped?: readonly string[];
   /** The log has a planned move of the traffic that is not complete. */
   readonly isMoving?: boolean;
+}
+
+/** A planned change that a member reports now. */
+export interface Plan {
+  readonly kind: PlanKind;
+  /** null for the cluster. */
+  readonly member: string | null;
 }
 
 /** All that the judge gets. Nothing in it is delayed. */

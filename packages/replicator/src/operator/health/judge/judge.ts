@@ -1,14 +1,14 @@
-import type { Health, PlannedChange, Problem } from '../views/health.ts';
-import type { NodeStatus } from '../views/status.ts';
+import type { Health, PlannedChange, Problem } from '../../views/health.ts';
+import type { NodeStatus } from '../../views/status.ts';
+import { type Evidence, type Facts, factsOf } from '../facts/cluster-facts.ts';
+import { forecastOf } from '../forecast.ts';
+import { rowOf } from '../registry/problems.ts';
+import { summaryOf } from '../summary.ts';
+import { trialSummary } from '../trial.ts';
 import { type Track, trackProblems, unresolvedTracks } from './alarms.ts';
 import { withConsequences } from './consequences.ts';
-import { type Evidence, type Facts, factsOf } from './facts/cluster-facts.ts';
-import { forecastOf } from './forecast.ts';
 import { advancePlans, isSamePlan, type TimedPlan, viewPlan } from './plans.ts';
-import { rowOf } from './registry/problems.ts';
 import { riskOf } from './risk.ts';
-import { summaryOf } from './summary.ts';
-import { trialSummary } from './trial.ts';
 
 /** All that one judgement passes on to the next. */
 export interface HealthMemory {

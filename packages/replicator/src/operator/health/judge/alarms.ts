@@ -1,10 +1,10 @@
-import type { Problem } from '../views/health.ts';
-import type { NodeStatus } from '../views/status.ts';
+import type { Problem } from '../../views/health.ts';
+import type { NodeStatus } from '../../views/status.ts';
+import { isLost } from '../facts/quorum.ts';
+import { momentMs } from '../registry/problem-kind.ts';
+import { rowOf } from '../registry/problems.ts';
 import { causeOf, withConsequences } from './consequences.ts';
-import { isLost } from './facts/quorum.ts';
 import { explains, isOpenEnded, type TimedPlan } from './plans.ts';
-import { momentMs } from './registry/problem-kind.ts';
-import { rowOf } from './registry/problems.ts';
 
 /** A problem over time. */
 export interface Track {

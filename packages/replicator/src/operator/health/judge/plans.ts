@@ -1,15 +1,9 @@
-import type { PlanKind, PlannedChange, Problem } from '../views/health.ts';
-import type { NodeStatus } from '../views/status.ts';
-import { briefMs, type Expected, planKinds } from './registry/plan-kinds.ts';
-import { isAmong } from './registry/problems.ts';
-import { trialRemedy } from './trial.ts';
-
-/** A planned change that a member reports now. */
-export interface Plan {
-  readonly kind: PlanKind;
-  /** null for the cluster. */
-  readonly member: string | null;
-}
+import type { PlannedChange, Problem } from '../../views/health.ts';
+import type { NodeStatus } from '../../views/status.ts';
+import type { Plan } from '../facts/cluster-facts.ts';
+import { briefMs, type Expected, planKinds } from '../registry/plan-kinds.ts';
+import { isAmong } from '../registry/problems.ts';
+import { trialRemedy } from '../trial.ts';
 
 export interface TimedPlan extends Plan {
   readonly sinceMs: number;

@@ -1,7 +1,7 @@
-import type { Problem } from '../views/health.ts';
-import type { NodeStatus } from '../views/status.ts';
-import type { CauseScope } from './registry/problem-kind.ts';
-import { isAmong, kindOf } from './registry/problems.ts';
+import type { Problem } from '../../views/health.ts';
+import type { NodeStatus } from '../../views/status.ts';
+import type { CauseScope } from '../registry/problem-kind.ts';
+import { isAmong, kindOf } from '../registry/problems.ts';
 
 type Cluster = Pick<NodeStatus, 'node' | 'members'>;
 /** Picks the cause of `effect` among the problems that have a fitting code and reason. */
