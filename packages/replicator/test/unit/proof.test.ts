@@ -190,7 +190,10 @@ describe('the proofs that a member has received', () => {
 
   it('fail when no new one comes', () => {
     const proofs = { fw2: { ageMs: 1_000, delayMs: 2, failure: null } };
-    const all = new Map([['fw1', { atMs: 6_000, proofs }]]);
+    const all = new Map([
+      ['fw1', { atMs: 6_000, proofs }],
+      ['fw2', { atMs: 6_000, proofs: {} }],
+    ]);
     const stateAt = (ms: number) => withProofs(members(), all, ms)[1].proof.state;
     expect([6_000, 10_000, 10_001].map(stateAt)).toEqual(['fresh', 'fresh', 'failed']);
   });

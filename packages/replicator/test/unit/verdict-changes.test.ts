@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { watchedCluster } from '../support/watched-cluster.ts';
 
 it('a firewall that has announced its stop is no standby', async () => {
@@ -15,5 +15,17 @@ it('sessions are not safe until the keepalived of a lost standby has lowered its
   for (const { health } of [fw1, fw2])
     expect(health).toMatchObject({ sessionsSafe: false, standbys: ['fw2'] });
   await clock.advance(3_000);
+  expect(fw1.health.sessionsSafe).toBe(true);
+});
+
+it('the proof of a standby that has returned counts only with its next report', async () => {
+  const { clock, fw1, fw2 } = await watchedCluster('follow', ['fw3']);
+  const note = vi.spyOn(fw2.admin.board, 'note').mockReturnValue(undefined);
+  fw2.node.connected = false;
+  fw1.admin.board.check();
+  fw2.node.connected = true;
+  expect(fw1.health).toMatchObject({ sessionsSafe: false, standbys: ['fw2'] });
+  note.mockRestore();
+  await clock.advance(1_000);
   expect(fw1.health.sessionsSafe).toBe(true);
 });
