@@ -33,8 +33,7 @@ export function riskOf(
   const rivals = [...new Set(groups.flatMap((it) => it.rivals ?? []))];
   if (rivals.length > 0)
     return `For a few seconds, VRRP may still give the VIPs to ${listText(rivals)}.`;
-  if (found.length > 0) return survivalText(groups, status);
-  return risks.length > 0 || !coverage
-    ? 'It is not known yet whether sessions are protected.'
-    : null;
+  if (risks.length > found.length || !coverage)
+    return 'It is not known yet whether sessions are protected.';
+  return found.length > 0 ? survivalText(groups, status) : null;
 }
