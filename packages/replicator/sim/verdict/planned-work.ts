@@ -7,7 +7,7 @@ import { isHealthy } from './readings.ts';
 
 const stepMsMax = 30_000;
 
-/** How often each is drawn. A drill reads the status every 2 ms, which makes it costly. */
+/** How often each is drawn. Few sites can lose a member. A drill reads the status every 2 ms, which makes it costly. */
 export const changeWeights = {
   transfer: 5,
   drill: 1,
@@ -15,7 +15,7 @@ export const changeWeights = {
   restart: 5,
   'rolling restart': 2,
   join: 2,
-  leave: 3,
+  leave: 10,
 } as const;
 type Change = keyof typeof changeWeights;
 

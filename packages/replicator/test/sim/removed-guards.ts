@@ -279,7 +279,7 @@ export const removedGuards: readonly RemovedGuard[] = [
     patches: [patch('operator/health/facts/traffic.ts', 'rowOf(it).blocksTakeover', 'false')],
     found: /safe verdict/,
     site: 'verdict',
-    seed: 1,
+    seed: 337,
   },
   {
     guard: 'a safe verdict needs a proof',
@@ -289,14 +289,14 @@ export const removedGuards: readonly RemovedGuard[] = [
     ],
     found: /safe verdict/,
     site: 'verdict',
-    seed: 1,
+    seed: 268,
   },
   {
     guard: 'a daemon reports its stop',
     patches: [patch('operator/health/facts/own-plans.ts', 'if (this.#isStopping)', 'if (false)')],
     found: /planned work/,
     site: 'verdict',
-    seed: 1,
+    seed: 15,
   },
   {
     guard: 'a drain is a planned change',
@@ -309,7 +309,7 @@ export const removedGuards: readonly RemovedGuard[] = [
     ],
     found: /planned work/,
     site: 'verdict',
-    seed: 1,
+    seed: 4,
   },
   {
     guard: 'a plan explains only the problems that it expects',
@@ -318,13 +318,13 @@ export const removedGuards: readonly RemovedGuard[] = [
     ],
     found: /lasting fault/,
     site: 'verdict',
-    seed: 1,
+    seed: 23,
   },
   {
     guard: 'a member reports the problems of its host',
     patches: [patch('operator/health/report.ts', 'kindOf(code)?.isShared', 'false')],
     found: /lasting fault/,
     site: 'verdict',
-    seed: 1,
+    seed: 282,
   },
 ];

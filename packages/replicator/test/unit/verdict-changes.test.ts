@@ -29,3 +29,15 @@ it('the proof of a standby that has returned counts only with its next report', 
   await clock.advance(1_000);
   expect(fw1.health.sessionsSafe).toBe(true);
 });
+
+it('the stop of a MASTER that keeps the VIPs is no error until its deadline', async () => {
+  const { cluster, clock, fw1, fw2 } = await watchedCluster('follow', ['fw3']);
+  fw1.watch.announce('stop');
+  fw1.node.connected = false;
+  cluster.elect('fw2');
+  await clock.advance(15_000);
+  expect(fw2.codes).toContain('no-active-node');
+  expect(fw2.health).toMatchObject({ sessionsSafe: false, severity: 'warning' });
+  await clock.advance(8_000);
+  expect(fw2.health.severity).toBe('error');
+});

@@ -97,6 +97,9 @@ export const planKinds: Readonly<Record<PlanKind, PlanRow>> = {
       ...changeOfRoles,
       { codes: [...lostMember, ...keepalivedNotUp], of: 'same-member' },
       { codes: ['no-quorum'], of: 'any' },
+      // A MASTER without a ready successor keeps the VIPs.
+      { codes: ['no-active-node'], of: 'any' },
+      { codes: unready, reasons: ['no-active-node'], of: 'any' },
       { codes: lostLinks, of: 'any', isBrief: true },
     ],
   },
