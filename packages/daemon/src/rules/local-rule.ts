@@ -1,7 +1,7 @@
 import type { ControlPacket, PacketField } from './control-packets.ts';
 import { bareLine, type Rule } from './rule.ts';
 
-export interface Condition {
+interface Condition {
   readonly field: PacketField | 'interface';
   readonly values: readonly string[];
   readonly isNegated: boolean;

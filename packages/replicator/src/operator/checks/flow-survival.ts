@@ -1,4 +1,4 @@
-import { risksReplicatedFlows } from '../health/forecast.ts';
+import { risksReplicatedFlows } from '../health/judge/forecast.ts';
 import { differenceKinds } from '../health/registry/difference-kinds.ts';
 import type { FlowView } from '../views/admin-port.ts';
 import type { FlowExplanation } from '../views/coverage.ts';

@@ -1,12 +1,12 @@
 import type { Health, PlannedChange, Problem } from '../../views/health.ts';
 import type { NodeStatus } from '../../views/status.ts';
 import { type Evidence, type Facts, factsOf } from '../facts/cluster-facts.ts';
-import { forecastOf } from '../forecast.ts';
 import { rowOf } from '../registry/problems.ts';
 import { summaryOf } from '../summary.ts';
 import { trialSummary } from '../trial.ts';
 import { type Track, trackProblems, unresolvedTracks } from './alarms.ts';
 import { withConsequences } from './consequences.ts';
+import { forecastOf } from './forecast.ts';
 import { advancePlans, isSamePlan, type TimedPlan, viewPlan } from './plans.ts';
 import { riskOf } from './risk.ts';
 

@@ -1,9 +1,9 @@
-import type { Health, Problem } from '../views/health.ts';
-import type { Facts } from './facts/cluster-facts.ts';
-import { isLost } from './facts/quorum.ts';
-import { riskOf } from './judge/risk.ts';
-import { rowOf } from './registry/problems.ts';
-import { isInTrial } from './trial.ts';
+import type { Health, Problem } from '../../views/health.ts';
+import type { Facts } from '../facts/cluster-facts.ts';
+import { isLost } from '../facts/quorum.ts';
+import { rowOf } from '../registry/problems.ts';
+import { isInTrial } from '../trial.ts';
+import { riskOf } from './risk.ts';
 
 /** Flows that are not replicated are known one by one. Every other risk may concern any flow. */
 export function risksReplicatedFlows(problem: Problem): boolean {
