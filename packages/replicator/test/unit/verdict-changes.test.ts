@@ -1,4 +1,8 @@
 import { expect, it, vi } from 'vitest';
+import { factsOf } from '../../src/operator/health/facts/cluster-facts.ts';
+import { OwnPlans } from '../../src/operator/health/facts/own-plans.ts';
+import { emptyMemory, healthOf, judge } from '../../src/operator/health/judge/judge.ts';
+import { problem } from '../../src/operator/health/registry/problems.ts';
 import { watchedCluster } from '../support/watched-cluster.ts';
 
 it('a firewall that has announced its stop is no standby', async () => {
@@ -40,4 +44,41 @@ it('the stop of a MASTER that keeps the VIPs is no error until its deadline', as
   expect(fw2.health).toMatchObject({ sessionsSafe: false, severity: 'warning' });
   await clock.advance(8_000);
   expect(fw2.health.severity).toBe('error');
+});
+
+it('a removed member is still leaving while its daemon stops', () => {
+  const plans = new OwnPlans(0);
+  plans.noteStop();
+  expect(plans.current(false, 0)).toEqual(['stop', 'leave']);
+});
+
+it.each(['member-unreachable', 'keepalived-stopped'] as const)(
+  '%s just after a join is an error within 10 s',
+  async (code) => {
+    const { fw1 } = await watchedCluster();
+    const facts = factsOf(fw1.admin.status(), { reports: new Map(), connections: [] });
+    const problems = [problem(code, 'fw3', '')];
+    let last = judge(
+      emptyMemory,
+      { ...facts, problems, plans: [{ kind: 'join', member: 'fw3' }] },
+      0,
+    );
+    expect(last.health.severity).toBe('warning');
+    for (let nowMs = 500; nowMs < 10_000; nowMs += 500)
+      last = judge(last.memory, { ...facts, problems }, nowMs);
+    expect(last.health.severity).toBe('error');
+  },
+);
+
+it('a witness knows that a takeover in mode strict needs a quorum', async () => {
+  const { fw3 } = await watchedCluster('strict', ['fw3']);
+  const status = fw3.admin.status();
+  const reports = new Map(status.members.map(({ id }) => [id, fw3.admin.board.reportOf(id)!]));
+  const evidence = { reports, connections: [] };
+  const members = [...status.members, { ...status.members[1]!, id: 'fw4', reachable: false }];
+  expect(healthOf(status, evidence).standbys).toEqual(['fw2']);
+  expect(healthOf({ ...status, members }, evidence)).toMatchObject({
+    sessionsSafe: false,
+    standbys: [],
+  });
 });

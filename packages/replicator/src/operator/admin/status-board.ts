@@ -279,6 +279,7 @@ export class StatusBoard {
       notReadyReason,
       notReady: side.notReady,
       ...(side.hasStaleRival && { hasStaleRival: true }),
+      ...(!side.witness && !policyOf(this.#mode).electsWithoutQuorum && { movesByQuorum: true }),
       plans: this.plans.current(
         members.some(({ id }) => id === node),
         nowMs,

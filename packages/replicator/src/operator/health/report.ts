@@ -15,13 +15,15 @@ export interface Report {
   /** Its daemon has just started, so a failed proof may be from before. */
   readonly isStarting?: boolean;
   readonly notReadyReason: string | null;
-  /** The same as a fact. Releases before 0.5.0 lack this and the next three. */
+  /** The same as a fact. Releases before 0.5.0 lack this and the next four. */
   readonly notReady?: FactDetails | undefined;
   readonly plans?: readonly PlanKind[];
   /** Its kernel has not finished a check that another firewall has asked for. */
   readonly isKernelLate?: boolean;
   /** A standby has fallen silent so recently that its keepalived may still rank it as ready. */
   readonly hasStaleRival?: boolean;
+  /** In its mode, the traffic moves only with a quorum. A witness does not know the mode. */
+  readonly movesByQuorum?: boolean;
   /** By traffic group. */
   readonly vrrp: Readonly<Record<string, VrrpStatus['state']>>;
   /** By traffic group, where it is known. */
@@ -109,6 +111,7 @@ export function decodeReport(
       plans,
       isKernelLate,
       hasStaleRival,
+      movesByQuorum,
       vrrp,
       fenced,
       priorities,
@@ -134,6 +137,7 @@ export function decodeReport(
         : {}),
       ...(isKernelLate === true ? { isKernelLate } : {}),
       ...(hasStaleRival === true ? { hasStaleRival } : {}),
+      ...(movesByQuorum === true ? { movesByQuorum } : {}),
       vrrp: Object.fromEntries(
         states.map(([group, it]) => [plainText(group), it]),
       ) as Report['vrrp'],

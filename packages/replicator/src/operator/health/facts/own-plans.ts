@@ -34,7 +34,7 @@ export class OwnPlans {
   }
 
   current(isMember: boolean, nowMs: number): PlanKind[] {
-    if (this.#isStopping) return ['stop'];
+    if (this.#isStopping) return isMember ? ['stop'] : ['stop', 'leave'];
     const plans: PlanKind[] = [];
     if (!this.#hasStarted) plans.push('start');
     if (!isMember) plans.push(this.#wasMember ? 'leave' : 'join');

@@ -36,7 +36,7 @@ export function trafficOf(status: NodeStatus, reports: Reports): Traffic {
     ? groups.map((it) => ({
         ...it,
         carriers: owners,
-        standbys: canFailOver(status) ? able.filter((id) => !owners.includes(id)) : [],
+        standbys: canFailOver(status, reports) ? able.filter((id) => !owners.includes(id)) : [],
       }))
     : groups;
   const forwarders = forwardingStandbys(status).filter((id) => !owners?.includes(id));
@@ -95,7 +95,7 @@ function groupTraffic(
     local?.vrrp?.splitVip || masters.some((id) => reports.get(id)?.fenced.includes(name));
   const isDecided = status.quorum && active !== null && masters.includes(active) && !isFenced;
   const carriers = isDecided ? [active] : masters;
-  const standbys = canFailOver(status) ? able.filter((id) => !carriers.includes(id)) : [];
+  const standbys = canFailOver(status, reports) ? able.filter((id) => !carriers.includes(id)) : [];
   const lossyModes = reports.get(active ?? '')?.lossyModes ?? [];
   return { name, active, carriers, standbys, rivals: staleRivals(status, reports), lossyModes };
 }
@@ -106,8 +106,11 @@ function staleRivals({ members }: NodeStatus, reports: Reports): string[] {
 }
 
 /** Whether VRRP moves the VIPs without a quorum, or one would be left without the active node. */
-function canFailOver({ witness, vrrp, members }: NodeStatus): boolean {
-  if (witness || policyOf(vrrp?.mode ?? null).electsWithoutQuorum) return true;
+function canFailOver({ witness, vrrp, members }: NodeStatus, reports: Reports): boolean {
+  const movesByQuorum = witness
+    ? [...reports.values()].some((it) => it.movesByQuorum)
+    : !policyOf(vrrp?.mode ?? null).electsWithoutQuorum;
+  if (!movesByQuorum) return true;
   const voters = members.filter(({ role }) => role !== 'learner');
   return 2 * (voters.filter(({ reachable }) => reachable).length - 1) > voters.length;
 }

@@ -41,7 +41,7 @@ export function trackProblems(
     // A plan with a deadline does not silence an alarm that was raised before it.
     const plan = plans
       .filter((it) => nowMs < it.endMs && (last.alarm === null || isOpenEnded(it)))
-      .find((it) => explains(it, problem, nowMs - last.sinceMs, status));
+      .find((it) => explains(it, problem, nowMs - last.sinceMs, status, nowMs));
     // An effect is not shown before its cause.
     const cause = problems[consequenceOf ?? at]!;
     const waitMs = Math.max(...[problem, cause].map((it) => rowOf(it).showAfterMs ?? 0));

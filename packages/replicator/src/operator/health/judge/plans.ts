@@ -8,6 +8,7 @@ import { trialRemedy } from '../trial.ts';
 export interface TimedPlan extends Plan {
   readonly sinceMs: number;
   readonly isReported: boolean;
+  readonly reportedAtMs: number;
   readonly endMs: number;
 }
 
@@ -28,7 +29,13 @@ export function advancePlans(
 ): TimedPlan[] {
   const current = reported.map((plan): TimedPlan => {
     const sinceMs = before.find((it) => it.isReported && isSamePlan(it, plan))?.sinceMs ?? nowMs;
-    return { ...plan, sinceMs, isReported: true, endMs: sinceMs + planKinds[plan.kind].limitMs };
+    return {
+      ...plan,
+      sinceMs,
+      isReported: true,
+      reportedAtMs: nowMs,
+      endMs: sinceMs + planKinds[plan.kind].limitMs,
+    };
   });
   const isReplaced = ({ kind, member }: Plan): boolean =>
     reported.some(
@@ -46,11 +53,18 @@ export function advancePlans(
 }
 
 /** @param ageMs Of the problem. It has a limit of its own, or a daemon that keeps restarting would never raise an alarm. */
-export function explains(plan: Plan, problem: Problem, ageMs: number, status: NodeStatus): boolean {
+export function explains(
+  plan: TimedPlan,
+  problem: Problem,
+  ageMs: number,
+  status: NodeStatus,
+  nowMs: number,
+): boolean {
   const { expects, limitMs } = planKinds[plan.kind];
   return expects.some(
     (it) =>
       ageMs < (it.isBrief ? briefMs : limitMs) &&
+      (!it.settlesBriefly || nowMs - plan.reportedAtMs < briefMs) &&
       isAmong(problem, it.codes, it.reasons) &&
       isInScope(it, plan, problem, status),
   );

@@ -10,6 +10,8 @@ export interface Expected {
   readonly of: 'any' | 'same-member' | 'own-view' | 'unseen-member';
   /** A fault looks the same, so it is expected only for `briefMs`. */
   readonly isBrief?: true;
+  /** The same, but counted from the plan's last report. */
+  readonly settlesBriefly?: true;
 }
 
 interface PlanRow {
@@ -75,7 +77,8 @@ export const planKinds: Readonly<Record<PlanKind, PlanRow>> = {
     settleMs: 15_000,
     expects: [
       ...changeOfRoles,
-      { codes: [...lostMember, ...keepalivedNotUp, ...keepalivedNotSetUp], of: 'same-member' },
+      { codes: [...lostMember, ...keepalivedNotUp], of: 'same-member', settlesBriefly: true },
+      { codes: keepalivedNotSetUp, of: 'same-member' },
       { codes: unready, reasons: ['join-check', 'shared-state'], of: 'same-member' },
       // The others close its connections until their logs have the new member.
       { codes: lostMember, of: 'own-view', isBrief: true },
