@@ -51,6 +51,10 @@ export function replyKeyOf(flow: FlowFields): string {
   return tupleKey(flow, flow.replySource, flow.replyDestination, flow.replyL4);
 }
 
+export function isSynthetic(flow: FlowFields): boolean {
+  return ipv4Word(flow.originalDestination) === ipv4Word(syntheticDestination);
+}
+
 function tupleKey(flow: FlowFields, source: Uint8Array, target: Uint8Array, l4: number): string {
   return `${flow.protocol} ${ipv4Word(source)} ${ipv4Word(target)} ${l4}`;
 }
@@ -152,8 +156,7 @@ export class ConntrackModel {
       flow.tcpState = 0;
     }
     const entry = this.#add(flow, false);
-    if (ipv4Word(flow.originalDestination) === ipv4Word(syntheticDestination))
-      this.emit(KernelEventKind.new, entry, ownPortId);
+    if (isSynthetic(flow)) this.emit(KernelEventKind.new, entry, ownPortId);
     return Errno.none;
   }
 

@@ -1,5 +1,6 @@
 import type { FlowFields } from '@raftwall/flow-table';
 import type { Health } from '../../src/operator/views/health.ts';
+import { isSynthetic } from '../conntrack-model.ts';
 import type { Machine } from '../machine.ts';
 import type { Host, Observer } from '../sim-host.ts';
 import type { SimulationReport } from '../simulation.ts';
@@ -58,12 +59,12 @@ export class VerdictSimulation implements Observer {
     });
   }
 
-  onCreated({ id, world }: Host, { mark }: FlowFields): void {
-    if (mark !== 0) world.trace?.(id, `raftwalld creates #${mark}`);
+  onCreated({ id, world }: Host, flow: FlowFields): void {
+    if (!isSynthetic(flow)) world.trace?.(id, `raftwalld creates #${flow.mark}`);
   }
 
   onDeleted({ id, world }: Host, { flow }: { readonly flow: FlowFields }): void {
-    if (flow.mark !== 0) world.trace?.(id, `raftwalld deletes #${flow.mark}`);
+    if (!isSynthetic(flow)) world.trace?.(id, `raftwalld deletes #${flow.mark}`);
   }
 
   onApplied(): void {}

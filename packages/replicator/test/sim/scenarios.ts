@@ -6,6 +6,13 @@ import { rankFaults } from '../../sim/dist/sim/rank-faults.js';
 import { lastingFaults } from '../../sim/dist/sim/verdict/lasting-faults.js';
 import { changeWeights } from '../../sim/dist/sim/verdict/planned-work.js';
 
+/** One for each check of the site `verdict`: it has applied. */
+export const verdictChecks = [
+  'sessions survived a power loss',
+  'planned change without an error',
+  'fault shown in 10 s',
+];
+
 /** The few seeds of the gate cannot have them all. */
 const verdictCases = [
   ...Object.keys({ ...lastingFaults, ...changeWeights }),
@@ -63,7 +70,7 @@ const scenarios: Readonly<Record<string, readonly string[]>> = {
     'drain',
   ],
   'routed-blackout': ['blackout'],
-  verdict: testSize === 'gate' ? [] : verdictCases,
+  verdict: testSize === 'gate' ? verdictChecks : [...verdictChecks, ...verdictCases],
 };
 
 /** The rarest occur in about one seed of a hundred. */

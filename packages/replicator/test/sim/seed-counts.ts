@@ -27,4 +27,4 @@ export const seedCounts: Readonly<Record<string, number>> = {
 };
 
 /** Those of the site `verdict` come on top. */
-export const verdictSeeds = 500;
+export const verdictSeeds = 400;

@@ -5,7 +5,7 @@ import { firstSeedOf, testSize } from '../../../raft-ts/test/size.ts';
 import { exemptions } from '../../sim/exemptions.ts';
 import { siteKinds } from '../../sim/site-kinds.ts';
 import { grownExemptions } from './exemption-budgets.ts';
-import { missingScenarios } from './scenarios.ts';
+import { missingScenarios, verdictChecks } from './scenarios.ts';
 import { search } from './search.ts';
 import { seedCounts, verdictSeeds } from './seed-counts.ts';
 
@@ -55,13 +55,9 @@ it('the verdict is true, and each of its checks applies', {
   console.log(`verdict: ${tally.seeds} seeds are clean, with ${describeCoverage(tally)}`);
   expect(saveTraces('verdict', tally.failures)).toEqual([]);
   expect(missingScenarios('verdict', tally)).toEqual([]);
-  const checks = [
-    'sessions survived a power loss',
-    'planned change without an error',
-    'fault shown in 10 s',
-  ];
-  for (const check of checks)
-    expect(tally.seedsWith[check], check).toBeGreaterThanOrEqual(tally.seeds / 5);
+  if (tally.seeds < verdictSeeds) return;
+  for (const check of verdictChecks)
+    expect(tally.seedsWith[check], check).toBeGreaterThanOrEqual(tally.seeds / 3);
 });
 
 it('the seeds are divided among all kinds of site', () => {

@@ -1,6 +1,7 @@
 import { expect, it, vi } from 'vitest';
 import { factsOf } from '../../src/operator/health/facts/cluster-facts.ts';
 import { OwnPlans } from '../../src/operator/health/facts/own-plans.ts';
+import { type ReportedProofs, withProofs } from '../../src/operator/health/facts/proof-board.ts';
 import { emptyMemory, healthOf, judge } from '../../src/operator/health/judge/judge.ts';
 import { problem } from '../../src/operator/health/registry/problems.ts';
 import { watchedCluster } from '../support/watched-cluster.ts';
@@ -32,6 +33,15 @@ it('the proof of a standby that has returned counts only with its next report', 
   note.mockRestore();
   await clock.advance(1_000);
   expect(fw1.health.sessionsSafe).toBe(true);
+});
+
+it('a failed proof of a standby that has returned is pending until its next report', async () => {
+  const { members } = (await watchedCluster()).fw1.admin.status();
+  const proofs = { fw2: { ageMs: null, delayMs: null, failure: '', reason: 'missing' } };
+  const all = new Map<string, ReportedProofs>([['fw1', { atMs: 0, proofs }]]);
+  expect(withProofs(members, all, 0)[1]!.proof!.state).toBe('pending');
+  all.set('fw2', { atMs: 0, proofs: {} });
+  expect(withProofs(members, all, 0)[1]!.proof!.state).toBe('failed');
 });
 
 it('the stop of a MASTER that keeps the VIPs is no error until its deadline', async () => {

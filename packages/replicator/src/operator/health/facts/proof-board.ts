@@ -29,7 +29,7 @@ export function withProofs(
   return members.map((member) => {
     const found = proofOf(member, members, all, nowMs);
     // Until a member that has returned sends a report, its proof and its readiness in the log may be from before.
-    const isUnconfirmed = found?.state === 'fresh' && !all.has(member.id);
+    const isUnconfirmed = found !== null && found.state !== 'unsupported' && !all.has(member.id);
     const isOutdated = isUnconfirmed || (found?.state === 'failed' && isStarting(member.id));
     const proof: Proof | null = isOutdated ? { ...none, state: 'pending' } : found;
     return { ...member, proof };
