@@ -65,10 +65,20 @@ describe('the proof', () => {
 
   it.each([
     ['its kernel hangs', (it) => it.node.kernel.pause()],
+    [
+      'it is behind',
+      ({ node }, clock) => {
+        const send = node.sendDirect.bind(node);
+        node.sendDirect = (to, data) =>
+          data.length > 1_500
+            ? Boolean(clock.setTimer(1_500, () => send(to, data)))
+            : send(to, data);
+      },
+    ],
     ['its daemon stalls', (it) => [dropLarge(it), it.watch.stop()]],
   ])('V8 does not blame the MTU when %s', async (_, inject) => {
     const { clock, fw1, fw2 } = await clusterWith(0);
-    inject(fw2);
+    inject(fw2, clock);
     for (let second = 0; second < 12; second += 1) {
       await clock.advance(1_000);
       expect(JSON.stringify(fw1.admin.status())).not.toContain('MTU');
@@ -81,7 +91,7 @@ describe('the proof', () => {
     dropLarge(fw2);
     void fw2.node.replicator.drain();
     await clock.advance(6_000);
-    expect(fw1.health.problems[0].message).toMatch(/^fw2 is not ready: .*MTU/);
+    expect(fw1.health.problems[0].message).toMatch(/^There is no proof that fw2 .*MTU/);
   });
 
   it.each([

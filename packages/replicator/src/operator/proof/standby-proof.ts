@@ -81,6 +81,8 @@ export class StandbyProof {
   }
 
   onAnswer({ id, operations }: PeerMessage): void {
+    // Even a late answer shows that large messages pass.
+    this.#unansweredAtMs = null;
     if (this.#awaited?.id === id) this.#awaited.take(operations);
   }
 

@@ -1,5 +1,5 @@
 import type { PlanKind, Problem } from '../../views/health.ts';
-import type { NodeStatus } from '../../views/status.ts';
+import type { MemberStatus, NodeStatus } from '../../views/status.ts';
 import { unintendedReasons } from '../registry/flow-kinds.ts';
 import { problem, rowOf } from '../registry/problems.ts';
 import type { Report } from '../report.ts';
@@ -125,9 +125,11 @@ function groupProblems(
   ];
 }
 
-/** A firewall that cannot take over, or whose reports have stopped, has another problem. */
+/** A firewall that cannot take over, or whose reports have stopped, has another problem. But a link that drops large packets causes that. */
 function proofProblems({ members, quorum }: NodeStatus, able: readonly string[]): Problem[] {
-  const standbys = quorum ? members.filter((it) => able.includes(it.id) && !isSilent(it)) : [];
+  const counts = (it: MemberStatus): boolean =>
+    it.proof?.reason === 'large-messages' || (able.includes(it.id) && !isSilent(it));
+  const standbys = quorum ? members.filter(counts) : [];
   const peers = members.filter(({ state }) => state === 'active').map(({ id }) => id);
   return standbys.flatMap(({ id, proof }) => {
     if (!proof || proof.state === 'fresh') return [];
@@ -146,10 +148,7 @@ function readinessProblems(status: NodeStatus, { reports }: Evidence): Problem[]
   if (!status.quorum || isInTrial(status)) return [];
   const { node, ready, witness, notReadyReason, members } = status;
   const problemOf = (id: string, text: string | null | undefined): Problem => {
-    // The reason names only the symptom of a link that drops large packets.
-    const proof = members.find((it) => it.id === id)?.proof;
-    const cause = text && proof?.reason === 'large-messages' ? ` Also, ${proof.failure}.` : '';
-    const message = `${id} is not ready${text ? `: ${text}` : ''}.${cause}`;
+    const message = `${id} is not ready${text ? `: ${text}` : ''}.`;
     // Without a text, its first report or its entry in the log is still on its way.
     const details = text ? reports.get(id)?.notReady : { reason: 'unconfirmed' };
     return problem(id === node ? 'not-ready' : 'member-not-ready', id, message, details);

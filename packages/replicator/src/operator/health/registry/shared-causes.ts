@@ -24,6 +24,12 @@ export const readinessCauses: readonly Cause[] = [
     effectReasons: ['no-active-node'],
   },
   { codes: ['connection'], scope: 'named-member', effectReasons: ['unconfirmed'] },
+  {
+    codes: ['proof-failed'],
+    scope: 'same-member',
+    effectReasons: ['unconfirmed', 'catching-up', 'no-quorum'],
+    causeReasons: ['large-messages'],
+  },
 ];
 
 export const failedDisk: Cause = {
