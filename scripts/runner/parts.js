@@ -64,7 +64,7 @@ export const longParts = {
     { name: 'meaning', projects: ['unit'], only: ['keepalived-meaning'] },
   ],
   faults: [
-    { name: 'lab' },
+    { name: 'lab', alone: ['mistakes'] },
     { name: 'faults' },
     { name: 'failover', alone: ['planned', 'modes', 'sync'] },
     { name: 'restore', tools: ['routing-daemons'] },
