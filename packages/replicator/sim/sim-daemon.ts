@@ -170,8 +170,9 @@ export class SimDaemon {
   /** keepalived has written a line into the FIFO. */
   onState(group: number): void {
     const { world, plan } = this.#host;
-    // Only its line shows the state FAULT, so the health depends on it.
-    const isNeeded = plan.isWatched && this.#host.instances[group]!.state === 'FAULT';
+    // Only these lines show that a FAULT begins or ends, so the health depends on them.
+    const states = [this.#host.instances[group]!.state, this.member.groups[group]!.activity.state];
+    const isNeeded = plan.isWatched && states.includes('FAULT');
     if (plan.hasSlowFifo && !isNeeded && world.random.chance(lostLineChance)) return;
     const delayMs = plan.hasSlowFifo ? world.random.between(2, 80) : 2;
     this.process.setTimer(delayMs, () => this.#followers[group]?.onState());

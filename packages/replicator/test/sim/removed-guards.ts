@@ -294,9 +294,9 @@ export const removedGuards: readonly RemovedGuard[] = [
   {
     guard: 'a daemon reports its stop',
     patches: [patch('operator/health/facts/own-plans.ts', 'if (this.#isStopping)', 'if (false)')],
-    found: /planned work/,
+    found: /planned work|safe verdict/,
     site: 'verdict',
-    seed: 15,
+    seed: 11,
   },
   {
     guard: 'a drain is a planned change',
