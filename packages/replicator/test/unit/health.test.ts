@@ -380,6 +380,15 @@ describe("a member's report", () => {
     { ...empty, index: 1, notReadyReason: [] },
   ])('%j is none', (value) => expect(decode(value)).toBeNull());
 
+  it('shows a missing set to an older release only with its alarm', () => {
+    const problems = [problem('set-missing', 'fw2', 'gone')];
+    for (const alarms of [[], problems]) {
+      const bytes = encodeReport({ ...empty, problems }, 1, {}, alarms);
+      expect(JSON.parse(String(bytes)).problems).toHaveLength(alarms.length);
+      expect(decodeReport('fw2', bytes)?.report.problems).toEqual(problems);
+    }
+  });
+
   it('fits a note however many problems there are', () => {
     const problems = Array.from({ length: 50 }, () =>
       problem('fifo-unused', 'fw2', 'x'.repeat(999)),

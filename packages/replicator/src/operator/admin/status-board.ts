@@ -128,7 +128,7 @@ export class StatusBoard {
   note(): Uint8Array | undefined {
     const { kernelIndex, parts } = this.#node;
     if (this.#own === null) return undefined;
-    return encodeReport(this.#own, kernelIndex, parts.firewall?.proof.prover.results);
+    return encodeReport(this.#own, kernelIndex, parts.firewall?.proof.prover.results, this.alarms);
   }
 
   /** The lag is taken now, because the commit index moves on while the report ages. */

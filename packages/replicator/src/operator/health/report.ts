@@ -4,6 +4,7 @@ import type { VrrpPriority } from '../../ports.ts';
 import type { PlanKind, Problem, ProofResult } from '../views/health.ts';
 import type { MemberTraffic, VrrpStatus } from '../views/status.ts';
 import { planKinds } from './registry/plan-kinds.ts';
+import { momentMs } from './registry/problem-kind.ts';
 import { type FactDetails, type HealthCode, kindOf, problem, rowOf } from './registry/problems.ts';
 
 /** What a node reports of itself to each member that is connected to it. It bypasses the log, so it needs no quorum. */
@@ -84,11 +85,23 @@ function sentProblem(found: Problem): SentProblem {
  * Until it fits, remedies are left out, and then problems. The least severe go first.
  *
  * @param index up to which its kernel has the log
+ * @param alarms The raised ones. Releases before 0.5.0 show a problem at once, so one that still has long to wait is sent apart.
  */
-export function encodeReport(report: Report, index: number, proofs: Proofs = {}): Uint8Array {
+export function encodeReport(
+  report: Report,
+  index: number,
+  proofs: Proofs = {},
+  alarms: readonly Problem[] = [],
+): Uint8Array {
+  const isWaiting = ([code]: SentProblem): boolean =>
+    (kindOf(code)?.showAfterMs ?? 0) > momentMs && !alarms.some((it) => it.code === code);
   const problems = report.problems.toSorted((a, b) => rankOf(a) - rankOf(b)).map(sentProblem);
   for (;;) {
-    const bytes = Buffer.from(JSON.stringify({ ...report, problems, index, proofs }));
+    const lists = {
+      problems: problems.filter((it) => !isWaiting(it)),
+      waiting: problems.filter(isWaiting),
+    };
+    const bytes = Buffer.from(JSON.stringify({ ...report, ...lists, index, proofs }));
     if (bytes.length <= noteBytesMax || problems.length === 0) return bytes;
     const withRemedy = problems.findLast(([, , details]) => details?.remedy !== undefined);
     if (withRemedy === undefined) problems.pop();
@@ -116,6 +129,7 @@ export function decodeReport(
       fenced,
       priorities,
       problems,
+      waiting = [],
       index,
       proofs = {},
       lossyModes: modes,
@@ -147,7 +161,7 @@ export function decodeReport(
       ...(traffic ? { traffic: trafficOf(traffic), asymmetric: asymmetric === true } : {}),
       ...(typeof hasVips === 'boolean' ? { hasVips } : {}),
       ...(trial === true ? { trial } : {}),
-      problems: (problems as SentProblem[])
+      problems: ([...problems, ...waiting] as SentProblem[])
         .filter(([code]) => kindOf(code)?.isShared)
         .map(([code, message, details]) =>
           problem(code as HealthCode, member, plainText(message), detailsOf(details)),
