@@ -50,7 +50,6 @@ const changeOfRoles: readonly Expected[] = [
     isBrief: true,
   },
   { codes: ['no-active-node', 'vips-misplaced'], of: 'any', isBrief: true },
-  { codes: ['no-quorum'], reasons: ['election'], of: 'any', isBrief: true },
   {
     codes: ['proof-failed'],
     reasons: ['no-answer', 'behind', 'uncommitted', 'stale'],
