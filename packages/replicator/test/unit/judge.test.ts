@@ -62,6 +62,16 @@ describe('V5 planned work', () => {
     expect(errorsOf(last.health)).toEqual(['no-standby']);
   });
 
+  it('a joining node expects closed connections, but no silent member', async () => {
+    const facts = factsOf(await healthyStatus(), noEvidence);
+    const errorsFor = (reason) => {
+      const problems = [problem('member-unreachable', 'fw2', '', { reason })];
+      const all = { ...facts, problems, plans: [{ kind: 'join', member: 'fw1' }] };
+      return errorsOf(judge(judge(emptyMemory, all, 0).memory, all, 2_000).health);
+    };
+    expect(['closed', 'silent'].map(errorsFor)).toEqual([[], ['member-unreachable']]);
+  });
+
   it('expects only codes that exist', () => {
     const codes = Object.values(planKinds).flatMap(({ expects }) =>
       expects.flatMap((it) => it.codes),

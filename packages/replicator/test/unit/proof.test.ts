@@ -86,6 +86,16 @@ describe('the proof', () => {
     expect(fw1.codes).toContain('proof-failed');
   });
 
+  it('does not hold the flows against a standby that it lacked before it was ready', async () => {
+    const { clock, fw1, fw2 } = await clusterWith(5);
+    void fw2.node.replicator.drain();
+    await clock.advance(500);
+    fw2.node.kernel.refuses = (_, flow) => Number(flow.originalL4 >>> 16 === 5_000);
+    fw1.node.kernel.born(nat(5_000));
+    await clock.advance(4_000);
+    expect(proofOf(fw1, 'fw2').failure).toBeNull();
+  });
+
   it('still suggests the MTU when the standby is not ready', async () => {
     const { clock, fw1, fw2 } = await clusterWith(0);
     dropLarge(fw2);

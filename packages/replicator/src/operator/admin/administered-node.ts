@@ -60,7 +60,11 @@ export interface AdministeredNode extends TableNode {
   readonly events: EventLog;
   readonly flowFeed: FlowFeed;
   readonly coverage: CoverageBoard;
-  readonly dependencies: TableNode['dependencies'] & { readonly counters: ReplicatorCounters };
+  readonly dependencies: TableNode['dependencies'] & {
+    readonly counters: ReplicatorCounters;
+    /** Default: that of the system. */
+    readonly wallClockMs?: () => number;
+  };
   readonly appliedIndex: number;
   /** Up to which the kernel has the log in every traffic group; on a witness, the table. */
   readonly kernelIndex: number;

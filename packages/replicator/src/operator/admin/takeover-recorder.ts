@@ -40,6 +40,10 @@ export class TakeoverRecorder {
     this.#board = board;
   }
 
+  get #wallClockMs(): number {
+    return this.#node.dependencies.wallClockMs?.() ?? Date.now();
+  }
+
   check(status: NodeStatus): void {
     const ended = this.#node.parts.promotionTimes.takeEnded();
     for (const it of ended)
@@ -72,7 +76,7 @@ export class TakeoverRecorder {
     if (cause === null) return;
     parts.promotionTimes.noteUnlogged({
       ...{ index: 0, group, epoch, from, to: status.node, cause },
-      atMs: Math.round(Date.now() - sinceMs),
+      atMs: Math.round(this.#wallClockMs - sinceMs),
       durationMs: null,
       description: describe(cause, from, reboot),
     });
@@ -98,7 +102,7 @@ export class TakeoverRecorder {
     const wait = `Replication waited ${Math.round(tookMs / 1000)} s for a quorum.`;
     const body = encodeTakeover(failover.index, {
       from: failover.from ?? '',
-      atMs: Math.round(Date.now() - (clock.nowMs() - masterAtMs)),
+      atMs: Math.round(this.#wallClockMs - (clock.nowMs() - masterAtMs)),
       durationMs: hasWaited ? 0 : tookMs,
       cause,
       detail: detail ?? (hasWaited ? wait : undefined),

@@ -75,9 +75,12 @@ export class StandbyProof {
 
   async run(round: Round): Promise<void> {
     const { clock } = this.#dependencies;
-    this.#failure = this.#withCause(await this.#check(round), round);
+    const isReady = this.#dependencies.state.member(this.#standby)?.ready === true;
+    const found = this.#withCause(await this.#check(round), round);
+    // A standby that is not ready does not claim to have the flows. Such a failure would still show when it has become ready.
+    this.#failure = !isReady && found?.reason === 'missing' ? null : found;
     const delayMs = Math.round(10 * (clock.nowMs() - round.startMs)) / 10;
-    if (this.#failure === null) this.#passed = { atMs: round.startMs, delayMs };
+    if (found === null) this.#passed = { atMs: round.startMs, delayMs };
   }
 
   onAnswer({ id, operations }: PeerMessage): void {

@@ -80,7 +80,7 @@ export const planKinds: Readonly<Record<PlanKind, PlanRow>> = {
       { codes: keepalivedNotSetUp, of: 'same-member' },
       { codes: unready, reasons: ['join-check', 'shared-state'], of: 'same-member' },
       // The others close its connections until their logs have the new member.
-      { codes: lostMember, of: 'own-view', isBrief: true },
+      { codes: ['member-unreachable'], reasons: ['closed'], of: 'own-view', isBrief: true },
       { codes: ['member-refused'], reasons: ['not-member'], of: 'any', isBrief: true },
     ],
   },
