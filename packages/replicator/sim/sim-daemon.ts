@@ -245,6 +245,7 @@ export class SimDaemon {
     return new Replicator(options, appliedIndex, {
       ...common,
       kernel: this.kernel,
+      wallClockMs: pathPorts.wallClockMs,
       disk: this.#localDisk(pathPorts.wallClockMs),
       steeringKernel: host.plan.routes?.isSteered ? host.steering.open() : null,
       dataPath: simThread(pathPorts, random, {

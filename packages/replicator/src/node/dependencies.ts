@@ -37,6 +37,8 @@ export interface ReplicatorDependencies extends NodeDependencies {
   readonly sharedStateLack?: (isReady: boolean) => string | null;
   /** Why a firewall that has joined must not take traffic yet; null if it may. */
   readonly joinBar?: () => string | null;
+  /** For the failover history. Default: that of the system. */
+  readonly wallClockMs?: () => number;
   /** Without it, no flows are restored after a boot. */
   readonly disk?: LocalDisk;
   readonly portsOf: (group: string) => GroupPorts;
