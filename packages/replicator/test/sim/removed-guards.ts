@@ -18,7 +18,7 @@ export const removedGuards: readonly RemovedGuard[] = [
     ],
     found: /readiness|survival/,
     site: 'sync-pair-reuse',
-    seed: 2,
+    seed: 10,
   },
   {
     guard: 'a node is ready only when its kernel has caught up',
@@ -26,7 +26,7 @@ export const removedGuards: readonly RemovedGuard[] = [
       patch('role/readiness.ts', 'isDone = facts.kernelIndex >= readiness.index', 'isDone = true'),
     ],
     found: /readiness/,
-    seed: 2,
+    seed: 16,
   },
   {
     guard: "a MASTER's kernel is only added to",
@@ -50,7 +50,7 @@ export const removedGuards: readonly RemovedGuard[] = [
     ],
     found: /survival/,
     site: 'sync',
-    seed: 1,
+    seed: 2216,
   },
   {
     guard: 'a promotion does not restore what has ended in this kernel',
@@ -62,7 +62,7 @@ export const removedGuards: readonly RemovedGuard[] = [
       ),
     ],
     found: /no return/,
-    seed: 1,
+    seed: 348,
   },
   {
     guard: 'flows that the kernel destroys with an address have not ended',
@@ -71,13 +71,13 @@ export const removedGuards: readonly RemovedGuard[] = [
     ],
     found: /survival|forwarding/,
     site: 'async-mixed',
-    seed: 1,
+    seed: 52,
   },
   {
     guard: 'a former MASTER hands over the flows that only it has',
     patches: [patch('path/plan-end.ts', 'return livesOn(wanted, entry, role)', 'return false')],
     found: /survival|the table lacks/,
-    seed: 1,
+    seed: 278,
   },
   {
     guard: 'the log refuses batches of a former epoch',
@@ -103,25 +103,25 @@ export const removedGuards: readonly RemovedGuard[] = [
       patch('role/step.ts', 'return mayClaim && !isTaken ? claim(turn) : null;', 'return null;'),
     ],
     found: /recovery/,
-    seed: 27,
+    seed: 69,
   },
   {
     guard: 'a planned move waits until keepalived has noticed a dead standby',
     patches: [patch('role/contact.ts', 'noticedMs = 6_000', 'noticedMs = 0')],
     found: /rank/,
-    seed: 150,
+    seed: 431,
   },
   {
     guard: 'an isolated MASTER loses to one with a quorum',
     patches: [patch('role/rank.ts', 'isSilent ? TrackAge.old', 'false ? TrackAge.old')],
     found: /rank/,
-    seed: 73,
+    seed: 71,
   },
   {
     guard: 'a MASTER keeps its value without a quorum',
     patches: [patch('role/rank.ts', 'offered, state.trackValue, Number(hasWon)', 'offered')],
     found: /rank/,
-    seed: 1,
+    seed: 104,
   },
   {
     guard: 'standbys step back for a silent MASTER',
@@ -165,7 +165,7 @@ export const removedGuards: readonly RemovedGuard[] = [
     ],
     found: /recovery/,
     site: 'sync-pair-reuse',
-    seed: 2,
+    seed: 6,
   },
   {
     guard: 'a touch does not hide a missing flow from a resync',
@@ -191,7 +191,7 @@ export const removedGuards: readonly RemovedGuard[] = [
       patch('table/inject/applier.ts', 'changes === this.#modeChanges', 'changes === this.#mode'),
     ],
     found: /readiness/,
-    seed: 1,
+    seed: 797,
   },
   {
     guard: 'a former MASTER proves its readiness again',
@@ -200,7 +200,7 @@ export const removedGuards: readonly RemovedGuard[] = [
     ],
     found: /readiness/,
     site: 'async-pair-reuse',
-    seed: 3,
+    seed: 9,
   },
   {
     guard: 'a second MASTER does not become ready',
@@ -211,7 +211,7 @@ export const removedGuards: readonly RemovedGuard[] = [
     ],
     found: /readiness/,
     site: 'async-mixed',
-    seed: 1,
+    seed: 23,
   },
   {
     guard: 'a standby creates new flows before they are committed',
