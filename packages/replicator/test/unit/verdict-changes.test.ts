@@ -92,3 +92,19 @@ it('a witness knows that a takeover in mode strict needs a quorum', async () => 
     standbys: [],
   });
 });
+
+it('in mode strict, a member whose disk has failed does not count towards the next quorum', async () => {
+  const { clock, fw1, fw3 } = await watchedCluster('strict');
+  expect(fw1.health.standbys).toEqual(['fw2', 'fw3']);
+  fw3.node.replicator.fail('EIO');
+  await clock.advance(100);
+  expect(fw1.health).toMatchObject({ sessionsSafe: false, standbys: [] });
+});
+
+it('a synthetic entry that the last daemon has left is no refusal', async () => {
+  const { clock, fw1, fw2 } = await watchedCluster();
+  const errnos = [17];
+  fw2.node.kernel.refuses = () => errnos.pop() ?? 0;
+  await clock.advance(5_000);
+  expect([errnos, fw1.log]).toEqual([[], []]);
+});

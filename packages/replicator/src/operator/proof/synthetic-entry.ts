@@ -3,7 +3,7 @@ import { AF_INET, ConntrackStatus, Protocol } from '@raftwall/netlink/constants'
 import { ipv4Word } from '../../flows/ipv4-set.ts';
 import { Verdict } from '../../path/peer-message.ts';
 import { Reason } from '../../path/plan-facts.ts';
-import { type Clock, type KernelView, syntheticDestination } from '../../ports.ts';
+import { type Clock, Errno, type KernelView, syntheticDestination } from '../../ports.ts';
 
 export interface SyntheticEntryDependencies {
   readonly kernel: KernelView;
@@ -66,6 +66,13 @@ export class SyntheticEntry {
   }
 
   async #write(): Promise<boolean> {
+    let verdicts = await this.#createAndDelete();
+    // The last run of the daemon may have exited between the two.
+    if (verdicts[0] === -Errno.eexist) verdicts = await this.#createAndDelete();
+    return verdicts.every((verdict) => verdict === Verdict.taken);
+  }
+
+  async #createAndDelete(): Promise<number[]> {
     const { kernel, clock } = this.#dependencies;
     const flow = this.#flow;
     // Each has another source port, so that a backlog of events does not count.
@@ -76,6 +83,6 @@ export class SyntheticEntry {
       kernel.order(Reason.copy, [flow]),
       kernel.order(Reason.delete, [flow]),
     ]);
-    return results.every(([verdict]) => verdict === Verdict.taken);
+    return results.map(([verdict]) => verdict!);
   }
 }

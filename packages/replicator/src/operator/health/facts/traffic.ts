@@ -27,8 +27,7 @@ export function trafficOf(status: NodeStatus, reports: Reports): Traffic {
     .filter(
       ({ id, ready }) => ready && !reports.get(id)?.problems.some((it) => rowOf(it).blocksTakeover),
     )
-    // Its exit shows only some time after it has missed its first flows.
-    .filter(({ id }) => !reports.get(id)?.plans?.includes('stop'))
+    .filter(({ id }) => !isExiting(reports.get(id)))
     .map(({ id }) => id);
   const owners = vipOwners(status, reports);
   const groups = status.groups.map((group) => groupTraffic(group, status, reports, able));
@@ -112,5 +111,13 @@ function canFailOver({ witness, vrrp, members }: NodeStatus, reports: Reports): 
     : !policyOf(vrrp?.mode ?? null).electsWithoutQuorum;
   if (!movesByQuorum) return true;
   const voters = members.filter(({ role }) => role !== 'learner');
-  return 2 * (voters.filter(({ reachable }) => reachable).length - 1) > voters.length;
+  const staying = voters.filter(
+    (it) => it.reachable && !isSilent(it) && !isExiting(reports.get(it.id)),
+  );
+  return 2 * (staying.length - 1) > voters.length;
+}
+
+/** Its exit shows only some time after it has missed its first flows. */
+function isExiting(report: Report | undefined): boolean {
+  return report?.plans?.includes('stop') === true || report?.notReady?.reason === 'storage';
 }
