@@ -1,6 +1,6 @@
 import type { MemberStatus, NodeStatus } from '@raftwall/admin-api/client';
 import { groupedAdvice, groupedProblems } from '@raftwall/admin-api/client';
-import { isShareCertain, plannedText, verdictLevel } from '@raftwall/admin-api/internal';
+import { isShareCertain, plannedText, verdictLevel } from '@raftwall/admin-api/internal/client';
 import { type Style, styled, type Terminal } from '../terminal.ts';
 import { coverageText } from './coverage-text.ts';
 import { pairs, table } from './table.ts';

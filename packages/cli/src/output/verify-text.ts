@@ -1,5 +1,5 @@
 import type { VerifyReport } from '@raftwall/admin-api/client';
-import { isShareCertain } from '@raftwall/admin-api/internal';
+import { isShareCertain } from '@raftwall/admin-api/internal/client';
 import { classLines, coverageText, forecastText } from './coverage-text.ts';
 import { flowLine } from './flow-line.ts';
 import { table } from './table.ts';

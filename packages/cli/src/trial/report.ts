@@ -4,7 +4,7 @@ import {
   RefusedError,
   type TrialMember,
 } from '@raftwall/admin-api/client';
-import { isShareCertain, plannedText } from '@raftwall/admin-api/internal';
+import { isShareCertain, plannedText } from '@raftwall/admin-api/internal/client';
 import { diffLines } from 'diff';
 import type { Run } from '../context.ts';
 import { CommandError } from '../errors.ts';

@@ -1,5 +1,5 @@
 import type { NodeStatus } from '@raftwall/admin-api/client';
-import { isShareCertain } from '@raftwall/admin-api/internal';
+import { isShareCertain } from '@raftwall/admin-api/internal/client';
 import { compactText, countText, durationText, percentText } from './format.ts';
 import type { Tone } from './tone.ts';
 

@@ -4,7 +4,7 @@ import {
   type HealthProblem,
   type NodeStatus,
 } from '@raftwall/admin-api/client';
-import { plannedText, verdictLevel } from '@raftwall/admin-api/internal';
+import { plannedText, verdictLevel } from '@raftwall/admin-api/internal/client';
 
 /** The top of the page. */
 export interface Verdict {

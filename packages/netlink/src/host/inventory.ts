@@ -17,10 +17,11 @@ import { answersOf } from '../socket/nfnetlink.ts';
 import { attribute, textAttribute } from './nftables-reader.ts';
 import { IFLA_IFNAME, RTM_GETADDR, RTM_GETLINK } from './route-message.ts';
 
-// linux/if_link.h, if_addr.h, xfrm.h and netfilter/nf_tables.h.
+// linux/netlink.h, if_link.h, if_addr.h, xfrm.h and netfilter/nf_tables.h.
 const LINK = { headerBytes: 16, master: 10, info: 18, kind: 1 } as const;
 const ADDRESS = { headerBytes: 8, address: 1, globalScope: 0 } as const;
-const XFRM = { protocol: 6, getPolicyCounts: 0x25, headerBytes: 4, counts: 1 } as const;
+const NETLINK_XFRM = 6;
+const XFRM = { getPolicyCounts: 0x25, headerBytes: 4, counts: 1 } as const;
 const NFT_CHAIN = { get: (SUBSYSTEM_NFTABLES << 8) | 4, table: 1, name: 3, hook: 4 };
 
 export interface ListedLink {
@@ -67,7 +68,7 @@ function globalAddresses(): Map<number, string[]> {
 /** Whether the kernel has an inbound or outbound IPsec policy. */
 export function hasIpsecPolicies(): boolean {
   try {
-    const [body] = ask(XFRM.protocol, XFRM.getPolicyCounts, 0, XFRM.headerBytes);
+    const [body] = ask(NETLINK_XFRM, XFRM.getPolicyCounts, 0, XFRM.headerBytes);
     const counts = attribute(body?.subarray(XFRM.headerBytes), XFRM.counts);
     return counts !== undefined && counts.readUInt32LE(0) + counts.readUInt32LE(4) > 0;
   } catch (error) {

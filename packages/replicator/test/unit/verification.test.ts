@@ -66,6 +66,7 @@ describe('verify', () => {
     for (const id of ['fw1', 'fw3']) {
       expect(await verify(cluster, id)).toEqual({
         equal: true,
+        replicatedFlowsSafe: false,
         reference: 'fw1',
         rangesCompared: 0,
         nodes: ['fw1', 'fw2', 'fw3'].map((node) => ({ node, ...same })),
