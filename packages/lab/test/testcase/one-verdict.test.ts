@@ -8,6 +8,9 @@ import { metricOf } from '../support/metric.ts';
 import { waitGreen } from '../support/verdict.ts';
 import { withCluster } from '../support/with-cluster.ts';
 
+/** The lab's own rule has one client, whose ports cannot overlap. */
+const sharedNat = `-t nat -I POSTROUTING -s 192.168.0.0/24 -o eth0 -j SNAT --to ${plan.virtualRight}`;
+
 it('V1 status, doctor and the metric agree that masqueraded sessions are not safe', () =>
   withCluster(
     { rules: { extra: [`-t nat -I POSTROUTING -s ${plan.hostA} -j MASQUERADE`] } },
@@ -34,7 +37,7 @@ it('V1 status, doctor and the metric agree that masqueraded sessions are not saf
   ));
 
 it('V6 a firewall that forwards at its boot, before there is a MASTER, causes no alarm', () =>
-  withCluster({ firewalls: 2 }, async (cluster) => {
+  withCluster({ firewalls: 2, rules: { extra: [sharedNat] } }, async (cluster) => {
     const { hostA } = cluster.topology;
     await cutPower(cluster);
     const sockets = cluster.firewalls.map(({ raftwall }) => raftwall.socket);
