@@ -20,7 +20,7 @@ export function registerCoverageMetrics(registry: Registry, node: Pick<AdminPort
   add(
     {
       name: 'raftwall_coverage_ratio',
-      help: 'Share of the forwarded flows that would survive a failover now; 0 while no standby is ready',
+      help: 'Share of the forwarded flows that are replicated; 0 while no standby can take over',
     },
     (gauge, { share }) => gauge.set(share),
   );

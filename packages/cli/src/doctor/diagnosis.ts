@@ -149,7 +149,10 @@ async function daemonChecks(
 async function explainedStatus(client: AdminClient, pause: Pause): Promise<NodeStatus> {
   for (let waitedMs = 0; ; waitedMs += pollMs) {
     const status = await client.status();
-    const isPending = status.members.length > 1 && hasUnexplainedRisk(status);
+    const isPending =
+      status.members.length > 1 &&
+      status.health?.severity !== 'error' &&
+      hasUnexplainedRisk(status);
     if (!isPending || waitedMs >= alarmWaitMsMax) return status;
     await pause(pollMs);
   }

@@ -23,7 +23,10 @@ export function withHealth(
   const passed = passedChecks(status).filter(
     ({ check }) => !problems.some((it) => checkOf(it) === check),
   );
-  return [...kept, ...passed, ...added.map(findingOf), ...verdictChecks(status)];
+  const causesFirst = added.toSorted(
+    (a, b) => Number(a.consequenceOf !== undefined) - Number(b.consequenceOf !== undefined),
+  );
+  return [...kept, ...passed, ...causesFirst.map(findingOf), ...verdictChecks(status)];
 }
 
 /** Sessions are not protected, and neither a problem, a planned change nor a trial gives the reason. */

@@ -11,7 +11,7 @@ export function coverageText(
   const percent = `${percentText(share)} of flows would survive a failover`;
   const counts = `${replicated} of ${forwarded} forwarded flows are replicated`;
   if (hasStandby && (!isSafe || forwarded === 0)) return counts;
-  return `${percent} (${hasStandby ? '' : 'no standby is ready; '}${counts})`;
+  return `${percent} (${hasStandby ? '' : 'no standby can take over; '}${counts})`;
 }
 
 /** The answer of a trial. @param isSafe the verdict on the replicated flows */

@@ -7,7 +7,8 @@ import type {
   SyncStatus,
   VrrpStatus,
 } from '../operator/views/status.ts';
-import { hasStaleRival } from '../role/contact.ts';
+import { hasStaleMaster, hasStaleRival } from '../role/contact.ts';
+import { TrackAge } from '../role/rank.ts';
 import type { Firewall } from './firewall.ts';
 import type { TrafficGroup } from './group.ts';
 import { trafficReportOf } from './traffic-report.ts';
@@ -57,7 +58,11 @@ export function kernelSideOf(
 }
 
 function seesStaleRival({ groups, context }: Firewall): boolean {
-  return groups.some(({ beacons }) => hasStaleRival(beacons.peers, context.clock.nowMs()));
+  const nowMs = context.clock.nowMs();
+  return groups.some(
+    ({ beacons: { peers } }) =>
+      hasStaleRival(peers, nowMs) || hasStaleMaster(peers, nowMs, -TrackAge.ahead),
+  );
 }
 
 function whyNot(

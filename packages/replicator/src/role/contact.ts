@@ -99,6 +99,18 @@ export function hasStaleRival(peers: ReadonlyMap<string, Peer>, nowMs: number): 
   );
 }
 
+/** The same for a MASTER that has lost the VIPs since. @param leadMs by which its track file was dated ahead */
+export function hasStaleMaster(
+  peers: ReadonlyMap<string, Peer>,
+  nowMs: number,
+  leadMs: number,
+): boolean {
+  return [...peers.values()].some(
+    ({ atMs, isEligible, isMaster }) =>
+      isEligible && isMaster && nowMs - atMs >= 2 * beaconMs && nowMs - atMs < noticedMs + leadMs,
+  );
+}
+
 /** With equal weights this firewall would preempt the other. */
 export function outranksLastActive({ facts, group }: Turn): boolean {
   const [own, other] = [facts.vrrp.priority, facts.peers.get(group.node ?? '')?.priority];

@@ -4,6 +4,7 @@ import { OwnPlans } from '../../src/operator/health/facts/own-plans.ts';
 import { type ReportedProofs, withProofs } from '../../src/operator/health/facts/proof-board.ts';
 import { emptyMemory, healthOf, judge } from '../../src/operator/health/judge/judge.ts';
 import { problem } from '../../src/operator/health/registry/problems.ts';
+import { encodeReport } from '../../src/operator/health/report.ts';
 import { watchedCluster } from '../support/watched-cluster.ts';
 
 it('a firewall that has announced its stop is no standby', async () => {
@@ -107,4 +108,34 @@ it('a synthetic entry that the last daemon has left is no refusal', async () => 
   fw2.node.kernel.refuses = () => errnos.pop() ?? 0;
   await clock.advance(5_000);
   expect([errnos, fw1.log]).toEqual([[], []]);
+});
+
+it('sessions are not safe while the active node exits', async () => {
+  const { fw1, fw2 } = await watchedCluster('follow', ['fw3']);
+  fw1.watch.announce('stop');
+  expect(fw2.health).toMatchObject({ sessionsSafe: false, problems: [] });
+});
+
+it('sessions are not safe while a lost MASTER could take the VIPs back', async () => {
+  const { cluster, clock, fw1, fw2 } = await watchedCluster();
+  fw1.node.connected = false;
+  cluster.elect('fw2');
+  fw2.node.setVrrp('MASTER');
+  await clock.advance(6_000);
+  expect(fw2.health.summary).toContain('VRRP may still give the VIPs to fw1');
+  await clock.advance(5_000);
+  expect(fw2.health.sessionsSafe).toBe(true);
+});
+
+it('a daemon that dies just after its restart is no longer planned', async () => {
+  const { clock, fw1, fw2 } = await watchedCluster();
+  fw2.watch.announce('stop');
+  fw2.node.connected = false;
+  await clock.advance(1_000);
+  fw1.admin.board.onNote(
+    'fw2',
+    encodeReport({ ...fw2.admin.board.reportOf('fw2'), plans: ['start'] }, 0),
+  );
+  await clock.advance(2_000);
+  expect(fw1.health.severity).toBe('error');
 });

@@ -228,9 +228,11 @@ export class StatusBoard {
       connections: peers.flatMap(({ connection }) => connection?.problem ?? []),
       lasting: members.filter((it) => !it.reachable).flatMap(({ id }) => this.#lastingOf(id)),
       differences: this.#sources.comparison?.problems,
-      stopped: members
-        .filter(({ id, reachable }) => !reachable && this.reportOf(id)?.plans?.includes('stop'))
-        .map(({ id }) => id),
+      lastPlans: members
+        .filter((it) => !it.reachable)
+        .flatMap(({ id }) =>
+          (this.reportOf(id)?.plans ?? []).map((kind) => ({ kind, member: id })),
+        ),
       isMoving: status.groups.some(({ name, epoch }) => parts.promotionTimes.isMoving(name, epoch)),
     };
     return { status, evidence, own, masters };

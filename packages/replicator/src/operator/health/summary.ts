@@ -11,6 +11,8 @@ export interface GroupTraffic {
   readonly standbys: readonly string[];
   /** Lost firewalls that VRRP may still choose. */
   readonly rivals?: readonly string[];
+  /** The daemon of the active node is exiting, so it cannot take the traffic back. */
+  readonly isHandingOver?: boolean;
   /** Those of the active node. */
   readonly lossyModes: readonly LossyMode[];
 }

@@ -20,8 +20,8 @@ export interface Evidence {
   readonly lasting?: readonly Problem[];
   /** From the comparison of the members. */
   readonly differences?: readonly Problem[] | undefined;
-  /** The members that have reported their stop and gone, both since the last check. */
-  readonly stopped?: readonly string[];
+  /** From the last reports of the members that have gone since the last check. */
+  readonly lastPlans?: readonly Plan[];
   /** The log has a planned move of the traffic that is not complete. */
   readonly isMoving?: boolean;
 }
@@ -75,8 +75,8 @@ export function factsOf(status: NodeStatus, evidence: Evidence): Facts {
   return { status, traffic, problems, advice, plans: plansOf(status, evidence) };
 }
 
-function plansOf(status: NodeStatus, { reports, stopped = [], isMoving }: Evidence): Plan[] {
-  const plans = stopped.map((member): Plan => ({ kind: 'stop', member }));
+function plansOf(status: NodeStatus, { reports, lastPlans = [], isMoving }: Evidence): Plan[] {
+  const plans = [...lastPlans];
   for (const [member, report] of reports) {
     for (const kind of report.plans ?? []) plans.push({ kind, member });
     if (report.notReady?.reason === 'drained') plans.push({ kind: 'drain', member });

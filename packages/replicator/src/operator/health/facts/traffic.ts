@@ -96,7 +96,16 @@ function groupTraffic(
   const carriers = isDecided ? [active] : masters;
   const standbys = canFailOver(status, reports) ? able.filter((id) => !carriers.includes(id)) : [];
   const lossyModes = reports.get(active ?? '')?.lossyModes ?? [];
-  return { name, active, carriers, standbys, rivals: staleRivals(status, reports), lossyModes };
+  const isHandingOver = isExiting(reports.get(active ?? ''));
+  return {
+    name,
+    active,
+    carriers,
+    standbys,
+    rivals: staleRivals(status, reports),
+    isHandingOver,
+    lossyModes,
+  };
 }
 
 function staleRivals({ members }: NodeStatus, reports: Reports): string[] {

@@ -21,6 +21,8 @@ export function riskOf(
   if (groups.some(({ standbys }) => standbys.length === 0)) {
     return 'Sessions would not survive a failure now.';
   }
+  if (groups.some((it) => it.isHandingOver))
+    return 'A failure during the hand-over may lose sessions.';
   const risks = problems.filter((it) => rowOf(it).risksSessions);
   const found = risks.filter((it) => !rowOf(it).isAwaited && it.code !== 'proof-unsupported');
   if (found.some(({ code }) => code !== 'flows-not-replicated'))

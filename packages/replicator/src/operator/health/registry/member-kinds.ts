@@ -9,13 +9,19 @@ export const memberKinds = {
     cause:
       'This node cannot reach a majority of the voters, or they have no leader yet. The firewalls keep forwarding, but no flow is replicated.',
     remedy:
-      'Start raftwalld on the other members, and check the member link. If a majority is lost permanently, run `systemctl stop raftwalld` on all survivors. Then run `raftwall recover --yes` on one of them, the MASTER if possible, and follow the steps that it prints.',
+      'Start raftwalld on the other members, and check the member link. If the partner in a pair is lost permanently, run `raftwall members remove ID --force`. If the majority of a larger cluster is, run `systemctl stop raftwalld` on all survivors. Then run `raftwall recover --yes` on one of them, the MASTER if possible, and follow the steps that it prints.',
     alert: 'RaftwallNoQuorum',
     follows: [{ codes: ['connection'], scope: 'lost-majority' }],
     risksSessions: true,
     // The message names the lost members, so they must count as silent by then.
     showAfterMs: 1_400,
-    reasons: { election: { showAfterMs: 2_400 } },
+    reasons: {
+      election: {
+        showAfterMs: 2_400,
+        remedy:
+          'Wait a few seconds for the election. If it does not end, check the CPU load, the disks and the packet loss of the member link.',
+      },
+    },
     check: 'daemon.quorum',
   },
   'member-link-down': {
@@ -141,7 +147,7 @@ export const memberKinds = {
     isSelfExplanatory: true,
     cause:
       'While one voter is down, the other stores nothing, and members and tokens cannot change. A reboot then loses the newer sessions, or all after kernel.restoreWithinSeconds.',
-    remedy: `${pairFailover} A witness also lets a lone firewall store its sessions, and decides between two MASTERs.`,
+    remedy: `${pairFailover} A witness also lets a lone firewall store its sessions, and decides between two MASTERs. To add a witness, run \`raftwall join --witness\` with a token on a third machine.`,
     isAdvice: true,
     risksSessions: false,
     check: 'cluster.voters',

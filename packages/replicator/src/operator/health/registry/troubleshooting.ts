@@ -26,7 +26,7 @@ const chapters = {
   error: '## Errors\n\nSessions fail, a failover now could lose some, or a member is lost.',
   warning: '## Warnings\n\nThe cluster works, but needs attention.',
   advice:
-    "## Advice\n\nA working site may have these settings on purpose. Advice does not change the verdict, and has no alert. It is in `health.advice`, `raftwall_advice{code,member}` and that member's log. `doctor` lists it as a warning.",
+    "## Advice\n\nA working site may have these settings on purpose. Advice does not change the verdict, and has no alert. It is in `health.advice`, `raftwall_advice{code,member}` and that member's log. `doctor` lists that of its own machine as a warning.",
   doctor: '## Doctor only\n\nraftwalld runs all other checks continuously.',
 };
 
