@@ -20,6 +20,8 @@ const rereadMs = 10_000;
 export class KeepalivedWatch {
   /** null if the kernel does not show it. */
   isRunning: boolean | null = null;
+  /** At any poll. */
+  hasRun = false;
   /** Why its configuration cannot be read. */
   error: string | null = null;
   /** Of all instances, as last read. The list is replaced only when it changes. */
@@ -66,6 +68,7 @@ export class KeepalivedWatch {
   poll(nowMs: number = performance.now()): void {
     this.isRunning = this.#process.isRunning();
     if (!this.isRunning) return;
+    this.hasRun = true;
     const { configFile, configId } = this.#process;
     const files = configFile === null ? [] : [configFile, ...this.#includes];
     const signature = [configId, ...files.map(signatureOf)].join();

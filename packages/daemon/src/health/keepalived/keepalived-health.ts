@@ -18,6 +18,7 @@ export interface KeepalivedHealthDependencies {
   readonly process: Pick<KeepalivedProcess, 'isHung' | 'configWithout'>;
   readonly watch: {
     readonly isRunning: boolean | null;
+    readonly hasRun: boolean;
     /** Why keepalived.conf cannot be read. */
     readonly error: string | null;
     ruleOf(trackFile: string): PriorityRule | null;
@@ -48,7 +49,9 @@ export function keepalivedProblems(
   if (isRunning === null) return unwritable;
   if (!isRunning) {
     return [
-      problem('keepalived-stopped', node, `keepalived is not running on ${node}.`),
+      problem('keepalived-stopped', node, `keepalived is not running on ${node}.`, {
+        reason: watch.hasRun ? 'exited' : undefined,
+      }),
       ...unwritable,
     ];
   }

@@ -147,7 +147,7 @@ export const memberKinds = {
     isSelfExplanatory: true,
     cause:
       'While one voter is down, the other stores nothing, and members and tokens cannot change. A reboot then loses the newer sessions, or all after kernel.restoreWithinSeconds.',
-    remedy: `${pairFailover} A witness also lets a lone firewall store its sessions, and decides between two MASTERs. To add a witness, run \`raftwall join --witness\` with a token on a third machine.`,
+    remedy: `${pairFailover} A witness also lets a lone firewall store its sessions, and decides between two MASTERs.`,
     isAdvice: true,
     risksSessions: false,
     check: 'cluster.voters',

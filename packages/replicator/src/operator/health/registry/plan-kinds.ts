@@ -28,6 +28,7 @@ interface PlanRow {
 /** With the wait of its alarm, a fault still shows within 10 seconds. */
 export const briefMs = 6_500;
 
+const noReason = '';
 const lostMember = ['member-unreachable', 'member-one-way'];
 const lostLinks = [
   'member-link-down',
@@ -127,8 +128,10 @@ export const planKinds: Readonly<Record<PlanKind, PlanRow>> = {
       { codes: unready, reasons: ['shared-state'], of: 'same-member' },
       { codes: lostMember, of: 'unseen-member', isBrief: true },
       { codes: ['no-quorum', 'member-one-way', ...lostLinks], of: 'any', isBrief: true },
+      // A keepalived that has been running has the reason `exited`.
+      { codes: keepalivedNotUp, reasons: [noReason], of: 'same-member', isBrief: true },
       {
-        codes: [...keepalivedNotUp, ...keepalivedNotSetUp, 'router-unreachable'],
+        codes: [...keepalivedNotSetUp, 'router-unreachable'],
         of: 'same-member',
         isBrief: true,
       },
