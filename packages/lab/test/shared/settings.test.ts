@@ -118,7 +118,7 @@ step(
     const [fw1, fw2, fw3] = cluster.firewalls;
     await send(fw1, 'replication: { default: none }\ncapture: { filter: { protocols: udp } }');
     await fw3.stopDaemon();
-    await statusOf(fw1).toMatchObject({ members: [{}, {}, { reachable: false }] });
+    await statusOf(fw1).toMatchObject({ members: [{}, {}, { reachable: false }, {}] });
     expect(await send(fw1, 'replication: { default: sync }\ncapture: { filter: {} }')).toContain(
       'fw3 is unreachable and was not checked',
     );
