@@ -17,7 +17,7 @@ export interface Finding {
   readonly found: string;
   /** What that means for flows; empty when it is right. */
   readonly meaning: string;
-  /** How to mend it; empty when it is right. */
+  /** How to fix it; empty if the check has passed. */
   readonly remedy: string;
 }
 
