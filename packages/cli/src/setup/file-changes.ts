@@ -1,11 +1,16 @@
-import { existsSync, readFileSync, realpathSync, statSync } from 'node:fs';
+import { existsSync, readFileSync, statSync } from 'node:fs';
 import { chmod, chown, mkdir, rm, writeFile } from 'node:fs/promises';
-import { basename, dirname, join } from 'node:path';
-import { redactedLines } from '@raftwall/daemon/keepalived-conf';
+import { dirname } from 'node:path';
+import {
+  backupOf,
+  delayMarks,
+  disabledMark,
+  redactedLines,
+  withoutMarks,
+} from '@raftwall/daemon/keepalived-conf';
 import { type FileRights, replaceFile } from '@raftwall/daemon/setup';
 import { FILE_HEADERS_ONLY, formatPatch, structuredPatch } from 'diff';
 import { CommandError } from '../errors.ts';
-import { disabledMark } from './source-editor.ts';
 import type { Undo } from './undo.ts';
 
 /** A file that the operator is shown before it is written. */
@@ -41,13 +46,6 @@ export function keepalivedChanges(
   });
 }
 
-/** The name of a file's first backup. */
-export function backupOf(path: string, mainFile: string, suffix = 'before-raftwall'): string {
-  const isBeside = dirname(path) === realpathSync(dirname(mainFile));
-  const dot = isBeside && path !== realpathSync(mainFile) ? '.' : '';
-  return join(dirname(mainFile), `${dot}${basename(path)}.${suffix}`);
-}
-
 /** A unified diff, without secrets and without control characters for the terminal. Only keepalived's files have secrets, and backups. */
 export function diffOf({ path, before, after, backup }: FileChange): string {
   const texts = [before?.toString() ?? '', after.toString()] as const;
@@ -71,12 +69,12 @@ const ownLine =
   /^\s*(?:# Added by raftwall: .*|script "\S+ -c '(?:true <\S+ )?find \S+(?: !| -newermt \S+)+ \| grep -q \.'")\s*$/;
 
 function shownLines(text: string): readonly string[] {
-  const redacted = redactedLines(text.replaceAll(disabledMark, ''));
+  const redacted = redactedLines(withoutMarks(text));
   return text.split('\n').map((line, i) => {
     if (ownLine.test(line)) return line;
-    return line.includes(disabledMark)
-      ? redacted[i]!.replace(/^\s*/, `$&${disabledMark}`)
-      : redacted[i]!;
+    if (!line.includes(disabledMark)) return redacted[i]!;
+    const suffix = Object.values(delayMarks).find((it) => line.includes(it)) ?? '';
+    return redacted[i]!.replace(/^\s*/, `$&${disabledMark}`) + suffix;
   });
 }
 

@@ -1,19 +1,21 @@
-import { existsSync, readFileSync, realpathSync } from 'node:fs';
+import { readFileSync, realpathSync } from 'node:fs';
 import type { DaemonConfig, VrrpOptions } from '@raftwall/daemon/config';
 import {
   all,
   descendants,
+  firstBackupsOf,
   KeepalivedConfError,
   type KeepalivedSource,
   readKeepalivedSource,
   type Statement,
   scriptsReading,
+  withoutMarks,
 } from '@raftwall/daemon/keepalived-conf';
 import { CommandError } from '../errors.ts';
-import { backupOf, type FileChange, keepalivedChanges } from './file-changes.ts';
+import { type FileChange, keepalivedChanges } from './file-changes.ts';
 import { addedHeading } from './keepalived-edits.ts';
 import type { Machine } from './machine.ts';
-import { disabledMark, SourceEditor } from './source-editor.ts';
+import { SourceEditor } from './source-editor.ts';
 import { usesKeepalived } from './startup.ts';
 
 /** The statements that the setup adds or changes, by their block. */
@@ -91,10 +93,8 @@ export function withoutRaftwall(
       .map((it) => realpathSync.native(it))
       .flatMap((path) => {
         const present = readFileSync(path);
-        const text = (edited.get(path) ?? present)
-          .toString('latin1')
-          .replace(heading, '')
-          .replaceAll(disabledMark, '');
+        const marked = (edited.get(path) ?? present).toString('latin1');
+        const text = withoutMarks(marked.replace(heading, ''));
         const isUntouched = edits?.after.get(path)?.equals(present);
         const content = isUntouched ? edits!.before.get(path)! : Buffer.from(text, 'latin1');
         return content.equals(present) ? [] : [[path, content] as const];
@@ -125,13 +125,8 @@ function ownStatements(
 
 /** null for a generated file, and for one that was edited by hand. */
 function originalOf({ file, files, configId }: KeepalivedSource): readonly Statement[] | null {
-  const backups = files
-    .map((it) => realpathSync.native(it))
-    .flatMap((path) => {
-      const backup = backupOf(path, file);
-      return existsSync(backup) ? [[path, readFileSync(backup)] as const] : [];
-    });
-  return backups.length === 0 ? null : readKeepalivedSource(file, configId, new Map(backups)).top;
+  const backups = firstBackupsOf(file, files);
+  return backups.size === 0 ? null : readKeepalivedSource(file, configId, backups).top;
 }
 
 /** Gives the block its old values. @returns the statements that the setup has added */

@@ -2,6 +2,7 @@ import { readFileSync, realpathSync } from 'node:fs';
 import {
   all,
   descendants,
+  disabledMark,
   KeepalivedConfError,
   type Statement,
 } from '@raftwall/daemon/keepalived-conf';
@@ -26,7 +27,6 @@ interface Source {
   readonly edits: Edit[];
 }
 
-export const disabledMark = '# disabled by raftwall: ';
 const byteOrderMark = '\xef\xbb\xbf';
 /** A comment, a brace, or a statement. Quoted text and `${NAME}` are part of a statement. */
 const pieceForm = /[#!].*|[{}]|(?:"[^"\n]*"|\$\{[^}\n]*\}|[^{}#!\r\n])+/g;
@@ -79,12 +79,24 @@ export class SourceEditor {
     else this.replace(present, text);
   }
 
-  /** Turns a statement into a comment, or deletes it if it shares its line. */
-  disable(statement: Statement): void {
-    const { source, piece } = this.#find(statement);
-    const isAlone = source.pieces.filter(({ line }) => line === piece.line).length === 1;
-    if (isAlone) this.#edit(source, piece.start, piece.start, disabledMark);
-    else this.replace(statement, '');
+  /** Turns a statement into a comment, on a line of its own. @param suffix Follows the statement. */
+  disable(statement: Statement, suffix = ''): void {
+    const { source, piece, index } = this.#find(statement);
+    const lineBreak = `${newlineOf(source)}${indentAt(source, piece)}`;
+    const isOnLine = (at: number): boolean => source.pieces[at]?.line === piece.line;
+    const before = isOnLine(index - 1) ? lineBreak : '';
+    // A conditional also applies to the rest of its line.
+    const after = isOnLine(index + 1) ? lineBreak + prefixForm.exec(piece.text)![0] : '';
+    const [start, end] = [piece.start, piece.start + piece.text.length];
+    if (source.edits.some((it) => it.start === start && it.end === end)) return;
+    source.edits.push({ start, end, text: before + disabledMark + piece.text + suffix + after });
+  }
+
+  removeLine({ file, line }: Pick<Statement, 'file' | 'line'>): void {
+    const source = this.#source(file);
+    const lines = source.text.split(/(?<=\n)/);
+    const start = lines.slice(0, line - 1).join('').length;
+    this.#edit(source, start, start + lines[line - 1]!.length, '');
   }
 
   /** Deletes a statement with its block, and the lines that it has alone. */
@@ -115,7 +127,7 @@ export class SourceEditor {
 
   /** A file that is included twice gets the same edit twice. */
   #edit(source: Source, start: number, end: number, plain: string): void {
-    const lines = source.text.includes('\r\n') ? plain.replaceAll('\n', '\r\n') : plain;
+    const lines = plain.replaceAll('\n', newlineOf(source));
     const text = Buffer.from(lines).toString('latin1');
     if (source.edits.some((it) => it.start === start && it.text === text)) return;
     source.edits.push({ start, end, text });
@@ -169,6 +181,10 @@ function edited({ text, edits }: Source): string {
     position = Math.max(position, edit.end);
   }
   return result + text.slice(position);
+}
+
+function newlineOf({ text }: Source): string {
+  return text.includes('\r\n') ? '\r\n' : '\n';
 }
 
 function indentAt({ text }: Source, { start }: Piece): string {

@@ -12,6 +12,7 @@ import {
   type Weighted,
 } from '@raftwall/daemon/keepalived-conf';
 import { keepalivedWord, livenessScript } from '@raftwall/daemon/setup';
+import { handOverDelay } from './delay-edits.ts';
 import { hasWeights, type Placement } from './priorities.ts';
 import { block, type SourceEditor } from './source-editor.ts';
 import type { UnitReading } from './unit-reading.ts';
@@ -201,7 +202,8 @@ export class UnitEdits {
     // conntrackd's example has `state SLAVE`, which keepalived's test rejects.
     const states = all(head.body, 'state').filter(({ words }) => words[0] !== 'BACKUP');
     for (const it of states) this.#editor.replace(it, 'state BACKUP');
-    for (const it of all(head.body, 'nopreempt', 'preempt_delay')) this.#editor.disable(it);
+    for (const it of all(head.body, 'nopreempt')) this.#editor.disable(it);
+    this.notes.push(...handOverDelay(instance, head, this.#editor));
     const notifies = instance.notifiesPriority ?? reading.unit.syncGroup?.notifiesPriority;
     if (notifies === false && hasWeights(reading.standing)) {
       this.#editor.set(head, 'notify_priority_changes true');

@@ -10,6 +10,8 @@ import type {
 /** VRRP decides who carries the traffic (rule A5). */
 export class VrrpActivity implements Activity {
   advertIntervalMs: number | null = null;
+  /** The site's `preempt_delay`. It is 0 until keepalived has run, because its process names the file. */
+  failbackDelayMs = 0;
   priority: VrrpPriority | null = null;
   readonly #follower: VrrpFollower;
 

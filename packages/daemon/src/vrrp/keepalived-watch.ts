@@ -3,7 +3,6 @@ import { isDeepStrictEqual } from 'node:util';
 import type { KeepalivedProcess } from '@raftwall/keepalived';
 import type { VirtualAddress } from '@raftwall/keepalived/internal';
 import {
-  descendants,
   type KeepalivedConf,
   KeepalivedConfError,
   livenessScriptOf,
@@ -82,14 +81,14 @@ export class KeepalivedWatch {
 
   #read(file: string, configId: string | undefined): void {
     try {
-      const { conf, top } = readKeepalivedSource(file, configId);
+      const { conf, files } = readKeepalivedSource(file, configId);
       if (!isDeepStrictEqual(conf, this.#conf)) {
         this.#conf = conf;
         this.#scripts = new Map(this.#trackFiles.map((it) => [it, livenessScriptOf(conf, it)]));
       }
       const vips = conf.instances.flatMap(({ addresses }) => addresses);
       if (JSON.stringify(vips) !== JSON.stringify(this.vips)) this.vips = vips;
-      this.#includes = [...new Set(descendants(top).map((it) => it.file))];
+      this.#includes = [...new Set(files)];
       this.#rules = new Map(this.#trackFiles.map((it) => [it, priorityRuleOf(conf, it)]));
     } catch (error) {
       if (!(error instanceof KeepalivedConfError)) throw error;

@@ -162,6 +162,7 @@ function joinGroup(
       performance.now(),
     );
     activity.advertIntervalMs = rule?.advertIntervalMs ?? advertIntervalMs;
+    activity.failbackDelayMs = rule?.failbackDelayMs ?? activity.failbackDelayMs;
     activity.priority = meter.priority;
     observer.poll();
   };

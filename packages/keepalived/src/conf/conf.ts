@@ -1,9 +1,11 @@
 import { hostname } from 'node:os';
 import { expand } from './expansion.ts';
-import type { Drafts } from './files.ts';
+import { withFailbackDelays } from './failback-delay.ts';
+import type { Drafts, Line } from './files.ts';
 import { instanceOf, type VrrpInstance } from './instance.ts';
 import { type Remark, Remarks } from './remarks.ts';
 import { all, type Statement, statementsOf } from './statements.ts';
+import { additionsIn, type TakeoverAdditions } from './takeover.ts';
 import { type Tracker, type TrackFile, Tracking, type VrrpScript } from './tracking.ts';
 import { Values } from './values.ts';
 
@@ -37,6 +39,8 @@ export interface KeepalivedConf {
   readonly hasScriptSecurity?: boolean;
   /** `vrrp_rt_priority` */
   readonly isRealtime?: boolean;
+  /** Without those of a program that reads a notify FIFO. `takeoverAdditionsOf` has all. */
+  readonly additions?: TakeoverAdditions;
   readonly remarks: readonly Remark[];
 }
 
@@ -70,8 +74,30 @@ export function readKeepalivedSource(
   drafts: Drafts = new Map(),
 ): KeepalivedSource {
   const remarks = new Remarks();
+  const present = parse(file, configId, drafts, remarks);
+  const instances = withFailbackDelays(
+    present,
+    {
+      rewritten: (rewrite) => parse(file, configId, drafts, new Remarks(), rewrite),
+      withContents: (contents) => parse(file, configId, contents, new Remarks()),
+    },
+    new Values(remarks),
+  );
+  const { written: _, ...source } = present;
+  const additions = additionsIn(source.top);
+  return { ...source, conf: { ...source.conf, instances, additions, remarks: remarks.list() } };
+}
+
+/** The configuration as keepalived sees it. */
+function parse(
+  file: string,
+  configId: string | undefined,
+  drafts: Drafts,
+  remarks: Remarks,
+  rewrite?: (line: string) => string,
+): KeepalivedSource & { readonly written: readonly Line[] } {
   const id = configId ?? hostname().replace(/\..*/, '');
-  const { lines, files, conditionals } = expand(file, id, remarks, drafts);
+  const { lines, written, files, conditionals } = expand(file, id, remarks, drafts, rewrite);
   const [firstConditional] = conditionals.values();
   if (configId === undefined && firstConditional !== undefined && !conditionals.has(id)) {
     const problem = `no @ conditional names this host, ${id}`;
@@ -85,7 +111,16 @@ export function readKeepalivedSource(
   const hasUnsyncedIpvs = all(top, 'virtual_server').length > 0 && !syncsIpvs(top, globals);
   const conf = { fifos, ...definitions, hasUnsyncedIpvs, remarks: remarks.list() };
   const conditionalIds = [...conditionals.keys()];
-  return { file, files, configId, conf, top, conditionalIds, isNamed: conditionals.has(id) };
+  return {
+    file,
+    files,
+    written,
+    configId,
+    conf,
+    top,
+    conditionalIds,
+    isNamed: conditionals.has(id),
+  };
 }
 
 function syncsIpvs(top: readonly Statement[], globals: readonly Statement[]): boolean {
@@ -191,6 +226,15 @@ function withoutSharedMembers(groups: Iterable<SyncGroup>, values: Values): read
     });
     return { ...group, members };
   });
+}
+
+/** The routes and ip rules that this firewall gets when it becomes MASTER. */
+export function takeoverAdditionsOf(conf: KeepalivedConf): TakeoverAdditions {
+  const { additions = additionsIn([]), fifos, trackFiles } = conf;
+  // Where raftwalld has its track file and liveness script, one FIFO is its own. In a trial it has none of the three.
+  const isLive = trackFiles.some(({ file }) => scriptsReading(conf, file).length > 0);
+  const hasForeignFifo = fifos.length > (isLive ? 1 : 0);
+  return hasForeignFifo ? { ...additions, isOpenEnded: true } : additions;
 }
 
 /** The scripts that have `file` as an argument, or as a word of a shell command. */

@@ -8,6 +8,8 @@ import { firstStatement, trimBlanks, withoutComment } from './words.ts';
 export interface Expansion {
   /** One statement or one brace each, without comments. */
   readonly lines: readonly Line[];
+  /** The lines as they are in the files. */
+  readonly written: readonly Line[];
   /** The main file and all that it includes. */
   readonly files: readonly string[];
   /** The ids that `@` conditionals name, each with its first place. */
@@ -16,6 +18,7 @@ export interface Expansion {
 
 /**
  * Resolves includes, conditionals, parameters and loops.
+ * @param rewrite Changes each line before it is read.
  * @throws {KeepalivedConfError}
  */
 export function expand(
@@ -23,8 +26,9 @@ export function expand(
   configId: string,
   remarks: Remarks,
   drafts: Drafts,
+  rewrite: (line: string) => string = (line) => line,
 ): Expansion {
-  const expander = new Expander(configId, remarks, drafts);
+  const expander = new Expander(configId, remarks, drafts, rewrite);
   expander.readFile(file, null);
   return expander;
 }
@@ -36,10 +40,12 @@ const referenceForm = /\$(?:\{([A-Za-z_]\w*)( [ \d]*)?\}|([A-Za-z_]\w*)(?=[ \t,)
 
 class Expander implements Expansion {
   readonly lines: Line[] = [];
+  readonly written: Line[] = [];
   readonly files: string[] = [];
   readonly conditionals = new Map<string, Place>();
   readonly #configId: string;
   readonly #remarks: Remarks;
+  readonly #rewrite: (line: string) => string;
   readonly #budget = new Budget();
   readonly #files: ConfFiles;
   readonly #open: ConfFile[] = [];
@@ -49,7 +55,13 @@ class Expander implements Expansion {
   #continued: string[] | null = null;
   #depth = 0;
 
-  constructor(configId: string, remarks: Remarks, drafts: Drafts) {
+  constructor(
+    configId: string,
+    remarks: Remarks,
+    drafts: Drafts,
+    rewrite: (line: string) => string,
+  ) {
+    this.#rewrite = rewrite;
     this.#configId = configId;
     this.#remarks = remarks;
     this.#files = new ConfFiles(this.#budget, remarks, drafts);
@@ -64,8 +76,9 @@ class Expander implements Expansion {
     this.files.push(path);
     this.#open.push(file);
     for (const line of file.lines) {
+      this.written.push(line);
       // keepalived's VRRP process reads a copy without comments and strips them again, so `\#` starts a comment too.
-      const text = withoutComment(withoutComment(line.text));
+      const text = withoutComment(withoutComment(this.#rewrite(line.text)));
       if (this.#continued !== null) this.#continueDefinition(this.#continued, text);
       else if (text !== '') this.#readLine(text, line);
     }

@@ -8,12 +8,20 @@ export {
   readKeepalivedSource,
   type SyncGroup,
   scriptsReading,
+  takeoverAdditionsOf,
 } from './conf.ts';
 export { OWNER_PRIORITY, type VrrpInstance } from './instance.ts';
 export { isOutdatedScript, livenessScriptOf, opensTrackFile } from './liveness.ts';
 export { isRaftwallCheck, type PriorityRule, priorityRuleOf } from './priority-rule.ts';
 export { redactedLines, redactedText } from './redacted.ts';
 export { KeepalivedConfError, placeText, visible } from './remarks.ts';
+export {
+  backupOf,
+  delayMarks,
+  disabledMark,
+  firstBackupsOf,
+  withoutMarks,
+} from './setup-traces.ts';
 export { all, descendants, type Statement } from './statements.ts';
 export type { Check, Tracker, TrackFile, VrrpScript, Weighted } from './tracking.ts';
 export type { VirtualAddress } from './values.ts';

@@ -1,6 +1,15 @@
+import type { Place } from './remarks.ts';
 import { all, type Statement } from './statements.ts';
 import type { Tracker } from './tracking.ts';
 import type { Values, VirtualAddress } from './values.ts';
+
+/** A `preempt_delay` that the setup has disabled. */
+export interface FailbackDelay {
+  /** How long raftwalld delays a failback. 0 if keepalived ignored the line, or has an active one. */
+  readonly ms: number;
+  /** The disabled lines. Empty if only the backup has the delay. */
+  readonly places: readonly Place[];
+}
 
 /** A `vrrp_instance`, with keepalived's defaults and corrections applied. */
 export interface VrrpInstance extends Tracker {
@@ -14,6 +23,7 @@ export interface VrrpInstance extends Tracker {
   readonly advertIntervalMs: number;
   readonly nopreempt: boolean;
   readonly preemptDelayMs: number;
+  readonly failbackDelay?: FailbackDelay;
   /** `higher_prio_send_advert`, unless keepalived's strict mode forbids it: as MASTER it answers the advert that it yields to. */
   readonly answersHigherPriority: boolean;
   readonly addresses: readonly VirtualAddress[];

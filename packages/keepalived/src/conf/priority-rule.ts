@@ -17,6 +17,8 @@ export interface PriorityRule {
   readonly notifiesPriority: boolean;
   /** The longest. */
   readonly advertIntervalMs: number;
+  /** The longest `preempt_delay` that raftwalld applies in keepalived's place. */
+  readonly failbackDelayMs?: number;
 }
 
 /** Whether a check is raftwall's track file, or a script that reads it. */
@@ -40,6 +42,7 @@ export function priorityRuleOf(conf: KeepalivedConf, trackFile: string): Priorit
     hasWeightedChecks: rules.some(({ hasWeightedChecks }) => hasWeightedChecks),
     notifiesPriority: rules.every(({ notifiesPriority }) => notifiesPriority),
     advertIntervalMs: Math.max(...rules.map(({ advertIntervalMs }) => advertIntervalMs)),
+    failbackDelayMs: Math.max(...rules.map(({ failbackDelayMs = 0 }) => failbackDelayMs)),
   };
 }
 
@@ -66,5 +69,6 @@ function instanceRule(
     hasWeightedChecks: others.some(({ weight }) => weight !== 0),
     notifiesPriority: instance.notifiesPriority ?? group?.notifiesPriority ?? conf.notifiesPriority,
     advertIntervalMs: instance.advertIntervalMs,
+    failbackDelayMs: instance.failbackDelay?.ms ?? 0,
   };
 }

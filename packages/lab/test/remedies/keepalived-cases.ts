@@ -68,12 +68,7 @@ export const keepalivedCases: readonly RemedyCase[] = [
     addTo,
   ),
   edited('preempt', (it) => addTo(it, 'nopreempt', 'VI_0'), /remove (nopreempt) from/, without),
-  edited(
-    'preempt',
-    (it) => addTo(it, 'preempt_delay 5', 'VI_0'),
-    /remove (preempt_delay) from/,
-    without,
-  ),
+  updated('preempt', (it) => addTo(it, 'preempt_delay 5', 'VI_0')),
   edited('state', (it) => set(it, 'state MASTER'), /set (state \w+) in/, set),
   edited(
     'sync-group',

@@ -396,7 +396,7 @@ function instanceChecks(instance: VrrpInstance, { mode }: VrrpOptions): Finding[
         found: `vrrp_instance ${name} has preempt_delay ${preemptDelayMs / 1000}`,
         meaning:
           'a MASTER that is not ready can keep the VIPs that long, and raftwall transfer can time out',
-        remedy: `remove preempt_delay from ${name}: the track file already holds back a firewall until it is ready`,
+        remedy: `${update}. raftwalld then keeps the delay for failbacks, and planned moves do not wait`,
       }),
     );
   }
