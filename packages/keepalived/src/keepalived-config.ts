@@ -67,6 +67,8 @@ const basePriority = 100;
 const strictPriorityMax = 254;
 const usualWeight = 20;
 const signOfLifeSeconds = 3;
+/** A missed announcement is repaired while TCP still retransmits, and 200 VIPs cause only 20 broadcasts a second. */
+const garpRefreshSeconds = 10;
 const routerIdMax = 255;
 /** A longer path does not fit twice into keepalived's line of 1,023 bytes. */
 const repeatedPathBytesMax = 400;
@@ -92,6 +94,7 @@ export function keepalivedConfig(options: KeepalivedConfigOptions): string {
       'vrrp_version 3',
       // Of two that become MASTER at once the loser may be the last to send gratuitous ARP: this has the winner send it again.
       'vrrp_higher_prio_send_advert true',
+      `vrrp_garp_master_refresh ${garpRefreshSeconds}`,
       // Before the FIFO: at a reload keepalived 2.2 would look for its default user there, and drop FIFO and scripts without one.
       'script_user root',
       'enable_script_security',

@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import { type Cluster, type Firewall, plan } from '../../src/index.ts';
 import { withCluster } from '../support/with-cluster.ts';
@@ -13,6 +14,7 @@ const CUT_OFF = `table ip race {
 const LOWER_PRIORITY = 50;
 /** keepalived announces the addresses once more by itself, 5 s after it became MASTER (`garp_master_delay`). */
 const SOON = { timeout: 2000 };
+const LAST_ANNOUNCEMENT_MS = 7_000;
 
 async function hardwareAddress({ namespace }: Firewall): Promise<string> {
   return (await namespace.exec('cat', ['/sys/class/net/eth1/address'])).trim();
@@ -39,3 +41,18 @@ it('hosts turn back to the holder when a second MASTER, which announced the addr
     await expect.poll(() => gatewayOfA(cluster), SOON).toContain(await hardwareAddress(winner));
   });
 });
+
+it('a host that has missed the announcements of a takeover learns the MASTER from a later one', () =>
+  withCluster({ replication: false, firewalls: 2, rules: { ipv6: true } }, async (cluster) => {
+    const { hostA } = cluster.topology;
+    const vips = [plan.virtualLeft, plan.virtualLeft6];
+    await sleep(LAST_ANNOUNCEMENT_MS);
+    // The host sends nothing, so it does not check these entries itself.
+    await hostA.ip(
+      vips.map((it) => `neighbour replace ${it} dev eth0 lladdr 02:00:00:00:00:01 nud stale`),
+    );
+    const entries = () =>
+      Promise.all(vips.map((it) => hostA.exec('ip', ['neighbour', 'show', it])));
+    const right = expect.stringContaining(await hardwareAddress(cluster.holder!));
+    await expect.poll(entries, { timeout: 12_000, interval: 500 }).toEqual([right, right]);
+  }));
