@@ -11,7 +11,7 @@ const routes = [
   ...['default via fd00::2', 'default via inet6 fd00::2', 'default src fd00::1 dev eth0'],
   ...['0.0.0.0/0 gw 10.0.0.2', '::/0 via fd00::2', 'default nexthop via fd00::2 dev eth0'],
   ...['src 10.0.0.1 to 10.1.0.0/24 via 10.0.0.2 dev eth0', 'via 10.0.0.2 metric 5 10.2.0.0/15'],
-  ...['10.4.0.7 dev eth0 no_track', 'blackhole 10.5.0.0/25', 'to unreachable 10.6.0.0/24'],
+  ...['10.4.0.7 dev eth0 no_track', 'blackhole 10.5.0.0/25', 'unreachable 10.6.0.0/24'],
   ...['10.7.0.0/24 10.8.0.0/24 dev eth0', 'FD09:0:0:1ff::1/57 dev eth0', 'fd0a::1.2.3.4 dev eth0'],
   'fd0b::/64 from fd0c::/64 dev eth0',
   '10.9.0.0/24 nexthop via 10.0.0.2 dev eth0 weight 1 nexthop via 10.0.0.3 dev eth0 weight 2',

@@ -27,6 +27,7 @@ it.each([
   ['global_defs', 'vrrp_notify_fifo_script /etc/reader', true],
   ['global_defs', 'lvs_notify_fifo /run/mine', false],
   ['G1_eth0', 'virtual_routes { $NET via 192.0.2.1 }', true],
+  ['G1_eth0', 'virtual_routes { to unreachable 10.6.0.0/24 }', true],
   ['G1_eth0', 'virtual_routes { 10.0.0.0/33 dev eth0 }', true],
   ['G1_eth0', 'virtual_routes { 10.0.0.1/24 dev eth0 }', true],
 ])('%s with %s is open-ended: %s', (block, line, isOpenEnded) => {

@@ -4,17 +4,24 @@ import { canonical } from '../address-set.ts';
 /** The options whose value can look like a destination. */
 const optionForm =
   /(?<= )(?:(?:via|gw)(?: inet6?)?|as(?: to)?|or|src|from|dst|dev|oif|vrf|table|tos|dsfield|protocol|realms) \S+/g;
+/** keepalived drops the line unless the destination follows such a word directly. */
+const leadInForm = /^(?:to|blackhole|unreachable|prohibit|throw)$/;
 const defaultForm = /^(?:default6?|any|all)$/;
 
 /** The destination of a line of `virtual_routes`, as ADDRESS/LENGTH. Null if it has no valid one. */
 export function destinationOf(words: readonly string[]): string | null {
   const rest = ` ${words.join(' ')}`.replace(optionForm, '').split(' ');
-  const destination = rest.findLast((it) => defaultForm.test(it) || familyOf(it) !== 0);
+  if (rest.some((it, i) => leadInForm.test(it) && !isDestination(rest[i + 1] ?? ''))) return null;
+  const destination = rest.findLast(isDestination);
   if (destination === undefined) return null;
   if (!defaultForm.test(destination)) return networkOf(destination);
   // The family of the instance does not matter.
   const isIPv6 = words.some((it) => it === 'default6' || it === 'inet6' || familyOf(it) === 6);
   return isIPv6 ? '::/0' : '0.0.0.0/0';
+}
+
+function isDestination(word: string): boolean {
+  return defaultForm.test(word) || familyOf(word) !== 0;
 }
 
 function familyOf(prefix: string): number {
