@@ -124,10 +124,10 @@ function addMoves(add: Add, choose: Choose): void {
     );
   add(
     'drill [node]',
-    'move the traffic to a ready member and back, and time both moves; run it on the active node',
+    'move the traffic to a ready member and back, and check that sessions go on; run it on the active node',
   )
     .option('--group <name>', 'the traffic group to move (default: the first)')
-    .option('--stay', 'do not move the traffic back')
+    .option('--stay', 'do not move the traffic back, unless the drill fails')
     .action(
       (
         node: string | undefined,

@@ -1,3 +1,8 @@
 // For raftwall's own packages. It may change in any release.
 export { hasIpsecPolicies, listBaseChains, listLinks } from './host/inventory.ts';
+export { ForwardingLookup } from './routing/forwarding-lookup.ts';
+export type { KernelRoute } from './routing/kernel-route.ts';
+export { NeighborSocket } from './routing/neighbor-socket.ts';
+export { readRoutingTables } from './routing/routing-tables.ts';
+export { countedElements } from './sets/element-counters.ts';
 export { freeBind } from './socket/free-bind.ts';

@@ -11,13 +11,40 @@ const RequestSchema = Type.Object(
   {
     target: NameSchema('The member that takes over. Default: any ready member.'),
     group: NameSchema('The traffic group to move. Default: the first.'),
-    stay: Type.Optional(Type.Boolean({ description: 'Do not move the traffic back.' })),
+    stay: Type.Optional(
+      Type.Boolean({ description: 'Do not move the traffic back, unless the drill fails.' }),
+    ),
   },
   { additionalProperties: false },
 );
 
 const Milliseconds = (description: string) =>
   Type.Union([Type.Number(), Type.Null()], { description });
+
+const Result = (description: string) =>
+  Type.Union([Type.Literal('passed'), Type.Literal('failed'), Type.Literal('untested')], {
+    description,
+  });
+
+const TrafficSchema = Type.Object(
+  {
+    result: Result('It is `passed` only if every interface has passed.'),
+    message: Type.String({ description: 'The reason, and after a failure the next step.' }),
+    interfaces: Type.Array(
+      Type.Object({
+        name: Type.String({ description: 'The name on the original node.' }),
+        family: Type.Union([Type.Literal('ipv4'), Type.Literal('ipv6')]),
+        sessions: Type.Integer({ description: 'Live sessions that were watched.' }),
+        continued: Type.Integer({
+          description: 'Those that went on through the target in both directions.',
+        }),
+        result: Result('`untested` if its sessions showed neither success nor a fault here.'),
+      }),
+      { description: 'Each interface that had live sessions, once for each address family.' },
+    ),
+  },
+  { description: 'Whether live sessions went on through the target. Absent before release 0.5.0.' },
+);
 
 const ReportSchema = schemaOf<DrillReport>()(
   Type.Object(
@@ -43,6 +70,7 @@ const ReportSchema = schemaOf<DrillReport>()(
       remark: Type.Union([Type.String(), Type.Null()], {
         description: 'Describes a failure or a missing measurement.',
       }),
+      traffic: Type.Optional(TrafficSchema),
     },
     { $id: 'DrillReport' },
   ),
@@ -55,7 +83,7 @@ export function addDrillRoutes(app: App, { node }: RouteContext): void {
     {
       config: { role: 'operator' },
       schema: {
-        summary: 'Move the traffic to a ready member and back, and time both moves',
+        summary: 'Move the traffic to a ready member and back, and check that sessions go on',
         body: RequestSchema,
         response: { 200: ReportSchema },
       },

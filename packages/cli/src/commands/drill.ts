@@ -4,17 +4,25 @@ import { EXIT } from '../exit-codes.ts';
 import { jsonText, table } from '../output/table.ts';
 import { warnOfDifferences } from './differences.ts';
 
-/** `drill [NODE]`: 0 when the traffic went where it was wanted, and back unless it was to stay. */
+/** `drill [NODE]`: 1 if sessions did not go on through the target, or the traffic is not where it should be. */
 export function drill(request: DrillRequest): Run {
   return async ({ client, terminal, json }) => {
     await warnOfDifferences({ client, terminal });
     const report = await client.drill(request);
     await terminal.out(json ? jsonText(report) : drillText(report));
+    if (report.traffic?.result === 'failed') return EXIT.refused;
     return report.returned === request.returns ? EXIT.done : EXIT.refused;
   };
 }
 
-function drillText({ group, virtualAddress, moves, returned, remark }: DrillReport): string {
+function drillText({
+  group,
+  virtualAddress,
+  moves,
+  returned,
+  remark,
+  traffic,
+}: DrillReport): string {
   const heading = ['MOVE', 'DETECTION', 'TAKEOVER', 'FIRST PACKET', 'INTERRUPTION'];
   const where = virtualAddress === null ? '' : `, synthetic flow to ${virtualAddress}`;
   const end = returned
@@ -25,7 +33,16 @@ function drillText({ group, virtualAddress, moves, returned, remark }: DrillRepo
     table(heading, moves.map(rowOf)),
     ...(remark === null ? [] : [`note: ${remark}\n`]),
     `${end}\n`,
+    traffic === undefined ? '' : trafficText(traffic),
   ].join('');
+}
+
+function trafficText({ result, message, interfaces }: NonNullable<DrillReport['traffic']>): string {
+  const heading = ['INTERFACE', 'FAMILY', 'SESSIONS', 'CONTINUED', 'RESULT'];
+  const rows = interfaces.map((it) =>
+    [it.name, it.family, it.sessions, it.continued, it.result].map(String),
+  );
+  return `\n${rows.length === 0 ? '' : table(heading, rows)}${result}: ${message}\n`;
 }
 
 function rowOf(move: DrillMove): string[] {

@@ -342,6 +342,22 @@ the traffic is back on the original node
     });
     const json = await raftwall('drill', 'fw2', '--json');
     expect(JSON.parse(json.stdout)).toEqual(node.drilled);
+    const before = node.drilled;
+    for (const [result, code] of [
+      ['passed', 0],
+      ['untested', 0],
+      ['failed', 1],
+    ] as const) {
+      const interfaces = [
+        { name: 'eth0', family: 'ipv4', sessions: 9, continued: 2, result } as const,
+      ];
+      node.drilled = { ...before, traffic: { result, message: 'The reason.', interfaces } };
+      expect(await raftwall('drill')).toMatchObject({
+        code,
+        stdout: expect.stringMatching(`eth0 +ipv4 +9 +2 +${result}\n${result}: The reason.\n$`),
+      });
+    }
+    node.drilled = before;
     const remark = 'default was not moved back: fw1 is not ready';
     node.drilled = { ...node.drilled, returned: false, remark, moves: [node.drilled.moves[0]!] };
     expect(await raftwall('drill')).toMatchObject({

@@ -1,6 +1,9 @@
 import { deleteTable } from '@raftwall/netlink';
 import {
+  AF_INET,
+  AF_INET6,
   CONNTRACKD_TABLE,
+  DRILL_TABLE,
   NFPROTO_INET,
   OWN_TABLE,
   STEERING_FAMILIES,
@@ -13,6 +16,7 @@ import type { Logger } from '../runtime/logger.ts';
 export async function removeStaleTables(logger: Logger, steers: boolean): Promise<void> {
   const tables = [
     ...[OWN_TABLE, CONNTRACKD_TABLE].map((name) => ({ name, family: NFPROTO_INET })),
+    ...[AF_INET, AF_INET6].map((family) => ({ name: DRILL_TABLE, family })),
     ...(steers ? [] : STEERING_FAMILIES).map((family) => ({ name: STEERING_TABLE, family })),
   ];
   for (const { name, family } of tables) {

@@ -3,6 +3,7 @@ import type { DumpFilter } from '@raftwall/netlink';
 import {
   CommandSocket,
   type ConntrackCursor,
+  type ConntrackEntry,
   ConntrackSysctls,
   Dumper,
   forwardedPackets,
@@ -110,6 +111,14 @@ export class HostKernel {
       delivery.abandon();
       throw error;
     }
+  }
+
+  /** A dump whose entries have their ids. The cell is reused. */
+  async scan(visit: (entry: ConntrackEntry) => void): Promise<void> {
+    const take = (cursor: ConntrackCursor): void => {
+      while (cursor.next()) visit(cursor.entry);
+    };
+    await this.#inTurn(() => this.#dumper.dump({}, take));
   }
 
   /** One dump at a time; whoever comes meanwhile waits. */

@@ -19,6 +19,7 @@ import { HostHealth } from '../health/host/host-health.ts';
 import { RefusedPeers } from '../health/members/refused-peers.ts';
 import type { Host } from '../host/host.ts';
 import { BugReport } from '../operator/bug-report.ts';
+import { TrafficJudge } from '../operator/drill/traffic-judge.ts';
 import { Trial } from '../operator/trial.ts';
 import { UdpProbe, udpProbeDefaults } from '../operator/udp-probe.ts';
 import { adminApiOptions, adminOptions } from '../part-options.ts';
@@ -151,10 +152,14 @@ export class OperatorParts {
     });
     this.comparison = comparison;
     stops.push(() => comparison.stop());
+    const kernel = this.#host?.kernel;
+    const judge = kernel && new TrafficJudge({ config, documents, kernel, logger, member });
+    stops.push(async () => judge?.stop());
     const admin = new Admin(adminOptions(config()), member, probe, () => share.turn('scans'), {
       comparison,
       sharedState: () => ({ ...shared.status, ...joinGate.status }),
       verifySets: (members) => shared.sets.verify(members),
+      watchTraffic: judge && ((target, group) => judge.watch(target, group)),
       keepDrained: (isDrained) => keepDrained(config(), isDrained),
       contactOf: (peer) => tcp.contactOf(peer),
       linksOf: (peer) => tcp.linksOf(peer),

@@ -1,27 +1,9 @@
 import { expect, it } from 'vitest';
-import { type Cluster, plan, type VrrpMode } from '../../src/index.ts';
+import { plan, type VrrpMode } from '../../src/index.ts';
+import { expectDrill } from '../support/drill.ts';
 import { Sessions } from '../support/sessions.ts';
 import { tablesAgree } from '../support/tables.ts';
 import { withCluster } from '../support/with-cluster.ts';
-
-interface Drilled {
-  readonly virtualAddress: string;
-  readonly returned: boolean;
-  readonly remark: string | null;
-  readonly moves: readonly {
-    readonly from: string;
-    readonly to: string;
-    readonly detectionMs: number | null;
-    readonly takeoverMs: number | null;
-    readonly firstPacketMs: number | null;
-    readonly interruptionMs: number | null;
-  }[];
-}
-
-async function drill(cluster: Cluster): Promise<Drilled> {
-  const holder = await cluster.waitActive();
-  return JSON.parse(await holder.raftwall.command(['drill', '--json'])) as Drilled;
-}
 
 it.each<VrrpMode>(['follow', 'lead', 'strict'])(
   '%s: raftwall drill moves the traffic there and back, measures both, and no session notices',
@@ -31,7 +13,7 @@ it.each<VrrpMode>(['follow', 'lead', 'strict'])(
       await tablesAgree(cluster);
       const before = await cluster.waitActive();
       await sessions.mark();
-      const report = await drill(cluster);
+      const report = await expectDrill(before, 'passed');
       const [there, back] = report.moves;
       process.stdout.write(`drill in ${mode}: ${JSON.stringify(report.moves)}\n`);
       expect(report).toMatchObject({ virtualAddress: plan.virtualLeft, returned: true });

@@ -1,5 +1,11 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { NFPROTO_BRIDGE, NFPROTO_INET, OWN_TABLE, STEERING_TABLE } from '../constants.ts';
+import {
+  DRILL_TABLE,
+  NFPROTO_BRIDGE,
+  NFPROTO_INET,
+  OWN_TABLE,
+  STEERING_TABLE,
+} from '../constants.ts';
 import { LegacyIptables, NAT_TARGETS } from './legacy-iptables.ts';
 import { attribute, attributes, NftablesReader, textAttribute } from './nftables-reader.ts';
 
@@ -108,5 +114,9 @@ export class TrackingRules {
 
 function isOwn(family: number, tableOrRule: Buffer): boolean {
   const name = textAttribute(tableOrRule, NFTA_TABLE);
-  return name === STEERING_TABLE || (family === NFPROTO_INET && name === OWN_TABLE);
+  return (
+    name === STEERING_TABLE ||
+    name === DRILL_TABLE ||
+    (family === NFPROTO_INET && name === OWN_TABLE)
+  );
 }

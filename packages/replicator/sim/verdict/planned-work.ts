@@ -7,7 +7,7 @@ import { isHealthy } from './readings.ts';
 
 const stepMsMax = 30_000;
 
-/** How often each is drawn. Few sites can lose a member. A drill reads the status every 2 ms, which makes it costly. */
+/** How often each is drawn. Few sites can lose a member. */
 const changeWeights = {
   transfer: 5,
   drill: 1,

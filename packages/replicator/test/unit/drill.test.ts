@@ -1,7 +1,7 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { CommandKind } from '../../src/log/command.ts';
 import { Admin } from '../../src/operator/admin/admin.ts';
-import type { FlowProbe } from '../../src/operator/admin/drill.ts';
+import type { FlowProbe, TrafficWatch } from '../../src/operator/admin/drill.ts';
 import type { DrillReport, DrillRequest } from '../../src/operator/views/admin-port.ts';
 import { activeCluster, FakeCluster } from '../support/fake-cluster.ts';
 import { settle } from '../support/manual-clock.ts';
@@ -37,6 +37,7 @@ class FakeProbe implements FlowProbe {
 async function drilled(
   wanted: Partial<DrillRequest>,
   change: (cluster: FakeCluster, probe: FakeProbe) => void = () => undefined,
+  traffic?: TrafficWatch,
 ) {
   const cluster = await new FakeCluster(['fw1', 'fw2', 'fw3'], [], groups).start();
   cluster.node('fw1').setVrrp('MASTER');
@@ -46,7 +47,10 @@ async function drilled(
     { vrrpMode: 'follow', transferTimeoutMs: 5_000 },
     cluster.node('fw1').replicator,
     probe,
+    undefined,
+    traffic && { watchTraffic: async () => traffic, problems: () => [], contactOf: () => null },
   );
+  const status = vi.spyOn(admin, 'status');
   change(cluster, probe);
   const outcome: { report?: DrillReport; error?: unknown } = {};
   admin.drill({ ...request, ...wanted }).then(
@@ -67,7 +71,7 @@ async function drilled(
     await cluster.clock.advance(stepMs);
     await settle();
   }
-  return { cluster, probe, ...outcome };
+  return { cluster, probe, status, ...outcome };
 }
 
 describe('a failover drill', () => {
@@ -124,6 +128,44 @@ describe('a failover drill', () => {
     },
   );
 
+  it('does not poll the status', async () => {
+    const { status } = await drilled({});
+    expect(status.mock.calls.length).toBeLessThan(4);
+  });
+
+  it('reports both moves if the target is active only between two polls', async () => {
+    const { report } = await drilled({}, (cluster) => {
+      const preempt = (): void => {
+        if (cluster.node('fw1').state.group('default').node !== 'fw2')
+          return void cluster.clock.setTimer(1, preempt);
+        cluster.node('fw2').setVrrp('BACKUP');
+        cluster.node('fw1').setVrrp('MASTER');
+      };
+      preempt();
+    });
+    expect(report).toMatchObject({ returned: true, moves: [{ to: 'fw2' }, { to: 'fw1' }] });
+  });
+
+  it.each([
+    ['failed', 'fw1'],
+    ['untested', 'fw2'],
+  ] as const)(
+    'that is to stay returns for silent sessions, and ends as %s on %s',
+    async (result, active) => {
+      const traffic = { result, message: '', interfaces: [] };
+      const watch = {
+        follow: async () => true,
+        conclude: vi.fn(async () => traffic),
+        close: vi.fn(),
+      };
+      const { cluster, report } = await drilled({ returns: false }, undefined, watch);
+      expect(report).toMatchObject({ returned: active === 'fw1', traffic });
+      expect(cluster.node('fw1').state.group('default').node).toBe(active);
+      expect(watch.conclude).toHaveBeenCalledWith(true);
+      expect(watch.close).toHaveBeenCalledOnce();
+    },
+  );
+
   it('stays where it went if that is wanted, and goes to whom it is told', async () => {
     const { cluster, report } = await drilled({ target: 'fw3', returns: false });
     expect(report).toMatchObject({ returned: false, moves: [{ from: 'fw1', to: 'fw3' }] });
@@ -144,6 +186,7 @@ describe('a failover drill', () => {
   it('reports where the traffic is if it cannot be moved back', async () => {
     const { report } = await drilled({}, (cluster) => {
       // Leadership does not go to who is to get the traffic back.
+      void cluster.node('fw1').replicator.parts.consensus.transferLeadership('fw3');
       cluster.unfit.add('fw1');
     });
     expect(report).toMatchObject({
@@ -154,11 +197,12 @@ describe('a failover drill', () => {
   });
 
   it('moves leadership again where one attempt was given up', async () => {
-    const { report } = await drilled({}, (cluster) => {
+    const { cluster, report } = await drilled({ returns: false }, (cluster) => {
       cluster.unfit.add('fw2');
       cluster.clock.setTimer(1_500, () => void cluster.unfit.clear());
     });
-    expect(report).toMatchObject({ returned: true, moves: [{ to: 'fw2' }, { to: 'fw1' }] });
+    expect(report).toMatchObject({ returned: false, moves: [{ to: 'fw2' }] });
+    expect(cluster.node('fw1').replicator.parts.consensus.status().leader).toBe('fw2');
   });
 
   it.each([

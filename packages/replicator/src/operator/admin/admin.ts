@@ -26,7 +26,7 @@ import { viewExpectation } from '../views/expectation-view.ts';
 import type { Failover } from '../views/health.ts';
 import type { NodeStatus } from '../views/status.ts';
 import type { AdministeredNode } from './administered-node.ts';
-import { Drill, type FlowProbe, noProbe } from './drill.ts';
+import { Drill, type DrillDependencies, type FlowProbe, noProbe } from './drill.ts';
 import { Explainer } from './explainer.ts';
 import { FlowListing } from './flow-listing.ts';
 import { MemberChanges } from './member-changes.ts';
@@ -38,7 +38,7 @@ import { Switchover, type SwitchoverOptions } from './switchover.ts';
 
 export type AdminOptions = SwitchoverOptions;
 
-interface AdminSources extends HealthSources {
+interface AdminSources extends HealthSources, Pick<DrillDependencies, 'watchTraffic'> {
   /** Stores whether the node is to start drained. */
   keepDrained?(isDrained: boolean): Promise<void>;
   verifySets?(members: readonly string[]): Promise<readonly SetVerification[]>;
@@ -79,23 +79,12 @@ export class Admin implements AdminPort {
     this.#switchover = new Switchover(options, node);
     this.#removalDrain = new RemovalDrain(node);
     this.#memberChanges = new MemberChanges(options, node, sources);
-    this.#drill = new Drill(
-      {
-        node: node.options.node,
-        get groups() {
-          return node.options.groups;
-        },
-      },
-      {
-        clock: node.dependencies.clock,
-        probe,
-        status: () => this.status(),
-        // It measures the move, so that it waits itself for a target that is not ready.
-        requireLasting: (target, group) =>
-          this.#switchover.requireLasting(target, group, this.status()),
-        transfer: (target, group) => throughLog(this.#switchover.run(target, group, 0)),
-      },
-    );
+    this.#drill = new Drill(node, {
+      probe,
+      status: () => this.status(),
+      switchover: this.#switchover,
+      watchTraffic: sources?.watchTraffic,
+    });
   }
 
   status(): NodeStatus {

@@ -1,6 +1,6 @@
 import type { FlowFields } from '@raftwall/flow-table';
 import type { JoinProgress } from '../../cluster/join-progress.ts';
-import type { Preparation } from '../../cluster/preparation.ts';
+import type { MovingGroup, Preparation } from '../../cluster/preparation.ts';
 import type { Steering } from '../../cluster/steering/steering.ts';
 import type { EventLog } from '../../log/event-log.ts';
 import type { Questions } from '../../log/questions.ts';
@@ -74,6 +74,7 @@ export interface AdministeredNode extends TableNode {
     readonly consensus: Consensus;
     readonly firewall?: {
       readonly proof: ProofParts;
+      readonly groups?: readonly Pick<MovingGroup, 'name' | 'activity'>[];
       readonly context?: { readonly steering: () => Steering | null };
     } | null;
     readonly verification: Verification;

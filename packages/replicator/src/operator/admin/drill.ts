@@ -1,8 +1,12 @@
 import { RefusalError } from '../../errors.ts';
-import type { Clock } from '../../ports.ts';
+import { activeOf } from '../../role/state.ts';
 import { pause, until } from '../../tasks.ts';
-import type { DrillMove, DrillReport, DrillRequest } from '../views/admin-port.ts';
-import type { GroupStatus, NodeStatus } from '../views/status.ts';
+import type { DrillMove, DrillReport, DrillRequest, DrillTraffic } from '../views/admin-port.ts';
+import type { NodeStatus } from '../views/status.ts';
+import type { AdministeredNode } from './administered-node.ts';
+import { MoveWatch } from './move-watch.ts';
+import { throughLog } from './quorum.ts';
+import { type Switchover, unknownGroup } from './switchover.ts';
 
 /** Sends the packets of a synthetic flow to a virtual address, and hears the answers. */
 export interface FlowProbe {
@@ -16,23 +20,34 @@ export interface FlowProbe {
 /** Where there is nothing to send with. */
 export const noProbe: FlowProbe = { start: () => null };
 
-export interface DrillOptions {
-  readonly node: string;
-  /** In their order; at least one. */
-  readonly groups: readonly {
-    readonly name: string;
-    readonly virtualAddresses: readonly string[];
-  }[];
+/** `over`: the move has failed, or the target has lost the traffic again. */
+export type MoveState = 'pending' | 'moved' | 'over';
+
+/** Follows the live sessions through one drill. No method rejects. */
+export interface TrafficWatch {
+  /** Call it as the move begins. Resolves when the traffic may return; with true if it must. */
+  follow(state: () => MoveState): Promise<boolean>;
+  conclude(hasReturned: boolean): Promise<DrillTraffic>;
+  close(): Promise<void>;
 }
 
 export interface DrillDependencies {
-  readonly clock: Clock;
   readonly probe: FlowProbe;
   readonly status: () => NodeStatus;
-  /** Rejects with a `RefusalError`. */
-  readonly transfer: (target: string, group: string) => Promise<void>;
-  /** @throws {RefusalError} If the VIPs would not stay on the target. */
-  readonly requireLasting: (target: string, group: string) => void;
+  readonly switchover: Switchover;
+  /** Absent where no kernel counts packets. */
+  readonly watchTraffic?: ((target: string, group: string) => Promise<TrafficWatch>) | undefined;
+}
+
+interface Plan {
+  readonly group: string;
+  /** Where the probe goes. */
+  readonly address: string | null;
+  readonly target: string;
+  readonly returns: boolean;
+  readonly traffic: TrafficWatch | undefined;
+  /** Sessions suffer on the target, so nothing waits for the probe any longer. */
+  mustReturn: boolean;
 }
 
 const lookMs = 2;
@@ -44,59 +59,114 @@ const lastPacketMs = 3_000;
 const returnMs = 30_000;
 const retryMs = 200;
 
-/**
- * A failover drill (ADR 6): a planned takeover by a ready member and back, in which the times that matter are measured here, on the
- * node that carries the traffic before and after it. Nothing is broken, and no member is asked that could not carry the traffic.
- */
+/** A planned move to a ready member and back (ADR 6). It runs on the active node, and is judged by the forwarded traffic. */
 export class Drill {
-  readonly #options: DrillOptions;
+  readonly #node: AdministeredNode;
   readonly #dependencies: DrillDependencies;
   #isRunning = false;
 
-  constructor(options: DrillOptions, dependencies: DrillDependencies) {
-    this.#options = options;
+  constructor(node: AdministeredNode, dependencies: DrillDependencies) {
+    this.#node = node;
     this.#dependencies = dependencies;
   }
 
   /** @throws {RefusalError} If it cannot begin, or the first move failed. */
-  async run(request: DrillRequest): Promise<DrillReport> {
-    const { node, groups } = this.#options;
-    const name = request.group ?? groups[0]!.name;
-    const group = groups.find((one) => one.name === name);
-    if (group === undefined) throw unknownGroup(name, groups);
+  async run({ returns, ...request }: DrillRequest): Promise<DrillReport> {
+    const { groups } = this.#node.options;
+    const { status, switchover, watchTraffic } = this.#dependencies;
+    const group = request.group ?? groups[0]!.name;
+    const addresses = groups.find(({ name }) => name === group)?.virtualAddresses;
+    if (addresses === undefined) throw unknownGroup(group, groups);
     if (this.#isRunning) throw new RefusalError('busy', 'a drill is already running');
     const target = request.target ?? this.#anyReady();
-    this.#requireActive(name, target);
-    if (!request.returns) this.#dependencies.requireLasting(target, name);
+    this.#requireActive(group, target);
+    if (!returns) switchover.requireLasting(target, group, status());
     this.#isRunning = true;
+    let traffic: TrafficWatch | undefined;
     try {
-      const address = group.virtualAddresses[0] ?? null;
-      const there = await this.#move(name, address, node, target);
-      const stays = { group: name, virtualAddress: address, moves: [there] };
-      if (!request.returns) return { ...stays, returned: false, remark: remarkOn(there) };
-      return await this.#return(stays, node);
+      await switchover.requireTarget(target);
+      traffic = await watchTraffic?.(target, group);
+      // The choice of sessions has taken some seconds.
+      this.#requireActive(group, target);
+      const address = addresses[0] ?? null;
+      return await this.#perform({ group, address, target, returns, traffic, mustReturn: false });
     } finally {
+      await traffic?.close();
       this.#isRunning = false;
     }
   }
 
-  async #return(
-    stays: Pick<DrillReport, 'group' | 'virtualAddress' | 'moves'>,
-    node: string,
-  ): Promise<DrillReport> {
-    const { group, virtualAddress: address, moves } = stays;
+  async #perform(plan: Plan): Promise<DrillReport> {
+    const { group, target } = plan;
+    const there = await this.#visit(plan);
+    const moves = [there];
+    const remarks = [plan.mustReturn ? null : remarkOn(there)];
+    if (plan.returns || plan.mustReturn) {
+      try {
+        const back = await this.#return(plan);
+        moves.push(back);
+        remarks.push(untimedRemark(back));
+      } catch (error) {
+        if (!(error instanceof RefusalError)) throw error;
+        remarks.unshift(`${group} was not moved back: ${error.message}`);
+      }
+    }
+    const hasReturned = moves.length > 1;
+    const traffic = await plan.traffic?.conclude(hasReturned);
+    const stays = !plan.returns && traffic?.result !== 'failed';
+    // Leadership follows now. So does the traffic, if it had returned for sessions that turned out to be idle.
+    if (stays) await this.#whenReady(() => this.#transfer(target, group));
+    return {
+      group,
+      virtualAddress: plan.address,
+      moves: stays ? [there] : moves,
+      returned: hasReturned && !stays,
+      remark: remarks.filter(Boolean).join('; ') || null,
+      ...(traffic && { traffic }),
+    };
+  }
+
+  /** Moves the traffic to the target, and keeps it there until it is judged. */
+  async #visit(plan: Plan): Promise<DrillMove> {
+    const { group, target, traffic } = plan;
+    const { switchover, status } = this.#dependencies;
+    let isPending = true;
+    const state = (): MoveState => {
+      if (this.#activeOf(group) === target) return 'moved';
+      return isPending ? 'pending' : 'over';
+    };
+    const judged = traffic?.follow(state).then((mustReturn) => {
+      plan.mustReturn = mustReturn;
+    });
+    const holds = plan.returns && switchover.mayBePreempted(target, group, status());
+    let release: (() => Promise<void>) | undefined;
     try {
-      const back = await this.#whenReady(() => this.#move(group, address, moves[0]!.to, node));
-      const remark = [remarkOn(moves[0]!), untimedRemark(back)].filter(Boolean).join('; ') || null;
-      return { ...stays, moves: [...moves, back], returned: true, remark };
-    } catch (error) {
-      if (!(error instanceof RefusalError)) throw error;
-      return { ...stays, returned: false, remark: `${group} was not moved back: ${error.message}` };
+      return await this.#timed(plan, this.#node.options.node, target, async () => {
+        await throughLog(switchover.moveTraffic(target, group));
+        isPending = false;
+        if (holds) release = switchover.hold(target, group);
+      });
+    } finally {
+      isPending = false;
+      await judged;
+      await release?.();
     }
   }
 
+  #return(plan: Plan): Promise<DrillMove> {
+    const { node } = this.#node.options;
+    return this.#whenReady(() =>
+      this.#timed(plan, plan.target, node, () => this.#transfer(node, plan.group)),
+    );
+  }
+
+  /** It does not wait for a target that is not ready, because that time is no part of the move. */
+  #transfer(to: string, group: string): Promise<void> {
+    return throughLog(this.#dependencies.switchover.run(to, group, 0));
+  }
+
   async #whenReady<T>(move: () => Promise<T>): Promise<T> {
-    const { clock } = this.#dependencies;
+    const { clock } = this.#node.dependencies;
     for (const deadlineMs = clock.nowMs() + returnMs; ; await pause(clock, retryMs)) {
       try {
         return await move();
@@ -107,21 +177,29 @@ export class Drill {
     }
   }
 
-  async #move(group: string, address: string | null, from: string, to: string): Promise<DrillMove> {
-    const { clock, probe, transfer } = this.#dependencies;
-    const watch = new MoveWatch(to === this.#options.node);
+  async #timed(
+    plan: Plan,
+    from: string,
+    to: string,
+    move: () => Promise<void>,
+  ): Promise<DrillMove> {
+    const { group, address } = plan;
+    const { clock } = this.#node.dependencies;
+    const { probe } = this.#dependencies;
+    const watch = new MoveWatch(to === this.#node.options.node);
     const stop =
       address === null
         ? null
         : probe.start(address, (isOwn) => watch.onAnswer(clock.nowMs(), isOwn));
+    const skipsProbe = (): boolean => stop === null || plan.mustReturn;
     let looking = { look: (): void => undefined, stop: (): void => undefined };
     try {
-      await this.#until(() => stop === null || watch.isAnswered, firstAnswerMs);
+      await this.#until(() => skipsProbe() || watch.isAnswered, firstAnswerMs);
       // A firewall with a higher priority takes the VIPs back without being asked. Such a move has no start.
       if (!watch.isHeard && !this.#hasMoved(group, to)) watch.begin(clock.nowMs());
       looking = this.#look(group, to, watch);
-      await transfer(to, group);
-      await this.#until(() => stop === null || watch.isHeard, lastPacketMs);
+      await move();
+      await this.#until(() => skipsProbe() || watch.isHeard, lastPacketMs);
       looking.look();
       return { from, to, ...watch.times() };
     } finally {
@@ -132,11 +210,10 @@ export class Drill {
 
   /** Looks again and again whether VRRP and the log say that it has moved. */
   #look(group: string, to: string, watch: MoveWatch): { look: () => void; stop: () => void } {
-    const { clock } = this.#dependencies;
+    const { clock } = this.#node.dependencies;
     let cancel: () => void = () => undefined;
     const look = (): void => {
-      const { active, local } = this.#groupStatus(group) ?? { active: null, local: null };
-      watch.onLook(clock.nowMs(), local?.vrrp?.state === 'MASTER', active === to);
+      watch.onLook(clock.nowMs(), this.#isMaster(group), this.#activeOf(group) === to);
     };
     const again = (): void => {
       look();
@@ -147,20 +224,23 @@ export class Drill {
   }
 
   #hasMoved(group: string, to: string): boolean {
-    const status = this.#groupStatus(group);
     return (
-      status?.active === to ||
-      (to === this.#options.node && status?.local?.vrrp?.state === 'MASTER')
+      this.#activeOf(group) === to || (to === this.#node.options.node && this.#isMaster(group))
     );
   }
 
-  #groupStatus(name: string): GroupStatus | undefined {
-    return this.#dependencies.status().groups.find((group) => group.name === name);
+  #activeOf(group: string): string | null {
+    return activeOf(this.#node.dependencies.state.group(group));
+  }
+
+  #isMaster(group: string): boolean {
+    const local = this.#node.parts.firewall?.groups?.find(({ name }) => name === group);
+    return local?.activity.state === 'MASTER';
   }
 
   #anyReady(): string {
     const { members } = this.#dependencies.status();
-    const { node } = this.#options;
+    const { node } = this.#node.options;
     const found = members.find(({ id, ready, reachable }) => id !== node && ready && reachable);
     if (found !== undefined) return found.id;
     if (members.some(({ trial }) => trial))
@@ -172,30 +252,21 @@ export class Drill {
   }
 
   #requireActive(group: string, target: string): void {
-    const { node } = this.#options;
-    const active = this.#groupStatus(group)?.active ?? null;
+    const { node } = this.#node.options;
+    const active = this.#activeOf(group);
     if (active !== node) {
       const whom = active === null ? 'no node is active' : `run the drill on ${active}`;
       throw new RefusalError(
         'not-active',
-        `${node} does not carry ${this.#options.groups.length > 1 ? group : 'the traffic'}; ${whom}`,
+        `${node} does not carry ${this.#node.options.groups.length > 1 ? group : 'the traffic'}; ${whom}`,
       );
     }
     if (target === node) throw new RefusalError('transfer-failed', `${node} is already active`);
   }
 
   #until(isOver: () => boolean, timeoutMs: number): Promise<boolean> {
-    return until(this.#dependencies.clock, isOver, { timeoutMs, lookMs });
+    return until(this.#node.dependencies.clock, isOver, { timeoutMs, lookMs });
   }
-}
-
-/** @returns what is thrown when nobody knows the group */
-export function unknownGroup(name: string, groups: readonly { readonly name: string }[]): Error {
-  const known = groups.map((group) => group.name).join(', ');
-  return new RefusalError(
-    'unknown-group',
-    `${name} is not a traffic group; the groups are ${known}`,
-  );
 }
 
 function remarkOn({ firstPacketMs }: DrillMove): string | null {
@@ -206,60 +277,4 @@ function remarkOn({ firstPacketMs }: DrillMove): string | null {
 function untimedRemark({ to, takeoverMs }: DrillMove): string | null {
   if (takeoverMs !== null) return null;
   return `${to} took the traffic back by itself, so that move was not timed; VRRP does so for a firewall with a higher priority`;
-}
-
-/** When what happened in one move; by the clock, and told as times since it was asked for. */
-class MoveWatch {
-  /** Back to this node. */
-  readonly #isReturn: boolean;
-  #startMs: number | null = null;
-  #detectedMs: number | null = null;
-  #takenMs: number | null = null;
-  #firstPacketMs: number | null = null;
-  #lastBeforeMs: number | null = null;
-
-  constructor(isReturn: boolean) {
-    this.#isReturn = isReturn;
-  }
-
-  /** Whether the one who has the address answers at all. */
-  get isAnswered(): boolean {
-    return this.#lastBeforeMs !== null;
-  }
-
-  /** Whether its successor has answered. */
-  get isHeard(): boolean {
-    return this.#firstPacketMs !== null;
-  }
-
-  /** The move is asked for now. */
-  begin(nowMs: number): void {
-    this.#startMs = nowMs;
-  }
-
-  onLook(nowMs: number, isMaster: boolean, isTaken: boolean): void {
-    if (isMaster === this.#isReturn) this.#detectedMs ??= nowMs;
-    if (isTaken) this.#takenMs ??= nowMs;
-  }
-
-  /** Who has the address answers. */
-  onAnswer(nowMs: number, isOwn: boolean): void {
-    if (isOwn === this.#isReturn) this.#firstPacketMs ??= nowMs;
-    else if (this.#firstPacketMs === null) this.#lastBeforeMs = nowMs;
-  }
-
-  times(): Omit<DrillMove, 'from' | 'to'> {
-    return {
-      detectionMs: elapsedMs(this.#startMs, this.#detectedMs),
-      takeoverMs: elapsedMs(this.#startMs, this.#takenMs),
-      firstPacketMs: elapsedMs(this.#startMs, this.#firstPacketMs),
-      // Another node's kernel answers seldom (net.ipv4.icmp_ratelimit): only this one's silence is known.
-      interruptionMs: this.#isReturn ? null : elapsedMs(this.#lastBeforeMs, this.#firstPacketMs),
-    };
-  }
-}
-
-/** Rounded to tenths of a millisecond. */
-function elapsedMs(fromMs: number | null, toMs: number | null): number | null {
-  return fromMs === null || toMs === null ? null : Math.round((toMs - fromMs) * 10) / 10;
 }

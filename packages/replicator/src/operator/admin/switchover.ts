@@ -4,11 +4,11 @@ import { CommandKind } from '../../log/command.ts';
 import { proposeRequest } from '../../log/propose-request.ts';
 import type { VrrpMode } from '../../options.ts';
 import { policyOf } from '../../role/modes/policies.ts';
+import { activeOf } from '../../role/state.ts';
 import { pause, until } from '../../tasks.ts';
 import { listText } from '../health/summary.ts';
 import type { NodeStatus } from '../views/status.ts';
 import type { AdministeredNode } from './administered-node.ts';
-import { unknownGroup } from './drill.ts';
 import { requireQuorum } from './quorum.ts';
 
 export interface SwitchoverOptions {
@@ -22,6 +22,8 @@ export interface SwitchoverOptions {
 const readyMsMax = 2_000;
 /** Between two attempts to move leadership. */
 const transferRetryMs = 200;
+/** Members step back for at least 3 s after each handover. */
+const holdRenewalMs = 1_000;
 
 /** A planned move of traffic and leadership to a member that is ready for them. */
 export class Switchover {
@@ -47,6 +49,53 @@ export class Switchover {
     const { options } = this.#node;
     const groups = options.groups.filter(({ name }) => group === null || name === group);
     if (groups.length === 0) throw unknownGroup(group ?? '', options.groups);
+    await this.#inTurn(target, levelMsMax, async () => {
+      await this.#move(groups, target, true);
+      for (const { name } of groups) await this.#requireKept(name, target);
+    });
+  }
+
+  /** For a short stay: leadership moves only if the traffic follows it. Resolves when `target` has activated. */
+  moveTraffic(target: string, group: string): Promise<void> {
+    const { followsLeader } = policyOf(this.#options.vrrpMode);
+    return this.#inTurn(target, 0, () => this.#move([{ name: group }], target, followsLeader));
+  }
+
+  /** Keeps the other members stepped back while `target` is active. @returns how to stop renewing that */
+  hold(target: string, group: string): () => Promise<void> {
+    const { clock } = this.#node.dependencies;
+    let isReleased = false;
+    const renew = async (): Promise<void> => {
+      while (!isReleased && !this.#isRunning && this.#isActive(group, target)) {
+        await this.#handOver(group, target);
+        // A member that has activated just before this handover must not step back for it.
+        const active = this.#activeOf(group);
+        if (active !== null && active !== target) await this.#handOver(group, active);
+        await until(clock, () => isReleased, { timeoutMs: holdRenewalMs });
+      }
+    };
+    const renewing = renew().catch(() => 'without the log, the priorities decide');
+    return async () => {
+      isReleased = true;
+      await renewing;
+    };
+  }
+
+  /** Whether the VIPs stay on `target` only with a `hold`. */
+  mayBePreempted(target: string, group: string, status: NodeStatus): boolean {
+    const { followsLeader } = policyOf(this.#options.vrrpMode);
+    return !followsLeader && this.#rivalsOf(target, group, status).length > 0;
+  }
+
+  /** @throws {RefusalError} If a move to `target` could not begin now. */
+  async requireTarget(target: string): Promise<void> {
+    this.#requireMember(target);
+    this.#requireIdle();
+    await requireQuorum(this.#node, 'this node has no quorum');
+    await this.#requireReady(target, 0);
+  }
+
+  async #inTurn(target: string, levelMsMax: number, move: () => Promise<void>): Promise<void> {
     this.#requireMember(target);
     this.#requireIdle();
     this.#asked += 1;
@@ -54,24 +103,18 @@ export class Switchover {
     this.#isRunning = true;
     try {
       await requireQuorum(this.#node, 'this node has no quorum');
-      await this.#move(groups, target);
+      await move();
     } finally {
       this.#isRunning = false;
     }
   }
 
   /** @throws {RefusalError} If VRRP would take the VIPs from `target` again, as soon as the others have stopped stepping back. */
-  requireLasting(target: string, group: string | null, { members, groups }: NodeStatus): void {
-    const { followsLeader } = policyOf(this.#options.vrrpMode);
-    for (const { name } of groups.filter(({ name }) => (group ?? name) === name)) {
-      const own = members.find(({ id }) => id === target)?.vrrpPriorities?.[name];
-      if (!own?.current) continue;
-      const priority = own.current + (followsLeader ? own.weight : 0);
-      const rivals = members.filter(
-        ({ ready, vrrpPriorities }) => ready && (vrrpPriorities?.[name]?.current ?? 0) > priority,
-      );
+  requireLasting(target: string, group: string | null, status: NodeStatus): void {
+    for (const { name } of status.groups.filter(({ name }) => (group ?? name) === name)) {
+      const rivals = this.#rivalsOf(target, name, status);
       if (rivals.length === 0) continue;
-      const names = listText(rivals.map(({ id }) => id));
+      const names = listText(rivals);
       throw new RefusalError(
         'transfer-failed',
         `the VIPs would not stay on ${target}, because the VRRP priority is higher on ${names}; nothing was moved. Run \`raftwall drain\` on ${names}, or give the firewalls equal priorities`,
@@ -90,6 +133,19 @@ export class Switchover {
       );
       if (target !== undefined) await this.run(target.id, name, 0);
     }
+  }
+
+  /** The ready members with a higher VRRP priority. */
+  #rivalsOf(target: string, group: string, { members }: NodeStatus): readonly string[] {
+    const { followsLeader } = policyOf(this.#options.vrrpMode);
+    const own = members.find(({ id }) => id === target)?.vrrpPriorities?.[group];
+    if (!own?.current) return [];
+    const priority = own.current + (followsLeader ? own.weight : 0);
+    return members
+      .filter(
+        ({ ready, vrrpPriorities }) => ready && (vrrpPriorities?.[group]?.current ?? 0) > priority,
+      )
+      .map(({ id }) => id);
   }
 
   #requireMember(target: string): void {
@@ -135,21 +191,30 @@ export class Switchover {
   }
 
   /** Who has authority moves first: VRRP in `follow`, leadership in the other modes. */
-  async #move(groups: readonly { readonly name: string }[], target: string): Promise<void> {
+  async #move(
+    groups: readonly { readonly name: string }[],
+    target: string,
+    movesLeader: boolean,
+  ): Promise<void> {
     const { followsLeader } = policyOf(this.#options.vrrpMode);
+    const sinceIndex = this.#node.dependencies.state.activations.decided.at(-1)?.index ?? 0;
     for (const { name } of groups) {
       if (!this.#isActive(name, target)) await this.#prepare(name, target);
-      if (!followsLeader) await this.#untilActive(name, target);
+      if (!followsLeader) await this.#untilActivated(name, target, sinceIndex);
     }
-    // Rule A5: with several groups leadership is where the first one is.
-    if (groups[0]?.name === this.#node.options.groups[0]!.name) await this.#moveLeadership(target);
+    // With several groups, leadership is where the first one is.
+    if (movesLeader && groups[0]?.name === this.#node.options.groups[0]!.name)
+      await this.#moveLeadership(target);
     // Without VRRP too: the new leader activates a moment after its election.
-    for (const { name } of groups) await this.#untilActive(name, target);
+    for (const { name } of groups) await this.#untilActivated(name, target, sinceIndex);
+  }
+
+  #activeOf(group: string): string | null {
+    return activeOf(this.#node.dependencies.state.group(group));
   }
 
   #isActive(group: string, node: string): boolean {
-    const { state } = this.#node.dependencies;
-    return state.group(group).node === node && !state.group(group).released;
+    return this.#activeOf(group) === node;
   }
 
   /**
@@ -157,22 +222,42 @@ export class Switchover {
    * nobody waits to see whether the new leadership lasts.
    */
   async #prepare(group: string, target: string): Promise<void> {
-    const { consensus, preparation } = this.#node.parts;
+    const { preparation } = this.#node.parts;
     const prepared = await preparation.run(group, [target]);
     if (!prepared.includes(target)) {
       const message = `the kernel of ${target} did not catch up in time; nothing was moved`;
       throw new RefusalError('not-ready', message);
     }
+    await this.#handOver(group, target);
+  }
+
+  async #handOver(group: string, target: string): Promise<void> {
+    const { consensus } = this.#node.parts;
     const { clock } = this.#node.dependencies;
     await proposeRequest({ kind: CommandKind.handover, group, target }, { consensus, clock });
   }
 
-  #untilActive(group: string, target: string): Promise<void> {
+  /** The log also shows an activation that was over between two polls. */
+  #untilActivated(group: string, target: string, sinceIndex: number): Promise<void> {
+    const { state } = this.#node.dependencies;
+    const hasActivated = (): boolean =>
+      state.activations.decided.some(
+        (it) =>
+          it.index > sinceIndex &&
+          it.group === group &&
+          it.node === target &&
+          it.refusedReason === null,
+      );
     const why =
       this.#options.vrrpMode === null
         ? 'see its log'
         : 'keepalived is not running there, or has nopreempt, so that a weight cannot move the VIPs';
     const failure = `${target} did not become the active node: ${why}`;
+    return this.#until(() => this.#isActive(group, target) || hasActivated(), failure);
+  }
+
+  #requireKept(group: string, target: string): Promise<void> {
+    const failure = `${target} became the active node, but did not keep the traffic; \`raftwall failovers\` shows the cause`;
     return this.#until(() => this.#isActive(group, target), failure);
   }
 
@@ -206,4 +291,12 @@ export class Switchover {
     const isDone = await until(this.#node.dependencies.clock, done, { timeoutMs });
     if (!isDone) throw new RefusalError('transfer-failed', failure);
   }
+}
+
+export function unknownGroup(name: string, groups: readonly { readonly name: string }[]): Error {
+  const known = groups.map((group) => group.name).join(', ');
+  return new RefusalError(
+    'unknown-group',
+    `${name} is not a traffic group; the groups are ${known}`,
+  );
 }

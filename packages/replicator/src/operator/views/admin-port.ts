@@ -180,6 +180,24 @@ export interface DrillMove {
   readonly interruptionMs: number | null;
 }
 
+/** The watched sessions of one interface and address family. */
+export interface DrillInterface {
+  /** On the node that had the traffic before the drill. */
+  readonly name: string;
+  readonly family: 'ipv4' | 'ipv6';
+  readonly sessions: number;
+  /** How many went on through the target in both directions. */
+  readonly continued: number;
+  readonly result: DrillTraffic['result'];
+}
+
+/** Whether the live sessions went on through the target of a drill. */
+export interface DrillTraffic {
+  readonly result: 'passed' | 'failed' | 'untested';
+  readonly message: string;
+  readonly interfaces: readonly DrillInterface[];
+}
+
 /** What a failover drill has shown (ADR 6). */
 export interface DrillReport {
   readonly group: string;
@@ -191,6 +209,8 @@ export interface DrillReport {
   readonly returned: boolean;
   /** One sentence on what went wrong or could not be measured, else null. */
   readonly remark: string | null;
+  /** Absent before release 0.5.0. */
+  readonly traffic?: DrillTraffic;
 }
 
 /** What the admin API needs of a running node. What it refuses it rejects with a `RefusalError`. */

@@ -1,0 +1,127 @@
+import type { PeerDocuments } from '@raftwall/replicator';
+import { Turns } from '@raftwall/replicator/internal';
+import { messageOf } from '../../runtime/failure-text.ts';
+import type { Logger } from '../../runtime/logger.ts';
+import type { SessionCounter } from './session-counter.ts';
+import { noCounts, type SessionCounts } from './session-history.ts';
+import { type EntryScan, idsOf } from './session-sample.ts';
+
+export interface CounterServiceDependencies {
+  readonly documents: Pick<PeerDocuments, 'fetch' | 'serve'>;
+  readonly logger: Pick<Logger, 'warn'>;
+  readonly newCounter: () => Promise<SessionCounter>;
+  readonly scan: EntryScan;
+}
+
+type Request =
+  | { readonly verb: 'watch'; readonly keys: readonly string[] }
+  | { readonly verb: 'read' | 'end' };
+
+interface Answer {
+  /** In the order of the keys. */
+  readonly counts?: readonly SessionCounts[];
+  readonly error?: string;
+}
+
+interface Lease {
+  readonly drill: string;
+  readonly counter: SessionCounter;
+  readonly timer: NodeJS.Timeout;
+  ids: readonly (number | null)[];
+}
+
+const documentPrefix = 'drill ';
+/** The rules are removed if the drill's node is silent for this long. */
+const leaseMs = 60_000;
+/** `watch` reads the whole conntrack table. */
+const answerMs = { watch: 30_000, read: 2_000, end: 1_000 } as const;
+
+/** Lends this firewall's counter to one drill at a time, which may run on another member. */
+export class CounterService {
+  readonly #dependencies: CounterServiceDependencies;
+  readonly #turns = new Turns();
+  #lease: Lease | null = null;
+
+  constructor(dependencies: CounterServiceDependencies) {
+    this.#dependencies = dependencies;
+    dependencies.documents.serve((name) => {
+      if (!name.startsWith(documentPrefix)) return undefined;
+      return this.#answer(name.slice(documentPrefix.length))
+        .catch((error): Answer => ({ error: messageOf(error) }))
+        .then((answer) => JSON.stringify(answer));
+    });
+  }
+
+  /** Asks the service of another member. @throws {Error} With the reason why it does not count. */
+  async ask(member: string, drill: string, request: Request): Promise<readonly SessionCounts[]> {
+    const name = documentPrefix + JSON.stringify({ drill, ...request });
+    const text = await this.#dependencies.documents.fetch(member, name, answerMs[request.verb]);
+    if (text === null) {
+      const older = request.verb === 'watch' ? 'runs a release before 0.5.0, or ' : '';
+      throw new Error(`it ${older}did not answer`);
+    }
+    const { counts = [], error } = JSON.parse(text) as Answer;
+    if (error !== undefined) throw new Error(error);
+    return counts;
+  }
+
+  /** Takes or renews the lease. @throws {Error} If another drill has it. */
+  use<T>(drill: string, work: (lease: Lease) => Promise<T>): Promise<T> {
+    return this.#turns.take(async () => {
+      this.#lease ??= {
+        drill,
+        counter: await this.#dependencies.newCounter(),
+        timer: setTimeout(() => void this.end(drill), leaseMs).unref(),
+        ids: [],
+      };
+      if (this.#lease.drill !== drill) throw new Error('another drill is running there');
+      this.#lease.timer.refresh();
+      return await work(this.#lease);
+    });
+  }
+
+  watch(drill: string, ids: Lease['ids']): Promise<void> {
+    return this.use(drill, (lease) => {
+      lease.ids = ids;
+      return lease.counter.watch(ids.filter((id) => id !== null));
+    });
+  }
+
+  /** @returns the counts in the order of the ids */
+  read(drill: string): Promise<readonly SessionCounts[]> {
+    return this.use(drill, async ({ counter, ids }) => {
+      if (ids.length === 0) throw new Error('its counters were removed');
+      const counts = await counter.read();
+      return ids.map((id) => counts.get(id ?? -1) ?? noCounts());
+    });
+  }
+
+  /** @param drill default: any */
+  end(drill?: string): Promise<void> {
+    return this.#turns.take(async () => {
+      const lease = this.#lease;
+      if (lease === null || (drill ?? lease.drill) !== lease.drill) return;
+      this.#lease = null;
+      clearTimeout(lease.timer);
+      await lease.counter.remove().catch((error) => {
+        this.#dependencies.logger.warn(`Could not remove a drill's counters: ${messageOf(error)}`);
+      });
+    });
+  }
+
+  async #answer(text: string): Promise<Answer> {
+    const request = JSON.parse(text) as Request & { readonly drill: string };
+    switch (request.verb) {
+      case 'watch':
+        await this.watch(request.drill, await idsOf(request.keys, this.#dependencies.scan));
+        return {};
+      case 'read':
+        return { counts: await this.read(request.drill) };
+      case 'end':
+        await this.end(request.drill);
+        return {};
+      default:
+        return { error: 'it does not know the request' };
+    }
+  }
+}

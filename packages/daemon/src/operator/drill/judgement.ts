@@ -1,0 +1,158 @@
+import { opposite, type Side, sides } from './session-history.ts';
+import { type LiveSession, pauseRounds, roundMs, type WatchedSession } from './watched-session.ts';
+
+/** What moves the traffic. With `free`, the routers may use any firewall, whichever node is active. */
+export type Mover = 'vrrp' | 'hook' | 'routes' | 'free';
+
+export interface InterfaceFinding {
+  readonly name: string;
+  /** Empty if the target has not used it. */
+  readonly nameOnTarget: string;
+  readonly family: LiveSession['family'];
+  readonly sessions: number;
+  readonly continued: number;
+  /** `stayed`: its traffic has not left the origin, which is no fault yet. `stalled`: silent on the target, and resumed on the origin. */
+  readonly state: 'continued' | 'quiet' | 'stayed' | (typeof faults)[number];
+}
+
+const faults = ['dropped', 'unanswered', 'stray', 'stalled'] as const;
+
+/** How long sessions may pause after the move, and how long they may go on through the origin. */
+const patience: Readonly<Record<Mover, { pauseMs: number; strayMs: number }>> = {
+  vrrp: { pauseMs: 1_500, strayMs: 2_000 },
+  hook: { pauseMs: 5_000, strayMs: 35_000 },
+  routes: { pauseMs: 5_000, strayMs: 35_000 },
+  free: { pauseMs: 5_000, strayMs: Number.POSITIVE_INFINITY },
+};
+/** The wait for the next packets of sparse sessions. */
+const sparseMs = 6_000;
+/** Fewer sessions may stop together by chance. */
+const coincidenceMax = 3;
+
+/** One side of a session. */
+interface End {
+  readonly session: WatchedSession;
+  readonly side: Side;
+}
+
+export function isFault({ state }: InterfaceFinding): boolean {
+  return faults.some((it) => it === state);
+}
+
+/** Judges each interface by the sessions that use it, as they are in one round. */
+export class Judgement {
+  readonly #mover: Mover;
+  readonly #round: number;
+  readonly #settledRound: number;
+  readonly #interfaces: readonly { finding: InterfaceFinding; silent: readonly End[] }[];
+  readonly #hasRecentStrays: boolean;
+
+  /** @param settledRound when the target was active, and its hook had finished */
+  constructor(
+    sessions: readonly WatchedSession[],
+    mover: Mover,
+    settledRound: number,
+    round: number,
+  ) {
+    this.#mover = mover;
+    this.#round = round;
+    this.#settledRound = settledRound;
+    const interfaces = endsByInterface(sessions);
+    this.#interfaces = interfaces.map((ends) => ({
+      finding: this.#findingOf(ends),
+      silent: this.#silentOf(ends),
+    }));
+    this.#hasRecentStrays = interfaces.flat().some(({ session, side }) => {
+      return session.lastStray(side) > Math.max(settledRound, round - 2 * pauseRounds);
+    });
+  }
+
+  /** Silent sessions count as stalled as soon as most of them have resumed on the origin. */
+  get findings(): readonly InterfaceFinding[] {
+    return this.#interfaces.map(({ finding, silent }) => {
+      const resumed = silent.filter(({ session }) => session.hasResumedAfter(this.#round));
+      const hasStalled = !isFault(finding) && 2 * resumed.length > silent.length;
+      return hasStalled ? { ...finding, state: 'stalled' } : finding;
+    });
+  }
+
+  get hasFailed(): boolean {
+    return this.findings.some(isFault);
+  }
+
+  /** Only a return shows whether the target is the cause. */
+  get hasSilence(): boolean {
+    return this.#interfaces.some(({ silent }) => silent.length > 0);
+  }
+
+  /** A longer stay on the target would show nothing more. */
+  get isComplete(): boolean {
+    const { findings } = this;
+    if (findings.every((it) => it.continued === it.sessions)) return true;
+    if (this.#hasRecentStrays && this.#mover !== 'free') return false;
+    const hasContinued = findings.every(({ state }) => state === 'continued');
+    const waitMs = hasContinued ? 2 * patience[this.#mover].pauseMs : sparseMs;
+    return this.#elapsedMs(this.#round) >= Math.min(waitMs, sparseMs);
+  }
+
+  get #isPauseOver(): boolean {
+    return this.#elapsedMs(this.#round) >= patience[this.#mover].pauseMs;
+  }
+
+  #elapsedMs(round: number): number {
+    return (round - this.#settledRound) * roundMs;
+  }
+
+  #findingOf(ends: readonly End[]): InterfaceFinding {
+    const { session, side } = ends[0]!;
+    const sessions = [...new Set(ends.map((it) => it.session))];
+    const continued = sessions.filter((it) => it.hasContinued).length;
+    return {
+      name: session.live.interfaces[side],
+      nameOnTarget: ends.map((it) => it.session.target.interfaces[it.side]).find(Boolean) ?? '',
+      family: session.live.family,
+      sessions: sessions.length,
+      continued,
+      state: this.#stateOf(ends, continued),
+    };
+  }
+
+  #stateOf(ends: readonly End[], continued: number): InterfaceFinding['state'] {
+    if (this.#isPauseOver) {
+      if (ends.some(({ session, side }) => session.isDropped(side, this.#round))) return 'dropped';
+      const unanswered = ends.filter((it) => this.#isUnanswered(it)).length;
+      if (unanswered > Math.min(continued, coincidenceMax)) return 'unanswered';
+    }
+    const lastStray = Math.max(...ends.map(({ session, side }) => session.lastStray(side)));
+    if (this.#elapsedMs(lastStray) > patience[this.#mover].strayMs) return 'stray';
+    if (continued > 0) return 'continued';
+    return lastStray > this.#settledRound + pauseRounds ? 'stayed' : 'quiet';
+  }
+
+  /** On free paths, the answers may pass a third firewall. Only TCP's acknowledgements show that. */
+  #isUnanswered({ session, side }: End): boolean {
+    const isKnown = this.#mover !== 'free' || session.live.isTcp;
+    return isKnown && session.isUnanswered(side, this.#round);
+  }
+
+  /** Both interfaces of a session fall silent. One whose packets reach the target, while the other's do not, is not the cause. */
+  #silentOf(ends: readonly End[]): readonly End[] {
+    if (!this.#isPauseOver || ends.some(({ session }) => session.hasContinued)) return [];
+    const silent = ends.filter(({ session }) => session.isSilent(this.#round));
+    const isCleared = silent.some(({ session, side }) => session.isOneWay(opposite(side)));
+    const isSuspect = silent.some(({ session, side }) => session.isOneWay(side));
+    return silent.length > coincidenceMax && (isSuspect || !isCleared) ? silent : [];
+  }
+}
+
+function endsByInterface(sessions: readonly WatchedSession[]): End[][] {
+  const interfaces = new Map<string, End[]>();
+  for (const session of sessions) {
+    for (const side of sides) {
+      const key = `${session.live.interfaces[side]} ${session.live.family}`;
+      if (!interfaces.has(key)) interfaces.set(key, []);
+      interfaces.get(key)!.push({ session, side });
+    }
+  }
+  return [...interfaces.keys()].sort().map((key) => interfaces.get(key)!);
+}

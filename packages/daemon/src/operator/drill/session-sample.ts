@@ -1,0 +1,79 @@
+import type { FlowFields } from '@raftwall/flow-table';
+import { type ConntrackEntry, formatAddress } from '@raftwall/netlink';
+import { AF_INET, Protocol } from '@raftwall/netlink/constants';
+import { isEstablishedTcp } from '@raftwall/replicator/internal';
+import type { SessionCounts } from './session-history.ts';
+import type { LiveSession } from './watched-session.ts';
+
+/** Visits each conntrack entry. Only the kernel's own entries have the ids by which nftables counts. */
+export type EntryScan = (visit: (entry: ConntrackEntry) => void) => Promise<void>;
+
+export interface SampledSession extends LiveSession {
+  readonly id: number;
+  /** The same on every firewall. */
+  readonly key: string;
+  /** In the direction that had fewer. */
+  readonly packets: number;
+}
+
+const sessionsMax = 1_024;
+const perPathMax = 32;
+
+/** The busiest open sessions between each two interfaces. */
+export async function chooseSessions(
+  counts: ReadonlyMap<number, SessionCounts>,
+  scan: EntryScan,
+  shouldSurvive: (flow: FlowFields) => boolean,
+): Promise<SampledSession[]> {
+  if (counts.size === 0) return [];
+  const sessions = new Map<number, SampledSession>();
+  await scan((entry) => {
+    const counted = counts.get(entry.id);
+    if (counted === undefined) return;
+    const [original, reply] = counted;
+    const packets = Math.min(original.forwarded, reply.forwarded);
+    const isTcp = entry.protocol === Protocol.tcp;
+    if (packets === 0 || (isTcp && !isEstablishedTcp(entry)) || !shouldSurvive(entry)) return;
+    // One exchange, as of DNS, is no sign that another will follow.
+    if (!isTcp && packets === 1) return;
+    sessions.set(entry.id, {
+      id: entry.id,
+      key: keyOf(entry),
+      family: entry.family === AF_INET ? 'ipv4' : 'ipv6',
+      interfaces: [reply.exit, original.exit],
+      isTcp,
+      packets,
+    });
+  });
+  return fromEachPath([...sessions.values()].sort((a, b) => b.packets - a.packets));
+}
+
+/** @returns this kernel's id for each key; null if it lacks the session */
+export async function idsOf(keys: readonly string[], scan: EntryScan): Promise<(number | null)[]> {
+  const ports = new Set(keys.map((key) => Number.parseInt(key, 10)));
+  const ids = new Map<string, number>();
+  await scan((entry) => {
+    if (ports.has(entry.originalL4)) ids.set(keyOf(entry), entry.id);
+  });
+  return keys.map((key) => ids.get(key) ?? null);
+}
+
+/** Each path gets its first session before any gets a second. */
+function fromEachPath(sessions: readonly SampledSession[]): SampledSession[] {
+  const ranks = Array.from({ length: perPathMax }, (): SampledSession[] => []);
+  const taken = new Map<string, number>();
+  for (const session of sessions) {
+    const path = [session.family, ...session.interfaces].join(' ');
+    const rank = taken.get(path) ?? 0;
+    taken.set(path, rank + 1);
+    ranks[rank]?.push(session);
+  }
+  return ranks.flat().slice(0, sessionsMax);
+}
+
+function keyOf(entry: FlowFields): string {
+  const addresses = [entry.originalSource, entry.originalDestination].map((bytes) =>
+    formatAddress(entry.family, bytes),
+  );
+  return [entry.originalL4, entry.protocol, entry.zone, ...addresses].join(' ');
+}

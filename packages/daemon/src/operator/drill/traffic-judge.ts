@@ -1,0 +1,112 @@
+import { randomUUID } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { FlowFields } from '@raftwall/flow-table';
+import type { PeerDocuments } from '@raftwall/replicator';
+import type { TrafficWatch } from '@raftwall/replicator/internal';
+import type { DaemonConfig } from '../../config/options.ts';
+import type { HostKernel } from '../../kernel/host-kernel.ts';
+import type { Logger } from '../../runtime/logger.ts';
+import type { Member } from '../../wiring/wiring.ts';
+import { CounterService } from './counter-service.ts';
+import type { Mover } from './judgement.ts';
+import { SessionCounter } from './session-counter.ts';
+import { chooseSessions, type EntryScan, type SampledSession } from './session-sample.ts';
+import { countingFailure, SessionWatch } from './session-watch.ts';
+import { untested } from './traffic-report.ts';
+
+export interface TrafficJudgeDependencies {
+  readonly config: () => DaemonConfig;
+  readonly documents: PeerDocuments;
+  readonly kernel: HostKernel;
+  readonly logger: Logger;
+  readonly member: Member;
+}
+
+const sampleMs = 2_200;
+
+/** Chooses the sessions by which a drill is judged, and has both firewalls count their packets. */
+export class TrafficJudge {
+  readonly #dependencies: TrafficJudgeDependencies;
+  readonly #counters: CounterService;
+  readonly #scan: EntryScan = (visit) => this.#dependencies.kernel.scan(visit);
+
+  constructor(dependencies: TrafficJudgeDependencies) {
+    const { documents, kernel, logger } = dependencies;
+    this.#dependencies = dependencies;
+    this.#counters = new CounterService({
+      documents,
+      logger,
+      newCounter: async () => new SessionCounter(await kernel.hooks()),
+      scan: this.#scan,
+    });
+  }
+
+  async watch(target: string, group: string): Promise<TrafficWatch> {
+    const drill = randomUUID();
+    const node = this.#dependencies.config().node.id;
+    let reason = `There was no traffic to judge by: ${node} forwarded no replicated session in both directions. Keep one busy, and repeat the drill.`;
+    try {
+      const sessions = await this.#sample(drill, group);
+      if (sessions.length > 0) return await this.#watch(drill, target, sessions);
+    } catch (error) {
+      reason = countingFailure(node, error);
+    }
+    return {
+      follow: async () => false,
+      conclude: async () => untested(reason),
+      close: () => this.#counters.end(drill),
+    };
+  }
+
+  stop(): Promise<void> {
+    return this.#counters.end();
+  }
+
+  async #sample(drill: string, group: string): Promise<SampledSession[]> {
+    const { dependencies, selectors } = this.#dependencies.member;
+    await this.#counters.use(drill, ({ counter }) => counter.sample());
+    await sleep(sampleMs);
+    const counts = await this.#counters.use(drill, ({ counter }) => counter.read());
+    const shouldSurvive = (flow: FlowFields): boolean =>
+      dependencies.table.find(flow) >= 0 && selectors.isIn(group, flow);
+    return await chooseSessions(counts, this.#scan, shouldSurvive);
+  }
+
+  async #watch(
+    drill: string,
+    target: string,
+    sessions: readonly SampledSession[],
+  ): Promise<TrafficWatch> {
+    const { config, member } = this.#dependencies;
+    const counters = this.#counters;
+    const ids = sessions.map(({ id }) => id);
+    const keys = sessions.map(({ key }) => key);
+    await counters.watch(drill, ids);
+    const started = counters.ask(target, drill, { verb: 'watch', keys });
+    await started.catch(() => 'is thrown by the first reading');
+    const scene = { origin: config().node.id, target, mover: moverOf(config()) };
+    const watch = new SessionWatch(scene, sessions, {
+      read: (firewall) =>
+        firewall === 'origin'
+          ? counters.read(drill)
+          : started.then(() => counters.ask(target, drill, { verb: 'read' })),
+      isHookRunning: () => member.parts.firewall?.hook?.isMoving ?? false,
+      sleep,
+      close: async () => {
+        await Promise.allSettled([
+          counters.end(drill),
+          counters.ask(target, drill, { verb: 'end' }),
+        ]);
+      },
+    });
+    await watch.takeBaseline();
+    return watch;
+  }
+}
+
+function moverOf({ vrrp, failover, routing, steering, replication }: DaemonConfig): Mover {
+  if (steering || replication?.asymmetric) return 'free';
+  if (failover) return 'hook';
+  if (!vrrp) return 'free';
+  return routing ? 'routes' : 'vrrp';
+}

@@ -1,0 +1,149 @@
+import { describe, expect, it } from 'vitest';
+import type { Mover } from '../../src/operator/drill/judgement.ts';
+import { noCounts } from '../../src/operator/drill/session-history.ts';
+import { SessionWatch } from '../../src/operator/drill/session-watch.ts';
+
+/** Where the packets of the client and of the server pass: the origin, the target, dropped by the target, or none. `r`: they only retransmit. */
+type Packets = `${'o' | 't' | 'd' | '-'}${'o' | 't' | 'd' | '-'}${'r' | ''}`;
+
+interface Story {
+  /** By the time since the move. */
+  readonly moved: (ms: number, session: number) => Packets;
+  readonly returned?: Packets;
+  readonly sessions?: number;
+  readonly isTcp?: boolean;
+  readonly mover?: Mover;
+  readonly hookMs?: number;
+  readonly targetAnswersMs?: number;
+  readonly targetKeepsMs?: number;
+}
+
+async function judge(story: Story) {
+  const { sessions = 10, isTcp = true, mover = 'vrrp', returned = 'oo', hookMs = 0 } = story;
+  const { targetAnswersMs = Infinity, targetKeepsMs = Infinity } = story;
+  const each = <T>(make: () => T) => Array.from({ length: sessions }, make);
+  const counts = { origin: each(noCounts), target: each(noCounts) };
+  let nowMs = -1_500;
+  let packetsOf = (at: number) => (nowMs <= 0 ? 'oo' : story.moved(nowMs, at));
+  const send = (at: number, side: number, packets: string) => {
+    if (packets[side] === '-') return;
+    const isOrigin = packets[side] === 'o';
+    const it = counts[isOrigin ? 'origin' : 'target'][at][side];
+    it.arrived += 1;
+    if (packets[side] === 'd') return;
+    it.forwarded += 1;
+    it.exit = [isOrigin ? 'wan' : 'eno1', 'lan'][side];
+    if (isTcp) it.acked = packets.endsWith('r') ? Math.max(1, it.acked) : it.acked + 1;
+  };
+  const watch = new SessionWatch(
+    { origin: 'fw1', target: 'fw2', mover },
+    each(() => ({ family: 'ipv4', isTcp, interfaces: ['lan', 'wan'] }) as const),
+    {
+      read: async (firewall) => {
+        if (firewall === 'target' && nowMs > targetAnswersMs) throw new Error('it did not answer');
+        return counts[firewall];
+      },
+      isHookRunning: () => nowMs < hookMs,
+      sleep: async (ms) => {
+        nowMs += ms;
+        for (const at of counts.origin.keys())
+          for (const side of [0, 1]) send(at, side, packetsOf(at));
+      },
+      close: async () => undefined,
+    },
+  );
+  await watch.takeBaseline();
+  const mustReturn = await watch.follow(() => {
+    if (nowMs < 0) return 'pending';
+    return nowMs > targetKeepsMs ? 'over' : 'moved';
+  });
+  const stayMs = nowMs;
+  packetsOf = () => returned;
+  return { ...(await watch.conclude(true)), mustReturn, stayMs };
+}
+
+describe("a drill's traffic", () => {
+  it.each<[string, Story]>([
+    ['busy TCP sessions', { moved: () => 'tt' }],
+    ['UDP sessions', { moved: () => 'tt', isTcp: false }],
+    ['one session that pauses', { moved: (ms) => (ms < 4_000 ? '--' : 'tt'), sessions: 1 }],
+    ['sessions of which most close', { moved: (_, at) => (at === 0 ? 'tt' : '--') }],
+    ['one server that goes down', { moved: (_, at) => (at === 0 ? 't-r' : 'tt') }],
+    ['a router that follows after a second', { moved: (ms) => (ms < 1_500 ? 'to' : 'tt') }],
+    [
+      'routes that converge slowly',
+      { moved: (ms) => (ms < 30_000 ? 'to' : 'tt'), mover: 'routes' },
+    ],
+    [
+      'a pause while a hook runs',
+      { moved: (ms) => (ms < 9_000 ? 't-r' : 'tt'), mover: 'hook', hookMs: 8_000 },
+    ],
+  ])('passes with %s', async (_, story) => {
+    expect(await judge(story)).toMatchObject({ result: 'passed', mustReturn: false });
+  });
+
+  it.each<[string, Story, RegExp]>([
+    ['a dead port', { moved: () => 't-r', sessions: 1 }, /to wan \(eno1 on fw2\), but received no/],
+    ['a dead port and UDP', { moved: () => '-t', isTcp: false }, /to lan, but received no/],
+    [
+      'a dead port, while the server retransmits to the origin',
+      { moved: () => 'tor' },
+      /to wan .* received no/,
+    ],
+    [
+      'a missing route for one session',
+      { moved: (_, at) => (at === 0 ? 'd-' : 'tt') },
+      /on lan, but did not forward/,
+    ],
+    [
+      'one neighbor that ignores ARP',
+      { moved: (_, at) => (at === 0 ? 'to' : 'tt') },
+      /on wan .* virtual MAC/,
+    ],
+    ['only retransmissions in both directions', { moved: () => 'ttr' }, /stalled on fw2/],
+    ['a target that receives nothing', { moved: () => '--' }, /on lan and wan stalled/],
+    [
+      'a last request without an answer',
+      { moved: (ms) => (ms < 500 ? 't-r' : '--') },
+      /sessions on wan .* stalled/,
+    ],
+  ])('fails and returns at once with %s', async (_, story, message) => {
+    const traffic = await judge(story);
+    expect(traffic).toMatchObject({ result: 'failed', mustReturn: true });
+    expect(traffic.message).toMatch(message);
+    expect(traffic.stayMs).toBeLessThanOrEqual(2_250);
+  });
+
+  it('fails if a hook leaves one network behind', async () => {
+    expect(await judge({ moved: () => 'to', mover: 'hook' })).toMatchObject({
+      result: 'failed',
+      message: expect.stringMatching(/on wan .* the failover hook/),
+    });
+  });
+
+  it.each<[string, Story, RegExp]>([
+    ['all sessions close', { moved: () => '--', returned: '--' }, /no traffic to judge by/],
+    [
+      'one session pauses until the return',
+      { moved: () => '--', sessions: 1 },
+      /no traffic to judge by/,
+    ],
+    ['routers keep their paths', { moved: () => 'oo', mover: 'free' }, /kept sending it to fw1/],
+    [
+      'the target never counts',
+      { moved: () => 'tt', targetAnswersMs: -Infinity },
+      /fw2 could not count/,
+    ],
+    [
+      'the target stops answering',
+      { moved: () => 'tt', targetAnswersMs: 250 },
+      /fw2 could not count/,
+    ],
+    ['the target loses the VIPs', { moved: () => 'oo', targetKeepsMs: 500 }, /left fw2 before/],
+  ])('is untested if %s', async (_, story, message) => {
+    expect(await judge(story)).toMatchObject({
+      result: 'untested',
+      message: expect.stringMatching(message),
+    });
+  });
+});
