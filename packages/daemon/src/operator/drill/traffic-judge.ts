@@ -1,12 +1,11 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { FlowFields } from '@raftwall/flow-table';
-import type { PeerDocuments } from '@raftwall/replicator';
+import type { PeerDocuments, Replicator, Witness } from '@raftwall/replicator';
 import type { TrafficWatch } from '@raftwall/replicator/internal';
 import type { DaemonConfig } from '../../config/options.ts';
 import type { HostKernel } from '../../kernel/host-kernel.ts';
 import type { Logger } from '../../runtime/logger.ts';
-import type { Member } from '../../wiring/wiring.ts';
 import { CounterService } from './counter-service.ts';
 import type { Mover } from './judgement.ts';
 import { SessionCounter } from './session-counter.ts';
@@ -19,7 +18,7 @@ export interface TrafficJudgeDependencies {
   readonly documents: PeerDocuments;
   readonly kernel: HostKernel;
   readonly logger: Logger;
-  readonly member: Member;
+  readonly member: Replicator | Witness;
 }
 
 const sampleMs = 2_200;
