@@ -168,6 +168,7 @@ export function replicatorOptions(
     kernelIncarnation,
     vrrpMode: vrrp?.mode ?? null,
     ...liveOptions(config),
+    pathChecks: cluster.pathChecks ?? 'move',
     restoreWithinSeconds: config.kernel.restoreWithinSeconds,
     applier: {
       ...applierDefaults,

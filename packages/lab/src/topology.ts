@@ -156,13 +156,27 @@ export class Topology {
   }
 
   /** The switch passes no frames of a firewall, whose links keep their carrier. */
-  async setBlocked(index: number, isBlocked: boolean): Promise<void> {
+  async setBlocked(
+    index: number,
+    isBlocked: boolean,
+    links: readonly LinkName[] = BRIDGES,
+  ): Promise<void> {
     await this.#switch.ip(
-      Object.values(FIREWALL_LINKS).map(
+      links.map(
         (bridge) =>
           `link set ${portName(index, bridge)} ${isBlocked ? 'nomaster' : `master ${bridge}`}`,
       ),
     );
+  }
+
+  /** The switch passes no frames between the wires that are isolated. */
+  async isolate(index: number, link: LinkName): Promise<void> {
+    await this.#switch.ip([`link set ${portName(index, link)} type bridge_slave isolated on`]);
+  }
+
+  /** Plugs a firewall's wire into another network, as a port in the wrong VLAN is. */
+  async miswire(index: number, link: LinkName, network: LinkName): Promise<void> {
+    await this.#switch.ip([`link set ${portName(index, link)} master ${network}`]);
   }
 
   /** The switch drops larger packets of this wire without a notice, unless the sender offloads their segmentation. */

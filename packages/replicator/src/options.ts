@@ -351,6 +351,8 @@ export interface ReplicatorOptions extends NodeOptions {
   readonly replication?: ReplicationOptions;
   /** `restoreWithinSecondsDefault` when absent, and 0 for never. A restore needs a `disk`. */
   readonly restoreWithinSeconds?: number;
+  /** `move` when absent. The checks need `openNetwork`. */
+  readonly pathChecks?: 'move' | 'report' | 'off';
   readonly applier: ApplierOptions;
   readonly room: RoomOptions;
   readonly hooks: HooksOptions;

@@ -308,6 +308,8 @@ export interface Activity {
   /** Absent or null if it is not known. */
   readonly advertIntervalMs?: number | null;
   readonly priority?: VrrpPriority | null;
+  /** The site's `preempt_delay`. */
+  readonly failbackDelayMs?: number;
   onChange(listener: () => void): void;
 }
 

@@ -26,6 +26,8 @@ export interface ClusterOptions {
   readonly name: string;
   readonly members: readonly MemberOption[];
   readonly timing: TimingProfile;
+  /** `move` when absent. */
+  readonly pathChecks?: 'move' | 'report' | 'off';
   /** Addresses that move with VRRP: nobody's own (rule K1). Canonical text, each once, empty without `vrrp`. */
   readonly virtualAddresses: readonly string[];
   /** The entries of `virtualAddresses` in the file, with the prefix length and interface that each names. */
@@ -81,6 +83,11 @@ export const clusterFields = {
     'Raft heartbeat interval and election timeout. `default`: 75 ms and 300 to 600 ms. `fast`: 50 and 150 to 300. `slow`: 250 and 1000 to 2000.',
     timingName,
     'default',
+  ),
+  pathChecks: defaulted(
+    'The [checks of interfaces and routes](../operations/path-checks.md). `move`: the traffic avoids a firewall that fails. `report`: problems are only shown. `off`: no probe is sent.',
+    oneOf(['move', 'report', 'off']),
+    'move',
   ),
   virtualAddresses: defaulted(
     'The virtual IPs (VIPs). Required with `vrrp`. Use the same order on all members and add new ones at the end: `raftwall keepalived-config` derives the VRRP router ids from the order.',

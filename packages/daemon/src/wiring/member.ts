@@ -5,6 +5,8 @@ import { readFirewallFacts, readWitnessFacts } from '../health/members/host-fact
 import type { Host } from '../host/host.ts';
 import { programOf } from '../kernel/port-owner.ts';
 import { replicatorOptions, witnessOptions } from '../part-options.ts';
+import { additionsReader } from '../reach/additions.ts';
+import { HostNetwork } from '../reach/host-network.ts';
 import type { SharedState } from '../settings/shared-state.ts';
 import { VERSION } from '../version.ts';
 import type { Storage } from './storage.ts';
@@ -50,6 +52,8 @@ export function makeReplicator(
     joinBar: () => wiring.joinGate.reason,
     onSets: (...applied) => later.shared()?.sets.onApplied(...applied),
     addresses: host.addresses,
+    openNetwork: () =>
+      new HostNetwork(host.addresses.monitor, additionsReader(wiring.config(), host.vrrp)),
     portsOf: (group) => host.vrrp.portsOf(group),
     clock: wiring.clock,
     logger: wiring.logger,

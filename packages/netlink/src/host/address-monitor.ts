@@ -60,6 +60,7 @@ export class AddressMonitor {
   #links = new Map<number, Link>();
   #addresses = new Map<string, InterfaceAddress>();
   #stopped = false;
+  #version = 0;
 
   /** Subscribes and reads the present state before it returns. @throws {NetlinkError} If a system call fails. */
   constructor(options: { namespace?: string }, dependencies: AddressMonitorDependencies) {
@@ -130,6 +131,11 @@ export class AddressMonitor {
     return { hasNeighbors, parent: this.#links.get(parentIndex)?.name ?? null };
   }
 
+  /** It grows whenever `current()` or `links()` may have changed. */
+  get version(): number {
+    return this.#version;
+  }
+
   /** Messages that did not parse. */
   get malformed(): number {
     return this.#walk.malformed;
@@ -142,6 +148,7 @@ export class AddressMonitor {
   }
 
   #apply(message: RouteMessage): void {
+    this.#version += 1;
     if (message.kind === 'link') {
       this.#setLink(message.index, message.removed ? null : message, message.name);
     } else if (message.kind === 'address') {
@@ -178,6 +185,7 @@ export class AddressMonitor {
 
   /** After lost messages: reads everything anew and reports the differences. */
   #refresh(): void {
+    this.#version += 1;
     const { links, addresses } = this.#list();
     for (const key of [...this.#addresses.keys()]) {
       if (!addresses.has(key)) this.#remove(key);

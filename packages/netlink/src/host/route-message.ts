@@ -26,9 +26,11 @@ export const RouteGroup = { link: 1, ipv4Address: 5, ipv6Address: 9 } as const;
 const ARPHRD_ETHER = 1;
 const IFLA_ADDRESS = 1;
 export const IFLA_IFNAME = 3;
+const IFLA_MTU = 4;
 const IFLA_LINK = 5;
 const IFLA_MASTER = 10;
 const IFLA_LINKINFO = 18;
+const IFLA_INFO_KIND = 1;
 const IFLA_INFO_SLAVE_KIND = 4;
 const IFLA_LINK_NETNSID = 37;
 const IFA_ADDRESS = 1;
@@ -67,6 +69,9 @@ export type RouteMessage =
       readonly bridgeIndex?: number | undefined;
       /** null unless it is an Ethernet interface. */
       readonly mac: string | null;
+      readonly mtu?: number | undefined;
+      /** Such as `bridge` or `macvlan`. Hardware has none. */
+      readonly type?: string | undefined;
     }
   | {
       readonly kind: 'address';
@@ -151,6 +156,7 @@ function decodeLink(
   const isParentHere = attribute(view, at + LINK_HEADER_BYTES, end, IFLA_LINK_NETNSID) === null;
   const parent = isParentHere ? attribute(view, at + LINK_HEADER_BYTES, end, IFLA_LINK) : null;
   const mac = attribute(view, at + LINK_HEADER_BYTES, end, IFLA_ADDRESS);
+  const mtu = attribute(view, at + LINK_HEADER_BYTES, end, IFLA_MTU);
   return {
     kind: 'link',
     removed,
@@ -162,18 +168,24 @@ function decodeLink(
     parentIndex:
       parent?.length === 4 ? view.getInt32(parent.byteOffset - view.byteOffset, true) : 0,
     crossesNamespaces: !isParentHere || undefined,
+    mtu: mtu?.length === 4 ? view.getUint32(mtu.byteOffset - view.byteOffset, true) : undefined,
+    type: linkInfo(view, at + LINK_HEADER_BYTES, end, IFLA_INFO_KIND),
     bridgeIndex: bridgeOf(view, at + LINK_HEADER_BYTES, end),
   };
 }
 
 function bridgeOf(view: DataView, at: number, end: number): number | undefined {
   const master = attribute(view, at, end, IFLA_MASTER);
-  const info = attribute(view, at, end, IFLA_LINKINFO);
-  if (master?.length !== 4 || info === null) return undefined;
-  const start = info.byteOffset - view.byteOffset;
-  const kind = attribute(view, start, start + info.length, IFLA_INFO_SLAVE_KIND);
-  const isPort = kind !== null && text(kind) === 'bridge';
+  const isPort = master?.length === 4 && linkInfo(view, at, end, IFLA_INFO_SLAVE_KIND) === 'bridge';
   return isPort ? view.getInt32(master.byteOffset - view.byteOffset, true) : undefined;
+}
+
+function linkInfo(view: DataView, at: number, end: number, wanted: number): string | undefined {
+  const info = attribute(view, at, end, IFLA_LINKINFO);
+  if (info === null) return undefined;
+  const start = info.byteOffset - view.byteOffset;
+  const value = attribute(view, start, start + info.length, wanted);
+  return value === null ? undefined : text(value);
 }
 
 function decodeAddress(

@@ -54,6 +54,26 @@ export const libc = {
     length: number,
     flags: number,
   ) => number,
+  sendto: library.func(
+    'intptr_t sendto(int fd, void *data, size_t length, int flags, void *to, uint toLength)',
+  ) as (
+    fd: number,
+    data: NativeBytes,
+    length: number,
+    flags: number,
+    to: NativeBytes,
+    toLength: number,
+  ) => number,
+  recvfrom: library.func(
+    'intptr_t recvfrom(int fd, void *data, size_t length, int flags, void *from, void *fromLength)',
+  ) as (
+    fd: number,
+    data: NativeBytes,
+    length: number,
+    flags: number,
+    from: NativeBytes,
+    fromLength: NativeBytes,
+  ) => number,
   recvmmsg: library.func(
     'int recvmmsg(int fd, uintptr_t messages, uint count, int flags, uintptr_t timeout)',
   ) as (fd: number, messages: number, count: number, flags: number, timeout: number) => number,
@@ -95,6 +115,17 @@ export function sendInBackground(fd: number, data: NativeBytes, length: number):
     send.async(fd, data, length, 0, (error: unknown, sent: number) => {
       if (error || sent < 0) reject(error ?? new NetlinkError('send', koffi.errno()));
       else resolve();
+    });
+  });
+}
+
+/** The same for `libc.recv`. @returns the length of the datagram @throws {NetlinkError} */
+export function receiveInBackground(fd: number, data: NativeBytes): Promise<number> {
+  return new Promise((resolve, reject) => {
+    const receive = libc.recv as KoffiFunc<typeof libc.recv>;
+    receive.async(fd, data, data.length, 0, (error: unknown, length: number) => {
+      if (error || length < 0) reject(error ?? new NetlinkError('recv', koffi.errno()));
+      else resolve(length);
     });
   });
 }

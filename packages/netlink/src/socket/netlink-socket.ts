@@ -136,10 +136,8 @@ export class NetlinkSocket {
 
   #configure(options: NetlinkSocketOptions): void {
     const { receiveBufferBytes, sendBufferBytes } = options;
-    if (receiveBufferBytes !== undefined)
-      this.#setBuffer('SO_RCVBUF', [SO_RCVBUFFORCE, SO_RCVBUF], receiveBufferBytes);
-    if (sendBufferBytes !== undefined)
-      this.#setBuffer('SO_SNDBUF', [SO_SNDBUFFORCE, SO_SNDBUF], sendBufferBytes);
+    if (receiveBufferBytes !== undefined) setReceiveBuffer(this.fd, receiveBufferBytes);
+    if (sendBufferBytes !== undefined) setSendBuffer(this.fd, sendBufferBytes);
     if (options.receiveTimeoutMs !== undefined) this.#setReceiveTimeout(options.receiveTimeoutMs);
     if (options.capAcknowledge ?? true) {
       this.#setInteger('NETLINK_CAP_ACK', SOL_NETLINK, NETLINK_CAP_ACK, 1);
@@ -147,7 +145,7 @@ export class NetlinkSocket {
     if (options.extendedAcknowledge) {
       this.#setInteger('NETLINK_EXT_ACK', SOL_NETLINK, NETLINK_EXT_ACK, 1);
     }
-    if (options.filter) this.#attachFilter(options.filter);
+    if (options.filter) attachFilter(this.fd, options.filter);
   }
 
   #bind(): number {
@@ -161,28 +159,12 @@ export class NetlinkSocket {
     return view.getUint32(4, true);
   }
 
-  #setBuffer(operation: string, [forced, ordinary]: [number, number], bytes: number): void {
-    const value = integerBytes(bytes);
-    if (libc.setsockopt(this.fd, SOL_SOCKET, forced, value, 4) === 0) return;
-    // Without the capability over the namespace's owner the ordinary limit, net.core.rmem_max or wmem_max, applies.
-    checked(operation, libc.setsockopt(this.fd, SOL_SOCKET, ordinary, value, 4));
-  }
-
   #setReceiveTimeout(milliseconds: number): void {
     const value = nativeBytes(16);
     const view = new DataView(value.buffer);
     view.setBigInt64(0, BigInt(Math.floor(milliseconds / 1000)), true);
     view.setBigInt64(8, BigInt((milliseconds % 1000) * 1000), true);
     checked('SO_RCVTIMEO', libc.setsockopt(this.fd, SOL_SOCKET, SO_RCVTIMEO, value, 16));
-  }
-
-  #attachFilter(filter: Uint8Array): void {
-    const program = nativeBytes(16);
-    const view = new DataView(program.buffer);
-    view.setUint16(0, filter.length / 8, true);
-    view.setBigUint64(8, BigInt(addressOf(filter)), true);
-    const result = libc.setsockopt(this.fd, SOL_SOCKET, SO_ATTACH_FILTER, program, 16);
-    checked(`SO_ATTACH_FILTER of ${filter.length / 8} instructions`, result);
   }
 
   #setInteger(operation: string, level: number, name: number, value: number): void {
@@ -199,4 +181,34 @@ function integerBytes(value: number): Uint8Array<ArrayBuffer> {
   const bytes = nativeBytes(4);
   new DataView(bytes.buffer).setInt32(0, value, true);
   return bytes;
+}
+
+/** Gives any socket a classic BPF program. */
+export function attachFilter(fd: number, filter: Uint8Array): void {
+  const program = nativeBytes(16);
+  const view = new DataView(program.buffer);
+  view.setUint16(0, filter.length / 8, true);
+  view.setBigUint64(8, BigInt(addressOf(filter)), true);
+  const result = libc.setsockopt(fd, SOL_SOCKET, SO_ATTACH_FILTER, program, 16);
+  checked(`SO_ATTACH_FILTER of ${filter.length / 8} instructions`, result);
+}
+
+function setBuffer(
+  fd: number,
+  operation: string,
+  [forced, ordinary]: [number, number],
+  bytes: number,
+): void {
+  const value = integerBytes(bytes);
+  if (libc.setsockopt(fd, SOL_SOCKET, forced, value, 4) === 0) return;
+  // Without the capability over the namespace's owner the ordinary limit, net.core.rmem_max or wmem_max, applies.
+  checked(operation, libc.setsockopt(fd, SOL_SOCKET, ordinary, value, 4));
+}
+
+export function setReceiveBuffer(fd: number, bytes: number): void {
+  setBuffer(fd, 'SO_RCVBUF', [SO_RCVBUFFORCE, SO_RCVBUF], bytes);
+}
+
+export function setSendBuffer(fd: number, bytes: number): void {
+  setBuffer(fd, 'SO_SNDBUF', [SO_SNDBUFFORCE, SO_SNDBUF], bytes);
 }

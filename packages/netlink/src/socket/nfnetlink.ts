@@ -12,11 +12,16 @@ export function writeFamilyHeader(writer: MessageWriter, family: number, resourc
 /** Reads all answers that have arrived; a dump goes on while it is read. Each is valid until the next one is taken. */
 export function* answersOf(socket: NetlinkSocket, page: Buffer = sharedPage): Generator<Buffer> {
   for (let length = socket.receive(page, false); length > 0; length = socket.receive(page, false)) {
-    for (let at = 0; at + MESSAGE_HEADER_BYTES <= length; ) {
-      const bytes = Math.max(MESSAGE_HEADER_BYTES, page.readUInt32LE(at));
-      yield page.subarray(at, at + bytes);
-      at += (bytes + 3) & ~3;
-    }
+    yield* messagesOf(page, length);
+  }
+}
+
+/** The messages in the first `length` bytes. */
+export function* messagesOf(page: Buffer, length: number): Generator<Buffer> {
+  for (let at = 0; at + MESSAGE_HEADER_BYTES <= length; ) {
+    const bytes = Math.max(MESSAGE_HEADER_BYTES, page.readUInt32LE(at));
+    yield page.subarray(at, at + bytes);
+    at += (bytes + 3) & ~3;
   }
 }
 

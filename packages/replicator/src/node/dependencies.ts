@@ -11,6 +11,7 @@ import type {
   ReplyQueue,
   RouteSink,
 } from '../ports.ts';
+import type { Network } from '../reach/network.ts';
 
 /** The connection to VRRP for one traffic group. */
 export interface GroupPorts {
@@ -41,6 +42,8 @@ export interface ReplicatorDependencies extends NodeDependencies {
   readonly wallClockMs?: () => number;
   /** Without it, no flows are restored after a boot. */
   readonly disk?: LocalDisk;
+  /** Called once for each traffic group. Without it, interfaces and routes are not checked. */
+  readonly openNetwork?: () => Network;
   readonly portsOf: (group: string) => GroupPorts;
   readonly addresses: AddressSource;
   readonly errnoName: (errno: number) => string;

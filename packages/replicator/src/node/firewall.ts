@@ -51,6 +51,8 @@ type OwnParts =
   | 'rules'
   | 'sync'
   | 'steering'
+  | 'allVips'
+  | 'floating'
   | 'restorePhase'
   | 'isMasterBeside';
 
@@ -96,6 +98,8 @@ export class Firewall {
       sync: new UnprotectedFlows({ ...shared, kernel }),
       rounds: new Turns(),
       steering: () => this.#steering,
+      allVips: () => this.options.domain.virtualAddresses,
+      floating: () => this.ownAddresses.current.floating,
       restorePhase: () => this.restore?.phase ?? 'none',
       ...{ path, kernel, publish: () => this.link.publish(), needsLog: () => this.link.needsLog },
       commitsRarely: () => this.link.commitsRarely,
@@ -115,7 +119,7 @@ export class Firewall {
     this.groups = groups;
     this.#predecessors = groups.map(() => new Predecessor());
     this.#steering = this.#makeSteering(shared.steeringKernel ?? null);
-    const virtualAddresses = (): readonly string[] => this.options.domain.virtualAddresses;
+    const virtualAddresses = context.allVips;
     this.link = new PathLink(options, context, groups);
     this.restore = shared.disk ? new Restore(options, context, shared.disk, groups) : null;
     this.#addresses = new Set(shared.addresses.current());
@@ -182,7 +186,10 @@ export class Firewall {
 
   check(): void {
     this.#checkAddresses();
-    for (const group of this.groups) group.dispatch({ kind: 'poll' });
+    for (const group of this.groups) {
+      group.reach?.check();
+      group.dispatch({ kind: 'poll' });
+    }
     this.link.publish();
     this.context.hooksWatch.check();
     this.restore?.check();
@@ -355,9 +362,10 @@ export class Firewall {
     const onError = (): void => countBy(this.context.counters.retries, 'query');
     if (message.kind === PeerMessageKind.report) group?.parts.forwarders.onReport(message);
     if (message.kind === PeerMessageKind.beacon) {
-      group?.beacons.receive(message);
+      group?.onBeacon(message);
       this.context.sleep.onBeacon(message.node, message.sequence);
-    } else if (message.kind === PeerMessageKind.ownerChanges)
+    } else if (message.kind === PeerMessageKind.reach) group?.reach?.onMessage(message);
+    else if (message.kind === PeerMessageKind.ownerChanges)
       group?.parts.ownerChanges.onMessage(message).catch(onError);
     else if (
       message.kind === PeerMessageKind.kernelQuery ||

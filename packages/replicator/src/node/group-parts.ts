@@ -48,6 +48,9 @@ export interface FirewallContext extends NodeContext, Omit<ReplicatorDependencie
   readonly hasUnreported: () => boolean;
   readonly selectors: GroupSelectors;
   readonly steering: () => Steering | null;
+  readonly allVips: () => readonly string[];
+  /** This firewall's addresses that it has had only as MASTER. */
+  readonly floating: () => readonly string[];
   readonly restorePhase: () => RestorePhase;
   /** Resyncs run one at a time, because they mark the same rows. */
   readonly rounds: Turns;

@@ -9,6 +9,7 @@ import { lossyModesOf } from '../operator/health/report.ts';
 import type { GroupOptions, ReplicatorOptions } from '../options.ts';
 import type { GroupSettings } from '../path/channel.ts';
 import type { Activity, ReadinessSink } from '../ports.ts';
+import { Reach } from '../reach/reach.ts';
 import { policyOf } from '../role/modes/policies.ts';
 import type { ModePolicy } from '../role/modes/policy.ts';
 import { type NotReady, notReadyOf } from '../role/not-ready.ts';
@@ -27,6 +28,7 @@ import { initialState, step } from '../role/step.ts';
 import { Heartbeat } from '../table/capture/heartbeat.ts';
 import { settle } from '../table/capture/settle.ts';
 import type { Applier } from '../table/inject/applier.ts';
+import type { PeerMessage } from '../table/relay/messages.ts';
 import { Alarm, Tasks } from '../tasks.ts';
 import { ActiveDumps } from './active-dumps.ts';
 import { type FirewallContext, type GroupParts, makeGroupParts } from './group-parts.ts';
@@ -34,6 +36,8 @@ import { RoleRequests } from './role-requests.ts';
 
 /** A disk that hangs stops the track file's renewal too. The standbys have to step back before keepalived notices that. */
 const stuckMs = 2_000;
+
+const barringReasons: readonly NotReady['reason'][] = ['no-capacity', 'path', 'path-flapping'];
 
 type EffectHandlers = {
   readonly [Kind in Effect['kind']]: (effect: Effect & { kind: Kind }) => void;
@@ -49,6 +53,8 @@ export class TrafficGroup {
   readonly domain: Domain;
   readonly applier: Applier;
   readonly beacons: Beacons;
+  /** null if the path checks are off. */
+  readonly reach: Reach | null;
   readonly #options: ReplicatorOptions;
   #roleOptions: RoleOptions;
   readonly #policy: ModePolicy;
@@ -106,6 +112,7 @@ export class TrafficGroup {
     this.parts.reconciler.wasMaster = context.state.activations.mayHaveCarried(name, options.node);
     this.domain = this.parts.domain;
     this.applier = this.parts.applier;
+    this.reach = this.#makeReach();
     this.#effects = this.#makeEffects();
     this.beacons = new Beacons({ node: options.node, group: name }, context, () => this.#beacon());
     this.#heartbeat = new Heartbeat(this.parts, () => ({
@@ -172,7 +179,8 @@ export class TrafficGroup {
     const facts = this.#facts();
     const notReady = notReadyOf(this.#roleOptions, this.#state, facts);
     return (
-      notReady !== null && (notReady === facts.missingHooks || notReady.reason === 'no-capacity')
+      notReady !== null &&
+      (notReady === facts.missingHooks || barringReasons.includes(notReady.reason))
     );
   }
 
@@ -192,12 +200,15 @@ export class TrafficGroup {
       if (this.activity.mastering) this.parts.reconciler.wasMaster = true;
       else if (this.#policy.movesVips) this.parts.promotion.wasBackup = true;
     };
+    this.reach?.start();
     this.activity.onChange(() => {
       const { state } = this.activity;
       this.#context.sleep.wake();
       events.add('vrrp', `The VRRP state is ${state}`, { state, group: this.name });
       noteVips();
       this.dispatch({ kind: 'poll' });
+      // A new MASTER may be deferring its claim to this one.
+      if (this.reach !== null && this.#policy.electsWithoutQuorum) this.beacons.send();
       this.#context.wake();
     });
     noteVips();
@@ -209,6 +220,7 @@ export class TrafficGroup {
     this.dispatch({ kind: 'stop' });
     const { schedule, expectations } = this.parts;
     expectations.poll.stop();
+    this.reach?.stop();
     for (const part of [schedule, this.beacons, this.#heartbeat, this.#tasks, this.#alarm])
       part.stop();
   }
@@ -258,6 +270,7 @@ export class TrafficGroup {
       this.parts.promotion.before = before;
       this.parts.reconciler.wasMaster = true;
     }
+    this.reach?.check();
     this.dispatch({ kind: 'activation', index, before });
   }
 
@@ -324,6 +337,27 @@ export class TrafficGroup {
     return settle(this.parts, timeoutMs, () => this.parts.expectations.poll.flush());
   }
 
+  onBeacon(message: PeerMessage): void {
+    this.beacons.receive(message);
+    // A deferred claim and a failback that waits depend on the MASTER's beacon.
+    const isHeldBack = this.isReady && this.#state.trackValue === 0;
+    if (this.reach !== null && (this.role.name === 'claiming' || isHeldBack))
+      this.dispatch({ kind: 'poll' });
+  }
+
+  #makeReach(): Reach | null {
+    const { openNetwork, selectors } = this.#context;
+    if (openNetwork === undefined || this.#options.pathChecks === 'off') return null;
+    return new Reach(this.#options.node, this.name, {
+      ...this.#context,
+      network: openNetwork(),
+      activity: this.activity,
+      vips: () => this.virtualAddresses,
+      carries: (flow) => selectors.isIn(this.name, flow) && this.domain.isForwarded(flow),
+      isCaptured: () => isCapturing(this.role) && this.gap === 0,
+    });
+  }
+
   #beacon(): Beacon {
     const { mastering: isMaster, priority = null } = this.activity;
     const isStuck = this.parts.capture.overdueMs >= stuckMs;
@@ -338,10 +372,12 @@ export class TrafficGroup {
 
   #facts(): Facts {
     const { clock, consensus, state, table, hooksWatch, routeSink } = this.#context;
-    const { mastering, advertIntervalMs = null, priority = null } = this.activity;
+    const { mastering, advertIntervalMs = null, priority = null, failbackDelayMs } = this.activity;
+    const onlyReports = this.#options.pathChecks === 'report' || !this.#roleOptions.writesKernel;
     return {
       nowMs: clock.nowMs(),
-      vrrp: { state: this.activity.state, mastering, advertIntervalMs, priority },
+      vrrp: { state: this.activity.state, mastering, advertIntervalMs, priority, failbackDelayMs },
+      reach: onlyReports ? undefined : this.reach?.facts,
       peers: this.beacons.peers,
       needsActiveNode:
         Boolean(routeSink ?? this.#context.steering()) || this.parts.forwarding.isOnAsymmetricPath,

@@ -2,7 +2,10 @@ import type { TrafficReport } from '../operator/admin/administered-node.ts';
 import { steeringProblems } from '../operator/admin/steering-report.ts';
 import { problem } from '../operator/health/registry/problems.ts';
 import type { Problem } from '../operator/views/health.ts';
+import { distinct } from '../reach/findings.ts';
 import type { Firewall } from './firewall.ts';
+
+const pathProblemsMax = 4;
 
 /** What a firewall reports of the packets that pass it. */
 export function trafficReportOf(firewall: Firewall): TrafficReport {
@@ -14,6 +17,7 @@ export function trafficReportOf(firewall: Firewall): TrafficReport {
     ? steeringProblems(firewall.options.node, steering)
     : asymmetryProblems(firewall);
   const { hook, options } = firewall;
+  problems.push(...pathProblems(firewall));
   if (hook?.failure) problems.push(problem('failover-hook-failed', options.node, hook.failure));
   if (hook?.isPending) {
     const text = `${options.node} is the active node, but its hook has not finished moving the traffic.`;
@@ -25,6 +29,16 @@ export function trafficReportOf(firewall: Firewall): TrafficReport {
     asymmetric,
     problems,
   };
+}
+
+function pathProblems({ groups, options }: Firewall): Problem[] {
+  const failures = distinct(groups.flatMap(({ reach }) => reach?.failures ?? []));
+  // An interface that fails takes its routes along.
+  const dead = failures.filter((it) => it.subject === 'interface');
+  return failures
+    .filter((it) => dead.includes(it) || !dead.some((other) => other.interface === it.interface))
+    .slice(0, pathProblemsMax)
+    .map((it) => problem('path-failed', options.node, `${it.message}.`, { reason: it.subject }));
 }
 
 function asymmetryProblems({

@@ -122,7 +122,9 @@ function isFailingBack(turn: Turn): boolean {
   const { readiness } = turn.state;
   if (readiness.name !== 'ready' || turn.facts.vrrp.mastering || !outranksLastActive(turn))
     return false;
-  return turn.facts.nowMs - readiness.sinceMs < scriptMs + takeoverMsOf(turn);
+  if (turn.state.trackValue === 0 && turn.state.heldBackAtMs >= readiness.sinceMs) return false;
+  const offeredSinceMs = Math.max(readiness.sinceMs, turn.state.heldBackAtMs);
+  return turn.facts.nowMs - offeredSinceMs < scriptMs + takeoverMsOf(turn);
 }
 
 /** Its last evidence is from its own time as MASTER. The firewall that has taken the VIPs is alive, and replicates nothing. */

@@ -15,6 +15,9 @@ export type NotReadyReason =
   | 'split-brain'
   | 'no-capacity'
   | 'shared-state'
+  | 'path'
+  | 'path-pending'
+  | 'path-flapping'
   | 'no-quorum'
   | 'no-active-node'
   | 'unconfirmed';
@@ -49,8 +52,17 @@ export function notReadyOf(
     };
   }
   if (facts.joinBar) return { reason: 'join-check', text: facts.joinBar };
+  if (state.paths.givesWay && facts.reach?.failure)
+    return { reason: 'path', text: facts.reach.failure };
   const obstacle = obstacleOf(options, state, facts) ?? gapOf(options, state, facts);
   if (obstacle !== null) return obstacle;
+  if (
+    readiness.name === 'catching-up' &&
+    facts.kernelIndex >= readiness.index &&
+    awaitsPaths(options, facts)
+  ) {
+    return { reason: 'path-pending', text: 'its interfaces and routes are being checked' };
+  }
   if (readiness.name === 'catching-up') {
     const text = `the kernel has caught up to index ${facts.kernelIndex} of ${readiness.index}`;
     return { reason: 'catching-up', text };
@@ -101,7 +113,24 @@ export function obstacleOf(
   if (state.injection === 'blocked' && !facts.isTableEmpty) {
     return { reason: 'no-active-node', text: 'no heartbeat from an active node since startup' };
   }
-  return impairmentOf(facts);
+  return impairmentOf(facts) ?? pathFaultOf(state, facts);
+}
+
+/** A MASTER stays ready until it has a better standby. */
+export function pathFaultOf({ paths }: Readonly<RoleState>, facts: Facts): NotReady | null {
+  if (!facts.reach || facts.vrrp.mastering) return null;
+  if (facts.reach.failure !== null) return { reason: 'path', text: facts.reach.failure };
+  // Where standbys forward, each return to readiness moves traffic.
+  if (!paths.isFlapping || !facts.needsActiveNode) return null;
+  return {
+    reason: 'path-flapping',
+    text: 'an interface or a route has failed twice, and must work for a minute',
+  };
+}
+
+/** Every move that nothing forces needs a ready standby, so it waits for the checks too. */
+export function awaitsPaths(options: RoleOptions, facts: Facts): boolean {
+  return facts.reach?.isPending === true && otherActiveOf(options, facts) !== null;
 }
 
 export function impairmentOf({

@@ -8,6 +8,7 @@ import {
   outranksLastActive,
   takeoverMsOf,
 } from './contact.ts';
+import { holdsFailback } from './failback.ts';
 import type { ModePolicy } from './modes/policy.ts';
 import { activeOf, isCapturing, type Turn } from './state.ts';
 
@@ -36,7 +37,7 @@ const electionMs = 1_000;
  * | weights | MASTER | standby |
  * |---|---|---|
  * | 2 | its daemon runs | ready |
- * | 1 | its daemon is dead or isolated; it yields | not ready; or it had all flows when the MASTER's daemon fell silent |
+ * | 1 | its daemon is dead or isolated; it yields | not ready; its failback waits; or it had all flows when the MASTER's daemon fell silent |
  * | 0 | | out of contact, and another standby may have more |
  *
  * A silent MASTER ties with the standbys, so it stays until the operator's own checks move the VIPs. It loses to a MASTER with a quorum.
@@ -47,8 +48,11 @@ export function rankOf(turn: Turn, policy: ModePolicy): Rank {
   const offered = isOut || !state.isEligible ? 0 : policy.trackValue(turn);
   if (!policy.electsWithoutQuorum) return { value: offered, ageMs: TrackAge.fresh };
   state.masterSinceMs = time.since(facts.vrrp.mastering, state.masterSinceMs);
+  const isHeldBack = holdsFailback(turn);
   if (hasFailedCheck(turn)) return { value: 0, ageMs: TrackAge.old };
-  return facts.vrrp.mastering ? masterRank(turn, offered) : standbyRank(turn, offered);
+  return facts.vrrp.mastering
+    ? masterRank(turn, offered)
+    : standbyRank(turn, isHeldBack ? 0 : offered);
 }
 
 function masterRank(turn: Turn, offered: TrackValue): Rank {

@@ -1,7 +1,14 @@
 import { CaptureState } from '../log/command.ts';
 import { isInContact, isMasterReturning } from './contact.ts';
 import type { ModePolicy } from './modes/policy.ts';
-import { gapOf, impairmentOf, obstacleOf, otherActiveOf } from './not-ready.ts';
+import {
+  awaitsPaths,
+  gapOf,
+  impairmentOf,
+  obstacleOf,
+  otherActiveOf,
+  pathFaultOf,
+} from './not-ready.ts';
 import type { ActiveReport, Readiness, Turn } from './state.ts';
 
 /** From this feature level on, an active node's heartbeats have a `CaptureState`. */
@@ -36,11 +43,12 @@ export function stepReadiness(turn: Turn, policy: ModePolicy, mayAdvance: boolea
     if (next === null) break;
     state.readiness = next;
   }
-  // Flows that have expired take the place of those that are missing, so a full kernel has to be cleaned as well.
+  // Flows that have expired take the place of those that are missing, so a full kernel has to be cleaned as well. So has a last resort with a dead path.
   const { readiness } = state;
-  const isFull = readiness.name === 'catching-up' && facts.kernelIndex >= readiness.index;
-  const lacksOnlyCapacity = isFull && facts.shortage !== null && facts.missingHooks === null;
-  const isInSync = readiness.name === 'ready' || lacksOnlyCapacity;
+  const isCaughtUp = readiness.name === 'catching-up' && facts.kernelIndex >= readiness.index;
+  const isHeldUp = facts.shortage !== null || pathFaultOf(state, facts) !== null;
+  const isInSync =
+    readiness.name === 'ready' || (isCaughtUp && isHeldUp && facts.missingHooks === null);
   state.inSyncSinceMs = time.since(isInSync, state.inSyncSinceMs);
 }
 
@@ -59,7 +67,7 @@ function isSpoiled({ options, state, facts, time }: Turn): boolean {
   const lags = facts.cluster.commitIndex - facts.kernelIndex > lagEntriesMax;
   state.laggingSinceMs = time.since(isReady && lags, state.laggingSinceMs);
   if (!isReady) return false;
-  const isImpaired = impairmentOf(facts) !== null;
+  const isImpaired = (impairmentOf(facts) ?? pathFaultOf(state, facts)) !== null;
   return isImpaired || time.hasPassed(state.laggingSinceMs + lagMsMax);
 }
 
@@ -82,6 +90,7 @@ function nextReadiness(turn: Turn, policy: ModePolicy): Readiness | null {
     case 'catching-up': {
       const isDone = facts.kernelIndex >= readiness.index;
       if (!isDone || obstacleOf(options, state, facts) !== null) return null;
+      if (awaitsPaths(options, facts)) return null;
       return { name: 'ready', sinceMs: facts.nowMs };
     }
     default:

@@ -25,8 +25,8 @@ export type Role =
   | ({ readonly name: 'active' } & Capturing)
   /** No longer MASTER. Capture goes on until the last events are committed, or another node activates. */
   | ({ readonly name: 'demoting'; readonly isSettled: boolean } & Capturing)
-  /** MASTER while another node owns the epoch: split brain. */
-  | { readonly name: 'fenced' }
+  /** MASTER while another node owns the epoch: split brain. It may claim once more if it `hasDeferred` its claim. */
+  | { readonly name: 'fenced'; readonly hasDeferred?: true }
   | { readonly name: 'stopped' };
 
 export interface Capturing {
@@ -85,6 +85,34 @@ export interface Contact {
   readonly hadMajority: boolean;
 }
 
+/** The results of the checks of a firewall's interfaces and routes. */
+export interface ReachFacts {
+  /** A check has no result yet. */
+  readonly isPending: boolean;
+  /** A place where this firewall fails and another one works. */
+  readonly failure: string | null;
+  /** The firewalls that work at all such places. */
+  readonly successors: readonly string[];
+  /** Of a second MASTER: whether it reaches fewer neighbors than the active node. */
+  readonly versusActive: 'unknown' | 'worse' | 'no-worse';
+}
+
+export interface PathMemory {
+  readonly isFailing: boolean;
+  /** When a path was last failing. */
+  readonly failedAtMs: number;
+  /** A path has failed again soon after it had recovered. */
+  readonly isFlapping: boolean;
+  /** This MASTER hands the traffic to a standby that works where it fails. */
+  readonly givesWay: boolean;
+  readonly gaveWayAtMs: number;
+  /** No failback begins before this time. */
+  readonly calmAtMs: number;
+  /** Since when this MASTER leaves the epoch to the active node, and when it last reached fewer neighbors. */
+  readonly defersSinceMs: number;
+  readonly worseAtMs: number;
+}
+
 /** Each `…SinceMs` is `never` while its condition does not hold. */
 export interface RoleState {
   role: Role;
@@ -99,7 +127,7 @@ export interface RoleState {
   /** During a drain or an exit, capture goes on until another node is active. */
   keepsEpoch: boolean;
   isDrained: boolean;
-  /** It is drained, or its checks have not passed since it joined. */
+  /** It is drained, its checks have not passed since it joined, or it gives way because a path has failed. */
   shunsTraffic: boolean;
   /** Why this node can never be ready again. */
   failure: string | null;
@@ -132,6 +160,11 @@ export interface RoleState {
   wasComplete: boolean;
   /** The highest `VrrpPriority.current` since the firewalls last had equal weights. */
   checkedPriority: number;
+  paths: PathMemory;
+  /** As BACKUP it has a higher priority than the MASTER. */
+  outranksSinceMs: number;
+  /** When it last held its failback back. */
+  heldBackAtMs: number;
 
   /** The outputs, as last sent in an effect. */
   injection: InjectionMode;
@@ -170,7 +203,10 @@ export interface Facts {
     readonly mastering: boolean;
     readonly advertIntervalMs: number | null;
     readonly priority: VrrpPriority | null;
+    readonly failbackDelayMs?: number | undefined;
   };
+  /** Absent where the path checks must not move the traffic. */
+  readonly reach?: ReachFacts | undefined;
   readonly peers: ReadonlyMap<string, Peer>;
   /** Routes lead packets through standbys too. Such traffic fails without an active node, so a silent MASTER cannot do its job. */
   readonly needsActiveNode: boolean;

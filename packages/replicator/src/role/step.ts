@@ -4,6 +4,7 @@ import { noContact, observeContact } from './contact.ts';
 import { Deadlines, never } from './deadlines.ts';
 import type { ModePolicy } from './modes/policy.ts';
 import { emitOutputs } from './outputs.ts';
+import { forgivePaths, isDeferring, noPathMemory, observePaths } from './paths.ts';
 import { TrackAge } from './rank.ts';
 import { noteActiveReport, resetReadiness, stepReadiness } from './readiness.ts';
 import {
@@ -19,6 +20,9 @@ import {
   type RoleState,
   type Turn,
 } from './state.ts';
+
+/** Within this time the checks have a result, or a MASTER that was preempted has reported it. */
+const deferralMs = 1_200;
 
 export interface Step {
   readonly state: Readonly<RoleState>;
@@ -57,6 +61,9 @@ export const initialState: Readonly<RoleState> = {
   contact: noContact,
   wasComplete: false,
   checkedPriority: 0,
+  paths: noPathMemory,
+  outranksSinceMs: never,
+  heldBackAtMs: Number.NEGATIVE_INFINITY,
   injection: 'blocked',
   trackValue: 0,
   trackAgeMs: TrackAge.old,
@@ -76,7 +83,8 @@ export function step(
   const group = facts.log.group(options.group);
   const turn: Turn = { options, state, facts, group, time, effects: [] };
   takeInput(turn, policy, input);
-  state.shunsTraffic = state.isDrained || Boolean(facts.joinBar);
+  observePaths(turn, policy);
+  state.shunsTraffic = state.isDrained || Boolean(facts.joinBar) || state.paths.givesWay;
   if (state.role.name !== 'starting') {
     observeQuorum(turn);
     observeLeadership(turn);
@@ -110,6 +118,8 @@ function nextRole(turn: Turn): Role | null {
       return passive(turn).name === role.name ? null : passive(turn);
     case 'claiming':
       if (!isMaster) return passive(turn);
+      if (turn.time.hasPassed(state.paths.defersSinceMs + deferralMs))
+        return { name: 'fenced', hasDeferred: true };
       if (group.attempt !== role.attempt || state.table === 'replacing') return null;
       return { name: 'promoting', epoch: group.epoch };
     case 'promoting':
@@ -123,7 +133,8 @@ function nextRole(turn: Turn): Role | null {
       if (!isMaster) return passive(turn);
       // The newest MASTER takes the epoch only once, or two MASTERs would take turns.
       const isTaken = (activeOf(group) ?? options.node) !== options.node;
-      return mayClaim && !isTaken ? claim(turn) : null;
+      const isFree = role.hasDeferred ? !isDeferring(turn) : !isTaken;
+      return mayClaim && isFree ? claim(turn) : null;
     }
     default:
       return null;
@@ -197,7 +208,9 @@ function takeInput(turn: Turn, policy: ModePolicy, input: Input): void {
     case 'transfer': {
       const untilMs = facts.nowMs + options.activity.handoverMs;
       state.stepBackUntilMs = input.isTarget ? 0 : untilMs;
-      if (input.isTarget) state.targetUntilMs = untilMs;
+      if (!input.isTarget) break;
+      state.targetUntilMs = untilMs;
+      forgivePaths(turn);
       break;
     }
     case 'fail':
@@ -300,7 +313,8 @@ function observeLeadership({ options, state, facts, time }: Turn): void {
   state.backupSinceMs = time.since(!facts.vrrp.mastering, state.backupSinceMs);
 }
 
-function requestWork({ options, state, facts, group, effects }: Turn): void {
+function requestWork(turn: Turn): void {
+  const { options, state, facts, group, effects } = turn;
   const { role, readiness } = state;
   if (role.name === 'stopped') return;
   if (role.name === 'promoting') effects.push({ kind: 'promote', epoch: role.epoch });
@@ -310,7 +324,7 @@ function requestWork({ options, state, facts, group, effects }: Turn): void {
     if (state.table === 'confirmed' && !isRestoring(facts)) effects.push({ kind: 'fill' });
   }
   if (!state.hasQuorum) return;
-  if (role.name === 'claiming' && !isRestoring(facts)) {
+  if (role.name === 'claiming' && !isRestoring(facts) && !isDeferring(turn)) {
     effects.push({ kind: 'claim', attempt: role.attempt, expectedEpoch: role.expectedEpoch });
   }
   if (readiness.name === 'asking') {

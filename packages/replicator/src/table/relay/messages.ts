@@ -18,6 +18,7 @@ export const PeerMessageKind = {
   ownerChanges: 14,
   kernelQuery: 15,
   kernelAnswer: 16,
+  reach: 17,
   documentRequest: 20,
   document: 21,
 } as const;

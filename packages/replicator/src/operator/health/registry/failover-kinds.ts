@@ -17,6 +17,16 @@ const passing = {
 const readinessReasons: Readonly<Record<NotReadyReason, Partial<ProblemKind>>> = {
   'catching-up': passing,
   unconfirmed: passing,
+  // A difference takes up to 5 s to count.
+  'path-pending': { ...passing, showAfterMs: 6_400 },
+  path: {
+    remedy:
+      'Repair the interface or the route that the message names. The firewall then becomes ready by itself.',
+  },
+  'path-flapping': {
+    remedy:
+      'Find the interface in the log of that firewall, and check its cable and its switch port.',
+  },
   'no-quorum': passing,
   'no-active-node': {
     remedy: 'Start keepalived and raftwalld on the firewall that should have the VIPs.',

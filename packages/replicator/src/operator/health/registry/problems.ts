@@ -6,6 +6,7 @@ import { flowKinds } from './flow-kinds.ts';
 import { harmKinds } from './harm-kinds.ts';
 import { hostKinds } from './host-kinds.ts';
 import { memberKinds } from './member-kinds.ts';
+import { pathKinds } from './path-kinds.ts';
 import type { ProblemKind } from './problem-kind.ts';
 import { sharedStateKinds } from './shared-state-kinds.ts';
 import { steeringKinds } from './steering-kinds.ts';
@@ -13,6 +14,7 @@ import { steeringKinds } from './steering-kinds.ts';
 /** The codes are public: they are never renamed or reused. */
 export type HealthCode = keyof (typeof memberKinds &
   typeof failoverKinds &
+  typeof pathKinds &
   typeof differenceKinds &
   typeof flowKinds &
   typeof fileKinds &
@@ -24,6 +26,7 @@ export type HealthCode = keyof (typeof memberKinds &
 export const problemKinds: Readonly<Record<HealthCode, ProblemKind>> = {
   ...memberKinds,
   ...failoverKinds,
+  ...pathKinds,
   ...differenceKinds,
   ...flowKinds,
   ...fileKinds,

@@ -1,0 +1,88 @@
+import { AF_INET, AF_INET6, Protocol } from '../constants.ts';
+
+/** ARP (RFC 826) or neighbor discovery (RFC 4861). Offsets count from the end of the Ethernet header. */
+export interface NeighborProtocol {
+  readonly family: number;
+  readonly etherType: number;
+  /** The bytes that a reply has, by offset. */
+  readonly replyBytes: readonly (readonly [offset: number, value: number])[];
+  /** Where a reply has the neighbor's address, and where that ends. */
+  readonly addressAt: number;
+  readonly replyLength: number;
+  /** The MAC address of a request to a neighbor whose own is unknown. */
+  groupOf(neighbor: Uint8Array): Uint8Array;
+  /** Writes a request. @returns its length */
+  write(packet: Buffer, request: NeighborRequest): number;
+}
+
+export interface NeighborRequest {
+  readonly interfaceIndex: number;
+  readonly sourceMac: Uint8Array;
+  /** 4 or 16 bytes each. */
+  readonly source: Uint8Array;
+  readonly neighbor: Uint8Array;
+  /** With it, the request is a unicast. */
+  readonly neighborMac: Uint8Array | null;
+}
+
+/** Ethernet, IPv4, their lengths, and the operation. */
+const arpRequestHeader = Uint8Array.of(0, 1, 8, 0, 6, 4, 0, 1);
+const ARP_REPLY = 2;
+const ARP_BYTES = 28;
+const broadcast = new Uint8Array(6).fill(0xff);
+
+export const arp: NeighborProtocol = {
+  family: AF_INET,
+  etherType: 0x0806,
+  replyBytes: [[7, ARP_REPLY]],
+  addressAt: 14,
+  replyLength: 18,
+  groupOf: () => broadcast,
+  write(packet, { sourceMac, source, neighbor }) {
+    packet.set(arpRequestHeader);
+    packet.set(sourceMac, 8);
+    packet.set(source, 14);
+    packet.writeUIntBE(0, 18, 6);
+    packet.set(neighbor, 24);
+    return ARP_BYTES;
+  },
+};
+
+const NEIGHBOR_SOLICITATION = 135;
+const NEIGHBOR_ADVERTISEMENT = 136;
+const IPV6_HEADER_BYTES = 40;
+const SOLICITATION_BYTES = 32;
+/** The version, the length of the payload, its protocol and the hop limit. */
+const ipv6Header = Uint8Array.of(0x60, 0, 0, 0, 0, SOLICITATION_BYTES, Protocol.icmpv6, 255);
+const solicitationHeader = Uint8Array.of(NEIGHBOR_SOLICITATION, 0, 0, 0, 0, 0, 0, 0);
+const sourceMacOption = Uint8Array.of(1, 1);
+const solicitedNodePrefix = Uint8Array.of(0xff, 2, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1, 0xff);
+
+export const neighborDiscovery: NeighborProtocol = {
+  family: AF_INET6,
+  etherType: 0x86dd,
+  replyBytes: [
+    [6, Protocol.icmpv6],
+    [IPV6_HEADER_BYTES, NEIGHBOR_ADVERTISEMENT],
+  ],
+  addressAt: 48,
+  replyLength: 64,
+  groupOf: (neighbor) => Uint8Array.of(0x33, 0x33, 0xff, ...neighbor.subarray(13)),
+  write(packet, { sourceMac, source, neighbor, neighborMac }) {
+    const length = IPV6_HEADER_BYTES + SOLICITATION_BYTES;
+    packet.set(ipv6Header);
+    packet.set(source, 8);
+    packet.set(neighbor, 24);
+    if (neighborMac === null) packet.set(solicitedNodePrefix, 24);
+    packet.set(solicitationHeader, IPV6_HEADER_BYTES);
+    packet.set(neighbor, 48);
+    packet.set(sourceMacOption, 64);
+    packet.set(sourceMac, 66);
+    // The checksum covers both addresses, the length and the protocol too.
+    let sum = SOLICITATION_BYTES + Protocol.icmpv6;
+    for (let at = 8; at < length; at += 2) sum += packet.readUInt16BE(at);
+    while (sum > 0xffff) sum = (sum & 0xffff) + (sum >>> 16);
+    packet.writeUInt16BE(~sum & 0xffff, IPV6_HEADER_BYTES + 2);
+    return length;
+  },
+};

@@ -1,0 +1,105 @@
+import { Disputes, lastingMs } from './disputes.ts';
+import type { Compared } from './findings.ts';
+import type { Leg, MeasuredPath } from './messages.ts';
+import type { Network, RouteQuery } from './network.ts';
+import { isForwarded, isRoute, type Pair, Path } from './path.ts';
+import {
+  type ComparisonInputs,
+  compareRoutes,
+  type OwnGateway,
+  type RouteVerdict,
+} from './route-comparison.ts';
+
+/** The active node sends each of its paths more often than this. */
+const forgetMs = 40_000;
+const pathsMax = 4_096;
+
+interface KnownPath {
+  /** With this firewall's names of the interfaces. */
+  readonly queries: Pair<RouteQuery>;
+  readonly legs: Pair<Leg>;
+  readonly verdict: RouteVerdict;
+  readonly atMs: number;
+}
+
+/** Checks a standby's routes against the paths of one active node. */
+export class StandbyRoutes {
+  readonly #network: Network;
+  readonly #known = new Map<number, KnownPath>();
+  readonly #disputes = new Disputes();
+
+  constructor(network: Network) {
+    this.#network = network;
+  }
+
+  get isPending(): boolean {
+    return this.#disputes.isPending;
+  }
+
+  get findings(): Compared[] {
+    const untested = this.#verdicts.flatMap((it) =>
+      it.kind === 'worse' && it.finding.state === 'untested' ? { ...it.finding, worksOn: [] } : [],
+    );
+    return [...this.#disputes.findings, ...untested];
+  }
+
+  get ownGateways(): OwnGateway[] {
+    return this.#verdicts.flatMap((it) => (it.kind === 'equal' ? it.gateways : []));
+  }
+
+  /** The paths that it could not route. After a takeover it would not find them by itself. */
+  get unrouted(): Path[] {
+    return [...this.#known.values()].flatMap(({ queries, legs, verdict }) => {
+      const routes = [legs[0].result, legs[1].result] as const;
+      return verdict.kind === 'worse' && isForwarded(routes) ? new Path(queries, routes) : [];
+    });
+  }
+
+  get #verdicts(): RouteVerdict[] {
+    return [...this.#known.values()].map((it) => it.verdict);
+  }
+
+  /** @returns the ids of the paths that differ, and the networks whose routes are present */
+  compare(
+    paths: readonly MeasuredPath[],
+    inputs: ComparisonInputs,
+    nowMs: number,
+  ): { readonly worse: number[]; readonly better: number[]; readonly present: string[] } {
+    const found = { worse: [] as number[], better: [] as number[], present: [] as string[] };
+    const localQuery = ({ query }: Leg): RouteQuery => ({
+      ...query,
+      link: inputs.counterparts.get(query.link ?? '')?.link?.name ?? null,
+    });
+    // The plan may still be on its way.
+    const isPlanned = ({ result }: Leg): boolean =>
+      !isRoute(result) || result.hops.every(({ link }) => inputs.counterparts.has(link));
+    for (const { id, legs } of paths.filter((it) => it.legs.every(isPlanned))) {
+      const queries = [localQuery(legs[0]), localQuery(legs[1])] as const;
+      const own = [this.#network.route(queries[0]), this.#network.route(queries[1])] as const;
+      const verdict = compareRoutes(legs, own, inputs);
+      if (this.#known.size < pathsMax) this.#known.set(id, { queries, legs, verdict, atMs: nowMs });
+      if (verdict.kind === 'better') found.better.push(id);
+      if (verdict.kind === 'equal') found.present.push(...verdict.present);
+      if (verdict.kind === 'worse' && verdict.finding.state === 'fails') {
+        found.worse.push(id);
+        this.#disputes.note(
+          id,
+          { ...verdict.finding, worksOn: [inputs.active] },
+          waitMsOf(legs),
+          nowMs,
+        );
+      } else this.#disputes.settle(id);
+    }
+    return found;
+  }
+
+  expire(nowMs: number): void {
+    this.#disputes.expire(nowMs);
+    for (const [id, it] of this.#known) if (nowMs - it.atMs >= forgetMs) this.#known.delete(id);
+  }
+}
+
+function waitMsOf(legs: Pair<Leg>): number {
+  const isDynamic = legs.some(({ result }) => isRoute(result) && result.origin === 'dynamic');
+  return isDynamic ? lastingMs.dynamic : lastingMs.static;
+}

@@ -1,0 +1,28 @@
+import { never } from './deadlines.ts';
+import type { Turn } from './state.ts';
+
+/**
+ * Whether a standby with a higher priority leaves the VIPs with a MASTER that wants to keep them. It waits for the site's `preempt_delay`,
+ * and until its paths have been steady. keepalived cannot do that, because it would delay the planned moves too.
+ */
+export function holdsFailback({ state, facts, time }: Turn): boolean {
+  const { priority, mastering, failbackDelayMs = 0 } = facts.vrrp;
+  // The last beacon counts however old it is. If the MASTER has died, VRRP replaces it with any priority.
+  const [master] = [...facts.peers.values()]
+    .filter((it) => it.isMaster)
+    .sort((a, b) => b.atMs - a.atMs);
+  const rival = master?.priority;
+  if (mastering || !priority || !rival) {
+    state.outranksSinceMs = never;
+    return false;
+  }
+  const outranks = facts.vrrp.state === 'BACKUP' && priority.current > rival.current;
+  state.outranksSinceMs = time.since(outranks, state.outranksSinceMs);
+  const isForced =
+    !master.isEligible || rival.current < rival.ready || !time.hasPassed(state.targetUntilMs);
+  if (isForced || priority.ready <= rival.current) return false;
+  const delayEndMs = failbackDelayMs > 0 ? state.outranksSinceMs + failbackDelayMs : 0;
+  if (time.hasPassed(Math.max(delayEndMs, state.paths.calmAtMs))) return false;
+  state.heldBackAtMs = facts.nowMs;
+  return true;
+}
