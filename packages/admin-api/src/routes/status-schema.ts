@@ -1,6 +1,7 @@
 import type { MemberStatus, NodeStatus } from '@raftwall/replicator';
 import { Type } from '@sinclair/typebox';
 import { CoverageField, forecastFields } from './coverage-schema.ts';
+import { PathsField } from './paths-schema.ts';
 import { schemaOf } from './schema-check.ts';
 
 const RoleSchema = Type.Union(
@@ -263,6 +264,7 @@ export const MemberSchema = schemaOf<MemberStatus>()(
       ),
       traffic: TrafficField,
       proof: ProofField,
+      paths: PathsField,
     },
     { $id: 'Member' },
   ),

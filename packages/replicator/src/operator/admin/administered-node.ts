@@ -7,6 +7,7 @@ import type { Questions } from '../../log/questions.ts';
 import type { ReplicatorCounters } from '../../metrics.ts';
 import type { VrrpMode } from '../../options.ts';
 import type { Consensus } from '../../ports.ts';
+import type { Reach } from '../../reach/reach.ts';
 import type { CoverageBoard } from '../checks/coverage-board.ts';
 import type { DigestWatch } from '../checks/digest-watch.ts';
 import type { Survey } from '../checks/survey.ts';
@@ -55,6 +56,10 @@ export interface KernelSide
   readonly packets: TrafficReport | null;
 }
 
+interface AdministeredGroup extends Pick<MovingGroup, 'name' | 'activity'> {
+  readonly reach?: Pick<Reach, 'statusOf'> | null;
+}
+
 /** A member that people may ask and command: a firewall, or a witness. */
 export interface AdministeredNode extends TableNode {
   readonly events: EventLog;
@@ -74,7 +79,7 @@ export interface AdministeredNode extends TableNode {
     readonly consensus: Consensus;
     readonly firewall?: {
       readonly proof: ProofParts;
-      readonly groups?: readonly Pick<MovingGroup, 'name' | 'activity'>[];
+      readonly groups?: readonly AdministeredGroup[];
       readonly context?: { readonly steering: () => Steering | null };
     } | null;
     readonly verification: Verification;

@@ -3,6 +3,7 @@ import { behindOf } from '../../cluster/join-progress.ts';
 import { isWitness } from '../../log/cluster-state.ts';
 import type { VrrpMode } from '../../options.ts';
 import type { ConsensusMember, ConsensusStatus } from '../../ports.ts';
+import { mergedStatus, type PathStatus } from '../../reach/findings.ts';
 import { policyOf } from '../../role/modes/policies.ts';
 import { type Evidence, factsOf } from '../health/facts/cluster-facts.ts';
 import { type ConnectionProblem, connectionProblem } from '../health/facts/connection-problem.ts';
@@ -325,6 +326,11 @@ export class StatusBoard {
     });
   }
 
+  #pathsOf(member: string): PathStatus | undefined {
+    const groups = this.#node.parts.firewall?.groups ?? [];
+    return mergedStatus(groups.flatMap(({ reach }) => reach?.statusOf(member) ?? []));
+  }
+
   #memberStatus(
     { connected, ...member }: ConsensusMember,
     { commitIndex, quorum }: ConsensusStatus,
@@ -336,6 +342,7 @@ export class StatusBoard {
     const known = dependencies.state.member(id);
     // Until a member has answered a new leader, the connection is all that is known.
     const reachable = member.reachable && (matchIndex !== null || connected);
+    const paths = reachable ? this.#pathsOf(id) : undefined;
     const contact = isSelf ? null : this.#sources.contactOf(id);
     const links = this.#sources.linksOf?.(id) ?? [];
     const connection = connectionProblem({ ...member, reachable }, contact);
@@ -370,6 +377,7 @@ export class StatusBoard {
       traffic: report?.traffic ?? null,
       ...(report?.trial && { trial: true }),
       ...(links.length > 0 && { links }),
+      ...(paths && { paths }),
     } as const;
     return { member: status, connection };
   }

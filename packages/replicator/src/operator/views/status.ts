@@ -1,6 +1,7 @@
 import type { LinkStatus } from 'raft-ts';
 import type { VrrpMode } from '../../options.ts';
 import type { RoutingStatus, VrrpPriority } from '../../ports.ts';
+import type { PathStatus } from '../../reach/findings.ts';
 import type { Coverage } from './coverage.ts';
 import type { Health, Proof } from './health.ts';
 
@@ -164,6 +165,8 @@ export interface MemberStatus {
   readonly version?: string | null;
   /** Whether its kernel has the flows of the other firewalls; null if that does not apply or it is unreachable. Absent before release 0.3.0. */
   readonly proof?: Proof | null;
+  /** The checks of its interfaces and routes. Absent if it is unreachable, or if it or this node runs none. */
+  readonly paths?: PathStatus;
 }
 
 /** The packets that pass one firewall. */

@@ -1,0 +1,40 @@
+import { Type } from '@sinclair/typebox';
+
+const InterfaceSchema = Type.Object({
+  name: Type.String(),
+  state: Type.Union([Type.Literal('works'), Type.Literal('fails'), Type.Literal('untested')], {
+    description: 'The worst result of the interface and its routes.',
+  }),
+});
+
+const FindingSchema = Type.Object({
+  state: Type.Union([Type.Literal('fails'), Type.Literal('untested')]),
+  subject: Type.Union([
+    Type.Literal('interface'),
+    Type.Literal('gateway'),
+    Type.Literal('route'),
+    Type.Literal('mtu'),
+  ]),
+  interface: Type.String(),
+  network: Type.Union([Type.String(), Type.Null()], {
+    description: 'The destination of a route, as ADDRESS/LENGTH.',
+  }),
+  message: Type.String(),
+});
+
+export const PathsField = Type.Optional(
+  Type.Object(
+    {
+      interfaces: Type.Array(InterfaceSchema, {
+        description: 'Those with a VIP or with forwarded sessions.',
+      }),
+      findings: Type.Array(FindingSchema, {
+        description: 'At most 16 places that fail or are untested, the failures first.',
+      }),
+    },
+    {
+      description:
+        'The checks of its interfaces and routes. Absent if it is unreachable, or if it or this node runs none.',
+    },
+  ),
+);
