@@ -7,7 +7,7 @@ import {
   disabledMark,
   redactedLines,
   withoutMarks,
-} from '@raftwall/daemon/keepalived-conf';
+} from '@raftwall/daemon/internal/keepalived-conf';
 import { type FileRights, replaceFile } from '@raftwall/daemon/setup';
 import { FILE_HEADERS_ONLY, formatPatch, structuredPatch } from 'diff';
 import { CommandError } from '../errors.ts';

@@ -5,7 +5,7 @@ import {
   disabledMark,
   KeepalivedConfError,
   type Statement,
-} from '@raftwall/daemon/keepalived-conf';
+} from '@raftwall/daemon/internal/keepalived-conf';
 
 /** A statement or a brace as it stands in a file. */
 interface Piece {

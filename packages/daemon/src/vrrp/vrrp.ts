@@ -101,6 +101,17 @@ export async function joinVrrp(
   };
   const groups = new Map(vrrp.groups.map((group) => [group.name, joinGroup(group, vrrp, host)]));
   const checked = { process, watch, fifo, groups: [...groups.values()] };
+  const poll = (): void => {
+    watch.poll();
+    for (const group of groups.values()) group.poll();
+  };
+  const startListeners: (() => void)[] = [];
+  // keepalived may preempt three adverts after its start. So its file is read before the role machine gets its first state.
+  fifo.prependListener('line', () => {
+    if (watch.isRunning !== false) return;
+    poll();
+    for (const listener of startListeners) listener();
+  });
   return {
     portsOf: (name) => {
       const group = groups.get(name);
@@ -113,14 +124,13 @@ export async function joinVrrp(
       for (const group of groups.values()) group.setVips(next);
     },
     problems: () => {
-      watch.poll();
-      for (const group of groups.values()) group.poll();
+      poll();
       const usesWeights = policyOf(vrrp.mode).electsWithoutQuorum;
       const options = { node: config.node.id, fifo: vrrp.fifo, usesWeights };
       return keepalivedProblems({ ...options, isTrial: !config.kernel.apply }, checked);
     },
     conf: () => watch.conf,
-    onStarted: (listener) => void fifo.on('line', () => watch.isRunning === false && listener()),
+    onStarted: (listener) => void startListeners.push(listener),
     stop: async () => {
       for (const group of groups.values()) group.stop();
       await fifo.stop();

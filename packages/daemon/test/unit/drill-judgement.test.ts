@@ -16,6 +16,7 @@ interface Story {
   readonly hookMs?: number;
   readonly targetAnswersMs?: number;
   readonly targetKeepsMs?: number;
+  readonly pathFailure?: string;
 }
 
 async function judge(story: Story) {
@@ -43,6 +44,7 @@ async function judge(story: Story) {
         if (firewall === 'target' && nowMs > targetAnswersMs) throw new Error('it did not answer');
         return counts[firewall];
       },
+      pathFailure: () => story.pathFailure,
       isHookRunning: () => nowMs < hookMs,
       sleep: async (ms) => {
         nowMs += ms;
@@ -63,6 +65,14 @@ async function judge(story: Story) {
 }
 
 describe("a drill's traffic", () => {
+  it('fails if the target gives the VIPs up for a dead path', async () => {
+    const story = { moved: () => 'oo', targetKeepsMs: 500, pathFailure: 'wan of fw2 is dead' };
+    expect(await judge(story)).toMatchObject({
+      result: 'failed',
+      message: expect.stringContaining('wan of fw2'),
+    });
+  });
+
   it.each<[string, Story]>([
     ['busy TCP sessions', { moved: () => 'tt' }],
     ['UDP sessions', { moved: () => 'tt', isTcp: false }],

@@ -12,6 +12,8 @@ export interface SessionWatchDependencies {
   /** In the order of the sessions. Rejects with the reason why that firewall does not count. */
   readonly read: (firewall: Firewall) => Promise<readonly SessionCounts[]>;
   readonly isHookRunning: () => boolean;
+  /** What the path checks have found on the target. */
+  readonly pathFailure: () => string | undefined;
   readonly sleep: (ms: number) => Promise<void>;
   readonly close: () => Promise<void>;
 }
@@ -74,6 +76,11 @@ export class SessionWatch implements TrafficWatch {
   async conclude(hasReturned: boolean): Promise<DrillTraffic> {
     const lastRound = this.#round + (hasReturned ? resumeRounds : 0);
     while (this.#isInDoubt && this.#round < lastRound) await this.#nextRound('origin');
+    const pathFailure = this.#hasLeftEarly ? this.#dependencies.pathFailure() : undefined;
+    if (pathFailure !== undefined) {
+      const message = `${this.#scene.target} handed the traffic on by itself: ${pathFailure}.`;
+      return { result: 'failed', message, interfaces: [] };
+    }
     const left = `The traffic left ${this.#scene.target} before it could be judged. \`raftwall failovers\` shows the cause.`;
     const [failure = null] = this.#failures.values();
     if (this.#judgement === null) return untested(failure ?? left);

@@ -90,6 +90,10 @@ export class TrafficJudge {
           ? counters.read(drill)
           : started.then(() => counters.ask(target, drill, { verb: 'read' })),
       isHookRunning: () => member.parts.firewall?.hook?.isMoving ?? false,
+      pathFailure: () =>
+        member.parts.firewall?.groups
+          .flatMap(({ reach }) => reach?.statusOf(target)?.findings ?? [])
+          .find(({ state }) => state === 'fails')?.message,
       sleep,
       close: async () => {
         await Promise.allSettled([
