@@ -67,6 +67,7 @@ export const longParts = {
     { name: 'lab', alone: ['mistakes'] },
     { name: 'faults' },
     { name: 'failover', alone: ['planned', 'modes', 'sync'] },
+    { name: 'reach', tools: ['routing-daemons'], alone: ['broken-master'] },
     { name: 'restore', tools: ['routing-daemons'] },
     { name: 'verdict', only: ['random-faults'], alone: true },
     { name: 'layouts', alone: ['fast', 'links'] },
@@ -78,7 +79,7 @@ export const longParts = {
     { name: 'routed', tools: ['routing-daemons'], alone: ['ecmp'] },
     { name: 'parity' },
     { name: 'front-ends', tools: ['front-ends'], platform: fromDebian13('suricata') },
-    { name: 'shared', tools: ['site-tools'] },
+    { name: 'shared', tools: ['site-tools'], alone: ['settings'] },
   ],
   operate: [
     { name: 'setup' },

@@ -18,6 +18,8 @@ export interface ArrivalsOptions {
 export interface ArrivalsReport {
   /** As the client saw it. */
   readonly established: number;
+  /** When each of them opened. */
+  readonly establishedAtMs: readonly number[];
   /** Established, and later reset, closed or silent. */
   readonly dead: readonly ArrivalOutcome[];
   /** Refused, or not established within 5 s. */
@@ -64,6 +66,7 @@ export class Arrivals {
     const established = all.filter(({ establishedAtMs }) => establishedAtMs !== null);
     return {
       established: established.length,
+      establishedAtMs: all.flatMap((it) => it.establishedAtMs ?? []),
       dead: established.filter(({ failure }) => failure !== null),
       neverOpened: all.length - established.length,
       unopened: all.filter(({ establishedAtMs }) => establishedAtMs === null),

@@ -1,4 +1,6 @@
-import { it } from 'vitest';
+import { readFileSync } from 'node:fs';
+import { expect, it } from 'vitest';
+import { daemonLogs } from '../../src/daemon-logs.ts';
 import { withDescribedCluster } from './described-cluster.ts';
 import { readSites } from './description.ts';
 import { boot, SiteChecks } from './site-checks.ts';
@@ -47,6 +49,8 @@ it.for(readSites().map((site) => [site.name, site] as const))(
         `new connections: ${report.dead.length} of ${report.established} dead, ${report.neverOpened} never opened`,
       );
       running.expectArrivals(report, crash);
+      const logs = daemonLogs(cluster.directory).map((file) => readFileSync(file, 'utf8'));
+      expect(logs.join('').match(/.*(path-failed|Could not check the interfaces).*/g)).toBeNull();
       if (running.losesSessions) await running.expectVerified(first);
       else await running.expectChecksTellTheTruth(first);
     });

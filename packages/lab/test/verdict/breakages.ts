@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { readdirSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { expect } from 'vitest';
-import { breakInside, faults, plan } from '../../src/index.ts';
+import { breakInside, faults, firewallAddresses, plan } from '../../src/index.ts';
 
 const STOP_THREAD = fileURLToPath(new URL('../support/stop-thread.mjs', import.meta.url));
 const shell =
@@ -101,6 +101,21 @@ const onAllFirewalls = {
   'nat-to-own-address': onAll(`iptables -t nat -I POSTROUTING -s ${plan.hostA} -j MASQUERADE`),
 };
 
+const deadPort =
+  (link: string) =>
+  ({ cluster, victim }) =>
+    cluster.topology.setBlocked(victim.index, true, [link]);
+
+const onPaths = {
+  'dead-wan-port': deadPort('right'),
+  'dead-lan-port': deadPort('left'),
+  'no-wan-address': ({ victim }) =>
+    victim.namespace.ip([`address del ${firewallAddresses(victim.index).right}/24 dev eth0`]),
+  'no-default-route': shell('ip route del default'),
+  'no-ip-rule': shell('ip rule del lookup 100'),
+  'small-mtu': shell('ip link set eth0 mtu 1280'),
+};
+
 const casesOf = (table, place: string) =>
   Object.entries(table).map(([name, inject]) => ({ name, inject, place }));
 
@@ -108,4 +123,6 @@ export const breakages = [
   ...casesOf(onAnyFirewall, 'the MASTER'),
   ...casesOf({ ...onAnyFirewall, ...onStandbysOnly }, 'a standby'),
   ...casesOf(onAllFirewalls, 'all firewalls'),
+  ...casesOf(onPaths, 'the MASTER'),
+  ...casesOf(onPaths, 'a standby'),
 ];

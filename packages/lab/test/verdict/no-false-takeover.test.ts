@@ -24,6 +24,8 @@ it(
       for (let second = 0; second < seconds; second += 1) {
         await sleep(1_000);
         expect(moves).toEqual([]);
+        const { health } = await cluster.holder.raftwall.status();
+        expect(health.problems.filter(({ code }) => code === 'path-failed')).toEqual([]);
       }
       await sessions.mark();
       await sessions.expectAllSurvive();

@@ -1,8 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, expect, it, vi } from 'vitest';
 import { bySize, newSeedOr } from '../../../raft-ts/test/size.ts';
-import { breakableCluster, type Cluster } from '../../src/index.ts';
+import { breakableCluster, type Cluster, plan } from '../../src/index.ts';
 import { mulberry32 } from '../../src/soak/schedule.ts';
+import { addServers, defaultRoute, policyRouting, remote } from '../reach/gateway-site.ts';
 import { isGreen, waitGreen } from '../support/verdict.ts';
 import { withCluster } from '../support/with-cluster.ts';
 import { breakages } from './breakages.ts';
@@ -21,7 +22,13 @@ async function run(cluster: Cluster, seed: number, { name, place, inject }) {
   // VRRP prefers fw3, so a fault there cannot hide behind the healthy fw2.
   firewalls[1].keepalived.configure(95);
   await firewalls[1].keepalived.reload();
-  const arrivals = await cluster.keepOpening();
+  await addServers(cluster);
+  for (const { namespace } of firewalls) await namespace.ip([defaultRoute, ...policyRouting]);
+  const targets = [plan.hostB, remote.plain, remote.bySource].map((host) => ({
+    host,
+    port: plan.arrivalsPort,
+  }));
+  const arrivals = await cluster.keepOpening({ targets });
   await waitGreen(cluster);
   const victim = firewalls[place === 'the MASTER' ? 0 : 2];
   cluster.timeline.note(`${name} on ${place}`, 'fault');

@@ -1,0 +1,101 @@
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { expect, it } from 'vitest';
+import { type Cluster, type Firewall, plan } from '../../src/index.ts';
+import { activeOf, Sessions, withSite } from '../routed/routed-sessions.ts';
+import { withCluster, withMachines } from '../support/with-cluster.ts';
+import { addServers, expectNamed, gatewaySite, remote, waitChecked } from './gateway-site.ts';
+
+const deadWan = (cluster: Cluster, { index }: Firewall) =>
+  cluster.topology.setBlocked(index, true, ['right']);
+
+async function expectHandOver(
+  cluster: Cluster,
+  { host = plan.hostB, fault = deadWan, withinMs = 5_000 } = {},
+) {
+  const sessions = await cluster.openSessions({ host, sessions: 40 });
+  const arrivals = await cluster.keepOpening({ targets: [{ host, port: plan.arrivalsPort }] });
+  await waitChecked(cluster);
+  // The checks learn the hosts from the traffic.
+  await sleep(3_000);
+  const master = cluster.firewall((await cluster.firewalls[0].raftwall.status()).active);
+  await fault(cluster, master);
+  const faultMs = Date.now();
+  await expectNamed(cluster, master, /eth0/);
+  await sessions.assertSurvival();
+  const { dead, establishedAtMs } = await arrivals.settle();
+  expect(dead).toEqual([]);
+  // The client may notice a little later that a connection has opened before the fault.
+  const outageMs = Math.min(...establishedAtMs.filter((it) => it > faultMs + 300)) - faultMs;
+  console.log(`traffic flows again after ${outageMs} ms`);
+  expect(outageMs).toBeLessThan(withinMs);
+  expect((await master.raftwall.status()).active).not.toBe(master.id);
+}
+
+it('R4: a pair with advert_int 1 hands over from a dead WAN port, and does not fail back at once', () =>
+  withCluster(
+    gatewaySite({ advertIntervalMs: 1_000, priorities: [110, 100] }),
+    async (cluster) => {
+      await expectHandOver(cluster, { host: remote.plain });
+      await cluster.topology.setBlocked(1, false, ['right']);
+      await waitChecked(cluster);
+      await sleep(5_000);
+      expect(cluster.holder.id).toBe('fw2');
+    },
+    addServers,
+  ));
+
+it.each(['follow', 'lead', 'strict'] as const)('R4: so do three firewalls in %s', (mode) =>
+  withCluster({ mode }, (cluster) => expectHandOver(cluster)),
+);
+
+it('a MASTER that loses its default route hands over', () =>
+  withCluster(
+    gatewaySite(),
+    (cluster) => {
+      const fault = (_, { namespace }) => namespace.ip(['route del default']);
+      return expectHandOver(cluster, { host: remote.plain, fault, withinMs: 7_000 });
+    },
+    addServers,
+  ));
+
+it('R4: with a failover hook', () => {
+  const sections = {
+    cluster: {
+      name: 'lab',
+      members: [1, 2, 3].map((n) => ({ id: `fw${n}`, address: `10.77.0.${n}` })),
+    },
+    vrrp: undefined,
+    failover: { hook: ['/bin/sh', '-c', '[ "$0" = release ] || . "$DIRECTORY/move"'] },
+  };
+  return withMachines(
+    { sections, environment: (DIRECTORY) => ({ DIRECTORY }) },
+    async (cluster) => {
+      for (const it of cluster.firewalls) {
+        const routes = [cluster.hosts.a, cluster.hosts.b].map(
+          ({ name }, side) =>
+            `ip -n ${name} route replace default via 192.168.${side}.1${it.index}`,
+        );
+        mkdirSync(it.directory, { recursive: true });
+        writeFileSync(`${it.directory}/move`, routes.join('\n'));
+        await it.namespace.exec('iptables', ['-t', 'nat', '-F']);
+      }
+      for (const it of cluster.firewalls) it.startRaftwall();
+      await waitChecked(cluster, {});
+      await expectHandOver(cluster);
+    },
+  );
+});
+
+it('R4: with route signals, the active role leaves too', () =>
+  withSite({ firewalls: 3, snat: true, config: 'bird-standby' }, async (site) => {
+    const first = await activeOf(site);
+    await site.waitRoutes([first]);
+    const sessions = await Sessions.open(site, { tcp: 40, udp: 10 });
+    await waitChecked(site.cluster);
+    await deadWan(site.cluster, first);
+    const hasLeft = async () =>
+      (await activeOf(site)) !== first && !(await site.routes()).flat().includes(first.index);
+    await expect.poll(hasLeft, { timeout: 5_000 }).toBe(true);
+    await sessions.expectAllGoOn();
+  }));
