@@ -40,6 +40,12 @@ const ExplanationSchema = schemaOf<Explanation>()(
           bucket: Type.Optional(
             Type.Number({ description: 'Of its outside host, if it is steered.' }),
           ),
+          untested: Type.Optional(
+            Type.Array(Type.String(), {
+              description:
+                'The places on its path that a standby could not test. They do not affect `survives`.',
+            }),
+          ),
           reason: Type.Unsafe<LossReason | null>(textOrNull),
           cause: textOrNull,
           remedy: textOrNull,

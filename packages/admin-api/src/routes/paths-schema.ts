@@ -19,6 +19,9 @@ const FindingSchema = Type.Object({
   network: Type.Union([Type.String(), Type.Null()], {
     description: 'The destination of a route, as ADDRESS/LENGTH.',
   }),
+  rejected: Type.Optional(
+    Type.Boolean({ description: 'The kernel rejects the packets, as rp_filter does.' }),
+  ),
   message: Type.String(),
 });
 

@@ -23,7 +23,7 @@ import {
 import { isNotSetUp, SET_UP } from '../advice.ts';
 import { coverageChecks } from './coverage-checks.ts';
 import { hasUnexplainedRisk, withHealth } from './health-checks.ts';
-import { surveyChecks } from './member-checks.ts';
+import { pathChecks, surveyChecks } from './member-checks.ts';
 
 export interface DiagnosisOptions {
   readonly configFile: string;
@@ -131,6 +131,7 @@ async function daemonChecks(
     const findings = [
       ok('daemon.reachable', `raftwalld of ${status.node} answers (version ${status.version})`),
       ...coverageChecks(status),
+      ...pathChecks(status),
       ...surveyFindings(report, status),
     ];
     return { findings, status };

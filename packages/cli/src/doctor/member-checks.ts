@@ -1,6 +1,7 @@
 import type { NodeStatus, SurveyReport } from '@raftwall/admin-api/client';
 import { type Finding, ok, orOk } from '@raftwall/daemon/host-checks';
 import { checkOf, failed } from '@raftwall/daemon/internal/health';
+import { pathLines, untestedTexts } from '../output/paths-text.ts';
 
 /** The comparisons that get a line when they pass, each with the prefix of the host facts that it counts. */
 const comparisons: readonly (readonly [check: string, prefix?: string])[] = [
@@ -47,4 +48,14 @@ export function surveyChecks({ nodes }: SurveyReport, { health, members }: NodeS
     ...orOk('members.survey', silent, `all members reported their settings: ${named}`),
     ...passed,
   ];
+}
+
+/** An untested place is no fault. The failures are part of the health. */
+export function pathChecks(status: NodeStatus): Finding[] {
+  if (status.witness) return [];
+  const isFailing = status.members.some(({ paths }) =>
+    paths?.findings.some(({ state }) => state === 'fails'),
+  );
+  const lines = new Set([...(isFailing ? [] : pathLines(status)), ...untestedTexts(status)]);
+  return [...lines].map((it) => ok('members.paths', it));
 }

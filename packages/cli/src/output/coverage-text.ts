@@ -61,13 +61,14 @@ export function explanationText({
 }
 
 function explanationLines(explanation: FlowExplanation, isTrial: boolean): string[] {
-  const { flow, survives, members, path, owner, bucket, remedy } = explanation;
+  const { flow, survives, members, path, owner, bucket, remedy, untested = [] } = explanation;
   return [
     flowLine(flow),
     `  survives:  ${survivalText(explanation, isTrial)}`,
     `  in kernel: ${members.join(', ') || 'none'}`,
     ...(owner ? [`  owner:     ${owner} (bucket ${bucket})`] : []),
     ...(path ? [`  path:      ${pathText(path)}`] : []),
+    ...untested.map((it) => `  untested:  ${it}`),
     ...(survives ? [] : [`  remedy:    ${remedy}`]),
   ];
 }

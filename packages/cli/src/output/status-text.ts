@@ -3,6 +3,7 @@ import { groupedAdvice, groupedProblems } from '@raftwall/admin-api/client';
 import { isShareCertain, plannedText, verdictLevel } from '@raftwall/admin-api/internal/client';
 import { type Style, styled, type Terminal } from '../terminal.ts';
 import { coverageText } from './coverage-text.ts';
+import { pathLines } from './paths-text.ts';
 import { pairs, table } from './table.ts';
 
 type Paint = (style: Style, text: string) => string;
@@ -34,6 +35,7 @@ export function statusText(
         : `unknown (${active} in epoch ${status.epoch}, before the quorum was lost)`,
     ],
     ...proofEntries(status, paint),
+    ...pathEntries(status),
     ...coverageEntry(status, paint),
     ...(status.witness ? tableSide(status) : kernelSide(status, paint)),
     ...sharedEntries(status, paint),
@@ -76,6 +78,10 @@ function proofEntries({ members }: NodeStatus, paint: Paint): [string, string][]
       ageMs === null ? '' : `, last passed ${ageText(ageMs)} ago with a delay of ${delayMs} ms`;
     return [['proof', `${id}: ${paint(state === 'fresh' ? 'good' : 'warn', state)}${last}`]];
   });
+}
+
+function pathEntries(status: NodeStatus): [string, string][] {
+  return status.witness ? [] : pathLines(status).map((it) => ['paths', it]);
 }
 
 function coverageEntry({ coverage, health, trial }: NodeStatus, paint: Paint): [string, string][] {

@@ -24,6 +24,8 @@ export interface TrialReport {
   readonly lost: Coverage['classes'];
   readonly differences: readonly HealthProblem[];
   readonly problems: readonly HealthProblem[];
+  /** A sentence for each interface or route that could not be tested. */
+  readonly untested: readonly string[];
   readonly advice: readonly HealthProblem[];
   readonly costs: readonly Cost[];
   /** What `trial accept` would change on this firewall. */
@@ -36,11 +38,13 @@ export interface TrialReport {
 const itemsMax = 3;
 
 export function reportText(report: TrialReport): string {
-  const { node, problems, changes, order, firewalls, planned } = report;
+  const { node, changes, order, firewalls, planned } = report;
+  const problems = report.problems.filter(({ code }) => code !== 'path-failed');
   const sections = [
     section(shareText(report), lossLines(report)),
     ...(planned === null ? [] : [`planned: ${planned}\n`]),
     section('Differences between the firewalls:', differenceLines(report)),
+    ...pathSections(report),
     ...(problems.length > 0 ? [section('Other problems:', few(problems.map(lineOf)))] : []),
     costText(report),
     ...(changes.length > 0 ? [section(`Going live on ${node}:`, changes)] : []),
@@ -83,6 +87,12 @@ function differenceLines({ differences, costs, firewalls }: TrialReport): readon
       ? 'None that affect forwarded traffic.'
       : 'Not known until all firewalls have joined and answer.',
   ];
+}
+
+function pathSections({ problems, untested }: TrialReport): readonly string[] {
+  const failures = problems.filter(({ code }) => code === 'path-failed');
+  const lines = [...few(failures.map(lineOf)), ...few(untested)];
+  return lines.length > 0 ? [section('Interfaces and routes:', lines)] : [];
 }
 
 function costText({ costs, order }: TrialReport): string {

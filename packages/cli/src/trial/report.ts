@@ -9,6 +9,7 @@ import { diffLines } from 'diff';
 import type { Run } from '../context.ts';
 import { CommandError } from '../errors.ts';
 import { EXIT } from '../exit-codes.ts';
+import { untestedTexts } from '../output/paths-text.ts';
 import { jsonText } from '../output/table.ts';
 import type { MachineOptions } from '../setup/machine.ts';
 import { clientOf } from '../setup/startup.ts';
@@ -42,6 +43,7 @@ export function report(options: MachineOptions): Run {
       lost: coverage?.classes ?? [],
       differences: problems.filter(({ code }) => differenceCode.test(code)),
       problems: problems.filter(({ code }) => !differenceCode.test(code)),
+      untested: untestedTexts(status).map((it) => `${it}.`),
       advice: health?.advice ?? [],
       costs: facts.map(({ priorities: _, ...cost }) => ({
         ...cost,

@@ -168,7 +168,15 @@ it('V7 the trial report shows rates only when they have settled', () => {
   ];
   const lists = { lost: [], differences: [], problems: [], advice: [], changes: [], order: [] };
   const share = { share: 1, forwarded: 1, replicated: 1, replicatedFlowsSafe: true };
-  const text = reportText({ node: 'fw1', firewalls: [], planned: null, costs, ...share, ...lists });
+  const text = reportText({
+    node: 'fw1',
+    firewalls: [],
+    planned: null,
+    untested: [],
+    costs,
+    ...share,
+    ...lists,
+  });
   expect(text).toMatch(
     /fw1 +2\.0 % of a core .* 2\.2 GB a day +10 min\n +fw2 +- .* - +5 s; rates need/,
   );

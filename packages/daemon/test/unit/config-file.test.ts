@@ -114,6 +114,7 @@ peers: { insecure: true }
             backupAddresses: [],
           },
         ],
+        pathChecks: 'move',
         timing: {
           name: 'default',
           heartbeatMs: 75,
@@ -333,7 +334,7 @@ capture:
       [
         'cluster.name: is "my cluster"; allowed: 1 to 63 letters, digits, "-", "_" or ".", beginning with a letter or digit (line 2, column 3)',
         'cluster.members[1].address: is "fw2.example:7650"; allowed: an IP address, with or without a port, such as 10.77.0.1:7650, "[fd00::1]:7650" or "[fe80::1%eth2]:7650" (line 5, column 18)',
-        'cluster.timming: is not a known key, did you mean timing?; allowed: name, members, timing, virtualAddresses (line 6, column 3)',
+        'cluster.timming: is not a known key, did you mean timing?; allowed: name, members, timing, pathChecks, virtualAddresses (line 6, column 3)',
         'cluster.virtualAddresses: is missing, but vrrp is configured; allowed: the virtual IPs of keepalived (line 7, column 3)',
         'node.dataDir: is "lib/raftwall"; allowed: an absolute path of at most 3900 bytes (line 10, column 3)',
         'node.id: is "fw9", which is not among cluster.members; allowed: fw1, fw2; or node.join: true for a node that joins later (line 9, column 3)',

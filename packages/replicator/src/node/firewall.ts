@@ -150,6 +150,10 @@ export class Firewall {
       ...context,
       activeGroups: () => active().map(({ parts }) => parts.census),
       seenIn: (entry) => groupOf(entry)?.parts.carried.seenIn(entry) ?? 0,
+      pathFindings: (flows) => {
+        const byGroup = groups.map(({ reach }) => reach?.flowFindings());
+        return flows.map((it) => byGroup[context.selectors.indexOf(it)]?.of(it) ?? null);
+      },
     });
   }
 

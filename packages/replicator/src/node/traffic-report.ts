@@ -1,5 +1,6 @@
 import type { TrafficReport } from '../operator/admin/administered-node.ts';
 import { steeringProblems } from '../operator/admin/steering-report.ts';
+import { pathProblem } from '../operator/health/facts/path-problem.ts';
 import { problem } from '../operator/health/registry/problems.ts';
 import type { Problem } from '../operator/views/health.ts';
 import { distinct } from '../reach/findings.ts';
@@ -38,7 +39,7 @@ function pathProblems({ groups, options }: Firewall): Problem[] {
   return failures
     .filter((it) => dead.includes(it) || !dead.some((other) => other.interface === it.interface))
     .slice(0, pathProblemsMax)
-    .map((it) => problem('path-failed', options.node, `${it.message}.`, { reason: it.subject }));
+    .map((it) => pathProblem(options.node, it));
 }
 
 function asymmetryProblems({

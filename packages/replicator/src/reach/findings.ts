@@ -7,6 +7,8 @@ export interface PathFinding {
   readonly interface: string;
   /** The destination of a route, as ADDRESS/LENGTH. */
   readonly network: string | null;
+  /** The kernel rejects the packets, as `rp_filter` does. */
+  readonly rejected?: boolean;
   /** A sentence that names the firewall and the place, without its full stop. */
   readonly message: string;
 }

@@ -8,6 +8,7 @@ import type { PeerMessage } from '../table/relay/messages.ts';
 import { Alarm, nextBeatMs } from '../tasks.ts';
 import { ActiveSide } from './active-side.ts';
 import { type Compared, distinct, type PathStatus, statusOf } from './findings.ts';
+import { FlowFindings } from './flow-findings.ts';
 import { Layout } from './layout.ts';
 import { type LinkTargets, noTargets, targetsOf } from './link-targets.ts';
 import { Memo } from './memo.ts';
@@ -18,7 +19,7 @@ import {
   type Summary,
 } from './messages.ts';
 import { NeighborChecks } from './neighbor-checks.ts';
-import type { Network } from './network.ts';
+import type { Network, TakeoverAdditions } from './network.ts';
 import { replyMs, retryMs, roundMs } from './pace.ts';
 import { ReachPeers } from './reach-peers.ts';
 import { StandbyRoutes } from './standby-routes.ts';
@@ -65,9 +66,10 @@ export class Reach {
   #standbyRoutes: StandbyRoutes;
   #plan: readonly PlannedLink[] = [];
   #targets = noTargets;
+  #findings: readonly Compared[] = [];
   #summary: Summary | null = null;
-  /** It has compared all paths of the active node. */
-  #isCompared = false;
+  /** With these it has compared all paths of the active node. null while that is still to do. */
+  #comparedWith: TakeoverAdditions | null = null;
   #awaitingSinceMs = never;
   /** A standby has asked for all paths. */
   #isAsked = false;
@@ -89,6 +91,12 @@ export class Reach {
   /** Of this firewall or another one; undefined if that one reports none. */
   statusOf(member: string): PathStatus | undefined {
     return (member === this.#node ? this.#summary : this.#peers.all.get(member)?.summary)?.status;
+  }
+
+  /** For one request of `explain`. */
+  flowFindings(): FlowFindings {
+    const { network } = this.#dependencies;
+    return new FlowFindings(this.#findings, this.#targets.counterparts.values(), network);
   }
 
   /** Call it before the role machine starts, so that it learns of a change of the VRRP state first. */
@@ -117,12 +125,15 @@ export class Reach {
 
   /** The log or the role may have changed. */
   check(): void {
-    const { state, consensus, isCaptured } = this.#dependencies;
+    const { state, consensus, isCaptured, network } = this.#dependencies;
     const active = activeOf(state.group(this.#group));
+    // After a boot, keepalived.conf is known only when keepalived runs. Until then, a missing route was merely untested.
+    const isOutdated = this.#comparedWith !== null && this.#comparedWith !== network.additions();
+    if (isOutdated) this.#comparedWith = null;
     const situation = `${active} ${consensus.status().quorum} ${isCaptured()} ${state.members().length}`;
-    if (!this.#isRunning || situation === this.#situation) return;
+    if (!this.#isRunning || (situation === this.#situation && !isOutdated)) return;
     this.#situation = situation;
-    if (active !== this.#active) this.facts = { ...this.facts, isPending: true };
+    if (active !== this.#active || isOutdated) this.facts = { ...this.facts, isPending: true };
     this.#alarm.set(0);
   }
 
@@ -154,6 +165,7 @@ export class Reach {
       logger.warn({ err: error }, 'Could not check the interfaces and routes');
     this.#lastError = String(error);
     this.failures = [];
+    this.#findings = [];
     this.#summary = null;
     this.#setFacts({ isPending: false, failure: null, successors: [], versusActive: 'no-worse' });
   }
@@ -203,7 +215,7 @@ export class Reach {
     const isSettled =
       !this.#dependencies.activity.mastering && nowMs - this.#vrrpSinceMs >= scriptsDoneMs;
     if (isSettled) this.#notePermanent(present);
-    this.#isCompared ||= isWhole;
+    if (isWhole) this.#comparedWith = layout.additions;
     const hasNews = worse.length > 0 || this.facts.isPending || this.failures.length > 0;
     if (hasNews) this.#advance(nowMs);
   }
@@ -252,13 +264,16 @@ export class Reach {
       this.#active = active;
       this.#activeSide = active === this.#node ? this.#newActiveSide(nowMs) : null;
       this.#standbyRoutes = new StandbyRoutes(network);
-      this.#isCompared = false;
+      this.#comparedWith = null;
       this.#awaitingSinceMs = never;
     }
     this.#standbyRoutes.expire(nowMs);
-    if (!this.#peers.all.has(active ?? '')) this.#isCompared = false;
+    if (!this.#peers.all.has(active ?? '')) this.#comparedWith = null;
     const isAwaiting =
-      active !== null && active !== this.#node && !this.#isCompared && consensus.status().quorum;
+      active !== null &&
+      active !== this.#node &&
+      this.#comparedWith === null &&
+      consensus.status().quorum;
     this.#awaitingSinceMs = isAwaiting ? Math.min(this.#awaitingSinceMs, nowMs) : never;
   }
 
@@ -317,13 +332,16 @@ export class Reach {
     const failures = findings.filter((it) => it.state === 'fails');
     const waitMs = peers.has(this.#active ?? '') ? awaitMs.otherwise : awaitMs.silent;
     const isAwaiting =
-      this.#activeSide === null && !this.#isCompared && nowMs < this.#awaitingSinceMs + waitMs;
+      this.#activeSide === null &&
+      this.#comparedWith === null &&
+      nowMs < this.#awaitingSinceMs + waitMs;
     const isPending =
       isAwaiting || this.#standbyRoutes.isPending || this.#neighbors.isPending(peers.size);
     const isSuccessor = (id: string): boolean =>
       peers.get(id)!.isSound && failures.every(({ worksOn }) => worksOn.includes(id));
     const versusActive = isAwaiting ? 'unknown' : this.#versusActive(nowMs);
     this.failures = failures;
+    this.#findings = findings;
     this.#setFacts({
       isPending,
       failure: failures[0]?.message ?? null,

@@ -158,7 +158,12 @@ function routeFinding(
   const place = { subject: 'route', interface: name, network } as const;
   const doubt = whyUntested(direction, all, inputs);
   if (doubt === null)
-    return { ...place, state: 'fails', message: differenceText(direction, inputs) };
+    return {
+      ...place,
+      state: 'fails',
+      ...(direction.own === 'refused' && { rejected: true }),
+      message: differenceText(direction, inputs),
+    };
   const message = `${node} has an untested ${routeName(network)} on ${name}: ${doubt}`;
   return { ...place, state: 'untested', message };
 }

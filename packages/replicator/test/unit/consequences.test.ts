@@ -126,3 +126,32 @@ it('a split brain goes on while one of its MASTERs is replaced, and ends soon af
   await clock.advance(1_500);
   expect(fw1.codes).not.toContain('split-brain');
 });
+
+it('a dead interface is one problem', () => {
+  const all = [
+    problem('no-standby', null, '', { peers: ['fw1'] }),
+    problem('split-brain', null, '', { peers: ['fw1', 'fw2'] }),
+    problem('member-not-ready', 'fw2', '', { reason: 'path' }),
+    problem('member-link-down', 'fw1', '', { peers: ['fw2'] }),
+    problem('steering-path-down', 'fw1', '', { peers: ['fw2'] }),
+    problem('steering-path-down', 'fw2', '', { peers: ['fw1'] }),
+    problem('steering-no-share', 'fw2', '', { reason: 'path' }),
+    problem('path-failed', 'fw2', '', { reason: 'interface' }),
+  ];
+  expect(tops(withConsequences(all, clusterOf()))).toEqual(['path-failed fw2']);
+});
+
+it.each([
+  ['rejected', 'sysctls-differ', 'rp-filter', 1],
+  ['rejected', 'sysctls-differ', 'forwarding', 1],
+  ['rejected', 'member-not-ready', 'no-forwarding', 1],
+  ['route', 'sysctls-differ', 'rp-filter', 2],
+  ['route', 'split-brain', undefined, 2],
+  ['interface', 'member-not-ready', 'drained', 2],
+])('a failed path (%s) and %s (%s) are %i problems', (subject, code, reason, count) => {
+  const all = [
+    problem('path-failed', 'fw2', '', { reason: subject }),
+    problem(code, 'fw2', '', { reason }),
+  ];
+  expect(tops(withConsequences(all, clusterOf()))).toHaveLength(count);
+});

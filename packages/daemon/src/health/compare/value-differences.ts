@@ -21,6 +21,7 @@ const codes: readonly (readonly [RegExp, HealthCode])[] = [
 const reasons: readonly (readonly [RegExp, string])[] = [
   [/^config kernel\.apply$|\.nf_conntrack_tcp_be_liberal$/, 'trial'],
   [/^sysctl .*forward(?:ing)?$/, 'forwarding'],
+  [/\.rp_filter$/, 'rp-filter'],
   [/\.nf_conntrack_events$/, 'events'],
 ];
 

@@ -76,7 +76,7 @@ export class Admin implements AdminPort {
     this.#explainer = new Explainer(node, () => this.status());
     this.#sources = sources;
     this.#listing = new FlowListing(node, nextTurn);
-    this.#switchover = new Switchover(options, node);
+    this.#switchover = new Switchover(options, node, this.board);
     this.#removalDrain = new RemovalDrain(node);
     this.#memberChanges = new MemberChanges(options, node, sources);
     this.#drill = new Drill(node, {

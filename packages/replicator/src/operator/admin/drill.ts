@@ -248,7 +248,11 @@ export class Drill {
         'unsupported',
         'raftwall moves no traffic in a trial; run the drill after `raftwall trial accept`',
       );
-    throw new RefusalError('not-ready', 'no other reachable member is ready to take over');
+    const reasons = members
+      .filter(({ id, witness }) => id !== node && !witness)
+      .flatMap(({ id }) => this.#dependencies.switchover.notReadyText(id) ?? []);
+    const message = ['no other reachable member is ready to take over', ...reasons].join('; ');
+    throw new RefusalError('not-ready', message);
   }
 
   #requireActive(group: string, target: string): void {

@@ -6,7 +6,7 @@ import { CommandKind } from '../../log/command.ts';
 import { requireAgreed } from '../../log/feature-level.ts';
 import { Turns } from '../../tasks.ts';
 import { standbysOf } from '../checks/coverage-board.ts';
-import { ExplainTopic, type Matches } from '../checks/explain-answers.ts';
+import { ExplainTopic, findingsIn, type Matches } from '../checks/explain-answers.ts';
 import { survivalOf } from '../checks/flow-survival.ts';
 import { Seen } from '../traffic/carried-flows.ts';
 import type { FlowQuery } from '../views/admin-port.ts';
@@ -79,11 +79,13 @@ export class Explainer {
     );
     const status = consensus.status();
     const { routed: isRouted, health } = this.#status();
+    const findings = [...has].map(([id, it]) => ({ id, byFlow: findingsIn(it, listed.length) }));
     const flows = listed.map(({ active, flow, reason }, at) => {
       const holders = asked.filter((id) => has.get(id)?.[at]);
       const seenBy = (id: string): number => has.get(id)![at]! >> 1;
       const standbys = standbysOf(active, status, state);
-      const found = { flow: viewFlow(flow, active), reason, members: holders, standbys };
+      const paths = new Map(findings.map(({ id, byFlow }) => [id, byFlow[at] ?? null]));
+      const found = { flow: viewFlow(flow, active), reason, members: holders, standbys, paths };
       const it = survivalOf(found, health!);
       const steered = this.#node.parts.firewall?.context?.steering()?.ownerOf(flow);
       return isRouted ? { ...it, ...steered, path: pathOf(holders, seenBy) } : it;

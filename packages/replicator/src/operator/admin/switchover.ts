@@ -10,6 +10,7 @@ import { listText } from '../health/summary.ts';
 import type { NodeStatus } from '../views/status.ts';
 import type { AdministeredNode } from './administered-node.ts';
 import { requireQuorum } from './quorum.ts';
+import type { StatusBoard } from './status-board.ts';
 
 export interface SwitchoverOptions {
   /** VRRP's mode, or null without VRRP. */
@@ -29,12 +30,18 @@ const holdRenewalMs = 1_000;
 export class Switchover {
   readonly #options: SwitchoverOptions;
   readonly #node: AdministeredNode;
+  readonly #board: Pick<StatusBoard, 'reportOf'>;
   /** Members prepare for one move at a time, and step back for one target. */
   #isRunning = false;
   /** Of those that wait for their target the last one counts. */
   #asked = 0;
 
-  constructor(options: SwitchoverOptions, node: AdministeredNode) {
+  constructor(
+    options: SwitchoverOptions,
+    node: AdministeredNode,
+    board: Pick<StatusBoard, 'reportOf'>,
+  ) {
+    this.#board = board;
     this.#options = options;
     this.#node = node;
   }
@@ -93,6 +100,12 @@ export class Switchover {
     this.#requireIdle();
     await requireQuorum(this.#node, 'this node has no quorum');
     await this.#requireReady(target, 0);
+  }
+
+  /** With the reason that the member reports; null if it reports none. */
+  notReadyText(member: string): string | null {
+    const reason = this.#board.reportOf(member)?.notReadyReason;
+    return reason ? `${member} is not ready: ${reason}` : null;
   }
 
   async #inTurn(target: string, levelMsMax: number, move: () => Promise<void>): Promise<void> {
@@ -182,11 +195,16 @@ export class Switchover {
     }
     const isLevel = (): boolean => state.member(target)?.level === true;
     if (!(await until(clock, isLevel, { timeoutMs: levelMsMax }))) {
-      throw refusal(`the kernel of ${target} is not in sync with the table yet, or it is drained`);
+      throw refusal(
+        this.notReadyText(target) ??
+          `the kernel of ${target} is not in sync with the table yet, or it is drained`,
+      );
     }
     const isReady = (): boolean => state.member(target)?.ready === true;
     if (!(await until(clock, isReady, { timeoutMs: Math.min(levelMsMax, readyMsMax) }))) {
-      throw refusal(`${target} is not ready; raftwall status shows the reason`);
+      throw refusal(
+        this.notReadyText(target) ?? `${target} is not ready; raftwall status shows the reason`,
+      );
     }
   }
 

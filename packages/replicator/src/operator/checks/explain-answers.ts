@@ -4,12 +4,13 @@ import { sameReply } from '../../flows/flow-place.ts';
 import { copyOfFlow, packFlows, unpackFlows } from '../../flows/packed-flows.ts';
 import type { Questions } from '../../log/questions.ts';
 import type { KernelView } from '../../ports.ts';
+import type { PathFinding } from '../../reach/findings.ts';
 import type { FlowQuery } from '../views/admin-port.ts';
 import { compileQuery } from '../views/flow-view.ts';
 import type { LossReason } from '../views/reasons.ts';
 import { type CensusDependencies, uncoveredReason } from './census.ts';
 
-/** `match` asks an active node for the flows of its kernel that a query selects. `has` asks any firewall which of some flows it has: a byte for each, with bit 0 and above it the bits of `Seen`. */
+/** `match` asks an active node for the flows of its kernel that a query selects. `has` asks any firewall which of some flows it has: a byte for each, with bit 0 and above it the bits of `Seen`. From release 0.5.0 on, `SentFindings` follow. */
 export const ExplainTopic = { match: 'match', has: 'has' } as const;
 
 /** The body of an answer to `match`. */
@@ -22,6 +23,15 @@ export interface Matches {
   readonly reasons: readonly (LossReason | null)[];
 }
 
+/** Those on the path of one flow; null if the firewall runs no path checks. */
+export type FindingsOnPath = readonly PathFinding[] | null;
+
+/** Each finding once, and for each flow the positions of its own. */
+type SentFindings = [findings: PathFinding[], byFlow: (number[] | null)[]];
+
+/** Of one flow. The failures come first. */
+const findingsMax = 4;
+
 export interface ExplainAnswersDependencies {
   readonly kernel: KernelView;
   readonly table: { find(flow: FlowFields): number };
@@ -29,11 +39,12 @@ export interface ExplainAnswersDependencies {
   /** Of the groups in which this node is active. */
   readonly activeGroups: () => readonly CensusDependencies[];
   readonly seenIn: (entry: FlowFields) => number;
+  readonly pathFindings: (flows: readonly FlowFields[]) => readonly FindingsOnPath[];
 }
 
 /** Makes a firewall answer the questions of `Explainer`. */
 export function serveExplain(dependencies: ExplainAnswersDependencies): void {
-  const { questions, kernel, seenIn } = dependencies;
+  const { questions, kernel, seenIn, pathFindings } = dependencies;
   questions.serveRead(ExplainTopic.match, async (body) =>
     pack(await match(unpack(body), dependencies)),
   );
@@ -43,8 +54,21 @@ export function serveExplain(dependencies: ExplainAnswersDependencies): void {
     await kernel.lookup(flows, 'original', (position, entry) => {
       if (sameReply(flows[position]!, entry)) has[position] = 1 | (seenIn(entry) << 1);
     });
-    return has;
+    return Buffer.concat([has, pack(sentFindings(pathFindings(flows)))]);
   });
+}
+
+function sentFindings(all: readonly FindingsOnPath[]): SentFindings {
+  const byFlow = all.map((it) => it?.slice(0, findingsMax));
+  const findings = [...new Set(byFlow.flatMap((it) => it ?? []))];
+  return [findings, byFlow.map((own) => own?.map((it) => findings.indexOf(it)) ?? null)];
+}
+
+/** By flow, from an answer to `has`. It is empty for an older release. */
+export function findingsIn(answer: Uint8Array, flows: number): FindingsOnPath[] {
+  if (answer.length <= flows) return [];
+  const [findings, byFlow] = unpack(answer.subarray(flows)) as SentFindings;
+  return byFlow.map((positions) => positions?.flatMap((at) => findings[at] ?? []) ?? null);
 }
 
 /** The order is: forwarded flows that are not replicated, replicated ones, unreplied ones, the firewall's own flows. */

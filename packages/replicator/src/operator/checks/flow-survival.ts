@@ -1,9 +1,12 @@
+import { pathProblem } from '../health/facts/path-problem.ts';
 import { risksReplicatedFlows } from '../health/judge/forecast.ts';
 import { differenceKinds } from '../health/registry/difference-kinds.ts';
+import { plainText } from '../health/report.ts';
 import type { FlowView } from '../views/admin-port.ts';
 import type { FlowExplanation } from '../views/coverage.ts';
 import type { Health, Problem } from '../views/health.ts';
 import { adviceOn, type LossReason } from '../views/reasons.ts';
+import type { FindingsOnPath } from './explain-answers.ts';
 
 /** What the firewalls have answered about one flow. */
 export interface FoundFlow {
@@ -14,17 +17,77 @@ export interface FoundFlow {
   readonly members: readonly string[];
   /** The ready standbys of its active node. */
   readonly standbys: readonly string[];
+  /** By firewall. */
+  readonly paths: ReadonlyMap<string, FindingsOnPath>;
 }
+
+type Loss = Pick<FlowExplanation, 'reason' | 'cause' | 'remedy'>;
 
 /** A flow survives if it has no reason of its own against that, and the verdict has none. */
 export function survivalOf(found: FoundFlow, health: Health): FlowExplanation {
   const { flow, members } = found;
-  const reason = found.reason ?? standbyReason(found, health);
-  if (reason !== null) return { flow, survives: false, members, reason, ...adviceOn(reason, flow) };
-  if (!health.replicatedFlowsSafe) {
-    return { flow, survives: false, members, ...doubtOf(flow, health) };
+  const loss = lossOf(found, health);
+  const untested = found.reason === null ? untestedOf(found) : [];
+  return {
+    flow,
+    survives: loss === null,
+    members,
+    ...(loss ?? { reason: null, cause: null, remedy: null }),
+    ...(untested.length > 0 && { untested }),
+  };
+}
+
+function lossOf(found: FoundFlow, health: Health): Loss | null {
+  const { flow } = found;
+  if (found.reason !== null) return lossBy(found.reason, flow);
+  const failure = pathFailureOf(found);
+  if (failure !== undefined) return lossBy('path-failed', flow, failure);
+  const reason = standbyReason(found, health);
+  if (reason === 'no-standby') {
+    const elsewhere = health.problems.find(
+      (it) => it.code === 'path-failed' && it.member !== flow.node,
+    );
+    return lossBy(reason, flow, elsewhere);
   }
-  return { flow, survives: true, members, reason: null, cause: null, remedy: null };
+  if (reason !== null) return lossBy(reason, flow);
+  return health.replicatedFlowsSafe ? null : doubtOf(flow, health);
+}
+
+function lossBy(
+  reason: LossReason,
+  flow: FlowView,
+  detail?: { readonly message: string; readonly remedy?: string },
+): Loss {
+  const { cause, remedy } = adviceOn(reason, flow);
+  return {
+    reason,
+    cause: detail ? `${cause} ${detail.message}` : cause,
+    remedy: detail?.remedy ?? remedy,
+  };
+}
+
+/** A standby that is not ready gets the flow only if there is no other. */
+function pathFailureOf({ flow, paths, standbys }: FoundFlow): Problem | undefined {
+  for (const [id, findings] of paths) {
+    const mayCarry = id === flow.node || standbys.length === 0 || standbys.includes(id);
+    const failure = findings?.find(({ state }) => state === 'fails');
+    if (mayCarry && failure)
+      return pathProblem(id, { ...failure, message: plainText(failure.message) });
+  }
+  return undefined;
+}
+
+/** The active node is left out, because a failover moves the flow away from it. */
+function untestedOf({ flow, paths }: FoundFlow): string[] {
+  return [...paths]
+    .filter(([id]) => id !== flow.node)
+    .flatMap(([id, findings]) => {
+      if (findings === null) return `${id} reports no path checks.`;
+      return findings
+        .filter(({ state }) => state === 'untested')
+        .map(({ message }) => `${plainText(message)}.`);
+    })
+    .sort();
 }
 
 function standbyReason({ members, standbys }: FoundFlow, health: Health): LossReason | null {
@@ -34,20 +97,11 @@ function standbyReason({ members, standbys }: FoundFlow, health: Health): LossRe
 }
 
 /** A risk counts before its alarm is raised, so there may be no problem to name. */
-function doubtOf(
-  flow: FlowView,
-  health: Health,
-): Pick<FlowExplanation, 'reason' | 'cause' | 'remedy'> {
+function doubtOf(flow: FlowView, health: Health): Loss {
   const risks = health.problems.filter((it) => risksReplicatedFlows(it) && !it.inProgress);
   const difference = risks.find(mayStopForwarding);
-  const risk = difference ?? risks[0];
-  const reason = difference ? 'firewalls-differ' : 'at-risk';
-  const { cause, remedy } = adviceOn(reason, flow);
-  return {
-    reason,
-    cause: `${cause} ${risk?.message ?? health.summary}`,
-    remedy: risk?.remedy ?? remedy,
-  };
+  const risk = difference ?? risks[0] ?? { message: health.summary };
+  return lossBy(difference ? 'firewalls-differ' : 'at-risk', flow, risk);
 }
 
 function mayStopForwarding({ code }: Problem): boolean {

@@ -1,3 +1,4 @@
+import type { Problem } from '../views/health.ts';
 import type { NodeStatus } from '../views/status.ts';
 import type { LossyMode } from './report.ts';
 
@@ -55,6 +56,20 @@ export function summaryOf(
     );
   }
   return [...sentences, risk ?? survivalText(groups, status)].join(' ');
+}
+
+/** The traffic that fails already, without any failover. */
+export function outageTexts(errors: readonly Problem[], carriers: readonly string[]): string[] {
+  const dropsReplies = errors.some(
+    ({ code }) => code === 'asymmetric-traffic' || code === 'asymmetric-ungrouped',
+  );
+  const failing = carriers.filter((id) =>
+    errors.some(({ code, member }) => code === 'path-failed' && member === id),
+  );
+  return [
+    ...(dropsReplies ? ['New sessions fail on asymmetric paths.'] : []),
+    ...(failing.length > 0 ? [`${listText(failing)} cannot forward on all paths.`] : []),
+  ];
 }
 
 function activeText({ name, active, carriers }: GroupTraffic, groups: number): string {

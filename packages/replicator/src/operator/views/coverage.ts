@@ -44,6 +44,8 @@ export interface FlowExplanation {
   /** The next two only for a steered flow. */
   readonly owner?: string;
   readonly bucket?: number;
+  /** A sentence for each place on its path that a standby could not test. It does not affect `survives`. */
+  readonly untested?: readonly string[];
   /** The next three are null if it survives. */
   readonly reason: LossReason | null;
   readonly cause: string | null;

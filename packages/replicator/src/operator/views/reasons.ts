@@ -25,6 +25,7 @@ export type LossReason =
   | 'no-standby'
   | 'not-on-standby'
   | 'firewalls-differ'
+  | 'path-failed'
   | 'at-risk';
 
 /** Whole sentences. */
@@ -87,6 +88,10 @@ const advice: Readonly<Record<LossReason, (flow: FlowView) => Advice>> = {
   'firewalls-differ': () => ({
     cause: 'The flow is replicated, but a standby may not forward it.',
     remedy: 'Run `raftwall status` for the differences between the firewalls.',
+  }),
+  'path-failed': () => ({
+    cause: 'A firewall cannot forward on the path of the flow.',
+    remedy: 'Run `raftwall status` for the interface or the route.',
   }),
   'at-risk': () => ({
     cause: 'The flow is replicated, but it may not be protected.',

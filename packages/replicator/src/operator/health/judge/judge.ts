@@ -2,7 +2,7 @@ import type { Health, PlannedChange, Problem } from '../../views/health.ts';
 import type { NodeStatus } from '../../views/status.ts';
 import { type Evidence, type Facts, factsOf } from '../facts/cluster-facts.ts';
 import { rowOf } from '../registry/problems.ts';
-import { summaryOf } from '../summary.ts';
+import { outageTexts, summaryOf } from '../summary.ts';
 import { trialSummary } from '../trial.ts';
 import { type Track, trackProblems, unresolvedTracks } from './alarms.ts';
 import { withConsequences } from './consequences.ts';
@@ -84,12 +84,9 @@ function healthFrom(
   const summary =
     trialSummary(status, traffic.carriers) ??
     summaryOf(traffic.shown, status, risk, traffic.isRouted ? traffic.carriers : []);
-  const dropsReplies = errors.some(
-    ({ code }) => code === 'asymmetric-traffic' || code === 'asymmetric-ungrouped',
-  );
   return {
     severity: problems[0]?.severity ?? 'ok',
-    summary: dropsReplies ? `${summary} New sessions fail on asymmetric paths.` : summary,
+    summary: [summary, ...outageTexts(errors, traffic.carriers)].join(' '),
     sessionsSafe: risk === null,
     ...forecastOf(facts),
     carriers: traffic.carriers,

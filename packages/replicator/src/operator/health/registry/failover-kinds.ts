@@ -1,10 +1,10 @@
 import type { NotReadyReason } from '../../../role/not-ready.ts';
 import { momentMs, type ProblemKind } from './problem-kind.ts';
-import { failedDisk, readinessCauses, unready } from './shared-causes.ts';
+import { deadInterface, failedDisk, readinessCauses, unready } from './shared-causes.ts';
 import { pairFailover } from './shared-remedies.ts';
 
 const becomeReady =
-  'If the node is starting or catching up, wait with `raftwall status --wait-ready 60` there. Otherwise load its rules, turn forwarding on, raise nf_conntrack_max or repair its disk, whichever the message names.';
+  'If the node is starting or catching up, wait with `raftwall status --wait-ready 60` there. Otherwise load its rules, turn forwarding on, raise nf_conntrack_max or repair its disk, interface or route, whichever the message names.';
 const loadRules = {
   remedy: "Load the firewall's rules there, with `nft -f` or `iptables-restore`.",
 };
@@ -132,7 +132,7 @@ export const failoverKinds = {
       'Accept IP protocol 112 on the VRRP interfaces, and check that the switches pass multicast to 224.0.0.18 and ff02::12.',
     risksSessions: true,
     alert: 'RaftwallSplitVip',
-    follows: [{ codes: ['keepalived-hung'], scope: 'named-member' }],
+    follows: [{ codes: ['keepalived-hung'], scope: 'named-member' }, deadInterface],
     showAfterMs: momentMs,
     // Of three firewalls, the fenced MASTER yields to the standby that it still hears. For a moment that looks like a failover.
     keepMs: 1_400,

@@ -1,4 +1,5 @@
 import { momentMs, type ProblemKind } from './problem-kind.ts';
+import { deadInterface } from './shared-causes.ts';
 import { pairFailover, rejoin, renew } from './shared-remedies.ts';
 
 export const memberKinds = {
@@ -33,7 +34,7 @@ export const memberKinds = {
     remedy:
       'Check the cable, the switch and the MTU, and that the member has the address. Allow the member port on that interface in the input rules.',
     isShared: true,
-    follows: [{ codes: ['member-link-down'], scope: 'same-link' }],
+    follows: [deadInterface, { codes: ['member-link-down'], scope: 'same-link' }],
     showAfterMs: momentMs,
     risksSessions: false,
     check: 'cluster.members',

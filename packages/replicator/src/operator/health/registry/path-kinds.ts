@@ -1,12 +1,14 @@
 import type { ProblemKind } from './problem-kind.ts';
+import { unready } from './shared-causes.ts';
 
 const remedies = {
   interface:
     'Check the cable and the switch port of that interface: its VLAN, its spanning tree state and its port security.',
   gateway:
     "Check the gateway's address in the route, and that the gateway accepts this firewall's IP and MAC address.",
-  route:
-    'Give that firewall the addresses, routes, ip rules and rp_filter settings of the one that works.',
+  route: 'Give that firewall the addresses, routes and ip rules of the one that works.',
+  rejected:
+    'Check the sysctls rp_filter and forwarding of the incoming interface, and any blackhole route.',
   mtu: 'Give the interface or the route the same MTU on all firewalls.',
 };
 
@@ -22,10 +24,26 @@ export const pathKinds = {
       interface: { remedy: remedies.interface },
       gateway: { remedy: remedies.gateway },
       route: { remedy: remedies.route },
+      rejected: { remedy: remedies.rejected },
       mtu: { remedy: remedies.mtu },
     },
-    follows: [{ codes: ['vrrp-fault', 'router-unreachable'], scope: 'same-member' }],
+    follows: [
+      { codes: ['vrrp-fault', 'router-unreachable'], scope: 'same-member' },
+      {
+        codes: unready,
+        scope: 'same-member',
+        effectReasons: ['route', 'rejected'],
+        causeReasons: ['no-forwarding'],
+      },
+      {
+        codes: ['sysctls-differ'],
+        scope: 'any',
+        effectReasons: ['rejected'],
+        causeReasons: ['forwarding', 'rp-filter'],
+      },
+    ],
     isShared: true,
     risksSessions: true,
+    check: 'members.paths',
   },
 } as const satisfies Record<string, ProblemKind>;

@@ -43,7 +43,7 @@ const keepalivedNotUp = ['keepalived-stopped', 'vrrp-fault'];
 /** Whenever the leader or the active node changes. */
 const changeOfRoles: readonly Expected[] = [
   { codes: ['no-standby', 'failover-hook-pending'], of: 'any' },
-  { codes: unready, reasons: ['catching-up'], of: 'any' },
+  { codes: unready, reasons: ['catching-up', 'path-pending'], of: 'any' },
   {
     codes: unready,
     reasons: ['no-quorum', 'no-active-node', 'unconfirmed'],
@@ -113,7 +113,7 @@ export const planKinds: Readonly<Record<PlanKind, PlanRow>> = {
     expects: [
       {
         codes: unready,
-        reasons: ['drained', 'catching-up', 'no-quorum', 'unconfirmed'],
+        reasons: ['drained', 'catching-up', 'path-pending', 'no-quorum', 'unconfirmed'],
         of: 'same-member',
       },
       { codes: ['no-standby'], of: 'any' },

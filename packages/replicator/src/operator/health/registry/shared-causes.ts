@@ -8,6 +8,13 @@ export const flushedRules: Cause = {
   causeReasons: ['no-tracking'],
 };
 
+/** VRRP, steering and spare links use the same interfaces as the traffic. */
+export const deadInterface: Cause = {
+  codes: ['path-failed'],
+  scope: 'named-member',
+  causeReasons: ['interface'],
+};
+
 /** A drain or a failed disk is a cause of its own, so each entry names its reason. */
 export const readinessCauses: readonly Cause[] = [
   {
@@ -15,6 +22,7 @@ export const readinessCauses: readonly Cause[] = [
     scope: 'same-member',
     effectReasons: ['shared-state'],
   },
+  { codes: ['path-failed'], scope: 'same-member', effectReasons: ['path'] },
   { codes: ['kernel-nearly-full'], scope: 'same-member', effectReasons: ['no-capacity'] },
   { codes: ['settings-differ'], scope: 'any', effectReasons: ['trial'], causeReasons: ['trial'] },
   { codes: ['split-brain'], scope: 'any', effectReasons: ['split-brain'] },

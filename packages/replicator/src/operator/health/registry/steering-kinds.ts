@@ -1,5 +1,5 @@
 import { momentMs, type ProblemKind } from './problem-kind.ts';
-import { failedDisk, flushedRules } from './shared-causes.ts';
+import { deadInterface, failedDisk, flushedRules } from './shared-causes.ts';
 
 const shared = { severity: 'error', isShared: true, showAfterMs: momentMs } as const;
 
@@ -25,6 +25,7 @@ export const steeringKinds = {
       'Check the links, and list the interfaces in the same order on all firewalls. Allow the EtherType 0x88b5 between them. Without a shared segment, replace steering by `replication.asymmetric: true`.',
     follows: [
       { codes: ['steering-failed'], scope: 'named-member' },
+      deadInterface,
       { codes: ['steering-path-down'], scope: 'same-link' },
     ],
   },
@@ -56,6 +57,7 @@ export const steeringKinds = {
       'Check its links and its routing daemon. If its routes differ on purpose, set routing.routers.',
     follows: [
       { codes: ['router-unreachable'], scope: 'same-member', effectReasons: ['no-route'] },
+      { codes: ['path-failed'], scope: 'same-member', effectReasons: ['path', 'link', 'no-route'] },
       { ...failedDisk, effectReasons: ['storage'] },
       { ...flushedRules, effectReasons: ['no-tracking'] },
     ],
