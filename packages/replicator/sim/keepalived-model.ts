@@ -1,4 +1,5 @@
 import type { VrrpPriority, VrrpState } from '../src/ports.ts';
+import type { NetworkModel } from './paths/network-model.ts';
 import type { SimProcess } from './sim-process.ts';
 import type { World } from './world.ts';
 
@@ -34,6 +35,8 @@ export class VrrpInstance {
   isLinkUp = true;
   /** Adverts neither leave nor arrive, and other traffic does. */
   isSplit = false;
+  /** The ports that its adverts pass, where the site has a model of them. */
+  network: NetworkModel | null = null;
   /** Negative while a check of the operator fails. */
   checkWeight = 0;
   trackValue: 0 | 1 | 2 = 0;
@@ -164,6 +167,7 @@ export class VrrpInstance {
     if (!this.isLinkUp || this.isSplit) return;
     this.#world.clock.setTimer(0.3, () => {
       for (const other of this.#segment.instances) {
+        if (other.network && !this.network?.reaches(other.network)) continue;
         const isReached = other !== this && other.isLinkUp && !other.isSplit;
         if (isReached && other.#process?.isRunning) other.#receive(priority, this.options.address);
       }

@@ -2,6 +2,8 @@ import { MemoryLogStore, MemorySnapshotStore, type SimNetwork } from 'raft-ts/te
 import { formatAddress } from '../src/flows/address.ts';
 import { ConntrackModel } from './conntrack-model.ts';
 import { VrrpInstance, type VrrpSegment } from './keepalived-model.ts';
+import { NetworkModel } from './paths/network-model.ts';
+import type { Segments } from './paths/segment.ts';
 import type { MemberPorts } from './sim-connections.ts';
 import { SimDaemon } from './sim-daemon.ts';
 import type { Disk, Host, Observer } from './sim-host.ts';
@@ -17,6 +19,7 @@ export interface Surroundings {
   readonly network: SimNetwork;
   readonly observer: Observer;
   readonly segments: readonly VrrpSegment[];
+  readonly networks: Segments;
   readonly memberPorts: MemberPorts;
   readonly byMac: Map<string, SimSteering>;
 }
@@ -32,6 +35,7 @@ export class Machine implements Host {
   readonly memberPorts: MemberPorts;
   readonly instances: readonly VrrpInstance[];
   readonly steering: SimSteering;
+  readonly paths: NetworkModel;
   boots = 0;
   hasPower = false;
   disk: Disk;
@@ -54,6 +58,7 @@ export class Machine implements Host {
     this.memberPorts = site.memberPorts;
     this.observer = site.observer;
     this.steering = new SimSteering(id, world, site.byMac);
+    this.paths = new NetworkModel(this, site.networks);
     this.disk = this.newDisk(joins);
     this.conntrack = new ConntrackModel(world.clock);
     const segments = this.isWitness ? [] : site.segments;
@@ -62,7 +67,7 @@ export class Machine implements Host {
 
   addresses(): readonly string[] {
     const vips = this.instances.flatMap(({ hasVip }, group) => (hasVip ? vipOf(group) : []));
-    return [addressOf(this.id), ...vips];
+    return [addressOf(this.id), ...(this.plan.paths ? this.paths.addresses : []), ...vips];
   }
 
   newDisk(joins: boolean): Disk {
@@ -148,6 +153,7 @@ export class Machine implements Host {
     const timing = plan.isFast ? { advertMs: 20, weight: 60 } : { advertMs: 300, weight: 20 };
     const options = { name, address: numberOf(id), priority, isGated, ...timing };
     const instance = new VrrpInstance(options, segment, this.world);
+    if (plan.paths) instance.network = this.paths;
     instance.onState = () => this.daemon?.onState(group);
     instance.onVip = () => {
       if (!instance.hasVip && plan.masquerades) this.#destroyMasqueraded(vipOf(group));

@@ -252,6 +252,7 @@ export class SimDaemon {
         cacheSizes: host.plan.cacheSizes ?? defaultSetup.cacheSizes,
         random: () => entropy.next(),
       }),
+      ...(host.plan.paths && { openNetwork: () => host.paths.open() }),
       portsOf: (group) => ports[options.groups.findIndex(({ name }) => name === group)]!,
       addresses: {
         current: () => host.addresses(),
@@ -302,6 +303,7 @@ export class SimDaemon {
       state: (instance.hasVip ? 'MASTER' : 'BACKUP') as VrrpState,
       mastering: instance.hasVip,
       advertIntervalMs: instance.options.advertMs,
+      failbackDelayMs: this.#host.plan.paths?.failbackDelayMs ?? 0,
       get priority() {
         return instance.readyPriority;
       },

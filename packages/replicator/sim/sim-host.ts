@@ -4,6 +4,7 @@ import type { MemoryLogStore, MemorySnapshotStore, SimNetwork } from 'raft-ts/te
 import type { Consensus, Outcome, Stamp } from '../src/ports.ts';
 import type { ConntrackModel, Entry } from './conntrack-model.ts';
 import type { VrrpInstance } from './keepalived-model.ts';
+import type { NetworkModel } from './paths/network-model.ts';
 import type { MemberPorts } from './sim-connections.ts';
 import type { SimProcess } from './sim-process.ts';
 import type { SimSteering } from './sim-steering.ts';
@@ -47,6 +48,7 @@ export interface Host {
   readonly id: string;
   readonly isWitness: boolean;
   readonly steering: SimSteering;
+  readonly paths: NetworkModel;
   readonly boots: number;
   readonly diskStallMs: number;
   /** Added to the wall clock by which an outage is measured. */

@@ -18,6 +18,8 @@ export interface SiteKind {
   readonly hasBlackout?: boolean;
   /** The daemons judge their health, and the run checks what they report. */
   readonly isWatched?: boolean;
+  /** Ports, neighbors and routes fail, and the daemons check them. */
+  readonly hasPaths?: boolean;
 }
 
 type Variants = Readonly<Record<string, SiteKind>>;
@@ -53,4 +55,5 @@ export const siteKinds: Variants = {
   ...family('routed', { isRouted: true }, routedVariants),
   ...family('hasty', { isRouted: true, isHasty: true }, routedVariants),
   verdict: { isWatched: true },
+  paths: { hasPaths: true },
 };

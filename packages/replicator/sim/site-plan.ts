@@ -57,6 +57,14 @@ export interface SitePlan {
   readonly hasBlackout?: boolean;
   /** The daemons run the health watch and the proofs, and exchange reports. */
   readonly isWatched?: boolean;
+  /** The daemons check their interfaces and routes. */
+  readonly paths?: {
+    readonly failbackDelayMs?: number;
+    /** By firewall, if not `move`. */
+    readonly checks?: Readonly<Record<string, 'report' | 'off'>>;
+  };
+  /** No daemon writes its kernel. */
+  readonly isTrial?: boolean;
   /** Routers send the packets to any firewall. */
   readonly routes?: {
     readonly isAsymmetric: boolean;
@@ -126,6 +134,11 @@ export function drawWatchedPlan(random: Random): SitePlan {
   const isPair = plan.mode !== 'strict' && random.chance(0.75);
   const hasWitness = !isPair && random.chance(0.5);
   return { ...plan, firewalls: isPair || hasWitness ? 2 : 3, hasWitness };
+}
+
+export function drawPathPlan(random: Random): SitePlan {
+  const plan = { ...drawWatchedPlan(random), groups: 1, masquerades: false, dumpMs: 30, paths: {} };
+  return random.chance(0.15) ? { ...plan, mode: null, isWatched: false } : plan;
 }
 
 function drawSite(random: Random): SitePlan {
@@ -210,6 +223,7 @@ export function replicatorOptionsOf(
     })),
     kernelIncarnation,
     vrrpMode: plan.mode,
+    pathChecks: plan.paths?.checks?.[node] ?? 'move',
     domain: {
       protocols: [Protocol.tcp, Protocol.udp],
       ignorePrefixes: [],
@@ -225,7 +239,13 @@ export function replicatorOptionsOf(
       rules: plan.hasLossyModes ? lossyRules : [],
       asymmetric: plan.routes?.isAsymmetric ?? false,
     },
-    applier: { ...applierDefaults, ...simTimeouts, batchMessagesMax: 8, batchesInFlightMax: 2 },
+    applier: {
+      ...applierDefaults,
+      ...simTimeouts,
+      batchMessagesMax: 8,
+      batchesInFlightMax: 2,
+      writesKernel: !plan.isTrial,
+    },
     room: roomDefaults,
     hooks: hooksDefaults,
     reconciler: {

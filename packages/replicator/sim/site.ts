@@ -3,6 +3,7 @@ import { type NetworkFaults, SimNetwork } from 'raft-ts/testing';
 import { Clients } from './clients.ts';
 import { VrrpSegment } from './keepalived-model.ts';
 import { Machine } from './machine.ts';
+import { newSegments, type Segments } from './paths/segment.ts';
 import type { MemberPorts } from './sim-connections.ts';
 import type { Observer } from './sim-host.ts';
 import type { SimSteering } from './sim-steering.ts';
@@ -24,6 +25,7 @@ export class Site {
   readonly plan: SitePlan;
   readonly network: SimNetwork;
   readonly segments: readonly VrrpSegment[];
+  readonly networks: Segments = newSegments();
   readonly byMac = new Map<string, SimSteering>();
   readonly memberPorts: MemberPorts = new Map();
   readonly clients: Clients;

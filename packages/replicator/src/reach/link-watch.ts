@@ -36,6 +36,8 @@ export class LinkWatch {
   #round = 0;
   #isRoundOpen = false;
   #beganAtMs = Number.NEGATIVE_INFINITY;
+  /** The next round begins by then. */
+  #hurriedAtMs = Number.POSITIVE_INFINITY;
   #received: { readonly packets: number; readonly atMs: number } | null = null;
   #rate = 0;
   #receivedAtMs = Number.NEGATIVE_INFINITY;
@@ -58,9 +60,10 @@ export class LinkWatch {
     return this.#some((it) => it.isAwaited);
   }
 
-  /** A probe is under way, and none before it was missed. */
+  /** Neighbors that have missed no probe are being probed, or are about to be. */
   get awaitsFirstReply(): boolean {
-    return this.isAwaited && !this.#some((it) => it.misses > 0);
+    const isHurried = Number.isFinite(this.#hurriedAtMs);
+    return this.#some((it) => it.misses === 0 && (it.isAwaited || isHurried));
   }
 
   setNeighbors(
@@ -94,15 +97,18 @@ export class LinkWatch {
 
   /** Whether a result is still to come. @param peers the number of other firewalls */
   isPending(peers: number): boolean {
-    if (this.#some((it) => it.isFailed)) return false;
-    return this.#some((it) => it.isNew || it.isInDoubt(peers));
+    // On a site with many networks, some host is always falling asleep. That must not hold up every move.
+    const isHeard = this.#some(hasJustReplied);
+    const mayDoze = (it: NeighborSet): boolean => it.kind === 'hosts' && it.hasEverReplied;
+    return this.#undecided(peers).some((it) => !isHeard || !mayDoze(it));
   }
 
   /** Brings the next round forward. */
   hurry(pausesMs = pauseMs): void {
+    this.#hurriedAtMs = Math.min(this.#hurriedAtMs, this.#beganAtMs + pausesMs);
     if (this.isAwaited) return;
     this.#isRoundOpen = false;
-    this.dueAtMs = this.#beganAtMs + pausesMs;
+    this.dueAtMs = this.#hurriedAtMs;
   }
 
   /** @param packets the interface's counter; undefined while this firewall is not MASTER */
@@ -135,9 +141,13 @@ export class LinkWatch {
       for (const set of sets) set.endRound();
       const isAbrupt = this.#isAbrupt(nowMs);
       for (const set of sets) set.judge(isAbrupt, nowMs);
-      this.dueAtMs = nextBeatMs(nowMs, roundMs);
-      if (!this.isPending(peers)) return [];
+      // A switch may isolate one firewall from the others on purpose.
+      const firewalls = this.#sets.get('firewalls');
+      if (firewalls?.isFailed && sets.some(hasJustReplied)) firewalls.writeOff();
+      this.dueAtMs = Math.min(this.#hurriedAtMs, nextBeatMs(nowMs, roundMs));
+      if (nowMs < this.dueAtMs && this.#undecided(peers).length === 0) return [];
     }
+    this.#hurriedAtMs = Number.POSITIVE_INFINITY;
     const isBusy = this.#rate >= busyRate;
     const hasMiss = sets.some((it) => it.misses > 0);
     for (const set of sets) {
@@ -164,7 +174,6 @@ export class LinkWatch {
   finding(node: string, nowMs: number): Compared | null {
     const { name } = this.#link;
     const isHeard = this.#some(isReplying);
-    // A switch may isolate one firewall from the others on purpose.
     const failed = [...this.#sets.values()].find(
       (it) => it.isFailed && (it.kind !== 'firewalls' || !isHeard),
     );
@@ -197,6 +206,12 @@ export class LinkWatch {
     return false;
   }
 
+  /** The sets for which quick rounds go on. */
+  #undecided(peers: number): NeighborSet[] {
+    if (this.#some((it) => it.isFailed)) return [];
+    return [...this.#sets.values()].filter((it) => it.isNew || it.isInDoubt(peers));
+  }
+
   #probe(set: NeighborSet): void {
     for (const address of set.beginRound())
       this.#network.probe({ link: this.#link.name, address }, this.#sources.get(address)!);
@@ -205,7 +220,7 @@ export class LinkWatch {
   /** Nothing replies, and two independent signs of life have ended. A host and its traffic may well end together. */
   #isAbrupt(nowMs: number): boolean {
     if (this.#some((it) => it.misses === 0)) return false;
-    const lost = [...this.#sets.values()].filter((it) => it.hasEverReplied);
+    const lost = [...this.#sets.values()].filter((it) => it.hasJustFallenSilent);
     const hasStalled = nowMs - this.#stalledAtMs < roundMs;
     return lost.length >= 2 || (hasStalled && lost.some((it) => it.kind !== 'hosts'));
   }
@@ -221,6 +236,10 @@ export class LinkWatch {
         neighbors: set.references,
       }));
   }
+}
+
+function hasJustReplied(set: NeighborSet): boolean {
+  return set.hasEverReplied && set.misses === 0;
 }
 
 /** One lost probe changes nothing. */

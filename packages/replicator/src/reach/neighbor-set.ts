@@ -31,6 +31,7 @@ export class NeighborSet {
   /** The last one to reply comes first. */
   #addresses: readonly string[] = [];
   #isAwaited = false;
+  #isWrittenOff = false;
   readonly #testimonies = new Map<string, Testimony>();
 
   constructor(kind: NeighborSet['kind']) {
@@ -54,6 +55,11 @@ export class NeighborSet {
     return this.#isAwaited;
   }
 
+  /** It used to reply, and has stopped within the last few rounds. */
+  get hasJustFallenSilent(): boolean {
+    return this.hasEverReplied && this.misses > 0 && this.misses < goneRounds;
+  }
+
   /** No firewall gets a reply. */
   get isGone(): boolean {
     return this.misses >= goneRounds && this.#confirmations === 0 && !this.isFailed;
@@ -73,7 +79,7 @@ export class NeighborSet {
 
   /** Whether quick rounds may still decide why it is silent. @param peers the number of other firewalls */
   isInDoubt(peers: number): boolean {
-    if (this.misses === 0 || this.isFailed) return false;
+    if (this.misses === 0 || this.isFailed || this.#isWrittenOff) return false;
     if (this.#confirmations > 0) return true;
     const denying = [...this.#testimonies.values()].filter((it) => it.denials >= denialsNeeded);
     return denying.length < peers && this.misses < quickRoundsMax;
@@ -103,7 +109,7 @@ export class NeighborSet {
    * @param isAbrupt the whole interface has fallen silent at once
    */
   judge(isAbrupt: boolean, nowMs: number): void {
-    if (this.misses === 0) return;
+    if (this.misses === 0 || this.#isWrittenOff) return;
     const recent = [...this.#testimonies.values()].filter(
       (it) => nowMs - it.confirmedAtMs < evidenceMs,
     );
@@ -130,8 +136,15 @@ export class NeighborSet {
     });
   }
 
+  /** Its silence proves nothing until it has replied again. */
+  writeOff(): void {
+    this.isFailed = false;
+    this.#isWrittenOff = true;
+  }
+
   /** Ends any doubt. */
   acquit(): void {
+    this.#isWrittenOff = false;
     if (this.misses > 0) this.#testimonies.clear();
     this.misses = 0;
     this.isFailed = false;

@@ -22,7 +22,8 @@ export function holdsFailback({ state, facts, time }: Turn): boolean {
     !master.isEligible || rival.current < rival.ready || !time.hasPassed(state.targetUntilMs);
   if (isForced || priority.ready <= rival.current) return false;
   const delayEndMs = failbackDelayMs > 0 ? state.outranksSinceMs + failbackDelayMs : 0;
-  if (time.hasPassed(Math.max(delayEndMs, state.paths.calmAtMs))) return false;
+  const hasWaited = time.hasPassed(Math.max(delayEndMs, state.paths.calmAtMs));
+  if (hasWaited && !facts.reach?.isPending) return false;
   state.heldBackAtMs = facts.nowMs;
   return true;
 }

@@ -1,3 +1,4 @@
+import { isWitness } from '../log/cluster-state.ts';
 import { beaconMs, takeoverMsOf } from './contact.ts';
 import { never } from './deadlines.ts';
 import type { ModePolicy } from './modes/policy.ts';
@@ -32,6 +33,8 @@ export function observePaths(turn: Turn, policy: ModePolicy): void {
   if (isFailing || paths.isFailing) paths.failedAtMs = nowMs;
   paths.isFailing = isFailing;
 
+  // The traffic returns to a last resort by no fault of its port, so it may leave again at once.
+  if (isOnlyFirewall(turn)) paths.gaveWayAtMs = longAgo;
   const mayMove = paths.givesWay || time.hasPassed(paths.gaveWayAtMs + calmMs);
   if (paths.givesWay && !facts.vrrp.mastering) paths.gaveWayAtMs = nowMs;
   paths.givesWay = isFailing && mayMove && hasBetterStandby(turn);
@@ -64,6 +67,12 @@ function hasBetterStandby({ state, facts }: Turn): boolean {
   return facts.cluster.members.some(
     ({ id, reachable }) =>
       reachable && facts.log.member(id)?.ready && facts.reach?.successors.includes(id),
+  );
+}
+
+function isOnlyFirewall({ options, facts }: Turn): boolean {
+  return facts.cluster.members.every(
+    ({ id, reachable }) => id === options.node || !reachable || isWitness(facts.log.member(id)),
   );
 }
 

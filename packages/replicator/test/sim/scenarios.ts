@@ -2,6 +2,7 @@ import type { SwarmTally } from 'raft-ts/testing';
 import { testSize } from '../../../raft-ts/test/size.ts';
 import { matrixFaults, otherFaults } from '../../sim/dist/sim/faults.js';
 import { operations } from '../../sim/dist/sim/operations.js';
+import { disturbances, oneSidedFaults } from '../../sim/dist/sim/paths/path-faults.js';
 import { rankFaults } from '../../sim/dist/sim/rank-faults.js';
 import { lastingFaults } from '../../sim/dist/sim/verdict/lasting-faults.js';
 import { changeWeights } from '../../sim/dist/sim/verdict/planned-work.js';
@@ -70,6 +71,13 @@ const scenarios: Readonly<Record<string, readonly string[]>> = {
     'drain',
   ],
   'routed-blackout': ['blackout'],
+  paths: [
+    ...Object.keys({ ...disturbances, ...oneSidedFaults }),
+    ...['follow', 'lead', 'strict', null].map((it) => `mode ${it}`),
+    'power loss',
+    'killed daemon',
+    'frozen daemon',
+  ],
   verdict: testSize === 'gate' ? verdictChecks : [...verdictChecks, ...verdictCases],
 };
 

@@ -26,5 +26,6 @@ export const seedCounts: Readonly<Record<string, number>> = {
   'hasty-steered-blackout': 25,
 };
 
-/** Those of the site `verdict` come on top. */
+/** Those of the sites `verdict` and `paths` come on top. */
 export const verdictSeeds = 400;
+export const pathSeeds = 200;

@@ -7,7 +7,7 @@ import { siteKinds } from '../../sim/site-kinds.ts';
 import { grownExemptions } from './exemption-budgets.ts';
 import { missingScenarios, verdictChecks } from './scenarios.ts';
 import { search } from './search.ts';
-import { seedCounts, verdictSeeds } from './seed-counts.ts';
+import { pathSeeds, seedCounts, verdictSeeds } from './seed-counts.ts';
 
 const totals = { gate: 100, long: 5_000, nightly: 55_000 };
 const newSeeds = process.env['RAFTWALL_NEW_SEEDS'];
@@ -60,8 +60,23 @@ it('the verdict is true, and each of its checks applies', {
     expect(tally.seedsWith[check], check).toBeGreaterThanOrEqual(tally.seeds / 3);
 });
 
+it.skipIf(testSize === 'gate')(
+  'the traffic moves only for a fault of one firewall, and to one that works',
+  {
+    timeout: 900_000 + 300 * total,
+  },
+  async () => {
+    const tally = await searchScenarios('paths', pathSeeds);
+    console.log(`paths: ${tally.seeds} seeds are clean, with ${describeCoverage(tally)}`);
+    expect(saveTraces('paths', tally.failures)).toEqual([]);
+    expect(missingScenarios('paths', tally)).toEqual([]);
+  },
+);
+
 it('the seeds are divided among all kinds of site', () => {
-  expect([...Object.keys(seedCounts), 'verdict'].sort()).toEqual(Object.keys(siteKinds).sort());
+  expect([...Object.keys(seedCounts), 'verdict', 'paths'].sort()).toEqual(
+    Object.keys(siteKinds).sort(),
+  );
   expect(Object.values(seedCounts).reduce((sum, count) => sum + count)).toBe(totals.long);
 });
 

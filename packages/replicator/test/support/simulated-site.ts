@@ -1,4 +1,5 @@
 import { Invariants } from '../../sim/invariants.ts';
+import { PathSite } from '../../sim/paths/path-site.ts';
 import { Site } from '../../sim/site.ts';
 import type { SitePlan } from '../../sim/site-plan.ts';
 import { World } from '../../sim/world.ts';
@@ -14,6 +15,19 @@ const plainPlan: SitePlan = {
   dumpMs: 3,
   trailingEntries: 4_096,
 };
+
+/** Runs a script on a simulated pair that checks its paths and has one connection. */
+export function onPathSite(
+  changes: Partial<SitePlan>,
+  script: (paths: PathSite) => Promise<void>,
+): Promise<void> {
+  const world = new World(1);
+  const paths = new PathSite(world, { ...plainPlan, firewalls: 2, paths: {}, ...changes });
+  return world.run(async () => {
+    await paths.start();
+    await script(paths);
+  });
+}
 
 /** Runs a script on three simulated firewalls that have had no traffic for a while. @throws {Error} If an invariant breaks. */
 export async function onQuietSite(
