@@ -106,6 +106,7 @@ quorum   yes
 leader   fw1 (term 3)
 active   fw1 (epoch 2)
 proof    fw2: fresh, last passed 1 s ago with a delay of 2.5 ms
+paths    fw1 reports no path checks
 vrrp     MASTER (mode follow, track file 1)
 flows    2 of at most 1048576
 index    commit 120, applied 120, kernel 120
