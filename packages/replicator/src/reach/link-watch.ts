@@ -27,6 +27,8 @@ export interface LinkNeighbors {
 export class LinkWatch {
   /** When `advance` has work. */
   dueAtMs = 0;
+  /** Of the rounds while all neighbors reply, unless one of them is a gateway. */
+  calmPeriodMs = roundMs;
   readonly #network: Network;
   #link: LocalLink;
   /** By the gateway's address, or by kind. */
@@ -144,7 +146,7 @@ export class LinkWatch {
       // A switch may isolate one firewall from the others on purpose.
       const firewalls = this.#sets.get('firewalls');
       if (firewalls?.isFailed && sets.some(hasJustReplied)) firewalls.writeOff();
-      this.dueAtMs = Math.min(this.#hurriedAtMs, nextBeatMs(nowMs, roundMs));
+      this.dueAtMs = Math.min(this.#hurriedAtMs, nextBeatMs(nowMs, this.#periodMs));
       if (nowMs < this.dueAtMs && this.#undecided(peers).length === 0) return [];
     }
     this.#hurriedAtMs = Number.POSITIVE_INFINITY;
@@ -160,7 +162,7 @@ export class LinkWatch {
     this.#round += 1;
     this.#isRoundOpen = this.isAwaited;
     if (this.#isRoundOpen) this.#beganAtMs = nowMs;
-    this.dueAtMs = this.#isRoundOpen ? nowMs + retryMs : nextBeatMs(nowMs, roundMs);
+    this.dueAtMs = this.#isRoundOpen ? nowMs + retryMs : nextBeatMs(nowMs, this.#periodMs);
     return hasMiss ? this.#doubts() : [];
   }
 
@@ -168,6 +170,11 @@ export class LinkWatch {
   hearing(sinceMs: number, nowMs: number): number {
     if (this.#some((it) => isReplying(it) && it.repliedAtMs >= sinceMs)) return Hearing.replies;
     return nowMs - this.#receivedAtMs < 2 * roundMs ? Hearing.packets : Hearing.nothing;
+  }
+
+  /** It probes nothing while it is alone. A firewall that returns must not depose it before the first replies are there. */
+  hearingAsActive(nowMs: number): number {
+    return this.#some((it) => it.isNew) ? Hearing.replies : this.hearing(0, nowMs);
   }
 
   /** null if the interface works. */
@@ -191,6 +198,10 @@ export class LinkWatch {
     }
     const message = `${name} of ${node} does not reach its network: ${neighbor} replies to another firewall, but not to ${node}`;
     return { ...found, message };
+  }
+
+  get #periodMs(): number {
+    return this.#some((it) => it.kind === 'gateway' || it.misses > 0) ? roundMs : this.calmPeriodMs;
   }
 
   get #whyUntested(): string {

@@ -133,7 +133,8 @@ export class Reach {
     const situation = `${active} ${consensus.status().quorum} ${isCaptured()} ${state.members().length}`;
     if (!this.#isRunning || (situation === this.#situation && !isOutdated)) return;
     this.#situation = situation;
-    if (active !== this.#active || isOutdated) this.facts = { ...this.facts, isPending: true };
+    if (active !== this.#active || isOutdated)
+      this.facts = { ...this.facts, isPending: true, versusActive: 'unknown' };
     this.#alarm.set(0);
   }
 
@@ -347,6 +348,7 @@ export class Reach {
       failure: failures[0]?.message ?? null,
       successors: failures.length === 0 ? [] : [...peers.keys()].filter(isSuccessor),
       versusActive,
+      isActiveFailing: this.statusOf(this.#active ?? '')?.findings[0]?.state === 'fails',
     });
     this.#summary = this.#summaryOf(findings, nowMs);
     const wantsPaths = isAwaiting && this.#awaitingSinceMs !== never;
@@ -361,7 +363,7 @@ export class Reach {
   #summaryOf(findings: readonly Compared[], nowMs: number): Summary {
     const { watches } = this.#neighbors;
     const plan = this.#activeSide?.plan ?? null;
-    const hearing = (plan ?? []).map(({ name }) => watches.get(name)?.hearing(0, nowMs) ?? 0);
+    const hearing = (plan ?? []).map(({ name }) => watches.get(name)?.hearingAsActive(nowMs) ?? 0);
     const names = [...watches.keys()];
     const inputs = [plan, ...names, ...hearing, ...findings.map((it) => it.message)];
     return this.#memos.summary.get(inputs, () => ({

@@ -18,6 +18,7 @@ export const noPathMemory: PathMemory = {
   calmAtMs: 0,
   defersSinceMs: never,
   worseAtMs: longAgo,
+  betterSinceMs: never,
 };
 
 /** Decides what follows from the checks of this firewall's interfaces and routes. */
@@ -48,6 +49,8 @@ export function observePaths(turn: Turn, policy: ModePolicy): void {
   const defers =
     policy.electsWithoutQuorum && facts.vrrp.mastering && isWorse && isActiveStillMaster(turn);
   paths.defersSinceMs = time.since(defers, paths.defersSinceMs);
+  const isBetter = reach.isActiveFailing === true && !isFailing && !reach.isPending;
+  paths.betterSinceMs = time.since(isBetter && state.role.name === 'fenced', paths.betterSinceMs);
   state.paths = paths;
 }
 
@@ -59,6 +62,11 @@ export function forgivePaths({ state }: Turn): void {
 /** Whether this MASTER leaves the epoch to the active node, which reaches more of its neighbors. */
 export function isDeferring({ state }: Turn): boolean {
   return state.paths.defersSinceMs !== never;
+}
+
+/** Whether a fenced MASTER takes the epoch back. It cannot become ready, so an active node with dead ports would never hand over to it. */
+export function mayReclaim(turn: Turn): boolean {
+  return turn.time.hasPassed(turn.state.paths.betterSinceMs + takeoverMsOf(turn));
 }
 
 /** A ready standby has no failure of its own, so it works wherever this firewall does. */

@@ -95,6 +95,8 @@ export interface ReachFacts {
   readonly successors: readonly string[];
   /** Of a second MASTER: whether it reaches fewer neighbors than the active node. */
   readonly versusActive: 'unknown' | 'worse' | 'no-worse';
+  /** The active node reports a failure of its own. */
+  readonly isActiveFailing?: boolean;
 }
 
 export interface PathMemory {
@@ -111,6 +113,8 @@ export interface PathMemory {
   /** Since when this MASTER leaves the epoch to the active node, and when it last reached fewer neighbors. */
   readonly defersSinceMs: number;
   readonly worseAtMs: number;
+  /** Since when this MASTER is fenced by an active node that fails, while it works itself. */
+  readonly betterSinceMs: number;
 }
 
 /** Each `…SinceMs` is `never` while its condition does not hold. */

@@ -4,7 +4,7 @@ import { noContact, observeContact } from './contact.ts';
 import { Deadlines, never } from './deadlines.ts';
 import type { ModePolicy } from './modes/policy.ts';
 import { emitOutputs } from './outputs.ts';
-import { forgivePaths, isDeferring, noPathMemory, observePaths } from './paths.ts';
+import { forgivePaths, isDeferring, mayReclaim, noPathMemory, observePaths } from './paths.ts';
 import { TrackAge } from './rank.ts';
 import { noteActiveReport, resetReadiness, stepReadiness } from './readiness.ts';
 import {
@@ -133,7 +133,7 @@ function nextRole(turn: Turn): Role | null {
       if (!isMaster) return passive(turn);
       // The newest MASTER takes the epoch only once, or two MASTERs would take turns.
       const isTaken = (activeOf(group) ?? options.node) !== options.node;
-      const isFree = role.hasDeferred ? !isDeferring(turn) : !isTaken;
+      const isFree = role.hasDeferred ? !isDeferring(turn) : !isTaken || mayReclaim(turn);
       return mayClaim && isFree ? claim(turn) : null;
     }
     default:

@@ -45,10 +45,12 @@ describe('a firewall that returns', () => {
       const { world } = paths;
       const standby = paths.standbys[0]!;
       if (boots) standby.losePower();
-      await world.sleep(2_000);
       blockAll(standby.paths, true);
+      // It is MASTER before its daemon runs, and the other firewall has stopped probing by then.
+      standby.startKeepalived();
+      await world.sleep(boots ? 8_000 : 0);
       standby.boot();
-      await world.sleep(7_000);
+      await world.sleep(5_000);
       expect(standby.instances[0]!.state).toBe('MASTER');
       standby.paths.ports.lan.isBlocked = false;
       await world.sleep(gapMs);
@@ -74,6 +76,19 @@ describe('a standby that fails', () => {
       });
       active.losePower();
       await paths.within(1_200, 'the failover', () => site.owners(0)[0] === standby);
+    }));
+
+  it("loses the epoch again that it has taken while the MASTER's daemon was frozen", () =>
+    onPathSite({ hasWitness: true }, async (paths) => {
+      const { world, active } = paths;
+      const standby = paths.standbys[0]!;
+      blockAll(standby.paths, true);
+      await world.sleep(3_000);
+      active.daemon!.process.freeze();
+      await world.sleep(3_000);
+      active.daemon!.process.thaw();
+      await world.sleep(7_000);
+      expect([paths.moves, paths.outageMs]).toEqual([[standby.id, active.id], 0]);
     }));
 
   it('gets no traffic from a MASTER that lacks something else, until it is repaired', () =>
