@@ -2,9 +2,11 @@ import { chmodSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
+import { bySize } from '../../../raft-ts/test/size.ts';
 import { retransmissions, trafficOf } from '../support/many-hosts.ts';
 import { ipv4, ipv6, servers, withSteeredSite } from './steered-site.ts';
 
+const requests = bySize({ long: 2_000, nightly: 10_000 });
 const inUrl = (host) => (host.includes(':') ? `[${host}]` : host);
 const run = (host, line, options?) =>
   host.exec(line.split(' ')[0], line.split(' ').slice(1), options);
@@ -96,7 +98,7 @@ it.each([
       const revision = async () => (await cluster.firewalls[0].raftwall.status()).steering.revision;
       const first = await revision();
       const input = Array.from(
-        { length: 10_000 },
+        { length: requests },
         (_, at) => `url = http://${inUrl(servers[at % servers.length])}/\n`,
       ).join('');
       const curl = 'curl -s --noproxy * -m 3 --rate 83/s -H Connection:close -w %{http_code}, -K -';
@@ -106,7 +108,7 @@ it.each([
           .then(() => expectFiles(site))
           .then(() => expectDnat(site)),
       ]);
-      expect(codes.match(/200,/g)).toHaveLength(10_000);
+      expect(codes.match(/200,/g)).toHaveLength(requests);
       const before = await retransmissions(hosts.a, hosts.b);
       expect(await client('connect', servers, 1_000, 10_000)).toBe(0);
       expect(await retransmissions(hosts.a, hosts.b)).toBe(before);
