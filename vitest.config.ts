@@ -43,10 +43,11 @@ const ISOLATED = [
   'packages/raft-ts/test/unit/storage/{storage-failure,synced-writes}.test.ts',
   'packages/raft-ts/test/unit/transport/transport-{codec,decoders}.test.ts',
 ];
-/** Several daemons start several times in these, or they send floods. */
+/** Several daemons start several times in these, they wait for real timers, or they send floods. */
 const SLOW_KERNEL = [
   'packages/{daemon,cli}/test/kernel/{backup,link-local,one-member,own-rules,pki,user-namespace}.test.ts',
-  'packages/daemon/test/kernel/{control-protocols,partial-listings}.test.ts',
+  'packages/daemon/test/kernel/{control-protocols,partial-listings,peer-links,set-updates}.test.ts',
+  'packages/cli/test/kernel/real-conntrackd.test.ts',
   'packages/netlink/test/kernel/{arrival-budget,held-traffic}.test.ts',
   'packages/keepalived/test/kernel/keepalived.test.ts',
 ];

@@ -7,6 +7,7 @@
  * @property {string[]} [platform] The command that starts vitest.
  * @property {string[]} [flags] Of vitest.
  * @property {true | string[]} [alone] All its files, or these, fill the cores or have time bounds. Nothing runs beside them.
+ * @property {true} [hasPriority] Its daemons have the CPU priority of the systemd unit, and would starve those of an ordinary lab.
  *
  * @typedef {Record<string, Suite[]>} Parts
  */
@@ -21,6 +22,8 @@ const routingFiles = {
   only: ['routing-daemons'],
   tools: ['routing-daemons'],
 };
+/** @type {Omit<Suite, 'name'>} */
+const bootFiles = { projects: ['boot'], tools: ['routing-daemons'], hasPriority: true };
 const testCase = { projects: ['cluster'], only: ['test-case'] };
 
 /** @type {Suite[]} */
@@ -94,11 +97,11 @@ export const longParts = {
     { name: 'quiet', projects: ['verdict'], only: ['no-false-alarm'] },
   ],
   boot: [
-    { name: 'boot-12', projects: ['boot'], tools: ['routing-daemons'] },
-    { name: 'boot-13', projects: ['boot'], tools: ['routing-daemons'], platform: onDebian13 },
+    { name: 'boot-12', ...bootFiles },
+    { name: 'boot-13', ...bootFiles, platform: onDebian13 },
   ],
   packages: [
-    { name: 'walk', tools: ['site-tools'] },
+    { name: 'walk', tools: ['site-tools'], hasPriority: true },
     // It rebuilds this checkout.
     { name: 'install', alone: true },
     {
@@ -107,6 +110,7 @@ export const longParts = {
       only: ['newcomer', 'own-tools', 'second-day', 'trial'],
       tools: ['site-tools'],
       platform: onDebian13,
+      hasPriority: true,
     },
     { name: 'debian-13', ...routingFiles, platform: fromDebian13('frr,bird2') },
     { name: 'bird-3', ...routingFiles, platform: fromDebian13('bird3') },

@@ -42,8 +42,10 @@ export async function runJobs(jobs, run) {
     }
   };
   await runLane(jobs.filter((job) => job.isAlone));
-  const shared = jobs.filter((job) => !job.isAlone);
-  await Promise.all(Array.from({ length: LANES }, () => runLane(shared)));
+  for (const hasPriority of [undefined, true]) {
+    const shared = jobs.filter((job) => !job.isAlone && job.suite.hasPriority === hasPriority);
+    await Promise.all(Array.from({ length: LANES }, () => runLane(shared)));
+  }
 }
 
 /**

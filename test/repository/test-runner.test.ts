@@ -80,6 +80,16 @@ it.each([
   expect(tally(jobs, recorded())).toMatchObject({ failures, notRun: 1 });
 });
 
+it('a suite whose daemons have priority does not run beside an ordinary one', async () => {
+  const jobs = [
+    jobOf({ preferred: '' }, { hasPriority: true, platform: ['sh', '-c', 'cat ended'] }),
+    jobOf({ ordinary: '' }, { platform: ['sh', '-c', 'sleep 0.2; echo after >ended'] }),
+  ].map((job) => ({ ...job, isAlone: false }));
+  const lines = [];
+  await run(jobs, { print: (line) => lines.push(line) });
+  expect(lines).toEqual(['[toy] after']);
+});
+
 it.each(['', '{"seconds":', 'null', '{}'])('the damaged record %j is named', (text) => {
   write('results.json', text);
   expect(() => new Results(root)).toThrow(/results\.json is damaged.*--fresh/);
