@@ -6,6 +6,7 @@ import { delay } from './delay.ts';
 import { idle } from './idle.ts';
 import { large } from './large.ts';
 import { mix, packets } from './packets.ts';
+import { paths } from './paths.ts';
 import { pause } from './pause.ts';
 import { rate } from './rate.ts';
 import { restore } from './restore.ts';
@@ -40,4 +41,5 @@ export const unpublished: readonly Benchmark[] = [
   steering,
   routed,
   sets,
+  paths,
 ];

@@ -48,7 +48,7 @@ async function framesFrom({ namespace }: Firewall, link: string) {
     textOf(child.stderr),
     once(child, 'exit'),
   ]);
-  expect(log).toContain('packets captured');
+  expect(log).toMatch(/packets? captured/);
   return frames.split('\n').filter((it) => it !== '');
 }
 

@@ -11,6 +11,8 @@ import { lostLegOf, routeName } from './route-comparison.ts';
 /** In one round. */
 const turnsMax = 64;
 const disputedMax = 16;
+/** Of the paths in turn, so many are looked up again. The others keep their results until a standby disputes them. */
+const lookupsMax = 16;
 const pathsMax = 1_024;
 /** After a takeover, scripts get so long to add their routes here, and to remove them on the other firewall. */
 const scriptsMs = 10_000;
@@ -22,6 +24,7 @@ interface Entry {
   readonly path: Path;
   measured: MeasuredPath | null;
   measuredAtMs: number;
+  sentAtMs: number;
   /** When a standby first and last routed it differently. */
   disputedSinceMs: number;
   disputedAtMs: number;
@@ -71,9 +74,10 @@ export class ActiveRoutes {
     return [...this.#entries.values()].some(isNew);
   }
 
-  /** Once a round. */
-  scan(inputs: ScanInputs, nowMs: number): void {
+  /** Once a round. @param isUrgent a standby waits for the result */
+  scan(inputs: ScanInputs, isUrgent: boolean, nowMs: number): void {
     const before = this.#entries;
+    if (isUrgent) this.#sample.hurry();
     this.#sample.scan(inputs, nowMs);
     this.#disputes.expire(nowMs);
     // The sample cannot find a path again while its route is missing.
@@ -102,8 +106,14 @@ export class ActiveRoutes {
     const all = [...this.#entries.values()];
     const disputed = all.filter((it) => Number.isFinite(it.disputedSinceMs)).slice(0, disputedMax);
     const turns = { disputed: 0, turn: turnsMax, whole: pathsMax }[extent];
-    const waiting = all.sort((a, b) => a.measuredAtMs - b.measuredAtMs).slice(0, turns);
+    const waiting = all.sort((a, b) => a.sentAtMs - b.sentAtMs).slice(0, turns);
+    const stalest = waiting.toSorted((a, b) => a.measuredAtMs - b.measuredAtMs);
+    const trusted = new Set(extent === 'turn' ? stalest.slice(lookupsMax) : []);
     return [...new Set([...disputed, ...waiting])].map((entry) => {
+      const isTrusted = trusted.has(entry) && entry.disputedAtMs < entry.measuredAtMs;
+      entry.sentAtMs = nowMs;
+      if (isTrusted && entry.measured !== null && lostLegOf(entry.measured.legs) < 0)
+        return entry.measured;
       const results = entry.path.measure(this.#dependencies.network);
       const legOf = (at: 0 | 1): Leg => ({
         query: entry.path.queries[at],
@@ -160,6 +170,7 @@ export class ActiveRoutes {
       path,
       measured: null,
       measuredAtMs: 0,
+      sentAtMs: 0,
       disputedSinceMs: Number.POSITIVE_INFINITY,
       disputedAtMs: Number.NEGATIVE_INFINITY,
       betterAtMs: new Map(),

@@ -75,7 +75,11 @@ export class ActiveSide {
     if (isRound) {
       this.#roundAtMs = nextBeatMs(nowMs, roundMs);
       const version = `${this.#dependencies.flowsVersion()} ${classes.serial}`;
-      this.routes.scan({ layout, classes: classes.made, marks: marksOf(tables), version }, nowMs);
+      this.routes.scan(
+        { layout, classes: classes.made, marks: marksOf(tables), version },
+        isWhole,
+        nowMs,
+      );
     }
     let paths: MeasuredPath[] | null = null;
     if (isRound || nowMs >= this.dueAtMs(nowMs)) {

@@ -1,4 +1,5 @@
 import { isIP } from 'node:net';
+import { parsePrefix } from '../flows/address.ts';
 import type { PathStatus } from './findings.ts';
 import type { LinkIdentity } from './layout.ts';
 import type { RouteQuery, RouteResult } from './network.ts';
@@ -77,7 +78,8 @@ const count: Check = (it) => Number.isSafeInteger(it) && (it as number) >= 0;
 /** It is printed on terminals. */
 const text: Check = (it) => typeof it === 'string' && /^\P{Cc}{0,500}$/u.test(it);
 const address: Check = (it) => typeof it === 'string' && isIP(it) !== 0;
-const network: Check = (it) => typeof it === 'string' && address(it.replace(/\/\d+$/, ''));
+/** It throws for a wrong one. */
+const network: Check = (it) => typeof it === 'string' && parsePrefix(it).bits >= 0;
 
 function oneOf(...values: readonly unknown[]): Check {
   return (it) => values.includes(it);
@@ -120,7 +122,7 @@ const leg = fields({
 });
 const finding = fields({
   state: oneOf('fails', 'untested'),
-  subject: text,
+  subject: oneOf('interface', 'gateway', 'route', 'mtu'),
   interface: text,
   network: orNull(network),
   message: text,

@@ -10,6 +10,9 @@ import { roundMs, silentPeerMs } from './pace.ts';
 
 /** The kernel lists the counters of all interfaces at once. With more than these, they are read less often. */
 const linksPerBeacon = 48;
+/** With more interfaces than these, each is probed only in every second or third round. */
+const linksPerRound = 64;
+const roundsMax = 3;
 /** Further doubts of other firewalls get no answer. */
 const errandsMax = 8_192;
 
@@ -61,6 +64,7 @@ export class NeighborChecks {
     for (const [name, neighbors] of wanted) {
       const link = layout.links.get(name)!;
       const watch = before.get(name) ?? new LinkWatch(link, this.#network);
+      watch.calmPeriodMs = roundMs * Math.min(roundsMax, Math.ceil(wanted.size / linksPerRound));
       watch.setNeighbors(layout, link, neighbors);
       this.#watches.set(name, watch);
     }
@@ -145,5 +149,5 @@ export class NeighborChecks {
 /** It divides a round, so that they share their wake-ups. */
 function countersPeriodMs(links: number): number {
   const doublings = Math.max(0, Math.ceil(Math.log2(links / linksPerBeacon)));
-  return Math.min(roundMs, beaconMs * 2 ** doublings);
+  return Math.min(roundMs / 2, beaconMs * 2 ** doublings);
 }

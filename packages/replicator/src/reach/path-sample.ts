@@ -12,6 +12,8 @@ const slotsMax = 65_536;
 const tracesMax = 48;
 const classesMax = 512;
 const blocksMax = 8_192;
+/** Between two passes over the table. */
+const restMs = { perRow: 2, max: 10_000 } as const;
 /** Then another flow stands for a class, so that in time all its addresses are tested. */
 const renewalMs = 60_000;
 /** A class stays for so long after its last flow, so short connections are covered too. */
@@ -53,6 +55,7 @@ export class PathSample {
   #slot = 0;
   #pass = { version: '', beganAtMs: Number.NEGATIVE_INFINITY };
   #lastPass = this.#pass;
+  #restsUntilMs = 0;
 
   constructor(dependencies: PathSampleDependencies) {
     this.#dependencies = dependencies;
@@ -62,12 +65,17 @@ export class PathSample {
     return [...this.#classes.values()].flatMap((it) => it.paths);
   }
 
+  /** The next call of `scan` does not rest. */
+  hurry(): void {
+    this.#restsUntilMs = 0;
+  }
+
   /** Goes on where the last call has stopped. */
   scan(inputs: ScanInputs, nowMs: number): void {
     const { table } = this.#dependencies;
     this.#expire(nowMs);
     if (this.#slot === 0) {
-      if (this.#lastPass.version === inputs.version) return;
+      if (this.#lastPass.version === inputs.version || nowMs < this.#restsUntilMs) return;
       this.#pass = { version: inputs.version, beganAtMs: nowMs };
     }
     const end = Math.min(table.slotEnd, this.#slot + slotsMax);
@@ -81,15 +89,25 @@ export class PathSample {
     if (this.#slot < table.slotEnd) return;
     this.#slot = 0;
     this.#lastPass = this.#pass;
+    this.#restsUntilMs = nowMs + Math.min(restMs.max, restMs.perRow * table.size);
   }
 
   /** @returns how many paths it has traced */
   #visit(flow: FlowFields, inputs: ScanInputs, nowMs: number): number {
     if ((flow.status & ConntrackStatus.seenReply) === 0) return 0;
-    if (!this.#dependencies.carries(flow)) return 0;
-    const known = this.#endsOf(flow, inputs.classes);
-    const due = known.filter((it) => it === undefined || this.#notice(it, nowMs));
-    if (due.length === 0) return 0;
+    const policy = inputs.classes.policyOf(flow);
+    const client = this.#classOf(flow, flow.originalSource, policy, inputs);
+    const server = this.#classOf(flow, flow.replySource, policy, inputs);
+    // A bridge forwards within one network, and needs no route for that.
+    const isBridged = client !== undefined && client === server && policy === '';
+    if (isBridged || !this.#dependencies.carries(flow)) return 0;
+    const isClientDue = client === undefined || this.#notice(client, nowMs);
+    const isServerDue = server === undefined || this.#notice(server, nowMs);
+    return isClientDue || isServerDue ? this.#adopt(flow, policy, inputs, nowMs) : 0;
+  }
+
+  /** Makes the flow stand for those of its classes that need one. @returns as `#visit` */
+  #adopt(flow: FlowFields, policy: string, inputs: ScanInputs, nowMs: number): number {
     const paths = this.#trace(flow, inputs);
     if (this.#blocks.size >= blocksMax) this.#blocks.clear();
     const [toServer, toClient] = paths[0]?.routes ?? [];
@@ -100,7 +118,9 @@ export class PathSample {
       if (inputs.classes.routeOf(flow.family, address) === undefined)
         this.#blocks.set(blockOf(flow.family, address), hopName(route));
     }
-    const ends = this.#endsOf(flow, inputs.classes).flatMap((it) => it ?? []);
+    const ends = [flow.originalSource, flow.replySource].flatMap(
+      (it) => this.#classOf(flow, it, policy, inputs) ?? [],
+    );
     // A flow without a path must not stand for a route that others use.
     for (const end of paths.length > 0 ? ends : []) {
       if (this.#notice(end, nowMs))
@@ -109,13 +129,14 @@ export class PathSample {
     return 1 + inputs.marks.length;
   }
 
-  #endsOf(flow: FlowFields, classes: FlowClasses): (string | undefined)[] {
-    const policy = classes.policyOf(flow);
-    return [flow.originalSource, flow.replySource].map((address) => {
-      const route =
-        classes.routeOf(flow.family, address) ?? this.#blocks.get(blockOf(flow.family, address));
-      return route === undefined ? undefined : route + policy;
-    });
+  #classOf(
+    { family }: FlowFields,
+    address: Uint8Array,
+    policy: string,
+    { classes }: ScanInputs,
+  ): string | undefined {
+    const route = classes.routeOf(family, address) ?? this.#blocks.get(blockOf(family, address));
+    return route === undefined ? undefined : route + policy;
   }
 
   /** A flow of that class exists. @returns whether the class needs a new path */
