@@ -193,7 +193,7 @@ describe('layers', () => {
       ({ package: name, imports }) =>
         name === '@raftwall/cli' &&
         imports.some((it) =>
-          /^@raftwall\/daemon(?!\/(config|setup|keepalived-conf|host-checks|internal(\/health)?)$)/.test(
+          /^@raftwall\/daemon(?!\/(config|setup|keepalived-conf|host-checks|internal(\/health|\/keepalived-conf)?)$)/.test(
             it,
           ),
         ),

@@ -49,15 +49,19 @@ it.each(['follow', 'lead', 'strict'] as const)('R4: so do three firewalls in %s'
   withCluster({ mode }, (cluster) => expectHandOver(cluster)),
 );
 
-it('a MASTER that loses its default route hands over', () =>
+it.each([
+  ['loses its default route', 'route del default'],
+  ['gets a wrong gateway', 'route replace default via 192.168.1.77'],
+])('a MASTER that %s hands over', (_, line) =>
   withCluster(
     gatewaySite(),
     (cluster) => {
-      const fault = (_, { namespace }) => namespace.ip(['route del default']);
+      const fault = (_, { namespace }) => namespace.ip([line]);
       return expectHandOver(cluster, { host: remote.plain, fault, withinMs: 7_000 });
     },
     addServers,
-  ));
+  ),
+);
 
 it('R4: with a failover hook', () => {
   const sections = {

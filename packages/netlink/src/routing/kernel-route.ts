@@ -41,11 +41,7 @@ export interface KernelRoute {
 }
 
 /** By type: where the value of each attribute between two offsets begins. */
-export function attributeOffsets(
-  bytes: Buffer,
-  start: number,
-  end: number,
-): (number | undefined)[] {
+function attributeOffsets(bytes: Buffer, start: number, end: number): (number | undefined)[] {
   const offsets: number[] = [];
   for (let at = start; at + 4 <= end; ) {
     const length = bytes.readUInt16LE(at);

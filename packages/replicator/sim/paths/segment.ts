@@ -4,7 +4,7 @@ export type LinkName = (typeof linkNames)[number];
 export const gatewayAddress = '192.168.1.65';
 
 /** A gateway or a host. */
-export interface Station {
+interface Station {
   readonly address: string;
   /** It is down or asleep. */
   isSilent: boolean;
@@ -23,7 +23,7 @@ export interface Port {
 }
 
 /** A network to which all firewalls are connected. */
-export interface Segment {
+interface Segment {
   readonly network: string;
   readonly stations: readonly Station[];
   readonly ports: Port[];

@@ -2,7 +2,7 @@ import { nextBeatMs } from '../tasks.ts';
 import { ActiveRoutes } from './active-routes.ts';
 import { FlowClasses } from './flow-classes.ts';
 import type { Layout } from './layout.ts';
-import { planLinks } from './link-plan.ts';
+import { gatewaysMax, planLinks } from './link-plan.ts';
 import type { MeasuredPath, PlannedLink } from './messages.ts';
 import type { Neighbor, NetworkTables, NextHop } from './network.ts';
 import { roundMs } from './pace.ts';
@@ -135,12 +135,15 @@ export class ActiveSide {
     if (JSON.stringify(plan) !== JSON.stringify(this.plan)) this.plan = plan;
   }
 
-  /** Whether the plan has the interfaces of these paths, and a gateway on each that needs one. */
+  /** Whether the plan has the interfaces and the gateways of these paths. */
   #covers(measured: readonly MeasuredPath[]): boolean {
     if (measured.length === 0) return true;
     const planned = new Map(this.plan?.map((it) => [it.name, it]));
-    const isPlanned = ({ link, gateway }: NextHop): boolean =>
-      planned.has(link) && (gateway === null || planned.get(link)!.gateways.length > 0);
+    const isPlanned = ({ link, gateway }: NextHop): boolean => {
+      const gateways = planned.get(link)?.gateways;
+      if (gateways === undefined) return false;
+      return gateway === null || gateways.includes(gateway) || gateways.length === gatewaysMax;
+    };
     return measured.every(({ legs }) =>
       legs.every(({ result }) => !isRoute(result) || result.hops.every(isPlanned)),
     );

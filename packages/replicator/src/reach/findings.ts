@@ -1,4 +1,4 @@
-export type PathState = 'works' | 'fails' | 'untested';
+type PathState = 'works' | 'fails' | 'untested';
 
 /** A place that fails on one firewall, or that could not be tested there. */
 export interface PathFinding {

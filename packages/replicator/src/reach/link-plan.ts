@@ -5,7 +5,7 @@ import { isLinkLocal } from './network-index.ts';
 import type { Path } from './path.ts';
 
 /** On one interface. */
-const gatewaysMax = 4;
+export const gatewaysMax = 4;
 const hostsMax = 3;
 const linksMax = 1_024;
 

@@ -50,7 +50,7 @@ export interface Route {
 export type RouteResult = Route | 'no-route' | 'refused' | 'unknown';
 
 /** An ip rule other than the kernel's three. */
-export interface RoutingRule {
+interface RoutingRule {
   /** As ADDRESS/LENGTH: its `from` and its `to`. */
   readonly networks: readonly string[];
   /** The first and the last port of its `sport` and its `dport`. */

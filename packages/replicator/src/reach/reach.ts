@@ -10,7 +10,7 @@ import { ActiveSide } from './active-side.ts';
 import { type Compared, distinct, type PathStatus, statusOf } from './findings.ts';
 import { FlowFindings } from './flow-findings.ts';
 import { Layout } from './layout.ts';
-import { type LinkTargets, noTargets, targetsOf } from './link-targets.ts';
+import { type LinkTargets, noTargets, targetsOf, withOwnGateways } from './link-targets.ts';
 import { Memo } from './memo.ts';
 import {
   decodeReachMessage,
@@ -182,7 +182,8 @@ export class Reach {
         break;
       }
       case 'doubts': {
-        const evidence = this.#neighbors.onDoubts(peer, message.doubts, this.#layout, nowMs);
+        const doubts = withOwnGateways(message.doubts, this.#standbyRoutes.ownGateways);
+        const evidence = this.#neighbors.onDoubts(peer, doubts, this.#layout, nowMs);
         if (evidence.length > 0) this.#peers.send([peer], { kind: 'evidence', evidence });
         // The traffic may come here, and the same fault may have hit another interface of this firewall.
         if (peer === this.#active && evidence.some((it) => it.hasReply)) this.#neighbors.hurry();
