@@ -12,40 +12,58 @@ export const paths: Benchmark = {
   name: 'paths',
   title: 'Path checks',
   method: `A pair has 200 more interfaces, each with a host and 25 flows, and 500,000 routes. Some sessions are busy, and a connection opens every second.
-The control is the same site with \`cluster.pathChecks: off\`. Means of slices of 12 s, from 45 s after the site is built.`,
+The control runs beside it, and is the same site with \`cluster.pathChecks: off\`. Means of slices of 12 s, from 45 s after the site is built.`,
   rows: [
     { key: 'addedActive', title: 'added on the active node, % of a core', isMean: true },
     { key: 'addedStandby', title: 'added on the standby, % of a core', isMean: true },
   ],
   sides: ['raftwall'],
   settings: ['seconds', 'warm-up'],
-  async measure(_, options) {
-    const control = await measureSite('off', options);
-    return (await measureSite('move', options)).map(({ restActive, restStandby }, run) => ({
-      active: restActive!,
-      standby: restStandby!,
-      addedActive: restActive! - control[run]!['restActive']!,
-      addedStandby: restStandby! - control[run]!['restStandby']!,
-    }));
-  },
+  measure: (_, options) =>
+    withSite('off', options, (control) =>
+      withSite('move', options, (lab) => compare(lab, control, options)),
+    ),
 };
 
-function measureSite(pathChecks: 'move' | 'off', options: Options): Promise<Sample[]> {
+/** The machine's speed drifts by more than the checks cost, so both sites are measured in the same slices. */
+async function compare(lab: Lab, control: Lab, options: Options): Promise<Sample[]> {
+  await sleep(1_000 * (options['warm-up'] ?? 45));
+  await waitAllWork(lab.active);
+  const [samples, without] = await Promise.all([
+    rest(lab, options.runs, options.seconds),
+    rest(control, options.runs, options.seconds),
+  ]);
+  return samples.map(({ restActive, restStandby }, run) => ({
+    active: restActive!,
+    standby: restStandby!,
+    addedActive: restActive! - without[run]!['restActive']!,
+    addedStandby: restStandby! - without[run]!['restStandby']!,
+  }));
+}
+
+function withSite(
+  pathChecks: 'move' | 'off',
+  options: Options,
+  work: (lab: Lab) => Promise<Sample[]>,
+): Promise<Sample[]> {
   const members = [1, 2].map((it) => ({ id: `fw${it}`, address: firewallAddresses(it).members }));
   const virtualAddresses = [plan.virtualLeft, plan.virtualRight];
   const sections = { cluster: { name: 'lab', members, virtualAddresses, pathChecks } };
-  return Lab.use('raftwall', { ...options, cluster: { firewalls: 2, sections } }, async (lab) => {
-    await addNetworks(lab);
-    await Promise.all(lab.cluster.firewalls.map(addRoutes));
-    await addFlows(lab.active);
-    const sessions = await lab.cluster.openSessions({ sessions: 5 });
-    await sessions.visit(1);
-    await sleep(1_000 * (options['warm-up'] ?? 45));
-    if (pathChecks === 'move') await waitAllWork(lab.active);
-    const samples = await rest(lab, options.runs, options.seconds);
-    await sessions.close();
-    return samples;
-  });
+  const profile = pathChecks === 'off' ? null : options.profile;
+  return Lab.use(
+    'raftwall',
+    { ...options, profile, cluster: { firewalls: 2, sections } },
+    async (lab) => {
+      await addNetworks(lab);
+      await Promise.all(lab.cluster.firewalls.map(addRoutes));
+      await addFlows(lab.active);
+      const sessions = await lab.cluster.openSessions({ sessions: 5 });
+      await sessions.visit(1);
+      const samples = await work(lab);
+      await sessions.close();
+      return samples;
+    },
+  );
 }
 
 /** Each network is a bridge, which is also its host. */

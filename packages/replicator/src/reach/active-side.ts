@@ -10,7 +10,7 @@ import { isRoute, type Path } from './path.ts';
 import type { PathSampleDependencies } from './path-sample.ts';
 
 /** The kernel's tables are read again after this time. Large ones wait longer, so that the cost stays the same. */
-const tablesMs = { searching: roundMs, usual: 10_000, atRest: 60_000, perEntry: 15 } as const;
+const tablesMs = { searching: roundMs, usual: 10_000, atRest: 60_000, perEntry: 25 } as const;
 const disputeMs = 500;
 const marksMax = 4;
 

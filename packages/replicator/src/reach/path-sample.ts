@@ -15,7 +15,7 @@ const blocksMax = 8_192;
 /** Between two passes over the table. */
 const restMs = { perRow: 2, max: 10_000 } as const;
 /** Then another flow stands for a class, so that in time all its addresses are tested. */
-const renewalMs = 60_000;
+const renewalMs = 300_000;
 /** A class stays for so long after its last flow, so short connections are covered too. */
 const lingerMs = 60_000;
 
