@@ -85,7 +85,7 @@ export const longParts = {
     { name: 'shared', tools: ['site-tools'], alone: ['settings'] },
   ],
   operate: [
-    { name: 'setup' },
+    { name: 'setup', alone: ['planned-work'] },
     { name: 'release', alone: ['stored-data'] },
     { name: 'remedies' },
     { name: 'dashboard', only: ['packages/lab'] },

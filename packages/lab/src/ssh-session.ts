@@ -144,5 +144,7 @@ StrictModes no
 UsePAM no
 UseDNS no
 PrintMotd no
+# The login must not depend on the shell files of whoever runs the lab.
+SetEnv HOME=${directory}
 `;
 }
