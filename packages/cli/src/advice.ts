@@ -23,7 +23,8 @@ export const ADVICE: Readonly<Record<ProblemCode, string>> = {
   'unknown-flow': 'List the keys with raftwall flows --json.',
   'unknown-member': 'List the members with raftwall members.',
   'unknown-group': 'See "groups" in raftwall status --json.',
-  'not-ready': 'Wait with raftwall status --wait-ready SECONDS.',
+  'not-ready':
+    'Run raftwall status for the remedy, or wait with raftwall status --wait-ready SECONDS.',
   'no-quorum': 'Run raftwall status to see which members are unreachable, and why.',
   'transfer-failed': 'Check with raftwall status that the target can take over, and try again.',
   'not-leader': 'Run the command on the leader, which raftwall status names.',

@@ -201,7 +201,8 @@ export class FirewallProfile {
       this.#values,
       this.#sysctls.read(isUrgent).set('helpers', loadedHelpers()),
     ];
-    this.#pace.ran(startMs);
+    // An urgent read also scans the directories, and its cost must not put off the next poll.
+    if (!isUrgent) this.#pace.ran(startMs);
     this.#isDirector = hasVirtualServers();
     const isSame =
       values.size === before.size && [...values].every(([name, it]) => before.get(name) === it);
