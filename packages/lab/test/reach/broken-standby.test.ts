@@ -91,7 +91,7 @@ describe('a standby is named within 10 s, and is not ready', () => {
       'has a smaller MTU',
       'link set eth0 mtu 1400',
       'link set eth0 mtu 1500',
-      /MTU 1400 on eth0 .*, but fw1 has 1500/,
+      /MTU 1400 on eth0, but fw1 with 1500/,
     ],
   ] as const) {
     step(`R5: if it ${name}`, async (cluster) => {

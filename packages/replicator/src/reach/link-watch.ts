@@ -192,6 +192,8 @@ export class LinkWatch {
     }
     const [neighbor] = failed.addresses;
     const found = { ...place, state: 'fails', worksOn: failed.worksOn(nowMs) } as const;
+    if (!this.#link.isUp)
+      return { ...found, message: `${name} of ${node} is down, or has no carrier` };
     if (failed.kind === 'gateway' && isHeard) {
       const message = `${node} gets no reply from its gateway ${neighbor} on ${name}, but another firewall reaches its gateway`;
       return { ...found, subject: 'gateway', message };

@@ -191,7 +191,7 @@ function wayText({ network, hops, table }: Route): string {
 function mtuFinding({ route, own }: Direction, { node, active }: ComparisonInputs): PathFinding[] {
   if (!isRoute(own) || own.mtu >= route.mtu) return [];
   const { link } = own.hops[0]!;
-  const message = `${node} has the MTU ${own.mtu} on ${link} or a route through it, but ${active} has ${route.mtu}`;
+  const message = `${node} forwards with the MTU ${own.mtu} on ${link}, but ${active} with ${route.mtu}`;
   return [{ state: 'fails', subject: 'mtu', interface: link, network: null, message }];
 }
 

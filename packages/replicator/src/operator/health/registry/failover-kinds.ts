@@ -79,7 +79,7 @@ export const failoverKinds = {
     isSelfExplanatory: true,
     cause:
       'Every other firewall is unreachable, not ready, or without a working keepalived. Or a takeover needs a quorum, and none would remain.',
-    remedy: `Start raftwalld and keepalived on another firewall, load its rules, and end its drain if it has one. ${pairFailover}`,
+    remedy: `Make another firewall ready: start its raftwalld and keepalived, repair its rules or paths, or end its drain. ${pairFailover}`,
     needsQuorum: true,
     follows: [
       { codes: ['connection', 'blocker', ...unready], scope: 'other-firewall' },

@@ -6,7 +6,8 @@ const remedies = {
     'Check the cable and the switch port of that interface: its VLAN, its spanning tree state and its port security.',
   gateway:
     "Check the gateway's address in the route, and that the gateway accepts this firewall's IP and MAC address.",
-  route: 'Give that firewall the addresses, routes and ip rules of the one that works.',
+  route:
+    'Add the missing route or ip rule on that firewall, and check that the interface has its address.',
   rejected:
     'Check the sysctls rp_filter and forwarding of the incoming interface, and any blackhole route.',
   mtu: 'Give the interface or the route the same MTU on all firewalls.',
@@ -18,7 +19,7 @@ export const pathKinds = {
     title: 'A firewall cannot forward on a path',
     isSelfExplanatory: true,
     cause:
-      'An interface or a route works on another firewall, but not on this one. Sessions on that path fail while this firewall carries them.',
+      'The cabling, the switch port or the network configuration of that firewall differs from that of the others. Sessions on that path fail while it carries them.',
     remedy: Object.values(remedies).join(' '),
     reasons: {
       interface: { remedy: remedies.interface },
