@@ -126,11 +126,14 @@ it('trial, accept, a crash, abort and another crash lose no session, and leave t
   await expect(fw1().run('raftwall trial abort')).rejects.toThrow(/fw2 cannot go back/);
   await fw2().run('mv /root/conntrackd /etc; mv /root/before-accept.json /etc/raftwall');
   await fw1().run('raftwall trial abort');
+  const remedy = expect.stringMatching(/accept. on fw1.*abort. on fw2/);
   await health(fw2()).toMatchObject({
-    problems: [
-      { remedy: expect.stringMatching(/accept. on fw1.*abort. on fw2/) },
-      { consequenceOf: 0 },
-    ],
+    planned: [{ kind: 'trial-step' }],
+    problems: ['member-not-ready', 'settings-differ', 'sysctls-differ'].map((code) => ({
+      code,
+      remedy,
+      inProgress: true,
+    })),
   });
   await fw1().run('raftwall trial accept && systemctl is-enabled raftwalld');
   await health(fw1()).toMatchObject({ problems: [], sessionsSafe: true, carriers: ['fw1'] });
