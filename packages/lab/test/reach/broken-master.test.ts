@@ -63,6 +63,21 @@ it.each([
   ),
 );
 
+it('a MASTER hands over that lost its default route while raftwalld was down', () =>
+  withCluster(
+    gatewaySite(),
+    async (cluster) => {
+      const [master] = cluster.firewalls;
+      const sessions = await cluster.openSessions({ host: remote.plain, sessions: 20 });
+      await master.killDaemon();
+      await master.namespace.ip(['route del default']);
+      master.startRaftwall();
+      await sessions.assertSurvival();
+      await expectNamed(cluster, master, /default route/);
+    },
+    addServers,
+  ));
+
 it('R4: with a failover hook', () => {
   const sections = {
     cluster: {

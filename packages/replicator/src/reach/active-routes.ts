@@ -80,7 +80,7 @@ export class ActiveRoutes {
     if (isUrgent) this.#sample.hurry();
     this.#sample.scan(inputs, nowMs);
     this.#disputes.expire(nowMs);
-    // The sample cannot find a path again while its route is missing.
+    // Only the old path still knows which route is missing.
     const lost = [...before.values()].filter(({ id }) => this.#disputes.has(id));
     const paths = new Set([
       ...lost.map(({ path }) => path),
@@ -149,14 +149,16 @@ export class ActiveRoutes {
     if (lost < 0) return;
     betterAtMs.set(peer, nowMs);
     const route = path.routes?.[lost];
-    const link = path.queries[1 - lost]!.link ?? '';
+    const former = path.queries[1 - lost]!.link;
+    const link = former ?? path.queries[lost]!.link ?? '';
+    const place = former === null ? `for packets from ${link}` : `on ${link}`;
     const name = routeName(route?.network ?? path.queries[lost]!.destination);
     const finding: Compared = {
       state: 'fails',
       subject: 'route',
       interface: link,
       network: route?.network ?? null,
-      message: `${this.#node} has no ${name} on ${link}, but another firewall has one`,
+      message: `${this.#node} has no ${name} ${place}, but another firewall has one`,
       worksOn: [...betterAtMs].filter(([, atMs]) => nowMs - atMs < 2 * roundMs).map(([it]) => it),
     };
     const waitMs = route?.origin === 'dynamic' ? lastingMs.dynamic : lastingMs.static;

@@ -30,7 +30,7 @@ export class Path {
     this.queries = queries;
   }
 
-  /** null if this firewall does not route the flow from one network to another. */
+  /** null unless this firewall routes the flow from one network to another, or lacks only the route of one direction. */
   static of(flow: FlowFields, mark: number, layout: Layout, network: Network): Path | null {
     const { family, protocol } = flow;
     const client = {
@@ -48,7 +48,9 @@ export class Path {
       destinationPort: to.port,
     });
     const path = new Path([queryOf(client, server), queryOf(server, client)]);
-    return isForwarded(path.measure(network)) ? path : null;
+    const results = path.measure(network);
+    const hasLostRoute = results.some(isRoute) && results.includes('no-route');
+    return isForwarded(results) || hasLostRoute ? path : null;
   }
 
   /** Asks the kernel, and follows a route that has moved to another interface. */

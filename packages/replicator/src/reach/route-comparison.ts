@@ -98,8 +98,10 @@ function isBetter(
 ): boolean {
   const lost = lostLegOf(legs);
   if (lost < 0 || !isForwarded(own)) return false;
-  const link = counterparts.get(legs[1 - lost]!.query.link ?? '')?.link;
-  return own[lost]!.hops.some((it) => it.link === link?.name);
+  const former = legs[1 - lost]!.query.link;
+  // If the route was gone before its first check, any interface that carries traffic will do. One for management will not.
+  const wanted = former === null ? [...counterparts.values()] : [counterparts.get(former)];
+  return own[lost]!.hops.some(({ link }) => wanted.some((it) => it?.link?.name === link));
 }
 
 /** Each firewall may have its own gateway for a route. With another route, it has to be the same gateway. */
