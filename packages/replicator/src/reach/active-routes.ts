@@ -63,8 +63,11 @@ export class ActiveRoutes {
     return [...this.#entries.keys()];
   }
 
+  /** A path that was traced after a loss cannot name the route, and would repeat one that can. */
   get findings(): Compared[] {
-    return this.#disputes.findings;
+    const { findings } = this.#disputes;
+    const named = findings.filter(({ network }) => network !== null);
+    return named.length > 0 ? named : findings;
   }
 
   /** Whether a difference is so young that it should be measured again soon. */
